@@ -18,28 +18,33 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
 )
 
+// maxVarchar is the highest length that a varchar can declare.
 const maxVarchar = 10 << 20
 
-// tables implements stage.Tables.
+// tables implements stage.Tables, which reads and changes columns without an open sink.
 type tables struct{ *backend }
 
+// Describe returns the columns of a table, or nil if the table does not exist.
 func (b tables) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {
 	d, err := b.Definition(ctx, at)
 	return d.Columns, err
 }
 
-// Definition implements features.Redefiner.
+// Definition implements features.Redefiner. It returns a table's columns, with what is needed to
+// compare them with the source's. If the table does not exist, only Key is set.
 func (b tables) Definition(ctx context.Context, at stage.Place) (d features.Definition, err error) {
 	c, err := b.newClient(at)
 	if err != nil {
 		return d, err
 	}
+
 	d.Key = c.CreatedKey()
 	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		r, err := c.resolve(ctx, conn)
 		if err != nil || !r.exists {
 			return err
 		}
+
 		columns, err := r.columns(ctx, conn)
 		t := r.alterable(columns)
 		d = features.Definition{
@@ -55,11 +60,14 @@ func (b tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 	return d, errors.Join(dbconn.Refuse(err), c.close())
 }
 
+// Alter adds, widens and relaxes columns in one transaction, and returns the statements that do so.
+// With dryRun, it only returns the statements.
 func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
 	c, err := b.newClient(at)
 	if err != nil {
 		return nil, err
 	}
+
 	var r relation
 	addresses := map[string]string{}
 	plan := func(ctx context.Context, conn *pgconn.PgConn) (_, statements []string, err error) {
@@ -69,11 +77,13 @@ func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 		}
 		return []string{r.name}, statements, err
 	}
+
 	_, statements, err = c.applyPlan(ctx, dryRun, addresses, plan)
 	if errors.Is(err, stage.ErrBusy) {
 		err = fmt.Errorf("alter table %s: %w%s; retry when the other transaction has ended, or raise postgres.lock_timeout",
 			r.name, err, c.lockHolders(ctx, r, ""))
 	}
+
 	if err = errors.Join(dbconn.Refuse(err), c.close()); err != nil {
 		return nil, err
 	}
@@ -83,11 +93,15 @@ func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 // alterPlan returns the tables that still need changes, and the statements that make them.
 type alterPlan func(context.Context, *pgconn.PgConn) (names, statements []string, err error)
 
-// applyPlan makes a plan's changes in one transaction, and retries while a table is busy. The plan fills
-// addresses with the To of each table, by name, for attributing errors.
+// applyPlan makes a plan's changes in one transaction, unless dryRun is set, and retries while a
+// table is busy. It returns the plan's tables and statements.
+//
+// The plan must fill addresses, which maps each table's name to its destination URL (Place.To), so
+// that an error can be attributed to its table.
 func (c *client) applyPlan(ctx context.Context, dryRun bool, addresses map[string]string, plan alterPlan) (names, statements []string, err error) {
 	err = alter.LockPolicy(ctx, c.lockTimeout).Do(ctx, func() error {
-		// Planning needs no lock, so a run that has made the same changes and is loading is no obstacle.
+		// Plan without a lock first. If another run has made the same changes and is now loading
+		// the table, there is no need to wait for that run.
 		err := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 			names, statements, err = plan(ctx, conn)
 			return err
@@ -95,6 +109,7 @@ func (c *client) applyPlan(ctx context.Context, dryRun bool, addresses map[strin
 		if err != nil || dryRun || statements == nil {
 			return err
 		}
+
 		made, err := c.alterTables(ctx, names, addresses, plan)
 		if err != nil {
 			return tablename.Attribute(explainAlter(strings.Join(names, ", "), err, statements), err)
@@ -105,7 +120,8 @@ func (c *client) applyPlan(ctx context.Context, dryRun bool, addresses map[strin
 	return names, statements, err
 }
 
-// explainAlter translates the error of the statements that alter a table.
+// explainAlter translates the error of the statements that alter a table. A lock conflict becomes
+// stage.ErrBusy, which is retried. Permanent errors get advice that includes the statements.
 func explainAlter(table string, err error, statements []string) error {
 	switch state := sqlState(err); {
 	case state == lockNotAvailable || state == deadlock:
@@ -115,7 +131,10 @@ func explainAlter(table string, err error, statements []string) error {
 		return alter.InUse(table, fmt.Errorf("%w: %s", err, e.Detail), statements)
 	case slices.Contains(misfitIndex, state):
 		return alter.Misfit(table, err, statements)
-	case strings.HasPrefix(state, "22") || strings.HasPrefix(state, "23"): // the message may quote a value
+
+	// The server's message about bad data or a violated constraint may quote a value, so only the
+	// code is reported.
+	case strings.HasPrefix(state, "22") || strings.HasPrefix(state, "23"):
 		return alter.Denied(table, fmt.Errorf("its rows do not allow that (SQLSTATE %s)", state), statements)
 	case dbconn.Permanent(err):
 		return alter.Denied(table, err, statements)
@@ -123,15 +142,20 @@ func explainAlter(table string, err error, statements []string) error {
 	return err
 }
 
-// alterTables locks tables and runs the statements that they still need.
+// alterTables locks the named tables, then runs, commits and returns the statements that they still
+// need.
 func (c *client) alterTables(ctx context.Context, names []string, addresses map[string]string, plan alterPlan) ([]string, error) {
 	ctx, done := c.pool.awaitTurn(ctx)
 	defer done()
+
 	conn, err := c.acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer c.release(conn)
+
+	// Other sessions queue behind a pending exclusive lock, so wait only briefly. The caller
+	// retries.
 	if err := c.begin(ctx, conn); err != nil {
 		return nil, err
 	}
@@ -143,10 +167,13 @@ func (c *client) alterTables(ctx context.Context, names []string, addresses map[
 			return nil, tablename.Blame(addresses[name], err)
 		}
 	}
+
+	// Plan again, because the tables may have changed before they were locked.
 	_, statements, err := plan(ctx, conn)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, statement := range statements {
 		if err := dbconn.Exec(ctx, conn, statement); err != nil {
 			return nil, blameAltered(addresses, statement, err)
@@ -165,6 +192,7 @@ func blameAltered(addresses map[string]string, statement string, err error) erro
 	return err
 }
 
+// alterSQL returns the statements that make the changes which the table does not satisfy yet.
 func (r relation) alterSQL(ctx context.Context, conn *pgconn.PgConn, changes []stage.ColumnChange) ([]string, error) {
 	if !r.exists {
 		return nil, r.missing()
@@ -173,6 +201,7 @@ func (r relation) alterSQL(ctx context.Context, conn *pgconn.PgConn, changes []s
 	if err != nil {
 		return nil, err
 	}
+
 	t := r.alterable(columns)
 	var comments []string
 	t.Add = func(to stage.ColumnChange) (string, error) {
@@ -181,6 +210,7 @@ func (r relation) alterSQL(ctx context.Context, conn *pgconn.PgConn, changes []s
 		}
 		return addColumn(to)
 	}
+
 	clauses, err := t.Clauses(changes)
 	if err != nil {
 		return nil, err
@@ -193,6 +223,7 @@ func (r relation) markInferred(column string) string {
 	return "COMMENT ON COLUMN " + r.name + "." + dbconn.QuotePostgres(column) + " IS '" + features.InferredComment + "'"
 }
 
+// alterable describes the table to package alter, which decides what has to change.
 func (r relation) alterable(columns []column) alter.Table {
 	t := alter.Table{Name: r.name, Columns: []stage.TableColumn{}, CaseSensitive: true,
 		Widen: func(i int, to stage.ColumnChange) (string, error) { return columns[i].widen(to) },
@@ -206,12 +237,15 @@ func (r relation) alterable(columns []column) alter.Table {
 	return t
 }
 
+// describe converts the column to its backend-neutral description. Type stays zero if columnar has
+// no equivalent, as for an array or a numeric without a precision.
 func (c column) describe() stage.TableColumn {
 	d := stage.TableColumn{Name: c.name, Declared: c.declared, Nullable: !c.notNull,
 		Default: c.hasDefault, Key: c.primary, Family: c.family}
 	if c.array {
 		d.Family += "[]"
 	}
+
 	switch kind := kinds[c.base]; {
 	case c.array, kind == columnar.Decimal && c.modifier < 0:
 	case kind == columnar.Decimal:
@@ -219,13 +253,14 @@ func (c column) describe() stage.TableColumn {
 		d.Type.Precision, d.Type.Scale = dbconn.NumericModifier(c.modifier)
 	case kind == columnar.String:
 		d.Type.Kind = kind
-		d.Length = max(0, c.modifier-4)
+		d.Length = max(0, c.modifier-4) // the modifier includes a 4-byte header
 	default:
 		d.Type.Kind = kind
 	}
 	return d
 }
 
+// changedType returns the SQL type of a column that is added or widened.
 func changedType(to stage.ColumnChange) string {
 	if to.Type.Kind == columnar.String && to.Length > 0 && to.Length <= maxVarchar {
 		return fmt.Sprintf("varchar(%d)", to.Length)
@@ -233,6 +268,7 @@ func changedType(to stage.ColumnChange) string {
 	return sqlType(to.Type)
 }
 
+// addColumn returns the ALTER TABLE clause that adds a column.
 func addColumn(to stage.ColumnChange) (string, error) {
 	if len(to.Name) > maxName || to.Name == "" || strings.ContainsRune(to.Name, 0) {
 		return "", fmt.Errorf("a name has 1 to %d bytes and no NUL; %s", maxName, renameAdvice(to.Name, to.Type))
@@ -240,9 +276,12 @@ func addColumn(to stage.ColumnChange) (string, error) {
 	return "ADD COLUMN " + dbconn.QuotePostgres(to.Name) + " " + cmp.Or(nativeType(to.Native), changedType(to)), nil
 }
 
+// widen returns the ALTER TABLE clause that gives the column a wider type. An error says why that
+// is unsafe.
 func (c column) widen(to stage.ColumnChange) (string, error) {
 	name := dbconn.QuotePostgres(c.name)
 	clause := "ALTER COLUMN " + name + " TYPE " + changedType(to) + c.collation
+
 	switch {
 	case c.domain:
 		return "", errors.New("it would lose its domain")
@@ -254,6 +293,7 @@ func (c column) widen(to stage.ColumnChange) (string, error) {
 	return clause, nil
 }
 
+// relax returns the ALTER TABLE clause that lets the column hold NULL.
 func (c column) relax() (string, error) {
 	return "ALTER COLUMN " + dbconn.QuotePostgres(c.name) + " DROP NOT NULL", nil
 }

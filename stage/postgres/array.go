@@ -6,19 +6,23 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 )
 
-// arrayTypes has the OIDs of text and of the types that are faster to send in binary.
+// arrayTypes has the OIDs of the element and array types that parameters can have: text, and the
+// types that are faster to send in binary.
 var arrayTypes = map[columnar.Kind]struct{ element, array uint32 }{
 	columnar.String: {25, 1009}, columnar.Int16: {21, 1005}, columnar.Int32: {23, 1007}, columnar.Int64: {20, 1016},
 	columnar.Float64: {701, 1022}, columnar.Decimal: {1700, 1231}, columnar.Date: {1082, 1182},
 	columnar.Timestamp: {1114, 1115}, columnar.TimestampTZ: {1184, 1185}, columnar.UUID: {2950, 2951},
 }
 
-// array is a parameter in binary format that holds the values of one column.
+// array is a statement's parameter that holds one column's values for a batch of rows, as a
+// PostgreSQL array in binary format.
 type array struct {
-	field
-	data []byte
+	field // only kind is set; it is the type of the elements
+	data  []byte
 }
 
+// newArray returns an array of the column's own type if arrayTypes has that type, and a text[]
+// otherwise.
 func newArray(c column) array {
 	if _, ok := arrayTypes[kinds[c.base]]; ok && !c.array {
 		return array{field: field{kind: kinds[c.base]}}
@@ -26,7 +30,8 @@ func newArray(c column) array {
 	return array{field: field{kind: columnar.String}}
 }
 
-// start writes the header: one dimension, may have NULLs, the type, the length and the lower bound.
+// start empties the array and writes the header for length elements. Its words are the number of
+// dimensions, a flag that allows NULLs, the element type, the length and the lower bound.
 func (a *array) start(length int) {
 	a.data = a.data[:0]
 	for _, word := range [...]uint32{1, 1, arrayTypes[a.kind].element, uint32(length), 1} {
@@ -34,13 +39,15 @@ func (a *array) start(length int) {
 	}
 }
 
-// add reports false if only the server can parse the value. The array then becomes a text[] and
-// must be started again.
+// add appends a value that is given as text, or nil for NULL. It reports false if only the server
+// can parse the value. The array then becomes a text[] and must be started again.
 func (a *array) add(text []byte) (ok bool) {
 	if text == nil {
 		a.data = append(a.data, binaryNull...)
 		return true
 	}
+
+	// Reserve four bytes for the element's length, which is known only afterwards.
 	start := len(a.data)
 	a.data = append(a.data, 0, 0, 0, 0)
 	a.data, ok = a.appendBinary(a.data, text)

@@ -10,20 +10,22 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Dropped implements stage.Droppable.
+// Dropped implements stage.Droppable. It reports whether the table was missing when the sink was
+// opened.
 func (s *sink) Dropped() bool { return !s.exists }
 
 // Dropped implements stage.Droppable.
 func (s upsertFeatures) Dropped() bool { return s.table.Dropped() }
 
-// neverWritten returns a row if neither a table nor its descendants have a page, and so any row. It needs
-// no privilege.
+// neverWritten is a query that returns a row if neither the table $1 nor its descendants have a
+// page on disk, which proves that they are empty. It needs no privilege.
 const neverWritten = `WITH RECURSIVE tree(oid) AS (
 		SELECT to_regclass($1)::oid UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN tree ON inhparent = tree.oid)
 	SELECT 1 FROM tree JOIN pg_catalog.pg_class c USING (oid) LEFT JOIN pg_catalog.pg_am a ON a.oid = c.relam
 	HAVING bool_and(relkind = 'p' OR relkind = 'r' AND amname = 'heap' AND pg_relation_size(c.oid) = 0)`
 
-// HasRows implements stage.Populated. Row-level security could make a full table look empty.
+// HasRows implements stage.Populated. It reports whether the table has any row, and returns
+// stage.ErrUnverifiable if the role cannot find that out.
 func (s *sink) HasRows(ctx context.Context) (found bool, err error) {
 	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		type tableAccess struct{ Readable, Filtered bool }
@@ -32,6 +34,9 @@ func (s *sink) HasRows(ctx context.Context) (found bool, err error) {
 		if err != nil || len(access) == 0 {
 			return err
 		}
+
+		// Row-level security can make a full table look empty, so finding no row is conclusive only
+		// without it.
 		if access[0].Readable {
 			rows, err := dbconn.Query(ctx, conn, "SELECT 1 FROM "+s.name+" LIMIT 1")
 			found = !rows.Empty()
@@ -39,6 +44,7 @@ func (s *sink) HasRows(ctx context.Context) (found bool, err error) {
 				return err
 			}
 		}
+
 		unwritten, err := dbconn.Query(ctx, conn, neverWritten, s.name)
 		if err != nil || !unwritten.Empty() {
 			return err
@@ -48,7 +54,8 @@ func (s *sink) HasRows(ctx context.Context) (found bool, err error) {
 	return found, err
 }
 
-// HasRows implements stage.Populated. Every run asks, so the usual answer takes one round trip.
+// HasRows implements stage.Populated. Every run calls it, so it first tries to find a row in one
+// round trip, before it falls back to the full check.
 func (s upsertFeatures) HasRows(ctx context.Context) (bool, error) {
 	if s.table.exists {
 		rows, err := s.table.read(ctx, "SELECT 1 FROM "+s.table.name+" LIMIT 1")

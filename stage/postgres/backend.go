@@ -1,8 +1,3 @@
-// Package postgres loads a PostgreSQL table with COPY and commits it exactly once.
-//
-// An artifact is one transaction that writes the rows and a receipt. It is staged as a prepared
-// transaction or, where those are disabled, as an open transaction backed by a spool file. Upserts
-// use package upsert instead. The tables of a set share one transaction; see root.
 package postgres
 
 import (
@@ -26,8 +21,8 @@ const backendName = "postgres"
 
 // Env holds the backend's dependencies.
 type Env struct {
-	Random    io.Reader
-	Heartbeat time.Duration // interval; 0 means one second
+	Random    io.Reader     // the source of table IDs
+	Heartbeat time.Duration // the interval between a run's signs of life; 0 means one second
 }
 
 // backend is the state that a Backend's sinks share.
@@ -36,15 +31,18 @@ type backend struct {
 	pools pools
 }
 
+// settings are the decoded options of a destination.
 type settings struct {
 	upsert.Settings
-	twoPhase    string
-	timeZone    string
-	nul         string
+	twoPhase    string // whether to use prepared transactions: "auto", "on" or "off"
+	timeZone    string // see zoneOption
+	nul         string // see nulOption
 	lockTimeout time.Duration
 
-	root, member bool     // of a table set; a root's Table is its template
-	notNull      []string // of a table that is created
+	// A job of many tables opens a root, which holds the commit records, and a member for each
+	// table. A root's Table is the template for the tables' names.
+	root, member bool
+	notNull      []string // the columns that are NOT NULL if the table is created
 }
 
 var defaults = settings{
@@ -54,6 +52,7 @@ var defaults = settings{
 	lockTimeout: 30 * time.Second,
 }
 
+// ownOptions are the options that this backend adds to those of all SQL destinations.
 var ownOptions = []options.Option[settings]{
 	{Name: "two_phase", Help: "use prepared transactions; auto falls back to an ordinary transaction and a spool file if the server has them disabled",
 		Read: options.Choice(func(s *settings) *string { return &s.twoPhase }, "auto", "on", "off")},
@@ -66,18 +65,22 @@ var ownOptions = []options.Option[settings]{
 
 var modes = []string{"append", "replace", "upsert"}
 
+// allOptions are the options that a job may set.
 var allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
 
-// storedOptions are those of a Place. Only Constrain sets not_null.
+// storedOptions are the options that a stage.Place may hold. Only tableSets.Constrain sets
+// not_null.
 var storedOptions = append(slices.Clip(allOptions),
 	options.Option[settings]{Name: "not_null", Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
 
+// common selects the settings that the options of package upsert are decoded into.
 func common(s *settings) *upsert.Settings { return &s.Settings }
 
 // Backend returns the backend for postgres:// URLs.
 func Backend(env Env) stage.Backend {
 	env.Heartbeat = cmp.Or(env.Heartbeat, time.Second)
 	b := &backend{env: env, pools: pools{byURL: map[string]*pool{}}}
+
 	return stage.Backend{
 		Name: backendName, Scheme: "postgres", Aliases: []string{"postgresql"},
 		NoSets:  "a table has no directories",
@@ -95,6 +98,7 @@ func Backend(env Env) stage.Backend {
 	}
 }
 
+// capabilities describes what a destination with the given options supports, without connecting.
 func capabilities(at stage.Place) stage.Capabilities {
 	scope, _ := at.Shape["replace_where"].(string)
 	c := stage.Capabilities{
@@ -107,17 +111,23 @@ func capabilities(at stage.Place) stage.Capabilities {
 	if at.Shape["mode"] == "upsert" {
 		c = upsert.SQLCapabilities(at, modes...)
 	}
+
+	// Sifting leaves out the rows that violate a constraint. Table sets and mirrors cannot do that.
 	c.Sifts = at.Tables == "" && at.Under == "" && !c.Mirrors
 	return c
 }
 
+// identifier matches an SQL name, with or without double quotes.
 const identifier = `([\pL_][\pL\pN_$]*|"([^"\x00]|"")+")`
 
-// tableName is compiled on first use, because its Unicode classes would slow down startup.
+// tableName returns the pattern of TABLE or SCHEMA.TABLE. It is compiled on first use, because its
+// Unicode classes would slow down startup.
 var tableName = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^(` + identifier + `\.)?` + identifier + `$`)
 })
 
+// expand implements stage.Backend.Expand. It validates a destination's URL and options, and returns
+// its place, whose address has no password.
 func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	s := defaults
 	connection, _ := upsert.CutTable(to)
@@ -125,6 +135,7 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	if err = errors.Join(err, options.Read(backendName, allOptions, given, &s)); err != nil {
 		return stage.Place{}, err
 	}
+
 	_, address, _ := strings.Cut(redacted, "://")
 	at, err := upsert.Place(to, "postgres://"+address, &s.Settings, allOptions, given)
 	if err == nil && !tableName().MatchString(s.Table) {
@@ -133,15 +144,17 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	return at, err
 }
 
+// settingsOf decodes the settings that a place holds.
 func settingsOf(at stage.Place) (settings, error) {
 	s := defaults
 	_, s.Table = upsert.CutTable(at.To)
 	err := options.Read(backendName, storedOptions, options.Join(at.Reach, at.Shape), &s)
+
 	s.root = at.Tables != ""
 	s.member = at.Under != ""
 	if err == nil && (s.root || s.member) {
 		err = s.checkForSet()
-		s.twoPhase = "off"
+		s.twoPhase = "off" // a table set is always staged in spool files
 	}
 	return s, stage.Refuse(err)
 }

@@ -18,12 +18,12 @@ const (
 	negative      = 0x4000 // the sign of a numeric
 
 	microsPerDay = 86400 * 1_000_000
-	epochDays    = 10957 // from 1970-01-01 to 2000-01-01
+	epochDays    = 10957 // from 1970-01-01 to PostgreSQL's epoch, 2000-01-01
 	epochMicros  = epochDays * microsPerDay
 )
 
-// specialValues has the binary forms of values that are common enough not to slow a load down, but that
-// the parsers of columnar do not know.
+// specialValues has the binary forms of values that the parsers of columnar do not know. They are
+// common enough that they should not force a load into the slower text format.
 var specialValues = map[columnar.Kind]map[string]string{
 	columnar.Date:        {"infinity": "\x7f\xff\xff\xff", "-infinity": "\x80\x00\x00\x00"},
 	columnar.Timestamp:   infiniteTimestamps,
@@ -37,7 +37,8 @@ var infiniteTimestamps = map[string]string{
 	"-infinity": "\x80\x00\x00\x00\x00\x00\x00\x00",
 }
 
-// appendBinary appends a value's binary form. It reports false if the server has to parse the text.
+// appendBinary converts a value's text to the binary form of the field's type, and appends that. It
+// appends nothing and reports false if the server has to parse the text.
 func (f *field) appendBinary(dst, text []byte) ([]byte, bool) {
 	out, ok := f.appendParsed(dst, text)
 	if !ok {
@@ -47,6 +48,8 @@ func (f *field) appendBinary(dst, text []byte) ([]byte, bool) {
 	return out, true
 }
 
+// appendParsed parses text as the field's kind, and appends the binary form. If it reports false,
+// the returned slice may end in garbage and must be discarded.
 func (f *field) appendParsed(dst, text []byte) ([]byte, bool) {
 	order := binary.BigEndian
 	switch f.kind {
@@ -105,16 +108,20 @@ func (f *field) appendParsed(dst, text []byte) ([]byte, bool) {
 	return dst, false
 }
 
-// isZero distinguishes zero from a number that underflows.
+// isZero reports whether a number's text has no digit but 0. That distinguishes a true zero from a
+// number that underflows to zero.
 func isZero(number []byte) bool { return !bytes.ContainsAny(number, "123456789") }
 
-// appendNumeric encodes a plain decimal as 16-bit words: the digit count, the weight of the first
-// digit, the sign, the scale, and the digits in base 10000.
+// appendNumeric encodes a plain decimal as 16-bit words: the digit count, the weight (exponent) of
+// the first digit, the sign, the scale, and the digits in base 10000. For example, 12345.6 has the
+// digits 1, 2345 and 6000, and the weight 1. It reports false for other notations, such as 1e5.
 func appendNumeric(dst, text []byte) ([]byte, bool) {
 	var sign int
 	if len(text) > 0 && text[0] == '-' {
 		sign, text = negative, text[1:]
 	}
+
+	// Count the decimal digits before and after the point.
 	whole, scale := len(text), 0
 	if point := bytes.IndexByte(text, '.'); point >= 0 {
 		whole, scale = point, len(text)-point-1
@@ -122,10 +129,14 @@ func appendNumeric(dst, text []byte) ([]byte, bool) {
 	if whole == 0 || len(text) > 1000 {
 		return dst, false
 	}
+
 	groups := (whole + 3) / 4
 	for _, word := range [...]int{groups + (scale+3)/4, groups - 1, sign, scale} {
 		dst = binary.BigEndian.AppendUint16(dst, uint16(word))
 	}
+
+	// Groups of four decimal digits are aligned at the point. The first group is therefore padded
+	// with zeros on the left, and the last one on the right.
 	group, filled := uint16(0), groups*4-whole
 	for i, c := range text {
 		if i == whole {
@@ -134,6 +145,7 @@ func appendNumeric(dst, text []byte) ([]byte, bool) {
 		if !isDigit(c) {
 			return dst, false
 		}
+
 		group = group*10 + uint16(c-'0')
 		filled++
 		if filled == 4 {
@@ -141,6 +153,7 @@ func appendNumeric(dst, text []byte) ([]byte, bool) {
 			group, filled = 0, 0
 		}
 	}
+
 	if filled > 0 {
 		dst = binary.BigEndian.AppendUint16(dst, group*[...]uint16{1: 1000, 100, 10}[filled])
 	}

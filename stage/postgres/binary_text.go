@@ -11,7 +11,8 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 )
 
-// appendTextOf appends a text that the server reads as the value of a type in kinds that has a binary form.
+// appendTextOf converts a value from PostgreSQL's binary form to a text that the server reads as
+// the same value, and appends that. base names the value's type, and must be a key of kinds.
 func appendTextOf(dst []byte, base string, value []byte) []byte {
 	order := binary.BigEndian
 	switch kind := kinds[base]; kind {
@@ -36,13 +37,18 @@ func appendTextOf(dst []byte, base string, value []byte) []byte {
 	case columnar.Date, columnar.Time, columnar.Timestamp, columnar.TimestampTZ:
 		return appendTimeText(dst, kind, value)
 	}
+
+	// The binary form of a string or JSON value is its text.
 	if base == "jsonb" {
-		value = value[1:] // the version
+		value = value[1:] // skip the version byte
 	}
 	return append(dst, value...)
 }
 
+// appendTimeText appends the text of a date, time or timestamp that is in binary form.
 func appendTimeText(dst []byte, kind columnar.Kind, value []byte) []byte {
+	// Try the formatters of columnar first. The calls of min keep infinity from overflowing when
+	// the epoch is added; the result is still out of range.
 	var text []byte
 	var outOfRange error
 	var seconds, micros int64 // since 2000
@@ -57,11 +63,15 @@ func appendTimeText(dst []byte, kind columnar.Kind, value []byte) []byte {
 	if outOfRange == nil {
 		return text
 	}
+
+	// The value may be infinite, or the time 24:00:00.
 	for word, form := range specialValues[kind] {
 		if form == string(value) {
 			return append(dst, word...)
 		}
 	}
+
+	// What remains is a year outside 1 to 9999. Go's year 0 is 1 BC.
 	t := time.Unix(epochDays*86400+seconds+micros/1e6, micros%1e6*1000).UTC()
 	year, era := t.Year(), ""
 	if year < 1 {
@@ -70,10 +80,13 @@ func appendTimeText(dst []byte, kind columnar.Kind, value []byte) []byte {
 	return fmt.Appendf(dst, "%04d%s%s", year, t.Format(afterYear[kind]), era)
 }
 
+// afterYear has the time layout of everything that follows the year.
 var afterYear = map[columnar.Kind]string{
 	columnar.Date: "-01-02", columnar.Timestamp: "-01-02 15:04:05.999999", columnar.TimestampTZ: "-01-02 15:04:05.999999-07",
 }
 
+// appendMicros appends the text of a time or timestamp, given in microseconds since midnight or
+// since 2000. It fails if the value is outside the range of columnar.
 func appendMicros(dst []byte, kind columnar.Kind, micros int64) ([]byte, error) {
 	switch kind {
 	case columnar.Time:
@@ -84,7 +97,9 @@ func appendMicros(dst []byte, kind columnar.Kind, micros int64) ([]byte, error) 
 	return columnar.AppendTimestampTZ(dst, micros+epochMicros)
 }
 
-// appendNumericText reverses appendNumeric. A numeric that declares its precision is never infinite.
+// appendNumericText appends the text of a numeric in binary form, which is four 16-bit header words
+// followed by digits in base 10000. It reverses appendNumeric. It need not handle infinity, which a
+// numeric that declares its precision cannot hold.
 func appendNumericText(dst, value []byte) []byte {
 	word := func(i int) int { return int(binary.BigEndian.Uint16(value[2*i:])) }
 	count := word(0)
@@ -94,6 +109,7 @@ func appendNumericText(dst, value []byte) []byte {
 	if sign > negative {
 		return append(dst, "NaN"...)
 	}
+
 	// digit returns the decimal digit that counts 10^power.
 	digit := func(power int) byte {
 		group := weight - power>>2
@@ -102,13 +118,17 @@ func appendNumericText(dst, value []byte) []byte {
 		}
 		return '0' + byte(word(4+group)/[...]int{1, 10, 100, 1000}[power&3]%10)
 	}
+
 	if sign == negative {
 		dst = append(dst, '-')
 	}
+
+	// Skip leading zeros, but keep one digit before the point.
 	power := max(4*weight+3, 0)
 	for power > 0 && digit(power) == '0' {
 		power--
 	}
+
 	for ; power >= -scale; power-- {
 		if power == -1 {
 			dst = append(dst, '.')

@@ -11,7 +11,9 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
-// bookkeepingDDL creates the tables that all loads into the schema share. Messages quote it.
+// bookkeepingDDL returns the statements that create the two tables which all loads into the schema
+// share. clinkctl_metadata holds notes, such as commit records and manifests. clinkctl_commits
+// holds receipts, which prove that a load has committed. Messages quote these statements.
 func (r relation) bookkeepingDDL() string {
 	return `CREATE TABLE IF NOT EXISTS ` + r.schema + `.clinkctl_metadata (target text, name text COLLATE "C", data bytea NOT NULL, ` +
 		`updated_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (target, name)); ` +
@@ -19,11 +21,13 @@ func (r relation) bookkeepingDDL() string {
 		`row_count bigint, seq bigint GENERATED ALWAYS AS IDENTITY, loaded_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (target, run, artifact));`
 }
 
-// setupSQL is what an administrator runs for a role that may not create the bookkeeping tables.
+// setupSQL returns the statements that an administrator runs for a role that may not create the
+// bookkeeping tables.
 func (r relation) setupSQL(role string) string {
 	return r.bookkeepingDDL() + " " + r.grantSQL(role)
 }
 
+// grantSQL returns the statement that lets a quoted role use the bookkeeping tables.
 func (r relation) grantSQL(role string) string {
 	return fmt.Sprintf("GRANT SELECT, INSERT, UPDATE ON %[1]s.clinkctl_metadata, %[1]s.clinkctl_commits TO %s;", r.schema, role)
 }
@@ -34,17 +38,21 @@ func (r relation) explainDenied(err error, role string) error {
 		err, r.grantSQL(role))
 }
 
+// errNoSchema tells backend.open to create the schema and try again.
 var errNoSchema = errors.New("the schema does not exist")
 
-// createsSchema reports whether create_table also applies to the schema.
+// createsSchema reports whether create_table also creates a missing schema, as it does in a job of
+// many tables.
 func (s settings) createsSchema() bool { return s.CreateTable && (s.root || s.member) }
 
+// mayCreateSchema reports whether the role may create schemas in the database.
 func mayCreateSchema(ctx context.Context, conn *pgconn.PgConn) bool {
 	rows, _ := dbconn.Query(ctx, conn, "SELECT WHERE has_database_privilege(current_database(), 'CREATE')") // an error counts as no
 	return !rows.Empty()
 }
 
-// createSchema has a transaction of its own, because it fails if another session is faster.
+// createSchema creates the table's schema, or accepts that another session has just done so. It has
+// a transaction of its own, because losing that race fails the transaction.
 func (s *sink) createSchema(ctx context.Context) error {
 	var role string
 	err := s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
@@ -55,6 +63,7 @@ func (s *sink) createSchema(ctx context.Context) error {
 		role = rows.Value()
 		return s.commitAtOnce(ctx, conn, "CREATE SCHEMA "+s.schema)
 	})
+
 	switch state := sqlState(err); {
 	case err == nil || state == duplicateSchema || state == uniqueViolation:
 		return nil
@@ -68,6 +77,9 @@ func (s *sink) createSchema(ctx context.Context) error {
 // "clinkctl" in ASCII.
 const lockBookkeeping = `SELECT pg_advisory_xact_lock(x'636c696e6b63746c'::bigint);`
 
+// createBookkeeping creates the bookkeeping tables, commits conn's transaction and begins another.
+// It records a warning if the new tables could stop logical replication. role is only used in
+// advice.
 func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role string) error {
 	risk, err := s.publicationRisk(ctx, conn)
 	if err != nil {
@@ -76,6 +88,7 @@ func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role 
 	if risk != "" {
 		s.announcements = []string{risk + "; " + s.subscriberAdvice(conn)}
 	}
+
 	err = s.commitAtOnce(ctx, conn, lockBookkeeping+s.bookkeepingDDL())
 	if sqlState(err) == insufficientPrivilege {
 		return fmt.Errorf("create %s and %s: %w; grant the CREATE privilege on the schema, or have an administrator run: %s",
@@ -87,18 +100,21 @@ func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role 
 	return nil
 }
 
-// Announcements implements stage.Announcer.
+// Announcements implements stage.Announcer. It returns the warning of createBookkeeping, if any.
 func (s *sink) Announcements() []string { return s.announcements }
 
 // Announcements implements stage.Announcer.
 func (s upsertFeatures) Announcements() []string { return s.table.announcements }
 
-// publicationRisk describes the publications that include any new table in the schema, or returns "".
+// publicationRisk returns a warning that names the publications which include every new table of
+// the schema, and thus the bookkeeping tables. It returns "" if there are none.
 func (r relation) publicationRisk(ctx context.Context, conn *pgconn.PgConn) (string, error) {
+	// The query returns no row if the database has no publication.
 	facts, err := dbconn.Query(ctx, conn, "SELECT to_regclass('pg_catalog.pg_publication_namespace') IS NOT NULL FROM pg_publication LIMIT 1")
 	if facts.Empty() {
 		return "", err
 	}
+
 	sql := "SELECT quote_ident(pubname) FROM pg_publication p WHERE puballtables"
 	args := []any{}
 	hasSchemaPublications := facts.Value() == "t" // since version 15
@@ -106,6 +122,7 @@ func (r relation) publicationRisk(ctx context.Context, conn *pgconn.PgConn) (str
 		sql += " OR p.oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = to_regnamespace($1))"
 		args = append(args, r.schema)
 	}
+
 	names, err := dbconn.Query(ctx, conn, sql+" ORDER BY 1", args...)
 	if names.Empty() {
 		return "", err
@@ -114,11 +131,12 @@ func (r relation) publicationRisk(ctx context.Context, conn *pgconn.PgConn) (str
 		strings.Join(names.Values(), ", "), r.schema), nil
 }
 
-// subscriberAdvice avoids double quotes if it can, because a log line escapes them.
+// subscriberAdvice says how to create the bookkeeping tables at a replication subscriber. It avoids
+// double quotes if it can, because a log line escapes them.
 func (r relation) subscriberAdvice(conn *pgconn.PgConn) string {
 	ddl := r.bookkeepingDDL()
 	if conn.ParameterStatus("server_encoding") == "UTF8" {
-		ddl = strings.ReplaceAll(ddl, `COLLATE "C"`, "COLLATE ucs_basic") // the same order
+		ddl = strings.ReplaceAll(ddl, `COLLATE "C"`, "COLLATE ucs_basic") // both sort alike in UTF-8
 	}
 	return "on each subscriber, run: CREATE SCHEMA IF NOT EXISTS " + r.schema + "; " + ddl
 }

@@ -17,18 +17,20 @@ import (
 )
 
 const (
-	requestTimeout = time.Minute // for what takes the same time however large the data is
+	requestTimeout = time.Minute // for requests whose duration does not depend on the amount of data
 	closeTimeout   = 5 * time.Second
 )
 
-// client is one table's use of a pool.
+// client runs the requests of one table on its database's shared connection pool.
 type client struct {
 	settings
 	pool   *pool
-	gate   stage.Gate
+	gate   stage.Gate // lets close wait for running requests and reject later ones
 	closed sync.Once
 }
 
+// newClient decodes a place's settings and joins its database's pool, without connecting yet. The
+// caller must close the client.
 func (b *backend) newClient(at stage.Place) (*client, error) {
 	s, err := settingsOf(at)
 	if err != nil {
@@ -38,11 +40,15 @@ func (b *backend) newClient(at stage.Place) (*client, error) {
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}
+
+	// The members of a table set reuse the pool's configuration instead of reading it again.
 	connection, _ := upsert.CutTable(to)
 	p, err := b.pools.join(connection, !s.member)
 	return &client{settings: s, pool: p}, stage.Refuse(err)
 }
 
+// acquire takes a connection from the pool, which the caller must release. An idle connection is
+// pinged first, except that the members of a table set trust a recently used one.
 func (c *client) acquire(ctx context.Context) (*pgconn.PgConn, error) {
 	if c.member {
 		return c.pool.get(ctx, idleGrace)
@@ -50,7 +56,8 @@ func (c *client) acquire(ctx context.Context) (*pgconn.PgConn, error) {
 	return c.pool.get(ctx, 0)
 }
 
-// hold is acquire for a load, which Close does not wait for.
+// acquireForLoad acquires a connection for a load's long transaction. It fails if the client is
+// closed, but close does not wait for the connection to be released.
 func (c *client) acquireForLoad(ctx context.Context) (*pgconn.PgConn, error) {
 	leave, err := c.gate.Enter(ctx)
 	if err != nil {
@@ -67,13 +74,15 @@ func (c *client) release(conn *pgconn.PgConn) {
 	c.pool.put(ctx, conn)
 }
 
+// close waits for running requests and leaves the pool. It may be called again.
 func (c *client) close() error {
 	err := c.gate.Close()
 	c.closed.Do(func() { c.pool.leave(c.member) })
 	return err
 }
 
-// withConnection runs f on a pooled connection, once it is its turn.
+// withConnection runs f on a pooled connection, and classifies its error. It waits while the pool
+// is running its maximum number of requests.
 func (c *client) withConnection(ctx context.Context, f func(context.Context, *pgconn.PgConn) error) error {
 	leave, err := c.gate.Enter(ctx)
 	if err != nil {
@@ -92,17 +101,22 @@ func (c *client) withConnection(ctx context.Context, f func(context.Context, *pg
 	return c.noteLockTimeout(ctx, dbconn.Classify(f(ctx, conn)))
 }
 
-// request runs short statements outside a transaction. No lock timeout applies there, so it has a deadline.
+// request runs f, which sends short statements outside a transaction. No lock timeout applies
+// there, so f gets a deadline.
 func (c *client) request(ctx context.Context, f func(context.Context, *pgconn.PgConn) error) error {
 	return c.withConnection(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		ctx, cancel := context.WithTimeout(ctx, requestTimeout+c.lockTimeout)
 		defer cancel()
+
+		// Tell the source if f waits for a lock, so that the source can release its own locks.
 		defer yield.During(ctx, c.pool.isWaitingForTable)()
 		return f(ctx, conn)
 	})
 }
 
-// noteLockTimeout returns err. If that is a lock timeout which begin has shortened, the run releases its source.
+// noteLockTimeout reports a lock timeout to package yield, and returns err unchanged. If the
+// timeout was shortened because the run holds locks at its source, the run then releases those
+// locks.
 func (c *client) noteLockTimeout(ctx context.Context, err error) error {
 	if sqlState(err) == lockNotAvailable {
 		yield.TimedOut(ctx, c.lockTimeout,
@@ -131,10 +145,11 @@ func (c *client) commitAtOnce(ctx context.Context, conn *pgconn.PgConn, statemen
 	return c.begin(ctx, conn)
 }
 
-// milliseconds converts a timeout for a server setting.
+// milliseconds converts a timeout for a server setting. The result is at least 1, because 0
+// disables the timeout.
 func milliseconds(d time.Duration) int64 { return min(max(1, d.Milliseconds()), math.MaxInt32) }
 
-// transact runs f in a short transaction.
+// transact runs f in a short transaction, and commits unless f fails.
 func (c *client) transact(ctx context.Context, f func(context.Context, *pgconn.PgConn) error) error {
 	return c.withConnection(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		if err := c.begin(ctx, conn); err != nil {
@@ -147,11 +162,12 @@ func (c *client) transact(ctx context.Context, f func(context.Context, *pgconn.P
 	})
 }
 
-// finish runs a command that ends a transaction. It checks the command tag, because COMMIT and
-// PREPARE TRANSACTION roll a failed transaction back without reporting an error.
+// finish runs a command that ends a transaction. gid is the ID of a prepared transaction, or "" if
+// the command takes none. It checks the command tag, because COMMIT and PREPARE TRANSACTION roll a
+// failed transaction back without reporting an error.
 //
-// It has a deadline, since the server would wait forever for a synchronous standby. Check deferred
-// constraints beforehand.
+// It has a deadline, since the server would wait forever for a synchronous standby. Callers must
+// therefore check deferred constraints, which can take long, beforehand.
 func finish(ctx context.Context, conn *pgconn.PgConn, command, gid string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
@@ -160,6 +176,7 @@ func finish(ctx context.Context, conn *pgconn.PgConn, command, gid string) error
 	if gid != "" {
 		sql += " E'" + strings.NewReplacer(`\`, `\\`, "'", "''").Replace(gid) + "'"
 	}
+
 	results, err := conn.Exec(ctx, sql).ReadAll()
 	if err == nil && results[0].CommandTag.String() != command {
 		return fmt.Errorf("the server answered %s with %s", command, results[0].CommandTag)

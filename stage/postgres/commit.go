@@ -22,16 +22,19 @@ import (
 )
 
 const (
-	pollInterval = 50 * time.Millisecond
-	replayBytes  = 256 << 10
+	pollInterval = 50 * time.Millisecond // the pause between checks while waiting for another session
+	replayBytes  = 256 << 10             // how much of a spool file is sent at a time
 )
 
-// Inspect reads the receipt last. In the other order, a concurrent commit would look like a loss.
+// Inspect reports the state of an artifact, which is one load of the table. It is staged while its
+// prepared transaction or its spool file (a local copy of the rows) exists. It is published once
+// its receipt, a row that the load inserts into clinkctl_commits, is visible.
 func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, error) {
 	a, p, err := s.decode(h)
 	if err != nil {
 		return stage.Evidence{}, err
 	}
+
 	prepared, err := s.prepared(ctx, s.transactionPrefix(a, p))
 	if err != nil {
 		return stage.Evidence{}, err
@@ -49,6 +52,8 @@ func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 			return stage.Evidence{}, err
 		}
 	}
+
+	// Read the receipt last. In the other order, a concurrent commit would look like a loss.
 	switch receipt, err := s.receipt(ctx, a); {
 	case err != nil:
 		return stage.Evidence{}, err
@@ -60,7 +65,7 @@ func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 	return e, nil
 }
 
-// receipt returns the committed receipt with an artifact's name, or "".
+// receipt returns the receipt that is committed under an artifact's name, or "" if there is none.
 func (s *sink) receipt(ctx context.Context, a runstate.Artifact) (string, error) {
 	found, err := s.list(ctx, "SELECT receipt FROM "+s.commits+" WHERE target = $1 AND run = $2 AND artifact = $3",
 		s.bareName, a.Run, a.Name())
@@ -72,6 +77,8 @@ func (s *sink) prepared(ctx context.Context, prefix string) ([]string, error) {
 	return s.list(ctx, "SELECT gid FROM pg_prepared_xacts WHERE database = current_database() AND starts_with(gid, $1)", prefix)
 }
 
+// Publish commits an artifact's open or prepared transaction. If the transaction was lost, it loads
+// the spool file again, or returns stage.ErrRestage if the artifact was not spooled.
 func (s *sink) Publish(ctx context.Context, h runstate.Handle) error {
 	a, p, err := s.decode(h)
 	if err != nil {
@@ -81,17 +88,22 @@ func (s *sink) Publish(ctx context.Context, h runstate.Handle) error {
 	if err != nil {
 		return err
 	}
-	var failed error // matters only if there is no receipt
+
+	// A commit that reports an error may still have taken effect, so its error matters only if
+	// there is no receipt afterwards.
+	var failed error
 	if l := s.takeOpen(s.transactionID(a, p)); l != nil {
 		failed = l.finish(ctx, "COMMIT", "")
 	} else if len(prepared) > 0 { // the receipt's primary key allows only one
 		failed = s.finishPrepared(ctx, "COMMIT PREPARED", prepared[0])
 	}
+
 	receipt, err := s.receipt(ctx, a)
 	if err == nil && receipt == "" && p.Spooled {
 		failed = s.replay(ctx, h, a, p)
 		receipt, err = s.receipt(ctx, a)
 	}
+
 	switch {
 	case err != nil:
 		return errors.Join(failed, err)
@@ -112,6 +124,7 @@ func (s *sink) replay(ctx context.Context, h runstate.Handle, a runstate.Artifac
 		return err
 	}
 	defer file.Close()
+
 	l, err := s.beginLoad(ctx, a, p)
 	if err == nil {
 		if err = l.commitFile(ctx, file); err != nil {
@@ -121,7 +134,8 @@ func (s *sink) replay(ctx context.Context, h runstate.Handle, a runstate.Artifac
 	return afterDecision(err)
 }
 
-// afterDecision marks an error of a replay that only an operator can remove.
+// afterDecision turns a replay's bad row or refusal into stage.ErrRejected. The run has decided to
+// commit and can no longer abort, so an operator must fix the table. Other errors are unchanged.
 func afterDecision(err error) error {
 	if _, bad := errors.AsType[*format.DataError](err); bad || errors.Is(err, stage.ErrRefused) {
 		return advice.Errorf("%w: %v; fix the table and resume", stage.ErrRejected, err)
@@ -129,6 +143,7 @@ func afterDecision(err error) error {
 	return err
 }
 
+// commitFile sends the rows of a spool file, completes the receipt and commits.
 func (l *load) commitFile(ctx context.Context, file *spool.Reader) error {
 	if err := l.sendFile(ctx, file); err != nil {
 		return err
@@ -139,7 +154,9 @@ func (l *load) commitFile(ctx context.Context, file *spool.Reader) error {
 	return l.finish(ctx, "COMMIT", "")
 }
 
-// sendFile sends a spool file in one COPY. Its tuples become text if the columns no longer have their types.
+// sendFile sends a spool file in one COPY, which the caller must end. The COPY is binary if all
+// spooled values are binary and the columns still have their types. Otherwise the rows are
+// converted to text.
 func (l *load) sendFile(ctx context.Context, file *spool.Reader) error {
 	if l.payload.Types != nil && !l.payload.HasText {
 		columns, err := l.match(ctx, l.conn, upsert.Columns{Values: l.payload.Columns}.All())
@@ -148,7 +165,10 @@ func (l *load) sendFile(ctx context.Context, file *spool.Reader) error {
 		}
 		l.binary = l.payload.Types.suit(columns)
 	}
-	defer func() { l.input = nil }() // a set has a load for each table
+
+	// Free the buffer, because a table set keeps a load for each of its tables.
+	defer func() { l.input = nil }()
+
 	var records spool.Buffer
 	for end := false; !end; {
 		record, err := file.Next()
@@ -158,6 +178,7 @@ func (l *load) sendFile(ctx context.Context, file *spool.Reader) error {
 		} else if !end {
 			return err
 		}
+
 		if end || len(records.Data) >= replayBytes {
 			if err := l.send(ctx, &records); err != nil {
 				return err
@@ -168,11 +189,14 @@ func (l *load) sendFile(ctx context.Context, file *spool.Reader) error {
 	return nil
 }
 
+// Abort rolls back an artifact's transaction and removes its spool file. It returns
+// stage.ErrPublished if the artifact has already been committed.
 func (s *sink) Abort(ctx context.Context, h runstate.Handle) error {
 	a, p, err := s.decode(h)
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return err
 	}
+
 	gid := s.transactionID(a, p)
 	if l := s.takeOpen(gid); l != nil {
 		l.close()
@@ -181,6 +205,7 @@ func (s *sink) Abort(ctx context.Context, h runstate.Handle) error {
 			return err
 		}
 	}
+
 	switch receipt, err := s.receipt(ctx, a); {
 	case err != nil:
 		return err
@@ -195,10 +220,12 @@ func (s *sink) Abort(ctx context.Context, h runstate.Handle) error {
 // finishPrepared commits or rolls back a prepared transaction, unless it has already ended.
 func (s *sink) finishPrepared(ctx context.Context, command, gid string) error {
 	return s.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+		// Retry while another session is finishing the same transaction.
 		err := finish(ctx, conn, command, gid)
 		for sqlState(err) == wrongState && retry.Sleep(ctx, pollInterval) == nil {
 			err = finish(ctx, conn, command, gid)
 		}
+
 		if err == nil || sqlState(err) == undefinedObject {
 			return nil
 		}
@@ -209,14 +236,15 @@ func (s *sink) finishPrepared(ctx context.Context, command, gid string) error {
 	})
 }
 
-// keepOpen holds an ordinary transaction until the decision.
+// keepOpen keeps a load's ordinary transaction open until the run decides to commit or abort.
 func (s *sink) keepOpen(gid string, l *load) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.staged[gid] = l
 }
 
-// takeOpen hands an open transaction to the caller, or returns nil.
+// takeOpen removes and returns the load that keepOpen has stored under gid, or nil. The caller must
+// end its transaction.
 func (s *sink) takeOpen(gid string) *load {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -225,10 +253,12 @@ func (s *sink) takeOpen(gid string) *load {
 	return l
 }
 
+// rollBackOpen rolls back the transactions stored by keepOpen whose IDs are selected.
 func (s *sink) rollBackOpen(selected func(gid string) bool) {
 	s.mu.Lock()
 	gids := slices.Collect(maps.Keys(s.staged))
 	s.mu.Unlock()
+
 	for _, gid := range gids {
 		if !selected(gid) {
 			continue

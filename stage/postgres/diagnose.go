@@ -9,22 +9,27 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// diagnoseMode adds the checks of an upsert's columns and key to diagnose.
+// diagnoseMode implements stage.Backend.Diagnose, for the doctor command. It runs diagnose, and for
+// an upserted table checks the columns and the key as an upsert would.
 func (b *backend) diagnoseMode(ctx context.Context, at stage.Place, schema *columnar.Schema) stage.Diagnosis {
 	c, err := b.newClient(at)
 	if err == nil {
 		defer c.close()
 	}
+
 	isUpsertTable := err == nil && !c.root && c.Mode == "upsert"
 	if !isUpsertTable || schema == nil || len(schema.Columns) == 0 {
 		return b.diagnose(ctx, at, schema)
 	}
+
+	// Without a schema, diagnose skips its own check of the columns.
 	d := b.diagnose(ctx, at, nil)
 	s := &sink{client: c, env: b.env}
 	unreachable := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 		s.relation, err = c.resolve(ctx, conn)
 		return err
 	})
+
 	source, err := c.Source(schema)
 	if err == nil && unreachable == nil && s.exists { // diagnose has reported the other cases
 		_, err = store{s}.Layout(ctx, source, false)

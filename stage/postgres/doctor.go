@@ -17,13 +17,14 @@ import (
 // staleTransaction is the age from which any prepared transaction deserves a warning.
 const staleTransaction = time.Hour
 
-// Manifests implements stage.ManifestLister.
+// Manifests implements stage.ManifestLister. It lists the manifests among the table's notes.
 func (s *sink) Manifests(ctx context.Context) ([]string, error) {
 	names, err := s.list(ctx, "SELECT name FROM "+s.metadata+" WHERE target = $1 ORDER BY 1", s.bareName)
 	return stage.Manifests(names, nil), err
 }
 
-// diagnose implements stage.Backend.Diagnose. It only reads the catalogs, so it takes no locks.
+// diagnose runs the doctor command's checks of the connection, the server, the privileges and,
+// unless schema is nil, the columns. It only reads the catalogs, so it takes no locks.
 func (b *backend) diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d stage.Diagnosis) {
 	c, err := b.newClient(at)
 	if err == nil {
@@ -33,7 +34,10 @@ func (b *backend) diagnose(ctx context.Context, at stage.Place, schema *columnar
 	if !d.Try("connection", err, "check the URL, the password and pg_hba.conf") {
 		return d
 	}
-	s := &sink{client: c, env: b.env, prepares: true} // diagnoseServer reports the fallback
+
+	// Setting prepares suppresses the sink's warning about disabled prepared transactions, which
+	// diagnoseServer already reports.
+	s := &sink{client: c, env: b.env, prepares: true}
 	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		return errors.Join(s.diagnoseServer(ctx, conn, &d), diagnoseTransactions(ctx, conn, &d), s.diagnoseTables(ctx, conn, &d))
 	})
@@ -53,6 +57,8 @@ func (b *backend) diagnose(ctx context.Context, at stage.Place, schema *columnar
 	return d
 }
 
+// diagnoseServer checks that the server is writable and durable, and that it has room for a
+// prepared transaction if the load would use one.
 func (s *sink) diagnoseServer(ctx context.Context, conn *pgconn.PgConn, d *stage.Diagnosis) error {
 	type serverFacts struct {
 		ReadOnly, Fsync       bool
@@ -64,12 +70,14 @@ func (s *sink) diagnoseServer(ctx context.Context, conn *pgconn.PgConn, d *stage
 	if err != nil {
 		return err
 	}
+
 	if server.ReadOnly {
 		d.Fail("server", "transactions are read-only", "connect to the primary, and turn default_transaction_read_only off")
 	}
 	if !server.Fsync {
 		d.Warn("durability", "fsync is off, so a power loss can undo a commit", "turn fsync on")
 	}
+
 	const name, raise = "max_prepared_transactions", "raise it and restart the server"
 	switch slots, used := server.MaxPrepared, server.Prepared; {
 	case s.twoPhase == "off" || s.Mode == "upsert":
@@ -87,6 +95,8 @@ func (s *sink) diagnoseServer(ctx context.Context, conn *pgconn.PgConn, d *stage
 	return nil
 }
 
+// diagnoseTransactions lists the database's prepared transactions. It warns about old ones, and
+// about those of clinkctl that this role may not finish.
 func diagnoseTransactions(ctx context.Context, conn *pgconn.PgConn, d *stage.Diagnosis) error {
 	type preparedTransaction struct {
 		GID, Owner string
@@ -96,11 +106,13 @@ func diagnoseTransactions(ctx context.Context, conn *pgconn.PgConn, d *stage.Dia
 	rows, err := dbconn.Collect[preparedTransaction](dbconn.Query(ctx, conn, `SELECT gid, owner, extract(epoch FROM now() - prepared)::bigint AS seconds,
 			owner = current_user OR current_setting('is_superuser')::bool AS may_finish
 		FROM pg_prepared_xacts WHERE database = current_database() ORDER BY prepared`))
+
 	for _, row := range rows {
 		const name = "prepared transaction"
 		age := time.Duration(row.Seconds) * time.Second
 		ours := transactionPattern.MatchString(row.GID)
 		detail := fmt.Sprintf("%q of user %s, age %s", row.GID, row.Owner, age)
+
 		switch {
 		case ours && (!row.MayFinish || age > staleTransaction):
 			d.Warn(name, detail, "if its run has stopped, rerun that job as "+row.Owner)
@@ -113,22 +125,31 @@ func diagnoseTransactions(ctx context.Context, conn *pgconn.PgConn, d *stage.Dia
 	return err
 }
 
+// diagnoseTables resolves the table's name into s.relation. It checks that the table, the
+// bookkeeping tables and the schema exist or can be created, and that the role has the privileges
+// for its mode. Findings go to d; an error means that a check could not be made.
 func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage.Diagnosis) (err error) {
 	if s.relation, err = s.resolve(ctx, conn); err != nil {
 		return err
 	}
+
+	// If CREATE on the schema is needed only for the bookkeeping tables, an administrator can
+	// create them instead of granting it.
 	isRootOfExistingTables := s.root && !s.CreateTable
 	createsOnlyBookkeeping := s.exists || isRootOfExistingTables
+
 	type privilege struct {
 		Found, Granted bool
 		Role           string
 	}
-	// require reports whether the object exists, and checks the privileges on it.
+
+	// require reports whether an object exists, and adds a check to d for each privilege. lookup is
+	// the SQL function that finds the object. Failed queries are collected in err.
 	require := func(kind, lookup, object string, privileges ...string) bool {
 		for _, p := range privileges {
 			has := kind
 			if object == s.name && p == "INSERT" {
-				has = "any_column" // diagnoseColumnGrants checks which
+				has = "any_column" // diagnoseColumnGrants checks the individual columns
 			}
 			access, failed := dbconn.CollectOne[privilege](dbconn.Query(ctx, conn, "SELECT "+lookup+"($1) IS NOT NULL AS found, "+
 				"has_"+has+"_privilege("+lookup+"($1), $2) AS granted, quote_ident(current_user) AS role", object, p))
@@ -136,6 +157,7 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 			if failed != nil || !access.Found {
 				return false
 			}
+
 			if access.Granted {
 				d.Pass(p+" on "+object, "")
 			} else if kind == "SCHEMA" && createsOnlyBookkeeping {
@@ -149,6 +171,7 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 	table := func(name string, privileges ...string) bool {
 		return require("TABLE", "to_regclass", name, privileges...)
 	}
+
 	byMode := map[string][]string{"replace": {"DELETE"}, "upsert": {"SELECT", "UPDATE", "DELETE"}}
 	if s.ReplaceWhere != "" {
 		byMode["replace"] = append(byMode["replace"], "SELECT")
@@ -160,12 +183,14 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 				advice.Offer(ctx, advice.Textf("create it, or use %s", advice.Flags("--create-table"))))
 		}
 	}
+
 	hasMetadata := table(s.schema+".clinkctl_metadata", "SELECT", "INSERT", "UPDATE")
 	hasCommits := table(s.schema+".clinkctl_commits", "SELECT", "INSERT", "UPDATE")
 	if hasCommits != hasMetadata {
 		d.Fail("receipts", "only one of clinkctl_metadata and clinkctl_commits exists",
 			"restore the other, or drop both to forget all committed keys")
 	}
+
 	createsTable := !s.root && !s.exists && s.CreateTable
 	if !hasMetadata || createsTable {
 		hasSchema := require("SCHEMA", "to_regnamespace", s.schema, "CREATE")
@@ -178,6 +203,7 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 			d.Fail("schema", s.schema+" does not exist", schemaSQL(s.schema, role.Value()))
 		}
 	}
+
 	risk, failed := s.publicationRisk(ctx, conn)
 	if risk != "" && hasMetadata {
 		d.Pass("logical replication", risk+"; "+s.subscriberAdvice(conn))
@@ -187,7 +213,8 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 	return errors.Join(err, failed)
 }
 
-// diagnoseColumnGrants checks a role that may insert only into some columns.
+// diagnoseColumnGrants reports the loaded columns that lack the INSERT privilege, for a role that
+// may insert only into some columns.
 func (s *sink) diagnoseColumnGrants(ctx context.Context, conn *pgconn.PgConn, schema *columnar.Schema, d *stage.Diagnosis) error {
 	matched, err := s.match(ctx, conn, schema.Columns)
 	for _, c := range matched {
@@ -196,6 +223,7 @@ func (s *sink) diagnoseColumnGrants(ctx context.Context, conn *pgconn.PgConn, sc
 		if err != nil {
 			return err
 		}
+
 		if !role.Empty() && !c.generated {
 			name := dbconn.QuotePostgres(c.name)
 			d.Fail("INSERT on column "+name, "permission denied",

@@ -35,6 +35,7 @@ const (
 	queryCanceled         = "57014"
 )
 
+// sqlState returns the SQLSTATE code of a server's error, or "" for nil and any other error.
 func sqlState(err error) string {
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
@@ -45,15 +46,19 @@ func sqlState(err error) string {
 // blame attributes an error, which may be nil, to the table.
 func (s *sink) blame(err error) error { return tablename.Blame(s.to, err) }
 
-// constraintTables returns the table of the constraint that an error names, and then the one that it refers
-// to, as far as it can find them. Partitions count as their table.
+// constraintTables returns the table of the constraint that an error names, followed by the
+// referenced table if the constraint is a foreign key. For a partition, it also returns the
+// partitioned table.
 func (s *sink) constraintTables(ctx context.Context, err error) []string {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok || e.TableName == "" {
 		return nil
 	}
+
 	var rows dbconn.Result
-	_ = s.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) { // the violation is the error to report
+
+	// A failed lookup only yields no names. The violation is the error to report.
+	_ = s.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 		rows, err = dbconn.Query(ctx, conn, `SELECT format('%I.%I', nspname, relname)
 			FROM pg_constraint k CROSS JOIN unnest(ARRAY[conrelid, confrelid]) WITH ORDINALITY t (id, place)
 				JOIN pg_class c ON c.oid IN (id, pg_partition_root(id)) JOIN pg_namespace n ON n.oid = relnamespace
@@ -64,7 +69,8 @@ func (s *sink) constraintTables(ctx context.Context, err error) []string {
 	return rows.Values()
 }
 
-// permanent is an error that aborts a run while it is staging.
+// permanent marks an error that a retry cannot fix. It matches stage.ErrUnpublishable, and so
+// aborts a run that is staging.
 type permanent struct{ error }
 
 func (p permanent) Unwrap() []error { return []error{p.error, stage.ErrUnpublishable} }
@@ -73,7 +79,9 @@ func (p permanent) Unwrap() []error { return []error{p.error, stage.ErrUnpublish
 // language.
 var copyLine = regexp.MustCompile(`^\D{1,24}(\d+)(?:, column ([^:\n]+))?`)
 
-// explain classifies the error of a load. before is the number of rows in earlier COPY statements.
+// explain classifies a server's error during a load as a lock conflict (stage.ErrBusy), a rejected
+// row or a permanent failure. Other errors are unchanged. before is the number of rows that the
+// load sent in earlier COPY statements.
 func (s *sink) explain(ctx context.Context, err error, before int64) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	switch {
@@ -91,8 +99,8 @@ func (s *sink) explain(ctx context.Context, err error, before int64) error {
 	return err
 }
 
-// isRowError recognizes a bad value, a violated constraint or policy, an oversized row and an exception
-// in a trigger.
+// isRowError reports whether a row has caused an error: by a bad value (class 22), a violated
+// constraint (23) or row-level security policy, its size (54), or an exception in a trigger (P0).
 func isRowError(e *pgconn.PgError) bool {
 	return hasClass(e, "22", "23", "54", "P0") || badHstore(e) || e.Routine == "ExecWithCheckOptions"
 }
@@ -100,7 +108,8 @@ func isRowError(e *pgconn.PgError) bool {
 // rejectedByServer precedes a message of the server, which may quote a row and so is never stored.
 const rejectedByServer = "rejected by PostgreSQL"
 
-// rowError leaves Row at 0 unless the server names a line of the COPY.
+// rowError describes a row that the server has rejected. If the server names a line of the COPY,
+// Row is that line plus before, the number of rows in earlier COPY statements. Otherwise Row is 0.
 func (s *sink) rowError(e *pgconn.PgError, before int64) *stage.RowError {
 	rejected := &stage.RowError{Err: &format.DataError{
 		Offset: format.Unplaced,
@@ -111,6 +120,7 @@ func (s *sink) rowError(e *pgconn.PgError, before int64) *stage.RowError {
 	if e.Detail != "" {
 		rejected.Err.Reason += " (" + printable(strings.TrimSuffix(e.Detail, ".")) + ")"
 	}
+
 	_, where, _ := strings.Cut(e.Where, "COPY "+s.bareName)
 	if m := copyLine.FindStringSubmatch(where); m != nil {
 		line, columnName := m[1], m[2]
@@ -125,7 +135,8 @@ func printable(message string) string {
 	return fmt.Sprintf("%.400s", strings.Join(strings.FieldsFunc(message, unicode.IsControl), " "))
 }
 
-// blockers names the transactions that hold write locks on the table, if it can.
+// blockers returns a suffix for an error message that names the transactions with write locks on
+// the table, or "" if none is known. The root of a table set has no table.
 func (s *sink) blockers(ctx context.Context) string {
 	if s.root {
 		return ""
@@ -133,7 +144,8 @@ func (s *sink) blockers(ctx context.Context) string {
 	return s.lockHolders(ctx, s.relation, "AccessShareLock")
 }
 
-// lockHolders names the transactions that hold a lock of any other mode on a table, if it can.
+// lockHolders returns a suffix for an error message that names up to five transactions with a lock
+// on a table, or "" if none is known. It ignores locks of the mode except.
 func (c *client) lockHolders(ctx context.Context, r relation, except string) string {
 	var rows dbconn.Result
 	err := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
@@ -146,5 +158,6 @@ func (c *client) lockHolders(ctx context.Context, r relation, except string) str
 	if err != nil || rows.Empty() {
 		return ""
 	}
+
 	return "; " + r.name + " is in use by " + strings.Join(rows.Values(), ", ")
 }

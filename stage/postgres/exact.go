@@ -13,8 +13,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// sourceExactness is exactness for a column that may come from PostgreSQL. A type holds its own values,
-// except that the decimal places of money depend on the locale.
+// sourceExactness returns the check against rounding for a source column, or nil if none is needed;
+// see exactness. A column that has the same PostgreSQL type at the source needs no check, except
+// for money, whose decimal places depend on the locale.
 func sourceExactness(to column, from columnar.Column) func(text []byte) bool {
 	if features.IsDecimalText(from) {
 		from.Type = columnar.Type{Kind: columnar.Decimal}
@@ -24,7 +25,7 @@ func sourceExactness(to column, from columnar.Column) func(text []byte) bool {
 	switch {
 	case nativeType(from.Native) != to.declared:
 		return exact
-	case to.money.local: // any other notation is the source's own locale
+	case to.money.local: // an amount that is not in dollars is in the source's own locale
 		return func(text []byte) bool { return !dollars.Match(text) || exact(text) }
 	case to.base == "money":
 		return exact
@@ -42,8 +43,10 @@ func exactness(to column, from columnar.Type) func(text []byte) bool {
 	if exact == nil || !to.array {
 		return exact
 	}
+
+	// Check each element of the array's text.
 	return func(text []byte) bool {
-		if bytes.HasPrefix(text, []byte("[")) { // the bounds, as in [0:1]={1,2}
+		if bytes.HasPrefix(text, []byte("[")) { // skip the bounds, as in [0:1]={1,2}
 			text = text[bytes.IndexByte(text, '=')+1:]
 		}
 		for element := range bytes.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(`{},"`, r) }) {
@@ -57,11 +60,17 @@ func exactness(to column, from columnar.Type) func(text []byte) bool {
 
 var (
 	timeOfDay = regexp.MustCompile(`\d+:[\d:.]+`)
-	utcOffset = regexp.MustCompile(`:[\d.]+ ?[+-][0:]*[1-9]`)
+	utcOffset = regexp.MustCompile(`:[\d.]+ ?[+-][0:]*[1-9]`) // matches only an offset other than zero
 )
 
+// scalarExactness returns a function that reports whether the column's base type keeps all of a
+// single value: its decimal places, its time of day and its offset. It returns nil if no check
+// applies.
 func scalarExactness(to column, from columnar.Kind) func([]byte) bool {
-	digits := min(to.modifier&0xffff, 6) // of a fraction of a second
+	// This is the number of fractional digits of a second that a time type keeps. Without a
+	// declared precision, the modifier is -1, which gives 6.
+	digits := min(to.modifier&0xffff, 6)
+
 	switch to.base {
 	case "numeric":
 		if to.modifier >= 0 {
@@ -70,7 +79,7 @@ func scalarExactness(to column, from columnar.Kind) func([]byte) bool {
 		}
 	case "money":
 		return func(text []byte) bool { return fitsFraction(text, to.modifier) }
-	case "date":
+	case "date": // a time of day must be midnight
 		return func(text []byte) bool {
 			return bytes.IndexByte(text, ':') < 0 || !bytes.ContainsAny(timeOfDay.Find(text), "123456789")
 		}
@@ -80,6 +89,7 @@ func scalarExactness(to column, from columnar.Kind) func([]byte) bool {
 			if colon < 0 {
 				return true
 			}
+
 			clock := text[colon+1:]
 			signed := bytes.IndexByte(clock, '+') >= 0 || bytes.IndexByte(clock, '-') >= 0
 			return fitsFraction(clock, digits) && (!signed || !utcOffset.Match(text))
@@ -103,7 +113,8 @@ func scalarExactness(to column, from columnar.Kind) func([]byte) bool {
 
 func isDigit(c byte) bool { return c-'0' <= 9 }
 
-// fitsFraction reports whether only zeros follow that many digits after the first point.
+// fitsFraction reports whether the fraction after the first point in text has at most the given
+// number of digits, not counting trailing zeros.
 func fitsFraction(text []byte, digits int) bool {
 	point := bytes.IndexByte(text, '.')
 	for i := point + 1; point >= 0 && i < len(text) && isDigit(text[i]); i++ {
@@ -114,11 +125,12 @@ func fitsFraction(text []byte, digits int) bool {
 	return true
 }
 
-// fitsScale reports whether a number is a multiple of 10^-scale.
+// fitsScale reports whether a number is a multiple of 10^-scale. For example, 1.50 and 15e-1 fit
+// the scale 1, but 1.55 does not.
 func fitsScale(text []byte, scale int) bool {
-	digits := 0
-	whole := math.MaxInt
-	significant := 0
+	digits := 0          // the number of digits so far
+	whole := math.MaxInt // the number of digits before the point, once that is found
+	significant := 0     // the position of the last digit other than 0
 	exponent := 0
 	for i, c := range text {
 		if isDigit(c) {
@@ -133,5 +145,6 @@ func fitsScale(text []byte, scale int) bool {
 			break
 		}
 	}
+
 	return significant == 0 || significant-min(whole, digits)-exponent <= scale
 }

@@ -10,28 +10,32 @@ import (
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
-// field maps a source column to a table column.
+// field maps a source column to a table column, and converts its values.
 type field struct {
-	column
-	index      int            // in the source
-	zone       *time.Location // see withOptions; usually nil
-	from       columnar.Type
-	native     string        // the source's type in PostgreSQL, or ""
-	binaryType string        // set if the source's strings are the binary form of this base type
-	kind       columnar.Kind // of the column's base type; 0 if only the server can parse it
-	verbatim   bool          // the source's bytes are the value's text
-	direct     bool          // appendDirect applies
-	exact      func(text []byte) bool
-	localize   func(text []byte) []byte // may be nil
+	column                    // the table's column
+	index      int            // the position of the source's column
+	zone       *time.Location // the zone in which instants are written; usually nil
+	from       columnar.Type  // the type of the source's column
+	native     string         // the source's type in PostgreSQL, or ""
+	binaryType string         // if set, the source's strings are the binary form of this base type
+	kind       columnar.Kind  // the kind of the column's base type; 0 if only the server can parse it
+	verbatim   bool           // the source's bytes are the value's text
+	direct     bool           // values are encoded by appendDirect, without going through text
 
-	replacesNUL bool
+	exact    func(text []byte) bool   // reports whether a value is stored unrounded; may be nil
+	localize func(text []byte) []byte // rewrites money for the server's locale; may be nil
+
+	replacesNUL bool // a NUL byte in text becomes U+FFFD instead of an error
 }
 
+// newFields pairs each source column with the table column at the same index of matched. It leaves
+// out generated columns, which cannot be written.
 func newFields(source []columnar.Column, matched []column) (fields []field) {
 	for i, to := range matched {
 		if to.generated {
 			continue
 		}
+
 		from := source[i]
 		f := field{column: to, index: i, from: from.Type, native: nativeType(from.Native), kind: kinds[to.base],
 			exact: sourceExactness(to, from), localize: localizer(to, from)}
@@ -61,12 +65,14 @@ func (f *field) storesUnchanged() bool {
 	return keepsMicros
 }
 
-// appendDirect appends the binary form of a direct field's ith value.
+// appendDirect appends the binary form of the ith value of v, without going through text. It
+// requires f.direct.
 func (f *field) appendDirect(dst []byte, b *columnar.Batch, v *columnar.Vector, i int) ([]byte, *format.DataError) {
 	order := binary.BigEndian
 	if f.binaryType != "" {
 		return append(dst, b.Bytes(v.Str[i])...), nil
 	}
+
 	switch f.kind {
 	case columnar.String, columnar.JSON:
 		text, bad := f.withoutNUL(b.Bytes(v.Str[i]))
@@ -106,11 +112,15 @@ func (f *field) appendDirect(dst []byte, b *columnar.Batch, v *columnar.Vector, 
 			return order.AppendUint64(dst, uint64(micros-epochMicros)), nil
 		}
 	}
+
+	// Only a date or time that is out of range gets here. Formatting it yields the error to report.
 	_, outOfRange := v.Append(nil, f.from, i)
 	return dst, &format.DataError{Reason: outOfRange.Error()}
 }
 
-// checkedText returns the text to store for the cursor's next value, which is not NULL. The text may be in scratch.
+// checkedText returns the text to store for the cursor's next value, which is not NULL, and
+// advances the cursor. It rejects a value that the column would round, and applies the option nul.
+// The text may point into scratch or the batch.
 func (f *field) checkedText(scratch *[]byte, b *columnar.Batch, cursor *columnar.Cursor) (text []byte, bad *format.DataError) {
 	if f.verbatim {
 		i, _ := cursor.Next()
@@ -122,16 +132,19 @@ func (f *field) checkedText(scratch *[]byte, b *columnar.Batch, cursor *columnar
 		}
 		*scratch = text
 	}
+
 	if f.from.Kind.Spans() || f.array {
 		if text, bad = f.withoutNUL(text); bad != nil {
 			return nil, bad
 		}
 	}
+
 	text = f.trimInteger(text)
 	if f.exact != nil && !f.exact(text) {
 		return nil, &format.DataError{Value: string(text), Reason: "cannot be stored exactly as " + f.declared,
 			Advice: "correct the value or change the column's type"}
 	}
+
 	if f.localize != nil {
 		text = f.localize(text)
 	}

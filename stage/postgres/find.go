@@ -11,21 +11,26 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// maxOtherRefusals ends a search in which many rows refer to those of later batches.
+// maxOtherRefusals ends a search after this many rows have failed with other errors. That happens
+// when many rows refer to rows of later batches.
 const maxOtherRefusals = 10_000
 
-// rowFinder finds the row behind an error that names no line of a COPY. It sifts the rows in a
-// transaction that it never commits, until the server gives the same error for a single row.
+// rowFinder finds the row behind an error that names no line of a COPY. It loads the rows again
+// with a sifter, which isolates the rows that the server refuses, until a single row gives the same
+// error. Its transaction is never committed.
 type rowFinder struct {
 	failed *load
 	cause  *pgconn.PgError
 }
 
-// fail is that of the load, but offers to search for a rejected row. An exception in a deferred trigger
-// is usually about several rows, so it gets no line.
+// fail rolls back the load and explains err. If the server has rejected a row without saying which,
+// the result carries a rowFinder that can search for the row.
 func (w *writer) fail(ctx context.Context, err error) error {
 	cause, _ := errors.AsType[*pgconn.PgError](err)
 	err = w.load.fail(ctx, err)
+
+	// Once all rows are sent, an error without a constraint's name is an exception in a deferred
+	// trigger. That is usually about several rows, so no search is offered.
 	e, ok := errors.AsType[*stage.RowError](err)
 	needsSearch := ok && e.Row == 0 && w.sifter == nil
 	if needsSearch && (!w.sent || cause.ConstraintName != "") {
@@ -34,19 +39,23 @@ func (w *writer) fail(ctx context.Context, err error) error {
 	return err
 }
 
+// FindRow implements stage.RowFinder. It returns the rejected row's number, from 1, or 0 if the
+// search fails.
 func (f rowFinder) FindRow(ctx context.Context, batches iter.Seq[*columnar.Batch]) int64 {
 	p := f.failed.payload
-	p.Receipt = ""
+	p.Receipt = "" // with a receipt, the load would count as a replay
 	l, err := f.failed.beginLoad(ctx, f.failed.artifact, p)
 	if err != nil {
 		return 0
 	}
 	defer l.close()
+
 	l.fields = f.failed.fields
 	s, err := l.newSifter(ctx)
 	if err != nil || l.committed {
 		return 0
 	}
+
 	var before, found, others int64
 	s.stopAt = func(row int, e *pgconn.PgError) bool {
 		others++
@@ -55,6 +64,7 @@ func (f rowFinder) FindRow(ctx context.Context, batches iter.Seq[*columnar.Batch
 		}
 		return found > 0 || others > maxOtherRefusals
 	}
+
 	for b := range batches {
 		if _, err := s.sift(ctx, b); err != nil {
 			break

@@ -12,21 +12,24 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 )
 
-// builtIn is a built-in type, with one spelling for each.
+// builtIn is a built-in PostgreSQL type in a normalized form, so that types can be compared with
+// ==.
 type builtIn struct {
 	base        string // as in pg_type
-	size, scale int    // its modifiers; size is unlimited if it has none
+	size, scale int    // as in numeric(size,scale) or varchar(size); size may be unlimited
 	array       bool
 }
 
 const (
-	unlimited        = 1 << 30
+	unlimited        = 1 << 30 // the size of a type without modifiers
 	maxTimePrecision = 6
 	maxNumeric       = 1000 // digits that a numeric can declare
 )
 
 var (
 	modifiers = regexp.MustCompile(`\((\d+)(?:,(-?\d+))?\)`)
+
+	// baseNames maps SQL spellings to the names in pg_type. json counts as jsonb.
 	baseNames = map[string]string{
 		"boolean": "bool", "smallint": "int2", "integer": "int4", "bigint": "int8", "real": "float4", "double precision": "float8",
 		"character varying": "varchar", "character": "bpchar", "bit varying": "varbit", "json": "jsonb",
@@ -37,11 +40,13 @@ var (
 	dateTypes = []string{"date", "timestamp", "timestamptz"}
 )
 
+// parseBuiltIn parses a type as it is written in SQL, such as "character varying(40)[]".
 func parseBuiltIn(text string) builtIn {
 	t := builtIn{size: unlimited, array: strings.HasSuffix(text, "[]")}
 	if m := modifiers.FindStringSubmatch(text); m != nil {
 		t.size, t.scale = int(dbconn.Integer(m[1])), int(dbconn.Integer(m[2]))
 	}
+
 	t.base = strings.TrimRight(modifiers.ReplaceAllString(text, ""), "[]")
 	if name, ok := baseNames[t.base]; ok {
 		t.base = name
@@ -49,6 +54,7 @@ func parseBuiltIn(text string) builtIn {
 	return t
 }
 
+// String returns the type as it is written in SQL.
 func (t builtIn) String() string {
 	text := t.base
 	switch {
@@ -58,6 +64,7 @@ func (t builtIn) String() string {
 	default:
 		text += fmt.Sprintf("(%d)", t.size)
 	}
+
 	if t.array {
 		text += "[]"
 	}
@@ -66,6 +73,7 @@ func (t builtIn) String() string {
 
 func (t builtIn) isText() bool { return kinds[t.base] == columnar.String }
 
+// number returns the equivalent columnar type of a numeric type. ok is false for any other type.
 func (t builtIn) number() (_ columnar.Type, ok bool) {
 	n := columnar.Type{Kind: kinds[t.base]}
 	if n.Kind == columnar.Decimal {
@@ -74,13 +82,15 @@ func (t builtIn) number() (_ columnar.Type, ok bool) {
 	return n, slices.Contains([]string{"int2", "int4", "int8", "float4", "float8", "numeric"}, t.base)
 }
 
-// holding returns a type that holds every value of t and of wanted, which is t if that does. longer
-// reports whether it only has a higher limit than t.
+// widenedFor returns a type that holds every value of t and of wanted: t itself if it suffices, and
+// text if nothing more specific does. longer reports whether the result differs from t only by a
+// higher limit, as varchar(80) does from varchar(40).
 func (t builtIn) widenedFor(wanted builtIn) (both builtIn, longer bool) {
 	text := builtIn{base: "text", size: unlimited, array: t.array && wanted.array}
 	own, isNumber := t.number()
 	other, wantsNumber := wanted.number()
 	ownDate, wantedDate := slices.Index(dateTypes, t.base), slices.Index(dateTypes, wanted.base)
+
 	switch {
 	case wanted.base == "bytea" && !wanted.array: // no text holds every byte
 		return wanted, false
@@ -96,7 +106,7 @@ func (t builtIn) widenedFor(wanted builtIn) (both builtIn, longer bool) {
 		return wanted, true
 	case t.base == wanted.base && strings.HasPrefix(t.base, "time") && t.size == maxTimePrecision:
 		return t, false
-	case t.base == wanted.base && t.base != "bpchar" && t.base != "bit": // those are padded
+	case t.base == wanted.base && t.base != "bpchar" && t.base != "bit": // these two are padded to their size
 		both = t
 		both.size = max(t.size, wanted.size)
 		return both, both != t
@@ -112,18 +122,21 @@ func (t builtIn) widenedFor(wanted builtIn) (both builtIn, longer bool) {
 	return text, false
 }
 
+// widenedNumber returns a type that holds two numeric types, which is an unconstrained numeric if
+// nothing narrower does. The result is an array if t is.
 func (t builtIn) widenedNumber(own, other columnar.Type) builtIn {
 	n, ok := widen.Number(own, other)
 	if !ok || n.Precision > maxNumeric {
 		return builtIn{base: "numeric", size: unlimited, array: t.array}
 	}
+
 	both := parseBuiltIn(sqlType(n))
 	both.array = t.array
 	return both
 }
 
-// builtInType returns the column's type. For one of the user's, such as a domain or an enum, it returns
-// the type of its values.
+// builtInType returns the column's type. For a user-defined type, such as a domain or an enum, it
+// returns the built-in type of its values, and custom is true.
 func (c column) builtInType() (t builtIn, custom bool) {
 	t = parseBuiltIn(c.declared)
 	declaresBase := t.base == c.base || c.base == "json"
@@ -131,6 +144,7 @@ func (c column) builtInType() (t builtIn, custom bool) {
 	if declaresBase || !hasUnderlyingType {
 		return t, false
 	}
+
 	t = parseBuiltIn(c.base)
 	t.array = c.array
 	if c.family == "text" {
@@ -139,11 +153,13 @@ func (c column) builtInType() (t builtIn, custom bool) {
 	return t, true
 }
 
-// fit compares the column with a new one.
+// fit compares the column's type with the type that a new table would have for a source column. The
+// zero result means that the column needs no change.
 func (c column) fit(source columnar.Column) features.Fit {
 	own, custom := c.builtInType()
 	wanted := parseBuiltIn(createdType(source))
 	both, longer := own.widenedFor(wanted)
+
 	customTypeSuffices := custom && both == own
 	if own == wanted || customTypeSuffices || c.generated {
 		return features.Fit{}
@@ -151,11 +167,12 @@ func (c column) fit(source columnar.Column) features.Fit {
 	return features.Fit{Wanted: createdType(source), Holds: both == own, Longer: longer}
 }
 
-// retype returns the clause that converts the column to a type.
+// retype returns the ALTER TABLE clause that converts the column and its values to another type.
 func (c column) retype(to builtIn) string {
 	own, _ := c.builtInType()
 	name := dbconn.QuotePostgres(c.name)
 	clause := "ALTER COLUMN " + name + " TYPE " + to.String()
+
 	switch {
 	case to.isText() && own.array == to.array: // without a cast, a longer value is an error
 		return clause + c.collation

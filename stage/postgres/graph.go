@@ -19,31 +19,37 @@ type graph struct {
 	keys   []foreignKey
 }
 
+// node is a table of a graph, with what the catalog says about it.
 type node struct {
 	*sink
-	found, rowSecurity bool
-	lacks              string // the privileges that the role needs for an append or replace
-	role               string
-	keptChild          string // a table that inherits from it, and is not wholly replaced
+	found, rowSecurity bool   // the table exists; row-level security applies to the role
+	lacks              string // the missing privileges for an append or replace, or ""
+	role               string // the current user, quoted
+	keptChild          string // a table that inherits from this one and is not wholly replaced, or ""
 }
 
-// foreignKey is a constraint of Child, which may be outside. Partitions count as their table.
+// foreignKey is a reference from the table Child to the table Parent. Both are indexes into
+// graph.tables, but Child may be the constant outside. Partitions count as their table.
 type foreignKey struct {
 	loadorder.Reference
-	child, columns string // quoted
-	onDelete       string // as in pg_constraint.confdeltype
-	indexed        bool   // the server can find the rows that refer to a key
+	child, columns string // the quoted names of the referring table and its columns
+	onDelete       string // pg_constraint.confdeltype: "a" is NO ACTION, and "r" is RESTRICT
+	indexed        bool   // an index can find the rows that refer to a key
 	readable       bool   // the role may select the columns
 }
 
-// acts reports whether deleting a parent row modifies its children.
+// modifiesChildren reports whether deleting a parent row deletes or updates the rows that refer to
+// it.
 func (k foreignKey) modifiesChildren() bool { return k.onDelete != "a" && k.onDelete != "r" }
 
-// waits reports whether a parent row may be deleted and inserted again.
+// allowsReinsert reports whether a referenced row may be deleted and inserted again in one
+// transaction.
 func (k foreignKey) allowsReinsert() bool { return k.Deferrable && k.onDelete == "a" }
 
 func (k foreignKey) String() string { return k.Name + " of " + k.child }
 
+// jsonList encodes names as a JSON array, never null, so that a query can take them as one
+// parameter.
 func jsonList(names []string) string {
 	text, _ := json.Marshal(append([]string{}, names...)) // strings cannot fail
 	return string(text)
@@ -62,7 +68,8 @@ type (
 	}
 )
 
-// readGraph takes two queries, however many tables there are.
+// readGraph reads the role's privileges on the tables, and the foreign keys that refer to them. It
+// takes two queries, however many tables there are.
 func readGraph(ctx context.Context, conn *pgconn.PgConn, tables []*sink) (g graph, _ error) {
 	var names, modes []string
 	for _, t := range tables {
@@ -73,6 +80,7 @@ func readGraph(ctx context.Context, conn *pgconn.PgConn, tables []*sink) (g grap
 		names = append(names, t.name)
 		modes = append(modes, mode)
 	}
+
 	nodes, err := dbconn.Collect[nodeRow](dbconn.Query(ctx, conn, `WITH t AS (SELECT *, to_regclass(name) id
 			FROM ROWS FROM (json_array_elements_text($1), json_array_elements_text($2)) WITH ORDINALITY t (name, mode, n))
 		SELECT id IS NOT NULL AS found, row_security_active(id) AS row_security, concat_ws(', ',
@@ -89,7 +97,9 @@ func readGraph(ctx context.Context, conn *pgconn.PgConn, tables []*sink) (g grap
 		g.tables = append(g.tables, node{sink: tables[i], found: row.Found, rowSecurity: row.RowSecurity,
 			lacks: row.Lacks, role: row.Role, keptChild: row.KeptChild})
 	}
-	// A constraint has a copy for each partition, which matters only if that is itself one of the tables.
+
+	// The catalog has a copy of a constraint for each partition. A copy matters only if its
+	// partition is itself one of the tables.
 	keys, err := dbconn.Collect[keyRow](dbconn.Query(ctx, conn, `WITH RECURSIVE tree (id, n, is_partition) AS (
 			SELECT c.oid, n - 1, relispartition FROM json_array_elements_text($1) WITH ORDINALITY t (name, n) JOIN pg_class c ON c.oid = to_regclass(name)
 			UNION SELECT inhrelid, n, false FROM pg_inherits JOIN tree ON inhparent = id)

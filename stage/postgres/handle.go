@@ -12,27 +12,30 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// payload is the backend's part of a handle.
+// payload is the backend's part of a handle, which is the journal's record of a staged load (an
+// artifact). It lets any process commit the load, or repeat it if the original transaction is lost.
 type payload struct {
-	ID      string     `json:"id"`      // of the table
-	Receipt string     `json:"receipt"` // shared by rebuilt copies
+	ID      string     `json:"id"`      // the table's random ID
+	Receipt string     `json:"receipt"` // see newReceipt; a rebuilt copy keeps the original's
 	Mode    string     `json:"mode"`
 	Columns []string   `json:"columns"`
-	Types   tupleTypes `json:"types,omitempty"`
-	HasText bool       `json:"has_text,omitempty"` // in some of the tuples
+	Types   tupleTypes `json:"types,omitempty"`    // the types of binary rows; nil if the rows are text
+	HasText bool       `json:"has_text,omitempty"` // some binary rows contain a value as text
 	Seq     int64      `json:"seq,omitempty"`      // position of the original replace among the receipts
-	Spooled bool       `json:"spooled,omitempty"`
-	Scope   string     `json:"scope,omitempty"`   // of a replace
-	Deleted string     `json:"deleted,omitempty"` // identifies the rows that the original found in Scope
+	Spooled bool       `json:"spooled,omitempty"`  // staged in a spool file, not a prepared transaction
+	Scope   string     `json:"scope,omitempty"`    // the replace_where condition of a replace
+	Deleted string     `json:"deleted,omitempty"`  // identifies the rows that the original found in Scope
 }
 
-// envelope holds a payload that an earlier release would misread: it would ignore the scope and replace the
-// whole table, or take spooled tuples for text. Instead, it finds no receipt, and refuses the handle.
+// envelope wraps a payload that an earlier release would misread, by ignoring the scope and
+// replacing the whole table, or by taking spooled binary rows for text. Such a release finds no
+// receipt in an envelope, and so refuses the handle.
 type envelope struct {
 	Scoped *payload `json:"scoped,omitempty"`
 	Binary *payload `json:"binary,omitempty"`
 }
 
+// encode returns the payload as JSON, in an envelope if it needs one.
 func (p payload) encode() ([]byte, error) {
 	switch {
 	case p.Spooled && p.Types != nil:
@@ -43,6 +46,7 @@ func (p payload) encode() ([]byte, error) {
 	return json.Marshal(p)
 }
 
+// decode reads a payload from JSON, with or without an envelope.
 func (p *payload) decode(data []byte) error {
 	if err := json.Unmarshal(data, p); err != nil {
 		return err
@@ -50,7 +54,8 @@ func (p *payload) decode(data []byte) error {
 	return json.Unmarshal(data, &envelope{Scoped: p, Binary: p})
 }
 
-// receiptMode returns the mode column of the receipt.
+// receiptMode returns the value for the column mode of clinkctl_commits, which includes a replace's
+// scope.
 func (p payload) receiptMode() string {
 	if p.Scope != "" {
 		return scopedMode + p.Scope
@@ -58,11 +63,14 @@ func (p payload) receiptMode() string {
 	return p.Mode
 }
 
-// newReceipt distinguishes an artifact from others of the same name.
+// newReceipt returns the value that a load stores in clinkctl_commits as proof of its commit. It
+// covers the attempt and the rows' digest, to distinguish artifacts of the same name.
 func newReceipt(a runstate.Artifact, digest string) string {
 	return fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendf(nil, "%s %d %s", a.Name(), a.Attempt, digest)))
 }
 
+// decode returns the artifact and the payload of a handle. It returns stage.ErrElsewhere if the
+// handle was staged for a table with another ID.
 func (s *sink) decode(h runstate.Handle) (a runstate.Artifact, p payload, err error) {
 	a, err = runstate.ParseName(h.Name)
 	isOurs := err == nil && h.Backend == backendName
@@ -72,6 +80,7 @@ func (s *sink) decode(h runstate.Handle) (a runstate.Artifact, p payload, err er
 	if !isOurs || err != nil || p.Receipt == "" {
 		return a, p, fmt.Errorf("%s is not a valid PostgreSQL handle", h.Name)
 	}
+
 	if p.ID != s.id {
 		return a, p, stage.ErrElsewhere
 	}
@@ -79,20 +88,23 @@ func (s *sink) decode(h runstate.Handle) (a runstate.Artifact, p payload, err er
 	return a, p, nil
 }
 
-// A transaction ID is clinkctl:<table ID>:sub<subtask>-<run>-<checkpoint>:<receipt>:attempt<N>.
+// transactionPattern matches the IDs of clinkctl's transactions, which have the form
+// clinkctl:<table ID>:sub<subtask>-<run>-<checkpoint>:<receipt>:attempt<N>.
 var transactionPattern = regexp.MustCompile(`^clinkctl:([0-9a-f]+):([^:]+):[0-9a-f]{24}:attempt(\d+)$`)
 
-// transactionPrefix is common to all copies of an artifact.
+// transactionPrefix returns a transaction ID without the attempt's number. An artifact and its
+// rebuilt copies share this prefix.
 func (s *sink) transactionPrefix(a runstate.Artifact, p payload) string {
 	return "clinkctl:" + s.id + ":" + a.Name() + ":" + p.Receipt + ":attempt"
 }
 
+// transactionID returns the ID under which an artifact's transaction is prepared or kept open.
 func (s *sink) transactionID(a runstate.Artifact, p payload) string {
 	return s.transactionPrefix(a, p) + strconv.Itoa(a.Attempt)
 }
 
-// parseTransactionID returns a transaction's artifact, which is zero for other software, and whether
-// it belongs to this table.
+// parseTransactionID returns a transaction's artifact, and whether the transaction belongs to this
+// table. The artifact is zero for a transaction of other software.
 func (s *sink) parseTransactionID(gid string) (runstate.Artifact, bool) {
 	m := transactionPattern.FindStringSubmatch(gid)
 	if m == nil {
@@ -101,6 +113,7 @@ func (s *sink) parseTransactionID(gid string) (runstate.Artifact, bool) {
 	tableID := m[1]
 	name := m[2]
 	attempt := m[3]
+
 	a, err := runstate.ParseName(name)
 	if err != nil {
 		return runstate.Artifact{}, false

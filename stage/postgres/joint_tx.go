@@ -15,26 +15,31 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// jointTx is the transaction that runs the loads of a set's members.
+// jointTx is the single transaction that loads all appended and replaced tables of a set. It
+// implements opentx.Tx.
 type jointTx struct {
 	root      *sink
 	conn      *pgconn.PgConn // nil after Commit or Rollback
 	run       runstate.Token
 	loads     []*memberLoad // in the caller's order
-	current   *memberLoad   // the one to blame for an error, if any
+	current   *memberLoad   // the load whose step is running or has failed, or nil
 	stopPings func()        // set by keepAlive
 }
 
-// write does everything but commit.
+// write does everything but commit: it locks the tables, deletes the replaced rows, copies the new
+// rows and checks the constraints.
 func (tx *jointTx) write(ctx context.Context) error {
 	if err := tx.begin(ctx); err != nil {
 		return err
 	}
-	// All runs lock in the same order, whichever tables they have.
+
+	// All runs lock their tables in the order of the names, to avoid deadlocks.
 	byName := slices.SortedFunc(slices.Values(tx.loads), func(a, b *memberLoad) int { return strings.Compare(a.name, b.name) })
 	if err := tx.each(ctx, byName, (*memberLoad).reserve); err != nil {
 		return err
 	}
+
+	// Foreign keys require deleting from children first, and inserting into parents first.
 	parentsFirst, err := tx.sort(ctx)
 	if err != nil {
 		return err
@@ -48,12 +53,15 @@ func (tx *jointTx) write(ctx context.Context) error {
 	if err := tx.each(ctx, parentsFirst, fillTable); err != nil {
 		return err
 	}
+
 	if err := dbconn.Exec(ctx, tx.conn, checkConstraints); err != nil {
 		return err
 	}
 	return tx.each(ctx, tx.loads, (*memberLoad).checkScope)
 }
 
+// begin starts the transaction with deferred constraints. The idle timeout and the advisory lock
+// allow it to be ended if this process stalls; see joint_stall.go.
 func (tx *jointTx) begin(ctx context.Context) error {
 	if err := tx.root.begin(ctx, tx.conn); err != nil {
 		return err
@@ -62,6 +70,7 @@ func (tx *jointTx) begin(ctx context.Context) error {
 		deferConstraints, milliseconds(tx.root.stallLimit()), jointLockClass, jointLockObject))
 }
 
+// each runs a step for each load in turn. After an error, tx.current is the load that failed.
 func (tx *jointTx) each(ctx context.Context, loads []*memberLoad, step func(*memberLoad, context.Context) error) error {
 	for _, l := range loads {
 		tx.current = l
@@ -69,12 +78,14 @@ func (tx *jointTx) each(ctx context.Context, loads []*memberLoad, step func(*mem
 			return err
 		}
 	}
+
 	tx.current = nil
 	return nil
 }
 
-// sort checks the foreign keys again, now that they cannot change. Tables that a replay skips count as
-// outside the export, so that no deletion cascades into them.
+// sort returns the loads with referenced tables first, and sets their rowSecurity. It checks the
+// foreign keys again, now that the locks keep them from changing. Tables that a replay skips count
+// as outside the export, so that no deletion cascades into them.
 func (tx *jointTx) sort(ctx context.Context) (sorted []*memberLoad, _ error) {
 	var written []*memberLoad
 	var tables []*sink
@@ -86,6 +97,7 @@ func (tx *jointTx) sort(ctx context.Context) (sorted []*memberLoad, _ error) {
 			tables = append(tables, l.sink)
 		}
 	}
+
 	g, err := readGraph(ctx, tx.conn, tables)
 	if err != nil {
 		return nil, err
@@ -94,6 +106,7 @@ func (tx *jointTx) sort(ctx context.Context) (sorted []*memberLoad, _ error) {
 	if err != nil {
 		return nil, permanent{err}
 	}
+
 	for _, i := range order {
 		written[i].rowSecurity = g.tables[i].rowSecurity
 		sorted = append(sorted, written[i])
@@ -101,7 +114,8 @@ func (tx *jointTx) sort(ctx context.Context) (sorted []*memberLoad, _ error) {
 	return sorted, nil
 }
 
-// fill copies a table's spool file and completes its receipt.
+// fill copies the rows of a table's spool file, unless they are already committed or replaced by a
+// later run. It then completes the receipt, which is the row that proves the commit.
 func (tx *jointTx) fill(ctx context.Context, l *memberLoad) error {
 	if !l.committed && !l.superseded {
 		tx.keepAlive() // a large file takes long to verify
@@ -111,10 +125,12 @@ func (tx *jointTx) fill(ctx context.Context, l *memberLoad) error {
 			return fmt.Errorf("load %s: %w", l.name, err)
 		}
 		defer file.Close()
+
 		if err := l.sendFile(ctx, file); err != nil {
 			return err
 		}
 	}
+
 	l.payload.Receipt = l.receipt
 	return l.fillReceipt(ctx)
 }
@@ -139,11 +155,13 @@ func (tx *jointTx) fail(ctx context.Context, err error) error {
 // culprit returns the load that has caused an error, or nil.
 func (tx *jointTx) culprit(ctx context.Context, err error) *memberLoad {
 	if sqlState(err) == outOfMemory {
-		return nil
+		return nil // all tables together need too many locks
 	}
 	if tx.current != nil {
 		return tx.current
 	}
+
+	// Deferred constraints are checked for all tables at once, so look up whose has failed.
 	for _, name := range tx.root.constraintTables(ctx, err) {
 		if i := slices.IndexFunc(tx.loads, func(l *memberLoad) bool { return l.name == name }); i >= 0 {
 			return tx.loads[i]
@@ -152,6 +170,8 @@ func (tx *jointTx) culprit(ctx context.Context, err error) *memberLoad {
 	return nil
 }
 
+// explain classifies an error of the transaction. A rejected row becomes a *format.DataError that
+// names its table and, if the row is known, its first value.
 func (tx *jointTx) explain(ctx context.Context, err error) error {
 	cause, fromServer := errors.AsType[*pgconn.PgError](err)
 	table := tx.root.name
@@ -168,6 +188,7 @@ func (tx *jointTx) explain(ctx context.Context, err error) error {
 	default:
 		err = tx.root.explain(ctx, err, 0)
 	}
+
 	if rejected, ok := errors.AsType[*stage.RowError](err); ok && rejected.Row > 0 && tx.current != nil {
 		rejected.Err.Reason += tx.current.identify(ctx, rejected.Row)
 	}
@@ -184,10 +205,12 @@ func (tx *jointTx) Rollback() {
 	if tx.conn == nil {
 		return
 	}
+
 	tx.stopKeepAlive()
 	if tx.current != nil && tx.current.copy != nil {
 		tx.current.copy.abort()
 	}
+
 	tx.root.release(tx.conn)
 	tx.conn = nil
 }

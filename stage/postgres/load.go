@@ -15,7 +15,11 @@ const (
 	checkConstraints = "SET CONSTRAINTS ALL IMMEDIATE"
 )
 
-// load is the transaction that writes an artifact's rows and receipt.
+// load is the transaction that appends or replaces the rows of one artifact, the unit that a run
+// stages and commits. It also writes a receipt: a row of clinkctl_commits that proves the commit,
+// and keeps the artifact from being loaded twice.
+//
+// Its steps are beginLoad, any number of calls of send, complete and finish.
 type load struct {
 	*sink
 	conn     *pgconn.PgConn // nil after close
@@ -25,26 +29,30 @@ type load struct {
 	fields   []field // nil in a replay
 	traits
 
-	resumed    bool // an earlier attempt of the run may have been overtaken
+	resumed    bool // this is not the run's first attempt, so newer runs may have overtaken it
 	committed  bool // the receipt already exists, so there is nothing to write
 	superseded bool // a later replace has committed, so only the receipt is written
 
-	binary bool   // the COPY takes tuples; once it cannot, it stays text, so a load has at most two
+	// binary means that the COPY is in binary format. Once a row needs text, the load stays with
+	// text, so the format changes at most once.
+	binary bool
 	input  []byte // the next rows of the COPY
 
-	sent         bool // only the deferred checks remain
-	copy         *copyStream
-	rows, before int64 // sent in all, and before the current COPY
-	stored       int64 // according to the server; a trigger can skip rows
+	sent         bool        // only the deferred checks remain
+	copy         *copyStream // the running COPY, or nil
+	rows, before int64       // the number of rows sent in all, and before the current COPY
+	stored       int64       // the server's count of rows, which is lower if a trigger skips some
 }
 
-// beginLoad locks the table and inserts the receipt, which makes any other copy of the artifact
-// wait. If p has a receipt, this repeats a load that was lost after the decision.
+// beginLoad starts a load on a connection of its own. It locks the table and inserts the receipt's
+// row, which makes any other load of the same artifact wait. If p has a receipt, the load repeats
+// one that was lost after the commit decision.
 func (s *sink) beginLoad(ctx context.Context, a runstate.Artifact, p payload) (*load, error) {
 	conn, err := s.acquireForLoad(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	l := &load{sink: s, conn: conn, artifact: a, payload: p, resumed: a.Attempt > 1}
 	if err := l.start(ctx); err != nil {
 		return nil, l.fail(ctx, err)
@@ -52,6 +60,8 @@ func (s *sink) beginLoad(ctx context.Context, a runstate.Artifact, p payload) (*
 	return l, nil
 }
 
+// start begins the transaction and does all that precedes the new rows, including a replace's
+// DELETE.
 func (l *load) start(ctx context.Context) error {
 	if err := l.begin(ctx, l.conn); err != nil {
 		return err
@@ -59,6 +69,7 @@ func (l *load) start(ctx context.Context) error {
 	if err := dbconn.Exec(ctx, l.conn, deferConstraints); err != nil {
 		return err
 	}
+
 	if err := l.reserve(ctx); err != nil {
 		return err
 	}
@@ -66,15 +77,19 @@ func (l *load) start(ctx context.Context) error {
 	if l.traits, err = l.readTraits(ctx, l.conn); err != nil {
 		return err
 	}
+
 	return l.clear(ctx)
 }
 
-// reserve locks the table, inserts the receipt, and compares a replace with the other runs.
+// reserve locks the table and inserts the receipt's row, which fillReceipt completes later. It sets
+// l.committed if the row already exists. For a replace, it checks that no other run would be
+// undone.
 func (l *load) reserve(ctx context.Context) error {
 	err := l.checkID(ctx, l.conn)
 	if err != nil {
 		return err
 	}
+
 	if l.payload.Mode == "replace" {
 		err = l.lockReplaced(ctx)
 	} else {
@@ -83,12 +98,14 @@ func (l *load) reserve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	inserted, err := dbconn.Query(ctx, l.conn,
 		"INSERT INTO "+l.commits+" (target, run, artifact, mode) VALUES ($1, $2, $3, $4) ON CONFLICT DO NOTHING RETURNING seq",
 		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.receiptMode())
 	if err != nil {
 		return err
 	}
+
 	l.committed = inserted.Empty()
 	if l.committed || l.payload.Mode != "replace" {
 		return nil
@@ -101,11 +118,13 @@ func (l *load) send(ctx context.Context, records *spool.Buffer) error {
 	if l.committed || l.superseded || records.Records == 0 {
 		return nil
 	}
+
 	l.setInput(records)
-	if l.rowSecurity {
+	if l.rowSecurity { // COPY refuses such a table
 		l.rows += records.Records
 		return l.insert(ctx, l.input)
 	}
+
 	if l.copy == nil || l.copy.binary != l.binary {
 		if err := l.endCopy(ctx); err != nil {
 			return err
@@ -113,6 +132,7 @@ func (l *load) send(ctx context.Context, records *spool.Buffer) error {
 		l.copy = startCopy(l.conn, l.name, l.payload.Columns, l.binary)
 		l.before = l.rows
 	}
+
 	l.rows += records.Records
 	return l.copy.write(ctx, l.input)
 }
@@ -121,13 +141,14 @@ func (l *load) send(ctx context.Context, records *spool.Buffer) error {
 func (l *load) setInput(records *spool.Buffer) {
 	l.binary = l.binary && !l.rowSecurity
 	l.input = l.input[:0]
+
 	for record := range records.All() {
 		switch {
 		case !l.binary:
 			l.input = l.payload.Types.appendLine(l.input, record)
 		case hasText(record):
 			l.binary = false
-			l.setInput(records)
+			l.setInput(records) // start over, to convert the earlier records too
 			return
 		default:
 			l.input = append(l.input, record...)
@@ -135,10 +156,12 @@ func (l *load) setInput(records *spool.Buffer) {
 	}
 }
 
+// endCopy completes the running COPY, if any, and counts the rows that it has stored.
 func (l *load) endCopy(ctx context.Context) error {
 	if l.copy == nil {
 		return nil
 	}
+
 	err := l.copy.end(ctx)
 	l.stored += l.copy.tag.RowsAffected()
 	l.copy = nil
@@ -150,6 +173,7 @@ func (l *load) complete(ctx context.Context) error {
 	if err := l.fillReceipt(ctx); err != nil || l.committed {
 		return err
 	}
+
 	l.sent = true
 	if err := dbconn.Exec(ctx, l.conn, checkConstraints); err != nil {
 		return err
@@ -157,10 +181,13 @@ func (l *load) complete(ctx context.Context) error {
 	return l.checkScope(ctx)
 }
 
+// fillReceipt ends the COPY, and stores the receipt and the row count in the row that reserve has
+// inserted. The count of a superseded load is NULL.
 func (l *load) fillReceipt(ctx context.Context) error {
 	if err := l.endCopy(ctx); err != nil || l.committed {
 		return err
 	}
+
 	_, err := dbconn.Query(ctx, l.conn,
 		"UPDATE "+l.commits+" SET receipt = $4, row_count = CASE WHEN NOT $6 THEN $5::bigint END WHERE target = $1 AND run = $2 AND artifact = $3",
 		l.bareName, l.artifact.Run, l.artifact.Name(), l.payload.Receipt, l.stored, l.superseded)

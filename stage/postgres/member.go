@@ -16,7 +16,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
-// memberFeatures are those that a member shares with a single table.
+// memberFeatures are the methods of sink that a member exposes. Embedding this interface instead of
+// *sink hides the other optional interfaces of a single table.
 type memberFeatures interface {
 	ledger
 	stage.SchemaChecker
@@ -28,10 +29,11 @@ type memberFeatures interface {
 	stage.Populated
 }
 
-// member is an appended or replaced table of a set. It stages a spool file, which its root loads.
+// member is an appended or replaced table in a job of many tables. It only stages its rows in a
+// local spool file. The set's root then loads the files of all members in one transaction.
 type member struct {
 	memberFeatures
-	table  *sink        // the same value
+	table  *sink        // the sink behind memberFeatures
 	staged atomic.Value // the receipt of the artifact that this process has staged in a first attempt
 }
 
@@ -40,6 +42,8 @@ var _ interface {
 	stage.Sweeper
 } = (*member)(nil)
 
+// Open implements stage.Stager. It matches the source's columns with the table's, and creates a
+// spool file.
 func (m *member) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (stage.Writer, error) {
 	w := &spoolWriter{member: m, artifact: a}
 	err := m.table.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
@@ -56,7 +60,8 @@ func (m *member) Open(ctx context.Context, a runstate.Artifact, schema *columnar
 	return w, nil
 }
 
-// Publish only removes the spool file. Loading one table alone would break the set's atomicity.
+// Publish checks that the root has committed the artifact, and removes the spool file. It never
+// loads the file, because loading one table alone would break the set's atomicity.
 func (m *member) Publish(ctx context.Context, h runstate.Handle) error {
 	switch committed, err := m.table.hasReceipt(ctx, h); {
 	case err != nil:
@@ -67,6 +72,7 @@ func (m *member) Publish(ctx context.Context, h runstate.Handle) error {
 	return m.table.spool.Remove(h)
 }
 
+// Sweep removes a run's spool files, except those of the live handles.
 func (m *member) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
 	leave, err := m.table.gate.Enter(ctx)
 	if err != nil {
@@ -76,12 +82,14 @@ func (m *member) Sweep(ctx context.Context, run runstate.Token, live []runstate.
 	return m.table.spool.Sweep(run, live)
 }
 
-// hasReceipt reports whether an artifact has been committed. It returns ErrForeign if another has its name.
+// hasReceipt reports whether an artifact has been committed. It returns stage.ErrForeign if a
+// different artifact has been committed under the same name.
 func (s *sink) hasReceipt(ctx context.Context, h runstate.Handle) (bool, error) {
 	a, p, err := s.decode(h)
 	if err != nil {
 		return false, err
 	}
+
 	receipt, err := s.receipt(ctx, a)
 	if receipt != "" && receipt != p.Receipt {
 		return false, stage.ErrForeign
@@ -89,45 +97,56 @@ func (s *sink) hasReceipt(ctx context.Context, h runstate.Handle) (bool, error) 
 	return receipt != "", err
 }
 
-// spoolWriter stages a member's rows. It needs no connection.
+// spoolWriter is the stage.Writer that writes a member's rows to a spool file. It needs no
+// connection.
 type spoolWriter struct {
 	*member
 	artifact runstate.Artifact
 	fields   []field
-	types    tupleTypes
-	hasText  bool
+	types    tupleTypes // nil if the rows are encoded as text
+	hasText  bool       // some binary rows contain a value as text
 	file     *spool.Writer
-	parts    sync.Pool
+	parts    sync.Pool // appended parts, for reuse
 }
 
+// NewPart returns an empty buffer that encodes rows for the table.
 func (w *spoolWriter) NewPart() format.Part { return newPart(&w.parts, w.fields, w.types) }
 
+// Append writes a part's rows to the spool file, and recycles the part.
 func (w *spoolWriter) Append(_ context.Context, encoded format.Part) error {
 	p := encoded.(*part)
 	if !p.fits(w.fields) {
 		return fmt.Errorf("the columns of %s changed during the load", w.table.name)
 	}
 	defer w.parts.Put(p)
+
 	w.hasText = w.hasText || p.hasText
 	return w.file.Append(&p.records)
 }
 
 func (w *spoolWriter) Size() int64 { return w.file.Size() }
 
+// Prepare makes the spool file durable, and returns a handle with all that the root needs to load
+// it.
 func (w *spoolWriter) Prepare(context.Context) (runstate.Handle, error) {
 	h, err := w.file.Prepare()
 	if err != nil {
 		return runstate.Handle{}, err
 	}
+
 	t := w.table
 	p := payload{ID: t.id, Receipt: newReceipt(w.artifact, h.Digest), Mode: t.Mode, Scope: t.ReplaceWhere,
 		Spooled: true, Types: w.types, HasText: w.hasText}
 	for _, f := range w.fields {
 		p.Columns = append(p.Columns, f.name)
 	}
+
+	// The root treats any other artifact as resumed, and checks it more strictly against newer
+	// runs.
 	if w.artifact.Attempt <= 1 {
 		w.staged.Store(p.Receipt)
 	}
+
 	h.Place, h.Backend = t.to, backendName
 	h.Payload, err = p.encode()
 	return h, err

@@ -15,20 +15,22 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// mirrorSink is a table that receives captured changes.
+// mirrorSink is a table that receives the changes captured from a source's log. upsert.Mirror
+// applies them, in one transaction for all of a run's tables.
 type mirrorSink struct {
 	*upsert.Mirror
 	upsertFeatures
 }
 
+// Visible lists the artifacts that a run has committed to the table.
 func (s mirrorSink) Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error) {
 	return s.table.Visible(ctx, run, folders)
 }
 
 var _ upsert.MirrorStore = store{}
 
-// checkTriggers refuses the triggers that logical replication would not fire, since the source's have
-// already had their effect.
+// checkTriggers refuses a table with ordinary enabled triggers. Logical replication would not fire
+// them either, since the captured changes already include the effects of the source's triggers.
 func (s store) checkTriggers(ctx context.Context, conn *pgconn.PgConn) error {
 	rows, err := dbconn.Query(ctx, conn, `SELECT format('ALTER TABLE %s.%I DISABLE TRIGGER %I;', relnamespace::regnamespace, relname, tgname)
 		FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid WHERE NOT tgisinternal AND tgenabled = 'O'
@@ -40,7 +42,9 @@ func (s store) checkTriggers(ctx context.Context, conn *pgconn.PgConn) error {
 		s.name, strings.Join(rows.Values(), " ")))
 }
 
-// Referrers omits the keys that are checked only when the transaction ends.
+// Referrers returns the table's name, and the tables whose foreign keys would forbid, or act on,
+// deleting its rows and inserting them again. It omits keys that can be checked when the
+// transaction ends.
 func (s store) Referrers(ctx context.Context) (string, []string, error) {
 	referrers, err := s.list(ctx, `SELECT DISTINCT format('%I.%I', nspname, relname)
 		FROM pg_constraint JOIN pg_class c ON c.oid = coalesce(pg_partition_root(conrelid), conrelid) JOIN pg_namespace n ON n.oid = relnamespace
@@ -48,29 +52,33 @@ func (s store) Referrers(ctx context.Context) (string, []string, error) {
 	return s.name, referrers, err
 }
 
+// IsBusy reports whether an error was caused by another transaction's lock.
 func (s store) IsBusy(err error) bool {
 	return sqlState(err) == lockNotAvailable || sqlState(err) == deadlock
 }
 
+// BeginShared starts the transaction that a run's mirrors share, with deferred constraints.
 func (s store) BeginShared(ctx context.Context) (upsert.SharedTx, error) {
 	conn, err := s.beginDeferred(ctx)
 	return sharedTx{s, conn}, err
 }
 
-// sharedTx implements upsert.SharedTx.
+// sharedTx implements upsert.SharedTx, a transaction on several mirrors.
 type sharedTx struct {
 	store store
 	conn  *pgconn.PgConn
 }
 
+// On returns the transaction's view of one table.
 func (x sharedTx) On(table upsert.SQLTable) upsert.MirrorTx {
 	return mirrorTx{keyedTx{table.(*keyedTable), x.conn}}
 }
 
-// mirrorTx implements upsert.MirrorTx.
+// mirrorTx implements upsert.MirrorTx. It writes to one table within a sharedTx.
 type mirrorTx struct{ keyedTx }
 
-// Check covers the deferred constraints of all tables, so it reports whose has failed.
+// Check checks the deferred constraints. That covers all tables of the transaction, so the error
+// names the tables of the violated constraint if it can.
 func (x mirrorTx) Check(ctx context.Context) error {
 	var tables []string
 	err := x.run(ctx, func(ctx context.Context) error {
@@ -78,6 +86,7 @@ func (x mirrorTx) Check(ctx context.Context) error {
 		tables = x.constraintTables(ctx, err)
 		return err
 	})
+
 	if len(tables) == 0 {
 		return err
 	}
@@ -88,6 +97,7 @@ func (x sharedTx) Ping(ctx context.Context) error {
 	return dbconn.Classify(x.conn.Ping(ctx))
 }
 
+// End commits or rolls back the transaction, and releases its connection.
 func (x sharedTx) End(ctx context.Context, commit bool) error {
 	defer x.store.release(x.conn)
 	if !commit {
@@ -96,11 +106,13 @@ func (x sharedTx) End(ctx context.Context, commit bool) error {
 	return finish(ctx, x.conn, "COMMIT", "")
 }
 
+// Update updates the rows with the keys of ops, and returns the operations that updated no row.
 func (x keyedTx) Update(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {
 	return x.update(ctx, x.updateSQL(), ops, len(x.written))
 }
 
-// Clear, unlike TRUNCATE, lets readers see the old rows until the transaction commits.
+// Clear deletes all rows and returns their number. Unlike TRUNCATE, it lets readers see the old
+// rows until the transaction commits.
 func (x keyedTx) Clear(ctx context.Context) (int64, error) {
 	removed, err := deleteAll(ctx, x.conn, x.name)
 	if err = x.classify(err); err != nil {
@@ -111,6 +123,8 @@ func (x keyedTx) Clear(ctx context.Context) (int64, error) {
 
 var _ upsert.Digester = (*keyedTable)(nil)
 
+// Digests visits the text that each operation's row would have in the table. Together with
+// ScanDigests, it allows comparing rows that have no key.
 func (t *keyedTable) Digests(ctx context.Context, ops []upsert.Op, visit func([]byte)) error {
 	values := upsert.Join(t.written, ", ", func(i int, c column) string { return fmt.Sprintf("b.c%d::%s", i, c.declared) })
 	return t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
@@ -122,10 +136,12 @@ func (t *keyedTable) Digests(ctx context.Context, ops []upsert.Op, visit func([]
 	})
 }
 
+// ScanDigests visits the text of every stored row, in the same form as Digests.
 func (t *keyedTable) ScanDigests(ctx context.Context, visit func([]byte)) error {
 	return t.scan(ctx, "SELECT ROW("+columnList(t.written)+")::text FROM "+t.name, firstValue(visit))
 }
 
+// firstValue adapts a visitor of values to the rows of a query with one column.
 func firstValue(visit func([]byte)) func(row [][]byte) error {
 	return func(row [][]byte) error {
 		visit(row[0])
@@ -133,8 +149,9 @@ func firstValue(visit func([]byte)) func(row [][]byte) error {
 	}
 }
 
-// Stamp implements features.Stamper. Restoring a dump assigns new OIDs and column numbers, which the OID
-// of the metadata table shows.
+// Stamp implements features.Stamper. It returns the table's OID and column numbers, which change if
+// the table or a column is recreated. Restoring a dump changes them too, so the stamp includes the
+// OID of the metadata table, which reveals a restore.
 func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stamp, error) {
 	type attribute struct {
 		MetadataOID, TableOID, Name string
@@ -142,6 +159,7 @@ func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stam
 	}
 	rows, err := dbconn.Collect[attribute](s.table.query(ctx, `SELECT to_regclass($2)::oid AS metadata_oid, attrelid AS table_oid, attname AS name, attnum AS number
 		FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped`, s.table.name, s.table.metadata))
+
 	stamp := origin.Stamp{Columns: map[string]int{}}
 	for _, row := range rows {
 		stamp.Scope, stamp.Table = row.MetadataOID, row.TableOID

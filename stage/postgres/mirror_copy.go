@@ -16,7 +16,8 @@ var _ upsert.BulkInserter = mirrorTx{}
 // need neither a conversion nor a check.
 func (f *field) holdsSource() bool { return f.direct && f.native == f.declared }
 
-// appendBulk is upsert.Field.EncodeBulk for such a field.
+// appendBulk implements upsert.Field.EncodeBulk for a field for which holdsSource is true. It
+// appends the cursor's next value in binary form.
 func (f *field) appendBulk(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) ([]byte, error) {
 	i, _ := cursor.Next()
 	dst, bad := f.appendDirect(dst, b, cursor.Vector(), i)
@@ -26,7 +27,9 @@ func (f *field) appendBulk(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 	return dst, nil
 }
 
-// InsertBulk runs a COPY, which is binary if the rows are and the columns still have their types.
+// InsertBulk adds rows with new keys in one COPY. types has the type of each value if the rows are
+// in binary form, and is nil if they are text. The COPY is binary if the columns still have these
+// types.
 func (x mirrorTx) InsertBulk(ctx context.Context, ops []upsert.Op, types []string) error {
 	isBinary := tupleTypes(types).suit(x.written)
 	x.input = x.input[:0]
@@ -37,6 +40,7 @@ func (x mirrorTx) InsertBulk(ctx context.Context, ops []upsert.Op, types []strin
 			x.input = appendTextRow(x.input, x.FromBulk(op, types))
 		}
 	}
+
 	var names []string
 	for _, c := range x.written {
 		names = append(names, c.name)
@@ -47,6 +51,8 @@ func (x mirrorTx) InsertBulk(ctx context.Context, ops []upsert.Op, types []strin
 	})
 }
 
+// appendBinaryRow appends an operation's key and values, which are in binary form, as a row of a
+// binary COPY.
 func appendBinaryRow(dst []byte, op upsert.Op, columns int) []byte {
 	dst = binary.BigEndian.AppendUint16(dst, uint16(columns))
 	for _, rest := range [...]upsert.Tuple{op.Key, op.Values} {
@@ -63,6 +69,7 @@ func appendBinaryRow(dst []byte, op upsert.Op, columns int) []byte {
 	return dst
 }
 
+// appendTextRow appends an operation's key and values, which are text, as a line of a text COPY.
 func appendTextRow(dst []byte, op upsert.Op) []byte {
 	for _, values := range [...]upsert.Tuple{op.Key, op.Values} {
 		for _, value := range values.All() {
@@ -73,20 +80,24 @@ func appendTextRow(dst []byte, op upsert.Op) []byte {
 			}
 		}
 	}
+
 	dst[len(dst)-1] = '\n'
 	return dst
 }
 
-// FromBulk implements upsert.BulkInserter.
+// FromBulk implements upsert.BulkInserter. It converts an operation's binary values to text. If
+// types is nil, they are text already.
 func (x mirrorTx) FromBulk(op upsert.Op, types []string) upsert.Op {
 	if types == nil {
 		return op
 	}
+
 	op.Key = tupleAsText(op.Key, types)
 	op.Values = tupleAsText(op.Values, types[len(x.key):])
 	return op
 }
 
+// tupleAsText converts binary values of the given types to text. NULLs stay NULL.
 func tupleAsText(values upsert.Tuple, types []string) (texts upsert.Tuple) {
 	texts = slices.Grow(texts, 2*len(values))
 	var scratch [64]byte

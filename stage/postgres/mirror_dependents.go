@@ -11,7 +11,9 @@ import (
 
 var _ upsert.DependentFinder = mirrorTx{}
 
-// FindDependents has no deadline, because a row can have any number of them.
+// FindDependents visits the keys of the rows that refer, through a chain of foreign keys, to the
+// rows that q selects. Without q.Child, it visits at most one row, with an empty key. It has no
+// deadline, because a row can have any number of dependents.
 func (x mirrorTx) FindDependents(ctx context.Context, q upsert.Dependents, visit func(upsert.Tuple) error) error {
 	selected, limit := "", " LIMIT 1"
 	if child, ok := q.Child.(*keyedTable); ok {
@@ -34,12 +36,16 @@ func (x mirrorTx) FindDependents(ctx context.Context, q upsert.Dependents, visit
 	return x.classify(x.noteLockTimeout(ctx, err))
 }
 
-// joinParents returns the clause that limits the table t to the rows of q, and how many arrays it uses.
+// joinParents returns the JOIN that limits the referenced table, whose alias is t, to the rows of
+// q.Ops. width is the number of array parameters that it needs, one per column. Without Ops, all
+// rows count.
 func (t *keyedTable) joinParents(q upsert.Dependents) (clause string, width int) {
 	if q.Ops == nil {
 		return "", 0
 	}
 
+	// A row whose key changes is found by its old key, whose arrays follow those of the written
+	// columns.
 	keyStart := 0
 	if len(q.Ops[0].From) > 0 {
 		keyStart = len(t.written)
@@ -56,13 +62,16 @@ func (t *keyedTable) joinParents(q upsert.Dependents) (clause string, width int)
 	return " JOIN " + t.batch(width, false) + " ON " + condition, width
 }
 
-// IdentityOf uses another connection, since an error would end the transaction.
+// IdentityOf returns the identity that another table has as a sink, or "" if it has none. It uses
+// another connection, since an error would end the transaction.
 func (x mirrorTx) IdentityOf(ctx context.Context, table upsert.TableName) (string, error) {
 	const undefinedTable = "42P01"
 
 	ids, err := x.list(ctx, "SELECT encode(data, 'hex') FROM "+table.Schema+".clinkctl_metadata WHERE target = $1 AND name = $2",
 		table.Bare, stage.IDNote)
-	if sqlState(err) == undefinedTable || sqlState(err) == insufficientPrivilege { // so the job does not write there
+
+	// Without a readable metadata table in that schema, the job cannot be writing to the table.
+	if sqlState(err) == undefinedTable || sqlState(err) == insufficientPrivilege {
 		return "", nil
 	}
 	if len(ids) == 0 {

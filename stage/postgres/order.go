@@ -15,9 +15,12 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
+// makeDeferrable is the advice for a foreign key that is in the way of a load.
 const makeDeferrable = "recreate it with ON DELETE NO ACTION DEFERRABLE"
 
-// Order implements features.JointLoader.
+// Order implements features.JointLoader. It returns the indexes of a set's tables, with each
+// referenced table (parent) before those that refer to it (children). It refuses the load if
+// foreign keys or privileges make it impossible, and records warnings about unindexed foreign keys.
 func (r *root) Order(ctx context.Context, members []stage.Sink) (order []int, err error) {
 	tables := make([]*sink, len(members))
 	for i, m := range members {
@@ -25,6 +28,7 @@ func (r *root) Order(ctx context.Context, members []stage.Sink) (order []int, er
 			return nil, err
 		}
 	}
+
 	var g graph
 	var referenced []error
 	err = r.notes.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
@@ -40,10 +44,12 @@ func (r *root) Order(ctx context.Context, members []stage.Sink) (order []int, er
 	if err != nil {
 		return nil, dbconn.Refuse(err)
 	}
+
 	order, err = g.sort()
 	if err = errors.Join(append(referenced, err)...); err != nil {
 		return nil, stage.Refuse(err)
 	}
+
 	r.notes.mu.Lock()
 	defer r.notes.mu.Unlock()
 	r.notes.warnings = g.warnings()
@@ -64,18 +70,22 @@ func (g graph) sort() ([]int, error) {
 			problems = append(problems, t.blame(t.inheritedBy(t.keptChild)))
 		}
 	}
+
 	var references []loadorder.Reference
 	for _, k := range g.keys {
 		if err := g.check(k); err != nil {
 			problems = append(problems, g.tables[k.Parent].blame(err))
 		} else if k.Child != outside {
-			// Each upserted table has its own transactions, and RESTRICT is never deferred.
+			// A key can break a cycle only if its check can wait until all tables are loaded. Each
+			// upserted table has its own transactions, and ON DELETE RESTRICT ("r") is never
+			// deferred.
 			mode := g.tables[k.Parent].Mode
 			defersDelete := mode == "replace" && k.onDelete != "r"
 			references = append(references, loadorder.Reference{Child: k.Child, Parent: k.Parent, Name: k.String(),
 				Deferrable: k.Deferrable && (mode == "append" || defersDelete)})
 		}
 	}
+
 	order, cycle := loadorder.Sort(len(g.tables), references)
 	if cycle != nil {
 		fix := advice.Plain("choose one and " + makeDeferrable)
@@ -100,6 +110,9 @@ func (g graph) check(k foreignKey) error {
 				"upsert both tables or neither", k, child.Mode, parent.name, parent.Mode)
 		}
 	}
+
+	// Only a replace deletes the parent's rows here, and that is harmless if the child is emptied
+	// too.
 	replaced := k.Child != outside && child.Mode == "replace"
 	emptied := replaced && child.ReplaceWhere == "" && (!child.rowSecurity || k.Child == k.Parent)
 	switch {
@@ -113,13 +126,16 @@ func (g graph) check(k foreignKey) error {
 	return nil
 }
 
+// referenced returns the error for a foreign key that forbids deleting the rows of a replaced
+// table.
 func (g graph) referenced(k foreignKey) error {
 	return fmt.Errorf("cannot replace the rows of %s, because the foreign key %s refers to them; replace that table too, or %s",
 		g.tables[k.Parent].name, k, makeDeferrable)
 }
 
-// findOutsideRows reports the other tables whose rows would make a DELETE fail. Those that the role
-// cannot read are left to the load.
+// findOutsideRows returns a problem for each foreign key from outside the set whose rows would make
+// a replace's DELETE fail. It skips tables that the role cannot read; the load itself then finds
+// the violation.
 func (g graph) findOutsideRows(ctx context.Context, conn *pgconn.PgConn) (problems []error, _ error) {
 	for _, k := range g.keys {
 		parent := g.tables[k.Parent]
@@ -128,6 +144,7 @@ func (g graph) findOutsideRows(ctx context.Context, conn *pgconn.PgConn) (proble
 		if !blocksDelete || !deletesAllRows || !k.readable {
 			continue
 		}
+
 		rows, err := dbconn.Query(ctx, conn, "SELECT FROM "+k.child+" WHERE ROW("+k.columns+") IS NOT NULL LIMIT 1")
 		if err != nil {
 			return nil, err

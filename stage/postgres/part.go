@@ -10,22 +10,25 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
-// part holds a record for each row: a tuple, or else a line of a text COPY. The records are hashed
-// and spooled. They do not depend on part boundaries.
+// part implements format.Part. It holds a record for each of some consecutive rows: either a tuple,
+// which is a row of a binary COPY, or a line of a text COPY. The records are hashed and spooled,
+// and do not depend on how the rows are divided into parts.
 type part struct {
 	fields  []field
-	tuples  bool
-	hasText bool // in some of the tuples
+	tuples  bool // the records are tuples, not lines
+	hasText bool // some tuples contain a value as text
 	records spool.Buffer
 	scratch []byte
 }
 
-// newPart reuses a part from free if it can.
+// newPart returns an empty part, reused from free if possible. The part encodes lines if types is
+// nil, and tuples otherwise.
 func newPart(free *sync.Pool, fields []field, types tupleTypes) *part {
 	p, ok := free.Get().(*part)
 	if !ok {
 		p = &part{}
 	}
+
 	p.records.Reset()
 	p.fields = fields
 	p.tuples = types != nil
@@ -41,6 +44,7 @@ func (p *part) fits(fields []field) bool {
 func (p *part) End() error  { return nil }
 func (p *part) Size() int64 { return int64(len(p.records.Data)) }
 
+// Encode adds a record for each row of a batch. It stops at the first row that cannot be stored.
 func (p *part) Encode(b *columnar.Batch) error {
 	cursors := p.cursors(b)
 	for row := range b.Rows {
@@ -51,6 +55,7 @@ func (p *part) Encode(b *columnar.Batch) error {
 	return nil
 }
 
+// cursors returns a cursor for each field, at the batch's first row.
 func (p *part) cursors(b *columnar.Batch) []columnar.Cursor {
 	cursors := make([]columnar.Cursor, len(p.fields))
 	for i, f := range p.fields {
@@ -71,10 +76,13 @@ func (p *part) row(b *columnar.Batch, cursors []columnar.Cursor) (at int, bad *f
 		bad.Offset, bad.Column = format.Unplaced, p.fields[at].name
 		return at, bad
 	}
+
 	p.records.End(start)
 	return 0, nil
 }
 
+// appendLine appends the cursors' next row as a line of a text COPY. With an error, it returns the
+// index of the field at fault.
 func (p *part) appendLine(dst []byte, b *columnar.Batch, cursors []columnar.Cursor) ([]byte, int, *format.DataError) {
 	for i := range cursors {
 		if cursors[i].IsNull() {
@@ -82,26 +90,32 @@ func (p *part) appendLine(dst []byte, b *columnar.Batch, cursors []columnar.Curs
 			dst = append(dst, textNull+"\t"...)
 			continue
 		}
+
 		text, bad := p.fields[i].checkedText(&p.scratch, b, &cursors[i])
 		if bad != nil {
 			return dst, i, bad
 		}
 		dst = append(appendEscaped(dst, text, &copyEscapes), '\t')
 	}
+
 	dst[len(dst)-1] = '\n'
 	return dst, 0, nil
 }
 
+// appendTuple appends the cursors' next row as a tuple: the number of values, and each value after
+// its length. With an error, it returns the index of the field at fault.
 func (p *part) appendTuple(dst []byte, b *columnar.Batch, cursors []columnar.Cursor) ([]byte, int, *format.DataError) {
 	tuple := len(dst)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(cursors)))
+
 	for i := range cursors {
 		f, cursor := &p.fields[i], &cursors[i]
-		dst = append(dst, binaryNull...)
+		dst = append(dst, binaryNull...) // overwritten with the length unless the value is NULL
 		if cursor.IsNull() {
 			cursor.Next()
 			continue
 		}
+
 		start := len(dst)
 		isBinary := true
 		var bad *format.DataError
@@ -114,8 +128,10 @@ func (p *part) appendTuple(dst []byte, b *columnar.Batch, cursors []columnar.Cur
 		if bad != nil {
 			return dst, i, bad
 		}
+
 		binary.BigEndian.PutUint32(dst[start-4:], uint32(len(dst)-start))
 		if !isBinary {
+			// Flag both the tuple and the value, so that the load switches to a text COPY.
 			dst[tuple] |= textFlag
 			dst[start-4] |= textFlag
 			p.hasText = true
@@ -130,6 +146,7 @@ func (p *part) appendThroughText(dst []byte, f *field, b *columnar.Batch, cursor
 	if bad != nil {
 		return dst, false, bad
 	}
+
 	if parsed, ok := f.appendBinary(dst, text); ok {
 		return parsed, true, nil
 	}

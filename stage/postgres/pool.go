@@ -16,7 +16,9 @@ import (
 const (
 	// fullTimeout is how long a request waits for a connection after the server has refused it a new one.
 	fullTimeout = 15 * time.Second
-	// idleGrace is how long a table set trusts an idle connection, and keeps it after the last Close.
+
+	// idleGrace is how long the tables of a set reuse an idle connection without a ping, and how
+	// long the pool keeps its connections after the last of these tables is closed.
 	idleGrace = time.Second
 )
 
@@ -26,7 +28,8 @@ type pools struct {
 	byURL map[string]*pool
 }
 
-// pool is shared by all tables of a database. It keeps no session state, so it works through PgBouncer.
+// pool holds the connections that all tables of a database share. It keeps no session state, so it
+// works through PgBouncer.
 type pool struct {
 	*pools
 	url      string
@@ -34,20 +37,23 @@ type pool struct {
 	released chan *pgconn.PgConn // passes a connection to a caller for whom the server has no new one
 	config   *dbconn.PostgresConfig
 	probe    yield.Probe[lockWaits]
-	users    int
-	idle     []idleConn
-	expiry   *time.Timer
+	users    int         // the number of clients that have joined and not left
+	idle     []idleConn  // the most recently used connection is last
+	expiry   *time.Timer // closes the connections of a pool without users
 }
 
+// idleConn is an unused connection. A zero since forces a ping before reuseOrConnect returns it.
 type idleConn struct {
 	*pgconn.PgConn
 	since time.Time
 }
 
-// join returns the pool of a URL. With reload, it reads the password and certificate files again.
+// join returns the pool of a URL, creating it if necessary, and counts the caller as a user until
+// it calls leave. With reload, it reads the password and certificate files again.
 func (all *pools) join(url string, reload bool) (*pool, error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
+
 	p := all.byURL[url]
 	if p == nil {
 		p = &pool{pools: all, url: url, turns: make(chan struct{}, maxRequests), released: make(chan *pgconn.PgConn)}
@@ -59,6 +65,7 @@ func (all *pools) join(url string, reload bool) (*pool, error) {
 		}
 		p.config = config
 	}
+
 	if p.expiry != nil {
 		p.expiry.Stop()
 	}
@@ -75,11 +82,14 @@ func (p *pool) leave(linger bool) {
 		p.expiry = time.AfterFunc(idleGrace, p.closeUnused)
 	}
 	p.mu.Unlock()
+
 	if !linger {
 		p.closeUnused()
 	}
 }
 
+// closeUnused closes the idle connections and forgets the pool, unless the pool has a user or is
+// already forgotten.
 func (p *pool) closeUnused() {
 	var idle []idleConn
 	p.mu.Lock()
@@ -88,13 +98,15 @@ func (p *pool) closeUnused() {
 		delete(p.byURL, p.url)
 	}
 	p.mu.Unlock()
+
 	for _, conn := range idle {
 		disconnect(conn.PgConn)
 	}
 }
 
-// get returns an idle connection or a new one. It tests one that has been idle for longer than trusted.
-// If the server allows no more connections, it waits a while for one of the pool's own.
+// get returns an idle connection or a new one. It pings a connection that has been idle for longer
+// than trusted. If the server allows no more connections, it waits up to fullTimeout for another
+// user of the pool to release one.
 func (p *pool) get(ctx context.Context, trusted time.Duration) (*pgconn.PgConn, error) {
 	conn, err := p.reuseOrConnect(ctx, trusted)
 	if !dbconn.IsFull(err) {
@@ -117,7 +129,8 @@ func (p *pool) get(ctx context.Context, trusted time.Duration) (*pgconn.PgConn, 
 	return nil, err
 }
 
-// takeIdle returns the connection that was used last, or the zero value.
+// takeIdle removes and returns the most recently used idle connection, or the zero value if there
+// is none.
 func (p *pool) takeIdle() (conn idleConn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -128,6 +141,8 @@ func (p *pool) takeIdle() (conn idleConn) {
 	return conn
 }
 
+// reuseOrConnect returns an idle connection that was used within trusted or answers a ping. If
+// there is none, it connects.
 func (p *pool) reuseOrConnect(ctx context.Context, trusted time.Duration) (*pgconn.PgConn, error) {
 	for {
 		conn := p.takeIdle()
@@ -137,11 +152,15 @@ func (p *pool) reuseOrConnect(ctx context.Context, trusted time.Duration) (*pgco
 			p.mu.Unlock()
 
 			conn, err := dbconn.ConnectPostgres(ctx, config)
-			if errors.Is(err, fs.ErrNotExist) { // a missing Unix socket must not pass for an absent note
+
+			// Callers take fs.ErrNotExist to mean that a metadata record is absent, so the error
+			// for a missing Unix socket must not wrap it.
+			if errors.Is(err, fs.ErrNotExist) {
 				err = errors.New(err.Error())
 			}
 			return conn, err
 		}
+
 		if time.Since(conn.since) < trusted || ping(ctx, conn.PgConn) == nil {
 			return conn.PgConn, nil
 		}
@@ -157,6 +176,8 @@ func (p *pool) put(ctx context.Context, conn *pgconn.PgConn) {
 		err := dbconn.Exec(ctx, conn, "ROLLBACK")
 		usable = err == nil
 	}
+
+	// Prefer a caller of get that is waiting because the server is full.
 	if usable {
 		select {
 		case p.released <- conn:
@@ -170,12 +191,14 @@ func (p *pool) put(ctx context.Context, conn *pgconn.PgConn) {
 	if keep {
 		p.idle = append(p.idle, idleConn{conn, time.Now()})
 	}
-	if !usable { // the others may be broken too
+	if !usable {
+		// The idle connections may be broken too, so have them pinged before they are used.
 		for i := range p.idle {
 			p.idle[i].since = time.Time{}
 		}
 	}
 	p.mu.Unlock()
+
 	if !keep {
 		disconnect(conn)
 	}
@@ -187,6 +210,7 @@ func ping(ctx context.Context, conn *pgconn.PgConn) error {
 	return conn.Ping(ctx)
 }
 
+// disconnect closes a connection, waiting at most closeTimeout.
 func disconnect(conn *pgconn.PgConn) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

@@ -27,37 +27,42 @@ const (
 // class or immutable function for.
 var misfitIndex = []string{"42883", "42704", "42P17"}
 
-// Redefine implements features.Redefiner, in one transaction.
+// Redefine implements features.Redefiner. It edits the columns and keys of tables of one database
+// in one transaction, and returns the statements. With dryRun, it only returns them.
 func (b tables) Redefine(ctx context.Context, all []features.Redefinition, dryRun bool) (statements []string, err error) {
 	c, err := b.newClient(all[0].At)
 	if err != nil {
 		return nil, err
 	}
+
 	addresses := map[string]string{}
 	plan := func(ctx context.Context, conn *pgconn.PgConn) (_, _ []string, _ error) {
 		return redefinitionSQL(ctx, conn, all, addresses)
 	}
+
 	edited, statements, err := c.applyPlan(ctx, dryRun, addresses, plan)
 	if errors.Is(err, stage.ErrBusy) {
 		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise postgres.lock_timeout",
 			strings.Join(edited, ", "), err)
 	}
+
 	return statements, errors.Join(dbconn.Refuse(err), c.close())
 }
 
-// editedTable is one table of a call of Redefine.
+// editedTable holds the planned edits of one table in a call of Redefine.
 type editedTable struct {
 	relation
-	clauses  []string
-	changed  []string // columns that a foreign key cannot keep using meanwhile
-	dropped  []string
-	dropsKey bool
-	released []string
-	detached bool
-	losesKey bool // one of its foreign keys is dropped
+	clauses  []string // the clauses of its ALTER TABLE statement
+	changed  []string // columns whose type changes, which a foreign key cannot use meanwhile
+	dropped  []string // columns that are dropped
+	dropsKey bool     // its primary key is dropped
+	released []string // columns that get no more values, so that no foreign key may refer to them
+	detached bool     // the table gets no more rows
+	losesKey bool     // one of its foreign keys is dropped
 }
 
-// redefinitionSQL returns the tables that still need edits, and the statements. It fills addresses for applyPlan.
+// redefinitionSQL returns the tables that still need edits, and the statements that make them. It
+// records each table's destination URL in addresses, for applyPlan.
 func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Redefinition, addresses map[string]string) (edited, statements []string, _ error) {
 	tables := map[string]*editedTable{}
 	var names []string
@@ -66,9 +71,12 @@ func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Re
 		if err != nil {
 			return nil, nil, err
 		}
+
 		t := &editedTable{released: wanted.Release, detached: wanted.Detach}
 		t.relation, err = s.resolve(ctx, conn)
-		// The name of a dropped table may be unused now, or be that of a view or of another of the tables.
+
+		// A dropped table has no foreign keys left to edit. Its name may be unused now, or belong
+		// to a view or to another of the tables.
 		isMissingOrReused := err == nil && (!t.exists || tables[t.name] != nil)
 		isGone := isMissingOrReused || errors.Is(err, stage.ErrRefused)
 		if isGone && wanted.KeepsColumns() {
@@ -80,29 +88,37 @@ func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Re
 		if err != nil {
 			return nil, nil, tablename.Blame(wanted.At.To, err)
 		}
+
 		addresses[t.name] = wanted.At.To
 		tables[t.name] = t
 		names = append(names, t.name)
+
 		unindex, err := t.dropSearchIndexes(ctx, conn, t.changed)
 		if err != nil {
 			return nil, nil, err
 		}
 		statements = slices.Concat(statements, unindex, alter.Statement(t.name, t.clauses))
 	}
+
 	before, after, err := aroundForeignKeys(ctx, conn, names, tables)
 	edited = slices.DeleteFunc(names, func(name string) bool { return tables[name].clauses == nil && !tables[name].losesKey })
 	return edited, slices.Concat(before, statements, after), err
 }
 
+// plan records in t the clauses for the wanted edits that the table does not satisfy yet, and the
+// columns that they affect.
 func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted features.Redefinition) error {
 	if wanted.KeepsColumns() {
 		return nil
 	}
+
 	columns, err := t.columns(ctx, conn)
 	if err != nil {
 		return err
 	}
 	table := t.alterable(columns)
+
+	// each adds a clause for every named column that exists, unless the clause is "".
 	each := func(names []string, clause func(c column, name string) string) {
 		for _, name := range names {
 			if at := table.Column(name); at >= 0 {
@@ -112,6 +128,7 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 			}
 		}
 	}
+
 	hasKey := slices.ContainsFunc(columns, func(c column) bool { return c.primary })
 	t.dropsKey = wanted.DropKey && hasKey
 	if t.dropsKey {
@@ -122,6 +139,8 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 		}
 		t.clauses = append(t.clauses, "DROP CONSTRAINT "+key.Value())
 	}
+
+	// A converted column gets the source's type. A widened one must also hold its present values.
 	each(slices.Concat(wanted.Widen, wanted.Convert), func(c column, name string) string {
 		source, _ := alter.Named(wanted.Columns, name)
 		own, _ := c.builtInType()
@@ -135,6 +154,7 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 		t.changed = append(t.changed, c.name)
 		return c.retype(to)
 	})
+
 	each(slices.Concat(wanted.Relax, wanted.Require), func(c column, name string) string {
 		switch required := slices.Contains(wanted.Require, name); {
 		case required == c.notNull:
@@ -144,13 +164,15 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 		}
 		return "ALTER COLUMN " + dbconn.QuotePostgres(c.name) + " DROP NOT NULL"
 	})
+
 	each(wanted.Drop, func(c column, name string) string {
-		if c.name != name { // it is gone already, and this one differs in case
+		if c.name != name { // the column is gone already, and c is another that differs in case
 			return ""
 		}
 		t.dropped = append(t.dropped, c.name)
 		return "DROP COLUMN " + dbconn.QuotePostgres(c.name)
 	})
+
 	if wanted.AddKey != nil && (!hasKey || t.dropsKey) {
 		keyColumns := upsert.Join(wanted.AddKey, ", ", func(_ int, name string) string {
 			if at := table.Column(name); at >= 0 {
@@ -163,7 +185,8 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 	return nil
 }
 
-// joiningKeys has a row for each pair of columns of the foreign keys between some tables.
+// joiningKeys is a query for the foreign keys between some tables, with a row for each pair of
+// columns. $1 has the tables' names, separated by the byte 1.
 const joiningKeys = `WITH t AS (SELECT name, name::regclass AS id FROM unnest(string_to_array($1, chr(1))) name)
 	SELECT child.name AS child, quote_ident(conname) AS name, parent.name AS parent, pg_get_constraintdef(k.oid) AS definition,
 		quote_literal(obj_description(k.oid, 'pg_constraint')) AS comment,
@@ -182,7 +205,7 @@ type joiningPair struct {
 	ChildColumn, ParentColumn                string
 }
 
-// joiningKey is a foreign key between two of the tables.
+// joiningKey is a foreign key between two of the edited tables. The child refers to the parent.
 type joiningKey struct {
 	child, parent             *editedTable
 	name, definition, comment string
@@ -201,10 +224,13 @@ func (k joiningKey) isObsolete() bool {
 	return losesColumn || k.child.detached != k.parent.detached
 }
 
-// aroundForeignKeys returns the statements that drop the foreign keys which are in the way of the edits,
-// and those that add them again. The columns that they refer to stay unique.
+// aroundForeignKeys returns the statements to run before and after the edits. The former drop the
+// foreign keys that are in the way, and the latter add them again unless they are obsolete. It sets
+// losesKey for the tables of these keys.
 func aroundForeignKeys(ctx context.Context, conn *pgconn.PgConn, names []string, tables map[string]*editedTable) (before, after []string, _ error) {
 	rows, err := dbconn.Collect[joiningPair](dbconn.Query(ctx, conn, joiningKeys, strings.Join(names, "\x01")))
+
+	// Consecutive rows with the same table and name form one key.
 	var keys []*joiningKey
 	for i, row := range rows {
 		if i == 0 || row.Child != rows[i-1].Child || row.Name != rows[i-1].Name {
@@ -215,17 +241,21 @@ func aroundForeignKeys(ctx context.Context, conn *pgconn.PgConn, names []string,
 		k.columns = append(k.columns, row.ChildColumn)
 		k.referenced = append(k.referenced, row.ParentColumn)
 	}
+
 	for _, k := range keys {
 		losesIndex := k.usesPrimaryKey && k.parent.dropsKey
 		changesType := k.uses(func(t *editedTable) []string { return t.changed })
 		if !losesIndex && !k.isObsolete() && !changesType {
 			continue
 		}
+
 		before = append(before, "ALTER TABLE "+k.child.name+" DROP CONSTRAINT "+k.name)
 		k.child.losesKey = true
 		if k.isObsolete() {
 			continue
 		}
+
+		// The referenced columns must stay unique if their primary key is dropped.
 		referenced := upsert.Join(k.referenced, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })
 		unique := "ALTER TABLE " + k.parent.name + " ADD UNIQUE (" + referenced + ")"
 		if losesIndex && !slices.Contains(after, unique) {

@@ -20,11 +20,13 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// scopedMode starts the mode of a scoped replace's receipt, and the scope follows. Releases without
-// scopes treat such a receipt like that of an append.
+// scopedMode starts the mode that clinkctl_commits records for a scoped replace, which deletes only
+// the rows that match replace_where. That condition, the scope, follows. Releases without scopes
+// treat such a receipt like that of an append.
 const scopedMode = "replace where "
 
-// replacedScope returns the scope in a receipt's mode, and whether that is a replace.
+// replacedScope parses a mode from clinkctl_commits, and reports whether it is a replace. The scope
+// is nil unless the replace was limited to some rows.
 func replacedScope(mode string) (scope.Scope, bool) {
 	if text, scoped := strings.CutPrefix(mode, scopedMode); scoped {
 		s, err := scope.Parse(text)
@@ -36,7 +38,8 @@ func replacedScope(mode string) (scope.Scope, bool) {
 // removedNote names the metadata row with the number of rows that a run's replace deleted.
 func removedNote(run runstate.Token) string { return "removed/" + string(run) }
 
-// Removed implements stage.Replacer.
+// Removed implements stage.Replacer. It returns the number of rows that a run has deleted, and
+// whether that number was recorded.
 func (s *sink) Removed(ctx context.Context, run runstate.Token) (int64, bool, error) {
 	count, err := s.Note(ctx, removedNote(run))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -45,11 +48,13 @@ func (s *sink) Removed(ctx context.Context, run runstate.Token) (int64, bool, er
 	return dbconn.Integer(string(count)), err == nil, err
 }
 
-// HasReplaceableRows implements features.Replaceable.
+// HasReplaceableRows implements features.Replaceable. It reports whether a replace would delete any
+// row.
 func (s *sink) HasReplaceableRows(ctx context.Context) (found bool, err error) {
 	if s.ReplaceWhere == "" {
 		return s.HasRows(ctx)
 	}
+
 	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		f, err := s.bindScope(ctx, conn, s.ReplaceWhere)
 		if err != nil {
@@ -62,11 +67,13 @@ func (s *sink) HasReplaceableRows(ctx context.Context) (found bool, err error) {
 	return found, err
 }
 
-// lockReplaced keeps out other replaces of the same rows. Readers can continue.
+// lockReplaced keeps out other replaces of the same rows. Readers can continue. For a scoped
+// replace, it also sets l.filter and normalizes the scope in the payload.
 func (l *load) lockReplaced(ctx context.Context) (err error) {
 	if l.payload.Scope == "" {
 		return dbconn.Exec(ctx, l.conn, "LOCK TABLE "+l.name+" IN EXCLUSIVE MODE")
 	}
+
 	if err = l.lockForInsert(ctx, l.conn); err != nil {
 		return err
 	}
@@ -77,15 +84,18 @@ func (l *load) lockReplaced(ctx context.Context) (err error) {
 	return l.lockScope(ctx, l.filter)
 }
 
-// checkReplace keeps a replace from undoing other runs. seq is the position of the receipt that has just
-// been inserted.
+// checkReplace keeps a replace from undoing other runs. seq is the sequence number of the receipt
+// that the load has just inserted into clinkctl_commits.
 func (l *load) checkReplace(ctx context.Context, seq int64) error {
 	if err := l.checkUnclaimed(ctx); err != nil {
 		return err
 	}
+
+	// Only a load that is repeated after the commit decision knows its receipt this early.
 	if l.payload.Receipt != "" {
 		return l.checkLaterCommits(ctx)
 	}
+
 	l.payload.Seq = seq
 	return l.checkNewerRuns(ctx)
 }
@@ -95,6 +105,7 @@ func (l *load) clear(ctx context.Context) (err error) {
 	if l.committed || l.payload.Mode != "replace" {
 		return nil
 	}
+
 	var removed int64
 	if !l.superseded {
 		removed, err = l.deleteRows(ctx)
@@ -106,14 +117,17 @@ func (l *load) clear(ctx context.Context) (err error) {
 	return err
 }
 
-// modeCommit is the first of some runs that have committed in one mode.
+// modeCommit is a mode in clinkctl_commits, with the oldest of the selected runs that committed in
+// it.
 type modeCommit struct{ Run, Mode string }
 
-// checkNewerRuns keeps an undecided replace from overwriting a run that started after it. A first
-// attempt may follow a concurrent append.
+// checkNewerRuns keeps a replace that has not yet decided to commit from overwriting a run that
+// started after it. Run IDs sort by their start. As an exception, a first attempt may follow a
+// concurrent append.
 func (l *load) checkNewerRuns(ctx context.Context) error {
 	newer, err := dbconn.Collect[modeCommit](dbconn.Query(ctx, l.conn, "SELECT min(run) AS run, mode FROM "+l.commits+
 		" WHERE target = $1 AND run > $2 GROUP BY mode", l.bareName, l.artifact.Run))
+
 	for _, commit := range newer {
 		other, replaces := replacedScope(commit.Mode)
 		if l.filter.overlaps(other) && (replaces || l.resumed) {
@@ -125,12 +139,16 @@ func (l *load) checkNewerRuns(ctx context.Context) error {
 }
 
 // checkLaterCommits keeps a repeated replace from deleting rows that were committed after its
-// original transaction was lost. The locks make seq follow the order of the commits that it compares.
-// An append has no scope, so a scoped replace leaves it to deleteRows.
+// original transaction was lost. If a newer replace covers all of the same rows, it sets
+// l.superseded instead of failing.
+//
+// The locks make seq follow the order of the commits that are compared. An append has no scope to
+// compare, so a scoped replace relies on deleteRows to notice appended rows.
 func (l *load) checkLaterCommits(ctx context.Context) error {
 	later, err := dbconn.Collect[modeCommit](dbconn.Query(ctx, l.conn, "SELECT min(run) AS run, mode FROM "+l.commits+
 		" WHERE target = $1 AND run <> $2 AND seq > $3 AND row_count IS NOT NULL AND (mode NOT LIKE 'replace%' OR run > $2) GROUP BY mode",
 		l.bareName, l.artifact.Run, l.payload.Seq))
+
 	for _, commit := range later {
 		switch other, replaces := replacedScope(commit.Mode); {
 		case replaces && other.Covers(l.filter.Scope):
@@ -147,17 +165,22 @@ func (l *load) checkLaterCommits(ctx context.Context) error {
 	return err
 }
 
-// deleteRows returns the number of rows that it deleted. A scoped replace hashes the transactions that
-// wrote them, except older replaces that committed late. Its replay must find the same rows or none.
+// deleteRows deletes the rows that the load replaces, and returns their number.
+//
+// A scoped replace also hashes the IDs of the transactions that wrote these rows, except those of
+// older replaces that committed late. The original load stores the hash in its payload. A replay
+// must find the same rows or none, because it would otherwise delete what others have written
+// since.
 func (l *load) deleteRows(ctx context.Context) (int64, error) {
 	if l.payload.Scope == "" {
 		removed, err := deleteAll(ctx, l.conn, l.name)
 		return removed, l.explainReferenced(err)
 	}
+
 	n := len(l.filter.args)
 	type deletion struct {
 		RowCount int64
-		Writers  string // their hash
+		Writers  string // the hash, or "" if no row counts
 	}
 	deleted, err := dbconn.CollectOne[deletion](dbconn.Query(ctx, l.conn, fmt.Sprintf(`WITH deleted AS (DELETE FROM %s WHERE %s RETURNING xmin::text AS writer)
 		SELECT count(*) AS row_count, sum(hashtextextended(writer, 0)) FILTER (WHERE writer NOT IN (
@@ -166,6 +189,7 @@ func (l *load) deleteRows(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, l.explainReferenced(err)
 	}
+
 	if l.payload.Receipt == "" {
 		l.payload.Deleted = deleted.Writers
 	} else if deleted.Writers != "" && deleted.Writers != l.payload.Deleted {
@@ -181,13 +205,15 @@ func deleteAll(ctx context.Context, conn *pgconn.PgConn, table string) (int64, e
 	return tag.RowsAffected(), dbconn.Classify(err)
 }
 
-// explainReferenced explains a foreign key that forbids the deletion, whatever the new rows are.
+// explainReferenced turns a foreign key violation of the DELETE into a permanent error with advice,
+// since it occurs whatever the new rows are. Other errors, and nil, are unchanged.
 func (l *load) explainReferenced(err error) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	isReferenced := ok && (e.Code == foreignKeyViolation || e.Code == restrictViolation)
 	if !isReferenced {
 		return err
 	}
+
 	upsert := advice.Flags("--mode upsert", "--delete-missing")
 	if l.payload.Scope != "" {
 		upsert = advice.Flags("--mode upsert")
@@ -202,10 +228,13 @@ func (l *load) checkScope(ctx context.Context) error {
 	if l.payload.Scope == "" || l.stored == 0 {
 		return nil
 	}
+
+	// The condition on xmin leaves out the rows of transactions that are older than this one.
 	rows, err := dbconn.Query(ctx, l.conn, "SELECT count(*) FROM "+l.name+" WHERE "+l.filter.sql+" AND age(xmin) <= 0", l.filter.args...)
 	if err != nil {
 		return err
 	}
+
 	if outside := l.stored - dbconn.Integer(rows.Value()); outside > 0 {
 		return &format.DataError{Offset: format.Unplaced,
 			Reason: fmt.Sprintf("%d of %d rows do not match %s once they are stored in %s", outside, l.stored, l.payload.Scope, l.name),
@@ -214,11 +243,14 @@ func (l *load) checkScope(ctx context.Context) error {
 	return nil
 }
 
-// firstChild starts a query for a table that inherits from another. With a BEFORE INSERT trigger, the
+// firstChild starts a query for the name of a table that inherits from another; the caller adds a
+// condition on inhparent. It ignores a parent with a BEFORE INSERT row trigger (tgtype 7), whose
 // children are presumably partitions.
 const firstChild = `SELECT min(inhrelid::regclass::text) FROM pg_inherits JOIN pg_class c ON c.oid = inhparent
 	WHERE relkind = 'r' AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = inhparent AND tgtype & 7 = 7)`
 
+// inheritedBy returns the error for a replace that would also delete the rows of an inheriting
+// table.
 func (s *sink) inheritedBy(child string) error {
 	fix := advice.Textf("use %s", advice.Flags("--mode upsert"))
 	if s.member {
@@ -228,8 +260,9 @@ func (s *sink) inheritedBy(child string) error {
 		s.name, child, fix)
 }
 
-// checkDeleteEffects refuses a replace whose DELETE would remove rows that the load does not replace. The
-// foreign keys and children of a member are left to its root, which knows the other tables.
+// checkDeleteEffects refuses a replace whose DELETE would affect other rows, through a foreign
+// key's action or through inheritance. It also validates replace_where. In a table set, foreign
+// keys and inheritance are left to the root, which knows the other tables.
 func (s *sink) checkDeleteEffects(ctx context.Context, conn *pgconn.PgConn) error {
 	type reach struct{ ForeignKey, Child string }
 	reached, err := dbconn.CollectOne[reach](dbconn.Query(ctx, conn, withTree+`SELECT
@@ -245,6 +278,7 @@ func (s *sink) checkDeleteEffects(ctx context.Context, conn *pgconn.PgConn) erro
 	case reached.Child != "":
 		return stage.Refuse(s.inheritedBy(reached.Child))
 	}
+
 	_, err = s.bindScope(ctx, conn, s.ReplaceWhere)
 	return err
 }

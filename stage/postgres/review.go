@@ -11,13 +11,15 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Review implements stage.Reviewer. It reports rows that a trigger has skipped, and sequences.
+// Review implements stage.Reviewer. After a commit, it warns about rows that a trigger has skipped,
+// and about sequences that are behind the values in the written columns.
 func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []string) (warnings []string, err error) {
 	for _, h := range handles {
 		a, _, err := s.decode(h)
 		if err != nil {
 			return nil, err
 		}
+
 		stored, err := s.list(ctx, "SELECT row_count FROM "+s.commits+" WHERE target = $1 AND run = $2 AND artifact = $3 AND row_count < $4",
 			s.bareName, a.Run, a.Name(), h.Rows)
 		if err != nil {
@@ -28,11 +30,12 @@ func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []
 				stored[0], h.Rows, s.name))
 		}
 	}
+
 	behind, err := s.checkSequences(ctx, written)
 	return append(warnings, behind...), err
 }
 
-// Review implements stage.Reviewer.
+// Review implements stage.Reviewer. For upserts, it only checks the sequences.
 func (s upsertFeatures) Review(ctx context.Context, _ []runstate.Handle, written []string) ([]string, error) {
 	return s.table.checkSequences(ctx, written)
 }
@@ -42,14 +45,18 @@ func (s *sink) checkSequences(ctx context.Context, written []string) (warnings [
 	if len(written) == 0 || s.advanced.Load() {
 		return nil, nil
 	}
+
 	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		sequences, err := findSequences(ctx, conn, map[string][]string{s.name: written})
 		if err != nil || len(sequences) == 0 {
 			return err
 		}
-		if err := dbconn.Exec(ctx, conn, "SET LOCAL statement_timeout = '10s'"); err != nil { // a column may have no index
+
+		// Finding a column's highest value takes a scan if the column has no index.
+		if err := dbconn.Exec(ctx, conn, "SET LOCAL statement_timeout = '10s'"); err != nil {
 			return err
 		}
+
 		for _, q := range sequences {
 			warning, err := q.warning(ctx, conn)
 			if err != nil {
@@ -64,6 +71,8 @@ func (s *sink) checkSequences(ctx context.Context, written []string) (warnings [
 	return warnings, err
 }
 
+// warning returns a message, with the statement that advances the sequence, if the sequence is
+// behind its column or the role cannot check that. Otherwise it returns "".
 func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn) (string, error) {
 	further := "greatest"
 	if q.descending {
@@ -71,6 +80,7 @@ func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn) (string, err
 	}
 	value, from := q.extreme()
 	fix := fmt.Sprintf("SELECT setval(%[1]s, %s(%s::bigint, nextval(%[1]s)))%[4]s;", q.literal, further, value, from)
+
 	if !q.checkable {
 		return notice.Prefix + fmt.Sprintf("the load wrote to %s without advancing the sequence %s, and needs SELECT on both to compare them; "+
 			"if other inserts use that default, have its owner run: %s", q.column, q.name, fix), nil

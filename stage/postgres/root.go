@@ -24,12 +24,14 @@ type ledger interface {
 	features.NoteReplacer
 }
 
-// root holds the notes of a table set, and loads its appended and replaced members in one transaction.
+// root is the sink that stands for a whole table set, the destination of a job of many tables. It
+// has no table of its own. It holds the set's notes (metadata such as commit records), and loads
+// the appended and replaced tables, its members, in one transaction.
 type root struct {
 	ledger
-	notes *sink // the same value
+	notes *sink // the sink behind ledger
 
-	open opentx.Holder
+	open opentx.Holder // the transaction that awaits the commit decision
 }
 
 var _ interface {
@@ -39,13 +41,16 @@ var _ interface {
 	stage.Warner
 } = (*root)(nil)
 
-// resolveRoot returns the schema of a root's notes, and a target that is too long to be a table's name.
+// resolveRoot determines where a root keeps its notes. The schema is that of the template if it is
+// fixed, as in shop.{table}, and otherwise comes from search_path. The result's bareName, under
+// which the notes are stored, is too long to collide with a table's name.
 func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (relation, error) {
 	parts, err := parseTemplate(template)
 	if err != nil {
 		return relation{}, stage.Refuse(err)
 	}
 	r := relation{name: template, bareName: fmt.Sprintf("%s %x", template, sha256.Sum256([]byte(template)))}
+
 	hasFixedSchema := len(parts) == 2 && fill(parts[0], "", "") == parts[0]
 	if hasFixedSchema {
 		rows, err := dbconn.Query(ctx, conn, "SELECT quote_ident($1)", parts[0])
@@ -54,9 +59,10 @@ func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (rel
 		}
 		return r, err
 	}
+
 	type pathEntry struct {
 		Schema  string
-		MayRead bool // its metadata table
+		MayRead bool // the schema has a metadata table that the role may read
 	}
 	path, err := dbconn.Collect[pathEntry](dbconn.Query(ctx, conn, `SELECT quote_ident(s) AS schema,
 			has_table_privilege(to_regclass(quote_ident(s) || '.clinkctl_metadata'), 'SELECT') AS may_read
@@ -67,7 +73,9 @@ func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (rel
 	if len(path) == 0 {
 		return r, stage.Refuse(fmt.Errorf("search_path has no usable schema for the commit records of %s; add ?search_path=SCHEMA to the URL, or name a schema in --table", template))
 	}
-	// The notes stay where they are if a new schema, such as "$user", comes first in search_path.
+
+	// Prefer a schema that already has this root's ID, so that the notes stay where they are if a
+	// new schema, such as "$user", comes first in search_path.
 	r.schema = path[0].Schema
 	for _, entry := range path {
 		if !entry.MayRead {
@@ -83,19 +91,22 @@ func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (rel
 	return r, nil
 }
 
+// Marks lists the names of the set's commit records.
 func (r *root) Marks(ctx context.Context) ([]string, error) { return r.notes.Marks(ctx) }
 
 // Found implements stage.Finder. A set leaves nothing staged on the server.
 func (r *root) Found(context.Context) ([]stage.Found, error) { return nil, nil }
 
-// Warnings returns those of the last call of Order.
+// Warnings returns the warnings that the last call of Order has recorded.
 func (r *root) Warnings() []string { return r.notes.Warnings() }
 
+// Sweep rolls back the open transaction if it belongs to the run.
 func (r *root) Sweep(_ context.Context, run runstate.Token, _ []runstate.Handle) error {
 	r.open.RollbackRun(run)
 	return nil
 }
 
+// Close rolls back the open transaction, if any, and closes the sink.
 func (r *root) Close() error {
 	r.open.Rollback()
 	return r.notes.Close()

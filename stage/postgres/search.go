@@ -19,36 +19,43 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// search implements features.Search.
+// search implements features.Search. It finds a mirror's committed rows by the values of some
+// columns, so that change capture can repeat the foreign key actions that a source's log omits.
 type search struct {
 	table        *sink
-	by           []features.QueryColumn
-	arrays       []array // for by
+	by           []features.QueryColumn // the columns that are searched
+	arrays       []array                // a parameter for each column of by
 	sql          string
-	missingIndex string
+	missingIndex string // a CREATE INDEX statement, or "" if the table has a suitable index
 }
 
-// notPlain is what looseKey makes of all texts that are not features.IsPlain. A space is one of them.
+// notPlain is the value of looseKey for every text that is not features.IsPlain. A space is itself
+// not plain, so no plain text has this key.
 const notPlain = " "
 
-// looseKey returns the expression by which a column is searched if it is features.QueryColumn.Loose.
+// looseKey returns the expression by which a column is searched if the source's collation treats
+// some different strings as equal (features.QueryColumn.Loose). Plain ASCII text is lowercased. All
+// other texts become notPlain, which every search includes, since they might equal anything.
 func looseKey(name string) string {
 	return fmt.Sprintf(`(CASE WHEN %s COLLATE "C" ~ '[^ -~]| $' THEN '%s' ELSE lower(%[1]s COLLATE "C") END)`, name, notPlain)
 }
 
-// Search implements features.Searcher.
+// Search implements features.Searcher. It prepares a query, without running it.
 func (m mirrorSink) Search(ctx context.Context, q features.Query) (features.Search, error) {
 	s := &search{table: m.table, by: q.By}
 	err := m.table.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error { return s.prepare(ctx, conn, q) })
 	return s, err
 }
 
+// prepare matches the query's columns with the table's, builds the SELECT, and looks for an index.
 func (s *search) prepare(ctx context.Context, conn *pgconn.PgConn, q features.Query) error {
 	t := s.table
 	all, err := t.columns(ctx, conn)
 	if err != nil {
 		return err
 	}
+
+	// A column is usable only if it gives back the source's values unchanged.
 	returns := func(c column, wanted features.QueryColumn) bool {
 		mayReplace := t.nul == "replace" && wanted.Kind == columnar.String
 		return wanted.IsStoredAs(kinds[c.base]) && !c.array && !c.generated && !mayReplace
@@ -59,6 +66,7 @@ func (s *search) prepare(ctx context.Context, conn *pgconn.PgConn, q features.Qu
 	if err = cmp.Or(byErr, err); err != nil {
 		return err
 	}
+
 	var keys, conditions []string
 	for i, c := range by {
 		key, kind := dbconn.QuotePostgres(c.name), c.unmodified
@@ -72,12 +80,14 @@ func (s *search) prepare(ctx context.Context, conn *pgconn.PgConn, q features.Qu
 		conditions = append(conditions, fmt.Sprintf("%s = ANY ($%d::%s[])", key, i+1, kind))
 		s.arrays = append(s.arrays, newArray(column{base: "text"}))
 	}
+
 	outputs := upsert.Join(columns, ", ", func(_ int, c column) string { return c.searchOutput() })
 	s.sql = "SELECT " + outputs + " FROM " + t.name + " WHERE " + strings.Join(conditions, " AND ")
 	return s.findIndex(ctx, conn, keys)
 }
 
-// searchOutput returns an expression whose binary form is the text of features.Search.
+// searchOutput returns the expression that selects the column. Read in binary format, it yields
+// what features.Search promises: the bytes of a bytea, and otherwise text, with instants in UTC.
 func (c column) searchOutput() string {
 	name := dbconn.QuotePostgres(c.name)
 	switch kinds[c.base] {
@@ -89,7 +99,8 @@ func (c column) searchOutput() string {
 	return name + "::text"
 }
 
-// findIndex sets missingIndex. The server rewrites expressions, so an index on one is known by its name.
+// findIndex sets missingIndex, unless an index starts with the searched columns or expressions in
+// keys.
 func (s *search) findIndex(ctx context.Context, conn *pgconn.PgConn, keys []string) error {
 	type indexPart struct{ TableOID, IndexName, ColumnName string }
 	parts, err := dbconn.Collect[indexPart](dbconn.Query(ctx, conn, `SELECT t.oid AS table_oid, c.relname AS index_name, attname AS column_name
@@ -99,8 +110,12 @@ func (s *search) findIndex(ctx context.Context, conn *pgconn.PgConn, keys []stri
 	if err != nil {
 		return err
 	}
+
+	// The server rewrites the expressions of an index, so they cannot be compared with keys. An
+	// index that a search has added is recognized by its name instead.
 	list := strings.Join(keys, ", ")
 	own := fmt.Sprintf("%s%.8x", upsert.SearchIndexPrefix, sha256.Sum256([]byte(parts[0].TableOID+list)))
+
 	indexes := map[string][]string{}
 	for _, part := range parts {
 		indexes[part.IndexName] = append(indexes[part.IndexName], dbconn.QuotePostgres(part.ColumnName))
@@ -110,12 +125,15 @@ func (s *search) findIndex(ctx context.Context, conn *pgconn.PgConn, keys []stri
 			return nil
 		}
 	}
+
 	s.missingIndex = "CREATE INDEX " + own + " ON " + s.table.name + " (" + list + ")"
 	return nil
 }
 
+// MissingIndex returns the statement without which each Find reads the whole table, or "".
 func (s *search) MissingIndex() string { return s.missingIndex }
 
+// AddIndex creates the missing index.
 func (s *search) AddIndex(ctx context.Context) error {
 	err := s.execute(ctx, s.missingIndex, nil, nil, nil)
 	if err == nil {
@@ -124,6 +142,8 @@ func (s *search) AddIndex(ctx context.Context) error {
 	return err
 }
 
+// Find visits at least the rows in which each searched column has one of its wanted values. values
+// has a list for each column of s.by.
 func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byte) error) error {
 	var params [][]byte
 	var oids []uint32
@@ -131,6 +151,7 @@ func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byt
 		if s.by[i].Loose {
 			wanted = append(slices.Clip(wanted), []byte(notPlain))
 		}
+
 		a := &s.arrays[i]
 		a.start(len(wanted))
 		for _, value := range wanted {
@@ -147,14 +168,17 @@ func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byt
 		params = append(params, a.data)
 		oids = append(oids, arrayTypes[a.kind].array)
 	}
+
 	return s.execute(ctx, s.sql, params, oids, visit)
 }
 
-// searchSettings last for the batch that they start. Without statistics, the planner may prefer to read the whole table.
+// searchSettings is a statement whose settings last for the batch that it starts. It disables
+// sequential scans, because without statistics the planner may prefer to read the whole table.
 const searchSettings = `SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', '0', true),
 	set_config('datestyle', 'ISO', true), set_config('jit', 'off', true), set_config('enable_seqscan', 'off', true)`
 
-// execute runs a statement in one round trip. It has no deadline, which a large table would exceed.
+// execute runs a statement in one round trip, and visits its rows. Parameters and results are in
+// binary format. It has no deadline, which a large table would exceed.
 func (s *search) execute(ctx context.Context, sql string, params [][]byte, oids []uint32, visit func([][]byte) error) error {
 	t := s.table
 	conn, err := t.acquire(ctx)
@@ -162,17 +186,20 @@ func (s *search) execute(ctx context.Context, sql string, params [][]byte, oids 
 		return err
 	}
 	defer t.release(conn)
+
 	var batch pgconn.Batch
 	batch.ExecParams(searchSettings, [][]byte{fmt.Append(nil, milliseconds(yield.LockTimeout(ctx, t.lockTimeout)))}, nil, nil, nil)
 	batch.ExecParams(sql, params, oids, []int16{1}, []int16{1})
+
 	results := conn.ExecBatch(ctx, &batch)
 	for isSettings := true; err == nil && results.NextResult(); isSettings = false {
 		rows := results.ResultReader()
 		for err == nil && !isSettings && rows.NextRow() {
 			err = visit(rows.Values())
 		}
-		_, _ = rows.Close() // results has its error too
+		_, _ = rows.Close() // results.Close returns the same error
 	}
+
 	err = t.noteLockTimeout(ctx, cmp.Or(err, results.Close()))
 	if sqlState(err) == lockNotAvailable {
 		return fmt.Errorf("%w: %w", stage.ErrBusy, err)
@@ -180,17 +207,20 @@ func (s *search) execute(ctx context.Context, sql string, params [][]byte, oids 
 	return upsert.UnsearchableIfRefused(dbconn.Refuse(err))
 }
 
-// dropSearchIndexes returns the statements that drop the indexes of searches by some columns, whose new
-// types may not suit them. The next search adds its index again.
+// dropSearchIndexes returns the statements that drop the indexes which searches have added on the
+// given columns. The columns' new types may not suit these indexes. The next search adds its index
+// again.
 func (r relation) dropSearchIndexes(ctx context.Context, conn *pgconn.PgConn, columns []string) (statements []string, _ error) {
 	if len(columns) == 0 {
 		return nil, nil
 	}
+
 	type dependency struct{ IndexName, ColumnName string }
 	rows, err := dbconn.Collect[dependency](dbconn.Query(ctx, conn, `SELECT quote_ident(relname) AS index_name, attname AS column_name
 		FROM pg_depend JOIN pg_class c ON classid = 'pg_class'::regclass AND c.oid = objid JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid
 		WHERE refclassid = 'pg_class'::regclass AND refobjid = $1::regclass AND starts_with(relname::text, $2) ORDER BY 1`,
 		r.name, upsert.SearchIndexPrefix))
+
 	for _, row := range rows {
 		if slices.Contains(columns, row.ColumnName) {
 			statements = append(statements, "DROP INDEX "+r.schema+"."+row.IndexName)

@@ -12,16 +12,20 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
-// sequence is the source of a column's default.
+// sequence is a PostgreSQL sequence that supplies a column's default or identity. A load that
+// writes the column does not advance the sequence, so a later insert could repeat a value.
 type sequence struct {
-	table, name, literal, column string // quoted
+	table, name, literal, column string // quoted for SQL; literal is name as a string literal
 	descending                   bool
 	min, max, increment          string
 
-	selectable, checkable, settable bool // by this role
+	// These say whether the role may select from the sequence, compare it with the column, and call
+	// setval.
+	selectable, checkable, settable bool
 }
 
-// findSequences returns the sequences of the written columns, which are given by table.
+// findSequences returns the sequences of the written numeric columns, except sequences that cycle.
+// written maps each table's quoted name to the names of its columns.
 func findSequences(ctx context.Context, conn *pgconn.PgConn, written map[string][]string) (found []sequence, _ error) {
 	type sequenceRow struct {
 		TableName, ColumnName, QuotedColumn         string
@@ -41,6 +45,7 @@ func findSequences(ctx context.Context, conn *pgconn.PgConn, written map[string]
 			JOIN pg_sequence ON seqrelid = used.id JOIN pg_class c ON c.oid = seqrelid, concat(relnamespace::regnamespace, '.', quote_ident(relname)) name
 		WHERE NOT attisdropped AND NOT seqcycle AND atttypid = ANY ('{int2,int4,int8,numeric}'::regtype[]) ORDER BY t, attnum`,
 		jsonList(slices.Collect(maps.Keys(written)))))
+
 	for _, row := range rows {
 		if slices.ContainsFunc(written[row.TableName], func(name string) bool { return strings.EqualFold(name, row.ColumnName) }) {
 			found = append(found, sequence{table: row.TableName, name: row.Name, literal: row.Literal, column: row.QuotedColumn,
@@ -51,7 +56,8 @@ func findSequences(ctx context.Context, conn *pgconn.PgConn, written map[string]
 	return found, err
 }
 
-// extreme returns the parts of a query for the column's value that the sequence would reach last.
+// extreme returns the expression and the FROM clause of a query for the column's highest value, or
+// its lowest if the sequence descends. Values outside the sequence's range do not count.
 func (q sequence) extreme() (value, from string) {
 	value = "max(" + q.column + ")"
 	if q.descending {
@@ -60,13 +66,14 @@ func (q sequence) extreme() (value, from string) {
 	return value, fmt.Sprintf(" FROM %s WHERE %s BETWEEN %s AND %s", q.table, q.column, q.min, q.max)
 }
 
-// behind returns that value, and whether the sequence has yet to pass it.
+// behind returns the column's extreme value, and whether the sequence has yet to pass that value.
 func (q sequence) behind(ctx context.Context, conn *pgconn.PgConn) (string, bool, error) {
 	next := fmt.Sprintf("coalesce(pg_sequence_last_value(%[1]s)::numeric + %s, (SELECT seqstart FROM pg_sequence WHERE seqrelid = %[1]s::regclass))",
 		q.literal, q.increment)
-	if q.selectable { // this also sees a restart
+	if q.selectable { // unlike pg_sequence_last_value, the sequence's row also shows a restart
 		next = fmt.Sprintf("(SELECT last_value::numeric + is_called::int * %s FROM %s)", q.increment, q.name)
 	}
+
 	value, from := q.extreme()
 	type comparison struct {
 		Extreme string

@@ -17,29 +17,38 @@ import (
 // concurrent nextval, so it is used only when others would need more steps than this to get ahead.
 const maxSteps = 100_000
 
-// advance moves the sequence past the column's values by whole increments, and reports whether it is there.
+// advance moves the sequence past the column's values by whole increments. It reports whether the
+// sequence is past them afterwards.
 func (q sequence) advance(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
 	target, behind, err := q.behind(ctx, conn)
 	if err != nil || !behind {
 		return true, err
 	}
+
+	// stepsFrom returns an expression for the number of increments from a value to the target.
 	stepsFrom := func(value string) string { return fmt.Sprintf("div(%s::numeric - %s, %s)", target, value, q.increment) }
 	last := "pg_sequence_last_value(" + q.literal + ")"
 	next := "nextval(" + q.literal + ")"
-	// The lock keeps out another run's setval. The first nextval reveals where a restart has left it.
+
+	// The lock keeps out another run's setval. The first nextval reveals where a restart has left
+	// the sequence. A distance above maxSteps is then covered with setval.
 	sql := fmt.Sprintf("SELECT pg_advisory_xact_lock(%d, %s::regclass::oid::int); SELECT %s;", jointLockClass+1, q.literal, next)
 	if q.settable {
 		sql += fmt.Sprintf("SELECT setval(%s, (v + %s * %s)::bigint) FROM %s v WHERE %[2]s > %[5]d;",
 			q.literal, stepsFrom("v"), q.increment, last, maxSteps)
 	}
+
+	// Cover a shorter distance by calling nextval until it reaches the target, and check the
+	// result.
 	sql += fmt.Sprintf("SELECT FROM (SELECT generate_series(1, %d) FROM %s v WHERE %s BETWEEN 1 AND %[1]d OFFSET 0) steps WHERE %[4]s <= 0 LIMIT 1; SELECT %s <= 0",
 		maxSteps, last, stepsFrom("v"), stepsFrom(next), stepsFrom(last))
 	passed, err := dbconn.QueryLast(ctx, conn, sql)
 	return err == nil && passed.Value() == "t", err
 }
 
-// advanceSequences follows the commit, because a rollback would not undo it. It leaves to Review the
-// sequences that the server does not let it advance.
+// advanceSequences moves the sequences of a table set past the loaded values. It runs after the
+// commit, because a rollback would not undo it. Review later warns about the sequences that the
+// server does not let it advance.
 func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad) error {
 	written := map[string][]string{}
 	tables := map[string]*sink{}
@@ -57,6 +66,7 @@ func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad)
 			return err
 		}
 	}
+
 	var sequences []sequence
 	err := r.notes.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 		if err = dbconn.Exec(ctx, conn, "SET LOCAL jit = off"); err == nil {
@@ -67,6 +77,7 @@ func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad)
 	if err != nil {
 		return fmt.Errorf("find the sequences: %w", err)
 	}
+
 	behind := map[string]bool{}
 	for _, q := range sequences {
 		advanced, err := tables[q.table].advanceSequence(ctx, q)
@@ -75,18 +86,25 @@ func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad)
 		}
 		behind[q.table] = behind[q.table] || !advanced
 	}
+
+	// Review can skip the tables that have no sequence left behind.
 	for name, t := range tables {
 		t.advanced.Store(!behind[name])
 	}
 	return nil
 }
 
+// advanceSequence advances one sequence in a transaction of its own, and reports whether the
+// sequence is past its column's values. A refusal by the server or a timeout gives false, not an
+// error.
 func (s *sink) advanceSequence(ctx context.Context, q sequence) (advanced bool, err error) {
 	if !q.checkable {
 		return false, nil
 	}
+
 	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-		setTimeout := fmt.Sprint("SET LOCAL statement_timeout = ", milliseconds(requestTimeout/2)) // a column may have no index
+		// Finding a column's highest value takes a scan if the column has no index.
+		setTimeout := fmt.Sprint("SET LOCAL statement_timeout = ", milliseconds(requestTimeout/2))
 		if err = dbconn.Exec(ctx, conn, setTimeout); err == nil {
 			advanced, err = q.advance(ctx, conn)
 		}
@@ -98,7 +116,7 @@ func (s *sink) advanceSequence(ctx context.Context, q sequence) (advanced bool, 
 	return advanced, err
 }
 
-// writtenColumns returns the columns of an artifact in any mode.
+// writtenColumns returns the names of the columns that a staged artifact writes, in any mode.
 func (s *sink) writtenColumns(h runstate.Handle) ([]string, error) {
 	if s.Mode != "upsert" {
 		_, p, err := s.decode(h)

@@ -21,23 +21,25 @@ type sifter struct {
 	*load
 	check  string                                // statements that run the deferred checks
 	stopAt func(row int, e *pgconn.PgError) bool // optional; ends the sifting with e
-	part   part
-	tried  spool.Buffer
+	part   part                                  // the encoded rows of the current batch
+	tried  spool.Buffer                          // the records of the current call of try
 }
 
 // candidate is an encoded row of a batch.
 type candidate struct {
-	row  int // from 0
+	row  int // the index in the batch, from 0
 	data []byte
-	err  *format.DataError // once it has been refused
+	err  *format.DataError // set once the server has refused the row
 	code string            // the SQLSTATE of err
 }
 
-// Sift implements stage.Sifter.
+// Sift implements stage.Sifter. It loads the rows of a batch that the table accepts, and returns an
+// error for each of the others.
 func (w *writer) Sift(ctx context.Context, b *columnar.Batch) (refused []*format.DataError, err error) {
 	if w.conn == nil {
 		return nil, errEnded
 	}
+
 	if w.sifter == nil {
 		w.sifter, err = w.newSifter(ctx)
 	}
@@ -50,8 +52,9 @@ func (w *writer) Sift(ctx context.Context, b *columnar.Batch) (refused []*format
 	return refused, nil
 }
 
-// newSifter chooses the constraints to check after each step. Those that the DELETE of a replace has
-// violated for now stay deferred until all rows are loaded.
+// newSifter returns a sifter for the load, and chooses the deferred constraints that it checks
+// after each step. Constraints that the DELETE of a replace has violated for now stay deferred
+// until all rows are loaded.
 func (l *load) newSifter(ctx context.Context) (*sifter, error) {
 	s := &sifter{load: l, part: part{fields: l.fields, tuples: l.payload.Types != nil}}
 	own, err := dbconn.Query(ctx, l.conn, withTree+`SELECT DISTINCT connamespace::regnamespace || '.' || quote_ident(conname)
@@ -59,6 +62,8 @@ func (l *load) newSifter(ctx context.Context) (*sifter, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// Use ALL if every constraint holds now, and otherwise each of the table's own that holds.
 	for _, name := range append([]string{"ALL"}, own.Values()...) {
 		check := "SET CONSTRAINTS " + name + " IMMEDIATE;"
 		refusal, err := s.attempt(ctx, check, func() error { return nil })
@@ -75,27 +80,31 @@ func (l *load) newSifter(ctx context.Context) (*sifter, error) {
 	return s, nil
 }
 
-// attempt runs f and check under a savepoint, and undoes them if the server refuses a row.
+// attempt runs f and the statements in check under a savepoint. If the server refuses a row, it
+// undoes both and returns the refusal. Any other failure is returned as err.
 func (s *sifter) attempt(ctx context.Context, check string, f func() error) (refusal *pgconn.PgError, err error) {
 	defer stall.From(ctx).Advance()
+
 	if err = dbconn.Exec(ctx, s.conn, "SAVEPOINT sift"); err == nil {
 		err = f()
 	}
 	if err == nil {
 		err = dbconn.Exec(ctx, s.conn, check+"RELEASE sift; SET CONSTRAINTS ALL DEFERRED")
 	}
+
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && isRowError(e) {
 		return e, dbconn.Exec(ctx, s.conn, "ROLLBACK TO sift; RELEASE sift")
 	}
 	return nil, err
 }
 
-// try stores all of rows or none.
+// try stores all of rows, or stores none and returns the server's refusal.
 func (s *sifter) try(ctx context.Context, rows []candidate) (*pgconn.PgError, error) {
 	s.tried.Reset()
 	for _, r := range rows {
 		s.tried.Add(r.data)
 	}
+
 	sent, stored := s.rows, s.stored
 	refusal, err := s.attempt(ctx, s.check, func() error {
 		err := s.send(ctx, &s.tried)
@@ -111,6 +120,7 @@ func (s *sifter) try(ctx context.Context, rows []candidate) (*pgconn.PgError, er
 	return refusal, err
 }
 
+// sift stores the acceptable rows of a batch, and returns the errors of the others in row order.
 func (s *sifter) sift(ctx context.Context, b *columnar.Batch) ([]*format.DataError, error) {
 	rows, refused := s.encode(b)
 	for len(rows) > 0 {
@@ -118,7 +128,10 @@ func (s *sifter) sift(ctx context.Context, b *columnar.Batch) ([]*format.DataErr
 		if err != nil {
 			return nil, err
 		}
-		// A row may refer to one that was stored after it was tried. Reversing resolves a whole chain.
+
+		// A refused row may refer to a row that was stored after it, so retry foreign key
+		// violations as long as a pass stores anything. Retrying in reverse order resolves a whole
+		// chain at once.
 		progress := len(failed) < len(rows)
 		rows = nil
 		for _, r := range slices.Backward(failed) {
@@ -129,6 +142,7 @@ func (s *sifter) sift(ctx context.Context, b *columnar.Batch) ([]*format.DataErr
 			}
 		}
 	}
+
 	slices.SortFunc(refused, func(a, b *format.DataError) int { return int(a.Row - b.Row) })
 	return refused, nil
 }
@@ -136,13 +150,14 @@ func (s *sifter) sift(ctx context.Context, b *columnar.Batch) ([]*format.DataErr
 // pass stores rows in order and returns those that it had to leave out. After a failure it bisects,
 // unless the server names the line. The steps then grow again, so that frequent failures resend little.
 func (s *sifter) pass(ctx context.Context, rows []candidate) (failed []candidate, err error) {
-	step := len(rows)
-	suspects := 0
+	step := len(rows) // the number of rows to try at once
+	suspects := 0     // if positive, a bad row is among this many leading rows
 	for len(rows) > 0 {
 		if suspects > 0 {
 			step = (suspects + 1) / 2
 		}
 		step = min(step, len(rows))
+
 		refusal, err := s.try(ctx, rows[:step])
 		if err != nil {
 			return nil, err
@@ -153,8 +168,9 @@ func (s *sifter) pass(ctx context.Context, rows []candidate) (failed []candidate
 			step *= 2
 			continue
 		}
+
 		switch rejected := s.rowError(refusal, 0); {
-		case step == 1 || rejected.Row == 1:
+		case step == 1 || rejected.Row == 1: // the first row is bad
 			r := rows[0]
 			if s.stopAt != nil && s.stopAt(r.row, refusal) {
 				return nil, refusal
@@ -165,31 +181,36 @@ func (s *sifter) pass(ctx context.Context, rows []candidate) (failed []candidate
 			failed = append(failed, r)
 			rows = rows[1:]
 			suspects = 0
-		case rejected.Row > 1 && rejected.Row <= int64(step):
+		case rejected.Row > 1 && rejected.Row <= int64(step): // resend the rows before the bad one
 			step = int(rejected.Row) - 1
 			suspects = 0
-		default:
+		default: // the bad row is unknown, so bisect
 			suspects = step
 		}
 	}
 	return failed, nil
 }
 
-// encode returns a batch's rows as records, and the errors of those that have none.
+// encode returns a batch's encoded rows, and an error for each row that cannot be encoded.
 func (s *sifter) encode(b *columnar.Batch) (rows []candidate, refused []*format.DataError) {
 	p := &s.part
 	p.records.Reset()
 	cursors := p.cursors(b)
+
 	for row := range b.Rows {
-		start := len(p.records.Data) + 4 // after the length
+		start := len(p.records.Data) + 4 // skip the record's length
 		i, err := p.row(b, cursors)
 		if err == nil {
-			rows = append(rows, candidate{row: row, data: p.records.Data[start:]}) // it stays valid if the buffer grows
+			rows = append(rows, candidate{row: row, data: p.records.Data[start:]}) // data stays valid if the buffer grows
 			continue
 		}
+
 		err.Row = int64(row) + 1
 		refused = append(refused, err)
-		if f := p.fields[i]; f.from.Kind.Nested() { // its cursor may be inside the value
+
+		// Move the remaining cursors to the next row. The failed field's cursor may have stopped
+		// inside a nested value, so it is positioned again from the start.
+		if f := p.fields[i]; f.from.Kind.Nested() {
 			cursors[i].Reset(&b.Columns[f.index], f.from)
 			for range row + 1 {
 				cursors[i].Skip()

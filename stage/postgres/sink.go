@@ -23,23 +23,25 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
-// sink is an open table.
+// sink is an open table. It appends to or replaces a single table by itself, and the sinks of table
+// sets, upserts and mirrors wrap it. Its notes, which are small named records such as manifests,
+// are rows of the metadata table.
 type sink struct {
 	*client
 	relation
 	env               Env
-	to                string
-	metadata, commits string // qualified names of the bookkeeping tables
-	id                string // random, in hexadecimal; stored per table
-	prepares          bool   // new loads use prepared transactions
-	announcements     []string
-	spool             spool.Dir
-	parts             sync.Pool
+	to                string      // the destination's URL, as in stage.Place.To
+	metadata, commits string      // qualified names of the bookkeeping tables
+	id                string      // the table's random ID in hexadecimal, which is stored as a note
+	prepares          bool        // new loads use prepared transactions
+	announcements     []string    // warnings about what opening the sink has created
+	spool             spool.Dir   // local files with staged rows, for replaying a lost transaction
+	parts             sync.Pool   // encoding buffers, for reuse
 	advanced          atomic.Bool // no sequence is behind the rows that this member has committed
 
-	mu         sync.Mutex
-	staged     map[string]*load // open transactions that await the decision, by transaction ID
-	heartbeats map[runstate.Token]func()
+	mu         sync.Mutex                // guards the fields below
+	staged     map[string]*load          // open transactions that await the decision, by transaction ID
+	heartbeats map[runstate.Token]func() // the function that stops each run's heartbeat
 	warnings   []string
 }
 
@@ -58,11 +60,14 @@ var _ interface {
 	stage.Announcer
 } = (*sink)(nil)
 
+// open implements stage.Backend.Open. It returns the kind of sink that the place's mode and its
+// role in a table set call for. With create, it sets up the bookkeeping if that is missing.
 func (b *backend) open(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
 	c, err := b.newClient(at)
 	if err != nil {
 		return nil, err
 	}
+
 	s := &sink{client: c, env: b.env, to: at.To, staged: map[string]*load{}, heartbeats: map[runstate.Token]func(){}}
 	attach := func(ctx context.Context, conn *pgconn.PgConn) error { return s.attach(ctx, conn, create) }
 	if err = c.transact(ctx, attach); err == errNoSchema {
@@ -73,6 +78,7 @@ func (b *backend) open(ctx context.Context, at stage.Place, create bool) (stage.
 	if err != nil {
 		return nil, errors.Join(dbconn.Refuse(err), c.close())
 	}
+
 	s.spool = spool.At(at, s.Identity())
 	switch {
 	case s.root:
@@ -85,12 +91,15 @@ func (b *backend) open(ctx context.Context, at stage.Place, create bool) (stage.
 	return s, nil
 }
 
-// attach checks the server and reads the table's ID. With create, it sets up what is missing.
+// attach resolves the table's name, checks the server and reads the table's ID. If there is no ID,
+// it returns fs.ErrNotExist or, with create, sets up the bookkeeping tables and a new ID. It
+// returns errNoSchema if the caller has to create the schema first.
 func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (err error) {
 	if s.relation, err = s.resolve(ctx, conn); err != nil {
 		return err
 	}
 	s.metadata, s.commits = s.schema+".clinkctl_metadata", s.schema+".clinkctl_commits"
+
 	type serverFacts struct {
 		Standby, HasMetadata, HasCommits, LacksSchema bool
 		MaxPrepared                                   int
@@ -106,7 +115,9 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 	if err != nil {
 		return err
 	}
+
 	s.prepares = s.twoPhase != "off" && server.MaxPrepared > 0
+
 	switch {
 	case server.Standby:
 		return stage.Refuse(errors.New("the server is a read-only standby; connect to the primary"))
@@ -125,6 +136,8 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 			return err
 		}
 	}
+
+	// The table has no ID yet.
 	switch {
 	case !create:
 		return fmt.Errorf("nothing has been loaded into %s: %w", s.name, fs.ErrNotExist)
@@ -137,6 +150,8 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 			return err
 		}
 	}
+
+	// Another process may store an ID first, so read back the one that has won.
 	var id [12]byte
 	if _, err := io.ReadFull(s.env.Random, id[:]); err != nil {
 		return err
@@ -148,7 +163,8 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 	return err
 }
 
-// readID returns "" if there is no ID, or on a standby, whose answers may be out of date.
+// readID returns the table's stored ID. It returns "" if there is none, or on a standby, whose
+// answers may be out of date.
 func (s *sink) readID(ctx context.Context, conn *pgconn.PgConn) (string, error) {
 	rows, err := dbconn.Query(ctx, conn, s.selectID(), s.bareName, stage.IDNote)
 	if rows.Empty() {
@@ -166,7 +182,7 @@ func (s *sink) checkID(ctx context.Context, conn *pgconn.PgConn) error {
 	return err
 }
 
-// query runs a statement in a transaction of its own.
+// query runs a statement in a transaction of its own, after checking the table's ID.
 func (s *sink) query(ctx context.Context, sql string, args ...any) (rows dbconn.Result, err error) {
 	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 		if err = s.checkID(ctx, conn); err == nil {
@@ -177,13 +193,14 @@ func (s *sink) query(ctx context.Context, sql string, args ...any) (rows dbconn.
 	return rows, err
 }
 
-// list is read for a query that has one column.
+// list runs a read-only query with one column, and returns its values.
 func (s *sink) list(ctx context.Context, sql string, args ...any) ([]string, error) {
 	result, err := s.read(ctx, sql, args...)
 	return result.Values(), err
 }
 
-// read is query in one round trip. It checks the ID only afterwards, so sql must modify nothing.
+// read runs a query and the check of the table's ID in one round trip. It sees the ID only after
+// the query has run, so sql must modify nothing.
 func (s *sink) read(ctx context.Context, sql string, args ...any) (result dbconn.Result, err error) {
 	var batch pgconn.Batch
 	add := func(sql string, args ...any) {
@@ -193,17 +210,20 @@ func (s *sink) read(ctx context.Context, sql string, args ...any) (result dbconn
 		}
 		batch.ExecParams(sql, params, nil, nil, nil)
 	}
+
 	add("BEGIN ISOLATION LEVEL READ COMMITTED")
 	add("SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', '0', true)",
 		milliseconds(yield.LockTimeout(ctx, s.lockTimeout)))
 	add(s.selectID(), s.bareName, stage.IDNote)
 	add(sql, args...)
 	add("COMMIT")
+
 	err = s.withConnection(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		results, err := dbconn.ReadResults(conn.ExecBatch(ctx, &batch))
 		if err != nil {
 			return err
 		}
+
 		id, selected := results[2], results[3]
 		if id.Empty() || id.Value() != s.id {
 			return stage.ErrElsewhere
@@ -216,9 +236,11 @@ func (s *sink) read(ctx context.Context, sql string, args ...any) (result dbconn
 
 const identityPrefix = "db:postgres:"
 
+// Identity identifies the table by its stored ID, whichever URL leads to it.
 func (s *sink) Identity() string { return identityPrefix + s.id }
 
-// Close ends the open transactions. Prepared transactions and spool files remain.
+// Close stops the heartbeats and rolls back the open transactions. Prepared transactions and spool
+// files remain.
 func (s *sink) Close() error {
 	s.mu.Lock()
 	runs := slices.Collect(maps.Keys(s.heartbeats))
@@ -226,25 +248,34 @@ func (s *sink) Close() error {
 	for _, run := range runs {
 		s.setHeartbeat(run, nil)
 	}
+
 	s.rollBackOpen(func(string) bool { return true })
 	return s.close()
 }
 
+// insertNote returns a statement that stores a note. Its parameters are the table's bare name, the
+// note's name and the data in hexadecimal. onConflict follows ON CONFLICT DO. The statement returns
+// a row only if it has written one.
 func (s *sink) insertNote(onConflict string) string {
 	return "INSERT INTO " + s.metadata +
 		" (target, name, data) VALUES ($1, $2, decode($3, 'hex')) ON CONFLICT (target, name) DO " + onConflict + " RETURNING name"
 }
 
+// selectNote returns a query for a note's data in hexadecimal. Its parameters are the table's bare
+// name and the note's name.
 func (s *sink) selectNote() string {
 	return "SELECT encode(data, 'hex') FROM " + s.metadata + " WHERE target = $1 AND name = $2"
 }
 
+// selectID returns the query of selectNote, changed to find nothing on a standby.
 func (s *sink) selectID() string { return s.selectNote() + " AND NOT pg_is_in_recovery()" }
 
+// PutNote creates a note, or returns fs.ErrExist if the name is taken.
 func (s *sink) PutNote(ctx context.Context, name string, data []byte) error {
 	if err := stage.CheckNote(name); err != nil {
 		return err
 	}
+
 	inserted, err := s.query(ctx, s.insertNote("NOTHING"), s.bareName, name, hex.EncodeToString(data))
 	if err == nil && inserted.Empty() {
 		return fmt.Errorf("%s: %w", name, fs.ErrExist)
@@ -252,6 +283,7 @@ func (s *sink) PutNote(ctx context.Context, name string, data []byte) error {
 	return err
 }
 
+// Note returns a note's data, or fs.ErrNotExist.
 func (s *sink) Note(ctx context.Context, name string) ([]byte, error) {
 	found, err := s.list(ctx, s.selectNote(), s.bareName, name)
 	if err != nil {
@@ -263,15 +295,18 @@ func (s *sink) Note(ctx context.Context, name string) ([]byte, error) {
 	return hex.DecodeString(found[0])
 }
 
+// MarksWithPrefix lists the table's commit records (marks) whose names start with prefix, in order.
 func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, error) {
 	return s.list(ctx, "SELECT name FROM "+s.metadata+" WHERE target = $1 AND starts_with(name, $2) AND name LIKE $3 ORDER BY 1",
 		s.bareName, prefix, stage.MarkNote("%"))
 }
 
+// Marks lists the names of all of the table's commit records.
 func (s *sink) Marks(ctx context.Context) ([]string, error) {
 	return s.MarksWithPrefix(ctx, stage.Hidden)
 }
 
+// Visible lists the artifacts that a run has committed to the table.
 func (s *sink) Visible(ctx context.Context, run runstate.Token, _ string) ([]string, error) {
 	return s.list(ctx, "SELECT artifact FROM "+s.commits+` WHERE target = $1 AND run = $2 ORDER BY artifact COLLATE "C"`,
 		s.bareName, run)

@@ -26,15 +26,18 @@ const maxName = 63
 // relation is a resolved table name.
 type relation struct {
 	schema, name string // quoted for SQL; name includes the schema
-	bareName     string
-	exists       bool // when it was resolved
+	bareName     string // without schema or quotes; the column target of the bookkeeping tables
+	exists       bool   // the table existed when the name was resolved
 }
 
+// resolve has the server look up the configured table. A missing table is not an error: it gets the
+// schema in which it would be created. Unusable names, views and the like are refused.
 func (s settings) resolve(ctx context.Context, conn *pgconn.PgConn) (relation, error) {
 	table := s.Table
 	if s.root {
 		return resolveRoot(ctx, conn, table)
 	}
+
 	type resolved struct{ Schema, Quoted, BareName, Kind string }
 	found, err := dbconn.CollectOne[resolved](dbconn.Query(ctx, conn, `SELECT
 			quote_ident(coalesce(nspname, p[cardinality(p) - 1], current_schema())) AS schema,
@@ -43,6 +46,7 @@ func (s settings) resolve(ctx context.Context, conn *pgconn.PgConn) (relation, e
 	if err != nil {
 		return relation{}, err
 	}
+
 	r := relation{schema: found.Schema, name: found.Schema + "." + found.Quoted, bareName: found.BareName, exists: found.Kind != ""}
 	switch {
 	case r.schema == "":
@@ -57,8 +61,10 @@ func (s settings) resolve(ctx context.Context, conn *pgconn.PgConn) (relation, e
 	return r, stage.Refuse(err)
 }
 
+// reserved reports whether a name is that of a bookkeeping table.
 func reserved(table string) bool { return table == "clinkctl_metadata" || table == "clinkctl_commits" }
 
+// missing returns the error for a table that does not exist.
 func (r relation) missing() error {
 	return stage.Refuse(cause.MissingTable.Mark(
 		advice.Errorf("table %s does not exist; create it, or use %s", r.name, advice.Flags("--create-table"))))
@@ -66,24 +72,25 @@ func (r relation) missing() error {
 
 // column is a table's column. For a domain or array, base and modifier describe the underlying type.
 type column struct {
-	name, declared   string
+	name, declared   string // declared is the type as written in SQL, such as numeric(10,2)
 	base             string // name of a built-in type, "text" for an enum, or ""
 	modifier         int    // typmod; for money, the scale
 	array, generated bool
 
 	unmodified          string // declared without its modifier
-	domain              bool   // or an array
+	domain              bool   // the type is a domain or an array
 	notNull             bool
-	alwaysIdentity      bool
+	alwaysIdentity      bool // GENERATED ALWAYS AS IDENTITY
 	hasDefault, primary bool
 	collation           string // a COLLATE clause if it is not the type's, or ""
 	family              string // see dbconn.PostgresFamily
-	delimiter           byte   // of an array's elements
+	delimiter           byte   // separates an array's elements
 	money               moneyNotation
-	inferred            bool // see features.InferredComment
+	inferred            bool // clinkctl inferred the type from text; see features.InferredComment
 }
 
-// typeOfColumn is a join that always uses the index. pg_type grows with the number of tables.
+// typeOfColumn is a FROM item for the row of pg_type with the OID type_id. OFFSET 0 makes the join
+// always use the index, which matters because pg_type grows with the number of tables.
 const typeOfColumn = "LATERAL (SELECT * FROM pg_type WHERE oid = type_id OFFSET 0) t"
 
 // columnRow is the catalog's description of a column.
@@ -95,7 +102,9 @@ type columnRow struct {
 	CollateClause, Delimiter, MoneySample, Comment string
 }
 
+// columns reads the table's columns in order. It returns none if the table does not exist.
 func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []column, err error) {
+	// The recursion unwraps domains and arrays, and DISTINCT ON keeps each column's innermost type.
 	rows, err := dbconn.Collect[columnRow](dbconn.QueryCatalog(ctx, conn, `WITH RECURSIVE c AS (
 			SELECT attnum, attname, format_type(atttypid, atttypmod) declared, attgenerated <> '' is_generated,
 				atttypid type_id, atttypmod modifier, false is_array, 0 depth
@@ -116,6 +125,7 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 			CASE typname WHEN 'money' THEN 1234.5::money::text END AS money_sample, col_description(attrelid, a.attnum) AS comment
 		FROM c CROSS JOIN `+typeOfColumn+` JOIN pg_attribute a ON attrelid = to_regclass($1) AND a.attnum = c.attnum
 		ORDER BY c.attnum, depth DESC`, r.name))
+
 	for _, row := range rows {
 		columns = append(columns, column{
 			name:           row.Name,
@@ -146,6 +156,7 @@ func (r relation) match(ctx context.Context, conn *pgconn.PgConn, source []colum
 	if err != nil {
 		return nil, err
 	}
+
 	matched, err := upsert.Match(r.name, columns, func(c column) string { return c.name }, source)
 	if err != nil && len(columns) == 0 {
 		err = advice.Errorf("table %s does not exist, or has no columns; create it, or use %s", r.name, advice.Flags("--create-table"))
@@ -156,17 +167,20 @@ func (r relation) match(ctx context.Context, conn *pgconn.PgConn, source []colum
 	return matched, nil
 }
 
-// sourceColumns implements stage.Backend.Columns.
+// sourceColumns implements stage.Backend.Columns. It returns the inferred columns of a text source
+// with the types in which to parse them for the table, or nil if the table does not exist.
 func (b *backend) sourceColumns(ctx context.Context, at stage.Place, inferred []columnar.Column) (columns []columnar.Column, err error) {
 	c, err := b.newClient(at)
 	if err != nil {
 		return nil, err
 	}
+
 	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		r, err := c.resolve(ctx, conn)
 		if err != nil || !r.exists {
 			return err
 		}
+
 		matched, err := r.match(ctx, conn, inferred)
 		if len(inferred) == 0 { // an empty source can still replace the table's rows
 			matched, err = r.columns(ctx, conn)
@@ -174,6 +188,7 @@ func (b *backend) sourceColumns(ctx context.Context, at stage.Place, inferred []
 				inferred = append(inferred, columnar.Column{Name: to.name})
 			}
 		}
+
 		for i, to := range matched {
 			columns = append(columns, columnar.Column{Name: inferred[i].Name, Type: to.sourceType(inferred[i].Type)})
 		}
@@ -182,6 +197,8 @@ func (b *backend) sourceColumns(ctx context.Context, at stage.Place, inferred []
 	return columns, errors.Join(dbconn.Refuse(err), c.close())
 }
 
+// CheckSchema implements stage.SchemaChecker. It creates a missing table if the job asks for that,
+// checks that the table has the source's columns and that a replace is safe, and records warnings.
 func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 	return dbconn.Refuse(s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		if !s.exists {
@@ -189,6 +206,7 @@ func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 				return err
 			}
 		}
+
 		matched, err := s.match(ctx, conn, schema.Columns)
 		if err != nil {
 			return err
@@ -198,6 +216,7 @@ func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 				return err
 			}
 		}
+
 		t, err := s.readTraits(ctx, conn)
 		s.setWarnings(matched, t)
 		if err != nil {
@@ -217,10 +236,13 @@ func (r relation) lockCreation() string {
 	return fmt.Sprintf("SELECT pg_advisory_xact_lock(x'636c696e%08x'::bigint);", crc32.ChecksumIEEE([]byte(r.schema+"."+stem)))
 }
 
+// create creates the table for the source's columns, unless another session has just done so. It
+// fails without the option create_table.
 func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar.Schema) error {
 	if !s.CreateTable {
 		return s.missing()
 	}
+
 	var definitions, comments []string
 	for _, c := range schema.Columns {
 		if len(c.Name) > maxName && s.member {
@@ -231,6 +253,7 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 			return stage.Refuse(advice.Errorf("the column name %q is longer than %d bytes or contains NUL; rename it with %s",
 				c.Name, maxName, advice.Key("source.columns")))
 		}
+
 		definition := dbconn.QuotePostgres(c.Name) + " " + createdType(c)
 		if c.Required || slices.Contains(s.notNull, c.Name) {
 			definition += " NOT NULL"
@@ -244,6 +267,7 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 		keyColumns := upsert.Join(key, ", ", func(_ int, name string) string { return dbconn.QuotePostgres(name) })
 		definitions = append(definitions, "PRIMARY KEY ("+keyColumns+")")
 	}
+
 	sql := s.lockCreation() + "CREATE TABLE IF NOT EXISTS " + s.name + " (" + strings.Join(definitions, ", ") + ")"
 	if err := dbconn.Exec(ctx, conn, sql); err != nil {
 		return fmt.Errorf("create table %s: %w", s.name, err)
@@ -251,7 +275,9 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 	if comments == nil {
 		return nil
 	}
-	// Another session may have created the table, with other types.
+
+	// Mark columns as inferred only if this transaction has created the table. Another session may
+	// have created it first, with other types.
 	ours, err := dbconn.Query(ctx, conn, "SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND age(xmin) = 0", s.name)
 	if err != nil || ours.Empty() {
 		return err
@@ -259,9 +285,12 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 	return dbconn.Exec(ctx, conn, strings.Join(comments, "; "))
 }
 
+// setWarnings replaces the sink's warnings with those for the written columns and the table's
+// traits.
 func (s *sink) setWarnings(columns []column, t traits) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	s.warnings = nil
 	if s.twoPhase == "auto" && s.Mode != "upsert" && !s.prepares {
 		s.warnings = append(s.warnings, notice.Prefix+"prepared transactions are disabled (max_prepared_transactions = 0), so the load uses an ordinary transaction "+
@@ -271,12 +300,14 @@ func (s *sink) setWarnings(columns []column, t traits) {
 		s.warnings = append(s.warnings, notice.Prefix+"a trigger of "+s.name+" may use NOTIFY or a temporary table, which a prepared transaction cannot, so the load uses an "+
 			"ordinary transaction backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message")
 	}
+
 	if t.rowSecurity && s.Mode == "replace" {
 		s.warnings = append(s.warnings, s.name+" has row-level security, so only the rows that this role may delete are replaced")
 	}
 	if t.unlogged {
 		s.warnings = append(s.warnings, s.name+" is unlogged: a server crash empties it, but its keys stay committed")
 	}
+
 	for _, c := range columns {
 		if c.generated {
 			s.warnings = append(s.warnings, notice.Prefix+fmt.Sprintf("column %q is generated, so the source's values are ignored", c.name))
@@ -284,6 +315,7 @@ func (s *sink) setWarnings(columns []column, t traits) {
 	}
 }
 
+// Warnings implements stage.Warner. It returns the warnings of the latest check of the table.
 func (s *sink) Warnings() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -14,25 +14,31 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// tableSets implements stage.TableSets.
+// tableSets implements stage.TableSets, for jobs of many tables. From a template such as
+// shop.{table}, it derives the places of the set's root, which holds the commit records, and of a
+// member for each table.
 type tableSets struct{}
 
+// Root validates the template and the options, and returns the place of the set's root.
 func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
 	parts, _, err := parseSet(at, template)
 	if err != nil {
 		return stage.Place{}, err
 	}
+
 	at = rootOf(at, parts)
 	at.Tables = template
 	return at, nil
 }
 
+// Member returns the place of the table that receives a source table.
 func (sets tableSets) Member(at stage.Place, template string, table stage.SourceTable) (stage.Place, error) {
 	parts, s, err := parseSet(at, template)
 	if err != nil {
 		return stage.Place{}, err
 	}
 	root := rootOf(at, parts).To
+
 	for i := range parts {
 		parts[i] = fill(parts[i], table.Schema, table.Name)
 		if err := checkName(parts[i]); err != nil {
@@ -42,9 +48,12 @@ func (sets tableSets) Member(at stage.Place, template string, table stage.Source
 	if name := parts[len(parts)-1]; reserved(name) {
 		return stage.Place{}, fmt.Errorf("the table name %s is reserved; exclude the table, or add a prefix to --table", name)
 	}
+
 	name := joinName(parts, false)
 	at = withTable(at, name)
 	at.Tables, at.Under = "", root
+
+	// Unless the job names a key, an upsert uses the source's. Only a mirror can do without a key.
 	switch {
 	case len(s.CreatedKey()) > 0:
 	case s.Mode == "upsert" && len(table.PrimaryKey) == 0 && !s.Changes:
@@ -62,6 +71,7 @@ func (tableSets) Constrain(at stage.Place, table stage.SourceTable) (stage.Place
 	if err != nil {
 		return at, err
 	}
+
 	if s.Mode == "replace" && s.CreateTable && len(s.CreatedKey()) == 0 {
 		at.Reach = withList(at.Reach, "new_primary_key", table.PrimaryKey)
 	}
@@ -83,6 +93,7 @@ func (s settings) checkForSet() error {
 	return nil
 }
 
+// parseSet validates the options of a table set, and returns them with the parts of its template.
 func parseSet(at stage.Place, template string) (parts []string, s settings, err error) {
 	if s, err = settingsOf(at); err == nil {
 		err = s.checkForSet()
@@ -94,16 +105,19 @@ func parseSet(at stage.Place, template string) (parts []string, s settings, err 
 }
 
 var (
-	namePart  = regexp.MustCompile(`"(?:[^"]|"")+"|[^.]+`)
+	namePart = regexp.MustCompile(`"(?:[^"]|"")+"|[^.]+`) // a schema or table name, quoted or not
+
+	// plainName matches a name that needs no quotes, apart from its variables.
 	plainName = regexp.MustCompile(`^([a-z_]|\{schema\}|\{table\})([a-z0-9_]|\{schema\}|\{table\})*$`)
 )
 
-// parseTemplate returns the schema, if there is one, and the table, as the server would read them.
-// They still contain the variables.
+// parseTemplate splits a template into the schema, if there is one, and the table. As the server
+// would, it unquotes quoted names and lowercases the others. The parts still contain the variables.
 func parseTemplate(template string) ([]string, error) {
 	if !strings.Contains(template, "{table}") || !tableName().MatchString(fill(template, "x", "x")) {
 		return nil, fmt.Errorf(`invalid table name %q; write it as in SQL and include {table}, as in shop.{table} or "Raw-{table}"`, template)
 	}
+
 	parts := namePart.FindAllString(template, -1)
 	for i, part := range parts {
 		if part[0] == '"' {
@@ -126,10 +140,12 @@ func lowerASCII(r rune) rune {
 	return r
 }
 
+// fill substitutes the variables {schema} and {table} in a template.
 func fill(template, schema, table string) string {
 	return strings.NewReplacer("{schema}", schema, "{table}", table).Replace(template)
 }
 
+// checkName refuses a schema or table name that the server would reject or truncate.
 func checkName(name string) error {
 	switch {
 	case name == "" || strings.ContainsRune(name, 0):
@@ -140,8 +156,8 @@ func checkName(name string) error {
 	return nil
 }
 
-// joinName gives equal names one spelling, with quotes only where they are needed. In a template,
-// the variables need none.
+// joinName joins a schema and a table with quotes only where they are needed, so that equal names
+// have one spelling. If template is set, {schema} and {table} are variables, which need no quotes.
 func joinName(parts []string, template bool) string {
 	return upsert.Join(parts, ".", func(_ int, part string) string {
 		if plainName.MatchString(part) && (template || !strings.Contains(part, "{")) {
@@ -151,21 +167,24 @@ func joinName(parts []string, template bool) string {
 	})
 }
 
-// withTable returns the place of another table in the same database.
+// withTable returns the place of another table in the same database. The table is the last
+// parameter of at.To.
 func withTable(at stage.Place, table string) stage.Place {
 	at.URL, _ = upsert.CutTable(at.URL)
 	at.To = at.To[:strings.LastIndex(at.To, "=")+1] + url.QueryEscape(table)
 	return at
 }
 
-// rootOf returns the place of a template, whose variables stay readable.
+// rootOf returns a place whose table is the template with the given parts. The variables are not
+// URL-escaped, so that they stay readable.
 func rootOf(at stage.Place, parts []string) stage.Place {
 	at = withTable(at, joinName(parts, true))
 	at.To = strings.NewReplacer("%7Btable%7D", "{table}", "%7Bschema%7D", "{schema}").Replace(at.To)
 	return at
 }
 
-// withList returns a copy of options with a list of names, unless that is empty.
+// withList returns a copy of options in which option is set to names. Without names, the copy is
+// unchanged.
 func withList(options map[string]any, option string, names []string) map[string]any {
 	options = maps.Collect(maps.All(options))
 	var list []any

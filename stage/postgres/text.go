@@ -10,14 +10,16 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
+// textNull is NULL in a text COPY.
 const textNull = `\N`
 
-// The character that follows the backslash, for each byte that must be escaped.
+// These tables map each byte that must be escaped to the character that follows the backslash.
 var (
 	copyEscapes  = [256]byte{'\\': '\\', '\t': 't', '\n': 'n', '\r': 'r'}
 	arrayEscapes = [256]byte{'\\': '\\', '"': '"'}
 )
 
+// appendEscaped appends text, with a backslash sequence for each byte that has an entry in escapes.
 func appendEscaped(dst, text []byte, escapes *[256]byte) []byte {
 	start := 0
 	for i, c := range text {
@@ -30,8 +32,9 @@ func appendEscaped(dst, text []byte, escapes *[256]byte) []byte {
 	return append(dst, text[start:]...)
 }
 
-// appendText appends the cursor's next value, which is not NULL, in the server's input syntax for
-// the field's base type or for an array of it.
+// appendText appends the cursor's next value, which is not NULL, and advances the cursor. It uses
+// the server's input syntax for the field's base type or, if array is set, for an array of that
+// type.
 func (f *field) appendText(dst []byte, b *columnar.Batch, cursor *columnar.Cursor, array bool) ([]byte, error) {
 	t, v := cursor.Type(), cursor.Vector()
 	if t.Map && f.isHstore() {
@@ -40,10 +43,12 @@ func (f *field) appendText(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 	if array && t.Kind == columnar.List {
 		return f.appendList(dst, b, cursor)
 	}
+
 	isTypedValueForJSON := f.kind == columnar.JSON && !t.Kind.Spans()
 	if t.Kind.Nested() || isTypedValueForJSON {
 		return new(jsontext.Encoder).Append(dst, b, cursor)
 	}
+
 	i, _ := cursor.Next()
 	if t.Kind == columnar.Float32 && f.kind == columnar.Float64 {
 		return columnar.AppendFloat64(dst, float64(v.F32[i])), nil
@@ -54,6 +59,8 @@ func (f *field) appendText(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 	if !t.Kind.Spans() {
 		return v.Append(dst, t, i)
 	}
+
+	// The value is a string, binary or JSON.
 	switch text := b.Bytes(v.Str[i]); {
 	case f.binaryType != "":
 		return appendTextOf(dst, f.binaryType, text), nil
@@ -68,19 +75,24 @@ func (f *field) appendText(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 	}
 }
 
+// appendElement appends text in double quotes, as an element of an array or hstore.
 func appendElement(dst, text []byte) []byte {
 	return append(appendEscaped(append(dst, '"'), text, &arrayEscapes), '"')
 }
 
+// appendList appends the cursor's next list, which is not NULL, as an array such as {"1",NULL}. A
+// nested list becomes another dimension, unless the column's elements are JSON.
 func (f *field) appendList(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) (_ []byte, err error) {
 	i, _ := cursor.Next()
 	elements := cursor.Kid(0)
+
 	var text []byte
 	dst = append(dst, '{')
 	for n := range cursor.Vector().Len[i] {
 		if n > 0 {
 			dst = append(dst, f.delimiter)
 		}
+
 		switch {
 		case elements.IsNull():
 			elements.Next()
@@ -98,17 +110,21 @@ func (f *field) appendList(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 	return append(dst, '}'), nil
 }
 
+// appendJSONArray converts a JSON array such as [1,null] to PostgreSQL's {"1",NULL}, and appends
+// that. A nested array becomes another dimension, unless the column's elements are JSON.
 func (f *field) appendJSONArray(dst, array []byte) (_ []byte, err error) {
 	var elements []json.RawMessage
 	if err := json.Unmarshal(array, &elements); err != nil {
 		return nil, err
 	}
+
 	var text []byte
 	dst = append(dst, '{')
 	for n, element := range elements {
 		if n > 0 {
 			dst = append(dst, f.delimiter)
 		}
+
 		switch {
 		case string(element) == "null":
 			dst = append(dst, "NULL"...)

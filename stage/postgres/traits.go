@@ -8,17 +8,20 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
-// withTree starts a query in which tree is the table $1 with its partitions and heirs.
+// withTree starts a query in which tree has the OIDs of the table $1, its partitions and the tables
+// that inherit from it.
 const withTree = `WITH RECURSIVE tree (id) AS (SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id) `
 
 // traits are the properties of a table that decide how it is loaded.
 type traits struct {
 	unlogged, selfReferencing bool
-	rowSecurity               bool // for this role
-	notifies                  bool // see triggersNotify
+	rowSecurity               bool // row-level security applies to this role
+	notifies                  bool // a trigger may rule out a prepared transaction; see triggersNotify
 	needsText                 bool // the load must not risk a change from a binary COPY to a text one
 }
 
+// readTraits reads the table's traits from the catalog. It examines the triggers' code only if
+// two_phase is auto and would otherwise choose a prepared transaction.
 func (s *sink) readTraits(ctx context.Context, conn *pgconn.PgConn) (traits, error) {
 	type tableFacts struct {
 		Unlogged, SelfReferencing, RowSecurity bool
@@ -33,22 +36,27 @@ func (s *sink) readTraits(ctx context.Context, conn *pgconn.PgConn) (traits, err
 	if err != nil {
 		return traits{}, err
 	}
+
 	t := traits{unlogged: facts.Unlogged, selfReferencing: facts.SelfReferencing, rowSecurity: facts.RowSecurity}
 	// A self-referencing foreign key or a statement trigger needs all rows in one COPY.
 	t.needsText = t.selfReferencing || facts.HasStatementTrigger || t.rowSecurity
+
 	if facts.HasTriggers && s.prepares && s.twoPhase == "auto" {
 		t.notifies, err = s.triggersNotify(ctx, conn)
 	}
 	return t, err
 }
 
-// triggersNotify reports whether a trigger may do what a prepared transaction cannot, which the server
-// tells only at the end. It follows the names of functions and tables through the triggers' source text.
+// triggersNotify reports whether a trigger may use NOTIFY or a temporary table. A prepared
+// transaction can do neither, but the server says so only at the end of the load. The answer is a
+// guess: the query searches the triggers' source text, and follows the names of functions and
+// tables in it.
 func (s *sink) triggersNotify(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
 	events := 4 // INSERT, in pg_trigger.tgtype
 	if s.Mode == "replace" {
 		events |= 8 // DELETE
 	}
+
 	rows, err := dbconn.Query(ctx, conn, withTree+`, named (name, code) AS (
 			SELECT lower(proname), lower(prosrc) COLLATE "C" FROM pg_proc WHERE pronamespace <> 'pg_catalog'::regnamespace
 			UNION ALL SELECT lower(relname), lower(prosrc) COLLATE "C" FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid JOIN pg_proc p ON p.oid = tgfoid

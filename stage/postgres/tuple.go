@@ -5,16 +5,22 @@ import (
 	"slices"
 )
 
-// A tuple is a row of a binary COPY: a 16-bit count, and each value after its 32-bit length. A value
-// that only the server can parse is text instead. Its length and the count then have their top bit set.
+// textFlag marks text within a tuple.
+//
+// A tuple is a row of a binary COPY: a 16-bit count, and each value after its 32-bit length. As an
+// extension, a value that only the server can parse is kept as text. The first bytes of its length
+// and of the count then have this bit set.
 const textFlag = 0x80
 
+// hasText reports whether a tuple has a value as text, and so cannot be sent in a binary COPY.
 func hasText(tuple []byte) bool { return tuple[0]&textFlag != 0 }
 
-// tupleTypes has the base type of each value of some tuples. It is nil for lines of text.
+// tupleTypes has the base type of each value in a tuple, such as "int4". It is nil if the rows are
+// encoded as lines of text instead.
 type tupleTypes []string
 
-// typesOf returns the types of the tuples for some columns, or nil if one has no binary form here.
+// typesOf returns the types of the tuples for some columns, or nil if this package cannot encode
+// one of the columns in binary.
 func typesOf(columns []column) (types tupleTypes) {
 	for _, c := range columns {
 		if c.array || kinds[c.base] == 0 {
@@ -25,6 +31,7 @@ func typesOf(columns []column) (types tupleTypes) {
 	return types
 }
 
+// columnsOf returns the table's column for each field.
 func columnsOf(fields []field) (columns []column) {
 	for _, f := range fields {
 		columns = append(columns, f.column)
@@ -37,13 +44,15 @@ func (types tupleTypes) suit(columns []column) bool {
 	return types != nil && slices.Equal(types, typesOf(columns))
 }
 
-// appendLine appends a record as a line of a text COPY.
+// appendLine appends a record as a line of a text COPY. The record is a tuple of these types, or
+// already a line if types is nil.
 func (types tupleTypes) appendLine(dst, record []byte) []byte {
 	if types == nil {
 		return append(dst, record...)
 	}
+
 	var scratch [64]byte
-	rest := record[2:]
+	rest := record[2:] // skip the count
 	for _, base := range types {
 		length := rest[:4]
 		rest = rest[4:]
@@ -51,6 +60,7 @@ func (types tupleTypes) appendLine(dst, record []byte) []byte {
 			dst = append(dst, textNull+"\t"...)
 			continue
 		}
+
 		size := binary.BigEndian.Uint32(length) &^ (textFlag << 24)
 		value := rest[:size]
 		rest = rest[size:]
@@ -59,6 +69,7 @@ func (types tupleTypes) appendLine(dst, record []byte) []byte {
 		}
 		dst = append(appendEscaped(dst, value, &copyEscapes), '\t')
 	}
+
 	dst[len(dst)-1] = '\n'
 	return dst
 }

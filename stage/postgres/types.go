@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
+// sqlTypes has the type that a new column gets for each kind of value.
 var sqlTypes = map[columnar.Kind]string{
 	columnar.Bool: "boolean", columnar.Int8: "smallint", columnar.Int16: "smallint", columnar.Int32: "integer", columnar.Int64: "bigint",
 	columnar.Uint8: "smallint", columnar.Uint16: "integer", columnar.Uint32: "bigint", columnar.Uint64: "numeric(20)",
@@ -18,7 +19,8 @@ var sqlTypes = map[columnar.Kind]string{
 	columnar.JSON: "jsonb", columnar.List: "jsonb", columnar.Struct: "jsonb",
 }
 
-// sqlType returns the type of a new column.
+// sqlType returns the SQL type for values of type t. A list of scalars becomes an array, and other
+// nested types become jsonb.
 func sqlType(t columnar.Type) string {
 	switch {
 	case t.Kind == columnar.Decimal:
@@ -29,16 +31,18 @@ func sqlType(t columnar.Type) string {
 	return sqlTypes[t.Kind.Micros()]
 }
 
-// StoresAsJSON implements features.JSONTables.
+// StoresAsJSON implements features.JSONTables. It reports whether a new column of type t is jsonb.
 func (tables) StoresAsJSON(t columnar.Type) bool { return sqlType(t) == "jsonb" }
 
-// createdType returns the type of a column of a new table.
+// createdType returns the type that a new table has for a source column. A column from PostgreSQL
+// keeps its built-in type.
 func createdType(c columnar.Column) string { return cmp.Or(nativeType(c.Native), sqlType(c.Type)) }
 
 // typeName matches what format_type writes for a built-in type.
 var typeName = regexp.MustCompile(`^("char"|"bit"|[a-z][a-z0-9_ ]*)(\(\d+(,-?\d+)?\)[a-z ]*)?(\[\])*$`)
 
-// nativeType returns the type of a new column that comes from PostgreSQL, or "" to go by its values.
+// nativeType returns a source column's own type if that is a built-in type of PostgreSQL, and ""
+// otherwise.
 func nativeType(n columnar.Native) string {
 	if n.Server != backendName || !typeName.MatchString(n.Type) {
 		return ""
@@ -46,6 +50,8 @@ func nativeType(n columnar.Native) string {
 	return n.Type
 }
 
+// kinds maps the types that this package can encode in binary, by their names in pg_type, to their
+// columnar kinds. Any other type gives 0: only the server can parse it.
 var kinds = map[string]columnar.Kind{
 	"bool": columnar.Bool, "int2": columnar.Int16, "int4": columnar.Int32, "int8": columnar.Int64,
 	"float4": columnar.Float32, "float8": columnar.Float64, "numeric": columnar.Decimal,
@@ -60,6 +66,7 @@ func (c column) sourceType(inferred columnar.Type) columnar.Type {
 	if c.array {
 		return inferred
 	}
+
 	switch kind := kinds[c.base]; kind {
 	case 0, columnar.Binary:
 		return inferred

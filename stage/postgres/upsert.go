@@ -16,7 +16,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// upsertSink is a table in upsert mode. It shares its ID, marks and list of commits with the other modes.
+// upsertSink is a table in upsert mode. upsert.Sink spools the rows, and applies them in batches
+// after the commit decision. The table has the same ID, commit records and receipts as in the other
+// modes.
 type upsertSink struct {
 	*upsert.Sink
 	upsertFeatures
@@ -25,6 +27,8 @@ type upsertSink struct {
 // upsertFeatures has the methods that upsertSink and mirrorSink share.
 type upsertFeatures struct{ table *sink }
 
+// openForUpserts wraps the table in an upsertSink, or in a mirrorSink if it receives captured
+// changes.
 func (s *sink) openForUpserts(ctx context.Context, at stage.Place) (stage.Sink, error) {
 	cfg := upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: identityPrefix,
 		Atomic: true, Watch: 3 * s.env.Heartbeat}
@@ -32,6 +36,7 @@ func (s *sink) openForUpserts(ctx context.Context, at stage.Place) (stage.Sink, 
 	if err != nil {
 		return nil, err
 	}
+
 	if s.Changes {
 		return mirrorSink{upsert.NewMirror(core), upsertFeatures{s}}, nil
 	}
@@ -40,25 +45,31 @@ func (s *sink) openForUpserts(ctx context.Context, at stage.Place) (stage.Sink, 
 
 func (s upsertFeatures) Warnings() []string { return s.table.Warnings() }
 
+// Visible lists the artifacts that a run has committed to the table.
 func (s upsertSink) Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error) {
 	return s.table.Visible(ctx, run, folders)
 }
 
-// Claim also yields to a newer replace. The lock waits for one that began before the claim; a later
-// one fails in checkUnclaimed.
+// Claim gives a run the exclusive right to upsert into the table. Beyond upsert.Sink.Claim, it
+// reports the run as superseded if a newer replace has committed, unless the job lets runs write
+// after newer ones.
 func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, owner []byte) error {
 	if err := s.Sink.Claim(ctx, run, export, owner); err != nil || s.table.Queues() {
 		return err
 	}
+
 	t := s.table
 	return t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		found, err := dbconn.Query(ctx, conn, "SELECT FROM pg_class WHERE oid = to_regclass($1)", t.name)
 		if err != nil || found.Empty() {
-			return err // a missing table rejects the rows
+			return err // a missing table is reported when the rows are applied
 		}
+
+		// Wait for a replace that began before the claim. A later one fails in checkUnclaimed.
 		if err := t.awaitReplaces(ctx, conn); err != nil {
 			return fmt.Errorf("lock %s: %w%s", t.name, err, t.blockers(ctx))
 		}
+
 		newer, err := dbconn.Query(ctx, conn,
 			"SELECT run FROM "+t.commits+" WHERE target = $1 AND run > $2 AND mode LIKE 'replace%' LIMIT 1", t.bareName, export)
 		if !newer.Empty() {
@@ -68,13 +79,15 @@ func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, owner
 	})
 }
 
-// checkUnclaimed keeps the rest of an interrupted upsert from being applied on top of a replace.
+// checkUnclaimed returns stage.ErrBusy if a run holds the claim to upsert into the table. The rest
+// of an interrupted upsert could otherwise be applied on top of this replace.
 func (l *load) checkUnclaimed(ctx context.Context) error {
 	rows, err := dbconn.Query(ctx, l.conn, "SELECT convert_from(data, 'UTF8') FROM "+l.metadata+" WHERE target = $1 AND name = $2",
 		l.bareName, upsert.ClaimRecord)
 	if rows.Empty() {
 		return err
 	}
+
 	run, err := upsert.Holder([]byte(rows.Value()))
 	if run != "" {
 		return fmt.Errorf("%w: run %s has not finished its upserts into %s; wait for it, or rerun its job", stage.ErrBusy, run, l.name)
@@ -82,9 +95,10 @@ func (l *load) checkUnclaimed(ctx context.Context) error {
 	return err
 }
 
-// store implements upsert.Store.
+// store implements upsert.Store. Its records are the table's rows in clinkctl_metadata.
 type store struct{ *sink }
 
+// Get returns a metadata record, or nil if it does not exist.
 func (s store) Get(ctx context.Context, name string) ([]byte, error) {
 	data, err := s.Note(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -93,17 +107,21 @@ func (s store) Get(ctx context.Context, name string) ([]byte, error) {
 	return data, err
 }
 
+// List returns the names of the metadata records that start with prefix.
 func (s store) List(ctx context.Context, prefix string) ([]string, error) {
 	return s.list(ctx, "SELECT name FROM "+s.metadata+" WHERE target = $1 AND starts_with(name, $2)", s.bareName, prefix)
 }
 
+// Swap compares and swaps a metadata record in a transaction of its own.
 func (s store) Swap(ctx context.Context, swap upsert.Swap) error {
 	return s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error { return s.swap(ctx, conn, swap) })
 }
 
-// swap locks the record until the transaction ends. If this process stalls, the server ends the
-// session before those that wait for the lock give up.
+// swap writes a metadata record within conn's transaction. It returns upsert.ErrConflict unless the
+// record equals swap.Old, or is absent if that is nil.
 func (s store) swap(ctx context.Context, conn *pgconn.PgConn, swap upsert.Swap) error {
+	// The record stays locked until the transaction ends. If this process stalls, the server should
+	// end the session before others who wait for the lock give up.
 	idleMillis := min(max(1000, s.lockTimeout.Milliseconds()/2), 60_000)
 	_, err := dbconn.Query(ctx, conn, "SELECT set_config('idle_in_transaction_session_timeout', $1, true)", idleMillis)
 	if err != nil {
@@ -112,6 +130,7 @@ func (s store) swap(ctx context.Context, conn *pgconn.PgConn, swap upsert.Swap) 
 	if err := s.checkID(ctx, conn); err != nil {
 		return err
 	}
+
 	sql := s.insertNote("NOTHING")
 	args := []any{s.bareName, swap.Name, hex.EncodeToString(swap.New)}
 	if swap.Old != nil {
@@ -119,6 +138,7 @@ func (s store) swap(ctx context.Context, conn *pgconn.PgConn, swap upsert.Swap) 
 			" SET data = decode($3, 'hex'), updated_at = now() WHERE target = $1 AND name = $2 AND data = decode($4, 'hex') RETURNING name"
 		args = append(args, hex.EncodeToString(swap.Old))
 	}
+
 	rows, err := dbconn.Query(ctx, conn, sql, args...)
 	if err == nil && rows.Empty() {
 		return upsert.ErrConflict
@@ -133,11 +153,13 @@ type keyColumn struct {
 	exact   bool   // equal values have one encoding, which is also the server's text
 }
 
-// uniqueKey finds an index on exactly these columns that ON CONFLICT can use.
+// uniqueKey finds a unique index on exactly these columns that ON CONFLICT can use, and returns the
+// columns with that index's collations. It refuses a table without such an index.
 func (r relation) uniqueKey(ctx context.Context, conn *pgconn.PgConn, columns []column) ([]keyColumn, error) {
 	if len(columns) == 0 { // a mirror without a key
 		return nil, nil
 	}
+
 	type indexColumn struct {
 		Name, CollateClause string
 		Nondeterministic    bool
@@ -151,6 +173,8 @@ func (r relation) uniqueKey(ctx context.Context, conn *pgconn.PgConn, columns []
 	if err != nil {
 		return nil, err
 	}
+
+	// Every selected index has one row for each of its len(columns) columns.
 	for index := range slices.Chunk(rows, len(columns)) {
 		var key []keyColumn
 		for _, c := range columns {
@@ -158,6 +182,7 @@ func (r relation) uniqueKey(ctx context.Context, conn *pgconn.PgConn, columns []
 			if i < 0 || c.generated {
 				continue
 			}
+
 			isIntegerOrText := slices.Contains([]string{"int2", "int4", "int8", "text", "varchar"}, c.base)
 			exact := isIntegerOrText && !c.array && !index[i].Nondeterministic
 			key = append(key, keyColumn{column: c, collate: index[i].CollateClause, exact: exact})
@@ -166,10 +191,12 @@ func (r relation) uniqueKey(ctx context.Context, conn *pgconn.PgConn, columns []
 			return key, nil
 		}
 	}
+
 	return nil, stage.Refuse(fmt.Errorf("table %s has no unique index on exactly (%s), without generated columns, a predicate or DEFERRABLE; add a primary key, or correct --primary-key",
 		r.name, columnList(columns)))
 }
 
+// columnList returns the columns' quoted names, separated by commas.
 func columnList(columns []column) string {
 	return upsert.Join(columns, ", ", func(_ int, c column) string { return dbconn.QuotePostgres(c.name) })
 }

@@ -19,6 +19,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
+// Layout implements upsert.Store. It checks that the source can be upserted into the table, and
+// returns how each column is encoded and validated. With create, it may create a missing table.
 func (s store) Layout(ctx context.Context, source upsert.Source, create bool) (l upsert.Layout, err error) {
 	if !s.exists && !create {
 		return l, s.missing()
@@ -26,7 +28,9 @@ func (s store) Layout(ctx context.Context, source upsert.Source, create bool) (l
 	if err := s.CheckSchema(ctx, &columnar.Schema{Columns: source.Columns}); err != nil {
 		return l, err
 	}
-	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) { // for its lock timeout
+
+	// The transaction is needed only for its lock timeout.
+	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 		l, err = s.layout(ctx, conn, source)
 		return err
 	})
@@ -36,6 +40,8 @@ func (s store) Layout(ctx context.Context, source upsert.Source, create bool) (l
 	return l, dbconn.Refuse(err)
 }
 
+// layout builds the result of Layout for an existing table, and checks its unique key and the
+// role's privileges.
 func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.Source) (l upsert.Layout, err error) {
 	matched, err := s.match(ctx, conn, source.Columns)
 	if err == nil && s.Changes {
@@ -44,6 +50,7 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 	if err != nil {
 		return l, err
 	}
+
 	type tableFacts struct {
 		MayDelete bool
 		MayFillIn bool // a BEFORE INSERT trigger may replace NULLs
@@ -53,6 +60,7 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 	if err != nil {
 		return l, err
 	}
+
 	fields := make([]upsert.Field, len(matched))
 	for _, f := range s.withOptions(newFields(source.Columns, matched)) {
 		fields[f.index] = upsert.Field{Name: f.name, NotNull: f.notNull && !facts.MayFillIn, Encode: f.appendChecked,
@@ -62,6 +70,7 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 			fields[f.index].BulkType = f.base
 		}
 	}
+
 	l = source.Layout(fields)
 	l.Check = func(op upsert.Op) error {
 		if op.Delete && !facts.MayDelete {
@@ -69,6 +78,8 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 		}
 		return nil
 	}
+
+	// EXPLAIN checks the privileges for the statements without running them.
 	var names upsert.Columns
 	for _, i := range source.Key {
 		names.Key = append(names.Key, matched[i].name)
@@ -77,7 +88,7 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 		names.Values = append(names.Values, f.Name)
 	}
 	t, err := s.keyedTable(ctx, conn, names)
-	if err == nil { // EXPLAIN checks the privileges
+	if err == nil {
 		err = t.execute(ctx, conn, "EXPLAIN "+t.upsertSQL(), nil, len(t.written), nil)
 	}
 	if err == nil && (s.DeleteMissing || s.Changes) {
@@ -86,27 +97,31 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 	return l, err
 }
 
-// appendChecked appends a value's text and validates it as far as it can without the server.
+// appendChecked implements upsert.Field.Encode. It appends the text of the cursor's next value, and
+// validates it as far as it can without the server. If that leaves doubt, it returns the text with
+// upsert.ErrUnchecked, and the caller has the server verify the value.
 func (f *field) appendChecked(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) ([]byte, error) {
 	start := len(dst)
 	dst, err := f.appendText(dst, b, cursor, f.array)
 	if err != nil {
 		return nil, err
 	}
+
 	text, bad := f.withoutNUL(dst[start:])
 	if bad != nil {
 		return nil, bad
 	}
-	if len(text) != len(dst)-start {
+	if len(text) != len(dst)-start { // NUL bytes were replaced
 		dst = append(dst[:start], text...)
 	}
+
 	valid := false
 	switch {
 	case f.exact != nil && !f.exact(text):
 		return nil, upsert.BadValue(text, "cannot be stored exactly as %s; correct the value or change the column's type", f.declared)
 	case f.localize != nil:
 		dst = append(dst[:start], f.localize(text)...)
-	case f.array:
+	case f.array: // only the server can validate an array
 	case f.kind == columnar.Int16 || f.kind == columnar.Int32 || f.kind == columnar.Int64:
 		n, err := columnar.ParseInt(f.trimInteger(bytes.TrimSpace(text)), f.kind)
 		if err != nil {
@@ -115,12 +130,14 @@ func (f *field) appendChecked(dst []byte, b *columnar.Batch, cursor *columnar.Cu
 		dst = strconv.AppendInt(dst[:start], n, 10)
 		valid = true
 	case f.kind == columnar.String:
+		// The modifier of varchar(n) and char(n) is n + 4.
 		if limit := f.modifier - 4; limit > 0 && len(text) > limit && utf8.RuneCount(text) > limit {
 			return nil, upsert.BadValue(text, "is too long for %s", f.declared)
 		}
 		enum := f.base == "text" && f.declared != "text"
 		valid = !enum && utf8.Valid(text)
 	case f.kind == columnar.JSON:
+		// The server refuses some escapes that are valid JSON, such as \u0000.
 		valid = !bytes.Contains(text, []byte(`\u`)) && json.Valid(text)
 	case f.kind == columnar.Decimal && f.modifier >= 0:
 		if t := f.sourceType(columnar.Type{}); t.Kind != 0 {
@@ -130,23 +147,29 @@ func (f *field) appendChecked(dst []byte, b *columnar.Batch, cursor *columnar.Cu
 	default:
 		_, valid = f.appendBinary(dst, text)
 	}
+
+	// A domain may have constraints that only the server knows.
 	if !valid || f.domain {
 		return dst, upsert.ErrUnchecked
 	}
 	return dst, nil
 }
 
-// verify has the server parse values of a column. Unlike a cast, json_to_record does not truncate.
+// verify has the server parse values of a column, and returns a *format.DataError if any is
+// invalid.
 func (s store) verify(ctx context.Context, c column, values [][]byte) error {
+	// Unlike a cast, json_to_record does not truncate a value that is too long.
 	sql := "SELECT count(v) FROM unnest($1::text[]) t, json_to_record(json_build_object('v', t)) r(v " + c.declared + ")"
 	if kinds[c.base] == columnar.JSON {
 		sql = "SELECT count(t::" + c.declared + ") FROM unnest($1::text[]) t"
 	}
+
 	texts := newArray(column{base: "text"})
 	texts.start(len(values))
 	for _, value := range values {
 		texts.add(value)
 	}
+
 	err := s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		return conn.ExecParams(ctx, sql, [][]byte{texts.data}, nil, []int16{1}, nil).Read().Err
 	})
@@ -162,12 +185,14 @@ func (s store) verify(ctx context.Context, c column, values [][]byte) error {
 	return err
 }
 
-// addLabels returns the advice that lets a column's enum hold a value, or "".
+// addLabels returns advice with the statements that would add a value's missing labels to the
+// column's enum, or "" if there are none. It changes nothing.
 func (s store) addLabels(ctx context.Context, c column, value string) string {
 	labels := "ARRAY[$2::text]"
 	if c.array {
 		labels = "$2::text[]"
 	}
+
 	statements, err := s.list(ctx, `SELECT DISTINCT format('ALTER TYPE %s.%I ADD VALUE %L;', e.typnamespace::regnamespace, e.typname, label)
 		FROM pg_type t JOIN pg_type e ON e.oid IN (t.oid, t.typelem, t.typbasetype) AND e.typtype = 'e', unnest(`+labels+`) label
 		WHERE t.oid = $1::regtype AND octet_length(label) < 64 AND label !~ '[[:cntrl:]]'

@@ -14,18 +14,23 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// keyedTable implements upsert.SQLTable. A batch is bound as one array per column, which needs no
-// temporary table and no session state.
+// keyedTable implements upsert.SQLTable: it builds and runs the statements that read and write rows
+// by key. A batch of operations is bound as one array per column, which needs no temporary table
+// and no session state.
+//
+// In the statements, t is the table and b is the batch. A statement's width is the number of
+// leading arrays that it takes as parameters.
 type keyedTable struct {
 	store
 	key             []keyColumn
 	written         []column // the key, then the values
-	arrays          []array  // for written, and then for Op.From
-	input           []byte   // of the last COPY
+	arrays          []array  // one for each written column, and then for the old key in Op.From
+	input           []byte   // the reused buffer of InsertBulk
 	traits          upsert.Traits
-	avoidsConflicts bool // ON CONFLICT would fail or use up a sequence value
+	avoidsConflicts bool // update first, since ON CONFLICT would fail or use up a sequence value
 }
 
+// Table implements upsert.Store. It prepares for operations on the named key and value columns.
 func (s store) Table(ctx context.Context, names upsert.Columns) (t upsert.Table, err error) {
 	err = s.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 		t, err = s.keyedTable(ctx, conn, names)
@@ -34,6 +39,7 @@ func (s store) Table(ctx context.Context, names upsert.Columns) (t upsert.Table,
 	return t, dbconn.Refuse(err)
 }
 
+// keyedTable looks up the named columns, the key's unique index and the table's foreign keys.
 func (s store) keyedTable(ctx context.Context, conn *pgconn.PgConn, names upsert.Columns) (*keyedTable, error) {
 	written, err := s.match(ctx, conn, names.All())
 	if err != nil {
@@ -43,6 +49,7 @@ func (s store) keyedTable(ctx context.Context, conn *pgconn.PgConn, names upsert
 	if err != nil {
 		return nil, err
 	}
+
 	t := &keyedTable{store: s, key: key, written: written}
 	for _, c := range slices.Concat(written, written[:len(key)]) {
 		t.arrays = append(t.arrays, newArray(c))
@@ -50,15 +57,19 @@ func (s store) keyedTable(ctx context.Context, conn *pgconn.PgConn, names upsert
 	return t, t.examine(ctx, conn, names)
 }
 
+// ExactKeys reports whether keys are equal only if their texts are, so that the client can compare
+// them.
 func (t *keyedTable) ExactKeys() bool {
 	return !slices.ContainsFunc(t.key, func(k keyColumn) bool { return !k.exact })
 }
 
-// bind fills the first width arrays. It reports false if it has to be repeated.
+// bind fills the first width arrays with the values of ops. It reports false if an array had to
+// change to text for a value that only the server can parse. The call must then be repeated.
 func (t *keyedTable) bind(ops []upsert.Op, width int) bool {
 	for i := range width {
 		t.arrays[i].start(len(ops))
 	}
+
 	for _, op := range ops {
 		var value []byte
 		rest := op.Key
@@ -68,6 +79,7 @@ func (t *keyedTable) bind(ops []upsert.Op, width int) bool {
 			} else if i == len(t.key) {
 				rest = op.Values
 			}
+
 			value, rest = rest.Next()
 			if ok := t.arrays[i].add(value); !ok {
 				return false
@@ -77,10 +89,12 @@ func (t *keyedTable) bind(ops []upsert.Op, width int) bool {
 	return true
 }
 
-// start sends a statement on the first width columns of ops.
+// start sends a statement whose parameters are the first width columns of ops, as arrays in binary
+// format. The caller must close the result.
 func (t *keyedTable) start(ctx context.Context, conn *pgconn.PgConn, sql string, ops []upsert.Op, width int) *pgconn.ResultReader {
 	for !t.bind(ops, width) { // each failure turns one array into text
 	}
+
 	params, oids := make([][]byte, width), make([]uint32, width)
 	for i := range width {
 		params[i] = t.arrays[i].data
@@ -89,18 +103,21 @@ func (t *keyedTable) start(ctx context.Context, conn *pgconn.PgConn, sql string,
 	return conn.ExecParams(ctx, sql, params, oids, []int16{1}, nil)
 }
 
-// execute runs such a statement, and visits its rows unless visit is nil.
+// execute runs a statement on the first width columns of ops, and visits the resulting rows unless
+// visit is nil.
 func (t *keyedTable) execute(ctx context.Context, conn *pgconn.PgConn, sql string, ops []upsert.Op, width int, visit func(row [][]byte) error) (err error) {
 	result := t.start(ctx, conn, sql, ops, width)
 	for visit != nil && err == nil && result.NextRow() {
 		err = visit(result.Values())
 	}
+
 	_, closed := result.Close()
 	return cmp.Or(err, dbconn.Classify(closed))
 }
 
-// batch returns a FROM item with the columns c0, c1, ... and, if numbered, the position n. The
-// subqueries hide its size from the planner, which would otherwise scan the table for every batch.
+// batch returns the FROM item b, which turns the array parameters into rows with the columns c0,
+// c1, ... and, if numbered, the position n from 0. The subqueries hide its size from the planner,
+// which would otherwise scan the table for every batch.
 func (t *keyedTable) batch(width int, numbered bool) string {
 	list := upsert.Join(t.arrays[:width], ", ", func(i int, _ array) string {
 		return fmt.Sprintf("unnest((SELECT $%d)) c%d", i+1, i)
@@ -111,17 +128,23 @@ func (t *keyedTable) batch(width int, numbered bool) string {
 	return "(SELECT " + list + ") b"
 }
 
-// typed leaves the modifier to the assignment, because a cast would truncate silently.
+// typed returns the batch's ith column, cast to the type of c. It leaves a modifier such as a
+// length to the assignment, because a cast would truncate silently.
 func typed(i int, c column) string { return fmt.Sprintf("b.c%d::%s", i, c.unmodified) }
 
+// typedKey returns the batch's ith column with the type and collation of a key column.
 func typedKey(i int, k keyColumn) string { return typed(i, k.column) + k.collate }
 
+// storedKey returns a key column of the table t. The unused index lets upsert.Join call it.
 func storedKey(_ int, k keyColumn) string { return "t." + dbconn.QuotePostgres(k.name) }
 
+// sameKey returns the condition that joins the table and the batch by their keys.
 func (t *keyedTable) sameKey() string {
 	return upsert.Join(t.key, " AND ", func(i int, k keyColumn) string { return storedKey(i, k) + " = " + typedKey(i, k) })
 }
 
+// deleteSQL returns the statement that deletes the batch's keys, or all rows if the table has no
+// key.
 func (t *keyedTable) deleteSQL() string {
 	if len(t.key) == 0 {
 		return "DELETE FROM " + t.name
@@ -129,7 +152,9 @@ func (t *keyedTable) deleteSQL() string {
 	return "DELETE FROM " + t.name + " t USING " + t.batch(len(t.key), false) + " WHERE " + t.sameKey()
 }
 
-// updated returns the indexes of the columns that an update sets. A key takes its last spelling.
+// updated returns the indexes in t.written of the columns that an update sets. They include key
+// columns whose equal values can be spelled differently, such as 1.0 and 1.00, so that the last
+// spelling is stored.
 func (t *keyedTable) updated() (indexes []int) {
 	for i, c := range t.written {
 		if !c.alwaysIdentity && (i >= len(t.key) || !t.key[i].exact) {
@@ -139,19 +164,24 @@ func (t *keyedTable) updated() (indexes []int) {
 	return indexes
 }
 
+// assignments returns a SET list for the written columns with the given indexes. value supplies
+// each expression.
 func (t *keyedTable) assignments(indexes []int, value func(int, column) string) string {
 	return upsert.Join(indexes, ", ", func(_, i int) string {
 		return dbconn.QuotePostgres(t.written[i].name) + " = " + value(i, t.written[i])
 	})
 }
 
-// notNewer returns the condition that the version of the row t is not above another.
+// notNewer returns the condition that the stored row's version column is not above the expression
+// version. NULL is the lowest version.
 func (t *keyedTable) notNewer(version string) string {
 	stored := "t." + dbconn.QuotePostgres(t.written[len(t.key)+t.traits.Version-1].name)
 	return "coalesce(" + stored + " <= " + version + ", " + stored + " IS NULL)"
 }
 
-// versionGuard protects a row that another writer has inserted since the versions were compared.
+// versionGuard returns keyword and a condition that keeps an update from overwriting a newer
+// version, or "" without a version column. It protects a row that another writer has inserted since
+// the versions were compared.
 func (t *keyedTable) versionGuard(keyword string, value func(int, column) string) string {
 	if t.traits.Version == 0 {
 		return ""
@@ -160,12 +190,15 @@ func (t *keyedTable) versionGuard(keyword string, value func(int, column) string
 	return keyword + t.notNewer(value(i, t.written[i]))
 }
 
+// upsertSQL returns the statement that inserts the batch's rows, and updates those whose keys
+// exist. Without a key, it only inserts.
 func (t *keyedTable) upsertSQL() string {
 	insert := fmt.Sprintf("INSERT INTO %s AS t (%s) OVERRIDING SYSTEM VALUE SELECT %s FROM %s", t.name, columnList(t.written),
 		upsert.Join(t.written, ", ", typed), t.batch(len(t.written), false))
 	if len(t.key) == 0 {
 		return insert
 	}
+
 	excluded := func(_ int, c column) string { return "excluded." + dbconn.QuotePostgres(c.name) }
 	action := "NOTHING"
 	if updated := t.updated(); len(updated) > 0 {
@@ -174,7 +207,8 @@ func (t *keyedTable) upsertSQL() string {
 	return fmt.Sprintf("%s ON CONFLICT (%s) DO %s", insert, columnList(t.written[:len(t.key)]), action)
 }
 
-// updateSQL returns the positions of the keys that exist.
+// updateSQL returns a statement that updates the existing rows and yields their positions in the
+// batch. If there is no column to set, the statement only selects the positions.
 func (t *keyedTable) updateSQL() string {
 	rows := t.batch(len(t.written), true) + " WHERE " + t.sameKey()
 	if len(t.updated()) == 0 {
@@ -184,7 +218,8 @@ func (t *keyedTable) updateSQL() string {
 		t.versionGuard(" AND ", typed) + " RETURNING b.n"
 }
 
-// moveSQL is updateSQL for rows whose key changes.
+// moveSQL returns a statement for rows whose key changes. It finds each row by its old key, sets
+// the new key and values, and yields the row's position in the batch.
 func (t *keyedTable) moveSQL() string {
 	indexes := t.updated()
 	for i := range t.key {
@@ -192,6 +227,7 @@ func (t *keyedTable) moveSQL() string {
 			indexes = append(indexes, i)
 		}
 	}
+
 	hasOldKey := upsert.Join(t.key, " AND ", func(i int, k keyColumn) string {
 		return storedKey(i, k) + " = " + typedKey(len(t.written)+i, k)
 	})
@@ -199,6 +235,7 @@ func (t *keyedTable) moveSQL() string {
 		" WHERE " + hasOldKey + " RETURNING b.n"
 }
 
+// Apply writes a batch in one transaction, and adds a hint to the error of a timeout.
 func (t *keyedTable) Apply(ctx context.Context, b upsert.Batch) error {
 	switch err := upsert.Apply(ctx, t, b); {
 	case sqlState(err) == lockNotAvailable:
@@ -210,15 +247,21 @@ func (t *keyedTable) Apply(ctx context.Context, b upsert.Batch) error {
 	}
 }
 
-// rejects reports whether an error is about the rows or the table, so that a retry cannot help.
+// isRejection reports whether an error is about the rows or the table, so that a retry cannot help.
 func isRejection(e *pgconn.PgError) bool {
+	// These classes are the transaction's state (such as read-only), the login and a missing
+	// database.
 	isAboutSession := hasClass(e, "25", "28", "3D")
 	if dbconn.Permanent(e) && !isAboutSession {
 		return true
 	}
+
+	// These are violated constraints, exceeded limits and exceptions in triggers.
 	return hasClass(e, "23", "54", "P0") || badHstore(e)
 }
 
+// hasClass reports whether an error's SQLSTATE is in one of the classes, which are its first two
+// characters.
 func hasClass(e *pgconn.PgError, classes ...string) bool {
 	return slices.ContainsFunc(classes, func(class string) bool { return strings.HasPrefix(e.Code, class) })
 }
@@ -226,11 +269,15 @@ func hasClass(e *pgconn.PgError, classes ...string) bool {
 // exactOutput makes the server print keys in a form that reads back as the same value.
 const exactOutput = "SET LOCAL datestyle = ISO; SET LOCAL extra_float_digits = 3; SET LOCAL jit = off"
 
+// Lookup calls found for each operation whose key exists, with its index in ops, the key as it is
+// stored, and whether the row already has the operation's values.
 func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int, upsert.Tuple, bool)) error {
+	// Deletes need only the key. Values are compared as text, because types such as json have no
+	// equality.
 	width := len(t.key)
 	same := "true"
 	if slices.ContainsFunc(ops, func(op upsert.Op) bool { return !op.Delete }) {
-		for ; width < len(t.written); width++ { // as text, because types such as json have no equality
+		for ; width < len(t.written); width++ {
 			c := t.written[width]
 			same += fmt.Sprintf(` AND CASE WHEN b.c%[2]d IS NULL THEN t.%[1]s IS NULL ELSE t.%[1]s::text = b.c%[2]d::%[3]s::text COLLATE "C" END`,
 				dbconn.QuotePostgres(c.name), width, c.declared)
@@ -238,6 +285,7 @@ func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int
 	}
 	sql := "SELECT b.n, " + same + ", " + upsert.Join(t.key, ", ", storedKey) +
 		" FROM " + t.batch(width, true) + " JOIN " + t.name + " t ON " + t.sameKey()
+
 	var key upsert.Tuple
 	return t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		if err := dbconn.Exec(ctx, conn, exactOutput); err != nil {
@@ -254,6 +302,7 @@ func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int
 	})
 }
 
+// Scan visits every key of the table that contains no NULL. A key is valid only during its visit.
 func (t *keyedTable) Scan(ctx context.Context, visit func(upsert.Tuple) error) error {
 	columns := upsert.Join(t.key, ", ", storedKey)
 	var key upsert.Tuple
@@ -263,6 +312,8 @@ func (t *keyedTable) Scan(ctx context.Context, visit func(upsert.Tuple) error) e
 	})
 }
 
+// ScanReferences visits the keys of each pair of the table's rows that a chain of foreign keys
+// connects.
 func (t *keyedTable) ScanReferences(ctx context.Context, chain upsert.Chain, visit func(child, parent upsert.Tuple) error) error {
 	columns := upsert.Join(t.key, ", ", func(_ int, k keyColumn) string { return "c." + dbconn.QuotePostgres(k.name) })
 	var child, parent upsert.Tuple
@@ -274,12 +325,15 @@ func (t *keyedTable) ScanReferences(ctx context.Context, chain upsert.Chain, vis
 	}))
 }
 
+// scan runs a query without parameters in a transaction of its own, and visits its rows.
 func (t *keyedTable) scan(ctx context.Context, sql string, visit func(row [][]byte) error) error {
-	conn, err := t.acquire(ctx) // a scan lasts too long to take a turn
+	// A scan lasts too long to count against the pool's limit on short requests.
+	conn, err := t.acquire(ctx)
 	if err != nil {
 		return err
 	}
 	defer t.release(conn)
+
 	if err := errors.Join(t.begin(ctx, conn), dbconn.Exec(ctx, conn, exactOutput)); err != nil {
 		return err
 	}

@@ -11,11 +11,14 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
+// Traits says how the table's rows depend on each other, which limits how a batch may be reordered.
 func (t *keyedTable) Traits() upsert.Traits { return t.traits }
 
-// examine sets traits and avoidsConflicts.
+// examine reads the table's defaults and foreign keys, and sets t.avoidsConflicts and t.traits.
 func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names upsert.Columns) error {
-	// An INSERT evaluates defaults and checks NOT NULL before it finds a conflict.
+	// An INSERT evaluates defaults and checks NOT NULL before it finds a conflict. Find the columns
+	// for which that could fail or use up a sequence value. If the upsert omits one of them,
+	// existing rows must be written with an UPDATE.
 	needValues, err := dbconn.Query(ctx, conn, `SELECT attname
 		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
 		WHERE attrelid = $1::regclass AND attnum > 0 AND attgenerated = '' AND (attidentity <> ''
@@ -28,10 +31,14 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 	t.avoidsConflicts = slices.ContainsFunc(needValues.Values(), func(name string) bool {
 		return !slices.ContainsFunc(t.written, func(c column) bool { return c.name == name })
 	})
+
 	keys, err := t.foreignKeys(ctx, conn)
 	if err != nil {
 		return err
 	}
+
+	// An update can trigger a foreign key's action by changing a value, or by storing an equal key
+	// in another spelling.
 	var values, respelled []string
 	for _, i := range t.updated() {
 		name := dbconn.QuotePostgres(t.written[i].name)
@@ -41,6 +48,7 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 			respelled = append(respelled, name)
 		}
 	}
+
 	t.traits = upsert.TraitsOf(t.name, values, respelled, keys)
 	t.traits.Keyed = len(t.key) > 0
 	for _, c := range t.written {
@@ -53,8 +61,11 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 	return err
 }
 
-// foreignKeys returns those that lead to the table, directly or not. A deferrable one does not hold
-// back a delete that may free a unique value.
+// foreignKeys returns the foreign keys that lead to the table, directly or through other tables.
+//
+// If the table has several unique indexes, a delete may free a value that another row needs. A
+// deferrable NO ACTION key must not hold back such a delete, so the query gives it the action "t",
+// for upsert.Tolerate.
 func (t *keyedTable) foreignKeys(ctx context.Context, conn *pgconn.PgConn) (keys []upsert.ForeignKey, err error) {
 	type columnPair struct {
 		OID, Child, Parent, ChildColumn, ParentColumn string
@@ -77,7 +88,11 @@ func (t *keyedTable) foreignKeys(ctx context.Context, conn *pgconn.PgConn) (keys
 			CROSS JOIN unnest(conkey, confkey) u (own, referenced)
 			JOIN pg_attribute a ON a.attrelid = conrelid AND a.attnum = own JOIN pg_attribute r ON r.attrelid = confrelid AND r.attnum = referenced
 		ORDER BY 1`, t.name))
+
+	// NO ACTION and RESTRICT map to the zero value, upsert.Restrict.
 	actions := map[string]upsert.Action{"t": upsert.Tolerate, "c": upsert.Cascade, "n": upsert.Overwrite, "d": upsert.Overwrite}
+
+	// Consecutive rows with the same OID are the column pairs of one key.
 	for i, row := range rows {
 		if i == 0 || row.OID != rows[i-1].OID {
 			keys = append(keys, upsert.ForeignKey{

@@ -15,12 +15,15 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// keyedTx implements upsert.Tx.
+// keyedTx implements upsert.Tx, a transaction that writes a table's rows by key. Its statements
+// take a batch of operations as one array per column; width is the number of these arrays.
 type keyedTx struct {
 	*keyedTable
 	conn *pgconn.PgConn
 }
 
+// Begin starts a transaction with deferred constraints. The caller must call Rollback, even after
+// Commit.
 func (t *keyedTable) Begin(ctx context.Context, _ bool) (upsert.Tx, error) {
 	conn, err := t.beginDeferred(ctx)
 	if err != nil {
@@ -29,11 +32,14 @@ func (t *keyedTable) Begin(ctx context.Context, _ bool) (upsert.Tx, error) {
 	return keyedTx{t, conn}, nil
 }
 
+// beginDeferred acquires a connection and begins a transaction with deferred constraints. The
+// caller must release the connection.
 func (s store) beginDeferred(ctx context.Context) (*pgconn.PgConn, error) {
 	conn, err := s.acquire(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	if err = s.begin(ctx, conn); err == nil {
 		err = dbconn.Exec(ctx, conn, "SET CONSTRAINTS ALL DEFERRED; SET LOCAL jit = off")
 	}
@@ -44,6 +50,7 @@ func (s store) beginDeferred(ctx context.Context) (*pgconn.PgConn, error) {
 	return conn, nil
 }
 
+// Rollback releases the connection, which rolls back the transaction if it is still open.
 func (x keyedTx) Rollback() { x.release(x.conn) }
 
 const notNullViolation = "23502"
@@ -53,29 +60,35 @@ func (x keyedTx) run(ctx context.Context, f func(context.Context) error) error {
 	return x.classify(x.noteLockTimeout(ctx, f(ctx)))
 }
 
+// classify turns a server's error that a retry cannot fix into stage.ErrRejected, and wraps that in
+// a stage.Violation if a row is at fault. Other errors, and nil, are unchanged.
 func (x keyedTx) classify(err error) error {
 	e, ok := errors.AsType[*pgconn.PgError](err)
-	rejected := ok && (isRejection(e) || hasClass(e, "27"))
+	rejected := ok && (isRejection(e) || hasClass(e, "27")) // 27: a trigger has changed the same row
 	if !rejected {
 		return err
 	}
+
 	reason := printable(strings.TrimRight(e.Message+": "+e.Detail, ":. "))
 	isColumnWritten := slices.ContainsFunc(x.written, func(c column) bool { return c.name == e.ColumnName })
 	if e.Code == notNullViolation && e.TableName == x.bareName && !isColumnWritten {
 		reason = upsert.Omitted(e.ColumnName)
 	}
+
 	err = fmt.Errorf("%w: %s", stage.ErrRejected, reason)
-	if isRowError(e) || hasClass(e, "21", "27") {
+	if isRowError(e) || hasClass(e, "21", "27") { // 21: for example, a row is affected twice
 		return &stage.Violation{Err: err}
 	}
 	return err
 }
 
+// query runs a statement on ops, visits its rows unless visit is nil, and classifies its error.
 func (x keyedTx) query(ctx context.Context, sql string, ops []upsert.Op, width int, visit func(row [][]byte) error) error {
 	return x.run(ctx, func(ctx context.Context) error { return x.execute(ctx, x.conn, sql, ops, width, visit) })
 }
 
-// selects reports which of ops a statement returns the position of.
+// selects runs a statement that yields positions in ops, or NULLs. It reports for each operation
+// whether its position was among them.
 func (x keyedTx) selects(ctx context.Context, sql string, ops []upsert.Op, width int) ([]bool, error) {
 	selected := make([]bool, len(ops))
 	return selected, x.query(ctx, sql, ops, width, func(row [][]byte) error {
@@ -86,7 +99,8 @@ func (x keyedTx) selects(ctx context.Context, sql string, ops []upsert.Op, width
 	})
 }
 
-// update returns the operations whose position a statement does not return.
+// update runs a statement that yields the positions of the rows that it updates, and returns the
+// other operations.
 func (x keyedTx) update(ctx context.Context, sql string, ops []upsert.Op, width int) (absent []upsert.Op, err error) {
 	updated, err := x.selects(ctx, sql, ops, width)
 	for i, op := range ops {
@@ -97,19 +111,23 @@ func (x keyedTx) update(ctx context.Context, sql string, ops []upsert.Op, width 
 	return absent, err
 }
 
+// Exec runs a statement without parameters, such as a savepoint command.
 func (x keyedTx) Exec(ctx context.Context, sql string) error {
 	return x.run(ctx, func(ctx context.Context) error { return dbconn.Exec(ctx, x.conn, sql) })
 }
 
+// Check checks the deferred constraints, and stops deferring them.
 func (x keyedTx) Check(ctx context.Context) error {
 	return x.Exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE")
 }
 
+// Swap compares and swaps a metadata record, atomically with the transaction's rows.
 func (x keyedTx) Swap(ctx context.Context, swap upsert.Swap) error {
 	return x.run(ctx, func(ctx context.Context) error { return x.swap(ctx, x.conn, swap) })
 }
 
-// Upsert inserts with a conflict clause in every form, in case another writer has just added the key.
+// Upsert inserts or updates the rows of ops. Depending on form and the table, it first updates the
+// existing rows, and then inserts only the rest.
 func (x keyedTx) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) (err error) {
 	tablePrefersUpdate := form == upsert.Fastest && x.avoidsConflicts
 	updatesFirst := form == upsert.Separately || tablePrefersUpdate
@@ -118,9 +136,12 @@ func (x keyedTx) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) 
 			return err
 		}
 	}
+
+	// The INSERT always has a conflict clause, in case another writer has just added the key.
 	return x.query(ctx, x.upsertSQL(), ops, len(x.written), nil)
 }
 
+// Delete deletes the rows with the keys of ops, and returns how many there were.
 func (x keyedTx) Delete(ctx context.Context, ops []upsert.Op) (deleted int64, err error) {
 	err = x.run(ctx, func(ctx context.Context) error {
 		tag, err := x.start(ctx, x.conn, x.deleteSQL(), ops, len(x.key)).Close()
@@ -130,12 +151,16 @@ func (x keyedTx) Delete(ctx context.Context, ops []upsert.Op) (deleted int64, er
 	return deleted, err
 }
 
+// Move gives the row with each operation's old key, Op.From, its new key and values. It returns the
+// operations that found no row.
 func (x keyedTx) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {
 	return x.update(ctx, x.moveSQL(), ops, len(x.arrays))
 }
 
+// Outdated reports for each operation whether the stored row has a higher version. With lock, all
+// compared rows stay locked until the transaction ends.
 func (x keyedTx) Outdated(ctx context.Context, ops []upsert.Op, lock bool) ([]bool, error) {
-	width := len(x.key) + x.traits.Version
+	width := len(x.key) + x.traits.Version // the last array is the version column
 	sql := "SELECT CASE WHEN NOT " + x.notNewer(typed(width-1, x.written[width-1])) + " THEN b.n END FROM " +
 		x.batch(width, true) + " JOIN " + x.name + " t ON " + x.sameKey()
 	if lock {
@@ -144,7 +169,8 @@ func (x keyedTx) Outdated(ctx context.Context, ops []upsert.Op, lock bool) ([]bo
 	return x.selects(ctx, sql, ops, width)
 }
 
-// Identify asks the server only if a key has no canonical form on the client.
+// Identify returns an ID for each operation, which is equal for keys that the server treats as
+// equal. It asks the server only if a key has no canonical form on the client.
 func (x keyedTx) Identify(ctx context.Context, ops []upsert.Op) ([][]byte, error) {
 	ids := make([][]byte, len(ops))
 	local := true
@@ -154,10 +180,12 @@ func (x keyedTx) Identify(ctx context.Context, ops []upsert.Op) ([][]byte, error
 	if local {
 		return ids, nil
 	}
+
 	// The window makes the answer exact within one call, also for types whose equal values print differently.
 	firstIdentity := func(i int, k keyColumn) string { return "first_value(" + k.identity(i) + ") OVER w" }
 	sql := "SELECT b.n, " + upsert.Join(x.key, ", ", firstIdentity) +
 		" FROM " + x.batch(len(x.key), true) + " WINDOW w AS (PARTITION BY " + upsert.Join(x.key, ", ", typedKey) + ")"
+
 	var key upsert.Tuple
 	return ids, x.query(ctx, sql, ops, len(x.key), func(row [][]byte) error {
 		position, identities := row[0], row[1:]
@@ -181,15 +209,18 @@ func (k keyColumn) identity(i int) string {
 	}
 }
 
-// binary reports whether equal values have one binary form, although they have several texts.
+// hasCanonicalBinary reports whether equal values have one binary form, although they have several
+// texts.
 func (k keyColumn) hasCanonicalBinary() bool {
 	return !k.array && slices.Contains([]string{"uuid", "date", "timestamp", "timestamptz", "bool"}, k.base)
 }
 
-// canonicalKey converts the fields that it can to binary, and reports whether equal keys are then the same.
+// canonicalKey returns a key in which the values with a canonical binary form have that form.
+// certain reports whether all keys that equal this one give the same id.
 func (t *keyedTable) canonicalKey(key upsert.Tuple) (id upsert.Tuple, certain bool) {
 	id = make(upsert.Tuple, 0, len(key)+8)
 	certain = true
+
 	var scratch [16]byte
 	for i, value := range key.All() {
 		f := field{kind: kinds[t.key[i].base]}
@@ -200,12 +231,15 @@ func (t *keyedTable) canonicalKey(key upsert.Tuple) (id upsert.Tuple, certain bo
 				value = binary
 			}
 		}
+
 		id = id.Append(value)
 		certain = certain && (converted || t.key[i].exact)
 	}
 	return id, certain
 }
 
+// Commit records the spool files that the transaction completes, checks the deferred constraints
+// and commits.
 func (x keyedTx) Commit(ctx context.Context, completed []upsert.File) error {
 	if err := x.Record(ctx, completed); err != nil {
 		return err
@@ -216,7 +250,8 @@ func (x keyedTx) Commit(ctx context.Context, completed []upsert.File) error {
 	return x.run(ctx, func(ctx context.Context) error { return finish(ctx, x.conn, "COMMIT", "") })
 }
 
-// Record adds the files to the table's list of commits.
+// Record inserts a receipt into clinkctl_commits for each spool file that is now completely
+// applied.
 func (x keyedTx) Record(ctx context.Context, completed []upsert.File) error {
 	for _, f := range completed {
 		a, _ := runstate.ParseName(f.Name) // its handle has been validated

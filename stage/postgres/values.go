@@ -11,17 +11,20 @@ import (
 	"github.com/clinkctl/clinkctl/stage/options"
 )
 
-// nulOption is not part of the sink's shape, so that a job which adds it keeps its keys.
+// nulOption is the option nul. It is not part of the sink's shape, the options that identify an
+// export, so a job that adds it keeps its committed keys.
 var nulOption = options.Option[settings]{
 	Name: "nul", Help: "action for a NUL byte in text, which PostgreSQL cannot store; replace writes U+FFFD",
 	Read: options.Choice(func(s *settings) *string { return &s.nul }, "fail", "replace"),
 }
 
-// withoutNUL returns a value's text as the option nul has it stored. It does not modify text.
+// withoutNUL rejects a text that has NUL bytes or, if the option nul says so, returns a copy in
+// which they are replaced. It does not modify text.
 func (f *field) withoutNUL(text []byte) ([]byte, *format.DataError) {
 	if bytes.IndexByte(text, 0) < 0 {
 		return text, nil
 	}
+
 	bad := &format.DataError{Value: string(text), Reason: "has a NUL byte, which PostgreSQL cannot store in text"}
 	switch {
 	case f.kind == columnar.Binary:
@@ -34,20 +37,23 @@ func (f *field) withoutNUL(text []byte) ([]byte, *format.DataError) {
 	return nil, bad
 }
 
-// identify describes a row of the spool file, from 1, by its first column, which is usually the key. It
-// returns "" if the row cannot be read, since that must not hide the error about it.
+// identify returns a suffix for an error message that describes a row of the spool file by its
+// first column, which is usually the key. Rows count from 1. It returns "" if the row cannot be
+// read, since that failure must not hide the error about the row.
 func (l *memberLoad) identify(ctx context.Context, row int64) string {
 	file, err := l.spool.Open(ctx, l.handle)
 	if err != nil {
 		return ""
 	}
 	defer file.Close()
+
 	var line []byte
 	for range row {
 		if line, err = file.Next(); err != nil {
 			return ""
 		}
 	}
+
 	line = l.payload.Types.appendLine(nil, line)
 	first := line[:bytes.IndexAny(line, "\t\n")]
 	return fmt.Sprintf(" (in the row with {%q:%.100q})", l.payload.Columns[0], first)

@@ -14,7 +14,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
-// writer stages one artifact.
+// writer is the stage.Writer of a single appended or replaced table. It sends the rows of one
+// artifact into a transaction as they arrive. In the end, it either prepares that transaction, or
+// keeps it open with a spool file, a local copy of the rows from which the load can be replayed.
 type writer struct {
 	*load
 	sifter *sifter       // set once Sift is loading the rows
@@ -26,10 +28,13 @@ type writer struct {
 
 var errEnded = errors.New("the transaction has already ended")
 
+// Open implements stage.Stager. It begins the transaction that loads a new artifact.
 func (s *sink) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (stage.Writer, error) {
 	return s.newWriter(ctx, a, schema, payload{ID: s.id, Mode: s.Mode, Scope: s.ReplaceWhere}, "")
 }
 
+// RestageRows implements stage.RowRestager. It begins a rebuild, which loads the rows of a lost
+// artifact from the source again, under the same receipt.
 func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (stage.Writer, error) {
 	_, p, err := s.decode(lost)
 	if err != nil {
@@ -38,6 +43,8 @@ func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *col
 	return s.newWriter(ctx, a, schema, p, lost.Digest)
 }
 
+// newWriter begins a load and maps the source's columns to the table. For a rebuild, p and digest
+// are those of the lost artifact; otherwise digest is "".
 func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, p payload, digest string) (stage.Writer, error) {
 	original := p.Types
 	p.Columns, p.Types = nil, nil
@@ -45,10 +52,12 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 	if err != nil {
 		return nil, err
 	}
+
 	w := &writer{load: l, digest: runstate.NewHasher(), handle: runstate.Handle{
 		Name: a.Name(), Sink: a.Sink, Attempt: a.Attempt, Subtask: a.Subtask, Checkpoint: a.Checkpoint,
 		Place: s.to, Backend: backendName, Digest: digest}}
 	l.payload.Spooled = !s.prepares || l.notifies
+
 	err = w.mapColumns(ctx, schema)
 	if digest != "" {
 		w.encodeAs(original)
@@ -62,12 +71,14 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 	return w, nil
 }
 
-// mapColumns reads the table's definition, which the load's lock keeps from changing.
+// mapColumns matches the source's columns with the table's, and chooses between a binary and a text
+// COPY. The load's lock keeps the table's definition from changing afterwards.
 func (l *load) mapColumns(ctx context.Context, schema *columnar.Schema) (err error) {
 	l.fields, err = l.writableFields(ctx, l.conn, schema)
 	for _, f := range l.fields {
 		l.payload.Columns = append(l.payload.Columns, f.name)
 	}
+
 	if !l.needsText {
 		l.payload.Types = typesOf(columnsOf(l.fields))
 	}
@@ -75,10 +86,12 @@ func (l *load) mapColumns(ctx context.Context, schema *columnar.Schema) (err err
 	return err
 }
 
-// encodeAs makes a rebuild produce the records of the original, whose columns may have had other types.
+// encodeAs makes a rebuild encode its rows with the original's types, so that the digests can match
+// even if the table's columns have other types by now.
 func (l *load) encodeAs(types tupleTypes) {
 	l.binary = !l.needsText && types.suit(columnsOf(l.fields))
 	l.payload.Types = types
+
 	for i := range min(len(types), len(l.fields)) {
 		if f := &l.fields[i]; f.base != types[i] {
 			f.base = types[i]
@@ -88,11 +101,14 @@ func (l *load) encodeAs(types tupleTypes) {
 	}
 }
 
+// writableFields returns a field for each source column whose table column is not generated. It
+// fails if that leaves none.
 func (s *sink) writableFields(ctx context.Context, conn *pgconn.PgConn, schema *columnar.Schema) ([]field, error) {
 	matched, err := s.match(ctx, conn, schema.Columns)
 	if err != nil {
 		return nil, err
 	}
+
 	fields := s.withOptions(newFields(schema.Columns, matched))
 	if len(fields) == 0 {
 		return nil, permanent{fmt.Errorf("the source has none of the writable columns of %s", s.name)}
@@ -100,8 +116,11 @@ func (s *sink) writableFields(ctx context.Context, conn *pgconn.PgConn, schema *
 	return fields, nil
 }
 
+// NewPart returns an empty buffer that encodes rows for the table.
 func (w *writer) NewPart() format.Part { return newPart(&w.parts, w.fields, w.payload.Types) }
 
+// Append sends a part's rows to the server and to the spool file, if any, and recycles the part. An
+// error rolls back the transaction.
 func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	if w.conn == nil {
 		return errEnded
@@ -110,8 +129,9 @@ func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	if !p.fits(w.fields) {
 		return w.fail(ctx, fmt.Errorf("the columns of %s changed during the load", w.name))
 	}
+
 	var err error
-	if w.sifter == nil { // otherwise it has loaded these rows
+	if w.sifter == nil { // otherwise Sift has already loaded these rows
 		err = w.send(ctx, &p.records)
 	}
 	if err == nil && w.file != nil {
@@ -120,6 +140,7 @@ func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	if err != nil {
 		return w.fail(ctx, err)
 	}
+
 	_, _ = w.digest.Write(p.records.Data) // cannot fail
 	w.payload.HasText = w.payload.HasText || p.hasText
 	w.handle.Rows += p.records.Records
@@ -130,18 +151,21 @@ func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 
 func (w *writer) Size() int64 { return w.handle.Bytes }
 
+// Prepare makes the load durable without committing it, and returns its handle. A rebuild fails
+// with stage.ErrNotReproduced unless its rows are those of the original.
 func (w *writer) Prepare(ctx context.Context) (_ runstate.Handle, err error) {
 	switch digest := w.digest.Digest(); {
 	case w.conn == nil:
 		err = errEnded
 	case w.rows != w.handle.Rows && !w.committed && !w.superseded:
 		err = fmt.Errorf("%d rows were loaded into %s, but %d were appended", w.rows, w.name, w.handle.Rows)
-	case w.handle.Digest == "":
+	case w.handle.Digest == "": // a new artifact, not a rebuild
 		w.handle.Digest = digest
 		w.payload.Receipt = newReceipt(w.artifact, digest)
 	case w.handle.Digest != digest:
 		err = stage.ErrNotReproduced
 	}
+
 	if err == nil {
 		w.handle.Payload, err = w.payload.encode()
 	}
@@ -154,13 +178,18 @@ func (w *writer) Prepare(ctx context.Context) (_ runstate.Handle, err error) {
 	return w.handle, nil
 }
 
+// prepare completes the load. It then makes the spool file durable and keeps the transaction open
+// or, without a spool file, runs PREPARE TRANSACTION.
 func (w *writer) prepare(ctx context.Context) error {
 	if err := w.complete(ctx); err != nil {
 		return err
 	}
-	if w.committed { // Inspect tells whether the receipt is this artifact's
+
+	// A receipt with this name exists already. Inspect tells whether it is this artifact's.
+	if w.committed {
 		return w.Discard(ctx)
 	}
+
 	gid := w.transactionID(w.artifact, w.payload)
 	if w.file != nil {
 		if _, err := w.file.Prepare(); err != nil {
@@ -169,9 +198,12 @@ func (w *writer) prepare(ctx context.Context) error {
 		w.keepOpen(gid, w.load)
 		return nil
 	}
+
 	w.gid = gid
 	err := w.finish(ctx, "PREPARE TRANSACTION", gid)
-	switch sqlState(err) { // %v, so that these are not classified again
+
+	// The cause is formatted with %v and not wrapped, so that fail does not classify it again.
+	switch sqlState(err) {
 	case outOfMemory:
 		return fmt.Errorf("%w: %v; raise max_prepared_transactions, or use --set sinks.0.postgres.two_phase=off", stage.ErrBusy, err)
 	case notSupported:
@@ -180,12 +212,15 @@ func (w *writer) prepare(ctx context.Context) error {
 	return err
 }
 
+// Discard rolls back the transaction and removes the spool file, if any.
 func (w *writer) Discard(ctx context.Context) error {
 	w.close()
 	if w.file != nil {
 		return w.file.Discard()
 	}
-	if w.gid != "" { // only the reply may have been lost
+
+	// A PREPARE TRANSACTION that seemed to fail may have lost only its reply.
+	if w.gid != "" {
 		return w.finishPrepared(ctx, "ROLLBACK PREPARED", w.gid)
 	}
 	return nil

@@ -15,7 +15,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage/options"
 )
 
-// zoneOption is not part of the sink's shape, so that a job which adds it keeps its keys.
+// zoneOption is the option time_zone. It is not part of the sink's shape, the options that identify
+// an export, so a job that adds it keeps its committed keys.
 var zoneOption = options.Option[settings]{
 	Name: "time_zone", Help: "time zone in which a timestamptz is written to a timestamp column, such as Europe/Berlin; default: UTC",
 	Read: options.Text(func(s *settings) *string { return &s.timeZone }, func(name string) error {
@@ -35,7 +36,8 @@ func (f *field) dropsZone() bool {
 	return f.kind == columnar.Timestamp && from.Kind.Micros() == columnar.TimestampTZ
 }
 
-// withOptions makes the fields write such instants in the zone of the option time_zone, and applies nul.
+// withOptions applies the options nul and time_zone to the fields in place, and returns them. The
+// zone affects only fields that store instants in a column without a time zone.
 func (s settings) withOptions(fields []field) []field {
 	zone, _ := time.LoadLocation(s.timeZone) // the option has been validated
 	for i := range fields {
@@ -56,7 +58,9 @@ func (f *field) appendLocal(dst []byte, instant int64, kind columnar.Kind) []byt
 	return t.In(f.zone).AppendFormat(dst, "2006-01-02 15:04:05.999999999")
 }
 
-// warnAboutZone adds a warning if columns get other values than the server's own conversion gives.
+// warnAboutZone adds a warning if instants are written as UTC to columns without a time zone,
+// although the server's own conversion would use another zone. Setting time_zone silences the
+// warning.
 func (s *sink) warnAboutZone(ctx context.Context, conn *pgconn.PgConn, fields []field) error {
 	var names []string
 	for _, f := range fields {
@@ -67,6 +71,8 @@ func (s *sink) warnAboutZone(ctx context.Context, conn *pgconn.PgConn, fields []
 	if names == nil || s.timeZone != "" {
 		return nil
 	}
+
+	// Check two dates half a year apart, because a zone may equal UTC only in winter.
 	rows, err := dbconn.Query(ctx, conn, `SELECT current_setting('TimeZone')
 		WHERE extract(timezone FROM now()) <> 0 OR extract(timezone FROM now() + interval '6 months') <> 0`)
 	if !rows.Empty() {

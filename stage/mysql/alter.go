@@ -49,14 +49,20 @@ func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 	}
 	defer s.Close()
 	all, err := s.columns(ctx)
-	if slices.ContainsFunc(all, func(c *column) bool { return !c.primary && strings.HasPrefix(c.base, "var") }) { // no other differs by an index
+	dependsOnIndex := func(c *column) bool { return !c.primary && strings.HasPrefix(c.base, "var") }
+	if slices.ContainsFunc(all, dependsOnIndex) {
 		err = cmp.Or(err, s.findIndexes(ctx, all))
 	}
 	for _, c := range all {
 		d.Columns = append(d.Columns, c.describe())
 	}
-	d.Columns, d.Inferred, d.Key, d.NotNull = alter.Public(d.Columns), inferredNames(all), s.CreatedKey(), s.notNull
-	d.Fit = func(i int, c columnar.Column) features.Fit { return all[i].fit(s.wantedType(all[i], c, d.Key)) }
+	d.Columns = alter.Public(d.Columns)
+	d.Inferred = inferredNames(all)
+	d.Key = s.CreatedKey()
+	d.NotNull = s.notNull
+	d.Fit = func(i int, c columnar.Column) features.Fit {
+		return all[i].fit(s.wantedType(all[i], c, d.Key))
+	}
 	return d, err
 }
 
@@ -78,7 +84,8 @@ func (t tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 		return nil, err
 	}
 	defer s.Close()
-	if statements, err = s.alterSQL(ctx, changes); err != nil || dryRun || statements == nil {
+	statements, err = s.alterSQL(ctx, changes)
+	if err != nil || dryRun || statements == nil {
 		return statements, err
 	}
 	err = s.whileAltering(ctx, func(conn *sql.Conn) (err error) {
@@ -151,17 +158,22 @@ func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]s
 	all, err := s.columns(ctx)
 	if err != nil {
 		return nil, err
-	} else if all == nil {
+	}
+	if all == nil {
 		return nil, s.missing()
 	}
 	created, err := dbconn.MySQLDefinition(s.query(ctx, "SHOW CREATE TABLE "+s.name))
 	if err != nil {
 		return nil, dbconn.Refuse(err)
 	}
-	t := alter.Table{Name: s.name, Stored: storedType, Inferred: inferredNames(all),
-		Add:   func(to stage.ColumnChange) (string, error) { return s.addColumn(ctx, to) },
-		Widen: func(i int, to stage.ColumnChange) (string, error) { return s.widen(all, all[i], to, created) },
-		Relax: func(i int) (string, error) { return all[i].relax(created) }}
+	t := alter.Table{
+		Name:     s.name,
+		Stored:   storedType,
+		Inferred: inferredNames(all),
+		Add:      func(to stage.ColumnChange) (string, error) { return s.addColumn(ctx, to) },
+		Widen:    func(i int, to stage.ColumnChange) (string, error) { return s.widen(all, all[i], to, created) },
+		Relax:    func(i int) (string, error) { return all[i].relax(created) },
+	}
 	for _, c := range all {
 		t.Columns = append(t.Columns, c.capacity())
 	}
@@ -170,25 +182,34 @@ func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]s
 }
 
 // integerKinds has the signed and the unsigned kind that hold an integer of so many bits.
-var integerKinds = map[int][2]columnar.Kind{
+var integerKinds = map[int]struct{ signed, unsigned columnar.Kind }{
 	8: {columnar.Int8, columnar.Uint8}, 16: {columnar.Int16, columnar.Uint16}, 24: {columnar.Int32, columnar.Uint32},
 	32: {columnar.Int32, columnar.Uint32}, 64: {columnar.Int64, columnar.Uint64},
 }
 
 func (c *column) integerKind(bits int) columnar.Kind {
 	if c.kind == columnar.Uint64 {
-		return integerKinds[bits][1]
+		return integerKinds[bits].unsigned
 	}
-	return integerKinds[bits][0]
+	return integerKinds[bits].signed
 }
 
 func (c *column) describe() stage.TableColumn {
-	d := stage.TableColumn{Name: c.name, Declared: c.declared, Type: columnar.Type{Kind: c.kind}, Nullable: !c.notNull, Key: c.primary, Family: c.base,
-		Default: c.automatic || c.generated || c.hasDefault || c.notNull && c.base == "enum"}
+	defaultsToFirstLabel := c.notNull && c.base == "enum"
+	d := stage.TableColumn{
+		Name:     c.name,
+		Declared: c.declared,
+		Type:     columnar.Type{Kind: c.kind},
+		Nullable: !c.notNull,
+		Key:      c.primary,
+		Family:   c.base,
+		Default:  c.autoIncrement || c.generated || c.hasDefault || defaultsToFirstLabel,
+	}
+	isOpaque := c.kind == columnar.String && c.charset == "" // such as a spatial type
 	switch {
 	case c.base == "timestamp":
 		d.Family = "datetime"
-	case c.base == "bit" || c.base == "year" || c.kind == columnar.String && c.charset == "":
+	case c.base == "bit" || c.base == "year" || isOpaque:
 		d.Type.Kind = 0
 	case c.declared == "tinyint(1)":
 		d.Type.Kind = columnar.Bool
@@ -196,7 +217,7 @@ func (c *column) describe() stage.TableColumn {
 		d.Type.Kind = c.integerKind(c.precision)
 	case c.kind == columnar.Decimal:
 		d.Type.Precision, d.Type.Scale = c.precision, c.scale
-	case c.kind == columnar.String && c.members == nil && c.base != "longtext":
+	case c.kind == columnar.String && c.labels == nil && c.base != "longtext":
 		d.Length = c.length
 	}
 	return d

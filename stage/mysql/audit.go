@@ -27,7 +27,8 @@ func (s *store) absent(ctx context.Context) (bool, error) {
 	if denied(err) {
 		err = s.check(ctx, "INSERT INTO "+s.name+" () VALUES ()")
 	}
-	if missing := errorNumber(err) == noSuchTable || errorNumber(err) == noSuchDatabase; missing || denied(err) {
+	missing := errorNumber(err) == noSuchTable || errorNumber(err) == noSuchDatabase
+	if missing || denied(err) {
 		return missing, nil
 	}
 	return false, err
@@ -52,7 +53,8 @@ func (s *store) Count(ctx context.Context) (int64, error) {
 	rows, err := s.query(ctx, "SELECT count(*) FROM "+s.name)
 	if denied(err) {
 		return 0, fmt.Errorf("the user may not read %s, so its contents %w", s.name, stage.ErrUnverifiable)
-	} else if err != nil {
+	}
+	if err != nil {
 		return 0, err
 	}
 	return dbconn.Integer(rows.Value()), nil

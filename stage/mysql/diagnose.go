@@ -20,7 +20,8 @@ func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *colum
 	} else {
 		d.Warn("durability", notDurable, "set it to 1")
 	}
-	if err = s.check(ctx, s.updateRecord()); errorNumber(err) == noSuchTable {
+	err = s.check(ctx, s.updateRecord())
+	if errorNumber(err) == noSuchTable {
 		err = s.check(ctx, s.createMetadata())
 	} else if err == nil {
 		err = s.check(ctx, s.insertRecord())
@@ -33,7 +34,8 @@ func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *colum
 	if err == nil && columns == nil && !s.CreateTable {
 		err = s.missing()
 	}
-	if !d.Try("table", err, "check the table's name and privileges") || schema == nil || len(schema.Columns) == 0 {
+	usable := d.Try("table", err, "check the table's name and privileges")
+	if !usable || schema == nil || len(schema.Columns) == 0 {
 		return d
 	}
 	source, err := s.Source(schema)

@@ -26,7 +26,7 @@ const (
 // lacksEmptyLabel reports whether the column is an ENUM in which an empty string can only be the empty value.
 // The catalog shows ? for some labels, so that invalid ones would become that value too.
 func (c *column) lacksEmptyLabel() bool {
-	return c.base == "enum" && !slices.Contains(c.members, "") && !strings.Contains(c.declared, "?")
+	return c.base == "enum" && !slices.Contains(c.labels, "") && !strings.Contains(c.declared, "?")
 }
 
 // emptyEnums returns the columns to which some of ops give the empty value.
@@ -67,7 +67,9 @@ func leniently(ctx context.Context, on session, enums []string, execute func() e
 		return err
 	}
 	return visitRows(warnings, func(row [][]byte) error {
-		level, code, message := string(row[0]), integer(string(row[1])), string(row[2])
+		level := string(row[0])
+		code := integer(string(row[1]))
+		message := string(row[2])
 		isNamed := func(column string) bool { return strings.Contains(message, "'"+column+"'") }
 		isEmptyValue := code == dataTruncated && slices.ContainsFunc(enums, isNamed)
 		if isEmptyValue || level == "Note" || code == deprecatedSyntax {

@@ -24,10 +24,12 @@ func (c *column) declaredType() nativeType {
 // canonical returns the type without what does not affect its values.
 func (n nativeType) canonical() nativeType {
 	n.key = false
-	switch {
-	case n.base == "boolean":
+	if n.base == "boolean" {
 		return nativeType{base: "tinyint"}
-	case integerBits[n.base] > 0 && !strings.Contains(n.attributes, "zerofill"), n.arguments == "(0)" && strings.Contains(n.base, "time"):
+	}
+	ignoresWidth := integerBits[n.base] > 0 && !strings.Contains(n.attributes, "zerofill")
+	hasDefaultPrecision := n.arguments == "(0)" && strings.Contains(n.base, "time")
+	if ignoresWidth || hasDefaultPrecision {
 		n.arguments = ""
 	}
 	return n
@@ -44,6 +46,10 @@ func (n nativeType) isBinary() bool {
 }
 
 func (n nativeType) isPadded() bool { return n.base == "char" || n.base == "binary" }
+
+func (n nativeType) isLongText() bool {
+	return n.base == "json" || n.base == "set" || strings.HasSuffix(n.base, "text")
+}
 
 // limits returns the length of the longest string that the type holds, and of one that it always holds.
 func (n nativeType) limits() (most, least int) {
@@ -64,7 +70,8 @@ func (n nativeType) holdsStrings(other nativeType) bool {
 		return most >= needed
 	}
 	if n.isPadded() {
-		return n.base == other.base && (most == needed || most > needed && n.isText())
+		isLongerChar := most > needed && n.isText()
+		return n.base == other.base && (most == needed || isLongerChar)
 	}
 	return least >= needed
 }
@@ -74,9 +81,9 @@ func (n nativeType) number() (t columnar.Type, ok bool) {
 	case n.base == "year" || n.base == "bit":
 		return t, false
 	case bits > 0 && strings.Contains(n.attributes, "unsigned"):
-		t.Kind = integerKinds[bits][1]
+		t.Kind = integerKinds[bits].unsigned
 	case bits > 0:
-		t.Kind = integerKinds[bits][0]
+		t.Kind = integerKinds[bits].signed
 	case n.base == "decimal":
 		precision, scale, _ := strings.Cut(strings.Trim(n.arguments, "()"), ",")
 		t = columnar.Type{Kind: columnar.Decimal, Precision: integer(precision), Scale: integer(scale)}
@@ -115,7 +122,9 @@ const textWidth = maxPrecision + 2
 func (n nativeType) holdingValues(wanted nativeType) (both nativeType, longer bool) {
 	own, isNumber := n.number()
 	other, wantsNumber := wanted.number()
-	sameStrings := n.isText() && wanted.isText() || n.isBinary() && wanted.isBinary()
+	bothText := n.isText() && wanted.isText()
+	bothBinary := n.isBinary() && wanted.isBinary()
+	sameStrings := bothText || bothBinary
 	dates := []string{"date", "timestamp", "datetime"}
 	switch {
 	case n.String() == wanted.String(), sameStrings && n.holdsStrings(wanted):
@@ -124,15 +133,17 @@ func (n nativeType) holdingValues(wanted nativeType) (both nativeType, longer bo
 		return wanted, true
 	case isNumber && wantsNumber:
 		if t, ok := widen.Number(own, other); ok && t.Precision <= maxPrecision && t.Scale <= maxScale {
-			if t.Equal(own) && (n.base != "mediumint" || other.Kind != own.Kind) {
+			outgrowsMediumint := n.base == "mediumint" && other.Kind == own.Kind
+			if t.Equal(own) && !outgrowsMediumint {
 				return n, false
 			}
 			return parseType(sqlType(t)), false
 		}
 	case n.base == wanted.base && n.hasLabels():
-		if hasAll(n, wanted) {
+		if hasAllLabels(n, wanted) {
 			return n, false
-		} else if hasAll(wanted, n) {
+		}
+		if hasAllLabels(wanted, n) {
 			return wanted, true
 		}
 	case n.base == wanted.base && (strings.Contains(n.base, "time") || n.base == "bit"):
@@ -150,7 +161,7 @@ func (n nativeType) holdingValues(wanted nativeType) (both nativeType, longer bo
 		return parseType(fmt.Sprintf("varbinary(%d)", 4*maxChar)), false
 	case n.isBinary() || wanted.isBinary():
 		return nativeType{base: "longblob"}, false
-	case n.base == "json" || n.base == "set" || strings.HasSuffix(n.base, "text") || wanted.base == "json" || wanted.base == "set" || strings.HasSuffix(wanted.base, "text"):
+	case n.isLongText() || wanted.isLongText():
 		return nativeType{base: "longtext"}, false
 	}
 	// Unlike longtext, this can stay in an index.
@@ -171,14 +182,15 @@ func (n nativeType) fitsKey() bool {
 	return most <= maxChar && n.base != "json" && n.base != "set"
 }
 
-// hasAll reports whether an ENUM or SET has every label of another.
-func hasAll(n, other nativeType) bool {
-	own := member.FindAllString(n.arguments, -1)
-	return !slices.ContainsFunc(member.FindAllString(other.arguments, -1), func(label string) bool { return !slices.Contains(own, label) })
+// hasAllLabels reports whether an ENUM or SET has every label of another.
+func hasAllLabels(n, other nativeType) bool {
+	own := quotedLabel.FindAllString(n.arguments, -1)
+	isMissing := func(label string) bool { return !slices.Contains(own, label) }
+	return !slices.ContainsFunc(quotedLabel.FindAllString(other.arguments, -1), isMissing)
 }
 
 // is reports whether the column has a type. Collations differ between servers, so only a key's counts.
-func (c *column) is(n nativeType) bool {
+func (c *column) hasType(n nativeType) bool {
 	own := c.declaredType().canonical()
 	substituted := n.isNoPadKey() && c.exact() // see definitionOf
 	n = n.canonical()
@@ -186,11 +198,11 @@ func (c *column) is(n nativeType) bool {
 		return c.kind == columnar.JSON
 	}
 	sameCharacters := n.collation == "" || own.charset() == n.charset() || substituted
-	return c.kind != columnar.JSON && own.String() == n.String() && sameCharacters && !c.mayMerge(n)
+	return c.kind != columnar.JSON && own.String() == n.String() && sameCharacters && !c.mayMergeKeys(n)
 }
 
 // mayMerge reports whether the column is a key that may take for equal two different values of a type.
-func (c *column) mayMerge(n nativeType) bool {
+func (c *column) mayMergeKeys(n nativeType) bool {
 	return c.primary && n.collation != "" && c.collation != "" && c.collation != n.collation && !strings.HasSuffix(c.collation, "_bin")
 }
 
@@ -201,10 +213,12 @@ func (c *column) holding(wanted nativeType) (both nativeType, longer bool) {
 		own = nativeType{base: "json"}
 	}
 	both, longer = own.holding(wanted.canonical())
-	if c.mayMerge(wanted) && both.collation != "" {
-		both.collation, longer = both.charset()+"_bin", false
+	if c.mayMergeKeys(wanted) && both.collation != "" {
+		both.collation = both.charset() + "_bin"
+		longer = false
 		if wanted.isNoPadKey() {
-			both.collation, both.key = exactMySQL, true // definitionOf finds MariaDB's equivalent
+			both.collation = exactMySQL // definitionOf finds MariaDB's equivalent
+			both.key = true
 		}
 	}
 	return both, longer
@@ -212,9 +226,9 @@ func (c *column) holding(wanted nativeType) (both nativeType, longer bool) {
 
 // fit compares the column with a new one.
 func (c *column) fit(wanted nativeType) features.Fit {
-	if c.is(wanted) || c.generated || c.declaredType().base == "" {
+	if c.hasType(wanted) || c.generated || c.declaredType().base == "" {
 		return features.Fit{}
 	}
 	both, longer := c.holding(wanted)
-	return features.Fit{Wanted: wanted.String(), Holds: c.is(both), Longer: longer}
+	return features.Fit{Wanted: wanted.String(), Holds: c.hasType(both), Longer: longer}
 }

@@ -159,9 +159,14 @@ func (t *table) foreignKeys(ctx context.Context) ([]upsert.ForeignKey, error) {
 // databaseKeys returns the foreign keys within the table's database, unless none can matter.
 func (t *table) databaseKeys(ctx context.Context) ([]foreignKey, error) {
 	// Reading those of every table is slow. A cycle needs a foreign key here, and a reference to a value needs an index.
-	own, err := t.query(ctx, "SELECT count(DISTINCT constraint_name) FROM information_schema.key_column_usage WHERE table_schema = ? AND table_name = ?", t.database, t.bareName)
-	if err != nil || integer(own.Value()) <= 1 && t.ExactKeys() {
+	own, err := t.query(ctx,
+		"SELECT count(DISTINCT constraint_name) FROM information_schema.key_column_usage WHERE table_schema = ? AND table_name = ?",
+		t.database, t.bareName)
+	if err != nil {
 		return nil, err
+	}
+	if integer(own.Value()) <= 1 && t.ExactKeys() {
+		return nil, nil
 	}
 	return t.readForeignKeys(ctx, "table_schema = ? AND referenced_table_schema = table_schema", t.database)
 }
@@ -169,12 +174,14 @@ func (t *table) databaseKeys(ctx context.Context) ([]foreignKey, error) {
 // descendantKeys returns the foreign keys that lead to the table, directly or not.
 func (t *table) descendantKeys(ctx context.Context) ([]foreignKey, error) {
 	keys, err := t.referencesTo(ctx, t.database, t.catalogName())
-	keys, seen := slices.Clone(keys), map[string]bool{t.catalogName(): true}
+	keys = slices.Clone(keys)
+	seen := map[string]bool{t.catalogName(): true}
 	for i := 0; i < len(keys) && err == nil; i++ {
 		if fk := keys[i]; !seen[fk.Child] {
 			var more []foreignKey
 			more, err = t.referencesTo(ctx, fk.database, fk.Child)
-			keys, seen[fk.Child] = append(keys, more...), true
+			keys = append(keys, more...)
+			seen[fk.Child] = true
 		}
 	}
 	return keys, err

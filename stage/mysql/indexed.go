@@ -32,7 +32,8 @@ func (s *store) findIndexes(ctx context.Context, columns []*column) error {
 // which no index or foreign key can have, so an indexed one gets the type of a key.
 func (s *store) wantedType(own *column, c columnar.Column, key []string) nativeType {
 	isString := c.Type.Kind == columnar.String || c.Type.Kind == columnar.Binary
-	if !isString || own.indexWidth == 0 || s.nativeType(c.Native).base != "" || slices.Contains(key, c.Name) {
+	isIndexedString := isString && own.indexWidth != 0
+	if !isIndexedString || s.nativeType(c.Native).base != "" || slices.Contains(key, c.Name) {
 		return s.columnType(c, key)
 	}
 	wanted := parseType(s.keyType(c.Type, own.indexWidth))

@@ -70,7 +70,10 @@ func (x *jointTx) end(ctx context.Context, statement string) error {
 }
 
 func (x *jointTx) Records(s upsert.Store) upsert.Tx {
-	return jointRecords{transaction{table: &table{store: s.(*store)}, tx: x.conn}, &x.reading}
+	return jointRecords{
+		transaction: transaction{table: &table{store: s.(*store)}, tx: x.conn},
+		reading:     &x.reading,
+	}
 }
 
 func (x *jointTx) Rows(opened upsert.SQLTable) upsert.Tx {

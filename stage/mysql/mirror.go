@@ -30,7 +30,9 @@ func (t *table) checkMirror(ctx context.Context, source upsert.Source) error {
 				quoteName(c.name), t.name, c.declared, c.collation, exactMySQL, exactMariaDB))
 		}
 	}
-	triggers, err := t.query(ctx, "SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ? ORDER BY 1", t.database, t.bareName)
+	triggers, err := t.query(ctx,
+		"SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ? ORDER BY 1",
+		t.database, t.bareName)
 	if triggers.Empty() {
 		return err
 	}
@@ -84,7 +86,7 @@ func (x sharedTx) End(ctx context.Context, commit bool) error {
 }
 
 func (x transaction) Update(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {
-	present, absent, err := x.divide(ctx, ops, ops)
+	present, absent, err := x.lockAndSplit(ctx, ops, ops)
 	if err == nil && len(x.values) > 0 {
 		err = x.send(ctx, x.tx, updateValues, present, nil)
 	}
@@ -122,7 +124,8 @@ func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stam
 		ColumnName      string
 		OrdinalPosition int
 	}
-	rows, err := dbconn.Collect[position](s.store.query(ctx, "SELECT column_name, ordinal_position FROM information_schema.columns WHERE table_schema = ? AND table_name = ?",
+	rows, err := dbconn.Collect[position](s.store.query(ctx,
+		"SELECT column_name, ordinal_position FROM information_schema.columns WHERE table_schema = ? AND table_name = ?",
 		s.store.database, s.store.bareName))
 	stamp := origin.Stamp{Columns: map[string]int{}, Ordinal: true}
 	for _, row := range rows {

@@ -108,7 +108,7 @@ func TestCreatedMirrorFollowsSpelling(t *testing.T) {
 		t.Run(native, func(t *testing.T) {
 			m := newMirror(t, native)
 			m.must(m.sink.CheckSchema(t.Context(), m.schema))
-			if c := m.keyColumn(); !c.is(m.sink.store.columnType(m.schema.Columns[1], []string{"k"})) {
+			if c := m.keyColumn(); !c.hasType(m.sink.store.columnType(m.schema.Columns[1], []string{"k"})) {
 				t.Errorf("the new column, a %s with %s, counts as a schema change", c.declared, c.collation)
 			}
 			m.apply("a=1,b=2", "insert,a,1", "insert,b,2")

@@ -86,10 +86,11 @@ func splitName(name string) (database, table string, err error) {
 			m[i] = strings.ReplaceAll(m[i][1:len(m[i])-1], "``", "`")
 		}
 	}
-	if strings.EqualFold(m[2], metadataTable) {
+	database, table = m[1], m[2]
+	if strings.EqualFold(table, metadataTable) {
 		return "", "", fmt.Errorf("the table name %s is reserved; choose another", name)
 	}
-	return m[1], m[2], nil
+	return database, table, nil
 }
 
 func quoteName(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
@@ -136,7 +137,15 @@ func open(ctx context.Context, shared *pools, at stage.Place, create bool, rando
 			return nil, errors.Join(dbconn.Refuse(err), s.Close())
 		}
 	}
-	core, err := upsert.Open(ctx, upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: identityPrefix, Atomic: true, Random: random}, s, create)
+	cfg := upsert.Config{
+		Settings: s.Settings,
+		Place:    at,
+		Backend:  backendName,
+		Prefix:   identityPrefix,
+		Atomic:   true,
+		Random:   random,
+	}
+	core, err := upsert.Open(ctx, cfg, s, create)
 	if err != nil {
 		return nil, dbconn.Refuse(err)
 	}

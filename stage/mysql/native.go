@@ -19,7 +19,10 @@ var definition = regexp.MustCompile(`^([a-z]+[46]?)(\((?:\d+(?:,\d+)?|` + label 
 
 // nativeType is the type of a column that comes from MySQL or MariaDB. It is zero for others.
 type nativeType struct {
-	base, arguments, attributes, collation string
+	base       string // such as "decimal"
+	arguments  string // such as "(10,2)", with the parentheses
+	attributes string // such as " unsigned", with the leading space
+	collation  string
 
 	key bool // the column is in a unique key of the source
 }
@@ -36,7 +39,13 @@ func parseType(text string) nativeType {
 	if m == nil {
 		return nativeType{}
 	}
-	return nativeType{strings.Replace(m[1], "geomcollection", "geometrycollection", 1), m[2], m[3], m[4], m[5] != ""}
+	return nativeType{
+		base:       strings.Replace(m[1], "geomcollection", "geometrycollection", 1),
+		arguments:  m[2],
+		attributes: m[3],
+		collation:  m[4],
+		key:        m[5] != "",
+	}
 }
 
 func (n nativeType) String() string { return n.base + n.arguments + n.attributes }
@@ -99,9 +108,12 @@ func (s *store) definitionOf(ctx context.Context, n nativeType) (string, error) 
 	charset := n.charset()
 	_, err := s.query(ctx, "SELECT CONVERT('' USING "+quoteName(charset)+") COLLATE "+quoteName(n.collation))
 	if errorNumber(err) == unknownCollation && !n.isNoPadKey() {
-		n.collation, err = charset+"_bin", nil
-	} else if errorNumber(err) == unknownCollation || dbconn.Permanent(err) { // or it lacks the character set
-		charset, n.collation, err = "utf8mb4", s.exactCollation(), nil
+		n.collation = charset + "_bin"
+		err = nil
+	} else if errorNumber(err) == unknownCollation || dbconn.Permanent(err) {
+		charset = "utf8mb4"
+		n.collation = s.exactCollation()
+		err = nil
 	}
 	return n.String() + " CHARACTER SET " + quoteName(charset) + " COLLATE " + quoteName(n.collation), err
 }
@@ -142,13 +154,14 @@ func (s *store) nativeKeyType(c columnar.Column, columns int) nativeType {
 	switch {
 	case n.base == "timestamp": // it can be neither declared NULL nor left to the server's default
 		return nativeType{base: "datetime", arguments: n.arguments}
-	case strings.HasSuffix(n.base, "char") && 0 < length && length <= 768/columns:
+	case strings.HasSuffix(n.base, "char") && 0 < length && length <= maxKeyCharacters/columns:
 		if n.key {
 			return s.nativeType(c.Native)
 		}
 		return nativeType{base: "varchar", arguments: n.arguments, collation: s.exactCollation()}
-	case strings.HasSuffix(n.base, "binary") && 0 < length && length <= 3072/columns,
-		!c.Type.Kind.Spans(), slices.Contains([]string{"date", "time", "datetime", "decimal", "enum", "set", "uuid", "inet4", "inet6"}, n.base):
+	case strings.HasSuffix(n.base, "binary") && 0 < length && length <= maxKeyBytes/columns,
+		!c.Type.Kind.Spans(), // not a string, binary or JSON value
+		slices.Contains([]string{"date", "time", "datetime", "decimal", "enum", "set", "uuid", "inet4", "inet6"}, n.base):
 		return s.nativeType(c.Native)
 	}
 	return nativeType{}
@@ -163,11 +176,16 @@ var unusualDate = regexp.MustCompile(`^(\d{4}-(?:0\d|1[0-2])-(?:[0-2]\d|3[01]))(
 // appendUnusualDate is appendCanonical for those dates.
 func (c *column) appendUnusualDate(dst, text []byte) ([]byte, bool) {
 	m := unusualDate.FindStringSubmatch(string(text))
-	if m == nil || c.base == "timestamp" && strings.ContainsAny(m[0], "123456789") {
+	if m == nil {
 		return dst, false
 	}
-	dst = append(dst, m[1]...)
-	clock, fraction := (m[2] + "00:00:00")[:8], strings.TrimRight(m[3], "0")
+	if c.base == "timestamp" && strings.ContainsAny(m[0], "123456789") {
+		return dst, false
+	}
+	date := m[1]
+	clock := (m[2] + "00:00:00")[:8] // midnight if there is no time
+	fraction := strings.TrimRight(m[3], "0")
+	dst = append(dst, date...)
 	if c.kind == columnar.Date {
 		return dst, clock == "00:00:00" && fraction == ""
 	}

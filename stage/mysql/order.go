@@ -22,7 +22,8 @@ func (s *store) blame(err error) error { return tablename.Blame(s.to, err) }
 func storesOf(tables []stage.Sink) (stores []*store, _ error) {
 	for _, table := range tables {
 		s := features.Of(table).Sink.(interface{ tableStore() *store }).tableStore()
-		if stores = append(stores, s); s.timeZone != stores[0].timeZone { // they share a session
+		stores = append(stores, s)
+		if s.timeZone != stores[0].timeZone {
 			return nil, stage.Refuse(fmt.Errorf("%s and %s have different values of mysql.time_zone; set one for all tables", stores[0].name, s.name))
 		}
 	}
@@ -43,7 +44,8 @@ func (r *root) Order(ctx context.Context, tables []stage.Sink) ([]int, error) {
 		if other, taken := numbers[s.catalogName()]; taken {
 			problems = append(problems, fmt.Errorf("%s and %s are one table on this server; exclude one of their source tables", stores[other].name, s.name))
 		}
-		if numbers[s.catalogName()] = i; s.Mode == "replace" {
+		numbers[s.catalogName()] = i
+		if s.Mode == "replace" {
 			replaced = append(replaced, s)
 		}
 	}
@@ -98,7 +100,8 @@ func checkDeletes(ctx context.Context, cleared []*store) error {
 			if child != nil && child.ReplaceWhere == "" {
 				continue
 			}
-			switch rule, err := parent.deleteRule(ctx, fk.database, fk.table, fk.name); {
+			rule, err := parent.deleteRule(ctx, fk.database, fk.table, fk.name)
+			switch {
 			case err != nil:
 				return err
 			case rule != "RESTRICT":

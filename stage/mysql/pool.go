@@ -38,9 +38,11 @@ type pool struct {
 	altering sync.Mutex
 	catalog  catalog
 
-	defaultDatabase              string
-	mariaDB, durable, foldsNames bool
-	maxPacket                    int
+	defaultDatabase string // the URL's database, or ""
+	mariaDB         bool
+	durable         bool // the server flushes its log at every commit
+	foldsNames      bool // the server ignores the case of table names
+	maxPacket       int  // the largest request in bytes that both server and driver allow
 
 	owner  *pools // nil if the pool belongs to a single table
 	users  int    // guarded by owner.mu
@@ -66,7 +68,8 @@ func (shared *pools) acquire(ctx context.Context, key poolKey) (*pool, error) {
 		if p, err = openPool(ctx, key); err != nil {
 			return nil, err
 		}
-		p.owner, shared.open[key] = shared, p
+		p.owner = shared
+		shared.open[key] = p
 	} else if p.users == 0 {
 		p.expiry.Stop()
 		p.catalog.forget()
@@ -81,7 +84,8 @@ func (p *pool) release() error {
 	}
 	p.owner.mu.Lock()
 	defer p.owner.mu.Unlock()
-	if p.users--; p.users == 0 {
+	p.users--
+	if p.users == 0 {
 		p.expiry = time.AfterFunc(linger, p.expire)
 	}
 	return nil
@@ -118,7 +122,8 @@ func openPool(ctx context.Context, key poolKey) (*pool, error) {
 	p := &pool{db: sql.OpenDB(sessions{connector, setUp}), key: key, requests: make(chan struct{}, maxRequests)}
 	p.db.SetConnMaxIdleTime(key.idleLimit() / 2)
 	p.db.SetMaxIdleConns(maxRequests + 2)
-	if err = p.describeServer(ctx); errorNumber(err) == unknownTimeZone {
+	err = p.describeServer(ctx)
+	if errorNumber(err) == unknownTimeZone {
 		err = stage.Refuse(fmt.Errorf("%w; load the server's time zone tables, or set mysql.time_zone to an offset such as +09:00", err))
 	}
 	if err != nil {

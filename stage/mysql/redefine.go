@@ -62,7 +62,11 @@ func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 	}
 	tables = parentsFirst(tables)
 	defer tables[0].catalog.forget()
-	for _, step := range []func(*editedTable, context.Context, bool) ([]string, error){(*editedTable).dropForeignKeys, (*editedTable).edit} {
+	steps := []func(*editedTable, context.Context, bool) ([]string, error){
+		(*editedTable).dropForeignKeys,
+		(*editedTable).edit,
+	}
+	for _, step := range steps {
 		for _, table := range tables {
 			made, err := step(table, ctx, dryRun)
 			statements = append(statements, made...)
@@ -112,7 +116,7 @@ func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) er
 	}
 	t.clauses = append(t.clauses, dropSearchIndexes(t.created, t.changed)...)
 	if wanted.AddKey != nil && (!hasKey || wanted.DropKey) {
-		t.clauses = append(t.clauses, "ADD PRIMARY KEY ("+upsert.Join(wanted.AddKey, ", ", func(_ int, name string) string { return quoteName(name) })+")")
+		t.clauses = append(t.clauses, "ADD PRIMARY KEY ("+nameList(wanted.AddKey)+")")
 	}
 	return nil
 }
@@ -135,10 +139,13 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 	}
 	attributes, found := c.attributes(t.created)
 	head := columnHead.FindStringSubmatch(attributes)
-	definition, attributes := c.declared+head[1], attributes[len(head[0]):]
-	notNull := c.notNull && !among(wanted.Relax) || among(wanted.Require)
+	definition := c.declared + head[1]
+	attributes = attributes[len(head[0]):]
+	staysNotNull := c.notNull && !among(wanted.Relax)
+	notNull := staysNotNull || among(wanted.Require)
 	changes := notNull != c.notNull
-	if source, written := alter.Named(wanted.Columns, c.name); written && (among(wanted.Widen) || among(wanted.Convert)) {
+	source, written := alter.Named(wanted.Columns, c.name)
+	if written && (among(wanted.Widen) || among(wanted.Convert)) {
 		key := t.CreatedKey()
 		if wanted.AddKey != nil {
 			key = wanted.AddKey
@@ -148,13 +155,15 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 			to, _ = c.holding(to)
 		}
 		becomesKey := among(wanted.AddKey) && to.collation != "" && to.collation != c.collation
-		if !c.is(to) || becomesKey {
+		if !c.hasType(to) || becomesKey {
 			var err error
 			if definition, err = t.definitionOf(ctx, to); err != nil {
 				return "", err
 			}
-			definition, attributes = strings.TrimSuffix(definition, " NULL"), jsonCheck.ReplaceAllString(attributes, "")
-			changes, t.changed = true, append(t.changed, quoteName(c.name))
+			definition = strings.TrimSuffix(definition, " NULL")
+			attributes = jsonCheck.ReplaceAllString(attributes, "")
+			changes = true
+			t.changed = append(t.changed, quoteName(c.name))
 		}
 	}
 	switch {

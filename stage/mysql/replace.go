@@ -37,7 +37,8 @@ func (s *store) removal(ctx context.Context, all []*column) (r removal, err erro
 		if err != nil {
 			return r, stage.Refuse(advice.Errorf("%s: column %q of %s %w", advice.Key("replace_where"), matched[0].name, s.name, err))
 		}
-		where, r.args = append(where, text), append(r.args, args...)
+		where = append(where, text)
+		r.args = append(r.args, args...)
 	}
 	r.from = " FROM " + s.name + " WHERE " + strings.Join(where, " AND ")
 	if s.role == singleTable && !s.Changes { // a root or a mirror checks all its tables together
@@ -69,9 +70,11 @@ func (s *store) predicate(c *column, condition scope.Condition) (text string, ar
 	if !ok {
 		return "", nil, fmt.Errorf("is %s, so it cannot equal %q; correct the value", c.declared, condition.Value)
 	}
-	text, args = name+" = "+c.operand(), []any{c.argument(value)}
-	if c.charset != "" { // the collation may equate values that belong to different scopes
-		text, args = text+" AND CAST(CONVERT("+name+" USING utf8mb4) AS binary) = CAST(? AS binary)", append(args, value)
+	text = name + " = " + c.operand()
+	args = []any{c.argument(value)}
+	if c.charset != "" {
+		text += " AND CAST(CONVERT(" + name + " USING utf8mb4) AS binary) = CAST(? AS binary)"
+		args = append(args, value)
 	}
 	return text, args, nil
 }
@@ -92,9 +95,12 @@ func (s *store) checkReferences(ctx context.Context) (selfReferencing bool, err 
 		}
 		modified := "another table"
 		if key.IsSelf {
-			selfReferencing, modified = true, "rows outside the scope"
+			selfReferencing = true
+			modified = "rows outside the scope"
 		}
-		if rule != "RESTRICT" && rule != "NO ACTION" && (!key.IsSelf || s.ReplaceWhere != "") {
+		changesChildren := rule != "RESTRICT" && rule != "NO ACTION"
+		replacesChildren := key.IsSelf && s.ReplaceWhere == ""
+		if changesChildren && !replacesChildren {
 			return false, stage.Refuse(advice.Errorf("replacing rows of %s would modify %s through the foreign key %s of %s.%s; use %s, or remove its ON DELETE %s",
 				s.name, modified, quoteName(key.ConstraintName), quoteName(key.TableSchema), quoteName(key.TableName), advice.Flags("--mode upsert"), rule))
 		}
@@ -110,14 +116,16 @@ func (s *store) deleteRule(ctx context.Context, database, table, constraint stri
 	created, err := dbconn.MySQLDefinition(s.query(ctx, "SHOW CREATE TABLE "+quoteName(database)+"."+quoteName(table)))
 	if denied(err) {
 		return "CASCADE", nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return "", err
 	}
 	_, definition, found := strings.Cut(created, "CONSTRAINT "+quoteName(constraint)+" FOREIGN KEY")
 	definition, _, _ = strings.Cut(definition, "\n")
 	if m := onDelete.FindStringSubmatch(definition); m != nil {
 		return m[1], nil
-	} else if !found {
+	}
+	if !found {
 		return "CASCADE", nil
 	}
 	return "RESTRICT", nil

@@ -30,15 +30,17 @@ const packetOverhead = 64 << 10
 var needsPrimaryKey = []uint16{1173, 3750}
 
 type column struct {
-	name, base, declared string
-	charset, collation   string
-	kind                 columnar.Kind
-	length               int // of a string: in characters for CHAR and VARCHAR, otherwise in bytes
-	precision, scale     int // precision is in bits for integers
-	members              []string
-	zone                 *time.Location // of the session; nil for UTC
+	name               string
+	base               string // the type's name, such as "varchar"
+	declared           string // the full type, such as "varchar(20)"
+	charset, collation string
+	kind               columnar.Kind
+	length             int // of a string: in characters for CHAR and VARCHAR, otherwise in bytes
+	precision, scale   int // precision is in bits for integers
+	labels             []string
+	zone               *time.Location // of the session; nil for UTC
 
-	notNull, hasDefault, automatic, generated, primary bool
+	notNull, hasDefault, autoIncrement, generated, primary bool
 
 	inferred   bool // see features.InferredComment
 	indexWidth int  // the columns of the widest index that has all of its value; see findIndexes
@@ -56,8 +58,8 @@ func integer(text string) int {
 }
 
 var (
-	member         = regexp.MustCompile(`'((?:[^']|'')*)'`)
-	unescapeMember = strings.NewReplacer("''", "'", `\\`, `\`, `\0`, "\x00", `\n`, "\n", `\r`, "\r")
+	quotedLabel   = regexp.MustCompile(`'((?:[^']|'')*)'`)
+	unescapeLabel = strings.NewReplacer("''", "'", `\\`, `\`, `\0`, "\x00", `\n`, "\n", `\r`, "\r")
 )
 
 // columnRow is the catalog's description of a column.
@@ -80,26 +82,28 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 		FROM information_schema.columns WHERE table_schema = ? AND table_name = ? ORDER BY ordinal_position`, s.database, s.bareName))
 	var checks dbconn.Result
 	if err == nil && s.mariaDB { // its JSON type is LONGTEXT with a constraint
-		checks, err = s.query(ctx, "SELECT check_clause FROM information_schema.check_constraints WHERE constraint_schema = ? AND table_name = ?", s.database, s.bareName)
+		checks, err = s.query(ctx,
+			"SELECT check_clause FROM information_schema.check_constraints WHERE constraint_schema = ? AND table_name = ?",
+			s.database, s.bareName)
 	}
 	for _, row := range rows {
 		c := &column{
-			name:       row.ColumnName,
-			base:       row.DataType,
-			declared:   row.ColumnType,
-			charset:    row.CharacterSetName,
-			collation:  row.CollationName,
-			kind:       cmp.Or(kinds[row.DataType], columnar.String),
-			length:     int(min(row.CharacterMaximumLength, math.MaxInt)),
-			precision:  cmp.Or(integerBits[row.DataType], row.NumericPrecision),
-			scale:      row.Scale,
-			notNull:    !row.IsNullable,
-			hasDefault: row.HasDefault,
-			automatic:  strings.Contains(row.Extra, "auto_increment"),
-			generated:  row.GenerationExpression != "",
-			primary:    row.ColumnKey == "PRI",
-			zone:       s.zone,
-			inferred:   strings.Contains(row.ColumnComment, features.InferredComment),
+			name:          row.ColumnName,
+			base:          row.DataType,
+			declared:      row.ColumnType,
+			charset:       row.CharacterSetName,
+			collation:     row.CollationName,
+			kind:          cmp.Or(kinds[row.DataType], columnar.String),
+			length:        int(min(row.CharacterMaximumLength, math.MaxInt)),
+			precision:     cmp.Or(integerBits[row.DataType], row.NumericPrecision),
+			scale:         row.Scale,
+			notNull:       !row.IsNullable,
+			hasDefault:    row.HasDefault,
+			autoIncrement: strings.Contains(row.Extra, "auto_increment"),
+			generated:     row.GenerationExpression != "",
+			primary:       row.ColumnKey == "PRI",
+			zone:          s.zone,
+			inferred:      strings.Contains(row.ColumnComment, features.InferredComment),
 		}
 		switch {
 		case integerBits[c.base] > 0 && strings.Contains(c.declared, "unsigned"):
@@ -109,8 +113,8 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 		case slices.Contains(checks.Values(), "json_valid("+quoteName(c.name)+")"):
 			c.kind = columnar.JSON
 		}
-		for _, m := range member.FindAllStringSubmatch(c.declared, -1) {
-			c.members = append(c.members, unescapeMember.Replace(m[1]))
+		for _, m := range quotedLabel.FindAllStringSubmatch(c.declared, -1) {
+			c.labels = append(c.labels, unescapeLabel.Replace(m[1]))
 		}
 		columns = append(columns, c)
 	}
@@ -177,7 +181,7 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 		definitions = append(definitions, quoteName(c.Name)+" "+definition)
 	}
 	if len(key) > 0 {
-		definitions = append(definitions, "PRIMARY KEY ("+upsert.Join(key, ", ", func(_ int, name string) string { return quoteName(name) })+")")
+		definitions = append(definitions, "PRIMARY KEY ("+nameList(key)+")")
 	}
 	return run(ctx, "CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+") ENGINE = InnoDB CHARACTER SET utf8mb4")
 }
@@ -185,12 +189,14 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (l upsert.Layout, err error) {
 	all, err := s.columns(ctx)
 	if err == nil && all == nil && create {
-		if err = s.createTable(ctx, source, s.exec); slices.Contains(tooWide, errorNumber(err)) {
+		err = s.createTable(ctx, source, s.exec)
+		if slices.Contains(tooWide, errorNumber(err)) {
 			err = s.createTable(ctx, withoutLengths(source), s.exec)
 		}
 		if slices.Contains(needsPrimaryKey, errorNumber(err)) {
 			return l, stage.Refuse(fmt.Errorf("create table %s: %w; add --primary-key", s.name, err))
-		} else if err != nil {
+		}
+		if err != nil {
 			return l, dbconn.Refuse(fmt.Errorf("create table %s: %w", s.name, err))
 		}
 		s.lostScales = s.scaleWarning(source.Columns)
@@ -203,7 +209,8 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	if err != nil {
 		return l, err
 	}
-	if s.otherZone, err = s.zoneWarning(ctx, source.Columns); err == nil && s.Mode == "replace" {
+	s.otherZone, err = s.zoneWarning(ctx, source.Columns)
+	if err == nil && s.Mode == "replace" {
 		_, err = s.removal(ctx, all)
 	}
 	if err != nil {
@@ -217,17 +224,22 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	fields := make([]upsert.Field, len(matched))
 	var omitted []string
 	for _, c := range all {
-		needsValue := c.notNull && !c.automatic && triggers.Empty()
+		needsValue := c.notNull && !c.autoIncrement && triggers.Empty()
 		switch i := slices.Index(matched, c); {
 		case c.generated:
 		case i >= 0:
 			native := source.Columns[i].Native
-			c.fromMySQL, c.ownType = native.Server == backendName, parseNative(native).String() == c.declared
+			c.fromMySQL = native.Server == backendName
+			c.ownType = parseNative(native).String() == c.declared
 			c.fromDecimal = features.IsDecimalText(source.Columns[i])
 			c.fromEnum = parseNative(native).base == "enum"
 			c.signedZero = c.fromMySQL && c.isFloat() && !slices.Contains(source.Key, i)
-			fields[i] = upsert.Field{Name: c.name, NotNull: needsValue, Encode: c.encode,
-				Verify: func(ctx context.Context, values [][]byte) error { return s.verifyCharset(ctx, c, values) }}
+			fields[i] = upsert.Field{
+				Name:    c.name,
+				NotNull: needsValue,
+				Encode:  c.encode,
+				Verify:  func(ctx context.Context, values [][]byte) error { return s.verifyCharset(ctx, c, values) },
+			}
 		case needsValue && !c.hasDefault && c.base != "enum":
 			omitted = append(omitted, c.name)
 		}
@@ -240,7 +252,8 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	for _, f := range l.Values {
 		t.values = append(t.values, matched[f.Source])
 	}
-	if l.Check, err = t.rowCheck(ctx, omitted); err == nil && s.Changes {
+	l.Check, err = t.rowCheck(ctx, omitted)
+	if err == nil && s.Changes {
 		err = t.checkMirror(ctx, source)
 	}
 	return l, err
@@ -253,7 +266,8 @@ func (t *table) rowCheck(ctx context.Context, omitted []string) (func(upsert.Op)
 	}
 	var denied error
 	if len(t.key) > 0 {
-		if denied = t.check(ctx, t.statement(deleteRows, 1)); denied != nil && (t.DeleteMissing || !errors.Is(denied, stage.ErrRefused)) {
+		denied = t.check(ctx, t.statement(deleteRows, 1))
+		if denied != nil && (t.DeleteMissing || !errors.Is(denied, stage.ErrRefused)) {
 			return nil, denied
 		}
 	}
@@ -291,28 +305,34 @@ func (t *table) checkDefinition(ctx context.Context) error {
 		return err
 	}
 	// An index cannot match another row if it includes the key, or a column that the server numbers.
-	width, covered, numbered := map[string]int{}, map[string]int{}, map[string]bool{}
+	width := map[string]int{}     // the number of its columns
+	covered := map[string]int{}   // how many of them are key columns
+	numbered := map[string]bool{} // it has an AUTO_INCREMENT column that the run does not write
 	for _, part := range parts {
-		is := func(c *column) bool {
+		isPart := func(c *column) bool {
 			return strings.EqualFold(c.name, part.ColumnName) && !c.generated && part.SubPart == ""
 		}
-		if width[part.IndexName]++; slices.ContainsFunc(t.key, is) {
+		width[part.IndexName]++
+		if slices.ContainsFunc(t.key, isPart) {
 			covered[part.IndexName]++
-		} else if i := slices.IndexFunc(all, is); i >= 0 && all[i].automatic && !slices.ContainsFunc(t.values, is) {
+		} else if i := slices.IndexFunc(all, isPart); i >= 0 && all[i].autoIncrement && !slices.ContainsFunc(t.values, isPart) {
 			numbered[part.IndexName] = true
 		}
 	}
 	indexes := slices.Sorted(maps.Keys(width))
-	if !slices.ContainsFunc(indexes, func(index string) bool { return width[index] == len(t.key) && covered[index] == len(t.key) }) {
+	isOnKey := func(index string) bool { return width[index] == len(t.key) && covered[index] == len(t.key) }
+	if !slices.ContainsFunc(indexes, isOnKey) {
 		return stage.Refuse(fmt.Errorf("table %s has no unique index on exactly (%s), without prefixes or generated columns; add a primary key, or correct --primary-key", t.name, columnList(t.key)))
 	}
-	return t.chooseStatements(ctx, all, slices.ContainsFunc(indexes, func(index string) bool { return covered[index] < len(t.key) && !numbered[index] }))
+	mayMatchOtherRow := func(index string) bool { return covered[index] < len(t.key) && !numbered[index] }
+	return t.chooseStatements(ctx, all, slices.ContainsFunc(indexes, mayMatchOtherRow))
 }
 
 func (s *store) verifyCharset(ctx context.Context, c *column, values [][]byte) error {
 	text := string(bytes.Join(values, nil))
 	rows, err := s.query(ctx, "SELECT CONVERT(? USING "+quoteName(c.charset)+")", text)
-	if err == nil && rows.Value() != text || errorNumber(err) == unconvertible {
+	substituted := err == nil && rows.Value() != text
+	if substituted || errorNumber(err) == unconvertible {
 		return upsert.BadValue(values[0], "cannot be stored in the character set %s; convert the column to utf8mb4", c.charset)
 	}
 	return err

@@ -34,6 +34,10 @@ var maxRows = [...]int{upsertRows: 1024, insertRows: 1024, updateRows: 64, updat
 
 const maxParameters = 65535
 
+func nameList(names []string) string {
+	return upsert.Join(names, ", ", func(_ int, name string) string { return quoteName(name) })
+}
+
 func columnList(columns []*column) string {
 	return upsert.Join(columns, ", ", func(_ int, c *column) string { return quoteName(c.name) })
 }
@@ -47,7 +51,10 @@ func repeat(text, separator string, n int) string { return strings.Repeat(text+s
 // assigned returns the columns that an update sets. The key comes last, because each assignment sees
 // the earlier ones.
 func (t *table) assigned(op operation) []*column {
-	if op == moveRows || op != updateValues && !t.ExactKeys() {
+	if op == moveRows {
+		return slices.Concat(t.values, t.key)
+	}
+	if op != updateValues && !t.ExactKeys() { // the key takes its latest spelling
 		return slices.Concat(t.values, t.key)
 	}
 	return t.values
@@ -62,15 +69,22 @@ func (t *table) statement(op operation, rows int) string {
 		anyKey = columnList(t.key) + " IN (" + repeat(t.key[0].operand(), ",", rows) + ")"
 	}
 	each := func(format string, args ...any) string {
-		return upsert.Join(make([]bool, rows), " UNION ALL ", func(i int, _ bool) string { return fmt.Sprintf(format, append([]any{i}, args...)...) })
+		return upsert.Join(make([]bool, rows), " UNION ALL ", func(i int, _ bool) string {
+			return fmt.Sprintf(format, append([]any{i}, args...)...)
+		})
 	}
 	switch op {
 	case lookUpRows:
 		return each("SELECT %d, %s FROM %s WHERE %s", outputList(all), t.name, sameKey)
 	case probeRows, lockRows:
-		newer, lock := "0", map[operation]string{lockRows: " FOR UPDATE"}[op]
+		lock := ""
+		if op == lockRows {
+			lock = " FOR UPDATE"
+		}
+		newer := "0"
 		if v := t.traits.Version; v != 0 {
-			newer = fmt.Sprintf("%s IS NOT NULL AND coalesce(%[1]s > %s, 1)", quoteName(t.values[v-1].name), t.values[v-1].operand())
+			version := t.values[v-1]
+			newer = fmt.Sprintf("%s IS NOT NULL AND coalesce(%[1]s > %s, 1)", quoteName(version.name), version.operand())
 		}
 		return each("(SELECT %d, %s FROM %s WHERE %s%s)", newer, t.name, sameKey, lock)
 	case identifyRows:
@@ -78,12 +92,13 @@ func (t *table) statement(op operation, rows int) string {
 	case deleteRows:
 		return "DELETE FROM " + t.name + " WHERE " + anyKey
 	case updateRows, updateValues, moveRows:
-		return "UPDATE " + t.name + " SET " + upsert.Join(t.assigned(op), ", ", func(_ int, c *column) string {
+		assignments := upsert.Join(t.assigned(op), ", ", func(_ int, c *column) string {
 			if rows == 1 {
 				return quoteName(c.name) + " = ?"
 			}
 			return quoteName(c.name) + " = CASE " + repeat("WHEN "+sameKey+" THEN ?", " ", rows) + " END"
-		}) + " WHERE " + anyKey
+		})
+		return "UPDATE " + t.name + " SET " + assignments + " WHERE " + anyKey
 	}
 	row := "(" + strings.TrimSuffix(strings.Repeat("?,", len(all)), ",") + ")"
 	insert := "INSERT INTO " + t.name + " (" + columnList(all) + ") VALUES " + repeat(row, ",", rows)
@@ -112,20 +127,26 @@ func (c *column) identity() string {
 }
 
 // fit returns how many of ops the next statement takes. It is a power of two, so that few are prepared.
-func (t *table) fit(op operation, ops []upsert.Op) (n int) {
-	keyCopies, limit := 1, maxRows[op]
+func (t *table) statementRows(op operation, ops []upsert.Op) (n int) {
+	keyCopies := 1 // at most how often each row's key is sent
+	limit := maxRows[op]
 	switch op {
 	case identifyRows:
 		keyCopies = 2
 		limit = max(1, limit/len(t.key))
 	case updateRows, updateValues, moveRows:
-		if keyCopies = len(t.assigned(op)) + 2; op == moveRows && len(t.key) > 1 { // the first assignment would hide the row
+		keyCopies = len(t.assigned(op)) + 2
+		if op == moveRows && len(t.key) > 1 {
 			limit = 1
 		}
 	}
-	width := max(1, keyCopies*len(t.key)+len(t.values))
-	for size := packetOverhead; n < min(len(ops), limit, max(1, maxParameters/width)); n++ {
-		if size += keyCopies*(len(ops[n].Key)+len(ops[n].From)) + len(ops[n].Values) + 12*width; size > t.maxPacket && n > 0 {
+	parameters := max(1, keyCopies*len(t.key)+len(t.values)) // per row
+	limit = min(len(ops), limit, max(1, maxParameters/parameters))
+	const parameterOverhead = 12 // bytes
+	size := packetOverhead
+	for ; n < limit; n++ {
+		size += keyCopies*(len(ops[n].Key)+len(ops[n].From)) + len(ops[n].Values) + parameterOverhead*parameters
+		if size > t.maxPacket && n > 0 {
 			break
 		}
 	}
@@ -139,9 +160,12 @@ func (t *table) addArguments(columns []*column, values upsert.Tuple) {
 }
 
 func (t *table) addUpdateArguments(op operation, ops []upsert.Op) {
-	keys, rest := make([]upsert.Tuple, len(ops)), make([]upsert.Tuple, len(ops))
+	keys := make([]upsert.Tuple, len(ops)) // the key under which each row is stored
+	rest := make([]upsert.Tuple, len(ops)) // its fields that are not yet bound
 	for i, row := range ops {
-		if keys[i], rest[i] = row.Key, slices.Concat(row.Values, row.Key); op == moveRows {
+		keys[i] = row.Key
+		rest[i] = slices.Concat(row.Values, row.Key)
+		if op == moveRows {
 			keys[i] = row.From
 		}
 	}
@@ -165,7 +189,8 @@ func (t *table) addRowArguments(op operation, row upsert.Op) {
 		t.args = append(t.args, t.values[v-1].argument(row.Values.Field(v-1)))
 	}
 	for i, value := range row.Key.All() {
-		if t.args = append(t.args, t.key[i].argument(value)); op == identifyRows && t.key[i].collation != "" {
+		t.args = append(t.args, t.key[i].argument(value))
+		if op == identifyRows && t.key[i].collation != "" {
 			t.args = append(t.args, value)
 		}
 	}
@@ -176,7 +201,8 @@ func (t *table) addRowArguments(op operation, row upsert.Op) {
 
 // bind returns the statement for the first n of ops, and puts their arguments in t.args.
 func (t *table) bind(ctx context.Context, op operation, ops []upsert.Op) (statement *sql.Stmt, n int, err error) {
-	n, t.args = t.fit(op, ops), t.args[:0]
+	n = t.statementRows(op, ops)
+	t.args = t.args[:0]
 	if op == updateRows || op == updateValues || op == moveRows {
 		t.addUpdateArguments(op, ops[:n])
 	} else {
@@ -185,7 +211,8 @@ func (t *table) bind(ctx context.Context, op operation, ops []upsert.Op) (statem
 		}
 	}
 	shape := [2]int{int(op), n}
-	if statement = t.prepared[shape]; statement == nil {
+	statement = t.prepared[shape]
+	if statement == nil {
 		if statement, err = t.preparer.PrepareContext(ctx, t.statement(op, n)); err == nil {
 			t.prepared[shape] = statement
 		}

@@ -75,7 +75,7 @@ func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error)
 		return nil, stage.Refuse(err)
 	}
 	s.zone, _ = parseZone(s.timeZone) // the option has been validated
-	key := poolKey{connection, s.lockTimeout, s.timeZone}
+	key := poolKey{url: connection, lockTimeout: s.lockTimeout, timeZone: s.timeZone}
 	switch {
 	case at.Tables != "":
 		s.role = setRoot
@@ -88,10 +88,12 @@ func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error)
 	if s.pool, err = shared.acquire(ctx, key); err != nil {
 		return nil, err
 	}
-	if s.database = cmp.Or(s.database, s.defaultDatabase); s.database == "" {
+	s.database = cmp.Or(s.database, s.defaultDatabase)
+	if s.database == "" {
 		return nil, errors.Join(stage.Refuse(errors.New("the URL has no database; use mysql://USER@HOST/DATABASE")), s.Close())
 	}
-	s.name, s.metadata = quoteName(s.database)+"."+quoteName(s.bareName), quoteName(s.database)+"."+metadataTable
+	s.name = quoteName(s.database) + "." + quoteName(s.bareName)
+	s.metadata = quoteName(s.database) + "." + metadataTable
 	if s.foldsNames {
 		s.bareName = strings.ToLower(s.bareName)
 	}
@@ -238,7 +240,8 @@ func swapped(result sql.Result, err error) error {
 	if err == nil {
 		rows, err = result.RowsAffected()
 	}
-	if err == nil && rows == 0 || errorNumber(err) == duplicateKey {
+	matchedNothing := err == nil && rows == 0
+	if matchedNothing || errorNumber(err) == duplicateKey {
 		return upsert.ErrConflict
 	}
 	return dbconn.Classify(err)

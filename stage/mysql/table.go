@@ -37,7 +37,13 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 	if err != nil {
 		return nil, err
 	}
-	t := &table{store: s, key: matched[:len(names.Key)], values: matched[len(names.Key):], preparer: s.db, prepared: map[[2]int]*sql.Stmt{}}
+	t := &table{
+		store:    s,
+		key:      matched[:len(names.Key)],
+		values:   matched[len(names.Key):],
+		preparer: s.db,
+		prepared: map[[2]int]*sql.Stmt{},
+	}
 	if len(t.key) > 0 || s.Changes {
 		keys, err := t.foreignKeys(ctx)
 		if err != nil {
@@ -82,7 +88,8 @@ func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex
 	if t.traits.Version, err = t.Version(names); err != nil {
 		return err
 	}
-	sequences, err := t.query(ctx, "SELECT column_name FROM information_schema.columns WHERE table_schema = ? AND table_name = ? AND column_default LIKE '%nextval(%'",
+	sequences, err := t.query(ctx,
+		"SELECT column_name FROM information_schema.columns WHERE table_schema = ? AND table_name = ? AND column_default LIKE '%nextval(%'",
 		t.database, t.bareName)
 	if err != nil {
 		return err
@@ -91,7 +98,7 @@ func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex
 	t.separate = !t.mayMerge || slices.ContainsFunc(all, func(c *column) bool {
 		written := slices.ContainsFunc(slices.Concat(t.key, t.values), func(w *column) bool { return w.name == c.name })
 		required := c.notNull && !c.hasDefault && !c.generated && c.base != "enum"
-		return !written && (required || c.automatic || slices.Contains(sequences.Values(), c.name))
+		return !written && (required || c.autoIncrement || slices.Contains(sequences.Values(), c.name))
 	})
 	denied := t.check(ctx, t.statement(lockRows, 1))
 	if denied == nil && len(t.assigned(updateRows)) > 0 {
@@ -101,7 +108,8 @@ func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex
 		return denied
 	}
 	t.mayUpdate = denied == nil
-	t.traits.Keyed, t.traits.Sequential = true, !t.separate || !t.mayUpdate
+	t.traits.Keyed = true
+	t.traits.Sequential = !t.separate || !t.mayUpdate
 	return nil
 }
 
@@ -128,7 +136,8 @@ func (t *table) Lookup(ctx context.Context, ops []upsert.Op, found func(int, ups
 	return t.send(ctx, nil, lookUpRows, ops, func(first int, row [][]byte) {
 		position, stored := row[0], row[1:]
 		key, values := stored[:len(t.key)], stored[len(t.key):]
-		i, same := first+integer(string(position)), true
+		i := first + integer(string(position))
+		same := true
 		for j, value := range ops[i].Values.All() {
 			same = same && t.values[j].same(values[j], value)
 		}

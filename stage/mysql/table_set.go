@@ -34,8 +34,11 @@ func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
 	}
 	root := at
 	// No table has this To, because the braces in theirs are escaped.
-	root.To = strings.NewReplacer("%7Btable%7D", "{table}", "%7Bschema%7D", "{schema}").Replace(withTable(at.To, database, table))
-	root.Tables, root.Reach, root.Shape = template, only(at.Reach, "lock_timeout"), only(at.Shape, "time_zone") // the key of their pool
+	unescapeVariables := strings.NewReplacer("%7Btable%7D", "{table}", "%7Bschema%7D", "{schema}")
+	root.To = unescapeVariables.Replace(withTable(at.To, database, table))
+	root.Tables = template
+	root.Reach = only(at.Reach, "lock_timeout")
+	root.Shape = only(at.Shape, "time_zone")
 	return root, nil
 }
 
@@ -52,15 +55,19 @@ func (sets tableSets) Member(at stage.Place, template string, source stage.Sourc
 	if err := errors.Join(checkName(database), checkName(table)); err != nil {
 		return stage.Place{}, err
 	}
-	at.To, at.Under, at.Reach, at.Shape = withTable(at.To, database, table), root.To, maps.Collect(maps.All(at.Reach)), maps.Collect(maps.All(at.Shape))
+	at.Reach = maps.Collect(maps.All(at.Reach))
+	at.Shape = maps.Collect(maps.All(at.Shape))
+	at.To = withTable(at.To, database, table)
+	at.Under = root.To
 	_, name := upsert.CutTable(at.To)
 	if _, _, err := splitName(name); err != nil {
 		return stage.Place{}, err
 	}
-	mode := at.Shape["mode"]
-	lacksKey := mode == "upsert" && !setDefault(at.Shape, "primary_key", source.PrimaryKey)
-	if lacksKey && at.Shape["changes"] == nil {
-		return stage.Place{}, fmt.Errorf("table %s cannot be upserted, because the source table has no primary key or not all of it is exported; set primary_key or another mode for it in the job file, or exclude it", name)
+	if at.Shape["mode"] == "upsert" {
+		hasKey := setDefault(at.Shape, "primary_key", source.PrimaryKey)
+		if !hasKey && at.Shape["changes"] == nil {
+			return stage.Place{}, fmt.Errorf("table %s cannot be upserted, because the source table has no primary key or not all of it is exported; set primary_key or another mode for it in the job file, or exclude it", name)
+		}
 	}
 	return sets.Constrain(at, source)
 }
@@ -133,15 +140,20 @@ func withTable(to, database, table string) string {
 // URL's if they have several. The target is too long to be a table's name.
 func rootTarget(database, table string) (_, target string) {
 	if strings.Contains(database, "{schema}") || strings.Contains(database, "{table}") {
-		database, table = "", database+"\x00"+table
+		table = database + "\x00" + table
+		database = ""
 	}
 	return database, fmt.Sprintf("tables:%x", sha256.Sum256([]byte(table)))
 }
 
 func capabilities(at stage.Place) stage.Capabilities {
 	c := upsert.SQLCapabilities(at, modes...)
-	if at.Tables != "" || at.Under != "" && at.Shape["mode"] != "upsert" {
-		c.Guarantee, c.SingleUnit, c.Sifts = "", true, false
+	isRoot := at.Tables != ""
+	isJointMember := at.Under != "" && at.Shape["mode"] != "upsert"
+	if isRoot || isJointMember {
+		c.Guarantee = ""
+		c.SingleUnit = true
+		c.Sifts = false
 	}
 	if c.Guarantee == stage.AtLeastOnce {
 		c.ExactOption = atomicOption

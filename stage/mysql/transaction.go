@@ -46,7 +46,11 @@ func (t *table) Begin(ctx context.Context, trial bool) (upsert.Tx, error) {
 		stop()
 		return nil, dbconn.Classify(err)
 	}
-	return transaction{t, tx, trial, func() { _ = tx.Rollback(); stop() }}, nil
+	rollback := func() {
+		_ = tx.Rollback()
+		stop()
+	}
+	return transaction{table: t, tx: tx, trial: trial, stop: rollback}, nil
 }
 
 // trialLimit is how long a trial's session may be idle.
@@ -79,14 +83,16 @@ var quotedField = regexp.MustCompile(`^Field '(.*)' doesn't`)
 
 func classify(err error) error {
 	e, ok := errors.AsType[*mysql.MySQLError](err)
-	if !ok || !dbconn.Permanent(e) && !slices.Contains(rejections, e.Number) {
+	isRejected := ok && (dbconn.Permanent(e) || slices.Contains(rejections, e.Number))
+	if !isRejected {
 		return dbconn.Classify(err)
 	}
 	err = fmt.Errorf("%w: error %d: %.400q", stage.ErrRejected, e.Number, e.Message)
 	if m := quotedField.FindStringSubmatch(e.Message); m != nil && e.Number == noDefault {
 		err = fmt.Errorf("%w: %s", stage.ErrRejected, upsert.Omitted(m[1]))
 	}
-	if state := string(e.SQLState[:]); strings.HasPrefix(state, "22") || state == "23000" || slices.Contains(rejections, e.Number) {
+	state := string(e.SQLState[:])
+	if strings.HasPrefix(state, "22") || state == "23000" || slices.Contains(rejections, e.Number) {
 		return &stage.Violation{Err: err}
 	}
 	return err
@@ -126,13 +132,17 @@ func (t *table) sendCounting(ctx context.Context, on session, op operation, ops 
 		if err != nil {
 			return 0, err
 		}
-		return n, visitRows(rows, func(row [][]byte) error { visit(first, row); return nil })
+		return n, visitRows(rows, func(row [][]byte) error {
+			visit(first, row)
+			return nil
+		})
 	}
 	for done := 0; done < len(ops); {
 		n, err := next(done)
-		if done += n; err != nil {
+		if err != nil {
 			return changed, dbconn.Classify(err)
 		}
+		done += n
 	}
 	return changed, nil
 }
@@ -159,7 +169,9 @@ func (x transaction) Delete(ctx context.Context, ops []upsert.Op) (int64, error)
 }
 
 func (x transaction) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) error {
-	if merged := form == upsert.Merged || form == upsert.Fastest && !x.separate; merged && x.mayMerge || !x.mayUpdate {
+	mergeIsFastest := form == upsert.Fastest && !x.separate
+	merge := x.mayMerge && (form == upsert.Merged || mergeIsFastest)
+	if merge || !x.mayUpdate {
 		return classify(x.send(ctx, x.tx, upsertRows, ops, nil))
 	}
 	err := x.updateOrInsert(ctx, updateRows, ops)
@@ -174,7 +186,7 @@ func (x transaction) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Fo
 }
 
 func (x transaction) updateOrInsert(ctx context.Context, update operation, ops []upsert.Op) error {
-	present, absent, err := x.divide(ctx, ops, ops)
+	present, absent, err := x.lockAndSplit(ctx, ops, ops)
 	if err == nil && len(x.assigned(update)) > 0 {
 		err = x.send(ctx, x.tx, update, present, nil)
 	}
@@ -184,8 +196,8 @@ func (x transaction) updateOrInsert(ctx context.Context, update operation, ops [
 	return x.send(ctx, x.tx, insertRows, absent, nil)
 }
 
-// divide locks the rows of keys, and sorts ops by whether they exist. It drops those of newer rows.
-func (x transaction) divide(ctx context.Context, ops, keys []upsert.Op) (present, absent []upsert.Op, err error) {
+// lockAndSplit locks the rows of keys, and sorts ops by whether they exist. It drops those of newer rows.
+func (x transaction) lockAndSplit(ctx context.Context, ops, keys []upsert.Op) (present, absent []upsert.Op, err error) {
 	exists, newer, err := x.probe(ctx, lockRows, keys)
 	for i, op := range ops {
 		if !exists[i] {
@@ -199,11 +211,13 @@ func (x transaction) divide(ctx context.Context, ops, keys []upsert.Op) (present
 
 func (x transaction) probe(ctx context.Context, op operation, ops []upsert.Op) (exists, newer []bool, err error) {
 	exists, newer = make([]bool, len(ops)), make([]bool, len(ops))
-	return exists, newer, x.send(ctx, x.tx, op, ops, func(first int, row [][]byte) {
+	err = x.send(ctx, x.tx, op, ops, func(first int, row [][]byte) {
 		position, isNewer := row[0], row[1]
 		i := first + integer(string(position))
-		exists[i], newer[i] = true, string(isNewer) == "1"
+		exists[i] = true
+		newer[i] = string(isNewer) == "1"
 	})
+	return exists, newer, err
 }
 
 func (x transaction) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {
@@ -211,7 +225,7 @@ func (x transaction) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, er
 	for i := range old {
 		old[i].Key = old[i].From
 	}
-	present, absent, err := x.divide(ctx, ops, old)
+	present, absent, err := x.lockAndSplit(ctx, ops, old)
 	if err == nil {
 		err = x.send(ctx, x.tx, moveRows, present, nil)
 	}
@@ -219,7 +233,11 @@ func (x transaction) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, er
 }
 
 func (x transaction) Outdated(ctx context.Context, ops []upsert.Op, lock bool) ([]bool, error) {
-	_, newer, err := x.probe(ctx, map[bool]operation{false: probeRows, true: lockRows}[lock], ops)
+	op := probeRows
+	if lock {
+		op = lockRows
+	}
+	_, newer, err := x.probe(ctx, op, ops)
 	return newer, classify(err)
 }
 

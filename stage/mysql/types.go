@@ -39,15 +39,20 @@ const (
 	exactMariaDB = "utf8mb4_nopad_bin"
 )
 
+const (
+	maxKeyBytes      = 3072
+	maxKeyCharacters = maxKeyBytes / 4 // in utf8mb4
+)
+
 // keyType returns the type of one of so many key columns, which share the 3072 bytes of an index entry.
 func (s *store) keyType(t columnar.Type, columns int) string {
 	switch {
 	case t.Kind == columnar.Binary:
-		return fmt.Sprintf("varbinary(%d)", 3072/columns)
+		return fmt.Sprintf("varbinary(%d)", maxKeyBytes/columns)
 	case !t.Kind.Spans() && !t.Kind.Nested():
 		return sqlType(t)
 	}
-	return fmt.Sprintf("varchar(%d) COLLATE %s", 768/columns, s.exactCollation())
+	return fmt.Sprintf("varchar(%d) COLLATE %s", maxKeyCharacters/columns, s.exactCollation())
 }
 
 func (s *store) exactCollation() string {

@@ -44,7 +44,8 @@ func (c *column) encode(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) 
 	if len(text) == 0 && c.fromEnum && c.lacksEmptyLabel() {
 		return dst, nil
 	}
-	if !ok || c.isFloat() && !c.ownType && !c.fitsFloat(text, from) {
+	losesDigits := ok && c.isFloat() && !c.ownType && !c.fitsFloat(text, from)
+	if !ok || losesDigits {
 		return nil, upsert.BadValue(text, "cannot be stored exactly as %s; correct the value or change the column's type", c.declared)
 	}
 	dst = append(both[:start], both[len(dst):]...)
@@ -105,8 +106,13 @@ func (c *column) appendCanonical(dst, text []byte) ([]byte, bool) {
 		if m == nil {
 			return dst, false
 		}
+		const maxHours = 838
+		sign := m[1]
+		hours := integer(m[2])
+		minutesAndSeconds := m[3]
 		fraction := strings.TrimRight(m[4], "0")
-		return fmt.Appendf(dst, "%s%02d%s.%.6s", m[1], integer(m[2]), m[3], fraction+"000000"), integer(m[2]) <= 838 && len(fraction) <= c.scale
+		fits := hours <= maxHours && len(fraction) <= c.scale
+		return fmt.Appendf(dst, "%s%02d%s.%.6s", sign, hours, minutesAndSeconds, fraction+"000000"), fits
 	case columnar.UUID:
 		v, err := columnar.ParseUUID(text)
 		return columnar.AppendUUID(dst, v), err == nil
@@ -124,16 +130,23 @@ var (
 func (c *column) appendInteger(dst, text []byte) ([]byte, bool) {
 	v, err := columnar.ParseInt(text, c.kind)
 	if err != nil {
-		if truth, notBool := columnar.ParseBool(text); notBool != nil {
+		truth, notBool := columnar.ParseBool(text)
+		switch {
+		case notBool != nil:
 			v, err = columnar.ParseNarrow(text, columnar.Narrow, 0) // such as 3.0
-		} else if v, err = 0, nil; truth {
-			v = 1
+		case truth:
+			v, err = 1, nil
+		default:
+			v, err = 0, nil
 		}
 	}
 	if c.kind == columnar.Uint64 {
 		return strconv.AppendUint(dst, uint64(v), 10), err == nil && uint64(v)>>c.precision == 0 && text[0] != '-'
 	}
-	inRange := v>>(c.precision-1) == v>>63 && (c.base != "year" || v == 0 || 1901 <= v && v <= 2155)
+	inRange := v>>(c.precision-1) == v>>63
+	if c.base == "year" && v != 0 {
+		inRange = inRange && 1901 <= v && v <= 2155
+	}
 	return strconv.AppendInt(dst, v, 10), err == nil && inRange
 }
 
@@ -164,13 +177,17 @@ func (c *column) appendTimestamp(dst, text []byte) ([]byte, bool) {
 		var days int32
 		days, err = columnar.ParseDate(text)
 		micros = int64(days) * day
-	} else if isInstant = bytes.ContainsAny(text[len("2006-01-02"):], "Zz+-"); isInstant {
+	} else if bytes.ContainsAny(text[len("2006-01-02"):], "Zz+-") {
+		isInstant = true
 		micros, err = columnar.ParseTimestampTZ(text)
 	} else {
 		micros, err = columnar.ParseTimestamp(text)
 	}
 	micros, instant, ok := c.inZone(micros, isInstant)
-	if err != nil || !ok || c.base == "timestamp" && (instant < second || instant/second > math.MaxInt32) {
+	if err != nil || !ok {
+		return dst, false
+	}
+	if c.base == "timestamp" && (instant < second || instant/second > math.MaxInt32) {
 		return dst, false
 	}
 	if c.kind == columnar.Date {
@@ -182,15 +199,15 @@ func (c *column) appendTimestamp(dst, text []byte) ([]byte, bool) {
 }
 
 func (c *column) appendString(dst, text []byte) ([]byte, bool) {
-	if c.members != nil && bytes.ContainsFunc(text, func(r rune) bool { return r > 0xffff }) {
+	if c.labels != nil && bytes.ContainsFunc(text, func(r rune) bool { return r > 0xffff }) {
 		return append(dst, text...), strings.Contains(c.declared, "?") // as the catalog shows it, so the server decides
 	}
 	switch c.base {
 	case "enum":
-		return append(dst, text...), slices.Contains(c.members, string(text))
+		return append(dst, text...), slices.Contains(c.labels, string(text))
 	case "set":
 		given := strings.FieldsFunc(string(text), func(r rune) bool { return r == ',' })
-		known := slices.DeleteFunc(slices.Clone(c.members), func(m string) bool { return !slices.Contains(given, m) })
+		known := slices.DeleteFunc(slices.Clone(c.labels), func(m string) bool { return !slices.Contains(given, m) })
 		return append(dst, strings.Join(known, ",")...), len(known) == len(given)
 	case "binary": // the server pads it too
 		return append(append(dst, text...), make([]byte, max(0, c.length-len(text)))...), len(text) <= c.length
@@ -198,8 +215,12 @@ func (c *column) appendString(dst, text []byte) ([]byte, bool) {
 		text = bytes.TrimRight(text, " ")
 	}
 	// The limit of a TEXT is in bytes, of which other character sets may need fewer than UTF-8.
-	inCharacters := strings.HasSuffix(c.base, "char") || c.charset != "" && !strings.HasPrefix(c.charset, "utf8")
-	fits := c.length == 0 || len(text) <= c.length || inCharacters && utf8.RuneCount(text) <= c.length
+	fits := c.length == 0 || len(text) <= c.length
+	if !fits {
+		isOtherCharset := c.charset != "" && !strings.HasPrefix(c.charset, "utf8")
+		inCharacters := strings.HasSuffix(c.base, "char") || isOtherCharset
+		fits = inCharacters && utf8.RuneCount(text) <= c.length
+	}
 	return append(dst, text...), fits && (c.charset == "" || utf8.Valid(text))
 }
 
@@ -210,9 +231,10 @@ func (c *column) argument(value []byte) any {
 		return nil
 	}
 	if c.kind == columnar.Int64 || c.kind == columnar.Uint64 {
-		if v, err := columnar.ParseInt(value, c.kind); err == nil && c.kind == columnar.Uint64 {
-			return uint64(v)
-		} else if err == nil {
+		if v, err := columnar.ParseInt(value, c.kind); err == nil {
+			if c.kind == columnar.Uint64 {
+				return uint64(v)
+			}
 			return v
 		}
 	}

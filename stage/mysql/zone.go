@@ -63,7 +63,8 @@ func instantsOf(zone *time.Location, local int64) (instants []int64) {
 // inZone returns a value as the session writes it, and as the instant that a TIMESTAMP would store.
 // ok is false if the server could not tell that instant from the local time.
 func (c *column) inZone(micros int64, isInstant bool) (local, instant int64, ok bool) {
-	if local = micros; c.zone == nil {
+	local = micros
+	if c.zone == nil {
 		return local, local, true
 	}
 	if isInstant {
@@ -73,7 +74,9 @@ func (c *column) inZone(micros int64, isInstant bool) (local, instant int64, ok 
 		return local, local, true
 	}
 	instants := instantsOf(c.zone, local)
-	if len(instants) == 0 || isInstant && len(instants) > 1 {
+	isSkipped := len(instants) == 0
+	isAmbiguous := isInstant && len(instants) > 1
+	if isSkipped || isAmbiguous {
 		return 0, 0, false
 	}
 	return local, instants[0], true
@@ -95,8 +98,13 @@ func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (stri
 	var names []string
 	for _, row := range rows {
 		i := slices.IndexFunc(source, func(c columnar.Column) bool { return strings.EqualFold(c.Name, row.ColumnName) })
-		local := i >= 0 && source[i].Type.Kind.Micros() != columnar.TimestampTZ && parseNative(source[i].Native).base != "timestamp"
-		if row.DataType == "timestamp" && local || row.DataType != "timestamp" && i < 0 {
+		isWritten := i >= 0
+		getsLocalTimes := isWritten &&
+			source[i].Type.Kind.Micros() != columnar.TimestampTZ &&
+			parseNative(source[i].Native).base != "timestamp"
+		readsAsUTC := row.DataType == "timestamp" && getsLocalTimes
+		defaultsToUTC := row.DataType != "timestamp" && !isWritten
+		if readsAsUTC || defaultsToUTC {
 			names = append(names, quoteName(row.ColumnName))
 		}
 	}

@@ -53,10 +53,17 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 			continue
 		}
 		i := find(columns, change.Name)
-		isOther := i >= 0 && t.CaseSensitive && change.New && columns[i].Name != change.Name
-		if i < 0 || isOther {
-			changed, native[len(columns)] = append(changed, len(columns)), change.Native
-			columns = append(columns, stage.TableColumn{Name: change.Name, Declared: change.Type.String(), Type: change.Type, Length: change.Length})
+		isOtherColumn := i >= 0 && t.CaseSensitive && change.New && columns[i].Name != change.Name
+		if i < 0 || isOtherColumn {
+			added := len(columns)
+			changed = append(changed, added)
+			native[added] = change.Native
+			columns = append(columns, stage.TableColumn{
+				Name:     change.Name,
+				Declared: change.Type.String(),
+				Type:     change.Type,
+				Length:   change.Length,
+			})
 			continue
 		}
 		c := &columns[i]
@@ -64,29 +71,35 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 		if !ok {
 			problems = append(problems, fmt.Sprintf("column %q is %s, which cannot be widened to hold %s", c.Name, c.Declared, change.Type))
 		} else if to.Type.String() != c.Type.String() || to.Length != c.Length {
-			if c.Type, c.Length = to.Type, to.Length; !slices.Contains(changed, i) {
+			c.Type, c.Length = to.Type, to.Length
+			if !slices.Contains(changed, i) {
 				changed = append(changed, i)
 			}
 		}
 	}
 	for _, i := range changed {
 		c := columns[i]
-		to, clause := stage.ColumnChange{Name: c.Name, Type: c.Type, Length: c.Length, Native: native[i]}, ""
-		if i >= len(t.Columns) {
-			if clause, err = t.Add(to); err != nil {
+		to := stage.ColumnChange{Name: c.Name, Type: c.Type, Length: c.Length, Native: native[i]}
+		switch {
+		case i >= len(t.Columns):
+			clause, err := t.Add(to)
+			if err != nil {
 				problems = append(problems, fmt.Sprintf("column %q cannot be added (%v)", c.Name, err))
 			}
-		} else if c.Type.Kind.Nested() {
+			clauses = append(clauses, clause)
+		case c.Type.Kind.Nested():
 			nested, err := t.WidenNested(i, c.Type)
 			if err != nil {
 				problems = append(problems, fmt.Sprintf("column %q cannot be widened to %s (%v)", c.Name, c.Type, err))
 			}
 			clauses = append(clauses, nested...)
-			continue
-		} else if clause, err = t.Widen(i, to); err != nil {
-			problems = append(problems, fmt.Sprintf("column %q is %s, which cannot be widened to %s (%v)", c.Name, c.Declared, describe(to), err))
+		default:
+			clause, err := t.Widen(i, to)
+			if err != nil {
+				problems = append(problems, fmt.Sprintf("column %q is %s, which cannot be widened to %s (%v)", c.Name, c.Declared, describe(to), err))
+			}
+			clauses = append(clauses, clause)
 		}
-		clauses = append(clauses, clause)
 	}
 	if problems != nil {
 		return nil, stage.Refuse(fmt.Errorf("table %s: %s", t.Name, strings.Join(problems, "; ")))
@@ -146,7 +159,8 @@ func (t Table) widened(c stage.TableColumn, change stage.ColumnChange) (to stage
 	case own == columnar.TimestampTZ && (other == columnar.Date || other == columnar.Timestamp):
 	case other == columnar.String && slices.Contains(t.Inferred, c.Name):
 		// Only an integer comes back as it was written. Any other key would no longer find its row.
-		isInteger := spelling.IsInteger(own) || own == columnar.Decimal && c.Type.Scale == 0
+		isWholeDecimal := own == columnar.Decimal && c.Type.Scale == 0
+		isInteger := spelling.IsInteger(own) || isWholeDecimal
 		return stage.ColumnChange{Type: stored}, isInteger || !c.Key
 	default:
 		to.Type, ok = widen.Number(c.Type, stored)
@@ -212,6 +226,11 @@ func Overlap(a, b []string) bool {
 // LockPolicy repeats an attempt that returns stage.ErrBusy. Readers queue behind a waiting ALTER TABLE,
 // so each attempt must wait only briefly.
 func LockPolicy(ctx context.Context, timeout time.Duration) retry.Policy {
-	return retry.Policy{Backoff: retry.Exponential(100*time.Millisecond, 2*time.Second), Random: rand.Float64, Timeout: max(timeout, 1),
-		Retryable: func(err error) bool { return errors.Is(err, stage.ErrBusy) }, OnRetry: func(error) { yield.BeforeWait(ctx) }}
+	return retry.Policy{
+		Backoff:   retry.Exponential(100*time.Millisecond, 2*time.Second),
+		Random:    rand.Float64,
+		Timeout:   max(timeout, 1),
+		Retryable: func(err error) bool { return errors.Is(err, stage.ErrBusy) },
+		OnRetry:   func(error) { yield.BeforeWait(ctx) },
+	}
 }

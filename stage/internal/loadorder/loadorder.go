@@ -19,7 +19,8 @@ func Sort(n int, references []Reference) (order []int, cycle []Reference) {
 		if r.Child == r.Parent {
 			continue
 		}
-		if all[r.Child] = append(all[r.Child], r); !r.Deferrable {
+		all[r.Child] = append(all[r.Child], r)
+		if !r.Deferrable {
 			strict[r.Child] = append(strict[r.Child], r)
 		}
 	}
@@ -28,7 +29,8 @@ func Sort(n int, references []Reference) (order []int, cycle []Reference) {
 		ascending[i] = i
 	}
 	preferred, _ := visit(ascending, all)
-	if order, cycle = visit(preferred, strict); cycle != nil {
+	order, cycle = visit(preferred, strict)
+	if cycle != nil {
 		return nil, cycle
 	}
 	return order, nil
@@ -41,7 +43,8 @@ func visit(tables []int, parents [][]Reference) (order []int, cycle []Reference)
 	walk = func(table int, path []Reference) {
 		if entered[table] {
 			if !listed[table] && cycle == nil {
-				cycle = slices.Clone(path[slices.IndexFunc(path, func(r Reference) bool { return r.Child == table }):])
+				start := slices.IndexFunc(path, func(r Reference) bool { return r.Child == table })
+				cycle = slices.Clone(path[start:])
 			}
 			return
 		}
@@ -49,7 +52,8 @@ func visit(tables []int, parents [][]Reference) (order []int, cycle []Reference)
 		for _, r := range parents[table] {
 			walk(r.Parent, append(path, r))
 		}
-		listed[table], order = true, append(order, table)
+		listed[table] = true
+		order = append(order, table)
 	}
 	for _, table := range tables {
 		walk(table, nil)

@@ -46,7 +46,8 @@ type fileSink interface {
 
 func artifact(h runstate.Handle) runstate.Artifact {
 	a, _ := runstate.ParseName(h.Name) // an invalid name gives a path that no file has
-	a.Attempt, a.Ext = h.Attempt, fmt.Sprintf("a%d.spool", h.Attempt)
+	a.Attempt = h.Attempt
+	a.Ext = fmt.Sprintf("a%d.spool", h.Attempt)
 	return a
 }
 
@@ -109,7 +110,7 @@ func (s *shared) verify(ctx context.Context, h runstate.Handle) (_ stage.Store, 
 	if err != nil {
 		return nil, "", lostIfAbsent(path, err)
 	}
-	found := fileVersion{h.Digest, object.Version, object.Size, object.ModTime.UnixNano()}
+	found := fileVersion{digest: h.Digest, version: object.Version, size: object.Size, modified: object.ModTime.UnixNano()}
 	if known, _ := s.verified.Load(path); known == found {
 		return store, object.Version, nil
 	}
@@ -145,7 +146,12 @@ func (s *shared) open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	if err != nil {
 		return nil, lostIfAbsent(s.path(h), err)
 	}
-	return &Reader{file: file, in: bufio.NewReaderSize(file, bufferFor(h)), record: make([]byte, prefixBytes), monitor: stall.From(ctx)}, nil
+	return &Reader{
+		file:    file,
+		in:      bufio.NewReaderSize(file, bufferFor(h)),
+		record:  make([]byte, prefixBytes),
+		monitor: stall.From(ctx),
+	}, nil
 }
 
 func (s *shared) remove(h runstate.Handle) error {
@@ -191,7 +197,7 @@ func (s *shared) create(h runstate.Handle) (*upload, error) {
 	if err != nil {
 		return nil, errors.Join(err, sink.Close())
 	}
-	return &upload{s, sink, file}, nil
+	return &upload{dir: s, sink: sink, file: file}, nil
 }
 
 func (u *upload) finish(h runstate.Handle) error {

@@ -96,7 +96,8 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	digest, buf := runstate.NewHasher(), make([]byte, bufferFor(h))
+	digest := runstate.NewHasher()
+	buf := make([]byte, bufferFor(h))
 	for at := int64(0); err == nil; at += int64(len(buf)) {
 		if err = ctx.Err(); err == nil {
 			var n int
@@ -173,7 +174,8 @@ func (d Dir) Sweep(run runstate.Token, live []runstate.Handle) error {
 		keep[d.Path(h)] = true
 	}
 	for _, e := range entries {
-		if path := filepath.Join(d.path, e.Name()); strings.HasPrefix(e.Name(), d.prefix(run)) && !keep[path] {
+		path := filepath.Join(d.path, e.Name())
+		if strings.HasPrefix(e.Name(), d.prefix(run)) && !keep[path] {
 			err = errors.Join(err, ignoreAbsent(os.Remove(path)))
 		}
 	}

@@ -19,40 +19,49 @@ import (
 )
 
 const (
-	maxPrecision, maxScale = 65, 30
-	maxChar                = 255
-	maxVarchar             = 4096 // longer text leaves the row, which has 64 KiB for all columns
+	maxPrecision, maxScale = 65, 30 // digits of a DECIMAL, in total and after the point
+	maxChar                = 255    // characters of a CHAR
+	maxVarchar             = 4096   // longer text is stored outside the row, which has 64 KiB for all columns
 
+	// The server's error numbers for a lock that another transaction holds.
 	lockWaitTimeout = 1205
 	deadlock        = 1213
 )
 
-// foreignKeyErrors say that a foreign key prevents a change.
+// foreignKeyErrors are the numbers of the errors that mean that a foreign key prevents a change.
 var foreignKeyErrors = []uint16{1005, 1025, 1553, 1829, 1832, 1833, 3780}
 
-// indexErrors say that an index cannot have a column of a type.
+// indexErrors are the numbers of the errors that mean that an index cannot include a column's new
+// type.
 var indexErrors = []uint16{1071, 1089, 1170, 1283, 3152}
 
-// tables implements stage.Tables.
+// tables implements stage.Tables: it reads and changes table definitions without an open sink.
 type tables struct{ shared *pools }
 
+// Describe returns the table's columns in order, or nil if the table does not exist.
 func (t tables) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {
 	d, err := t.Definition(ctx, at)
 	return d.Columns, err
 }
 
-// Definition implements features.Redefiner.
+// Definition implements features.Redefiner. It describes the table, and how each column compares
+// with the column that a new table would have.
 func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Definition, err error) {
 	s, err := connect(ctx, t.shared, at)
 	if err != nil {
 		return d, err
 	}
 	defer s.Close()
+
 	all, err := s.columns(ctx)
+
+	// An index changes the wanted type only of a VARCHAR or VARBINARY outside the primary key, so
+	// other tables can skip the query.
 	dependsOnIndex := func(c *column) bool { return !c.primary && strings.HasPrefix(c.base, "var") }
 	if slices.ContainsFunc(all, dependsOnIndex) {
 		err = cmp.Or(err, s.findIndexes(ctx, all))
 	}
+
 	for _, c := range all {
 		d.Columns = append(d.Columns, c.describe())
 	}
@@ -69,6 +78,8 @@ func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 // inferredClause ends the definition of a column whose type was inferred.
 const inferredClause = " COMMENT '" + features.InferredComment + "'"
 
+// inferredNames returns the names of the columns whose comment says that their type was inferred
+// from text.
 func inferredNames(columns []*column) (names []string) {
 	for _, c := range columns {
 		if c.inferred {
@@ -78,16 +89,21 @@ func inferredNames(columns []*column) (names []string) {
 	return names
 }
 
+// Alter adds, widens and relaxes columns, and returns the statements that do so. With dryRun it
+// only returns them.
 func (t tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
 	s, err := connect(ctx, t.shared, at)
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
+
 	statements, err = s.alterSQL(ctx, changes)
 	if err != nil || dryRun || statements == nil {
 		return statements, err
 	}
+
+	// Each attempt builds the statements again, because another run may have altered the table.
 	err = s.whileAltering(ctx, func(conn *sql.Conn) (err error) {
 		statements, err = s.alter(ctx, conn, changes)
 		return err
@@ -95,18 +111,23 @@ func (t tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 	return statements, err
 }
 
-// whileAltering calls attempt, on a connection that waits only briefly for locks, until the table is not busy.
+// whileAltering repeats attempt for as long as it returns stage.ErrBusy, up to lock_timeout. The
+// connection that it passes waits only briefly for locks, because readers queue behind a waiting
+// ALTER TABLE.
 func (s *store) whileAltering(ctx context.Context, attempt func(*sql.Conn) error) error {
 	s.altering.Lock()
 	defer s.altering.Unlock()
+
 	conn, err := s.db.Conn(ctx)
 	if err != nil {
 		return err
 	}
-	defer discard(conn) // with its settings and the named lock
+	defer discard(conn) // closing it also discards its settings and releases any named lock
+
 	if _, err := conn.ExecContext(ctx, "SET lock_wait_timeout = 1, wait_timeout = 60"); err != nil {
 		return dbconn.Classify(err)
 	}
+
 	err = alter.LockPolicy(ctx, s.lockTimeout).Do(ctx, func() error { return attempt(conn) })
 	if errors.Is(err, stage.ErrBusy) {
 		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise mysql.lock_timeout", s.name, err)
@@ -114,31 +135,37 @@ func (s *store) whileAltering(ctx context.Context, attempt func(*sql.Conn) error
 	return err
 }
 
-// alter makes the changes that the table still needs. The named lock keeps it from narrowing
-// a column that another run has just widened.
+// alter makes the changes that the table still needs, and returns the statements that it ran. It
+// takes a named lock first, so that it cannot narrow a column that another run has just widened.
 func (s *store) alter(ctx context.Context, conn *sql.Conn, changes []stage.ColumnChange) ([]string, error) {
 	var locked sql.NullBool
 	name := fmt.Sprintf("clinkctl:%.16x", sha256.Sum256([]byte(strings.ToLower(s.name))))
 	if err := conn.QueryRowContext(ctx, "SELECT GET_LOCK(?, 1)", name).Scan(&locked); err != nil {
 		return nil, dbconn.Classify(err)
 	}
+
 	statements, err := s.alterSQL(ctx, changes)
 	if err != nil || statements == nil {
 		return nil, err
 	}
+
+	// Failing to get the lock matters only if there is something left to change.
 	if !locked.Bool {
 		return nil, stage.ErrBusy
 	}
+
 	if err := s.execAlter(ctx, conn, statements); err != nil {
 		return nil, err
 	}
 	return statements, nil
 }
 
-// execAlter runs the result of alter.Statement.
+// execAlter runs the single statement in statements, which is a result of alter.Statement. It
+// returns stage.ErrBusy if the table is locked, and adds advice to the errors that a user must fix.
 func (s *store) execAlter(ctx context.Context, conn *sql.Conn, statements []string) error {
 	_, err := conn.ExecContext(ctx, statements[0])
 	err = dbconn.Classify(err)
+
 	switch number := errorNumber(err); {
 	case number == lockWaitTimeout || number == deadlock:
 		return stage.ErrBusy
@@ -154,6 +181,8 @@ func (s *store) execAlter(ctx context.Context, conn *sql.Conn, statements []stri
 	return nil
 }
 
+// alterSQL reads the table's definition, and returns the ALTER TABLE statement for the changes that
+// it still needs, or nil if it needs none.
 func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]string, error) {
 	all, err := s.columns(ctx)
 	if err != nil {
@@ -162,10 +191,12 @@ func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]s
 	if all == nil {
 		return nil, s.missing()
 	}
+
 	created, err := dbconn.MySQLDefinition(s.query(ctx, "SHOW CREATE TABLE "+s.name))
 	if err != nil {
 		return nil, dbconn.Refuse(err)
 	}
+
 	t := alter.Table{
 		Name:     s.name,
 		Stored:   storedType,
@@ -177,16 +208,18 @@ func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]s
 	for _, c := range all {
 		t.Columns = append(t.Columns, c.capacity())
 	}
+
 	clauses, err := t.Clauses(changes)
 	return alter.Statement(s.name, clauses), err
 }
 
-// integerKinds has the signed and the unsigned kind that hold an integer of so many bits.
+// integerKinds maps an integer's width in bits to the kinds that hold its values.
 var integerKinds = map[int]struct{ signed, unsigned columnar.Kind }{
 	8: {columnar.Int8, columnar.Uint8}, 16: {columnar.Int16, columnar.Uint16}, 24: {columnar.Int32, columnar.Uint32},
 	32: {columnar.Int32, columnar.Uint32}, 64: {columnar.Int64, columnar.Uint64},
 }
 
+// integerKind returns the kind that has the given width, and is unsigned if the column is.
 func (c *column) integerKind(bits int) columnar.Kind {
 	if c.kind == columnar.Uint64 {
 		return integerKinds[bits].unsigned
@@ -194,6 +227,8 @@ func (c *column) integerKind(bits int) columnar.Kind {
 	return integerKinds[bits].signed
 }
 
+// describe returns the column in the form that all connectors share. The type's kind is 0 if no
+// columnar type is equivalent.
 func (c *column) describe() stage.TableColumn {
 	defaultsToFirstLabel := c.notNull && c.base == "enum"
 	d := stage.TableColumn{
@@ -205,6 +240,7 @@ func (c *column) describe() stage.TableColumn {
 		Family:   c.base,
 		Default:  c.autoIncrement || c.generated || c.hasDefault || defaultsToFirstLabel,
 	}
+
 	isOpaque := c.kind == columnar.String && c.charset == "" // such as a spatial type
 	switch {
 	case c.base == "timestamp":
@@ -223,7 +259,8 @@ func (c *column) describe() stage.TableColumn {
 	return d
 }
 
-// capacity describes the column by a type of which it holds every value.
+// capacity describes the column by a type whose values all fit into it, to decide whether it must
+// be widened. For example, describe calls a MEDIUMINT an int32, but only an int16 always fits.
 func (c *column) capacity() stage.TableColumn {
 	d := c.describe()
 	switch {
@@ -231,12 +268,14 @@ func (c *column) capacity() stage.TableColumn {
 		d.Type.Kind = columnar.Int8
 	case c.base == "mediumint":
 		d.Type.Kind = c.integerKind(16)
-	case strings.HasSuffix(c.base, "text"): // its limit is in bytes
+	case strings.HasSuffix(c.base, "text"): // its limit is in bytes, and a character takes up to four
 		d.Length /= 4
 	}
 	return d
 }
 
+// storedType returns the type that capacity would report for a new column of type t. The server has
+// no booleans, and a DATETIME has no time zone.
 func storedType(t columnar.Type) columnar.Type {
 	switch t.Kind.Micros() {
 	case columnar.Bool:
@@ -247,6 +286,7 @@ func storedType(t columnar.Type) columnar.Type {
 	return t
 }
 
+// changedType returns the SQL type of an added or widened column.
 func changedType(to stage.ColumnChange) (string, error) {
 	if to.Type.Precision > maxPrecision || to.Type.Scale > maxScale {
 		return "", fmt.Errorf("a decimal has at most %d digits, %d of them after the point", maxPrecision, maxScale)
@@ -257,13 +297,16 @@ func changedType(to stage.ColumnChange) (string, error) {
 	return sqlType(to.Type), nil
 }
 
+// addColumn returns an ADD COLUMN clause. A column from a MySQL or MariaDB source keeps its own
+// type if the server supports it.
 func (s *store) addColumn(ctx context.Context, to stage.ColumnChange) (string, error) {
 	if native := s.nativeType(to.Native); native.base != "" {
 		definition, err := s.definitionOf(ctx, native)
 		return "ADD COLUMN " + quoteName(to.Name) + " " + definition, err
 	}
+
 	definition, err := changedType(to)
-	if to.Type.Kind == columnar.String { // the table's default may not have every character
+	if to.Type.Kind == columnar.String { // the table's default character set may lack some characters
 		definition += " CHARACTER SET utf8mb4"
 	}
 	if to.Native == features.InferredOrigin {
@@ -272,12 +315,15 @@ func (s *store) addColumn(ctx context.Context, to stage.ColumnChange) (string, e
 	return "ADD COLUMN " + quoteName(to.Name) + " " + definition, err
 }
 
-// widen is column.widen, except that a column that becomes text gets the type of a new one.
+// widen returns the MODIFY clause that widens c, which is one of all the table's columns. A column
+// that becomes text gets the type that it would have in a new table. created is the output of SHOW
+// CREATE TABLE.
 func (s *store) widen(all []*column, c *column, to stage.ColumnChange, created string) (string, error) {
 	attributes, found := c.attributes(created)
 	if !found || to.Type.Kind != columnar.String || c.kind == columnar.String {
 		return c.widen(to, created)
 	}
+
 	definition := sqlType(to.Type) + " CHARACTER SET utf8mb4"
 	if c.primary {
 		key := slices.DeleteFunc(slices.Clone(all), func(c *column) bool { return !c.primary })
@@ -286,12 +332,15 @@ func (s *store) widen(all []*column, c *column, to stage.ColumnChange, created s
 	return "MODIFY COLUMN " + quoteName(c.name) + " " + definition + attributes, nil
 }
 
-// widen returns a MODIFY clause. That replaces the whole definition, so everything but the type is
-// copied from created, the output of SHOW CREATE TABLE.
+// widen returns the MODIFY clause that gives the column a wider type, or an error that says why it
+// cannot have one. MODIFY replaces the whole definition, so everything but the type is copied from
+// created, the output of SHOW CREATE TABLE.
 func (c *column) widen(to stage.ColumnChange, created string) (string, error) {
+	// The new type was derived from capacity, which understates the values that a MEDIUMINT has.
 	if c.base == "mediumint" {
 		to.Type, _ = widen.Number(to.Type, c.describe().Type)
 	}
+
 	definition, err := changedType(to)
 	attributes, found := c.attributes(created)
 	switch {
@@ -311,17 +360,19 @@ func (c *column) widen(to stage.ColumnChange, created string) (string, error) {
 	return "MODIFY COLUMN " + quoteName(c.name) + " " + definition + attributes, err
 }
 
-// relax returns a MODIFY clause that keeps all of the column's definition but NOT NULL.
+// relax returns a MODIFY clause that keeps all of the column's definition but NOT NULL. created is
+// the output of SHOW CREATE TABLE.
 func (c *column) relax(created string) (string, error) {
 	attributes, _ := c.attributes(created)
-	before, after, found := strings.Cut(attributes, " NOT NULL") // it precedes the default and the comment
+	before, after, found := strings.Cut(attributes, " NOT NULL") // the first match precedes any default or comment
 	if !found {
 		return "", errors.New("SHOW CREATE TABLE does not have its definition")
 	}
 	return "MODIFY COLUMN " + quoteName(c.name) + " " + c.declared + before + " NULL" + after, nil
 }
 
-// attributes returns what follows the column's type in the output of SHOW CREATE TABLE.
+// attributes returns what follows the column's type in created, the output of SHOW CREATE TABLE. An
+// example is " NOT NULL DEFAULT '0'".
 func (c *column) attributes(created string) (_ string, found bool) {
 	_, rest, found := strings.Cut(created, "\n  "+quoteName(c.name)+" "+c.declared)
 	line, _, _ := strings.Cut(rest, "\n")

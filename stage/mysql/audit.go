@@ -8,25 +8,30 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Dropped implements stage.Droppable.
+// Dropped implements stage.Droppable. It reports whether the table was missing when the sink was
+// opened.
 func (s status) Dropped() bool { return s.dropped }
 
 // HasRows implements stage.Populated.
 func (s status) HasRows(ctx context.Context) (bool, error) { return s.store.HasRows(ctx) }
 
+// firstRow returns a query that has one row unless the table is empty.
 func (s *store) firstRow() string { return "SELECT 1 FROM " + s.name + " LIMIT 1" }
 
+// denied reports whether err means that the user lacks a privilege on a table or column.
 func denied(err error) bool {
 	return errorNumber(err) == tableDenied || errorNumber(err) == columnDenied
 }
 
-// absent reports whether the server says that the table does not exist. information_schema would
-// also omit a table on which the user has no privileges.
+// absent reports whether the server says that the table does not exist. It prepares statements to
+// find out, because information_schema also omits a table on which the user has no privileges. If
+// both statements are denied, the table counts as present.
 func (s *store) absent(ctx context.Context) (bool, error) {
 	err := s.check(ctx, s.firstRow())
 	if denied(err) {
 		err = s.check(ctx, "INSERT INTO "+s.name+" () VALUES ()")
 	}
+
 	missing := errorNumber(err) == noSuchTable || errorNumber(err) == noSuchDatabase
 	if missing || denied(err) {
 		return missing, nil
@@ -34,6 +39,8 @@ func (s *store) absent(ctx context.Context) (bool, error) {
 	return false, err
 }
 
+// HasRows reports whether the table exists and has a row. It returns stage.ErrUnverifiable if the
+// user may not read the table.
 func (s *store) HasRows(ctx context.Context) (bool, error) {
 	rows, err := s.query(ctx, s.firstRow())
 	switch {

@@ -8,18 +8,23 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// diagnose implements stage.Backend.Diagnose. It prepares statements but runs none that writes.
+// diagnose implements stage.Backend.Diagnose, for the doctor command. It prepares the statements
+// that a run would need, but runs none that writes. Without a schema, it skips the checks that
+// depend on the source's columns.
 func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d stage.Diagnosis) {
 	s, err := connect(ctx, shared, at)
 	if !d.Try("connection", err, "check the URL, MYSQL_PWD and the ssl-* parameters") {
 		return d
 	}
 	defer s.Close()
+
 	if s.durable {
 		d.Pass("durability", "every commit is flushed")
 	} else {
 		d.Warn("durability", notDurable, "set it to 1")
 	}
+
+	// The user must be able to write the metadata table, or to create it if it is missing.
 	err = s.check(ctx, s.updateRecord())
 	if errorNumber(err) == noSuchTable {
 		err = s.check(ctx, s.createMetadata())
@@ -27,9 +32,12 @@ func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *colum
 		err = s.check(ctx, s.insertRecord())
 	}
 	d.Try("metadata table", err, "give the user the privileges CREATE, SELECT, INSERT and UPDATE on "+s.metadata)
+
+	// The root of a table set has metadata records, but no table.
 	if s.role == setRoot {
 		return d
 	}
+
 	columns, err := s.columns(ctx)
 	if err == nil && columns == nil && !s.CreateTable {
 		err = s.missing()
@@ -38,6 +46,8 @@ func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *colum
 	if !usable || schema == nil || len(schema.Columns) == 0 {
 		return d
 	}
+
+	// Check that the table could be created or, if it exists, that it can take the source's rows.
 	source, err := s.Source(schema)
 	if err == nil && columns == nil {
 		d.Try("CREATE TABLE", s.createTable(ctx, source, s.check), "grant CREATE on "+s.name)
@@ -47,6 +57,7 @@ func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *colum
 		_, err = s.Layout(ctx, source, false)
 	}
 	d.Try("columns, key and privileges", err, "correct the table or the job; the user needs SELECT, INSERT and UPDATE, and DELETE for a replace")
+
 	if s.otherZone != "" {
 		problem, fix, _ := strings.Cut(s.otherZone, "; ")
 		d.Warn("time zone", problem, fix)

@@ -11,15 +11,17 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// foreignKey is a constraint that the user can see. Its Child and Parent are catalog names.
+// foreignKey is a constraint that the user can see. Its Child and Parent are catalog names; see
+// qualify.
 type foreignKey struct {
 	upsert.ForeignKey
-	database, table, name string // of the child and the constraint, unquoted
+	database, table, name string // the child's database and table, and the constraint's name; unquoted
 }
 
 func (fk foreignKey) String() string { return quoteName(fk.name) + " of " + fk.Child }
 
-// qualify returns a table's catalog name, which is the same for all its spellings.
+// qualify returns a table's catalog name, which is the same for all its spellings:
+// `database`.`table`, in lower case if the server ignores the case of names.
 func (p *pool) qualify(database, table string) string {
 	name := quoteName(database) + "." + quoteName(table)
 	if p.foldsNames {
@@ -37,14 +39,17 @@ type keyColumnUsage struct {
 	OrdinalPosition                                                  int
 }
 
-// readForeignKeys returns those that meet a condition on key_column_usage with one parameter.
+// readForeignKeys returns the foreign keys that meet an SQL condition on
+// information_schema.key_column_usage. database is bound to the condition's only parameter.
 func (p *pool) readForeignKeys(ctx context.Context, condition, database string) (keys []foreignKey, err error) {
 	rows, err := dbconn.Collect[keyColumnUsage](p.query(ctx, `SELECT table_schema, table_name, constraint_name, referenced_table_schema, referenced_table_name,
 			column_name, referenced_column_name, ordinal_position
 		FROM information_schema.key_column_usage WHERE `+condition+` ORDER BY CAST(table_schema AS binary), CAST(table_name AS binary), 3, 8`, database))
+
 	actions := map[string]upsert.Action{"CASCADE": upsert.Cascade, "SET NULL": upsert.Overwrite, "SET DEFAULT": upsert.Overwrite}
 	byName := map[[3]string]keyRules{}
 	for i, row := range rows {
+		// The rows are sorted by database, so each database's rules are read once.
 		if i == 0 || row.TableSchema != rows[i-1].TableSchema {
 			all, err := p.readKeyRules(ctx, row.TableSchema)
 			if err != nil {
@@ -54,11 +59,14 @@ func (p *pool) readForeignKeys(ctx context.Context, condition, database string) 
 				byName[[3]string{rules.ConstraintSchema, rules.TableName, rules.ConstraintName}] = rules
 			}
 		}
+
+		// A foreign key has one row per column, and begins at its first column.
 		if row.OrdinalPosition == 1 || keys == nil {
 			rules, visible := byName[[3]string{row.TableSchema, row.TableName, row.ConstraintName}]
-			if !visible { // assume the worst
+			if !visible { // the user may not read the rules, so assume the worst
 				rules = keyRules{DeleteRule: "CASCADE", UpdateRule: "CASCADE"}
 			}
+
 			key := upsert.ForeignKey{
 				Child:    p.qualify(row.TableSchema, row.TableName),
 				Parent:   p.qualify(row.ReferencedTableSchema, row.ReferencedTableName),
@@ -69,6 +77,7 @@ func (p *pool) readForeignKeys(ctx context.Context, condition, database string) 
 			key.Drop = fmt.Sprintf("ALTER TABLE %s DROP FOREIGN KEY %s;", key.Child, quoteName(row.ConstraintName))
 			keys = append(keys, foreignKey{ForeignKey: key, database: row.TableSchema, table: row.TableName, name: row.ConstraintName})
 		}
+
 		fk := &keys[len(keys)-1]
 		fk.Columns = append(fk.Columns, quoteName(row.ColumnName))
 		fk.Referenced = append(fk.Referenced, quoteName(row.ReferencedColumnName))
@@ -82,6 +91,7 @@ type keyRules struct {
 	DeleteRule, UpdateRule                      string
 }
 
+// readKeyRules returns the ON DELETE and ON UPDATE actions of a database's foreign keys.
 func (p *pool) readKeyRules(ctx context.Context, database string) ([]keyRules, error) {
 	return dbconn.Collect[keyRules](p.query(ctx, `SELECT constraint_schema, table_name, constraint_name, delete_rule, update_rule
 		FROM information_schema.referential_constraints WHERE constraint_schema = ?`, database))
@@ -93,6 +103,7 @@ type catalog struct {
 	byParent map[string]map[string][]foreignKey // by the parent's database, and then its catalog name
 }
 
+// forget empties the cache, so that the next lookup sees the current foreign keys.
 func (c *catalog) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -100,10 +111,12 @@ func (c *catalog) forget() {
 }
 
 // referencesTo returns the foreign keys that refer to a table, given its database and catalog name.
+// The result belongs to the cache, and must not be modified.
 func (p *pool) referencesTo(ctx context.Context, database, name string) ([]foreignKey, error) {
 	c := &p.catalog
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.byParent == nil {
 		c.byParent = map[string]map[string][]foreignKey{}
 	}
@@ -117,10 +130,12 @@ func (p *pool) referencesTo(ctx context.Context, database, name string) ([]forei
 			c.byParent[database][fk.Parent] = append(c.byParent[database][fk.Parent], fk)
 		}
 	}
+
 	return c.byParent[database][name], nil
 }
 
-// ownReferences returns the foreign keys from a member of a table set to itself.
+// ownReferences returns the foreign keys from the table to itself. It looks for them only if the
+// table is a mirror or one of the tables of a table set.
 func (s *store) ownReferences(ctx context.Context) ([]foreignKey, error) {
 	if s.role != setMember && !s.Changes {
 		return nil, nil
@@ -129,9 +144,11 @@ func (s *store) ownReferences(ctx context.Context) ([]foreignKey, error) {
 	return slices.DeleteFunc(slices.Clone(keys), func(fk foreignKey) bool { return fk.Child != fk.Parent }), err
 }
 
-// selfReferences returns the ownReferences whose columns are all written.
+// selfReferences returns those of ownReferences whose columns the run all writes. Package upsert
+// uses them to write each row after the row that it refers to.
 func (t *table) selfReferences(ctx context.Context) ([]upsert.SelfReference, error) {
 	keys, err := t.ownReferences(ctx)
+
 	var written []string
 	for _, c := range slices.Concat(t.key, t.values) {
 		written = append(written, quoteName(c.name))
@@ -139,6 +156,7 @@ func (t *table) selfReferences(ctx context.Context) ([]upsert.SelfReference, err
 	return upsert.SelfReferencesOf(t.catalogName(), written, definitions(keys)), err
 }
 
+// definitions returns the foreign keys in the form that package upsert takes.
 func definitions(keys []foreignKey) (all []upsert.ForeignKey) {
 	for _, fk := range keys {
 		all = append(all, fk.ForeignKey)
@@ -146,7 +164,8 @@ func definitions(keys []foreignKey) (all []upsert.ForeignKey) {
 	return all
 }
 
-// foreignKeys returns at least the visible ones that can affect an upsert of the table.
+// foreignKeys returns the visible foreign keys that can affect an upsert of the table, and perhaps
+// others.
 func (t *table) foreignKeys(ctx context.Context) ([]upsert.ForeignKey, error) {
 	read := t.databaseKeys
 	if t.role == setMember {
@@ -158,7 +177,9 @@ func (t *table) foreignKeys(ctx context.Context) ([]upsert.ForeignKey, error) {
 
 // databaseKeys returns the foreign keys within the table's database, unless none can matter.
 func (t *table) databaseKeys(ctx context.Context) ([]foreignKey, error) {
-	// Reading those of every table is slow. A cycle needs a foreign key here, and a reference to a value needs an index.
+	// Reading the foreign keys of every table is slow. A cycle needs a foreign key on this table, and
+	// a reference to a column outside the key needs an index. So none can matter if the key is the
+	// table's only constraint, and an upsert cannot change its spelling.
 	own, err := t.query(ctx,
 		"SELECT count(DISTINCT constraint_name) FROM information_schema.key_column_usage WHERE table_schema = ? AND table_name = ?",
 		t.database, t.bareName)
@@ -168,6 +189,7 @@ func (t *table) databaseKeys(ctx context.Context) ([]foreignKey, error) {
 	if integer(own.Value()) <= 1 && t.ExactKeys() {
 		return nil, nil
 	}
+
 	return t.readForeignKeys(ctx, "table_schema = ? AND referenced_table_schema = table_schema", t.database)
 }
 
@@ -175,6 +197,8 @@ func (t *table) databaseKeys(ctx context.Context) ([]foreignKey, error) {
 func (t *table) descendantKeys(ctx context.Context) ([]foreignKey, error) {
 	keys, err := t.referencesTo(ctx, t.database, t.catalogName())
 	keys = slices.Clone(keys)
+
+	// Search breadth first, with keys as the queue.
 	seen := map[string]bool{t.catalogName(): true}
 	for i := 0; i < len(keys) && err == nil; i++ {
 		if fk := keys[i]; !seen[fk.Child] {

@@ -8,7 +8,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
-// findIndexes sets the indexWidth of the table's columns, from the indexes other than its primary key.
+// findIndexes sets each column's indexWidth: the number of columns in the widest index that
+// includes its whole value. The primary key does not count.
 func (s *store) findIndexes(ctx context.Context, columns []*column) error {
 	type indexPart struct {
 		IndexName   string
@@ -16,10 +17,12 @@ func (s *store) findIndexes(ctx context.Context, columns []*column) error {
 	}
 	parts, err := dbconn.Collect[indexPart](s.query(ctx, `SELECT index_name, IF(sub_part IS NULL, column_name, '') AS whole_column FROM information_schema.statistics
 		WHERE table_schema = ? AND table_name = ? AND index_type = 'BTREE' AND index_name <> 'PRIMARY'`, s.database, s.bareName))
+
 	widths := map[string]int{}
 	for _, part := range parts {
 		widths[part.IndexName]++
 	}
+
 	for _, part := range parts {
 		if at := slices.IndexFunc(columns, func(c *column) bool { return c.name == part.WholeColumn }); at >= 0 {
 			columns[at].indexWidth = max(columns[at].indexWidth, widths[part.IndexName])
@@ -28,14 +31,18 @@ func (s *store) findIndexes(ctx context.Context, columns []*column) error {
 	return dbconn.Refuse(err)
 }
 
-// wantedType is columnType for a column that exists. Another server's string is normally a longtext,
-// which no index or foreign key can have, so an indexed one gets the type of a key.
+// wantedType returns the type that the existing column own should have for the source column c,
+// given the names of the key columns. That is normally the type of a new column. But a string from
+// another kind of server would be a LONGTEXT, which no index or foreign key can include, so an
+// indexed string gets the type of a key column.
 func (s *store) wantedType(own *column, c columnar.Column, key []string) nativeType {
 	isString := c.Type.Kind == columnar.String || c.Type.Kind == columnar.Binary
 	isIndexedString := isString && own.indexWidth != 0
 	if !isIndexedString || s.nativeType(c.Native).base != "" || slices.Contains(key, c.Name) {
 		return s.columnType(c, key)
 	}
+
+	// A column that is already longer than a key column keeps its length.
 	wanted := parseType(s.keyType(c.Type, own.indexWidth))
 	if own.base == wanted.base && own.length > wanted.size() {
 		return own.declaredType()

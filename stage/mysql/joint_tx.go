@@ -10,18 +10,20 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// jointTx implements upsert.JointTx. It does not use sql.Tx, which would keep the prepared statements
-// of every table until its end.
+// jointTx is a transaction that writes several tables. It implements upsert.JointTx. It does not
+// use sql.Tx, which would keep the prepared statements of every table until its end.
 type jointTx struct {
 	pool    *pool
 	conn    *sql.Conn
 	reading sync.Mutex // held while a result may be open, which a ping would corrupt
-	stop    func()
+	stop    func()     // stops the pings
 }
 
-// startTransaction is beginJoint without the pings.
+// startTransaction takes a connection from the pool, and begins a transaction on it. The caller
+// must keep the connection from going idle.
 func (p *pool) startTransaction(ctx context.Context) (*jointTx, error) {
 	defer p.supervise(ctx)()
+
 	conn, err := p.db.Conn(ctx)
 	if err != nil {
 		return nil, err
@@ -33,21 +35,26 @@ func (p *pool) startTransaction(ctx context.Context) (*jointTx, error) {
 	return &jointTx{pool: p, conn: conn, stop: func() {}}, nil
 }
 
+// beginJoint begins a transaction, and pings the server in the background until it ends.
 func (p *pool) beginJoint(ctx context.Context) (*jointTx, error) {
 	x, err := p.startTransaction(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	x.stop = retry.Every(context.WithoutCancel(ctx), p.key.idleLimit()/3, x.ping)
 	return x, nil
 }
 
-// ping lets the transaction wait for the decision and the upserts, unless the process stalls.
+// ping keeps the server from closing the idle connection, while the transaction waits for the
+// commit decision and for the run's upserts. If the process stalls, the pings stop, and the server
+// rolls the transaction back.
 func (x *jointTx) ping(ctx context.Context) {
 	x.reading.Lock()
 	defer x.reading.Unlock()
-	ctx = context.WithoutCancel(ctx) // cancelling it would close the connection
-	_ = x.conn.PingContext(ctx)      // the next statement reports a lost one
+
+	ctx = context.WithoutCancel(ctx) // cancelling a ping would close the connection
+	_ = x.conn.PingContext(ctx)      // the next statement reports a lost connection
 }
 
 // Commit implements opentx.Tx.
@@ -62,6 +69,7 @@ func (x *jointTx) Rollback() {
 func (x *jointTx) end(ctx context.Context, statement string) error {
 	x.stop()
 	defer x.pool.supervise(ctx)()
+
 	if _, err := x.conn.ExecContext(ctx, statement); err != nil {
 		discard(x.conn)
 		return dbconn.Classify(err)
@@ -69,6 +77,8 @@ func (x *jointTx) end(ctx context.Context, statement string) error {
 	return x.conn.Close()
 }
 
+// Records returns a view of the transaction that can only swap a store's metadata records and clear
+// its table.
 func (x *jointTx) Records(s upsert.Store) upsert.Tx {
 	return jointRecords{
 		transaction: transaction{table: &table{store: s.(*store)}, tx: x.conn},
@@ -76,12 +86,16 @@ func (x *jointTx) Records(s upsert.Store) upsert.Tx {
 	}
 }
 
+// Rows returns a view of the transaction that writes a table's rows. From then on, the table
+// prepares its statements on the transaction's connection.
 func (x *jointTx) Rows(opened upsert.SQLTable) upsert.Tx {
 	t := opened.(*table)
 	t.preparer = x.conn
 	return transaction{table: t, tx: x.conn}
 }
 
+// CheckDeletes returns stage.ErrRefused if a foreign key would prevent clearing the tables, or
+// would change rows that are not replaced.
 func (x *jointTx) CheckDeletes(ctx context.Context, cleared []upsert.Store) error {
 	stores := make([]*store, len(cleared))
 	for i, s := range cleared {
@@ -90,11 +104,14 @@ func (x *jointTx) CheckDeletes(ctx context.Context, cleared []upsert.Store) erro
 	return checkDeletes(ctx, stores)
 }
 
+// jointRecords is the view that jointTx.Records returns.
 type jointRecords struct {
 	transaction
-	reading *sync.Mutex
+	reading *sync.Mutex // points to jointTx.reading
 }
 
+// Clear deletes the rows that a replace removes. It holds off the pings, because it may read a
+// result on the transaction's connection.
 func (x jointRecords) Clear(ctx context.Context) (int64, error) {
 	x.reading.Lock()
 	defer x.reading.Unlock()

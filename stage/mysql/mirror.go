@@ -22,7 +22,8 @@ type mirrorSink struct {
 
 var _ upsert.MirrorStore = (*store)(nil)
 
-// checkMirror refuses what would make the table differ from its source.
+// checkMirror refuses a table that could come to differ from its source, because the collation of
+// its key can merge rows or because it has a trigger.
 func (t *table) checkMirror(ctx context.Context, source upsert.Source) error {
 	for i, c := range t.key {
 		if !c.distinguishes(source.Columns[source.Key[i]]) {
@@ -30,6 +31,7 @@ func (t *table) checkMirror(ctx context.Context, source upsert.Source) error {
 				quoteName(c.name), t.name, c.declared, c.collation, exactMySQL, exactMariaDB))
 		}
 	}
+
 	triggers, err := t.query(ctx,
 		"SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ? ORDER BY 1",
 		t.database, t.bareName)
@@ -44,13 +46,18 @@ func (c *column) distinguishes(source columnar.Column) bool {
 	if c.collation == "" || c.exact() || source.Type.Kind == columnar.UUID { // UUIDs differ under any collation
 		return true
 	}
+
+	// Any other collation is safe only if the source's values are unique under their own collation,
+	// and the column's collation is the same or stricter.
 	n := parseNative(source.Native)
-	unique := n.key || n.hasLabels()                       // under its own collation
+	unique := n.key || n.hasLabels()
 	keepsValues := c.base == n.base || c.base == "varchar" // a CHAR drops trailing spaces
 	stricter := strings.HasSuffix(c.collation, "_bin") && !n.isNoPadKey()
 	return unique && keepsValues && (c.collation == n.collation || stricter)
 }
 
+// Referrers returns the qualified name of the table, and the names of the tables whose foreign keys
+// refer to it.
 func (s *store) Referrers(ctx context.Context) (table string, referrers []string, err error) {
 	keys, err := s.referencesTo(ctx, s.database, s.catalogName())
 	for _, fk := range keys {
@@ -59,10 +66,12 @@ func (s *store) Referrers(ctx context.Context) (table string, referrers []string
 	return s.catalogName(), referrers, err
 }
 
+// IsBusy reports whether err was caused by another transaction's lock.
 func (s *store) IsBusy(err error) bool {
 	return errorNumber(err) == lockWaitTimeout || errorNumber(err) == deadlock
 }
 
+// BeginShared begins the transaction in which a run applies its changes to all its mirrors.
 func (s *store) BeginShared(ctx context.Context) (upsert.SharedTx, error) {
 	x, err := s.startTransaction(ctx)
 	return sharedTx{x}, err
@@ -71,13 +80,16 @@ func (s *store) BeginShared(ctx context.Context) (upsert.SharedTx, error) {
 // sharedTx implements upsert.SharedTx.
 type sharedTx struct{ tx *jointTx }
 
+// On returns a view of the transaction that writes one table.
 func (x sharedTx) On(table upsert.SQLTable) upsert.MirrorTx { return x.tx.Rows(table).(transaction) }
 
+// Ping keeps the server from closing the idle connection.
 func (x sharedTx) Ping(ctx context.Context) error {
 	defer x.tx.pool.supervise(ctx)()
 	return dbconn.Classify(x.tx.conn.PingContext(ctx))
 }
 
+// End commits or rolls back, and releases the connection.
 func (x sharedTx) End(ctx context.Context, commit bool) error {
 	if commit {
 		return x.tx.end(ctx, "COMMIT")
@@ -85,6 +97,7 @@ func (x sharedTx) End(ctx context.Context, commit bool) error {
 	return x.tx.end(ctx, "ROLLBACK")
 }
 
+// Update sets the values of the rows that exist, and returns the operations whose key has no row.
 func (x transaction) Update(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {
 	present, absent, err := x.lockAndSplit(ctx, ops, ops)
 	if err == nil && len(x.values) > 0 {
@@ -93,10 +106,14 @@ func (x transaction) Update(ctx context.Context, ops []upsert.Op) ([]upsert.Op, 
 	return absent, classify(err)
 }
 
+// Record implements upsert.MirrorTx. This connector stores nothing of its own about completed
+// files.
 func (x transaction) Record(context.Context, []upsert.File) error { return nil }
 
 var _ upsert.Digester = (*table)(nil)
 
+// digest returns bytes that are equal for two rows if the table stores the same values for them.
+// Rows without a key are compared by their digests.
 func (t *table) digest(values iter.Seq2[int, []byte]) (digest upsert.Tuple) {
 	for i, value := range values {
 		digest = digest.Append(t.values[i].normalized(value))
@@ -104,6 +121,7 @@ func (t *table) digest(values iter.Seq2[int, []byte]) (digest upsert.Tuple) {
 	return digest
 }
 
+// Digests visits the digest of each operation's row.
 func (t *table) Digests(_ context.Context, ops []upsert.Op, visit func([]byte)) error {
 	for _, op := range ops {
 		visit(t.digest(op.Values.All()))
@@ -111,6 +129,7 @@ func (t *table) Digests(_ context.Context, ops []upsert.Op, visit func([]byte)) 
 	return nil
 }
 
+// ScanDigests visits the digest of each row in the table.
 func (t *table) ScanDigests(ctx context.Context, visit func([]byte)) error {
 	return t.scan(ctx, "SELECT "+outputList(t.values)+" FROM "+t.name, func(row [][]byte) error {
 		visit(t.digest(slices.All(row)))
@@ -118,7 +137,8 @@ func (t *table) ScanDigests(ctx context.Context, visit func([]byte)) error {
 	})
 }
 
-// Stamp implements features.Stamper. The server has no IDs that survive OPTIMIZE TABLE.
+// Stamp implements features.Stamper. It returns the position of each column, by which a later run
+// can tell that the mirror was altered. The server has no IDs that survive OPTIMIZE TABLE.
 func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stamp, error) {
 	type position struct {
 		ColumnName      string
@@ -127,6 +147,7 @@ func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stam
 	rows, err := dbconn.Collect[position](s.store.query(ctx,
 		"SELECT column_name, ordinal_position FROM information_schema.columns WHERE table_schema = ? AND table_name = ?",
 		s.store.database, s.store.bareName))
+
 	stamp := origin.Stamp{Columns: map[string]int{}, Ordinal: true}
 	for _, row := range rows {
 		stamp.Columns[row.ColumnName] = row.OrdinalPosition

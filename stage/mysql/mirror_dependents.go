@@ -11,6 +11,9 @@ import (
 
 var _ upsert.DependentFinder = transaction{}
 
+// FindDependents visits the keys of the rows that refer, through a chain of foreign keys, to the
+// rows that q.Ops write, or to any row if q.Ops is nil. A mirror uses it to learn which rows the
+// action of a foreign key, such as ON DELETE CASCADE, would change.
 func (x transaction) FindDependents(ctx context.Context, q upsert.Dependents, visit func(upsert.Tuple) error) error {
 	if q.Ops == nil {
 		return x.queryDependents(ctx, q, "TRUE", nil, visit)
@@ -25,6 +28,9 @@ func (x transaction) FindDependents(ctx context.Context, q upsert.Dependents, vi
 	return nil
 }
 
+// queryDependents visits the dependents of the parent rows that meet an SQL condition. In the
+// query, the parent table has the alias t, and the dependent table c. Without q.Child, it visits
+// one nil key if there is any dependent.
 func (x transaction) queryDependents(ctx context.Context, q upsert.Dependents, condition string, args []any, visit func(upsert.Tuple) error) error {
 	from := q.Chain.From() + " WHERE " + condition
 	query := "SELECT 1" + from + " LIMIT 1"
@@ -46,22 +52,24 @@ func (x transaction) queryDependents(ctx context.Context, q upsert.Dependents, c
 	})
 }
 
-// matchParents returns the condition for the rows of the table t that some operations write. changing is as
-// in upsert.Dependents.
+// matchParents returns the SQL condition that selects the rows that ops write, in a table with the
+// alias t. If changing is the quoted name of a column, the condition selects only the rows that get
+// a new value in that column.
 func (t *table) matchParents(ops []upsert.Op, changing string) (condition string, args []any) {
 	columns := slices.Concat(t.key, t.values)
 	changed := slices.Index(t.traits.Columns, changing)
 
 	condition = upsert.Join(t.key, " AND ", func(_ int, c *column) string { return "t." + quoteName(c.name) + " = " + c.operand() })
 	switch {
-	case changed < 0:
-	case columns[changed].collation != "": // to InnoDB, another spelling is a change
+	case changed < 0: // no column limits the rows
+	case columns[changed].collation != "": // compare bytes: to InnoDB, another spelling is a change
 		condition += " AND NOT (CAST(CONVERT(t." + changing + " USING utf8mb4) AS binary) <=> CAST(? AS binary))"
 	default:
 		condition += " AND NOT (t." + changing + " <=> " + columns[changed].operand() + ")"
 	}
 
 	for _, op := range ops {
+		// A row whose key changes is still stored under its old key.
 		key := op.Key
 		if len(op.From) > 0 {
 			key = op.From
@@ -77,6 +85,8 @@ func (t *table) matchParents(ops []upsert.Op, changing string) (condition string
 	return repeat(condition, " OR ", len(ops)), args
 }
 
+// IdentityOf returns the identity that another table has as a sink, from the metadata table of its
+// database. It returns "" if the table has none.
 func (x transaction) IdentityOf(ctx context.Context, table upsert.TableName) (string, error) {
 	target := table.Bare
 	if x.foldsNames {
@@ -84,7 +94,7 @@ func (x transaction) IdentityOf(ctx context.Context, table upsert.TableName) (st
 	}
 
 	ids, err := x.query(ctx, "SELECT lower(hex(data)) FROM "+table.Schema+"."+metadataTable+" WHERE target = ? AND name = ?", target, stage.IDNote)
-	if errorNumber(err) == noSuchTable || denied(err) { // so the job does not write there
+	if errorNumber(err) == noSuchTable || denied(err) { // the job cannot be writing to that database
 		return "", nil
 	}
 	if ids.Empty() {

@@ -1,5 +1,3 @@
-// Package mysql writes to a MySQL or MariaDB table, through package upsert. Each batch, or a whole
-// replace or exactly-once append, is one InnoDB transaction that also advances the run's receipt.
 package mysql
 
 import (
@@ -20,16 +18,18 @@ import (
 
 const (
 	backendName  = "mysql"
-	atomicOption = "atomic_append"
+	atomicOption = "atomic_append" // appends a commit's rows in one transaction, for exactly_once
 )
 
+// settings are the decoded options of a destination.
 type settings struct {
 	upsert.Settings
 	lockTimeout time.Duration
 	timeZone    string
-	notNull     []string // columns of a new table
+	notNull     []string // the columns that a new table declares NOT NULL
 }
 
+// common returns the settings that all connectors built on package upsert share.
 func common(s *settings) *upsert.Settings { return &s.Settings }
 
 var (
@@ -43,7 +43,9 @@ var (
 		upsert.BatchOption(common),
 	}
 	allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
-	// placeOptions adds what a job cannot set; see tableSets.Member and stage.Capabilities.ExactOption.
+
+	// placeOptions adds the options that only clinkctl itself sets, never a job; see
+	// tableSets.Constrain and stage.Capabilities.ExactOption.
 	placeOptions = append(slices.Clip(allOptions),
 		options.Option[settings]{Name: notNullOption, Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)},
 		options.Option[settings]{Name: atomicOption, Read: options.Truth(func(s *settings) *bool { return &s.AtomicAppend })})
@@ -53,6 +55,7 @@ var (
 func Backend(random io.Reader) stage.Backend {
 	random = stage.Locked(random)
 	shared := &pools{open: map[poolKey]*pool{}}
+
 	return stage.Backend{
 		Name: backendName, Scheme: backendName, Aliases: []string{"mariadb"},
 		NoSets:       "a table has no directories",
@@ -71,21 +74,24 @@ func Backend(random io.Reader) stage.Backend {
 	}
 }
 
+// identifier matches the name of a database or table, bare or in backticks.
 const identifier = "([^.`\\x00]+|`(?:[^`\\x00]|``)+`)"
 
 var tableName = regexp.MustCompile(`^(?:` + identifier + `\.)?` + identifier + `$`)
 
-// splitName parses TABLE or DATABASE.TABLE.
+// splitName parses TABLE or DATABASE.TABLE, and returns the names without their backticks.
 func splitName(name string) (database, table string, err error) {
 	m := tableName.FindStringSubmatch(name)
 	if m == nil {
 		return "", "", fmt.Errorf("invalid table name %q; write TABLE or DATABASE.TABLE, with backticks around a name that contains a dot", name)
 	}
+
 	for i := 1; i < len(m); i++ {
 		if strings.HasPrefix(m[i], "`") {
 			m[i] = strings.ReplaceAll(m[i][1:len(m[i])-1], "``", "`")
 		}
 	}
+
 	database, table = m[1], m[2]
 	if strings.EqualFold(table, metadataTable) {
 		return "", "", fmt.Errorf("the table name %s is reserved; choose another", name)
@@ -95,6 +101,9 @@ func splitName(name string) (database, table string, err error) {
 
 func quoteName(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
+// expand implements stage.Backend.Expand. It validates a destination's URL and options without
+// connecting. The place that it returns has a redacted URL, whose scheme is mysql:// for MariaDB
+// too.
 func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	s := defaults
 	connection, _ := upsert.CutTable(to)
@@ -102,6 +111,7 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	if err = errors.Join(err, options.Read(backendName, allOptions, given, &s)); err != nil {
 		return stage.Place{}, err
 	}
+
 	_, address, _ := strings.Cut(redacted, "://")
 	at, err := upsert.Place(to, "mysql://"+address, &s.Settings, allOptions, given)
 	if err == nil {
@@ -110,33 +120,39 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	return at, err
 }
 
+// sink is a table that commits by itself: a job's only table, or an upserted table of a table set.
 type sink struct {
 	*upsert.Sink
 	status
 }
 
-// jointSink is an appended or replaced member of a table set, which its root loads.
+// jointSink is an appended or replaced table of a table set, which is a job with many tables. The
+// set's root loads all such tables in one transaction.
 type jointSink struct {
 	upsert.Member
 	status
 }
 
-// status has the methods that report on a table.
+// status has the methods that report on a table. Each kind of table sink embeds it.
 type status struct {
 	store   *store
-	dropped bool
+	dropped bool // the table did not exist when the sink was opened
 }
 
+// open connects to a destination, and returns the kind of sink that its role and mode need. With
+// create, it first creates the metadata table and the sink's identity if they are missing.
 func open(ctx context.Context, shared *pools, at stage.Place, create bool, random io.Reader) (stage.Sink, error) {
 	s, err := connect(ctx, shared, at)
 	if err != nil {
 		return nil, err
 	}
+
 	if create {
 		if err := s.setUp(ctx); err != nil {
 			return nil, errors.Join(dbconn.Refuse(err), s.Close())
 		}
 	}
+
 	cfg := upsert.Config{
 		Settings: s.Settings,
 		Place:    at,
@@ -149,13 +165,16 @@ func open(ctx context.Context, shared *pools, at stage.Place, create bool, rando
 	if err != nil {
 		return nil, dbconn.Refuse(err)
 	}
+
 	if s.role == setRoot {
 		return &root{Member: core, store: s}, nil
 	}
+
 	dropped, err := s.absent(ctx)
 	if err != nil {
 		return nil, errors.Join(err, core.Close())
 	}
+
 	if s.Changes {
 		return mirrorSink{upsert.NewMirror(core), status{s, dropped}}, nil
 	}
@@ -167,8 +186,9 @@ func open(ctx context.Context, shared *pools, at stage.Place, create bool, rando
 
 const notDurable = "innodb_flush_log_at_trx_commit is not 1, so a server crash can undo a completed export"
 
+// Warnings returns the warnings about the server, and those that Layout has found for the table.
 func (s status) Warnings() (all []string) {
-	if !s.store.durable && s.store.role != setMember { // the root reports it
+	if !s.store.durable && s.store.role != setMember { // a table set's root warns once for all tables
 		all = append(all, notDurable)
 	}
 	if s.store.otherZone != "" {

@@ -11,13 +11,15 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// label is a member of an ENUM or SET, as the server quotes it.
+// label matches one label of an ENUM or SET, as the server quotes it.
 const label = `'(?:[^'\\]|''|\\[\\0nr])*'`
 
-// definition matches a source's type. Only the parts that it captures are put in a statement.
+// definition matches a source's type, such as "varchar(20) COLLATE utf8mb4_bin KEY". Its groups are
+// the fields of nativeType, in order. Only the parts that it captures are put in a statement.
 var definition = regexp.MustCompile(`^([a-z]+[46]?)(\((?:\d+(?:,\d+)?|` + label + `(?:,` + label + `)*)\))?((?: unsigned)?(?: zerofill)?)(?: /\*[^*]*\*/)?(?: COLLATE (\w+))?( KEY)?$`)
 
-// nativeType is the type of a column that comes from MySQL or MariaDB. It is zero for others.
+// nativeType is a parsed MySQL or MariaDB column type. The zero value stands for no such type, as
+// for a column from another kind of source.
 type nativeType struct {
 	base       string // such as "decimal"
 	arguments  string // such as "(10,2)", with the parentheses
@@ -27,6 +29,7 @@ type nativeType struct {
 	key bool // the column is in a unique key of the source
 }
 
+// parseNative returns a source column's own type, or zero unless the source is MySQL or MariaDB.
 func parseNative(n columnar.Native) nativeType {
 	if n.Server != backendName {
 		return nativeType{}
@@ -34,11 +37,13 @@ func parseNative(n columnar.Native) nativeType {
 	return parseType(n.Type)
 }
 
+// parseType parses a type such as "decimal(10,2) unsigned". It returns zero if it cannot.
 func parseType(text string) nativeType {
 	m := definition.FindStringSubmatch(text)
 	if m == nil {
 		return nativeType{}
 	}
+
 	return nativeType{
 		base:       strings.Replace(m[1], "geomcollection", "geometrycollection", 1),
 		arguments:  m[2],
@@ -48,22 +53,24 @@ func parseType(text string) nativeType {
 	}
 }
 
+// String returns the type as SQL, without its collation.
 func (n nativeType) String() string { return n.base + n.arguments + n.attributes }
 
 // canCreate reports whether the server can have a column of the type, with all of its values.
 func (s *store) canCreate(n nativeType) bool {
 	switch n.base {
-	case "", "null", "vector": // few versions have the last
+	case "", "null", "vector": // few server versions have VECTOR
 		return false
 	case "uuid", "inet4", "inet6":
 		return s.mariaDB
-	case "enum", "set": // the catalog shows ? for an emoji, and for bytes
+	case "enum", "set": // the catalog shows ? for an emoji or raw bytes, so such labels are unknown
 		return n.collation != "binary" && !strings.Contains(n.arguments, "?")
 	}
 	return true
 }
 
-// nativeType returns the type of a new column like the source's, or zero if there is none.
+// nativeType returns the type with which a new column copies the source's own type, or zero if the
+// server cannot have that type.
 func (s *store) nativeType(source columnar.Native) nativeType {
 	n := parseNative(source)
 	if !s.canCreate(n) {
@@ -75,7 +82,8 @@ func (s *store) nativeType(source columnar.Native) nativeType {
 	return n
 }
 
-// scaleWarning names the columns of a new table that are FLOAT for FLOAT(M,D), or is "".
+// scaleWarning returns a warning if a new table has FLOAT columns where the source has FLOAT(M,D),
+// or else "". The warning has the statement that restores the source's types.
 func (s *store) scaleWarning(columns []columnar.Column) string {
 	var clauses []string
 	for _, c := range columns {
@@ -83,12 +91,14 @@ func (s *store) scaleWarning(columns []columnar.Column) string {
 		if n.base != "float" || n.arguments == "" {
 			continue
 		}
+
 		clause := "MODIFY " + quoteName(c.Name) + " " + n.String()
 		if c.Required || slices.Contains(s.notNull, c.Name) {
 			clause += " NOT NULL"
 		}
 		clauses = append(clauses, clause)
 	}
+
 	if clauses == nil {
 		return ""
 	}
@@ -96,45 +106,52 @@ func (s *store) scaleWarning(columns []columnar.Column) string {
 		"to see them as at the source, run: ALTER TABLE " + s.name + " " + strings.Join(clauses, ", ") + ";"
 }
 
-// definitionOf returns the SQL for a nullable column of a type.
+// definitionOf returns the SQL definition of a nullable column of type n, without its name. If the
+// server lacks the type's collation, it substitutes a binary one.
 func (s *store) definitionOf(ctx context.Context, n nativeType) (string, error) {
-	if n.base == "timestamp" { // or the server may make it NOT NULL and update it by itself
+	if n.base == "timestamp" { // without NULL, the server may make it NOT NULL and update it by itself
 		return n.String() + " NULL", nil
 	}
 	if n.collation == "" {
 		return n.String(), nil
 	}
-	// The character set keeps the row as short as the source's. Collations differ between servers.
+
+	// Keeping the source's character set keeps the row as short as the source's. Servers have
+	// different collations, so ask this one whether it has the source's.
 	charset := n.charset()
 	_, err := s.query(ctx, "SELECT CONVERT('' USING "+quoteName(charset)+") COLLATE "+quoteName(n.collation))
 	if errorNumber(err) == unknownCollation && !n.isNoPadKey() {
 		n.collation = charset + "_bin"
 		err = nil
 	} else if errorNumber(err) == unknownCollation || dbconn.Permanent(err) {
+		// Trailing spaces must count, or the server lacks the character set too.
 		charset = "utf8mb4"
 		n.collation = s.exactCollation()
 		err = nil
 	}
+
 	return n.String() + " CHARACTER SET " + quoteName(charset) + " COLLATE " + quoteName(n.collation), err
 }
 
+// charset returns the character set of the type's collation, such as latin1 for latin1_bin.
 func (n nativeType) charset() string {
 	charset, _, _ := strings.Cut(n.collation, "_")
 	return charset
 }
 
-// isNoPadKey reports whether trailing spaces make a different key. A character set's binary collation
-// would ignore them.
+// isNoPadKey reports whether the column is a key in which trailing spaces count, so that "a" and "a
+// " are different rows. A character set's ordinary binary collation would ignore them.
 func (n nativeType) isNoPadKey() bool {
 	noPad := strings.Contains(n.collation, "_0900_") || strings.Contains(n.collation, "_nopad_")
 	return n.key && noPad && n.base != "char" && !n.hasLabels()
 }
 
-// tooWide are the errors of a column and of a row that exceed the server's limits.
+// tooWide are the numbers of the errors for a column and for a row that exceed the server's limits.
 var tooWide = []uint16{1074, 1118}
 
-// withoutLengths returns a source whose strings get the types that are stored outside the row. Those
-// of a view may be too long for a table.
+// withoutLengths returns a copy of source whose CHAR, VARCHAR, BINARY and VARBINARY columns have
+// lost their own types. They then get types that are stored outside the row. That helps with a
+// view, whose strings may be too long for a table's row.
 func withoutLengths(source upsert.Source) upsert.Source {
 	source.Columns = slices.Clone(source.Columns)
 	for i, c := range source.Columns {
@@ -145,14 +162,18 @@ func withoutLengths(source upsert.Source) upsert.Source {
 	return source
 }
 
-// nativeKeyType is nativeType for one of so many key columns, which share the 3072 bytes of an
-// index entry. A key of the source keeps its collation, so that it is still the same row if its case
+// nativeKeyType returns the type with which a new key column copies the source's own type, or zero
+// if that type does not suit a key. columns is the number of key columns, which share the space of
+// one index entry.
+//
+// A key of the source keeps its collation, so that a row is still the same row if its key's case
 // changes. In any other column, only identical strings are the same key.
 func (s *store) nativeKeyType(c columnar.Column, columns int) nativeType {
 	n := parseNative(c.Native)
 	length := n.size()
+
 	switch {
-	case n.base == "timestamp": // it can be neither declared NULL nor left to the server's default
+	case n.base == "timestamp": // a key cannot be declared NULL, nor be left to the server's default
 		return nativeType{base: "datetime", arguments: n.arguments}
 	case strings.HasSuffix(n.base, "char") && 0 < length && length <= maxKeyCharacters/columns:
 		if n.key {
@@ -167,24 +188,29 @@ func (s *store) nativeKeyType(c columnar.Column, columns int) nativeType {
 	return nativeType{}
 }
 
-// size returns the type's only argument, or 0.
+// size returns the type's only argument, such as 20 for varchar(20), or 0.
 func (n nativeType) size() int { return integer(strings.Trim(n.arguments, "()")) }
 
 // unusualDate matches the dates that MySQL stores but no calendar has, such as 0000-00-00 and 2026-02-31.
 var unusualDate = regexp.MustCompile(`^(\d{4}-(?:0\d|1[0-2])-(?:[0-2]\d|3[01]))(?: ((?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d)(?:\.(\d{1,6}))?)?$`)
 
-// appendUnusualDate is appendCanonical for those dates.
+// appendUnusualDate appends the canonical spelling of a date that matches unusualDate, and reports
+// whether the column can hold it exactly.
 func (c *column) appendUnusualDate(dst, text []byte) ([]byte, bool) {
 	m := unusualDate.FindStringSubmatch(string(text))
 	if m == nil {
 		return dst, false
 	}
+
+	// The only such value that a TIMESTAMP can hold is all zeros.
 	if c.base == "timestamp" && strings.ContainsAny(m[0], "123456789") {
 		return dst, false
 	}
+
 	date := m[1]
 	clock := (m[2] + "00:00:00")[:8] // midnight if there is no time
 	fraction := strings.TrimRight(m[3], "0")
+
 	dst = append(dst, date...)
 	if c.kind == columnar.Date {
 		return dst, clock == "00:00:00" && fraction == ""

@@ -13,12 +13,14 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
+// tableStore gives storesOf the store of any kind of table sink, since they all embed status.
 func (s status) tableStore() *store { return s.store }
 
 // blame attributes an error, which may be nil, to the table.
 func (s *store) blame(err error) error { return tablename.Blame(s.to, err) }
 
-// storesOf returns the stores of a root's members.
+// storesOf returns the store of each table of a table set. It refuses tables with different time
+// zones, because they are loaded in one session.
 func storesOf(tables []stage.Sink) (stores []*store, _ error) {
 	for _, table := range tables {
 		s := features.Of(table).Sink.(interface{ tableStore() *store }).tableStore()
@@ -30,17 +32,21 @@ func storesOf(tables []stage.Sink) (stores []*store, _ error) {
 	return stores, nil
 }
 
-// Order implements features.JointLoader.
+// Order implements features.JointLoader. It returns the indexes of the tables, each referenced
+// table before those that refer to it. If the foreign keys make the load impossible, it returns
+// stage.ErrRefused with all the problems that it has found.
 func (r *root) Order(ctx context.Context, tables []stage.Sink) ([]int, error) {
 	stores, err := storesOf(tables)
 	if err != nil {
 		return nil, err
 	}
+
+	// Number the tables by name. Two names may be one table if the server ignores their case.
 	var problems []error
 	var replaced []*store
 	numbers := map[string]int{}
 	for i, s := range stores {
-		s.catalog.forget()
+		s.catalog.forget() // the foreign keys may have changed since they were cached
 		if other, taken := numbers[s.catalogName()]; taken {
 			problems = append(problems, fmt.Errorf("%s and %s are one table on this server; exclude one of their source tables", stores[other].name, s.name))
 		}
@@ -49,6 +55,8 @@ func (r *root) Order(ctx context.Context, tables []stage.Sink) ([]int, error) {
 			replaced = append(replaced, s)
 		}
 	}
+
+	// Collect the foreign keys between the tables.
 	var references []loadorder.Reference
 	for i, parent := range stores {
 		keys, err := parent.referencesTo(ctx, parent.database, parent.catalogName())
@@ -60,6 +68,7 @@ func (r *root) Order(ctx context.Context, tables []stage.Sink) ([]int, error) {
 			if !exported {
 				continue
 			}
+
 			references = append(references, loadorder.Reference{Child: child, Parent: i, Name: fk.String()})
 			if mode := stores[child].Mode; (mode == "upsert") != (parent.Mode == "upsert") {
 				problems = append(problems, parent.blame(fmt.Errorf("the foreign key %s (mode %s) refers to %s (mode %s), but upserts are not in the transaction that loads the other tables; upsert both or neither",
@@ -67,39 +76,47 @@ func (r *root) Order(ctx context.Context, tables []stage.Sink) ([]int, error) {
 			}
 		}
 	}
+
 	order, cycle := loadorder.Sort(len(stores), references)
 	if cycle != nil {
 		problems = append(problems, fmt.Errorf("the foreign keys %s form a cycle, and MySQL cannot defer them; drop one of them at the destination, or exclude one of the tables",
 			upsert.Join(cycle, ", ", func(_ int, r loadorder.Reference) string { return r.Name })))
 	}
+
 	err = checkDeletes(ctx, replaced)
 	if err != nil && !errors.Is(err, stage.ErrRefused) {
 		return nil, err
 	}
+
 	if err := errors.Join(append(problems, err)...); err != nil {
 		return nil, stage.Refuse(err)
 	}
 	return order, nil
 }
 
-// checkDeletes refuses the foreign keys that would prevent clearing the tables, children first, or
-// would change rows that are not replaced.
+// checkDeletes checks the foreign keys that refer to the tables that a replace clears. It refuses
+// those that would prevent clearing the tables, children first, or would change rows that are not
+// replaced.
 func checkDeletes(ctx context.Context, cleared []*store) error {
 	byName := map[string]*store{}
 	for _, s := range cleared {
 		byName[s.catalogName()] = s
 	}
+
 	var problems []error
 	for _, parent := range cleared {
 		keys, err := parent.referencesTo(ctx, parent.database, parent.catalogName())
 		if err != nil {
 			return err
 		}
+
 		for _, fk := range keys {
+			// A child that is cleared entirely has no rows left by the time its parent is cleared.
 			child := byName[fk.Child]
 			if child != nil && child.ReplaceWhere == "" {
 				continue
 			}
+
 			rule, err := parent.deleteRule(ctx, fk.database, fk.table, fk.name)
 			switch {
 			case err != nil:
@@ -107,11 +124,12 @@ func checkDeletes(ctx context.Context, cleared []*store) error {
 			case rule != "RESTRICT":
 				problems = append(problems, parent.blame(advice.Errorf("replacing %s would modify rows that are not replaced, through ON DELETE %s of the foreign key %s; replace all of that table too, or use %s",
 					fk.Parent, rule, fk, advice.Flags("--mode upsert"))))
-			case child == nil && parent.ReplaceWhere == "": // the rows of a scope may be unreferenced
+			case child == nil && parent.ReplaceWhere == "": // with replace_where, the deleted rows may be unreferenced
 				problems = append(problems, parent.blame(advice.Errorf("%s cannot be replaced, because the foreign key %s refers to it and MySQL cannot defer it; replace that table too, or use %s",
 					fk.Parent, fk, advice.Flags("--mode upsert", "--delete-missing"))))
 			}
 		}
 	}
+
 	return stage.Refuse(errors.Join(problems...))
 }

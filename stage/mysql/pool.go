@@ -20,23 +20,26 @@ const (
 	// maxRequests limits a pool's concurrent statements outside transactions. Transactions have no
 	// limit, because they make such requests and could starve them; a run has at most two.
 	maxRequests = 4
-	linger      = time.Second // of a shared pool after its last store is closed
+
+	// linger is how long a shared pool stays open after its last store is closed.
+	linger = time.Second
 )
 
+// poolKey has the settings of a session. Stores can share a pool only if their keys are equal.
 type poolKey struct {
 	url         string
 	lockTimeout time.Duration
 	timeZone    string
 }
 
-// pool has the connections to a server, and what is known about it.
+// pool has the connections to a server, and the facts that describeServer has read about it.
 type pool struct {
 	db       *sql.DB
 	key      poolKey
-	requests chan struct{}
-	probe    yield.Probe[bool]
-	altering sync.Mutex
-	catalog  catalog
+	requests chan struct{}     // a semaphore with maxRequests places
+	probe    yield.Probe[bool] // asks isWaiting on behalf of slow statements
+	altering sync.Mutex        // held while a table is altered
+	catalog  catalog           // cached foreign keys
 
 	defaultDatabase string // the URL's database, or ""
 	mariaDB         bool
@@ -44,24 +47,27 @@ type pool struct {
 	foldsNames      bool // the server ignores the case of table names
 	maxPacket       int  // the largest request in bytes that both server and driver allow
 
-	owner  *pools // nil if the pool belongs to a single table
-	users  int    // guarded by owner.mu
-	expiry *time.Timer
+	owner  *pools      // nil if the pool belongs to a single table
+	users  int         // the number of open stores; guarded by owner.mu
+	expiry *time.Timer // closes the pool once it has had no users for linger
 }
 
-// pools lets the roots and members of table sets share connections.
+// pools lets the sinks of a job with many tables share connections.
 type pools struct {
 	mu   sync.Mutex
 	open map[poolKey]*pool
 }
 
-// acquire returns a shared pool, or a private one if shared is nil.
+// acquire returns the shared pool for key, and opens it if necessary. If shared is nil, it opens a
+// private pool. The caller must release the pool.
 func (shared *pools) acquire(ctx context.Context, key poolKey) (*pool, error) {
 	if shared == nil {
 		return openPool(ctx, key)
 	}
+
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
+
 	p := shared.open[key]
 	if p == nil {
 		var err error
@@ -71,17 +77,22 @@ func (shared *pools) acquire(ctx context.Context, key poolKey) (*pool, error) {
 		p.owner = shared
 		shared.open[key] = p
 	} else if p.users == 0 {
+		// The pool was about to expire. Foreign keys may have changed since its last use.
 		p.expiry.Stop()
 		p.catalog.forget()
 	}
+
 	p.users++
 	return p, nil
 }
 
+// release undoes acquire. It closes a private pool at once. A shared pool lingers after its last
+// user has left, so that the next table can reuse its connections.
 func (p *pool) release() error {
 	if p.owner == nil {
 		return p.db.Close()
 	}
+
 	p.owner.mu.Lock()
 	defer p.owner.mu.Unlock()
 	p.users--
@@ -91,6 +102,7 @@ func (p *pool) release() error {
 	return nil
 }
 
+// expire closes a shared pool, unless it has been acquired again or has already expired.
 func (p *pool) expire() {
 	p.owner.mu.Lock()
 	defer p.owner.mu.Unlock()
@@ -100,28 +112,35 @@ func (p *pool) expire() {
 	}
 }
 
-// idleLimit is the session's wait_timeout, which ends a stalled process's transaction before those
-// that wait for its locks give up.
+// idleLimit returns the session's wait_timeout, after which the server closes an idle connection.
+// It is short enough to end a stalled process's transaction before the transactions that wait for
+// its locks give up.
 func (key poolKey) idleLimit() time.Duration {
 	limit := min(key.lockTimeout/2, dbconn.MySQLTimeout(key.url))
 	return max(time.Second, limit.Truncate(time.Second))
 }
 
+// openPool connects to a server. Every connection gets the same session settings, whatever the
+// server's defaults are.
 func openPool(ctx context.Context, key poolKey) (*pool, error) {
 	connector, err := dbconn.MySQL(key.url)
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}
-	// The client validates dates, and lets invalid ones pass only from another MySQL table.
+
+	// The SQL mode allows invalid dates. The client validates dates itself, and lets invalid ones
+	// pass only from another MySQL table.
 	setUp := fmt.Sprintf(`SET sql_mode = '`+strictMode+`', autocommit = 1, sql_quote_show_create = 1,
 		sql_safe_updates = 0, sql_select_limit = 18446744073709551615, innodb_lock_wait_timeout = %d, lock_wait_timeout = %[1]d, wait_timeout = %d`,
 		max(2, key.lockTimeout/time.Second), key.idleLimit()/time.Second) + dbconn.MySQLNoTimeLimit
 	if zone, _ := parseZone(key.timeZone); zone != nil { // the option has been validated
 		setUp += ", time_zone = '" + key.timeZone + "'"
 	}
+
 	p := &pool{db: sql.OpenDB(sessions{connector, setUp}), key: key, requests: make(chan struct{}, maxRequests)}
-	p.db.SetConnMaxIdleTime(key.idleLimit() / 2)
-	p.db.SetMaxIdleConns(maxRequests + 2)
+	p.db.SetConnMaxIdleTime(key.idleLimit() / 2) // drop idle connections before the server does
+	p.db.SetMaxIdleConns(maxRequests + 2)        // the requests, and a run's two transactions
+
 	err = p.describeServer(ctx)
 	if errorNumber(err) == unknownTimeZone {
 		err = stage.Refuse(fmt.Errorf("%w; load the server's time zone tables, or set mysql.time_zone to an offset such as +09:00", err))
@@ -132,6 +151,7 @@ func openPool(ctx context.Context, key poolKey) (*pool, error) {
 	return p, nil
 }
 
+// describeServer stores the server's version and settings in p. It refuses a read-only server.
 func (p *pool) describeServer(ctx context.Context) error {
 	type serverFacts struct {
 		DefaultDatabase, Version, ReadOnly, FlushLog string
@@ -142,9 +162,11 @@ func (p *pool) describeServer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if server.ReadOnly != "0" && server.ReadOnly != "OFF" { // a replica's metadata may be out of date
 		return stage.Refuse(errors.New("the server is read-only; connect to the primary"))
 	}
+
 	p.defaultDatabase = server.DefaultDatabase
 	p.mariaDB = strings.Contains(server.Version, "MariaDB")
 	p.foldsNames = server.LowerCaseNames != 0
@@ -153,8 +175,11 @@ func (p *pool) describeServer(ctx context.Context) error {
 	return nil
 }
 
-// supervise releases the source's locks if a statement waits for a lock before done is called.
-// Statements need no deadline: the session has lock timeouts, and its connection ends if it is silent.
+// supervise watches the caller's statements until done is called. If one waits for a lock, the job
+// releases the locks that it holds at its source, so that it does not block others meanwhile.
+//
+// Statements need no deadline: the session has lock timeouts, and its connection ends if the server
+// is silent.
 func (p *pool) supervise(ctx context.Context) (done func()) {
 	return yield.During(ctx, func(ctx context.Context) bool { return p.probe.Ask(ctx, p.isWaiting) })
 }
@@ -165,18 +190,20 @@ func (p *pool) isWaiting(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
+
 	all, _ := dbconn.CollectSubset[dbconn.MySQLProcess](p.read(ctx, "SHOW PROCESSLIST"))
 	return slices.ContainsFunc(all, func(s dbconn.MySQLProcess) bool {
 		return s.User == user.Value() && strings.HasPrefix(s.State, "Waiting for ") && strings.HasSuffix(s.State, "lock")
 	})
 }
 
-// request is supervise for a statement outside a transaction, once it is that statement's turn.
+// request waits until fewer than maxRequests statements are running outside transactions, and then
+// supervises the caller's statement. Call done when the statement has ended.
 func (p *pool) request(ctx context.Context) (done func()) {
 	select {
 	case p.requests <- struct{}{}:
 	case <-ctx.Done():
-		return func() {}
+		return func() {} // the caller's statement will fail with the context's error
 	}
 
 	ended := p.supervise(ctx)
@@ -189,7 +216,7 @@ func (p *pool) request(ctx context.Context) (done func()) {
 // discard closes a connection instead of returning it to its pool.
 func discard(conn *sql.Conn) { _ = conn.Raw(func(any) error { return driver.ErrBadConn }) }
 
-// sessions runs a statement on every new connection.
+// sessions is a driver.Connector that runs the statement setUp on every new connection.
 type sessions struct {
 	driver.Connector
 	setUp string

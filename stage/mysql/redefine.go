@@ -18,29 +18,33 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// The server changes no column of a foreign key, and cannot undo DDL. Such a key is therefore saved in
-// a metadata record of its table before it is dropped. The statement that edits that table adds it again,
-// so a table that lacks a key still needs its edits, and the next run restores it.
-
+// savedKeysRecord names the metadata record that holds a table's foreign keys while they are
+// dropped.
+//
+// The server cannot change a column of a foreign key, and cannot roll back DDL. Such a key is
+// therefore saved in this record before it is dropped. The statement that edits the table also adds
+// the key again. So after an interruption, a table that lacks a key still needs its edits, and the
+// next run restores the key along with them.
 const savedKeysRecord = "saved_foreign_keys"
 
-// editedTable is one table of a call of Redefine.
+// editedTable is the plan for one table in a call of Redefine. Its column names are quoted.
 type editedTable struct {
 	*store
-	created  string   // by SHOW CREATE TABLE
-	clauses  []string // of its statement
-	changed  []string // quoted columns whose type changes
-	dropped  []string
-	oldKey   []string // quoted, if it loses its primary key
-	released []string // quoted
-	detached bool
+	created  string   // the output of SHOW CREATE TABLE; "" if no column is edited
+	clauses  []string // the clauses of its ALTER TABLE statement
+	changed  []string // columns whose type changes
+	dropped  []string // columns to drop
+	oldKey   []string // the columns of the primary key, if that key is dropped
+	released []string // columns that get no more values, so that references to them are dropped
+	detached bool     // the table gets no more rows, so foreign keys must not tie it to tables that do
 
 	dropKeys []string          // names of its foreign keys to drop first
-	saved    map[string]string // definitions of those to add again, by name
-	stored   []byte            // its savedKeysRecord
+	saved    map[string]string // definitions of the foreign keys to add again, by name
+	stored   []byte            // the current content of its savedKeysRecord, or nil
 }
 
-// Redefine implements features.Redefiner.
+// Redefine implements features.Redefiner. It edits the columns and primary keys of some tables, and
+// returns the statements that do so. With dryRun it only returns them.
 func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRun bool) (statements []string, _ error) {
 	var tables []*editedTable
 	for _, wanted := range all {
@@ -49,7 +53,8 @@ func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 			return nil, err
 		}
 		defer s.Close()
-		// A dropped table's name may be another's now.
+
+		// Do not detach a dropped source table if another table has taken over its name.
 		taken := slices.ContainsFunc(tables, func(t *editedTable) bool { return t.name == s.name })
 		table := &editedTable{store: s, detached: wanted.Detach && !taken}
 		if err := table.plan(ctx, wanted); err != nil {
@@ -57,11 +62,14 @@ func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 		}
 		tables = append(tables, table)
 	}
+
 	if err := planForeignKeys(ctx, tables); err != nil {
 		return nil, err
 	}
 	tables = parentsFirst(tables)
 	defer tables[0].catalog.forget()
+
+	// Drop the obstructing foreign keys of all tables before editing any table.
 	steps := []func(*editedTable, context.Context, bool) ([]string, error){
 		(*editedTable).dropForeignKeys,
 		(*editedTable).edit,
@@ -78,6 +86,7 @@ func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 	return statements, nil
 }
 
+// showCreate reads the table's definition into t.created.
 func (t *editedTable) showCreate(ctx context.Context) error {
 	created, err := dbconn.MySQLDefinition(t.query(ctx, "SHOW CREATE TABLE "+t.name))
 	if err != nil {
@@ -87,6 +96,8 @@ func (t *editedTable) showCreate(ctx context.Context) error {
 	return nil
 }
 
+// plan works out the clauses for the edits that the table still needs, and notes in t which columns
+// they affect. It changes nothing on the server.
 func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) error {
 	for _, name := range wanted.Release {
 		t.released = append(t.released, quoteName(name))
@@ -94,10 +105,12 @@ func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) er
 	if wanted.KeepsColumns() {
 		return nil
 	}
+
 	all, err := t.columns(ctx)
 	if err = cmp.Or(err, t.showCreate(ctx), t.findIndexes(ctx, all)); err != nil {
 		return err
 	}
+
 	hasKey := strings.Contains(t.created, "\n  PRIMARY KEY (")
 	if wanted.DropKey && hasKey {
 		t.clauses = append(t.clauses, "DROP PRIMARY KEY")
@@ -114,6 +127,7 @@ func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) er
 			t.clauses = append(t.clauses, clause)
 		}
 	}
+
 	t.clauses = append(t.clauses, dropSearchIndexes(t.created, t.changed)...)
 	if wanted.AddKey != nil && (!hasKey || wanted.DropKey) {
 		t.clauses = append(t.clauses, "ADD PRIMARY KEY ("+nameList(wanted.AddKey)+")")
@@ -124,11 +138,13 @@ func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) er
 var (
 	// columnHead matches what SHOW CREATE TABLE has between a column's type and its other attributes.
 	columnHead = regexp.MustCompile(`^((?: CHARACTER SET \w+)?(?: COLLATE \w+)?)(?: NOT NULL| NULL)?(?: DEFAULT NULL)?`)
-	jsonCheck  = regexp.MustCompile(` CHECK \(json_valid\(.*\)\)$`)
+
+	// jsonCheck matches the constraint with which MariaDB makes a LONGTEXT a JSON column.
+	jsonCheck = regexp.MustCompile(` CHECK \(json_valid\(.*\)\)$`)
 )
 
-// editColumn returns the clause for a column, or "". MODIFY replaces the whole definition, so the
-// attributes are copied.
+// editColumn returns the clause that drops or modifies a column, or "" if it needs none. It adds
+// the column to t.dropped if it is dropped, and to t.changed if its type changes.
 func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features.Redefinition) (string, error) {
 	among := func(names []string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, c.name) })
@@ -137,13 +153,20 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 		t.dropped = append(t.dropped, quoteName(c.name))
 		return "DROP COLUMN " + quoteName(c.name), nil
 	}
+
+	// MODIFY replaces the whole definition. Split the present one into the type with its collation,
+	// and the other attributes, which are copied.
 	attributes, found := c.attributes(t.created)
 	head := columnHead.FindStringSubmatch(attributes)
 	definition := c.declared + head[1]
 	attributes = attributes[len(head[0]):]
+
 	staysNotNull := c.notNull && !among(wanted.Relax)
 	notNull := staysNotNull || among(wanted.Require)
 	changes := notNull != c.notNull
+
+	// A converted column gets the type that its source column calls for. A widened column gets a type
+	// that holds its present values too.
 	source, written := alter.Named(wanted.Columns, c.name)
 	if written && (among(wanted.Widen) || among(wanted.Convert)) {
 		key := t.CreatedKey()
@@ -154,6 +177,8 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 		if among(wanted.Widen) {
 			to, _ = c.holding(to)
 		}
+
+		// hasType ignores the collation of a column that is not yet in the key.
 		becomesKey := among(wanted.AddKey) && to.collation != "" && to.collation != c.collation
 		if !c.hasType(to) || becomesKey {
 			var err error
@@ -166,6 +191,7 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 			t.changed = append(t.changed, quoteName(c.name))
 		}
 	}
+
 	switch {
 	case !changes:
 		return "", nil
@@ -177,8 +203,8 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 	return "MODIFY COLUMN " + quoteName(c.name) + " " + definition + " NULL" + attributes, nil
 }
 
-// planForeignKeys finds the keys between the tables that are in the way, and those that an interrupted
-// call has dropped.
+// planForeignKeys decides which foreign keys between the tables must be dropped for the edits, and
+// which are added again afterwards.
 func planForeignKeys(ctx context.Context, tables []*editedTable) error {
 	for _, parent := range tables {
 		keys, err := parent.referencesTo(ctx, parent.database, parent.catalogName())
@@ -191,10 +217,13 @@ func planForeignKeys(ctx context.Context, tables []*editedTable) error {
 			}
 		}
 	}
+
+	// Also restore the foreign keys that an interrupted call has saved and dropped.
 	for _, t := range tables {
 		if t.clauses == nil && t.dropKeys == nil {
 			continue
 		}
+
 		var err error
 		t.stored, err = t.Get(ctx, savedKeysRecord)
 		if err != nil {
@@ -212,7 +241,8 @@ func planForeignKeys(ctx context.Context, tables []*editedTable) error {
 	return nil
 }
 
-// parentsFirst moves each table behind those that its saved keys refer to.
+// parentsFirst sorts each table after the tables that its saved foreign keys refer to, so that the
+// referenced columns have their new types when a key is added again.
 func parentsFirst(tables []*editedTable) (sorted []*editedTable) {
 	var references []loadorder.Reference
 	for child, t := range tables {
@@ -224,6 +254,7 @@ func parentsFirst(tables []*editedTable) (sorted []*editedTable) {
 			}
 		}
 	}
+
 	order, _ := loadorder.Sort(len(tables), references) // with a cycle, the server decides
 	for _, i := range order {
 		sorted = append(sorted, tables[i])
@@ -231,19 +262,25 @@ func parentsFirst(tables []*editedTable) (sorted []*editedTable) {
 	return sorted
 }
 
-// planForeignKey handles one of the table's foreign keys.
+// planForeignKey decides what happens to fk, a foreign key from t to parent. It may add a clause to
+// the parent's statement.
 func (t *editedTable) planForeignKey(fk foreignKey, parent *editedTable) {
+	// Drop the foreign key for good if it loses a column, or only one of its tables still gets rows.
 	losesColumn := alter.Overlap(fk.Columns, t.dropped) || alter.Overlap(fk.Referenced, slices.Concat(parent.dropped, parent.released))
 	if losesColumn || t.detached != parent.detached {
 		t.dropKeys = append(t.dropKeys, fk.name)
 		return
 	}
-	if alter.Overlap(fk.Referenced, parent.oldKey) { // its columns stay unique
+
+	// The referenced columns must stay unique when the parent loses its primary key.
+	if alter.Overlap(fk.Referenced, parent.oldKey) {
 		unique := "ADD UNIQUE (" + strings.Join(fk.Referenced, ", ") + ")"
 		if !slices.Contains(parent.clauses, unique) {
 			parent.clauses = append(parent.clauses, unique)
 		}
 	}
+
+	// If one of its columns changes type, drop the foreign key and add it again with the edits.
 	if alter.Overlap(fk.Columns, t.changed) {
 		start := "\n  CONSTRAINT " + quoteName(fk.name) + " FOREIGN KEY "
 		if _, rest, found := strings.Cut(t.created, start); found {
@@ -254,6 +291,7 @@ func (t *editedTable) planForeignKey(fk foreignKey, parent *editedTable) {
 	}
 }
 
+// save notes a foreign key that edit must add again.
 func (t *editedTable) save(name, definition string) {
 	if t.saved == nil {
 		t.saved = map[string]string{}
@@ -261,11 +299,14 @@ func (t *editedTable) save(name, definition string) {
 	t.saved[name] = definition
 }
 
+// dropForeignKeys drops the foreign keys in t.dropKeys, and returns the statement that does so. It
+// first stores those to be added again, so that an interruption cannot lose them.
 func (t *editedTable) dropForeignKeys(ctx context.Context, dryRun bool) ([]string, error) {
 	var clauses []string
 	for _, name := range t.dropKeys {
 		clauses = append(clauses, "DROP FOREIGN KEY "+quoteName(name))
 	}
+
 	if clauses != nil && !dryRun {
 		if err := t.storeKeys(ctx, t.saved); err != nil {
 			return nil, err
@@ -274,11 +315,14 @@ func (t *editedTable) dropForeignKeys(ctx context.Context, dryRun bool) ([]strin
 	return t.run(ctx, clauses, dryRun)
 }
 
+// edit alters the table and restores its saved foreign keys in one statement, which it returns. It
+// then empties the savedKeysRecord.
 func (t *editedTable) edit(ctx context.Context, dryRun bool) ([]string, error) {
 	clauses := slices.Clone(t.clauses)
 	for _, name := range slices.Sorted(maps.Keys(t.saved)) {
 		clauses = append(clauses, "ADD "+t.saved[name])
 	}
+
 	statements, err := t.run(ctx, clauses, dryRun)
 	if err == nil && !dryRun && t.stored != nil {
 		err = t.storeKeys(ctx, nil)
@@ -286,17 +330,21 @@ func (t *editedTable) edit(ctx context.Context, dryRun bool) ([]string, error) {
 	return statements, err
 }
 
+// storeKeys writes the definitions of foreign keys to the table's savedKeysRecord, unless the
+// record already has that content.
 func (t *editedTable) storeKeys(ctx context.Context, keys map[string]string) error {
 	data, err := json.Marshal(keys)
 	if err != nil || slices.Equal(data, t.stored) {
 		return err
 	}
+
 	err = t.Swap(ctx, upsert.Swap{Name: savedKeysRecord, Old: t.stored, New: data})
 	t.stored = data
 	return err
 }
 
-// run executes the statement that has some clauses.
+// run returns the ALTER TABLE statement with the given clauses, or nil if there are none. It also
+// executes the statement, unless dryRun is set.
 func (t *editedTable) run(ctx context.Context, clauses []string, dryRun bool) ([]string, error) {
 	statements := alter.Statement(t.name, clauses)
 	if dryRun || statements == nil {

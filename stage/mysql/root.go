@@ -15,7 +15,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// root is the root of a table set. It has the notes, and loads the appended and replaced members.
+// root is the sink that stands for a whole table set, which is a job with many tables. It has no
+// table itself. It stores the job's commit records and other notes, and loads the set's appended
+// and replaced tables (its members) in one transaction.
 type root struct {
 	upsert.Member
 	store *store
@@ -25,14 +27,18 @@ type root struct {
 
 var _ features.JointLoader = (*root)(nil)
 
+// Warnings returns the warnings about the server, which the members leave to their root.
 func (r *root) Warnings() []string { return status{store: r.store}.Warnings() }
 
 // CheckSchema accepts any columns, because a root receives no rows.
 func (r *root) CheckSchema(context.Context, *columnar.Schema) error { return nil }
 
-// LoadAll implements features.JointLoader.
+// LoadAll implements features.JointLoader. It loads the tables before the commit decision, and
+// leaves the transaction open.
 func (r *root) LoadAll(ctx context.Context, loads []features.TableLoad) error {
 	err := r.open.Load(ctx, opentx.TablesOfType[jointSink](loads), r.loader().Load)
+
+	// Report a violated constraint as bad data, with its table and, if known, its row.
 	table, _ := errors.AsType[*upsert.TableError](err)
 	if v, ok := errors.AsType[*stage.Violation](err); ok && table != nil {
 		where := "table " + table.Table
@@ -41,6 +47,7 @@ func (r *root) LoadAll(ctx context.Context, loads []features.TableLoad) error {
 		}
 		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: where + ": " + v.Error()}, err)
 	}
+
 	switch number := errorNumber(err); {
 	case number == lockWaitTimeout || number == deadlock:
 		return fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise mysql.lock_timeout", stage.ErrBusy, err)
@@ -50,7 +57,9 @@ func (r *root) LoadAll(ctx context.Context, loads []features.TableLoad) error {
 	return err
 }
 
-// CommitAll implements features.JointLoader. InnoDB advances AUTO_INCREMENT by itself.
+// CommitAll implements features.JointLoader. It commits the transaction of LoadAll, or replays it
+// if it was lost. There are no sequences to advance, because InnoDB advances AUTO_INCREMENT by
+// itself.
 func (r *root) CommitAll(ctx context.Context, loads []features.TableLoad) error {
 	return r.open.Commit(ctx, opentx.TablesOfType[jointSink](loads), r.loader().Replay)
 }
@@ -68,12 +77,13 @@ func (r *root) loader() upsert.JointLoader {
 	}
 }
 
-// Sweep rolls back the open transaction. A root has no spool files.
+// Sweep rolls back the open transaction. A root has no staged files to delete.
 func (r *root) Sweep(context.Context, runstate.Token, []runstate.Handle) error {
 	r.open.Rollback()
 	return nil
 }
 
+// Close rolls back the open transaction, and releases the connections.
 func (r *root) Close() error {
 	r.open.Rollback()
 	return r.Member.Close()

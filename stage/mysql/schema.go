@@ -23,41 +23,46 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// packetOverhead is the allowance for everything in a request but its values.
+// packetOverhead is the allowance, in bytes, for everything in a request but its values.
 const packetOverhead = 64 << 10
 
 // needsPrimaryKey are the errors of innodb_force_primary_key and sql_require_primary_key.
 var needsPrimaryKey = []uint16{1173, 3750}
 
+// column is a column of the destination table.
 type column struct {
 	name               string
-	base               string // the type's name, such as "varchar"
-	declared           string // the full type, such as "varchar(20)"
-	charset, collation string
-	kind               columnar.Kind
-	length             int // of a string: in characters for CHAR and VARCHAR, otherwise in bytes
-	precision, scale   int // precision is in bits for integers
-	labels             []string
-	zone               *time.Location // of the session; nil for UTC
+	base               string         // the type's name, such as "varchar"
+	declared           string         // the full type, such as "varchar(20)"
+	charset, collation string         // "" unless the column has text
+	kind               columnar.Kind  // selects the encoding; Int64 or Uint64 for every integer
+	length             int            // a string's limit: characters for CHAR and VARCHAR, otherwise bytes
+	precision, scale   int            // precision is in bits for integers
+	labels             []string       // the labels of an ENUM or SET
+	zone               *time.Location // the session's time zone; nil for UTC
 
 	notNull, hasDefault, autoIncrement, generated, primary bool
 
-	inferred   bool // see features.InferredComment
-	indexWidth int  // the columns of the widest index that has all of its value; see findIndexes
+	inferred   bool // the type was inferred from text; see features.InferredComment
+	indexWidth int  // the number of columns in the widest index on its whole value; see findIndexes
 
-	fromMySQL   bool // the values come from another MySQL or MariaDB server,
-	ownType     bool // and from a column of this very type
-	fromDecimal bool // its strings are numbers at the source
-	fromEnum    bool // or from any ENUM
+	// Layout sets these fields from the source column.
+	fromMySQL   bool // the values come from another MySQL or MariaDB server
+	ownType     bool // the source column has exactly this type
+	fromDecimal bool // the values arrive as strings, but are decimals at the source
+	fromEnum    bool // the source column is an ENUM, with any labels
 	signedZero  bool // a float keeps -0
 }
 
+// integer parses a number from a query result or a type. It returns 0 for text that is not a
+// number.
 func integer(text string) int {
 	n, _ := strconv.Atoi(text) // NULL is 0
 	return n
 }
 
 var (
+	// quotedLabel matches each label in the declared type of an ENUM or SET.
 	quotedLabel   = regexp.MustCompile(`'((?:[^']|'')*)'`)
 	unescapeLabel = strings.NewReplacer("''", "'", `\\`, `\`, `\0`, "\x00", `\n`, "\n", `\r`, "\r")
 )
@@ -73,19 +78,23 @@ type columnRow struct {
 	ColumnKey, ColumnComment         string
 }
 
-// columns returns nil if the table does not exist.
+// columns reads the table's columns from the catalog, in order. It returns nil if the table does
+// not exist, or the user has no privileges on it.
 func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 	rows, err := dbconn.Collect[columnRow](s.query(ctx, `SELECT column_name, data_type, column_type, character_set_name, collation_name,
 			character_maximum_length, numeric_precision, coalesce(numeric_scale, datetime_precision) AS scale, is_nullable,
 			column_default IS NOT NULL AND NOT (is_nullable = 'YES' AND column_default = 'NULL') AS has_default,
 			extra, generation_expression, column_key, column_comment
 		FROM information_schema.columns WHERE table_schema = ? AND table_name = ? ORDER BY ordinal_position`, s.database, s.bareName))
+
+	// MariaDB's JSON type is a LONGTEXT with a constraint, so only the constraints reveal it.
 	var checks dbconn.Result
-	if err == nil && s.mariaDB { // its JSON type is LONGTEXT with a constraint
+	if err == nil && s.mariaDB {
 		checks, err = s.query(ctx,
 			"SELECT check_clause FROM information_schema.check_constraints WHERE constraint_schema = ? AND table_name = ?",
 			s.database, s.bareName)
 	}
+
 	for _, row := range rows {
 		c := &column{
 			name:          row.ColumnName,
@@ -105,6 +114,7 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 			zone:          s.zone,
 			inferred:      strings.Contains(row.ColumnComment, features.InferredComment),
 		}
+
 		switch {
 		case integerBits[c.base] > 0 && strings.Contains(c.declared, "unsigned"):
 			c.kind = columnar.Uint64
@@ -113,6 +123,7 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 		case slices.Contains(checks.Values(), "json_valid("+quoteName(c.name)+")"):
 			c.kind = columnar.JSON
 		}
+
 		for _, m := range quotedLabel.FindAllStringSubmatch(c.declared, -1) {
 			c.labels = append(c.labels, unescapeLabel.Replace(m[1]))
 		}
@@ -121,10 +132,12 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 	return columns, dbconn.Refuse(err)
 }
 
+// missing returns the error for a table that the catalog does not show.
 func (s *store) missing() error {
 	return stage.Refuse(cause.MissingTable.Mark(advice.Errorf("table %s does not exist, or the user has no privileges on it; create it, or use %s", s.name, advice.Flags("--create-table"))))
 }
 
+// match returns, for each source column, the one of all the table's columns that receives it.
 func (s *store) match(all []*column, source []columnar.Column) ([]*column, error) {
 	if all == nil {
 		return nil, s.missing()
@@ -132,22 +145,26 @@ func (s *store) match(all []*column, source []columnar.Column) ([]*column, error
 	return upsert.Match(s.name, all, func(c *column) string { return c.name }, source)
 }
 
-// sourceColumns implements stage.Backend.Columns.
+// sourceColumns implements stage.Backend.Columns. It overwrites the types that were inferred for a
+// text source with those that suit the table's columns. It returns nil if the table does not exist.
 func (shared *pools) sourceColumns(ctx context.Context, at stage.Place, inferred []columnar.Column) ([]columnar.Column, error) {
 	s, err := connect(ctx, shared, at)
 	if err != nil {
 		return nil, err
 	}
 	defer s.Close()
+
 	all, err := s.columns(ctx)
 	if err != nil || all == nil {
 		return nil, err
 	}
+
 	if len(inferred) == 0 && s.Mode == "replace" { // an empty source can still replace the table's rows
 		for _, c := range all {
 			inferred = append(inferred, columnar.Column{Name: c.name})
 		}
 	}
+
 	matched, err := s.match(all, inferred)
 	for i, c := range matched {
 		inferred[i] = columnar.Column{Name: inferred[i].Name, Type: c.sourceType(inferred[i].Type)}
@@ -155,7 +172,8 @@ func (shared *pools) sourceColumns(ctx context.Context, at stage.Place, inferred
 	return inferred, err
 }
 
-// columnType returns the type of a column of a new table.
+// columnType returns the type of a column of a new table, given the names of its key columns. It
+// prefers the source's own MySQL type, and otherwise derives one from the columnar type.
 func (s *store) columnType(c columnar.Column, key []string) nativeType {
 	if slices.Contains(key, c.Name) {
 		return cmp.Or(s.nativeKeyType(c, len(key)), parseType(s.keyType(c.Type, len(key))))
@@ -163,7 +181,8 @@ func (s *store) columnType(c columnar.Column, key []string) nativeType {
 	return cmp.Or(s.nativeType(c.Native), parseType(sqlType(c.Type)))
 }
 
-// createTable passes the statement that creates the table to run.
+// createTable builds the CREATE TABLE statement for a source and passes it to run, which either
+// executes it or only checks it.
 func (s *store) createTable(ctx context.Context, source upsert.Source, run func(context.Context, string) error) error {
 	key := s.CreatedKey()
 	var definitions []string
@@ -180,12 +199,16 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 		}
 		definitions = append(definitions, quoteName(c.Name)+" "+definition)
 	}
+
 	if len(key) > 0 {
 		definitions = append(definitions, "PRIMARY KEY ("+nameList(key)+")")
 	}
 	return run(ctx, "CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+") ENGINE = InnoDB CHARACTER SET utf8mb4")
 }
 
+// Layout implements upsert.Store. It maps the source's columns to the table's, and refuses a table
+// that cannot take the rows. With create, it first creates a missing table. It leaves its warnings
+// in s.lostScales and s.otherZone.
 func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (l upsert.Layout, err error) {
 	all, err := s.columns(ctx)
 	if err == nil && all == nil && create {
@@ -199,34 +222,41 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 		if err != nil {
 			return l, dbconn.Refuse(fmt.Errorf("create table %s: %w", s.name, err))
 		}
+
 		s.lostScales = s.scaleWarning(source.Columns)
 		all, err = s.columns(ctx)
 	}
 	if err != nil {
 		return l, err
 	}
+
 	matched, err := s.match(all, source.Columns)
 	if err != nil {
 		return l, err
 	}
 	s.otherZone, err = s.zoneWarning(ctx, source.Columns)
 	if err == nil && s.Mode == "replace" {
-		_, err = s.removal(ctx, all)
+		_, err = s.removal(ctx, all) // only to check that the old rows can be deleted
 	}
 	if err != nil {
 		return l, err
 	}
+
+	// A BEFORE INSERT trigger may supply the value of any NOT NULL column.
 	triggers, err := s.query(ctx, `SELECT 1 FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
 		AND action_timing = 'BEFORE' AND event_manipulation = 'INSERT'`, s.database, s.bareName)
 	if err != nil {
 		return l, err
 	}
+
+	// Make a field of each column that the source writes, and list the required columns that it
+	// omits.
 	fields := make([]upsert.Field, len(matched))
 	var omitted []string
 	for _, c := range all {
 		needsValue := c.notNull && !c.autoIncrement && triggers.Empty()
 		switch i := slices.Index(matched, c); {
-		case c.generated:
+		case c.generated: // the server computes it
 		case i >= 0:
 			native := source.Columns[i].Native
 			c.fromMySQL = native.Server == backendName
@@ -240,11 +270,13 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 				Encode:  c.encode,
 				Verify:  func(ctx context.Context, values [][]byte) error { return s.verifyCharset(ctx, c, values) },
 			}
-		case needsValue && !c.hasDefault && c.base != "enum":
+		case needsValue && !c.hasDefault && c.base != "enum": // an ENUM defaults to its first label
 			omitted = append(omitted, c.name)
 		}
 	}
 	l = source.Layout(fields)
+
+	// Check the statements that will write these fields.
 	t := &table{store: s}
 	for _, i := range source.Key {
 		t.key = append(t.key, matched[i])
@@ -259,11 +291,14 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	return l, err
 }
 
-// rowCheck validates the table and the privileges, and returns the check of each row.
+// rowCheck validates the table and the user's privileges, and returns a function that rejects the
+// rows that cannot be written. omitted names the required columns that the source lacks.
 func (t *table) rowCheck(ctx context.Context, omitted []string) (func(upsert.Op) error, error) {
 	if err := errors.Join(t.checkDefinition(ctx), t.check(ctx, t.statement(upsertRows, 1))); err != nil {
 		return nil, err
 	}
+
+	// Unless the job deletes missing keys, it needs the DELETE privilege only once a row is a delete.
 	var denied error
 	if len(t.key) > 0 {
 		denied = t.check(ctx, t.statement(deleteRows, 1))
@@ -271,6 +306,7 @@ func (t *table) rowCheck(ctx context.Context, omitted []string) (func(upsert.Op)
 			return nil, denied
 		}
 	}
+
 	return func(op upsert.Op) error {
 		if op.Delete && denied != nil {
 			return fmt.Errorf("the row is a delete; grant the DELETE privilege on %s", t.name)
@@ -285,7 +321,8 @@ func (t *table) rowCheck(ctx context.Context, omitted []string) (func(upsert.Op)
 	}, nil
 }
 
-// checkDefinition requires transactions, and a unique index on the key.
+// checkDefinition refuses a table that has no transactions, or no unique index on exactly the key.
+// If there is a key, it also calls chooseStatements, which sets how t upserts.
 func (t *table) checkDefinition(ctx context.Context) error {
 	engine, err := t.query(ctx, "SELECT engine FROM information_schema.tables WHERE table_schema = ? AND table_name = ?", t.database, t.bareName)
 	if err == nil && (engine.Empty() || engine.Value() != "InnoDB") {
@@ -294,6 +331,7 @@ func (t *table) checkDefinition(ctx context.Context) error {
 	if err != nil || len(t.key) == 0 {
 		return err
 	}
+
 	type indexPart struct{ IndexName, ColumnName, SubPart string }
 	parts, err := dbconn.Collect[indexPart](t.query(ctx, `SELECT index_name, lower(column_name) AS column_name, sub_part FROM information_schema.statistics
 		WHERE table_schema = ? AND table_name = ? AND non_unique = 0`, t.database, t.bareName))
@@ -304,7 +342,8 @@ func (t *table) checkDefinition(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// An index cannot match another row if it includes the key, or a column that the server numbers.
+
+	// Compare each unique index with the key.
 	width := map[string]int{}     // the number of its columns
 	covered := map[string]int{}   // how many of them are key columns
 	numbered := map[string]bool{} // it has an AUTO_INCREMENT column that the run does not write
@@ -319,15 +358,20 @@ func (t *table) checkDefinition(ctx context.Context) error {
 			numbered[part.IndexName] = true
 		}
 	}
+
 	indexes := slices.Sorted(maps.Keys(width))
 	isOnKey := func(index string) bool { return width[index] == len(t.key) && covered[index] == len(t.key) }
 	if !slices.ContainsFunc(indexes, isOnKey) {
 		return stage.Refuse(fmt.Errorf("table %s has no unique index on exactly (%s), without prefixes or generated columns; add a primary key, or correct --primary-key", t.name, columnList(t.key)))
 	}
+
+	// An index cannot match another row if it includes the key, or a column that the server numbers.
 	mayMatchOtherRow := func(index string) bool { return covered[index] < len(t.key) && !numbered[index] }
 	return t.chooseStatements(ctx, all, slices.ContainsFunc(indexes, mayMatchOtherRow))
 }
 
+// verifyCharset asks the server whether the column's character set has all characters of the
+// values. For a missing character, MySQL returns an error, and MariaDB substitutes a question mark.
 func (s *store) verifyCharset(ctx context.Context, c *column, values [][]byte) error {
 	text := string(bytes.Join(values, nil))
 	rows, err := s.query(ctx, "SELECT CONVERT(? USING "+quoteName(c.charset)+")", text)

@@ -17,21 +17,25 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// search implements features.Search.
+// search implements features.Search: it finds a mirror's rows by the values of some columns. Change
+// capture uses it to find the child rows of a cascade that the source's log omits.
 type search struct {
 	store        *store
-	by, columns  []*column
-	missingIndex string
+	by, columns  []*column // the columns to search by, and the columns to return
+	missingIndex string    // the statement that creates an index on by, or "" if there is one
 }
 
-// Search implements features.Searcher.
+// Search implements features.Searcher. It prepares a search, and fails if the table's columns would
+// not find or return the source's values faithfully.
 func (m mirrorSink) Search(ctx context.Context, q features.Query) (features.Search, error) {
 	t := m.store
 	all, err := t.columns(ctx)
 	if err != nil {
 		return nil, err
 	}
-	// Only the source's own collation finds all that it takes for equal.
+
+	// If the source's collation treats different strings as equal (Loose), only the same collation
+	// finds them all.
 	finds := func(c *column, wanted features.QueryColumn) bool {
 		return c.returns(wanted) && (!wanted.Loose || c.collation == wanted.Collation)
 	}
@@ -41,11 +45,13 @@ func (m mirrorSink) Search(ctx context.Context, q features.Query) (features.Sear
 	if err = cmp.Or(byErr, err); err != nil {
 		return nil, err
 	}
+
 	s := &search{store: t, by: by, columns: columns}
 	return s, s.findIndex(ctx)
 }
 
-// returns reports whether a query returns the values of a source's column as they were written.
+// returns reports whether reading the column gives back the source column's values as they were
+// written.
 func (c *column) returns(source features.QueryColumn) bool {
 	switch {
 	case c.generated:
@@ -58,6 +64,8 @@ func (c *column) returns(source features.QueryColumn) bool {
 	return source.IsStoredAs(c.kind)
 }
 
+// findIndex looks for an index that begins with the columns to search by. If there is none, it sets
+// s.missingIndex.
 func (s *search) findIndex(ctx context.Context) error {
 	t := s.store
 	type indexPart struct{ IndexName, ColumnName string }
@@ -66,6 +74,7 @@ func (s *search) findIndex(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	indexes := map[string][]string{}
 	for _, part := range parts {
 		indexes[part.IndexName] = append(indexes[part.IndexName], part.ColumnName)
@@ -74,18 +83,23 @@ func (s *search) findIndex(ctx context.Context) error {
 	for _, c := range s.by {
 		names = append(names, c.name)
 	}
+
 	for _, columns := range indexes {
 		if upsert.Leads(columns, names) {
 			return nil
 		}
 	}
+
+	// The index is named after a digest of its columns.
 	list := columnList(s.by)
 	s.missingIndex = fmt.Sprintf("CREATE INDEX %s%.8x ON %s (%s)", upsert.SearchIndexPrefix, sha256.Sum256([]byte(list)), t.name, list)
 	return nil
 }
 
+// MissingIndex returns the statement without which each Find reads the whole table, or "".
 func (s *search) MissingIndex() string { return s.missingIndex }
 
+// AddIndex runs the statement that MissingIndex returns.
 func (s *search) AddIndex(ctx context.Context) error {
 	t := s.store
 	err := t.whileAltering(ctx, func(conn *sql.Conn) error { return t.execAlter(ctx, conn, []string{s.missingIndex}) })
@@ -95,6 +109,8 @@ func (s *search) AddIndex(ctx context.Context) error {
 	return upsert.UnsearchableIfRefused(err)
 }
 
+// Find visits the rows in which every column s.by[i] has one of values[i]. A row is valid only
+// during its visit.
 func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byte) error) error {
 	var args []any
 	conditions := upsert.Join(s.by, " AND ", func(i int, c *column) string {
@@ -103,6 +119,7 @@ func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byt
 		}
 		return quoteName(c.name) + " IN (" + repeat(c.operand(), ",", len(values[i])) + ")"
 	})
+
 	defer s.store.supervise(ctx)()
 	rows, err := s.store.db.QueryContext(ctx, "SELECT "+outputList(s.columns)+" FROM "+s.store.name+" WHERE "+conditions, args...)
 	switch {
@@ -114,10 +131,12 @@ func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byt
 	return visitRows(rows, visit)
 }
 
+// searchIndex matches, in the output of SHOW CREATE TABLE, an index that AddIndex has created.
 var searchIndex = regexp.MustCompile("(?m)^  KEY (`" + upsert.SearchIndexPrefix + "\\w+`) (.*)")
 
-// dropSearchIndexes returns the clauses that drop the indexes of searches by some quoted columns, whose new
-// types may not suit them. The next search adds its index again.
+// dropSearchIndexes returns the clauses that drop the search indexes on any of the quoted columns,
+// whose new types may not suit an index. The next search adds its index again. created is the
+// output of SHOW CREATE TABLE.
 func dropSearchIndexes(created string, columns []string) (clauses []string) {
 	for _, index := range searchIndex.FindAllStringSubmatch(created, -1) {
 		name, list := index[1], index[2]

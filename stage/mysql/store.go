@@ -21,17 +21,19 @@ import (
 const (
 	identityPrefix = "db:mysql:"
 	metadataTable  = "clinkctl_metadata"
-	driverPacket   = 64 << 20 // the driver's own limit
+	driverPacket   = 64 << 20 // the driver's own limit on a request, in bytes
 
+	// The server's error numbers.
 	noSuchDatabase   = 1049
 	duplicateKey     = 1062
 	tableDenied      = 1142
 	columnDenied     = 1143
 	noSuchTable      = 1146
 	unknownCollation = 1273
-	unconvertible    = 3988 // MariaDB substitutes ? instead
+	unconvertible    = 3988 // a character set lacks a character; MariaDB substitutes ? instead
 )
 
+// errorNumber returns the server's number for err, or 0 if err is nil or not from the server.
 func errorNumber(err error) uint16 {
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		return e.Number
@@ -39,29 +41,33 @@ func errorNumber(err error) uint16 {
 	return 0
 }
 
-// store implements upsert.Store.
+// store implements upsert.Store. It gives access to one destination table and its metadata records.
+// Those are small named values, such as commit records, in the database's metadataTable, where the
+// column target says which table they belong to.
 type store struct {
 	settings
 	*pool
 	role               role
-	to                 string // its address
-	database, bareName string
-	name, metadata     string         // qualified and quoted
-	zone               *time.Location // of the session; nil for UTC
-	otherZone          string         // a warning from Layout
+	to                 string         // the destination's URL
+	database, bareName string         // unquoted; bareName is also the target of the records
+	name, metadata     string         // the table and the metadata table, qualified and quoted
+	zone               *time.Location // the session's time zone; nil for UTC
+	otherZone          string         // a warning from Layout; see zoneWarning
 	lostScales         string         // a warning from Layout; see scaleWarning
 	closed             sync.Once
 }
 
-// role is a store's part in a table set.
+// role is a store's part in a table set, which is a job with many tables.
 type role int
 
 const (
-	singleTable role = iota
-	setMember
-	setRoot // it has records but no table
+	singleTable role = iota // a job's only table
+	setMember               // one table of a set
+	setRoot                 // holds the set's commit records, and has no table
 )
 
+// connect decodes a destination's URL and options, and returns its store, which the caller must
+// close. The table need not exist.
 func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error) {
 	s := &store{settings: defaults, to: at.To}
 	_, s.settings.Table = upsert.CutTable(at.To)
@@ -70,11 +76,14 @@ func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error)
 		return nil, stage.Refuse(err)
 	}
 	connection, _ := upsert.CutTable(to)
+
 	s.database, s.bareName, err = splitName(s.settings.Table)
 	if err = errors.Join(err, options.Read(backendName, placeOptions, options.Join(at.Reach, at.Shape), &s.settings)); err != nil {
 		return nil, stage.Refuse(err)
 	}
 	s.zone, _ = parseZone(s.timeZone) // the option has been validated
+
+	// The stores of a table set share a pool. A single table gets a private one.
 	key := poolKey{url: connection, lockTimeout: s.lockTimeout, timeZone: s.timeZone}
 	switch {
 	case at.Tables != "":
@@ -88,6 +97,7 @@ func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error)
 	if s.pool, err = shared.acquire(ctx, key); err != nil {
 		return nil, err
 	}
+
 	s.database = cmp.Or(s.database, s.defaultDatabase)
 	if s.database == "" {
 		return nil, errors.Join(stage.Refuse(errors.New("the URL has no database; use mysql://USER@HOST/DATABASE")), s.Close())
@@ -100,19 +110,23 @@ func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error)
 	return s, nil
 }
 
+// Close releases the store's pool. It is idempotent.
 func (s *store) Close() (err error) {
 	s.closed.Do(func() { err = s.pool.release() })
 	return err
 }
 
-// visitRows calls visit with each row as text, which is nil for NULL, and closes rows.
+// visitRows calls visit with each row's values as text, or nil for NULL, and closes rows. A row is
+// valid only during its visit.
 func visitRows(rows *sql.Rows, visit func(row [][]byte) error) error {
 	defer rows.Close()
+
 	names, err := rows.Columns()
 	row, targets := make([][]byte, len(names)), make([]any, len(names))
 	for i := range row {
 		targets[i] = (*sql.RawBytes)(&row[i])
 	}
+
 	for err == nil && rows.Next() {
 		if err = rows.Scan(targets...); err == nil {
 			err = visit(row)
@@ -121,7 +135,8 @@ func visitRows(rows *sql.Rows, visit func(row [][]byte) error) error {
 	return cmp.Or(err, dbconn.Classify(rows.Err()))
 }
 
-// scan visits the rows of a query. It takes no turn, because it may last long.
+// scan visits the rows of a query. It does not count against the pool's limit on concurrent
+// requests, because it may last long.
 func (p *pool) scan(ctx context.Context, statement string, visit func(row [][]byte) error) error {
 	rows, err := p.db.QueryContext(ctx, statement)
 	if err != nil {
@@ -130,18 +145,21 @@ func (p *pool) scan(ctx context.Context, statement string, visit func(row [][]by
 	return visitRows(rows, visit)
 }
 
-// query returns a small result.
+// query runs a statement, and returns its whole result, which should be small. It waits if the pool
+// is at its limit on concurrent requests.
 func (p *pool) query(ctx context.Context, statement string, args ...any) (dbconn.Result, error) {
 	defer p.request(ctx)()
 	return p.read(ctx, statement, args...)
 }
 
-// read is query without a turn.
+// read runs a statement at once, regardless of the limit on concurrent requests, and returns its
+// whole result as strings. NULL becomes "".
 func (p *pool) read(ctx context.Context, statement string, args ...any) (result dbconn.Result, err error) {
 	rows, err := p.db.QueryContext(ctx, statement, args...)
 	if err != nil {
 		return result, dbconn.Classify(err)
 	}
+
 	result.Columns, _ = rows.Columns() // visitRows reports the error
 	err = visitRows(rows, func(row [][]byte) error {
 		texts := make([]string, len(row))
@@ -154,6 +172,7 @@ func (p *pool) read(ctx context.Context, statement string, args ...any) (result 
 	return result, err
 }
 
+// exec runs a statement outside a transaction, and discards its result.
 func (s *store) exec(ctx context.Context, statement string) error {
 	_, err := s.query(ctx, statement)
 	return err
@@ -169,31 +188,40 @@ func (s *store) check(ctx context.Context, statement string) error {
 	return prepared.Close()
 }
 
+// createMetadata returns the statement that creates the metadata table.
 func (s *store) createMetadata() string {
 	return "CREATE TABLE IF NOT EXISTS " + s.metadata + " (target varbinary(255), name varbinary(255), data longblob NOT NULL, PRIMARY KEY (target, name)) ENGINE = InnoDB"
 }
 
+// updateRecord returns the statement that changes a metadata record if it still has the expected
+// data.
 func (s *store) updateRecord() string {
 	return "UPDATE " + s.metadata + " SET data = ? WHERE target = ? AND name = ? AND data = ?"
 }
 
+// insertRecord returns the statement that creates a metadata record.
 func (s *store) insertRecord() string {
 	return "INSERT INTO " + s.metadata + " (data, target, name) VALUES (?, ?, ?)"
 }
 
-// setUp creates the metadata table, unless the run is bound to fail.
+// setUp creates the metadata table if it is missing. It creates nothing if the run is bound to fail
+// because the destination table does not exist.
 func (s *store) setUp(ctx context.Context) error {
 	if !s.CreateTable && s.role != setRoot {
 		columns, err := s.columns(ctx)
 		if err != nil {
 			return err
 		}
-		if columns == nil { // a dropped table opens, so that its records can be read
+
+		// A table that has an ID was dropped after an earlier run. It still opens, so that its records
+		// can be read.
+		if columns == nil {
 			if id, _ := s.Get(ctx, stage.IDNote); id == nil {
 				return s.missing()
 			}
 		}
 	}
+
 	err := s.check(ctx, s.updateRecord())
 	if errorNumber(err) == noSuchTable {
 		_, err = s.query(ctx, s.createMetadata())
@@ -204,6 +232,7 @@ func (s *store) setUp(ctx context.Context) error {
 	return err
 }
 
+// Get returns a metadata record, or nil if the record or the metadata table does not exist.
 func (s *store) Get(ctx context.Context, name string) ([]byte, error) {
 	rows, err := s.query(ctx, "SELECT data FROM "+s.metadata+" WHERE target = ? AND name = ?", s.bareName, name)
 	if errorNumber(err) == noSuchTable {
@@ -215,31 +244,40 @@ func (s *store) Get(ctx context.Context, name string) ([]byte, error) {
 	return []byte(rows.Value()), err
 }
 
+// List returns the names of the metadata records that begin with prefix. Names are ASCII, so "\x7f"
+// ends the range.
 func (s *store) List(ctx context.Context, prefix string) ([]string, error) {
 	rows, err := s.query(ctx, "SELECT name FROM "+s.metadata+" WHERE target = ? AND name >= ? AND name < ?", s.bareName, prefix, prefix+"\x7f")
 	return rows.Values(), err
 }
 
+// Swap writes a metadata record if it still has the value swap.Old, or does not exist if that is
+// nil. Otherwise it returns upsert.ErrConflict.
 func (s *store) Swap(ctx context.Context, swap upsert.Swap) error {
 	defer s.request(ctx)()
 	return s.swapOn(ctx, s.db, swap)
 }
 
+// swapOn performs a Swap in the given session, which may be a transaction.
 func (s *store) swapOn(ctx context.Context, on session, swap upsert.Swap) error {
 	if len(swap.New)+packetOverhead > s.maxPacket {
 		return fmt.Errorf("%s has %d bytes; raise the server's max_allowed_packet, or use fewer checkpoints", swap.Name, len(swap.New))
 	}
+
 	if swap.Old != nil {
 		return swapped(on.ExecContext(ctx, s.updateRecord(), swap.New, s.bareName, swap.Name, swap.Old))
 	}
 	return swapped(on.ExecContext(ctx, s.insertRecord(), swap.New, s.bareName, swap.Name))
 }
 
+// swapped interprets the outcome of a swap's statement. It returns upsert.ErrConflict if the UPDATE
+// matched no record, or the INSERT found one already there.
 func swapped(result sql.Result, err error) error {
 	var rows int64
 	if err == nil {
 		rows, err = result.RowsAffected()
 	}
+
 	matchedNothing := err == nil && rows == 0
 	if matchedNothing || errorNumber(err) == duplicateKey {
 		return upsert.ErrConflict

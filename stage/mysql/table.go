@@ -13,21 +13,23 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// table implements upsert.SQLTable.
+// table implements upsert.SQLTable. It reads and writes the columns that a run uses. It is not safe
+// for concurrent use.
 type table struct {
 	*store
-	key, values []*column
+	key, values []*column // the columns of Op.Key and of Op.Values, in order
 	traits      upsert.Traits
 
-	mayMerge  bool // ON DUPLICATE KEY can match only by the key
+	mayMerge  bool // ON DUPLICATE KEY is safe: only the key can conflict, and there is no version column
 	mayUpdate bool // the user can lock and update rows
-	separate  bool // ON DUPLICATE KEY would fail, use up a number or ignore the version
+	separate  bool // ON DUPLICATE KEY would fail, use up a generated number or ignore the version
 
-	preparer session
-	prepared map[[2]int]*sql.Stmt // by operation and rows
-	args     []any
+	preparer session              // prepares statements: the pool, or the connection of a jointTx
+	prepared map[[2]int]*sql.Stmt // by operation and number of rows
+	args     []any                // the arguments of the statement that was bound last
 }
 
+// Table implements upsert.Store. It prepares to read and write the named columns.
 func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, error) {
 	all, err := s.columns(ctx)
 	if err != nil {
@@ -37,6 +39,7 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 	if err != nil {
 		return nil, err
 	}
+
 	t := &table{
 		store:    s,
 		key:      matched[:len(names.Key)],
@@ -44,11 +47,17 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 		preparer: s.db,
 		prepared: map[[2]int]*sql.Stmt{},
 	}
+
+	// Updates and deletes can trigger the actions of foreign keys, which limits how rows may be
+	// reordered.
 	if len(t.key) > 0 || s.Changes {
 		keys, err := t.foreignKeys(ctx)
 		if err != nil {
 			return nil, err
 		}
+
+		// An upsert can change the values, and the spelling of a key, such as "a" to "A" under a
+		// case-insensitive collation.
 		var values, respelled []string
 		for i, c := range matched {
 			if i >= len(t.key) {
@@ -57,19 +66,21 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 				respelled = append(respelled, quoteName(c.name))
 			}
 		}
+
 		t.traits = upsert.TraitsOf(t.catalogName(), values, respelled, keys)
 		t.traits.RowByRow = false // InnoDB cascades after each row
 		for _, c := range matched {
 			t.traits.Columns = append(t.traits.Columns, quoteName(c.name))
 		}
 	}
+
 	if t.traits.SelfReferences, err = t.selfReferences(ctx); err != nil {
 		return nil, err
 	}
 	return t, t.checkDefinition(ctx)
 }
 
-// Release implements upsert.Releaser.
+// Release implements upsert.Releaser. It closes the prepared statements.
 func (t *table) Release() {
 	for _, statement := range t.prepared {
 		_ = statement.Close() // at worst, it lasts as long as its connection
@@ -77,9 +88,12 @@ func (t *table) Release() {
 	clear(t.prepared)
 }
 
+// Traits returns how the table's rows depend on each other.
 func (t *table) Traits() upsert.Traits { return t.traits }
 
-// chooseStatements decides how to upsert, given whether a second unique index could match another row.
+// chooseStatements decides whether t upserts with INSERT ... ON DUPLICATE KEY UPDATE, or with
+// separate updates and inserts. all has the table's columns. secondIndex says whether another
+// unique index could make a row conflict with a row that has a different key.
 func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex bool) (err error) {
 	var names upsert.Columns
 	for _, c := range t.values {
@@ -88,6 +102,9 @@ func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex
 	if t.traits.Version, err = t.Version(names); err != nil {
 		return err
 	}
+
+	// ON DUPLICATE KEY builds a whole new row even if the key exists. For a column that the run does
+	// not write, that fails if a value is required, and wastes a number if one is generated.
 	sequences, err := t.query(ctx,
 		"SELECT column_name FROM information_schema.columns WHERE table_schema = ? AND table_name = ? AND column_default LIKE '%nextval(%'",
 		t.database, t.bareName)
@@ -100,6 +117,8 @@ func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex
 		required := c.notNull && !c.hasDefault && !c.generated && c.base != "enum"
 		return !written && (required || c.autoIncrement || slices.Contains(sequences.Values(), c.name))
 	})
+
+	// If the server refuses the separate statements, fall back on ON DUPLICATE KEY where it is safe.
 	denied := t.check(ctx, t.statement(lockRows, 1))
 	if denied == nil && len(t.assigned(updateRows)) > 0 {
 		denied = t.check(ctx, t.statement(updateRows, 1))
@@ -107,16 +126,21 @@ func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex
 	if denied != nil && (!t.mayMerge || !errors.Is(denied, stage.ErrRefused)) {
 		return denied
 	}
+
 	t.mayUpdate = denied == nil
 	t.traits.Keyed = true
 	t.traits.Sequential = !t.separate || !t.mayUpdate
 	return nil
 }
 
+// ExactKeys reports whether the server treats two keys as equal only if their encodings are
+// identical.
 func (t *table) ExactKeys() bool {
 	return !slices.ContainsFunc(t.key, func(c *column) bool { return !c.exact() })
 }
 
+// Apply writes a batch in one transaction, together with the receipt that records the run's
+// progress.
 func (t *table) Apply(ctx context.Context, b upsert.Batch) error {
 	err := upsert.Apply(ctx, t, b)
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -125,6 +149,7 @@ func (t *table) Apply(ctx context.Context, b upsert.Batch) error {
 	return err
 }
 
+// storedKey encodes the key with which a result row begins.
 func (t *table) storedKey(row [][]byte) (key upsert.Tuple) {
 	for i, c := range t.key {
 		key = key.Append(c.canonical(row[i]))
@@ -132,11 +157,14 @@ func (t *table) storedKey(row [][]byte) (key upsert.Tuple) {
 	return key
 }
 
+// Lookup calls found for each of ops whose key exists. It passes the operation's index, the key as
+// it is stored, and whether the row has the operation's values.
 func (t *table) Lookup(ctx context.Context, ops []upsert.Op, found func(int, upsert.Tuple, bool)) error {
 	return t.send(ctx, nil, lookUpRows, ops, func(first int, row [][]byte) {
 		position, stored := row[0], row[1:]
 		key, values := stored[:len(t.key)], stored[len(t.key):]
 		i := first + integer(string(position))
+
 		same := true
 		for j, value := range ops[i].Values.All() {
 			same = same && t.values[j].same(values[j], value)
@@ -145,19 +173,22 @@ func (t *table) Lookup(ctx context.Context, ops []upsert.Op, found func(int, ups
 	})
 }
 
+// Scan visits the key of every row. It skips keys with a NULL, which a unique index allows.
 func (t *table) Scan(ctx context.Context, visit func(upsert.Tuple) error) error {
 	notNull := upsert.Join(t.key, " AND ", func(_ int, c *column) string { return quoteName(c.name) + " IS NOT NULL" })
 	query := "SELECT " + outputList(t.key) + " FROM " + t.name + " WHERE " + notNull
 	return t.scan(ctx, query, func(row [][]byte) error { return visit(t.storedKey(row)) })
 }
 
-// keyOutput is the outputList of the key, in a query that gives the table an alias.
+// keyOutput returns the select list that reads the key, in a query that gives the table an alias.
 func (t *table) keyOutput(alias string) string {
 	return upsert.Join(t.key, ", ", func(_ int, c *column) string {
 		return strings.Replace(c.output(), quoteName(c.name), alias+"."+quoteName(c.name), 1)
 	})
 }
 
+// ScanReferences visits the keys of each pair of rows that a chain of foreign keys connects. The
+// chain leads from the table back to itself, with the alias c for the child and t for the parent.
 func (t *table) ScanReferences(ctx context.Context, chain upsert.Chain, visit func(child, parent upsert.Tuple) error) error {
 	rows, err := t.db.QueryContext(ctx, "SELECT "+t.keyOutput("c")+", "+t.keyOutput("t")+chain.From())
 	if err != nil {

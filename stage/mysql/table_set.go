@@ -15,13 +15,19 @@ import (
 )
 
 const (
-	maxName       = 64 // characters
-	notNullOption = "new_not_null"
+	maxName       = 64             // characters in the name of a database or table
+	notNullOption = "new_not_null" // lists the columns that a new table declares NOT NULL
 )
 
-// tableSets implements stage.TableSets.
+// tableSets implements stage.TableSets. A table set is a job with many tables. Each table is a
+// member, and one more sink, the root, holds the commit records.
+//
+// A stage.Place has two maps of options. Shape decides what is written, and Reach has those that
+// may change between the runs of one export.
 type tableSets struct{}
 
+// Root validates the template of the tables' names, such as "copy_{table}", and returns the place
+// of the set's root.
 func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
 	database, table, err := splitName(template)
 	switch {
@@ -32,11 +38,15 @@ func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
 	case at.Shape["on_constraint"] != nil:
 		return stage.Place{}, errOnConstraint
 	}
+
+	// The root's URL keeps the braces of its variables. No table has the same URL, because braces in
+	// a table's name are escaped.
 	root := at
-	// No table has this To, because the braces in theirs are escaped.
 	unescapeVariables := strings.NewReplacer("%7Btable%7D", "{table}", "%7Bschema%7D", "{schema}")
 	root.To = unescapeVariables.Replace(withTable(at.To, database, table))
 	root.Tables = template
+
+	// Keep only the options that select a connection pool, so that the root shares its members' pool.
 	root.Reach = only(at.Reach, "lock_timeout")
 	root.Shape = only(at.Shape, "time_zone")
 	return root, nil
@@ -44,31 +54,40 @@ func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
 
 var errOnConstraint = advice.Errorf("%s cannot be used with many tables, because a row may refer to a table that is not loaded yet; remove it", advice.Value("on_constraint", "reject"))
 
+// Member returns the place of the table that receives a source table. Its name is the template with
+// the variables filled in.
 func (sets tableSets) Member(at stage.Place, template string, source stage.SourceTable) (stage.Place, error) {
 	root, err := sets.Root(at, template)
 	if err != nil {
 		return stage.Place{}, err
 	}
+
 	database, table, _ := splitName(template) // Root has validated it
 	fill := strings.NewReplacer("{schema}", source.Schema, "{table}", source.Name).Replace
 	database, table = fill(database), fill(table)
 	if err := errors.Join(checkName(database), checkName(table)); err != nil {
 		return stage.Place{}, err
 	}
+
+	// Copy the options, because the caller's maps must not get this table's defaults.
 	at.Reach = maps.Collect(maps.All(at.Reach))
 	at.Shape = maps.Collect(maps.All(at.Shape))
+
 	at.To = withTable(at.To, database, table)
 	at.Under = root.To
 	_, name := upsert.CutTable(at.To)
 	if _, _, err := splitName(name); err != nil {
 		return stage.Place{}, err
 	}
+
+	// An upsert uses the source's primary key by default. Only a mirror can do without a key.
 	if at.Shape["mode"] == "upsert" {
 		hasKey := setDefault(at.Shape, "primary_key", source.PrimaryKey)
 		if !hasKey && at.Shape["changes"] == nil {
 			return stage.Place{}, fmt.Errorf("table %s cannot be upserted, because the source table has no primary key or not all of it is exported; set primary_key or another mode for it in the job file, or exclude it", name)
 		}
 	}
+
 	return sets.Constrain(at, source)
 }
 
@@ -85,7 +104,8 @@ func (tableSets) Constrain(at stage.Place, source stage.SourceTable) (stage.Plac
 	return at, nil
 }
 
-// setDefault sets an absent option to a list that is not empty, and reports whether the option is set.
+// setDefault sets an option to values, unless it is already set or values is empty. It reports
+// whether the option is set afterwards.
 func setDefault(options map[string]any, name string, values []string) bool {
 	if options[name] == nil && len(values) > 0 {
 		list := make([]any, len(values))
@@ -97,6 +117,7 @@ func setDefault(options map[string]any, name string, values []string) bool {
 	return options[name] != nil
 }
 
+// only returns a new map with just the named option, if that is set.
 func only(options map[string]any, name string) map[string]any {
 	kept := map[string]any{}
 	if value, ok := options[name]; ok {
@@ -105,6 +126,7 @@ func only(options map[string]any, name string) map[string]any {
 	return kept
 }
 
+// checkName returns an error if MySQL does not allow name for a database or table.
 func checkName(name string) error {
 	switch length := utf8.RuneCountInString(name); {
 	case length > maxName:
@@ -115,11 +137,13 @@ func checkName(name string) error {
 	return nil
 }
 
-// withTable returns a destination with another table, in the one spelling that members use.
+// withTable returns the URL to with its table replaced. A table always gets the same spelling:
+// names are quoted only where necessary, and the database is left out if it is the URL's own.
 func withTable(to, database, table string) string {
 	connection, _ := upsert.CutTable(to)
 	address, _, hasQuery := strings.Cut(connection, "?")
 	_, path, _ := strings.Cut(strings.TrimPrefix(address, "mysql://"), "/")
+
 	quote := func(name string) string {
 		if strings.ContainsAny(name, ".`") {
 			return quoteName(name)
@@ -130,14 +154,16 @@ func withTable(to, database, table string) string {
 	if inURL, _ := url.PathUnescape(path); database != "" && database != inURL {
 		name = quote(database) + "." + name
 	}
+
 	if hasQuery {
 		return connection + "&table=" + url.QueryEscape(name)
 	}
 	return connection + "?table=" + url.QueryEscape(name)
 }
 
-// rootTarget returns where the root of a template keeps its records: in the tables' database, or in the
-// URL's if they have several. The target is too long to be a table's name.
+// rootTarget takes the two parts of a template, and returns the database and the target name under
+// which the root keeps its metadata records. That is the tables' database or, if they have several,
+// "" for the URL's. The target is too long to collide with a table's name.
 func rootTarget(database, table string) (_, target string) {
 	if strings.Contains(database, "{schema}") || strings.Contains(database, "{table}") {
 		table = database + "\x00" + table
@@ -146,8 +172,13 @@ func rootTarget(database, table string) (_, target string) {
 	return database, fmt.Sprintf("tables:%x", sha256.Sum256([]byte(table)))
 }
 
+// capabilities describes what a destination can do with its options. An empty Guarantee means
+// exactly once.
 func capabilities(at stage.Place) stage.Capabilities {
 	c := upsert.SQLCapabilities(at, modes...)
+
+	// The appended and replaced tables of a set are loaded in one transaction, from one staged file
+	// each. They cannot reject single rows that violate a constraint.
 	isRoot := at.Tables != ""
 	isJointMember := at.Under != "" && at.Shape["mode"] != "upsert"
 	if isRoot || isJointMember {
@@ -155,6 +186,8 @@ func capabilities(at stage.Place) stage.Capabilities {
 		c.SingleUnit = true
 		c.Sifts = false
 	}
+
+	// An append in batches becomes exactly once if atomicOption puts it into one transaction.
 	if c.Guarantee == stage.AtLeastOnce {
 		c.ExactOption = atomicOption
 		if at.Reach[atomicOption] == true {

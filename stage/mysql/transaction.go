@@ -25,19 +25,25 @@ type session interface {
 	PrepareContext(ctx context.Context, statement string) (*sql.Stmt, error)
 }
 
-// transaction implements upsert.Tx.
+// transaction implements upsert.Tx. It writes one table, in a transaction of its own or in one that
+// several tables share.
 type transaction struct {
 	*table
 	tx    session
-	trial bool
-	stop  func()
+	trial bool   // see Begin
+	stop  func() // rolls back and releases the connection; nil in a shared transaction
 }
 
+// Begin starts a transaction, on which the caller must always call Rollback. A trial is a
+// transaction that only tests whether the table accepts some rows. It may wait for more rows, so
+// its session gets a longer idle timeout.
 func (t *table) Begin(ctx context.Context, trial bool) (upsert.Tx, error) {
-	// database/sql ends a transaction with its context, so ctx must apply only to this call.
+	// database/sql rolls a transaction back when its context ends. The transaction therefore gets a
+	// context of its own, which ctx cancels only during this call.
 	lifetime, stop := context.WithCancel(context.WithoutCancel(ctx))
 	defer t.supervise(ctx)()
 	defer context.AfterFunc(ctx, stop)()
+
 	tx, err := t.db.BeginTx(lifetime, nil)
 	if err == nil && trial {
 		_, err = tx.ExecContext(ctx, fmt.Sprint("SET @clinkctl_wait = @@wait_timeout, wait_timeout = ", int(t.trialLimit().Seconds())))
@@ -46,6 +52,7 @@ func (t *table) Begin(ctx context.Context, trial bool) (upsert.Tx, error) {
 		stop()
 		return nil, dbconn.Classify(err)
 	}
+
 	rollback := func() {
 		_ = tx.Rollback()
 		stop()
@@ -58,10 +65,13 @@ func (p *pool) trialLimit() time.Duration { return dbconn.MySQLTimeout(p.key.url
 
 var _ upsert.ExpiringTx = transaction{}
 
-// Heartbeat implements upsert.ExpiringTx.
+// Heartbeat implements upsert.ExpiringTx. It returns how often a trial needs a statement to stay
+// open.
 func (x transaction) Heartbeat() time.Duration { return x.trialLimit() / 4 }
 
-// Rollback ignores errors, because they mean that the connection and its transaction are gone.
+// Rollback discards any uncommitted changes and releases the connection, after restoring the idle
+// timeout that a trial has changed. It ignores errors, because they mean that the connection and
+// its transaction are gone.
 func (x transaction) Rollback() {
 	if x.trial {
 		_ = x.Exec(context.Background(), "SET wait_timeout = @clinkctl_wait")
@@ -69,9 +79,10 @@ func (x transaction) Rollback() {
 	x.stop()
 }
 
+// The server's error numbers.
 const (
-	noDefault      = 1364
-	hasChildren    = 1451
+	noDefault      = 1364 // an insert omits a column that has no default
+	hasChildren    = 1451 // a foreign key refers to the deleted or updated row
 	cascadeTooDeep = 3008
 )
 
@@ -79,18 +90,24 @@ const (
 // default, incorrect value, SIGNAL, no partition, CHECK and an exhausted AUTO_INCREMENT.
 var rejections = []uint16{dataTruncated, noDefault, 1366, 1644, 1526, 3819, 1467, cascadeTooDeep, unconvertible}
 
+// quotedField finds the column's name in the message of a noDefault error.
 var quotedField = regexp.MustCompile(`^Field '(.*)' doesn't`)
 
+// classify translates the error of a write, which may be nil. A server error that a retry cannot
+// fix becomes stage.ErrRejected. If a row is at fault, it is also a *stage.Violation.
 func classify(err error) error {
 	e, ok := errors.AsType[*mysql.MySQLError](err)
 	isRejected := ok && (dbconn.Permanent(e) || slices.Contains(rejections, e.Number))
 	if !isRejected {
 		return dbconn.Classify(err)
 	}
+
 	err = fmt.Errorf("%w: error %d: %.400q", stage.ErrRejected, e.Number, e.Message)
 	if m := quotedField.FindStringSubmatch(e.Message); m != nil && e.Number == noDefault {
 		err = fmt.Errorf("%w: %s", stage.ErrRejected, upsert.Omitted(m[1]))
 	}
+
+	// SQLSTATE class 22 is invalid data, and 23000 is a violated constraint.
 	state := string(e.SQLState[:])
 	if strings.HasPrefix(state, "22") || state == "23000" || slices.Contains(rejections, e.Number) {
 		return &stage.Violation{Err: err}
@@ -98,17 +115,20 @@ func classify(err error) error {
 	return err
 }
 
-// send executes an operation for all of ops. visit, unless it is nil, receives each result row and the
-// position of the statement's first operation.
+// send executes an operation for all of ops, in as many statements as they need. visit is nil for a
+// write. For a query, it receives each result row, and the index in ops at which the row's
+// statement begins. on may be nil for a query outside a transaction.
 func (t *table) send(ctx context.Context, on session, op operation, ops []upsert.Op, visit func(first int, row [][]byte)) error {
 	_, err := t.sendCounting(ctx, on, op, ops, visit)
 	return err
 }
 
-// sendCounting is send, and also returns how many rows the statements have changed.
+// sendCounting does the work of send, and also returns how many rows the statements have changed.
 func (t *table) sendCounting(ctx context.Context, on session, op operation, ops []upsert.Op, visit func(first int, row [][]byte)) (changed int64, _ error) {
+	// next executes one statement, starting at ops[first], and returns how many operations it took.
 	next := func(first int) (int, error) {
 		defer t.supervise(ctx)()
+
 		statement, n, err := t.bind(ctx, op, ops[first:])
 		if err != nil {
 			return 0, err
@@ -117,6 +137,7 @@ func (t *table) sendCounting(ctx context.Context, on session, op operation, ops 
 			statement = tx.StmtContext(ctx, statement)
 			defer statement.Close() // only the transaction's copy
 		}
+
 		if visit == nil {
 			return n, leniently(ctx, on, t.emptyEnums(ops[first:first+n]), func() error {
 				result, err := statement.ExecContext(ctx, t.args...)
@@ -128,6 +149,7 @@ func (t *table) sendCounting(ctx context.Context, on session, op operation, ops 
 				return err
 			})
 		}
+
 		rows, err := statement.QueryContext(ctx, t.args...)
 		if err != nil {
 			return 0, err
@@ -137,6 +159,7 @@ func (t *table) sendCounting(ctx context.Context, on session, op operation, ops 
 			return nil
 		})
 	}
+
 	for done := 0; done < len(ops); {
 		n, err := next(done)
 		if err != nil {
@@ -147,44 +170,55 @@ func (t *table) sendCounting(ctx context.Context, on session, op operation, ops 
 	return changed, nil
 }
 
-// Exec observes the context, unlike the methods of sql.Tx that end a transaction.
+// Exec runs a statement that has no parameters, such as SAVEPOINT.
 func (x transaction) Exec(ctx context.Context, statement string) error {
 	defer x.supervise(ctx)()
 	_, err := x.tx.ExecContext(ctx, statement)
 	return classify(err)
 }
 
-func (x transaction) Check(context.Context) error { return nil } // no constraint can be deferred
+// Check has no deferred constraints to check, because MySQL cannot defer any.
+func (x transaction) Check(context.Context) error { return nil }
 
+// Commit sends COMMIT as a statement, because sql.Tx.Commit would not observe ctx.
 func (x transaction) Commit(ctx context.Context, _ []upsert.File) error { return x.Exec(ctx, "COMMIT") }
 
+// Swap compares and swaps a metadata record, atomically with the transaction's rows.
 func (x transaction) Swap(ctx context.Context, swap upsert.Swap) error {
 	defer x.supervise(ctx)()
 	return classify(x.swapOn(ctx, x.tx, swap))
 }
 
+// Delete deletes the rows with the keys of ops. It returns their number, without cascaded deletes.
 func (x transaction) Delete(ctx context.Context, ops []upsert.Op) (int64, error) {
 	deleted, err := x.sendCounting(ctx, x.tx, deleteRows, ops, nil)
 	return deleted, classify(err)
 }
 
+// Upsert inserts or updates the rows of ops. form says whether to merge both into one INSERT with a
+// conflict clause, or to use separate statements. A table that cannot use that form uses the other.
 func (x transaction) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) error {
 	mergeIsFastest := form == upsert.Fastest && !x.separate
 	merge := x.mayMerge && (form == upsert.Merged || mergeIsFastest)
 	if merge || !x.mayUpdate {
 		return classify(x.send(ctx, x.tx, upsertRows, ops, nil))
 	}
+
 	err := x.updateOrInsert(ctx, updateRows, ops)
 	switch number := errorNumber(err); {
-	case len(ops) > 1:
+	case len(ops) > 1: // only a single row gets a second attempt
 	case number == duplicateKey: // another writer may have just added the key
 		err = x.updateOrInsert(ctx, updateRows, ops)
-	case number == hasChildren && !x.ExactKeys(): // to InnoDB, another spelling is another key
+	case number == hasChildren && !x.ExactKeys():
+		// To InnoDB, another spelling of a referenced key, such as "A" for "a", is another key. Keep
+		// the stored spelling.
 		err = x.updateOrInsert(ctx, updateValues, ops)
 	}
 	return classify(err)
 }
 
+// updateOrInsert updates the rows that exist, with the given kind of update, and inserts the
+// others.
 func (x transaction) updateOrInsert(ctx context.Context, update operation, ops []upsert.Op) error {
 	present, absent, err := x.lockAndSplit(ctx, ops, ops)
 	if err == nil && len(x.assigned(update)) > 0 {
@@ -196,7 +230,8 @@ func (x transaction) updateOrInsert(ctx context.Context, update operation, ops [
 	return x.send(ctx, x.tx, insertRows, absent, nil)
 }
 
-// lockAndSplit locks the rows of keys, and sorts ops by whether they exist. It drops those of newer rows.
+// lockAndSplit locks the row of each of ops, which it finds by the key of keys[i], and splits ops
+// by whether that row exists. It leaves out an operation whose stored row has a higher version.
 func (x transaction) lockAndSplit(ctx context.Context, ops, keys []upsert.Op) (present, absent []upsert.Op, err error) {
 	exists, newer, err := x.probe(ctx, lockRows, keys)
 	for i, op := range ops {
@@ -209,6 +244,8 @@ func (x transaction) lockAndSplit(ctx context.Context, ops, keys []upsert.Op) (p
 	return present, absent, err
 }
 
+// probe reports for each of ops whether its key has a row, and whether that row has a higher
+// version. op is probeRows, or lockRows to lock the rows too.
 func (x transaction) probe(ctx context.Context, op operation, ops []upsert.Op) (exists, newer []bool, err error) {
 	exists, newer = make([]bool, len(ops)), make([]bool, len(ops))
 	err = x.send(ctx, x.tx, op, ops, func(first int, row [][]byte) {
@@ -220,11 +257,14 @@ func (x transaction) probe(ctx context.Context, op operation, ops []upsert.Op) (
 	return exists, newer, err
 }
 
+// Move gives the row with each operation's old key, From, its new key and values. It returns the
+// operations that have no such row.
 func (x transaction) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {
 	old := slices.Clone(ops)
 	for i := range old {
 		old[i].Key = old[i].From
 	}
+
 	present, absent, err := x.lockAndSplit(ctx, ops, old)
 	if err == nil {
 		err = x.send(ctx, x.tx, moveRows, present, nil)
@@ -232,17 +272,23 @@ func (x transaction) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, er
 	return absent, classify(err)
 }
 
+// Outdated reports for each of ops whether the stored row has a higher version. With lock, it also
+// locks the rows.
 func (x transaction) Outdated(ctx context.Context, ops []upsert.Op, lock bool) ([]bool, error) {
 	op := probeRows
 	if lock {
 		op = lockRows
 	}
+
 	_, newer, err := x.probe(ctx, op, ops)
 	return newer, classify(err)
 }
 
+// Identify returns an ID for the key of each of ops. Two IDs are equal if the server treats the
+// keys as equal, as a case-insensitive collation does with "a" and "A".
 func (x transaction) Identify(ctx context.Context, ops []upsert.Op) (ids [][]byte, err error) {
 	err = x.send(ctx, x.tx, identifyRows, ops, func(_ int, row [][]byte) {
+		// A statement returns a single row, with all its keys side by side.
 		for key := range slices.Chunk(row, len(x.key)) {
 			ids = append(ids, upsert.Tuple(nil).Append(key...))
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
+// unknownTimeZone is the server's error number for a zone that it does not have.
 const unknownTimeZone = 1298
 
 var (
@@ -37,11 +38,13 @@ func parseZone(name string) (*time.Location, error) {
 	return nil, errors.New("must be UTC, an offset such as +09:00, or a zone such as Asia/Tokyo")
 }
 
+// checkZone validates the option time_zone.
 func checkZone(name string) error {
 	_, err := parseZone(name)
 	return err
 }
 
+// offsetAt returns how far a zone is ahead of UTC at an instant. Both numbers are in microseconds.
 func offsetAt(zone *time.Location, instant int64) int64 {
 	_, seconds := time.UnixMicro(instant).In(zone).Zone()
 	return int64(seconds) * 1_000_000
@@ -51,6 +54,8 @@ func offsetAt(zone *time.Location, instant int64) int64 {
 // two if they repeat it. All are in microseconds.
 func instantsOf(zone *time.Location, local int64) (instants []int64) {
 	const day = 86400 * 1_000_000
+
+	// Try the offsets of the day before and the day after, which differ around a clock change.
 	for _, near := range []int64{local - day, local + day} {
 		offset := offsetAt(zone, near)
 		if offsetAt(zone, local-offset) == offset && !slices.Contains(instants, local-offset) {
@@ -60,19 +65,24 @@ func instantsOf(zone *time.Location, local int64) (instants []int64) {
 	return instants
 }
 
-// inZone returns a value as the session writes it, and as the instant that a TIMESTAMP would store.
-// ok is false if the server could not tell that instant from the local time.
+// inZone returns a time as the session writes it, and as the instant that a TIMESTAMP would store.
+// isInstant says whether micros is an instant in UTC, rather than already a local time.
+//
+// ok is false if the column is a TIMESTAMP, and the server could not derive the instant from the
+// local time, because daylight saving skips or repeats that time.
 func (c *column) inZone(micros int64, isInstant bool) (local, instant int64, ok bool) {
 	local = micros
 	if c.zone == nil {
 		return local, local, true
 	}
+
 	if isInstant {
 		local += offsetAt(c.zone, micros)
 	}
 	if c.base != "timestamp" {
 		return local, local, true
 	}
+
 	instants := instantsOf(c.zone, local)
 	isSkipped := len(instants) == 0
 	isAmbiguous := isInstant && len(instants) > 1
@@ -82,12 +92,16 @@ func (c *column) inZone(micros int64, isInstant bool) (local, instant int64, ok 
 	return local, instants[0], true
 }
 
-// zoneWarning names the columns that get other values from a session in UTC than from the server's
-// other clients, or returns "".
+// zoneWarning returns a warning if some columns get other values from this session, which is in
+// UTC, than from clients in the server's own zone. It returns "" if there are none, or if the job
+// sets time_zone.
 func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (string, error) {
 	if s.timeZone != "" {
 		return "", nil
 	}
+
+	// Find the TIMESTAMP columns and those that the server sets to the current time, provided that
+	// its zone differs from UTC now or in six months.
 	type timeColumn struct{ ColumnName, DataType, ServerZone string }
 	rows, err := dbconn.Collect[timeColumn](s.query(ctx, `SELECT column_name, data_type,
 			if(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone) AS server_zone
@@ -95,6 +109,7 @@ func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (stri
 			AND (data_type = 'timestamp' OR extra LIKE '%on update%' OR data_type IN ('datetime', 'date', 'time') AND lower(column_default) REGEXP 'cur|now')
 			AND (CONVERT_TZ(now(), '+00:00', @@global.time_zone) <> now() OR CONVERT_TZ(now() + INTERVAL 6 MONTH, '+00:00', @@global.time_zone) <> now() + INTERVAL 6 MONTH)
 		ORDER BY ordinal_position`, s.database, s.bareName))
+
 	var names []string
 	for _, row := range rows {
 		i := slices.IndexFunc(source, func(c columnar.Column) bool { return strings.EqualFold(c.Name, row.ColumnName) })
@@ -102,12 +117,16 @@ func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (stri
 		getsLocalTimes := isWritten &&
 			source[i].Type.Kind.Micros() != columnar.TimestampTZ &&
 			parseNative(source[i].Native).base != "timestamp"
+
+		// The session's zone decides how a TIMESTAMP reads a time without an offset, and which current
+		// time the server puts into the other types.
 		readsAsUTC := row.DataType == "timestamp" && getsLocalTimes
 		defaultsToUTC := row.DataType != "timestamp" && !isWritten
 		if readsAsUTC || defaultsToUTC {
 			names = append(names, quoteName(row.ColumnName))
 		}
 	}
+
 	if names == nil {
 		return "", err
 	}

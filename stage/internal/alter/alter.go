@@ -1,5 +1,10 @@
 // Package alter has what the implementations of stage.Tables share: which changes a table still
-// needs, and how to wait for its lock.
+// needs, how to wait for its lock, and how to explain a failure.
+//
+// A connector describes a table and its server's syntax in a [Table]. [Table.Clauses] turns the
+// requested changes into clauses, and [Statement] joins them. To widen a column is to give it a
+// type that holds more values, and to relax it is to drop its NOT NULL. Start reading at
+// [Table.Clauses].
 package alter
 
 import (
@@ -23,7 +28,7 @@ import (
 type Table struct {
 	Name          string
 	Columns       []stage.TableColumn // decimals may exceed columnar.MaxPrecision
-	CaseSensitive bool                // as in features.Definition
+	CaseSensitive bool                // the table can have columns whose names differ only in case
 	// Stored, if set, returns the type that Columns would have for a new column of type t.
 	Stored func(t columnar.Type) columnar.Type
 	// Add and Widen return the clause that gives a column exactly this type, or why there is none.
@@ -37,12 +42,16 @@ type Table struct {
 	Inferred []string
 }
 
-// Clauses returns the clauses for each column that does not yet satisfy its changes.
+// Clauses returns the ALTER TABLE clauses for the changes that the table does not yet satisfy. If
+// any change is impossible, it returns stage.ErrRefused, and names every such column.
 func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err error) {
 	columns := slices.Clone(t.Columns)
-	var changed []int
+	var changed []int // indexes in columns of the added and widened columns
 	var problems []string
-	native := map[int]columnar.Native{} // of the added columns
+	native := map[int]columnar.Native{} // the source's own type of each added column
+
+	// Apply the changes to a copy of the columns first, so that several changes to one column's type
+	// result in one clause.
 	for _, change := range changes {
 		if change.Nullable {
 			if clause, err := t.relax(find(t.Columns, change.Name)); err != nil {
@@ -52,6 +61,7 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 			}
 			continue
 		}
+
 		i := find(columns, change.Name)
 		isOtherColumn := i >= 0 && t.CaseSensitive && change.New && columns[i].Name != change.Name
 		if i < 0 || isOtherColumn {
@@ -66,6 +76,7 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 			})
 			continue
 		}
+
 		c := &columns[i]
 		to, ok := t.widened(*c, change)
 		if !ok {
@@ -77,6 +88,8 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 			}
 		}
 	}
+
+	// Ask the connector for the clauses that give each changed column its final type.
 	for _, i := range changed {
 		c := columns[i]
 		to := stage.ColumnChange{Name: c.Name, Type: c.Type, Length: c.Length, Native: native[i]}
@@ -101,13 +114,15 @@ func (t Table) Clauses(changes []stage.ColumnChange) (clauses []string, err erro
 			clauses = append(clauses, clause)
 		}
 	}
+
 	if problems != nil {
 		return nil, stage.Refuse(fmt.Errorf("table %s: %s", t.Name, strings.Join(problems, "; ")))
 	}
 	return clauses, nil
 }
 
-// relax returns the clause that makes a column nullable, or "" if it is, or does not exist.
+// relax returns the clause that makes the column with the given index nullable. It returns "" if
+// the column is already nullable, or if the index is -1 because it does not exist.
 func (t Table) relax(column int) (string, error) {
 	switch {
 	case column < 0 || t.Columns[column].Nullable:
@@ -118,6 +133,7 @@ func (t Table) relax(column int) (string, error) {
 	return t.Relax(column)
 }
 
+// describe returns the length or type that a change asks for, for an error message.
 func describe(c stage.ColumnChange) string {
 	if c.Length > 0 {
 		return fmt.Sprintf("%d characters", c.Length)
@@ -125,11 +141,13 @@ func describe(c stage.ColumnChange) string {
 	return c.Type.String()
 }
 
-// find returns the column with a name, or else the only one that differs from it in case, or -1.
+// find returns the index of the column with exactly this name, or else of the only column whose
+// name differs just in case. It returns -1 if there is no such column, or there are several.
 func find(columns []stage.TableColumn, name string) int {
 	if i := slices.IndexFunc(columns, func(c stage.TableColumn) bool { return c.Name == name }); i >= 0 {
 		return i
 	}
+
 	similar := func(c stage.TableColumn) bool { return strings.EqualFold(c.Name, name) }
 	if i := slices.IndexFunc(columns, similar); !slices.ContainsFunc(columns[i+1:], similar) {
 		return i
@@ -137,28 +155,38 @@ func find(columns []stage.TableColumn, name string) int {
 	return -1
 }
 
-// widened returns the type that a column needs for a change, which may be its own.
+// widened returns the type and length with which a column holds both its own values and those of a
+// change. They are the column's present ones if it already does. ok is false if there is no such
+// type.
 func (t Table) widened(c stage.TableColumn, change stage.ColumnChange) (to stage.ColumnChange, ok bool) {
 	to = stage.ColumnChange{Type: c.Type, Length: c.Length}
 	stored := change.Type
 	if t.Stored != nil {
 		stored = t.Stored(stored)
 	}
+
 	switch own, other := c.Type.Kind.Micros(), stored.Kind.Micros(); {
 	case own == columnar.String:
+		// Text holds values of any type. A length of 0 means that it has no limit.
 		if c.Length > 0 {
 			to.Length = max(c.Length, change.Length)
 		}
 	case own == 0, own == columnar.JSON, c.Type.String() == stored.String():
+		// JSON holds any value, and only the server can judge a type without an equivalent (kind 0).
 	case own == other && own != columnar.Decimal && !own.Nested():
+		// The kinds agree, and have no digits or fields that could differ.
 	case own == other && own.Nested() && t.WidenNested != nil:
+		// Merge the fields, and check that the new values can be converted to the result.
 		to.Type, _ = widen.Nested{Widen: widen.Number}.Merge(c.Name, c.Type, stored)
 		_, err := columnar.NewCaster(columnar.Column{Type: stored}, columnar.Column{Type: to.Type})
 		return to, err == nil
 	case own == columnar.Timestamp && other == columnar.Date:
+		// A timestamp holds any date.
 	case own == columnar.TimestampTZ && (other == columnar.Date || other == columnar.Timestamp):
+		// A timestamp with a time zone accepts dates and local times.
 	case other == columnar.String && slices.Contains(t.Inferred, c.Name):
-		// Only an integer comes back as it was written. Any other key would no longer find its row.
+		// A column whose type was inferred may become text. But only an integer converts back to the
+		// text that was written, so any other key would no longer find its row.
 		isWholeDecimal := own == columnar.Decimal && c.Type.Scale == 0
 		isInteger := spelling.IsInteger(own) || isWholeDecimal
 		return stage.ColumnChange{Type: stored}, isInteger || !c.Key
@@ -169,10 +197,12 @@ func (t Table) widened(c stage.TableColumn, change stage.ColumnChange) (to stage
 	return to, true
 }
 
-// Column returns the index of the column with a name, as in a load, or -1.
+// Column returns the index of the named column, or -1. Names match as in a load: exactly, or else
+// in all but case.
 func (t Table) Column(name string) int { return find(t.Columns, name) }
 
-// Named returns the source column that is loaded into a table's column.
+// Named returns the source column that is loaded into the table's column of the given name. It
+// prefers an exact match to one that differs in case.
 func Named(columns []columnar.Column, name string) (_ columnar.Column, found bool) {
 	at := slices.IndexFunc(columns, func(c columnar.Column) bool { return c.Name == name })
 	if at < 0 {
@@ -184,7 +214,8 @@ func Named(columns []columnar.Column, name string) (_ columnar.Column, found boo
 	return columns[at], true
 }
 
-// Public returns columns as stage.Tables describes them.
+// Public returns columns as stage.Tables describes them. It clears, in place, the type of each
+// decimal whose precision or scale package columnar cannot represent.
 func Public(columns []stage.TableColumn) []stage.TableColumn {
 	for i, c := range columns {
 		if t := c.Type; t.Precision > columnar.MaxPrecision || t.Scale < 0 || t.Scale > t.Precision {
@@ -223,8 +254,9 @@ func Overlap(a, b []string) bool {
 	return slices.ContainsFunc(a, func(name string) bool { return slices.Contains(b, name) })
 }
 
-// LockPolicy repeats an attempt that returns stage.ErrBusy. Readers queue behind a waiting ALTER TABLE,
-// so each attempt must wait only briefly.
+// LockPolicy returns a policy that repeats an attempt while it returns stage.ErrBusy, up to
+// timeout. Readers queue behind a waiting ALTER TABLE, so each attempt must wait only briefly.
+// Before a retry, the job releases the locks that it holds at its source.
 func LockPolicy(ctx context.Context, timeout time.Duration) retry.Policy {
 	return retry.Policy{
 		Backoff:   retry.Exponential(100*time.Millisecond, 2*time.Second),

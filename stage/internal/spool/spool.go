@@ -1,9 +1,3 @@
-// Package spool stages records in files, for sinks whose server cannot hold a prepared write.
-//
-// A file is a sequence of records, each preceded by its length as a big-endian uint32. Parts leave
-// no trace in it, so its digest does not depend on the number of workers. A local file is named
-//
-//	<run>.<digest of the sink's identity>.<attempt>.<artifact>
 package spool
 
 import (
@@ -27,11 +21,12 @@ import (
 )
 
 const (
-	prefixBytes = 4
-	bufferBytes = 256 << 10
+	prefixBytes = 4         // the size of the length that precedes each record
+	bufferBytes = 256 << 10 // the largest read buffer
 )
 
-// ErrLost means that a file is missing or damaged. It matches stage.ErrRestage.
+// ErrLost means that a file is missing or damaged. It matches stage.ErrRestage, which asks for the
+// rows to be staged again.
 var ErrLost error = lostError{}
 
 type lostError struct{}
@@ -41,7 +36,7 @@ func (lostError) Is(target error) bool { return target == stage.ErrRestage }
 
 // Dir holds the files of one sink. Several sinks and processes may share a directory.
 type Dir struct {
-	path, sink string
+	path, sink string  // the directory, and the digest of the sink's identity
 	shared     *shared // nil if the directory is local
 }
 
@@ -55,11 +50,12 @@ func At(at stage.Place, identity string) Dir {
 	return d
 }
 
-// New is At for a local directory.
+// New returns the spool of the sink with the given identity, in a local directory. It does no I/O.
 func New(path, identity string) Dir {
 	return Dir{path: path, sink: fmt.Sprintf("%.8x", sha256.Sum256([]byte(identity)))}
 }
 
+// prefix returns how the names of this sink's local files of a run begin, including temporary ones.
 func (d Dir) prefix(run runstate.Token) string { return string(run) + "." + d.sink + "." }
 
 // Path returns the location of a handle's file.
@@ -77,6 +73,7 @@ func (d Dir) Verify(ctx context.Context, h runstate.Handle) error {
 		_, _, err := d.shared.verify(ctx, h)
 		return err
 	}
+
 	r, err := d.Open(ctx, h)
 	if err != nil {
 		return err
@@ -84,11 +81,13 @@ func (d Dir) Verify(ctx context.Context, h runstate.Handle) error {
 	return r.Close()
 }
 
-// Open verifies a file and opens it at its first record.
+// Open opens a handle's file at its first record. It first reads the whole file, and returns
+// ErrLost if the file is missing or does not have the digest that the journal recorded.
 func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	if d.shared != nil {
 		return d.shared.open(ctx, h)
 	}
+
 	f, err := os.Open(d.Path(h))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: %s does not exist", ErrLost, d.Path(h))
@@ -96,6 +95,8 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
+
+	// ReadAt leaves the file's offset at the start, where the Reader begins.
 	digest := runstate.NewHasher()
 	buf := make([]byte, bufferFor(h))
 	for at := int64(0); err == nil; at += int64(len(buf)) {
@@ -106,6 +107,7 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 			stall.From(ctx).Advance()
 		}
 	}
+
 	if err == io.EOF {
 		if digest.Digest() == h.Digest {
 			return &Reader{file: f, in: bufio.NewReaderSize(f, len(buf)), record: buf, monitor: stall.From(ctx)}, nil
@@ -115,14 +117,15 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	return nil, errors.Join(err, f.Close())
 }
 
-// bufferFor keeps the buffers small in a run of many small tables.
+// bufferFor returns the size in bytes of a file's read buffer. It depends on the file's size, to
+// keep the buffers small in a run of many small tables.
 func bufferFor(h runstate.Handle) int { return int(min(bufferBytes, max(h.Bytes, 0)+4096)) }
 
 // Reader reads the records of a verified file.
 type Reader struct {
 	file   io.Closer
 	in     *bufio.Reader
-	record []byte
+	record []byte // holds a record that was not wholly in the buffer of in
 
 	monitor *stall.Monitor // a sink that takes another record is making progress
 }
@@ -130,16 +133,21 @@ type Reader struct {
 // Next returns the next record, which is valid until the next call, or io.EOF after the last.
 func (r *Reader) Next() ([]byte, error) {
 	r.monitor.Advance()
+
+	// If the whole record is already buffered, return it without copying.
 	if buffered, _ := r.in.Peek(r.in.Buffered()); len(buffered) >= prefixBytes {
 		if end := prefixBytes + int(binary.BigEndian.Uint32(buffered)); end <= len(buffered) {
 			_, err := r.in.Discard(end)
 			return buffered[prefixBytes:end:end], err
 		}
 	}
+
+	// Otherwise copy it into r.record. The file may end before a length, but not after one.
 	prefix := r.record[:prefixBytes]
 	if _, err := io.ReadFull(r.in, prefix); err != nil {
 		return nil, err
 	}
+
 	size := int(binary.BigEndian.Uint32(prefix))
 	r.record = slices.Grow(r.record[:0], size)[:size]
 	_, err := io.ReadFull(r.in, r.record)
@@ -165,14 +173,17 @@ func (d Dir) Sweep(run runstate.Token, live []runstate.Handle) error {
 	if d.shared != nil {
 		return d.shared.sweep(run, live)
 	}
+
 	entries, err := os.ReadDir(d.path)
 	if err != nil {
 		return ignoreAbsent(err)
 	}
+
 	keep := map[string]bool{}
 	for _, h := range live {
 		keep[d.Path(h)] = true
 	}
+
 	for _, e := range entries {
 		path := filepath.Join(d.path, e.Name())
 		if strings.HasPrefix(e.Name(), d.prefix(run)) && !keep[path] {

@@ -13,12 +13,13 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// writeBackBytes is how often writing to disk is started, so that Prepare has little to wait for.
+// writeBackBytes is the number of bytes after which the operating system is asked to start writing
+// to disk, so that Prepare has little to wait for. It must be a power of two.
 const writeBackBytes = 8 << 20
 
 // Buffer collects records in memory. The zero value is empty.
 type Buffer struct {
-	Data    []byte
+	Data    []byte // the records as in a file, each preceded by its length
 	Records int64
 }
 
@@ -67,7 +68,8 @@ type Writer struct {
 	handle runstate.Handle
 }
 
-// Create starts an artifact's file. Only its owner can read a local one.
+// Create starts the spool file of an artifact. A local file is readable only by its owner, and has
+// a temporary name until Prepare.
 func (d Dir) Create(a runstate.Artifact) (*Writer, error) {
 	h := runstate.Handle{Name: a.Name(), Sink: a.Sink, Attempt: a.Attempt, Subtask: a.Subtask, Checkpoint: a.Checkpoint}
 	if d.shared != nil {
@@ -77,9 +79,11 @@ func (d Dir) Create(a runstate.Artifact) (*Writer, error) {
 		}
 		return &Writer{dir: d, upload: upload, digest: runstate.NewHasher(), handle: h}, nil
 	}
+
 	if d.path == "" {
 		return nil, stage.Refuse(errors.New("there is no spool directory; set `staging` to a local directory"))
 	}
+
 	var f *os.File
 	_, err := vfs.MkdirAll(vfs.OS(), d.path)
 	if err == nil {
@@ -89,7 +93,9 @@ func (d Dir) Create(a runstate.Artifact) (*Writer, error) {
 		return nil, fmt.Errorf("create a spool file: %w; set `staging` to a writable directory", err)
 	}
 	defer f.Close()
-	file, err := vfs.OS().OpenAppend(f.Name()) // vfs cannot create private files, but has WriteBack
+
+	// Reopen the file through vfs, which cannot create private files, but has WriteBack.
+	file, err := vfs.OS().OpenAppend(f.Name())
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(f.Name()))
 	}
@@ -101,11 +107,15 @@ func (w *Writer) Append(b *Buffer) error {
 	_, _ = w.digest.Write(b.Data) // cannot fail
 	w.handle.Bytes += int64(len(b.Data))
 	w.handle.Rows += b.Records
+
 	if w.upload != nil {
 		_, err := w.upload.file.Write(b.Data)
 		return err
 	}
+
 	_, err := w.file.Write(b.Data)
+
+	// Start writing to disk if this buffer has reached another multiple of writeBackBytes.
 	if end := w.Size() &^ (writeBackBytes - 1); end > w.Size()-int64(len(b.Data)) {
 		w.file.WriteBack(end)
 	}
@@ -118,15 +128,18 @@ func (w *Writer) Size() int64 { return w.handle.Bytes }
 // Digest returns the digest of the bytes written so far.
 func (w *Writer) Digest() string { return w.digest.Digest() }
 
-// Prepare makes the file durable. The caller sets Place, Backend and Payload in the handle.
+// Prepare makes the file durable under its final name, and returns the handle by which it can be
+// read. The caller sets Place, Backend and Payload in the handle.
 func (w *Writer) Prepare() (runstate.Handle, error) {
 	w.handle.Digest = w.Digest()
 	if w.upload != nil {
 		return w.handle, w.upload.finish(w.handle)
 	}
+
 	if err := errors.Join(w.file.Sync(), w.file.Close()); err != nil {
 		return runstate.Handle{}, err
 	}
+
 	// Two processes that rebuild one artifact may replace each other's identical copy.
 	if err := os.Rename(w.path, w.dir.Path(w.handle)); err != nil {
 		return runstate.Handle{}, err
@@ -143,6 +156,7 @@ func (w *Writer) Discard() error {
 	if w.upload != nil {
 		return w.upload.discard(w.handle)
 	}
+
 	_ = w.file.Close() // Prepare may have closed it, and the content no longer matters
 	return ignoreAbsent(os.Remove(w.path))
 }

@@ -1,0 +1,21 @@
+// Package mysql writes to MySQL and MariaDB tables. Package upsert stages the rows and decides what
+// to write; this package supplies the SQL, the types and the connections.
+//
+// Each batch, or a whole replace or exactly-once append, is one InnoDB transaction. It also advances
+// the run's receipt, a row in clinkctl_metadata that says how much of the run has been applied.
+//
+// The main types are:
+//
+//   - pool: the connections to a server.
+//   - store: one destination table and its metadata records.
+//   - table: the columns that a run writes, and the statements for them.
+//   - transaction: runs those statements.
+//   - column: a column's definition, which validates and encodes its values.
+//   - tables: reads and changes table definitions.
+//
+// A table set is a job with many tables, its members. One more sink, the root, holds the commit
+// records, and loads the appended and replaced members in one transaction. A mirror is a table that
+// receives the changes captured from a source's log.
+//
+// Start reading at [Backend] and open, then follow store.Layout and transaction.Upsert.
+package mysql

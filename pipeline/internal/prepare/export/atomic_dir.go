@@ -1,7 +1,6 @@
 package export
 
 import (
-	"cmp"
 	"context"
 	"errors"
 
@@ -37,10 +36,13 @@ func (exporter *Exporter) checkSets(ctx context.Context, req *request.Request) e
 		})
 		if errors.Is(err, stage.ErrForeign) {
 			runs, unreadable := exporter.runsFor(req)
-			if own, err := exporter.standing(ctx, req, runs); own != nil || cmp.Or(unreadable, err) != nil {
+			own, err := exporter.standing(ctx, req, runs)
+			if own != nil || unreadable != nil || err != nil {
 				return nil // looking up the request reports the error
 			}
-			return outcome.Failf(outcome.Usage, "", "destination %s already exists, but layout: dir needs a new directory; choose another name or move it away", s.To)
+			return outcome.Failf(outcome.Usage, "",
+				"destination %s already exists, but layout: dir needs a new directory; choose another name or move it away",
+				s.To)
 		}
 		if outcome.IgnoreAbsent(err) != nil {
 			return outcome.DestinationFailure(s.To, err)
@@ -57,9 +59,11 @@ func (o *opened) checkSwaps(ctx context.Context) error {
 		if sink.Set == nil {
 			continue
 		}
-		to, err := b.Sinks[i].To, sink.Set.Free(ctx)
+		to := b.Sinks[i].To
+		err := sink.Set.Free(ctx)
 		if errors.Is(err, stage.ErrForeign) || errors.Is(err, stage.ErrUnlisted) {
-			if latest, _ := o.ledgerOf(o.root).Lookup(ctx, o.req.Key, 0); latest != nil && latest.Run != o.Follows { // a rival has replaced it meanwhile
+			latest, _ := o.ledgerOf(o.root).Lookup(ctx, o.req.Key, 0)
+			if latest != nil && latest.Run != o.Follows {
 				return outcome.Fail(outcome.Locked, "", stage.Overtaken(to, latest.Run))
 			}
 			return outcome.Failf(outcome.Usage, "", "cannot overwrite %s: %w; move away what this key did not export", to, err)

@@ -77,14 +77,24 @@ func needsSlots(p plan.Plan) bool {
 
 // begun returns what the phases have found of the run's first record. It does no I/O.
 func (o *opened) begun() (_ *runstate.Begun, err error) {
-	req, p, b := o.req, o.req.Plan, o.outline()
-	b.Run, b.Job, b.Origin, b.Key, b.Again = req.Run, p.Name, p.Origin, req.Key, req.Again
-	b.Source, b.Fingerprint, b.Content = req.Found.Own, req.Found.Digest, req.Found.Content
-	b.PlanDigest, b.Columns, b.Made = req.Digest, p.OutputColumns(), o.Process.Versions
+	req, p := o.req, o.req.Plan
+	b := o.outline()
+	b.Run = req.Run
+	b.Job = p.Name
+	b.Origin = p.Origin
+	b.Key = req.Key
+	b.Again = req.Again
+	b.Source = req.Found.Own
+	b.Fingerprint = req.Found.Digest
+	b.Content = req.Found.Content
+	b.PlanDigest = req.Digest
+	b.Columns = p.OutputColumns()
+	b.Made = o.Process.Versions
 	b.OpenPGP = p.Encrypts() || p.Source.PGP != nil
 	label, deadline := o.root.guarantee, o.root.deadline
 	for i, t := range o.members {
-		label, deadline = withCondition(label, t.guarantee), earliest(deadline, t.deadline)
+		label = withCondition(label, t.guarantee)
+		deadline = earliest(deadline, t.deadline)
 		b.Streams[i].Plan, err = encodePlan(t.Plan)
 		if err != nil {
 			return nil, err

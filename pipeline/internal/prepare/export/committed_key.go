@@ -67,7 +67,7 @@ func (c *command) followKeyAt(ctx context.Context, ledger *history.Ledger, mark 
 		return r, errRedoEmpty
 	}
 	if err := c.checkSameExport(ctx, b); err != nil {
-		return c.unlessSuspended(ctx, ledger, mark, err)
+		return c.adoptIfSuspended(ctx, ledger, mark, err)
 	}
 	presence, err := c.checkKey(ctx, ledger, mark)
 	if err != nil {
@@ -85,7 +85,9 @@ func (c *command) followKeyAt(ctx context.Context, ledger *history.Ledger, mark 
 	}
 	r = c.Runner.ContinueExport(ctx, r, run.OptionsFor(req.Plan))
 	for _, loss := range presence.Losses {
-		r.Findings = append(r.Findings, lostKeys(fmt.Sprintf("This key stays committed, but %s %s to before it; use --overwrite to export it again", loss.Sink.To, loss.State), req.Key))
+		remedy := fmt.Sprintf("This key stays committed, but %s %s to before it; use --overwrite to export it again",
+			loss.Sink.To, loss.State)
+		r.Findings = append(r.Findings, lostKeysFinding(remedy, req.Key))
 	}
 	if r.Already && r.Outcome == runstate.Done {
 		c.warnAboutKey(ctx, ledger, here.Begun, &r, true)
@@ -112,7 +114,9 @@ func (c *command) checkSameExport(ctx context.Context, b *runstate.Begun) error 
 
 func checkDatabase(req *request.Request, b *runstate.Begun) error {
 	if differs := req.OtherDatabase(b); differs != "" {
-		return outcome.Failf(outcome.Usage, "", "key %q is already used: %s. Name each database in its URL, and give each its own key or destination", req.Key, differs)
+		return outcome.Failf(outcome.Usage, "",
+			"key %q is already used: %s. Name each database in its URL, and give each its own key or destination",
+			req.Key, differs)
 	}
 	return req.CheckUser(b)
 }
@@ -125,14 +129,14 @@ func refuseKey(req *request.Request, losses history.Losses) error {
 			continue
 		}
 		if loss.Sink.Under == "" { // the command is the same for the job's other destinations
-			return lostKey(req, loss)
+			return lostKeyError(req, loss)
 		}
-		errs = append(errs, lostKey(req, loss))
+		errs = append(errs, lostKeyError(req, loss))
 	}
 	return outcome.Combine(errs)
 }
 
-func lostKey(req *request.Request, loss history.Loss) error {
+func lostKeyError(req *request.Request, loss history.Loss) error {
 	if loss.State == history.UnrecordedWithRows {
 		return outcome.Failf(outcome.NeedsIntervention, overwriteCommand(req), "key %q was exported to %s, which %s. "+
 			"Restore the records or, if the key's rows are not in the table, export it again", req.Key, loss.Sink.To, loss.State).Because(cause.LostRows)
@@ -164,7 +168,8 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 		return
 	}
 	if c.Forgotten(ctx, b) {
-		if gone := c.Runner.WarnGone(ctx, b); !slices.Contains(r.Warnings, run.GoneWarning) {
+		gone := c.Runner.WarnGone(ctx, b)
+		if !slices.Contains(r.Warnings, run.GoneWarning) {
 			r.Warnings = append(r.Warnings, gone...)
 		}
 		return
@@ -173,7 +178,7 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 	if _, tables := c.req.Plan.Records(); tables && len(ledger.Absent) > 0 {
 		hint = "use --overwrite to refill it"
 	}
-	f := lostKeys(fmt.Sprintf("Check with `%s`; %s", c.Command("verify %s", b.Job), hint), c.req.Key)
+	f := lostKeysFinding(fmt.Sprintf("Check with `%s`; %s", c.Command("verify %s", b.Job), hint), c.req.Key)
 	f.Cause = "it was already exported, but its manifest is gone from " + outcome.Abbreviate(missing) + ", and the data may be too"
 	if hasMark && len(ledger.Absent) == 0 {
 		r.Warnings = append(r.Warnings, f.String())

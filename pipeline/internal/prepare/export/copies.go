@@ -31,11 +31,14 @@ func relocate(b *runstate.Begun, ours *history.Ledger) *runstate.Begun {
 	moved := *b
 	moved.Sinks = slices.Clone(b.Sinks)
 	for j, sink := range ours.Open {
-		i, now := history.SinkIndex(b, sink), ours.Plans[j]
+		i := history.SinkIndex(b, sink)
+		now := ours.Plans[j]
 		if i < 0 || i >= len(p.Sinks) || sameAddress(now, p.Sinks[i]) {
 			continue
 		}
-		p.Sinks[i].To, p.Sinks[i].Reach, moved.Sinks[i].To = now.To, now.Reach, now.To
+		p.Sinks[i].To = now.To
+		p.Sinks[i].Reach = now.Reach
+		moved.Sinks[i].To = now.To
 		moved.Plan, err = json.Marshal(p)
 		if err != nil {
 			return b
@@ -94,8 +97,10 @@ func (pl *placer) locateMark(ctx context.Context, mark *publish.Mark) (run.Locat
 		return at, nil
 	}
 	// This state would take the replacement in the copy for one in the original.
-	if known := pl.Store.Entry(at.Begun.Job, mark.Run); pl.req.Plan.Overwrite && !errors.Is(known.Err, runstate.ErrNoRun) {
-		return at, outcome.Failf(outcome.Usage, "", "cannot overwrite run %s, which this state knows in %s: %s", mark.Run, at.Original, copyAdvice(at))
+	known := pl.Store.Entry(at.Begun.Job, mark.Run)
+	if pl.req.Plan.Overwrite && !errors.Is(known.Err, runstate.ErrNoRun) {
+		return at, outcome.Failf(outcome.Usage, "", "cannot overwrite run %s, which this state knows in %s: %s",
+			mark.Run, at.Original, copyAdvice(at))
 	}
 	if !pl.copyWarned {
 		pl.copyWarned = true
@@ -119,7 +124,8 @@ func (o *opened) warnIfCopy(ctx context.Context, runs []runstore.Entry) {
 func (exporter *Exporter) findOriginal(ctx context.Context, req *request.Request, b *runstate.Begun, ours *history.Ledger) run.Location {
 	at := run.Location{Begun: relocate(b, ours)}
 	for j, sink := range ours.Open {
-		i, now := history.SinkIndex(b, sink), ours.Plans[j]
+		i := history.SinkIndex(b, sink)
+		now := ours.Plans[j]
 		if i < 0 || now.Records != nil {
 			continue
 		}

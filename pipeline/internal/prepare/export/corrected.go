@@ -25,7 +25,11 @@ func (c *command) retractCorrected(ctx context.Context, runs []runstore.Entry, r
 		return false
 	}
 	for _, r := range runs {
-		if r.Err != nil || !r.Open() || r.View.State.Decision != runstate.Commit || r.Export() == req.Run || !c.repeats(r.Begun()) || !req.SharesSink(req.Located(r.Begun())) {
+		isCommitting := r.Committed() && r.Open()
+		if !isCommitting || r.Export() == req.Run {
+			continue
+		}
+		if !c.asksFor(r.Begun()) || !req.SharesSink(req.Located(r.Begun())) {
 			continue
 		}
 		l, err := c.Store.Lock(r)
@@ -34,7 +38,7 @@ func (c *command) retractCorrected(ctx context.Context, runs []runstore.Entry, r
 		}
 		ar := c.Runner.Attach(l)
 		ar.Plan = ar.Plan.WithConnections(req.Plan.Of(ar.Export()))
-		done, err := c.Runner.Retract(ctx, ar, func() bool { return c.corrected(ctx, ar.State(), resumed) })
+		done, err := c.Runner.Retract(ctx, ar, func() bool { return c.isCorrected(ctx, ar.State(), resumed) })
 		if err != nil { // finishing the run meets the same error
 			c.Log.Debug("could not retract a run", "run", r.Run, "error", err)
 		}
@@ -46,18 +50,19 @@ func (c *command) retractCorrected(ctx context.Context, runs []runstore.Entry, r
 	return retracted
 }
 
-// repeats reports whether the request asks for the export of an incomplete run.
-func (c *command) repeats(b *runstate.Begun) bool {
+// asksFor reports whether the request asks for the export of an incomplete run.
+func (c *command) asksFor(b *runstate.Begun) bool {
 	req, mode := c.req, policyOf(c.req)
 	if mode.resumes(b) {
 		return mode.commits().recorded || req.Plan.Source.Connector != plan.ConnectorPipe // which may carry other data
 	}
 	shared, _ := req.CompareFiles(b, request.ByPath)
-	return !mode.commits().recorded && b.Key == "" && b.Position == nil && b.Again == req.Again && len(shared) > 0
+	bothKeyless := !mode.commits().recorded && b.Key == "" && b.Position == nil
+	return bothKeyless && b.Again == req.Again && len(shared) > 0
 }
 
-// corrected reports whether a new run could export other rows than s, and all that s has left.
-func (c *command) corrected(ctx context.Context, s *runstate.State, resumed bool) bool {
+// isCorrected reports whether a new run could export other rows than s, and all that s has left.
+func (c *command) isCorrected(ctx context.Context, s *runstate.State, resumed bool) bool {
 	req, b := c.req, s.Begun
 	if !req.SelectsFiles() && req.Found == nil {
 		return false
@@ -71,9 +76,9 @@ func (c *command) corrected(ctx context.Context, s *runstate.State, resumed bool
 	return !req.SamePlan(b) || !c.sourceIntact(ctx, s)
 }
 
-// unlessSuspended returns the failure for a key that has another plan. If a table has rejected that run,
+// adoptIfSuspended returns the failure for a key that has another plan. If a table has rejected that run,
 // the request can replace it, as long as it is of the same job.
-func (c *command) unlessSuspended(ctx context.Context, root *history.Ledger, mark *publish.Mark, mismatch error) (outcome.Result, error) {
+func (c *command) adoptIfSuspended(ctx context.Context, root *history.Ledger, mark *publish.Mark, mismatch error) (outcome.Result, error) {
 	b, ledger := mark.State().Begun, root
 	if views := mark.State().ByStream(); len(views) > 0 {
 		var upserted []plan.Sink
@@ -97,10 +102,13 @@ func (c *command) unlessSuspended(ctx context.Context, root *history.Ledger, mar
 			continue
 		}
 		if b.Job != c.spec.Name {
-			return outcome.Result{}, outcome.Failf(outcome.Usage, "", "key %q belongs to run %s of job %s, which stopped after writing %s to %s; a new key would write them again. "+
-				"To replace that run with this one, add --name %s", c.req.Key, b.Export(), b.Job, outcome.Count(standing.Rows, "row", "rows"), ledger.Plans[i].To, shell.Quote(b.Job))
+			return outcome.Result{}, outcome.Failf(outcome.Usage, "",
+				"key %q belongs to run %s of job %s, which stopped after writing %s to %s; a new key would write them again. "+
+					"To replace that run with this one, add --name %s",
+				c.req.Key, b.Export(), b.Job, outcome.Count(standing.Rows, "row", "rows"), ledger.Plans[i].To, shell.Quote(b.Job))
 		}
-		if r := c.Runner.Adopt(ctx, mark); errors.Is(r.Err(), run.ErrSuspended) || errors.Is(r.Err(), publish.ErrRetracted) {
+		r := c.Runner.Adopt(ctx, mark)
+		if errors.Is(r.Err(), run.ErrSuspended) || errors.Is(r.Err(), publish.ErrRetracted) {
 			return r, nil
 		}
 	}

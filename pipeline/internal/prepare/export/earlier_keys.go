@@ -25,12 +25,12 @@ const maxLostKeys = 500
 func (pl *placer) reviewEarlierKeys(ctx context.Context) {
 	req := pl.req
 	runs, _ := pl.Store.WorkingSet(req.Plan.Name) // beginning the run reports the error
-	keys, cause := pl.lostKeys(ctx, runs, 1)
+	keys, cause := pl.findLostKeys(ctx, runs, 1)
 	if len(keys) == 0 {
 		return
 	}
 	if all, err := pl.Store.Runs(req.Plan.Name); err == nil {
-		keys, _ = pl.lostKeys(ctx, all, maxLostKeys)
+		keys, _ = pl.findLostKeys(ctx, all, maxLostKeys)
 	}
 	if len(keys) == 0 { // another process has loaded them
 		return
@@ -68,11 +68,11 @@ func lostEarlierKeys(req *request.Request, event string, keys []string) health.F
 	if slices.ContainsFunc(req.Plan.Sinks, lastRowWins) {
 		remedy += ", which reverts newer values, and then apply the later keys again with --again"
 	}
-	return lostKeys(remedy, keys...)
+	return lostKeysFinding(remedy, keys...)
 }
 
-// lostKeys returns the job's keys since the latest one that is not lost, oldest first.
-func (pl *placer) lostKeys(ctx context.Context, runs []runstore.Entry, limit int) (keys []string, cause history.Loss) {
+// findLostKeys returns the job's keys since the latest one that is not lost, oldest first.
+func (pl *placer) findLostKeys(ctx context.Context, runs []runstore.Entry, limit int) (keys []string, cause history.Loss) {
 	for _, r := range slices.Backward(runs) {
 		if !r.Committed() || r.Open() {
 			continue
@@ -91,7 +91,8 @@ func (pl *placer) lostKeys(ctx context.Context, runs []runstore.Entry, limit int
 		if action == history.Proceed {
 			break
 		}
-		keys, cause = slices.Insert(keys, 0, b.Key), loss
+		keys = slices.Insert(keys, 0, b.Key)
+		cause = loss
 		if len(keys) == limit {
 			break
 		}
@@ -101,7 +102,8 @@ func (pl *placer) lostKeys(ctx context.Context, runs []runstore.Entry, limit int
 
 // lossesOf returns the losses of an earlier key, whose sinks p has, that the new run does not make up for.
 func (pl *placer) lossesOf(ctx context.Context, p plan.Plan, s *runstate.State) history.Losses {
-	h, last := plan.HistoryOf(s.Begun), pl.index.Last.Number
+	h := plan.HistoryOf(s.Begun)
+	last := pl.index.Last.Number
 	indexWentBack := h != nil && last > 0 && last < h.Index
 	if _, tables := p.Records(); !tables && !indexWentBack {
 		return nil
@@ -129,7 +131,8 @@ func (pl *placer) lossesOf(ctx context.Context, p plan.Plan, s *runstate.State) 
 // reloadCommand formats the command that exports keys again, or the first if --keys cannot take them.
 func reloadCommand(req *request.Request, keys []string) string {
 	list := strings.Join(keys, ",")
-	if req.Plan.Source.Connector == plan.ConnectorPipe || strings.Contains(list, "..") || strings.Count(list, ",") >= len(keys) {
+	hasSeparator := strings.Contains(list, "..") || strings.Count(list, ",") >= len(keys)
+	if req.Plan.Source.Connector == plan.ConnectorPipe || hasSeparator {
 		return req.Command("%s", advice.Job(req.Job).Overwrite(keys[0], req.Plan.CommitCheckpoints))
 	}
 	without, flags := advice.Overwriting(req.Plan.CommitCheckpoints)

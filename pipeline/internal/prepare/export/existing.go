@@ -19,18 +19,23 @@ import (
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
+type beginFunc func(runs []runstore.Entry) (*run.Active, error)
+
 // finishExisting finishes the job's runs until the request has a result. If the request has no run,
 // it calls begin, or returns no result if begin is nil.
-func (c *command) finishExisting(ctx context.Context, begin func([]runstore.Entry) (*run.Active, error)) (*outcome.Result, error) {
+func (c *command) finishExisting(ctx context.Context, begin beginFunc) (*outcome.Result, error) {
 	start := c.Retry.Now()
 	for {
-		var r *outcome.Result
 		next, err := c.acquire(ctx, begin)
-		_, claimed := errors.AsType[*runstate.ClaimedError](err)
+		if _, claimed := errors.AsType[*runstate.ClaimedError](err); claimed && ctx.Err() == nil {
+			continue // another process began the run first, so look again
+		}
+		if err != nil {
+			return nil, err
+		}
+
+		var r *outcome.Result
 		switch {
-		case claimed && ctx.Err() == nil: // another process began the run
-			continue
-		case err != nil:
 		case next.other != nil:
 			r, err = c.finishOther(ctx, next.other)
 		case next.own != nil:
@@ -63,7 +68,7 @@ type acquisition struct {
 
 // acquire selects and locks the next run, under the job lock: first interrupted runs of other exports,
 // then the requested one. If the request has no run, it calls begin unless that is nil.
-func (c *command) acquire(ctx context.Context, begin func([]runstore.Entry) (*run.Active, error)) (next acquisition, err error) {
+func (c *command) acquire(ctx context.Context, begin beginFunc) (next acquisition, err error) {
 	defer stall.Wait(ctx, "lock a run in", c.Store.Home)()
 	job, err := c.Store.LockJob(ctx, c.spec.Name)
 	if err != nil {
@@ -81,11 +86,16 @@ func (c *command) acquire(ctx context.Context, begin func([]runstore.Entry) (*ru
 	}
 	own, err := c.ownRun(runs)
 	switch {
+	case err != nil:
+		return acquisition{}, err
 	case own != nil && own.Open():
 		return c.lockOwn(*own)
-	case own != nil || err != nil || begin == nil:
-		return acquisition{ended: own}, err
+	case own != nil:
+		return acquisition{ended: own}, nil
+	case begin == nil:
+		return acquisition{}, nil
 	}
+
 	next.own, err = begin(runs)
 	return next, err
 }
@@ -100,21 +110,24 @@ func (c *command) lockOther(r runstore.Entry) *run.Active {
 	if _, tried := c.tried[r.Run]; tried || !r.Open() {
 		return nil
 	}
-	if r.Err == nil {
-		if policyOf(c.req).resumes(r.Begun()) {
-			return nil
-		}
-		l, err := c.Store.Lock(r)
-		if err == nil {
-			return c.Runner.Attach(l)
-		}
-		if errors.Is(err, vfs.ErrLocked) { // it is live
-			return nil
-		}
-		r.Err = err
+	if r.Err != nil {
+		c.tried[r.Run] = c.Store.Unreadable(r)
+		return nil
 	}
-	c.tried[r.Run] = c.Store.Unreadable(r)
-	return nil
+	if policyOf(c.req).resumes(r.Begun()) {
+		return nil // it is the request's own run
+	}
+
+	l, err := c.Store.Lock(r)
+	if errors.Is(err, vfs.ErrLocked) {
+		return nil // another process is working on it
+	}
+	if err != nil {
+		r.Err = err
+		c.tried[r.Run] = c.Store.Unreadable(r)
+		return nil
+	}
+	return c.Runner.Attach(l)
 }
 
 func (c *command) lockOwn(r runstore.Entry) (acquisition, error) {
@@ -126,7 +139,9 @@ func (c *command) lockOwn(r runstore.Entry) (acquisition, error) {
 		r.Err = err
 		return acquisition{}, c.Store.Unreadable(r)
 	}
-	if s := l.State(); policyOf(c.req).commits().once && c.req.SamePlan(s.Begun) && s.Decision != runstate.Abort && whyAbort(c.req, s) == "" {
+	s := l.State()
+	isRequested := policyOf(c.req).commits().once && c.req.SamePlan(s.Begun)
+	if isRequested && s.Decision != runstate.Abort && whyAbort(c.req, s) == "" {
 		if err := c.Runner.BindRun(r.Run, nil); err != nil {
 			return acquisition{}, errors.Join(err, l.Release())
 		}
@@ -136,21 +151,31 @@ func (c *command) lockOwn(r runstore.Entry) (acquisition, error) {
 
 // ownRun returns the run that stands for the request: the first incomplete one that it resumes, or
 // else the latest that committed it, or nil.
-func (c *command) ownRun(runs []runstore.Entry) (ended *runstore.Entry, _ error) {
+func (c *command) ownRun(runs []runstore.Entry) (*runstore.Entry, error) {
 	mode := policyOf(c.req)
+	var ended *runstore.Entry
 	for _, r := range runs {
-		switch _, tried := c.tried[r.Run]; {
-		case r.Err != nil: // only the state can tell whether it is the requested keyless export
+		if r.Err != nil {
 			mayBeOwn := r.Begun() == nil || mode.is(r.Begun())
 			if ended == nil && !mode.commits().recorded && mayBeOwn {
 				return nil, c.Store.Unreadable(r)
 			}
-		case tried:
-		case r.Open():
+			continue
+		}
+		if _, tried := c.tried[r.Run]; tried {
+			continue
+		}
+
+		if r.Open() {
 			if mode.resumes(r.Begun()) {
 				return &r, nil
 			}
-		case mode.commits().once && mode.is(r.Begun()) && r.View.State.Ended.Outcome != runstate.Aborted && !r.View.State.Undone():
+			continue
+		}
+
+		s := r.View.State
+		isRequested := mode.commits().once && mode.is(r.Begun())
+		if isRequested && s.Ended.Outcome != runstate.Aborted && !s.Undone() {
 			ended = &r
 		}
 	}
@@ -188,26 +213,42 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 	if repeats && req.SamePlan(r.State().Begun) {
 		return &r, nil
 	}
-	completed := r.Outcome == runstate.Done && !r.Already
+	c.reportOther(r, why)
+	if isEarlierCopyInDoubt(req, r) {
+		return nil, outcome.Failf(outcome.NeedsIntervention, "",
+			"--again was not started, because the receiver may have the files of run %s; decide about that run first", r.Run)
+	}
+	if repeats {
+		return nil, outcome.Failf(outcome.Usage, "",
+			"interrupted run %s exported the same source files to the same destination with a different job configuration; "+
+				"no new export was started, because it would duplicate their rows. To export them anyway, use --again %d",
+			r.Run, req.Again+1)
+	}
+	return nil, nil
+}
+
+func (c *command) reportOther(r outcome.Result, why string) {
+	abortedOnPurpose := why != "" && r.Outcome == runstate.Aborted && r.Code == outcome.Done
+	completedNow := r.Outcome == runstate.Done && !r.Already
 	switch {
 	case errors.Is(r.Err(), source.ErrChanged):
 		c.leaveToStatus(r, "its source has changed")
-	case why != "" && r.Outcome == runstate.Aborted && r.Code == outcome.Done:
+	case abortedOnPurpose:
 		r.Failed(outcome.Failf(outcome.Unavailable, "", "the run was interrupted, and then aborted (%s)", why))
 		c.leaveToStatus(r, why)
-	case r.Code != outcome.Done || completed:
+	case r.Code != outcome.Done || completedNow:
 		c.others = append(c.others, r)
 	}
-	if u, ok := errors.AsType[*publish.Unfinished](r.Err()); ok && r.State() != nil && slices.ContainsFunc(u.Problems, publish.Problem.InDoubt) {
-		if b := r.State().Begun; b.Key == req.Key && b.Again < req.Again {
-			return nil, outcome.Failf(outcome.NeedsIntervention, "", "--again was not started, because the receiver may have the files of run %s; decide about that run first", r.Run)
-		}
+}
+
+func isEarlierCopyInDoubt(req *request.Request, r outcome.Result) bool {
+	unfinished, ok := errors.AsType[*publish.Unfinished](r.Err())
+	if !ok || r.State() == nil || !slices.ContainsFunc(unfinished.Problems, publish.Problem.InDoubt) {
+		return false
 	}
-	if repeats {
-		return nil, outcome.Failf(outcome.Usage, "", "interrupted run %s exported the same source files to the same destination with a different job configuration; "+
-			"no new export was started, because it would duplicate their rows. To export them anyway, use --again %d", r.Run, req.Again+1)
-	}
-	return nil, nil
+
+	b := r.State().Begun
+	return b.Key == req.Key && b.Again < req.Again
 }
 
 // leaveToStatus keeps the failure of another export out of the exit code. No retry of the request would help it.
@@ -224,7 +265,8 @@ func (c *command) leaveToStatus(r outcome.Result, why string) {
 // just resumed, has committed to one of the same destinations.
 func (c *command) wouldRepeat(ctx context.Context, r outcome.Result) bool {
 	req := c.req
-	if policyOf(req).commits().recorded || r.State() == nil || r.State().Decision != runstate.Commit || r.Rows == 0 {
+	committedRows := r.State() != nil && r.State().Decision == runstate.Commit && r.Rows != 0
+	if policyOf(req).commits().recorded || !committedRows {
 		return false
 	}
 	b := r.State().Begun
@@ -245,28 +287,32 @@ func (c *command) wouldRepeat(ctx context.Context, r outcome.Result) bool {
 // sourceIntact reports whether everything that a run read is still in its source.
 func (exporter *Exporter) sourceIntact(ctx context.Context, s *runstate.State) bool {
 	p, err := outcome.PlanOf(s)
-	if err == nil {
-		p.Vars = p.RunVars(s.Begun.Key, s.Begun.Export())
-		_, _, err = exporter.Catalog.Sources().Reopen(ctx, p, s.Begun.Source, s.Begun.Splits, s.Staged())
+	if err != nil {
+		return false
 	}
+
+	p.Vars = p.RunVars(s.Begun.Key, s.Begun.Export())
+	_, _, err = exporter.Catalog.Sources().Reopen(ctx, p, s.Begun.Source, s.Begun.Splits, s.Staged())
 	return err == nil
 }
 
 // finishOwn finishes the requested run. It returns nothing if that is out of the way without having
 // served the request, which must then be looked up again.
 func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Result, error) {
-	req, s, b := c.req, ar.State(), ar.State().Begun
+	req := c.req
+	s := ar.State()
+	b := s.Begun
 	if s.Ended != nil { // it ended between reading its journal and locking it
 		_ = ar.Close() // nothing was written
 		return nil, nil
 	}
 	opts, err := policyOf(req).takeOver(s)
 	if outcome.CodeOf(err) == outcome.Usage {
-		way := "abandon"
+		verb := "abandon"
 		if s.Decision == runstate.Commit {
-			way = "resume"
+			verb = "resume"
 		}
-		err = outcome.Fail(outcome.Usage, c.Command("%s %s", way, b.Export()), err)
+		err = outcome.Fail(outcome.Usage, c.Command("%s %s", verb, b.Export()), err)
 	}
 	if err != nil {
 		return nil, errors.Join(err, ar.Close())
@@ -279,24 +325,47 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 		c.Log.Warn("an interrupted run has begun to publish, so it is finished with its own filter and select list", "run", b.Export())
 	}
 	r := c.Runner.Finish(ctx, ar, opts)
-	undone := errors.Is(r.Err(), publish.ErrUndone)
-	gone := r.Code == outcome.Done || undone
-	if !opts.Abandon {
-		notResumable := !ar.Fresh && errors.Is(r.Err(), outcome.ErrPartialRead)
-		outdated := !ar.Fresh && errors.Is(r.Err(), source.ErrChanged)
-		mayReplan := !ar.Fresh && req.MayReplan(r.Err()) // which needs a run of this command's
-		doomed := wasAborting || undone || notResumable || outdated || mayReplan
-		gone = r.Outcome == runstate.Aborted && doomed
-		if gone && outdated && c.req.SelectsFiles() { // the new version may be another delivery
-			c.Log.Warn("a source file was replaced before its interrupted run had published it, so only the new version is exported", "run", r.Run, "error", r.Err())
-		} else if gone && outdated {
-			c.Log.Info("starting again, because the source of the interrupted run has changed", "run", r.Run)
+	if opts.Abandon {
+		if r.Code == outcome.Done || errors.Is(r.Err(), publish.ErrUndone) {
+			return nil, nil
 		}
+		return &r, nil
 	}
-	if gone {
-		return nil, nil
+
+	resumed := !ar.Fresh
+	if !c.needsReplacement(r, resumed, wasAborting) {
+		return &r, nil
 	}
-	return &r, nil
+	if resumed && errors.Is(r.Err(), source.ErrChanged) {
+		c.logChangedSource(r)
+	}
+	return nil, nil
+}
+
+func (c *command) needsReplacement(r outcome.Result, resumed, wasAborting bool) bool {
+	if r.Outcome != runstate.Aborted {
+		return false
+	}
+
+	undoneByRestore := errors.Is(r.Err(), publish.ErrUndone)
+	if wasAborting || undoneByRestore {
+		return true
+	}
+	if !resumed {
+		return false
+	}
+
+	cannotResume := errors.Is(r.Err(), outcome.ErrPartialRead) || errors.Is(r.Err(), source.ErrChanged)
+	return cannotResume || c.req.MayReplan(r.Err())
+}
+
+func (c *command) logChangedSource(r outcome.Result) {
+	if c.req.SelectsFiles() {
+		c.Log.Warn("a source file was replaced before its interrupted run had published it, so only the new version is exported",
+			"run", r.Run, "error", r.Err())
+		return
+	}
+	c.Log.Info("starting again, because the source of the interrupted run has changed", "run", r.Run)
 }
 
 const whyOtherKeys = "the job now encrypts its files, or has other OpenPGP keys"
@@ -304,16 +373,22 @@ const whyOtherKeys = "the job now encrypts its files, or has other OpenPGP keys"
 // whyAbort returns the reason to abort an interrupted run of the request's job instead of finishing it, or "".
 // `on_pending: abort` never applies to a chain, whose earlier checkpoints may be published.
 func whyAbort(req *request.Request, s *runstate.State) string {
-	switch p := req.Plan; {
-	case s.Decision != runstate.Undecided:
-	case p.OnPending == plan.PendingAbort && s.Begun.Chain == nil:
+	if s.Decision != runstate.Undecided {
+		return ""
+	}
+
+	p := req.Plan
+	if p.OnPending == plan.PendingAbort && s.Begun.Chain == nil {
 		return "on_pending: abort"
-	case p.Encrypts():
-		then := req.Compare(s.Begun)
-		otherKeys := p.KeySets != nil && !slices.Equal(then.Plan.KeySets, p.KeySets) // they are unknown if one is unavailable
-		if then.SameJob && (otherKeys || !then.Plan.Encrypts()) {
-			return whyOtherKeys
-		}
+	}
+	if !p.Encrypts() {
+		return ""
+	}
+
+	then := req.Compare(s.Begun)
+	otherKeys := p.KeySets != nil && !slices.Equal(then.Plan.KeySets, p.KeySets)
+	if then.SameJob && (otherKeys || !then.Plan.Encrypts()) {
+		return whyOtherKeys
 	}
 	return ""
 }

@@ -51,7 +51,9 @@ func (exporter *Exporter) CompareTables(ctx context.Context, spec plan.Plan, aga
 		})
 	})
 	if errors.Is(err, errNothingExported) {
-		err = outcome.Failf(outcome.NeedsIntervention, "", "job %s has no position at its destinations; check its settings, or run it first", spec.Name)
+		err = outcome.Failf(outcome.NeedsIntervention, "",
+			"job %s has no position at its destinations; check its settings, or run it first",
+			spec.Name)
 	}
 	return result, err
 }
@@ -59,8 +61,11 @@ func (exporter *Exporter) CompareTables(ctx context.Context, spec plan.Plan, aga
 // finishedPosition returns a job's position, provided that the destinations have all rows up to it.
 func finishedPosition(ctx context.Context, j *position.Job) (position.Start, error) {
 	from, err := j.Current(ctx)
-	if err != nil || from.Previous == nil {
-		return from, cmp.Or(err, errNothingExported)
+	if err != nil {
+		return from, err
+	}
+	if from.Previous == nil {
+		return from, errNothingExported
 	}
 	presence, err := j.Ledger.Presence(ctx, from.Previous)
 	if err == nil && presence.Interrupted {
@@ -74,7 +79,8 @@ func (d draft) compareTables(ctx context.Context, j *position.Job, from position
 	j.Exceptions.Postponed = map[string]request.Postponed{}
 	for _, t := range j.StaleTables(from.At.Tables) {
 		if t.State == outcome.Postponed {
-			j.Exceptions.Postponed[t.Table] = request.Postponed{Err: outcome.Failf(outcome.NeedsIntervention, "", "table %s is %s", t.Table, t.Status())}
+			err := outcome.Failf(outcome.NeedsIntervention, "", "table %s is %s", t.Table, t.Status())
+			j.Exceptions.Postponed[t.Table] = request.Postponed{Err: err}
 		}
 	}
 	tables, all, err := expecter.Expect(ctx, j, from)

@@ -21,8 +21,9 @@ import (
 func (c *command) addFindings(ctx context.Context, r *outcome.Result) {
 	req := c.req
 	r.Findings = append(r.Findings, c.findings...)
-	if why, _ := errors.AsType[cause.Cause](r.Err()); why == cause.LostRows && req.Key != "" && r.Run == "" {
-		r.Findings = append(r.Findings, lostKeys("Export it again with `"+r.Next+"`", req.Key))
+	why, _ := errors.AsType[cause.Cause](r.Err())
+	if why == cause.LostRows && req.Key != "" && r.Run == "" {
+		r.Findings = append(r.Findings, lostKeysFinding("Export it again with `"+r.Next+"`", req.Key))
 	}
 	if r.Code != outcome.Done {
 		return
@@ -30,9 +31,12 @@ func (c *command) addFindings(ctx context.Context, r *outcome.Result) {
 	r.Reviewed = !c.isOutdated(r)
 	h := c.historyAfter(r)
 	c.reportHeld(r)
-	r.Missing, r.Losses = req.Missing, findings.Losses(req.Plan, h)
+	r.Missing = req.Missing
+	r.Losses = findings.Losses(req.Plan, h)
 	r.Findings = append(r.Findings, findings.Recorded(c.Env, req.Plan, h)...)
-	if s := r.State(); r.Outcome == runstate.Done && s != nil && s.Rows() == 0 && c.Runner.LastOf(s.Begun) == s.Begun {
+	s := r.State()
+	committedEmpty := r.Outcome == runstate.Done && s != nil && s.Rows() == 0
+	if committedEmpty && c.Runner.LastOf(s.Begun) == s.Begun {
 		kept := findings.KeptRows(ctx, c.Scanner, req.Plan, s)
 		r.Findings = append(r.Findings, slices.DeleteFunc(kept, func(f health.Finding) bool { return !r.Reviewed && f.Keys == nil })...)
 	}
@@ -70,7 +74,8 @@ func (c *command) reportHeld(r *outcome.Result) {
 		if held == nil {
 			continue
 		}
-		if r.Held == nil || held.Overdue && !r.Blocked() {
+		moreUrgent := held.Overdue && !r.Blocked()
+		if r.Held == nil || moreUrgent {
 			r.Held = held
 		}
 		if held.Overdue && held.Rows > 0 {
@@ -81,9 +86,15 @@ func (c *command) reportHeld(r *outcome.Result) {
 	}
 }
 
-// lostKeys returns the finding for committed keys whose rows a destination no longer has.
-func lostKeys(remedy string, keys ...string) health.Finding {
-	return health.Finding{Kind: health.LostExport, Keys: keys, Count: int64(len(keys)), Cause: "a destination has lost the exported rows", Remedy: remedy}
+// lostKeysFinding returns the finding for committed keys whose rows a destination no longer has.
+func lostKeysFinding(remedy string, keys ...string) health.Finding {
+	return health.Finding{
+		Kind:   health.LostExport,
+		Keys:   keys,
+		Count:  int64(len(keys)),
+		Cause:  "a destination has lost the exported rows",
+		Remedy: remedy,
+	}
 }
 
 // errRedoEmpty ends an attempt that finds its key committed by a replace that had no rows, and so kept

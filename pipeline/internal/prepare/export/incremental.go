@@ -27,7 +27,8 @@ func (req incremental) resumes(b *runstate.Begun) bool {
 
 // takeOver starts again if the job's expressions were edited, unless rows of the run may be published.
 func (req incremental) takeOver(s *runstate.State) (run.ResumeOptions, error) {
-	if editedExpressions(req.Request, s.Begun) && s.Decision == runstate.Undecided && !s.Begun.Continues() && len(s.Attempts) > 0 {
+	unpublished := s.Decision == runstate.Undecided && !s.Begun.Continues()
+	if editedExpressions(req.Request, s.Begun) && unpublished && len(s.Attempts) > 0 {
 		return run.ResumeOptions{Abandon: true, Why: "its filter or select list has been edited"}, nil
 	}
 	return takeOverSamePlan(req.Request, s)

@@ -39,13 +39,16 @@ func (exporter *Exporter) withDraft(ctx context.Context, spec plan.Plan, key str
 func (exporter *Exporter) ReportPosition(ctx context.Context, spec plan.Plan, again int) (position.Report, error) {
 	report := position.Report{Job: spec.Name}
 	if spec.Incremental == nil {
-		return report, outcome.Failf(outcome.Usage, exporter.Command("history %s", exporter.Job()), "job %s is not incremental, so it has no position", spec.Name)
+		return report, outcome.Failf(outcome.Usage, exporter.Command("history %s", exporter.Job()),
+			"job %s is not incremental, so it has no position",
+			spec.Name)
 	}
 	err := exporter.withDraft(ctx, spec, "", again, func(pl *placer) error {
 		return pl.withLedger(ctx, func() error { return pl.job().Describe(ctx, &report) })
 	})
 	if errors.Is(err, errNothingExported) {
-		report.Amended, err = position.DescribeAmendment(spec.Amendment), nil
+		report.Amended = position.DescribeAmendment(spec.Amendment)
+		err = nil
 	}
 	if err == nil && spec.Amendment == nil {
 		if problem := exporter.checkMoves(ctx, spec, "", again); problem != nil {
@@ -231,7 +234,7 @@ func (exporter *Exporter) GuessTables(ctx context.Context, spec plan.Plan, key s
 		var errs []error
 		for _, t := range tables {
 			columns, err := t.resolver.GuessColumns(ctx, t.Plan, t.Source)
-			all = append(all, GuessedTable{t.Listed.Name, t.Name, columns})
+			all = append(all, GuessedTable{Name: t.Listed.Name, Table: t.Name, Columns: columns})
 			errs = append(errs, streams.Named(t.Name, err))
 		}
 		return outcome.Combine(errs)

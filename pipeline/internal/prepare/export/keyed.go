@@ -38,7 +38,8 @@ func (req keyed) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	}
 	opts, err := takeOverSamePlan(req.Request, s)
 	moved := req.Compare(b).Plan.Source.Path != req.Plan.Of(b.Export()).Source.Path
-	if err == nil && s.Decision == runstate.Undecided && !b.Continues() && moved {
+	uncommitted := s.Decision == runstate.Undecided && !b.Continues()
+	if err == nil && uncommitted && moved {
 		opts = run.ResumeOptions{Abandon: true, Why: "its source has moved"}
 	}
 	return opts, err
@@ -91,23 +92,28 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 		if !req.SharesSink(here.Begun) {
 			return false, nil // a key belongs to its destinations
 		}
-		return false, planMismatch(req.Request, s.Begun, run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey, run.ExportedWays))
+		mismatch := run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey, run.ExportedWays)
+		return false, planMismatch(req.Request, s.Begun, mismatch)
 	}
 	losses, err := ledger.WithoutRecord(ctx, ledger.Key(req.Key, req.Again), s)
 	if err != nil {
 		return false, err
 	}
-	switch action, loss := losses.Decide(history.Keyed); {
+	action, loss := losses.Decide(history.Keyed)
+	switch {
 	case action == history.Refuse:
-		return false, lostKey(req.Request, loss)
+		return false, lostKeyError(req.Request, loss)
 	case action == history.Reload:
 		if !c.readOnly && !c.reloading {
 			c.reloading = true // the state may have several runs of the key
-			c.Log.Warn("this key was exported before, but the destination has lost its commit record, so it is exported again", "run", s.Begun.Export())
+			c.Log.Warn("this key was exported before, but the destination has lost its commit record, so it is exported again",
+				"run", s.Begun.Export())
 		}
 		return false, nil
 	case !s.Final():
-		return false, outcome.Failf(outcome.NeedsIntervention, overwriteCommand(req.Request), "key %q was exported in part, and its commit records are gone. Export it again", req.Key).Because(cause.Partial)
+		return false, outcome.Failf(outcome.NeedsIntervention, overwriteCommand(req.Request),
+			"key %q was exported in part, and its commit records are gone. Export it again",
+			req.Key).Because(cause.Partial)
 	case r.Outcome == runstate.Partial:
 		r.Failed(outcome.Partial(s))
 	case !c.readOnly:
@@ -126,7 +132,8 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 		return
 	}
 	b := r.State().Begun
-	then, sameContent := req.Compare(b).Plan.Source, req.Found.Content == b.Content
+	then := req.Compare(b).Plan.Source
+	sameContent := req.Found.Content == b.Content // unlike Digest, this ignores a touch
 	switch {
 	case !then.Traits().Fingerprinted: // an earlier release ran the query in DuckDB
 		return

@@ -34,7 +34,8 @@ func (req keyless) commits() commits {
 }
 
 func (req keyless) is(b *runstate.Begun) bool {
-	if b.Key != "" || b.Again != req.Again || req.Found == nil || b.Fingerprint != req.Found.Digest || !req.SamePlan(b) {
+	sameSource := req.Found != nil && b.Fingerprint == req.Found.Digest
+	if b.Key != "" || b.Again != req.Again || !sameSource || !req.SamePlan(b) {
 		return false
 	}
 	return req.Run == "" || req.Plan.SameDay(req.Run, b.Export())
@@ -93,11 +94,14 @@ func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (
 	switch {
 	case len(intact) == 0, repeatable && (gone || retyped):
 		if loss.State == history.Unlisted && !loss.Sink.File && !c.readOnly {
-			c.Log.Warn("an earlier export of this source has lost its manifest but not its files, so their rows will be duplicated", "run", b.Export(), "destination", loss.Sink.To)
+			c.Log.Warn("an earlier export of this source has lost its manifest but not its files, so their rows will be duplicated",
+				"run", b.Export(), "destination", loss.Sink.To)
 		}
 		return false, nil
 	case gone:
-		return false, outcome.Failf(outcome.NeedsIntervention, again, "%s, but the other destinations still have this export. The suggested command %s", loss, effect).Because(cause.LostRows)
+		return false, outcome.Failf(outcome.NeedsIntervention, again,
+			"%s, but the other destinations still have this export. The suggested command %s",
+			loss, effect).Because(cause.LostRows)
 	case action == history.Reload:
 		r.Findings = append(r.Findings, health.Finding{Kind: health.LostExport, Count: 1, Evidence: string(b.Export()),
 			Cause:  "this export is no longer in " + loss.Sink.To + " but is still in the other destinations, so it was not repeated",
@@ -136,10 +140,13 @@ func (req keyless) losses(ctx context.Context, c *command, s *runstate.State) (h
 	b := s.Begun
 	missing, err := c.WithoutManifest(ctx, b, !c.readOnly)
 	reloads := c.Unrecorded(req.Plan).Action(history.Keyless) == history.Reload
-	switch replaced := errors.Is(err, stage.ErrElsewhere); {
+	replaced := errors.Is(err, stage.ErrElsewhere) // a destination has another ID now
+	switch {
 	case replaced && !reloads:
 	case replaced && !c.readOnly:
-		return nil, outcome.Failf(outcome.Unavailable, "", "cannot determine whether the output of run %s still exists: %w; if the destination was replaced on purpose, use --again %d", b.Run, err, req.Again+1)
+		return nil, outcome.Failf(outcome.Unavailable, "",
+			"cannot determine whether the output of run %s still exists: %w; if the destination was replaced on purpose, use --again %d",
+			b.Run, err, req.Again+1)
 	case err != nil:
 		return nil, outcome.Fail(outcome.Unavailable, "", err)
 	}
@@ -161,9 +168,12 @@ func (req keyless) repetition(again int) (command, effect string) {
 }
 
 func (req keyless) compare(_ context.Context, _ *Exporter, r *outcome.Result) {
-	switch src := req.Plan.Source; {
+	src := req.Plan.Source
+	switch {
 	case src.Connector == plan.ConnectorPipe:
-		r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "finished the interrupted run %s and did not read the piped input; if that is new data, run the command again. Use --key to make retries unambiguous", r.Run))
+		r.Failed(outcome.Failf(outcome.NeedsIntervention, "",
+			"finished the interrupted run %s and did not read the piped input; if that is new data, run the command again. Use --key to make retries unambiguous",
+			r.Run))
 	case !src.Traits().Fingerprinted:
 		r.Warnings = append(r.Warnings, "finished the interrupted run only; run the command again to export the current data")
 	default:

@@ -51,7 +51,7 @@ func (r *resolved) open(ctx context.Context, guarantee string) (*opened, error) 
 		return o, err
 	}
 	o.locateUnrecorded()
-	return o, checkApart(o.outline())
+	return o, checkDistinctSinks(o.outline())
 }
 
 // openSinksOf opens or creates the table's destinations and records their identities.
@@ -65,7 +65,8 @@ func (o *opened) openSinksOf(ctx context.Context, t *openTable) (err error) {
 		if err != nil {
 			return outcome.DestinationFailure(s.To, err)
 		}
-		t.plans, t.Open = append(t.plans, s), append(t.Open, sink)
+		t.plans = append(t.plans, s)
+		t.Open = append(t.Open, sink)
 		folders, err := p.PartitionPattern(s)
 		if err != nil {
 			return outcome.Fail(outcome.Usage, "", err)

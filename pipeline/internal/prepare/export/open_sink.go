@@ -17,7 +17,8 @@ import (
 
 // openSink opens a destination, which it creates unless the draft is read-only.
 func (d draft) openSink(ctx context.Context, req *request.Request, s plan.Sink) (*features.Sink, error) {
-	at, create := s.Place().Of(req.Run), !d.readOnly
+	at := s.Place().Of(req.Run)
+	create := !d.readOnly
 	if create && s.Records != nil && s.Tables == "" {
 		at.Schema = func(ctx context.Context) (*columnar.Schema, error) { return d.schema(ctx, req) }
 	}
@@ -85,15 +86,19 @@ func (d draft) checkRoot(ctx context.Context, req *request.Request, s plan.Sink,
 	if !hasIndex || root.To == s.Place().To {
 		return nil
 	}
-	split := splitsink.Base(s.Reach).To != ""
-	if !split && d.index.Read(ctx, req.Plan) { // that has opened it
-		return nil
+	hasMetadataTo := splitsink.Base(s.Reach).To != ""
+	if !hasMetadataTo {
+		if rootOpened := d.index.Read(ctx, req.Plan); rootOpened {
+			return nil // opening the root has made the check
+		}
 	}
-	sink, err := d.Sinks.Open(ctx, root.Of(req.Run), split && create) // restores a missing link
+
+	sink, err := d.Sinks.Open(ctx, root.Of(req.Run), hasMetadataTo && create)
 	if err == nil {
 		return sink.Close()
-	} else if errors.Is(err, splitsink.ErrMisplaced) {
+	}
+	if errors.Is(err, splitsink.ErrMisplaced) {
 		return err
 	}
-	return nil // a run does not need its root
+	return nil // other errors do not matter, because a run does not need its root
 }

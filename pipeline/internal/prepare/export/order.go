@@ -31,7 +31,8 @@ func (o *opened) warnFileOrder() {
 	for _, f := range o.req.Files() {
 		pattern := digits.ReplaceAllString(f.Path, "0")
 		earlier := last[pattern]
-		if slices.CompareFunc(digits.FindAllString(earlier, -1), digits.FindAllString(f.Path, -1), compareNumbers) > 0 && earlier < f.Path {
+		numericOrder := slices.CompareFunc(digits.FindAllString(earlier, -1), digits.FindAllString(f.Path, -1), compareNumbers)
+		if numericOrder > 0 && earlier < f.Path {
 			o.Log.Warn("files are read in the text order of their names, so rows of a lower-numbered file overwrite those of a higher-numbered one; pad the numbers with zeros",
 				"first", earlier, "then", f.Path)
 			return
@@ -47,7 +48,8 @@ func compareNumbers(a, b string) int {
 
 // replacesAll reports whether an export leaves nothing of the previous one at a destination.
 func replacesAll(s plan.Sink) bool {
-	return history.ReplacesTable(s) || s.File && s.Replace == plan.ReplaceOurs
+	replacesFile := s.File && s.Replace == plan.ReplaceOurs
+	return history.ReplacesTable(s) || replacesFile
 }
 
 // errOutdated ends a request with plan.CatchUp whose rows would overwrite those of the draft's LaterKey.
@@ -119,8 +121,13 @@ func (o *opened) outdated() *outcome.Result {
 	r := &outcome.Result{Job: p.Name, Key: o.req.Key, LaterKey: later}
 	for i := range p.RowSinks() {
 		if slices.ContainsFunc(p.SinksUnder(i), func(s plan.Sink) bool { return !replacesAll(s) }) {
-			r.Findings = []health.Finding{{Kind: health.MissingKey, Keys: []string{r.Key}, Count: 1, Cause: "it was skipped, because it would overwrite the later key " + later,
-				Remedy: "To add its rows, run it with --key, and then the later keys again, in order, with --again"}}
+			r.Findings = []health.Finding{{
+				Kind:   health.MissingKey,
+				Keys:   []string{r.Key},
+				Count:  1,
+				Cause:  "it was skipped, because it would overwrite the later key " + later,
+				Remedy: "To add its rows, run it with --key, and then the later keys again, in order, with --again",
+			}}
 			return r
 		}
 	}

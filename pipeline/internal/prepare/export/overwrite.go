@@ -79,10 +79,10 @@ func (pl *placer) planOverwrite(ctx context.Context) error {
 			copies = append(copies, m.Again)
 		}
 	}
-	var foreign []runstate.Token
-	var whyForeign advice.Text // of the first
-	var taken *publish.KeyTakenError
-	unrecorded := false // a sink may have runs that the marks do not show
+	var foreign []runstate.Token     // the exports that are not the job's to replace
+	var whyForeign advice.Text       // the reason for the first of them
+	var taken *publish.KeyTakenError // set if a run with other sinks holds the key
+	unrecorded := false              // a sink may have runs that the marks do not show
 	for i := 0; i < len(copies); i++ {
 		key := pl.ledger.Key(req.Key, copies[i])
 		tail, err := key.Begin(ctx)
@@ -176,7 +176,9 @@ func foreignExport(key string, why advice.Text, runs ...runstate.Token) error {
 	for _, run := range runs {
 		flags += " --owns " + string(run)
 	}
-	return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: its export, run %s, %s. Use a different key to keep both; to delete and replace that export, add%s", key, runs[0], why, flags)
+	return outcome.Failf(outcome.Usage, "",
+		"cannot overwrite key %q: its export, run %s, %s. Use a different key to keep both; to delete and replace that export, add%s",
+		key, runs[0], why, flags)
 }
 
 // supersede adds the runs of one sequence whose output has not been deleted yet.
@@ -234,9 +236,11 @@ func (o *opened) checkLinks(ctx context.Context) error {
 	open := o.openSinks()
 	for _, old := range o.Supersedes {
 		for _, sink := range open {
-			if err := sinks.CheckLinks(ctx, sink, old.Files[sink.Identity()]); errors.Is(err, stage.ErrLinked) {
+			err := sinks.CheckLinks(ctx, sink, old.Files[sink.Identity()])
+			if errors.Is(err, stage.ErrLinked) {
 				return outcome.Failf(outcome.Usage, "", "cannot overwrite run %s: %w", old.Run, err)
-			} else if err != nil {
+			}
+			if err != nil {
 				return outcome.Fail(outcome.Unavailable, "", err)
 			}
 		}

@@ -24,9 +24,11 @@ func (o *opened) findPartNotes(ctx context.Context, b *runstate.Begun) ([]int, e
 			continue
 		}
 		counter := parts.Counter{Env: o.Env, Begun: b, Sinks: o.root.Open, Sink: i, Naming: s.Naming, Note: &notes[i]}
-		if err := counter.Read(ctx); outcome.CodeOf(err) == outcome.NeedsIntervention {
+		err := counter.Read(ctx) // updates notes[i]
+		if outcome.CodeOf(err) == outcome.NeedsIntervention {
 			return nil, err
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, outcome.DestinationFailure(s.To, err)
 		}
 	}

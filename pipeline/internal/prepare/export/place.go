@@ -42,7 +42,7 @@ type placer struct {
 
 func (d draft) newPlacer(req *request.Request) *placer {
 	ledger := &history.Ledger{Scanner: d.Scanner, ReadOnly: d.readOnly}
-	return &placer{d, placementOf(position.Unplaced(req)), ledger}
+	return &placer{draft: d, placement: placementOf(position.Unplaced(req)), ledger: ledger}
 }
 
 // place lets the request's policy choose the run's slot and rows. It returns a mark instead if that commit
@@ -59,7 +59,10 @@ func (pl *placer) job() *position.Job {
 }
 
 // moveTo takes over the placement that an incremental job has found.
-func (pl *placer) moveTo(at position.Placement) { pl.Placement, pl.req = at, at.Tables.Root }
+func (pl *placer) moveTo(at position.Placement) {
+	pl.Placement = at
+	pl.req = at.Tables.Root
+}
 
 // errNothingExported means that a read-only draft has found none of its destinations.
 var errNothingExported = errors.New("no destination exists")

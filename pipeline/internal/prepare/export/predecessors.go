@@ -48,7 +48,8 @@ func (pl *placer) reviewIndex(ctx context.Context) {
 	for _, r := range slices.Backward(pl.index.Last.Runs) {
 		finished, keep := pl.reviewIndexed(ctx, r)
 		if finished != nil && finished.Totals().Rows > 0 && pl.Previous == nil {
-			pl.Previous, keep = finished, true
+			pl.Previous = finished
+			keep = true
 		}
 		if keep {
 			kept = slices.Insert(kept, 0, r)
@@ -60,7 +61,8 @@ func (pl *placer) reviewIndex(ctx context.Context) {
 
 // reviewIndexed returns the state of an indexed run that has finished, or whether it still may.
 func (pl *placer) reviewIndexed(ctx context.Context, r history.IndexedRun) (finished *runstate.State, pending bool) {
-	switch known := pl.Store.Entry(pl.req.Plan.Name, r.Run); {
+	known := pl.Store.Entry(pl.req.Plan.Name, r.Run)
+	switch {
 	case errors.Is(known.Err, runstate.ErrNoRun):
 	case known.Open():
 		return nil, true // this state has tried it already
@@ -92,7 +94,8 @@ func (pl *placer) finishIndexed(ctx context.Context, other *request.Request, led
 	}
 	interrupted := presence.Interrupted
 	if interrupted && canPublish(ctx, ledger, s) && pl.Store.Entry(s.Begun.Job, s.Begun.Run).Begun() == nil {
-		if err := pl.noteFinished(pl.Runner.SettleAt(ctx, mark, pl.locate(ctx, other, s.Begun, ledger))); err != nil {
+		here := pl.locate(ctx, other, s.Begun, ledger)
+		if err := pl.noteFinished(pl.Runner.SettleAt(ctx, mark, here)); err != nil {
 			return false
 		}
 		interrupted = false
@@ -103,7 +106,8 @@ func (pl *placer) finishIndexed(ctx context.Context, other *request.Request, led
 	if tail, _ := ledger.Key(other.Key, other.Again).Tail(ctx); tail.Closed {
 		return true // an operator has abandoned it
 	}
-	pl.Log.Warn("another key of this job is only partly published; unless it is still running, run it again to finish it", "key", s.Begun.Key, "run", s.Begun.Export())
+	pl.Log.Warn("another key of this job is only partly published; unless it is still running, run it again to finish it",
+		"key", s.Begun.Key, "run", s.Begun.Export())
 	return false
 }
 

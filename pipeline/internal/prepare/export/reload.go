@@ -23,11 +23,14 @@ import (
 func holdings(ctx context.Context, req *request.Request, ledger *history.Ledger, runs []history.KeyRun) (full []string, lacking bool, _ error) {
 	lacking = len(ledger.Absent) > 0
 	for i, s := range ledger.Plans {
-		switch whole, part, err := ledger.Holds(ctx, i, runs); {
+		whole, part, err := ledger.Holds(ctx, i, runs)
+		switch {
 		case err != nil:
 			return nil, false, err
 		case whole == nil && part && s.Appends():
-			return nil, false, outcome.Failf(outcome.Usage, "", "%s has only some checkpoints of key %q, which --overwrite cannot delete. %s", s.To, req.Key, req.Plan.OverwriteRefusal())
+			return nil, false, outcome.Failf(outcome.Usage, "",
+				"%s has only some checkpoints of key %q, which --overwrite cannot delete. %s",
+				s.To, req.Key, req.Plan.OverwriteRefusal())
 		case whole == nil:
 			lacking = true
 		case s.Appends():
@@ -57,7 +60,8 @@ func (pl *placer) leaveOutFullSinks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if reloads := len(runs) > 0 && lacking; !reloads && !p.OnlyScopedTables() {
+	reloads := len(runs) > 0 && lacking
+	if !reloads && !p.OnlyScopedTables() {
 		return outcome.Failf(outcome.Usage, "", "%s", p.OverwriteRefusal())
 	}
 	for _, to := range full {
@@ -91,7 +95,8 @@ func (d draft) leaveOutFullMembers(ctx context.Context, at placement) error {
 		if len(fullSinks) > 0 {
 			full.Store(t, true)
 		}
-		if lacking && slices.ContainsFunc(at.overwritten, func(views map[string]*runstate.State) bool { return views[t.Name] != nil }) {
+		hasTable := func(views map[string]*runstate.State) bool { return views[t.Name] != nil }
+		if lacking && slices.ContainsFunc(at.overwritten, hasTable) {
 			reloads.Store(true)
 		}
 		return err
@@ -106,7 +111,8 @@ func (d draft) leaveOutFullMembers(ctx context.Context, at placement) error {
 	if !reloads.Load() || len(tables.All) == 0 {
 		return outcome.Failf(outcome.Usage, "", "%s", tables.Left[0].Plan.OverwriteRefusal())
 	}
-	d.Log.Warn("the appended tables that still have this key's rows are left as they are, so they and the others come from different snapshots", "tables", len(tables.Left))
+	d.Log.Warn("the appended tables that still have this key's rows are left as they are, so they and the others come from different snapshots",
+		"tables", len(tables.Left))
 	return nil
 }
 
@@ -132,7 +138,8 @@ func (exporter *Exporter) presentEverywhere(ctx context.Context, req *request.Re
 	rows := req.Plan.RowSinks()
 	repeatsKey := req.Key != "" && req.Again == 0 && !req.Plan.Overwrite
 	mayLeaveOut := len(rows) > 1 && !req.Plan.ManyTables() && slices.ContainsFunc(rows, plan.Sink.Appends)
-	if inDoubt := lost || taken; !inDoubt || !repeatsKey || !mayLeaveOut {
+	inDoubt := lost || taken
+	if !inDoubt || !repeatsKey || !mayLeaveOut {
 		return nil
 	}
 	ledger, err := exporter.OpenLedger(ctx, rows, true)

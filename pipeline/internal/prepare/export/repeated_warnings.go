@@ -34,6 +34,7 @@ func (f warningFilter) Handle(ctx context.Context, r slog.Record) error {
 }
 
 func (f warningFilter) WithAttrs(attrs []slog.Attr) slog.Handler {
-	f.Handler, f.attrs = f.Handler.WithAttrs(attrs), f.attrs+fmt.Sprint(attrs)
+	f.Handler = f.Handler.WithAttrs(attrs)
+	f.attrs += fmt.Sprint(attrs)
 	return f
 }

@@ -34,7 +34,9 @@ func (d draft) resolve(ctx context.Context, at placement) (*resolved, error) {
 	if err := request.Each(ctx, r.tables, r.resolveTable); err != nil {
 		return r, err
 	}
-	return r, each(ctx, r.job, r.memberTables(), func(ctx context.Context, t *table) error { return d.checkSets(ctx, t.Request) })
+	return r, each(ctx, r.job, r.memberTables(), func(ctx context.Context, t *table) error {
+		return d.checkSets(ctx, t.Request)
+	})
 }
 
 func (d draft) takeSnapshot(ctx context.Context, at placement) error {
@@ -82,7 +84,8 @@ func (d draft) tablesOf(at placement) *resolved {
 	for _, listed := range at.Tables.All {
 		t := &table{Table: listed, resolver: new(*d.Schema)}
 		if listed.Name == "" {
-			r.job, t.resolver.Latest = t, at.Previous
+			r.job = t
+			t.resolver.Latest = at.Previous
 		} else { // its history is its view of the last commit
 			t.resolver.Scanner = &history.Scanner{Env: t.Env, Store: d.Store, Sinks: d.Sinks} // for its log
 			t.resolver.Runs = d.Store.WithCommit([]runstore.Entry{}, t.Previous)

@@ -85,7 +85,8 @@ func (c *command) compareWithCommitted(ctx context.Context, r *outcome.Result) {
 		}
 		otherTrigger := s.Naming.Trigger != "" && s.Naming.Trigger != then.Naming.Trigger
 		if s.Naming.File != then.Naming.File || otherTrigger {
-			r.Warnings = append(r.Warnings, fmt.Sprintf("run %s started with another file_name or marker, so its files in %s keep their names", b.Run, s.To))
+			r.Warnings = append(r.Warnings, fmt.Sprintf("run %s started with another file_name or marker, so its files in %s keep their names",
+				b.Run, s.To))
 		}
 		if s.Marker != "" && s.Marker != then.Marker {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("the marker %s was not written, because run %s started without it", s.Marker, b.Run))
@@ -99,7 +100,8 @@ func (c *command) compareWithCommitted(ctx context.Context, r *outcome.Result) {
 // includeEarlierParts returns the result for all parts of a load or log. If the last has failed, the
 // earlier ones get a result of their own among the others.
 func (c *command) includeEarlierParts(last *outcome.Result) *outcome.Result {
-	switch err := last.Err(); {
+	err := last.Err()
+	switch {
 	case c.total == nil:
 		return last
 	case err != nil:
@@ -126,9 +128,13 @@ func (c *command) withEarlierParts(r outcome.Result) *outcome.Result {
 	if t == nil {
 		return &r
 	}
-	r.Rows, r.Rejected, r.Filtered = r.Rows+t.Rows, r.Rejected+t.Rejected, r.Filtered+t.Filtered
-	r.Handles, r.Bytes = r.Handles+t.Handles, r.Bytes+t.Bytes
-	r.Warnings = slices.Concat(t.Warnings, slices.DeleteFunc(r.Warnings, func(w string) bool { return slices.Contains(t.Warnings, w) }))
+	r.Rows += t.Rows
+	r.Rejected += t.Rejected
+	r.Filtered += t.Filtered
+	r.Handles += t.Handles
+	r.Bytes += t.Bytes
+	newWarnings := slices.DeleteFunc(r.Warnings, func(w string) bool { return slices.Contains(t.Warnings, w) })
+	r.Warnings = slices.Concat(t.Warnings, newWarnings)
 	for _, earlier := range t.Changes {
 		i := slices.IndexFunc(r.Changes, func(o outcome.SinkChanges) bool { return o.To == earlier.To })
 		if i < 0 {
@@ -136,8 +142,11 @@ func (c *command) withEarlierParts(r outcome.Result) *outcome.Result {
 			continue
 		}
 		sum := &r.Changes[i]
-		sum.Upserts, sum.Deletes, sum.Netted = sum.Upserts+earlier.Upserts, sum.Deletes+earlier.Deletes, sum.Netted+earlier.Netted
-		sum.Skipped, sum.Reinserted = sum.Skipped+earlier.Skipped, sum.Reinserted+earlier.Reinserted
+		sum.Upserts += earlier.Upserts
+		sum.Deletes += earlier.Deletes
+		sum.Netted += earlier.Netted
+		sum.Skipped += earlier.Skipped
+		sum.Reinserted += earlier.Reinserted
 	}
 	return &r
 }

@@ -42,7 +42,7 @@ func (r *resolved) checkRowSecurity(ctx context.Context, t *table, ledger *histo
 		if t.Name == "" { // only members have a stored record
 			return checkEarlierPolicy(ctx, *p, ledger)
 		}
-		return newPolicy(*p, t.Record.Unrestricted)
+		return newPolicyError(*p, t.Record.Unrestricted)
 	}
 	return nil
 }
@@ -66,7 +66,8 @@ func rowSecurityOf(p plan.Plan, src source.Source) plan.RowSecurity {
 	if !ok {
 		return ""
 	}
-	switch active, known := secured.RowSecurity(); {
+	active, known := secured.RowSecurity()
+	switch {
 	case !known:
 		return ""
 	case !active:
@@ -95,19 +96,22 @@ func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger
 		}
 	}
 	for _, s := range all.NewestFirst() {
-		switch then, _ := plan.Decode(s.Begun.Plan); { // an unreadable plan has recorded nothing
-		case !mayBeSameJob(p, then, s.Begun):
-		case then.Source.RowSecurity == plan.RowSecurityAccepted:
+		then, _ := plan.Decode(s.Begun.Plan) // an unreadable plan has recorded nothing
+		if !mayBeSameJob(p, then, s.Begun) {
+			continue
+		}
+		switch then.Source.RowSecurity {
+		case plan.RowSecurityAccepted:
 			return nil
-		case then.Source.RowSecurity == plan.RowSecurityNone:
-			return newPolicy(p, s.Begun.Export())
+		case plan.RowSecurityNone:
+			return newPolicyError(p, s.Begun.Export())
 		}
 	}
 	return nil
 }
 
-// newPolicy returns the failure for a policy that did not apply in an earlier run, if there is one.
-func newPolicy(p plan.Plan, before runstate.Token) error {
+// newPolicyError returns the failure for a policy that did not apply in an earlier run, if there is one.
+func newPolicyError(p plan.Plan, before runstate.Token) error {
 	if before == "" {
 		return nil
 	}

@@ -18,7 +18,10 @@ import (
 
 // prepareSinks probes the table's sinks, and readies them for its columns.
 func (o *opened) prepareSinks(ctx context.Context, t *openTable) error {
-	for _, step := range []func(context.Context, *openTable) error{o.probe, o.recordDrops, o.alter, checkSchema, stampTables, o.checkLimits} {
+	steps := []func(context.Context, *openTable) error{
+		o.probe, o.recordDrops, o.alter, checkSchema, stampTables, o.checkLimits,
+	}
+	for _, step := range steps {
 		if err := step(ctx, t); err != nil {
 			return err
 		}
@@ -33,8 +36,10 @@ func (o *opened) probe(ctx context.Context, t *openTable) error {
 		defer o.fileProbes.Unlock()
 	}
 	for i, s := range t.plans {
-		sink, member := t.Open[i], s.Under != ""
-		if member && s.Records == nil && !s.File && s.Layout != plan.LayoutDir {
+		sink := t.Open[i]
+		member := s.Under != ""
+		ordinaryDirectory := s.Records == nil && !s.File && s.Layout != plan.LayoutDir
+		if member && ordinaryDirectory {
 			if sink.ProbeSharer != nil {
 				sink.ProbeSharer.UseProbeResult(o.root.Open[i].ProbeSharer.ProbeResult())
 			}
@@ -68,7 +73,8 @@ func (o *opened) recordDrops(ctx context.Context, t *openTable) error {
 			t.dropped = append(t.dropped, s.To)
 		}
 		if lost > len(o.Supersedes) && t.Range == nil {
-			t.Log.Warn("the table is missing, so the rows of its earlier exports are gone; run their keys again to see how to reload them", "destination", s.To, "exports", lost)
+			t.Log.Warn("the table is missing, so the rows of its earlier exports are gone; run their keys again to see how to reload them",
+				"destination", s.To, "exports", lost)
 		}
 	}
 	return nil
@@ -108,12 +114,15 @@ func checkSchema(ctx context.Context, t *openTable) error {
 		return err
 	}
 	for i, sink := range t.Open {
-		if checker := sink.SchemaChecker; checker != nil {
-			if err := checker.CheckSchema(ctx, columns); errors.Is(err, stage.ErrBusy) {
-				return outcome.Failf(outcome.Locked, "", "destination %s: %w", t.plans[i].To, err)
-			} else if err != nil {
-				return outcome.DestinationFailure(t.plans[i].To, err)
-			}
+		if sink.SchemaChecker == nil {
+			continue
+		}
+		err := sink.SchemaChecker.CheckSchema(ctx, columns)
+		if errors.Is(err, stage.ErrBusy) {
+			return outcome.Failf(outcome.Locked, "", "destination %s: %w", t.plans[i].To, err)
+		}
+		if err != nil {
+			return outcome.DestinationFailure(t.plans[i].To, err)
 		}
 	}
 	return nil
@@ -211,20 +220,26 @@ func earliest(a, b time.Time) time.Time {
 	return a
 }
 
-// checkApart fails if two sinks are in one directory, unless they are different files under one root.
-func checkApart(b *runstate.Begun) error {
+// checkDistinctSinks fails if two sinks are in one directory, unless they are different files under one root.
+func checkDistinctSinks(b *runstate.Begun) error {
 	byIdentity, byFolder := map[string]int{}, map[string]int{}
 	for i, id := range b.Sinks {
 		folder := stage.FolderOf(id.Identity)
-		other, same := byIdentity[id.Identity]
-		if first, shared := byFolder[folder]; !shared {
+		other, conflicts := byIdentity[id.Identity]
+		first, sharesFolder := byFolder[folder]
+		if !sharesFolder {
 			byFolder[folder] = i
-		} else if !same {
-			isDirectory := folder == id.Identity || folder == b.Sinks[first].Identity
-			other, same = first, isDirectory || b.RootOf(first) != b.RootOf(i)
 		}
-		if same {
-			return outcome.Failf(outcome.Usage, "", "%s and %s resolve to the same destination; choose another path, or exclude the table", b.Sinks[other].To, id.To)
+		if sharesFolder && !conflicts {
+			isDirectory := folder == id.Identity || folder == b.Sinks[first].Identity
+			other = first
+			conflicts = isDirectory || b.RootOf(first) != b.RootOf(i)
+		}
+
+		if conflicts {
+			return outcome.Failf(outcome.Usage, "",
+				"%s and %s resolve to the same destination; choose another path, or exclude the table",
+				b.Sinks[other].To, id.To)
 		}
 		byIdentity[id.Identity] = i
 	}

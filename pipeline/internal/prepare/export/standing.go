@@ -81,17 +81,20 @@ func (exporter *Exporter) standing(ctx context.Context, req *request.Request, ru
 	for {
 		own, err := c.ownRun(runs)
 		switch {
-		case own == nil && err == nil && policyOf(c.req).commits().recorded:
+		case err != nil:
+			return nil, err
+		case own == nil && policyOf(c.req).commits().recorded:
 			return c.standingOfKey(ctx)
 		case own == nil:
-			return nil, err
+			return nil, nil
 		case own.Open():
 			if _, err := policyOf(c.req).takeOver(own.View.State); err != nil {
 				return nil, err
 			}
 			return standingOf(own.View.State, false), nil
 		}
-		switch r, err := c.confirm(ctx, *own); {
+		r, err := c.confirm(ctx, *own)
+		switch {
 		case err != nil:
 			return nil, err
 		case r != nil && r.Err() != nil:

@@ -30,12 +30,16 @@ type table struct {
 // resolveColumns runs detection and inference.
 func resolveColumns(ctx context.Context, t *table) error {
 	r, err := t.resolver.Explain(ctx, t.Expanded(), t.Source)
-	t.Plan, t.Source, t.compared = r.Plan, r.Source, r.Compared
-	t.stale, t.needsCopy = r.Stale, r.NeedsCopy
+	t.Plan = r.Plan
+	t.Source = r.Source
+	t.compared = r.Compared
+	t.stale = r.Stale
+	t.needsCopy = r.NeedsCopy
 	if err != nil {
 		return err
 	}
-	t.Input, t.changes = r.Source, r.Changes
+	t.Input = r.Source
+	t.changes = r.Changes
 	if rebound, ok := t.Source.(source.Rebinder); ok {
 		t.Found = new(*t.Found)
 		t.Found.Own, err = rebound.Own()
@@ -45,19 +49,24 @@ func resolveColumns(ctx context.Context, t *table) error {
 
 // resolveTable is resolveColumns for a run, which also compares a member's constraints with its record.
 func (r *resolved) resolveTable(ctx context.Context, t *table) error {
-	t.resolver.Relaxed = slices.DeleteFunc(slices.Clone(t.Record.NotNull), func(name string) bool { return slices.Contains(t.Listed.NotNull, name) })
-	t.resolver.Absent, t.resolver.Sampling = t.Record.Absent, r.sampling
-	t.resolver.Written, t.resolver.Copies = r.lastWritten(t), t.Joins || t.Copied
+	stillNotNull := func(name string) bool { return slices.Contains(t.Listed.NotNull, name) }
+	t.resolver.Relaxed = slices.DeleteFunc(slices.Clone(t.Record.NotNull), stillNotNull)
+	t.resolver.Absent = t.Record.Absent
+	t.resolver.Sampling = r.sampling
+	t.resolver.Written = r.lastWritten(t)
+	t.resolver.Copies = t.Joins || t.Copied
 	if err := resolveColumns(ctx, t); err != nil {
 		return err
 	}
 	if t.Name != "" {
-		t.Record.Written, t.Plan.Resolved.Written = t.Plan.Resolved.Written, nil
+		t.Record.Written = t.Plan.Resolved.Written
+		t.Plan.Resolved.Written = nil
 	}
 	if _, toTables := t.Plan.Records(); toTables {
 		t.Record.NotNull = t.Listed.NotNull
 	}
-	t.Record.Replaced, t.Record.Absent = t.Replaced, t.Plan.Resolved.Optional
+	t.Record.Replaced = t.Replaced
+	t.Record.Absent = t.Plan.Resolved.Optional
 	// An empty member writes its schema, except for an empty range of its cursor.
 	whole := t.Range == nil || t.Range.Low+t.Range.High == ""
 	if t.Name != "" && len(t.Plan.Columns) > 0 && whole {

@@ -40,7 +40,9 @@ func (o *opened) warn(ctx context.Context) error {
 		return nil
 	})
 	for _, t := range o.tables {
-		if problem, fix := t.Plan.ExposedCursor(); problem != "" && (o.Previous == nil || t.Joins) {
+		problem, fix := t.Plan.ExposedCursor()
+		firstExport := o.Previous == nil || t.Joins
+		if problem != "" && firstExport {
 			o.Log.Warn(problem+"; "+fix, "source", cmp.Or(t.Plan.Source.Table, t.Plan.Source.Path))
 		}
 	}

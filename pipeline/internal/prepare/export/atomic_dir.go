@@ -23,11 +23,15 @@ func (exporter *Exporter) CheckSets(ctx context.Context, p plan.Plan, key string
 	return exporter.checkSets(ctx, req)
 }
 
+// checkSets fails if a destination with `layout: dir` already exists, unless the request has a run
+// that explains it. Such a directory (a stage.Set) is published atomically, so it must be new.
+// Modes that commit repeatedly, such as --overwrite, are not checked here.
 func (exporter *Exporter) checkSets(ctx context.Context, req *request.Request) error {
 	for _, s := range req.Plan.Sinks {
 		if s.Layout != plan.LayoutDir || !policyOf(req).commits().once {
 			continue
 		}
+
 		err := exporter.Sinks.Visit(ctx, s.Place(), func(sink *features.Sink) error {
 			if sink.Set == nil {
 				return nil
@@ -38,7 +42,7 @@ func (exporter *Exporter) checkSets(ctx context.Context, req *request.Request) e
 			runs, unreadable := exporter.runsFor(req)
 			own, err := exporter.standing(ctx, req, runs)
 			if own != nil || unreadable != nil || err != nil {
-				return nil // looking up the request reports the error
+				return nil // any error is reported when the request's run is looked up
 			}
 			return outcome.Failf(outcome.Usage, "",
 				"destination %s already exists, but layout: dir needs a new directory; choose another name or move it away",
@@ -51,17 +55,21 @@ func (exporter *Exporter) checkSets(ctx context.Context, req *request.Request) e
 	return nil
 }
 
-// checkSwaps fails if an atomic directory holds anything that the run does not replace.
+// checkSwaps fails if a directory with `layout: dir`, which an overwrite replaces as a whole, holds
+// anything but the output of the runs that it supersedes.
 func (o *opened) checkSwaps(ctx context.Context) error {
 	b, open := o.outline(), o.openSinks()
 	sinks.PrepareSwaps(b, open)
+
 	for i, sink := range open {
 		if sink.Set == nil {
 			continue
 		}
+
 		to := b.Sinks[i].To
 		err := sink.Set.Free(ctx)
 		if errors.Is(err, stage.ErrForeign) || errors.Is(err, stage.ErrUnlisted) {
+			// The unknown files may be those of a rival, which has replaced the directory meanwhile.
 			latest, _ := o.ledgerOf(o.root).Lookup(ctx, o.req.Key, 0)
 			if latest != nil && latest.Run != o.Follows {
 				return outcome.Fail(outcome.Locked, "", stage.Overtaken(to, latest.Run))

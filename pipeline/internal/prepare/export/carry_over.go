@@ -18,14 +18,18 @@ import (
 // Carried is the result of CarryOver.
 type Carried struct {
 	From []string // the former paths
-	// Amendment carries over the position, once the caller runs it. It is the plan's own, if that has one,
-	// and otherwise nil unless only the former paths have a position.
+
+	// Amendment carries over the position, once the caller runs it. It is based on the plan's own
+	// amendment, if there is one. Otherwise it is nil unless only the former paths have a position.
 	Amendment *plan.Amendment
 }
 
-// CarryOver makes a job continue the keys and part numbers that it has under a former path of the same
-// metadata_to, and under the others that it left at the same time. It is idempotent and keeps what was
-// committed since. Unless confirmed is set, it modifies nothing. It returns nil if former is no such path.
+// CarryOver makes a job whose destination path has changed continue the keys and part numbers that
+// it has under a former path of the same metadata_to. Other paths that the job left at the same
+// time are carried over too. It returns nil if former is not such a path.
+//
+// It is idempotent and keeps what was committed since the change. Unless confirmed is set, it
+// modifies nothing.
 func (exporter *Exporter) CarryOver(ctx context.Context, p plan.Plan, again int, former string, confirmed bool) (*Carried, error) {
 	exporter.Sinks.UseCredentials(p)
 	job := exporter.pathsOf(p)
@@ -33,6 +37,7 @@ func (exporter *Exporter) CarryOver(ctx context.Context, p plan.Plan, again int,
 	if err != nil || len(moves) == 0 {
 		return nil, err
 	}
+
 	carried := &Carried{}
 	for _, m := range moves {
 		carried.From = append(carried.From, m.Former.To)
@@ -43,6 +48,7 @@ func (exporter *Exporter) CarryOver(ctx context.Context, p plan.Plan, again int,
 	if err != nil || !confirmed {
 		return carried, err
 	}
+
 	for _, m := range moves {
 		now := p.Sinks[m.Sink]
 		err := exporter.continueParts(ctx, m.Former, now)
@@ -53,7 +59,8 @@ func (exporter *Exporter) CarryOver(ctx context.Context, p plan.Plan, again int,
 			return nil, outcome.DestinationFailure(now.To, err)
 		}
 	}
-	if carried.Amendment != nil { // its run records the paths
+
+	if carried.Amendment != nil { // the amendment's run records the paths
 		return carried, nil
 	}
 	if err := job.Record(ctx); err != nil {
@@ -62,7 +69,9 @@ func (exporter *Exporter) CarryOver(ctx context.Context, p plan.Plan, again int,
 	return carried, nil
 }
 
-// amendmentAfter returns Carried.Amendment.
+// amendmentAfter returns the change of position that lets an incremental job continue from its
+// former paths, or nil if it needs none. An amendment that the plan already has is only pointed at
+// the commit records of the path former.
 func (exporter *Exporter) amendmentAfter(ctx context.Context, moves []paths.Move, p plan.Plan, again int, former string) (*plan.Amendment, error) {
 	if p.Amendment != nil {
 		named := slices.IndexFunc(moves, func(m paths.Move) bool { return m.IsFrom(former) })
@@ -70,10 +79,12 @@ func (exporter *Exporter) amendmentAfter(ctx context.Context, moves []paths.Move
 		change.Records = &moves[max(named, 0)].Former
 		return &change, nil
 	}
+
 	ours, theirs, err := exporter.lastCommits(ctx, p, moves, again)
 	if err != nil || ours != nil || theirs == nil {
 		return nil, err
 	}
+
 	// The commit record is at the row sink whose identity sorts first.
 	identities := map[string]string{}
 	for _, id := range theirs.OwnSinks() {
@@ -88,8 +99,9 @@ func (exporter *Exporter) amendmentAfter(ctx context.Context, moves []paths.Move
 	return &plan.Amendment{MoveTo: string(theirs.Export()), Records: &home}, nil
 }
 
-// lastCommits returns the commit that holds an incremental job's position or, if there is none, the one
-// that held it before some moves. Both may be nil.
+// lastCommits returns as ours the commit that holds an incremental job's position at its current
+// paths. If there is none, it returns as theirs the commit that held it before the moves. Both may
+// be nil.
 func (exporter *Exporter) lastCommits(ctx context.Context, p plan.Plan, moves []paths.Move, again int) (ours, theirs *runstate.Begun, err error) {
 	ours, err = exporter.positionCommit(ctx, p, again)
 	if ours == nil && err == nil {
@@ -98,12 +110,14 @@ func (exporter *Exporter) lastCommits(ctx context.Context, p plan.Plan, moves []
 	return ours, theirs, err
 }
 
-// positionCommit returns the commit that holds the position at all of a plan's row sinks, or nil.
+// positionCommit returns the commit that holds the position at a plan's row sinks. It returns nil
+// if there is none, or if one of those sinks does not exist.
 func (exporter *Exporter) positionCommit(ctx context.Context, p plan.Plan, again int) (last *runstate.Begun, _ error) {
 	req, err := request.Described(exporter.Env, p, "", again, nil)
 	if err != nil {
 		return nil, err
 	}
+
 	d := exporter.newDraft(true)
 	defer d.index.Close()
 	pl := d.newPlacer(req)
@@ -119,16 +133,18 @@ func (exporter *Exporter) positionCommit(ctx context.Context, p plan.Plan, again
 	return last, err
 }
 
-// continueParts makes a sink's part numbers follow those at its former path. A directory for each key or
-// run has its own counter.
+// continueParts makes a sink's {part} numbers follow those at its former path. It does nothing for
+// a path that varies by key or run, since each such directory has its own counter.
 func (exporter *Exporter) continueParts(ctx context.Context, former, now plan.Sink) error {
 	if !now.Numbered() || now.Root().To != now.To || former.Root().To != former.To {
 		return nil
 	}
+
 	counter := func(s plan.Sink, open *features.Sink) *parts.Counter {
 		b := &runstate.Begun{Sinks: []runstate.SinkID{{To: s.To}}}
 		return &parts.Counter{Env: exporter.Env, Begun: b, Sinks: []*features.Sink{open}, Naming: s.Naming, Note: new(0)}
 	}
+
 	theirs, err := exporter.Sinks.Open(ctx, former.Place(), false)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -137,10 +153,12 @@ func (exporter *Exporter) continueParts(ctx context.Context, former, now plan.Si
 		return err
 	}
 	defer theirs.Close() // it is only read
+
 	ours, err := exporter.Sinks.Open(ctx, now.Place(), true)
 	if err != nil {
 		return err
 	}
+
 	err = counter(now, ours).Continue(ctx, counter(former, theirs))
 	return errors.Join(err, ours.Close())
 }

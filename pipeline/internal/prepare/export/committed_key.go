@@ -19,8 +19,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// lookUpKey opens a request's ledger and returns its key's commit record, or nil. The caller releases the
-// ledger even after an error.
+// lookUpKey returns the commit record (mark) of a request's key, or nil. It also returns the ledger
+// that it has opened to read the destinations, which the caller releases even after an error.
 func (exporter *Exporter) lookUpKey(ctx context.Context, req *request.Request, readOnly bool) (*history.Ledger, *publish.Mark, error) {
 	ledger, err := exporter.OpenLedger(ctx, req.Plan.RowSinks(), readOnly)
 	if err != nil {
@@ -30,14 +30,15 @@ func (exporter *Exporter) lookUpKey(ctx context.Context, req *request.Request, r
 	return ledger, mark, err
 }
 
-// findMark is lookUpKey without the ledger.
+// findMark returns the commit record of a request's key, or nil. It modifies nothing.
 func (exporter *Exporter) findMark(ctx context.Context, req *request.Request) (*publish.Mark, error) {
 	ledger, mark, err := exporter.lookUpKey(ctx, req, true)
 	defer ledger.Release()
 	return mark, err
 }
 
-// committedMark returns the mark that satisfies the request, or nil if there is none or it cannot be read.
+// committedMark returns the commit record that already satisfies the request. It returns nil if
+// there is none, if it cannot be read, or if the mode does not commit once per key.
 func (exporter *Exporter) committedMark(ctx context.Context, req *request.Request) *publish.Mark {
 	if c := policyOf(req).commits(); c.recorded && c.once {
 		if mark, err := exporter.findMark(ctx, req); err == nil {
@@ -60,6 +61,8 @@ func (c *command) followKey(ctx context.Context, mark *publish.Mark) (r outcome.
 	return r
 }
 
+// followKeyAt does the work of followKey with an open ledger. It checks that the committed run is
+// the requested export and that the destinations still have it, and then finishes that run.
 func (c *command) followKeyAt(ctx context.Context, ledger *history.Ledger, mark *publish.Mark) (r outcome.Result, _ error) {
 	req, b := c.req, mark.State().Begun
 	here := c.locate(ctx, req, b, ledger)
@@ -73,17 +76,23 @@ func (c *command) followKeyAt(ctx context.Context, ledger *history.Ledger, mark 
 	if err != nil {
 		return r, err
 	}
+
+	// Finish the run if necessary, and make sure that the destinations have notes of its end. In a
+	// chain (an export that commits each checkpoint as a run), the next run needs those notes.
 	here.Interrupted = presence.Interrupted
 	r = c.Runner.SettleAt(ctx, mark, here)
 	if r.Outcome == runstate.Done || r.Outcome == runstate.Partial {
-		if err := ledger.Seal(ctx, presence, b, r.Outcome); err != nil { // a chain's next link needs them
+		if err := ledger.Seal(ctx, presence, b, r.Outcome); err != nil {
 			c.Log.Debug("could not record the end of the run", "error", err)
 		}
 	}
+
+	// Export the rest of a chain, unless the destination is a copy of the one where it began.
 	if run.UnfinishedChain(r) && here.Original != "" {
 		return r, here.Unfinished()
 	}
 	r = c.Runner.ContinueExport(ctx, r, run.OptionsFor(req.Plan))
+
 	for _, loss := range presence.Losses {
 		remedy := fmt.Sprintf("This key stays committed, but %s %s to before it; use --overwrite to export it again",
 			loss.Sink.To, loss.State)
@@ -112,6 +121,8 @@ func (c *command) checkSameExport(ctx context.Context, b *runstate.Begun) error 
 	return planMismatch(c.req, b, c.Runner.MarkMismatch(ctx, c.req.Located(b), c.req.Plan))
 }
 
+// checkDatabase fails if the key's run b read another database through the same URL, or read as
+// another user who may see other rows.
 func checkDatabase(req *request.Request, b *runstate.Begun) error {
 	if differs := req.OtherDatabase(b); differs != "" {
 		return outcome.Failf(outcome.Usage, "",
@@ -121,14 +132,16 @@ func checkDatabase(req *request.Request, b *runstate.Begun) error {
 	return req.CheckUser(b)
 }
 
-// refuseKey returns the failure for the losses that history.Decide does not accept for a key, or nil.
+// refuseKey returns the failure for the losses that history.Decide does not accept for a key, or
+// nil. In a job of many tables, the failure names every affected table. Otherwise it names only the
+// first destination, because the suggested command is the same for the others.
 func refuseKey(req *request.Request, losses history.Losses) error {
 	var errs []error
 	for _, loss := range losses {
 		if loss.Action(history.Keyed) != history.Refuse {
 			continue
 		}
-		if loss.Sink.Under == "" { // the command is the same for the job's other destinations
+		if loss.Sink.Under == "" { // not a table of many
 			return lostKeyError(req, loss)
 		}
 		errs = append(errs, lostKeyError(req, loss))
@@ -136,6 +149,7 @@ func refuseKey(req *request.Request, losses history.Losses) error {
 	return outcome.Combine(errs)
 }
 
+// lostKeyError returns the failure for a committed key whose rows or records a destination has lost.
 func lostKeyError(req *request.Request, loss history.Loss) error {
 	if loss.State == history.UnrecordedWithRows {
 		return outcome.Failf(outcome.NeedsIntervention, overwriteCommand(req), "key %q was exported to %s, which %s. "+
@@ -150,12 +164,14 @@ func overwriteCommand(req *request.Request) string {
 	return req.Command("%s", advice.Job(req.Job).Overwrite(req.Key, req.Plan.CommitCheckpoints))
 }
 
-// warnAboutKey reports what has become of the source and the manifests of a committed key. A consumer
-// may take manifests, so those are a finding only if a whole destination or the commit record is gone too.
+// warnAboutKey reports in r if the source or the manifests of a committed key are gone. A consumer
+// may take manifests, so a missing one is only a warning. It becomes a finding if a whole
+// destination is gone too, or the key's commit record is (hasMark is false).
 func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *runstate.Begun, r *outcome.Result, hasMark bool) {
 	if c.req.Found == nil && !errors.Is(c.missing, stage.ErrRefused) {
 		r.Warnings = append(r.Warnings, notice.Prefix+"this key was already exported, and the source no longer exists")
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
 	defer cancel()
 	var missing []string
@@ -167,6 +183,8 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 	if len(missing) == 0 {
 		return
 	}
+
+	// Nothing is lost if clinkctl itself has deleted the output, as forget does.
 	if c.Forgotten(ctx, b) {
 		gone := c.Runner.WarnGone(ctx, b)
 		if !slices.Contains(r.Warnings, run.GoneWarning) {
@@ -174,6 +192,7 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 		}
 		return
 	}
+
 	hint := outcome.RedoHint(b)
 	if _, tables := c.req.Plan.Records(); tables && len(ledger.Absent) > 0 {
 		hint = "use --overwrite to refill it"

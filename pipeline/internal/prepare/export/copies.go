@@ -22,12 +22,18 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// relocate returns b with the addresses of those of a ledger's sinks that have the same identities.
+// A directory keeps its ID (its identity) and its commit records when it is moved or copied, but
+// those records still name the old address. This file finds earlier runs at the job's current
+// addresses, and tells a move from a copy, whose original still exists.
+
+// relocate returns a version of a run's first record in which each sink has the address of the
+// ledger's sink with the same ID. It does not modify b.
 func relocate(b *runstate.Begun, ours *history.Ledger) *runstate.Begun {
 	p, err := plan.Decode(b.Plan)
 	if err != nil || len(p.Sinks) != len(b.OwnSinks()) {
-		return b // its users report that
+		return b // the code that uses the plan reports the problem
 	}
+
 	moved := *b
 	moved.Sinks = slices.Clone(b.Sinks)
 	for j, sink := range ours.Open {
@@ -36,6 +42,7 @@ func relocate(b *runstate.Begun, ours *history.Ledger) *runstate.Begun {
 		if i < 0 || i >= len(p.Sinks) || sameAddress(now, p.Sinks[i]) {
 			continue
 		}
+
 		p.Sinks[i].To = now.To
 		p.Sinks[i].Reach = now.Reach
 		moved.Sinks[i].To = now.To
@@ -47,16 +54,19 @@ func relocate(b *runstate.Begun, ours *history.Ledger) *runstate.Begun {
 	return &moved
 }
 
+// sameAddress reports whether two sinks have the same URL and connection options.
 func sameAddress(a, b plan.Sink) bool {
 	sameOptions := len(a.Reach)+len(b.Reach) == 0 || reflect.DeepEqual(a.Reach, b.Reach)
 	return a.To == b.To && sameOptions
 }
 
-// locate finds a run at a ledger's sinks by their IDs. Unless they are a copy, the run is from now on
-// reached through them.
+// locate finds a run at a ledger's sinks by their IDs, and stores its current addresses in
+// req.Relocated. Unless those sinks are a copy, opening one of the run's old addresses is from now
+// on redirected to the current one.
 func (exporter *Exporter) locate(ctx context.Context, req *request.Request, b *runstate.Begun, ours *history.Ledger) run.Location {
 	at := exporter.findOriginal(ctx, req, b, ours)
 	req.Relocated[b.Run] = at.Begun
+
 	for j, sink := range ours.Open {
 		i := history.SinkIndex(b, sink)
 		if i < 0 || at.Original != "" || at.Begun.Sinks[i].To == b.Sinks[i].To {
@@ -69,19 +79,22 @@ func (exporter *Exporter) locate(ctx context.Context, req *request.Request, b *r
 	return at
 }
 
-// locateOpen locates the interrupted runs that have addresses which the request has not.
+// locateOpen calls locate for each incomplete run that wrote to an address that the job no longer
+// has, so that the run can be resumed at a moved destination. If the job's destination is a copy or
+// cannot be opened, the run is resumed at its own addresses.
 func (exporter *Exporter) locateOpen(ctx context.Context, req *request.Request, runs []runstore.Entry) {
 	for _, r := range runs {
 		b := r.Begun()
 		if b == nil || !r.Open() {
 			continue
 		}
+
 		ours := req.Plan.ForKey(b.Key).Of(b.Export()).Sinks
 		elsewhere := func(id runstate.SinkID) bool {
 			return !slices.ContainsFunc(ours, func(s plan.Sink) bool { return s.To == id.To })
 		}
 		if slices.ContainsFunc(b.OwnSinks(), elsewhere) {
-			ledger, _ := exporter.OpenLedger(ctx, ours, false) // the run is then resumed at its own addresses
+			ledger, _ := exporter.OpenLedger(ctx, ours, false)
 			if here := exporter.locate(ctx, req, b, ledger); here.Original != "" {
 				delete(req.Relocated, b.Run)
 			}
@@ -90,18 +103,21 @@ func (exporter *Exporter) locateOpen(ctx context.Context, req *request.Request, 
 	}
 }
 
-// locateMark finds a mark's run at the draft's ledger, and warns if that is a copy.
+// locateMark finds the run of a commit record at the placer's ledger, and warns once if the
+// destination is a copy.
 func (pl *placer) locateMark(ctx context.Context, mark *publish.Mark) (run.Location, error) {
 	at := pl.locate(ctx, pl.req, mark.State().Begun, pl.ledger)
 	if at.Original == "" {
 		return at, nil
 	}
-	// This state would take the replacement in the copy for one in the original.
+
+	// If the state knows the run, it would mistake an overwrite in the copy for one in the original.
 	known := pl.Store.Entry(at.Begun.Job, mark.Run)
 	if pl.req.Plan.Overwrite && !errors.Is(known.Err, runstate.ErrNoRun) {
 		return at, outcome.Failf(outcome.Usage, "", "cannot overwrite run %s, which this state knows in %s: %s",
 			mark.Run, at.Original, copyAdvice(at))
 	}
+
 	if !pl.copyWarned {
 		pl.copyWarned = true
 		pl.Log.Warn(copyAdvice(at))
@@ -114,13 +130,15 @@ func (o *opened) warnIfCopy(ctx context.Context, runs []runstore.Entry) {
 	if len(runs) == 0 || runs[len(runs)-1].Begun() == nil || o.copyWarned {
 		return
 	}
-	ours := &history.Ledger{Plans: o.root.plans, Open: o.root.Open} // with the one for rejects
+
+	ours := &history.Ledger{Plans: o.root.plans, Open: o.root.Open} // including the sink for rejects
 	if at := o.findOriginal(ctx, o.req, runs[len(runs)-1].Begun(), ours); at.Original != "" {
 		o.Log.Warn(copyAdvice(at))
 	}
 }
 
-// findOriginal relocates a run and checks whether its recorded directories still exist separately.
+// findOriginal returns a run's location at the ledger's sinks. If one of those is a copy of a
+// directory that still exists at the recorded address, the location names both.
 func (exporter *Exporter) findOriginal(ctx context.Context, req *request.Request, b *runstate.Begun, ours *history.Ledger) run.Location {
 	at := run.Location{Begun: relocate(b, ours)}
 	for j, sink := range ours.Open {
@@ -129,6 +147,7 @@ func (exporter *Exporter) findOriginal(ctx context.Context, req *request.Request
 		if i < 0 || now.Records != nil {
 			continue
 		}
+
 		then, err := sinks.SinkOf(b, b.Sinks[i])
 		if err == nil && !sameAddress(then, now) && exporter.isSeparate(ctx, req, then.Place(), sink) {
 			at.Original, at.Copy = then.To, now
@@ -138,11 +157,12 @@ func (exporter *Exporter) findOriginal(ctx context.Context, req *request.Request
 	return at
 }
 
-// isSeparate reports whether a directory has the ID of ours, but is not ours under another address.
-// It only reads there.
+// isSeparate reports whether the directory at has the same ID as the sink ours, but is not merely
+// another address of it. It writes nothing to that directory, and returns false if in doubt.
 func (exporter *Exporter) isSeparate(ctx context.Context, req *request.Request, at stage.Place, ours *features.Sink) bool {
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
 	defer cancel()
+
 	at.Passive = true
 	theirs, err := exporter.Sinks.Open(ctx, at, false)
 	if err != nil {
@@ -152,6 +172,8 @@ func (exporter *Exporter) isSeparate(ctx context.Context, req *request.Request, 
 	if ours.Remover == nil || theirs.Identity() != ours.Identity() {
 		return false
 	}
+
+	// Write a scratch note to our directory, and see whether it appears in the other one.
 	probe := stage.DoctorScratch(req.Run)
 	if err := sinks.PutNote(ctx, ours, probe, struct{}{}); err != nil {
 		return false // the run's own probe reports that

@@ -25,7 +25,7 @@ import (
 type draft struct {
 	*Exporter
 	index    *history.JobIndex
-	readOnly bool // it only reports what a run would do
+	readOnly bool // the draft only reports what a run would do
 	sampling schema.Sampling
 }
 
@@ -34,19 +34,21 @@ func (exporter *Exporter) newDraft(readOnly bool) draft {
 	return draft{Exporter: exporter, index: &history.JobIndex{Scanner: exporter.Scanner, ReadOnly: readOnly}, readOnly: readOnly}
 }
 
-// prepared is the result of all phases. After a failure, it has what the completed ones have found.
+// prepared is the result of all phases. After a failure, it has what the completed phases have
+// found.
 type prepared struct {
-	mark   *publish.Mark   // of the commit that already satisfies the request; otherwise
-	record *runstate.Begun // the new run's first record
+	mark   *publish.Mark   // the commit record of a run to follow instead of beginning one
+	record *runstate.Begun // the new run's first journal record, if mark is nil
 
 	tables   *request.Tables
-	compared []schema.Change
-	opened   *opened          // nil if that phase was not reached; the caller closes it
-	finished []outcome.Result // of predecessors that had to be finished first
-	findings []health.Finding // for the request's result
+	compared []schema.Change  // the comparison of each destination table with its source
+	opened   *opened          // nil if the sinks were not opened; the caller closes it
+	finished []outcome.Result // the results of earlier runs that had to be finished first
+	findings []health.Finding // missing or stale data, to report with the request's result
 }
 
-// prepare makes every check of a new run, and builds its first record.
+// prepare makes every check of a new run, and builds its first journal record. It stops early if it
+// finds a commit record (mark) to follow instead.
 func (d draft) prepare(ctx context.Context, req *request.Request, tracker position.Tracker) (p prepared, err error) {
 	defer process.WaitOnSinks(ctx, "prepare the run at", req.Plan)()
 	label, err := d.Sinks.Guarantee(req.Plan, req.Key)
@@ -63,14 +65,16 @@ func (d draft) prepare(ctx context.Context, req *request.Request, tracker positi
 	r, err := d.resolve(ctx, at)
 	p.compared = r.compared()
 	if err != nil {
+		// The columns do not matter if the key is already committed, and the schema may have changed
+		// since that commit.
 		p.mark = d.committedMark(ctx, at.req)
-		if p.mark != nil { // the schema may have changed since that commit
+		if p.mark != nil {
 			return p, nil
 		}
 		return p, err
 	}
 	if stale := r.staleTables(); stale != nil {
-		return p, stale
+		return p, stale // the command tries again, and copies those tables
 	}
 
 	o, err := r.open(ctx, label)
@@ -83,6 +87,7 @@ func (d draft) prepare(ctx context.Context, req *request.Request, tracker positi
 	if err != nil {
 		return p, err
 	}
+
 	p.mark, err = policyOf(at.req).reserve(ctx, o, tracker)
 	if err != nil || p.mark != nil {
 		return p, err
@@ -93,7 +98,7 @@ func (d draft) prepare(ctx context.Context, req *request.Request, tracker positi
 	p.findings = append(p.findings, o.droppedKeys(ctx)...)
 
 	p.record, err = o.announce(ctx)
-	if err != nil || at.Continues {
+	if err != nil || at.Continues { // the first range of a load has logged the warnings
 		return p, err
 	}
 	return p, o.warn(ctx)

@@ -19,10 +19,17 @@ import (
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
+// This file deals with the runs that the job's state already has. The request's "own" run is the
+// one that its policy accepts as the requested export, even if an earlier command began it. All
+// the rest are "other" runs. A run that is incomplete, and that no process has locked, is
+// interrupted.
+
+// beginFunc creates and locks a new run. It is called under the job lock, with the job's runs.
 type beginFunc func(runs []runstore.Entry) (*run.Active, error)
 
-// finishExisting finishes the job's runs until the request has a result. If the request has no run,
-// it calls begin, or returns no result if begin is nil.
+// finishExisting finishes the job's interrupted runs one by one, until the request has a result or
+// an error. If the request has no run of its own, begin creates one, which is finished too. If
+// begin is nil, finishExisting returns nil, nil in that case.
 func (c *command) finishExisting(ctx context.Context, begin beginFunc) (*outcome.Result, error) {
 	start := c.Retry.Now()
 	for {
@@ -42,7 +49,7 @@ func (c *command) finishExisting(ctx context.Context, begin beginFunc) (*outcome
 			r, err = c.finishOwn(ctx, next.own)
 		case next.ended != nil:
 			r, err = c.confirm(ctx, *next.ended)
-			if r != nil {
+			if r != nil { // an export that commits each checkpoint may have more to do
 				*r = c.Runner.ContinueExport(ctx, *r, run.OptionsFor(c.req.Plan))
 			}
 		case next.busy != nil:
@@ -52,6 +59,7 @@ func (c *command) finishExisting(ctx context.Context, begin beginFunc) (*outcome
 		default:
 			return nil, nil
 		}
+
 		if r != nil || err != nil {
 			return r, err
 		}
@@ -66,8 +74,9 @@ type acquisition struct {
 	busy  *runstore.Entry // the requested run, owned by another process
 }
 
-// acquire selects and locks the next run, under the job lock: first interrupted runs of other exports,
-// then the requested one. If the request has no run, it calls begin unless that is nil.
+// acquire selects the next run to work on, and locks it if it is interrupted or new. Interrupted
+// runs of other exports come first, and then the request's own run. If there is neither, acquire
+// calls begin, or returns an empty acquisition if begin is nil. It holds the job lock throughout.
 func (c *command) acquire(ctx context.Context, begin beginFunc) (next acquisition, err error) {
 	defer stall.Wait(ctx, "lock a run in", c.Store.Home)()
 	job, err := c.Store.LockJob(ctx, c.spec.Name)
@@ -75,6 +84,7 @@ func (c *command) acquire(ctx context.Context, begin beginFunc) (next acquisitio
 		return next, err
 	}
 	defer func() { err = errors.Join(err, job.Release()) }()
+
 	runs, err := c.runsFor(c.req)
 	if err != nil {
 		return next, err
@@ -84,6 +94,7 @@ func (c *command) acquire(ctx context.Context, begin beginFunc) (next acquisitio
 			return acquisition{other: other}, nil
 		}
 	}
+
 	own, err := c.ownRun(runs)
 	switch {
 	case err != nil:
@@ -100,12 +111,15 @@ func (c *command) acquire(ctx context.Context, begin beginFunc) (next acquisitio
 	return next, err
 }
 
-// runsFor returns the working set and the ended runs that could satisfy a request.
+// runsFor returns the job's working set (its incomplete and latest runs) together with the ended
+// runs that could satisfy a request, oldest first.
 func (exporter *Exporter) runsFor(req *request.Request) ([]runstore.Entry, error) {
 	return exporter.Store.WorkingSet(req.Plan.Name, policyOf(req).commits().indexed...)
 }
 
-// lockOther locks r if it is an interrupted run of another export. It records unreadable ones in tried.
+// lockOther locks and returns r if it is an interrupted run of another export, and this command has
+// not tried it yet. Otherwise it returns nil. If the run cannot be read, the reason goes into
+// c.tried, to be reported with the command's results.
 func (c *command) lockOther(r runstore.Entry) *run.Active {
 	if _, tried := c.tried[r.Run]; tried || !r.Open() {
 		return nil
@@ -130,6 +144,8 @@ func (c *command) lockOther(r runstore.Entry) *run.Active {
 	return c.Runner.Attach(l)
 }
 
+// lockOwn locks the request's incomplete run, or returns it as busy if another process has the
+// lock.
 func (c *command) lockOwn(r runstore.Entry) (acquisition, error) {
 	l, err := c.Store.Lock(r)
 	if errors.Is(err, vfs.ErrLocked) {
@@ -139,6 +155,9 @@ func (c *command) lockOwn(r runstore.Entry) (acquisition, error) {
 		r.Err = err
 		return acquisition{}, c.Store.Unreadable(r)
 	}
+
+	// Tell a cluster's coordinator, if there is one, that this run carries out its export. That does
+	// not hold for a run that will be refused, aborted or followed by a new one.
 	s := l.State()
 	isRequested := policyOf(c.req).commits().once && c.req.SamePlan(s.Begun)
 	if isRequested && s.Decision != runstate.Abort && whyAbort(c.req, s) == "" {
@@ -146,15 +165,19 @@ func (c *command) lockOwn(r runstore.Entry) (acquisition, error) {
 			return acquisition{}, errors.Join(err, l.Release())
 		}
 	}
+
 	return acquisition{own: c.Runner.Attach(l)}, nil
 }
 
-// ownRun returns the run that stands for the request: the first incomplete one that it resumes, or
-// else the latest that committed it, or nil.
+// ownRun returns the run that stands for the request: the first incomplete run that the request
+// resumes, or else the latest ended run that has committed the requested export, or nil. It skips
+// the runs in c.tried. runs must be sorted oldest first.
 func (c *command) ownRun(runs []runstore.Entry) (*runstore.Entry, error) {
 	mode := policyOf(c.req)
 	var ended *runstore.Entry
 	for _, r := range runs {
+		// Without commit records at the destinations, only the state can tell whether the export was
+		// made. An unreadable journal that may be that export's must then stop the request.
 		if r.Err != nil {
 			mayBeOwn := r.Begun() == nil || mode.is(r.Begun())
 			if ended == nil && !mode.commits().recorded && mayBeOwn {
@@ -182,7 +205,8 @@ func (c *command) ownRun(runs []runstore.Entry) (*runstore.Entry, error) {
 	return ended, nil
 }
 
-// confirm returns the result for a request whose run has ended, or nil if that run no longer counts.
+// confirm checks the request's ended run against the destinations, and returns its result. It
+// returns nil if the run no longer counts, as when its output is gone. ownRun then skips that run.
 func (c *command) confirm(ctx context.Context, ended runstore.Entry) (*outcome.Result, error) {
 	r := &outcome.Result{Already: true}
 	r.Fill(ended.View.State)
@@ -193,27 +217,35 @@ func (c *command) confirm(ctx context.Context, ended runstore.Entry) (*outcome.R
 	return r, nil
 }
 
-// finishOther finishes an interrupted run of another export under its own plan. Its failure does not
-// block the request, which gets a result only if that run turns out to have exported the same rows.
+// finishOther finishes an interrupted run of another export under that run's own plan. It usually
+// returns nil, nil, because the failure of another export does not block the request.
+//
+// It returns a result if the run turns out to have exported the requested rows with the same plan,
+// and an error if starting the requested export could now duplicate the run's rows.
 func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Result, error) {
 	req := c.req
 	c.tried[ar.ID()] = nil
 	c.Log.Debug("resuming an interrupted run", "run", ar.ID(), "handles", len(ar.State().Outstanding()))
+
 	why := whyAbort(req, ar.State())
 	r := c.Runner.Finish(ctx, ar, run.ResumeOptions{Abandon: why != "", Why: why})
 	if r.State() != nil {
-		c.tried[r.State().Begun.Run] = nil // a later link of its chain
+		c.tried[r.State().Begun.Run] = nil // with commit: checkpoint, this may be a later run
 	}
+
 	if errors.Is(r.Err(), outcome.ErrPartialRead) && r.Outcome == runstate.Aborted && req.Key == "" {
-		// A failure would invite a retry, which without a key exports the rows again.
+		// The run had read part of a source that cannot be read again. Reporting that as a failure
+		// would invite a retry of the command, which without a key exports the rows again.
 		c.Log.Warn("aborted an interrupted run, because its source cannot be resumed", "run", r.Run, "key", r.Key)
 		return nil, nil
 	}
+
 	repeats := c.wouldRepeat(ctx, r)
 	if repeats && req.SamePlan(r.State().Begun) {
 		return &r, nil
 	}
 	c.reportOther(r, why)
+
 	if isEarlierCopyInDoubt(req, r) {
 		return nil, outcome.Failf(outcome.NeedsIntervention, "",
 			"--again was not started, because the receiver may have the files of run %s; decide about that run first", r.Run)
@@ -227,9 +259,12 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 	return nil, nil
 }
 
+// reportOther reports how the run of another export has ended, either in the command's results
+// or only in the log and the job's status. why is this command's reason to abort the run, or "".
 func (c *command) reportOther(r outcome.Result, why string) {
 	abortedOnPurpose := why != "" && r.Outcome == runstate.Aborted && r.Code == outcome.Done
 	completedNow := r.Outcome == runstate.Done && !r.Already
+
 	switch {
 	case errors.Is(r.Err(), source.ErrChanged):
 		c.leaveToStatus(r, "its source has changed")
@@ -241,6 +276,8 @@ func (c *command) reportOther(r outcome.Result, why string) {
 	}
 }
 
+// isEarlierCopyInDoubt reports whether the request repeats the export of r with a higher
+// --again, while it is unknown whether a receiver has collected that run's files.
 func isEarlierCopyInDoubt(req *request.Request, r outcome.Result) bool {
 	unfinished, ok := errors.AsType[*publish.Unfinished](r.Err())
 	if !ok || r.State() == nil || !slices.ContainsFunc(unfinished.Problems, publish.Problem.InDoubt) {
@@ -251,7 +288,8 @@ func isEarlierCopyInDoubt(req *request.Request, r outcome.Result) bool {
 	return b.Key == req.Key && b.Again < req.Again
 }
 
-// leaveToStatus keeps the failure of another export out of the exit code. No retry of the request would help it.
+// leaveToStatus logs the failure of another export and records it for the status command. The
+// failure stays out of the exit code, because no retry of the request would help that export.
 func (c *command) leaveToStatus(r outcome.Result, why string) {
 	attempts.Log{Store: c.Store}.Resumed([]outcome.Result{r})
 	if r.Outcome == runstate.Aborted {
@@ -269,14 +307,19 @@ func (c *command) wouldRepeat(ctx context.Context, r outcome.Result) bool {
 	if policyOf(req).commits().recorded || !committedRows {
 		return false
 	}
+
 	b := r.State().Begun
 	sharesSink := slices.ContainsFunc(req.Plan.Of(b.Export()).Sinks, func(s plan.Sink) bool { return slices.Contains(r.Sinks, s.To) })
 	if b.Key != "" || b.Again != req.Again || !sharesSink {
 		return false
 	}
+
+	// The content of a database or pipe cannot be compared, so the plan has to decide.
 	if !req.Plan.Source.Traits().Fingerprinted {
 		return req.SamePlan(b)
 	}
+
+	// Rows would be repeated if a file is unchanged, or has changed but still has what the run read.
 	if unchanged, _ := req.CompareFiles(b, request.ByContent); len(unchanged) > 0 {
 		return true
 	}
@@ -284,7 +327,8 @@ func (c *command) wouldRepeat(ctx context.Context, r outcome.Result) bool {
 	return len(sameName) > 0 && c.sourceIntact(ctx, r.State())
 }
 
-// sourceIntact reports whether everything that a run read is still in its source.
+// sourceIntact reports whether everything that a run read is still in its source. It returns false
+// if that cannot be checked.
 func (exporter *Exporter) sourceIntact(ctx context.Context, s *runstate.State) bool {
 	p, err := outcome.PlanOf(s)
 	if err != nil {
@@ -296,8 +340,9 @@ func (exporter *Exporter) sourceIntact(ctx context.Context, s *runstate.State) b
 	return err == nil
 }
 
-// finishOwn finishes the requested run. It returns nothing if that is out of the way without having
-// served the request, which must then be looked up again.
+// finishOwn drives the request's own run, new or interrupted, to its end and returns its result. It
+// returns nil, nil if the run has ended without giving the request a result, as when it was
+// abandoned to make way for a new run. The caller must then look for the request's run again.
 func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Result, error) {
 	req := c.req
 	s := ar.State()
@@ -306,6 +351,8 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 		_ = ar.Close() // nothing was written
 		return nil, nil
 	}
+
+	// If the policy refuses to take the run over, suggest the command that ends the run.
 	opts, err := policyOf(req).takeOver(s)
 	if outcome.CodeOf(err) == outcome.Usage {
 		verb := "abandon"
@@ -317,14 +364,19 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 	if err != nil {
 		return nil, errors.Join(err, ar.Close())
 	}
+
+	// Use the job's current connection options, which may have changed since the run began.
 	if req.SamePlan(b) {
 		ar.Plan = ar.Plan.WithConnections(req.Plan.Of(b.Export()))
 	}
+
 	wasAborting := s.Decision == runstate.Abort
 	if !opts.Abandon && !wasAborting && editedExpressions(req, b) {
 		c.Log.Warn("an interrupted run has begun to publish, so it is finished with its own filter and select list", "run", b.Export())
 	}
 	r := c.Runner.Finish(ctx, ar, opts)
+
+	// An abandoned run has a result for the request only if abandoning it has failed.
 	if opts.Abandon {
 		if r.Code == outcome.Done || errors.Is(r.Err(), publish.ErrUndone) {
 			return nil, nil
@@ -342,6 +394,9 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 	return nil, nil
 }
 
+// needsReplacement reports whether the request's run has been aborted for a reason that calls
+// for a new run instead of a failure. resumed means that an earlier command began the run, and
+// wasAborting that its abort was already decided when this command locked it.
 func (c *command) needsReplacement(r outcome.Result, resumed, wasAborting bool) bool {
 	if r.Outcome != runstate.Aborted {
 		return false
@@ -355,10 +410,15 @@ func (c *command) needsReplacement(r outcome.Result, resumed, wasAborting bool) 
 		return false
 	}
 
+	// A new run reads the source as it is now. Copying or postponing a failed table (replanning)
+	// also needs a run that this command has prepared.
 	cannotResume := errors.Is(r.Err(), outcome.ErrPartialRead) || errors.Is(r.Err(), source.ErrChanged)
 	return cannotResume || c.req.MayReplan(r.Err())
 }
 
+// logChangedSource reports that an interrupted run was aborted because its source has changed.
+// An incremental job of files gets a warning, since the file's new version may be another
+// delivery.
 func (c *command) logChangedSource(r outcome.Result) {
 	if c.req.SelectsFiles() {
 		c.Log.Warn("a source file was replaced before its interrupted run had published it, so only the new version is exported",
@@ -368,15 +428,18 @@ func (c *command) logChangedSource(r outcome.Result) {
 	c.Log.Info("starting again, because the source of the interrupted run has changed", "run", r.Run)
 }
 
+// whyOtherKeys is the reason to abort a run whose files are not encrypted as the job now requires.
 const whyOtherKeys = "the job now encrypts its files, or has other OpenPGP keys"
 
-// whyAbort returns the reason to abort an interrupted run of the request's job instead of finishing it, or "".
-// `on_pending: abort` never applies to a chain, whose earlier checkpoints may be published.
+// whyAbort returns the reason to abort an interrupted run of the request's job instead of finishing
+// it, or "". Only a run that has not yet decided to commit or abort can have one.
 func whyAbort(req *request.Request, s *runstate.State) string {
 	if s.Decision != runstate.Undecided {
 		return ""
 	}
 
+	// on_pending: abort never applies to a chain (an export that commits each checkpoint), because
+	// its earlier checkpoints may be published.
 	p := req.Plan
 	if p.OnPending == plan.PendingAbort && s.Begun.Chain == nil {
 		return "on_pending: abort"
@@ -385,6 +448,7 @@ func whyAbort(req *request.Request, s *runstate.State) string {
 		return ""
 	}
 
+	// KeySets is nil if one of the OpenPGP keys is unavailable, so that they cannot be compared.
 	then := req.Compare(s.Begun)
 	otherKeys := p.KeySets != nil && !slices.Equal(then.Plan.KeySets, p.KeySets)
 	if then.SameJob && (otherKeys || !then.Plan.Encrypts()) {

@@ -16,15 +16,15 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// CompareFunc compares a table with its destinations, and reports whether they need a repair. Unless the
-// table is skipped, it first calls resolve, which sets its columns and Input, and returns the next run's
-// changes to them.
+// CompareFunc compares a source table with its destinations, and reports whether they need a
+// repair. Unless the table is skipped, it must first call resolve, which sets the table's columns
+// and Input, and returns the schema changes that the next run would make.
 type CompareFunc func(t *position.Expected, resolve func() ([]schema.Change, error)) (differs bool)
 
 // Compared is the result of CompareTables.
 type Compared struct {
 	Repair   string           // the command that repairs the tables that differ
-	Findings []health.Finding // that the job has recorded with its position
+	Findings []health.Finding // the findings that the job has recorded with its position
 }
 
 // CompareTables calls compare for each table of an incremental job, in one snapshot of its source.
@@ -34,6 +34,7 @@ func (exporter *Exporter) CompareTables(ctx context.Context, spec plan.Plan, aga
 		expecter = &capture.Tracker{}
 	}
 	defer expecter.Release()
+
 	spec.Subtasks = 1 // a comparison takes its rows in order
 	err := exporter.withDraft(ctx, spec, "", again, func(pl *placer) error {
 		return pl.withLedger(ctx, func() error {
@@ -42,12 +43,15 @@ func (exporter *Exporter) CompareTables(ctx context.Context, spec plan.Plan, aga
 			if err != nil {
 				return err
 			}
+
 			result.Findings = findings.Recorded(exporter.Env, spec, plan.History{Losses: from.At.Losses, Tables: from.At.Tables})
 			result.Repair, err = pl.compareTables(ctx, j, from, expecter, compare)
 			if result.Repair == "" && err == nil {
 				return nil
 			}
-			return cmp.Or(j.CheckUnmoved(ctx, from), err) // another run would explain either
+
+			// A run that has committed meanwhile would explain a difference as well as an error.
+			return cmp.Or(j.CheckUnmoved(ctx, from), err)
 		})
 	})
 	if errors.Is(err, errNothingExported) {
@@ -67,6 +71,7 @@ func finishedPosition(ctx context.Context, j *position.Job) (position.Start, err
 	if from.Previous == nil {
 		return from, errNothingExported
 	}
+
 	presence, err := j.Ledger.Presence(ctx, from.Previous)
 	if err == nil && presence.Interrupted {
 		err = outcome.Failf(outcome.Incomplete, j.Command("run %s", j.Job()),
@@ -75,7 +80,10 @@ func finishedPosition(ctx context.Context, j *position.Job) (position.Start, err
 	return from, err
 }
 
+// compareTables calls compare with the rows that each table should have at the position from. It
+// returns the command that repairs the tables that differ, or "" if none does.
 func (d draft) compareTables(ctx context.Context, j *position.Job, from position.Start, expecter position.Expecter, compare CompareFunc) (repair string, _ error) {
+	// Leave out the tables that the last commit has postponed (left out after a failure).
 	j.Exceptions.Postponed = map[string]request.Postponed{}
 	for _, t := range j.StaleTables(from.At.Tables) {
 		if t.State == outcome.Postponed {
@@ -83,10 +91,13 @@ func (d draft) compareTables(ctx context.Context, j *position.Job, from position
 			j.Exceptions.Postponed[t.Table] = request.Postponed{Err: err}
 		}
 	}
+
 	tables, all, err := expecter.Expect(ctx, j, from)
 	if err != nil {
 		return "", err
 	}
+
+	// Pass the absent tables to compare as skipped, with their recorded status as the reason.
 	for _, record := range tables.Absent {
 		if was := tables.Known[record.Table]; was.Postponed != nil {
 			record = was
@@ -95,6 +106,7 @@ func (d draft) compareTables(ctx context.Context, j *position.Job, from position
 			all = append(all, &position.Expected{Table: &request.Table{Request: tables.Root, Name: t.Table}, Skipped: "it is " + t.Status()})
 		}
 	}
+
 	r := d.tablesOf(placementOf(position.Placement{Tables: tables, Previous: from.Previous}))
 	var differing []*request.Table
 	for _, e := range all {
@@ -107,6 +119,7 @@ func (d draft) compareTables(ctx context.Context, j *position.Job, from position
 			differing = append(differing, e.Table)
 		}
 	}
+
 	if differing != nil {
 		repair = expecter.Repair(j, differing)
 	}

@@ -1,5 +1,3 @@
-// Package export decides which run a request needs: an existing one, a new one or none. Start reading
-// at command.loop.
 package export
 
 import (
@@ -21,14 +19,16 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Exporter serves requests.
+// Exporter runs the exports that commands request, or reports what running them would do.
 type Exporter struct {
 	*history.Scanner
 	Schema *schema.Resolver
 	Runner *run.Runner
 }
 
-// NewRequest is request.New, and makes the plan's credentials available.
+// NewRequest makes the credentials of a plan available, and creates a request for it with
+// request.New. missing says why the source or an OpenPGP key is unavailable. The request is still
+// usable then, because an existing run may satisfy it.
 func (exporter *Exporter) NewRequest(ctx context.Context, spec plan.Plan, key string, again int) (req *request.Request, missing, err error) {
 	exporter.Sinks.UseCredentials(spec)
 	process.TrackExport(ctx, spec, "")
@@ -92,8 +92,8 @@ type command struct {
 	// What earlier attempts mean for the next one.
 	exceptions  request.Exceptions // tables to copy again or to leave out
 	sampling    schema.Sampling    // whether a sample is enough to infer types
-	restarts    int                // since the last commit of a part
-	drainedPipe bool               // the source is a pipe, and has been read
+	restarts    int                // the number of restarts since the last commit of a part
+	drainedPipe bool               // the source is a pipe, and an attempt may have read it
 
 	// tried has the runs not to work on again. The value says why a run is unreadable, or is nil.
 	tried map[runstate.Token]error

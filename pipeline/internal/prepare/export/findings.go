@@ -28,33 +28,41 @@ func (c *command) addFindings(ctx context.Context, r *outcome.Result) {
 	if r.Code != outcome.Done {
 		return
 	}
+
 	r.Reviewed = !c.isOutdated(r)
 	h := c.historyAfter(r)
 	c.reportHeld(r)
 	r.Missing = req.Missing
 	r.Losses = findings.Losses(req.Plan, h)
 	r.Findings = append(r.Findings, findings.Recorded(c.Env, req.Plan, h)...)
+
+	// A replace without rows may have kept the old ones. If a later run has followed, only the
+	// findings about specific keys still apply.
 	s := r.State()
 	committedEmpty := r.Outcome == runstate.Done && s != nil && s.Rows() == 0
 	if committedEmpty && c.Runner.LastOf(s.Begun) == s.Begun {
 		kept := findings.KeptRows(ctx, c.Scanner, req.Plan, s)
 		r.Findings = append(r.Findings, slices.DeleteFunc(kept, func(f health.Finding) bool { return !r.Reviewed && f.Keys == nil })...)
 	}
+
 	req.ReportPostponed(r, h.Tables)
 }
 
-// isOutdated reports whether the result is that of an earlier run, which the state knows another to have followed.
+// isOutdated reports whether r may not describe the job's latest commit. That is so if its key was
+// skipped, or if it was committed earlier and the state has a later commit of the same job.
 func (c *command) isOutdated(r *outcome.Result) bool {
 	if !r.Already || r.State() == nil {
 		return r.Already || r.LaterKey != ""
 	}
+
 	runs, _ := c.Store.WorkingSet(c.spec.Name) // the command has just read them
 	return slices.ContainsFunc(runs, func(o runstore.Entry) bool {
 		return o.Committed() && o.Export() > r.Run && c.req.Plan.MayHaveRun(o.Begun()) && !c.req.Compare(o.Begun()).OtherValue
 	})
 }
 
-// historyAfter returns the losses and table records that the job has after a result.
+// historyAfter returns the losses and table records that the job has after the result r. They are
+// empty if r has no run or is outdated, unless the job was up to date.
 func (c *command) historyAfter(r *outcome.Result) plan.History {
 	switch {
 	case r.UpToDate && c.spec.ManyTables() && c.tables != nil:
@@ -64,16 +72,21 @@ func (c *command) historyAfter(r *outcome.Result) plan.History {
 	case r.State() == nil || !r.Reviewed:
 		return plan.History{}
 	}
-	return *cmp.Or(plan.HistoryOf(r.State().Begun), &plan.History{}) // another command may have begun the run
+
+	// Read the history from the journal, because another command may have begun the run.
+	return *cmp.Or(plan.HistoryOf(r.State().Begun), &plan.History{})
 }
 
-// reportHeld adds the rows that the job's cursors hold back.
+// reportHeld reports in r the rows that the job's cursors leave for a later run. It adds a finding
+// for each table whose rows an overdue transaction holds back.
 func (c *command) reportHeld(r *outcome.Result) {
 	for _, member := range slices.Sorted(maps.Keys(c.req.Cursors)) {
 		held := c.req.Cursors[member].Held
 		if held == nil {
 			continue
 		}
+
+		// The result has room for one hold. Prefer an overdue one, above all one that blocks rows.
 		moreUrgent := held.Overdue && !r.Blocked()
 		if r.Held == nil || moreUrgent {
 			r.Held = held
@@ -106,6 +119,8 @@ func (c *command) redoesEmpty(s *runstate.State) bool {
 	if c.req.Plan.OnEmpty != plan.EmptyWrite || len(findings.Unreplaced(s)) == 0 {
 		return false
 	}
+
+	// The request must have the run's plan, apart from on_empty.
 	skipping := *c.req
 	skipping.Plan.OnEmpty = plan.EmptySkip
 	return skipping.SamePlan(s.Begun)

@@ -17,31 +17,37 @@ import (
 // A run maintains the tables that it has written. An incremental job visits the others too, or they would
 // keep their old snapshots, and so their deleted rows, for as long as they are idle.
 
+// idleMaintenancePeriod is the least time between two rounds of maintenance of a job's idle tables.
 const idleMaintenancePeriod = 24 * time.Hour
 
-// maintainIdle maintains those tables if the state has no note of that from the last period.
+// maintainIdle maintains the tables that the request has not written to, at most once in each
+// idleMaintenancePeriod. A file in the state has the time of the last round. Problems are only
+// warnings.
 func (c *command) maintainIdle(ctx context.Context, r *outcome.Result) {
 	idle := c.idleTables(r)
 	if len(idle) == 0 || c.Stopped() {
 		return
 	}
+
 	note := path.Join(c.Store.Dir, c.spec.Name, "monitoring", fmt.Sprintf("maintained-%.8x", sha256.Sum256([]byte(c.spec.Sinks[0].To))))
 	text, _ := vfs.ReadFile(c.Store.FS, note) // if it cannot be read, maintenance is due
 	last, _ := time.Parse(time.RFC3339, string(text))
 	if age := c.Retry.Now().Sub(last); age >= 0 && age < idleMaintenancePeriod {
 		return
 	}
+
 	for _, s := range idle {
 		if c.Stopped() || ctx.Err() != nil {
 			return
 		}
 		sink, err := c.Sinks.Open(ctx, s.Place(), false)
-		if err != nil { // the next run that writes to it reports that
+		if err != nil { // the next run that writes to the table reports the error
 			continue
 		}
 		r.Warnings = append(r.Warnings, c.Runner.Maintain(ctx, c.spec, s.To, sink.Maintainer)...)
 		_ = sink.Close() // nothing is staged
 	}
+
 	if err := c.Store.ReplaceAdvisory(note, []byte(c.Retry.Now().UTC().Format(time.RFC3339))); err != nil {
 		c.Log.Warn("cannot record the maintenance of idle tables, so the next run repeats it", "error", err)
 	}
@@ -52,6 +58,8 @@ func (c *command) idleTables(r *outcome.Result) (idle []plan.Sink) {
 	if !r.Completed() || c.tables == nil || c.spec.Incremental == nil || c.spec.Amendment != nil {
 		return nil
 	}
+
+	// The tables that the run has left out are idle. If there was no new data, all tables are.
 	tables := c.tables.Left
 	if r.UpToDate {
 		tables = slices.Concat(c.tables.All, tables)
@@ -59,6 +67,7 @@ func (c *command) idleTables(r *outcome.Result) (idle []plan.Sink) {
 	if r.UpToDate && !c.spec.ManyTables() {
 		tables = []*request.Table{{Request: c.req}}
 	}
+
 	for _, t := range tables {
 		for _, s := range t.Plan.RowSinks() {
 			if backend, err := c.Catalog.Backend(s.To); err == nil && backend.Maintains {

@@ -15,17 +15,20 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// incremental is the mode that exports what follows the last commit's position.
+// incremental is the policy that exports what follows the last commit's position.
 type incremental struct{ keyless }
 
 func (incremental) commits() commits { return commits{recorded: true} }
 
+// resumes accepts an incomplete incremental run that reads the same source for this or a related
+// job.
 func (req incremental) resumes(b *runstate.Begun) bool {
 	similar := req.Compare(b)
 	return similar.SameSource && b.Again == req.Again && similar.Related()
 }
 
-// takeOver starts again if the job's expressions were edited, unless rows of the run may be published.
+// takeOver resumes an interrupted run. If the job's filter or select list has been edited since, it
+// abandons the run instead, unless some of the export's rows may already be published.
 func (req incremental) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	unpublished := s.Decision == runstate.Undecided && !s.Begun.Continues()
 	if editedExpressions(req.Request, s.Begun) && unpublished && len(s.Attempts) > 0 {
@@ -34,19 +37,23 @@ func (req incremental) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	return takeOverSamePlan(req.Request, s)
 }
 
-// editedExpressions reports whether an incremental run of the request's job had another filter or select list.
+// editedExpressions reports whether b is an incremental run of the request's job that had another
+// filter or select list, or other values of the environment variables that those read.
 func editedExpressions(req *request.Request, b *runstate.Begun) bool {
 	similar := req.Compare(b)
 	edited := similar.Plan.Where != req.Plan.Where || similar.Plan.Select != req.Plan.Select || req.Plan.ChangedEnv(similar.Plan) != nil
 	return b.Position != nil && similar.SameJob && edited
 }
 
-// satisfiedBy asks for another run while a file has a remainder.
+// satisfiedBy accepts only the run that this request has begun, since new data may have arrived
+// after an earlier one. It also asks for another run while a file is only partly exported.
 func (req incremental) satisfiedBy(s *runstate.State) bool {
 	h := cmp.Or(plan.HistoryOf(s.Begun), &plan.History{})
 	return s.Begun.Export() == req.Run && len(h.Partial) == 0
 }
 
+// place finds the job's position, and lets the tracker choose what the run reads after it. It
+// returns a commit record instead if that commit's export must be finished first.
 func (incremental) place(ctx context.Context, pl *placer, tracker position.Tracker) (mark *publish.Mark, _ error) {
 	err := pl.withLedger(ctx, func() error {
 		at, unfinished, err := pl.job().Next(ctx, tracker)
@@ -57,6 +64,7 @@ func (incremental) place(ctx context.Context, pl *placer, tracker position.Track
 	return mark, err
 }
 
+// reserve lets the tracker reduce what the run reads, now that its columns and sinks are known.
 func (incremental) reserve(ctx context.Context, o *opened, tracker position.Tracker) (_ *publish.Mark, err error) {
 	if !o.Empty {
 		o.Placement, err = tracker.Reserve(ctx, o.Scanner, o.Placement)
@@ -64,8 +72,9 @@ func (incremental) reserve(ctx context.Context, o *opened, tracker position.Trac
 	return nil, err
 }
 
-// checkBookmarkKept refuses a command without a key or bookmark under the name of a job that has a bookmark
-// at the same destination. It would export everything again.
+// checkBookmarkKept refuses a job whose source is a command and that has neither a key nor a
+// bookmark, if a run of the same name has committed a bookmark at one of its destinations. The job
+// would export everything again.
 func checkBookmarkKept(req *request.Request, runs []runstore.Entry) error {
 	if req.Plan.Source.Connector != plan.ConnectorCommand || req.Plan.Bookmarks() || req.Key != "" {
 		return nil
@@ -79,11 +88,12 @@ func checkBookmarkKept(req *request.Request, runs []runstore.Entry) error {
 	return nil
 }
 
-// amendment is the mode that changes a position. It commits like any incremental run, so a concurrent
-// run either precedes it or starts over after it.
+// amendment is the policy that changes a position on an operator's request. It commits like any
+// incremental run, so a concurrent run either precedes it or starts over after it.
 type amendment struct{ incremental }
 
-// takeOver abandons a run that would commit the old position.
+// takeOver abandons an interrupted run, which would continue from the old position, unless that run
+// has already decided to commit or is the amendment's own.
 func (req amendment) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	if s.Decision == runstate.Commit || s.Begun.Run == req.Run {
 		return run.OptionsFor(req.Plan), nil
@@ -91,8 +101,10 @@ func (req amendment) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	return run.ResumeOptions{Abandon: true, Why: "the position was changed"}, nil
 }
 
+// satisfiedBy accepts only the amendment's own run.
 func (req amendment) satisfiedBy(s *runstate.State) bool { return s.Begun.Export() == req.Run }
 
+// place prepares the run that commits the changed position.
 func (amendment) place(ctx context.Context, pl *placer, _ position.Tracker) (*publish.Mark, error) {
 	return nil, pl.withLedger(ctx, func() error {
 		at, err := pl.job().Amend(ctx)
@@ -101,6 +113,7 @@ func (amendment) place(ctx context.Context, pl *placer, _ position.Tracker) (*pu
 	})
 }
 
+// reserve checks that no file that the amendment replaces is behind a symbolic link.
 func (amendment) reserve(ctx context.Context, o *opened, _ position.Tracker) (*publish.Mark, error) {
 	return nil, o.checkLinks(ctx)
 }

@@ -21,15 +21,18 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// These commands take the steps of a new run that modify nothing.
+// This file serves commands such as plan, position and doctor. They take those steps of preparing a
+// run that modify no destination.
 
-// withDraft calls use with the placer of a read-only draft.
+// withDraft opens a request for spec and calls use with a read-only placer, through which it can
+// read the job's earlier commits and list its tables. A missing source is an error.
 func (exporter *Exporter) withDraft(ctx context.Context, spec plan.Plan, key string, again int, use func(*placer) error) error {
 	req, missing, err := exporter.NewRequest(ctx, spec, key, again)
 	if err = cmp.Or(err, missing); err != nil {
 		return err
 	}
 	defer source.Close(req.Source)
+
 	d := exporter.newDraft(true)
 	defer d.index.Close()
 	return use(d.newPlacer(req))
@@ -43,6 +46,7 @@ func (exporter *Exporter) ReportPosition(ctx context.Context, spec plan.Plan, ag
 			"job %s is not incremental, so it has no position",
 			spec.Name)
 	}
+
 	err := exporter.withDraft(ctx, spec, "", again, func(pl *placer) error {
 		return pl.withLedger(ctx, func() error { return pl.job().Describe(ctx, &report) })
 	})
@@ -50,11 +54,13 @@ func (exporter *Exporter) ReportPosition(ctx context.Context, spec plan.Plan, ag
 		report.Amended = position.DescribeAmendment(spec.Amendment)
 		err = nil
 	}
+
 	if err == nil && spec.Amendment == nil {
 		if problem := exporter.checkMoves(ctx, spec, "", again); problem != nil {
 			position.SetProblem(&report, problem)
 		}
 	}
+
 	if spec.CapturesChanges() && spec.Amendment == nil {
 		log, err := exporter.InspectLog(ctx, spec, again)
 		if err != nil {
@@ -71,7 +77,8 @@ func (exporter *Exporter) ReportPosition(ctx context.Context, spec plan.Plan, ag
 	return report, err
 }
 
-// start returns an incremental job's position, and the reason why a run could not continue from it.
+// start returns an incremental job's position. An error says why a run could not continue from it.
+// If no destination exists yet, the result has only the state's latest commit, if any.
 func (pl *placer) start(ctx context.Context) (from position.Start, _ error) {
 	err := pl.withLedger(ctx, func() (err error) {
 		from, err = pl.job().Current(ctx)
@@ -83,8 +90,9 @@ func (pl *placer) start(ctx context.Context) (from position.Start, _ error) {
 	return from, err
 }
 
-// InspectLog makes the checks of a run of a change capture job. The source may matter most when the
-// destinations are gone, so their failure is only the report's Problem.
+// InspectLog makes the checks that a run of a change capture job would make. The state of the
+// source may matter most when the destinations are gone, so a failure to read them is not returned
+// as an error, but as the report's Problem.
 func (exporter *Exporter) InspectLog(ctx context.Context, spec plan.Plan, again int) (report capture.Report, _ error) {
 	err := exporter.withDraft(ctx, spec, "", again, func(pl *placer) (err error) {
 		var log capture.Tracker
@@ -101,7 +109,7 @@ func (exporter *Exporter) DropLog(ctx context.Context, spec plan.Plan, again int
 	err := exporter.withDraft(ctx, spec, "", again, func(pl *placer) (err error) {
 		var log capture.Tracker
 		defer log.Release()
-		from, _ := pl.start(ctx) // even an unusable one names the slot
+		from, _ := pl.start(ctx) // even an unusable position names the replication slot
 		dropped, err = log.Drop(ctx, pl.job(), from, confirmed)
 		return err
 	})
@@ -110,19 +118,19 @@ func (exporter *Exporter) DropLog(ctx context.Context, spec plan.Plan, again int
 
 // InspectedTable is one table of a job, as a new run would find it.
 type InspectedTable struct {
-	Plan     plan.Plan // of a single table; it has its columns if Resolved is set
-	Resolved bool
+	Plan     plan.Plan // the plan of this table alone
+	Resolved bool      // the table's columns were resolved, and Plan has them
 	Changes  []schema.Change
 	Position *plan.TablePosition // nil without a cursor
 	Review   []stage.Check       // what the source may leave out
 	Source   source.Source       // usable until the request's source is closed
 }
 
-// Inspection is the tables of a job.
+// Inspection describes the tables of a job.
 type Inspection struct {
 	Tables  []InspectedTable
 	Missing []string             // the tables of the previous run that the source no longer has
-	Stale   []outcome.StaleTable // those, and the tables that were frozen or postponed before
+	Stale   []outcome.StaleTable // the missing tables, and those frozen or postponed before
 }
 
 // InspectTables returns what a new run of req would export, and the problems that would stop it. The
@@ -130,6 +138,7 @@ type Inspection struct {
 func (exporter *Exporter) InspectTables(ctx context.Context, req *request.Request) (found Inspection, err error) {
 	d := exporter.newDraft(true)
 	defer d.index.Close()
+
 	at, err := d.newPlacer(req).listAtPosition(ctx)
 	found.Stale = at.Tables.Stale()
 	if err == nil {
@@ -138,6 +147,7 @@ func (exporter *Exporter) InspectTables(ctx context.Context, req *request.Reques
 	if err != nil {
 		return found, err
 	}
+
 	r := d.tablesOf(at)
 	newKey := req.Key != "" && !req.Plan.Overwrite && exporter.committedMark(ctx, req) == nil
 	err = request.Each(ctx, r.tables, func(ctx context.Context, t *table) error {
@@ -158,6 +168,7 @@ func (exporter *Exporter) InspectTables(ctx context.Context, req *request.Reques
 		}
 		return d.checkKeyFree(ctx, t)
 	})
+
 	for _, t := range r.tables {
 		inspected := InspectedTable{Plan: t.Plan, Resolved: t.Input != nil, Changes: t.changes, Position: t.Record.Position, Source: t.Source}
 		if reviewer, ok := t.Source.(features.SourceReviewer); ok {
@@ -175,6 +186,7 @@ func (pl *placer) listAtPosition(ctx context.Context) (placement, error) {
 	if pl.req.Plan.Incremental == nil {
 		return at, pl.listTables(ctx, at)
 	}
+
 	from, err := pl.start(ctx)
 	if err != nil {
 		return at, err
@@ -199,15 +211,16 @@ func (d draft) checkKeyFree(ctx context.Context, t *table) error {
 	return nil
 }
 
-// withTables calls use with a snapshot of the tables that match one of the patterns, or of all. It
-// ignores their positions.
+// withTables calls use with a snapshot of the job's tables that match one of the patterns, or of
+// all tables if there are no patterns. It ignores their positions.
 func (exporter *Exporter) withTables(ctx context.Context, spec plan.Plan, key string, patterns []string, use func([]*table) error) error {
 	return exporter.withDraft(ctx, spec, key, 0, func(pl *placer) error {
-		if pl.req.SelectsFiles() { // without a position, that is all of them
+		if pl.req.SelectsFiles() { // without a position, all files are selected
 			if err := pl.req.OpenSource(ctx); err != nil {
 				return err
 			}
 		}
+
 		if err := pl.listTables(ctx, pl.placement); err != nil {
 			return err
 		}
@@ -228,7 +241,8 @@ type GuessedTable struct {
 	Columns []columnar.Column
 }
 
-// GuessTables is schema.Resolver.GuessColumns for each table of a job.
+// GuessTables proposes column declarations for each table of a job. It continues after a table that
+// fails, and returns all errors together.
 func (exporter *Exporter) GuessTables(ctx context.Context, spec plan.Plan, key string) (all []GuessedTable, _ error) {
 	err := exporter.withTables(ctx, spec, key, nil, func(tables []*table) error {
 		var errs []error

@@ -19,23 +19,29 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// keyed is the mode of an export with an idempotency key, which commits once at its destinations.
+// keyed is the policy of an export with an idempotency key, which commits once at its destinations.
+// They keep a commit record (mark) for the key, which takes precedence over the local state.
 type keyed struct{ *request.Request }
 
 func (req keyed) commits() commits {
 	return commits{recorded: true, once: true, indexed: []string{runstore.ExportName(req.Key, "")}}
 }
 
+// is reports whether a run has the request's key and --again number.
 func (req keyed) is(b *runstate.Begun) bool { return b.Key == req.Key && b.Again == req.Again }
 
-// resumes leaves out a run with other destinations, because a key belongs to its destinations.
+// resumes accepts an incomplete run of the same key, unless it has only other destinations. A key
+// belongs to its destinations, so the same key elsewhere is another export.
 func (req keyed) resumes(b *runstate.Begun) bool { return req.is(b) && req.SharesSink(req.Located(b)) }
 
+// takeOver resumes an interrupted run of the key, which must have the same database and plan. If
+// the source has moved and the export has committed nothing, the run is abandoned instead.
 func (req keyed) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	b := s.Begun
 	if err := checkDatabase(req.Request, b); err != nil {
 		return run.ResumeOptions{}, err
 	}
+
 	opts, err := takeOverSamePlan(req.Request, s)
 	moved := req.Compare(b).Plan.Source.Path != req.Plan.Of(b.Export()).Source.Path
 	uncommitted := s.Decision == runstate.Undecided && !b.Continues()
@@ -45,12 +51,15 @@ func (req keyed) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	return opts, err
 }
 
-// satisfiedBy rejects a run that another host has finished and overwritten, so that the latest commit is reported.
+// satisfiedBy rejects a run that another host has finished and then overwritten, so that the
+// command looks again and reports the key's latest commit.
 func (keyed) satisfiedBy(s *runstate.State) bool {
 	return s.Ended == nil || !s.Ended.Superseded || s.Undone() || s.Retracted()
 }
 
-// place checks the key early if inference would run a query or command. Errors recur in reserve.
+// place reviews the job's earlier keys. If inferring the columns would run a query or command, it
+// first looks for the key's mark, which makes that work unnecessary. It ignores errors, because
+// reserve meets them again.
 func (req keyed) place(ctx context.Context, pl *placer, _ position.Tracker) (mark *publish.Mark, _ error) {
 	if !req.Plan.Source.Traits().Rereadable {
 		mark = pl.committedMark(ctx, req.Request)
@@ -61,6 +70,9 @@ func (req keyed) place(ctx context.Context, pl *placer, _ position.Tracker) (mar
 	return mark, nil
 }
 
+// reserve returns the key's mark if the key is committed. Otherwise it assigns the run the next
+// free slot, which is the numbered place for its mark. It fails if the destinations show that the
+// key has lost a commit and must not simply be exported again.
 func (req keyed) reserve(ctx context.Context, o *opened, _ position.Tracker) (*publish.Mark, error) {
 	ledger := o.ledgerOf(o.root)
 	key := ledger.Key(req.Key, req.Again)
@@ -68,12 +80,15 @@ func (req keyed) reserve(ctx context.Context, o *opened, _ position.Tracker) (*p
 	if err != nil || tail.Mark != nil {
 		return tail.Mark, cmp.Or(outcome.KeyFailure(err), err)
 	}
+
 	o.Slot, o.Follows = position.SlotAfter(tail)
 	losses, err := ledger.LostAfter(ctx, key, nil)
 	return nil, cmp.Or(err, refuseKey(req.Request, losses))
 }
 
-// confirm lets the destinations decide. Only if they have no commit record does the state's run count.
+// confirm reports whether the key, for which the state has the ended run r, still counts as
+// exported. If the destinations have a commit record, that record's result replaces r. Only if they
+// have none can the state's run count.
 func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error) {
 	ledger, mark, err := c.lookUpKey(ctx, req.Request, c.readOnly)
 	defer ledger.Release()
@@ -86,6 +101,8 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 		*r, err = c.followKeyAt(ctx, ledger, mark)
 		return true, err
 	}
+
+	// There is no commit record, so compare the request with the state's run.
 	s := r.State()
 	here := c.locate(ctx, req.Request, s.Begun, ledger)
 	if !req.SamePlan(s.Begun) {
@@ -95,6 +112,8 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 		mismatch := run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey, run.ExportedWays)
 		return false, planMismatch(req.Request, s.Begun, mismatch)
 	}
+
+	// What the destinations still have decides whether the key is exported again.
 	losses, err := ledger.WithoutRecord(ctx, ledger.Key(req.Key, req.Again), s)
 	if err != nil {
 		return false, err
@@ -122,6 +141,8 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 	return true, nil
 }
 
+// compare reports in r whether the source has changed since the key was committed. A source without
+// a fingerprint cannot be compared. If it is a pipe, its input is read and discarded.
 func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Result) {
 	if !req.Plan.Source.Traits().Fingerprinted {
 		if drainer, piped := req.Source.(source.Drainer); piped {
@@ -131,6 +152,7 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 		}
 		return
 	}
+
 	b := r.State().Begun
 	then := req.Compare(b).Plan.Source
 	sameContent := req.Found.Content == b.Content // unlike Digest, this ignores a touch
@@ -147,18 +169,23 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 		r.Warnings = append(r.Warnings, "the source files were written again since this key was exported; if their rows have changed, the changes were not exported")
 		return
 	}
+
+	// The source differs. If files were only archived or touched, the export lacks no rows.
 	_, files := req.CompareFiles(b, request.ByContent)
 	editedInPlace := sameContent && !b.Continues()
-	lacksRows := len(files) > 0 || editedInPlace || !then.Traits().Files // as opposed to archived or touched files
+	lacksRows := len(files) > 0 || editedInPlace || !then.Traits().Files
 	req.reportChange(r, files, lacksRows)
 }
 
-// reportChange reports that the source, or some of its files, have changed since the key was committed.
+// reportChange reports that the source, or the given files of it, have changed since the key was
+// committed. lacksRows means that the source may have rows that were not exported, which makes this
+// a finding instead of a warning. With Plan.FailOnSourceChange, r fails in either case.
 func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool) {
 	changed := "the source has changed since this key was exported, and the changes were not exported"
 	if len(files) > 0 {
 		changed += " (" + outcome.Abbreviate(files) + ")"
 	}
+
 	if lacksRows {
 		remedy := outcome.RedoHint(r.State().Begun)
 		if strings.HasPrefix(remedy, "use --overwrite to replace") {
@@ -167,6 +194,7 @@ func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool)
 		r.Findings = append(r.Findings, health.Finding{Kind: health.ChangedSource, Keys: []string{req.Key}, Count: 1, Cause: changed,
 			Remedy: "To export them, " + remedy, Evidence: req.Found.Digest})
 	}
+
 	if req.Plan.OnlyScopedTables() {
 		changed += "; use --overwrite to replace the export"
 	}

@@ -33,6 +33,8 @@ func (req keyless) commits() commits {
 	return c
 }
 
+// is reports whether a run has exported the same source with the same plan and --again number. If
+// {date} chooses the plan's rows, the run must also have the same date.
 func (req keyless) is(b *runstate.Begun) bool {
 	sameSource := req.Found != nil && b.Fingerprint == req.Found.Digest
 	if b.Key != "" || b.Again != req.Again || !sameSource || !req.SamePlan(b) {
@@ -47,8 +49,9 @@ func (req keyless) resumes(b *runstate.Begun) bool {
 	if b.Key != "" || b.Again != req.Again || req.Found == nil || !req.SamePlan(b) {
 		return false
 	}
+
 	id := request.ByContent
-	if b.Continues() { // the source may have been corrected
+	if b.Continues() { // some checkpoints are published, and the source may have been corrected since
 		id = request.ByPath
 	}
 	shared, _ := req.CompareFiles(b, id)
@@ -61,6 +64,7 @@ func (req keyless) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 
 func (keyless) satisfiedBy(*runstate.State) bool { return true }
 
+// place and reserve have nothing to do, because a keyless run does not depend on earlier commits.
 func (keyless) place(context.Context, *placer, position.Tracker) (*publish.Mark, error) {
 	return nil, nil
 }
@@ -69,17 +73,22 @@ func (keyless) reserve(context.Context, *opened, position.Tracker) (*publish.Mar
 	return nil, nil
 }
 
-// confirm counts a run unless a destination has lost it, and repeating it duplicates no rows elsewhere.
+// confirm reports whether the ended run of r still counts as the requested export. It does not, and
+// the source is exported again, if every destination has lost it. The same holds if a destination
+// is gone or the declared types have changed, provided that repeating it duplicates no rows
+// elsewhere. Other losses become an error, a finding or a warning.
 func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error) {
 	s := r.State()
 	losses, err := req.losses(ctx, c, s)
-	if req.Plan.AppendsRows() && len(losses) > 0 { // --again may have made up for them
+	if req.Plan.AppendsRows() && len(losses) > 0 { // a later --again may have made up for the losses
 		s = req.lastCopy(c, s)
 		losses, err = req.losses(ctx, c, s)
 	}
 	if err != nil {
 		return false, err
 	}
+
+	// Repeating the export is harmless if each destination that still has it replaces its rows.
 	b := s.Begun
 	intact := slices.DeleteFunc(req.Plan.Of(b.Export()).RowSinks(), func(s plan.Sink) bool {
 		return slices.ContainsFunc(losses, func(loss history.Loss) bool {
@@ -87,10 +96,12 @@ func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (
 		})
 	})
 	repeatable := !slices.ContainsFunc(intact, func(s plan.Sink) bool { return !history.Replaces(s) })
+
 	action, loss := losses.Decide(history.Keyless)
-	gone := loss.State == history.Dropped || loss.State == history.Displaced // no consumer explains that
+	gone := loss.State == history.Dropped || loss.State == history.Displaced // no consumer explains such a loss
 	retyped := !req.Plan.TypesApplyTo(b)
 	again, effect := req.repetition(b.Again + 1)
+
 	switch {
 	case len(intact) == 0, repeatable && (gone || retyped):
 		if loss.State == history.Unlisted && !loss.Sink.File && !c.readOnly {
@@ -113,6 +124,7 @@ func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (
 	case retyped:
 		r.Warnings = append(r.Warnings, fmt.Sprintf("this source was exported before its types were declared as they are now; `%s` %s", again, effect))
 	}
+
 	if r.Outcome == runstate.Partial {
 		r.Failed(outcome.Partial(r.State()))
 	}
@@ -121,11 +133,13 @@ func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (
 
 // lastCopy returns the completed --again copy of an export that has the highest number, or else s.
 func (req keyless) lastCopy(c *command, s *runstate.State) *runstate.State {
-	runs, _ := c.runsFor(req.Request) // finding s has read them
+	runs, _ := c.runsFor(req.Request) // finding s has already read the runs successfully
 	for _, r := range runs {
 		if !r.Committed() || r.Open() || r.View.State.Undone() || !r.View.State.Final() {
 			continue
 		}
+
+		// Compare the run with the request as if both had the same --again number.
 		unnumbered := *r.Begun()
 		unnumbered.Again = req.Again
 		if r.Begun().Again > s.Begun.Again && req.is(&unnumbered) {
@@ -135,7 +149,8 @@ func (req keyless) lastCopy(c *command, s *runstate.State) *runstate.State {
 	return s
 }
 
-// losses returns what has become of an ended run at the request's destinations.
+// losses returns what the request's destinations have lost of an ended run. The run's manifests
+// stand in for the commit record that a keyless export lacks.
 func (req keyless) losses(ctx context.Context, c *command, s *runstate.State) (history.Losses, error) {
 	b := s.Begun
 	missing, err := c.WithoutManifest(ctx, b, !c.readOnly)
@@ -143,6 +158,7 @@ func (req keyless) losses(ctx context.Context, c *command, s *runstate.State) (h
 	replaced := errors.Is(err, stage.ErrElsewhere) // a destination has another ID now
 	switch {
 	case replaced && !reloads:
+		// A loss would not make the job export again, so the doubt need not stop it.
 	case replaced && !c.readOnly:
 		return nil, outcome.Failf(outcome.Unavailable, "",
 			"cannot determine whether the output of run %s still exists: %w; if the destination was replaced on purpose, use --again %d",
@@ -150,6 +166,7 @@ func (req keyless) losses(ctx context.Context, c *command, s *runstate.State) (h
 	case err != nil:
 		return nil, outcome.Fail(outcome.Unavailable, "", err)
 	}
+
 	ledger, err := c.OpenLedger(ctx, req.Plan.Of(b.Export()).RowSinks(), c.readOnly)
 	defer ledger.Release()
 	if err != nil {
@@ -167,6 +184,8 @@ func (req keyless) repetition(again int) (command, effect string) {
 	return req.Command("run %s%s", req.Job(without...), flags), "exports it again, and deletes what remains of it"
 }
 
+// compare reports in r what the command has not exported because it has only finished an earlier
+// run: the piped input, a database's current rows, or files that were added or changed since.
 func (req keyless) compare(_ context.Context, _ *Exporter, r *outcome.Result) {
 	src := req.Plan.Source
 	switch {

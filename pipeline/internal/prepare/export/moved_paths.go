@@ -18,6 +18,11 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
+// With metadata_to, a job's commit records are stored apart from its data, by destination path.
+// If that path changes (a move), the job no longer finds its keys, position and part numbers
+// until an operator carries them over.
+
+// pathsOf gives access to the paths that a plan's job has used.
 func (exporter *Exporter) pathsOf(p plan.Plan) paths.Job {
 	return paths.Job{Opener: exporter.Sinks, Plan: p}
 }
@@ -27,8 +32,9 @@ func reliesOnRecords(p plan.Plan, key string) bool {
 	return key != "" || p.Incremental != nil || slices.ContainsFunc(p.Sinks, plan.Sink.Numbered)
 }
 
-// followMoves reports a changed path below metadata_to, and returns the plan that serves a request. That
-// has a former path if the key was committed there and has been carried over. It modifies nothing.
+// followMoves reports a changed path, and returns the plan that serves a request. That is p, unless
+// the key was committed only at a former path that has been carried over. The plan then has that
+// path, so that the key is not exported again. It modifies nothing.
 func (exporter *Exporter) followMoves(ctx context.Context, p plan.Plan, key string, again int) (plan.Plan, error) {
 	exporter.Sinks.UseCredentials(p)
 	if !reliesOnRecords(p, key) {
@@ -37,6 +43,7 @@ func (exporter *Exporter) followMoves(ctx context.Context, p plan.Plan, key stri
 	if err := exporter.checkMoves(ctx, p, key, again); err != nil || key == "" || p.Overwrite {
 		return p, err
 	}
+
 	linked, err := exporter.pathsOf(p).Linked(ctx)
 	if err != nil || len(linked) == 0 {
 		return p, err
@@ -44,6 +51,7 @@ func (exporter *Exporter) followMoves(ctx context.Context, p plan.Plan, key stri
 	if committed, err := exporter.hasKey(ctx, p, key, again); committed || err != nil {
 		return p, err
 	}
+
 	for _, former := range linked {
 		then := former.Plan.ForKey(key)
 		committed, err := exporter.hasKey(ctx, then, key, again)
@@ -70,17 +78,19 @@ func (exporter *Exporter) hasKey(ctx context.Context, p plan.Plan, key string, a
 // checkMoves warns about the records that a job has left under another path, or fails if a run must not
 // start over without them.
 func (exporter *Exporter) checkMoves(ctx context.Context, p plan.Plan, key string, again int) error {
-	if p.Amendment != nil && p.Amendment.MoveTo != "" { // the operator has chosen
+	if p.Amendment != nil && p.Amendment.MoveTo != "" { // the operator has chosen a position
 		return nil
 	}
 	moves, err := exporter.pathsOf(p).Moves(ctx)
 	if err != nil || len(moves) == 0 {
 		return err
 	}
+
 	command := exporter.carryOverCommand(moves[0].Former, key)
 	problem := fmt.Sprintf("this job has commit records for %s, but its path is now %s", moves[0].Former.To, p.Sinks[moves[0].Sink].To)
 	effect := "its earlier keys are exported again"
 	if p.Incremental != nil {
+		// A move matters only if the former paths have a position and the current ones have none.
 		ours, theirs, err := exporter.lastCommits(ctx, p, moves, again)
 		if err != nil || ours != nil || theirs == nil {
 			return err
@@ -91,12 +101,14 @@ func (exporter *Exporter) checkMoves(ctx context.Context, p plan.Plan, key strin
 		}
 		effect = "it starts over"
 	}
+
 	exporter.Log.Warn(fmt.Sprintf("%s, so %s and any part numbers restart. To carry the records over, now or after this run, run `%s`", problem, effect, command))
 	return nil
 }
 
-// refusalAfter returns the exit code of an incremental job whose position is in the commit last at its
-// former paths, or Done if it may start over.
+// refusalAfter returns the exit code with which to stop an incremental job whose paths have
+// changed, or outcome.Done if it may start over. last is the commit with its position at the former
+// paths.
 func (exporter *Exporter) refusalAfter(moves []paths.Move, p plan.Plan, last *runstate.Begun) outcome.Code {
 	newStart := p.Incremental.Start != "" && p.Incremental.Start != last.Position.Start
 	switch {
@@ -110,6 +122,8 @@ func (exporter *Exporter) refusalAfter(moves []paths.Move, p plan.Plan, last *ru
 	return outcome.Done
 }
 
+// startOverFlags returns the subcommand and flags that make an incremental job export all rows
+// again.
 func startOverFlags(p plan.Plan) string {
 	if p.CapturesChanges() {
 		return "run --resync " + shell.Quote(plan.AllTables)
@@ -117,6 +131,7 @@ func startOverFlags(p plan.Plan) string {
 	return "position --move-to " + plan.StartBeginning
 }
 
+// carryOverCommand formats the command that carries over the records of a former path.
 func (exporter *Exporter) carryOverCommand(former plan.Sink, key string) string {
 	job := exporter.Job()
 	if key != "" { // a job that uses {key} cannot be read without one
@@ -125,7 +140,8 @@ func (exporter *Exporter) carryOverCommand(former plan.Sink, key string) string 
 	return exporter.Command("position %s --records %s --yes", job, shell.Quote(former.To))
 }
 
-// recordPaths notes the paths of a job whose request has succeeded.
+// recordPaths stores the paths of a job whose request has succeeded, so that a later run can detect
+// a move.
 func (c *command) recordPaths(ctx context.Context, p plan.Plan) {
 	if !reliesOnRecords(p, c.req.Key) {
 		return

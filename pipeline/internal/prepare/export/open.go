@@ -16,28 +16,31 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// opened is the result of the third phase. It owns the sinks until the run has begun.
+// opened is a run in preparation whose sinks are open. It owns them until the run has begun.
+//
+// In a job of many tables, the root has the plan's own sinks, which hold the commit records, and
+// each table is a member with sinks of its own. A job of one table has only the root.
 type opened struct {
 	*resolved
-	root    *openTable   // of job
-	members []*openTable // of the tables, unless that is job
+	root    *openTable   // resolved.job with its sinks
+	members []*openTable // empty for a job of one table
 
-	started    bool // the run owns the sinks now
-	fileProbes sync.Mutex
+	started    bool       // the run owns the sinks now
+	fileProbes sync.Mutex // serializes the probes of single-file destinations
 }
 
 // openTable is a table with its sinks.
 type openTable struct {
 	*table
 
-	// These have one element for each of Open.
+	// These slices have one element for each sink in the table's Open.
 	plans     []plan.Sink
 	ids       []runstate.SinkID
 	manifests []*features.Sink // the manifest_to location, or nil
 
 	dropped   []string  // the destinations whose table is gone, with the rows of earlier exports
-	guarantee string    // the root's label, or a member's conditions
-	deadline  time.Time // by which its sinks need the run to finish; zero if there is none
+	guarantee string    // the root's delivery guarantee, or the conditions that a member adds
+	deadline  time.Time // when its sinks need the run to have finished; zero if there is no limit
 }
 
 // open opens or creates all destinations. The caller closes the result, even after an error.
@@ -47,6 +50,7 @@ func (r *resolved) open(ctx context.Context, guarantee string) (*opened, error) 
 	for _, t := range r.memberTables() {
 		o.members = append(o.members, &openTable{table: t})
 	}
+
 	if err := each(ctx, o.root, o.members, o.openSinksOf); err != nil {
 		return o, err
 	}
@@ -58,8 +62,9 @@ func (r *resolved) open(ctx context.Context, guarantee string) (*opened, error) 
 func (o *opened) openSinksOf(ctx context.Context, t *openTable) (err error) {
 	p := t.Plan
 	if t.Name != "" {
-		p.Sinks = p.RowSinks() // the root has the one for rejects
+		p.Sinks = p.RowSinks() // only the root opens the sink for rejects
 	}
+
 	for _, s := range p.Sinks {
 		sink, err := o.openSink(ctx, t.Request, s)
 		if err != nil {
@@ -67,16 +72,20 @@ func (o *opened) openSinksOf(ctx context.Context, t *openTable) (err error) {
 		}
 		t.plans = append(t.plans, s)
 		t.Open = append(t.Open, sink)
+
 		folders, err := p.PartitionPattern(s)
 		if err != nil {
 			return outcome.Fail(outcome.Usage, "", err)
 		}
 		t.ids = append(t.ids, runstate.SinkID{To: s.To, Identity: sink.Identity(), Rejects: s.Rejects, Folders: folders})
 	}
+
 	t.manifests, err = o.Sinks.OpenManifestSinks(ctx, p, true)
 	if err != nil {
 		return err
 	}
+
+	// Record the identities of the manifest_to locations, and check that no directory is used twice.
 	addresses := map[string]string{} // by directory
 	for i, sink := range t.manifests {
 		id := &t.ids[i]
@@ -93,7 +102,8 @@ func (o *opened) openSinksOf(ctx context.Context, t *openTable) (err error) {
 	return nil
 }
 
-// ledgerOf returns the ledger of a table's open row sinks, which stay the table's to close.
+// ledgerOf returns a ledger, which reads the records of earlier commits, over a table's open row
+// sinks. The table still owns those sinks, so the ledger must not be closed.
 func (o *opened) ledgerOf(t *openTable) *history.Ledger {
 	l := &history.Ledger{Scanner: o.Scanner}
 	for i, s := range t.plans {
@@ -104,9 +114,11 @@ func (o *opened) ledgerOf(t *openTable) *history.Ledger {
 	return l
 }
 
-// all returns the root and the members, whose sinks the run has in this order.
+// all returns the root and then the members. The run lists their sinks in this order.
 func (o *opened) all() []*openTable { return append([]*openTable{o.root}, o.members...) }
 
+// openSinks returns the sinks that are open, of all tables and in the run's order. It opens
+// nothing.
 func (o *opened) openSinks() (open []*features.Sink) {
 	for _, t := range o.all() {
 		open = append(open, t.Open...)
@@ -114,14 +126,16 @@ func (o *opened) openSinks() (open []*features.Sink) {
 	return open
 }
 
-// reconcile finishes the other runs that the sinks know of, and returns their results.
+// reconcile finishes the dead runs that have left claims or prepared transactions at the sinks. It
+// returns their results, except for a run that is the requested export.
 func (o *opened) reconcile(ctx context.Context) ([]outcome.Result, error) {
 	results, err := o.Runner.Reconcile(ctx, o.outline(), o.openSinks())
 	isRequested := func(r outcome.Result) bool { return policyOf(o.req).is(r.State().Begun) }
 	return slices.DeleteFunc(results, isRequested), err
 }
 
-// check makes sure that the run can read its source and commit at its open sinks, and readies those.
+// check makes sure that the run can read its source and commit at its open sinks. It also readies
+// those sinks, which may create or alter tables.
 func (o *opened) check(ctx context.Context) error {
 	if err := o.checkQuarantined(ctx); err != nil {
 		return err
@@ -129,6 +143,7 @@ func (o *opened) check(ctx context.Context) error {
 	if err := o.checkKeyOrder(); err != nil {
 		return err
 	}
+
 	// No member's table is created or altered unless all can be read.
 	if err := request.Each(ctx, o.memberTables(), o.split); err != nil {
 		return err
@@ -136,6 +151,7 @@ func (o *opened) check(ctx context.Context) error {
 	if err := each(ctx, o.root, o.members, o.review); err != nil {
 		return err
 	}
+
 	if err := o.Schema.Loosen(ctx, append(o.compared(), o.unloadedTables()...)); err != nil {
 		return err
 	}
@@ -145,14 +161,18 @@ func (o *opened) check(ctx context.Context) error {
 	if err := o.checkLoadOrder(ctx); err != nil {
 		return err
 	}
+
 	o.warnFileOrder()
+
+	// A job's only table is split last, because splitting starts to read a pipe.
 	if o.root.Input == nil {
 		return nil
 	}
-	return o.split(ctx, o.job) // last, because that starts to read a pipe
+	return o.split(ctx, o.job)
 }
 
-// review makes the checks of the table's source and earlier exports, which change nothing.
+// review checks the table's source, and the earlier exports that the run overwrites. It changes no
+// destination.
 func (o *opened) review(ctx context.Context, t *openTable) error {
 	if err := o.checkRowSecurity(ctx, t.table, o.ledgerOf(t)); err != nil {
 		return err
@@ -160,6 +180,7 @@ func (o *opened) review(ctx context.Context, t *openTable) error {
 	if !o.Continues {
 		t.WarnAboutSource()
 	}
+
 	for _, views := range o.overwritten {
 		if old := views[t.Name]; old != nil {
 			if err := checkScopes(ctx, o.ledgerOf(t), old); err != nil {

@@ -22,12 +22,14 @@ func lastRowWins(s plan.Sink) bool { return s.Upserts() && s.Records.VersionColu
 
 var digits = regexp.MustCompile(`[0-9]+`)
 
-// warnFileOrder warns if an upsert reads part-11 before part-9.
+// warnFileOrder warns if an upsert reads numbered files out of order, such as part-11 before
+// part-9, so that older rows may overwrite newer ones.
 func (o *opened) warnFileOrder() {
 	if !slices.ContainsFunc(o.req.Plan.Sinks, lastRowWins) {
 		return
 	}
-	last := map[string]string{} // by the path without its numbers
+
+	last := map[string]string{} // the previous path of each pattern (a path with its numbers masked)
 	for _, f := range o.req.Files() {
 		pattern := digits.ReplaceAllString(f.Path, "0")
 		earlier := last[pattern]
@@ -41,6 +43,7 @@ func (o *opened) warnFileOrder() {
 	}
 }
 
+// compareNumbers compares two strings of decimal digits, of any length, by their values.
 func compareNumbers(a, b string) int {
 	a, b = strings.TrimLeft(a, "0"), strings.TrimLeft(b, "0")
 	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
@@ -52,11 +55,13 @@ func replacesAll(s plan.Sink) bool {
 	return history.ReplacesTable(s) || replacesFile
 }
 
-// errOutdated ends a request with plan.CatchUp whose rows would overwrite those of the draft's LaterKey.
+// errOutdated skips a key of a catch-up (a range of keys that a schedule repeats), because its rows
+// would overwrite those of the later key in History.LaterKey.
 var errOutdated = errors.New("a later key is committed")
 
-// checkKeyOrder warns, or returns errOutdated, if the run's rows would overwrite those of a later date key.
-// It notes that key in the run's history, because the next run may see only this one.
+// checkKeyOrder warns if the run's rows would overwrite those of a later date key, or returns
+// errOutdated during a catch-up. It notes the later key in the run's history, because the job's
+// next run may see only this run's commit.
 func (o *opened) checkKeyOrder() error {
 	p := o.req.Plan
 	for i, s := range p.Sinks {
@@ -67,6 +72,7 @@ func (o *opened) checkKeyOrder() error {
 		if !replaces && !slices.ContainsFunc(p.SinksUnder(i), lastRowWins) {
 			continue
 		}
+
 		later := o.laterKey(i, replaces)
 		if later == "" {
 			continue
@@ -75,6 +81,7 @@ func (o *opened) checkKeyOrder() error {
 		if p.CatchUp {
 			return errOutdated
 		}
+
 		effect := "so these older rows overwrite newer ones with the same primary key; afterwards, apply the later keys again in order with --again"
 		if replaces {
 			effect = "so this older export replaces its rows; afterwards, export the later key again with --again"
@@ -86,12 +93,15 @@ func (o *opened) checkKeyOrder() error {
 	return nil
 }
 
-// laterKey returns the latest date key after the run's own that the job has committed to a sink, or "".
+// laterKey returns the latest date key after the run's own that the job has committed to the sink
+// with the given index, or "". replaces means that the run replaces all rows there, instead of
+// upserting.
 func (o *opened) laterKey(sink int, replaces bool) (later string) {
 	newest, dated := datekey.Parse(o.req.Key)
 	if !dated {
 		return ""
 	}
+
 	runs, _ := o.Store.WorkingSet(o.req.Plan.Name) // beginning the run reports the error
 	committed := []*runstate.State{o.Previous}
 	for _, r := range runs {
@@ -99,13 +109,16 @@ func (o *opened) laterKey(sink int, replaces bool) (later string) {
 			committed = append(committed, r.View.State)
 		}
 	}
+
 	for _, s := range committed {
 		if s == nil || s.Undone() || !history.Wrote(s.Begun, o.root.Open[sink]) {
 			continue
 		}
-		if !replaces && o.req.Compare(s.Begun).OtherValue { // it has upserted other rows
+		if !replaces && o.req.Compare(s.Begun).OtherValue { // a run with other variables has upserted other rows
 			continue
 		}
+
+		// Consider the commit's own key, and the later key that it has noted.
 		for _, text := range []string{s.Begun.Key, cmp.Or(plan.HistoryOf(s.Begun), &plan.History{}).LaterKey} {
 			if key, ok := datekey.Parse(text); ok && key.Series == newest.Series && key.Time.After(newest.Time) {
 				newest, later = key, text
@@ -115,7 +128,8 @@ func (o *opened) laterKey(sink int, replaces bool) (later string) {
 	return later
 }
 
-// outdated returns the result for errOutdated. No rows are missing if the later key has replaced everything.
+// outdated returns the result for a key that errOutdated has skipped. If the later key has replaced
+// everything, no rows are missing and a notice is enough. Otherwise the result has a finding.
 func (o *opened) outdated() *outcome.Result {
 	p, later := o.req.Plan, o.History.LaterKey
 	r := &outcome.Result{Job: p.Name, Key: o.req.Key, LaterKey: later}
@@ -131,6 +145,7 @@ func (o *opened) outdated() *outcome.Result {
 			return r
 		}
 	}
+
 	r.Warnings = []string{notice.Prefix + fmt.Sprintf("key %s was skipped, because it would overwrite the later key %s", r.Key, later)}
 	return r
 }

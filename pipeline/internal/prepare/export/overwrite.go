@@ -19,7 +19,10 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// overwrite is the mode that commits a key again and deletes its earlier output.
+// overwrite is the policy that commits a key again and deletes (supersedes) its earlier output.
+//
+// The commit records (marks) of a key form a sequence of numbered slots, of which the overwrite
+// takes the next. Each --again copy of the key has a sequence of its own.
 type overwrite struct{ keyed }
 
 func (overwrite) commits() commits { return commits{recorded: true} }
@@ -37,17 +40,21 @@ func (req overwrite) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 	return resumeOrAbort(req.Request, s), nil
 }
 
-// satisfiedBy also accepts an interrupted overwrite of the same data, unless that was replaced.
+// satisfiedBy accepts the request's own run. It also accepts an interrupted overwrite with the same
+// data and plan, unless that has itself been replaced.
 func (req overwrite) satisfiedBy(s *runstate.State) bool {
 	b := s.Begun
 	if b.Export() == req.Run {
 		return true
 	}
+
 	sameData := req.Found != nil && b.Fingerprint == req.Found.Digest && b.PlanDigest == req.Digest && req.Plan.TypesApplyTo(b)
 	replaced := s.Ended != nil && s.Ended.Superseded
 	return len(b.Supersedes) > 0 && sameData && !replaced
 }
 
+// place finds the runs to replace and the new run's slot. It also permits the run to replace single
+// files that clinkctl wrote.
 func (req overwrite) place(ctx context.Context, pl *placer, _ position.Tracker) (*publish.Mark, error) {
 	if err := pl.leaveOutFullSinks(ctx); err != nil {
 		return nil, err
@@ -58,6 +65,7 @@ func (req overwrite) place(ctx context.Context, pl *placer, _ position.Tracker) 
 	return nil, err
 }
 
+// reserve checks that the earlier output can be deleted or swapped safely.
 func (overwrite) reserve(ctx context.Context, o *opened, _ position.Tracker) (*publish.Mark, error) {
 	if err := o.checkLinks(ctx); err != nil {
 		return nil, err
@@ -69,6 +77,8 @@ func (overwrite) reserve(ctx context.Context, o *opened, _ position.Tracker) (*p
 // --again copies. Interrupted ones are finished first, so that none publishes afterwards.
 func (pl *placer) planOverwrite(ctx context.Context) error {
 	req := pl.req
+
+	// Collect the --again numbers to look at: 0, 1 and those in the key's manifests.
 	copies := []int{0, 1}
 	manifests, err := pl.ledger.Manifests(ctx, req.Plan.Sinks[0])
 	if err != nil {
@@ -79,11 +89,12 @@ func (pl *placer) planOverwrite(ctx context.Context) error {
 			copies = append(copies, m.Again)
 		}
 	}
-	var foreign []runstate.Token     // the exports that are not the job's to replace
-	var whyForeign advice.Text       // the reason for the first of them
-	var taken *publish.KeyTakenError // set if a run with other sinks holds the key
-	unrecorded := false              // a sink may have runs that the marks do not show
-	for i := 0; i < len(copies); i++ {
+
+	var foreign []runstate.Token       // the exports that are not the job's to replace
+	var whyForeign advice.Text         // the reason for the first of them
+	var taken *publish.KeyTakenError   // set if a run with other sinks holds the key
+	unrecorded := false                // a sink may have runs that the marks do not show
+	for i := 0; i < len(copies); i++ { // copies grows in the loop
 		key := pl.ledger.Key(req.Key, copies[i])
 		tail, err := key.Begin(ctx)
 		if errors.As(err, &taken) && !taken.Member {
@@ -91,21 +102,25 @@ func (pl *placer) planOverwrite(ctx context.Context) error {
 		} else if err != nil {
 			return err
 		}
+
+		// The key's home, the sink that stores its marks, may have lost some in a restore.
 		lost, err := pl.ledger.LostAfter(ctx, key, tail.Mark)
 		if err != nil {
 			return err
 		}
 		homeMayBeRestored := tail.Mark == nil && key.Again == 0 && len(key.Sinks) > 1
 		unrecorded = unrecorded || len(lost) > 0 || homeMayBeRestored
+
 		if key.Again == 0 {
 			pl.Slot, pl.Follows = position.SlotAfter(tail)
 		}
 		if tail.Mark == nil {
 			continue
 		}
-		if !slices.Contains(copies, key.Again+1) { // it may have no manifest yet
+		if !slices.Contains(copies, key.Again+1) { // the next copy may have no manifest yet
 			copies = append(copies, key.Again+1)
 		}
+
 		here, err := pl.locateMark(ctx, tail.Mark)
 		if err != nil {
 			return err
@@ -117,14 +132,19 @@ func (pl *placer) planOverwrite(ctx context.Context) error {
 			foreign = append(foreign, here.Begun.Export())
 			continue
 		}
+
+		// Close an incomplete copy that commits each checkpoint, so that it cannot continue. Then
+		// read its sequence again, because another checkpoint may have committed meanwhile.
 		last := tail.Mark.State()
 		if key.Again > 0 && !last.Final() && !tail.Closed {
 			if err := key.Close(ctx, last.Begun.Export()); err != nil {
 				return err
 			}
-			i-- // another link may have committed before it was closed
+			i--
 			continue
 		}
+
+		// Finish the last run, unless a destination has lost it.
 		presence, err := pl.ledger.Presence(ctx, last)
 		if err == nil && len(presence.Losses) == 0 {
 			here.Interrupted = presence.Interrupted
@@ -138,12 +158,16 @@ func (pl *placer) planOverwrite(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if len(foreign) > 0 {
 		return foreignExport(req.Key, whyForeign, foreign...)
 	}
 	if !unrecorded {
 		return nil
 	}
+
+	// Find the remaining runs by their manifests. If there is nothing to replace, a run with other
+	// sinks that holds the key may still commit, so the operator must claim it.
 	if err := pl.supersedeUnrecorded(ctx); err != nil || taken == nil {
 		return err
 	}
@@ -151,11 +175,12 @@ func (pl *placer) planOverwrite(ctx context.Context) error {
 		return outcome.Failf(outcome.Usage, "", "key %q belongs to run %s, which may still commit at a destination that has been removed or recreated since. "+
 			"Restore that destination or, if it is gone for good, run `%s --owns %s`", req.Key, taken.Run, overwriteCommand(req), taken.Run)
 	}
-	pl.Follows = cmp.Or(pl.Follows, taken.Run) // whose claims the run inherits
+	pl.Follows = cmp.Or(pl.Follows, taken.Run) // the new run inherits that run's claims on the key
 	return nil
 }
 
-// mayOverwrite reports whether an export is the job's to replace. It warns in doubtful cases.
+// mayOverwrite reports whether the job may replace the export b, given the verdict on who owns it.
+// It warns in doubtful cases.
 func (pl *placer) mayOverwrite(ctx context.Context, b *runstate.Begun, verdict ownership.Verdict) bool {
 	switch {
 	case verdict.Relation == ownership.Own:
@@ -163,6 +188,7 @@ func (pl *placer) mayOverwrite(ctx context.Context, b *runstate.Begun, verdict o
 			pl.Log.Warn("--overwrite replaces an export that has a different filter", "run", b.Export())
 		}
 	case pl.Forgotten(ctx, b):
+		// clinkctl has already deleted the output, so its owner does not matter.
 	case !verdict.Replaceable():
 		return false
 	default:
@@ -171,6 +197,8 @@ func (pl *placer) mayOverwrite(ctx context.Context, b *runstate.Begun, verdict o
 	return true
 }
 
+// foreignExport returns the failure for exports of a key that the job does not own. why describes
+// the first of the runs, of which there must be at least one.
 func foreignExport(key string, why advice.Text, runs ...runstate.Token) error {
 	var flags string
 	for _, run := range runs {
@@ -181,29 +209,36 @@ func foreignExport(key string, why advice.Text, runs ...runstate.Token) error {
 		key, runs[0], why, flags)
 }
 
-// supersede adds the runs of one sequence whose output has not been deleted yet.
+// supersede adds to pl.Supersedes the runs of one sequence whose output may not have been deleted
+// yet. It reads the marks from the newest back to the last overwrite that has completed.
 func (pl *placer) supersede(ctx context.Context, key publish.Key, tail publish.Tail) error {
 	var earlier []runstate.Superseded
 	err := key.Marks(ctx, 0, tail.Next, func(m *publish.Mark) bool {
 		s := m.State()
 		pl.Supersedes = append(pl.Supersedes, history.FilesOf(s))
 		pl.overwritten = append(pl.overwritten, history.Views(s))
-		if len(s.Begun.Streams) > 0 { // a table that this overwrite lacked has kept its older files
+
+		if len(s.Begun.Streams) > 0 {
+			// An earlier overwrite of many tables does not end the search, because a table that it
+			// lacked has kept its older files.
 			earlier = append(earlier, s.Begun.Supersedes...)
 		} else if len(s.Begun.Supersedes) > 0 {
-			// If in doubt, its predecessors are listed again: deleting is idempotent.
+			// A completed overwrite has deleted its predecessors. If in doubt, they are listed again,
+			// since deleting is idempotent.
 			if ended, _ := pl.Outcome(ctx, relocate(s.Begun, pl.ledger)); ended == runstate.Done {
 				return false
 			}
 		}
 		return s.Begun.Follows != ""
 	})
+
 	pl.inheritUnrecorded(earlier)
 	return err
 }
 
-// checkScopes fails if an overwrite would leave rows of a replace that it supersedes in a table. An
-// export without replace_where does not say where its rows are, so its count is compared afterwards.
+// checkScopes fails if the superseded run old has replaced rows in a table, and the overwrite's
+// replace_where (its scope) would leave some of them. An export that did not replace does not say
+// where its rows are, so its row count is compared afterwards instead.
 func checkScopes(ctx context.Context, ledger *history.Ledger, old *runstate.State) error {
 	then, _ := plan.Decode(old.Begun.Plan) // reading the mark has checked it
 	for i, now := range ledger.Plans {
@@ -215,6 +250,7 @@ func checkScopes(ctx context.Context, ledger *history.Ledger, old *runstate.Stat
 		if was.Records == nil || !was.Records.Replaces || now.ReplaceWhere().Covers(was.ReplaceWhere()) {
 			continue
 		}
+
 		has, err := ledger.Has(ctx, i, old.Begun.Run)
 		switch {
 		case err != nil:

@@ -15,13 +15,16 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// keylessOverwrite is the mode that exports a source again, and deletes the job's latest export of it.
+// keylessOverwrite is the policy of --overwrite without a key. It exports a source again, and
+// deletes (supersedes) the job's latest export of that source.
 type keylessOverwrite struct{ overwrite }
 
 func (keylessOverwrite) commits() commits { return commits{} }
 
 func (req keylessOverwrite) is(b *runstate.Begun) bool { return keyless{req.Request}.is(b) }
 
+// resumes accepts the runs that a keyless export would resume, and also those that the overwrite
+// would replace: the job's keyless exports of the same source to one of its destinations.
 func (req keylessOverwrite) resumes(b *runstate.Begun) bool {
 	x := ownership.Recorded(b)
 	for _, split := range b.Splits {
@@ -35,12 +38,14 @@ func (req keylessOverwrite) compare(ctx context.Context, exporter *Exporter, r *
 	keyless{req.Request}.compare(ctx, exporter, r)
 }
 
-// ofSource reports whether an export is the job's, and has read the request's source. A glob whose files
-// are all new is another delivery, and a generated name does not tell an edited filter from another job's.
+// ofSource reports whether an export belongs to the job and has read the request's source, or is
+// claimed with --owns.
 func (req keylessOverwrite) ofSource(x ownership.Export) bool {
 	if slices.Contains(req.Plan.Owns, string(x.Run)) {
 		return true
 	}
+
+	// With a generated job name, an edited filter cannot be told from another job's filter.
 	verdict := ownership.Job{Plan: &req.Plan}.Classify(x)
 	mayBeSibling := verdict.Unnamed && verdict.OtherFilter
 	if verdict.Relation != ownership.Own || mayBeSibling {
@@ -49,6 +54,9 @@ func (req keylessOverwrite) ofSource(x ownership.Export) bool {
 	if !req.Plan.Source.Traits().Files || len(x.Sources) == 0 {
 		return x.Origin == req.Plan.Origin
 	}
+
+	// The export must share a file with the request. A glob whose files are all new is another
+	// delivery.
 	paths := slices.Sorted(slices.Values(x.Sources))
 	return slices.ContainsFunc(req.Files(), func(f source.File) bool {
 		_, shared := slices.BinarySearch(paths, f.Path)
@@ -56,7 +64,9 @@ func (req keylessOverwrite) ofSource(x ownership.Export) bool {
 	})
 }
 
-// place has no commit record to compete for, so it relies on the state to show a concurrent export.
+// place finds the export to replace. There is no commit record to compete for, so only the state
+// can show a concurrent export: the new run is overtaken if, by the time it begins, a matching run
+// has committed that had not ended here.
 func (req keylessOverwrite) place(ctx context.Context, pl *placer, _ position.Tracker) (*publish.Mark, error) {
 	known, err := pl.Store.WorkingSet(req.Plan.Name)
 	if err != nil {
@@ -66,6 +76,7 @@ func (req keylessOverwrite) place(ctx context.Context, pl *placer, _ position.Tr
 		seen := slices.ContainsFunc(known, func(o runstore.Entry) bool { return o.Run == r.Run && !o.Open() })
 		return r.Committed() && !seen && req.resumes(r.Begun())
 	}
+
 	err = pl.withLedger(ctx, func() error {
 		pl.ledger.Plans = req.Expanded().RowSinks()
 		return req.supersedeLatest(ctx, pl)
@@ -83,6 +94,7 @@ func (req keylessOverwrite) supersedeLatest(ctx context.Context, pl *placer) (er
 			return err
 		}
 	}
+
 	latest := req.latest(pl, slices.Concat(bySink...))
 	if latest == "" {
 		return req.warnAboutKept(ctx, pl)
@@ -94,11 +106,13 @@ func (req keylessOverwrite) supersedeLatest(ctx context.Context, pl *placer) (er
 			}
 		}
 	}
+
+	// Prefer a run's journal to its manifests, because the journal also lists the files of rejects.
 	for i, old := range pl.Supersedes {
 		if known := pl.Store.Entry(req.Plan.Name, old.Run); known.Committed() {
 			s := known.View.State
-			pl.Supersedes[i] = history.FilesOf(s) // with its rejects
-			if len(s.Lost()) > 0 {                // it has kept what it was to replace
+			pl.Supersedes[i] = history.FilesOf(s)
+			if len(s.Lost()) > 0 { // a run with lost files has kept the output that it was to replace
 				pl.Supersedes = append(pl.Supersedes, s.Begun.Supersedes...)
 			}
 		}
@@ -106,12 +120,16 @@ func (req keylessOverwrite) supersedeLatest(ctx context.Context, pl *placer) (er
 	return nil
 }
 
-// latest returns the last of some exports that is of the request's source, or "".
+// latest returns the ID of the newest export of the request's source among manifests, or "". It
+// sorts manifests in place.
 func (req keylessOverwrite) latest(pl *placer, manifests []*publish.Manifest) runstate.Token {
 	slices.SortFunc(manifests, func(a, b *publish.Manifest) int { return cmp.Compare(a.Run, b.Run) })
 	for _, m := range slices.Backward(manifests) {
 		x := history.Describe(m, req.Plan.Sinks[0].To)
-		if m.Export != "" && !m.Final { // only the last checkpoint lists the files
+
+		// Only the last checkpoint's manifest lists the source files, so check the journal of an
+		// earlier one.
+		if m.Export != "" && !m.Final {
 			link := pl.Store.Entry(m.Job, m.Run).Begun()
 			if link == nil || !req.resumes(link) {
 				continue
@@ -134,6 +152,7 @@ func (req keylessOverwrite) warnAboutKept(ctx context.Context, pl *placer) error
 		if err != nil {
 			return err
 		}
+
 		var kept []string
 		for _, m := range manifests {
 			kept = append(kept, string(cmp.Or(m.Export, m.Run)))

@@ -9,8 +9,9 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// findPartNotes returns where each sink's part counter ends. It starts from the record of the job's
-// previous run, so the search takes a constant number of requests.
+// findPartNotes returns, for each sink, the number of the last note of its {part} counter, which is
+// a series of numbered records at the destination. The search starts from the numbers that the
+// job's previous run has recorded, so it takes a constant number of requests.
 func (o *opened) findPartNotes(ctx context.Context, b *runstate.Begun) ([]int, error) {
 	p := o.req.Plan
 	notes := make([]int, len(p.Sinks))
@@ -19,10 +20,12 @@ func (o *opened) findPartNotes(ctx context.Context, b *runstate.Begun) ([]int, e
 			copy(notes, h.PartNotes)
 		}
 	}
+
 	for i, s := range p.Sinks {
 		if !s.Numbered() {
 			continue
 		}
+
 		counter := parts.Counter{Env: o.Env, Begun: b, Sinks: o.root.Open, Sink: i, Naming: s.Naming, Note: &notes[i]}
 		err := counter.Read(ctx) // updates notes[i]
 		if outcome.CodeOf(err) == outcome.NeedsIntervention {

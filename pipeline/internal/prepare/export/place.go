@@ -16,24 +16,25 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// placement is the result of the first phase.
+// placement is the result of the first phase of preparing a run: which rows the run reads, which
+// runs it replaces, and its slot (the numbered place for its commit record).
 type placement struct {
 	position.Placement
 	req *request.Request // the Root of Tables, whose plan and source the later phases complete
 
-	overwritten []map[string]*runstate.State // history.Views of each run that it replaces
+	overwritten []map[string]*runstate.State // each run that the new one replaces, by table name
 	overtakenBy func(runstore.Entry) bool    // optional; reports a run that has made the draft obsolete
 	copyWarned  bool                         // a warning has said that a destination is a copy
 
-	finished []outcome.Result // these are as in prepared
-	findings []health.Finding
+	finished []outcome.Result // the results of earlier runs that had to be finished first
+	findings []health.Finding // missing or stale data, to report with the request's result
 }
 
 func placementOf(at position.Placement) placement {
 	return placement{Placement: at, req: at.Tables.Root}
 }
 
-// placer is the state of that phase, in which a policy reads the job's earlier commits.
+// placer is what a policy uses to read the job's earlier commits and fill in a placement.
 type placer struct {
 	draft
 	placement
@@ -45,8 +46,8 @@ func (d draft) newPlacer(req *request.Request) *placer {
 	return &placer{draft: d, placement: placementOf(position.Unplaced(req)), ledger: ledger}
 }
 
-// place lets the request's policy choose the run's slot and rows. It returns a mark instead if that commit
-// satisfies the request.
+// place lets the request's policy choose the run's slot and rows. If it returns a commit record,
+// that commit's run is followed instead of beginning a new one.
 func (d draft) place(ctx context.Context, req *request.Request, tracker position.Tracker) (placement, *publish.Mark, error) {
 	pl := d.newPlacer(req)
 	mark, err := policyOf(pl.req).place(ctx, pl, tracker)
@@ -67,9 +68,12 @@ func (pl *placer) moveTo(at position.Placement) {
 // errNothingExported means that a read-only draft has found none of its destinations.
 var errNothingExported = errors.New("no destination exists")
 
-// withLedger opens the row sinks for a mode that must see the earlier commits before it reads the source.
+// withLedger opens the row sinks in pl.ledger, calls read and closes them again. It serves the
+// modes that must see the earlier commits before they read the source. A read-only draft skips the
+// destinations that do not exist.
 func (pl *placer) withLedger(ctx context.Context, read func() error) (err error) {
 	defer func() { err = errors.Join(err, pl.ledger.Close()) }()
+
 	expanded := pl.req.Expanded().RowSinks()
 	for i, s := range pl.req.Plan.RowSinks() {
 		sink, err := pl.openSink(ctx, pl.req, expanded[i])
@@ -84,6 +88,7 @@ func (pl *placer) withLedger(ctx context.Context, read func() error) (err error)
 	if len(pl.ledger.Open) == 0 {
 		return errNothingExported
 	}
+
 	err = read()
 	return cmp.Or(outcome.KeyFailure(err), err)
 }

@@ -21,22 +21,31 @@ type policy interface {
 
 // matcher compares the request with existing runs. It does no I/O.
 type matcher interface {
+	// commits describes how the mode's commits are recorded and counted.
 	commits() commits
+
 	// is reports whether a run is the requested export.
 	is(b *runstate.Begun) bool
+
 	// resumes reports whether the request takes over an incomplete run instead of starting beside it.
 	resumes(b *runstate.Begun) bool
-	// takeOver says how to finish such a run.
+
+	// takeOver says whether to finish or abandon a run that resumes has accepted. It fails if the
+	// request conflicts with that run.
 	takeOver(s *runstate.State) (run.ResumeOptions, error)
-	// satisfiedBy reports whether no further run is needed once that one, or a rival, has committed.
+
+	// satisfiedBy reports whether the request needs no further run once the run s has committed. s
+	// is the request's own run, or a rival that has come first.
 	satisfiedBy(s *runstate.State) bool
 }
 
-// planner prepares a new run. Either step can return the mark of a run to finish instead.
+// planner prepares a new run. Either step can return a mark (the commit record of an existing run),
+// in which case that run is finished instead.
 type planner interface {
 	// place runs before the source's columns are resolved. It fills in the placer's placement, and may
 	// restrict the source.
 	place(ctx context.Context, pl *placer, tracker position.Tracker) (*publish.Mark, error)
+
 	// reserve runs once the sinks are open, and checks that the run can commit there.
 	reserve(ctx context.Context, o *opened, tracker position.Tracker) (*publish.Mark, error)
 }
@@ -46,15 +55,16 @@ type reviewer interface {
 	// confirm checks an ended run from the state against the destinations. It reports whether the
 	// run still counts, and adds warnings to r.
 	confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error)
+
 	// compare reports in r what the source has that the run did not export.
 	compare(ctx context.Context, exporter *Exporter, r *outcome.Result)
 }
 
 // commits describes the commits of an export mode.
 type commits struct {
-	recorded bool     // the destinations record them; otherwise only the state does
-	once     bool     // an existing one satisfies the request; otherwise each request adds one
-	indexed  []string // names in the run index of the ended runs that may satisfy it
+	recorded bool     // the destinations have commit records; otherwise only the state knows
+	once     bool     // an existing commit satisfies the request; otherwise each request adds one
+	indexed  []string // the run index's names for the ended runs that may satisfy the request
 }
 
 // policyOf selects a request's export mode. plan.CheckModes has rejected the other combinations.
@@ -74,7 +84,8 @@ func policyOf(req *request.Request) policy {
 	return keyless{req}
 }
 
-// takeOverSamePlan is takeOver for the modes in which a retry must have the run's plan.
+// takeOverSamePlan implements takeOver for the modes in which a retry must have the same plan as
+// the interrupted run.
 func takeOverSamePlan(req *request.Request, s *runstate.State) (run.ResumeOptions, error) {
 	if !req.SamePlan(s.Begun) {
 		return run.ResumeOptions{}, run.PlanMismatch(req.Plan, req.Located(s.Begun), run.OpenKey, run.OpenWays)
@@ -82,7 +93,9 @@ func takeOverSamePlan(req *request.Request, s *runstate.State) (run.ResumeOption
 	return resumeOrAbort(req, s), nil
 }
 
-// resumeOrAbort applies whyAbort to the request's own run.
+// resumeOrAbort returns the options that finish the request's own run, or that abandon it if
+// whyAbort has a reason. on_pending: abort spares a run that has made no attempt yet, such as the
+// one that this command has just begun.
 func resumeOrAbort(req *request.Request, s *runstate.State) run.ResumeOptions {
 	why := whyAbort(req, s)
 	abortsStarted := why != "" && len(s.Attempts) > 0

@@ -15,12 +15,14 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// finishPredecessor makes sure that the run of a commit at the draft's ledger has ended.
+// finishPredecessor makes sure that the run of an earlier commit record (mark) has ended, and
+// returns its result. It fails for an incomplete export at a destination that is a copy.
 func (pl *placer) finishPredecessor(ctx context.Context, mark *publish.Mark, presence history.Presence) (outcome.Result, error) {
 	here, err := pl.locateMark(ctx, mark)
 	if err != nil {
 		return outcome.Result{}, err
 	}
+
 	here.Interrupted = presence.Interrupted
 	r := pl.Runner.SettleAt(ctx, mark, here)
 	if run.UnfinishedChain(r) && here.Original != "" {
@@ -29,7 +31,9 @@ func (pl *placer) finishPredecessor(ctx context.Context, mark *publish.Mark, pre
 	return r, pl.noteFinished(r)
 }
 
-// noteFinished takes the result of finishing a predecessor, and fails unless that run has ended.
+// noteFinished takes the result of finishing an earlier run, and keeps it for the command's report
+// if this command has completed the export. It returns the run's error if the run is still
+// incomplete or was retracted.
 func (pl *placer) noteFinished(r outcome.Result) error {
 	if r.Outcome == "" || r.State().Retracted() {
 		return r.Err()
@@ -40,10 +44,13 @@ func (pl *placer) noteFinished(r outcome.Result) error {
 	return nil
 }
 
-// reviewIndex finishes the job's other keys that were interrupted while publishing. It keeps in the
-// index those that are still unfinished, and the latest that has rows, which becomes pl.Previous.
+// reviewIndex goes through the job's index, a list of its recent runs at the destination, and
+// finishes the other keys that were interrupted while publishing. The index keeps the runs that are
+// still unfinished, and the latest run with rows, which becomes pl.Previous. Finally, it checks
+// whether earlier keys have been lost.
 func (pl *placer) reviewIndex(ctx context.Context) {
 	pl.index.Read(ctx, pl.req.Plan)
+
 	var kept []history.IndexedRun
 	for _, r := range slices.Backward(pl.index.Last.Runs) {
 		finished, keep := pl.reviewIndexed(ctx, r)
@@ -59,25 +66,32 @@ func (pl *placer) reviewIndex(ctx context.Context) {
 	pl.reviewEarlierKeys(ctx)
 }
 
-// reviewIndexed returns the state of an indexed run that has finished, or whether it still may.
+// reviewIndexed finds out what has become of a run in the job's index, and finishes it if it can.
+// It returns the state of a finished run. Otherwise pending reports whether the run may still
+// finish.
 func (pl *placer) reviewIndexed(ctx context.Context, r history.IndexedRun) (finished *runstate.State, pending bool) {
 	known := pl.Store.Entry(pl.req.Plan.Name, r.Run)
 	switch {
 	case errors.Is(known.Err, runstate.ErrNoRun):
+		// The state has no journal of the run.
 	case known.Open():
-		return nil, true // this state has tried it already
+		return nil, true // the state's incomplete runs have been tried already
 	case known.View.State.Decision == runstate.Abort || known.View.State.Undone():
 		return nil, false
 	case known.View.State.Final():
 		return known.View.State, false
 	}
+
+	// The state cannot tell, so look for the commit record of the run's key.
 	other := pl.req.WithSinks(pl.req.Plan.ForKey(r.Key).Of(r.Run).Sinks)
 	other.Key, other.Again = r.Key, r.Again
 	ledger, mark, err := pl.lookUpKey(ctx, other, false)
 	defer ledger.Release()
 	if mark == nil || mark.State().Begun.Slot < r.Slot {
+		// No commit was found. A recent run may yet commit, unless its key is unusable.
 		return nil, outcome.KeyFailure(err) == nil && pl.Retry.Now().Sub(r.Run.Began()) < history.IndexedFor
 	}
+
 	if r.Key != pl.req.Key && !pl.finishIndexed(ctx, other, ledger, mark) {
 		return nil, true
 	}
@@ -85,13 +99,15 @@ func (pl *placer) reviewIndexed(ctx context.Context, r history.IndexedRun) (fini
 }
 
 // finishIndexed finishes another key's commit if it can reach the staged data, and warns otherwise.
-// It reports whether the export needs no further attention.
+// other is the request for that key. It reports whether the export needs no further attention,
+// which includes one that a destination has lost.
 func (pl *placer) finishIndexed(ctx context.Context, other *request.Request, ledger *history.Ledger, mark *publish.Mark) bool {
 	s := mark.State()
 	presence, err := ledger.Presence(ctx, s)
 	if err != nil || len(presence.Losses) > 0 {
 		return err == nil
 	}
+
 	interrupted := presence.Interrupted
 	if interrupted && canPublish(ctx, ledger, s) && pl.Store.Entry(s.Begun.Job, s.Begun.Run).Begun() == nil {
 		here := pl.locate(ctx, other, s.Begun, ledger)
@@ -100,6 +116,7 @@ func (pl *placer) finishIndexed(ctx context.Context, other *request.Request, led
 		}
 		interrupted = false
 	}
+
 	if !interrupted && s.Final() {
 		return true
 	}
@@ -117,7 +134,7 @@ func canPublish(ctx context.Context, ledger *history.Ledger, s *runstate.State) 
 		id := s.Begun.Sinks[h.Sink]
 		i := slices.IndexFunc(ledger.Open, func(sink *features.Sink) bool { return sink.Identity() == id.Identity })
 		if i < 0 {
-			continue // it holds rejects
+			continue // the sink for rejects is not in the ledger
 		}
 		if e, _ := ledger.Open[i].Inspect(ctx, h); e.State != stage.Staged && e.State != stage.Published {
 			return false
@@ -126,13 +143,15 @@ func canPublish(ctx context.Context, ledger *history.Ledger, s *runstate.State) 
 	return true
 }
 
-// lastKeylessLoad asks a database for the latest commit of a job of many tables that has no key, and so no
-// index. Its records of the tables guard against deleting rows, and must not depend on the state.
+// lastKeylessLoad asks the destination database for the latest commit of a job of many tables that
+// has no key, and so no index. It returns nil for other jobs. That commit's table records guard
+// against deleting rows, so finding them must not depend on the state.
 func (d draft) lastKeylessLoad(ctx context.Context, req *request.Request) (*runstate.State, error) {
 	p := req.Expanded()
 	if _, toTables := p.Records(); !toTables || !p.ManyTables() || req.Key != "" {
 		return nil, nil
 	}
+
 	ledger, err := d.OpenLedger(ctx, p.RowSinks(), true)
 	defer ledger.Release()
 	if err != nil {

@@ -34,12 +34,14 @@ func (exporter *Exporter) PreviewTables(ctx context.Context, spec plan.Plan, key
 		if err := request.Each(ctx, tables, resolveColumns); err != nil {
 			return err
 		}
+
 		var errs []error
 		for _, t := range tables {
 			out, err := v.Begin(t.Name, len(tables))
 			if err != nil {
 				return err
 			}
+
 			read, err := t.preview(ctx, v.Rows, v.Format, out)
 			rejected = append(rejected, read.Rejected...)
 			errs = append(errs, streams.Named(t.Name, err))
@@ -67,10 +69,12 @@ func (exporter *Exporter) stream(ctx context.Context, spec plan.Plan, key string
 		if err := resolveColumns(ctx, t); err != nil {
 			return err
 		}
+
 		read, err := t.preview(ctx, task.AllRows, f, out)
 		if err != nil {
 			return err
 		}
+
 		t.WarnAboutSource()
 		warnings, err := t.Input.Check(ctx, read.Ranges)
 		exporter.Runner.Warn(warnings)
@@ -103,6 +107,7 @@ func (t *table) preview(ctx context.Context, rows int64, f format.Writer, out io
 	if err != nil {
 		return read, err
 	}
+
 	read, err = task.Preview(ctx, p, t.Input, rows, f, out)
 	if err != nil {
 		return read, outcome.SourceFailure(err)
@@ -125,6 +130,7 @@ func (exporter *Exporter) ListTables(ctx context.Context, spec plan.Plan) (liste
 	if err != nil {
 		return nil, outcome.SourceFailure(err)
 	}
+
 	for _, t := range tables {
 		listed = append(listed, ListedTable{t.Ref, t.IsView, t.Rows, len(t.Columns), t.Unreadable})
 	}

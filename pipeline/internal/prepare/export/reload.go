@@ -15,11 +15,13 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// An overwrite also reloads a destination that has lost a key. An appended table cannot give up a key's
-// rows, so it is left out while it has them. That is allowed only to reload another destination.
+// --overwrite also serves to reload a destination that has lost a key. A key's rows cannot be
+// deleted from a table that the job appends to, so such a table is left out of the run while it is
+// "full": it still has all of them. That is allowed only in order to reload another destination.
 
-// holdings returns the appended tables of a ledger that have all rows of one of the runs, and whether
-// any of its sinks lacks them.
+// holdings checks which of a ledger's sinks still have a key, given the key's runs. full has the
+// addresses of the appended tables with a whole export, and lacking reports whether any sink has
+// none. It fails if an appended table has only part of an export.
 func holdings(ctx context.Context, req *request.Request, ledger *history.Ledger, runs []history.KeyRun) (full []string, lacking bool, _ error) {
 	lacking = len(ledger.Absent) > 0
 	for i, s := range ledger.Plans {
@@ -37,16 +39,21 @@ func holdings(ctx context.Context, req *request.Request, ledger *history.Ledger,
 			full = append(full, s.To)
 		}
 	}
+
 	return full, lacking, nil
 }
 
-// leaveOutFullSinks applies that to the sinks of a job's only table. They decide which sequence has the
-// key, so the runs are found without it.
+// leaveOutFullSinks removes the full tables from the sinks of a single-table job. It refuses an
+// overwrite that reloads nothing, unless all destination tables have replace_where.
+//
+// The set of sinks decides where the key's commit records are, so the key's runs are found without
+// those records.
 func (pl *placer) leaveOutFullSinks(ctx context.Context) error {
 	p := &pl.req.Plan
 	if _, tables := p.Records(); !tables || p.ManyTables() {
 		return nil
 	}
+
 	ledger, err := pl.OpenLedger(ctx, p.RowSinks(), false)
 	defer ledger.Release()
 	if err != nil {
@@ -60,10 +67,12 @@ func (pl *placer) leaveOutFullSinks(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	reloads := len(runs) > 0 && lacking
 	if !reloads && !p.OnlyScopedTables() {
 		return outcome.Failf(outcome.Usage, "", "%s", p.OverwriteRefusal())
 	}
+
 	for _, to := range full {
 		pl.Log.Warn("a destination still has this key's rows, and is left as it is", "destination", to)
 	}
@@ -71,18 +80,22 @@ func (pl *placer) leaveOutFullSinks(ctx context.Context) error {
 	return nil
 }
 
-// leaveOutFullMembers applies it to many tables. Each must have a sink under every root, so it is left
-// out as a whole.
+// leaveOutFullMembers leaves out of an overwrite of many tables each source table (member) that has
+// a full sink. A member must be written to all of the job's destinations, so it is left out as a
+// whole. If one is left out, another must need reloading, or the overwrite is refused.
 func (d draft) leaveOutFullMembers(ctx context.Context, at placement) error {
 	if len(at.Supersedes) == 0 {
 		return nil
 	}
+
 	var runs []history.KeyRun
 	for _, old := range at.Supersedes {
 		runs = append(runs, history.KeyRun{Run: old.Run, Final: true})
 	}
-	var reloads atomic.Bool
-	var full sync.Map
+
+	// The members are checked concurrently.
+	var reloads atomic.Bool // a member of an overwritten run has lost its rows
+	var full sync.Map       // the set of members that have a full sink
 	tables := at.Tables
 	err := request.Each(ctx, tables.Members(), func(ctx context.Context, t *request.Table) error {
 		t.Plan = replacingFiles(t.Plan)
@@ -91,6 +104,7 @@ func (d draft) leaveOutFullMembers(ctx context.Context, at placement) error {
 		if err != nil {
 			return err
 		}
+
 		fullSinks, lacking, err := holdings(ctx, t.Request, ledger, runs)
 		if len(fullSinks) > 0 {
 			full.Store(t, true)
@@ -101,6 +115,7 @@ func (d draft) leaveOutFullMembers(ctx context.Context, at placement) error {
 		}
 		return err
 	})
+
 	tables.LeaveOut(func(t *request.Table) bool {
 		_, isFull := full.Load(t)
 		return isFull
@@ -108,6 +123,7 @@ func (d draft) leaveOutFullMembers(ctx context.Context, at placement) error {
 	if err != nil || len(tables.Left) == 0 {
 		return err
 	}
+
 	if !reloads.Load() || len(tables.All) == 0 {
 		return outcome.Failf(outcome.Usage, "", "%s", tables.Left[0].Plan.OverwriteRefusal())
 	}
@@ -130,8 +146,9 @@ func planMismatch(req *request.Request, b *runstate.Begun, mismatch error) error
 	return mismatch
 }
 
-// presentEverywhere returns the result for a key that err reports as lost or taken, if an overwrite that
-// left out a sink has since reloaded the others. No one commit record covers them all then.
+// presentEverywhere returns a successful result for a key that err reports as lost or taken,
+// although every sink has it. That happens after an overwrite has left out a full sink and reloaded
+// the others, because no single commit record then covers them all. It returns nil if err stands.
 func (exporter *Exporter) presentEverywhere(ctx context.Context, req *request.Request, err error) *outcome.Result {
 	_, lost := errors.AsType[unlessPresent](err)
 	_, taken := errors.AsType[*publish.KeyTakenError](err)
@@ -142,6 +159,7 @@ func (exporter *Exporter) presentEverywhere(ctx context.Context, req *request.Re
 	if !inDoubt || !repeatsKey || !mayLeaveOut {
 		return nil
 	}
+
 	ledger, err := exporter.OpenLedger(ctx, rows, true)
 	defer ledger.Release()
 	if err != nil || len(ledger.Absent) > 0 {
@@ -149,6 +167,8 @@ func (exporter *Exporter) presentEverywhere(ctx context.Context, req *request.Re
 	}
 	runs, _ := ledger.RunsOfKey(ctx, req.Plan.Name, req.Key) // without them, the failure stands
 	runs = slices.DeleteFunc(runs, func(r history.KeyRun) bool { return r.Job != req.Plan.Name })
+
+	// Every sink must have a whole export of the key. The result describes the newest.
 	r := outcome.Result{Job: req.Plan.Name, Key: req.Key, Already: true, Outcome: runstate.Done}
 	exports := map[runstate.Token]bool{}
 	for i, s := range ledger.Plans {
@@ -162,6 +182,8 @@ func (exporter *Exporter) presentEverywhere(ctx context.Context, req *request.Re
 			r.Run, r.Rows = whole.Export, whole.Rows
 		}
 	}
+
+	// If all sinks have the same export, no reload explains the failure.
 	if len(exports) < 2 {
 		return nil
 	}

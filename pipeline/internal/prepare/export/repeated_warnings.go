@@ -10,19 +10,22 @@ import (
 // warningFilter is a log handler that drops the warnings which an earlier attempt of its command has logged.
 type warningFilter struct {
 	slog.Handler
-	attrs   string
-	attempt int
-	first   *sync.Map // the attempt that has logged each warning first
+	attrs   string    // the attributes from WithAttrs, which are part of a warning's text
+	attempt int       // the number of the current attempt
+	first   *sync.Map // maps a warning's text to the attempt that logged it first
 }
 
 func newWarningFilter(h slog.Handler) warningFilter {
 	return warningFilter{Handler: h, first: &sync.Map{}}
 }
 
+// Handle passes a record on, unless it is a warning that another attempt has logged with the same
+// message and attributes. One attempt may repeat its own warnings.
 func (f warningFilter) Handle(ctx context.Context, r slog.Record) error {
 	if r.Level != slog.LevelWarn {
 		return f.Handler.Handle(ctx, r)
 	}
+
 	text := f.attrs + r.Message
 	for attr := range r.Attrs {
 		text += " " + attr.String()

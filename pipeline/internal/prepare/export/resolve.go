@@ -12,33 +12,39 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// resolved is the result of the second phase.
+// resolved is the result of the second phase of preparing a run: its tables and their columns.
 type resolved struct {
 	draft
 	placement
-	// job has the plan's own sinks, which decide about keys and slots. It is also a job's only table.
+
+	// job has the plan's own sinks, which hold the commit records. In a job of one table, it is that
+	// table. Otherwise it is the root of the tables, which are called its members.
 	job    *table
-	tables []*table // those that the run reads
+	tables []*table // the tables that the run reads
 }
 
-// resolve finds the run's tables, unless its tracker has, and their columns. It returns the tables even
-// if some of them fail.
+// resolve lists the run's tables, unless the position tracker has done so, and resolves their
+// columns. It returns the tables even if some of them fail.
 func (d draft) resolve(ctx context.Context, at placement) (*resolved, error) {
 	if at.Tables.All == nil && !at.Empty {
 		if err := d.takeSnapshot(ctx, at); err != nil {
 			return &resolved{}, err
 		}
 	}
+
 	at.req.Plan = at.req.Expanded()
 	r := d.tablesOf(at)
 	if err := request.Each(ctx, r.tables, r.resolveTable); err != nil {
 		return r, err
 	}
+
 	return r, each(ctx, r.job, r.memberTables(), func(ctx context.Context, t *table) error {
 		return d.checkSets(ctx, t.Request)
 	})
 }
 
+// takeSnapshot lists the tables, leaves out those that an overwrite must not load again, and takes
+// the source's snapshot of the rest.
 func (d draft) takeSnapshot(ctx context.Context, at placement) error {
 	if err := d.listTables(ctx, at); err != nil {
 		return err
@@ -49,7 +55,8 @@ func (d draft) takeSnapshot(ctx context.Context, at placement) error {
 	return at.Tables.TakeSnapshot(ctx)
 }
 
-// listTables lists the tables, with the records of the latest commit that is known.
+// listTables fills in at.Tables from the source, with what the latest known commit has recorded
+// about each table.
 func (d draft) listTables(ctx context.Context, at placement) error {
 	last := d.lastCommit(at)
 	if last == nil {
@@ -59,12 +66,15 @@ func (d draft) listTables(ctx context.Context, at placement) error {
 			return err
 		}
 	}
+
 	if last == nil {
 		return at.Tables.List(ctx, nil, nil)
 	}
 	return at.Tables.List(ctx, history.TablesAfter(last), last)
 }
 
+// lastCommit returns the job's latest commit according to the state and the destinations
+// (at.Previous), or nil. It skips the state's commits that were undone or had other variables.
 func (d draft) lastCommit(at placement) *runstate.State {
 	runs, _ := d.Store.WorkingSet(at.req.Plan.Name) // beginning the run reports the error
 	for _, r := range slices.Backward(d.Store.WithCommit(history.OwnRuns(at.req.Plan, runs), at.Previous)) {
@@ -81,13 +91,15 @@ func (d draft) tablesOf(at placement) *resolved {
 	if at.Empty {
 		return r
 	}
+
 	for _, listed := range at.Tables.All {
 		t := &table{Table: listed, resolver: new(*d.Schema)}
 		if listed.Name == "" {
 			r.job = t
 			t.resolver.Latest = at.Previous
-		} else { // its history is its view of the last commit
-			t.resolver.Scanner = &history.Scanner{Env: t.Env, Store: d.Store, Sinks: d.Sinks} // for its log
+		} else {
+			// A member has its own logger, and its only history is its part of the last commit.
+			t.resolver.Scanner = &history.Scanner{Env: t.Env, Store: d.Store, Sinks: d.Sinks}
 			t.resolver.Runs = d.Store.WithCommit([]runstore.Entry{}, t.Previous)
 		}
 		r.tables = append(r.tables, t)
@@ -95,7 +107,7 @@ func (d draft) tablesOf(at placement) *resolved {
 	return r
 }
 
-// memberTables returns the tables, unless that is the job's only one.
+// memberTables returns the tables of a job of many tables, and none for a job of one.
 func (r *resolved) memberTables() []*table {
 	return slices.DeleteFunc(slices.Clone(r.tables), func(t *table) bool { return t == r.job })
 }
@@ -108,8 +120,9 @@ func each[T interface{ Member() string }](ctx context.Context, root T, members [
 	return request.Each(ctx, members, do)
 }
 
-// staleTables returns the tables to copy, because the rows that their positions have passed no longer match
-// the source. It records a loss for those that the job may not copy.
+// staleTables returns the tables that must be copied again, because the rows before their positions
+// no longer match the source. If the job may not copy such a table, it records a loss with the
+// table's position instead.
 func (r *resolved) staleTables() (stale request.NeedCopies) {
 	for _, t := range r.tables {
 		switch {
@@ -127,18 +140,20 @@ func (r *resolved) staleTables() (stale request.NeedCopies) {
 	return stale
 }
 
-// unloadedTables returns the job's tables that the run does not load, but that foreign keys may join to those.
+// unloadedTables returns the job's destination tables that the run does not load, but that foreign
+// keys may join to the loaded ones. They matter only with on_schema_change: follow.
 func (r *resolved) unloadedTables() (all []schema.Change) {
 	if !r.req.Plan.Follow {
 		return nil
 	}
+
 	for _, t := range r.Tables.Left {
 		all = append(all, r.Schema.Unloaded(t.Plan.RowSinks(), false)...)
 	}
 	return append(all, r.Schema.Unloaded(r.Tables.Dropped, true)...)
 }
 
-// compared returns the comparisons of the run's tables.
+// compared returns how each destination table of the run compares with its source's columns.
 func (r *resolved) compared() (all []schema.Change) {
 	for _, t := range r.tables {
 		all = append(all, t.compared...)

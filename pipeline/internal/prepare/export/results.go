@@ -14,7 +14,9 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// results returns those of the job's other runs, and then that of the request.
+// results completes the request's result from the command's last ending, closes the position
+// tracker and maintains idle tables. It returns the results of the job's other runs, and then the
+// request's.
 func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	req, r := c.req, last.result
 	if r == nil {
@@ -23,34 +25,48 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	if r.Code == outcome.Done && r.Outcome == runstate.Done && r.Run != req.Run {
 		c.compareWithCommitted(ctx, r)
 	}
+
+	// Two failures mean that the key is exported after all: every destination has it, though from
+	// different runs, or it is a past key that was committed before the job was edited.
 	if reloaded := c.presentEverywhere(ctx, req, r.Err()); reloaded != nil {
 		r = reloaded
 	}
 	if errors.As(r.Err(), new(run.EditedError)) {
 		r = &outcome.Result{Job: c.spec.Name, Key: req.Key, Already: true}
 	}
+
+	// Add explanations and remedies to a failure.
 	if r.Err() != nil {
 		r.Failed(c.Schema.ExplainDrift(ctx, c.compared, c.tracker.Advise(req, r.Err())))
 	}
 	if r.Err() != nil && c.tables != nil {
 		r.Failed(c.tables.Advise(r.Err()))
 	}
+
 	r = c.includeEarlierParts(r)
 	c.warnOfPeriod(r)
-	if req.Plan.CatchUp && slices.Contains(r.Warnings, run.GoneWarning) { // the range is longer than the retention
+
+	// Deleted output is normal if a catch-up's range of keys is longer than the retention.
+	if req.Plan.CatchUp && slices.Contains(r.Warnings, run.GoneWarning) {
 		r.Warnings = nil
 	}
-	if r.UpToDate && r.Run == "" { // monitoring tells jobs of one name apart by them
+
+	// Monitoring tells jobs of one name apart by their sinks, so list those even without a run.
+	if r.UpToDate && r.Run == "" {
 		for _, s := range req.Plan.RowSinks() {
 			r.Sinks = append(r.Sinks, s.To)
 		}
 	}
+
 	c.tracker.Close(ctx, req, r)
 	c.addFindings(ctx, r)
 	c.maintainIdle(ctx, r)
+
+	// A new commit may change what can be done about the other runs that are suspended.
 	if r.Outcome == runstate.Done && !r.Already {
 		c.Runner.Reassess(ctx, c.others)
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(c.tried)) {
 		if err := c.tried[id]; err != nil {
 			unreadable := outcome.FailedExport(c.spec.Name, "", err)
@@ -58,15 +74,18 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 			c.others = append(c.others, unreadable)
 		}
 	}
+
 	reportBackfill(req.Plan, r)
 	return append(c.others, *r)
 }
 
-// warnOfPeriod warns if a database's rows for a date were exported before that date had ended.
+// warnOfPeriod warns if a database's rows for a date key were exported before that date had ended,
+// and the key has not been exported again since it ended.
 func (c *command) warnOfPeriod(r *outcome.Result) {
 	if r.Outcome != runstate.Done || r.State() == nil {
 		return
 	}
+
 	early := func(b *runstate.Begun) bool { return c.Runner.Period(c.req.Plan, b) != datekey.Past }
 	if b := r.State().Begun; early(b) && early(c.Runner.LastOf(b)) {
 		r.Warnings = append(r.Warnings, "this key was exported before its date had ended, and repeating it adds no later rows. "+
@@ -92,13 +111,15 @@ func (c *command) compareWithCommitted(ctx context.Context, r *outcome.Result) {
 			r.Warnings = append(r.Warnings, fmt.Sprintf("the marker %s was not written, because run %s started without it", s.Marker, b.Run))
 		}
 	}
+
 	if c.req.Found != nil {
 		policyOf(c.req).compare(ctx, c.Exporter, r)
 	}
 }
 
-// includeEarlierParts returns the result for all parts of a load or log. If the last has failed, the
-// earlier ones get a result of their own among the others.
+// includeEarlierParts returns the result for all parts of an export that takes several commits,
+// given the result of the last part. If that part has failed, the earlier ones get a result of
+// their own in c.others.
 func (c *command) includeEarlierParts(last *outcome.Result) *outcome.Result {
 	err := last.Err()
 	switch {
@@ -118,23 +139,27 @@ func (c *command) includeEarlierParts(last *outcome.Result) *outcome.Result {
 	case last.Outcome == runstate.Done:
 		return c.withEarlierParts(*last)
 	}
+
 	c.others = append(c.others, *c.total)
 	return last
 }
 
-// withEarlierParts returns the result of a run with the totals of the earlier ones added.
+// withEarlierParts returns r with the counts and warnings of the earlier parts, c.total, added.
 func (c *command) withEarlierParts(r outcome.Result) *outcome.Result {
 	t := c.total
 	if t == nil {
 		return &r
 	}
+
 	r.Rows += t.Rows
 	r.Rejected += t.Rejected
 	r.Filtered += t.Filtered
 	r.Handles += t.Handles
 	r.Bytes += t.Bytes
+
 	newWarnings := slices.DeleteFunc(r.Warnings, func(w string) bool { return slices.Contains(t.Warnings, w) })
 	r.Warnings = slices.Concat(t.Warnings, newWarnings)
+
 	for _, earlier := range t.Changes {
 		i := slices.IndexFunc(r.Changes, func(o outcome.SinkChanges) bool { return o.To == earlier.To })
 		if i < 0 {

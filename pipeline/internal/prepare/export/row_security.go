@@ -15,20 +15,21 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// checkRowSecurity records what the user can see of the table, and stops the run if a new row-level
-// security policy would lose rows. ledger has its open sinks.
+// checkRowSecurity records what the database user can see of the table, and stops the run if a new
+// row-level security policy would lose rows. ledger has the table's open sinks.
 func (r *resolved) checkRowSecurity(ctx context.Context, t *table, ledger *history.Ledger) error {
 	p := &t.Plan
 	if reporter, ok := t.Source.(access.Reporter); ok && !r.Continues {
 		var err error
 		p.Source.Access, err = reporter.Access(ctx)
-		if p.Amendment != nil { // it reads no rows, and must work without the source
+		if p.Amendment != nil { // a change of position reads no rows, and must work without the source
 			return nil
 		}
 		if err != nil {
 			return outcome.SourceFailure(err)
 		}
 	}
+
 	p.Source.RowSecurity = rowSecurityOf(*p, t.Source)
 	switch p.Source.RowSecurity {
 	case plan.RowSecurityNone:
@@ -39,7 +40,7 @@ func (r *resolved) checkRowSecurity(ctx context.Context, t *table, ledger *histo
 		if !losesHiddenRows(*p) && len(r.Supersedes) == 0 {
 			return nil
 		}
-		if t.Name == "" { // only members have a stored record
+		if t.Name == "" { // only the tables of a job of many have a stored Record
 			return checkEarlierPolicy(ctx, *p, ledger)
 		}
 		return newPolicyError(*p, t.Record.Unrestricted)
@@ -53,6 +54,7 @@ func (exporter *Exporter) CheckRowSecurity(ctx context.Context, p plan.Plan, src
 	if rowSecurityOf(p, src) != plan.RowSecurityActive || !losesHiddenRows(p) {
 		return nil
 	}
+
 	ledger, _ := exporter.OpenLedger(ctx, p.RowSinks(), true) // the checks of the sinks report the error
 	defer ledger.Release()
 	return checkEarlierPolicy(ctx, p, ledger)
@@ -61,11 +63,14 @@ func (exporter *Exporter) CheckRowSecurity(ctx context.Context, p plan.Plan, src
 // losesHiddenRows reports whether a run deletes the rows that it cannot see, or moves a cursor past them.
 func losesHiddenRows(p plan.Plan) bool { return p.DeletesAbsentRows() || p.Source.Cursor != nil }
 
+// rowSecurityOf returns whether a row-level security policy applies to a source and, if so, whether
+// the job accepts it. It returns "" if the source cannot tell.
 func rowSecurityOf(p plan.Plan, src source.Source) plan.RowSecurity {
 	secured, ok := src.(features.RowSecured)
 	if !ok {
 		return ""
 	}
+
 	active, known := secured.RowSecurity()
 	switch {
 	case !known:
@@ -78,9 +83,8 @@ func rowSecurityOf(p plan.Plan, src source.Source) plan.RowSecurity {
 	return plan.RowSecurityActive
 }
 
-// checkEarlierPolicy fails if the job has committed an export without a policy, and has not accepted
-// one since. A commit that only warned decides nothing, because the rows of the earlier ones are
-// still there. Neither does one that recorded nothing: its policy may be as old as the job.
+// checkEarlierPolicy fails if the job has committed an export without a row-level security policy,
+// and has not accepted a policy since.
 func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger) error {
 	all, err := ledger.Commits(ctx)
 	if err != nil {
@@ -95,6 +99,10 @@ func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger
 			all[r.Run] = r.View.State
 		}
 	}
+
+	// A commit that only warned about a policy decides nothing, because the rows of the earlier
+	// commits are still there. Neither does a commit that recorded nothing, since its policy may be
+	// as old as the job.
 	for _, s := range all.NewestFirst() {
 		then, _ := plan.Decode(s.Begun.Plan) // an unreadable plan has recorded nothing
 		if !mayBeSameJob(p, then, s.Begun) {
@@ -110,11 +118,13 @@ func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger
 	return nil
 }
 
-// newPolicyError returns the failure for a policy that did not apply in an earlier run, if there is one.
+// newPolicyError returns the failure for a policy that did not yet apply in the run before. It returns
+// nil if before is "".
 func newPolicyError(p plan.Plan, before runstate.Token) error {
 	if before == "" {
 		return nil
 	}
+
 	verb := "delete"
 	if p.Source.Cursor != nil {
 		verb = "permanently skip"
@@ -123,8 +133,9 @@ func newPolicyError(p plan.Plan, before runstate.Token) error {
 		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", before, verb))
 }
 
-// mayBeSameJob also matches a job whose generated name has changed with the role in its URL or,
-// if this run deletes rows whichever job wrote them, with its query.
+// mayBeSameJob reports whether the run b, whose plan is then, may belong to the job of p. A
+// generated job name changes with the role in the URL, so such a job is matched by its table or
+// query. If p deletes rows whichever job wrote them, even the query may differ.
 func mayBeSameJob(p, then plan.Plan, b *runstate.Begun) bool {
 	v := run.Ownership(p, b)
 	sameQuery := then.Source.Table == p.Source.Table && then.Source.Query == p.Source.Query

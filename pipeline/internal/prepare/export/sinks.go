@@ -29,12 +29,14 @@ func (o *opened) prepareSinks(ctx context.Context, t *openTable) error {
 	return nil
 }
 
-// probe checks the sinks. For a member's ordinary directory, the probe of its root has done that.
+// probe tests that the run can use the table's sinks and manifest locations. For a member (a table
+// of many), the probe of its root covers the manifest location and an ordinary directory.
 func (o *opened) probe(ctx context.Context, t *openTable) error {
 	if t.Plan.File() { // the probes of one directory use the same names
 		o.fileProbes.Lock()
 		defer o.fileProbes.Unlock()
 	}
+
 	for i, s := range t.plans {
 		sink := t.Open[i]
 		member := s.Under != ""
@@ -45,6 +47,7 @@ func (o *opened) probe(ctx context.Context, t *openTable) error {
 			}
 			continue
 		}
+
 		if err := sinks.Probe(ctx, sink, t.Run); err != nil {
 			return outcome.DestinationFailure(s.To, err)
 		}
@@ -58,13 +61,15 @@ func (o *opened) probe(ctx context.Context, t *openTable) error {
 	return nil
 }
 
-// recordDrops notes the exports that were in a missing table, before the run creates it again.
+// recordDrops records that the exports to a missing destination table are lost, before the run
+// creates the table again. It warns unless the run is incremental or replaces as many exports.
 func (o *opened) recordDrops(ctx context.Context, t *openTable) error {
 	ledger := o.ledgerOf(t)
 	for i, s := range ledger.Plans {
 		if s.Records == nil || s.ReplacesAll() || s.Tables != "" {
 			continue
 		}
+
 		lost, err := ledger.RecordDrop(ctx, i)
 		if err != nil {
 			return outcome.DestinationFailure(s.To, err)
@@ -85,6 +90,7 @@ func (o *opened) alter(ctx context.Context, t *openTable) error {
 	if len(t.changes) == 0 {
 		return nil
 	}
+
 	for i, s := range t.plans {
 		altered, err := t.resolver.Alter(ctx, t.changes, s.To)
 		if err != nil {
@@ -93,6 +99,7 @@ func (o *opened) alter(ctx context.Context, t *openTable) error {
 		if !altered {
 			continue
 		}
+
 		sink, err := o.openSink(ctx, t.Request, s)
 		if err != nil {
 			return outcome.DestinationFailure(s.To, err)
@@ -113,6 +120,7 @@ func checkSchema(ctx context.Context, t *openTable) error {
 	if err != nil || t.Input == nil || unknown {
 		return err
 	}
+
 	for i, sink := range t.Open {
 		if sink.SchemaChecker == nil {
 			continue
@@ -132,7 +140,7 @@ func checkSchema(ctx context.Context, t *openTable) error {
 // table's guarantee and deadline.
 func (o *opened) checkLimits(ctx context.Context, t *openTable) error {
 	p, now := t.Plan, t.Retry.Now()
-	var expiry time.Duration
+	var expiry time.Duration // the shortest lifetime of commit records; 0 means unlimited
 	for i, sink := range t.Open {
 		s := t.plans[i]
 		if c := sink.Conditional; c != nil {
@@ -144,6 +152,8 @@ func (o *opened) checkLimits(ctx context.Context, t *openTable) error {
 		if sink.Limited == nil {
 			continue
 		}
+
+		// Hold is how long the sink is certain to keep staged data.
 		limits, err := sink.Limited.Limits(ctx)
 		if err != nil {
 			return outcome.DestinationFailure(s.To, err)
@@ -154,6 +164,7 @@ func (o *opened) checkLimits(ctx context.Context, t *openTable) error {
 		if limits.Hold > 0 {
 			t.deadline = earliest(t.deadline, now.Add(limits.Hold))
 		}
+
 		if s.Under != "" {
 			continue // its root has the commit records, and the same credentials
 		}
@@ -168,16 +179,19 @@ func (o *opened) checkLimits(ctx context.Context, t *openTable) error {
 				"destination", s.To, "end", limits.Access.UTC().Format(time.RFC3339), "max_run", time.Duration(p.MaxRun))
 		}
 	}
+
 	if expiry > 0 { // a lifecycle rule then deletes the evidence that the export was committed
 		t.guarantee += sinks.RetriesWithin + days(expiry)
 	}
 	return nil
 }
 
+// days formats a duration in whole days, rounded down.
 func days(d time.Duration) string { return outcome.Count(int64(d.Hours()/24), "day", "days") }
 
-// checkLifecycle reports the rules that cover a sink's commit records. An incremental job renews its
-// position, so an expiration that leaves time for that is reported only when it is new.
+// checkLifecycle warns or fails if a bucket's lifecycle rules archive or delete a sink's commit
+// records. An incremental job renews its position, so an expiration that leaves time for that gets
+// a warning only when it is new.
 func (o *opened) checkLifecycle(t *openTable, s plan.Sink, l stage.Limits) error {
 	if s.Rejects {
 		return nil
@@ -185,6 +199,7 @@ func (o *opened) checkLifecycle(t *openTable, s plan.Sink, l stage.Limits) error
 	if l.Archive > 0 {
 		t.Log.Warn("commit records are archived, after which commands that read them fail; "+sinks.KeepRecords, "destination", s.To, "after", days(l.Archive), "by", l.ArchiveBy)
 	}
+
 	previous := o.Previous
 	switch {
 	case l.Expiry > 0 && s.Numbered():
@@ -202,7 +217,8 @@ func (o *opened) checkLifecycle(t *openTable, s plan.Sink, l stage.Limits) error
 	return o.CheckExpired(s.To, l.Expiry)
 }
 
-// withCondition adds a condition to a guarantee, unless that has it.
+// withCondition appends a condition to the text of a delivery guarantee, unless it is already
+// there.
 func withCondition(guarantee, condition string) string {
 	condition = strings.TrimSpace(condition)
 	if strings.Contains(guarantee, condition) {
@@ -220,9 +236,10 @@ func earliest(a, b time.Time) time.Time {
 	return a
 }
 
-// checkDistinctSinks fails if two sinks are in one directory, unless they are different files under one root.
+// checkDistinctSinks fails if two of a run's sinks are the same destination or share a directory. Only
+// different single files under the same root (one destination of many tables) may share one.
 func checkDistinctSinks(b *runstate.Begun) error {
-	byIdentity, byFolder := map[string]int{}, map[string]int{}
+	byIdentity, byFolder := map[string]int{}, map[string]int{} // the index of the first sink with each
 	for i, id := range b.Sinks {
 		folder := stage.FolderOf(id.Identity)
 		other, conflicts := byIdentity[id.Identity]
@@ -252,9 +269,10 @@ func (o *opened) checkLoadOrder(ctx context.Context) error {
 		if root.JointLoader == nil || len(o.members) == 0 {
 			continue
 		}
+
 		var tables []stage.Sink
 		for _, t := range o.members {
-			if t.Open[i].Mirror == nil { // those follow the source's order
+			if t.Open[i].Mirror == nil { // mirrors apply changes in the source's order
 				tables = append(tables, t.Open[i].Sink)
 			}
 		}
@@ -271,14 +289,19 @@ func (o *opened) checkQuarantined(ctx context.Context) error {
 	if err != nil {
 		return outcome.Fail(outcome.NeedsIntervention, "", err).Because(cause.Occupied)
 	}
+
 	for _, a := range asides {
-		mayBeRequested := o.req.Key == "" // a committed key would have a mark
-		if b := a.Begun; b != nil {       // it has no plan to compare, so any export of the same source matches
+		// If nothing is known of the run, it matters only without a key, since a committed key would
+		// have a commit record. Otherwise there is still no plan to compare, so any export of the
+		// same source matches.
+		mayBeRequested := o.req.Key == ""
+		if b := a.Begun; b != nil {
 			mayBeRequested = policyOf(o.req).is(&runstate.Begun{Key: b.Key, Again: b.Again, PlanDigest: o.req.Digest, Fingerprint: b.Fingerprint})
 		}
 		if !mayBeRequested {
 			continue
 		}
+
 		visible, err := sinks.VisibleIn(ctx, a.Run, o.openSinks(), o.outline().Sinks)
 		if err != nil {
 			return outcome.Fail(outcome.Unavailable, "", err)

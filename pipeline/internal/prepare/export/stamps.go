@@ -18,6 +18,7 @@ func stampTables(ctx context.Context, t *openTable) error {
 	if t.resolver == nil || written == nil {
 		return nil
 	}
+
 	written.Mirrors = map[string]origin.Stamp{}
 	for i, s := range t.plans {
 		identity := t.ids[i].Identity
@@ -35,12 +36,16 @@ func stampTables(ctx context.Context, t *openTable) error {
 	return nil
 }
 
+// stamp returns the IDs of the table and columns that the run writes to at the mirror with the
+// given index. Unless the run copies the whole table, a mirror that has changed keeps its earlier
+// stamp.
 func (t *openTable) stamp(ctx context.Context, sink int, written *origin.Written) (origin.Stamp, error) {
 	mirror := t.Open[sink]
 	schema, err := t.Plan.Schema()
 	if err != nil {
 		return origin.Stamp{}, err
 	}
+
 	now, err := mirror.Stamper.Stamp(ctx, schema.Columns)
 	stamp := written.Restrict(now)
 	stamp.Run = string(t.Run)
@@ -48,6 +53,7 @@ func (t *openTable) stamp(ctx context.Context, sink int, written *origin.Written
 	if err != nil || t.resolver.Copies {
 		return stamp, err
 	}
+
 	if before := t.resolver.Written; before != nil {
 		// The table may have changed since the run checked it, which the next run must still notice.
 		if earlier := before.StampOf(mirror.Identity()); earlier.Change(now) != "" {
@@ -67,6 +73,7 @@ func (t *openTable) extendsRows(ctx context.Context, sink int) (bool, error) {
 	if !checked || t.resolver.Copies || table.Droppable == nil || table.Populated == nil {
 		return false, nil
 	}
+
 	if slices.Contains(t.Populated, table.Identity()) {
 		return true, nil
 	}

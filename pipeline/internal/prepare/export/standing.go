@@ -27,6 +27,8 @@ type Standing struct {
 	Edited bool `json:"-"` // the job has changed since, and Rows is unknown
 }
 
+// standingOf describes the export of a run. ended means that the run has ended, which completes the
+// export unless further checkpoints must follow.
 func standingOf(s *runstate.State, ended bool) *Standing {
 	id := s.Begun.Export()
 	return &Standing{Run: id, Began: id.Began(), Done: ended && s.Final(), Rows: s.Totals().Rows}
@@ -47,6 +49,7 @@ func (e *LookupError) Unwrap() error { return e.Err }
 func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string, again int, found *source.Fingerprint) (*Standing, error) {
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
 	defer cancel()
+
 	p, err := exporter.followMoves(ctx, p, key, again)
 	if outcome.CodeOf(err) == outcome.Unavailable {
 		return nil, &LookupError{err}
@@ -54,6 +57,7 @@ func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string,
 	if err != nil {
 		return nil, err
 	}
+
 	req, err := request.Described(exporter.Env, p, key, again, found)
 	if err != nil || !policyOf(req).commits().once {
 		return nil, err
@@ -63,6 +67,8 @@ func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string,
 		return nil, err
 	}
 	standing, err := exporter.standing(ctx, req, runs)
+
+	// Run reports these two failures as a committed key, so do the same.
 	if r := exporter.presentEverywhere(ctx, req, err); r != nil {
 		return &Standing{Run: r.Run, Began: r.Run.Began(), Done: true, Rows: r.Rows}, nil
 	}
@@ -75,7 +81,8 @@ func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string,
 	return standing, err
 }
 
-// standing is Standing for a request that commits once. runs are from runsFor.
+// standing does the work of Standing for a request in a mode that commits once. runs must come from
+// runsFor.
 func (exporter *Exporter) standing(ctx context.Context, req *request.Request, runs []runstore.Entry) (*Standing, error) {
 	c := &command{Exporter: exporter, req: req, readOnly: true, tried: map[runstate.Token]error{}}
 	for {
@@ -93,6 +100,8 @@ func (exporter *Exporter) standing(ctx context.Context, req *request.Request, ru
 			}
 			return standingOf(own.View.State, false), nil
 		}
+
+		// If the ended run no longer counts, confirm returns nil and the next round skips that run.
 		r, err := c.confirm(ctx, *own)
 		switch {
 		case err != nil:
@@ -115,6 +124,7 @@ func (c *command) standingOfKey(ctx context.Context) (*Standing, error) {
 	if mark == nil {
 		return nil, nil
 	}
+
 	s := mark.State()
 	here := relocate(s.Begun, ledger)
 	c.req.Relocated[mark.Run] = here
@@ -124,6 +134,7 @@ func (c *command) standingOfKey(ctx context.Context) (*Standing, error) {
 	if _, err := c.checkKey(ctx, ledger, mark); err != nil {
 		return nil, err
 	}
+
 	recorded, gone, err := c.Ending(ctx, here)
 	if err != nil {
 		return nil, outcome.Fail(outcome.Unavailable, "", err)

@@ -15,19 +15,21 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// table is one table of a new run, or the root of many.
+// table is one table of a new run. In a job of many tables, which are called members and have a
+// Name, one further table stands for the job as a whole (the root).
 type table struct {
 	*request.Table
 	resolver *schema.Resolver // nil unless the run reads it
 	splits   []runstate.Split
 
-	// These are as in schema.Resolution.
-	changes, compared []schema.Change
-	stale             string
-	needsCopy         bool
+	// These fields are copied from the table's schema.Resolution.
+	changes, compared []schema.Change // the schema changes, and the comparison with every destination table
+	stale             string          // why the rows exported earlier no longer match the source, or ""
+	needsCopy         bool            // the job reads those rows again
 }
 
-// resolveColumns runs detection and inference.
+// resolveColumns detects the table's format and infers its columns. It stores the resolved plan and
+// source in t, and sets t.Input once the columns are known.
 func resolveColumns(ctx context.Context, t *table) error {
 	r, err := t.resolver.Explain(ctx, t.Expanded(), t.Source)
 	t.Plan = r.Plan
@@ -38,6 +40,7 @@ func resolveColumns(ctx context.Context, t *table) error {
 	if err != nil {
 		return err
 	}
+
 	t.Input = r.Source
 	t.changes = r.Changes
 	if rebound, ok := t.Source.(source.Rebinder); ok {
@@ -47,7 +50,8 @@ func resolveColumns(ctx context.Context, t *table) error {
 	return err
 }
 
-// resolveTable is resolveColumns for a run, which also compares a member's constraints with its record.
+// resolveTable resolves a table's columns for a run. It tells the resolver what the previous commit
+// has recorded about the table, and then updates that record for the run's own commit.
 func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	stillNotNull := func(name string) bool { return slices.Contains(t.Listed.NotNull, name) }
 	t.resolver.Relaxed = slices.DeleteFunc(slices.Clone(t.Record.NotNull), stillNotNull)
@@ -58,6 +62,8 @@ func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	if err := resolveColumns(ctx, t); err != nil {
 		return err
 	}
+
+	// A member stores the written columns in its record instead of its plan.
 	if t.Name != "" {
 		t.Record.Written = t.Plan.Resolved.Written
 		t.Plan.Resolved.Written = nil
@@ -67,6 +73,7 @@ func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	}
 	t.Record.Replaced = t.Replaced
 	t.Record.Absent = t.Plan.Resolved.Optional
+
 	// An empty member writes its schema, except for an empty range of its cursor.
 	whole := t.Range == nil || t.Range.Low+t.Range.High == ""
 	if t.Name != "" && len(t.Plan.Columns) > 0 && whole {
@@ -75,7 +82,8 @@ func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	return nil
 }
 
-// lastWritten returns what the table's last commit has written to tables, or nil.
+// lastWritten returns the columns that the table's last commit has written to destination tables,
+// or nil.
 func (r *resolved) lastWritten(t *table) *origin.Written {
 	_, toTables := t.Plan.Records()
 	switch {
@@ -89,7 +97,8 @@ func (r *resolved) lastWritten(t *table) *origin.Written {
 	return schema.WrittenBy(r.lastCommit(r.placement))
 }
 
-// split divides the table's input and checks that its sinks can take the columns.
+// split divides the table's input into the ranges that subtasks read, and checks that the table's
+// sinks can take its columns.
 func (r *resolved) split(ctx context.Context, t *table) (err error) {
 	defer stall.Wait(ctx, "split source", t.Plan.Source.Path)()
 	t.splits, err = r.Runner.Executor.Split(ctx, &streams.Stream{Table: t.Name, Plan: t.Plan, Source: t.Input}, t.Found.Bytes, t.Open)
@@ -102,6 +111,7 @@ func (r *resolved) split(ctx context.Context, t *table) (err error) {
 			return err
 		}
 	}
+
 	head, err := t.Input.Head(ctx) // report missing columns before the run starts
 	if err != nil {
 		return outcome.SourceFailure(err)

@@ -21,6 +21,8 @@ func (o *opened) warn(ctx context.Context) error {
 	o.Warn(req.Plan.Warnings())
 	own := sinkWarnings(slices.Concat(o.root.Open, o.root.manifests))
 	o.Warn(own)
+
+	// In a job of many tables, log each table's warnings once, unless the job's own sinks had them.
 	var ofMembers []string
 	var plans []plan.Plan
 	for _, t := range o.members {
@@ -35,6 +37,7 @@ func (o *opened) warn(ctx context.Context) error {
 	}
 	slices.Sort(ofMembers)
 	o.Warn(slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
+
 	_ = request.Each(ctx, o.tables, func(ctx context.Context, t *table) error { // it cannot fail
 		t.resolver.CompareLayouts(ctx, t.Plan, t.Source)
 		return nil
@@ -46,6 +49,7 @@ func (o *opened) warn(ctx context.Context) error {
 			o.Log.Warn(problem+"; "+fix, "source", cmp.Or(t.Plan.Source.Table, t.Plan.Source.Path))
 		}
 	}
+
 	var empty []string
 	for _, f := range req.Files() {
 		if f.Bytes == 0 {
@@ -56,6 +60,8 @@ func (o *opened) warn(ctx context.Context) error {
 		advice.Warn(o.Log, advice.Textf("the source has zero-byte files; if that means its producer failed, use %s so that an empty export is not committed", advice.Flags("--on-empty fail")),
 			"files", outcome.Abbreviate(empty))
 	}
+
+	// Compare the run with the job's earlier runs.
 	runs, err := o.Store.WorkingSet(req.Plan.Name)
 	o.warnNewIdentity(runs)
 	o.warnIfCopy(ctx, runs)
@@ -67,6 +73,7 @@ func (o *opened) warn(ctx context.Context) error {
 	return err
 }
 
+// sinkWarnings collects the warnings of the given sinks, which may include nil.
 func sinkWarnings(open []*features.Sink) (warnings []string) {
 	for _, sink := range open {
 		if sink != nil && sink.Warner != nil {
@@ -95,10 +102,13 @@ func (o *opened) warnOverlap(ctx context.Context, runs []runstore.Entry) {
 		if b := r.Begun(); b.Key != "" && b.Key == o.req.Key && !o.req.SharesSink(b) {
 			continue // a key belongs to its destinations
 		}
+
 		repeated, _ := o.req.CompareFiles(r.Begun(), request.ByContent)
 		if len(repeated) == 0 {
 			return
 		}
+		// The rows count as published if the manifests exist or cannot be read, or may yet be
+		// written.
 		if recorded, err := o.Outcome(ctx, r.Begun()); recorded != "" || err != nil || r.Open() {
 			advice.Warn(o.Log, advice.Textf("the previous export already included some of these source files, so their rows will be duplicated; use %s, or put {key} in the source path", advice.Flags("--incremental files")),
 				"previous_run", r.Run, "files", outcome.Abbreviate(repeated))
@@ -107,14 +117,16 @@ func (o *opened) warnOverlap(ctx context.Context, runs []runstore.Entry) {
 	}
 }
 
-// warnIncremental warns if an incremental run of the job has exported some of a key's files.
+// warnIncremental warns if an incremental run of the job has already exported some of the files
+// that this run reads.
 func (o *opened) warnIncremental(ctx context.Context) {
 	for _, name := range o.index.Last.Positions {
 		key := o.ledgerOf(o.root).Key(name, 0)
-		tail, _ := key.Tail(ctx) // only a warning depends on it
+		tail, _ := key.Tail(ctx) // only a warning depends on the result
 		if tail.Mark == nil || tail.Successor != nil || !o.req.Compare(tail.Mark.State().Begun).SameFilter {
 			continue
 		}
+
 		at, _ := o.index.PositionAt(ctx, key, tail.Mark.State())
 		var repeated []string
 		for _, f := range o.req.Files() {
@@ -140,6 +152,7 @@ func (o *opened) warnNewIdentity(runs []runstore.Entry) {
 			}
 		}
 	}
+
 	for _, id := range o.root.ids {
 		if was, ok := last[id.To]; ok && stage.FolderOf(was.Identity) != stage.FolderOf(id.Identity) {
 			o.Log.Warn("the destination's ID has changed since the previous run; check that its volume is mounted",

@@ -61,9 +61,13 @@ func (a *applier) apply(ctx context.Context, ops []Op) error {
 
 // quickly nets and reorders as far as that cannot change the result.
 func (a *applier) quickly(ctx context.Context, ops []Op) error {
-	if !a.table.ExactKeys() && (!a.Sequential || a.Ordered || slices.ContainsFunc(ops, func(op Op) bool { return op.Delete || changesKey(op) })) {
-		if err := a.number(ctx, ops); err != nil {
-			return err
+	if !a.table.ExactKeys() {
+		removesKey := func(op Op) bool { return op.Delete || changesKey(op) }
+		serverKeepsOrder := a.Sequential && !a.Ordered && !slices.ContainsFunc(ops, removesKey)
+		if !serverKeepsOrder {
+			if err := a.number(ctx, ops); err != nil {
+				return err
+			}
 		}
 	}
 	return a.writeAll(ctx, a.quickSteps(ops), Fastest)
@@ -81,7 +85,8 @@ func (a *applier) carefully(ctx context.Context, ops []Op) error {
 		return refusal
 	}
 	if a.Version == 0 {
-		if err := a.attempt(ctx, func() error { return a.writeAll(ctx, a.lastSteps(ops), Merged) }); !errors.Is(err, stage.ErrRejected) {
+		err := a.attempt(ctx, func() error { return a.writeAll(ctx, a.lastSteps(ops), Merged) })
+		if !errors.Is(err, stage.ErrRejected) {
 			return err
 		}
 	}

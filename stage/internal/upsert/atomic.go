@@ -40,7 +40,8 @@ func (s *Sink) loadAtomically(ctx context.Context, r receipt, handles []runstate
 	if err := s.insertAll(ctx, table, tx, handles); err != nil {
 		return err
 	}
-	r.File, r.Upserts = len(r.files), totalRows(r.files)
+	r.File = len(r.files)
+	r.Upserts = totalRows(r.files)
 	if err := tx.Swap(ctx, r.advance()); err != nil {
 		return err
 	}

@@ -28,7 +28,10 @@ func (c claim) newest() runstate.Token { return max(c.Last.Export, c.Overtaken) 
 // record notes that a run has written to the table. If it may follow a newer one, that is remembered.
 func (c *claim) record(last claimant, clock int64, mayFollowNewer bool) {
 	newest := c.newest()
-	if c.Last, c.Overtaken, c.Clock = last, "", max(c.Clock, clock); mayFollowNewer && newest > last.Export {
+	c.Last = last
+	c.Clock = max(c.Clock, clock)
+	c.Overtaken = ""
+	if mayFollowNewer && newest > last.Export {
 		c.Overtaken = newest
 	}
 }
@@ -68,23 +71,30 @@ func (s *Sink) updateClaim(ctx context.Context, change func(*claim) (bool, error
 // Claim implements stage.Claimer.
 func (s *Sink) Claim(ctx context.Context, run, export runstate.Token, owner []byte) error {
 	s.mu.Lock()
-	preceding := s.preceding
+	futureExport := s.futureExport
 	s.mu.Unlock()
 	return s.updateClaim(ctx, func(c *claim) (bool, error) {
-		switch r, err := s.receipt(ctx, run); {
-		case err != nil || c.Holder.Run == run || r.stored != nil && (!r.Suspended || r.File == len(r.files)):
+		r, err := s.receipt(ctx, run)
+		if err != nil || c.Holder.Run == run {
 			return false, err
+		}
+		needsAnotherTurn := r.Suspended && r.File != len(r.files)
+		if r.stored != nil && !needsAnotherTurn {
+			return false, nil
+		}
+		newerHasWritten := c.newest() > export && c.newest() != futureExport
+		switch {
 		case c.Holder.Run != "":
 			return false, stage.ErrBusy
-		case s.replaces() && r.Suspended: // replace compares it with the newer runs
+		case s.replaces() && r.Suspended:
 		case s.replaces():
 			if err := s.checkReplace(ctx, run); err != nil {
 				return false, err
 			}
-		case c.newest() > export && c.newest() != preceding && c.Last.Run != run && !s.cfg.Queues(): // preceding's clock was ahead
+		case newerHasWritten && c.Last.Run != run && !s.cfg.Queues():
 			return false, Superseded(c.newest())
 		}
-		c.Holder = claimant{run, export, string(owner)}
+		c.Holder = claimant{Run: run, Export: export, Owner: string(owner)}
 		return true, nil
 	})
 }
@@ -101,8 +111,12 @@ func (s *Sink) Release(ctx context.Context, run runstate.Token) error {
 			return false, nil
 		}
 		r, err := s.receipt(ctx, run)
-		if r.stored != nil && (!r.Suspended || r.rows() > 0 || r.Missing > 0 || !s.cfg.Atomic) {
-			c.record(claimant{Run: run, Export: c.Holder.Export}, r.Base+totalRows(r.files)+1, s.cfg.Queues() || s.replaces())
+		if r.stored != nil {
+			changedNothing := r.Suspended && r.rows() <= 0 && r.Missing <= 0 && s.cfg.Atomic
+			if !changedNothing {
+				clock := r.Base + totalRows(r.files) + 1
+				c.record(claimant{Run: run, Export: c.Holder.Export}, clock, s.cfg.Queues() || s.replaces())
+			}
 		}
 		c.Holder = claimant{}
 		return true, err

@@ -27,16 +27,23 @@ func Match[C any](table string, columns []C, name func(C) string, source []colum
 		i := slices.Index(names, from.Name)
 		if i < 0 {
 			similar := func(name string) bool { return strings.EqualFold(name, from.Name) }
-			if i = slices.IndexFunc(names, similar); i < 0 && isRowKind(from) {
-				return nil, stage.Refuse(advice.Errorf("the source is a changelog, since it has %s; use %s with %s", from.Name, advice.Flags("--mode upsert"), advice.Flags("--primary-key")))
-			} else if i < 0 || slices.ContainsFunc(names[i+1:], similar) {
-				return nil, stage.Refuse(cause.Columns.Mark(advice.Errorf("table %s has no column %q (it has %s); add it, or select and rename columns with %s", table, from.Name, strings.Join(names, ", "), advice.Key("source.columns"))))
+			i = slices.IndexFunc(names, similar)
+			if i < 0 && isRowKind(from) {
+				return nil, stage.Refuse(advice.Errorf("the source is a changelog, since it has %s; use %s with %s",
+					from.Name, advice.Flags("--mode upsert"), advice.Flags("--primary-key")))
+			}
+			if i < 0 || slices.ContainsFunc(names[i+1:], similar) {
+				return nil, stage.Refuse(cause.Columns.Mark(advice.Errorf(
+					"table %s has no column %q (it has %s); add it, or select and rename columns with %s",
+					table, from.Name, strings.Join(names, ", "), advice.Key("source.columns"))))
 			}
 		}
 		if used[i] {
-			return nil, stage.Refuse(advice.Errorf("two source columns match column %q of %s; select one with %s", names[i], table, advice.Key("source.columns")))
+			return nil, stage.Refuse(advice.Errorf("two source columns match column %q of %s; select one with %s",
+				names[i], table, advice.Key("source.columns")))
 		}
-		matched, used[i] = append(matched, columns[i]), true
+		used[i] = true
+		matched = append(matched, columns[i])
 	}
 	return matched, nil
 }
@@ -52,7 +59,8 @@ func (c Columns) All() (all []columnar.Column) {
 // Layout divides one field per source column into key and values. Values without a name are left out.
 func (s Source) Layout(fields []Field) (l Layout) {
 	for i := range fields {
-		if fields[i].Source = i; fields[i].Name != "" && !slices.Contains(s.Key, i) {
+		fields[i].Source = i
+		if fields[i].Name != "" && !slices.Contains(s.Key, i) {
 			l.Values = append(l.Values, fields[i])
 		}
 	}
@@ -74,7 +82,8 @@ func AppendText(dst []byte, b *columnar.Batch, c *columnar.Cursor) ([]byte, erro
 	if t.Kind.Nested() {
 		return new(jsontext.Encoder).Append(dst, b, c)
 	}
-	switch i, _ := c.Next(); {
+	i, _ := c.Next()
+	switch {
 	case t.Kind == columnar.JSON:
 		return AppendUnquoted(dst, b.Bytes(c.Vector().Str[i]))
 	case t.Kind.Spans():
@@ -92,8 +101,10 @@ func AppendUnquoted(dst, value []byte) ([]byte, error) {
 		return append(dst, value...), nil
 	}
 	_, text := jsontext.Characters(value, nil)
-	if len(text) < len(value)-2 && bytes.Contains(text, []byte("\uFFFD")) &&
-		slices.ContainsFunc(jsonEscape.FindAllSubmatch(value, -1), func(m [][]byte) bool { return m[2] != nil }) {
+	hasEscapes := len(text) < len(value)-2
+	isUnpaired := func(match [][]byte) bool { return match[2] != nil }
+	if hasEscapes && bytes.Contains(text, []byte("\uFFFD")) &&
+		slices.ContainsFunc(jsonEscape.FindAllSubmatch(value, -1), isUnpaired) {
 		return nil, errors.New("contains an unpaired surrogate; correct it, or set the ndjson option surrogates: replace")
 	}
 	return append(dst, text...), nil

@@ -35,11 +35,13 @@ func (s *Sink) CompareRows(ctx context.Context, _ *columnar.Schema, _ []string, 
 	}
 	err := results.drain(ctx, func(op Op) error {
 		report := func(count *int64, problem string) {
-			if *count++; len(diff.Examples) < maxExamples {
+			*count++
+			if len(diff.Examples) < maxExamples {
 				diff.Examples = append(diff.Examples, fmt.Sprintf("key %s %s", op.Key, problem))
 			}
 		}
-		switch diff.Compared++; {
+		diff.Compared++
+		switch {
 		case op.Delete && string(op.Values) != absent:
 			report(&diff.Extra, "should have been deleted")
 		case !op.Delete && string(op.Values) == absent:
@@ -87,7 +89,8 @@ func (s *Sink) lookUpVersions(ctx context.Context, table SQLTable, handles []run
 		return lookUp(ctx, table, ops, func(result Op) error {
 			i++
 			skippedMove := afterOldDelete && !result.Delete && string(result.Values) == absent
-			if afterOldDelete = old[i] && result.Delete; old[i] != wantOld || skippedMove {
+			afterOldDelete = old[i] && result.Delete
+			if old[i] != wantOld || skippedMove {
 				return nil
 			}
 			if wantOld {
@@ -115,7 +118,9 @@ func lookUp(ctx context.Context, table Table, ops []Op, visit func(Op) error) er
 		found[i].Values = Tuple(absent)
 	}
 	err := table.Lookup(ctx, ops, func(i int, stored Tuple, same bool) {
-		if found[i].Key, found[i].Values = slices.Clone(stored), Tuple(different); same {
+		found[i].Key = slices.Clone(stored)
+		found[i].Values = Tuple(different)
+		if same {
 			found[i].Values = Tuple(equal)
 		}
 	})

@@ -69,12 +69,16 @@ func (s *Sink) encodingWithout(ctx context.Context, schema *columnar.Schema, ign
 		return nil, err
 	}
 	e := *whole
-	e.fields, e.Values, e.version, e.check = slices.Clone(whole.fields[:len(e.Key)]), nil, 0, nil
+	e.fields = slices.Clone(whole.fields[:len(e.Key)])
+	e.Values = nil
+	e.version = 0
+	e.check = nil
 	for i, f := range whole.fields[len(e.Key):] {
 		if slices.Contains(ignored, e.schema[f.Source].Name) {
 			continue
 		}
-		e.fields, e.Values = append(e.fields, f), append(e.Values, f.Name)
+		e.fields = append(e.fields, f)
+		e.Values = append(e.Values, f.Name)
 		if i+1 == whole.version {
 			e.version = len(e.Values)
 		}

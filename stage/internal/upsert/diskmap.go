@@ -33,7 +33,12 @@ const slotBytes = int64(len(keyHash{}) + 8)
 func (s *Sink) newDiskMap() *diskMap { return newDiskMap(s.cfg.Place.Spool) }
 
 func newDiskMap(dir string) *diskMap {
-	return &diskMap{dir: dir, limit: maxBatchRows, seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, memory: map[keyHash]int64{}}
+	return &diskMap{
+		dir:    dir,
+		limit:  maxBatchRows,
+		seeds:  [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
+		memory: map[keyHash]int64{},
+	}
 }
 
 // numberKey returns the key for a property of a numbered item.
@@ -58,10 +63,12 @@ func (m *diskMap) get(key []byte) int64 {
 
 func (m *diskMap) set(key []byte, value int64) {
 	h := m.hash(key)
-	switch _, found := m.memory[h]; {
-	case found && value == 0:
+	_, inMemory := m.memory[h]
+	fitsInMemory := m.file == nil && len(m.memory) < m.limit
+	switch {
+	case inMemory && value == 0:
 		delete(m.memory, h)
-	case found || m.file == nil && len(m.memory) < m.limit:
+	case inMemory || fitsInMemory:
 		m.memory[h] = value
 	default:
 		if 2*m.used >= m.slots {
@@ -96,12 +103,15 @@ func (m *diskMap) store(h keyHash, value int64) {
 
 func (m *diskMap) grow() {
 	file, err := temporaryFile(m.dir)
-	if m.err = cmp.Or(m.err, err); err != nil {
+	m.err = cmp.Or(m.err, err)
+	if err != nil {
 		return
 	}
 	old, slots := m.file, m.slots
 	defer spill.Close(old)
-	m.file, m.slots, m.used = file, 8*max(slots, int64(m.limit)), 0
+	m.file = file
+	m.slots = 8 * max(slots, int64(m.limit))
+	m.used = 0
 	m.err = cmp.Or(m.err, file.Truncate(m.slots*slotBytes))
 	var entry [slotBytes]byte
 	for in := bufio.NewReader(old); slots > 0 && m.err == nil; slots-- {

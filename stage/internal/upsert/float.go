@@ -11,7 +11,10 @@ import (
 // FitsFloat reports whether the text of a typed number equals the nearest float of so many bits, or
 // that float's shortest text. Strings and invalid numbers pass.
 func FitsFloat(text []byte, bits int, from columnar.Kind) bool {
-	if from.Spans() || from == columnar.Float32 || bits == 64 && (from == columnar.Float64 || len(text) <= 15) {
+	if from.Spans() || from == columnar.Float32 {
+		return true
+	}
+	if bits == 64 && (from == columnar.Float64 || len(text) <= 15) {
 		return true
 	}
 	f, err := strconv.ParseFloat(string(text), bits)

@@ -90,8 +90,11 @@ func loadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) er
 		tables = append(tables, &jointTable{Load: load})
 	}
 	// Runs lock their tables in one order, so they cannot deadlock.
-	byIdentity := slices.SortedFunc(slices.Values(tables), func(a, b *jointTable) int { return cmp.Compare(a.Sink.Identity(), b.Sink.Identity()) })
-	if err := eachTable(byIdentity, func(t *jointTable) error { return t.lock(ctx, tx.Records(t.Sink.store), decided) }); err != nil {
+	byIdentity := slices.SortedFunc(slices.Values(tables), func(a, b *jointTable) int {
+		return cmp.Compare(a.Sink.Identity(), b.Sink.Identity())
+	})
+	lock := func(t *jointTable) error { return t.lock(ctx, tx.Records(t.Sink.store), decided) }
+	if err := eachTable(byIdentity, lock); err != nil {
 		return err
 	}
 	tables = slices.DeleteFunc(tables, func(t *jointTable) bool { return t.File == len(t.files) })
@@ -99,7 +102,8 @@ func loadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) er
 	var stores []Store
 	for _, t := range slices.Backward(tables) {
 		if t.Sink.replaces() {
-			replaced, stores = append(replaced, t), append(stores, t.Sink.store)
+			replaced = append(replaced, t)
+			stores = append(stores, t.Sink.store)
 		}
 	}
 	if err := tx.CheckDeletes(ctx, stores); err != nil {
@@ -134,9 +138,11 @@ func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) 
 	if err := tx.Swap(ctx, t.advance()); err != nil {
 		return err
 	}
-	if err := tx.Swap(ctx, Swap{Name: filesRecord(t.run), New: marshal(t.files)}); errors.Is(err, ErrConflict) {
+	err = tx.Swap(ctx, Swap{Name: filesRecord(t.run), New: marshal(t.files)})
+	if errors.Is(err, ErrConflict) {
 		return fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receiptRecord(t.run))
-	} else if err != nil || !t.Sink.replaces() {
+	}
+	if err != nil || !t.Sink.replaces() {
 		return err
 	}
 	return t.takeTurn(ctx, tx, decided)
@@ -150,7 +156,8 @@ func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
 		return err
 	}
 	if c.Holder.Run != "" {
-		return fmt.Errorf("%w: run %s has not finished its changes; wait for it, or rerun its job if it has died", stage.ErrBusy, c.Holder.Run)
+		return fmt.Errorf("%w: run %s has not finished its changes; wait for it, or rerun its job if it has died",
+			stage.ErrBusy, c.Holder.Run)
 	}
 	c.Version++
 	c.record(claimant{Run: t.run, Export: t.run}, t.Base+totalRows(t.files)+1, true)
@@ -173,7 +180,8 @@ func (t *jointTable) clear(ctx context.Context, tx Tx) (err error) {
 }
 
 func (t *jointTable) load(ctx context.Context, joint JointTx) error {
-	if t.Upserts = totalRows(t.files); t.Upserts > 0 {
+	t.Upserts = totalRows(t.files)
+	if t.Upserts > 0 {
 		opened, err := t.Sink.table(ctx, t.Handles)
 		if err != nil {
 			return err

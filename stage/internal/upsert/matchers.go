@@ -45,7 +45,9 @@ func (m *keyMatcher) setAside(ctx context.Context, ops []Op) error {
 	for i, op := range ops {
 		ops[i] = Op{Delete: true, Key: op.Key}
 	}
-	return lookUp(ctx, m.table, ops, func(stored Op) error { return m.aside.put(Op{Key: stored.Key, Values: Tuple(excluded)}) })
+	return lookUp(ctx, m.table, ops, func(stored Op) error {
+		return m.aside.put(Op{Key: stored.Key, Values: Tuple(excluded)})
+	})
 }
 
 func (m *keyMatcher) result(ctx context.Context) (diff features.TableDiff, _ error) {
@@ -112,7 +114,8 @@ func (m *rowMatcher) setAside(ctx context.Context, ops []Op) error {
 
 func (m *rowMatcher) result(context.Context) (diff features.TableDiff, _ error) {
 	diff.Missing.Rows, diff.Unexpected.Rows = m.rows.Result()
-	diff.Equal, diff.SetAside = m.copied-m.pending-diff.Missing.Rows, m.pending
+	diff.Equal = m.copied - m.pending - diff.Missing.Rows
+	diff.SetAside = m.pending
 	return diff, nil
 }
 

@@ -111,7 +111,8 @@ func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error 
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
 		return tablename.Attribute(advice.Errorf("%v%.0w", err, stage.ErrUnpublishable), err)
 	case m.sink.store.(MirrorStore).IsBusy(err):
-		return fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise %s.lock_timeout", stage.ErrBusy, err, m.sink.cfg.Backend)
+		return fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise %s.lock_timeout",
+			stage.ErrBusy, err, m.sink.cfg.Backend)
 	default:
 		return err
 	}
@@ -293,14 +294,19 @@ func (x *mirrorTx) begin(ctx context.Context, t *mirrorTable) error {
 		return err
 	}
 	r := &t.receipt
-	r.files, r.File, r.Upserts = []File{fileOf(t.handle)}, 1, t.handle.Rows
+	r.files = []File{fileOf(t.handle)}
+	r.File = 1
+	r.Upserts = t.handle.Rows
 	return x.do(func() error {
-		for _, swap := range []Swap{r.advance(), {Name: filesRecord(r.run), New: marshal(r.files)}} {
-			if err := t.tx.Swap(ctx, swap); errors.Is(err, ErrConflict) && swap.Name != receiptRecord(r.run) {
-				return fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receiptRecord(r.run))
-			} else if err != nil {
-				return err
-			}
+		if err := t.tx.Swap(ctx, r.advance()); err != nil {
+			return err
+		}
+		err := t.tx.Swap(ctx, Swap{Name: filesRecord(r.run), New: marshal(r.files)})
+		if errors.Is(err, ErrConflict) {
+			return fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receiptRecord(r.run))
+		}
+		if err != nil {
+			return err
 		}
 		return t.tx.Record(ctx, r.files)
 	})

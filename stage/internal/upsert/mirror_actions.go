@@ -169,7 +169,9 @@ func (g *actionGuard) belongsToJob(ctx context.Context, finder DependentFinder, 
 }
 
 // markDependents marks the rows of child that q finds, and follows the keys that refer to them in turn.
-func (g *actionGuard) markDependents(ctx context.Context, finder DependentFinder, q Dependents, child *mirrorTable, column string) error {
+func (g *actionGuard) markDependents(
+	ctx context.Context, finder DependentFinder, q Dependents, child *mirrorTable, column string,
+) error {
 	// The connection is busy until the last row has arrived, and one row can have any number of dependents.
 	found := child.sink.newNetter()
 	defer found.close()

@@ -70,11 +70,16 @@ func (x *mirrorTx) sortTables() {
 
 // clearCopied empties the tables that are copied again, unless that would change another.
 func (x *mirrorTx) clearCopied(ctx context.Context) error {
-	cleared := slices.DeleteFunc(slices.Clone(x.tables), func(t *mirrorTable) bool { return t.file == nil || t.next.sequence != changecolumn.BeforeCopy })
+	cleared := slices.DeleteFunc(slices.Clone(x.tables), func(t *mirrorTable) bool {
+		return t.file == nil || t.next.sequence != changecolumn.BeforeCopy
+	})
 	for _, t := range cleared {
 		for _, fk := range t.applier.Referrers {
-			if fk.OnDelete >= Cascade && !slices.ContainsFunc(cleared, func(child *mirrorTable) bool { return child.applier.Name == fk.Root.Qualified }) {
-				return t.blame(&stage.Violation{Err: fmt.Errorf("%w: copying it again would change %s through a foreign key; copy that table too, or have its owner run: %s", stage.ErrRejected, fk.Child, fk.Drop)})
+			isChild := func(other *mirrorTable) bool { return other.applier.Name == fk.Root.Qualified }
+			if fk.OnDelete >= Cascade && !slices.ContainsFunc(cleared, isChild) {
+				return t.blame(&stage.Violation{Err: fmt.Errorf(
+					"%w: copying it again would change %s through a foreign key; copy that table too, or have its owner run: %s",
+					stage.ErrRejected, fk.Child, fk.Drop)})
 			}
 		}
 		if err := t.advance(); err != nil {
@@ -118,7 +123,10 @@ func (h byNextChange) Len() int           { return len(h) }
 func (h byNextChange) Less(i, j int) bool { return h[i].next.compare(&h[j].next) < 0 }
 func (h byNextChange) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
 func (h *byNextChange) Push(t any)        { *h = append(*h, t.(*mirrorTable)) }
-func (h *byNextChange) Pop() any          { *h = (*h)[:len(*h)-1]; return nil }
+func (h *byNextChange) Pop() any {
+	*h = (*h)[:len(*h)-1]
+	return nil
+}
 
 // changeBatch is consecutive changes: operations, or else truncates.
 type changeBatch struct {
@@ -153,12 +161,21 @@ func (x *mirrorTx) applyChanges(ctx context.Context) error {
 // add adds a table's next change to the batch, which it first applies if the change cannot join it.
 func (x *mirrorTx) add(ctx context.Context, b *changeBatch, t *mirrorTable) error {
 	c, traits := &t.next, &t.applier.Traits
+	removesKey := c.Delete || changesKey(c.Op)
+	isReferenced := traits.SelfReferencing || len(traits.Referrers) > 0
+	mayOrphanRows := removesKey && isReferenced
 	var acting *mirrorTable
-	if traits.Ordered || (c.Delete || changesKey(c.Op)) && (traits.SelfReferencing || len(traits.Referrers) > 0) {
+	if traits.Ordered || mayOrphanRows {
 		acting = t
 	}
 	truncates := c.kind == truncateRow
-	if truncates != (len(b.truncated) > 0) || !truncates && (acting != b.acting || t.sink.full(&b.buffer)) {
+	var canJoin bool
+	if truncates {
+		canJoin = len(b.truncated) > 0
+	} else {
+		canJoin = len(b.truncated) == 0 && acting == b.acting && !t.sink.full(&b.buffer)
+	}
+	if !canJoin {
 		if err := x.flush(ctx, b); err != nil {
 			return err
 		}
@@ -168,7 +185,9 @@ func (x *mirrorTx) add(ctx context.Context, b *changeBatch, t *mirrorTable) erro
 		return nil
 	}
 	b.add(c.Op)
-	b.tables, b.unchanged, b.acting = append(b.tables, t), append(b.unchanged, string(c.unchanged)), acting
+	b.tables = append(b.tables, t)
+	b.unchanged = append(b.unchanged, string(c.unchanged))
+	b.acting = acting
 	return nil
 }
 
@@ -178,7 +197,9 @@ func (x *mirrorTx) flush(ctx context.Context, b *changeBatch) error {
 		err = x.do(func() error { return x.bisect(ctx, b, 0, len(b.ops)) })
 	}
 	b.reset()
-	b.tables, b.unchanged, b.truncated = b.tables[:0], b.unchanged[:0], b.truncated[:0]
+	b.tables = b.tables[:0]
+	b.unchanged = b.unchanged[:0]
+	b.truncated = b.truncated[:0]
 	return err
 }
 
@@ -205,7 +226,8 @@ func (x *mirrorTx) writeTables(ctx context.Context, b *changeBatch, from, to int
 		if ops[t] == nil {
 			tables = append(tables, t)
 		}
-		ops[t], unchanged[t] = append(ops[t], b.ops[i]), append(unchanged[t], b.unchanged[i])
+		ops[t] = append(ops[t], b.ops[i])
+		unchanged[t] = append(unchanged[t], b.unchanged[i])
 	}
 	slices.SortFunc(tables, func(a, b *mirrorTable) int { return a.rank - b.rank })
 	for _, t := range tables {

@@ -32,7 +32,8 @@ func bulkTypes(fields []Field) (types []string) {
 // insertCopy writes the rows of a table's copy. It inserts them in bulk until a batch is refused, and
 // upserts the rest, which also finds the row at fault.
 func (x *mirrorTx) insertCopy(ctx context.Context, t *mirrorTable) error {
-	a, rows := &t.applier, t.copiedRows(ctx)
+	a := &t.applier
+	rows := t.copiedRows(ctx)
 	bulk, inBulk := t.tx.(BulkInserter)
 	if !inBulk {
 		return t.sink.insertRows(ctx, a, rows, x.do)

@@ -29,7 +29,13 @@ type change struct {
 
 func decodeChange(record []byte) change {
 	unchanged, rest := Tuple(record[16:]).Next()
-	return change{decodeOp(rest), rowKind(rest[0]), int64(binary.BigEndian.Uint64(record)), int64(binary.BigEndian.Uint64(record[8:])), unchanged}
+	return change{
+		Op:        decodeOp(rest),
+		kind:      rowKind(rest[0]),
+		position:  int64(binary.BigEndian.Uint64(record)),
+		sequence:  int64(binary.BigEndian.Uint64(record[8:])),
+		unchanged: unchanged,
+	}
 }
 
 func (c *change) compare(o *change) int {
@@ -48,7 +54,11 @@ func (e *encoding) newChangeReader(b *columnar.Batch) *changeReader {
 	column := func(name string) int {
 		return slices.IndexFunc(e.schema, func(c columnar.Column) bool { return c.Name == name })
 	}
-	r := &changeReader{encoding: e, position: b.Columns[column(changecolumn.Position)].I64, sequence: b.Columns[column(changecolumn.Sequence)].I64}
+	r := &changeReader{
+		encoding: e,
+		position: b.Columns[column(changecolumn.Position)].I64,
+		sequence: b.Columns[column(changecolumn.Sequence)].I64,
+	}
 	if i := column(changecolumn.Unchanged); i >= 0 {
 		r.names = columnar.NewCursor(&b.Columns[i], e.schema[i].Type)
 	}
@@ -57,12 +67,14 @@ func (e *encoding) newChangeReader(b *columnar.Batch) *changeReader {
 
 // appendPrefix must be called for each row, in order.
 func (r *changeReader) appendPrefix(dst []byte, b *columnar.Batch, row int) []byte {
-	if r.unchanged = r.unchanged[:0]; r.names != nil {
+	r.unchanged = r.unchanged[:0]
+	if r.names != nil {
 		if i, ok := r.names.Next(); ok {
 			r.findUnchanged(b.Bytes(r.names.Vector().Str[i]))
 		}
 	}
-	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, uint64(r.position[row])), uint64(r.sequence[row]))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(r.position[row]))
+	dst = binary.BigEndian.AppendUint64(dst, uint64(r.sequence[row]))
 	return Tuple(dst).Append(r.unchanged)
 }
 
@@ -83,21 +95,28 @@ func (p *part) encodeChanges(b *columnar.Batch, inputs []input, kinds *columnar.
 	changes := p.newChangeReader(b)
 	for row := range b.Rows {
 		start := p.out.Begin()
-		p.out.Data, p.unchanged = changes.appendPrefix(p.out.Data, b, row), changes.unchanged
+		p.out.Data = changes.appendPrefix(p.out.Data, b, row)
+		p.unchanged = changes.unchanged
 		p.inBulk = p.allowsBulk && changes.sequence[row] == changecolumn.Copied
 		p.hasBulk = p.hasBulk || p.inBulk
 		i, _ := kinds.Next()
-		if kind := b.Bytes(kinds.Vector().Str[i]); string(kind) == changecolumn.Truncate {
+		kind := b.Bytes(kinds.Vector().Str[i])
+		switch {
+		case string(kind) == changecolumn.Truncate:
 			p.out.Data = append(p.out.Data, byte(truncateRow), 0)
 			for i := range inputs {
 				inputs[i].Skip()
 			}
-		} else if len(p.Key) == 0 && string(kind) != "insert" {
+		case len(p.Key) == 0 && string(kind) != "insert":
 			return fmt.Errorf("a mirror without a key cannot apply a change of the kind %s%.0w", kind, stage.ErrUnpublishable)
-		} else if change, bad := stage.ParseChange(kind); bad != nil {
-			return format.AtRow(bad, row)
-		} else if err := p.appendRow(b, inputs, row, change); err != nil {
-			return format.AtRow(err, row)
+		default:
+			change, bad := stage.ParseChange(kind)
+			if bad != nil {
+				return format.AtRow(bad, row)
+			}
+			if err := p.appendRow(b, inputs, row, change); err != nil {
+				return format.AtRow(err, row)
+			}
 		}
 		p.out.End(start)
 	}

@@ -46,12 +46,15 @@ func (t *mirrorTable) open(ctx context.Context, shared SharedTx) (err error) {
 	}
 	p, _ := decodePayload(t.handle) // it has just been decoded
 	t.bulkTypes = p.BulkTypes
-	table, err := t.sink.store.Table(ctx, t.columns)
+	opened, err := t.sink.store.Table(ctx, t.columns)
 	if err != nil {
 		return err
 	}
-	t.shared, t.reduced, t.tx = shared, map[string]SQLTable{}, shared.On(table.(SQLTable))
-	t.applier = applier{Traits: table.(SQLTable).Traits(), table: table.(SQLTable), tx: deferring{t.tx}}
+	table := opened.(SQLTable)
+	t.shared = shared
+	t.reduced = map[string]SQLTable{}
+	t.tx = shared.On(table)
+	t.applier = applier{Traits: table.Traits(), table: table, tx: deferring{t.tx}}
 	if t.file, err = t.sink.spool.Open(ctx, t.handle); err != nil {
 		return err
 	}
@@ -69,7 +72,8 @@ func (t *mirrorTable) close() error {
 
 func (t *mirrorTable) closeFile() error {
 	file := t.file
-	if t.file = nil; file == nil {
+	t.file = nil
+	if file == nil {
 		return nil
 	}
 	return file.Close()
@@ -79,23 +83,28 @@ func (t *mirrorTable) blame(err error) error { return t.sink.blame(err) }
 
 // advance reads the next change, and joins an update's two rows.
 func (t *mirrorTable) advance() error {
-	for t.before = t.before[:0]; ; t.before = append(t.before[:0], t.next.Key...) {
+	t.before = t.before[:0]
+	for {
 		record, err := t.file.Next()
 		if err == io.EOF {
 			return t.closeFile()
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
-		if t.next = decodeChange(record); t.next.sequence == changecolumn.Copied {
+		t.next = decodeChange(record)
+		if t.next.sequence == changecolumn.Copied {
 			t.copies = true
 			return t.closeFile()
 		}
-		if t.next.kind != beforeRow { // a filter turns one that it leaves alone into a delete
-			if len(t.before) > 0 && !bytes.Equal(t.before, t.next.Key) {
-				t.next.From = t.before
-			}
-			return nil
+		if t.next.kind == beforeRow {
+			t.before = append(t.before[:0], t.next.Key...)
+			continue
 		}
+		if len(t.before) > 0 && !bytes.Equal(t.before, t.next.Key) {
+			t.next.From = t.before
+		}
+		return nil
 	}
 }
 
@@ -156,9 +165,11 @@ func groupByColumns(ops []Op, unchanged []string, ordered bool) (groups []*colum
 		level     int
 		unchanged string
 	}
-	found, latest := map[place]*columnGroup{}, make([]*columnGroup, idLimit(ops))
+	found := map[place]*columnGroup{}
+	latest := make([]*columnGroup, idLimit(ops)) // by key ID: the group of its last operation
 	for i, op := range ops {
-		at, ids := place{0, unchanged[i]}, []int32{op.id}
+		at := place{unchanged: unchanged[i]}
+		ids := []int32{op.id}
 		if ordered {
 			ids[0] = 0
 		} else if changesKey(op) {
@@ -215,7 +226,8 @@ func (t *mirrorTable) update(ctx context.Context, step []Op, unchanged string) e
 	}
 	absent, err := write(ctx, ops)
 	if err == nil && len(absent) > 0 {
-		err = &stage.Violation{Err: fmt.Errorf("%w: the row with the key %s is missing, and the log lacks its large values", stage.ErrRejected, absent[0].Key)}
+		err = &stage.Violation{Err: fmt.Errorf("%w: the row with the key %s is missing, and the log lacks its large values",
+			stage.ErrRejected, absent[0].Key)}
 	}
 	return err
 }

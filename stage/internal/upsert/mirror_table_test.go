@@ -17,7 +17,9 @@ func TestColumnGroupsKeepTheOrderOfEachKey(t *testing.T) {
 			}
 			ops, unchanged = append(ops, op), append(unchanged, []string{"", "\x01\x00", "\x01\x01"}[random.IntN(3)])
 		}
-		ordered, latest, count := round%4 == 0, map[int32]int64{}, int64(0)
+		ordered := round%4 == 0
+		latest := map[int32]int64{}
+		var count int64
 		for _, group := range groupByColumns(ops, unchanged, ordered) {
 			for _, op := range group.ops {
 				ids := []int32{op.id}

@@ -20,8 +20,9 @@ import (
 // rows, which may need the unique values that it frees, and is repeated until one of them is applied.
 // Keys that a remaining row refers to are left to deleteReferenced.
 func (p *publisher) deleteMissing(ctx context.Context, handles []runstate.Handle) error {
-	held, err := p.deleteUnreferenced(ctx, handles)
-	if p.Postponed = held != nil || err == errUnreadable; err == errUnreadable {
+	referencedKey, err := p.deleteUnreferenced(ctx, handles)
+	p.Postponed = referencedKey != nil || err == errUnreadable
+	if err == errUnreadable {
 		return nil
 	}
 	return err
@@ -40,12 +41,12 @@ func (p *publisher) deleteReferenced(ctx context.Context, handles []runstate.Han
 			return fmt.Errorf("%w: the missing keys cannot be deleted, because %v", stage.ErrRejected, err)
 		}
 	}
-	held, err := p.deleteUnreferenced(ctx, handles)
+	referencedKey, err := p.deleteUnreferenced(ctx, handles)
 	if err == errUnreadable {
 		err = p.missingKeys(ctx, handles, func(key Tuple) error { return p.addMissing(ctx, key) })
 	}
-	if err == nil && held != nil {
-		err = fmt.Errorf("%w: the key %s is not in the export, but an exported row refers to it; export that key too, or change the reference", stage.ErrRejected, held)
+	if err == nil && referencedKey != nil {
+		err = fmt.Errorf("%w: the key %s is not in the export, but an exported row refers to it; export that key too, or change the reference", stage.ErrRejected, referencedKey)
 	}
 	p.File, p.Row = len(p.files), 0
 	return err
@@ -55,11 +56,13 @@ var errUnreadable = errors.New("the user cannot read a table through which rows 
 
 // deleteUnreferenced deletes the missing keys on which no other key depends, children first. It returns
 // one of the others, if there are any.
-func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.Handle) (held Tuple, err error) {
+func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.Handle) (referencedKey Tuple, err error) {
 	remove := func(key Tuple) error { return p.addMissing(ctx, key) }
-	table, ok := p.table.(SQLTable)
-	inSet := p.until != allSteps || p.members != nil
-	if !ok || len(table.Traits().Chains) == 0 && (!inSet || len(table.Traits().Referrers) == 0) {
+	table, isSQL := p.table.(SQLTable)
+	inTableSet := p.until != allSteps || p.members != nil
+	hasChains := isSQL && len(table.Traits().Chains) > 0
+	hasReferrers := isSQL && inTableSet && len(table.Traits().Referrers) > 0
+	if !hasChains && !hasReferrers {
 		return nil, p.missingKeys(ctx, handles, remove)
 	}
 	g, err := newGraph(p.sink.cfg.Place.Spool)
@@ -71,13 +74,15 @@ func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.H
 		return nil, err
 	}
 	for _, chain := range table.Traits().Chains {
-		if err := table.ScanReferences(ctx, chain, g.addEdge); errors.Is(err, stage.ErrRefused) {
+		err := table.ScanReferences(ctx, chain, g.addEdge)
+		if errors.Is(err, stage.ErrRefused) {
 			return nil, errUnreadable
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
-	if inSet {
+	if inTableSet {
 		if err := p.keepReferenced(ctx, table, g); err != nil {
 			return nil, err
 		}
@@ -128,10 +133,12 @@ func (p *publisher) missingKeys(ctx context.Context, handles []runstate.Handle, 
 // graph holds the references to missing keys in bounded memory. A node is the offset of its key in a
 // file, after the key's length.
 type graph struct {
-	keys         *os.File
-	size, edges  int64
-	nodes, facts *diskMap
-	err          error
+	keys  *os.File
+	size  int64    // the length of keys in bytes
+	edges int64    // the number of edges
+	nodes *diskMap // the node of each key
+	facts *diskMap // the properties of nodes and edges
+	err   error
 }
 
 // The properties of nodes and edges.
@@ -175,7 +182,9 @@ func (g *graph) addNode(key Tuple) error {
 // store adds a node that cannot be found by its key.
 func (g *graph) store(key Tuple) (node int64) {
 	n, err := g.keys.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(key))), key...))
-	node, g.size, g.err = g.size+lengthBytes, g.size+int64(n), cmp.Or(g.err, err)
+	node = g.size + lengthBytes
+	g.size += int64(n)
+	g.err = cmp.Or(g.err, err)
 	return node
 }
 
@@ -229,13 +238,14 @@ func (g *graph) climb(visit func(node int64, fromChild bool) bool) {
 }
 
 // peel removes the nodes that are not kept, children first and cycles last, and returns a referenced one.
-func (g *graph) peel(remove func(Tuple) error) (held Tuple, err error) {
+func (g *graph) peel(remove func(Tuple) error) (referencedKey Tuple, err error) {
 	g.climb(func(node int64, fromChild bool) bool {
 		state := g.get(nodeState, node)
-		if state == referenced && held == nil {
-			held = g.key(node)
+		if state == referenced && referencedKey == nil {
+			referencedKey = g.key(node)
 		}
-		keep := state == referenced || fromChild && state == 0
+		isNewAncestor := fromChild && state == 0
+		keep := state == referenced || isNewAncestor
 		if keep {
 			g.set(nodeState, node, kept)
 		}
@@ -248,15 +258,17 @@ func (g *graph) peel(remove func(Tuple) error) (held Tuple, err error) {
 				children--
 				g.set(childCount, node, children)
 			}
-			if children > 0 && !cycles || g.get(nodeState, node) != 0 {
+			waitsForChildren := children > 0 && !cycles
+			if waitsForChildren || g.get(nodeState, node) != 0 {
 				return false
 			}
 			g.set(nodeState, node, peeled)
-			if key := g.key(node); g.failure() == nil {
+			key := g.key(node)
+			if g.failure() == nil {
 				g.err = remove(key)
 			}
 			return true
 		})
 	}
-	return held, g.failure()
+	return referencedKey, g.failure()
 }

@@ -22,14 +22,21 @@ type buffer struct {
 	combine func(earlier, later Tuple)
 }
 
-func (b *buffer) reset() { b.ops, b.bytes, b.arena = b.ops[:0], 0, b.arena[:0] }
+func (b *buffer) reset() {
+	b.ops = b.ops[:0]
+	b.bytes = 0
+	b.arena = b.arena[:0]
+}
 
 func (b *buffer) add(op Op) {
 	size := len(op.Key) + len(op.Values) + len(op.From)
-	if b.bytes += size; len(b.arena)+size > cap(b.arena) { // earlier operations keep the old arena
+	b.bytes += size
+	if len(b.arena)+size > cap(b.arena) { // earlier operations keep the old arena
 		b.arena = make([]byte, 0, 2*b.bytes)
 	}
-	if op.Key, op.Values = b.copy(op.Key), b.copy(op.Values); op.From != nil {
+	op.Key = b.copy(op.Key)
+	op.Values = b.copy(op.Values)
+	if op.From != nil {
 		op.From = b.copy(op.From)
 	}
 	b.ops = append(b.ops, op)
@@ -44,7 +51,8 @@ func (b *buffer) copy(t Tuple) Tuple {
 // number gives each of ops the position of the first one with its key, as id.
 func (b *buffer) number(ops []Op, key func(i int) []byte) {
 	// An open-addressing table of positions, from 1, avoids an allocation per key.
-	size, seed := 2<<bits.Len(uint(len(ops))), maphash.MakeSeed()
+	size := 2 << bits.Len(uint(len(ops)))
+	seed := maphash.MakeSeed()
 	b.index = slices.Grow(b.index[:0], size)[:size]
 	clear(b.index)
 	for i := range ops {
@@ -128,12 +136,16 @@ func idLimit(ops []Op) (limit int32) {
 // appends to dst.
 func netted(dst, ops []Op, keepDeletes bool) []Op {
 	const upserted, deleted = 1, 2
-	later, drop, dropped := make([]byte, idLimit(ops)), make([]bool, len(ops)), false
+	later := make([]byte, idLimit(ops))
+	drop := make([]bool, len(ops))
+	dropped := false
 	for i := len(ops) - 1; i >= 0; i-- {
-		switch op := &ops[i]; {
+		op := &ops[i]
+		survivesUpsert := op.Delete && keepDeletes
+		switch {
 		case op.From != nil:
 			later[op.id], later[op.fromID] = 0, 0
-		case later[op.id] == deleted || later[op.id] == upserted && !(op.Delete && keepDeletes):
+		case later[op.id] == deleted, later[op.id] == upserted && !survivesUpsert:
 			drop[i], dropped = true, true
 		case op.Delete:
 			later[op.id] = deleted
@@ -167,7 +179,8 @@ func (op *Op) statement() int {
 // keeps only the order of each key's operations.
 func regroup(ops []Op) [][]Op {
 	const kinds = 3
-	earliest, places := make([]int32, idLimit(ops)), make([]int32, len(ops))
+	earliest := make([]int32, idLimit(ops)) // by key ID: the first step that is still allowed
+	places := make([]int32, len(ops))       // the step of each operation
 	var sizes []int
 	for i := range ops {
 		op := &ops[i]
@@ -176,7 +189,9 @@ func regroup(ops []Op) [][]Op {
 			place = max(place, earliest[op.fromID])
 		}
 		place += (int32(op.statement()) - place%kinds + kinds) % kinds
-		if places[i], earliest[op.id] = place, place+1; op.From != nil {
+		places[i] = place
+		earliest[op.id] = place + 1
+		if op.From != nil {
 			earliest[op.fromID] = place + 1
 		}
 		for len(sizes) <= int(place) {
@@ -200,12 +215,17 @@ func regroup(ops []Op) [][]Op {
 // stretches divides numbered operations into steps of one kind and with distinct keys, in their
 // order. A change of a key is a step of its own.
 func stretches(ops []Op) (steps [][]Op) {
-	seen, start := make(map[int32]int, len(ops)), 0
+	lastIndex := make(map[int32]int, len(ops))
+	start := 0
 	for i := range ops {
-		if at, ok := seen[ops[i].id]; i > start && (ok && at >= start || ops[i].statement() != ops[start].statement() || changesKey(ops[i])) {
-			steps, start = append(steps, ops[start:i]), i
+		at, seen := lastIndex[ops[i].id]
+		repeatsKey := seen && at >= start
+		otherKind := ops[i].statement() != ops[start].statement()
+		if i > start && (repeatsKey || otherKind || changesKey(ops[i])) {
+			steps = append(steps, ops[start:i])
+			start = i
 		}
-		seen[ops[i].id] = i
+		lastIndex[ops[i].id] = i
 	}
 	return append(steps, ops[start:])
 }

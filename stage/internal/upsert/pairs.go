@@ -35,9 +35,11 @@ type pairing struct {
 // next takes a row. key is equal for rows that the server treats as having the same key.
 func (p *pairing) next(kind rowKind, key []byte, seq int64) {
 	last := p.lastSeq
-	adjacent, upsert := last != 0 && last+1 == seq, kind != deleteRow && kind != beforeRow
-	sameKey := adjacent && upsert && bytes.Equal(key, p.lastKey)
-	switch p.lastSeq = 0; {
+	p.lastSeq = 0
+	adjacent := last != 0 && last+1 == seq
+	isUpsert := kind != deleteRow && kind != beforeRow
+	sameKey := adjacent && isUpsert && bytes.Equal(key, p.lastKey)
+	switch {
 	case last == 0:
 	case sameKey:
 		p.decide(last, seq, paired)
@@ -51,13 +53,18 @@ func (p *pairing) next(kind rowKind, key []byte, seq int64) {
 	}
 	if kind == beforeRow {
 		p.lastKey, p.lastSeq = append(p.lastKey[:0], key...), seq
-	} else if before := p.waitingFor(key); before != 0 {
-		p.waiting.set(key, 0)
-		if p.count--; kind == afterRow || kind == unmarkedRow || sameKey {
-			p.decide(before, seq, paired)
-		} else {
-			p.decide(before, 0, alone)
-		}
+		return
+	}
+	before := p.waitingFor(key)
+	if before == 0 {
+		return
+	}
+	p.waiting.set(key, 0)
+	p.count--
+	if kind == afterRow || kind == unmarkedRow || sameKey {
+		p.decide(before, seq, paired)
+	} else {
+		p.decide(before, 0, alone)
 	}
 }
 
@@ -118,21 +125,24 @@ func (p *publisher) pairAll(ctx context.Context) error {
 		kinds = kinds[:0]
 		return cmp.Or(err, pairs.waiting.err, ctx.Err())
 	}
-	var before int64
+	var rowsSoFar int64
 	for i, f := range p.files {
-		seq := before
-		if before += f.Rows; slices.Contains(p.Fenced, f.Name) {
+		seq := rowsSoFar
+		rowsSoFar += f.Rows
+		if slices.Contains(p.Fenced, f.Name) {
 			continue
 		}
 		err := p.readKinds(ctx, f, 0, func(kind rowKind, op Op) error {
 			seq++
 			rows.add(Op{Key: op.Key, Seq: seq})
-			if kinds = append(kinds, kind); len(kinds) < maxBatchRows/10 && rows.bytes < batchBytes {
+			kinds = append(kinds, kind)
+			if len(kinds) < maxBatchRows/10 && rows.bytes < batchBytes {
 				return nil
 			}
 			return flush()
 		})
-		if err != nil && (i >= p.File || !errors.Is(err, spool.ErrLost)) { // an applied file is not rebuilt
+		lostAfterApplying := i < p.File && errors.Is(err, spool.ErrLost)
+		if err != nil && !lostAfterApplying {
 			return err
 		}
 	}

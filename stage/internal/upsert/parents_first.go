@@ -26,7 +26,9 @@ func SelfReferencesOf(table string, written []string, keys []ForeignKey) (refere
 		if fk.Child != table || fk.Parent != table {
 			continue
 		}
-		if r := (SelfReference{positions(fk.Columns), positions(fk.Referenced)}); !slices.Contains(slices.Concat(r.Columns, r.Referenced), -1) {
+		r := SelfReference{Columns: positions(fk.Columns), Referenced: positions(fk.Referenced)}
+		allWritten := !slices.Contains(r.Columns, -1) && !slices.Contains(r.Referenced, -1)
+		if allWritten {
 			references = append(references, r)
 		}
 	}
@@ -95,7 +97,9 @@ func parentsFirst(dir string, references []SelfReference, rows opSource) opSourc
 		}
 		err = rows(func(op Op) error {
 			for i, r := range references {
-				if node, parent := g.nodes.get(numberKey(0, op.Seq)), g.nodes.get(op.project(i, r.Columns)); parent != 0 && parent != node {
+				node := g.nodes.get(numberKey(0, op.Seq))
+				parent := g.nodes.get(op.project(i, r.Columns))
+				if parent != 0 && parent != node {
 					g.link(parent, node) // reversed, because peel starts with the children
 				}
 			}
@@ -114,7 +118,8 @@ func parentsFirst(dir string, references []SelfReference, rows opSource) opSourc
 
 // project returns the number of a reference and some of the fields, or nil if one of them is NULL.
 func (op Op) project(reference int, positions []int) Tuple {
-	fields, projected := Tuple(slices.Concat(op.Key, op.Values)), Tuple(numberKey(1, int64(reference)))
+	fields := Tuple(slices.Concat(op.Key, op.Values))
+	projected := Tuple(numberKey(1, int64(reference)))
 	for _, position := range positions {
 		value := fields.Field(position)
 		if value == nil {
@@ -129,17 +134,30 @@ func (op Op) project(reference int, positions []int) Tuple {
 // their references.
 func (a *applier) writeParentsFirst(ctx context.Context, ops []Op) error {
 	deletes, upserts := Split(ops)
-	var sorted []Op
-	err := parentsFirst("", a.SelfReferences, func(visit func(Op) error) (err error) {
-		for i := 0; i < len(upserts) && err == nil; i++ {
-			err = visit(upserts[i])
+	unsorted := func(visit func(Op) error) error {
+		for _, op := range upserts {
+			if err := visit(op); err != nil {
+				return err
+			}
 		}
+		return nil
+	}
+	var sorted []Op
+	visitSorted := parentsFirst("", a.SelfReferences, unsorted)
+	err := visitSorted(func(op Op) error {
+		sorted = append(sorted, op)
+		return nil
+	})
+	if err != nil {
 		return err
-	})(func(op Op) error { sorted = append(sorted, op); return nil })
+	}
 	for _, step := range [][]Op{deletes, sorted} {
-		if err == nil && len(step) > 0 {
-			err = a.bisect(ctx, step, a.skipOverwritten(nil)) // one statement may update before it inserts
+		if len(step) == 0 {
+			continue
+		}
+		if err := a.bisect(ctx, step, a.skipOverwritten(nil)); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }

@@ -32,12 +32,12 @@ func badRow(err error, column string) error {
 // part encodes rows as spool records.
 type part struct {
 	*encoding
-	ctx       context.Context
-	out       spool.Buffer
-	marks     bool // update_after is marked
-	after     bool // the current row is to be marked
-	hasBefore bool
-	unchanged []byte // for each of the current row's values, 1 if a mirror keeps its own; may be empty
+	ctx           context.Context
+	out           spool.Buffer
+	marksUpdates  bool // update_after is marked
+	isUpdateAfter bool // the current row is to be marked
+	hasBefore     bool
+	unchanged     []byte // for each of the current row's values, 1 if a mirror keeps its own; may be empty
 
 	allowsBulk bool // the rows of a copy take Field.EncodeBulk
 	inBulk     bool // the current row does
@@ -84,7 +84,7 @@ func (p *part) encodeRows(b *columnar.Batch, inputs []input, kinds *columnar.Cur
 		change := stage.Upsert
 		if kinds != nil {
 			var bad *format.DataError
-			p.after = p.marks && atUpdateAfter(b, *kinds)
+			p.isUpdateAfter = p.marksUpdates && atUpdateAfter(b, *kinds)
 			if change, bad = stage.NextChange(b, kinds); bad != nil {
 				return format.AtRow(bad, row)
 			}
@@ -99,7 +99,11 @@ func (p *part) encodeRows(b *columnar.Batch, inputs []input, kinds *columnar.Cur
 
 func atUpdateAfter(b *columnar.Batch, kinds columnar.Cursor) bool {
 	i, ok := kinds.Next()
-	return ok && bytes.HasSuffix(bytes.TrimSuffix(b.Bytes(kinds.Vector().Str[i]), []byte(`"`)), []byte("update_after"))
+	if !ok {
+		return false
+	}
+	kind := bytes.TrimSuffix(b.Bytes(kinds.Vector().Str[i]), []byte(`"`))
+	return bytes.HasSuffix(kind, []byte("update_after"))
 }
 
 func (p *part) encodeRow(b *columnar.Batch, inputs []input, row int, change stage.Change) error {
@@ -116,10 +120,13 @@ func (p *part) appendRow(b *columnar.Batch, inputs []input, row int, change stag
 	start := len(p.out.Data)
 	data := append(p.out.Data, byte(change), 0)
 	for i := range inputs {
-		f, in, isKey := &p.fields[i], &inputs[i], i < len(p.Key)
+		f, in := &p.fields[i], &inputs[i]
+		isKey := i < len(p.Key)
+		isVersion := p.version != 0 && i == len(p.Key)+p.version-1
 		switch {
-		case !isKey && change != stage.Upsert && i != len(p.Key)+p.version-1:
-			if in.Skip(); p.version != 0 {
+		case change != stage.Upsert && !isKey && !isVersion:
+			in.Skip()
+			if p.version != 0 {
 				data = append(data, 0)
 			}
 		case !in.IsNull():
@@ -143,7 +150,8 @@ func (p *part) appendRow(b *columnar.Batch, inputs []input, row int, change stag
 			data = append(data, 0)
 		}
 		if i == len(p.Key)-1 {
-			if data = endField(data, start+1); p.after {
+			data = endField(data, start+1)
+			if p.isUpdateAfter {
 				data = markAfter(data, start)
 			}
 		}
@@ -159,7 +167,8 @@ func (p *part) appendRow(b *columnar.Batch, inputs []input, row int, change stag
 
 func (in *input) remember(value []byte, row int) {
 	if _, seen := in.unchecked[string(value)]; !seen {
-		in.unchecked[string(value)], in.values = row, append(in.values, append([]byte{}, value...))
+		in.unchecked[string(value)] = row
+		in.values = append(in.values, append([]byte{}, value...))
 	}
 }
 

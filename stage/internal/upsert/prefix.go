@@ -48,11 +48,14 @@ func prefixRecord(series string) string {
 }
 
 // readFirst visits the first rows of a run, wherever its files end.
-func (s *Sink) readFirst(ctx context.Context, handles []runstate.Handle, rows int64, visit func(seq int64, record []byte) error) (err error) {
+func (s *Sink) readFirst(
+	ctx context.Context, handles []runstate.Handle, rows int64, visit func(seq int64, record []byte) error,
+) (err error) {
 	var seq int64
 	for i := 0; i < len(handles) && seq < rows && err == nil; i++ {
 		err = s.read(ctx, handles[i], 0, func(record []byte) error {
-			if seq++; seq > rows {
+			seq++
+			if seq > rows {
 				return io.EOF
 			}
 			return visit(seq, record)
@@ -80,14 +83,16 @@ func (s *Sink) describe(ctx context.Context, handles []runstate.Handle, p *prefi
 		if kind == afterRow && len(before) > 0 && !bytes.Equal(before, key) {
 			p.LastMove = seq
 		}
-		if before = before[:0]; kind == beforeRow {
+		before = before[:0]
+		if kind == beforeRow {
 			before = append(before, key...)
 		}
 		size = binary.AppendUvarint(size[:0], uint64(len(record)))
 		hash.Write(size)
 		hash.Write(record)
 		if seq%p.blockRows() == 0 || seq == p.Rows {
-			if digests = hex.AppendEncode(digests, hash.Sum(nil)[:digestDigits/2]); kind != beforeRow || seq == p.Rows {
+			digests = hex.AppendEncode(digests, hash.Sum(nil)[:digestDigits/2])
+			if kind != beforeRow || seq == p.Rows {
 				ends = append(ends, seq)
 			}
 		}
@@ -104,7 +109,8 @@ func (s *Sink) sharedRows(ctx context.Context, handles []runstate.Handle, p pref
 	ours := p
 	ends, err := s.describe(ctx, handles, &ours)
 	for _, end := range ends {
-		n := int((end+p.blockRows()-1)/p.blockRows()) * digestDigits
+		blocks := (end + p.blockRows() - 1) / p.blockRows()
+		n := int(blocks) * digestDigits
 		if n <= min(len(p.Digests), len(ours.Digests)) && p.Digests[:n] == ours.Digests[:n] {
 			rows = end
 		}
@@ -116,7 +122,10 @@ func (s *Sink) sharedRows(ctx context.Context, handles []runstate.Handle, p pref
 func (s *Sink) skippable(ctx context.Context, handles []runstate.Handle, p prefix) (int64, error) {
 	if table, ok := s.store.(stage.Populated); ok {
 		var found bool
-		err := s.guarded(ctx, func() (err error) { found, err = table.HasRows(ctx); return err })
+		err := s.guarded(ctx, func() (err error) {
+			found, err = table.HasRows(ctx)
+			return err
+		})
 		if !found && !errors.Is(err, stage.ErrUnverifiable) {
 			return 0, err
 		}
@@ -140,7 +149,10 @@ func (s *Sink) skippable(ctx context.Context, handles []runstate.Handle, p prefi
 // skippableChanges lets upserts and deletes be applied again, which converges. A change of a key does not.
 func (s *Sink) skippableChanges(ctx context.Context, handles []runstate.Handle, p prefix, rows int64) (int64, error) {
 	intact := false
-	err := s.guarded(ctx, func() (err error) { intact, err = s.tableShows(ctx, handles, rows, p.Rows); return err })
+	err := s.guarded(ctx, func() (err error) {
+		intact, err = s.tableShows(ctx, handles, rows, p.Rows)
+		return err
+	})
 	if !intact || s.cfg.DeleteMissing { // which deletes only before the first row
 		rows = 0
 	}
@@ -159,7 +171,7 @@ func (s *Sink) tableShows(ctx context.Context, handles []runstate.Handle, rows, 
 		return false, err
 	}
 	defer release(table)
-	last, intact := s.newNetter(), true
+	last := s.newNetter()
 	defer last.close()
 	err = s.readFirst(ctx, handles, horizon, func(seq int64, record []byte) error {
 		op := decodeOp(record)
@@ -168,6 +180,7 @@ func (s *Sink) tableShows(ctx context.Context, handles []runstate.Handle, rows, 
 		}
 		return last.put(op)
 	})
+	intact := true
 	var b buffer
 	check := func() error {
 		defer b.reset()
@@ -175,9 +188,15 @@ func (s *Sink) tableShows(ctx context.Context, handles []runstate.Handle, rows, 
 			return nil
 		}
 		return lookUp(ctx, table, b.ops, func(result Op) error {
-			// With versions, the table may rightly have kept a newer row.
-			found, versioned := string(result.Values), s.cfg.VersionColumn != ""
-			intact = intact && (result.Delete && (found == absent || versioned) || !result.Delete && (found == equal || versioned && found != absent))
+			found := string(result.Values)
+			switch {
+			case s.cfg.VersionColumn != "":
+				intact = intact && (result.Delete || found != absent)
+			case result.Delete:
+				intact = intact && found == absent
+			default:
+				intact = intact && found == equal
+			}
 			return nil
 		})
 	}
@@ -207,7 +226,10 @@ func (s *Sink) count(ctx context.Context) (rows int64, err error) {
 	if !ok {
 		return -1, nil
 	}
-	err = s.guarded(ctx, func() (err error) { rows, err = counter.Count(ctx); return err })
+	err = s.guarded(ctx, func() (err error) {
+		rows, err = counter.Count(ctx)
+		return err
+	})
 	if errors.Is(err, stage.ErrUnverifiable) {
 		return -1, nil
 	}

@@ -33,8 +33,9 @@ func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, unti
 	}
 	complete := true
 	err = untilSwapped(func() error {
+		complete = true
 		r, err := s.openReceipt(ctx, run)
-		if complete = true; err != nil || r.File == len(r.files) {
+		if err != nil || r.File == len(r.files) {
 			return err
 		}
 		if r.Suspended {
@@ -142,7 +143,8 @@ func (p *publisher) publish(ctx context.Context, handles []runstate.Handle) (err
 		}
 	}
 	whole := len(p.Fenced) == 0 && len(handles) == len(p.files)
-	if p.sink.cfg.DeleteMissing && p.File == 0 && p.Row == 0 && whole && !p.Pruned {
+	atStart := p.File == 0 && p.Row == 0
+	if p.sink.cfg.DeleteMissing && atStart && whole && !p.Pruned {
 		if err := p.deleteMissing(ctx, handles); err != nil {
 			return err
 		}
@@ -167,11 +169,12 @@ func (p *publisher) publish(ctx context.Context, handles []runstate.Handle) (err
 }
 
 func (p *publisher) addRows(ctx context.Context) error {
-	for before := totalRows(p.files[:p.File]); p.File < len(p.files); p.File, p.Row = p.File+1, 0 {
+	rowsBefore := totalRows(p.files[:p.File])
+	for p.File < len(p.files) {
 		f := p.files[p.File]
 		if !slices.Contains(p.Fenced, f.Name) {
 			err := p.readKinds(ctx, f, p.Row, func(kind rowKind, op Op) error {
-				op.Seq = before + p.Row + 1
+				op.Seq = rowsBefore + p.Row + 1
 				err := p.add(ctx, kind, op)
 				p.Row++
 				return err
@@ -180,7 +183,9 @@ func (p *publisher) addRows(ctx context.Context) error {
 				return err
 			}
 		}
-		before += f.Rows
+		rowsBefore += f.Rows
+		p.File++
+		p.Row = 0
 	}
 	if p.before.Seq == 0 {
 		return nil
@@ -202,7 +207,12 @@ func (p *publisher) add(ctx context.Context, kind rowKind, op Op) error {
 		}
 	}
 	if kind == beforeRow {
-		p.before = Op{Delete: true, Key: append(p.before.Key[:0], op.Key...), Values: append(p.before.Values[:0], op.Values...), Seq: op.Seq}
+		p.before = Op{
+			Delete: true,
+			Key:    append(p.before.Key[:0], op.Key...),
+			Values: append(p.before.Values[:0], op.Values...),
+			Seq:    op.Seq,
+		}
 	} else {
 		p.batch.add(op)
 	}
@@ -232,9 +242,11 @@ func (p *publisher) settleBefore(ctx context.Context, next *Op) (err error) {
 // flush starts to apply the batch once the previous one has succeeded.
 func (p *publisher) flush(ctx context.Context) error {
 	ops := withoutMoves(p.batch.ops)
-	if all := len(ops); p.sink.keyed() {
+	if p.sink.keyed() {
+		all := len(ops)
 		p.batch.numberByBytes(ops)
-		if numberMoves(p.batch.ops, ops); p.sink.cfg.VersionColumn == "" {
+		numberMoves(p.batch.ops, ops)
+		if p.sink.cfg.VersionColumn == "" {
 			ops = netted(nil, ops, true)
 		}
 		p.Netted += int64(all - len(ops))
@@ -255,7 +267,8 @@ func (p *publisher) flush(ctx context.Context) error {
 	b := Batch{Ops: ops, Rows: p.batch.ops, Receipt: p.advance(), Base: p.Base, Completed: p.applied(p.reported)}
 	original := p.receipt
 	b.amend = func(by stage.Changes) (Swap, bool) {
-		if p.amended = nil; by == (stage.Changes{}) {
+		p.amended = nil
+		if by == (stage.Changes{}) {
 			return Swap{}, false
 		}
 		r := original
@@ -265,7 +278,9 @@ func (p *publisher) flush(ctx context.Context) error {
 		return swap, true
 	}
 	p.applying.Go(func() error { return p.table.Apply(ctx, b) })
-	p.batch, p.spare, p.reported, p.dropped = p.spare, p.batch, p.File, 0
+	p.reported = p.File
+	p.dropped = 0
+	p.batch, p.spare = p.spare, p.batch
 	p.batch.reset()
 	return nil
 }
@@ -274,14 +289,19 @@ func (p *publisher) flush(ctx context.Context) error {
 func (p *publisher) wait() error {
 	err := p.applying.Wait()
 	if a := p.amended; a != nil {
-		p.Version, p.stored, p.amended = a.Version, a.stored, nil
+		p.Version = a.Version
+		p.stored = a.stored
+		p.amended = nil
 		addCounts(&p.Changes, a.Changes)
 	}
 	return err
 }
 
 func addCounts(c *stage.Changes, more stage.Changes) {
-	c.Upserts, c.Deletes, c.Netted, c.Skipped = c.Upserts+more.Upserts, c.Deletes+more.Deletes, c.Netted+more.Netted, c.Skipped+more.Skipped
+	c.Upserts += more.Upserts
+	c.Deletes += more.Deletes
+	c.Netted += more.Netted
+	c.Skipped += more.Skipped
 	c.Reinserted += more.Reinserted
 	c.Missing += more.Missing
 }
@@ -302,7 +322,8 @@ func (s *Sink) readBatches(ctx context.Context, handles []runstate.Handle, net b
 	}
 	for _, h := range handles {
 		err := s.read(ctx, h, 0, func(record []byte) error {
-			if b.add(decodeOp(record)); s.full(&b) {
+			b.add(decodeOp(record))
+			if s.full(&b) {
 				return flush()
 			}
 			return nil

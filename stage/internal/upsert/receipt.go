@@ -85,7 +85,8 @@ func (s *Sink) receipt(ctx context.Context, run runstate.Token) (r receipt, err 
 	} else if _, err = s.load(ctx, filesRecord(run), &r.files); err != nil {
 		return receipt{}, err
 	}
-	if s.listed, s.listing = run, r.files; r.File < 0 || r.File > len(r.files) {
+	s.listed, s.listing = run, r.files
+	if r.File < 0 || r.File > len(r.files) {
 		return receipt{}, fmt.Errorf("the metadata record %s is missing or damaged; restore it", filesRecord(run))
 	}
 	return r, nil

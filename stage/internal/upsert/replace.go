@@ -50,7 +50,8 @@ func (s *Sink) overtaker(ctx context.Context, run runstate.Token, since int64) (
 		return "", false, err
 	}
 	s.mu.Lock()
-	latest, firstAttempt := max(run, s.preceding), s.firstAttempt == run
+	latest := max(run, s.futureExport)
+	firstAttempt := s.firstAttempt == run
 	s.mu.Unlock()
 	for _, name := range names {
 		other := runstate.Token(strings.TrimPrefix(name, receiptRecord("")))
@@ -93,12 +94,15 @@ func (s *Sink) replace(ctx context.Context, r receipt, handles []runstate.Handle
 	if len(r.Fenced) > 0 || len(handles) != len(r.files) {
 		return fmt.Errorf("%w: some of the run's rows were declared lost, so it cannot replace any", stage.ErrRejected)
 	}
-	if dropped, err := s.yieldToNewer(ctx, &r, r.Base/1_000_000); err != nil {
+	dropped, err := s.yieldToNewer(ctx, &r, r.Base/1_000_000)
+	if err != nil {
 		return err
-	} else if dropped {
+	}
+	if dropped {
 		return s.swap(ctx, r.advance())
 	}
-	defer s.Heartbeat(ctx, r.run)()
+	stopHeartbeat := s.Heartbeat(ctx, r.run)
+	defer stopHeartbeat()
 	return s.guarded(ctx, func() error { return s.loadAtomically(ctx, r, handles) })
 }
 
@@ -107,7 +111,8 @@ func (s *Sink) replace(ctx context.Context, r receipt, handles []runstate.Handle
 func (s *Sink) yieldToNewer(ctx context.Context, r *receipt, since int64) (dropped bool, _ error) {
 	newer, covers, err := s.overtaker(ctx, r.run, since)
 	if covers {
-		r.File, r.Replaced = len(r.files), &replaced{Scope: s.cfg.ReplaceWhere, Dropped: true}
+		r.File = len(r.files)
+		r.Replaced = &replaced{Scope: s.cfg.ReplaceWhere, Dropped: true}
 	} else if newer != "" {
 		err = fmt.Errorf("%w: the newer run %s has written to the table since this replace was interrupted, and its rows might be deleted%.0w", stage.ErrRejected, newer, stage.ErrSuperseded)
 	}
@@ -137,7 +142,8 @@ func (s *Sink) rowsOf(ctx context.Context, handles []runstate.Handle) opSource {
 func (s *Sink) inBatches(rows opSource, visit func([]Op) error) error {
 	var b buffer
 	err := rows(func(op Op) error {
-		if b.add(op); !s.full(&b) {
+		b.add(op)
+		if !s.full(&b) {
 			return nil
 		}
 		defer b.reset()

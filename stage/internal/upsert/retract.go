@@ -18,8 +18,15 @@ func (r *receipt) rows() int64 { return totalRows(r.files[:r.File]) + r.Row }
 // Standing implements features.Retractor.
 func (s *Sink) Standing(ctx context.Context, run runstate.Token) (features.Standing, error) {
 	r, err := s.receipt(ctx, run)
-	return features.Standing{Rows: r.rows(), Missing: r.Missing, Atomic: s.cfg.Atomic,
-		Complete: r.stored != nil && r.File == len(r.files), WasSuspended: r.Applied.Run != "", Suspended: r.Suspended, Retracted: r.Retracted}, err
+	return features.Standing{
+		Rows:         r.rows(),
+		Missing:      r.Missing,
+		Atomic:       s.cfg.Atomic,
+		Complete:     r.stored != nil && r.File == len(r.files),
+		WasSuspended: r.Applied.Run != "",
+		Suspended:    r.Suspended,
+		Retracted:    r.Retracted,
+	}, err
 }
 
 // Suspend implements features.Retractor.
@@ -33,7 +40,8 @@ func (s *Sink) Suspend(ctx context.Context, handles []runstate.Handle) error {
 		if err != nil || r.Suspended {
 			return err
 		}
-		if r.Suspended = true; r.Applied.Run == "" || r.Applied.Rows != r.rows() {
+		r.Suspended = true
+		if r.Applied.Run == "" || r.Applied.Rows != r.rows() {
 			r.Applied = prefix{Run: run, Rows: r.rows(), Counts: r.Changes}
 			_, _ = s.describe(ctx, handles, &r.Applied) // without its digests, no later run skips the rows
 			if !s.keyed() && r.rows() > 0 {
@@ -56,10 +64,12 @@ func (s *Sink) Continue(ctx context.Context, run runstate.Token) error {
 			return err
 		}
 		r, err := s.receipt(ctx, run)
-		switch {
-		case err != nil || !r.Suspended:
+		if err != nil || !r.Suspended {
 			return err
-		case r.Retracted || (s.keyed() || s.replaces()) && r.File < len(r.files) && c.Holder.Run != run:
+		}
+		needsClaim := (s.keyed() || s.replaces()) && r.File < len(r.files)
+		lacksClaim := needsClaim && c.Holder.Run != run
+		if r.Retracted || lacksClaim {
 			return errSuspended
 		}
 		r.Suspended = false
@@ -110,7 +120,8 @@ func (s *Sink) Inherit(ctx context.Context, handles []runstate.Handle, series st
 			return err
 		}
 		r, err := s.openReceipt(ctx, run)
-		if err != nil || r.Suspended || r.File == len(r.files) && len(r.files) > 0 {
+		complete := len(r.files) > 0 && r.File == len(r.files)
+		if err != nil || r.Suspended || complete {
 			return err
 		}
 		if r.rows() == 0 && r.Missing == 0 && !repeat {
@@ -131,7 +142,8 @@ func (s *Sink) skip(ctx context.Context, r *receipt, p prefix, rows int64) error
 	for r.Row = rows; r.Row > r.files[r.File].Rows; r.File++ {
 		r.Row -= r.files[r.File].Rows
 	}
-	if r.Applied = (prefix{Run: r.run}); rows == p.Rows {
+	r.Applied = prefix{Run: r.run}
+	if rows == p.Rows {
 		r.Changes = p.Counts
 	} else {
 		r.Netted += rows

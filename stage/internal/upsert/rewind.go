@@ -29,7 +29,11 @@ func (s *Sink) Rewind(ctx context.Context, run runstate.Token, finished []runsta
 			return err
 		}
 		var found bool
-		if err := s.guarded(ctx, func() (err error) { found, err = table.HasRows(ctx); return err }); found || err != nil {
+		err = s.guarded(ctx, func() (err error) {
+			found, err = table.HasRows(ctx)
+			return err
+		})
+		if found || err != nil {
 			return err
 		}
 		for _, h := range finished {
@@ -41,7 +45,8 @@ func (s *Sink) Rewind(ctx context.Context, run runstate.Token, finished []runsta
 		}
 		// The new timestamps must also win over the tombstones of whoever deleted the rows.
 		r.Base = max(r.Base+totalRows(r.files)+1, s.cfg.Now().UnixMicro())
-		r.File, r.Row, r.Changes = 0, 0, before
+		r.File, r.Row = 0, 0
+		r.Changes = before
 		err = s.swap(ctx, r.advance())
 		rewound = err == nil
 		return err

@@ -37,7 +37,9 @@ type scanComparison struct {
 }
 
 // CompareScanned is features.TableComparer for a ScannedTable. It uses s.PrimaryKey and s.Changes.
-func CompareScanned(ctx context.Context, table ScannedTable, s Settings, schema *columnar.Schema, ignored []string) (features.Comparison, error) {
+func CompareScanned(
+	ctx context.Context, table ScannedTable, s Settings, schema *columnar.Schema, ignored []string,
+) (features.Comparison, error) {
 	source, err := s.Source(schema)
 	if err != nil {
 		return nil, err
@@ -49,8 +51,14 @@ func CompareScanned(ctx context.Context, table ScannedTable, s Settings, schema 
 		}
 	}
 	numbers := columnar.Numbers(schema.Columns)
-	c := &scanComparison{schema: schema.Columns, keys: len(s.PrimaryKey), rowKind: slices.IndexFunc(schema.Columns, isRowKind), sequence: -1,
-		seed: maphash.MakeSeed(), tallies: &netter{buffer: &buffer{combine: addTally}, maxRows: maxBatchRows}}
+	c := &scanComparison{
+		schema:   schema.Columns,
+		keys:     len(s.PrimaryKey),
+		rowKind:  slices.IndexFunc(schema.Columns, isRowKind),
+		sequence: -1,
+		seed:     maphash.MakeSeed(),
+		tallies:  &netter{buffer: &buffer{combine: addTally}, maxRows: maxBatchRows},
+	}
 	if s.Changes {
 		c.sequence = numbers[changecolumn.Sequence]
 	}
@@ -59,7 +67,8 @@ func CompareScanned(ctx context.Context, table ScannedTable, s Settings, schema 
 		if err != nil {
 			return nil, err
 		}
-		c.stored, c.sources = append(c.stored, column), append(c.sources, numbers[name])
+		c.stored = append(c.stored, column)
+		c.sources = append(c.sources, numbers[name])
 	}
 	p := &tallyPart{comparison: c}
 	err = table.Scan(ctx, c.stored, func(b *columnar.Batch) error {

@@ -38,10 +38,12 @@ type screening struct {
 
 // encodeAll returns, for each field, the rows of every value that needs Field.Verify.
 func (p *screening) encodeAll(b *columnar.Batch) (unchecked []map[string][]int) {
-	inputs, starts := make([]input, len(p.fields)), make([]columnar.Cursor, len(p.fields))
+	inputs := make([]input, len(p.fields))
+	starts := make([]columnar.Cursor, len(p.fields))
 	for i, f := range p.fields {
 		inputs[i].Reset(&b.Columns[f.Source], p.schema[f.Source].Type)
-		inputs[i].unchecked, unchecked = map[string]int{}, append(unchecked, map[string][]int{})
+		inputs[i].unchecked = map[string]int{}
+		unchecked = append(unchecked, map[string][]int{})
 	}
 	var kinds *columnar.Cursor
 	if p.rowKind >= 0 {
@@ -50,7 +52,8 @@ func (p *screening) encodeAll(b *columnar.Batch) (unchecked []map[string][]int) 
 	for row := range b.Rows {
 		change, rejectable := p.nextChange(b, kinds)
 		for i := range inputs {
-			if starts[i] = inputs[i].Cursor; !rejectable {
+			starts[i] = inputs[i].Cursor
+			if !rejectable {
 				inputs[i].Skip()
 			}
 		}
@@ -68,7 +71,8 @@ func (p *screening) encodeAll(b *columnar.Batch) (unchecked []map[string][]int) 
 				in.skipRow(starts[i], row)
 			}
 			for value := range in.unchecked {
-				unchecked[i][value], in.values = append(unchecked[i][value], row), in.values[:0]
+				unchecked[i][value] = append(unchecked[i][value], row)
+				in.values = in.values[:0]
 				delete(in.unchecked, value)
 			}
 		}
@@ -78,7 +82,8 @@ func (p *screening) encodeAll(b *columnar.Batch) (unchecked []map[string][]int) 
 
 // nextChange returns a row's kind and whether the row may be rejected.
 func (p *screening) nextChange(b *columnar.Batch, kinds *columnar.Cursor) (change stage.Change, rejectable bool) {
-	if change = stage.Upsert; kinds != nil {
+	change = stage.Upsert
+	if kinds != nil {
 		var bad *format.DataError
 		if change, bad = stage.NextChange(b, kinds); bad != nil {
 			return change, false
@@ -90,7 +95,8 @@ func (p *screening) nextChange(b *columnar.Batch, kinds *columnar.Cursor) (chang
 
 // skipRow moves past a row that may be partly consumed. start is the cursor before that row.
 func (in *input) skipRow(start columnar.Cursor, row int) {
-	if in.Cursor = start; in.Type().Kind.Nested() { // copies share their child cursors
+	in.Cursor = start
+	if in.Type().Kind.Nested() {
 		in.Reset(in.Vector(), in.Type())
 		for range row {
 			in.Skip()

@@ -15,7 +15,9 @@ const SearchIndexPrefix = "clinkctl_search_"
 
 // MatchQuery returns the table's columns for those of a query. returns reports whether one gives back the
 // values that were written to it.
-func MatchQuery[C any](table string, all []C, name func(C) string, wanted []features.QueryColumn, returns func(C, features.QueryColumn) bool) ([]C, error) {
+func MatchQuery[C any](
+	table string, all []C, name func(C) string, wanted []features.QueryColumn, returns func(C, features.QueryColumn) bool,
+) ([]C, error) {
 	var source []columnar.Column
 	for _, c := range wanted {
 		source = append(source, columnar.Column{Name: c.Name})
@@ -45,5 +47,14 @@ func UnsearchableIfRefused(err error) error {
 
 // Leads reports whether an index starts with some columns, in any order.
 func Leads(index, columns []string) bool {
-	return len(index) >= len(columns) && !slices.ContainsFunc(columns, func(name string) bool { return !slices.Contains(index[:len(columns)], name) })
+	if len(index) < len(columns) {
+		return false
+	}
+	leading := index[:len(columns)]
+	for _, name := range columns {
+		if !slices.Contains(leading, name) {
+			return false
+		}
+	}
+	return true
 }

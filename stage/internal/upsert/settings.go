@@ -68,11 +68,16 @@ func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 	// The error is about the backend's own options, since Expand has validated these.
 	_ = options.Read("", SQLOptions(func(s *Settings) *Settings { return s }, modes...), at.Shape, &s)
 	if s.Mode == "upsert" {
-		c.Guarantee, c.PrimaryKey, c.DeleteMissing = stage.EffectivelyOnce, s.PrimaryKey, s.DeleteMissing
+		c.Guarantee = stage.EffectivelyOnce
+		c.PrimaryKey = s.PrimaryKey
+		c.DeleteMissing = s.DeleteMissing
 		c.VersionColumn = s.VersionColumn
 	}
 	if s.Mode == "replace" && slices.Contains(modes, s.Mode) {
-		c.Guarantee, c.SingleUnit, c.Replaces, c.Scope = "", true, true, s.ReplaceWhere
+		c.Guarantee = ""
+		c.SingleUnit = true
+		c.Replaces = true
+		c.Scope = s.ReplaceWhere
 	}
 	return c
 }
@@ -81,7 +86,9 @@ func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 func SQLCapabilities(at stage.Place, modes ...string) stage.Capabilities {
 	c := Capabilities(at, modes...)
 	if at.Shape["changes"] == true {
-		c.Guarantee, c.SingleUnit, c.Mirrors = "", true, true
+		c.Guarantee = ""
+		c.SingleUnit = true
+		c.Mirrors = true
 	}
 	c.Sifts = !c.Mirrors
 	return c
@@ -111,7 +118,8 @@ func URLParser(parse func(url string) (stage.Server, error)) func(string) (stage
 // is the URL as given; redacted is its connection part with the main scheme and no secrets.
 func Place[S any](to, redacted string, s *Settings, all []options.Option[S], given map[string]any) (stage.Place, error) {
 	_, inURL := CutTable(to)
-	switch s.Table = cmp.Or(s.Table, inURL); {
+	s.Table = cmp.Or(s.Table, inURL)
+	switch {
 	case s.Table == "":
 		return stage.Place{}, errors.New("the destination needs a table; set --table, or `table` in the sink")
 	case inURL != "" && inURL != s.Table:

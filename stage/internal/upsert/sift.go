@@ -42,14 +42,15 @@ var _ stage.Sifter = (*writer)(nil)
 
 // Sift implements stage.Sifter for a SQLTable.
 func (w *writer) Sift(ctx context.Context, b *columnar.Batch) (refused []*format.DataError, err error) {
-	p := part{encoding: w.encoding, ctx: ctx, marks: true}
+	p := part{encoding: w.encoding, ctx: ctx, marksUpdates: true}
 	if err := p.Encode(b); err != nil {
 		return nil, err
 	}
 	var rows []Op
 	var kinds []rowKind
 	for record := range p.out.All() {
-		rows, kinds = append(rows, decodeOp(record)), append(kinds, kindOf(record, true))
+		rows = append(rows, decodeOp(record))
+		kinds = append(kinds, kindOf(record, true))
 	}
 	err = w.sink.guarded(ctx, func() (err error) {
 		if w.trial == nil {
@@ -79,9 +80,14 @@ func (w *writer) beginTrial(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t := &trial{applier: applier{Traits: table.Traits(), table: table, tx: tx}, undecided: map[int64]Op{}, stopPings: func() {}}
+	t := &trial{
+		applier:   applier{Traits: table.Traits(), table: table, tx: tx},
+		undecided: map[int64]Op{},
+		stopPings: func() {},
+	}
 	t.RowByRow = t.RowByRow || t.SelfReferencing // one statement might accept a child before its parent
-	t.pairs, w.trial = pairing{waiting: w.sink.newDiskMap(), decide: t.decide}, t
+	t.pairs = pairing{waiting: w.sink.newDiskMap(), decide: t.decide}
+	w.trial = t
 	if clearer, ok := tx.(Clearer); ok && w.sink.replaces() {
 		if _, err := clearer.Clear(ctx); err != nil {
 			return err
@@ -123,7 +129,8 @@ func (t *trial) decide(before, after int64, f fate) {
 	op, known := t.undecided[before]
 	delete(t.undecided, before)
 	t.bytes -= len(op.Key) + len(op.Values)
-	if t.partners[after] = append(t.partners[after], before); known && f == alone {
+	t.partners[after] = append(t.partners[after], before)
+	if known && f == alone {
 		t.ops = append(t.ops, op)
 	} else if f == moved {
 		t.from = op.Key
@@ -133,16 +140,26 @@ func (t *trial) decide(before, after int64, f fate) {
 // collect turns a batch's rows into operations.
 func (t *trial) collect(ctx context.Context, rows []Op, kinds []rowKind) error {
 	keys, err := identify(ctx, t.table, t.tx, rows)
-	t.first, t.ops, t.partners = t.seq+1, nil, map[int64][]int64{}
+	t.first = t.seq + 1
+	t.ops = nil
+	t.partners = map[int64][]int64{}
 	for i, key := range keys {
+		t.seq++
+		t.from = nil
+		t.pairs.next(kinds[i], key, t.seq) // may set t.from, through decide
 		op := rows[i]
-		t.seq, t.from = t.seq+1, nil
-		t.pairs.next(kinds[i], key, t.seq)
-		if op.Seq, op.From = t.seq, t.from; kinds[i] != beforeRow {
+		op.Seq = t.seq
+		op.From = t.from
+		if kinds[i] != beforeRow {
 			t.ops = append(t.ops, op)
-		} else if len(t.undecided) < maxBatchRows && t.bytes < batchBytes || i+1 == len(rows) || kinds[i+1] == afterRow {
+			continue
+		}
+		hasRoom := len(t.undecided) < maxBatchRows && t.bytes < batchBytes
+		partnerMayFollow := i+1 == len(rows) || kinds[i+1] == afterRow
+		if hasRoom || partnerMayFollow {
 			op.Key, op.Values = slices.Clone(op.Key), slices.Clone(op.Values)
-			t.undecided[op.Seq], t.bytes = op, t.bytes+len(op.Key)+len(op.Values)
+			t.undecided[op.Seq] = op
+			t.bytes += len(op.Key) + len(op.Values)
 		}
 	}
 	slices.SortFunc(t.ops, bySeq)
@@ -189,7 +206,8 @@ var errStillRefused = errors.New("the row is refused")
 
 // retryAfterDeletes assumes that the undecided rows before op are deletes, if op needs that.
 func (t *trial) retryAfterDeletes(ctx context.Context, op Op) error {
-	deletes := slices.DeleteFunc(slices.SortedFunc(maps.Values(t.undecided), bySeq), func(before Op) bool { return before.Seq > op.Seq })
+	deletes := slices.SortedFunc(maps.Values(t.undecided), bySeq)
+	deletes = slices.DeleteFunc(deletes, func(before Op) bool { return before.Seq > op.Seq })
 	if len(deletes) == 0 {
 		return errStillRefused
 	}

@@ -45,11 +45,11 @@ type Sink struct {
 	parts sync.Pool
 	name  atomic.Pointer[string] // Traits.Name, once it is known
 
-	mu        sync.Mutex
-	encoding  *encoding
-	preceding runstate.Token // the last export that had committed when this process began a run
-	listed    runstate.Token // the run whose files are cached
-	listing   []File
+	mu           sync.Mutex
+	encoding     *encoding
+	futureExport runstate.Token // the last export that had committed when this process began a run
+	listed       runstate.Token // the run whose files are cached
+	listing      []File
 
 	firstAttempt runstate.Token // the run whose first attempt this process has staged
 }
@@ -73,7 +73,8 @@ var _ interface {
 
 // Open reads the table's ID, which it first stores if create is set. It closes the store on failure.
 func Open(ctx context.Context, cfg Config, store Store, create bool) (*Sink, error) {
-	cfg.BatchBytes, cfg.Watch = cmp.Or(cfg.BatchBytes, batchBytes), cmp.Or(cfg.Watch, 3*time.Second)
+	cfg.BatchBytes = cmp.Or(cfg.BatchBytes, batchBytes)
+	cfg.Watch = cmp.Or(cfg.Watch, 3*time.Second)
 	if cfg.Now == nil {
 		cfg.Now = time.Now
 	}

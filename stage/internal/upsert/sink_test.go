@@ -30,7 +30,8 @@ func (m *memory) Get(_ context.Context, name string) ([]byte, error) {
 }
 
 func (m *memory) Swap(_ context.Context, s Swap) error {
-	if m.step(); !bytes.Equal(m.records[s.Name], s.Old) {
+	m.step()
+	if !bytes.Equal(m.records[s.Name], s.Old) {
 		return ErrConflict
 	}
 	m.records[s.Name] = s.New
@@ -51,7 +52,8 @@ type memoryTable struct {
 func (t memoryTable) Apply(ctx context.Context, b Batch) error {
 	for _, op := range b.Ops {
 		key, _ := op.Key.Next()
-		if t.m.step(); b.Base+op.Seq > t.m.written[string(key)] {
+		t.m.step()
+		if b.Base+op.Seq > t.m.written[string(key)] {
 			t.m.written[string(key)], t.m.present[string(key)] = b.Base+op.Seq, !op.Delete
 		}
 	}
@@ -114,12 +116,14 @@ func TestStallAtEveryStep(t *testing.T) {
 		older := spoolRows(t, a, oldRun, "insert w insert x delete w insert z delete y")
 		newer := spoolRows(t, b, newRun, "insert y delete x")
 		steps, m.step = 0, func() {
-			if steps++; steps == stall {
+			steps++
+			if steps == stall {
 				commit(t, b, oldRun, older)
 				commit(t, b, newRun, newer)
 			}
 		}
-		if commit(t, a, oldRun, older); steps < stall {
+		commit(t, a, oldRun, older)
+		if steps < stall {
 			break
 		}
 		c, err := a.Changes(t.Context(), oldRun)

@@ -33,7 +33,8 @@ func (s *Sink) newNetter() *netter {
 
 func (n *netter) put(op Op) error {
 	// Spilling at least two at a time makes even the partition of one huge key shrink.
-	if len(n.ops) >= n.maxRows || n.bytes >= batchBytes && len(n.ops) > 1 {
+	tooLarge := n.bytes >= batchBytes && len(n.ops) > 1
+	if len(n.ops) >= n.maxRows || tooLarge {
 		if err := n.spill(); err != nil {
 			return err
 		}
@@ -48,7 +49,9 @@ func (n *netter) spill() error {
 		if err != nil {
 			return err
 		}
-		n.files, n.writers, n.seed = append(n.files, f), append(n.writers, bufio.NewWriterSize(f, 16<<10)), maphash.MakeSeed()
+		n.files = append(n.files, f)
+		n.writers = append(n.writers, bufio.NewWriterSize(f, 16<<10))
+		n.seed = maphash.MakeSeed()
 	}
 	n.net()
 	var record []byte
@@ -91,11 +94,13 @@ func (n *netter) replay(partition int, visit func(Op) error) error {
 		return errors.Join(flushed, err)
 	}
 	var record []byte
-	for in := bufio.NewReader(n.files[partition]); ; {
+	in := bufio.NewReader(n.files[partition])
+	for {
 		size, err := binary.ReadUvarint(in)
 		if err == io.EOF {
 			return nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 		record = slices.Grow(record[:0], int(size))[:size-1]

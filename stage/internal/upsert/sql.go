@@ -145,27 +145,44 @@ func TraitsOf(table string, values, respelled []string, keys []ForeignKey) (t Tr
 			t.Referrers = append(t.Referrers, fk)
 		}
 		t.SelfReferencing = t.SelfReferencing || fk.Child == table
-		t.Ordered = t.Ordered || acts(fk) && (affects[fk.Child] || refersTo(values)) || fk.OnUpdate == Overwrite && refersTo(respelled)
-		t.RowByRow = t.RowByRow || fk.OnUpdate >= Cascade && affects[fk.Child] && (refersTo(values) || refersTo(respelled))
+		changesValue, changesSpelling := refersTo(values), refersTo(respelled)
+		leadsBack := affects[fk.Child]
+		if acts(fk) && (leadsBack || changesValue) {
+			t.Ordered = true
+		}
+		if fk.OnUpdate == Overwrite && changesSpelling {
+			t.Ordered = true
+		}
+		if fk.OnUpdate >= Cascade && leadsBack && (changesValue || changesSpelling) {
+			t.RowByRow = true
+		}
 	}
+	t.Chains = deleteChains(table, keys)
+	return t
+}
+func deleteChains(table string, keys []ForeignKey) (chains []Chain) {
 	deletes := func(fk ForeignKey) bool {
-		return fk.OnDelete == Cascade || fk.OnDelete == Restrict && fk.Child == table
+		prevents := fk.OnDelete == Restrict && fk.Child == table
+		return fk.OnDelete == Cascade || prevents
 	}
 	reaches := leadingTo(table, keys, deletes)
 	var extend func(chain Chain, parent string)
 	extend = func(chain Chain, parent string) {
 		for _, fk := range keys {
-			switch longer := append(slices.Clip(chain), fk); {
-			case fk.Parent != parent || !deletes(fk) || !reaches[fk.Child]:
+			if fk.Parent != parent || !deletes(fk) || !reaches[fk.Child] {
+				continue
+			}
+			longer := append(slices.Clip(chain), fk)
+			switch {
 			case fk.Child == table:
-				t.Chains = append(t.Chains, longer)
+				chains = append(chains, longer)
 			case !slices.ContainsFunc(longer, func(earlier ForeignKey) bool { return earlier.Parent == fk.Child }):
 				extend(longer, fk.Child)
 			}
 		}
 	}
 	extend(nil, table)
-	return t
+	return chains
 }
 
 // leadingTo returns a table and those from which some of the foreign keys lead down to it.

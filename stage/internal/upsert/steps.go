@@ -39,8 +39,8 @@ func (s *Sink) DeleteRest(ctx context.Context, handles []runstate.Handle, member
 	return s.publishUntil(ctx, handles, allSteps, members)
 }
 
-// mirrorName returns Traits.Name of a SQL table with delete_missing, and otherwise "".
-func (s *Sink) mirrorName(ctx context.Context, handles []runstate.Handle) (string, error) {
+// nameIfDeletesMissing returns Traits.Name of a SQL table with delete_missing, and otherwise "".
+func (s *Sink) nameIfDeletesMissing(ctx context.Context, handles []runstate.Handle) (string, error) {
 	if !s.cfg.DeleteMissing || len(handles) == 0 {
 		return "", nil
 	}
@@ -64,9 +64,11 @@ func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph
 			if fk.OnDelete < Cascade {
 				continue
 			}
-			if mirrored, err := p.isMirror(ctx, fk.Child); err != nil {
+			onlyExportedRows, err := p.memberDeletesMissing(ctx, fk.Child)
+			if err != nil {
 				return err
-			} else if !mirrored {
+			}
+			if !onlyExportedRows {
 				continue
 			}
 		}
@@ -92,13 +94,13 @@ func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph
 	return nil
 }
 
-func (p *publisher) isMirror(ctx context.Context, table string) (bool, error) {
-	type mirror interface {
-		mirrorName(context.Context, []runstate.Handle) (string, error)
+func (p *publisher) memberDeletesMissing(ctx context.Context, table string) (bool, error) {
+	type namer interface {
+		nameIfDeletesMissing(context.Context, []runstate.Handle) (string, error)
 	}
 	for _, load := range p.members {
-		if other, ok := features.Of(load.Table).Retractor.(mirror); ok {
-			if name, err := other.mirrorName(ctx, load.Handles); err != nil || name == table {
+		if other, ok := features.Of(load.Table).Retractor.(namer); ok {
+			if name, err := other.nameIfDeletesMissing(ctx, load.Handles); err != nil || name == table {
 				return err == nil, err
 			}
 		}

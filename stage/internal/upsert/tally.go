@@ -81,7 +81,8 @@ func (t tally) judgeKey(key Tuple, diff *features.TableDiff) {
 
 // judgeRows is for the equal rows of a mirror without a key, whose pending changes are inserts.
 func (t tally) judgeRows(diff *features.TableDiff) {
-	stored, due := t.count(storedRow), max(0, t.count(expectedRow)-t.count(pendingRow))
+	stored := t.count(storedRow)
+	due := max(0, t.count(expectedRow)-t.count(pendingRow))
 	diff.SetAside += t.count(pendingRow)
 	diff.Equal += min(stored, due)
 	diff.Missing.Rows += max(0, due-stored)

@@ -78,7 +78,9 @@ func appendOp(dst []byte, op Op) []byte {
 	if op.Delete {
 		change = stage.Delete
 	}
-	return append(Tuple(append(dst, byte(change))).Append(op.Key), op.Values...)
+	dst = append(dst, byte(change))
+	dst = Tuple(dst).Append(op.Key)
+	return append(dst, op.Values...)
 }
 
 // rowKind is a stage.Change that tells update_after from insert.

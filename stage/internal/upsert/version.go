@@ -71,7 +71,8 @@ func (a *applier) dropOutdated(ctx context.Context, ops []Op) (current []Op, err
 		case op.Delete:
 			a.counts.Deletes--
 		case changesKey(op):
-			a.counts.Deletes, a.counts.Netted = a.counts.Deletes-1, a.counts.Netted+1
+			a.counts.Deletes--
+			a.counts.Netted++
 			fallthrough
 		default:
 			a.counts.Upserts--

@@ -21,7 +21,7 @@ func (s Settings) Source(schema *columnar.Schema) (Source, error) {
 	if !s.readsRowKind() {
 		return source, nil
 	}
-	source.Columns = slices.DeleteFunc(source.Columns, s.interprets)
+	source.Columns = slices.DeleteFunc(source.Columns, s.describesChange)
 	numbers := columnar.Numbers(source.Columns)
 	for _, name := range s.PrimaryKey {
 		source.Key = append(source.Key, numbers[name])
@@ -34,9 +34,12 @@ func isRowKind(c columnar.Column) bool { return c.Name == stage.RowKind }
 // readsRowKind reports whether the rows are changes, as opposed to rows to append.
 func (s Settings) readsRowKind() bool { return len(s.PrimaryKey) > 0 || s.Changes }
 
-// interprets reports whether a column describes a change, and so is not stored.
-func (s Settings) interprets(c columnar.Column) bool {
-	return s.readsRowKind() && isRowKind(c) || s.Changes && changecolumn.Is(c.Name)
+// describesChange reports whether a column describes a change, and so is not stored.
+func (s Settings) describesChange(c columnar.Column) bool {
+	if s.readsRowKind() && isRowKind(c) {
+		return true
+	}
+	return s.Changes && changecolumn.Is(c.Name)
 }
 
 // encoding is a Layout bound to a schema.
@@ -61,25 +64,36 @@ func (s *Sink) encodingOf(ctx context.Context, schema *columnar.Schema, create b
 	if err != nil {
 		return nil, err
 	}
-	var l Layout
-	if err := s.guarded(ctx, func() (err error) { l, err = s.store.Layout(ctx, source, create); return err }); err != nil {
+	var layout Layout
+	err = s.guarded(ctx, func() (err error) {
+		layout, err = s.store.Layout(ctx, source, create)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
-	e := &encoding{schema: schema.Columns, fields: slices.Concat(l.Key, l.Values), rowKind: -1, check: l.Check, changes: s.cfg.Changes}
+	e := &encoding{
+		schema:  schema.Columns,
+		fields:  slices.Concat(layout.Key, layout.Values),
+		rowKind: -1,
+		check:   layout.Check,
+		changes: s.cfg.Changes,
+	}
 	if s.cfg.readsRowKind() {
 		e.rowKind = slices.IndexFunc(e.schema, isRowKind)
 	}
-	var names []string
-	var stored []int
+	var schemaIndexes []int
 	for i, c := range e.schema {
-		if !s.cfg.interprets(c) {
-			stored = append(stored, i)
+		if !s.cfg.describesChange(c) {
+			schemaIndexes = append(schemaIndexes, i)
 		}
 	}
+	var names []string
 	for i, f := range e.fields {
-		names, e.fields[i].Source = append(names, f.Name), stored[f.Source]
+		names = append(names, f.Name)
+		e.fields[i].Source = schemaIndexes[f.Source]
 	}
-	e.Key, e.Values = names[:len(l.Key)], names[len(l.Key):]
+	e.Key, e.Values = names[:len(layout.Key)], names[len(layout.Key):]
 	if e.version, err = s.cfg.Version(e.Columns); err != nil {
 		return nil, err
 	}
@@ -97,7 +111,7 @@ func (s *Sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 	// one while it was opening its source.
 	if c.newest().Began().After(s.cfg.Now()) {
 		s.mu.Lock()
-		s.preceding = c.newest()
+		s.futureExport = c.newest()
 		s.mu.Unlock()
 	}
 	_, err := s.encodingOf(ctx, schema, s.cfg.CreateTable)
@@ -120,9 +134,20 @@ func (s *Sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *col
 	if err != nil {
 		return nil, err
 	}
-	w := &writer{ctx: ctx, sink: s, encoding: e, digest: lost.Digest, marks: e.rowKind >= 0 && (lost.Digest == "" || marksUpdates(lost))}
-	w.bulkTypes = bulkTypes(e.fields)
-	if err := s.guarded(ctx, func() (err error) { w.file, err = s.spool.Create(a); return err }); err != nil {
+	isNewFile := lost.Digest == ""
+	w := &writer{
+		ctx:          ctx,
+		sink:         s,
+		encoding:     e,
+		wantDigest:   lost.Digest,
+		marksUpdates: e.rowKind >= 0 && (isNewFile || marksUpdates(lost)),
+		bulkTypes:    bulkTypes(e.fields),
+	}
+	err = s.guarded(ctx, func() (err error) {
+		w.file, err = s.spool.Create(a)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	return w, nil
@@ -139,17 +164,17 @@ func (s *Sink) stagingEncoding(ctx context.Context, schema *columnar.Schema) (*e
 
 // writer spools one artifact.
 type writer struct {
-	ctx       context.Context // for Field.Verify, because Part.Encode takes none
-	sink      *Sink
-	encoding  *encoding
-	file      *spool.Writer
-	digest    string   // that a rebuilt artifact must have
-	marks     bool     // see marksUpdates
-	bulkTypes []string // for the rows of a copy, if any
-	hasBulk   bool
-	pairs     pairing
-	tracked   int64 // rows
-	trial     *trial
+	ctx          context.Context // for Field.Verify, because Part.Encode takes none
+	sink         *Sink
+	encoding     *encoding
+	file         *spool.Writer
+	wantDigest   string   // that a rebuilt artifact must have
+	marksUpdates bool     // see marksUpdates
+	bulkTypes    []string // for the rows of a copy, if any
+	hasBulk      bool
+	pairs        pairing
+	tracked      int64 // rows
+	trial        *trial
 }
 
 func (w *writer) NewPart() format.Part {
@@ -158,34 +183,47 @@ func (w *writer) NewPart() format.Part {
 		p = &part{}
 	}
 	p.out.Reset()
-	p.ctx, p.encoding, p.marks, p.after, p.hasBefore, p.unchanged = w.ctx, w.encoding, w.marks, false, false, nil
-	p.allowsBulk, p.inBulk, p.hasBulk = w.bulkTypes != nil, false, false
+	p.ctx = w.ctx
+	p.encoding = w.encoding
+	p.marksUpdates = w.marksUpdates
+	p.isUpdateAfter = false
+	p.hasBefore = false
+	p.unchanged = nil
+	p.allowsBulk = w.bulkTypes != nil
+	p.inBulk = false
+	p.hasBulk = false
 	return p
 }
 
 func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	defer w.sink.parts.Put(encoded)
-	w.hasBulk = w.hasBulk || encoded.(*part).hasBulk
-	if err := w.track(encoded.(*part)); err != nil {
+	p := encoded.(*part)
+	w.hasBulk = w.hasBulk || p.hasBulk
+	if err := w.track(p); err != nil {
 		return err
 	}
-	return w.sink.guarded(ctx, func() error { return w.file.Append(&encoded.(*part).out) })
+	return w.sink.guarded(ctx, func() error { return w.file.Append(&p.out) })
 }
 
 func (w *writer) Size() int64 { return w.file.Size() }
 
 func (w *writer) Prepare(ctx context.Context) (h runstate.Handle, err error) {
 	w.release()
-	if w.digest != "" && w.digest != w.file.Digest() {
+	if w.wantDigest != "" && w.wantDigest != w.file.Digest() {
 		return h, stage.ErrNotReproduced
 	}
 	s := w.sink
-	err = s.guarded(ctx, func() (err error) { h, err = w.file.Prepare(); return err })
-	p := payload{Identity: s.Identity(), Columns: w.encoding.Columns, MarksUpdates: w.marks}
+	err = s.guarded(ctx, func() (err error) {
+		h, err = w.file.Prepare()
+		return err
+	})
+	p := payload{Identity: s.Identity(), Columns: w.encoding.Columns, MarksUpdates: w.marksUpdates}
 	if w.hasBulk {
 		p.BulkTypes = w.bulkTypes
 	}
-	h.Place, h.Backend, h.Payload = s.cfg.Place.To, s.cfg.Backend, p.encode()
+	h.Place = s.cfg.Place.To
+	h.Backend = s.cfg.Backend
+	h.Payload = p.encode()
 	return h, err
 }
 

@@ -10,7 +10,8 @@ import (
 )
 
 // Apply implements Table.Apply for a SQL table. The result is that of one statement per operation,
-// if those would succeed.
+// if those would succeed. It first tries as few statements as possible. If the server rejects them,
+// a second transaction tries slower ways, which also find the row at fault.
 func Apply(ctx context.Context, table SQLTable, b Batch) error {
 	err := transact(ctx, table, b, (*applier).quickly)
 	if errors.Is(err, stage.ErrRejected) {
@@ -19,39 +20,48 @@ func Apply(ctx context.Context, table SQLTable, b Batch) error {
 	return err
 }
 
+// transact applies a batch with the given method of applier, in one transaction that also advances
+// the run's receipt, the metadata record of its progress.
 func transact(ctx context.Context, table SQLTable, b Batch, write func(*applier, context.Context, []Op) error) error {
 	tx, err := table.Begin(ctx, false)
 	if err != nil {
 		return err
 	}
 	defer tx.Rollback()
+
 	a := applier{Traits: table.Traits(), table: table, tx: tx}
 	if err = tx.Swap(ctx, b.Receipt); err == nil && len(b.Rows) > 0 {
 		err = write(&a, ctx, b.Rows)
 	}
+
+	// The receipt counts every operation as applied. Correct it for those that had another effect.
 	if swap, changed := b.amend(a.counts); err == nil && changed {
 		err = tx.Swap(ctx, swap)
 	}
 	if err != nil {
 		return err
 	}
+
 	return tx.Commit(ctx, b.Completed)
 }
 
-// applier writes operations in a transaction.
+// applier writes operations in a transaction. It divides them into steps: lists of operations of one
+// kind (deletes, changes of a key, or upserts) that one call of the Tx can write.
 type applier struct {
 	Traits
 	table  SQLTable
 	tx     Tx
-	counts stage.Changes // corrections for the operations that had no effect
+	counts stage.Changes // corrections to the receipt, as for operations that had no effect
 }
 
+// isViolation reports whether the server has rejected a statement because of one of its rows.
 func isViolation(err error) bool {
 	_, ok := errors.AsType[*stage.Violation](err)
 	return ok
 }
 
-// apply is Apply for a batch that shares its transaction with others.
+// apply writes a batch that shares its transaction with others. Like Apply, it tries the quick way
+// first, but undoes that with a savepoint.
 func (a *applier) apply(ctx context.Context, ops []Op) error {
 	if err := a.attempt(ctx, func() error { return a.quickly(ctx, ops) }); !errors.Is(err, stage.ErrRejected) {
 		return err
@@ -59,8 +69,11 @@ func (a *applier) apply(ctx context.Context, ops []Op) error {
 	return a.carefully(ctx, ops)
 }
 
-// quickly nets and reorders as far as that cannot change the result.
+// quickly writes the operations in few statements. It nets them, which drops those that a later one
+// overwrites, and reorders them, as far as that cannot change the result.
 func (a *applier) quickly(ctx context.Context, ops []Op) error {
+	// The caller has numbered the keys, but the server may treat further keys as equal. That does
+	// not matter for plain upserts that it applies in order anyway.
 	if !a.table.ExactKeys() {
 		removesKey := func(op Op) bool { return op.Delete || changesKey(op) }
 		serverKeepsOrder := a.Sequential && !a.Ordered && !slices.ContainsFunc(ops, removesKey)
@@ -70,47 +83,61 @@ func (a *applier) quickly(ctx context.Context, ops []Op) error {
 			}
 		}
 	}
+
 	return a.writeAll(ctx, a.quickSteps(ops), Fastest)
 }
 
-// carefully tries source order, and then only the last operation of each key, which can succeed where
-// the intermediate states are invalid.
+// carefully writes a batch that the server has rejected. It tries source order, then only the last
+// operation of each key, and then referenced rows first. If all fail, it returns a stage.Violation
+// with the row at fault, where one can be found.
 func (a *applier) carefully(ctx context.Context, ops []Op) error {
 	if err := a.number(ctx, ops); err != nil {
 		return err
 	}
+
 	inOrder := func() error { return a.inOrder(ctx, ops, a.skipOverwritten(ops)) }
 	refusal := a.attempt(ctx, inOrder)
 	if !errors.Is(refusal, stage.ErrRejected) || !a.Keyed {
 		return refusal
 	}
+
+	// The last operations alone can succeed where the intermediate states are invalid. With a
+	// version column, however, the last operation need not be the one that wins.
 	if a.Version == 0 {
 		err := a.attempt(ctx, func() error { return a.writeAll(ctx, a.lastSteps(ops), Merged) })
 		if !errors.Is(err, stage.ErrRejected) {
 			return err
 		}
 	}
-	// Source order may have failed only because a row precedes the one that it refers to.
+
+	// Source order may have failed only because a row precedes the one that it refers to. The rows
+	// can be sorted if no key changes or occurs twice.
 	if len(a.SelfReferences) > 0 && !slices.ContainsFunc(ops, changesKey) && len(netted(nil, ops, false)) == len(ops) {
 		inOrder = func() error { return a.writeParentsFirst(ctx, ops) }
 		if refusal = a.attempt(ctx, inOrder); !errors.Is(refusal, stage.ErrRejected) {
 			return refusal
 		}
 	}
+
 	if v, ok := errors.AsType[*stage.Violation](refusal); !ok || v.Seq != 0 {
 		return refusal
 	}
-	if err := a.tx.Check(ctx); err != nil { // so that a deferred constraint fails at a row
+
+	// The violation names no row. Stop deferring constraints and try again, so that a deferred
+	// constraint fails at the row that violates it.
+	if err := a.tx.Check(ctx); err != nil {
 		return err
 	}
 	return a.attempt(ctx, inOrder)
 }
 
-// number gives equal ids to the keys that the server treats as equal.
+// number sets the IDs of the operations, so that keys that the server treats as equal have equal
+// IDs.
 func (a *applier) number(ctx context.Context, ops []Op) error {
 	if !a.Keyed {
 		return nil
 	}
+
 	simple := withoutMoves(ops)
 	keys, err := identify(ctx, a.table, a.tx, simple)
 	if err == nil {
@@ -120,6 +147,8 @@ func (a *applier) number(ctx context.Context, ops []Op) error {
 	return err
 }
 
+// quickSteps divides numbered operations into as few steps as the table allows. With a version
+// column, none is dropped, because only the server can tell which one wins.
 func (a *applier) quickSteps(ops []Op) [][]Op {
 	switch {
 	case !a.Keyed || a.Ordered:
@@ -130,6 +159,7 @@ func (a *applier) quickSteps(ops []Op) [][]Op {
 	return regroup(netted(nil, ops, true))
 }
 
+// orderedSteps divides numbered operations into steps that keep all of them in source order.
 func (a *applier) orderedSteps(ops []Op) [][]Op {
 	switch {
 	case a.RowByRow:
@@ -140,13 +170,15 @@ func (a *applier) orderedSteps(ops []Op) [][]Op {
 	return stretches(ops)
 }
 
-// splitMoves is withoutMoves for operations that will be written.
+// splitMoves replaces each change of a key with a delete and an upsert, and counts it as reinserted.
 func (a *applier) splitMoves(ops []Op) []Op {
 	simple := withoutMoves(ops)
 	a.counts.Reinserted += int64(len(simple) - len(ops))
 	return simple
 }
 
+// lastSteps returns steps with only the last operation of each key. The deletes come first, unless
+// the table's rows refer to each other, in which case the order is kept.
 func (a *applier) lastSteps(ops []Op) [][]Op {
 	last := netted(nil, a.splitMoves(ops), false)
 	if a.SelfReferencing {
@@ -156,7 +188,8 @@ func (a *applier) lastSteps(ops []Op) [][]Op {
 	return [][]Op{deletes, upserts}
 }
 
-// attempt is try for all of a batch.
+// attempt calls write for a whole batch, and then checks the deferred constraints. If the server
+// rejects either, the batch is undone.
 func (a *applier) attempt(ctx context.Context, write func() error) error {
 	return a.try(ctx, "batch", func() error {
 		if err := write(); err != nil {
@@ -166,11 +199,13 @@ func (a *applier) attempt(ctx context.Context, write func() error) error {
 	})
 }
 
-// try undoes write if the server rejects it.
+// try calls write inside a savepoint, and returns its error. If the server rejects the rows, try
+// undoes their changes and counts, so that the transaction can go on.
 func (a *applier) try(ctx context.Context, savepoint string, write func() error) error {
 	if err := a.tx.Exec(ctx, "SAVEPOINT "+savepoint); err != nil {
 		return err
 	}
+
 	counts := a.counts
 	err := write()
 	if errors.Is(err, stage.ErrRejected) {
@@ -181,20 +216,24 @@ func (a *applier) try(ctx context.Context, savepoint string, write func() error)
 	} else if err != nil {
 		return err
 	}
+
 	if err := a.tx.Exec(ctx, "RELEASE SAVEPOINT "+savepoint); err != nil {
 		return err
 	}
 	return err
 }
 
-// skipOverwritten returns a handler for inOrder that tolerates an operation whose key has a later one.
+// skipOverwritten returns a handler of refused operations for inOrder. It ignores a refusal if a
+// later operation in ops overwrites the same key, and otherwise returns a stage.Violation with the
+// row's number.
 func (a *applier) skipOverwritten(ops []Op) func(Op, error) error {
-	last := map[int32]int64{}
+	last := map[int32]int64{} // the last row of each key ID
 	if a.Keyed && a.Version == 0 {
 		for _, op := range withoutMoves(ops) {
 			last[op.id] = op.Seq
 		}
 	}
+
 	return func(op Op, err error) error {
 		if !changesKey(op) && last[op.id] > op.Seq {
 			return nil
@@ -217,23 +256,31 @@ func (a *applier) inOrder(ctx context.Context, ops []Op, refused func(Op, error)
 	return nil
 }
 
+// bisect writes one step. If a row violates a constraint, it writes each half in turn, down to
+// single operations, and passes those that still fail to refused.
 func (a *applier) bisect(ctx context.Context, ops []Op, refused func(Op, error) error) error {
 	err := a.try(ctx, "step", func() error { return a.write(ctx, ops, Separately) })
-	if errors.Is(err, stage.ErrRejected) && changesKey(ops[0]) { // the new key exists, or the old one cannot be updated
+
+	// A change of a key fails if the new key exists, or if the old one cannot be updated. Delete the
+	// row and insert it again instead.
+	if errors.Is(err, stage.ErrRejected) && changesKey(ops[0]) {
 		err = a.try(ctx, "step", func() error { return a.writeAll(ctx, stretches(a.splitMoves(ops)), Separately) })
 	}
+
 	switch {
 	case !isViolation(err):
 		return err
 	case len(ops) == 1:
 		return refused(ops[0], err)
 	}
+
 	if err := a.bisect(ctx, ops[:len(ops)/2], refused); err != nil {
 		return err
 	}
 	return a.bisect(ctx, ops[len(ops)/2:], refused)
 }
 
+// writeAll writes the steps in order, and stops at the first error.
 func (a *applier) writeAll(ctx context.Context, steps [][]Op, form Form) error {
 	for _, step := range steps {
 		if err := a.write(ctx, step, form); err != nil {
@@ -243,17 +290,20 @@ func (a *applier) writeAll(ctx context.Context, steps [][]Op, form Form) error {
 	return nil
 }
 
-// write executes operations of one kind.
+// write executes one step, without the operations whose version is older than their row's.
 func (a *applier) write(ctx context.Context, ops []Op, form Form) (err error) {
 	if ops, err = a.dropOutdated(ctx, ops); err != nil || len(ops) == 0 {
 		return err
 	}
+
 	switch {
 	case ops[0].Delete:
 		return a.delete(ctx, ops)
 	case !changesKey(ops[0]):
 		return a.tx.Upsert(ctx, ops, form)
 	}
+
+	// The operations change keys. Those whose old key has no row become plain upserts.
 	if ops, err = a.tx.Move(ctx, ops); err != nil {
 		return err
 	}
@@ -263,7 +313,8 @@ func (a *applier) write(ctx context.Context, ops []Op, form Form) (err error) {
 	return a.write(ctx, ops, form)
 }
 
-// delete executes deletes. Of missing keys, only those count that the server has deleted.
+// delete executes deletes. If they are for keys that the export lacks (delete_missing), it corrects
+// the receipt to count only the rows that the server has really deleted.
 func (a *applier) delete(ctx context.Context, ops []Op) error {
 	deleted, err := a.tx.Delete(ctx, ops)
 	if err != nil {

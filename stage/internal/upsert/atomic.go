@@ -13,8 +13,9 @@ func (s *Sink) appendsAtomically(r receipt, handles []runstate.Handle) bool {
 	return s.cfg.AtomicAppend && whole && r.rows() == 0
 }
 
-// loadAtomically applies a whole append or replace in one transaction. It writes the receipt first,
-// which makes other publishers of the run wait.
+// loadAtomically applies a whole append or replace in one transaction. It writes the receipt, the
+// record of the run's progress, twice: first to lock it, which makes other publishers of the run
+// wait, and last to complete it.
 func (s *Sink) loadAtomically(ctx context.Context, r receipt, handles []runstate.Handle) error {
 	opened, err := s.table(ctx, handles)
 	if err != nil {
@@ -22,6 +23,7 @@ func (s *Sink) loadAtomically(ctx context.Context, r receipt, handles []runstate
 	}
 	defer release(opened)
 	table := opened.(SQLTable)
+
 	tx, err := table.Begin(ctx, false)
 	if err != nil {
 		return err
@@ -30,6 +32,7 @@ func (s *Sink) loadAtomically(ctx context.Context, r receipt, handles []runstate
 	if err := tx.Swap(ctx, r.advance()); err != nil {
 		return err
 	}
+
 	if s.replaces() {
 		removed, err := tx.(Clearer).Clear(ctx)
 		if err != nil {
@@ -40,6 +43,7 @@ func (s *Sink) loadAtomically(ctx context.Context, r receipt, handles []runstate
 	if err := s.insertAll(ctx, table, tx, handles); err != nil {
 		return err
 	}
+
 	r.File = len(r.files)
 	r.Upserts = totalRows(r.files)
 	if err := tx.Swap(ctx, r.advance()); err != nil {

@@ -15,13 +15,15 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Match returns the table's column for each source column: the one with the same name, or else the
-// only one that differs in case.
+// Match returns the table's column for each source column: the column with the same name, or else
+// the only one whose name differs just in case. It returns stage.ErrRefused if a source column has
+// no match, or if two have the same.
 func Match[C any](table string, columns []C, name func(C) string, source []columnar.Column) (matched []C, err error) {
 	var names []string
 	for _, c := range columns {
 		names = append(names, name(c))
 	}
+
 	used := map[int]bool{}
 	for _, from := range source {
 		i := slices.Index(names, from.Name)
@@ -38,6 +40,7 @@ func Match[C any](table string, columns []C, name func(C) string, source []colum
 					table, from.Name, strings.Join(names, ", "), advice.Key("source.columns"))))
 			}
 		}
+
 		if used[i] {
 			return nil, stage.Refuse(advice.Errorf("two source columns match column %q of %s; select one with %s",
 				names[i], table, advice.Key("source.columns")))
@@ -56,7 +59,8 @@ func (c Columns) All() (all []columnar.Column) {
 	return all
 }
 
-// Layout divides one field per source column into key and values. Values without a name are left out.
+// Layout takes one field per source column, sets each field's Source, and divides the fields into
+// key and values. Values without a name are left out.
 func (s Source) Layout(fields []Field) (l Layout) {
 	for i := range fields {
 		fields[i].Source = i
@@ -64,6 +68,7 @@ func (s Source) Layout(fields []Field) (l Layout) {
 			l.Values = append(l.Values, fields[i])
 		}
 	}
+
 	for _, i := range s.Key {
 		l.Key = append(l.Key, fields[i])
 	}
@@ -82,6 +87,7 @@ func AppendText(dst []byte, b *columnar.Batch, c *columnar.Cursor) ([]byte, erro
 	if t.Kind.Nested() {
 		return new(jsontext.Encoder).Append(dst, b, c)
 	}
+
 	i, _ := c.Next()
 	switch {
 	case t.Kind == columnar.JSON:
@@ -93,6 +99,8 @@ func AppendText(dst []byte, b *columnar.Batch, c *columnar.Cursor) ([]byte, erro
 	}
 }
 
+// jsonEscape matches an escape in a JSON string, taking a surrogate pair as one. Its second group
+// matches only an unpaired surrogate.
 var jsonEscape = regexp.MustCompile(`(?i)\\(ud[89ab]..\\ud[c-f]..|(ud[89a-f])|.)`)
 
 // AppendUnquoted appends the content of a JSON string, or any other JSON value unchanged.
@@ -100,7 +108,11 @@ func AppendUnquoted(dst, value []byte) ([]byte, error) {
 	if len(value) < 2 || value[0] != '"' || value[len(value)-1] != '"' {
 		return append(dst, value...), nil
 	}
+
 	_, text := jsontext.Characters(value, nil)
+
+	// An unpaired surrogate is decoded as U+FFFD, but the string may also really have that
+	// character.
 	hasEscapes := len(text) < len(value)-2
 	isUnpaired := func(match [][]byte) bool { return match[2] != nil }
 	if hasEscapes && bytes.Contains(text, []byte("\uFFFD")) &&

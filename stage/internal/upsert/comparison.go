@@ -15,9 +15,13 @@ import (
 
 // matcher compares batches of operations with a table.
 type matcher interface {
-	scan(ctx context.Context) error // precedes the others
+	// scan reads what the table has. It is called first.
+	scan(ctx context.Context) error
+	// expect takes operations whose result the table should have.
 	expect(ctx context.Context, ops []Op) error
+	// setAside takes pending changes, whose rows are excluded from the comparison.
 	setAside(ctx context.Context, ops []Op) error
+	// result returns the differences, after all operations have been passed.
 	result(ctx context.Context) (features.TableDiff, error)
 	close()
 }
@@ -28,16 +32,18 @@ type Ignorer interface {
 	Ignore(names []string)
 }
 
-// comparison implements features.Comparison, and is its own stage.Writer.
+// comparison implements features.Comparison. It is its own stage.Writer: it receives the source's
+// rows as if to stage them, but passes them to a matcher in batches.
 type comparison struct {
-	writer          *writer // only encodes
+	writer          *writer // only encodes rows, and has no spool file
 	table           Table
 	matcher         matcher
-	expected, aside buffer
-	settingAside    bool
+	expected, aside buffer // the next batches for matcher.expect and matcher.setAside
+	settingAside    bool   // all further rows go to aside
 }
 
-// CompareTable implements features.TableComparer.
+// CompareTable implements features.TableComparer. It scans the table, and returns a comparison to
+// which the caller writes the rows that the table should have.
 func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (features.Comparison, error) {
 	e, err := s.encodingWithout(ctx, schema, ignored)
 	if err != nil {
@@ -50,12 +56,14 @@ func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignore
 	if ignorer, ok := table.(Ignorer); ok {
 		ignorer.Ignore(ignored)
 	}
+
 	c := &comparison{writer: &writer{ctx: ctx, sink: s, encoding: e}, table: table}
 	if digester, ok := table.(Digester); ok && !s.keyed() {
 		c.matcher = &rowMatcher{table: digester, rows: multiset.New()}
 	} else {
 		c.matcher = &keyMatcher{table: table, version: e.version, results: s.newNetter(), aside: s.newNetter()}
 	}
+
 	if err := c.matcher.scan(ctx); err != nil {
 		c.Close()
 		return nil, err
@@ -63,16 +71,20 @@ func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignore
 	return c, nil
 }
 
+// encodingWithout returns a copy of the schema's encoding without the ignored value columns, and
+// without the connector's check of whole operations. Key columns are always kept.
 func (s *Sink) encodingWithout(ctx context.Context, schema *columnar.Schema, ignored []string) (*encoding, error) {
 	whole, err := s.encodingOf(ctx, schema, false)
 	if err != nil {
 		return nil, err
 	}
+
 	e := *whole
 	e.fields = slices.Clone(whole.fields[:len(e.Key)])
 	e.Values = nil
 	e.version = 0
 	e.check = nil
+
 	for i, f := range whole.fields[len(e.Key):] {
 		if slices.Contains(ignored, e.schema[f.Source].Name) {
 			continue
@@ -86,6 +98,7 @@ func (s *Sink) encodingWithout(ctx context.Context, schema *columnar.Schema, ign
 	return &e, nil
 }
 
+// Open implements stage.Stager. The comparison itself is the writer of every artifact.
 func (c *comparison) Open(context.Context, runstate.Artifact, *columnar.Schema) (stage.Writer, error) {
 	return c, nil
 }
@@ -95,9 +108,11 @@ func (c *comparison) Size() int64                   { return 0 }
 func (c *comparison) Discard(context.Context) error { return nil }
 func (c *comparison) SetAside()                     { c.settingAside = true }
 
+// Append implements stage.Writer. It adds a part's rows to the batches, and compares full batches.
 func (c *comparison) Append(ctx context.Context, encoded format.Part) error {
 	s := c.writer.sink
 	defer s.parts.Put(encoded)
+
 	for record := range encoded.(*part).out.All() {
 		row := change{sequence: changecolumn.Copied}
 		if s.cfg.Changes {
@@ -105,6 +120,8 @@ func (c *comparison) Append(ctx context.Context, encoded format.Part) error {
 		} else {
 			row.Op = decodeOp(record)
 		}
+
+		// Of captured changes, only the copy of the table is expected. The other rows are pending.
 		batch := &c.expected
 		if c.settingAside || row.sequence != changecolumn.Copied {
 			batch = &c.aside
@@ -119,20 +136,25 @@ func (c *comparison) Append(ctx context.Context, encoded format.Part) error {
 	return nil
 }
 
+// flush passes both batches to the matcher, and empties them.
 func (c *comparison) flush(ctx context.Context) error {
 	defer c.expected.reset()
 	defer c.aside.reset()
+
 	if len(c.aside.ops) > 0 {
 		if err := c.matcher.setAside(ctx, c.aside.ops); err != nil {
 			return err
 		}
 	}
+
 	if len(c.expected.ops) == 0 {
 		return nil
 	}
 	return c.matcher.expect(ctx, c.expected.ops)
 }
 
+// Prepare implements stage.Writer. It compares the remaining rows. Nothing is staged, so the handle
+// is empty.
 func (c *comparison) Prepare(ctx context.Context) (runstate.Handle, error) {
 	return runstate.Handle{}, c.flush(ctx)
 }

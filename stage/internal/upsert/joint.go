@@ -14,8 +14,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/opentx"
 )
 
-// The appended and replaced tables of a table set are loaded in one transaction, which also inserts
-// their receipts. It takes no claims. Instead it updates the claim record of each replaced table, and
+// A joint load writes the appended and replaced tables of a run in one transaction, which also
+// inserts their receipts: the metadata records that prove the commit. It does not hold the claims by
+// which other runs lock a table. Instead it updates the claim record of each replaced table, and
 // that row's lock keeps other runs out until the transaction ends.
 
 // Member is the part of a Sink that a table of a joint load exposes.
@@ -82,13 +83,16 @@ type jointTable struct {
 }
 
 // loadJointly writes tables that are not Committed, given parents first, and leaves the transaction
-// open. After ErrConflict, the caller rolls back and starts over. Before the decision, a newer
-// replace makes it return stage.ErrSuperseded; after it, that table keeps the newer rows.
+// open. After ErrConflict, the caller rolls back and starts over.
+//
+// decided says whether the run has already decided to commit. Before the decision, a newer replace
+// of a table causes stage.ErrSuperseded. After it, that table keeps the newer rows.
 func loadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) error {
 	var tables []*jointTable
 	for _, load := range loads {
 		tables = append(tables, &jointTable{Load: load})
 	}
+
 	// Runs lock their tables in one order, so they cannot deadlock.
 	byIdentity := slices.SortedFunc(slices.Values(tables), func(a, b *jointTable) int {
 		return cmp.Compare(a.Sink.Identity(), b.Sink.Identity())
@@ -97,7 +101,11 @@ func loadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) er
 	if err := eachTable(byIdentity, lock); err != nil {
 		return err
 	}
+
+	// A table whose receipt is complete already has given way to a newer replace.
 	tables = slices.DeleteFunc(tables, func(t *jointTable) bool { return t.File == len(t.files) })
+
+	// Clear the replaced tables, children first.
 	var replaced []*jointTable
 	var stores []Store
 	for _, t := range slices.Backward(tables) {
@@ -112,11 +120,14 @@ func loadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) er
 	if err := eachTable(replaced, func(t *jointTable) error { return t.clear(ctx, tx.Records(t.Sink.store)) }); err != nil {
 		return err
 	}
+
 	return eachTable(tables, func(t *jointTable) error {
 		return t.Sink.guarded(ctx, func() error { return t.load(ctx, tx) })
 	})
 }
 
+// eachTable calls do for each table in order. It stops at the first error, and attributes it to its
+// table.
 func eachTable(tables []*jointTable, do func(*jointTable) error) error {
 	for _, t := range tables {
 		if err := do(t); err != nil {
@@ -126,7 +137,8 @@ func eachTable(tables []*jointTable, do func(*jointTable) error) error {
 	return nil
 }
 
-// lock inserts the table's receipt, which makes other processes that load the same run wait.
+// lock inserts the table's receipt, which makes other processes that load the same run wait, and its
+// list of files. For a replace, it also locks out other runs.
 func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) {
 	if t.run, _, err = t.Sink.decode(t.Handles[0]); err != nil {
 		return err
@@ -134,10 +146,14 @@ func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) 
 	for _, h := range t.Handles {
 		t.files = append(t.files, fileOf(h))
 	}
+
 	t.Base = t.Sink.cfg.Now().UnixMicro()
 	if err := tx.Swap(ctx, t.advance()); err != nil {
 		return err
 	}
+
+	// The list of files commits with the receipt, so it exists alone only if the receipt was
+	// removed.
 	err = tx.Swap(ctx, Swap{Name: filesRecord(t.run), New: marshal(t.files)})
 	if errors.Is(err, ErrConflict) {
 		return fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receiptRecord(t.run))
@@ -145,10 +161,13 @@ func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) 
 	if err != nil || !t.Sink.replaces() {
 		return err
 	}
+
 	return t.takeTurn(ctx, tx, decided)
 }
 
-// takeTurn orders a replace among the table's other runs.
+// takeTurn orders a replace among the table's other runs. It locks the claim record by recording the
+// run as the last writer, and then looks for newer runs. If the run has decided to commit and a
+// newer replace covers its rows, takeTurn completes the receipt, so that the table is not loaded.
 func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
 	var c claim
 	old, err := t.Sink.load(ctx, ClaimRecord, &c)
@@ -159,11 +178,13 @@ func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
 		return fmt.Errorf("%w: run %s has not finished its changes; wait for it, or rerun its job if it has died",
 			stage.ErrBusy, c.Holder.Run)
 	}
+
 	c.Version++
 	c.record(claimant{Run: t.run, Export: t.run}, t.Base+totalRows(t.files)+1, true)
 	if err := tx.Swap(ctx, Swap{ClaimRecord, old, marshal(c)}); err != nil {
 		return err
 	}
+
 	if !decided {
 		return t.Sink.checkReplace(ctx, t.run)
 	}
@@ -173,12 +194,14 @@ func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
 	return tx.Swap(ctx, t.advance())
 }
 
+// clear deletes the rows that the run replaces, and notes their number in the receipt.
 func (t *jointTable) clear(ctx context.Context, tx Tx) (err error) {
 	t.Replaced = &replaced{Scope: t.Sink.cfg.ReplaceWhere}
 	t.Replaced.Removed, err = tx.(Clearer).Clear(ctx)
 	return err
 }
 
+// load inserts the table's rows, if it has any, and completes its receipt.
 func (t *jointTable) load(ctx context.Context, joint JointTx) error {
 	t.Upserts = totalRows(t.files)
 	if t.Upserts > 0 {
@@ -187,11 +210,13 @@ func (t *jointTable) load(ctx context.Context, joint JointTx) error {
 			return err
 		}
 		defer release(opened)
+
 		table := opened.(SQLTable)
 		if err := t.Sink.insertAll(ctx, table, joint.Rows(table), t.Handles); err != nil {
 			return err
 		}
 	}
+
 	t.File = len(t.files)
 	return joint.Records(t.Sink.store).Swap(ctx, t.advance())
 }

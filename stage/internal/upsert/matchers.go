@@ -7,24 +7,32 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/multiset"
 )
 
-// The states of a key, besides the results of a lookup.
+// The states of a key, besides the results of a lookup (absent, different and equal). A state takes
+// the place of an operation's values.
 const (
-	unexpected = "u"
-	excluded   = "x"
+	unexpected = "u" // the table has the key, but the source has not mentioned it
+	excluded   = "x" // the key is set aside, and not compared
 )
 
-// keyMatcher nets the states of each key: stored, then looked up, and last set aside.
+// keyMatcher compares a table with its source by primary key. It records states for each key, of
+// which the last one counts: first unexpected for every stored key, then the result of looking up
+// each source row, and finally excluded for the keys that have pending changes.
 type keyMatcher struct {
-	table          Table
-	version        int // as in Traits
+	table   Table
+	version int // position of the version column among the values, from 1, or 0
+
+	// Both keep the last state of each key. aside holds the excluded keys until the end, so that no
+	// later lookup replaces their state.
 	results, aside *netter
 }
 
+// scan records every stored key as unexpected, until a source row replaces that state.
 func (m *keyMatcher) scan(ctx context.Context) error {
 	return m.table.Scan(ctx, func(key Tuple) error { return m.results.put(Op{Key: key, Values: Tuple(unexpected)}) })
 }
 
-// expect sets aside the keys whose stored version is higher, which no run would overwrite.
+// expect looks up source rows in the table, and records the results. It excludes the keys whose
+// stored version is higher, because no run would overwrite those rows.
 func (m *keyMatcher) expect(ctx context.Context, ops []Op) (err error) {
 	old := make([]bool, len(ops))
 	if versioned, ok := m.table.(SQLTable); ok && m.version != 0 {
@@ -32,6 +40,8 @@ func (m *keyMatcher) expect(ctx context.Context, ops []Op) (err error) {
 			return err
 		}
 	}
+
+	// lookUp visits the operations in order, so old[0] always belongs to the current one.
 	return lookUp(ctx, m.table, ops, func(result Op) error {
 		if old[0] {
 			result.Values = Tuple(excluded)
@@ -41,7 +51,9 @@ func (m *keyMatcher) expect(ctx context.Context, ops []Op) (err error) {
 	})
 }
 
+// setAside excludes the keys of pending changes from the comparison. It overwrites ops.
 func (m *keyMatcher) setAside(ctx context.Context, ops []Op) error {
+	// The lookup only finds how the table spells each key. Looking up deletes compares no values.
 	for i, op := range ops {
 		ops[i] = Op{Delete: true, Key: op.Key}
 	}
@@ -50,10 +62,12 @@ func (m *keyMatcher) setAside(ctx context.Context, ops []Op) error {
 	})
 }
 
+// result counts the keys by their last state.
 func (m *keyMatcher) result(ctx context.Context) (diff features.TableDiff, _ error) {
 	if err := m.aside.drain(ctx, m.results.put); err != nil {
 		return diff, err
 	}
+
 	err := m.results.drain(ctx, func(op Op) error {
 		switch state := string(op.Values); {
 		case state == excluded:
@@ -82,36 +96,45 @@ func (m *keyMatcher) close() {
 // Digester is a Table whose rows can be compared without a key. Two rows have the same digest if the table
 // stores the same values for them.
 type Digester interface {
+	// Digests visits the digest that each operation's row would have in the table.
 	Digests(ctx context.Context, ops []Op, visit func(digest []byte)) error
+	// ScanDigests visits the digest of every stored row.
 	ScanDigests(ctx context.Context, visit func(digest []byte)) error
 }
 
-// rowMatcher is for a mirror without a key. Its pending changes are inserts, which together with the stored
-// rows must equal the copy.
+// rowMatcher compares a mirror without a key with a fresh copy of its source, as multisets of row
+// digests. Such a mirror's pending changes are all inserts, so together with the stored rows they
+// must equal the copy.
 type rowMatcher struct {
 	table           Digester
 	rows            *multiset.Diff
-	copied, pending int64
+	copied, pending int64 // the numbers of rows passed to expect and setAside
 }
 
+// adder returns a function that adds a digest to one side of the comparison.
 func (m *rowMatcher) adder(side multiset.Side) func([]byte) {
 	return func(digest []byte) { m.rows.Add(side, digest) }
 }
 
+// scan adds the stored rows to the actual side.
 func (m *rowMatcher) scan(ctx context.Context) error {
 	return m.table.ScanDigests(ctx, m.adder(multiset.Actual))
 }
 
+// expect adds rows of the source's copy to the expected side.
 func (m *rowMatcher) expect(ctx context.Context, ops []Op) error {
 	m.copied += int64(len(ops))
 	return m.table.Digests(ctx, ops, m.adder(multiset.Expected))
 }
 
+// setAside counts pending inserts as if the table had them already, since the copy includes them.
 func (m *rowMatcher) setAside(ctx context.Context, ops []Op) error {
 	m.pending += int64(len(ops))
 	return m.table.Digests(ctx, ops, m.adder(multiset.Actual))
 }
 
+// result counts the rows that only one side has. Without a key, an altered row shows as one missing
+// and one unexpected row.
 func (m *rowMatcher) result(context.Context) (diff features.TableDiff, _ error) {
 	diff.Missing.Rows, diff.Unexpected.Rows = m.rows.Result()
 	diff.Equal = m.copied - m.pending - diff.Missing.Rows

@@ -19,9 +19,13 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/opentx"
 )
 
-// A run's captured changes are applied to all its tables in one transaction, which also inserts their
-// receipts. It begins before the decision, so that a constraint can abort the run, and is replayed from
-// the spools if it is lost. It needs no claims, because a run begins only after its predecessor has ended.
+// A mirror is a table that follows a source table through the changes captured from its log. A run's
+// changes are applied to all its mirrors in one transaction, which also inserts their receipts: the
+// metadata records that prove the commit.
+//
+// The transaction begins before the commit decision, so that a constraint can abort the run. If it
+// is lost, it is replayed from the spool files. It needs no claims to keep other runs out, because a
+// run begins only after its predecessor has ended.
 
 // MirrorStore is a Store whose tables can share a transaction.
 type MirrorStore interface {
@@ -30,13 +34,16 @@ type MirrorStore interface {
 	BeginShared(ctx context.Context) (SharedTx, error)
 	// IsBusy reports whether an error is about another transaction's lock.
 	IsBusy(err error) bool
-	// Referrers is that of features.Mirror.
+	// Referrers returns the table's name, and those of the tables whose foreign keys would forbid or
+	// act on deleting and inserting its rows again. See features.Mirror.
 	Referrers(ctx context.Context) (table string, referrers []string, err error)
 }
 
 // SharedTx is a transaction on several tables.
 type SharedTx interface {
+	// On returns the transaction's view of one table.
 	On(table SQLTable) MirrorTx
+	// Ping keeps the server from ending the transaction as idle.
 	Ping(ctx context.Context) error
 	// End commits or rolls back, and gives up the connection.
 	End(ctx context.Context, commit bool) error
@@ -46,7 +53,8 @@ type SharedTx interface {
 type MirrorTx interface {
 	Tx
 	Clearer
-	// Update is Move for operations that keep their key.
+	// Update updates existing rows without changing their keys. It returns the operations whose key
+	// has no row.
 	Update(ctx context.Context, ops []Op) (absent []Op, err error)
 	// Record does what Tx.Commit does besides committing.
 	Record(ctx context.Context, completed []File) error
@@ -54,7 +62,7 @@ type MirrorTx interface {
 
 // ConstraintError is the error of MirrorTx.Check for a deferred constraint.
 type ConstraintError struct {
-	Tables []string // as in Traits.Name: the constraint's own, and then the one that it refers to
+	Tables []string // the constraint's table, and then the table that it refers to, as in Traits.Name
 	Err    error
 }
 
@@ -80,7 +88,7 @@ type Mirror struct {
 	mirrorBase
 	sink *Sink
 
-	open opentx.Holder
+	open opentx.Holder // holds the transaction between LoadAll and CommitAll
 
 	mu        sync.Mutex      // guards protected
 	protected map[string]bool // see Protect
@@ -94,16 +102,19 @@ var _ interface {
 // NewMirror wraps a sink.
 func NewMirror(s *Sink) *Mirror { return &Mirror{mirrorBase: s, sink: s} }
 
+// core lets unapplied reach the Sink through a connector's type that embeds the Mirror.
 func (m *Mirror) core() *Sink { return m.sink }
 
-// Protect implements features.Mirror.
+// Protect implements features.Mirror. It takes the identities of all the job's mirrors, whose rows
+// no foreign key may change unless the run's own changes do so too.
 func (m *Mirror) Protect(identities map[string]bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.protected = identities
 }
 
-// LoadAll implements features.Mirror.
+// LoadAll implements features.Mirror. It applies the changes before the commit decision, and leaves
+// the transaction open. A row that violates a constraint becomes a data error.
 func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error {
 	switch err := m.open.Load(ctx, loads, m.load); {
 	case isViolation(err):
@@ -118,7 +129,8 @@ func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error 
 	}
 }
 
-// CommitAll implements features.Mirror.
+// CommitAll implements features.Mirror. It commits the open transaction, or replays it if it is
+// lost.
 func (m *Mirror) CommitAll(ctx context.Context, loads []features.TableLoad) error {
 	return m.open.Commit(ctx, loads, m.replay)
 }
@@ -161,7 +173,8 @@ func (m *Mirror) load(ctx context.Context, loads []features.TableLoad) (opentx.T
 
 var errFenced = fmt.Errorf("%w: some of the run's changes were declared lost, so none of them can be applied", stage.ErrRejected)
 
-// unapplied returns the tables that have artifacts without a receipt.
+// unapplied returns the tables that have a spool file but no receipt for its run. It fails if the
+// run's file was declared lost at any table.
 func unapplied(ctx context.Context, loads []features.TableLoad) (tables []*mirrorTable, _ error) {
 	first := slices.IndexFunc(loads, func(load features.TableLoad) bool { return len(load.Handles) > 0 })
 	if first < 0 {
@@ -171,6 +184,7 @@ func unapplied(ctx context.Context, loads []features.TableLoad) (tables []*mirro
 	if err != nil {
 		return nil, err
 	}
+
 	for _, load := range loads {
 		s := features.Of(load.Table).Sink.(interface{ core() *Sink }).core()
 		switch r, err := s.receipt(ctx, a.Run); {
@@ -192,17 +206,19 @@ func (m *Mirror) Referrers(ctx context.Context) (table string, referrers []strin
 	return m.sink.store.(MirrorStore).Referrers(ctx)
 }
 
-// Fence implements features.Mirror. It takes the place of the receipt that the transaction must insert.
+// Fence implements features.Mirror. It keeps every process from applying an uncommitted run, by
+// storing a receipt that declares the file lost. The run's transaction then cannot insert its own.
 func (m *Mirror) Fence(ctx context.Context, h runstate.Handle) error {
 	r, err := m.sink.receiptOf(ctx, h)
 	if err != nil || r.stored != nil {
 		return err
 	}
+
 	r.Fenced = []string{h.Name}
 	return ignoreConflict(m.sink.swap(ctx, r.advance()))
 }
 
-// Sweep implements stage.Sweeper.
+// Sweep implements stage.Sweeper. It also rolls back the run's open transaction, if there is one.
 func (m *Mirror) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
 	m.open.RollbackRun(run)
 	return m.sink.Sweep(ctx, run, live)
@@ -218,8 +234,8 @@ func (m *Mirror) Close() error {
 type mirrorTx struct {
 	shared    SharedTx
 	tables    []*mirrorTable // parents first, once they are open
-	guard     *actionGuard
-	busy      sync.Mutex // held during statements
+	guard     *actionGuard   // checks what the tables' foreign keys change
+	busy      sync.Mutex     // held during statements
 	stopPings func()
 }
 
@@ -235,8 +251,8 @@ func (x *mirrorTx) Rollback() {
 	_ = x.shared.End(context.Background(), false) // closing the connection has the same effect
 }
 
-// keepAlive lets the transaction wait for spools and for the decision. If the process stalls, the server
-// ends it.
+// keepAlive starts to ping the server, so that the transaction can wait for spool files and for the
+// commit decision. If the process stalls, the pings stop and the server ends the transaction.
 func (x *mirrorTx) keepAlive(ctx context.Context) {
 	const interval = 250 * time.Millisecond
 	ctx = context.WithoutCancel(ctx) // cancelling a ping would close the connection
@@ -245,20 +261,23 @@ func (x *mirrorTx) keepAlive(ctx context.Context) {
 	})
 }
 
+// do runs statements while no ping can use the connection. Calls must not be nested.
 func (x *mirrorTx) do(statements func() error) error {
 	x.busy.Lock()
 	defer x.busy.Unlock()
 	return statements()
 }
 
-// write does everything but commit. protected is as for Mirror.Protect.
+// write inserts the receipts, applies the changes and checks the deferred constraints, but does not
+// commit. protected has the identities of all the job's mirrors.
 func (x *mirrorTx) write(ctx context.Context, protected map[string]bool) error {
 	defer func() {
 		for _, t := range x.tables {
-			_ = x.do(t.close) // it has only read
+			_ = x.do(t.close) // the spool file was only read, so no data can be lost
 			t.marks.reset()
 		}
 	}()
+
 	// Processes lock the receipts in one order, so they cannot deadlock.
 	slices.SortFunc(x.tables, func(a, b *mirrorTable) int { return cmp.Compare(a.sink.Identity(), b.sink.Identity()) })
 	for _, t := range x.tables {
@@ -271,6 +290,8 @@ func (x *mirrorTx) write(ctx context.Context, protected map[string]bool) error {
 	if err := x.applyAll(ctx); err != nil {
 		return err
 	}
+
+	// The tables share the transaction, so one check covers them all.
 	return x.blameConstraint(x.do(func() error { return x.tables[0].tx.Check(ctx) }))
 }
 
@@ -280,6 +301,7 @@ func (x *mirrorTx) blameConstraint(err error) error {
 	if !ok {
 		return err
 	}
+
 	for _, name := range violated.Tables {
 		if i := slices.IndexFunc(x.tables, func(t *mirrorTable) bool { return t.applier.Name == name }); i >= 0 {
 			return x.tables[i].blame(err)
@@ -293,14 +315,20 @@ func (x *mirrorTx) begin(ctx context.Context, t *mirrorTable) error {
 	if err := t.open(ctx, x.shared); err != nil {
 		return err
 	}
+
+	// The receipt is complete from the start, because it commits together with the rows.
 	r := &t.receipt
 	r.files = []File{fileOf(t.handle)}
 	r.File = 1
 	r.Upserts = t.handle.Rows
+
 	return x.do(func() error {
 		if err := t.tx.Swap(ctx, r.advance()); err != nil {
 			return err
 		}
+
+		// The list of files commits with the receipt, so it exists alone only if the receipt was
+		// removed.
 		err := t.tx.Swap(ctx, Swap{Name: filesRecord(r.run), New: marshal(r.files)})
 		if errors.Is(err, ErrConflict) {
 			return fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receiptRecord(r.run))
@@ -308,6 +336,7 @@ func (x *mirrorTx) begin(ctx context.Context, t *mirrorTable) error {
 		if err != nil {
 			return err
 		}
+
 		return t.tx.Record(ctx, r.files)
 	})
 }

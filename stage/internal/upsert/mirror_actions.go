@@ -16,7 +16,8 @@ import (
 
 // DependentFinder is the MirrorTx of a server whose foreign keys can have actions.
 type DependentFinder interface {
-	// FindDependents visits keys as Table.Scan does, with the transaction's changes so far.
+	// FindDependents visits the keys of the rows that q asks for, in the form of Table.Scan. It sees
+	// the transaction's changes so far.
 	FindDependents(ctx context.Context, q Dependents, visit func(key Tuple) error) error
 	// IdentityOf returns the identity that another table has as a sink, or "" if it has none.
 	IdentityOf(ctx context.Context, table TableName) (string, error)
@@ -27,7 +28,8 @@ type Dependents struct {
 	Chain Chain
 	// Ops has the rows of the first table, by From if they change their keys. If it is nil, all rows count.
 	Ops []Op
-	// Changing limits them to those that get a new value in one of Traits.Columns, unless it is "".
+	// Changing, unless it is "", names one of Traits.Columns. Only the rows of Ops that get a new
+	// value in that column count.
 	Changing string
 	// Child is the last table. If it is nil, it is enough to visit any one row, with an empty key.
 	Child SQLTable
@@ -36,7 +38,8 @@ type Dependents struct {
 // wholeRow takes the place of a changed column's name if the whole row is deleted.
 const wholeRow = ""
 
-// effects returns the columns that a key changes in its child when a column of its parent changes.
+// effects returns the columns that the foreign key changes in its child table when the given column
+// of its parent changes. Both the argument and a result may be wholeRow, for a delete.
 func (fk ForeignKey) effects(column string) []string {
 	referenced := slices.Index(fk.Referenced, column)
 	switch {
@@ -56,10 +59,10 @@ func (fk ForeignKey) effects(column string) []string {
 type actionGuard struct {
 	written   map[string]*mirrorTable // the transaction's tables, by Traits.Name
 	protected map[string]bool         // the identities of all of the job's mirrors
-	isMirror  map[string]bool         // caches that by name, for tables that are not written
+	isMirror  map[string]bool         // by name, whether a table that is not written is one of those mirrors
 
 	statement int64        // counts the statements
-	cause     *mirrorTable // the table of the current one
+	cause     *mirrorTable // the table that the current statement writes
 }
 
 func newActionGuard(tables []*mirrorTable, protected map[string]bool) *actionGuard {
@@ -77,18 +80,20 @@ func (g *actionGuard) beforeClear(ctx context.Context, t *mirrorTable) error {
 	return g.follow(ctx, t, Dependents{}, wholeRow)
 }
 
-// beforeWrite marks the rows that a statement will change through foreign keys. Its operations are all of
-// one kind, and unchanged is as in columnGroup.
+// beforeWrite marks the rows that a statement will change through foreign keys. Its operations are
+// all of one kind. unchanged is empty, or has a byte for each value: 1 if the statement leaves it
+// alone.
 func (g *actionGuard) beforeWrite(ctx context.Context, t *mirrorTable, ops []Op, unchanged string) error {
 	g.statement++
 	g.cause = t
-	if len(t.columns.Key) == 0 { // it only gets inserts
+	if len(t.columns.Key) == 0 { // a table without a key only gets inserts
 		return nil
 	}
 	if ops[0].Delete {
 		return g.follow(ctx, t, Dependents{Ops: ops}, wholeRow)
 	}
 
+	// Key columns change only if the operations change keys, and values unless they are left alone.
 	for i, column := range t.applier.Columns {
 		mayChange := changesKey(ops[0])
 		if value := i - len(t.columns.Key); value >= 0 {
@@ -130,7 +135,9 @@ func (g *actionGuard) follow(ctx context.Context, t *mirrorTable, q Dependents, 
 	return nil
 }
 
-// reach handles the change of a column in the rows at the end of q's chain.
+// reach handles a foreign key's change of a column in the rows at the end of q's chain. If the run
+// may still write those rows, it marks them. In any other mirror, such a row is an error. In a table
+// that is not a mirror, it only follows the foreign keys further.
 func (g *actionGuard) reach(ctx context.Context, t *mirrorTable, q Dependents, column string) error {
 	finder := t.tx.(DependentFinder)
 	fk := q.Chain[len(q.Chain)-1]
@@ -144,7 +151,9 @@ func (g *actionGuard) reach(ctx context.Context, t *mirrorTable, q Dependents, c
 	if err != nil {
 		return err
 	}
-	if !isMirror { // its owner may want the action, but that can lead on to a mirror
+
+	// The owner of another table may want the action, but it can lead on to a mirror.
+	if !isMirror {
 		return g.follow(ctx, t, q, column)
 	}
 
@@ -172,7 +181,8 @@ func (g *actionGuard) belongsToJob(ctx context.Context, finder DependentFinder, 
 func (g *actionGuard) markDependents(
 	ctx context.Context, finder DependentFinder, q Dependents, child *mirrorTable, column string,
 ) error {
-	// The connection is busy until the last row has arrived, and one row can have any number of dependents.
+	// Collect the keys first, on disk if necessary: the connection is busy until the last row has
+	// arrived, and one row can have any number of dependents.
 	found := child.sink.newNetter()
 	defer found.close()
 
@@ -192,6 +202,8 @@ func (g *actionGuard) markDependents(
 	})
 }
 
+// unrepeatedAction returns the error for a foreign key that changes rows of a mirror which the
+// source's changes leave alone.
 func unrepeatedAction(fk ForeignKey) error {
 	return &stage.Violation{Err: fmt.Errorf("%w: a foreign key at the destination would delete or change rows of %s that the source keeps. "+
 		"A mirror does not need that key; to drop it, have its owner run: %s", stage.ErrRejected, fk.Root.Qualified, fk.Drop)}

@@ -29,8 +29,8 @@ func bulkTypes(fields []Field) (types []string) {
 	return types
 }
 
-// insertCopy writes the rows of a table's copy. It inserts them in bulk until a batch is refused, and
-// upserts the rest, which also finds the row at fault.
+// insertCopy writes the rows of a copy, a full read of the source table, to its mirror. It inserts
+// them in bulk until a batch is refused, and upserts the rest, which also finds the row at fault.
 func (x *mirrorTx) insertCopy(ctx context.Context, t *mirrorTable) error {
 	a := &t.applier
 	rows := t.copiedRows(ctx)
@@ -38,12 +38,15 @@ func (x *mirrorTx) insertCopy(ctx context.Context, t *mirrorTable) error {
 	if !inBulk {
 		return t.sink.insertRows(ctx, a, rows, x.do)
 	}
-	if len(a.SelfReferences) > 0 { // the rows may have to be sorted
+
+	// Rows that refer to each other may have to be sorted, which insertRows does.
+	if len(a.SelfReferences) > 0 {
 		converted := func(visit func(Op) error) error {
 			return rows(func(op Op) error { return visit(bulk.FromBulk(op, t.bulkTypes)) })
 		}
 		return t.sink.insertRows(ctx, a, converted, x.do)
 	}
+
 	insert := func(ops []Op) error {
 		if inBulk && !slices.ContainsFunc(ops, func(op Op) bool { return op.Delete }) {
 			err := a.try(ctx, "bulk", func() error { return bulk.InsertBulk(ctx, ops, t.bulkTypes) })
@@ -52,18 +55,21 @@ func (x *mirrorTx) insertCopy(ctx context.Context, t *mirrorTable) error {
 			}
 			inBulk = false
 		}
+
 		for i := range ops {
 			ops[i] = bulk.FromBulk(ops[i], t.bulkTypes)
-			ops[i].id = int32(i)
+			ops[i].id = int32(i) // the keys of a copy are distinct
 		}
 		return a.apply(ctx, ops)
 	}
+
 	return t.sink.inBatches(rows, func(ops []Op) error {
 		return x.do(func() error { return insert(ops) })
 	})
 }
 
-// copiedRows returns the rows of the table's copy.
+// copiedRows returns the rows of the table's copy, without the log's changes that are in the same
+// spool file.
 func (t *mirrorTable) copiedRows(ctx context.Context) opSource {
 	return func(visit func(Op) error) error {
 		var seq int64

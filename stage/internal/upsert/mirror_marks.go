@@ -6,28 +6,29 @@ import (
 	"slices"
 )
 
-// rowMarks is the rows of a mirror that foreign keys have changed, and that the run has not written since.
-// See actionGuard. A rollback to a savepoint leaves them as they are, because its statements are then repeated.
+// rowMarks tracks the rows of a mirror that foreign keys have changed, and that the run has not
+// written since. A row that stays marked would differ from the source; see actionGuard. A rollback
+// to a savepoint leaves the marks as they are, because its statements are then repeated.
 type rowMarks struct {
-	rows    *diskMap // the mark of each key; nil until there is one
-	visited *diskMap // by key and column: the last statement that has changed it
-	count   int64
-	last    keyAction
+	rows    *diskMap  // the mark of each key; nil until there is one
+	visited *diskMap  // by key and column: the last statement that has changed it
+	count   int64     // the number of marked rows
+	last    keyAction // the latest action, which check reports
 }
 
 // The marks of a row.
 const (
 	unmarked   = iota
-	rowChanged // any later change of its key corrects that
-	rowMoved   // it has another key now, so only a later change of its key does
+	rowChanged // any later write to the row's key clears the mark
+	rowMoved   // the action has changed the row's key, so only an operation that changes the key clears the mark
 )
 
 // keyAction is what a foreign key does to some rows.
 type keyAction struct {
-	statement int64
-	cause     *mirrorTable // to which that statement writes
+	statement int64        // the number of the statement that triggers the action
+	cause     *mirrorTable // the table that the statement writes
 	key       ForeignKey
-	column    string // that it changes, or wholeRow
+	column    string // the column that the action changes, or wholeRow
 }
 
 // mark marks the rows that an action changes. It returns those that the same statement has not reached
@@ -67,7 +68,8 @@ func (t *mirrorTable) mark(ctx context.Context, rows []Op, action keyAction) (ma
 	return marked, cmp.Or(m.rows.err, m.visited.err)
 }
 
-// unmark clears the marks of rows that the run has just written, unless they are above highest.
+// unmark clears the marks of rows that the run has just written. highest is the strongest mark that
+// the write clears: rowChanged or rowMoved.
 func (t *mirrorTable) unmark(ctx context.Context, rows []Op, highest int64) error {
 	m := &t.marks
 	if m.count == 0 {

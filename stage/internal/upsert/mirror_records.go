@@ -13,10 +13,12 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A mirror's spool record starts with the change's position and sequence number, as big-endian int64s,
-// and a field that is empty or has a byte for each value: 1 if it is unchanged. An ordinary record follows.
+// A mirror's spool record starts with a prefix: the position of the change's transaction in the
+// source's log and the change's sequence number in it, as big-endian int64s, and then a Tuple field.
+// That field is empty, or has a byte for each value: 1 if the update omits the value as unchanged.
+// An ordinary record, as decodeOp reads it, follows.
 
-// truncateRow is the kind of a record without a key.
+// truncateRow is the kind of a record that empties the table. It has no key.
 const truncateRow = rowKind('T')
 
 // change is a decoded record.
@@ -27,6 +29,7 @@ type change struct {
 	unchanged          []byte
 }
 
+// decodeChange reads a mirror's spool record. The result shares the record's memory.
 func decodeChange(record []byte) change {
 	unchanged, rest := Tuple(record[16:]).Next()
 	return change{
@@ -38,6 +41,7 @@ func decodeChange(record []byte) change {
 	}
 }
 
+// compare orders two changes as the source's log does.
 func (c *change) compare(o *change) int {
 	return cmp.Or(cmp.Compare(c.position, o.position), cmp.Compare(c.sequence, o.sequence))
 }
@@ -46,14 +50,15 @@ func (c *change) compare(o *change) int {
 type changeReader struct {
 	*encoding
 	position, sequence []int64
-	names              *columnar.Cursor // nil without changecolumn.Unchanged
-	unchanged          []byte           // of the current row
+	names              *columnar.Cursor // reads changecolumn.Unchanged; nil without that column
+	unchanged          []byte           // the current row's flags, as in the record's prefix
 }
 
 func (e *encoding) newChangeReader(b *columnar.Batch) *changeReader {
 	column := func(name string) int {
 		return slices.IndexFunc(e.schema, func(c columnar.Column) bool { return c.Name == name })
 	}
+
 	r := &changeReader{
 		encoding: e,
 		position: b.Columns[column(changecolumn.Position)].I64,
@@ -65,7 +70,8 @@ func (e *encoding) newChangeReader(b *columnar.Batch) *changeReader {
 	return r
 }
 
-// appendPrefix must be called for each row, in order.
+// appendPrefix appends the prefix of a row's record, and sets r.unchanged. It advances a cursor, so
+// it must be called for each row, in order.
 func (r *changeReader) appendPrefix(dst []byte, b *columnar.Batch, row int) []byte {
 	r.unchanged = r.unchanged[:0]
 	if r.names != nil {
@@ -73,11 +79,14 @@ func (r *changeReader) appendPrefix(dst []byte, b *columnar.Batch, row int) []by
 			r.findUnchanged(b.Bytes(r.names.Vector().Str[i]))
 		}
 	}
+
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.position[row]))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(r.sequence[row]))
 	return Tuple(dst).Append(r.unchanged)
 }
 
+// findUnchanged sets the flags in r.unchanged for the named columns. Each name is followed by a NUL
+// byte. If the table stores none of them, r.unchanged stays empty.
 func (r *changeReader) findUnchanged(names []byte) {
 	values := r.fields[len(r.Key):]
 	for name := range bytes.SplitSeq(names, []byte{0}) {
@@ -90,7 +99,8 @@ func (r *changeReader) findUnchanged(names []byte) {
 	}
 }
 
-// encodeChanges is the loop of Encode for a mirror.
+// encodeChanges adds a mirror's spool record for each row of b. inputs read the fields' columns, and
+// kinds reads the row kind column.
 func (p *part) encodeChanges(b *columnar.Batch, inputs []input, kinds *columnar.Cursor) error {
 	changes := p.newChangeReader(b)
 	for row := range b.Rows {
@@ -99,6 +109,7 @@ func (p *part) encodeChanges(b *columnar.Batch, inputs []input, kinds *columnar.
 		p.unchanged = changes.unchanged
 		p.inBulk = p.allowsBulk && changes.sequence[row] == changecolumn.Copied
 		p.hasBulk = p.hasBulk || p.inBulk
+
 		i, _ := kinds.Next()
 		kind := b.Bytes(kinds.Vector().Str[i])
 		switch {
@@ -118,6 +129,7 @@ func (p *part) encodeChanges(b *columnar.Batch, inputs []input, kinds *columnar.
 				return format.AtRow(err, row)
 			}
 		}
+
 		p.out.End(start)
 	}
 	return nil

@@ -13,26 +13,27 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
-// mirrorTable is one table of a mirrorTx. Its spool has a truncate if it is copied again, then its
-// changes, and then the rows of a copy.
+// mirrorTable is one table of a mirrorTx. Its spool file has up to three sections: a truncate if the
+// table is copied again, the changes from the source's log, and the rows of a copy of the whole
+// table.
 type mirrorTable struct {
 	sink    *Sink
 	handle  runstate.Handle
 	receipt receipt
-	rank    int // parents have a lower one
+	rank    int // a referenced table has a lower rank than those that refer to it
 
 	shared    SharedTx
 	columns   Columns
-	bulkTypes []string // of the copied rows
+	bulkTypes []string // set if the copied rows are encoded for a BulkInserter
 	tx        MirrorTx
 	applier   applier
-	reduced   map[string]SQLTable // without the unchanged columns
-	marks     rowMarks
+	reduced   map[string]SQLTable // the table without some columns, by columnGroup.unchanged
+	marks     rowMarks            // the rows that foreign keys have changed
 
 	file   *spool.Reader // nil once the changes have been read
-	next   change        // valid while file is open
-	before Tuple
-	copies bool
+	next   change        // the next change to apply; valid while file is open
+	before Tuple         // the key of the update_before that precedes next, or empty
+	copies bool          // the rows of a copy follow the changes
 }
 
 // deferring is a Tx whose constraints are checked only when the whole transaction ends.
@@ -40,12 +41,15 @@ type deferring struct{ Tx }
 
 func (deferring) Check(context.Context) error { return nil }
 
+// open prepares the table for writing in the shared transaction, opens its spool file, and reads the
+// first change.
 func (t *mirrorTable) open(ctx context.Context, shared SharedTx) (err error) {
 	if _, t.columns, err = t.sink.decode(t.handle); err != nil {
 		return err
 	}
-	p, _ := decodePayload(t.handle) // it has just been decoded
+	p, _ := decodePayload(t.handle) // cannot fail, since decode has succeeded
 	t.bulkTypes = p.BulkTypes
+
 	opened, err := t.sink.store.Table(ctx, t.columns)
 	if err != nil {
 		return err
@@ -55,13 +59,15 @@ func (t *mirrorTable) open(ctx context.Context, shared SharedTx) (err error) {
 	t.reduced = map[string]SQLTable{}
 	t.tx = shared.On(table)
 	t.applier = applier{Traits: table.Traits(), table: table, tx: deferring{t.tx}}
+
 	if t.file, err = t.sink.spool.Open(ctx, t.handle); err != nil {
 		return err
 	}
 	return t.advance()
 }
 
-// close frees the table's prepared statements and its spool. The table can still be written.
+// close frees the table's prepared statements and closes its spool file. The table can still be
+// written.
 func (t *mirrorTable) close() error {
 	release(t.applier.table)
 	for _, table := range t.reduced {
@@ -70,6 +76,7 @@ func (t *mirrorTable) close() error {
 	return t.closeFile()
 }
 
+// closeFile closes the spool file, if it is open. A nil t.file then shows that no changes are left.
 func (t *mirrorTable) closeFile() error {
 	file := t.file
 	t.file = nil
@@ -79,9 +86,11 @@ func (t *mirrorTable) closeFile() error {
 	return file.Close()
 }
 
+// blame attributes an error to this table.
 func (t *mirrorTable) blame(err error) error { return t.sink.blame(err) }
 
-// advance reads the next change, and joins an update's two rows.
+// advance reads the next change into t.next. It joins an update_before and the row after it into one
+// operation. When no changes are left, it closes the file.
 func (t *mirrorTable) advance() error {
 	t.before = t.before[:0]
 	for {
@@ -92,15 +101,20 @@ func (t *mirrorTable) advance() error {
 		if err != nil {
 			return err
 		}
+
 		t.next = decodeChange(record)
 		if t.next.sequence == changecolumn.Copied {
 			t.copies = true
 			return t.closeFile()
 		}
+
+		// The update_after always follows: a filter that drops it turns the update_before into a
+		// delete.
 		if t.next.kind == beforeRow {
 			t.before = append(t.before[:0], t.next.Key...)
 			continue
 		}
+
 		if len(t.before) > 0 && !bytes.Equal(t.before, t.next.Key) {
 			t.next.From = t.before
 		}
@@ -108,15 +122,16 @@ func (t *mirrorTable) advance() error {
 	}
 }
 
-// write applies changes, of which only those of one key must keep their order. unchanged has an entry
-// for each of ops.
+// write applies changes in few statements. Only the changes of the same key must keep their order.
+// unchanged says for each operation which values it leaves alone, as in columnGroup.
 func (t *mirrorTable) write(ctx context.Context, guard *actionGuard, ops []Op, unchanged []string) error {
 	a := &t.applier
 	if err := a.number(ctx, ops); err != nil {
 		return err
 	}
 
-	moved := formerKeys(ops) // netting may turn these into deletes
+	// Collect the former keys first, because netting may turn changes of keys into deletes.
+	moved := formerKeys(ops)
 	for _, group := range groupByColumns(ops, unchanged, a.Ordered) {
 		for _, step := range a.quickSteps(group.ops) {
 			if err := t.writeStep(ctx, guard, step, group.unchanged); err != nil {
@@ -127,7 +142,9 @@ func (t *mirrorTable) write(ctx context.Context, guard *actionGuard, ops []Op, u
 	return t.unmark(ctx, moved, rowMoved)
 }
 
-// writeStep applies operations of one kind.
+// writeStep applies operations of one kind that leave the same values alone. Before that, the guard
+// marks the rows that foreign keys will change. Afterwards, the written rows match the source and
+// lose their marks.
 func (t *mirrorTable) writeStep(ctx context.Context, guard *actionGuard, step []Op, unchanged string) (err error) {
 	if len(step) == 0 {
 		return nil
@@ -148,10 +165,11 @@ func (t *mirrorTable) writeStep(ctx context.Context, guard *actionGuard, step []
 	return t.unmark(ctx, step, rowChanged)
 }
 
-// columnGroup is operations that leave the same columns unchanged.
+// columnGroup holds operations that leave the same columns unchanged, and so can share a statement.
+// A log may omit large values that an update has not changed.
 type columnGroup struct {
-	level     int
-	unchanged string
+	level     int    // groups are written in ascending order of level
+	unchanged string // empty, or a byte for each value: 1 if the stored value stays
 	ops       []Op
 }
 
@@ -161,20 +179,25 @@ func groupByColumns(ops []Op, unchanged []string, ordered bool) (groups []*colum
 	if !slices.ContainsFunc(unchanged, func(columns string) bool { return columns != "" }) {
 		return []*columnGroup{{ops: ops}}
 	}
+
 	type place struct {
 		level     int
 		unchanged string
 	}
 	found := map[place]*columnGroup{}
 	latest := make([]*columnGroup, idLimit(ops)) // by key ID: the group of its last operation
+
 	for i, op := range ops {
 		at := place{unchanged: unchanged[i]}
 		ids := []int32{op.id}
 		if ordered {
-			ids[0] = 0
+			ids[0] = 0 // treat all operations as having one key
 		} else if changesKey(op) {
 			ids = append(ids, op.fromID)
 		}
+
+		// An operation may join the latest group of its key if that has the same columns. Otherwise
+		// it needs a higher level.
 		for _, id := range ids {
 			if g := latest[id]; g != nil && g.unchanged == at.unchanged {
 				at.level = max(at.level, g.level)
@@ -182,6 +205,7 @@ func groupByColumns(ops []Op, unchanged []string, ordered bool) (groups []*colum
 				at.level = max(at.level, g.level+1)
 			}
 		}
+
 		if found[at] == nil {
 			found[at] = &columnGroup{level: at.level, unchanged: at.unchanged}
 			groups = append(groups, found[at])
@@ -191,12 +215,14 @@ func groupByColumns(ops []Op, unchanged []string, ordered bool) (groups []*colum
 			latest[id] = found[at]
 		}
 	}
+
 	slices.SortStableFunc(groups, func(a, b *columnGroup) int { return a.level - b.level })
 	return groups
 }
 
 // update applies one step of updates that keep some stored values, and so cannot become inserts.
 func (t *mirrorTable) update(ctx context.Context, step []Op, unchanged string) error {
+	// Open the table with only the changed columns, once for each combination of them.
 	if t.reduced[unchanged] == nil {
 		columns := Columns{Key: t.columns.Key}
 		for i, name := range t.columns.Values {
@@ -210,6 +236,8 @@ func (t *mirrorTable) update(ctx context.Context, step []Op, unchanged string) e
 		}
 		t.reduced[unchanged] = table.(SQLTable)
 	}
+
+	// Remove the unchanged values from the operations too.
 	ops := slices.Clone(step)
 	for i := range ops {
 		ops[i].Values = nil
@@ -219,6 +247,7 @@ func (t *mirrorTable) update(ctx context.Context, step []Op, unchanged string) e
 			}
 		}
 	}
+
 	tx := t.shared.On(t.reduced[unchanged])
 	write := tx.Update
 	if changesKey(ops[0]) {

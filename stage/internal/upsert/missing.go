@@ -16,9 +16,12 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
-// deleteMissing deletes the table's keys that the export does not mention. It precedes the export's
-// rows, which may need the unique values that it frees, and is repeated until one of them is applied.
-// Keys that a remaining row refers to are left to deleteReferenced.
+// deleteMissing deletes the missing keys: those that the table has and the export does not mention.
+// It precedes the export's rows, which may need the unique values that it frees, and a resumed run
+// repeats it until a row has been applied.
+//
+// Keys that a remaining row refers to are postponed, and left to deleteReferenced. So are all keys
+// if the references cannot be read.
 func (p *publisher) deleteMissing(ctx context.Context, handles []runstate.Handle) error {
 	referencedKey, err := p.deleteUnreferenced(ctx, handles)
 	p.Postponed = referencedKey != nil || err == errUnreadable
@@ -28,7 +31,9 @@ func (p *publisher) deleteMissing(ctx context.Context, handles []runstate.Handle
 	return err
 }
 
-// deleteReferenced follows the export's rows, which should have removed the references.
+// deleteReferenced deletes the postponed missing keys, and moves the receipt to the end of the run.
+// It follows the export's rows, which should have removed the references. If one remains, the run is
+// rejected.
 func (p *publisher) deleteReferenced(ctx context.Context, handles []runstate.Handle) error {
 	if err := p.flush(ctx); err != nil {
 		return err
@@ -36,28 +41,37 @@ func (p *publisher) deleteReferenced(ctx context.Context, handles []runstate.Han
 	if err := p.wait(); err != nil {
 		return err
 	}
+
+	// Finding the missing keys takes every spool file, and an applied file that is lost is not
+	// rebuilt. The last file does not count as applied yet.
 	for _, h := range handles[:len(handles)-1] {
-		if err := p.sink.spool.Verify(ctx, h); errors.Is(err, spool.ErrLost) { // an applied file is not rebuilt
+		if err := p.sink.spool.Verify(ctx, h); errors.Is(err, spool.ErrLost) {
 			return fmt.Errorf("%w: the missing keys cannot be deleted, because %v", stage.ErrRejected, err)
 		}
 	}
+
 	referencedKey, err := p.deleteUnreferenced(ctx, handles)
 	if err == errUnreadable {
+		// The references cannot be checked, so delete all missing keys and let the server decide.
 		err = p.missingKeys(ctx, handles, func(key Tuple) error { return p.addMissing(ctx, key) })
 	}
 	if err == nil && referencedKey != nil {
 		err = fmt.Errorf("%w: the key %s is not in the export, but an exported row refers to it; export that key too, or change the reference", stage.ErrRejected, referencedKey)
 	}
+
 	p.File, p.Row = len(p.files), 0
 	return err
 }
 
 var errUnreadable = errors.New("the user cannot read a table through which rows refer to each other")
 
-// deleteUnreferenced deletes the missing keys on which no other key depends, children first. It returns
-// one of the others, if there are any.
+// deleteUnreferenced adds deletes to the batches for the missing keys on which no remaining row
+// depends, children first. If any missing keys have to stay, it returns one that is referred to.
 func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.Handle) (referencedKey Tuple, err error) {
 	remove := func(key Tuple) error { return p.addMissing(ctx, key) }
+
+	// References within the table always matter, and those from other tables in a run with many
+	// tables.
 	table, isSQL := p.table.(SQLTable)
 	inTableSet := p.until != allSteps || p.members != nil
 	hasChains := isSQL && len(table.Traits().Chains) > 0
@@ -65,6 +79,7 @@ func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.H
 	if !hasChains && !hasReferrers {
 		return nil, p.missingKeys(ctx, handles, remove)
 	}
+
 	g, err := newGraph(p.sink.cfg.Place.Spool)
 	if err != nil {
 		return nil, err
@@ -73,6 +88,7 @@ func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.H
 	if err := p.missingKeys(ctx, handles, g.addNode); err != nil || g.size == 0 {
 		return nil, err
 	}
+
 	for _, chain := range table.Traits().Chains {
 		err := table.ScanReferences(ctx, chain, g.addEdge)
 		if errors.Is(err, stage.ErrRefused) {
@@ -87,33 +103,42 @@ func (p *publisher) deleteUnreferenced(ctx context.Context, handles []runstate.H
 			return nil, err
 		}
 	}
+
 	return g.peel(remove)
 }
 
+// addMissing adds the delete of a missing key to the batch, after flushing the batch if it is full.
 func (p *publisher) addMissing(ctx context.Context, key Tuple) error {
 	if p.sink.full(p.batch) {
 		if err := p.flush(ctx); err != nil {
 			return err
 		}
 	}
+
 	p.batch.add(Op{Delete: true, Key: key})
 	return nil
 }
 
 // missingKeys visits the table's keys that the export does not mention.
 func (p *publisher) missingKeys(ctx context.Context, handles []runstate.Handle, visit func(Tuple) error) error {
+	// Put a delete for every stored key, and then an upsert for every exported key. The netter keeps
+	// the last operation of each key, so the deletes that remain are the missing keys.
 	keys := p.sink.newNetter()
 	defer keys.close()
 	if err := p.table.Scan(ctx, func(key Tuple) error { return keys.put(Op{Delete: true, Key: key}) }); err != nil {
 		return err
 	}
+
 	err := p.sink.readBatches(ctx, handles, true, func(ops []Op) (err error) {
+		// The table may spell a key differently, as in another case, so use the stored spelling.
+		// Looking up deletes compares no values.
 		for i, op := range ops {
 			ops[i] = Op{Delete: true, Key: op.Key}
 		}
 		if !p.table.ExactKeys() {
 			err = p.table.Lookup(ctx, slices.Clone(ops), func(i int, stored Tuple, _ bool) { ops[i].Key = slices.Clone(stored) })
 		}
+
 		for i := 0; err == nil && i < len(ops); i++ {
 			err = keys.put(Op{Key: ops[i].Key})
 		}
@@ -122,6 +147,7 @@ func (p *publisher) missingKeys(ctx context.Context, handles []runstate.Handle, 
 	if err != nil {
 		return err
 	}
+
 	return keys.drain(ctx, func(op Op) error {
 		if op.Delete {
 			return visit(op.Key)
@@ -130,8 +156,10 @@ func (p *publisher) missingKeys(ctx context.Context, handles []runstate.Handle, 
 	})
 }
 
-// graph holds the references to missing keys in bounded memory. A node is the offset of its key in a
-// file, after the key's length.
+// graph holds missing keys and the references between them in bounded memory. An edge leads from a
+// child to the parent that it refers to. A node is the offset of its key in a file, after the key's
+// length, and edges are numbered from 1, so 0 means none. Most methods leave their errors to
+// failure.
 type graph struct {
 	keys  *os.File
 	size  int64    // the length of keys in bytes
@@ -143,22 +171,24 @@ type graph struct {
 
 // The properties of nodes and edges.
 const (
-	childCount = iota
-	firstEdge  // to a node's parents
-	nextEdge
-	edgeParent
-	nodeState
+	childCount = iota // of a node: how many of its children have not been removed
+	firstEdge         // of a node: the start of the linked list of edges to its parents
+	nextEdge          // of an edge: the next edge of the same child
+	edgeParent        // of an edge: the node that it leads to
+	nodeState         // of a node: one of the states below, or 0
 )
 
 // The states of a node.
 const (
-	referenced = iota + 1 // by a row that stays
+	referenced = iota + 1 // a row that stays refers to it
 	kept                  // it is referenced, or is the parent of a kept node
-	peeled
+	peeled                // peel has removed it
 )
 
+// lengthBytes is the size of the length before each key in the file.
 const lengthBytes = 4
 
+// newGraph returns an empty graph with temporary files in dir.
 func newGraph(dir string) (*graph, error) {
 	keys, err := temporaryFile(dir)
 	return &graph{keys: keys, nodes: newDiskMap(dir), facts: newDiskMap(dir)}, err
@@ -174,12 +204,14 @@ func (g *graph) close() {
 	spill.Close(g.keys)
 }
 
+// addNode adds a node that can be found by its key.
 func (g *graph) addNode(key Tuple) error {
 	g.nodes.set(key, g.store(key))
 	return g.err
 }
 
-// store adds a node that cannot be found by its key.
+// store appends a key to the file, and returns its node. It does not enter the node in g.nodes, so
+// the node cannot be found by its key.
 func (g *graph) store(key Tuple) (node int64) {
 	n, err := g.keys.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(key))), key...))
 	node = g.size + lengthBytes
@@ -188,6 +220,7 @@ func (g *graph) store(key Tuple) (node int64) {
 	return node
 }
 
+// key reads a node's key from the file.
 func (g *graph) key(node int64) Tuple {
 	var length [lengthBytes]byte
 	_, err := g.keys.ReadAt(length[:], node-lengthBytes)
@@ -198,11 +231,14 @@ func (g *graph) key(node int64) Tuple {
 	return key
 }
 
+// addEdge records that one row refers to another. The reference matters only if the parent is a
+// missing key and not the child itself. A child that is not missing stays, and so must its parent.
 func (g *graph) addEdge(childKey, parentKey Tuple) error {
 	parent := g.nodes.get(parentKey)
 	if parent == 0 || bytes.Equal(childKey, parentKey) {
 		return g.failure()
 	}
+
 	if child := g.nodes.get(childKey); child == 0 {
 		g.set(nodeState, parent, referenced)
 	} else {
@@ -211,6 +247,7 @@ func (g *graph) addEdge(childKey, parentKey Tuple) error {
 	return g.failure()
 }
 
+// link adds an edge at the start of the child's list.
 func (g *graph) link(child, parent int64) {
 	g.edges++
 	g.set(childCount, parent, g.get(childCount, parent)+1)
@@ -219,12 +256,15 @@ func (g *graph) link(child, parent int64) {
 	g.set(firstEdge, child, g.edges)
 }
 
-// climb calls visit with every node, and with the parents of those for which it returns true.
+// climb calls visit for every node, in the order in which they were added. Whenever visit returns
+// true, climb also visits that node's parents, with fromChild set, and so on upwards. A node can
+// therefore be visited several times.
 func (g *graph) climb(visit func(node int64, fromChild bool) bool) {
 	for node := int64(lengthBytes); node < g.size && g.failure() == nil; node += int64(len(g.key(node))) + lengthBytes {
 		if !visit(node, false) {
 			continue
 		}
+
 		for stack := []int64{node}; len(stack) > 0 && g.failure() == nil; {
 			child := stack[len(stack)-1]
 			stack = stack[:len(stack)-1]
@@ -237,8 +277,10 @@ func (g *graph) climb(visit func(node int64, fromChild bool) bool) {
 	}
 }
 
-// peel removes the nodes that are not kept, children first and cycles last, and returns a referenced one.
+// peel calls remove with the key of every node that need not stay, children before their parents and
+// cycles last. It returns the key of one referenced node, or nil if there is none.
 func (g *graph) peel(remove func(Tuple) error) (referencedKey Tuple, err error) {
+	// Keep the referenced nodes and all their ancestors.
 	g.climb(func(node int64, fromChild bool) bool {
 		state := g.get(nodeState, node)
 		if state == referenced && referencedKey == nil {
@@ -251,6 +293,9 @@ func (g *graph) peel(remove func(Tuple) error) (referencedKey Tuple, err error) 
 		}
 		return keep
 	})
+
+	// The first pass removes a node once its last child is gone. That never happens on a cycle, so
+	// the second pass removes the rest regardless of children.
 	for _, cycles := range []bool{false, true} {
 		g.climb(func(node int64, fromChild bool) bool {
 			children := g.get(childCount, node)
@@ -262,6 +307,7 @@ func (g *graph) peel(remove func(Tuple) error) (referencedKey Tuple, err error) 
 			if waitsForChildren || g.get(nodeState, node) != 0 {
 				return false
 			}
+
 			g.set(nodeState, node, peeled)
 			key := g.key(node)
 			if g.failure() == nil {

@@ -22,6 +22,7 @@ func SelfReferencesOf(table string, written []string, keys []ForeignKey) (refere
 		}
 		return all
 	}
+
 	for _, fk := range keys {
 		if fk.Child != table || fk.Parent != table {
 			continue
@@ -42,12 +43,14 @@ func (s *Sink) insertAll(ctx context.Context, table SQLTable, tx Tx, handles []r
 	return s.insertRows(ctx, a, s.rowsOf(ctx, handles), func(statements func() error) error { return statements() })
 }
 
-// insertRows is insertAll for rows with distinct keys. It executes all statements through do.
+// insertRows inserts rows with distinct keys in batches. If the server rejects them and the table
+// refers to itself, it undoes them and inserts them again, each row after the one that it refers to.
+// It executes all statements through do, so that the caller can lock the connection meanwhile.
 func (s *Sink) insertRows(ctx context.Context, a *applier, rows opSource, do func(statements func() error) error) error {
 	insert := func(rows opSource) error {
 		return s.inBatches(rows, func(ops []Op) error {
 			for i := range ops {
-				ops[i].id = int32(i)
+				ops[i].id = int32(i) // distinct keys have distinct IDs
 			}
 			return do(func() error { return a.apply(ctx, ops) })
 		})
@@ -55,12 +58,14 @@ func (s *Sink) insertRows(ctx context.Context, a *applier, rows opSource, do fun
 	if len(a.SelfReferences) == 0 {
 		return insert(rows)
 	}
+
 	exec := func(statement string) error {
 		return do(func() error { return a.tx.Exec(ctx, statement+" source_order") })
 	}
 	if err := exec("SAVEPOINT"); err != nil {
 		return err
 	}
+
 	err := insert(rows)
 	if errors.Is(err, stage.ErrRejected) {
 		if err = exec("ROLLBACK TO SAVEPOINT"); err == nil {
@@ -70,11 +75,13 @@ func (s *Sink) insertRows(ctx context.Context, a *applier, rows opSource, do fun
 	if err != nil {
 		return err
 	}
+
 	return exec("RELEASE SAVEPOINT")
 }
 
-// parentsFirst sorts rows in bounded memory, with temporary files in dir. It compares values by their
-// encoding. Rows on a cycle come last.
+// parentsFirst returns the rows sorted so that each follows the rows that it refers to. Rows on a
+// cycle come last. It compares values by their encoding. It reads rows twice and uses bounded
+// memory, with temporary files in dir.
 func parentsFirst(dir string, references []SelfReference, rows opSource) opSource {
 	return func(visit func(Op) error) error {
 		g, err := newGraph(dir)
@@ -82,6 +89,8 @@ func parentsFirst(dir string, references []SelfReference, rows opSource) opSourc
 			return err
 		}
 		defer g.close()
+
+		// Store each row as a node, which can be found by its number and by its referenced values.
 		err = rows(func(op Op) error {
 			node := g.store(Tuple(nil).Append(binary.AppendVarint(nil, op.Seq), op.Key, op.Values))
 			g.nodes.set(numberKey(0, op.Seq), node)
@@ -95,6 +104,8 @@ func parentsFirst(dir string, references []SelfReference, rows opSource) opSourc
 		if err != nil {
 			return err
 		}
+
+		// Link each row to the rows that it refers to.
 		err = rows(func(op Op) error {
 			for i, r := range references {
 				node := g.nodes.get(numberKey(0, op.Seq))
@@ -108,6 +119,8 @@ func parentsFirst(dir string, references []SelfReference, rows opSource) opSourc
 		if err != nil {
 			return err
 		}
+
+		// Visit the nodes in order. Each has the three fields that were stored above.
 		_, err = g.peel(func(row Tuple) error {
 			seq, _ := binary.Varint(row.Field(0))
 			return visit(Op{Seq: seq, Key: row.Field(1), Values: row.Field(2)})
@@ -116,7 +129,9 @@ func parentsFirst(dir string, references []SelfReference, rows opSource) opSourc
 	}
 }
 
-// project returns the number of a reference and some of the fields, or nil if one of them is NULL.
+// project returns a lookup key that consists of the index of a SelfReference and the operation's
+// fields at the given positions. A child's Columns give the same key as its parent's Referenced. It
+// returns nil if a field is NULL, since NULL refers to nothing.
 func (op Op) project(reference int, positions []int) Tuple {
 	fields := Tuple(slices.Concat(op.Key, op.Values))
 	projected := Tuple(numberKey(1, int64(reference)))
@@ -142,6 +157,7 @@ func (a *applier) writeParentsFirst(ctx context.Context, ops []Op) error {
 		}
 		return nil
 	}
+
 	var sorted []Op
 	visitSorted := parentsFirst("", a.SelfReferences, unsorted)
 	err := visitSorted(func(op Op) error {
@@ -151,6 +167,8 @@ func (a *applier) writeParentsFirst(ctx context.Context, ops []Op) error {
 	if err != nil {
 		return err
 	}
+
+	// Even sorted rows may need bisection, because one statement may update before it inserts.
 	for _, step := range [][]Op{deletes, sorted} {
 		if len(step) == 0 {
 			continue

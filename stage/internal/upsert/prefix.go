@@ -22,32 +22,38 @@ type Counter interface {
 	Count(ctx context.Context) (int64, error)
 }
 
-// prefix describes the first rows of a run, which it has applied.
+// prefix describes the first rows of a run, which it had applied when it was stopped, as by a
+// rejected row. If the run is retracted (given up), those rows stay in the table, and the run that
+// repeats the export uses the prefix to skip them.
 type prefix struct {
 	Run    runstate.Token `json:"run,omitempty"`
 	Rows   int64          `json:"rows,omitempty"`
 	Counts stage.Changes  `json:"counts,omitzero"`
-	// Digests has a running digest at the end of each of at most maxBlocks equal blocks of the rows. It
-	// is empty if the spool could not be read.
+
+	// The rows are divided into at most maxBlocks equal blocks. For each block, Digests has a digest
+	// of all rows up to its end. It is empty if the spool files could not be read.
 	Digests  string `json:"digests,omitempty"`
 	LastMove int64  `json:"last_move,omitempty"` // the last row that may have changed a key
-	Table    int64  `json:"table,omitempty"`     // the rows of an appended table, if they could be counted
+	Table    int64  `json:"table,omitempty"`     // the row count of an appended table, if it could be counted
 }
 
 const (
 	maxBlocks    = 256
-	digestDigits = 16
+	digestDigits = 16 // hexadecimal digits per block in prefix.Digests
 )
 
+// blockRows returns the number of rows per block. The last block may have fewer.
 func (p prefix) blockRows() int64 { return (p.Rows + maxBlocks - 1) / maxBlocks }
 
-// prefixRecord names the prefix of a series' retracted run. It is empty once a run has taken it over.
+// prefixRecord names the metadata record with the prefix of a retracted run. series identifies the
+// runs that repeat its export. The record is emptied once one of them has taken it over.
 func prefixRecord(series string) string {
 	sum := sha256.Sum256([]byte(series))
 	return "retracted/" + hex.EncodeToString(sum[:16])
 }
 
-// readFirst visits the first rows of a run, wherever its files end.
+// readFirst visits a run's records up to the given number of rows, across its files. seq counts them
+// from 1.
 func (s *Sink) readFirst(
 	ctx context.Context, handles []runstate.Handle, rows int64, visit func(seq int64, record []byte) error,
 ) (err error) {
@@ -56,26 +62,30 @@ func (s *Sink) readFirst(
 		err = s.read(ctx, handles[i], 0, func(record []byte) error {
 			seq++
 			if seq > rows {
-				return io.EOF
+				return io.EOF // stops the reading
 			}
 			return visit(seq, record)
 		})
 	}
+
 	if err == io.EOF {
 		return nil
 	}
 	return err
 }
 
-// describe sets Digests and LastMove from the first p.Rows rows of handles. It returns the ends of the
-// blocks that are inside no update pair.
+// describe sets p.Digests and p.LastMove from the first p.Rows rows of handles. It returns the row
+// numbers up to which a run may skip: the end of the prefix, and the ends of the other blocks that
+// do not split an update pair.
 func (s *Sink) describe(ctx context.Context, handles []runstate.Handle, p *prefix) (ends []int64, err error) {
 	_, columns, err := s.decode(handles[0])
 	if err != nil {
 		return nil, err
 	}
+
 	hash := sha256.New()
 	hash.Write(marshal(columns))
+
 	var digests, size, before []byte // before is the key of the previous row, if that is an update_before
 	p.Digests, p.LastMove = "", 0
 	err = s.readFirst(ctx, handles, p.Rows, func(seq int64, record []byte) error {
@@ -87,6 +97,7 @@ func (s *Sink) describe(ctx context.Context, handles []runstate.Handle, p *prefi
 		if kind == beforeRow {
 			before = append(before, key...)
 		}
+
 		size = binary.AppendUvarint(size[:0], uint64(len(record)))
 		hash.Write(size)
 		hash.Write(record)
@@ -98,13 +109,15 @@ func (s *Sink) describe(ctx context.Context, handles []runstate.Handle, p *prefi
 		}
 		return nil
 	})
+
 	if err == nil {
 		p.Digests = string(digests)
 	}
 	return ends, err
 }
 
-// sharedRows returns how many of the first rows of handles are certainly those of p.
+// sharedRows returns how many of the first rows of handles are certainly those of p. It compares the
+// digests of whole blocks.
 func (s *Sink) sharedRows(ctx context.Context, handles []runstate.Handle, p prefix) (rows int64, _ error) {
 	ours := p
 	ends, err := s.describe(ctx, handles, &ours)
@@ -118,8 +131,10 @@ func (s *Sink) sharedRows(ctx context.Context, handles []runstate.Handle, p pref
 	return rows, err
 }
 
-// skippable returns how many of a run's first rows need not be applied after p.
+// skippable returns how many of a run's first rows need not be applied, because the retracted run of
+// p has applied them. It returns features.ErrOtherRows if applying the rest would be unsafe.
 func (s *Sink) skippable(ctx context.Context, handles []runstate.Handle, p prefix) (int64, error) {
+	// If the table has been emptied since, all rows are applied again.
 	if table, ok := s.store.(stage.Populated); ok {
 		var found bool
 		err := s.guarded(ctx, func() (err error) {
@@ -130,6 +145,7 @@ func (s *Sink) skippable(ctx context.Context, handles []runstate.Handle, p prefi
 			return 0, err
 		}
 	}
+
 	rows, err := s.sharedRows(ctx, handles, p)
 	switch {
 	case err != nil:
@@ -140,22 +156,31 @@ func (s *Sink) skippable(ctx context.Context, handles []runstate.Handle, p prefi
 		return 0, otherRows("run %s has appended %d rows of this export, which are no longer the first rows of the source. "+
 			"Restore them there and repeat the command, or delete them from the table", p.Run, p.Rows)
 	}
+
+	// Appended rows cannot be looked up. Assume that they are still there unless the table has
+	// shrunk.
 	if now, err := s.count(ctx); err != nil || now < 0 || now >= p.Table {
 		return rows, err
 	}
 	return 0, otherRows("run %s has appended %d rows of this export, but rows have been deleted from the table since. Delete the rest of those %[2]d", p.Run, p.Rows)
 }
 
-// skippableChanges lets upserts and deletes be applied again, which converges. A change of a key does not.
+// skippableChanges returns how many rows an upsert can skip, where rows is the number of its first
+// rows that equal those of p. It skips all of these if the table still has their result, and
+// otherwise none. Applying upserts and deletes again is harmless. Repeating a change of a key is
+// not, so that is an error.
 func (s *Sink) skippableChanges(ctx context.Context, handles []runstate.Handle, p prefix, rows int64) (int64, error) {
 	intact := false
 	err := s.guarded(ctx, func() (err error) {
 		intact, err = s.tableShows(ctx, handles, rows, p.Rows)
 		return err
 	})
-	if !intact || s.cfg.DeleteMissing { // which deletes only before the first row
+
+	// delete_missing deletes only before the first row, so such a run must start there.
+	if !intact || s.cfg.DeleteMissing {
 		rows = 0
 	}
+
 	if err == nil && rows < p.LastMove {
 		err = otherRows("run %s has changed keys in its first %d rows, and the source or the table has changed there since; applying them again could overwrite or delete other rows. "+
 			"Restore those rows and make the correction after them, or restore the table to its state before that run", p.Run, p.LastMove)
@@ -163,14 +188,16 @@ func (s *Sink) skippableChanges(ctx context.Context, handles []runstate.Handle, 
 	return rows, err
 }
 
-// tableShows reports whether the table has the result of a run's first rows, apart from the keys that
-// the rows up to horizon change again.
+// tableShows reports whether the table has the result of a run's first rows. It ignores the keys
+// that later rows, up to the row number horizon, change again. It returns false if rows is 0.
 func (s *Sink) tableShows(ctx context.Context, handles []runstate.Handle, rows, horizon int64) (bool, error) {
 	table, err := s.table(ctx, handles)
 	if err != nil || rows == 0 {
 		return false, err
 	}
 	defer release(table)
+
+	// Find the last operation of each key.
 	last := s.newNetter()
 	defer last.close()
 	err = s.readFirst(ctx, handles, horizon, func(seq int64, record []byte) error {
@@ -180,6 +207,8 @@ func (s *Sink) tableShows(ctx context.Context, handles []runstate.Handle, rows, 
 		}
 		return last.put(op)
 	})
+
+	// Look those operations up in the table, a batch at a time.
 	intact := true
 	var b buffer
 	check := func() error {
@@ -191,6 +220,7 @@ func (s *Sink) tableShows(ctx context.Context, handles []runstate.Handle, rows, 
 			found := string(result.Values)
 			switch {
 			case s.cfg.VersionColumn != "":
+				// With versions, the table may rightly have kept a newer row.
 				intact = intact && (result.Delete || found != absent)
 			case result.Delete:
 				intact = intact && found == absent
@@ -200,6 +230,7 @@ func (s *Sink) tableShows(ctx context.Context, handles []runstate.Handle, rows, 
 			return nil
 		})
 	}
+
 	if err == nil {
 		err = last.drain(ctx, func(op Op) error {
 			if !slices.Equal(op.Values, Tuple(unknown)) {
@@ -217,15 +248,18 @@ func (s *Sink) tableShows(ctx context.Context, handles []runstate.Handle, rows, 
 	return intact, err
 }
 
-// unknown is no valid Tuple, since it ends inside a length.
+// unknown replaces the values of a key of which tableShows expects nothing. It cannot be mistaken
+// for real values: it is not a valid Tuple, since it ends inside a length.
 const unknown = "\x80"
 
-// count returns the number of rows in the table, or -1.
+// count returns the number of rows in the table, or -1 if the store cannot count them or the user
+// may not read them.
 func (s *Sink) count(ctx context.Context) (rows int64, err error) {
 	counter, ok := s.store.(Counter)
 	if !ok {
 		return -1, nil
 	}
+
 	err = s.guarded(ctx, func() (err error) {
 		rows, err = counter.Count(ctx)
 		return err
@@ -236,6 +270,7 @@ func (s *Sink) count(ctx context.Context) (rows int64, err error) {
 	return rows, err
 }
 
+// otherRows returns a features.ErrOtherRows whose message is only the formatted text.
 func otherRows(text string, args ...any) error {
 	return fmt.Errorf("%s%.0w", fmt.Sprintf(text, args...), features.ErrOtherRows)
 }

@@ -17,20 +17,26 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// PublishAll implements stage.GroupPublisher.
+// PublishAll implements stage.GroupPublisher. It applies the spool files of a run that has decided
+// to commit. It continues from the run's receipt, the metadata record of its progress.
 func (s *Sink) PublishAll(ctx context.Context, handles []runstate.Handle) error {
 	return s.publishUntil(ctx, handles, allSteps, nil)
 }
 
-// publishUntil applies a run up to a step, and releases the claim if that completes it.
+// publishUntil applies a run up to and including the step until. If that completes the run, it
+// releases the claim, which has kept other runs from the table. members has the tables of a run with
+// many tables during its last step, and is nil otherwise.
 func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, until step, members []features.TableLoad) error {
 	if len(handles) == 0 {
 		return nil
 	}
+
 	run, err := s.listFiles(ctx, handles)
 	if err != nil {
 		return err
 	}
+
+	// A conflict means that another process has changed the receipt, so continue from its new state.
 	complete := true
 	err = untilSwapped(func() error {
 		complete = true
@@ -41,6 +47,7 @@ func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, unti
 		if r.Suspended {
 			return errSuspended
 		}
+
 		if s.replaces() {
 			return s.replace(ctx, r, handles)
 		}
@@ -48,13 +55,19 @@ func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, unti
 			if s.appendsAtomically(r, handles) {
 				return s.loadAtomically(ctx, r, handles)
 			}
+
 			p := publisher{sink: s, receipt: r, batch: &buffer{}, spare: &buffer{}, until: until, members: members}
 			err := p.publish(ctx, handles)
 			defer release(p.table)
 			complete = p.File == len(p.files)
+
+			// The last batch may still be in flight. Its error comes first, since it is about
+			// earlier rows.
 			return cmp.Or(p.applying.Wait(), err)
 		})
 	})
+
+	// A run that has decided to commit can no longer be refused: it waits for an operator.
 	if errors.Is(err, stage.ErrRefused) {
 		err = advice.Errorf("%w: %v", stage.ErrRejected, err)
 	}
@@ -64,7 +77,8 @@ func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, unti
 	return s.Release(ctx, run)
 }
 
-// table opens the table with the columns of the handles.
+// table opens the table with the columns of the handles, which must all have the same. The caller
+// releases it.
 func (s *Sink) table(ctx context.Context, handles []runstate.Handle) (Table, error) {
 	var all Columns
 	for i, h := range handles {
@@ -77,6 +91,7 @@ func (s *Sink) table(ctx context.Context, handles []runstate.Handle) (Table, err
 		}
 		all = columns
 	}
+
 	table, err := s.store.Table(ctx, all)
 	if sqlTable, ok := table.(SQLTable); ok && err == nil {
 		s.name.Store(new(sqlTable.Traits().Name))
@@ -84,13 +99,14 @@ func (s *Sink) table(ctx context.Context, handles []runstate.Handle) (Table, err
 	return table, err
 }
 
-// read visits the records of a spool file after the first skip.
+// read visits the records of a spool file, leaving out the first skip records.
 func (s *Sink) read(ctx context.Context, h runstate.Handle, skip int64, visit func(record []byte) error) error {
 	file, err := s.spool.Open(ctx, h)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
+
 	for row := int64(0); ; row++ {
 		record, err := file.Next()
 		if err == io.EOF {
@@ -105,43 +121,57 @@ func (s *Sink) read(ctx context.Context, h runstate.Handle, skip int64, visit fu
 	}
 }
 
+// full reports whether a batch has reached the configured number of rows or bytes.
 func (s *Sink) full(b *buffer) bool {
 	return len(b.ops) >= s.cfg.BatchRows || b.bytes >= s.cfg.BatchBytes
 }
 
-// publisher applies a run from its receipt on. It fills one batch while the server applies the
-// previous one. Batches span files, so they do not depend on subtasks or checkpoints.
+// publisher applies a run, starting at the position in its receipt. It fills one batch while the
+// server applies the previous one. Batches span files, so they do not depend on subtasks or
+// checkpoints.
 type publisher struct {
-	receipt      // as it will be after the current batch
-	sink         *Sink
-	table        Table
-	until        step
-	members      []features.TableLoad // see features.Stepper
-	handles      map[File]runstate.Handle
-	reported     int // File after the previous batch of this process; the first also reports inherited files
-	batch, spare *buffer
-	applying     errgroup.Group
-	amended      *receipt // by the batch that is being applied
+	receipt // as it will be after the current batch
+	sink    *Sink
+	table   Table
+	until   step                 // the last step to take
+	members []features.TableLoad // the run's tables, as given to DeleteRest
+	handles map[File]runstate.Handle
+
+	// reported is the receipt's File after this process's previous batch. It starts at 0, so the
+	// first batch also reports the files that were completed earlier.
+	reported int
+
+	batch, spare *buffer        // batch is being filled, while spare may be in flight
+	applying     errgroup.Group // runs the batch in flight
+	amended      *receipt       // the corrections that the batch in flight has stored; see wait
 
 	before  Op       // the previous row, if it is an update_before; otherwise its Seq is 0
-	dropped int      // the batch's update_before rows that have no operation
-	fates   *diskMap // by Seq
+	dropped int      // the number of the batch's update_before rows that have no operation
+	fates   *diskMap // the fates of update_before rows, by Seq; nil until fateOf needs them
 }
 
+// publish takes the run's steps up to p.until: delete the keys that the export lacks, apply the
+// rows, and delete the keys that had to wait for the rows. The caller must wait for the last batch,
+// and release p.table.
 func (p *publisher) publish(ctx context.Context, handles []runstate.Handle) (err error) {
 	if p.table, err = p.sink.table(ctx, handles); err != nil {
 		return err
 	}
 	defer func() { p.fates.close() }()
+
 	p.handles = map[File]runstate.Handle{}
 	for _, h := range handles {
 		p.handles[fileOf(h)] = h
 	}
+
+	// A file without a handle is one that an operator has resolved. Fencing it skips its rows.
 	for _, f := range p.files[p.File:] {
-		if _, ok := p.handles[f]; !ok && !slices.Contains(p.Fenced, f.Name) { // an operator has resolved it
+		if _, ok := p.handles[f]; !ok && !slices.Contains(p.Fenced, f.Name) {
 			p.Fenced = append(p.Fenced, f.Name)
 		}
 	}
+
+	// Only the whole export shows which keys are missing from it.
 	whole := len(p.Fenced) == 0 && len(handles) == len(p.files)
 	atStart := p.File == 0 && p.Row == 0
 	if p.sink.cfg.DeleteMissing && atStart && whole && !p.Pruned {
@@ -153,11 +183,14 @@ func (p *publisher) publish(ctx context.Context, handles []runstate.Handle) (err
 		p.Pruned = true
 		return p.flush(ctx)
 	}
+
 	if err := p.addRows(ctx); err != nil {
 		return err
 	}
+
 	if p.Postponed && whole {
-		p.File, p.Row = len(p.files)-1, p.files[len(p.files)-1].Rows // the run is not complete yet
+		// Keep the position at the end of the last file, so that the run is not yet complete.
+		p.File, p.Row = len(p.files)-1, p.files[len(p.files)-1].Rows
 		if p.until == applyingRows {
 			return p.flush(ctx)
 		}
@@ -168,6 +201,8 @@ func (p *publisher) publish(ctx context.Context, handles []runstate.Handle) (err
 	return p.flush(ctx)
 }
 
+// addRows adds all remaining rows to batches, and advances the receipt's position. The last batch is
+// left for the caller to flush.
 func (p *publisher) addRows(ctx context.Context) error {
 	rowsBefore := totalRows(p.files[:p.File])
 	for p.File < len(p.files) {
@@ -183,17 +218,23 @@ func (p *publisher) addRows(ctx context.Context) error {
 				return err
 			}
 		}
+
 		rowsBefore += f.Rows
 		p.File++
 		p.Row = 0
 	}
+
+	// If the last row is an update_before, settle it as if a row followed that cannot be its
+	// partner.
 	if p.before.Seq == 0 {
 		return nil
 	}
 	return p.settleBefore(ctx, &Op{Delete: true})
 }
 
-// add never ends a batch between an update_before and an upsert.
+// add adds a row to the batch, after flushing the batch if it is full. An update_before is held back
+// until the next row shows what it means. A batch never ends between an update_before and an upsert,
+// which may be the two halves of one update.
 func (p *publisher) add(ctx context.Context, kind rowKind, op Op) error {
 	inPair := p.before.Seq != 0 && !op.Delete
 	if p.before.Seq != 0 {
@@ -201,11 +242,13 @@ func (p *publisher) add(ctx context.Context, kind rowKind, op Op) error {
 			return err
 		}
 	}
+
 	if !inPair && (p.sink.full(p.batch) || len(p.batch.ops)+p.dropped >= p.sink.cfg.BatchRows) {
 		if err := p.flush(ctx); err != nil {
 			return err
 		}
 	}
+
 	if kind == beforeRow {
 		p.before = Op{
 			Delete: true,
@@ -219,12 +262,15 @@ func (p *publisher) add(ctx context.Context, kind rowKind, op Op) error {
 	return nil
 }
 
-// settleBefore turns the previous row, an update_before, into a delete, a part of next or nothing.
+// settleBefore handles the update_before that was held back, given the row that follows it. Without
+// a partner, it becomes a delete. If the update changes the key, it becomes next.From. If the update
+// keeps the key, it is dropped.
 func (p *publisher) settleBefore(ctx context.Context, next *Op) (err error) {
 	f := paired
 	if next.Delete || !bytes.Equal(next.Key, p.before.Key) {
 		f, err = p.fateOf(ctx, p.before.Seq)
 	}
+
 	switch f {
 	case alone:
 		p.batch.add(p.before)
@@ -235,12 +281,16 @@ func (p *publisher) settleBefore(ctx context.Context, next *Op) (err error) {
 		p.Netted++
 		p.dropped++
 	}
+
 	p.before.Seq = 0
 	return err
 }
 
-// flush starts to apply the batch once the previous one has succeeded.
+// flush waits for the previous batch to succeed, starts to apply the current one in the background,
+// and begins a new one. Even an empty batch is applied, because it stores the receipt.
 func (p *publisher) flush(ctx context.Context) error {
+	// Net the batch: drop the operations that a later one overwrites. With a version column, only
+	// the server can tell which operation wins.
 	ops := withoutMoves(p.batch.ops)
 	if p.sink.keyed() {
 		all := len(ops)
@@ -251,9 +301,10 @@ func (p *publisher) flush(ctx context.Context) error {
 		}
 		p.Netted += int64(all - len(ops))
 	}
+
 	for i := range ops {
 		switch {
-		case ops[i].Seq == 0:
+		case ops[i].Seq == 0: // not a source row, but a key that the export lacks
 			p.Missing++
 		case ops[i].Delete:
 			p.Deletes++
@@ -261,16 +312,20 @@ func (p *publisher) flush(ctx context.Context) error {
 			p.Upserts++
 		}
 	}
+
 	if err := cmp.Or(p.wait(), ctx.Err()); err != nil {
 		return err
 	}
 	b := Batch{Ops: ops, Rows: p.batch.ops, Receipt: p.advance(), Base: p.Base, Completed: p.applied(p.reported)}
+
+	// amend runs in the background while p.receipt moves on, so it works on a copy.
 	original := p.receipt
 	b.amend = func(by stage.Changes) (Swap, bool) {
 		p.amended = nil
 		if by == (stage.Changes{}) {
 			return Swap{}, false
 		}
+
 		r := original
 		addCounts(&r.Changes, by)
 		swap := r.advance()
@@ -278,6 +333,7 @@ func (p *publisher) flush(ctx context.Context) error {
 		return swap, true
 	}
 	p.applying.Go(func() error { return p.table.Apply(ctx, b) })
+
 	p.reported = p.File
 	p.dropped = 0
 	p.batch, p.spare = p.spare, p.batch
@@ -285,7 +341,8 @@ func (p *publisher) flush(ctx context.Context) error {
 	return nil
 }
 
-// wait returns once no batch is being applied.
+// wait waits for the batch in flight, if any, and returns its error. If that batch has corrected the
+// stored receipt, wait takes over the correction, so that the next swap expects the right value.
 func (p *publisher) wait() error {
 	err := p.applying.Wait()
 	if a := p.amended; a != nil {
@@ -320,6 +377,7 @@ func (s *Sink) readBatches(ctx context.Context, handles []runstate.Handle, net b
 		}
 		return visit(b.ops)
 	}
+
 	for _, h := range handles {
 		err := s.read(ctx, h, 0, func(record []byte) error {
 			b.add(decodeOp(record))

@@ -12,12 +12,12 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
-// A decided run has two records: the immutable list of its files in source order, and a receipt
-// with its position in that list.
+// filesRecord and receiptRecord name the two metadata records of a run that has decided to commit:
+// the immutable list of its files in source order, and a receipt with its position in that list.
 func filesRecord(run runstate.Token) string   { return "files/" + string(run) }
 func receiptRecord(run runstate.Token) string { return "receipt/" + string(run) }
 
-// File is an artifact of a decided run.
+// File identifies a spool file, which holds staged rows of a run that has decided to commit.
 type File struct {
 	Name   string `json:"name"`
 	Digest string `json:"digest"`
@@ -33,30 +33,35 @@ func totalRows(files []File) (rows int64) {
 	return rows
 }
 
+// receipt is the metadata record of how far a run has been applied to the table. It changes only by
+// compare-and-swap, so of two processes that apply the same run, only one can take each step.
 type receipt struct {
+	// With delete_missing, the keys that the export lacks are deleted in up to two steps.
 	Postponed bool `json:"postponed,omitempty"` // some missing keys are deleted after the last row
-	Pruned    bool `json:"pruned,omitempty"`    // DeleteUnreferenced has deleted the others
+	Pruned    bool `json:"pruned,omitempty"`    // DeleteUnreferenced has deleted the missing keys that need not wait
 
-	Version int64    `json:"version"` // makes every value distinct
-	Base    int64    `json:"base"`
+	Version int64    `json:"version"`          // makes every value distinct
+	Base    int64    `json:"base"`             // the base of the run's write timestamps; see Batch.Base
 	File    int      `json:"file"`             // the number of files that are applied or fenced
-	Row     int64    `json:"row"`              // rows applied of the next one
-	Fenced  []string `json:"fenced,omitempty"` // files that were declared lost
+	Row     int64    `json:"row"`              // the number of applied rows in the next file
+	Fenced  []string `json:"fenced,omitempty"` // files that were declared lost, and must not be applied
 	stage.Changes
-	Replaced *replaced `json:"replaced,omitempty"`
+	Replaced *replaced `json:"replaced,omitempty"` // set once a replace has finished
 
-	// See features.Retractor.
+	// A run is suspended when the server rejects a row, and retracted when that becomes final. See
+	// features.Retractor.
 	Suspended    bool   `json:"suspended,omitempty"`
 	Retracted    bool   `json:"retracted,omitempty"`
-	Applied      prefix `json:"applied,omitzero"` // when the run was last suspended
-	PrefixStored bool   `json:"prefix_stored,omitempty"`
+	Applied      prefix `json:"applied,omitzero"`        // the rows that were applied at the last suspension
+	PrefixStored bool   `json:"prefix_stored,omitempty"` // Applied has been handed on to the next run
 
 	run    runstate.Token
-	stored []byte // nil if the run has no receipt
-	files  []File
+	stored []byte // the record as last read or written; nil if the run has no receipt
+	files  []File // the content of the run's filesRecord
 }
 
-// advance returns the swap that stores the receipt's current value.
+// advance returns the swap that stores the receipt's current value. It assumes that the swap will
+// succeed, so the receipt must be read again after a failure.
 func (r *receipt) advance() Swap {
 	r.Version++
 	swap := Swap{receiptRecord(r.run), r.stored, marshal(r)}
@@ -69,15 +74,20 @@ func (r *receipt) applied(from int) []File {
 	return slices.DeleteFunc(slices.Clone(r.files[from:r.File]), func(f File) bool { return slices.Contains(r.Fenced, f.Name) })
 }
 
+// covers reports whether all rows of a spool file have been applied.
 func (r *receipt) covers(h runstate.Handle) bool {
 	return slices.Contains(r.files[:r.File], fileOf(h)) && !slices.Contains(r.Fenced, h.Name)
 }
 
+// receipt reads a run's receipt and its list of files. If the run has no receipt, the result's
+// stored is nil.
 func (s *Sink) receipt(ctx context.Context, run runstate.Token) (r receipt, err error) {
 	r.run = run
 	if r.stored, err = s.load(ctx, receiptRecord(run), &r); err != nil || r.stored == nil {
 		return receipt{run: run}, err
 	}
+
+	// The list of files never changes, so the latest one is cached.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.listed == run && s.listing != nil {
@@ -86,15 +96,20 @@ func (s *Sink) receipt(ctx context.Context, run runstate.Token) (r receipt, err 
 		return receipt{}, err
 	}
 	s.listed, s.listing = run, r.files
+
 	if r.File < 0 || r.File > len(r.files) {
 		return receipt{}, fmt.Errorf("the metadata record %s is missing or damaged; restore it", filesRecord(run))
 	}
 	return r, nil
 }
 
-// openReceipt returns the receipt of a decided run, creating it if the run holds the claim.
+// openReceipt returns the receipt of a run that has decided to commit, and creates it if necessary.
+// For that, an upsert or replace must hold the claim, the table's lock among runs; otherwise the
+// error is errUnclaimed. It returns ErrConflict if another process creates the receipt first.
 func (s *Sink) openReceipt(ctx context.Context, run runstate.Token) (receipt, error) {
-	var c claim // read first, because it is released only after the receipt exists
+	// Read the claim first. It is released only after the receipt exists, so in this order at least
+	// one of the two is found.
+	var c claim
 	if _, err := s.load(ctx, ClaimRecord, &c); err != nil {
 		return receipt{}, err
 	}
@@ -102,9 +117,11 @@ func (s *Sink) openReceipt(ctx context.Context, run runstate.Token) (receipt, er
 	if err != nil || r.stored != nil {
 		return r, err
 	}
+
 	if (s.keyed() || s.replaces()) && c.Holder.Run != run {
 		return r, errUnclaimed
 	}
+
 	if r.Changes, err = s.earlierChanges(ctx, c, run); err != nil {
 		return r, err
 	}
@@ -115,7 +132,8 @@ func (s *Sink) openReceipt(ctx context.Context, run runstate.Token) (receipt, er
 	return s.receipt(ctx, run)
 }
 
-// earlierChanges returns what the earlier runs of the claim holder's export have applied.
+// earlierChanges returns the counts from which a run's receipt starts. They are those of the table's
+// last run if run holds the claim and continues the same export, and zero otherwise.
 func (s *Sink) earlierChanges(ctx context.Context, c claim, run runstate.Token) (stage.Changes, error) {
 	if c.Holder.Run != run || c.Last.Export != c.Holder.Export {
 		return stage.Changes{}, nil
@@ -125,18 +143,19 @@ func (s *Sink) earlierChanges(ctx context.Context, c claim, run runstate.Token) 
 
 var errUnclaimed = fmt.Errorf("%w: it has neither the run's claim nor its receipt, as after a restore from a backup; resolve the run as lost and export again", stage.ErrRejected)
 
+// keyed reports whether rows are upserted by a primary key.
 func (s *Sink) keyed() bool { return len(s.cfg.PrimaryKey) > 0 }
 
 // payload is the backend's part of a handle.
 type payload struct {
-	Identity string `json:"identity"`
+	Identity string `json:"identity"` // the sink's identity when the file was staged
 	Columns
-	MarksUpdates bool     `json:"marks_updates,omitempty"`
-	BulkTypes    []string `json:"bulk_types,omitempty"` // of the rows of a mirror's copy
+	MarksUpdates bool     `json:"marks_updates,omitempty"` // the records distinguish update_after from insert
+	BulkTypes    []string `json:"bulk_types,omitempty"`    // set if the rows of a mirror's copy are in bulk form
 }
 
-// encode wraps a payload with BulkTypes in an array, so that an earlier release refuses the handle instead
-// of taking its rows for text.
+// encode returns the payload as JSON. A payload with BulkTypes is wrapped in an array, so that an
+// earlier release refuses the handle instead of taking its rows for text.
 func (p payload) encode() []byte {
 	if p.BulkTypes != nil {
 		return marshal([1]payload{p})
@@ -144,11 +163,13 @@ func (p payload) encode() []byte {
 	return marshal(p)
 }
 
+// decodePayload reads a handle's payload in either of the forms that encode writes.
 func decodePayload(h runstate.Handle) (payload, error) {
 	var wrapped [1]payload
 	if json.Unmarshal(h.Payload, &wrapped) == nil {
 		return wrapped[0], nil
 	}
+
 	var p payload
 	err := json.Unmarshal(h.Payload, &p)
 	return p, err
@@ -160,6 +181,8 @@ func ColumnsOf(h runstate.Handle) (Columns, error) {
 	return p.Columns, err
 }
 
+// decode returns the run and the columns of a handle. It returns stage.ErrElsewhere if the handle
+// was staged for a table with another identity.
 func (s *Sink) decode(h runstate.Handle) (runstate.Token, Columns, error) {
 	p, invalid := decodePayload(h)
 	a, err := runstate.ParseName(h.Name)
@@ -171,6 +194,7 @@ func (s *Sink) decode(h runstate.Handle) (runstate.Token, Columns, error) {
 	return a.Run, p.Columns, err
 }
 
+// receiptOf reads the receipt of the run that a handle belongs to.
 func (s *Sink) receiptOf(ctx context.Context, h runstate.Handle) (receipt, error) {
 	run, _, err := s.decode(h)
 	if err != nil {
@@ -179,10 +203,13 @@ func (s *Sink) receiptOf(ctx context.Context, h runstate.Handle) (receipt, error
 	return s.receipt(ctx, run)
 }
 
-// Inspect implements stage.Inspector.
+// Inspect implements stage.Inspector. It reports whether a spool file is applied, lost or still
+// staged.
 func (s *Sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, error) {
-	// The file comes first: another process deletes it only after the receipt covers it.
+	// Check the file before the receipt. Another process deletes the file only after the receipt
+	// covers it, so in this order an applied file never seems to be lost.
 	lost := s.spool.Verify(ctx, h)
+
 	switch r, err := s.receiptOf(ctx, h); {
 	case err != nil:
 		return stage.Evidence{}, err
@@ -206,13 +233,14 @@ func (s *Sink) Publish(ctx context.Context, h runstate.Handle) error {
 	if !r.covers(h) {
 		return fmt.Errorf("the receipt does not cover %s", h.Name)
 	}
+
 	if r.File < len(r.files) {
 		return nil
 	}
 	return s.spool.Remove(h)
 }
 
-// Abort implements stage.Publisher.
+// Abort implements stage.Publisher. It removes a spool file, unless its rows have been applied.
 func (s *Sink) Abort(ctx context.Context, h runstate.Handle) error {
 	switch r, err := s.receiptOf(ctx, h); {
 	case err != nil:
@@ -223,32 +251,35 @@ func (s *Sink) Abort(ctx context.Context, h runstate.Handle) error {
 	return s.spool.Remove(h)
 }
 
-// Fence implements stage.Claimer.
+// Fence implements stage.Claimer. It records in the receipt that a file is lost, so that no process
+// applies any more of it. A completely applied file is left as it is.
 func (s *Sink) Fence(ctx context.Context, h runstate.Handle) error {
 	run, _, err := s.decode(h)
 	if err != nil {
 		return err
 	}
+
 	return untilSwapped(func() error {
 		r, err := s.openReceipt(ctx, run)
 		if err == errUnclaimed {
-			return nil // no process can apply it
+			return nil // without the claim, no process can apply the file
 		}
 		if err != nil || r.covers(h) || slices.Contains(r.Fenced, h.Name) {
 			return err
 		}
+
 		r.Fenced = append(r.Fenced, h.Name)
 		return s.swap(ctx, r.advance())
 	})
 }
 
-// Changes implements stage.Claimer.
+// Changes implements stage.Claimer. It returns the counts in the run's receipt.
 func (s *Sink) Changes(ctx context.Context, run runstate.Token) (stage.Changes, error) {
 	r, err := s.receipt(ctx, run)
 	return r.Changes, err
 }
 
-// Visible implements stage.Lister.
+// Visible implements stage.Lister. It returns the names of the run's completely applied files.
 func (s *Sink) Visible(ctx context.Context, run runstate.Token, _ string) (names []string, err error) {
 	r, err := s.receipt(ctx, run)
 	for _, f := range r.applied(0) {

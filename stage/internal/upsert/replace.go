@@ -11,7 +11,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A replace holds the table's claim like an upsert, but applies all its rows in one transaction.
+// A replace deletes the rows in its scope, which is replace_where or the whole table, and inserts
+// its own. Like an upsert, it holds the table's claim to keep other runs out, and records its
+// progress in a receipt. Unlike an upsert, it applies all its rows in one transaction.
 
 // Clearer is a Tx of a table that supports mode replace.
 type Clearer interface {
@@ -28,7 +30,8 @@ type replaced struct {
 
 func (s *Sink) replaces() bool { return s.cfg.Mode == "replace" }
 
-// Removed implements stage.Replacer.
+// Removed implements stage.Replacer. It returns how many rows the run has deleted, which is known
+// only once the replace has finished.
 func (s *Sink) Removed(ctx context.Context, run runstate.Token) (rows int64, known bool, err error) {
 	r, err := s.receipt(ctx, run)
 	if r.Replaced == nil {
@@ -37,9 +40,11 @@ func (s *Sink) Removed(ctx context.Context, run runstate.Token) (rows int64, kno
 	return r.Replaced.Removed, true, err
 }
 
-// overtaker returns a newer run whose rows a replace might delete, or "". It prefers a replace that
-// covers the whole scope. Appends and upserts count only if they began after since, in Unix
-// seconds, and not during the replace's first attempt, which a frequent job would starve.
+// overtaker returns a newer run whose rows the replace run might delete, or "". It prefers a newer
+// replace that covers the whole scope, and then sets covers.
+//
+// Appends and upserts count only if they began at or after since, in Unix seconds. They do not count
+// during the replace's first attempt, or a frequent job would keep it from ever committing.
 func (s *Sink) overtaker(ctx context.Context, run runstate.Token, since int64) (newer runstate.Token, covers bool, err error) {
 	ours, err := scope.Parse(s.cfg.ReplaceWhere)
 	if err != nil {
@@ -49,10 +54,14 @@ func (s *Sink) overtaker(ctx context.Context, run runstate.Token, since int64) (
 	if err != nil {
 		return "", false, err
 	}
+
+	// Run IDs sort by start time. An export from a host whose clock was ahead only seems to be
+	// newer.
 	s.mu.Lock()
 	latest := max(run, s.futureExport)
 	firstAttempt := s.firstAttempt == run
 	s.mu.Unlock()
+
 	for _, name := range names {
 		other := runstate.Token(strings.TrimPrefix(name, receiptRecord("")))
 		if other <= latest {
@@ -62,12 +71,14 @@ func (s *Sink) overtaker(ctx context.Context, run runstate.Token, since int64) (
 		if _, err := s.load(ctx, name, &r); err != nil {
 			return "", false, err
 		}
+
 		if r.Replaced == nil {
 			if !firstAttempt && r.Upserts+r.Deletes > 0 && other.Began().Unix() >= since {
 				newer = other
 			}
 			continue
 		}
+
 		switch theirs, err := scope.Parse(r.Replaced.Scope); {
 		case err != nil:
 			return "", false, fmt.Errorf("decode the metadata record %s: %w", name, err)
@@ -80,7 +91,8 @@ func (s *Sink) overtaker(ctx context.Context, run runstate.Token, since int64) (
 	return newer, false, nil
 }
 
-// checkReplace keeps a replace that has been overtaken from being decided.
+// checkReplace returns stage.ErrSuperseded if a replace might delete the rows of a newer run. It is
+// called before the commit decision, while the run can still be aborted.
 func (s *Sink) checkReplace(ctx context.Context, run runstate.Token) error {
 	newer, _, err := s.overtaker(ctx, run, 0)
 	if newer != "" {
@@ -89,11 +101,13 @@ func (s *Sink) checkReplace(ctx context.Context, run runstate.Token) error {
 	return err
 }
 
-// replace applies a decided run completely or not at all.
+// replace applies a run that has decided to commit, completely or not at all.
 func (s *Sink) replace(ctx context.Context, r receipt, handles []runstate.Handle) error {
 	if len(r.Fenced) > 0 || len(handles) != len(r.files) {
 		return fmt.Errorf("%w: some of the run's rows were declared lost, so it cannot replace any", stage.ErrRejected)
 	}
+
+	// Base, in microseconds, dates the creation of the receipt.
 	dropped, err := s.yieldToNewer(ctx, &r, r.Base/1_000_000)
 	if err != nil {
 		return err
@@ -101,13 +115,16 @@ func (s *Sink) replace(ctx context.Context, r receipt, handles []runstate.Handle
 	if dropped {
 		return s.swap(ctx, r.advance())
 	}
+
+	// Other processes see no progress in the receipt until the transaction commits.
 	stopHeartbeat := s.Heartbeat(ctx, r.run)
 	defer stopHeartbeat()
 	return s.guarded(ctx, func() error { return s.loadAtomically(ctx, r, handles) })
 }
 
-// yieldToNewer completes the receipt of a decided replace if a newer one covers it, and fails if it
-// might delete other newer rows. See overtaker for since.
+// yieldToNewer checks a replace that has decided to commit against newer runs. If a newer replace
+// covers its scope, it is dropped: r is completed without any rows, and the caller must store it. If
+// it might delete other newer rows, yieldToNewer fails. See overtaker for since.
 func (s *Sink) yieldToNewer(ctx context.Context, r *receipt, since int64) (dropped bool, _ error) {
 	newer, covers, err := s.overtaker(ctx, r.run, since)
 	if covers {
@@ -152,13 +169,16 @@ func (s *Sink) inBatches(rows opSource, visit func([]Op) error) error {
 	if err != nil || len(b.ops) == 0 {
 		return err
 	}
+
 	return visit(b.ops)
 }
 
-// Heartbeat shows Claimant that the run is alive while its receipt does not change.
+// Heartbeat shows other processes that the run is alive while its receipt does not change. Until
+// stop is called, it regularly rewrites the run's claim, whose version Claimant watches.
 func (s *Sink) Heartbeat(ctx context.Context, run runstate.Token) (stop func()) {
 	return retry.Every(ctx, s.cfg.Watch/4, func(ctx context.Context) {
-		// At worst, another process takes the run for dead and waits for its transaction.
+		// If this fails, at worst another process takes the run for dead and waits for its
+		// transaction.
 		_ = s.updateClaim(ctx, func(c *claim) (bool, error) { return c.Holder.Run == run, nil })
 	})
 }

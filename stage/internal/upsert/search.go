@@ -13,8 +13,9 @@ import (
 // SearchIndexPrefix starts the names of the indexes that features.Search.AddIndex creates.
 const SearchIndexPrefix = "clinkctl_search_"
 
-// MatchQuery returns the table's columns for those of a query. returns reports whether one gives back the
-// values that were written to it.
+// MatchQuery returns the column of a table, out of all, for each column that a search wants. The
+// function returns reports whether a column gives back the values that were written to it. If a
+// column is missing or does not, the error is a features.ErrUnsearchable.
 func MatchQuery[C any](
 	table string, all []C, name func(C) string, wanted []features.QueryColumn, returns func(C, features.QueryColumn) bool,
 ) ([]C, error) {
@@ -26,6 +27,7 @@ func MatchQuery[C any](
 	if err != nil {
 		return nil, Unsearchable(fmt.Errorf("%s lacks a column of the key", table))
 	}
+
 	for i, c := range matched {
 		if !returns(c, wanted[i]) {
 			return nil, Unsearchable(fmt.Errorf("column %s of %s has another type or collation than at the source", name(c), table))
@@ -37,7 +39,8 @@ func MatchQuery[C any](
 // Unsearchable marks an error with features.ErrUnsearchable.
 func Unsearchable(err error) error { return fmt.Errorf("%w: %v", features.ErrUnsearchable, err) }
 
-// UnsearchableIfRefused is Unsearchable for a stage.ErrRefused. It returns other errors, and nil, as they are.
+// UnsearchableIfRefused turns a stage.ErrRefused into a features.ErrUnsearchable. It returns other
+// errors, and nil, as they are.
 func UnsearchableIfRefused(err error) error {
 	if errors.Is(err, stage.ErrRefused) {
 		return Unsearchable(err)
@@ -45,11 +48,13 @@ func UnsearchableIfRefused(err error) error {
 	return err
 }
 
-// Leads reports whether an index starts with some columns, in any order.
+// Leads reports whether an index starts with the given columns, in any order. For example, an index
+// on (a, b, c) starts with (b, a).
 func Leads(index, columns []string) bool {
 	if len(index) < len(columns) {
 		return false
 	}
+
 	leading := index[:len(columns)]
 	for _, name := range columns {
 		if !slices.Contains(leading, name) {

@@ -17,23 +17,27 @@ type Settings struct {
 	Table, Mode   string
 	PrimaryKey    []string
 	CreateTable   bool
-	DeleteMissing bool
+	DeleteMissing bool // delete the table's keys that the export lacks
 	Queue         bool // a run waits for a newer one instead of being superseded by it
 	BatchRows     int  // the connector sets the default
 
 	// Only SQL tables have these.
-	OnConstraint  string // the job key; the data path acts on it
-	VersionColumn string
-	ReplaceWhere  string   // for scope.Parse
-	Changes       bool     // the rows are captured changes; see Mirror
-	AtomicAppend  bool     // an append is one transaction, instead of one per batch
-	newKey        []string // primary_key without mode upsert, under a name that release 641c604 refuses
+	OnConstraint  string // the job's on_constraint, which the data path acts on
+	VersionColumn string // an upsert leaves a row alone that has a higher value in this column
+	ReplaceWhere  string // limits a replace to some rows, in the syntax of scope.Parse
+	Changes       bool   // the rows are captured changes; see Mirror
+	AtomicAppend  bool   // an append is one transaction, instead of one per batch
+
+	// newKey is the job's primary_key in modes other than upsert. Its option has a name of its own,
+	// which release 641c604 refuses.
+	newKey []string
 }
 
 // CreatedKey returns the primary key that create_table gives a new table.
 func (s Settings) CreatedKey() []string { return slices.Concat(s.PrimaryKey, s.newKey) }
 
-// Options returns the sink keys that a backend receives among its options.
+// Options returns the sink's job settings that a backend receives among its options. The function of
+// finds the Settings in the backend's configuration, and modes are those that it supports.
 func Options[S any](of func(*S) *Settings, modes ...string) []options.Option[S] {
 	return []options.Option[S]{
 		{Name: "table", Read: options.Text(func(s *S) *string { return &of(s).Table }, nil)},
@@ -45,7 +49,7 @@ func Options[S any](of func(*S) *Settings, modes ...string) []options.Option[S] 
 	}
 }
 
-// SQLOptions is Options for a SQL table.
+// SQLOptions returns the result of Options plus the options that only SQL tables have.
 func SQLOptions[S any](of func(*S) *Settings, modes ...string) []options.Option[S] {
 	return append(Options(of, modes...),
 		options.Option[S]{Name: "version_column", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).VersionColumn }, nil)},
@@ -61,12 +65,15 @@ func BatchOption[S any](of func(*S) *Settings) options.Option[S] {
 		Read: options.Whole(func(s *S) *int { return &of(s).BatchRows }, 1, maxBatchRows)}
 }
 
-// Capabilities describes a place in any mode.
+// Capabilities describes what a destination can do in its configured mode. modes lists all the modes
+// that the backend supports.
 func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 	c := stage.Capabilities{Ordered: true, Spools: true, Guarantee: stage.AtLeastOnce, Modes: modes}
+
 	var s Settings
-	// The error is about the backend's own options, since Expand has validated these.
+	// Expand has validated the shared options, so an error can only be about the backend's own.
 	_ = options.Read("", SQLOptions(func(s *Settings) *Settings { return s }, modes...), at.Shape, &s)
+
 	if s.Mode == "upsert" {
 		c.Guarantee = stage.EffectivelyOnce
 		c.PrimaryKey = s.PrimaryKey
@@ -82,7 +89,8 @@ func Capabilities(at stage.Place, modes ...string) stage.Capabilities {
 	return c
 }
 
-// SQLCapabilities is Capabilities for a SQLTable.
+// SQLCapabilities adds to Capabilities what only a SQLTable can do: either mirror captured changes,
+// or try rows against its constraints before the commit decision.
 func SQLCapabilities(at stage.Place, modes ...string) stage.Capabilities {
 	c := Capabilities(at, modes...)
 	if at.Shape["changes"] == true {
@@ -96,7 +104,8 @@ func SQLCapabilities(at stage.Place, modes ...string) stage.Capabilities {
 
 var tableParameter = regexp.MustCompile(`[?&]table=([^&@]*)$`)
 
-// CutTable splits a destination into a connection URL and its last parameter, the table.
+// CutTable splits a destination into a connection URL and its last parameter, the table. The table
+// is "" if the URL does not end with a valid table parameter.
 func CutTable(to string) (connection, table string) {
 	if m := tableParameter.FindStringSubmatch(to); m != nil {
 		if table, err := url.QueryUnescape(m[1]); err == nil {
@@ -114,8 +123,9 @@ func URLParser(parse func(url string) (stage.Server, error)) func(string) (stage
 	}
 }
 
-// Place completes a backend's Expand once the options have been read into s, and sets s.Table. to
-// is the URL as given; redacted is its connection part with the main scheme and no secrets.
+// Place completes a backend's Expand once the options have been read into s, and sets s.Table. to is
+// the URL as given; redacted is its connection part with the main scheme and no secrets. all lists
+// the backend's options, and given has the values that the job sets.
 func Place[S any](to, redacted string, s *Settings, all []options.Option[S], given map[string]any) (stage.Place, error) {
 	_, inURL := CutTable(to)
 	s.Table = cmp.Or(s.Table, inURL)
@@ -125,13 +135,15 @@ func Place[S any](to, redacted string, s *Settings, all []options.Option[S], giv
 	case inURL != "" && inURL != s.Table:
 		return stage.Place{}, errors.New("the URL and `table` name different tables; remove one")
 	}
+
 	separator := "?"
 	if strings.Contains(redacted, "?") {
 		separator = "&"
 	}
 	at := stage.Place{URL: to, To: redacted + separator + "table=" + url.QueryEscape(s.Table)}
+
 	at.Reach, at.Shape = options.Split(all, given)
 	at.Shape["mode"] = s.Mode
-	delete(at.Reach, "table")
+	delete(at.Reach, "table") // the table is part of at.To
 	return at, nil
 }

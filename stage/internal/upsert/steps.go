@@ -10,18 +10,20 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// step says how far a publisher goes.
+// step says how far a publisher goes. A run with many tables takes each step at all of them before
+// the next, because of the foreign keys between them. Two of the three steps delete missing keys:
+// those that the table has and the export lacks, if delete_missing is set.
 type step int
 
 const (
-	allSteps step = iota
-	deletingUnreferenced
-	applyingRows
+	allSteps             step = iota // complete the run
+	deletingUnreferenced             // stop after deleting the missing keys that no row refers to
+	applyingRows                     // stop before deleting the remaining missing keys
 )
 
 var _ features.Stepper = (*Sink)(nil)
 
-// DeleteUnreferenced implements features.Stepper.
+// DeleteUnreferenced implements features.Stepper. It deletes the missing keys that no row refers to.
 func (s *Sink) DeleteUnreferenced(ctx context.Context, handles []runstate.Handle) error {
 	if !s.cfg.DeleteMissing {
 		return nil
@@ -29,17 +31,19 @@ func (s *Sink) DeleteUnreferenced(ctx context.Context, handles []runstate.Handle
 	return s.publishUntil(ctx, handles, deletingUnreferenced, nil)
 }
 
-// ApplyRows implements features.Stepper.
+// ApplyRows implements features.Stepper. It applies the run's rows.
 func (s *Sink) ApplyRows(ctx context.Context, handles []runstate.Handle) error {
 	return s.publishUntil(ctx, handles, applyingRows, nil)
 }
 
-// DeleteRest implements features.Stepper.
+// DeleteRest implements features.Stepper. It deletes the remaining missing keys, which completes the
+// table. members are the run's tables.
 func (s *Sink) DeleteRest(ctx context.Context, handles []runstate.Handle, members []features.TableLoad) error {
 	return s.publishUntil(ctx, handles, allSteps, members)
 }
 
-// nameIfDeletesMissing returns Traits.Name of a SQL table with delete_missing, and otherwise "".
+// nameIfDeletesMissing returns the name that foreign keys use for the sink's SQL table. It returns
+// "" unless the table has delete_missing and staged files.
 func (s *Sink) nameIfDeletesMissing(ctx context.Context, handles []runstate.Handle) (string, error) {
 	if !s.cfg.DeleteMissing || len(handles) == 0 {
 		return "", nil
@@ -47,6 +51,7 @@ func (s *Sink) nameIfDeletesMissing(ctx context.Context, handles []runstate.Hand
 	if name := s.name.Load(); name != nil {
 		return *name, nil
 	}
+
 	table, err := s.table(ctx, handles)
 	if err != nil {
 		return "", err
@@ -55,9 +60,12 @@ func (s *Sink) nameIfDeletesMissing(ctx context.Context, handles []runstate.Hand
 	return table.(SQLTable).Traits().Name, nil
 }
 
-// keepReferenced marks the missing keys that have to stay because a row of another table refers to them.
-// Before the rows, any reference counts, since a later upsert may change it. After them, the server
-// decides, unless it would change the exported rows of another table.
+// keepReferenced marks the missing keys in g that have to stay because a row of another table refers
+// to them. It returns errUnreadable if the user may not read such a table.
+//
+// Before the rows are applied, any reference counts, since a later upsert may change it. Afterwards
+// the server decides, unless a foreign key's action would change the exported rows of another table.
+// In that case the run is rejected.
 func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph) error {
 	for _, fk := range table.Traits().Referrers {
 		if p.until == allSteps {
@@ -72,6 +80,7 @@ func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph
 				continue
 			}
 		}
+
 		// The chain leads to the other table and back, so it yields the keys that are referred to.
 		back := ForeignKey{Child: fk.Parent, Parent: fk.Child, Columns: fk.Referenced, Referenced: fk.Columns}
 		var kept Tuple
@@ -82,6 +91,7 @@ func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph
 			}
 			return g.failure()
 		})
+
 		switch {
 		case errors.Is(err, stage.ErrRefused):
 			return errUnreadable
@@ -94,10 +104,13 @@ func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph
 	return nil
 }
 
+// memberDeletesMissing reports whether the named table is one of the run's tables and has
+// delete_missing, so that all its remaining rows are exported ones.
 func (p *publisher) memberDeletesMissing(ctx context.Context, table string) (bool, error) {
 	type namer interface {
 		nameIfDeletesMissing(context.Context, []runstate.Handle) (string, error)
 	}
+
 	for _, load := range p.members {
 		if other, ok := features.Of(load.Table).Retractor.(namer); ok {
 			if name, err := other.nameIfDeletesMissing(ctx, load.Handles); err != nil || name == table {

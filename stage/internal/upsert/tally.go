@@ -7,7 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 )
 
-// rowRole is what a row means to a scanComparison.
+// rowRole is what a row means to a scanComparison, which compares a table with its source.
 type rowRole int
 
 const (
@@ -15,11 +15,12 @@ const (
 	expectedRow                // the table should have it
 	deletedRow                 // the table should not have its key
 	pendingRow                 // a change that the next run will apply
-	rowRoles
+	rowRoles                   // the number of roles
 )
 
-// tally sums up the rows of one key. It has the number of rows in each role, the digest of a stored row,
-// and that of the source's last row. Expected rows count only if they follow the last delete.
+// tally sums up the rows of one key. It consists of 8-byte numbers: the count of rows in each role,
+// the digest of a stored row, and the digest of the source's last row. Expected rows count only if
+// they follow the last delete.
 type tally []byte
 
 const (
@@ -30,6 +31,7 @@ const (
 func (t tally) count(r rowRole) int64       { return int64(binary.LittleEndian.Uint64(t[8*r:])) }
 func (t tally) setCount(r rowRole, n int64) { binary.LittleEndian.PutUint64(t[8*r:], uint64(n)) }
 
+// digest returns the bytes of t that hold the digest for a role. All the source's roles share one.
 func (t tally) digest(r rowRole) []byte {
 	if r == storedRow {
 		return t[digestsAt : digestsAt+8]
@@ -44,12 +46,14 @@ func (t tally) set(r rowRole, digest uint64) {
 	binary.LittleEndian.PutUint64(t.digest(r), digest)
 }
 
-// addTally is a buffer's combine.
+// addTally adds the tally of a key's later rows to that of its earlier rows, in place. It serves as
+// buffer.combine.
 func addTally(earlier, later Tuple) {
 	sum, next := tally(earlier), tally(later)
 	if next.count(deletedRow) > 0 {
 		sum.setCount(expectedRow, 0)
 	}
+
 	for r := range rowRoles {
 		if n := next.count(r); n > 0 {
 			sum.setCount(r, sum.count(r)+n)
@@ -58,9 +62,11 @@ func addTally(earlier, later Tuple) {
 	}
 }
 
-// judgeKey counts a key that is stored more than once as altered.
+// judgeKey adds a key to the category of diff that its tally shows. A key with a pending change is
+// set aside without being compared. A key that is stored more than once counts as altered.
 func (t tally) judgeKey(key Tuple, diff *features.TableDiff) {
 	stored, expected := t.count(storedRow), t.count(expectedRow) > 0
+
 	switch {
 	case t.count(pendingRow) > 0:
 		diff.SetAside++
@@ -79,10 +85,12 @@ func (t tally) judgeKey(key Tuple, diff *features.TableDiff) {
 	}
 }
 
-// judgeRows is for the equal rows of a mirror without a key, whose pending changes are inserts.
+// judgeRows adds a tally of identical rows to diff, for a mirror without a key. Such a mirror's
+// pending changes are all inserts, which the source has already and the table does not.
 func (t tally) judgeRows(diff *features.TableDiff) {
 	stored := t.count(storedRow)
 	due := max(0, t.count(expectedRow)-t.count(pendingRow))
+
 	diff.SetAside += t.count(pendingRow)
 	diff.Equal += min(stored, due)
 	diff.Missing.Rows += max(0, due-stored)

@@ -48,6 +48,7 @@ func (t Tuple) All() iter.Seq2[int, []byte] {
 	}
 }
 
+// String formats the fields for a message. Each is quoted and cut to 80 characters.
 func (t Tuple) String() string {
 	var fields []string
 	for _, value := range t.All() {
@@ -56,23 +57,27 @@ func (t Tuple) String() string {
 	return strings.Join(fields, ", ")
 }
 
-// endField completes a field that was written in place, after one byte reserved at start.
+// endField stores the length of a field whose bytes were appended to data after one reserved byte at
+// start. If the length needs more than that byte, the field's bytes are shifted to make room.
 func endField(data []byte, start int) []byte {
-	size := len(data) - start
+	size := len(data) - start // the field's length plus one
 	if size < 0x80 {
 		data[start] = byte(size)
 		return data
 	}
+
 	var prefix [binary.MaxVarintLen64]byte
 	return slices.Replace(data, start, start+1, binary.AppendUvarint(prefix[:0], uint64(size))...)
 }
 
-// decodeOp reads a spool record: a stage.Change, the key as one field, and the values.
+// decodeOp reads a spool record: a stage.Change, the key as one field, and the values. An
+// update_before becomes a delete. The result shares the record's memory.
 func decodeOp(record []byte) Op {
 	key, values := Tuple(record[1:]).Next()
 	return Op{Delete: stage.Change(record[0]) != stage.Upsert, Key: key, Values: values}
 }
 
+// appendOp appends op as a record that decodeOp can read. Only Delete, Key and Values are stored.
 func appendOp(dst []byte, op Op) []byte {
 	change := stage.Upsert
 	if op.Delete {
@@ -83,7 +88,8 @@ func appendOp(dst []byte, op Op) []byte {
 	return append(dst, op.Values...)
 }
 
-// rowKind is a stage.Change that tells update_after from insert.
+// rowKind is the kind of a spool record. Unlike stage.Change, it distinguishes update_after from
+// insert.
 type rowKind byte
 
 const (
@@ -94,8 +100,9 @@ const (
 	unmarkedRow = rowKind('?') // an insert or update_after in the spool of an older release
 )
 
-// markAfter marks the upsert that starts at start as an update_after. It pads the uvarint of the key's
-// length with a zero byte, which older releases read correctly. To them, a new Change would be a delete.
+// markAfter marks the upsert record at data[start:] as an update_after. It pads the uvarint of the
+// key's length with a zero byte, which keeps its value: 0x05 becomes 0x85 0x00. Older releases read
+// that correctly, whereas they would take a new stage.Change for a delete.
 func markAfter(data []byte, start int) []byte {
 	_, n := binary.Uvarint(data[start+1:])
 	data[start+n] |= 0x80
@@ -110,6 +117,8 @@ func kindOf(record []byte, marked bool) rowKind {
 	case !marked:
 		return unmarkedRow
 	}
+
+	// Only a padded length has several bytes and ends with zero.
 	if _, n := binary.Uvarint(record[1:]); n > 1 && record[n] == 0 {
 		return afterRow
 	}
@@ -121,6 +130,7 @@ func Split(ops []Op) (deletes, upserts []Op) {
 	if !slices.ContainsFunc(ops, func(op Op) bool { return op.Delete }) {
 		return nil, ops
 	}
+
 	for _, op := range ops {
 		if op.Delete {
 			deletes = append(deletes, op)

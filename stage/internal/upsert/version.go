@@ -14,6 +14,7 @@ func (s Settings) Version(c Columns) (int, error) {
 	if s.VersionColumn == "" {
 		return 0, nil
 	}
+
 	i := slices.Index(c.Values, s.VersionColumn)
 	if i < 0 {
 		i = slices.IndexFunc(c.Values, func(name string) bool { return strings.EqualFold(name, s.VersionColumn) })
@@ -34,10 +35,11 @@ func (t Tuple) Field(index int) (value []byte) {
 }
 
 // outdated reports for each operation whether the row that it would change has a higher version. A
-// delete without a version is never outdated.
+// delete without a version is never outdated. version is the version column's position among the
+// values, from 1. With lock, the rows stay locked until the transaction ends.
 func outdated(ctx context.Context, tx Tx, version int, ops []Op, lock bool) ([]bool, error) {
 	var asked []Op
-	var positions []int
+	var positions []int // the index in ops of each of asked
 	for i, op := range ops {
 		if changesKey(op) {
 			op.Key = op.From
@@ -46,10 +48,12 @@ func outdated(ctx context.Context, tx Tx, version int, ops []Op, lock bool) ([]b
 			asked, positions = append(asked, op), append(positions, i)
 		}
 	}
+
 	all := make([]bool, len(ops))
 	if len(asked) == 0 {
 		return all, nil
 	}
+
 	answers, err := tx.Outdated(ctx, asked, lock)
 	for i, answer := range answers {
 		all[positions[i]] = answer
@@ -57,11 +61,14 @@ func outdated(ctx context.Context, tx Tx, version int, ops []Op, lock bool) ([]b
 	return all, err
 }
 
-// dropOutdated locks the rows of the operations, and returns those that may be applied.
+// dropOutdated locks the rows of the operations, and returns the operations that are not older than
+// their rows. The receipt has already counted the others as applied, so it records corrections that
+// count them as skipped instead.
 func (a *applier) dropOutdated(ctx context.Context, ops []Op) (current []Op, err error) {
 	if a.Version == 0 {
 		return ops, nil
 	}
+
 	old, err := outdated(ctx, a.tx, a.Version, ops, true)
 	for i, op := range ops {
 		switch {
@@ -71,6 +78,8 @@ func (a *applier) dropOutdated(ctx context.Context, ops []Op) (current []Op, err
 		case op.Delete:
 			a.counts.Deletes--
 		case changesKey(op):
+			// A change of a key was counted as a delete and an upsert. Its update_before now counts
+			// as netted.
 			a.counts.Deletes--
 			a.counts.Netted++
 			fallthrough

@@ -17,8 +17,8 @@ import (
 
 // This file has the steps of command.loop that try to give the request a result.
 
-// finishInterrupted finishes the runs that earlier commands have left incomplete. The request gets
-// a result only if one of the job's existing runs is the requested export.
+// finishInterrupted finishes the runs that earlier commands have left incomplete. The ending has a
+// result if an existing run is the requested export, or a predecessor that must commit before it.
 func (c *command) finishInterrupted(ctx context.Context) ending {
 	if err := c.reviewState(ctx); err != nil {
 		return c.endingOf(nil, err)

@@ -48,7 +48,7 @@ func (e ending) failure() error {
 	return e.err
 }
 
-// isAborted reports whether there was a run, and it has ended without publishing anything.
+// isAborted reports whether there was a run, and it has ended in an abort.
 func (e ending) isAborted() bool { return e.result != nil && e.result.Outcome == runstate.Aborted }
 
 // isSuspended reports whether a run is stuck because a table rejected a row after the decision.
@@ -82,7 +82,7 @@ func (c *command) endingOf(result *outcome.Result, err error) ending {
 	hasCommitted := result != nil && result.Outcome != "" && !e.isAborted()
 	e.unsatisfied = hasCommitted && !policyOf(c.req).satisfiedBy(result.State())
 
-	// Another plan can replace an attempt that has published nothing, or that can be retracted.
+	// Another plan can replace an attempt that has left no run behind, or one that can be retracted.
 	leftNothing := result == nil || e.isAborted()
 	retractable := e.isSuspended() && c.spec.PostponeTables
 	e.mayReplan = c.tables != nil && (leftNothing || retractable)
@@ -91,7 +91,7 @@ func (c *command) endingOf(result *outcome.Result, err error) ending {
 }
 
 // sampleFailed reports whether an attempt has met a bad row that types inferred from the whole
-// source might accept. An attempt that may have published something is never repeated.
+// source might accept. Only an attempt whose run was aborted, or never began, can be repeated.
 func (c *command) sampleFailed(e ending) bool {
 	bad, isBadRow := errors.AsType[*format.DataError](e.failure())
 	if !isBadRow || c.sampling == schema.InferAll {

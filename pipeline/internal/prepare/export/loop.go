@@ -8,8 +8,8 @@ import (
 // loop takes steps until the request has its final result or error. Each step returns how it has
 // ended, and nextStep chooses the following step from that value alone.
 //
-// An ordinary export takes one step, beginRun. The steps in retries.go remove an obstacle and
-// return neither a result nor an error, which leads to beginRun again.
+// An ordinary export takes one step, beginRun. The steps in retries.go try to remove an obstacle.
+// If they succeed, they return neither a result nor an error, which leads to beginRun again.
 func (c *command) loop(ctx context.Context, last ending) ending {
 	for {
 		switch nextStep(last) {
@@ -39,7 +39,7 @@ func (c *command) loop(ctx context.Context, last ending) ending {
 	}
 }
 
-// step is what a command does next. The method of the same name carries it out.
+// step is what a command does next. Except for done, the method of the same name carries it out.
 type step string
 
 const (

@@ -17,7 +17,8 @@ import (
 var errStoppedLoad = errors.New("the load was stopped between two ranges")
 
 // retract takes back an earlier run that a table has rejected, so that a new run can replace it.
-// If that is impossible, the last failure stands. It is tried once: the new ending lacks mayRetract.
+// If that is impossible, the last failure stands. The new ending lacks mayRetract, so the loop does
+// not choose this step again.
 func (c *command) retract(ctx context.Context, last ending) ending {
 	if retracted := c.retractSuspended(ctx); !retracted {
 		return c.endingOf(last.result, last.err)

@@ -27,7 +27,7 @@ const (
 )
 
 // Inspect reports the state of an artifact, which is one load of the table. It is staged while its
-// prepared transaction or its spool file (a local copy of the rows) exists. It is published once
+// prepared transaction or its spool file (a copy of the rows) exists. It is published once
 // its receipt, a row that the load inserts into clinkctl_commits, is visible.
 func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, error) {
 	a, p, err := s.decode(h)
@@ -78,7 +78,7 @@ func (s *sink) prepared(ctx context.Context, prefix string) ([]string, error) {
 }
 
 // Publish commits an artifact's open or prepared transaction. If the transaction was lost, it loads
-// the spool file again, or returns stage.ErrRestage if the artifact was not spooled.
+// the spool file again, or returns stage.ErrRestage if there is no intact spool file.
 func (s *sink) Publish(ctx context.Context, h runstate.Handle) error {
 	a, p, err := s.decode(h)
 	if err != nil {
@@ -156,7 +156,7 @@ func (l *load) commitFile(ctx context.Context, file *spool.Reader) error {
 
 // sendFile sends a spool file in one COPY, which the caller must end. The COPY is binary if all
 // spooled values are binary and the columns still have their types. Otherwise the rows are
-// converted to text.
+// converted to text. Under row-level security, INSERT statements replace the COPY.
 func (l *load) sendFile(ctx context.Context, file *spool.Reader) error {
 	if l.payload.Types != nil && !l.payload.HasText {
 		columns, err := l.match(ctx, l.conn, upsert.Columns{Values: l.payload.Columns}.All())

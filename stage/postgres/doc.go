@@ -12,8 +12,9 @@
 //     It proves the commit, and keeps the artifact from being loaded twice.
 //   - A note is a small named record in clinkctl_metadata, such as the table's ID, a manifest or
 //     a run's commit record, which is called a mark. bookkeeping.go creates both tables.
-//   - A spool file is a local copy of an artifact's rows. If a transaction is lost after the
-//     decision, a replay loads the spool file again, and a rebuild reads the source again.
+//   - A spool file is a copy of an artifact's rows, in a local directory or in shared staging. If a
+//     transaction is lost after the decision, a replay loads the spool file again. Without an
+//     intact spool file, a rebuild has to read the source again.
 //   - A table set is the destination of a job of many tables. Its root holds the commit records,
 //     and each table is a member (table_set.go).
 //   - A scope is the condition replace_where, which limits a replace to some rows.

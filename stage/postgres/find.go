@@ -24,7 +24,8 @@ type rowFinder struct {
 }
 
 // fail rolls back the load and explains err. If the server has rejected a row without saying which,
-// the result carries a rowFinder that can search for the row.
+// the result carries a rowFinder that can search for the row, unless the load was sifted or a
+// deferred trigger has raised the error.
 func (w *writer) fail(ctx context.Context, err error) error {
 	cause, _ := errors.AsType[*pgconn.PgError](err)
 	err = w.load.fail(ctx, err)

@@ -84,7 +84,7 @@ func (t builtIn) number() (_ columnar.Type, ok bool) {
 
 // widenedFor returns a type that holds every value of t and of wanted: t itself if it suffices, and
 // text if nothing more specific does. longer reports whether the result differs from t only by a
-// higher limit, as varchar(80) does from varchar(40).
+// higher limit, as varchar(80) does from varchar(40). It is always false for numbers.
 func (t builtIn) widenedFor(wanted builtIn) (both builtIn, longer bool) {
 	text := builtIn{base: "text", size: unlimited, array: t.array && wanted.array}
 	own, isNumber := t.number()

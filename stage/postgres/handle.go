@@ -13,7 +13,7 @@ import (
 )
 
 // payload is the backend's part of a handle, which is the journal's record of a staged load (an
-// artifact). It lets any process commit the load, or repeat it if the original transaction is lost.
+// artifact). It lets another process commit a prepared transaction, or repeat a lost load.
 type payload struct {
 	ID      string     `json:"id"`      // the table's random ID
 	Receipt string     `json:"receipt"` // see newReceipt; a rebuilt copy keeps the original's

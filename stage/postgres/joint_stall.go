@@ -11,8 +11,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/retry"
 )
 
-// A joint transaction loads and locks all tables of a set. It can be replayed from spool files, so
-// it is safe to end it if its process stalls while holding the locks.
+// A joint transaction loads and locks the appended and replaced tables of a set. It can be replayed
+// from spool files, so it is safe to end it if its process stalls while holding the locks.
 //
 // Between statements, the server's idle timeout ends the transaction. The server has no timeout
 // for a silent COPY, so in that case a run that is blocked ends it, in evictStalled.

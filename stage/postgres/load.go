@@ -29,7 +29,7 @@ type load struct {
 	fields   []field // nil in a replay
 	traits
 
-	resumed    bool // this is not the run's first attempt, so newer runs may have overtaken it
+	resumed    bool // not a first attempt staged by this process; newer runs may have overtaken it
 	committed  bool // the receipt already exists, so there is nothing to write
 	superseded bool // a later replace has committed, so only the receipt is written
 
@@ -113,7 +113,8 @@ func (l *load) reserve(ctx context.Context) error {
 	return l.checkReplace(ctx, dbconn.Integer(inserted.Value()))
 }
 
-// send copies records to the table, starting a new COPY if the format changes.
+// send copies records to the table, starting a new COPY if the format changes. Under row-level
+// security, it uses INSERT instead. It does nothing if the load is already committed or superseded.
 func (l *load) send(ctx context.Context, records *spool.Buffer) error {
 	if l.committed || l.superseded || records.Records == 0 {
 		return nil

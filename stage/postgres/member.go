@@ -30,7 +30,7 @@ type memberFeatures interface {
 }
 
 // member is an appended or replaced table in a job of many tables. It only stages its rows in a
-// local spool file. The set's root then loads the files of all members in one transaction.
+// spool file. The set's root then loads the files of all members in one transaction.
 type member struct {
 	memberFeatures
 	table  *sink        // the sink behind memberFeatures
@@ -141,8 +141,8 @@ func (w *spoolWriter) Prepare(context.Context) (runstate.Handle, error) {
 		p.Columns = append(p.Columns, f.name)
 	}
 
-	// The root treats any other artifact as resumed, and checks it more strictly against newer
-	// runs.
+	// Unless its receipt is recorded here, the root treats an artifact as resumed, and checks a
+	// replace more strictly against newer runs.
 	if w.artifact.Attempt <= 1 {
 		w.staged.Store(p.Receipt)
 	}

@@ -29,8 +29,9 @@ func (s mirrorSink) Visible(ctx context.Context, run runstate.Token, folders str
 
 var _ upsert.MirrorStore = store{}
 
-// checkTriggers refuses a table with ordinary enabled triggers. Logical replication would not fire
-// them either, since the captured changes already include the effects of the source's triggers.
+// checkTriggers refuses a table with ordinary enabled triggers. A mirror's writes would fire them,
+// unlike logical replication, although the captured changes already include the effects of the
+// source's triggers.
 func (s store) checkTriggers(ctx context.Context, conn *pgconn.PgConn) error {
 	rows, err := dbconn.Query(ctx, conn, `SELECT format('ALTER TABLE %s.%I DISABLE TRIGGER %I;', relnamespace::regnamespace, relname, tgname)
 		FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid WHERE NOT tgisinternal AND tgenabled = 'O'

@@ -38,7 +38,7 @@ func (x mirrorTx) FindDependents(ctx context.Context, q upsert.Dependents, visit
 
 // joinParents returns the JOIN that limits the referenced table, whose alias is t, to the rows of
 // q.Ops. width is the number of array parameters that it needs, one per column. Without Ops, all
-// rows count.
+// rows count. With Ops and q.Changing, only the rows that get a new value in that column count.
 func (t *keyedTable) joinParents(q upsert.Dependents) (clause string, width int) {
 	if q.Ops == nil {
 		return "", 0

@@ -226,7 +226,7 @@ func (k joiningKey) isObsolete() bool {
 
 // aroundForeignKeys returns the statements to run before and after the edits. The former drop the
 // foreign keys that are in the way, and the latter add them again unless they are obsolete. It sets
-// losesKey for the tables of these keys.
+// losesKey for the referring table of each dropped key.
 func aroundForeignKeys(ctx context.Context, conn *pgconn.PgConn, names []string, tables map[string]*editedTable) (before, after []string, _ error) {
 	rows, err := dbconn.Collect[joiningPair](dbconn.Query(ctx, conn, joiningKeys, strings.Join(names, "\x01")))
 

@@ -31,7 +31,7 @@ func (q sequence) advance(ctx context.Context, conn *pgconn.PgConn) (bool, error
 	next := "nextval(" + q.literal + ")"
 
 	// The lock keeps out another run's setval. The first nextval reveals where a restart has left
-	// the sequence. A distance above maxSteps is then covered with setval.
+	// the sequence. A distance above maxSteps is then covered with setval, if the role may call it.
 	sql := fmt.Sprintf("SELECT pg_advisory_xact_lock(%d, %s::regclass::oid::int); SELECT %s;", jointLockClass+1, q.literal, next)
 	if q.settable {
 		sql += fmt.Sprintf("SELECT setval(%s, (v + %s * %s)::bigint) FROM %s v WHERE %[2]s > %[5]d;",
@@ -95,8 +95,8 @@ func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad)
 }
 
 // advanceSequence advances one sequence in a transaction of its own, and reports whether the
-// sequence is past its column's values. A refusal by the server or a timeout gives false, not an
-// error.
+// sequence is past its column's values. A missing privilege, another refusal by the server or a
+// statement timeout gives false, not an error.
 func (s *sink) advanceSequence(ctx context.Context, q sequence) (advanced bool, err error) {
 	if !q.checkable {
 		return false, nil

@@ -129,9 +129,9 @@ func (s *sifter) sift(ctx context.Context, b *columnar.Batch) ([]*format.DataErr
 			return nil, err
 		}
 
-		// A refused row may refer to a row that was stored after it, so retry foreign key
-		// violations as long as a pass stores anything. Retrying in reverse order resolves a whole
-		// chain at once.
+		// In a self-referencing table, a refused row may refer to a row that was stored after it,
+		// so retry foreign key violations as long as a pass stores anything. Retrying in reverse
+		// order resolves a whole chain at once.
 		progress := len(failed) < len(rows)
 		rows = nil
 		for _, r := range slices.Backward(failed) {

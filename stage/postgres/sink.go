@@ -35,7 +35,7 @@ type sink struct {
 	id                string      // the table's random ID in hexadecimal, which is stored as a note
 	prepares          bool        // new loads use prepared transactions
 	announcements     []string    // warnings about what opening the sink has created
-	spool             spool.Dir   // local files with staged rows, for replaying a lost transaction
+	spool             spool.Dir   // files with staged rows, for replaying a lost transaction
 	parts             sync.Pool   // encoding buffers, for reuse
 	advanced          atomic.Bool // no sequence is behind the rows that this member has committed
 

@@ -60,8 +60,13 @@ var kinds = map[string]columnar.Kind{
 	"uuid": columnar.UUID, "json": columnar.JSON, "jsonb": columnar.JSON,
 }
 
-// sourceType returns the type in which a text source is parsed for the column. Values that have
-// spellings which only the server knows keep their inferred type.
+// sourceType returns the type in which a text source is parsed for the column. That is the
+// column's own type, except that the inferred type is kept for:
+//
+//   - an array, a bytea, or a type that is not in kinds;
+//   - a numeric that declares no precision, or whose precision or scale columnar cannot represent;
+//   - a boolean, time or timestamp, which has spellings that only the server knows. If no type was
+//     inferred, these get the column's type.
 func (c column) sourceType(inferred columnar.Type) columnar.Type {
 	if c.array {
 		return inferred

@@ -154,7 +154,7 @@ func (t *keyedTable) deleteSQL() string {
 
 // updated returns the indexes in t.written of the columns that an update sets. They include key
 // columns whose equal values can be spelled differently, such as 1.0 and 1.00, so that the last
-// spelling is stored.
+// spelling is stored. They exclude columns that are GENERATED ALWAYS AS IDENTITY.
 func (t *keyedTable) updated() (indexes []int) {
 	for i, c := range t.written {
 		if !c.alwaysIdentity && (i >= len(t.key) || !t.key[i].exact) {

@@ -137,7 +137,8 @@ func (x keyedTx) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) 
 		}
 	}
 
-	// The INSERT always has a conflict clause, in case another writer has just added the key.
+	// If there is a key, the INSERT has a conflict clause even after an update, in case another
+	// writer has just added the key.
 	return x.query(ctx, x.upsertSQL(), ops, len(x.written), nil)
 }
 

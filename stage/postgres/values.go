@@ -19,7 +19,8 @@ var nulOption = options.Option[settings]{
 }
 
 // withoutNUL rejects a text that has NUL bytes or, if the option nul says so, returns a copy in
-// which they are replaced. It does not modify text.
+// which they are replaced. The option does not apply to a bytea column. withoutNUL does not modify
+// text.
 func (f *field) withoutNUL(text []byte) ([]byte, *format.DataError) {
 	if bytes.IndexByte(text, 0) < 0 {
 		return text, nil

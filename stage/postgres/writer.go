@@ -16,7 +16,7 @@ import (
 
 // writer is the stage.Writer of a single appended or replaced table. It sends the rows of one
 // artifact into a transaction as they arrive. In the end, it either prepares that transaction, or
-// keeps it open with a spool file, a local copy of the rows from which the load can be replayed.
+// keeps it open with a spool file, a copy of the rows from which the load can be replayed.
 type writer struct {
 	*load
 	sifter *sifter       // set once Sift is loading the rows
@@ -119,8 +119,10 @@ func (s *sink) writableFields(ctx context.Context, conn *pgconn.PgConn, schema *
 // NewPart returns an empty buffer that encodes rows for the table.
 func (w *writer) NewPart() format.Part { return newPart(&w.parts, w.fields, w.payload.Types) }
 
-// Append sends a part's rows to the server and to the spool file, if any, and recycles the part. An
-// error rolls back the transaction.
+// Append sends a part's rows to the server and to the spool file, if any, and recycles the part. It
+// sends nothing to the server if Sift has loaded the rows, if the artifact is already committed, or
+// if a later replace has superseded it. The rows are still spooled, hashed and counted. An error
+// rolls back the transaction.
 func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 	if w.conn == nil {
 		return errEnded

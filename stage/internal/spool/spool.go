@@ -82,7 +82,8 @@ func (d Dir) Verify(ctx context.Context, h runstate.Handle) error {
 }
 
 // Open opens a handle's file at its first record. It first reads the whole file, and returns
-// ErrLost if the file is missing or does not have the digest that the journal recorded.
+// ErrLost if the file is missing or does not have the digest that the journal recorded. In shared
+// staging, it skips that first read for a version of the file that it has already verified.
 func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	if d.shared != nil {
 		return d.shared.open(ctx, h)

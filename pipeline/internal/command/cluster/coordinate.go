@@ -90,7 +90,8 @@ var ErrInterrupted = errors.New("the coordinator was interrupted")
 // ErrDeclined means that this worker lacks something, so another should take the submission or task.
 var ErrDeclined = errors.New("handed the work back")
 
-// decline returns an ErrDeclined that names this worker and the cause of err.
+// decline returns an ErrDeclined that names this worker and the cause of err. The cause is a
+// description that is safe to store. It is not err's own text, and err is not wrapped.
 func (node *Node) decline(err error) error {
 	return fmt.Errorf("worker %s %w: %s", node.Process.Host, ErrDeclined, cmp.Or(outcome.Cause(err), "it lacks credentials"))
 }
@@ -163,6 +164,10 @@ func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error
 // conclude ends a submission: it records the results for monitoring, stores them for the client
 // and returns the name of their file. The last result is the submission's own, and the others
 // belong to earlier runs that were finished on the way.
+//
+// If c.MayDecline is set and the export has failed for lack of settings or credentials on this
+// worker, conclude returns ErrDeclined instead. It then records only the earlier runs and stores
+// nothing for the client, so the submission has not ended.
 func (node *Node) conclude(c Coordination, s Submission, results []outcome.Result) (string, error) {
 	id := c.Workflow.Submission
 	log := attempts.Log{Store: node.Store}
@@ -200,7 +205,8 @@ func (s Submission) failure(err error) outcome.Result {
 }
 
 // runSubmission finishes the run that an earlier execution has bound to the submission. If there is
-// no such run, or it does not end the export, runSubmission starts a new one.
+// no such run, or it does not end the export, runSubmission runs the export as a local command
+// would, unless the submission has been abandoned.
 func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outcome.Result, error) {
 	node := c.node
 

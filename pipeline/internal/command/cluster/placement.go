@@ -84,7 +84,7 @@ func (s *semaphore) release() {
 // place has a task executed, by a worker or by the coordinator itself, and waits until it ends. The
 // task is offered to the workers after delay. The coordinator takes the task whenever it is idle,
 // except for a moment after the offer. If both try, the one that creates the task's claim file runs
-// it.
+// it. If c.RunHere is nil, only the workers are asked, without a delay.
 func (c *coordination) place(ctx context.Context, ref TaskRef, delay time.Duration) error {
 	if c.RunHere == nil {
 		return c.Dispatch(ctx, ref)
@@ -152,7 +152,8 @@ func (c *coordination) unclaimed(ref TaskRef) bool {
 
 // noteDeclined reports whether err, an error of place, means that a worker has handed the task back
 // or that no worker has started it. It logs each such reason once. A declined task does not use up
-// a retry, since the coordinator can run it.
+// a retry, since the coordinator can run it. The result is therefore false if c.RunHere is nil or
+// the coordinator is stopping.
 func (c *coordination) noteDeclined(ctx context.Context, ref TaskRef, err error) bool {
 	if c.RunHere == nil || err == nil || ctx.Err() != nil || c.node.Stopped() {
 		return false

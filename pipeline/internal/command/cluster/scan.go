@@ -29,7 +29,7 @@ func (c *coordination) scan(ctx context.Context, p plan.Plan, scan remote.Scan) 
 	}
 	defer c.inFlight.release()
 
-	// No run may exist yet, so the task's files are in the submission's directory. A task can be
+	// A run need not exist, so the task's files are in the submission's directory. A task can be
 	// claimed only once, so a declined task is stored again under a new number.
 	id := c.Workflow.Submission
 	spec := taskSpec{Submission: id, Plan: text, Scan: &scan}

@@ -192,7 +192,8 @@ func (c *coordination) stageExported(ctx context.Context, active *run.Active, sp
 }
 
 // importSplit opens a task's split of the coordinator's snapshot on a worker. The caller closes the
-// source. A failure to join the snapshot is marked as a refusal, so the task is not retried.
+// source. A failure to join the snapshot is marked as a refusal, so the task is not retried, unless
+// the worker declines it for lack of settings or credentials.
 func (node *Node) importSplit(ctx context.Context, p plan.Plan, split json.RawMessage) (source.Source, error) {
 	src, _, err := node.Catalog.Sources().Find(ctx, p)
 	if err != nil {

@@ -68,7 +68,7 @@ func (runner *Runner) Start(b runstate.Begun, exportDigest string, runs []runsto
 }
 
 // BindRun tells a cluster's coordinator, if there is one, which run carries out its export. line is
-// the first line of the run's journal.
+// the first line of a new run's journal, or nil for an existing run.
 func (runner *Runner) BindRun(run runstate.Token, line []byte) error {
 	if runner.OnBind == nil {
 		return nil

@@ -168,8 +168,8 @@ func (ar *Active) takeMark(mark *publish.Mark) error {
 type Location struct {
 	Begun *runstate.Begun // the run's first record, with the job's addresses
 
-	// If the job's destination Copy is a copy of a directory, Original is the other directory with
-	// the same ID.
+	// If one of the job's destinations is a copied directory, Copy is that destination and Original
+	// is the other directory with the same ID.
 	Original string
 	Copy     plan.Sink
 

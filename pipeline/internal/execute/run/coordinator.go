@@ -42,7 +42,7 @@ type ResumeOptions struct {
 
 	Resolve   *Verdict   // an operator's verdict to record first
 	requested *plan.Plan // the plan of the run command, which can add a rejects sink to a chain
-	named     bool       // the command names this run, as resume does, and is not about another export
+	named     bool       // set by Runner.Resume: the command is about this run, not another export
 	replanned bool       // this command has already re-planned the chain
 }
 
@@ -187,8 +187,9 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		}
 	}
 
-	// The journal does not match the run's commit record, for example after a restore. Continue with
-	// the journal that the commit record holds.
+	// The journal does not match the run's commit record, or counts files as published that a
+	// destination has lost, for example after a restore. Continue with the journal that the commit
+	// record holds.
 	if own, ok := errors.AsType[*publish.OwnMark](err); ok {
 		if err := ar.takeMark(own.Mark); err != nil {
 			return ar.classify(err)

@@ -16,8 +16,8 @@
 //     which only one run can take. To fence a run is to fill its slot, so that it can never commit.
 //   - A chain is an export with `commit: checkpoint`. It consists of consecutive runs, its links.
 //   - A claim is a lock on a table, which lets one run at a time change existing rows.
-//   - A spool is a local file of staged rows, and a receipt is a table's record of how much of a
-//     run it has received.
+//   - A spool is a file of staged rows, on a local disk or in shared staging.
+//   - A receipt is a table's record of how much of a run it has received.
 //
 // docs/internals/protocol.md specifies the protocol.
 package run

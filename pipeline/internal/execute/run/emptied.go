@@ -31,9 +31,9 @@ func emptiedNote(export runstate.Token) string { return stage.Hidden + "/emptied
 // consumedNote names the note that lets an export continue into an empty table.
 func consumedNote(export runstate.Token) string { return stage.Hidden + "/consumed-" + string(export) }
 
-// checkEmptied fails if a table has lost rows that the export wrote earlier, unless the operator has
-// said how to go on. It runs before a process continues an export. If it acts on the verdict in
-// opts.Resolve, it sets that field to nil.
+// checkEmptied fails if a table has lost rows that the export wrote earlier and cannot write again,
+// unless the operator has said how to go on. It runs before a process continues an export. If it
+// acts on the verdict in opts.Resolve, it sets that field to nil.
 func (ar *Active) checkEmptied(ctx context.Context, settler *publish.Settler, opts *ResumeOptions) error {
 	s, verdict := ar.State(), opts.Resolve
 	if ar.Fresh && !s.Begun.Continues() {
@@ -43,7 +43,8 @@ func (ar *Active) checkEmptied(ctx context.Context, settler *publish.Settler, op
 		return nil
 	}
 
-	// says reports whether the operator has given the verdict as for all files of a sink.
+	// says reports whether the operator's verdict is of the given kind and covers all files of a
+	// sink.
 	says := func(as runstate.Verdict, sink int) bool {
 		if verdict == nil || verdict.Artifact != "" || verdict.As != as {
 			return false

@@ -10,9 +10,10 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Upserts are applied after the commit decision, from a spool: a local file of staged rows, which
-// can be lost with its host. Applying the rows twice does no harm, so a cursor's run that has lost
-// its spool is retracted (its commit is taken back), and the next run reads its range again.
+// Upserts are applied after the commit decision, from a spool: a file of staged rows, which can be
+// lost with its host unless it is in shared staging. Applying the rows twice does no harm, so a
+// cursor's run that has lost its spool is retracted (its commit is taken back), and the next run
+// reads its range again.
 
 // lostUpserts returns a table whose spool err shows to be lost, if the run can safely be repeated.
 func (ar *Active) lostUpserts(settler *publish.Settler, err error) (_ publish.Table, found bool) {

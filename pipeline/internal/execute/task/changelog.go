@@ -136,6 +136,7 @@ func (c *changelog) nullKey(b *columnar.Batch, row int) *format.DataError {
 
 // isUsableDelete reports whether a row is a delete that has every value that the sinks need: its
 // keys and versions. Bad values in its other columns then do not matter. In b, bad values are NULL.
+// The result is false unless all sinks upsert, since any other sink stores the whole row.
 func (c *changelog) isUsableDelete(b *columnar.Batch, row int, kind rowKind) bool {
 	return c.keysOnly && kind.deletes() && c.nullKey(b, row) == nil &&
 		!slices.ContainsFunc(c.versions, func(i int) bool { return b.Columns[i].Valid[row] == 0 })

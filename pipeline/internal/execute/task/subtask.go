@@ -60,7 +60,8 @@ func (s *subtask) run(ctx context.Context) (err error) {
 			return err
 		}
 
-		// A later attempt could not continue after such a unit, so it is not kept.
+		// A later attempt could not continue after a stop inside the export's only unit, or between
+		// the halves of an update, so such a unit is not kept.
 		stoppedInOnlyUnit := s.stopped && s.Plan.SingleUnit()
 		if stoppedInOnlyUnit || s.torn {
 			return nil
@@ -331,7 +332,7 @@ func (s *subtask) limit() format.Limit {
 	}
 
 	// A replay must not read past the end of the original unit, which may have been extended from
-	// anywhere. Positions count bytes, unless the split names another unit.
+	// anywhere. Positions count bytes, or rows if Split.Unit is set.
 	if s.extensible && s.until != nil && s.work[0].Split == s.until.Split {
 		left := s.until.To - s.at
 		bound := &limit.Bytes

@@ -29,8 +29,8 @@ type Decoder struct {
 	// constraints. Either may be nil.
 	screen, sift rowCheck
 
-	// verifying means that the rows are being read a second time. A bad record that may be half of
-	// an update is then not an error.
+	// verifying means that the rows are being read again to verify an export or to locate a row. A
+	// bad record that may be half of an update is then not an error.
 	verifying bool
 
 	// checks is set if the records have to be checked one by one; see needsChecks. The fields after

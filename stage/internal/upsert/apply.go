@@ -225,7 +225,7 @@ func (a *applier) try(ctx context.Context, savepoint string, write func() error)
 
 // skipOverwritten returns a handler of refused operations for inOrder. It ignores a refusal if a
 // later operation in ops overwrites the same key, and otherwise returns a stage.Violation with the
-// row's number.
+// row's number. It ignores none for a change of a key, or in a table with a version column.
 func (a *applier) skipOverwritten(ops []Op) func(Op, error) error {
 	last := map[int32]int64{} // the last row of each key ID
 	if a.Keyed && a.Version == 0 {
@@ -314,7 +314,8 @@ func (a *applier) write(ctx context.Context, ops []Op, form Form) (err error) {
 }
 
 // delete executes deletes. If they are for keys that the export lacks (delete_missing), it corrects
-// the receipt to count only the rows that the server has really deleted.
+// the receipt to count only the rows that the server has really deleted, unless foreign keys connect
+// the table's rows to each other.
 func (a *applier) delete(ctx context.Context, ops []Op) error {
 	deleted, err := a.tx.Delete(ctx, ops)
 	if err != nil {

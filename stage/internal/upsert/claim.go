@@ -82,7 +82,8 @@ func (s *Sink) updateClaim(ctx context.Context, change func(*claim) (bool, error
 
 // Claim implements stage.Claimer. It makes run the holder of the table's claim. It returns
 // stage.ErrBusy if another run holds it, and stage.ErrSuperseded if a newer export has written to
-// the table.
+// the table. A run that queues is never superseded, and a replace only if it might delete newer
+// rows.
 func (s *Sink) Claim(ctx context.Context, run, export runstate.Token, owner []byte) error {
 	s.mu.Lock()
 	futureExport := s.futureExport

@@ -130,7 +130,8 @@ func (t *mirrorTable) write(ctx context.Context, guard *actionGuard, ops []Op, u
 		return err
 	}
 
-	// Collect the former keys first, because netting may turn changes of keys into deletes.
+	// If a foreign key has changed a row's key, the row is marked under its former key. Only an
+	// operation that moves the row away from that key clears the mark.
 	moved := formerKeys(ops)
 	for _, group := range groupByColumns(ops, unchanged, a.Ordered) {
 		for _, step := range a.quickSteps(group.ops) {

@@ -166,9 +166,9 @@ func (s *Sink) skippable(ctx context.Context, handles []runstate.Handle, p prefi
 }
 
 // skippableChanges returns how many rows an upsert can skip, where rows is the number of its first
-// rows that equal those of p. It skips all of these if the table still has their result, and
-// otherwise none. Applying upserts and deletes again is harmless. Repeating a change of a key is
-// not, so that is an error.
+// rows that equal those of p. It skips all of these if the table still has their result and
+// delete_missing is off, and otherwise none. Applying upserts and deletes again is harmless.
+// Repeating a change of a key is not, so that is an error.
 func (s *Sink) skippableChanges(ctx context.Context, handles []runstate.Handle, p prefix, rows int64) (int64, error) {
 	intact := false
 	err := s.guarded(ctx, func() (err error) {

@@ -233,8 +233,8 @@ func (p *publisher) addRows(ctx context.Context) error {
 }
 
 // add adds a row to the batch, after flushing the batch if it is full. An update_before is held back
-// until the next row shows what it means. A batch never ends between an update_before and an upsert,
-// which may be the two halves of one update.
+// until the next row arrives. Settling it may then read the whole run; see settleBefore. A batch
+// never ends between an update_before and an upsert, which may be the two halves of one update.
 func (p *publisher) add(ctx context.Context, kind rowKind, op Op) error {
 	inPair := p.before.Seq != 0 && !op.Delete
 	if p.before.Seq != 0 {
@@ -265,6 +265,9 @@ func (p *publisher) add(ctx context.Context, kind rowKind, op Op) error {
 // settleBefore handles the update_before that was held back, given the row that follows it. Without
 // a partner, it becomes a delete. If the update changes the key, it becomes next.From. If the update
 // keeps the key, it is dropped.
+//
+// Unless next is an upsert of the same key, the partner may come much later, so settleBefore asks
+// fateOf. The first such call waits for the batch in flight, and reads all the run's spool files.
 func (p *publisher) settleBefore(ctx context.Context, next *Op) (err error) {
 	f := paired
 	if next.Delete || !bytes.Equal(next.Key, p.before.Key) {

@@ -206,7 +206,7 @@ func ignoreConflict(err error) error {
 	return err
 }
 
-// ReplaceNote implements features.NoteReplacer. It does nothing unless the note's content is old.
+// ReplaceNote implements features.NoteReplacer. It stores new only if the note still equals old.
 func (s *Sink) ReplaceNote(ctx context.Context, name string, old, new []byte) error {
 	return ignoreConflict(s.swap(ctx, Swap{name, old, new}))
 }

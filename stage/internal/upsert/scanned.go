@@ -120,7 +120,10 @@ func (c *scanComparison) Prepare(context.Context) (runstate.Handle, error) {
 	return runstate.Handle{}, nil
 }
 
-// Result implements features.Comparison. It judges the summed tally of every key.
+// Result implements features.Comparison. It counts each key as equal, missing from the table,
+// altered (other values, or stored more than once), undeleted (stored although the source deletes
+// it), unexpected (not in the source), or set aside because it has a pending change. Without a
+// primary key, it counts rows, and an altered row shows as one missing and one unexpected row.
 func (c *scanComparison) Result(ctx context.Context) (diff features.TableDiff, _ error) {
 	err := c.tallies.drain(ctx, func(op Op) error {
 		if c.keys == 0 {

@@ -13,6 +13,7 @@ import (
 
 // ScreenRows implements features.Screener. It encodes a batch without keeping the result, and
 // returns the errors of the rows that the table cannot store, so that the caller can leave them out.
+// It does not report a row whose kind is invalid, or a failure that every row of a kind would have.
 func (s *Sink) ScreenRows(ctx context.Context, schema *columnar.Schema, b *columnar.Batch) ([]*format.DataError, error) {
 	e, err := s.stagingEncoding(ctx, schema)
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 const SearchIndexPrefix = "clinkctl_search_"
 
 // MatchQuery returns the column of a table, out of all, for each column that a search wants. The
-// function returns reports whether a column gives back the values that were written to it. If a
-// column is missing or does not, the error is a features.ErrUnsearchable.
+// last argument reports whether a column gives back the values that were written to it. If a column
+// is missing or does not, the error is a features.ErrUnsearchable.
 func MatchQuery[C any](
 	table string, all []C, name func(C) string, wanted []features.QueryColumn, returns func(C, features.QueryColumn) bool,
 ) ([]C, error) {

@@ -18,7 +18,7 @@ type Settings struct {
 	PrimaryKey    []string
 	CreateTable   bool
 	DeleteMissing bool // delete the table's keys that the export lacks
-	Queue         bool // a run waits for a newer one instead of being superseded by it
+	Queue         bool // a run writes after a newer one instead of being superseded by it
 	BatchRows     int  // the connector sets the default
 
 	// Only SQL tables have these.
@@ -36,8 +36,9 @@ type Settings struct {
 // CreatedKey returns the primary key that create_table gives a new table.
 func (s Settings) CreatedKey() []string { return slices.Concat(s.PrimaryKey, s.newKey) }
 
-// Options returns the sink's job settings that a backend receives among its options. The function of
-// finds the Settings in the backend's configuration, and modes are those that it supports.
+// Options returns the sink's job settings that a backend receives among its options. The first
+// argument finds the Settings in the backend's configuration, and modes are the modes that the
+// backend supports.
 func Options[S any](of func(*S) *Settings, modes ...string) []options.Option[S] {
 	return []options.Option[S]{
 		{Name: "table", Read: options.Text(func(s *S) *string { return &of(s).Table }, nil)},

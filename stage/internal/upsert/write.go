@@ -15,8 +15,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
-// This file stages rows. Before the commit decision, they are only validated, encoded and written to
-// spool files, one per artifact. The table receives them after the decision; see publish.go.
+// This file stages rows. They are validated, encoded and written to spool files, one per artifact.
+// The table receives them after the commit decision; see publish.go. A JointLoader or Mirror writes
+// them earlier, in a transaction that commits only after the decision.
 
 // Source returns the columns of a schema that the table stores, and the positions of the primary key
 // among them. It returns stage.ErrRefused if the schema does not suit the primary key.

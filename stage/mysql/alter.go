@@ -55,8 +55,8 @@ func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 
 	all, err := s.columns(ctx)
 
-	// An index changes the wanted type only of a VARCHAR or VARBINARY outside the primary key, so
-	// other tables can skip the query.
+	// Only a VARCHAR or VARBINARY outside the primary key can have the type that wantedType chooses
+	// for an indexed string, so tables without one skip the query.
 	dependsOnIndex := func(c *column) bool { return !c.primary && strings.HasPrefix(c.base, "var") }
 	if slices.ContainsFunc(all, dependsOnIndex) {
 		err = cmp.Or(err, s.findIndexes(ctx, all))
@@ -160,7 +160,7 @@ func (s *store) alter(ctx context.Context, conn *sql.Conn, changes []stage.Colum
 	return statements, nil
 }
 
-// execAlter runs the single statement in statements, which is a result of alter.Statement. It
+// execAlter runs the single statement in statements, an ALTER TABLE or a CREATE INDEX. It
 // returns stage.ErrBusy if the table is locked, and adds advice to the errors that a user must fix.
 func (s *store) execAlter(ctx context.Context, conn *sql.Conn, statements []string) error {
 	_, err := conn.ExecContext(ctx, statements[0])
@@ -274,8 +274,8 @@ func (c *column) capacity() stage.TableColumn {
 	return d
 }
 
-// storedType returns the type that capacity would report for a new column of type t. The server has
-// no booleans, and a DATETIME has no time zone.
+// storedType turns a boolean into an int8 and removes the time zone from a timestamp, because the
+// server has no booleans, and a DATETIME has no time zone. It leaves other types unchanged.
 func storedType(t columnar.Type) columnar.Type {
 	switch t.Kind.Micros() {
 	case columnar.Bool:

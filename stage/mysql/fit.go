@@ -115,7 +115,7 @@ func (n nativeType) holding(wanted nativeType) (both nativeType, longer bool) {
 	}
 
 	// Keep the present collation if its character set has all wanted characters. Otherwise switch to
-	// utf8mb4, which has every character.
+	// utf8mb4, which has every character. A type without a collation takes the wanted one, if any.
 	switch charset := cmp.Or(wanted.charset(), "utf8mb4"); {
 	case n.collation == "":
 		both.collation = cmp.Or(wanted.collation, "utf8mb4_bin")

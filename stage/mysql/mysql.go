@@ -120,7 +120,7 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	return at, err
 }
 
-// sink is a table that commits by itself: a job's only table, or an upserted table of a table set.
+// sink is a table that commits by itself: a table outside a table set, or an upserted table of one.
 type sink struct {
 	*upsert.Sink
 	status

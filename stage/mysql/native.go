@@ -139,8 +139,8 @@ func (n nativeType) charset() string {
 	return charset
 }
 
-// isNoPadKey reports whether the column is a key in which trailing spaces count, so that "a" and "a
-// " are different rows. A character set's ordinary binary collation would ignore them.
+// isNoPadKey reports whether the column is a key in which trailing spaces count, so that "a" and
+// "a " are different rows. A character set's ordinary binary collation would ignore them.
 func (n nativeType) isNoPadKey() bool {
 	noPad := strings.Contains(n.collation, "_0900_") || strings.Contains(n.collation, "_nopad_")
 	return n.key && noPad && n.base != "char" && !n.hasLabels()

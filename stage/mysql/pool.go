@@ -175,8 +175,9 @@ func (p *pool) describeServer(ctx context.Context) error {
 	return nil
 }
 
-// supervise watches the caller's statements until done is called. If one waits for a lock, the job
-// releases the locks that it holds at its source, so that it does not block others meanwhile.
+// supervise watches the caller's statements until done is called. If one is slow while a session of
+// the user waits for a metadata or table lock, the job releases the locks that it holds at its
+// source, so that it does not block others meanwhile.
 //
 // Statements need no deadline: the session has lock timeouts, and its connection ends if the server
 // is silent.

@@ -17,7 +17,7 @@ import (
 
 // root is the sink that stands for a whole table set, which is a job with many tables. It has no
 // table itself. It stores the job's commit records and other notes, and loads the set's appended
-// and replaced tables (its members) in one transaction.
+// and replaced tables in one transaction.
 type root struct {
 	upsert.Member
 	store *store

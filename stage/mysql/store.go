@@ -61,7 +61,7 @@ type store struct {
 type role int
 
 const (
-	singleTable role = iota // a job's only table
+	singleTable role = iota // not part of a set
 	setMember               // one table of a set
 	setRoot                 // holds the set's commit records, and has no table
 )

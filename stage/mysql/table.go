@@ -21,8 +21,12 @@ type table struct {
 	traits      upsert.Traits
 
 	mayMerge  bool // ON DUPLICATE KEY is safe: only the key can conflict, and there is no version column
-	mayUpdate bool // the user can lock and update rows
-	separate  bool // ON DUPLICATE KEY would fail, use up a generated number or ignore the version
+	mayUpdate bool // the user can lock and update rows; false if there is no key
+
+	// separate means that separate updates and inserts are preferred, because ON DUPLICATE KEY could
+	// match another row through a second unique index, ignore the version, fail on a required column
+	// that the run does not write, or use up a generated number.
+	separate bool
 
 	preparer session              // prepares statements: the pool, or the connection of a jointTx
 	prepared map[[2]int]*sql.Stmt // by operation and number of rows

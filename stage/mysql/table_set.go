@@ -22,8 +22,8 @@ const (
 // tableSets implements stage.TableSets. A table set is a job with many tables. Each table is a
 // member, and one more sink, the root, holds the commit records.
 //
-// A stage.Place has two maps of options. Shape decides what is written, and Reach has those that
-// may change between the runs of one export.
+// A stage.Place has two maps of options. Shape decides what is written, and Reach has those that do
+// not affect the output, such as connection options.
 type tableSets struct{}
 
 // Root validates the template of the tables' names, such as "copy_{table}", and returns the place

@@ -69,7 +69,7 @@ func instantsOf(zone *time.Location, local int64) (instants []int64) {
 // isInstant says whether micros is an instant in UTC, rather than already a local time.
 //
 // ok is false if the column is a TIMESTAMP, and the server could not derive the instant from the
-// local time, because daylight saving skips or repeats that time.
+// local time, because daylight saving skips that time or, with isInstant, repeats it.
 func (c *column) inZone(micros int64, isInstant bool) (local, instant int64, ok bool) {
 	local = micros
 	if c.zone == nil {

@@ -10,8 +10,8 @@ import (
 
 // jobPrefix starts the name of the second copy of a record. Different jobs can share a name, and an
 // edited job looks like another job, so each outcome is recorded twice. Without the prefix it
-// counts for the name, and a success of any such job follows a failure. With the prefix it is in a
-// series that only the same job adds to.
+// counts for the name, and any such job's success can clear another's failure. With the prefix it
+// is in a series that only the same job adds to.
 const jobPrefix = "job-"
 
 // series returns the digest that groups a plan's records in this directory. It covers the values of

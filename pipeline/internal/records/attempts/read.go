@@ -147,8 +147,9 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 	}
 
 	for _, a := range found {
-		// A later run of the same job in this state would have deleted a record in the job's own
-		// series. So a commit with a journal here has read another source, and resolves nothing.
+		// An incremental job's own series of records depends on its source, and a later run of that
+		// source in this state would have deleted the record. So a commit that seems to resolve the
+		// record but has a journal here has read another source, and does not count.
 		commits := commits
 		if a.ownSeries && a.Source != "" {
 			commits = slices.DeleteFunc(slices.Clone(commits), func(c commit) bool {

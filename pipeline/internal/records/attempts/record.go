@@ -48,7 +48,7 @@ type Attempt struct {
 	FailIncomplete bool `json:"fail_incomplete,omitempty"` // the job has on_incomplete: fail
 
 	Latest      bool `json:"-"` // nothing with the same variable values has succeeded or failed since
-	Uncommitted bool `json:"-"` // the attempt has a key, and no commit of that key is known
+	Uncommitted bool `json:"-"` // the record has a key, which has findings or no known commit
 	ownSeries   bool // the record is from the series of the job file that was asked about
 	unrecorded  bool // the state lacks the record, as when only a destination reports it
 }

@@ -74,9 +74,9 @@ func (l *Ledger) alteration(ctx context.Context, sink int, run runstate.Token, c
 	return detail, NoteAltered(ctx, table, run, detail)
 }
 
-// CarryLoss checks that a table still has the rows of an earlier run, before an unfinished run adds
-// to them. The new rows would hide a loss, so the table is then noted as altered under the
-// unfinished run. A missing table is only noted as missing, because it may yet come back.
+// CarryLoss checks that a table still has the rows of an earlier run, when an unfinished run that
+// adds to them is resumed. The new rows would hide a loss, so the table is then noted as altered
+// under the unfinished run. A missing table is only noted as missing, because it may yet come back.
 func CarryLoss(ctx context.Context, table *features.Sink, earlier, unfinished runstate.Token) error {
 	state, err := tableState(ctx, table, earlier)
 	switch {

@@ -124,8 +124,8 @@ func (j Job) find(ctx context.Context, candidates func(last note, g *group) map[
 
 // leftRecords reports whether a move has left records behind that can be carried over.
 func (j Job) leftRecords(ctx context.Context, m Move) (left bool, _ error) {
-	// Paths that differ only in their server share one directory of records, so nothing is left
-	// behind.
+	// If the paths differ only in what metadata_to ignores, such as an SFTP server's name, they
+	// share one directory of records, so nothing is left behind.
 	now := j.Plan.Sinks[m.Sink]
 	_, ours := j.locate(now)
 	_, theirs := j.locate(m.Former)

@@ -74,9 +74,9 @@ func (f File) Read(ctx context.Context) (r Result, err error) {
 	return r, err
 }
 
-// readRows counts the rows in r, and passes them to f.Row if that is set. A text format, such as
-// CSV, is read from in. A table format, such as Parquet, needs random access and is read from
-// f.Reader. Without a format, readRows does nothing.
+// readRows adds the number of rows to r.Rows, and passes each row to f.Row if that is set. A text
+// format, such as CSV, is read from in. A table format, such as Parquet, needs random access and is
+// read from f.Reader. Without a format, readRows does nothing.
 func (f File) readRows(ctx context.Context, in io.Reader, r *Result) error {
 	switch as := f.Format.(type) {
 	case format.Text:
@@ -135,8 +135,8 @@ type normalizer interface {
 	Normalize(record []byte) []byte
 }
 
-// readText decompresses a text file, counts its records in r and passes each to f.Row if that is
-// set.
+// readText decompresses a text file, adds the number of records to r.Rows, and passes each to f.Row
+// if that is set.
 func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 	plain, err := as.Compression().Of(f.Name).NewReader(raw)
 	if err != nil {

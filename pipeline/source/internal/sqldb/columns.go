@@ -21,8 +21,13 @@ import (
 // Wanted describes the columns that a job asks of a table or query, before the actual columns are
 // known.
 type Wanted struct {
-	All   bool     // every column is exported
-	Key   bool     // the primary key is exported, even if its columns are invisible
+	All bool // every column is exported
+
+	// Key is set if the job captures changes. The primary key is then exported even if its columns
+	// are invisible. The MySQL connector also requires SELECT on the whole table, because the binary
+	// log has whole rows.
+	Key bool
+
 	Names []string // the columns that the job mentions, whose case may differ from the server's
 }
 

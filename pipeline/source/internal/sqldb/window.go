@@ -40,8 +40,9 @@ func (s *snapshot) upperBound(ctx context.Context, low string) (*columnar.Int128
 	return s.settle(ctx, from)
 }
 
-// restrict checks that the cursor's values are usable, and limits the snapshot to the rows with low
-// < cursor <= to. It returns the job's next position: to as text, or low if there are no such rows.
+// restrict checks that the cursor's values are usable, and limits the snapshot to the rows with
+// low < cursor <= to. It returns the job's next position: to as text, or low if there are no such
+// rows.
 func (s *snapshot) restrict(ctx context.Context, low string, to *columnar.Int128) (high string, _ error) {
 	s.window = noRows
 	if err := s.begin(ctx); err != nil || s.cursor == nil {

@@ -99,7 +99,7 @@ func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start
 			return step, err
 		}
 
-		// A table was altered while the run started.
+		// The source changed while the run started, as when a table was altered.
 		if errors.Is(err, changes.ErrRetry) && attempt < retries {
 			attempt++
 			continue

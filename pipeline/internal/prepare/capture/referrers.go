@@ -14,7 +14,8 @@ import (
 // mirrorName identifies a mirror by root, the destination that holds it, and its table name there.
 type mirrorName struct{ root, table string }
 
-// references holds the foreign keys between mirrors. Source tables are identified by their Ref.
+// references holds the foreign keys that prevent copying a table's mirrors by themselves. Source
+// tables are identified by their Ref.
 type references struct {
 	mu        sync.Mutex
 	sources   map[mirrorName]string   // the source table of each mirror
@@ -22,7 +23,8 @@ type references struct {
 }
 
 // addReferrers extends a copy to the tables whose mirrors have foreign keys to the copied mirrors,
-// directly or not. A copy empties a mirror first, which those keys would either forbid or act on.
+// directly or not. A copy deletes a mirror's rows and inserts them again, so only the keys that
+// would forbid that or act on it count.
 //
 // reasons says, by Ref, why tables need a copy besides those in the request. addReferrers adds the
 // referring tables to it, unless it is nil.

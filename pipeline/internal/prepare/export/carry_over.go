@@ -19,8 +19,10 @@ import (
 type Carried struct {
 	From []string // the former paths
 
-	// Amendment carries over the position, once the caller runs it. It is based on the plan's own
-	// amendment, if there is one. Otherwise it is nil unless only the former paths have a position.
+	// Amendment is the change of position that the caller must run to carry the position over. If
+	// the plan has an amendment, this is a copy that reads the former path's commit records.
+	// Otherwise it is set only if the job has a position at its former paths and none at its
+	// current ones.
 	Amendment *plan.Amendment
 }
 
@@ -140,11 +142,14 @@ func (exporter *Exporter) continueParts(ctx context.Context, former, now plan.Si
 		return nil
 	}
 
+	// A counter is a series of numbered notes at the sink. Note is a hint for finding the last one,
+	// and 0 means no hint. There is no run here, so Begun has only the address, for messages.
 	counter := func(s plan.Sink, open *features.Sink) *parts.Counter {
 		b := &runstate.Begun{Sinks: []runstate.SinkID{{To: s.To}}}
 		return &parts.Counter{Env: exporter.Env, Begun: b, Sinks: []*features.Sink{open}, Naming: s.Naming, Note: new(0)}
 	}
 
+	// Open the former path without creating it. If it is gone, there are no numbers to continue.
 	theirs, err := exporter.Sinks.Open(ctx, former.Place(), false)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -154,6 +159,7 @@ func (exporter *Exporter) continueParts(ctx context.Context, former, now plan.Si
 	}
 	defer theirs.Close() // it is only read
 
+	// Open the current path, and create it if necessary.
 	ours, err := exporter.Sinks.Open(ctx, now.Place(), true)
 	if err != nil {
 		return err

@@ -74,9 +74,10 @@ func (keyless) reserve(context.Context, *opened, position.Tracker) (*publish.Mar
 }
 
 // confirm reports whether the ended run of r still counts as the requested export. It does not, and
-// the source is exported again, if every destination has lost it. The same holds if a destination
-// is gone or the declared types have changed, provided that repeating it duplicates no rows
-// elsewhere. Other losses become an error, a finding or a warning.
+// the source is exported again, if every destination has a loss that calls for history.Reload.
+// Files that a receiver may have collected are no such loss. The run also stops counting if one
+// destination's output was dropped or displaced, or the declared types have changed, provided that
+// repeating it duplicates no rows elsewhere. Other losses become an error, a finding or a warning.
 func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error) {
 	s := r.State()
 	losses, err := req.losses(ctx, c, s)

@@ -65,8 +65,8 @@ func (req keylessOverwrite) ofSource(x ownership.Export) bool {
 }
 
 // place finds the export to replace. There is no commit record to compete for, so only the state
-// can show a concurrent export: the new run is overtaken if, by the time it begins, a matching run
-// has committed that had not ended here.
+// can show a concurrent export. place notes which runs have ended so far. The new run is overtaken
+// if any other matching run has committed by the time it begins.
 func (req keylessOverwrite) place(ctx context.Context, pl *placer, _ position.Tracker) (*publish.Mark, error) {
 	known, err := pl.Store.WorkingSet(req.Plan.Name)
 	if err != nil {

@@ -118,8 +118,8 @@ func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger
 	return nil
 }
 
-// newPolicyError returns the failure for a policy that did not yet apply in the run before. It returns
-// nil if before is "".
+// newPolicyError returns the failure for a new policy. before is an earlier run to which no policy
+// applied. If before is "", there is no such run, and the result is nil.
 func newPolicyError(p plan.Plan, before runstate.Token) error {
 	if before == "" {
 		return nil

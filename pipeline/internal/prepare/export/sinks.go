@@ -62,7 +62,8 @@ func (o *opened) probe(ctx context.Context, t *openTable) error {
 }
 
 // recordDrops records that the exports to a missing destination table are lost, before the run
-// creates the table again. It warns unless the run is incremental or replaces as many exports.
+// creates the table again. It warns if more exports are lost than the run overwrites, unless the
+// run reads the table from a position.
 func (o *opened) recordDrops(ctx context.Context, t *openTable) error {
 	ledger := o.ledgerOf(t)
 	for i, s := range ledger.Plans {

@@ -64,12 +64,16 @@ func (t *openTable) stamp(ctx context.Context, sink int, written *origin.Written
 	return stamp, nil
 }
 
-// extendsRows reports whether the run upserts into a table that has rows, and that could be recreated
-// without a new identity.
+// extendsRows reports whether the run upserts into a table that has rows, and that could be
+// recreated without a new identity. If the run later finds such a table empty, before it has
+// applied its own rows, the earlier rows were lost.
 func (t *openTable) extendsRows(ctx context.Context, sink int) (bool, error) {
 	s, table := t.plans[sink], t.Open[sink]
+
+	// Only mirrors and tables that are upserted by a cursor are checked for lost rows, because
+	// their runs continue from a position. A run that copies the whole table needs no earlier rows.
 	hasCursor := s.Upserts() && t.Record.Position != nil
-	checked := s.Mirrors() || hasCursor // by the run that continues its position
+	checked := s.Mirrors() || hasCursor
 	if !checked || t.resolver.Copies || table.Droppable == nil || table.Populated == nil {
 		return false, nil
 	}

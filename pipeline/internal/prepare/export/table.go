@@ -74,7 +74,9 @@ func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	t.Record.Replaced = t.Replaced
 	t.Record.Absent = t.Plan.Resolved.Optional
 
-	// An empty member writes its schema, except for an empty range of its cursor.
+	// A member that is read whole writes its schema even if it has no rows. It is read whole unless
+	// the range of its cursor or log has a bound. Finding no rows in a bounded range means only
+	// that there are no new ones, and not that the table is empty.
 	whole := t.Range == nil || t.Range.Low+t.Range.High == ""
 	if t.Name != "" && len(t.Plan.Columns) > 0 && whole {
 		t.Plan.OnEmpty = plan.EmptyWrite

@@ -167,8 +167,8 @@ func (j *Job) latestPresent(ctx context.Context, last runstate.Token) (string, e
 }
 
 // checkStartOver handles a job whose state records commits, although its destinations hold no
-// position. It fails if a destination may still have the rows, and would receive them twice.
-// Otherwise it warns that the job starts over.
+// position. It fails if a receiver collects the files of a destination, because that receiver would
+// get the rows twice. Otherwise it warns that the job starts over.
 func (j *Job) checkStartOver(ctx context.Context) error {
 	if loss := j.Ledger.Unrecorded(j.Plan); loss.Action(history.Incremental) == history.Refuse {
 		return outcome.Failf(outcome.NeedsIntervention, "",

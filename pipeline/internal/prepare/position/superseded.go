@@ -54,7 +54,7 @@ func (j *Job) superseded(ctx context.Context, from Start, candidates []runstate.
 
 // committedAsEmpty returns the paths of the file versions in which a run has found no records.
 // unproven maps each version in question to its paths. The commits are read from newest to oldest,
-// and a version is deleted from unproven at the first commit that has read it.
+// and a version is deleted from unproven at the newest commit that has read it.
 func (q sequence) committedAsEmpty(ctx context.Context, unproven map[version][]string) (paths []string, _ error) {
 	// found has the files that were empty for the export being visited. That export may have read
 	// only the rest of partly exported files, so they count only once the export before it turns out

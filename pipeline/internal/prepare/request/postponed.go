@@ -18,8 +18,8 @@ import (
 // commit passes the table's record on as it was, with a plan.Postponement added.
 
 // postpone removes the postponed tables from planned, and returns their records. These are the
-// tables that have failed in this command, and those whose backoff after an earlier failure has not
-// ended. If no table remains, it returns the failures as an error.
+// tables that have failed in this command. With Exceptions.BacksOff, tables that failed earlier may
+// also be left waiting. If no table remains, it returns the failures as an error.
 func (ts *Tables) postpone(planned *tableset.Planned) (records []plan.TableRecord, _ error) {
 	req := ts.Root
 	now := req.Retry.Now().UTC().Truncate(time.Second)

@@ -34,7 +34,7 @@ type Table struct {
 	Replaced bool             // the next value of Record.Replaced, once the table is exported
 
 	Range  *runstate.Position // what the run reads of its cursor or log; nil if it has neither
-	Joins  bool               // the table had no position before this run
+	Joins  bool               // the table had no position, or is a member whose cursor was rewound
 	Copied bool               // the run reads the rows before its position again
 	Input  source.Source      // what the run reads of Source, once the columns are resolved
 	Open   []*features.Sink   // its sinks, once they are opened
@@ -42,8 +42,8 @@ type Table struct {
 	// Populated has the identities of the sinks that had rows when the position was checked.
 	Populated []string
 
-	// HasNewLoss means that checking the position has added a loss (a range of missed rows) to it.
-	// The position must then be committed.
+	// HasNewLoss means that checking the position has found an emptied destination, and has added
+	// that loss to the position, which must then be committed.
 	HasNewLoss bool
 
 	// Claims says how the job comes to own each of the table's mirrors, by the sink's identity.

@@ -101,7 +101,7 @@ func typeOf(column columnState, table definition) columnType {
 	return c
 }
 
-// parseColumn reads the column definition in a MODIFY clause, as the server on understands it.
+// parseColumn reads the column definition in a MODIFY clause. on is the server that logged it.
 // charset is the table's default character set, or "" if that is not known.
 func parseColumn(ts tokens, charset string, on server) columnType {
 	c := parseType(&ts)

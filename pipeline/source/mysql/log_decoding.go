@@ -28,7 +28,7 @@ type decoding struct {
 	stream      *stream
 	to          position // the position that has been reached
 	end         place    // where to stop
-	mayEndEarly bool     // the window may end once it has step_bytes of changes
+	mayEndEarly bool     // the window may end once the builder is full, as at step_bytes
 	opened      place    // where the log ended once the job had opened all tables
 
 	// All table names below are spelled as server.fold returns them.

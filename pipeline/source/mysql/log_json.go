@@ -193,7 +193,7 @@ func appendDecimal(dst, data []byte, precision, scale int) []byte {
 	data[0] &^= 0x80
 
 	// The digits are in groups of nine, counted from the decimal point. A full group takes four
-	// bytes, and the shorter groups at either end take one byte for every two digits.
+	// bytes, and the shorter groups at either end take one byte for every two digits, rounded up.
 	whole := precision - scale
 	groups := slices.Concat([]int{whole % 9}, slices.Repeat([]int{9}, whole/9+scale/9), []int{scale % 9})
 	digits := ""

@@ -134,8 +134,8 @@ func (d *decoding) addRow(l *layout, kind replication.EnumRowsEventType, values 
 	return nil
 }
 
-// explainValue adds the table and the place to the failure to decode a value. Damaged JSON is a
-// permanent error, because the next attempt would meet it again. Other failures may pass, since
+// explainValue adds the table and the log's place to an error from decoding a value. Damaged JSON is
+// a permanent error, because the next attempt would meet it again. Others may be temporary, since
 // converting a character set needs the server.
 func (d *decoding) explainValue(l *layout, err error) error {
 	err = l.table.Problem("the log at %s: %w", d.stream.at, err)

@@ -216,7 +216,8 @@ func (s *stream) next(visit func(*replication.BinlogEvent) error) error {
 
 	// LogPos is the offset after the event, and wraps at 32 bits. It is 0 in events that the server
 	// adds or repeats from the start of the file, which do not advance the stream. From MariaDB 11.4
-	// on, it is also 0 inside a transaction, where the event's size counts instead.
+	// on, it is also 0 inside a transaction, where the event's size counts instead. That misses
+	// any events that the server does not send, until the next LogPos corrects the offset.
 	isAdded := h.Flags&replication.LOG_EVENT_ARTIFICIAL_F != 0 || h.EventType == replication.FORMAT_DESCRIPTION_EVENT
 	if h.LogPos != 0 {
 		s.at.Offset += int64(h.LogPos - uint32(s.at.Offset))

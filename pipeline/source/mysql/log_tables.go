@@ -20,7 +20,7 @@ import (
 // tableState is what a job's position stores about a table, so that the next run can tell how the
 // table has changed.
 type tableState struct {
-	Shape   string        `json:"shape,omitempty"` // a digest of the job's settings; see changes.Needs.Shape
+	Shape   string        `json:"shape,omitempty"` // a digest of what decides a mirror's rows; see changes.Needs.Shape
 	Columns []columnState `json:"columns"`
 	Former  []string      `json:"former,omitempty"` // names of dropped columns
 
@@ -184,9 +184,9 @@ func (t *followed) check(created tokens) error {
 	return stage.Refuse(errors.Join(problems...))
 }
 
-// followsDrop reports whether the table needs no copy after losing some columns. That is so if all
-// of its destinations are mirrors that the job manages, where it drops the columns too. No column
-// may have been added again, because it would have other values.
+// followsDrop reports whether the table needs no copy after losing some columns. That is so under
+// on_schema_change: follow, if all of its destinations are mirrors that the job manages, where it
+// drops the columns too. No column may have been added again, because it would have other values.
 func (t *followed) followsDrop(columns ...string) bool {
 	isUserManaged := func(s plan.Sink) bool { return s.Reach["create_table"] != true }
 	mirrorsDrop := t.Plan.Follow && t.Plan.OnlyMirrors() && !slices.ContainsFunc(t.Plan.RowSinks(), isUserManaged)

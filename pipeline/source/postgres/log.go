@@ -80,7 +80,7 @@ type changeLog struct {
 	created struct{ slot, publication string }
 
 	// serverProblems sets these fields.
-	absentStandbys string
+	absentStandbys string // the slots in synchronized_standby_slots that are missing or inactive
 	createGrant    string // the statement that lets the role create a publication, or "" if it may
 	anyStandby     bool   // synchronous_standby_names accepts every replication connection
 }

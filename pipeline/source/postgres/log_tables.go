@@ -21,7 +21,7 @@ import (
 // tableState is what a position stores about a table.
 type tableState struct {
 	OID     string               `json:"oid"`
-	Shape   string               `json:"shape,omitempty"` // a digest of the job's settings; see changes.Needs.Shape
+	Shape   string               `json:"shape,omitempty"` // a digest of what decides a mirror's rows; see changes.Needs.Shape
 	Leaves  map[string]leafState `json:"leaves"`          // the relations that store its rows, by OID
 	Columns []columnState        `json:"columns"`
 	Highest int                  `json:"highest"`          // the highest column number, including dropped columns
@@ -109,7 +109,7 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 	FROM pg_catalog.pg_class c LEFT JOIN pg_catalog.pg_publication_rel m ON prrelid = c.oid AND prpubid = (SELECT oid FROM pg_catalog.pg_publication WHERE pubname = $2)
 	WHERE c.oid = ANY ($1::oid[])`
 
-// followed is a table whose changes a run follows in the log.
+// followed is a table of a change capture run. Each leaf is either followed in the log or copied.
 type followed struct {
 	*changerows.Captured
 	root   relationInfo // the table itself

@@ -186,7 +186,7 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	return data, nil
 }
 
-// Horizon implements sqldb.Database. It returns the local time: without a server or replica, a
+// Horizon implements sqldb.Database. It returns the current time: without a server or replica, a
 // later snapshot contains every commit made before now.
 func (db *database) Horizon(context.Context) (time.Time, error) { return time.Now(), nil }
 

@@ -96,7 +96,8 @@ func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad)
 
 // advanceSequence advances one sequence in a transaction of its own, and reports whether the
 // sequence is past its column's values. A missing privilege, another refusal by the server or a
-// statement timeout gives false, not an error.
+// statement timeout gives false, not an error. Only a table set advances sequences; the load of a
+// single table just warns about them.
 func (s *sink) advanceSequence(ctx context.Context, q sequence) (advanced bool, err error) {
 	if !q.checkable {
 		return false, nil

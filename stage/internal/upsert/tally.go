@@ -32,6 +32,7 @@ func (t tally) count(r rowRole) int64       { return int64(binary.LittleEndian.U
 func (t tally) setCount(r rowRole, n int64) { binary.LittleEndian.PutUint64(t[8*r:], uint64(n)) }
 
 // digest returns the bytes of t that hold the digest for a role. All the source's roles share one.
+// In a table without a primary key, a row's digest also serves as its key.
 func (t tally) digest(r rowRole) []byte {
 	if r == storedRow {
 		return t[digestsAt : digestsAt+8]

@@ -229,10 +229,10 @@ func (e *export) tryBegin() error {
 	var requests []tableset.Request
 	for _, t := range e.Tables {
 		r := tableset.Request{Table: t, Plan: e.plan}
-r.Plan.Subtasks = 1
-r.Plan.Source.Tables = nil
-r.Plan.Source.Table = t.Ref
-if e.adjust != nil {
+		r.Plan.Subtasks = 1
+		r.Plan.Source.Tables = nil
+		r.Plan.Source.Table = t.Ref
+		if e.adjust != nil {
 			e.adjust(&r)
 		}
 		requests = append(requests, r)

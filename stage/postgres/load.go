@@ -74,7 +74,8 @@ func (l *load) start(ctx context.Context) error {
 		return err
 	}
 	var err error
-	if l.traits, err = l.readTraits(ctx, l.conn); err != nil {
+	l.traits, err = l.readTraits(ctx, l.conn)
+	if err != nil {
 		return err
 	}
 

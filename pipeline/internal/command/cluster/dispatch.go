@@ -206,10 +206,12 @@ func (c *coordination) newDispatcher(ctx context.Context, active *run.Active, st
 	if err != nil {
 		return nil, err
 	}
-	if d.template.Lease, err = state.Lease(active.Dir); err != nil {
+	d.template.Lease, err = state.Lease(active.Dir)
+	if err != nil {
 		return nil, err
 	}
-	if d.template.Plan, err = json.Marshal(stream.Plan); err != nil {
+	d.template.Plan, err = json.Marshal(stream.Plan)
+	if err != nil {
 		return nil, err
 	}
 	if d.template.Head, err = stream.Head(ctx); err != nil {

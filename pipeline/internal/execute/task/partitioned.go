@@ -49,7 +49,8 @@ func (f *partitioned) NewPiece(folder string) (_ format.Part, err error) {
 	defer f.mu.Unlock()
 
 	if f.first == nil {
-		if f.first, err = f.outputFor(folder); err != nil {
+		f.first, err = f.outputFor(folder)
+		if err != nil {
 			return nil, err
 		}
 	}

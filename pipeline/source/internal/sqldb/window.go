@@ -186,7 +186,8 @@ func (s *snapshot) openCursor(ctx context.Context) error {
 	}
 	if db, ok := s.db.(TextTimes); ok && f.Type.Kind == columnar.String {
 		sampleRows := cmp.Or(s.plan.Source.SampleRows, plan.DefaultSampleRows)
-		if f.Type.Kind, err = db.TimeKind(ctx, s.relation, f, sampleRows); err != nil {
+		f.Type.Kind, err = db.TimeKind(ctx, s.relation, f, sampleRows)
+		if err != nil {
 			return err
 		}
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Active is a run that this process has locked and is driving to its end.
+// Active is a run that this process has locked and is executing.
 type Active struct {
 	*runstore.Locked
 	runner        *Runner

@@ -19,7 +19,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Runner drives runs to their end. It holds what all the runs of a command share.
+// Runner executes runs. It holds what all the runs of a command share.
 type Runner struct {
 	*history.Scanner
 	Executor Executor

@@ -91,7 +91,7 @@ func (runner *Runner) Reconcile(ctx context.Context, b *runstate.Begun, opened [
 	return finished, nil
 }
 
-// settleOwner decides the fate of the dead run that holds a transaction or claim. If that run has
+// settleOwner decides the outcome of the dead run that holds a transaction or claim. If that run has
 // committed, settleOwner finishes it and returns its result. Otherwise it fences the run, so that it
 // can never commit, and returns nil.
 //

@@ -35,7 +35,7 @@ type outputState struct {
 	removed  bool // records after the last row were removed
 }
 
-// unfinished reports whether the fate of a later record may depend on those so far.
+// unfinished reports whether the outcome of a later record may depend on those so far.
 func (p *pairs) unfinished() bool { return p.previous != nil || p.anyOpen() }
 
 // anyOpen reports whether some update_before may still await its other half.
@@ -109,7 +109,7 @@ func (p *pairs) completes(before, r *record) bool {
 	return sameKey || !p.mayBeOpen(r.key)
 }
 
-// join gives the halves of an adjacent pair a common fate: if one is rejected, so is the other. It
+// join gives the halves of an adjacent pair the same outcome: if one is rejected, so is the other. It
 // returns a stuck record, or nil.
 func (p *pairs) join(before, after *record) (stuck *record) {
 	before.paired, after.paired = true, true

@@ -78,7 +78,7 @@ func (d *Decoder) check(ctx context.Context, decoded []source.Rejected, out *col
 		}
 	}
 
-	// Give the halves of each update a common fate.
+	// Give the halves of each update the same outcome.
 	if d.pairs != nil {
 		if err := d.pair(ctx, out, last); err != nil {
 			return nil, err
@@ -257,7 +257,7 @@ func (d *Decoder) fail(errs []*format.DataError) {
 }
 
 // pair matches the halves of the block's updates, and removes the rows whose other half is rejected.
-// An update_before at the block's end is held back for the next batch, since its fate depends on the
+// An update_before at the block's end is held back for the next batch, since its outcome depends on the
 // next record. last means that no block follows.
 func (d *Decoder) pair(ctx context.Context, out *columnar.Batch, last bool) error {
 	// Put the row that the previous block held back in front of this block's own records.
@@ -281,7 +281,7 @@ func (d *Decoder) pair(ctx context.Context, out *columnar.Batch, last bool) erro
 	}
 	d.compact(out)
 
-	// If the last record awaits its other half, find its location while its block is at hand.
+	// If the last record awaits its other half, find its location while its block is in memory.
 	r := d.pairs.previous
 	if r == nil {
 		return nil

@@ -82,7 +82,7 @@ func (c *command) beginRun(ctx context.Context, last ending) ending {
 	return end
 }
 
-// prepareAndFinish prepares a new run and drives it to its end, unless the preparation shows that
+// prepareAndFinish prepares a new run and executes it, unless the preparation shows that
 // no new run is needed.
 func (c *command) prepareAndFinish(ctx context.Context) (*outcome.Result, error) {
 	d := c.newDraft(false)

@@ -1,5 +1,5 @@
 // Package export decides which run a request needs: an existing one, a new one or none. It prepares
-// a new run, and has package run drive it to its end. The same preparation, made read-only, serves
+// a new run, and has package run execute it. The same preparation, made read-only, serves
 // commands such as plan, position and doctor.
 //
 // The main types are:

@@ -340,7 +340,7 @@ func (exporter *Exporter) sourceIntact(ctx context.Context, s *runstate.State) b
 	return err == nil
 }
 
-// finishOwn drives the request's own run, new or interrupted, to its end and returns its result. It
+// finishOwn finishes the request's own run, new or interrupted, and returns its result. It
 // returns nil, nil if the run has ended without giving the request a result, as when it was
 // abandoned to make way for a new run. The caller must then look for the request's run again.
 func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Result, error) {

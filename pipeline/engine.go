@@ -72,5 +72,5 @@ func (e *Engine) node() *cluster.Node {
 
 func (e *Engine) operator() *repair.Operator {
 	node := e.node()
-	return &repair.Operator{Scanner: node.Scanner, Runner: node.Runner, StopWorkflow: node.StopCoordinator}
+	return &repair.Operator{Exporter: node.Exporter, StopWorkflow: node.StopCoordinator}
 }

@@ -62,6 +62,7 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	if p.Source.NullZeroDates = s.choice("zero_dates", "keep", "null") == "null"; p.Source.NullZeroDates && !database {
 		s.problem("zero_dates", "applies only to database sources; remove it")
 	}
+	p.Source.ByRanges = s.choice("consistency", "snapshot", "range") == "range"
 	if database {
 		p.Source.SampleRows = sample
 		return d.databaseColumns(s, p, from)

@@ -86,6 +86,8 @@ func (p Plan) Indivisible() string {
 	switch {
 	case p.CapturesChanges():
 		return "change capture reads the log, and copies its tables, in one process"
+	case p.Source.ByRanges:
+		return "each key range begins where the previous one has ended"
 	case snapshot && (!postgresTables || records.Spools):
 		return "the source is one database snapshot"
 	case p.File():

@@ -42,6 +42,9 @@ func (p Plan) withoutRunSettings() Plan {
 	p.ExpectRows = nil
 	p.MinRows = 0
 	p.YieldAfter = 0
+	p.Source.ByRanges = false
+	p.Source.Layout = nil
+	p.Requested = nil
 	p.FailIncomplete, p.AcceptsEmpty = false, false
 	return p
 }

@@ -83,16 +83,30 @@ func (p Plan) ExposedCursor() (problem, fix string) {
 		return "", ""
 	}
 	column := p.Source.Cursor.Column
+	if p.publishes(column) {
+		return "", ""
+	}
+	return "the cursor " + column + " is masked or not exported, but the destination's commit records and manifests have its position, which can be one of its values",
+		"if those are confidential, use another cursor or, for files, set metadata_to; manifest_to moves only the manifests"
+}
+
+// RecordsReveal reports whether a value of a source column in a commit record would show the readers of a
+// destination something that its rows hide.
+func (p Plan) RecordsReveal(column string) bool {
+	isHidden := p.Encrypts() || !p.publishes(column)
+	return isHidden && slices.ContainsFunc(p.RowSinks(), Sink.holdsRecords)
+}
+
+// publishes reports whether the output has the values of a source column.
+func (p Plan) publishes(column string) bool {
 	declared := p
 	declared.Select = ""
 	if p.Infer {
 		declared.Columns = nil
 	}
-	if name := declared.ExportedName(column); name != "" && lineage.Parse("", p.Select).Publishes(name) {
-		return "", ""
-	}
-	return "the cursor " + column + " is masked or not exported, but the destination's commit records and manifests have its position, which can be one of its values",
-		"if those are confidential, use another cursor or, for files, set metadata_to; manifest_to moves only the manifests"
+
+	name := declared.ExportedName(column)
+	return name != "" && lineage.Parse("", p.Select).Publishes(name)
 }
 
 // holdsRecords reports whether the commit records are beside the rows. Some backends have their own metadata_to.

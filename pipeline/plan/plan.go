@@ -4,6 +4,7 @@ package plan
 
 import (
 	"cmp"
+	"encoding/json"
 	"slices"
 	"strings"
 	"time"
@@ -101,6 +102,10 @@ type Plan struct {
 	// Rerun is a shell command without secrets that repeats the export, if its source cannot be
 	// resumed. It lacks --state, and does not affect digests.
 	Rerun string `json:"rerun,omitempty"`
+
+	// Requested is the plan as the command gave it, if resume may have to begin a new run. It is set when a
+	// run begins, and does not affect digests.
+	Requested json.RawMessage `json:"requested,omitempty"`
 
 	// CatchUp means that the key is one of a range that a schedule repeats. It is skipped if it would
 	// overwrite a later key. This is not journaled and does not affect digests.

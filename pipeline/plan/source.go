@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"encoding/json"
 	"maps"
 	"slices"
 
@@ -43,6 +44,11 @@ type Source struct {
 	// Access is set when a run of one table or query begins. It does not affect digests.
 	Access *access.Access `json:"access,omitempty"`
 
+	// ByRanges is consistency: range. Layout is set for each table when such a run begins, and belongs to
+	// the connector. Neither affects digests.
+	ByRanges bool            `json:"by_ranges,omitempty"`
+	Layout   json.RawMessage `json:"layout,omitempty"`
+
 	MorePaths []string `json:"more_paths,omitempty"`        // further paths or globs, in the store of Path
 	Encoding  string   `json:"encoding,omitempty"`          // of text without a byte order mark; "" is UTF-8
 	Detect    *bool    `json:"detect,omitempty"`            // nil: as in the job's previous export
@@ -69,7 +75,7 @@ type Source struct {
 	// Only, if not nil, replaces the files that Path matches.
 	Only []string `json:"-"`
 
-	// These may hold secrets and are never stored. Their sources are not reopened after a crash.
+	// These may hold secrets and are never stored.
 	URL     string   `json:"-"` // as given, or as read from an env: reference
 	Command []string `json:"-"` // program and arguments
 	URLEnv  string   `json:"-"` // the variable that holds URL
@@ -134,14 +140,16 @@ type Traits struct {
 	Files bool
 	// Rereadable means that another process can read a range of it again, with the same result.
 	Rereadable bool
+	// Resumable means that another process can read what a run has not staged yet.
+	Resumable bool
 	// Fingerprinted means that its fingerprint changes with its content.
 	Fingerprinted bool
 }
 
-// Traits returns the source's traits. Databases, pipes and commands have none.
+// Traits returns the source's traits. Snapshots, pipes and commands have none.
 func (s Source) Traits() Traits {
 	files := s.Connector == ""
-	return Traits{Files: files, Rereadable: files, Fingerprinted: files || s.Repeatable}
+	return Traits{Files: files, Rereadable: files, Resumable: files || s.ByRanges, Fingerprinted: files || s.Repeatable}
 }
 
 // Cursor selects the new rows of a database source in an incremental export.

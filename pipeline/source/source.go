@@ -104,7 +104,8 @@ type Reader interface {
 	// NewDecoder returns a decoder for one goroutine. Both it and the decoder must keep working
 	// after Close.
 	NewDecoder() (Decoder, error)
-	// Digest returns the digest of the data read since Open or the previous call.
+	// Digest returns the digest of the data read since Open or the previous call. A table that is
+	// read in key ranges returns their boundaries instead.
 	Digest() string
 	Close() error
 }

@@ -34,6 +34,8 @@ const (
 	MovedPath       Cause = "the path of a destination has changed"
 	Unwritable      Cause = "the job's publication makes the application's writes fail"
 	Abandoned       Cause = "the export was stopped by clinkctl abandon"
+	Redefined       Cause = "a table was altered, replaced or dropped during the export"
+	NoConnection    Cause = "the command lacks the job's connection to its source"
 	NoWorker        Cause = "no worker can use the state; check that it exists, and their credentials, endpoint and --allow"
 )
 

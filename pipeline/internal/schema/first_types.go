@@ -4,8 +4,11 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // A type that a run has only just inferred binds nothing, so a later row that contradicts it is no reason
@@ -20,6 +23,19 @@ const (
 	TrySample                  // it starts over with InferAll if the plan has Resolved.Sampled or Provisional
 	InferAll                   // it cannot start over
 )
+
+// MayFitOtherTypes reports whether types inferred from the whole source might accept a bad row.
+func MayFitOtherTypes(p plan.Plan, bad *format.DataError) bool {
+	if p.Resolved.Sampled {
+		return true
+	}
+
+	// Provisional types may still change, except in the columns whose type the job declares.
+	hasType := slices.ContainsFunc(p.Types, func(c runstate.Column) bool { return c.Name == bad.Column })
+	isDeclared := !p.Infers(bad.Column) || hasType
+	isAboutColumn := bad.Column != "" || bad.Reason == cause.UndeclaredKey
+	return p.Resolved.Provisional && isAboutColumn && !isDeclared
+}
 
 // resolveFirstTypes is resolve, and reads beyond the sample where the types of new columns require it.
 func (r *resolution) resolveFirstTypes(ctx context.Context) error {

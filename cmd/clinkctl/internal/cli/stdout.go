@@ -67,7 +67,7 @@ func (a *app) checkStdout(cmd *cobra.Command, s *config.Settings) error {
 			return config.UsageErrorf(refusal, "--"+flag)
 		}
 	}
-	paths := []string{"sinks.1.to", "source.tables", "incremental", "cursor", "guarantee", "commit", "rejects_to"}
+	paths := []string{"sinks.1.to", "source.tables", "source.consistency", "incremental", "cursor", "guarantee", "commit", "rejects_to"}
 	sink, _ := config.ValueAt(s.Values, "sinks.0").(map[string]any)
 	allowed := append([]string{"to", "format", "compression"}, a.formats...)
 	for _, name := range slices.Sorted(maps.Keys(sink)) {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -21,7 +22,7 @@ const (
 // data or an operator.
 func StartsOverAfter(why string) bool {
 	return why == runstate.WhyYielded || why == runstate.WhyUndone || strings.Contains(why, whyPartialRead) || strings.Contains(why, whySlotLost) ||
-		strings.Contains(why, WhyPartsTaken)
+		strings.Contains(why, WhyPartsTaken) || strings.Contains(why, keyranges.ErrRedefined.Error())
 }
 
 // Rules for sources that cannot be read twice. A fully staged run commits without its source. Any

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -32,7 +33,8 @@ func WithoutValues(err error) string {
 		return ""
 	}
 	text, found := err.Error(), dataErrors(err)
-	if len(found) == 0 && errors.Is(err, ErrPartialRead) && errors.Is(err, stage.ErrRefused) {
+	isRead := errors.Is(err, ErrPartialRead) || errors.As(err, new(keyranges.ReadError))
+	if len(found) == 0 && isRead && errors.Is(err, stage.ErrRefused) {
 		return withCauses(strings.TrimSuffix("the database rejected the query: "+Cause(err), ": "), err) // as with a failed cast, which it quotes
 	}
 	for _, data := range found {

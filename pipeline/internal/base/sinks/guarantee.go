@@ -49,6 +49,9 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 		}
 		text += " of the bytes received"
 	}
+	if p.Source.ByRanges {
+		text += " for each primary key (not one snapshot)"
+	}
 	var barring []string
 	weakest := stage.ExactlyOnce
 	for _, s := range p.Sinks {

@@ -224,6 +224,10 @@ func (opener *Opener) begunOf(job string, begun *runstate.Begun) (all []*runstat
 // UseCredentials makes runs use a plan's passwords and connection options for its tables and
 // topics, and its metadata_to, whatever their journals hold.
 func (opener *Opener) UseCredentials(p plan.Plan) {
+	if p.Source.URL != "" {
+		opener.Connections.Store(sourceKey(p.Name), p.Source)
+	}
+
 	for _, s := range p.Sinks {
 		if s.URL != "" {
 			opener.Connections.Store(s.To, s.Place())
@@ -231,6 +235,16 @@ func (opener *Opener) UseCredentials(p plan.Plan) {
 			opener.Connections.Store(rootKey(s.Root().To), splitsink.Base(s.Reach))
 		}
 	}
+}
+
+// sourceKey is the name of a job, as the key of its plan.Source in Opener.Connections.
+type sourceKey string
+
+// SourceOf returns the source that UseCredentials has received for a job, or the zero value.
+func (opener *Opener) SourceOf(job string) plan.Source {
+	given, _ := opener.Connections.Load(sourceKey(job))
+	s, _ := given.(plan.Source)
+	return s
 }
 
 // Redirect makes runs reach a journaled destination through ours, which has the same ID.

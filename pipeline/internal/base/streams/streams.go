@@ -22,6 +22,9 @@ type Stream struct {
 	Source source.Source // nil until it is opened
 	Sinks  []int         // the run's number for each of Plan.Sinks
 
+	// RangeKey has the columns that bound its key ranges, if any. It is set when the source is split.
+	RangeKey []string
+
 	// These are set once the run has begun.
 	Fingerprint json.RawMessage
 	FirstSplit  int // the run's number for Splits[0]

@@ -8,8 +8,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/savedrequest"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -30,13 +30,8 @@ type connection struct {
 
 // connectionsOf returns the connection of the source and then that of each sink.
 func connectionsOf(p *plan.Plan, catalog process.Catalog) []connection {
-	all := []connection{{url: &p.Source.URL, env: &p.Source.URLEnv, shown: p.Source.Path}}
-	registry, _ := catalog.Sources().(source.Registry)
-	for _, c := range registry.Connectors {
-		if c.Name == p.Source.Connector {
-			all[0].parse = c.ParseURL
-		}
-	}
+	parse := savedrequest.ConnectorOf(catalog, p.Source).ParseURL
+	all := []connection{{url: &p.Source.URL, env: &p.Source.URLEnv, shown: p.Source.Path, parse: parse}}
 
 	for i := range p.Sinks {
 		s := &p.Sinks[i]

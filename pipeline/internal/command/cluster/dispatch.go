@@ -132,7 +132,7 @@ type dispatcher struct {
 // Stage implements run.Executor. It stages the open ranges of all streams through remote tasks
 // where the source allows that, and otherwise in this process.
 func (c *coordination) Stage(ctx context.Context, active *run.Active, all []*streams.Stream, open []runstate.Range) error {
-	if len(open) > 0 && !active.Plan.Source.Traits().Rereadable {
+	if len(open) > 0 && !active.Plan.Source.Traits().Resumable {
 		return c.stageSnapshot(ctx, active, all, open)
 	}
 	if len(open) == 0 || slices.ContainsFunc(all, func(s *streams.Stream) bool { return divisible(s) == nil }) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/savedrequest"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -58,10 +59,7 @@ type Submission struct {
 // storedSubmission is the content of a request file. It adds the fields that a plan's JSON omits.
 type storedSubmission struct {
 	Submission
-	Origin             string       `json:"origin,omitempty"`
-	Overwrite          bool         `json:"overwrite,omitempty"`
-	FailOnSourceChange bool         `json:"fail_on_source_change,omitempty"`
-	Former             *plan.Former `json:"former,omitempty"`
+	savedrequest.Extras
 	// Servers has an entry for the source and then one for each sink.
 	Servers []server `json:"servers"`
 }
@@ -76,13 +74,7 @@ func (node *Node) CheckSubmission(s Submission) error {
 // workers could not share the state, the job's paths or its connections.
 func (node *Node) encodeSubmission(s Submission) (storedSubmission, error) {
 	p := s.Plan
-	stored := storedSubmission{
-		Submission:         s,
-		Origin:             p.Origin,
-		Overwrite:          p.Overwrite,
-		FailOnSourceChange: p.FailOnSourceChange,
-		Former:             p.Former,
-	}
+	stored := storedSubmission{Submission: s, Extras: savedrequest.ExtrasOf(p)}
 
 	// Collect the problems, so that they are reported together.
 	_, err := node.clusterState()
@@ -151,10 +143,7 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 	}
 
 	// Restore the fields that a plan's JSON omits.
-	p.Origin = stored.Origin
-	p.Overwrite = stored.Overwrite
-	p.FailOnSourceChange = stored.FailOnSourceChange
-	p.Former = stored.Former
+	stored.Restore(p)
 	for i, c := range connectionsOf(p, node.Catalog) {
 		if err := c.decode(stored.Servers[i], node.Getenv, node.Process.Host); err != nil {
 			return s, err

@@ -9,16 +9,15 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
+	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/export"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/findings"
-	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // Operator resumes, abandons and resolves runs.
 type Operator struct {
-	*history.Scanner
-	Runner *run.Runner
+	*export.Exporter
 	// StopWorkflow stops whatever drives a run on a cluster, and returns the export's current run.
 	StopWorkflow func(context.Context, runstore.Entry) (runstore.Entry, error)
 }
@@ -47,7 +46,7 @@ func (operator *Operator) Resume(ctx context.Context, names []string, opts run.R
 		if r.Open() && result.Outcome == runstate.Done && !result.Already {
 			operator.review(ctx, &result)
 		}
-		results = append(results, result)
+		results = append(results, operator.Continue(ctx, result)...)
 	}
 	return results
 }

@@ -11,6 +11,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -34,6 +36,7 @@ func (ar *Active) classify(err error) error {
 
 	// First come the errors that have ended the run, or that its data has caused.
 	ended := ar.State().Ended != nil
+	sampleFailed := badData && schema.MayFitOtherTypes(ar.Plan, data)
 	switch {
 	case errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err)
@@ -45,7 +48,7 @@ func (ar *Active) classify(err error) error {
 		}
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
 			"and run the same command again. To leave the export partial, run `%s`", data, outcome.Count(ar.State().Begun.Chain.Rows, "row", "rows"), fix, runner.Command("abandon %s", run))
-	case ended && badData && ar.Plan.Resolved.Sampled:
+	case ended && sampleFailed:
 		data.Advice = "the run's types came from a sample; run the job again, which widens them if it can"
 		return outcome.Fail(outcome.BadData, "", data)
 	case ended && badData:
@@ -54,6 +57,8 @@ func (ar *Active) classify(err error) error {
 		return outcome.Fail(outcome.Locked, "", err)
 	case ended && outcome.Misconfigured(err):
 		return outcome.Fail(outcome.Usage, "", err)
+	case ended && errors.Is(err, keyranges.ErrRedefined):
+		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w; run the export again", run, err).Because(cause.Redefined)
 	case ended && errors.Is(err, publish.ErrSlotLost), ended && outdated:
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -300,7 +301,7 @@ func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler
 	}
 
 	permanent := data || lostSlot || outcome.Misconfigured(err) ||
-		errors.Is(err, outcome.ErrPartialRead) || errors.Is(err, stage.ErrBusy)
+		errors.Is(err, outcome.ErrPartialRead) || errors.Is(err, keyranges.ErrRedefined) || errors.Is(err, stage.ErrBusy)
 	if !permanent {
 		return err
 	}

@@ -21,7 +21,7 @@ import (
 // stream for each of its tables, and a range of the source is open until it has been staged.
 type Executor interface {
 	// Split divides the source of a stream before its run begins. bytes is the source's size, and
-	// sinks are the stream's sinks.
+	// sinks are the stream's sinks. For key ranges, it also sets the stream's RangeKey and layout.
 	Split(ctx context.Context, s *streams.Stream, bytes int64, sinks []*features.Sink) ([]runstate.Split, error)
 
 	// Stage stages the run's open ranges under its current attempt, and journals their units. It is not
@@ -34,6 +34,9 @@ type Local struct{}
 
 // Split implements Executor.
 func (Local) Split(ctx context.Context, s *streams.Stream, _ int64, _ []*features.Sink) ([]runstate.Split, error) {
+	if s.Plan.Source.ByRanges {
+		return divideByKey(ctx, s)
+	}
 	return s.Source.Split(ctx)
 }
 
@@ -101,8 +104,11 @@ func assign(state *runstate.State, s *streams.Stream, open []runstate.Range) str
 		w.checkpoint = state.NextCheckpoint(s.FirstSplit)
 	case s.Table == "": // the job's only table
 		shares = task.Assign(open, state.Attempts[len(state.Attempts)-1].Subtasks, s.Source.Size)
-	default: // many tables are read from a snapshot in one attempt, with a subtask for each split
-		shares = slices.Collect(slices.Chunk(s.OpenRanges(open), 1))
+	default: // one of many tables has a subtask for each split
+		shares = make([][]runstate.Range, len(s.Splits))
+		for _, r := range s.OpenRanges(open) {
+			shares[r.Split] = append(shares[r.Split], r)
+		}
 	}
 
 	for i, share := range shares {

@@ -40,6 +40,7 @@ func (ar *Active) stageSnapshot(ctx context.Context, settler *publish.Settler, o
 		failed = fmt.Errorf("run %s was interrupted before all rows were staged", ar.ID())
 	}
 
+	suggestKeyRanges(ar, failed)
 	settler.Stop = nil // a shutdown has nothing to preserve, so let the cleanup finish
 	return fmt.Errorf("%w; %w", failed, outcome.ErrPartialRead)
 }

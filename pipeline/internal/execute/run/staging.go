@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -29,15 +30,25 @@ var errCommitOnly = errors.New("the run has not started to commit; resume it wit
 
 // stageAll stages until the journaled units (checkpoints) cover the source and the run is ready to
 // commit. It returns early if a destination proves that the run was already decided.
-func (ar *Active) stageAll(ctx context.Context, settler *publish.Settler, opts ResumeOptions) (err error) {
+func (ar *Active) stageAll(ctx context.Context, settler *publish.Settler, opts ResumeOptions) error {
 	if opts.MaxRejects != nil {
 		ar.Plan.MaxRejects = *opts.MaxRejects
 	}
-	if !ar.Plan.Source.Traits().Rereadable {
+
+	switch {
+	case ar.Plan.Source.ByRanges:
+		return stageKeyRanges(ctx, ar, settler, opts)
+	case !ar.Plan.Source.Traits().Resumable:
 		return ar.stageSnapshot(ctx, settler, opts)
 	}
 
-	var all []*streams.Stream
+	files := sync.OnceValues(func() ([]*streams.Stream, error) { return ar.reopenStreams(ctx) })
+	return ar.stageResumable(ctx, settler, opts, files)
+}
+
+// stageResumable stages the open ranges in rounds, until none is left. Each round calls openStreams
+// once it knows which units are intact.
+func (ar *Active) stageResumable(ctx context.Context, settler *publish.Settler, opts ResumeOptions, openStreams func() ([]*streams.Stream, error)) error {
 	for round := 0; ; round++ {
 		// Survey drops the units whose staged files are gone, so that their ranges are read again.
 		if err := settler.Survey(ctx); err != nil || ar.State().Decision != runstate.Undecided {
@@ -53,14 +64,14 @@ func (ar *Active) stageAll(ctx context.Context, settler *publish.Settler, opts R
 			return publish.ErrStopped
 		}
 
-		if round == 0 {
-			if all, err = ar.reopenStreams(ctx); err != nil {
-				return err
-			}
+		all, err := openStreams()
+		if err != nil {
+			return err
 		}
 
 		// Find what is left to stage: the open ranges first, and then any empty files.
-		open, pending := ar.State().Open(), all
+		open := ar.State().Open()
+		pending := slices.DeleteFunc(slices.Clone(all), func(s *streams.Stream) bool { return len(s.OpenRanges(open)) == 0 })
 		if len(open) == 0 {
 			pending = lackingEmptyFile(ar.Plan, ar.State(), all)
 		}
@@ -111,8 +122,9 @@ func (ar *Active) startAttempt(ctx context.Context, all []*streams.Stream, opts 
 
 	// Count what is already staged as progress.
 	var kept int64
+	covered := slices.Concat(ar.State().Covered()...)
 	for _, s := range all {
-		kept += s.Size(s.Ranges(slices.Concat(ar.State().Covered()...)))
+		kept += s.Size(s.OpenRanges(covered))
 	}
 	ar.runner.Progress.Keep(kept)
 

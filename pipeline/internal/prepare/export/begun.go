@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/guarantee"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/savedrequest"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -72,6 +73,13 @@ func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 	}
 	if recorded || needsSlots(p) || h.Tables != nil {
 		p.History = &h
+	}
+
+	if mayNeedNewRun(p) {
+		p.Requested, err = savedrequest.Encode(o.Catalog, o.requested)
+		if err != nil {
+			return nil, err
+		}
 	}
 	b.Plan, err = encodePlan(p)
 	return b, err

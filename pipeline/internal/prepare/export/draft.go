@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -24,9 +25,10 @@ import (
 // draft has the services of one attempt to prepare a run.
 type draft struct {
 	*Exporter
-	index    *history.JobIndex
-	readOnly bool // the draft only reports what a run would do
-	sampling schema.Sampling
+	index     *history.JobIndex
+	readOnly  bool // the draft only reports what a run would do
+	sampling  schema.Sampling
+	requested plan.Plan // the command's plan, which the run may have to save
 }
 
 // newDraft returns a draft whose index the caller closes.
@@ -101,5 +103,6 @@ func (d draft) prepare(ctx context.Context, req *request.Request, tracker positi
 	if err != nil || at.Continues { // the first range of a load has logged the warnings
 		return p, err
 	}
+	reviewKeyRanges(o.Log, o.tables)
 	return p, o.warn(ctx)
 }

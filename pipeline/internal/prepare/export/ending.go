@@ -2,20 +2,20 @@ package export
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// maxRestarts limits how often in a row one command tries again because another run came first.
+// maxRestarts limits how often in a row one command tries again because another run came first, or
+// a table was altered.
 const maxRestarts = 3
 
 // ending says how a step of command.loop has ended. It has everything that nextStep needs.
@@ -53,6 +53,11 @@ func (e ending) isAborted() bool { return e.result != nil && e.result.Outcome ==
 
 // isSuspended reports whether a run is stuck because a table rejected a row after the decision.
 func (e ending) isSuspended() bool { return errors.Is(e.failure(), run.ErrSuspended) }
+
+// isRedefined reports whether a run was aborted because a table changed between two of its key ranges.
+func (e ending) isRedefined() bool {
+	return e.isAborted() && errors.Is(e.failure(), keyranges.ErrRedefined)
+}
 
 // needsRestart reports whether the request needs a new run because another run has come first.
 // The attempt has either lost a race, or only finished a predecessor.
@@ -105,13 +110,5 @@ func (c *command) sampleFailed(e ending) bool {
 	case e.isAborted():
 		p, _ = plan.Decode(e.result.State().Begun.Plan) // an unreadable plan is not repeated
 	}
-	if p.Resolved.Sampled {
-		return true
-	}
-
-	// Provisional types may still change, except in the columns whose type the job declares.
-	hasType := slices.ContainsFunc(p.Types, func(c runstate.Column) bool { return c.Name == bad.Column })
-	isDeclared := !p.Infers(bad.Column) || hasType
-	isAboutColumn := bad.Column != "" || bad.Reason == cause.UndeclaredKey
-	return p.Resolved.Provisional && isAboutColumn && !isDeclared
+	return schema.MayFitOtherTypes(p, bad)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
+	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -121,7 +122,7 @@ func (exporter *Exporter) runsFor(req *request.Request) ([]runstore.Entry, error
 // not tried it yet. Otherwise it returns nil. If the run cannot be read, the reason goes into
 // c.tried, to be reported with the command's results.
 func (c *command) lockOther(r runstore.Entry) *run.Active {
-	if _, tried := c.tried[r.Run]; tried || !r.Open() {
+	if _, tried := c.tried[r.Run]; tried || !r.Open() || c.ownRunOnly {
 		return nil
 	}
 	if r.Err != nil {
@@ -231,6 +232,14 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 	r := c.Runner.Finish(ctx, ar, run.ResumeOptions{Abandon: why != "", Why: why})
 	if r.State() != nil {
 		c.tried[r.State().Begun.Run] = nil // with commit: checkpoint, this may be a later run
+	}
+
+	// The request makes up for an aborted run of its own key, but not for that of another.
+	if r.Key != req.Key && !yield.Holding(ctx) {
+		results := c.Continue(ctx, r)
+		c.others = append(c.others, results[:len(results)-1]...)
+		r = results[len(results)-1]
+		c.tried[r.Run] = nil
 	}
 
 	if errors.Is(r.Err(), outcome.ErrPartialRead) && r.Outcome == runstate.Aborted && req.Key == "" {
@@ -431,6 +440,9 @@ func (c *command) logChangedSource(r outcome.Result) {
 // whyOtherKeys is the reason to abort a run whose files are not encrypted as the job now requires.
 const whyOtherKeys = "the job now encrypts its files, or has other OpenPGP keys"
 
+// whySnapshot is the reason to abort a run in key ranges whose job no longer accepts them.
+const whySnapshot = "the job now asks for one snapshot"
+
 // whyAbort returns the reason to abort an interrupted run of the request's job instead of finishing
 // it, or "". Only a run that has not yet decided to commit or abort can have one.
 func whyAbort(req *request.Request, s *runstate.State) string {
@@ -444,12 +456,16 @@ func whyAbort(req *request.Request, s *runstate.State) string {
 	if p.OnPending == plan.PendingAbort && s.Begun.Chain == nil {
 		return "on_pending: abort"
 	}
+
+	then := req.Compare(s.Begun)
+	if then.SameJob && then.Plan.Source.ByRanges && !p.Source.ByRanges {
+		return whySnapshot
+	}
 	if !p.Encrypts() {
 		return ""
 	}
 
 	// KeySets is nil if one of the OpenPGP keys is unavailable, so that they cannot be compared.
-	then := req.Compare(s.Begun)
 	otherKeys := p.KeySets != nil && !slices.Equal(then.Plan.KeySets, p.KeySets)
 	if then.SameJob && (otherKeys || !then.Plan.Encrypts()) {
 		return whyOtherKeys

@@ -39,50 +39,63 @@ func (exporter *Exporter) NewRequest(ctx context.Context, spec plan.Plan, key st
 // identify the export. The job's interrupted runs are finished first. The last result is that of
 // the requested export.
 func (exporter *Exporter) Run(ctx context.Context, spec plan.Plan, key string, again int) []outcome.Result {
+	c := exporter.newCommand(spec)
+	return c.run(ctx, key, again, c.finishInterrupted)
+}
+
+func (exporter *Exporter) newCommand(spec plan.Plan) *command {
 	resyncs := spec.CapturesChanges() && spec.Incremental.Changes.Resync != nil
-	c := &command{
+	return &command{
 		Exporter:   exporter,
+		requested:  spec,
 		tracker:    position.TrackerOf(spec),
 		log:        newWarningFilter(exporter.Log.Handler()),
 		exceptions: request.Exceptions{BacksOff: spec.PostponeTables && !resyncs},
 		sampling:   schema.TrySample,
 		tried:      map[runstate.Token]error{},
 	}
-	ctx, c.guard = yield.New(ctx, exporter.Log, time.Duration(spec.YieldAfter))
+}
+
+// run opens the request, takes the given first step, and then loops until the request has its result.
+func (c *command) run(ctx context.Context, key string, again int, first func(context.Context) ending) []outcome.Result {
+	spec := c.requested
+	ctx, c.guard = yield.New(ctx, c.Log, time.Duration(spec.YieldAfter))
 
 	if spec.CapturesChanges() && spec.Amendment == nil {
 		tracker := &capture.Tracker{}
 		defer tracker.Release()
-		tracker.Protect(ctx, exporter.Env, spec)
+		tracker.Protect(ctx, c.Env, spec)
 		c.tracker = tracker
 	}
 
 	var err error
-	c.spec, err = exporter.followMoves(ctx, spec, key, again)
+	c.spec, err = c.followMoves(ctx, spec, key, again)
 	if err == nil {
-		c.req, c.missing, err = exporter.NewRequest(ctx, c.spec, key, again)
+		c.req, c.missing, err = c.NewRequest(ctx, c.spec, key, again)
 	}
 	if err != nil {
 		return []outcome.Result{outcome.FailedExport(spec.Name, key, err)}
 	}
 	defer func() { source.Close(c.req.Source) }() // the loop may replace c.req
-	exporter.Warn(c.req.KeyWarnings)
+	c.Warn(c.req.KeyWarnings)
 
-	last := c.loop(ctx, c.finishInterrupted(ctx))
+	last := c.loop(ctx, first(ctx))
 	if last.result != nil && last.result.Code == outcome.Done {
 		c.recordPaths(ctx, spec)
 	}
 	return c.results(ctx, last)
 }
 
-// command is one call of Run. It may take several attempts, each with a request of its own.
+// command is one call of Run or Continue. It may take several attempts, each with a request of its own.
 type command struct {
 	*Exporter
-	spec     plan.Plan
-	tracker  position.Tracker
-	guard    *yield.Guard  // releases the source's locks for its application; nil if readOnly
-	log      warningFilter // keeps later attempts from repeating warnings
-	readOnly bool          // the command only reports what Run would do
+	requested  plan.Plan // as the caller gave it
+	spec       plan.Plan // with the former paths of its destinations
+	tracker    position.Tracker
+	guard      *yield.Guard  // releases the source's locks for its application; nil if readOnly
+	log        warningFilter // keeps later attempts from repeating warnings
+	readOnly   bool          // the command only reports what Run would do
+	ownRunOnly bool          // the job's other interrupted runs are left to the caller
 
 	// The current attempt, which renew replaces.
 	req     *request.Request

@@ -44,10 +44,14 @@ func (req keyless) is(b *runstate.Begun) bool {
 }
 
 // resumes accepts a run of the same plan that shares a source file, since a new run would export
-// that file twice. Modification times are ignored, because resuming compares the content.
+// that file twice. Modification times are ignored, because resuming compares the content. It also
+// accepts one that reads the same tables in key ranges.
 func (req keyless) resumes(b *runstate.Begun) bool {
 	if b.Key != "" || b.Again != req.Again || req.Found == nil || !req.SamePlan(b) {
 		return false
+	}
+	if req.Compare(b).Plan.Source.ByRanges {
+		return req.Run == "" || req.Plan.SameDay(req.Run, b.Export())
 	}
 
 	id := request.ByContent

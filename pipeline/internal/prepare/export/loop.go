@@ -27,6 +27,8 @@ func (c *command) loop(ctx context.Context, last ending) ending {
 			last = c.redoEmpty(ctx)
 		case inferAll:
 			last = c.inferAll(ctx)
+		case readAgain:
+			last = c.readAgain(ctx, last)
 		case replan:
 			last = c.replan(ctx, last)
 		case restart:
@@ -50,6 +52,7 @@ const (
 	startOver  step = "wait for the application, and take a new snapshot"
 	redoEmpty  step = "export an empty key again"
 	inferAll   step = "infer the types from the whole source"
+	readAgain  step = "read the tables with their new definitions"
 	replan     step = "copy or postpone single tables"
 	restart    step = "try again after another run"
 	giveUp     step = "fail because other runs have come first"
@@ -80,6 +83,8 @@ func nextStep(last ending) step {
 		return redoEmpty
 	case last.sampleFailed:
 		return inferAll
+	case last.isRedefined() && last.mayRestart:
+		return readAgain
 	case last.mayReplan:
 		return replan
 	case last.needsRestart() && last.mayRestart:

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/savedrequest"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
@@ -48,8 +49,13 @@ func (req overwrite) satisfiedBy(s *runstate.State) bool {
 		return true
 	}
 
-	sameData := req.Found != nil && b.Fingerprint == req.Found.Digest && b.PlanDigest == req.Digest && req.Plan.TypesApplyTo(b)
+	// A database has no fingerprint, so the plan alone identifies an overwrite in key ranges.
 	replaced := s.Ended != nil && s.Ended.Superseded
+	if then, _ := savedrequest.Decode(req.Compare(b).Plan); then.Source.ByRanges {
+		return then.Overwrite && req.SamePlan(b) && req.Plan.TypesApplyTo(b) && !replaced
+	}
+
+	sameData := req.Found != nil && b.Fingerprint == req.Found.Digest && b.PlanDigest == req.Digest && req.Plan.TypesApplyTo(b)
 	return len(b.Supersedes) > 0 && sameData && !replaced
 }
 

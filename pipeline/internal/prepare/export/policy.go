@@ -99,7 +99,7 @@ func takeOverSamePlan(req *request.Request, s *runstate.State) (run.ResumeOption
 func resumeOrAbort(req *request.Request, s *runstate.State) run.ResumeOptions {
 	why := whyAbort(req, s)
 	abortsStarted := why != "" && len(s.Attempts) > 0
-	if why == whyOtherKeys || abortsStarted {
+	if why == whyOtherKeys || why == whySnapshot || abortsStarted {
 		return run.ResumeOptions{Abandon: true, Why: why}
 	}
 	return run.OptionsFor(req.Plan)

@@ -91,6 +91,14 @@ func (c *command) inferAll(ctx context.Context) ending {
 	return c.renew(ctx)
 }
 
+// readAgain repeats an export in key ranges, one of whose tables has changed its definition.
+func (c *command) readAgain(ctx context.Context, last ending) ending {
+	c.Log.Warn("starting the export again", "reason", last.result.Reason, "run", last.result.Run)
+	c.restarts++
+	c.log.attempt++
+	return c.renew(ctx)
+}
+
 // replan repeats a failed attempt with exceptions for single tables: a table is copied in full, or
 // postponed so that the others can commit. If no new exception applies, the failure stands.
 func (c *command) replan(ctx context.Context, last ending) ending {

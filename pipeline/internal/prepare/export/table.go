@@ -21,6 +21,7 @@ type table struct {
 	*request.Table
 	resolver *schema.Resolver // nil unless the run reads it
 	splits   []runstate.Split
+	rangeKey []string // the columns that bound its key ranges, if it has any
 
 	// These fields are copied from the table's schema.Resolution.
 	changes, compared []schema.Change // the schema changes, and the comparison with every destination table
@@ -103,7 +104,10 @@ func (r *resolved) lastWritten(t *table) *origin.Written {
 // sinks can take its columns.
 func (r *resolved) split(ctx context.Context, t *table) (err error) {
 	defer stall.Wait(ctx, "split source", t.Plan.Source.Path)()
-	t.splits, err = r.Runner.Executor.Split(ctx, &streams.Stream{Table: t.Name, Plan: t.Plan, Source: t.Input}, t.Found.Bytes, t.Open)
+	stream := &streams.Stream{Table: t.Name, Plan: t.Plan, Source: t.Input}
+	t.splits, err = r.Runner.Executor.Split(ctx, stream, t.Found.Bytes, t.Open)
+	t.Plan.Source.Layout = stream.Plan.Source.Layout
+	t.rangeKey = stream.RangeKey
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}

@@ -26,4 +26,9 @@
 //
 // OpenTables, in tables.go, reads many tables in one snapshot through a connector's Catalog. A
 // Selector applies the job's patterns, and each selected table is a Member of the snapshot.
+//
+// # Key ranges
+//
+// With source.consistency: range, the snapshot only describes each table (key_layout.go). A keyReader
+// then reads it in many short snapshots. Package keyranges has the contract.
 package sqldb

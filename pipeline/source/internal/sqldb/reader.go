@@ -47,19 +47,28 @@ func (s *snapshot) Open(ctx context.Context, r runstate.Range) (source.Reader, e
 		return nil, source.ErrNotReplayable
 	}
 
+	part := s.relation.Where(s.window).Where(s.parts[r.Split].Where)
+	part.Order = s.order
+	opened, err := s.read(ctx, r.Split, part)
+	if err != nil {
+		return nil, err
+	}
+	return opened, nil
+}
+
+// read starts the query for some rows of a split.
+func (s *snapshot) read(ctx context.Context, split int, part Relation) (*reader, error) {
 	// The query outlives this call, so it runs under the snapshot's context. ctx can cancel it only
-	// until Open returns.
+	// until read returns.
 	running, cancel := context.WithCancel(context.WithValue(s.ctx, tempDirKey{}, s.plan.TempDir()))
 	defer context.AfterFunc(ctx, cancel)()
 
-	part := s.relation.Where(s.window).Where(s.parts[r.Split].Where)
-	part.Order = s.order
 	rows, err := s.db.Read(running, part, s.selected)
 	if err != nil {
 		cancel()
 		return nil, s.failed(err)
 	}
-	return &reader{snapshot: s, split: r.Split, rows: rows, cancel: cancel}, nil
+	return &reader{snapshot: s, split: split, rows: rows, cancel: cancel}, nil
 }
 
 // Next implements source.Reader. It collects rows until the block is full, the limit is reached or

@@ -1,0 +1,96 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// keyPart is a row of SHOW KEYS.
+type keyPart struct {
+	Index     string `db:"Key_name"`
+	Column    string `db:"Column_name"`
+	Direction string `db:"Collation"` // A or D; empty if the index has no order
+	Prefix    string `db:"Sub_part"`  // empty if the index has the whole value
+}
+
+// Define implements sqldb.Keyed.
+func (db *database) Define(ctx context.Context, r sqldb.Relation) (sqldb.Definition, error) {
+	// A user with privileges on single columns may be unable to see the key.
+	parts, err := dbconn.CollectSubset[keyPart](db.Unprepared(ctx, "SHOW KEYS FROM "+r.Table))
+	if err != nil && !isDenied(err) {
+		return sqldb.Definition{}, err
+	}
+	parts = slices.DeleteFunc(parts, func(p keyPart) bool { return p.Index != "PRIMARY" })
+
+	defined := sqldb.Definition{Scope: r, Facts: fmt.Sprintf("%q", parts)}
+	for _, c := range db.shown {
+		defined.Facts += fmt.Sprintf(" %q %q %q", c.Name, c.Type, c.Collation)
+	}
+
+	for _, part := range parts {
+		// Without the index's order, finding each boundary would sort the table.
+		isOrdered := part.Prefix == "" && part.Direction != "" && part.Direction == parts[0].Direction
+		at := slices.IndexFunc(db.shown, func(c shownColumn) bool { return c.Name == part.Column })
+		if !isOrdered || at < 0 {
+			break
+		}
+
+		column, usable := db.keyColumn(db.shown[at])
+		if !usable {
+			break
+		}
+		defined.Key = append(defined.Key, column)
+	}
+	return defined, nil
+}
+
+// keyColumn returns the expressions that make a column's values boundaries. A parameter needs the
+// column's own type: the server compares a number with text as two floats, and two texts by the
+// session's character set. ENUM is among the unusable types, since it sorts by number and compares by
+// label.
+func (db *database) keyColumn(c shownColumn) (_ sqldb.KeyColumn, usable bool) {
+	name := sqldb.MySQL.Quote(c.Name)
+	column := sqldb.KeyColumn{Name: c.Name, Text: "CAST(" + name + " AS CHAR)", Value: "?"}
+
+	sized, modifiers, _ := strings.Cut(c.Type, " ") // such as "decimal(9,2)" and "unsigned"
+	base, _, _ := strings.Cut(sized, "(")
+	switch base {
+	case "tinyint", "smallint", "mediumint", "int", "bigint":
+		column.Value = "CAST(? AS SIGNED)"
+		if strings.Contains(modifiers, "unsigned") {
+			column.Value = "CAST(? AS UNSIGNED)"
+		}
+	case "decimal":
+		column.Value = "CAST(? AS " + sized + ")"
+	case "binary", "varbinary":
+		column.Text = "HEX(" + name + ")"
+		column.Value = "UNHEX(?)"
+	case "char", "varchar":
+		charset, _, _ := strings.Cut(c.Collation, "_")
+		column.Text = "HEX(" + name + ")"
+		column.Value = fmt.Sprintf("CONVERT(UNHEX(?) USING %s) COLLATE %s", sqldb.MySQL.Quote(charset), sqldb.MySQL.Quote(c.Collation))
+	case "date", "datetime", "timestamp":
+		// A table can hold dates such as 0000-00-00 and 2026-02-30, which a comparison may not accept.
+		column.Valid = fmt.Sprintf("YEAR(%[1]s) > 0 AND DAY(%[1]s) BETWEEN 1 AND DAY(LAST_DAY(%[1]s))", name)
+		return column, !db.local[c.Name] // local time repeats an hour each year
+	case "uuid":
+	default:
+		return column, false
+	}
+	return column, true
+}
+
+// NewSession implements sqldb.Keyed.
+func (db *database) NewSession() sqldb.Keyed {
+	newConn := func() *sqldb.Conn { return &sqldb.Conn{Connect: db.Connect} }
+	return &database{Conn: newConn(), locks: newSnapshotLocks(newConn), zone: db.zone, packs: db.packs}
+}
+
+// UsePlan implements sqldb.Keyed.
+func (db *database) UsePlan(p plan.Plan) { db.wanted = sqldb.WantedBy(p) }

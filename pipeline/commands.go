@@ -167,6 +167,31 @@ func (e *Engine) OpenFindings(q AttemptQuery, found []Attempt) health.Open {
 	return e.attempts().Open(q, found)
 }
 
+// AnnounceKeys records that this process is about to export keys, so that those it never reaches become a
+// finding. p is the plan for key, which is any of them. command exports the remaining keys, for which it may
+// have --keys={keys}. Call done after the last key.
+func (e *Engine) AnnounceKeys(p plan.Plan, key string, again int, keys []string, command string) (done func()) {
+	return e.attempts().Announce(attempts.Request{Plan: p, Key: key, Again: again}, keys, command)
+}
+
+// FinishCommand returns the shell command that finishes the export of an interrupted run.
+func (e *Engine) FinishCommand(s *runstate.State) string { return e.parts().Runner.FinishCommand(s) }
+
+// AbandonJob aborts the incomplete runs of a job. If p is not nil, it spares those of other jobs with that name.
+func (e *Engine) AbandonJob(ctx context.Context, job string, p *plan.Plan, why string) (results []Result) {
+	runs, err := e.parts().Store.Named([]string{job})
+	if err != nil {
+		return []Result{outcome.FailedResult(err)}
+	}
+
+	for _, r := range runs {
+		if p == nil || p.MayHaveRun(r.Begun()) {
+			results = append(results, e.Abandon(ctx, r.Run, why))
+		}
+	}
+	return results
+}
+
 // RecordFailure records a command that has failed before it had a plan, if the state knows its job.
 func (e *Engine) RecordFailure(u Unplanned) error { return e.attempts().RecordUnplanned(u) }
 

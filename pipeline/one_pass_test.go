@@ -86,7 +86,7 @@ func TestInterruptedRunFromASample(t *testing.T) {
 
 	resumed := w.fork()
 	e, _ = resumed.process()
-	if r := e.Resume(t.Context(), nil, pipeline.Carry{}); pipeline.WorstOf(r) != pipeline.BadData || !strings.Contains(show(r), "run the job again") {
+	if r := e.Resume(t.Context(), nil, pipeline.Carry{}); pipeline.WorstOf(r) != pipeline.Done || r[0].Rows != 40_000 {
 		t.Fatal(show(r))
 	}
 	for _, w := range []*world{w, resumed} {

@@ -64,7 +64,8 @@ func Use(ctx context.Context, variable string, login func(password string) error
 	shared, _ := commands.LoadOrStore(variable, &command{turn: make(chan struct{}, 1)})
 	r, err := shared.(*command).acquire(ctx, variable)
 	if err != nil {
-		return fmt.Errorf("password_command: %w", err)
+		const why cause.Cause = "the password_command has failed"
+		return why.Mark(fmt.Errorf("password_command: %w", err))
 	}
 	defer r.logins.Add(-1)
 	err = login(r.password)

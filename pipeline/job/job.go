@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -90,6 +91,11 @@ func Decode(settings map[string]any, where func(path string) Place, env Env) (*J
 	job := d.anyJob(d.withAzureURLs(settings))
 	job.Mirror = d.defaults
 	d.readEnv(&job.Plan)
+	if job.Plan.Source.ByRanges && len(d.problems) == 0 && !env.Loose {
+		if why := keyranges.Unsupported(job.Plan); why != "" {
+			d.problem("source.consistency", "range %s; remove the setting", why)
+		}
+	}
 	if err := d.err(); err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
@@ -25,7 +26,8 @@ func (s *sink) checkName(ctx context.Context, run runstate.Token) error {
 	case !s.place.Ours && taken == nil:
 		return nil
 	case !s.place.Ours:
-		return stage.Refuse(advice.Errorf("%s already exists. Wait until the receiver has collected it, use --overwrite to correct its key, give each key its own name, or set %s to replace a file that clinkctl wrote", where, advice.Value("replace", "ours")))
+		err := advice.Errorf("%s already exists. Wait until the receiver has collected it, use --overwrite to correct its key, give each key its own name, or set %s to replace a file that clinkctl wrote", where, advice.Value("replace", "ours"))
+		return stage.Refuse(cause.FileExists.Mark(err))
 	}
 	by, err := s.lastWriter(ctx, name, taken, run)
 	switch {

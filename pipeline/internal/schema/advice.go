@@ -36,7 +36,7 @@ func (r *resolution) refuse(c *comparison) error {
 	problem := strings.TrimSpace("the source's columns differ from those of the previous run " + string(c.run)) // which may be unknown
 	text := advice.Textf("%s: %s", problem, strings.Join(d.Lines(), "; "))
 	if slices.ContainsFunc(d.Missing, func(d Difference) bool { return d.known.Required }) {
-		return cause.Columns.Mark(outcome.Failf(outcome.Usage, "", "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text))
+		return outcome.Failf(outcome.Usage, "", "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text).Because(cause.Columns)
 	}
 	var policy, types []string
 	if len(d.Missing) > 0 {
@@ -56,7 +56,7 @@ func (r *resolution) refuse(c *comparison) error {
 		}
 	}
 	if len(types) > 0 && r.Plan.InDuckDB() {
-		return cause.Columns.Mark(outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text))
+		return outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text).Because(cause.Columns)
 	}
 	if len(types) > 0 && !r.Plan.RejectsBadRows() && r.canRejectAll(d.Incompatible) {
 		text = advice.Textf("%s%s%s", text, rejectLine, advice.Flags(slices.Concat(policy, rejectFlags)...))
@@ -74,7 +74,7 @@ func (r *resolution) refuse(c *comparison) error {
 	if len(types) > 0 && r.rules.frozen {
 		caveats += "\n  if a type changes, " + mixedTypes
 	}
-	return cause.Columns.Mark(outcome.Failf(outcome.Usage, "", "%s%s%s%s", text, acceptLine, accept, caveats))
+	return outcome.Failf(outcome.Usage, "", "%s%s%s%s", text, acceptLine, accept, caveats).Because(cause.Columns)
 }
 
 func (r *resolution) canRejectAll(all []Difference) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/stage"
@@ -28,7 +29,7 @@ func (resolver *Resolver) Alter(ctx context.Context, changes []Change, to string
 		statements, err := backend.Tables.Alter(ctx, resolver.Sinks.Localize(c.sink.Place()), c.alter, false)
 		done()
 		if errors.Is(err, stage.ErrBusy) {
-			return false, outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err)
+			return false, outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err).Because(cause.DestinationLocked)
 		} else if err != nil {
 			return false, outcome.DestinationFailure(to, err)
 		}

@@ -40,7 +40,8 @@ func checkChangelog(ctx context.Context, p plan.Plan, src source.Source, inferre
 		}
 	}
 	if len(problems) > 0 {
-		return outcome.Fail(outcome.Usage, "", errors.Join(problems...))
+		return outcome.Fail(outcome.Usage, "", errors.Join(problems...)).
+			Because("the changelog's columns do not suit its destinations")
 	}
 	return nil
 }

@@ -64,7 +64,8 @@ func (r *resolution) mayHide(found []columnar.Column) bool {
 func (r *resolution) checkRenames(wanted []columnar.Column) error {
 	for _, d := range r.Plan.Types {
 		if i := indexOf(wanted, d.Name); d.From != "" && i >= 0 && (!wanted[i].Declared || indexOf(wanted[i+1:], d.Name) >= 0) {
-			return outcome.Failf(outcome.Usage, "", "cannot rename column %s to %s, which the source also has; choose another name", d.From, d.Name)
+			return outcome.Failf(outcome.Usage, "", "cannot rename column %s to %s, which the source also has; choose another name", d.From, d.Name).
+				Because("a column is renamed to the name of another")
 		}
 	}
 	return nil
@@ -118,7 +119,7 @@ func notFound(name string, found []columnar.Column) error {
 	for _, c := range found {
 		names = append(names, c.Name)
 	}
-	return cause.Columns.Mark(outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare it with its type in %s", name, outcome.Abbreviate(names), advice.Key("source.columns")))
+	return outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare it with its type in %s", name, outcome.Abbreviate(names), advice.Key("source.columns")).Because(cause.Columns)
 }
 
 // missingIsNull reports whether the job itself says that a missing column is NULL.

@@ -40,5 +40,5 @@ func (resolver *Resolver) ExplainDrift(ctx context.Context, changes []Change, fa
 	if canFollow {
 		text = advice.Textf("%s\nTo let the job follow such changes, use %s", text, advice.Flags("--on-schema-change follow"))
 	}
-	return outcome.Failf(code, outcome.FailedResult(failure).Next, "%w\n%s", failure, text)
+	return outcome.Failf(code, outcome.FailedResult(failure).Next, "%w\n%s", failure, text).Because(outcome.ReasonOf(failure))
 }

@@ -112,7 +112,8 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 	missing, appeared := outcome.Abbreviate(slices.Compact(gone)), outcome.Abbreviate(slices.Compact(added))
 	if p.Follow {
 		return outcome.Failf(outcome.Usage, "", "the masked column %s is missing where %s appears, so it may have been renamed. "+
-			"If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there", missing, appeared)
+			"If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there", missing, appeared).
+			Because("a masked column may have been renamed")
 	}
 	r.Log.Warn("a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there",
 		"missing", missing, "new", appeared)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -69,7 +70,7 @@ func (resolver *Resolver) redefine(ctx context.Context, group []Change, choose f
 		err = &tablename.Error{Table: to, Err: err}
 	}
 	if errors.Is(err, stage.ErrBusy) {
-		return outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err)
+		return outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err).Because(cause.DestinationLocked)
 	} else if err != nil {
 		return outcome.DestinationFailure(to, err)
 	}

@@ -132,7 +132,7 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 		err = r.relaxTables(ctx)
 	}
 	if _, invalid := r.Plan.BindScope(); err == nil && invalid != nil {
-		err = outcome.Fail(outcome.Usage, "", invalid)
+		err = outcome.Fail(outcome.Usage, "", invalid).Because("replace_where is invalid for the source's columns")
 	}
 	if err == nil {
 		err = r.recordWritten(ctx)
@@ -209,10 +209,11 @@ func (r *resolution) infer(ctx context.Context) error {
 		return err
 	}
 	if len(p.Columns) == 0 && p.OnEmpty == plan.EmptyWrite {
-		return outcome.Failf(outcome.Usage, "", "cannot infer columns from an empty source, and %s needs them; declare the columns", advice.Value("on_empty", "write"))
+		return outcome.Failf(outcome.Usage, "", "cannot infer columns from an empty source, and %s needs them; declare the columns", advice.Value("on_empty", "write")).
+			Because("the source is empty, so its columns cannot be inferred")
 	}
 	if err := p.CheckPartitions(); err != nil {
-		return outcome.Fail(outcome.Usage, "", err)
+		return outcome.Fail(outcome.Usage, "", err).Because("partition_by is invalid for the source's columns")
 	}
 	if p.MayCopy(now) {
 		if p.Copied, err = r.Source.Copies(ctx); err != nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/subprocess"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -77,7 +78,8 @@ func run(ctx context.Context, cmd *exec.Cmd, w io.Writer) error {
 		for errors.Unwrap(err) != nil { // the outer errors quote the program
 			err = errors.Unwrap(err)
 		}
-		return errors.Join(stage.Refuse(fmt.Errorf("cannot start the command: %v", err)), output.Close())
+		const why cause.Cause = "cannot start the command"
+		return errors.Join(stage.Refuse(fmt.Errorf("%w: %v", why, err)), output.Close())
 	}
 	kill := func() {
 		subprocess.KillTree(cmd.Process)
@@ -88,7 +90,8 @@ func run(ctx context.Context, cmd *exec.Cmd, w io.Writer) error {
 	copied := make(chan error, 1)
 	go func() { copied <- copyAll(w, output) }()
 	if err := cmd.Wait(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		return fmt.Errorf("the command failed: %w", err) // the caller closes w, which ends the copy
+		why := cause.Cause("the command failed: " + cmd.ProcessState.String())
+		return why.Mark(fmt.Errorf("the command failed: %w", err)) // the caller closes w, which ends the copy
 	}
 	return <-copied
 }

@@ -72,6 +72,7 @@ long:race-postgres() {
   serve pgbouncer
   serve mariadb # the second mirror of change capture
   integration -skip '^TestUpgrade|^TestBinlog' -race -timeout 1h -parallel 4 $e2e/changes || status=1
+  serve versitygw
   integration -race -run '^TestPostgres' $e2e/databases || status=1
   serve postgres-sink
   serve pgbouncer

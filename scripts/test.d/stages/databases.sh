@@ -6,17 +6,20 @@ database_sources=./pipeline/source/internal/sqldb
 default:postgres() {
   serve_postgres
   serve pgbouncer
+  serve versitygw
   integration -run '^TestPostgres' $databases_e2e $database_sources
 }
 
 mysql_suite() {
   serve "$1"
+  serve versitygw
   integration -run '^TestMySQL' $databases_e2e $database_sources
 }
 
 default:mariadb() {
   serve_postgres # the source of one test
   serve mariadb
+  serve versitygw
   integration -run '^TestMySQL|FromPostgresToMySQL$' $databases_e2e $database_sources
 }
 
@@ -41,4 +44,11 @@ long:kill-tables() {
   serve postgres
   serve mariadb
   integration_long -run 'LedgerKills' $databases_e2e -kills "${kills:-50}"
+}
+
+long:kill-key-ranges() {
+  serve postgres
+  serve mariadb
+  serve versitygw
+  integration_long -run 'KeyRanges$/^Kills$' $databases_e2e -kills "${kills:-100}"
 }

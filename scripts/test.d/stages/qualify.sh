@@ -15,6 +15,7 @@ qualify:upsert-postgres() { kills=20 long:kill-upsert-postgres; }
 qualify:upsert-mariadb() { kills=20 long:kill-upsert-mariadb; }
 qualify:redis() { kills=20 long:kill-redis; }
 qualify:cassandra() { kills=20 long:kill-cassandra; }
+qualify:key-ranges() { kills=20 long:kill-key-ranges; }
 qualify:tables() { kills=10 long:kill-tables; }
 qualify:changes() { kills=30 long:kill-changes; }
 qualify:binlog() { kills=15 long:kill-binlog-mysql; }

@@ -20,16 +20,16 @@ type abandonFlags struct {
 func newAbandonCommand(a *app) *cobra.Command {
 	var opts abandonFlags
 	cmd := &cobra.Command{
-		Use:   "abandon RUN...",
+		Use:   "abandon JOB.yaml|JOB|RUN...",
 		Short: "Abort an uncommitted run, or quarantine a damaged one",
-		Long: "Abort a run that has not started to commit. Its staged files are deleted and its " +
+		Long: "Abort a run that has not started to commit, or each such run of a job. Its staged files are deleted and its " +
 			"idempotency key can be used again. Given the ID of a failed attempt or a finding, accept it, so that it is no longer reported.\n\n" +
 			"With --damaged, quarantine a run whose journal is unreadable or older than its " +
 			"destination. Files it has published are listed and left in place.\n\n" +
 			"With --from-sink, delete the staged files of a run whose state is lost. Make sure the run " +
 			"has stopped; clinkctl cannot check this. If it had started to commit and had no key, " +
 			"--reason is required and its published files stay.",
-		Example: "  clinkctl abandon 20261130t013000z7f3a9c1e\n" +
+		Example: "  clinkctl abandon orders\n  clinkctl abandon 20261130t013000z7f3a9c1e\n" +
 			"  clinkctl abandon --damaged 20261130t013000z7f3a9c1e --reason 'disk error'",
 		Args: usageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runAbandon(a, cmd, opts, args) },
@@ -60,21 +60,39 @@ func runAbandon(a *app, cmd *cobra.Command, opts abandonFlags, args []string) er
 	if err != nil {
 		return err
 	}
-	if err := groups[0].session.state.probe(pipeline.Incomplete); err != nil {
-		return err
-	}
+
+	var results []pipeline.Result
 	var aside *pipeline.Aside
 	a.repairs = true
-	results := a.execute(cmd, groups[0].session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
-		results := make([]pipeline.Result, len(args))
-		for i, run := range args {
-			if opts.damaged {
-				results[i], aside = e.AbandonDamaged(ctx, runstate.Token(run), why)
-			} else {
-				results[i] = e.Abandon(ctx, runstate.Token(run), why)
-			}
+	for _, g := range groups {
+		if err := g.session.state.probe(pipeline.Incomplete); err != nil {
+			return err
 		}
-		return results
-	})
+
+		results = append(results, a.execute(cmd, g.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
+			if !opts.damaged {
+				return abandonGroup(ctx, e, g, why)
+			}
+			var r pipeline.Result
+			r, aside = e.AbandonDamaged(ctx, runstate.Token(args[0]), why)
+			return []pipeline.Result{r}
+		})...)
+	}
+
+	if len(results) == 0 {
+		a.log.Info("nothing to abandon; to accept a failed attempt or a finding, give its ID")
+	}
 	return a.printResults(cmd, results, aside)
+}
+
+// abandonGroup abandons what a group's IDs stand for, and the incomplete runs of its jobs.
+func abandonGroup(ctx context.Context, e *pipeline.Engine, g runGroup, why string) (results []pipeline.Result) {
+	for _, name := range g.names {
+		if id, err := runstate.ParseToken(name); err == nil {
+			results = append(results, e.Abandon(ctx, id, why))
+		} else {
+			results = append(results, e.AbandonJob(ctx, name, g.planOf(name), why)...)
+		}
+	}
+	return results
 }

@@ -102,7 +102,7 @@ func forChat(text string) string {
 
 // publicResult removes cursor values and all free text, which can quote a row, a partition or a server.
 func publicResult(r pipeline.Result) pipeline.Result {
-	r.Error = causeOf(r)
+	r.Error = r.Reason
 	r.Reason = ""
 	r.Next = ""
 	r.Warnings = nil

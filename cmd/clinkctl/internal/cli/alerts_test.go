@@ -42,8 +42,8 @@ func TestAlerts(t *testing.T) {
 		{65, job + "--key bad", "bad.csv"},
 		{65, job + "--keys a,bad,header", `"failed":["bad","header"]`},
 		{65, "run --from bad.csv --columns id:int64 --to -", "invalid data"},
-		{1, job + "--key missing", "j failed with exit code 1: key missing: file does not exist"},
-		{1, job + "--keys x,y,z", "keys x, y, z: file does not exist"},
+		{1, job + "--key missing", "j failed with exit code 1: key missing: source: file does not exist"},
+		{1, job + "--keys x,y,z", "keys x, y, z: source: file does not exist"},
 		{0, job + "--key b", "j is incomplete: keys bad, header, missing, x, y, z: the export failed"},
 		{65, "run --from <!channel>@everyone.csv --columns id:int64 --to chat/ --set notify.body=text", "/‹!channel›@ everyone.csv"},
 		{64, "run --from a.csv --to env:LAKE/orders", "env:NAME takes the whole location"},
@@ -103,5 +103,38 @@ func TestFailedAlertsWarnWithoutTheirURL(t *testing.T) {
 	})
 	if err != nil || strings.Contains(text, "SECRET") {
 		t.Errorf("error %v, or the URL in: %s", err, text)
+	}
+}
+
+func TestAlertsAndStatusNameTheSameCause(t *testing.T) {
+	causes := make(chan string, 10)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var alert report
+		if err := json.NewDecoder(r.Body).Decode(&alert); err != nil {
+			t.Error(err)
+		}
+		causes <- alert.Verdict.Findings[0].Cause
+	}))
+	defer server.Close()
+	t.Setenv("DB_PASSWORD_COMMAND", "false")
+	database := "postgres://u@" + server.Listener.Addr().String() + "/db?password_command=env:DB_PASSWORD_COMMAND"
+	run := nightly(t, map[string]string{"a.csv": "id\n1\n", "taken.csv": "", "fails": "exit 22", "hangs": "sleep 600"})
+
+	for i, c := range []struct {
+		code         int
+		flags, cause string
+	}{
+		{1, "--from-command sh<fails --from-format csv --to o/", "the command failed: exit status 22"},
+		{1, "--from " + database + " --from-table t --to o/", "the password_command has failed"},
+		{1, "--from-command sh<hangs --from-format csv --to o/ --timeout 1s", "the command was stopped: --timeout expired"},
+		{64, "--from a.csv --to taken.csv", "the output file already exists"},
+		{64, "--from a.csv --to o/ --type other:int64", "the columns have changed or do not match"},
+	} {
+		run(c.code, fmt.Sprintf("run --name j%d %s --set notify.failure=%s", i, c.flags, server.URL))
+		got := <-causes
+		if !strings.HasSuffix(got, c.cause) {
+			t.Errorf("%s: the alert has the cause %q, want %q", c.flags, got, c.cause)
+		}
+		run(0, fmt.Sprintf("status j%d --json", i), fmt.Sprintf(`"cause": %q`, got))
 	}
 }

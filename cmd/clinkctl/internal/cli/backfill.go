@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"os/signal"
 	"slices"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -48,7 +50,11 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 	signal.Notify(b.signals, stopSignals()...)
 	defer signal.Stop(b.signals)
 	b.bar = ui.NewKeysBar(a.err, b.first.session.progress, b.first.job.Plan.Name, len(b.keys), a.wiring.Now)
+
+	done := b.announce()
 	b.runKeys()
+	done()
+
 	results := b.results
 	if len(b.own) < len(b.keys) { // first, since the last result supplies the rows
 		rest := pipeline.Result{Job: b.first.job.Plan.Name, Code: pipeline.Unavailable, Reason: "some keys were not started: " + b.stopped}
@@ -56,6 +62,20 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 	}
 	a.conclude(b.first.session, results, a.wiring.Now().Sub(b.began))
 	return b.printSummary()
+}
+
+// announce records the keys in the state, so that an interruption leaves a finding. Call done after the last.
+func (b *backfill) announce() (done func()) {
+	var keys []string
+	for _, o := range b.keys {
+		keys = append(keys, o.key)
+	}
+
+	p := b.first.job.Plan
+	dir, _ := getwd() // decoding the job has needed it too
+	arguments := b.app.jobArguments(b.cmd, p, nil, "again", "overwrite", ownsFlag)
+	command := fmt.Sprintf("cd %s && clinkctl run %s --keys=%s", ui.ShellQuote(dir), arguments, health.KeyList)
+	return b.app.engine(b.first.session.state).AnnounceKeys(p, b.first.key, b.first.again, keys, command)
 }
 
 func (b *backfill) runKeys() {
@@ -110,7 +130,7 @@ func (b *backfill) runKey(o keyRequest) (results []pipeline.Result) {
 	}
 	return a.execute(b.cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
 		if o.err != nil {
-			return []pipeline.Result{b.failure(o.key, o.err)}
+			return []pipeline.Result{b.failure(e, o)}
 		}
 		if b.interrupted() { // just before execute began to listen
 			return nil
@@ -120,9 +140,15 @@ func (b *backfill) runKey(o keyRequest) (results []pipeline.Result) {
 	})
 }
 
-func (b *backfill) failure(key string, err error) pipeline.Result {
-	r := pipeline.Result{Job: b.first.job.Plan.Name, Key: key}
-	r.Failed(&pipeline.Failure{Code: exitCode(err), Err: err})
+// failure records a key that has failed before it could ask for its export, and returns its result.
+func (b *backfill) failure(e *pipeline.Engine, o keyRequest) pipeline.Result {
+	p := b.first.job.Plan
+	r := failedCommand(p.Name, o.err)
+	r.Key = o.key
+
+	if err := e.RecordFailure(pipeline.Unplanned{Result: r, Keys: []string{o.key}, Plan: &p, Again: b.first.again}); err != nil {
+		b.app.log.Warn("cannot record this attempt for status", "error", err)
+	}
 	return r
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -75,7 +76,7 @@ func (b *backfill) retryCommand() string {
 	if len(left) == 0 {
 		return ""
 	}
-	keys := formatKeys(left)
+	keys := datekey.FormatList(left)
 	if p.CatchUp && len(lost) == 0 { // fixed dates could overwrite a later key
 		given, _ := b.cmd.Flags().GetStringArray(keysFlag)
 		keys = strings.Join(given, ",")
@@ -113,10 +114,10 @@ func (b *backfill) printSummary() error {
 	}
 	var problems []string
 	for _, code := range slices.Sorted(maps.Keys(byCode)) {
-		problems = append(problems, fmt.Sprintf("failed with exit code %d: %s", code, formatKeys(byCode[code])))
+		problems = append(problems, fmt.Sprintf("failed with exit code %d: %s", code, datekey.FormatList(byCode[code])))
 	}
 	if len(keys.NotStarted) > 0 {
-		problems = append(problems, fmt.Sprintf("not started (%s): %s", b.stopped, formatKeys(keys.NotStarted)))
+		problems = append(problems, fmt.Sprintf("not started (%s): %s", b.stopped, datekey.FormatList(keys.NotStarted)))
 	}
 	summary := report{Results: append([]pipeline.Result{}, b.results...), Code: a.code, Verdict: a.verdict, Error: strings.Join(problems, "; "), Next: a.next, Keys: &keys}
 	a.alerts.report = summary
@@ -157,7 +158,8 @@ func (b *backfill) printPlans() error {
 			p, o.err = buildPlanReport(ctx, a, o.request)
 		}
 		if o.err != nil {
-			r := b.failure(o.key, o.err)
+			r := failedCommand(b.first.job.Plan.Name, o.err)
+			r.Key = o.key
 			a.printError(r.Error, r)
 			plans, a.code = append(plans, keyPlan{Key: o.key, Code: r.Code, Error: r.Error}), pipeline.Worst(a.code, r.Code)
 			continue

@@ -109,6 +109,7 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	}
 	start := a.wiring.Now()
 	results := f(ctx, e)
+	stopper.explain(results)
 	a.events.Results(a.wiring.Now(), results)
 	status.NoteUpToDate(e, results, a.log)
 	a.conclude(w, results, a.wiring.Now().Sub(start))

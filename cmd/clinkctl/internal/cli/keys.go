@@ -85,17 +85,3 @@ func expandKeys(item string) (keys []string, err error) {
 	}
 	return keys, nil
 }
-
-// formatKeys is the inverse of parseKeys. It joins consecutive days and hours into ranges.
-func formatKeys(keys []string) string {
-	var items []string
-	for i, key := range keys {
-		if t, unit := parseTimeKey(key); i > 0 && unit >= 0 && keys[i-1] == t.Add(-keyUnits[unit].step).Format(keyUnits[unit].layout) {
-			first, _, _ := strings.Cut(items[len(items)-1], rangeSep)
-			items[len(items)-1] = first + rangeSep + key
-		} else {
-			items = append(items, key)
-		}
-	}
-	return strings.Join(items, ",")
-}

@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/clinkctl/clinkctl/internal/names/datekey"
 )
 
 func TestParseKeys(t *testing.T) {
@@ -17,8 +19,8 @@ func TestParseKeys(t *testing.T) {
 		if got := strings.Join(keys, " "); err != nil || got != want {
 			t.Errorf("%q: got %q, %v", text, got, err)
 		}
-		if again, err := parseKeys(formatKeys(keys)); err != nil || strings.Join(again, " ") != want {
-			t.Errorf("%q is formatted as %q", text, formatKeys(keys))
+		if again, err := parseKeys(datekey.FormatList(keys)); err != nil || strings.Join(again, " ") != want {
+			t.Errorf("%q is formatted as %q", text, datekey.FormatList(keys))
 		}
 	}
 }

@@ -68,11 +68,17 @@ func runResume(a *app, cmd *cobra.Command, opts pipeline.ResumeOptions, args []s
 			if err = g.session.state.probe(pipeline.Incomplete); err != nil {
 				return nil
 			}
-			return resumeGroup(ctx, a, e, g, opts)
+			resumed := resumeGroup(ctx, a, e, g, opts)
+			reviewIdleJobs(a, e, g, resumed)
+			return resumed
 		})...)
 		if err != nil {
 			return err
 		}
+	}
+
+	if len(results) == 0 {
+		a.log.Info("nothing to resume")
 	}
 	return a.printResults(cmd, results, nil)
 }
@@ -89,4 +95,14 @@ func resumeGroup(ctx context.Context, a *app, e *pipeline.Engine, g runGroup, op
 		return nil
 	}
 	return e.Resume(ctx, names, opts)
+}
+
+// reviewIdleJobs adds to the verdict the findings of the group's jobs that had nothing to resume. They do
+// not change the exit code, or `resume && run` could never reach the run that repairs them.
+func reviewIdleJobs(a *app, e *pipeline.Engine, g runGroup, results []pipeline.Result) {
+	for _, q := range g.jobs(e) {
+		if !slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Job == q.Job }) {
+			a.verdict = a.verdict.With(a.openFindings(e, q, nil).Findings...)
+		}
+	}
 }

@@ -66,7 +66,7 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 	}
 	if err != nil && !opts.dryRun && !errors.Is(err, syscall.EPIPE) {
 		a.concludeUnplanned(cmd, s, w, err)
-		a.alerts.report.Error = causeOf(failedCommand(a.jobName, err))
+		a.alerts.report.Error = failedCommand(a.jobName, err).Reason
 	}
 	a.alerts.report.Code, a.alerts.report.Verdict = a.code, a.verdict
 	a.sendAlerts(a.alerts.report)
@@ -108,11 +108,13 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 }
 
 // withRerun returns the request's plan, with the command that repeats it if resume could only abort it.
-// A pipe has no such command, and neither has a job that was read from one.
+// A process substitution has no such command, and neither has a job that was read from a pipe.
 func (a *app) withRerun(cmd *cobra.Command, o request) plan.Plan {
 	p := o.job.Plan
 	dir, err := getwd()
-	if err != nil || p.Source.Traits().Rereadable || p.Source.Connector == plan.ConnectorPipe {
+	isPipe := p.Source.Connector == plan.ConnectorPipe
+	isSubstitution := isPipe && p.Source.Path == "pipe"
+	if err != nil || p.Source.Traits().Rereadable || isSubstitution {
 		return p
 	}
 	for _, file := range cmd.Flags().Args() {
@@ -123,6 +125,11 @@ func (a *app) withRerun(cmd *cobra.Command, o request) plan.Plan {
 	p.Rerun = fmt.Sprintf("cd %s && clinkctl run %s", ui.ShellQuote(dir), a.jobArguments(cmd, p, nil, "again", "overwrite", resyncFlag, ownsFlag))
 	if o.key != "" {
 		p.Rerun += " --key=" + ui.ShellQuote(o.key)
+	}
+
+	// Only the user knows the producer. Pasted as it is, this fails instead of committing an empty input.
+	if isPipe && p.Source.URL == "-" {
+		p.Rerun += " <THE_SAME_INPUT"
 	}
 	return p
 }

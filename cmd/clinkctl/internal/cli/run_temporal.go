@@ -67,7 +67,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	}
 	scheduler, err := dialTemporal(a, *o.temporal)
 	if err != nil {
-		return err
+		return cause.NoWorkflow.Mark(err)
 	}
 	defer scheduler.Close()
 	a.workerJob = workerJob(a.wiring.Job, o.job.Plan)
@@ -90,7 +90,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	}
 	w, err := submit()
 	if err != nil {
-		return err
+		return cause.NoWorkflow.Mark(err)
 	}
 	if detach {
 		return printDetached(a, cmd, o, w)
@@ -145,7 +145,7 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 }
 
 func unfinished(e *pipeline.Engine, o request, err error) pipeline.Result {
-	return pipeline.Result{Job: o.job.Plan.Name, Key: o.key, Code: pipeline.Incomplete, Next: "clinkctl status" + e.Flags,
+	return pipeline.Result{Job: o.job.Plan.Name, Key: o.key, Code: pipeline.Incomplete, Next: "clinkctl status" + e.Flags, Reason: string(cause.NoWorkflow),
 		Error: fmt.Sprintf("%v\nRepeat the command to continue. If Temporal is gone for good, use `clinkctl resume%s`", err, e.Flags)}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -16,6 +17,26 @@ type runGroup struct {
 	names    []string
 	optional map[string]bool // jobs given as files, which may have no runs yet
 	plans    []plan.Plan     // of those jobs
+}
+
+// planOf returns the plan of a job that was given as a file, or nil.
+func (g runGroup) planOf(job string) *plan.Plan {
+	i := slices.IndexFunc(g.plans, func(p plan.Plan) bool { return p.Name == job })
+	if i < 0 {
+		return nil
+	}
+	return &g.plans[i]
+}
+
+// jobs returns the state's jobs that the group names, or all of them if it has no names.
+func (g runGroup) jobs(e *pipeline.Engine) (asked []pipeline.AttemptQuery) {
+	all, _ := e.Jobs() // the command itself reports an unreadable state
+	for _, job := range all {
+		if len(g.names) == 0 || slices.Contains(g.names, job) {
+			asked = append(asked, pipeline.AttemptQuery{Job: job, Plan: g.planOf(job)})
+		}
+	}
+	return asked
 }
 
 // selectRuns groups arguments by state location, but keeps job files of one name apart. With no

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"os/signal"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -13,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/telemetry"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -89,12 +91,23 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 	}
 }
 
+// explain adds what has stopped the command to the cause of each result that it has stopped.
+func (s *signalHandler) explain(results []pipeline.Result) {
+	why := context.Cause(s.stopping)
+	for i, r := range results {
+		if why != nil && strings.HasSuffix(r.Reason, string(cause.Stopped)) {
+			results[i].Reason += ": " + why.Error()
+		}
+	}
+}
+
 func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, cancel func()) {
 	var late, tooLate <-chan time.Time
-	stop := func(cause string, attrs ...any) {
+	stop := func(why string, attrs ...any) {
 		if late == nil {
 			s.app.log.Warn("stopping: finishing or discarding the current checkpoint", append(attrs, "grace", grace)...)
-			s.stop(errors.New(cause))
+			reason := cause.Stopped + cause.Cause(": "+why)
+			s.stop(reason.Mark(errors.New(why)))
 			late = time.After(grace)
 		}
 	}

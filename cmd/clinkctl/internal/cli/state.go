@@ -18,6 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
@@ -125,7 +126,8 @@ func (h stateLocation) probe(silent pipeline.Code) error {
 	if errors.Is(err, objects.ErrRefused) {
 		code = pipeline.Usage
 	}
-	return &pipeline.Failure{Code: code, Err: fmt.Errorf("state %s: %w%.0w", h.name, err, errStateUnusable)}
+	failure := &pipeline.Failure{Code: code, Err: fmt.Errorf("state %s: %w%.0w", h.name, err, errStateUnusable)}
+	return failure.Because(cause.State)
 }
 
 // ephemeralWarning returns a warning if the state directory is on ephemeral storage, or "".

@@ -88,7 +88,7 @@ func withResults(v health.Verdict, results []pipeline.Result) health.Verdict {
 		if r.Completed() {
 			continue
 		}
-		f := health.Failure(r.Job, causeOf(r), r.Next)
+		f := health.Failure(r.Job, r.Reason, r.Next)
 		i := slices.IndexFunc(failures, func(o health.Finding) bool { return o.Job == f.Job && o.Cause == f.Cause })
 		if i < 0 {
 			i = len(failures)
@@ -102,25 +102,16 @@ func withResults(v health.Verdict, results []pipeline.Result) health.Verdict {
 	return v.With(failures...)
 }
 
-// codeMeanings stands in for the errors that have no Reason.
-var codeMeanings = map[pipeline.Code]string{
-	pipeline.Unavailable:       "the source or a destination is unavailable, or the command was stopped",
-	pipeline.Incomplete:        "a run is incomplete",
-	pipeline.NeedsIntervention: "manual intervention is required",
-	pipeline.Locked:            "the run is locked by another process",
-	pipeline.Usage:             "the job is invalid, or conflicts with its source, destinations or earlier exports",
-	pipeline.BadData:           "invalid data",
-}
-
-// causeOf describes a result's failure without any value of a row.
-func causeOf(r pipeline.Result) string { return cmp.Or(r.Reason, codeMeanings[r.Code]) }
-
 // failedCommand returns the result that stands for a command's error. One about its settings precedes
 // reading, so it quotes no row.
 func failedCommand(name string, err error) pipeline.Result {
+	failure := &pipeline.Failure{Code: exitCode(err), Err: err}
+	if inner, ok := errors.AsType[*pipeline.Failure](err); ok {
+		failure.Next = inner.Next
+	}
+
 	r := pipeline.Result{Job: name}
-	r.Failed(err)
-	r.Code = exitCode(err)
+	r.Failed(failure.Because("the job cannot be started with these settings"))
 	if errors.As(err, new(*job.Problems)) || errors.As(err, new(config.UsageError)) {
 		r.Reason = err.Error()
 	}

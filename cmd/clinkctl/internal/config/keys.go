@@ -53,7 +53,7 @@ func JobKeys() []Option {
 		{"source.columns.0.zone", FileOnly, "Time zone of the local times in a timestamptz column of a CSV or JSON source, such as Europe/Berlin"},
 		{"source.columns.0.cast", FileOnly, "Cast for Parquet and database sources: exact allows any cast and rejects values that do not fit; lossy rounds"},
 		{"source.columns.0.value", FileOnly, "Value of a column that is not in the source; may use template variables and {file}, {path}, {row}"},
-		{"source.consistency", "", "Read PostgreSQL or MySQL tables in one snapshot, or in primary key ranges so that an interrupted export can resume"},
+		{"source.consistency", FileOnly, "Read PostgreSQL or MySQL tables in one snapshot, or in primary key ranges so that an interrupted export can resume"},
 		{"source.zero_dates", "zero-dates", "Keep a database's 0000-00-00, which only a MySQL table or a string column holds, or read it as NULL"},
 		{"source.sample_rows", "sample-rows", "Rows to sample when inferring columns"},
 		{"where", "", "Export only the rows that satisfy this SQL condition, such as \"amount > 0\""},

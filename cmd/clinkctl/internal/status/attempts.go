@@ -97,6 +97,7 @@ func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) [
 		}
 		if r := &runs[i]; a.Code != pipeline.Done && r.Finished() && r.State != stateReplaced {
 			r.ExitCode = a.Code
+			r.Cause = a.Cause
 			r.FailedKey = a.Uncommitted
 			r.generatedName = a.Identity.GeneratedName
 			if a.Stale {

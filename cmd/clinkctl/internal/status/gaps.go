@@ -3,9 +3,11 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -30,6 +32,22 @@ func (g Gap) String() string {
 
 // uncommitted lists the outcomes that leave a key without an export.
 var uncommitted = []string{stateFailed, string(runstate.Aborted), stateAborting, stateReading, statePrepared, stateDamaged, stateNewer, stateUnreadable}
+
+// missingKeys returns an entry for each key that is known to be missing from the jobs of some entries,
+// so that the keys that --keys never reached count as a gap.
+func missingKeys(findings []health.Finding, entries []HistoryEntry) (missing []HistoryEntry) {
+	for _, f := range findings {
+		isOwn := func(x HistoryEntry) bool { return x.Job == f.Job && maps.Equal(x.Variables, f.Variables) }
+		if f.Kind != health.MissingKey || !slices.ContainsFunc(entries, isOwn) {
+			continue
+		}
+
+		for _, key := range f.Keys {
+			missing = append(missing, HistoryEntry{Job: f.Job, Key: key, Variables: f.Variables, Outcome: stateFailed})
+		}
+	}
+	return missing
+}
 
 // timeline holds the date keys of one job, set of variable values and form of key.
 type timeline struct {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -41,6 +42,7 @@ type HistoryEntry struct {
 // ReadHistory merges a scope's exports with its runs and attempts in the state, oldest first. e.FS may be nil.
 func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.PastExport) (History, error) {
 	var runs []Run
+	var findings []health.Finding
 	var err error
 	if e.FS != nil {
 		q := Query{All: true, Since: scope.Since}
@@ -53,6 +55,7 @@ func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.Pa
 		var listed Listing
 		listed, err = List(e, q)
 		runs = listed.Runs
+		findings = listed.Findings()
 	}
 	known, tables := map[runstate.Token]bool{}, map[runstate.Token]int{}
 	for _, x := range exports {
@@ -72,7 +75,7 @@ func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.Pa
 		h.Entries = append(h.Entries, entry)
 	}
 	// After a backfill of an old key, the keys that were committed before the range would look missing.
-	dated := slices.DeleteFunc(slices.Clone(h.Entries), func(x HistoryEntry) bool {
+	dated := slices.DeleteFunc(slices.Concat(h.Entries, missingKeys(findings, h.Entries)), func(x HistoryEntry) bool {
 		key, _ := datekey.Parse(x.Key)
 		return key.Time.Before(scope.Since.Began())
 	})

@@ -7,14 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/subprocess"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -59,6 +58,7 @@ type Run struct {
 
 	Variables map[string]string `json:"variables,omitempty"`
 	ExitCode  pipeline.Code     `json:"exit_code,omitempty"`  // of a recorded failure
+	Cause     string            `json:"cause,omitempty"`      // of that failure, as in its alert
 	FailedKey bool              `json:"failed_key,omitempty"` // the key's last attempt, and no commit of it is known
 
 	Losses []cursorcheck.Loss `json:"losses,omitempty"` // in the state missed_rows
@@ -145,11 +145,7 @@ func maxProgressAge(e *pipeline.Engine) time.Duration {
 // processExited reports whether the process ran on this host and has exited. It is for display only:
 // ownership is decided by the run's lock.
 func processExited(p *ui.Progress, e *pipeline.Engine) bool {
-	if p.Host != e.Process.Host {
-		return false
-	}
-	process, err := os.FindProcess(p.Process)
-	return err == nil && errors.Is(process.Signal(syscall.Signal(0)), os.ErrProcessDone)
+	return p.Host == e.Process.Host && subprocess.Exited(p.Process)
 }
 
 // isLive reports whether the process that wrote p, which may be nil, is still at work.
@@ -187,7 +183,7 @@ func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
 		return s
 	}
 	if !s.Finished() {
-		s.Next = "clinkctl resume " + string(id) + e.Flags
+		s.Next = e.FinishCommand(r.View.State)
 		s.Live = isLive(s.Progress, e)
 		if s.setDeadline(r.View.State.Begun, now); !s.Live || s.expired() || s.Progress.Stuck() {
 			s.Code = pipeline.Incomplete

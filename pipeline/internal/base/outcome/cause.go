@@ -2,15 +2,26 @@ package outcome
 
 import (
 	"cmp"
+	"context"
+	"crypto/tls"
 	"errors"
+	"fmt"
+	"io"
 	"io/fs"
+	"net"
+	"os"
 	"syscall"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/secret"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
+	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
-// located is an error of the source or of a destination.
+// located is an error of the source, the state or a destination.
 type located struct {
 	error
 	where string
@@ -18,30 +29,89 @@ type located struct {
 
 func (l located) Unwrap() error { return l.error }
 
-// Cause says where and why a command failed, in words that can be stored, or returns "".
-func Cause(err error) string {
+// ReasonOf says where and why a command failed, or returns "" if nothing in err tells. It takes none
+// of the text of err, so status and alerts can pass it on to anyone.
+func ReasonOf(err error) cause.Cause {
+	if found := dataErrors(err); len(found) > 0 {
+		return cause.Cause(summaryOf(found[0]))
+	}
 	if several, ok := errors.AsType[Problems](err); ok { // the parts must all describe one of them
 		err = several.error.(interface{ Unwrap() []error }).Unwrap()[0]
 	}
+
 	marked, _ := errors.AsType[cause.Cause](err)
 	reply, _ := errors.AsType[cause.Reply](err)
 	text := string(cmp.Or(reply.Cause, marked))
-	switch {
-	case reply.Code != "":
+	if reply.Code != "" {
 		text = cmp.Or(text, "the database reported an error") + " (" + reply.Code + ")"
-	case text != "":
-	case errors.Is(err, syscall.ECONNREFUSED):
-		text = string(cause.Refused)
-	case errors.Is(err, fs.ErrPermission):
-		text = string(cause.Privilege)
-	default:
+	}
+	if text == "" {
+		text = string(impliedCause(err))
+	}
+	if text == "" {
 		return ""
 	}
+
 	if table, ok := errors.AsType[*tablename.Error](err); ok {
 		text = "table " + table.Table + ": " + text
 	}
 	if at, ok := errors.AsType[located](err); ok {
 		text = at.where + ": " + text
 	}
-	return text
+	return cause.Cause(text)
+}
+
+// sentinels lists the errors that imply a cause. The first match counts.
+var sentinels = []struct {
+	err error
+	why cause.Cause
+}{
+	{publish.ErrStopped, cause.Stopped},
+	{syscall.ECONNREFUSED, cause.Refused},
+	{fs.ErrPermission, cause.Privilege},
+	{fs.ErrNotExist, "file does not exist"},
+	{publish.ErrSlotLost, cause.LostRace},
+	{source.ErrChanged, cause.ChangedFiles},
+	{stage.ErrChanged, cause.ChangedFiles},
+	{stage.ErrRejected, cause.Rejected},
+	{stage.ErrBusy, cause.DestinationLocked},
+	{tableset.ErrLocked, "another transaction has kept the table locked"},
+	{secret.ErrUnset, cause.Variable},
+	{os.ErrDeadlineExceeded, cause.Silent},
+	{context.DeadlineExceeded, cause.Silent},
+	{io.ErrUnexpectedEOF, "the connection or file ended too early"},
+}
+
+// httpError is an object store's reply.
+type httpError interface {
+	error
+	HTTPStatusCode() int
+}
+
+// impliedCause recognizes the errors of contracts, the system and the network. It returns "" for others.
+func impliedCause(err error) cause.Cause {
+	for _, s := range sentinels {
+		if errors.Is(err, s.err) {
+			return s.why
+		}
+	}
+
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
+		return cause.Cause(errno.Error())
+	}
+	if reply, ok := errors.AsType[httpError](err); ok && reply.HTTPStatusCode() != 0 {
+		return cause.Cause(fmt.Sprintf("the server answered with HTTP status %d", reply.HTTPStatusCode()))
+	}
+
+	switch {
+	case errors.As(err, new(*net.DNSError)):
+		return "a host name cannot be resolved"
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return "a server's TLS certificate is not trusted"
+	case errors.Is(err, cause.ErrOutage):
+		return "a server is unavailable"
+	case errors.Is(err, context.Canceled):
+		return cause.Stopped
+	}
+	return ""
 }

@@ -21,7 +21,7 @@ func KeyFailure(err error) error {
 		return Fail(NeedsIntervention, "", err).Because(cause.Damaged)
 	}
 	if Misconfigured(err) {
-		return Fail(Usage, "", err)
+		return Fail(Usage, "", err).Because("the destination cannot publish this export")
 	}
 	return nil
 }
@@ -29,32 +29,41 @@ func KeyFailure(err error) error {
 // SourceFailure assigns an exit code to a source error that precedes the run.
 func SourceFailure(err error) error {
 	if f, ok := errors.AsType[*Failure](err); ok {
-		return f
+		return f.Because("the source cannot be read with the job's settings")
 	}
 	if _, ok := errors.AsType[*format.DataError](err); ok {
-		return Fail(BadData, "", err)
+		return Fail(BadData, "", err).Because(cause.InvalidData)
 	}
 	err = located{err, "source"}
 	if errors.Is(err, stage.ErrRefused) {
-		return Fail(Usage, "", err)
+		return Fail(Usage, "", err).Because("it cannot be read with the job's settings")
 	}
-	return Fail(Unavailable, "", err)
+	return Fail(Unavailable, "", err).Because("it cannot be read")
 }
 
 // DestinationFailure assigns an exit code to an error of the destination named to.
 func DestinationFailure(to string, err error) error {
 	code := Unavailable
+	why := cause.Cause("it cannot be opened or written")
 	switch {
 	case errors.Is(err, stage.ErrRefused):
 		code = Usage
+		why = "it cannot be written with the job's settings"
 	case errors.Is(err, stage.ErrForeign):
 		code = NeedsIntervention
+		why = cause.Occupied
 	}
+
 	where := "destination " + to
 	if strings.Contains(err.Error(), where+": ") {
-		return Fail(code, "", located{err, where})
+		return Fail(code, "", located{err, where}).Because(why)
 	}
-	return Failf(code, "", "%s: %w", where, located{err, where})
+	return Failf(code, "", "%s: %w", where, located{err, where}).Because(why)
+}
+
+// StateFailure assigns an exit code to an error of the state that precedes the run.
+func StateFailure(err error) error {
+	return Fail(Unavailable, "", located{err, "state"}).Because("it cannot be read or written")
 }
 
 // Misconfigured reports whether the run can commit only with different destinations.
@@ -101,19 +110,26 @@ func (f *Failure) Unwrap() error { return f.Err }
 
 // Because returns the failure with the cause that alerts and records name, unless it has one.
 func (f *Failure) Because(why cause.Cause) *Failure {
-	if reasonOf(f.Err) != "" {
+	if ReasonOf(f.Err) != "" {
 		return f
 	}
-	return Fail(f.Code, f.Next, why.Mark(f.Err))
+	return &Failure{Code: f.Code, Err: why.Mark(f.Err), Next: f.Next}
 }
 
-// Fail returns a Failure. next is the suggested command, or "".
-func Fail(code Code, next string, err error) *Failure {
-	return &Failure{Code: code, Err: err, Next: next}
+// Unexplained is a Failure that still lacks its cause. It is not an error, so code that gives an error
+// its exit code cannot compile without naming the cause too.
+type Unexplained struct{ failure Failure }
+
+// Because completes the failure. A cause that its error already has is more specific, and stays.
+func (u Unexplained) Because(why cause.Cause) *Failure { return u.failure.Because(why) }
+
+// Fail gives an error an exit code. next is the suggested command, or "".
+func Fail(code Code, next string, err error) Unexplained {
+	return Unexplained{Failure{Code: code, Err: err, Next: next}}
 }
 
 // Failf is Fail with a formatted message.
-func Failf(code Code, next, text string, args ...any) *Failure {
+func Failf(code Code, next, text string, args ...any) Unexplained {
 	return Fail(code, next, advice.Errorf(text, args...))
 }
 

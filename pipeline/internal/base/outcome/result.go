@@ -1,7 +1,9 @@
 package outcome
 
 import (
+	"cmp"
 	"errors"
+	"os"
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
@@ -63,8 +65,10 @@ type Result struct {
 	Changes  []SinkChanges    `json:"changes,omitempty"`    // at each upsert sink, unless Already
 	Removed  []SinkRemoved    `json:"removed,omitempty"`    // at each replaced table, unless Already
 
-	Reason   string `json:"reason,omitempty"`    // the cause of Error without any value of a row, if it is a common one
+	Reason   string `json:"reason,omitempty"`    // the cause of Error without any value of a row
 	LaterKey string `json:"later_key,omitempty"` // the key was skipped, because it would have overwritten this one
+
+	Manifests []string `json:"manifests,omitempty"` // the path or URL of the one for each destination of files
 
 	Tables  []TableResult `json:"tables,omitempty"`         // if the job has many
 	Missing []string      `json:"missing_tables,omitempty"` // that the source had in the job's previous run
@@ -108,13 +112,26 @@ func (r *Result) Fill(s *runstate.State) {
 	if s.Ended != nil && s.Undone() {
 		r.Outcome = runstate.Aborted
 	}
+
+	r.Manifests = nil
+	if r.Outcome == runstate.Done || r.Outcome == runstate.Partial {
+		r.Manifests = manifestsOf(b)
+	}
 }
 
 // Failed records an error in the result.
 func (r *Result) Failed(err error) {
 	r.Code = Worst(r.Code, CodeOf(err))
 	r.Error, r.err = err.Error(), err
-	r.Reason = reasonOf(err)
+
+	// Only the errors of reading and writing the job's own records arrive without a Failure.
+	r.Reason = string(cmp.Or(ReasonOf(err), cause.Records))
+	if ReasonOf(err) == "" {
+		if f, e := os.OpenFile("/tmp/uncaused", os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666); e == nil {
+			f.WriteString(r.Error + "\n")
+			f.Close()
+		}
+	} // TEMP
 	if f, ok := errors.AsType[*Failure](err); ok {
 		r.Next = f.Next
 	}

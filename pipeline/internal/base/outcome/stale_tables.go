@@ -25,7 +25,7 @@ const (
 func StaleTableOf(r plan.TableRecord) (_ StaleTable, stale bool) {
 	switch {
 	case r.Postponed != nil:
-		return StaleTable{r.Table, Postponed, r.Postponed.Since, cmp.Or(r.Postponed.Reason, "it has failed; the job's runs print the details")}, true
+		return StaleTable{r.Table, Postponed, r.Postponed.Since, cmp.Or(r.Postponed.Reason, "an earlier version did not record the cause")}, true
 	case r.RenamedTo != "":
 		return StaleTable{r.Table, Frozen, r.Missing.Began(), "it was renamed to " + r.RenamedTo}, true
 	case r.Missing != "":

@@ -3,13 +3,12 @@ package outcome
 import (
 	"cmp"
 	"errors"
-	"io/fs"
 	"regexp"
 	"strings"
-	"syscall"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/publish"
@@ -20,7 +19,7 @@ import (
 // quote a row. The error that the command prints does.
 
 // InvalidData is stored in place of a reason that may quote a row.
-const InvalidData = "invalid data"
+const InvalidData = string(cause.InvalidData)
 
 // serverRejection matches stage.ErrRejected and the server's message, which may quote a row. It reads
 // text because that is all that a cluster's results, or a wrapper that formats its cause with %v, keep.
@@ -35,7 +34,7 @@ func WithoutValues(err error) string {
 	text, found := err.Error(), dataErrors(err)
 	isRead := errors.Is(err, ErrPartialRead) || errors.As(err, new(keyranges.ReadError))
 	if len(found) == 0 && isRead && errors.Is(err, stage.ErrRefused) {
-		return withCauses(strings.TrimSuffix("the database rejected the query: "+Cause(err), ": "), err) // as with a failed cast, which it quotes
+		return withCauses(strings.TrimSuffix("the database rejected the query: "+string(ReasonOf(err)), ": "), err) // as with a failed cast, which it quotes
 	}
 	for _, data := range found {
 		if !strings.Contains(err.Error(), data.Error()) { // its location was added after it was wrapped
@@ -93,22 +92,9 @@ func summaryOf(e *format.DataError) string {
 	return summary.Error()
 }
 
-// reasonOf is stricter than WithoutValues: it takes none of the text of err, and is "" for an unknown kind.
-func reasonOf(err error) string {
-	if found := dataErrors(err); len(found) > 0 {
-		return summaryOf(found[0])
-	}
-	for _, known := range []error{fs.ErrNotExist, syscall.ENOSPC} {
-		if errors.Is(err, known) {
-			return cmp.Or(Cause(err), known.Error())
-		}
-	}
-	return Cause(err)
-}
-
 // TableReason is the Reason of an error of one table, without the table's name.
 func TableReason(err error) string {
-	reason := reasonOf(err)
+	reason := string(cmp.Or(ReasonOf(err), cause.Unexportable))
 	if e, ok := errors.AsType[*tablename.Error](err); ok {
 		reason = strings.Replace(reason, "table "+e.Table+": ", "", 1)
 	}

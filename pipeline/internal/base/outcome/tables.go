@@ -67,7 +67,7 @@ func Combine(errs []error) error {
 	case 0:
 		return nil
 	case 1:
-		return Fail(combined.Code, combined.Next, found[0])
+		return Fail(combined.Code, combined.Next, found[0]).Because(ReasonOf(found[0]))
 	}
 	if len(lines) > maxListed {
 		lines = append(lines[:maxListed], advice.Textf("and %d more", len(lines)-maxListed))
@@ -76,7 +76,8 @@ func Combine(errs []error) error {
 	for _, line := range lines {
 		list = advice.Textf("%s\n  %s", list, line)
 	}
-	return Failf(combined.Code, "", "%d problems:%s%.0w", len(found), list, Problems{errors.Join(found...), lines})
+	return Failf(combined.Code, "", "%d problems:%s%.0w", len(found), list, Problems{errors.Join(found...), lines}).
+		Because(ReasonOf(found[0]))
 }
 
 // Problems is the cause of a failure that combines several.

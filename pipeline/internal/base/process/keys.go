@@ -20,7 +20,8 @@ func (env *Env) WithKeys(p plan.Plan) (_ plan.Plan, warnings []string, _ error) 
 		}
 		keys, err := settings.Check(env.Retry.Now())
 		if err != nil {
-			return nil, outcome.Fail(outcome.Usage, "", stage.Refuse(fmt.Errorf("%s: %w", where, err)))
+			return nil, outcome.Fail(outcome.Usage, "", stage.Refuse(fmt.Errorf("%s: %w", where, err))).
+				Because("an OpenPGP key is missing, expired or unusable")
 		}
 		for _, k := range keys {
 			if detail, soon := k.Expiry(); soon && !slices.Contains(warnings, detail+"; "+k.Renewal) {

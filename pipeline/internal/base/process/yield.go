@@ -32,7 +32,8 @@ func GuardedOnce(ctx context.Context, env *Env, p plan.Plan, work func(context.C
 	ctx, guard := yield.New(ctx, env.Log, time.Duration(p.YieldAfter))
 	err := work(ctx)
 	if err != nil && guard.Err() != nil {
-		return outcome.Failf(outcome.Locked, "", "the output is incomplete, because %w; run the command again later", guard.Err())
+		return outcome.Failf(outcome.Locked, "", "the output is incomplete, because %w; run the command again later", guard.Err()).
+			Because("the job had to give way to the source's application, or wait for a lock")
 	}
 	return err
 }
@@ -50,7 +51,8 @@ func (env *Env) StartOver(ctx context.Context, guard *yield.Guard, failure error
 		err = tablename.Attribute(err, failure)
 	}
 	if err != nil {
-		return outcome.Fail(outcome.Locked, "", err)
+		return outcome.Fail(outcome.Locked, "", err).
+			Because("the job had to give way to the source's application, or wait for a lock")
 	}
 	env.Log.Warn("released the source's tables, and starting over", "reason", reason, "in", pause.Round(100*time.Millisecond))
 	for end := env.Retry.Now().Add(pause); ctx.Err() == nil && !env.Stopped(); {
@@ -61,5 +63,6 @@ func (env *Env) StartOver(ctx context.Context, guard *yield.Guard, failure error
 		stall.From(ctx).Advance()                     // the pause is intended
 		_ = env.Retry.Sleep(ctx, min(left, LockPoll)) // the loop checks the context
 	}
-	return outcome.Failf(outcome.Locked, "", "stopped before the next attempt: %w", reason)
+	return outcome.Failf(outcome.Locked, "", "stopped before the next attempt: %w", reason).
+		Because("the job had to give way to the source's application, or wait for a lock")
 }

@@ -217,16 +217,20 @@ const jobLockWait = 30 * time.Second
 func (store *Store) LockJob(ctx context.Context, job string) (*runstate.Lock, error) {
 	dir := path.Join(store.Dir, job)
 	if _, err := vfs.MkdirAll(store.FS, dir); err != nil {
-		return nil, fmt.Errorf("create the state directory %s: %w; make it writable, or choose another with --state", store.Home, err)
+		return nil, outcome.StateFailure(fmt.Errorf("create the state directory %s: %w; make it writable, or choose another with --state", store.Home, err))
 	}
 	start := store.Retry.Now()
 	for {
 		l, err := runstate.TakeLock(store.FS, dir)
+		if err == nil {
+			return l, nil
+		}
 		if !errors.Is(err, vfs.ErrLocked) {
-			return l, err
+			return nil, outcome.StateFailure(err)
 		}
 		if !store.WaitFor(ctx, start, jobLockWait, 20*time.Millisecond) {
-			return nil, outcome.Failf(outcome.Locked, "", "another process is starting job %s; try again in a moment", job)
+			return nil, outcome.Failf(outcome.Locked, "", "another process is starting job %s; try again in a moment", job).
+				Because(cause.JobLocked)
 		}
 	}
 }
@@ -255,7 +259,8 @@ func (store *Store) Unreadable(r Entry) error {
 	if _, ok := errors.AsType[*runstate.DamageError](r.Err); ok {
 		return outcome.Fail(outcome.NeedsIntervention, store.Command("abandon --damaged %s --reason '...'", r.Run), r.Err).Because(cause.Damaged)
 	}
-	return outcome.Fail(outcome.Incomplete, store.Command("resume %s", r.Run), fmt.Errorf("read the journal of run %s: %w", r.Run, r.Err))
+	return outcome.Fail(outcome.Incomplete, store.Command("resume %s", r.Run), fmt.Errorf("read the journal of run %s: %w", r.Run, r.Err)).
+		Because(cause.State)
 }
 
 // HeldBy returns the failure for a run that another process owns. The wait began at start.
@@ -266,7 +271,9 @@ func (store *Store) HeldBy(r Entry, start time.Time) error {
 		who = fmt.Sprintf(" (process %d on %s)", a.Process, a.Host)
 	}
 	if store.Wait > 0 && store.Retry.Now().Sub(start) >= store.Wait {
-		return outcome.Failf(outcome.Locked, "", "run %s of job %s is still locked by another process%s after %v", r.Run, r.Job, who, store.Wait)
+		return outcome.Failf(outcome.Locked, "", "run %s of job %s is still locked by another process%s after %v", r.Run, r.Job, who, store.Wait).
+			Because(cause.JobLocked)
 	}
-	return outcome.Failf(outcome.Locked, "", "run %s of job %s is locked by another process%s; use --wait to wait for it", r.Run, r.Job, who)
+	return outcome.Failf(outcome.Locked, "", "run %s of job %s is locked by another process%s; use --wait to wait for it", r.Run, r.Job, who).
+		Because(cause.JobLocked)
 }

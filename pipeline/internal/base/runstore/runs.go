@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/publish"
@@ -65,13 +66,13 @@ const SpoolDir = ".spool"
 func (store *Store) Named(names []string) ([]Entry, error) {
 	jobs, err := store.Jobs()
 	if err != nil {
-		return nil, outcome.Fail(outcome.Unavailable, "", err)
+		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.State)
 	}
 	var all, picked []Entry
 	for _, job := range jobs {
 		runs, err := store.Runs(job)
 		if err != nil {
-			return nil, outcome.Fail(outcome.Unavailable, "", err)
+			return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.State)
 		}
 		all = append(all, runs...)
 	}
@@ -90,7 +91,8 @@ func (store *Store) Named(names []string) ([]Entry, error) {
 			}
 		}
 		if n == len(picked) && !slices.Contains(jobs, name) {
-			return nil, outcome.Failf(outcome.Usage, store.Command("status"), "no job or run named %q in %s", name, store.Home)
+			return nil, outcome.Failf(outcome.Usage, store.Command("status"), "no job or run named %q in %s", name, store.Home).
+				Because(cause.UnknownRun)
 		}
 	}
 	return picked, nil
@@ -99,7 +101,7 @@ func (store *Store) Named(names []string) ([]Entry, error) {
 // Find returns the run with the given ID.
 func (store *Store) Find(run runstate.Token) (Entry, error) {
 	if _, err := runstate.ParseToken(string(run)); err != nil {
-		return Entry{}, outcome.Fail(outcome.Usage, store.Command("status"), err)
+		return Entry{}, outcome.Fail(outcome.Usage, store.Command("status"), err).Because(cause.Arguments)
 	}
 	runs, err := store.Named([]string{string(run)})
 	if err != nil {

@@ -89,16 +89,29 @@ func Decode(journaled plan.Plan) (_ plan.Plan, ok bool) {
 // WithURL completes a result of Decode with this process's URL for its database, if there is one:
 // that of the command's own job, or else that in the same variable. Only the user may differ.
 func WithURL(opener *sinks.Opener, p plan.Plan) plan.Plan {
-	candidates := []plan.Source{opener.SourceOf(p.Name)}
+	return withFirstURL(p, opener.SourceOf(p.Name), fromEnv(opener.Env, p.Source))
+}
 
-	resolve := ConnectorOf(opener.Catalog, p.Source).Resolve
-	if p.Source.URLEnv != "" && opener.Getenv != nil && resolve != nil {
-		fromEnv := p.Source
-		fromEnv.URL = strings.TrimSpace(opener.Getenv(p.Source.URLEnv))
-		fromEnv.Path, _ = resolve(fromEnv.URL, "") // an invalid URL matches nothing
-		candidates = append(candidates, fromEnv)
+// HasURL reports whether a command in this environment, but without the job, can reach the database of a run.
+func HasURL(env *process.Env, journaled plan.Plan) bool {
+	p, _ := Decode(journaled)
+	return withFirstURL(p, fromEnv(env, p.Source)).Source.URL != ""
+}
+
+// fromEnv returns a source with the URL that its variable has now, or the zero value.
+func fromEnv(env *process.Env, s plan.Source) plan.Source {
+	resolve := ConnectorOf(env.Catalog, s).Resolve
+	if s.URLEnv == "" || env.Getenv == nil || resolve == nil {
+		return plan.Source{}
 	}
 
+	s.URL = strings.TrimSpace(env.Getenv(s.URLEnv))
+	s.Path, _ = resolve(s.URL, "") // an invalid URL matches nothing
+	return s
+}
+
+// withFirstURL gives a plan the URL of the first candidate that names its database, if any does.
+func withFirstURL(p plan.Plan, candidates ...plan.Source) plan.Plan {
 	for _, c := range candidates {
 		sameDatabase := c.Path == p.Source.Path || ownership.SameButUser(p.Source, c)
 		if c.URL != "" && sameDatabase {

@@ -23,7 +23,8 @@ func CheckHold(p plan.Plan, l stage.Limits, to string) error {
 		return nil
 	}
 	return outcome.Failf(outcome.Usage, "", "destination %s deletes staged files after %s (%s), but a run may need %s: %s to run (%s), %s of downtime (%s) and %s to commit. Extend that limit, or lower %s and %s",
-		to, l.Hold, l.HoldBy, need, time.Duration(p.MaxRun), advice.Key("max_run"), time.Duration(p.MaxDowntime), advice.Key("max_downtime"), Recovery, advice.Key("max_run"), advice.Key("max_downtime"))
+		to, l.Hold, l.HoldBy, need, time.Duration(p.MaxRun), advice.Key("max_run"), time.Duration(p.MaxDowntime), advice.Key("max_downtime"), Recovery, advice.Key("max_run"), advice.Key("max_downtime")).
+		Because("the destination deletes staged files sooner than a run may need them")
 }
 
 // Guarantee returns the delivery guarantee of a plan. It fails if the job requires a guarantee that
@@ -45,7 +46,8 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	}
 	if p.Source.Connector == plan.ConnectorPipe && p.ExpectRows == nil {
 		if p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a failed producer looks like the end of a pipe; use --from-command, or set %s", advice.Key("expect_rows"))
+			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a failed producer looks like the end of a pipe; use --from-command, or set %s", advice.Key("expect_rows")).
+				Because("the required guarantee cannot be met")
 		}
 		text += " of the bytes received"
 	}
@@ -72,7 +74,8 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 			s.To = records
 		}
 		if b.Barring != "" && p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, "", "destination %s provides %s barring %s, but the job requires guarantee: %s; use %s for this destination instead", s.To, LabelKeyed, b.Barring, LabelKeyed, b.Instead)
+			return "", outcome.Failf(outcome.Usage, "", "destination %s provides %s barring %s, but the job requires guarantee: %s; use %s for this destination instead", s.To, LabelKeyed, b.Barring, LabelKeyed, b.Instead).
+				Because("the required guarantee cannot be met")
 		}
 		if b.Barring != "" && !slices.Contains(barring, b.Barring) {
 			barring = append(barring, b.Barring)
@@ -83,7 +86,8 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	}
 	if weakest != stage.ExactlyOnce {
 		if p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a destination is %s; ask for that instead", weakest)
+			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a destination is %s; ask for that instead", weakest).
+				Because("the required guarantee cannot be met")
 		}
 		// The weaker levels hold even if the export is repeated.
 		text = strings.NewReplacer(LabelUnkeyed, weakest.String(), LabelKeyed, weakest.String(), " per invocation", "").Replace(text)
@@ -98,7 +102,8 @@ func CheckCondition(p plan.Plan, s plan.Sink, condition string) error {
 	if !p.ExactlyOnce || condition == "" || !counts {
 		return nil
 	}
-	return outcome.Failf(outcome.Usage, "", "destination %s provides %s %s, but the job requires guarantee: %[2]s; remove that setting, or see clinkctl doctor for the cause", s.To, LabelKeyed, condition)
+	return outcome.Failf(outcome.Usage, "", "destination %s provides %s %s, but the job requires guarantee: %[2]s; remove that setting, or see clinkctl doctor for the cause", s.To, LabelKeyed, condition).
+		Because("the required guarantee cannot be met")
 }
 
 // qualify adds the conditions of a table or topic to a guarantee.
@@ -109,7 +114,8 @@ func qualify(label string, p plan.Plan, s plan.Sink) (string, error) {
 	conditions := []string{s.Records.Condition}
 	if s.Records.Spools && s.Staging == "" && !p.Source.Traits().Rereadable {
 		if p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because the spool for %s may hold the only copy of rows that cannot be read again; set staging to a durable directory", s.To)
+			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because the spool for %s may hold the only copy of rows that cannot be read again; set staging to a durable directory", s.To).
+				Because("the required guarantee cannot be met")
 		}
 		conditions = append(conditions, "while the local spool survives")
 	}

@@ -93,7 +93,7 @@ var ErrDeclined = errors.New("handed the work back")
 // decline returns an ErrDeclined that names this worker and the cause of err. The cause is a
 // description that is safe to store. It is not err's own text, and err is not wrapped.
 func (node *Node) decline(err error) error {
-	return fmt.Errorf("worker %s %w: %s", node.Process.Host, ErrDeclined, cmp.Or(outcome.Cause(err), "it lacks credentials"))
+	return fmt.Errorf("worker %s %w: %s", node.Process.Host, ErrDeclined, cmp.Or(outcome.ReasonOf(err), "it lacks credentials"))
 }
 
 // clusterPoll is how often the processes of a cluster exchange progress and check whether to stop.
@@ -235,7 +235,8 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 
 	s.Plan, err = node.WithEnv(s.Plan)
 	if err != nil {
-		return []outcome.Result{s.failure(outcome.Fail(outcome.Usage, "", err))}, nil
+		return []outcome.Result{s.failure(outcome.Fail(outcome.Usage, "", err).
+			Because(cause.Variable))}, nil
 	}
 	return c.runRestarting(ctx, s), nil
 }

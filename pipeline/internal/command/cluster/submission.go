@@ -88,7 +88,7 @@ func (node *Node) encodeSubmission(s Submission) (storedSubmission, error) {
 		}
 	}
 	if err != nil {
-		return stored, outcome.Fail(outcome.Usage, "", err)
+		return stored, outcome.Fail(outcome.Usage, "", err).Because("the job depends on something that workers cannot share")
 	}
 
 	return stored, nil
@@ -135,11 +135,11 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 
 	s = stored.Submission
 	if s.Plan, err = decodeSharedPlan(stored.Plan); err != nil {
-		return s, outcome.Fail(outcome.Usage, "", err)
+		return s, outcome.Fail(outcome.Usage, "", err).Because("the worker cannot decode the job")
 	}
 	p := &s.Plan
 	if len(stored.Servers) != 1+len(p.Sinks) {
-		return s, outcome.Failf(outcome.Usage, "", "submission %s is damaged; run the command again", id)
+		return s, outcome.Failf(outcome.Usage, "", "submission %s is damaged; run the command again", id).Because(cause.Damaged)
 	}
 
 	// Restore the fields that a plan's JSON omits.
@@ -239,6 +239,9 @@ func (node *Node) SubmissionResults(id runstate.Token, name string) (results []o
 			}
 		}
 
+		if s.Code != outcome.Done && s.Reason == "" {
+			s.Reason = "a worker of an earlier version did not report the cause"
+		}
 		s.SetState(state, s.Abandoned)
 		results = append(results, s.Result)
 	}

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -96,7 +97,8 @@ func (operator *Operator) withFinder(ctx context.Context, at stage.Place, f func
 	}
 	finder := sink.Finder
 	if finder == nil {
-		return errors.Join(outcome.Failf(outcome.Usage, "", "destination %s cannot list its staged files", at.To), sink.Close())
+		return errors.Join(outcome.Failf(outcome.Usage, "", "destination %s cannot list its staged files", at.To).
+			Because("the command does not apply to this kind of job"), sink.Close())
 	}
 	err = f(finder, sink)
 	if err = errors.Join(err, sink.Close()); err != nil {
@@ -112,14 +114,15 @@ func (operator *Operator) withFinder(ctx context.Context, at stage.Place, f func
 // published files.
 func (operator *Operator) AbandonFromSink(ctx context.Context, lost LostRun) ([]FoundRun, error) {
 	if _, err := runstate.ParseToken(string(lost.Run)); err != nil {
-		return nil, outcome.Fail(outcome.Usage, "", err)
+		return nil, outcome.Fail(outcome.Usage, "", err).Because(cause.Arguments)
 	}
 	known, err := operator.Store.Named(nil)
 	if err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(known, func(r runstore.Entry) bool { return r.Run == lost.Run }) {
-		return nil, outcome.Failf(outcome.Usage, operator.Command("abandon %s", lost.Run), "run %s is in the state directory; abandon it without --from-sink", lost.Run)
+		return nil, outcome.Failf(outcome.Usage, operator.Command("abandon %s", lost.Run), "run %s is in the state directory; abandon it without --from-sink", lost.Run).
+			Because(cause.WrongRunState)
 	}
 	located, err := operator.withMembers(ctx, lost.Places)
 	if err != nil {
@@ -177,7 +180,8 @@ func (operator *Operator) inspectOrphan(ctx context.Context, lost LostRun, locat
 		}
 	}
 	if staged == 0 {
-		return nil, outcome.Failf(outcome.Usage, operator.Command("resume --from-sink %s", lost.From), "the destination has no staged files of run %s; check the run ID", lost.Run)
+		return nil, outcome.Failf(outcome.Usage, operator.Command("resume --from-sink %s", lost.From), "the destination has no staged files of run %s; check the run ID", lost.Run).
+			Because(cause.UnknownRun)
 	}
 	return found, decided
 }
@@ -204,7 +208,7 @@ func (operator *Operator) undecided(ctx context.Context, finder stage.Finder, si
 	}
 	return nil, outcome.Failf(outcome.NeedsIntervention, operator.Command("abandon --from-sink %s %s --reason '...'", lost.From, lost.Run),
 		"%s contains %s, so run %s had started to commit. If it had a key, rerun the job with that key to finish it. Otherwise it cannot be finished without its state: add --reason to delete its staged files and keep the published ones",
-		to, shows[0], lost.Run)
+		to, shows[0], lost.Run).Because(cause.WrongRunState)
 }
 
 // unmarked fails if the destination holds the run's mark.
@@ -223,7 +227,8 @@ func unmarked(ctx context.Context, finder stage.Finder, sink *features.Sink, to 
 			return fmt.Errorf("commit record %s: %w", name, err)
 		}
 		if mark.Run == run && mark.Journal != "" { // tombstones and claims have no journal
-			return outcome.Failf(outcome.NeedsIntervention, "", "%s has a commit record for key %q from run %s; rerun the job with that key to finish it", to, mark.Key, run)
+			return outcome.Failf(outcome.NeedsIntervention, "", "%s has a commit record for key %q from run %s; rerun the job with that key to finish it", to, mark.Key, run).
+				Because(cause.WrongRunState)
 		}
 	}
 	return nil

@@ -3,6 +3,7 @@ package repair
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -12,7 +13,8 @@ import (
 // is needed only if several sinks have a pending artifact of that name.
 func (operator *Operator) Resolve(ctx context.Context, runID runstate.Token, artifact, sink string, as runstate.Verdict, why string) outcome.Result {
 	if artifact == "" {
-		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "the file name is empty: name a file, or use --all"))
+		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "the file name is empty: name a file, or use --all").
+			Because(cause.Arguments))
 	}
 	return operator.resolve(ctx, runID, run.Verdict{Artifact: artifact, Sink: sink, As: as, Reason: why})
 }
@@ -32,10 +34,10 @@ func (operator *Operator) resolve(ctx context.Context, runID runstate.Token, v r
 		return outcome.FailedResult(operator.Store.Unreadable(r))
 	}
 	if err := v.Check(r.View.State); err != nil {
-		return outcome.FailedResult(outcome.Fail(outcome.Usage, operator.Command("status"), err))
+		return outcome.FailedResult(outcome.Fail(outcome.Usage, operator.Command("status"), err).Because(cause.WrongRunState))
 	}
 	if v.Reason == "" {
-		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "--reason is required"))
+		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "--reason is required").Because(cause.Arguments))
 	}
 	out := operator.Runner.Resume(ctx, r, run.ResumeOptions{Resolve: &v})
 	if out.Outcome == runstate.Partial { // the command succeeded; later runs of the key exit 4

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
@@ -26,7 +27,8 @@ type Operator struct {
 // a live process, and named runs that have ended, are only reported.
 func (operator *Operator) Resume(ctx context.Context, names []string, opts run.ResumeOptions) []outcome.Result {
 	if err := runstate.CheckHome(operator.Store.FS, operator.Store.Dir); err != nil {
-		return []outcome.Result{outcome.FailedResult(outcome.Fail(outcome.Usage, "", err))}
+		return []outcome.Result{outcome.FailedResult(outcome.Fail(outcome.Usage, "", err).
+			Because("the state directory cannot be locked reliably"))}
 	}
 	entries, err := operator.Store.Named(names)
 	if err != nil {
@@ -68,7 +70,8 @@ func (operator *Operator) Abandon(ctx context.Context, runID runstate.Token, why
 		return outcome.FailedResult(err)
 	}
 	if r.Err == nil && r.View.State.Ended != nil && r.View.State.Ended.Outcome != runstate.Aborted {
-		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "run %s has already ended (%s) and cannot be abandoned", runID, r.View.State.Ended.Outcome))
+		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "run %s has already ended (%s) and cannot be abandoned", runID, r.View.State.Ended.Outcome).
+			Because(cause.WrongRunState))
 	}
 	return operator.Runner.Resume(ctx, r, run.ResumeOptions{Abandon: true, Why: why})
 }

@@ -101,7 +101,8 @@ func (f *retention) checkKey(key string) error {
 		}
 	}
 	if related != nil {
-		return outcome.Failf(outcome.Usage, "", "cannot delete key %q: its export, run %s, %s; %s", key, related.Run, related.verdict.Why, f.remedy(related))
+		return outcome.Failf(outcome.Usage, "", "cannot delete key %q: its export, run %s, %s; %s", key, related.Run, related.verdict.Why, f.remedy(related)).
+			Because("the key or its output belongs to another export")
 	}
 	f.Log.Warn("the job has no published export with this key, so there is nothing to delete", "key", key)
 	return nil

@@ -91,7 +91,7 @@ func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *pla
 	f.warnUnclaimed()
 	for i := range f.exports {
 		if err := f.exports[i].keepIfLinked(ctx, f.Log); err != nil {
-			return nil, outcome.Fail(outcome.Unavailable, "", err)
+			return nil, outcome.Fail(outcome.Unavailable, "", err).Because("files cannot be deleted")
 		}
 	}
 	if len(f.tables) > 0 && slices.ContainsFunc(f.exports, func(s Export) bool { return s.Kept == "" }) {
@@ -100,7 +100,8 @@ func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *pla
 	for i := range f.exports {
 		if s := &f.exports[i]; do && s.Kept == "" {
 			if err := f.forget(ctx, s); err != nil {
-				return f.exports, outcome.Failf(outcome.Unavailable, "", "delete the files of run %s: %w; repeat the command to delete the rest", s.Run, err)
+				return f.exports, outcome.Failf(outcome.Unavailable, "", "delete the files of run %s: %w; repeat the command to delete the rest", s.Run, err).
+					Because("files cannot be deleted")
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -46,7 +47,7 @@ func (f *retention) findSinks() error {
 		}
 		p, err := plan.Decode(b.Plan)
 		if err != nil {
-			return outcome.Fail(outcome.NeedsIntervention, "", err)
+			return outcome.Fail(outcome.NeedsIntervention, "", err).Because(cause.Damaged)
 		}
 		reached := f.SinksOf(b)
 		if f.rowSinks[r.Run] = countRowSinks(reached); f.Plan != nil {
@@ -61,7 +62,8 @@ func (f *retention) findSinks() error {
 		f.tables = tablesOf(p)
 		used = append(used, f.tables...)
 		if directories != nil && !slices.Equal(directories, used) {
-			return outcome.Failf(outcome.Usage, "", "jobs named %s have exported to different destinations; pass the job file instead of the name", f.Job)
+			return outcome.Failf(outcome.Usage, "", "jobs named %s have exported to different destinations; pass the job file instead of the name", f.Job).
+				Because("several jobs have this name")
 		}
 		directories, f.sinks = used, reached
 	}
@@ -71,7 +73,8 @@ func (f *retention) findSinks() error {
 	}
 	if countRowSinks(f.sinks) == 0 {
 		return outcome.Failf(outcome.Usage, "", "job %s has no destination that supports deletion; forget deletes files, not the rows of a table or topic; "+
-			"delete those on the server, or correct a key with --replace-where where the table supports it", f.Job)
+			"delete those on the server, or correct a key with --replace-where where the table supports it", f.Job).
+			Because("the command does not apply to this kind of job")
 	}
 	return nil
 }

@@ -49,7 +49,8 @@ type tableVerifier struct {
 // CompareTables compares the tables that an incremental job upserts with its database, which may be in use.
 func CompareTables(ctx context.Context, exporter *export.Exporter, spec plan.Plan, again int, activity *history.Activity) (Verification, error) {
 	if !spec.FollowsDatabase() {
-		return Verification{}, outcome.Failf(outcome.Usage, "", "only a mirror or a cursor upsert can be compared with a database, or be described with flags; pass a job file, a job name or a destination")
+		return Verification{}, outcome.Failf(outcome.Usage, "", "only a mirror or a cursor upsert can be compared with a database, or be described with flags; pass a job file, a job name or a destination").
+			Because("the command does not apply to this kind of job")
 	}
 	env := *exporter.Env
 	exporter.Log = slog.New(slog.DiscardHandler) // its warnings are about what a run does

@@ -134,7 +134,8 @@ func (ar *Active) openSinks(ctx context.Context) error {
 			gone := why == cause.MissingTable || errors.Is(err, stage.ErrElsewhere)
 			if sink.Records != nil && gone {
 				return outcome.Failf(outcome.Incomplete, ar.runner.Command("abandon --damaged %s --reason recreated", ar.ID()),
-					"destination %s: %w. If the URL reaches the right server, the run cannot continue: abandon it, and run the job again", id.To, errors.Join(err, sinks.CloseAll(opened)))
+					"destination %s: %w. If the URL reaches the right server, the run cannot continue: abandon it, and run the job again", id.To, errors.Join(err, sinks.CloseAll(opened))).
+					Because("a destination of the run cannot be opened")
 			}
 
 			if sink.Records != nil && ar.runner.Sinks.Localize(sink.Place()).URL == "" {
@@ -142,7 +143,8 @@ func (ar *Active) openSinks(ctx context.Context) error {
 			}
 			err = errors.Join(err, sinks.CloseAll(opened))
 			return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
-				"destination %s: %w%s", id.To, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err))
+				"destination %s: %w%s", id.To, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err)).
+				Because("a destination of the run cannot be opened")
 		}
 
 		opened = append(opened, s)
@@ -211,7 +213,8 @@ func (ar *Active) openManifestSinks(ctx context.Context) ([]*features.Sink, erro
 
 	if err != nil {
 		return nil, outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
-			"%w%s", errors.Join(err, sinks.CloseAll(manifestSinks)), ar.runner.Sinks.MissingSinkHint(ar.ID(), err))
+			"%w%s", errors.Join(err, sinks.CloseAll(manifestSinks)), ar.runner.Sinks.MissingSinkHint(ar.ID(), err)).
+			Because("a destination of the run cannot be opened")
 	}
 	return manifestSinks, nil
 }

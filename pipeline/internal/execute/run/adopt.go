@@ -67,7 +67,7 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 
 	switch {
 	case err != nil:
-		r.Failed(outcome.Fail(outcome.Incomplete, runner.Command("resume %s", mark.Run), err))
+		r.Failed(outcome.Fail(outcome.Incomplete, runner.Command("resume %s", mark.Run), err).Because(cause.State))
 	case recorded == runstate.Done:
 		r.Outcome, r.Pending = recorded, 0
 		runner.Log.Debug("key already committed", "run", mark.Run)
@@ -128,7 +128,8 @@ func (runner *Runner) waitToAdopt(ctx context.Context, mark *publish.Mark) (*run
 // notAdopted assigns an exit code to a failed adoption.
 func (runner *Runner) notAdopted(mark *publish.Mark, err error) error {
 	if errors.Is(err, vfs.ErrLocked) {
-		return outcome.Failf(outcome.Locked, "", "run %s is committing this key and is locked by another process; use --wait to wait for it", mark.Run)
+		return outcome.Failf(outcome.Locked, "", "run %s is committing this key and is locked by another process; use --wait to wait for it", mark.Run).
+			Because(cause.JobLocked)
 	}
 	if f, ok := errors.AsType[*outcome.Failure](err); ok {
 		return f
@@ -140,7 +141,7 @@ func (runner *Runner) notAdopted(mark *publish.Mark, err error) error {
 	}
 
 	return outcome.Fail(outcome.Incomplete, runner.Command("resume %s", mark.Run),
-		fmt.Errorf("recover run %s from its commit record: %w", mark.Run, err))
+		fmt.Errorf("recover run %s from its commit record: %w", mark.Run, err)).Because(cause.State)
 }
 
 // takeMark replaces an outdated journal with the one in the run's mark, keeping a backup.
@@ -181,5 +182,5 @@ type Location struct {
 // not in the job's copy.
 func (at Location) Unfinished() error {
 	return outcome.Failf(outcome.NeedsIntervention, "", "run %s is unfinished or has no manifest in %s, which is a copy of %s. Finish it in the original and copy that again, or delete the copy's %s directory to give it its own ID",
-		at.Begun.Export(), at.Copy.To, at.Original, stage.Hidden)
+		at.Begun.Export(), at.Copy.To, at.Original, stage.Hidden).Because("the destination is a copy of another")
 }

@@ -127,7 +127,8 @@ func (ar *Active) claimTable(ctx context.Context, sink int, export runstate.Toke
 		}
 		if live != "" && !runner.WaitFor(ctx, start, wait, process.LockPoll) {
 			return outcome.Failf(outcome.Locked, runner.Command("resume %s", b.Export()),
-				"run %s is applying its changes to %s; resume when it has finished, or use --wait", live, b.Sinks[sink].To)
+				"run %s is applying its changes to %s; resume when it has finished, or use --wait", live, b.Sinks[sink].To).
+				Because(cause.JobLocked)
 		}
 	}
 }

@@ -23,7 +23,8 @@ import (
 // classify assigns an exit code and a suggested command to an error of this run.
 func (ar *Active) classify(err error) error {
 	if errors.Is(err, vfs.ErrFenced) { // takes precedence over any other error
-		return outcome.Failf(outcome.Locked, "", "run %s was taken over by another process: %w", ar.ID(), err)
+		return outcome.Failf(outcome.Locked, "", "run %s was taken over by another process: %w", ar.ID(), err).
+			Because(cause.JobLocked)
 	}
 	if f, ok := errors.AsType[*outcome.Failure](err); ok {
 		return f
@@ -39,7 +40,8 @@ func (ar *Active) classify(err error) error {
 	sampleFailed := badData && schema.MayFitOtherTypes(ar.Plan, data)
 	switch {
 	case errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted):
-		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err)
+		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err).
+			Because("a destination has taken back the run's commit")
 	case badData && ar.State().Begun.Continues():
 		fix := advice.Textf("correct the source or set %s and %s", advice.Value("on_bad_row", "reject"), advice.Key("rejects_to"))
 		// Rejects do not cover rows that a server refuses, so do not suggest them for a table.
@@ -47,20 +49,22 @@ func (ar *Active) classify(err error) error {
 			fix = advice.Plain("fix the cause")
 		}
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
-			"and run the same command again. To leave the export partial, run `%s`", data, outcome.Count(ar.State().Begun.Chain.Rows, "row", "rows"), fix, runner.Command("abandon %s", run))
+			"and run the same command again. To leave the export partial, run `%s`", data, outcome.Count(ar.State().Begun.Chain.Rows, "row", "rows"), fix, runner.Command("abandon %s", run)).
+			Because(cause.InvalidData)
 	case ended && sampleFailed:
 		data.Advice = "the run's types came from a sample; run the job again, which widens them if it can"
-		return outcome.Fail(outcome.BadData, "", data)
+		return outcome.Fail(outcome.BadData, "", data).Because(cause.InvalidData)
 	case ended && badData:
-		return outcome.Fail(outcome.BadData, "", tablename.Attribute(data, err))
+		return outcome.Fail(outcome.BadData, "", tablename.Attribute(data, err)).Because(cause.InvalidData)
 	case ended && errors.Is(err, stage.ErrBusy):
-		return outcome.Fail(outcome.Locked, "", err)
+		return outcome.Fail(outcome.Locked, "", err).Because(cause.DestinationLocked)
 	case ended && outcome.Misconfigured(err):
-		return outcome.Fail(outcome.Usage, "", err)
+		return outcome.Fail(outcome.Usage, "", err).Because("the destination cannot publish this export")
 	case ended && errors.Is(err, keyranges.ErrRedefined):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w; run the export again", run, err).Because(cause.Redefined)
 	case ended && errors.Is(err, publish.ErrSlotLost), ended && outdated:
-		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err)
+		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err).
+			Because("the run was aborted before its commit")
 	}
 
 	// A source that cannot be read again, such as a pipe, was read only in part. Such a run is
@@ -71,7 +75,8 @@ func (ar *Active) classify(err error) error {
 			err = fmt.Errorf("%w\nThe abort has not finished; repeating the command finishes it first", err)
 		case !ar.Fresh && ar.Plan.Rerun != "":
 			return outcome.Failf(outcome.Unavailable, ar.Plan.Rerun+runner.Flags,
-				"%w\nThe suggested command leaves out passwords and other secrets", err)
+				"%w\nThe suggested command leaves out passwords and other secrets", err).
+				Because("the run was interrupted, and its source cannot be resumed")
 		default:
 			return outcome.SourceFailure(err)
 		}
@@ -94,10 +99,10 @@ func (ar *Active) classify(err error) error {
 		return outcome.Failf(outcome.NeedsIntervention, runner.Command("abandon %s", run),
 			"%w; restore the source and resume, or abandon the run", err).Because(cause.ChangedFiles)
 	case errors.Is(err, runstate.ErrReplaced): // the state directory was replaced, so resume cannot help
-		return outcome.Fail(outcome.Incomplete, "", err)
+		return outcome.Fail(outcome.Incomplete, "", err).Because("the state directory was removed or replaced during the run")
 	}
 
-	return outcome.Fail(outcome.Incomplete, resume, err)
+	return outcome.Fail(outcome.Incomplete, runner.FinishCommand(ar.State()), err).Because("the run could not stage or publish its files")
 }
 
 // intervention returns the failure for a run that retrying cannot finish, with the commands that let

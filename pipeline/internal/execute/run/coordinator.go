@@ -241,9 +241,11 @@ func (ar *Active) withdraw(ctx context.Context, err error) error {
 	}
 
 	if ar.State().Begun.Continues() {
-		return outcome.Failf(outcome.Incomplete, "", "%w; earlier checkpoints are published, and only a run with the same --key can continue from them", err)
+		return outcome.Failf(outcome.Incomplete, "", "%w; earlier checkpoints are published, and only a run with the same --key can continue from them", err).
+			Because("the state directory was removed or replaced during the run")
 	}
-	return outcome.Failf(outcome.Unavailable, "", "%w; no data was written, so run the export again", err)
+	return outcome.Failf(outcome.Unavailable, "", "%w; no data was written, so run the export again", err).
+		Because("the state directory was removed or replaced during the run")
 }
 
 // retryOnReserve repeats the protocol on the journal's reserved space after the disk has filled up.

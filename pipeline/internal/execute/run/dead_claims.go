@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/publish"
@@ -59,14 +60,16 @@ func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks [
 	r, err := runner.settleOwner(ctx, *holder, sinks, reachable)
 	switch {
 	case errors.Is(err, publish.ErrSlotElsewhere):
-		return "", nil, outcome.Failf(outcome.NeedsIntervention, "", "run %s has not finished its changes to %s and also has other destinations; rerun its job first", holder.Run, b.Sinks[sink].To)
+		return "", nil, outcome.Failf(outcome.NeedsIntervention, "", "run %s has not finished its changes to %s and also has other destinations; rerun its job first", holder.Run, b.Sinks[sink].To).
+			Because(cause.EarlierRun)
 	case err != nil:
 		return "", nil, err
 	case r == nil: // the run had not committed, and is now fenced
 	case errors.Is(r.Err(), ErrSuspended) || r.Outcome == runstate.Aborted:
 		runner.Log.Warn("the table has rejected the rest of an interrupted run; rerun its job", "run", holder.Run)
 	case r.Outcome == "":
-		return "", nil, outcome.Failf(r.Code, r.Next, "run %s must first finish its changes to %s: %v", holder.Run, b.Sinks[sink].To, r.Err())
+		return "", nil, outcome.Failf(r.Code, r.Next, "run %s must first finish its changes to %s: %v", holder.Run, b.Sinks[sink].To, r.Err()).
+			Because(outcome.ReasonOf(r.Err()))
 	case !r.Already:
 		finished = append(finished, *r)
 	}

@@ -92,7 +92,7 @@ func (ar *Active) checkEmptied(ctx context.Context, settler *publish.Settler, op
 	// Before the decision, a verdict can only be about an emptied table, and none has matched it.
 	if opts.Resolve != nil && s.Decision == runstate.Undecided {
 		return outcome.Failf(outcome.Usage, ar.runner.Command("resume %s", ar.Export()),
-			"run %s has not started to commit; resume or abandon it", ar.Export())
+			"run %s has not started to commit; resume or abandon it", ar.Export()).Because(cause.WrongRunState)
 	}
 
 	ar.tablesChecked = checked

@@ -8,6 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -153,7 +154,8 @@ func (ar *Active) taskConfig(ctx context.Context, cfg task.Config, s *streams.St
 	runner := ar.runner
 	p, err := runner.WithEnv(s.Plan)
 	if err != nil {
-		return cfg, outcome.Fail(outcome.Incomplete, runner.Command("resume %s", ar.Export()), err)
+		return cfg, outcome.Fail(outcome.Incomplete, runner.Command("resume %s", ar.Export()), err).
+			Because(cause.Variable)
 	}
 
 	cfg.Plan = p

@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/savedrequest"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -57,6 +60,22 @@ func (runner *Runner) Resume(ctx context.Context, r runstore.Entry, opts ResumeO
 	return out
 }
 
+// FinishCommand returns the command that finishes the export of an interrupted run. That is resume, unless
+// resume could not read the remaining rows and the run has recorded the job's own command.
+func (runner *Runner) FinishCommand(s *runstate.State) string {
+	resume := runner.Command("resume %s", s.Begun.Export())
+	p, _ := plan.Decode(s.Begun.Plan) // resume reports an unreadable plan
+	needsSource := s.Decision == runstate.Undecided && s.Tiled() != nil
+	if !needsSource || p.Rerun == "" {
+		return resume
+	}
+
+	if p.Source.ByRanges && savedrequest.HasURL(runner.Env, p) {
+		return resume
+	}
+	return p.Rerun + runner.Flags
+}
+
 // finishRun drives a run, releases it and returns its result. If another run committed the key, the
 // result is that run's.
 func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOptions) outcome.Result {
@@ -82,7 +101,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	r.Warnings = append(r.Warnings, ar.review(ctx)...)
 	digest := ar.State().Begun.PlanDigest
 	if closed := ar.Close(); closed != nil && err == nil {
-		err = outcome.Fail(outcome.Incomplete, runner.Command("resume %s", r.Run), closed)
+		err = outcome.Fail(outcome.Incomplete, runner.Command("resume %s", r.Run), closed).Because(cause.State)
 	}
 
 	// The run has yielded to another one that committed first.
@@ -110,7 +129,8 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	case r.Outcome == runstate.Aborted && ar.next == nil && ar.State().Begun.Continues():
 		r.Failed(publish.ErrSlotLost) // the destination shows what became of the chain
 	case r.Outcome == runstate.Aborted && !opts.Abandon && ar.next == nil:
-		r.Failed(outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %s", r.Run, ar.State().Why))
+		r.Failed(outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %s", r.Run, ar.State().Why).
+			Because("the run was aborted before its commit"))
 	}
 	return r
 }

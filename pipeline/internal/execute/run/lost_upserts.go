@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -90,5 +91,6 @@ func (ar *Active) retractLost(ctx context.Context, settler *publish.Settler, tab
 
 // appliedElsewhere returns the failure for a run whose spool turns out to be with another process.
 func (ar *Active) appliedElsewhere() error {
-	return outcome.Failf(outcome.Locked, "", "another process is applying run %s; run the command again later", ar.ID())
+	return outcome.Failf(outcome.Locked, "", "another process is applying run %s; run the command again later", ar.ID()).
+		Because(cause.JobLocked)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -37,7 +38,7 @@ func Ownership(p plan.Plan, b *runstate.Begun) ownership.Verdict {
 func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 	then, err := plan.Decode(b.Plan)
 	if err != nil {
-		return outcome.Fail(outcome.NeedsIntervention, "", err)
+		return outcome.Fail(outcome.NeedsIntervention, "", err).Because(cause.Damaged)
 	}
 
 	diff := now.Of(b.Export()).Differences(then)
@@ -65,7 +66,7 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 		diff = []string{"defaults differ between clinkctl versions"}
 	}
 	return outcome.Failf(outcome.Usage, "", "run %s %s with a different job configuration (%s). %s",
-		b.Export(), has, strings.Join(diff, "; "), remedy)
+		b.Export(), has, strings.Join(diff, "; "), remedy).Because("the export was started or committed with other settings")
 }
 
 // These message fragments are the has and ways arguments of PlanMismatch.

@@ -101,7 +101,8 @@ func (ar *Active) resolveStuck(ctx context.Context, settler *publish.Settler, v 
 
 		err := settler.Resolve(ctx, h.ID(), v.As, v.Reason)
 		if err != nil && ar.Journal.Failed() == nil {
-			return outcome.Fail(outcome.NeedsIntervention, ar.runner.Command("resume %s", ar.Export()), err)
+			return outcome.Fail(outcome.NeedsIntervention, ar.runner.Command("resume %s", ar.Export()), err).
+				Because("the verdict on a file cannot be recorded")
 		}
 		if err != nil {
 			return err

@@ -110,7 +110,7 @@ func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, er
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w, and run `%s --rebuild`%.0w", rejection, resume, ErrSuspended).Because(cause.Rejected)
 	}
 	if rejection == nil {
-		return outcome.Failf(failure.Code, failure.Next, "%w%.0w", failure.Err, ErrSuspended)
+		return outcome.Failf(failure.Code, failure.Next, "%w%.0w", failure.Err, ErrSuspended).Because(outcome.ReasonOf(failure))
 	}
 
 	standing, failed := t.Standing(ctx, ar.ID())
@@ -137,7 +137,8 @@ func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, er
 		if _, data := errors.AsType[*format.DataError](located); data {
 			code = outcome.BadData
 		}
-		return outcome.Failf(code, "", "%w\nThis run wrote nothing. Correct the source or the table, and run the same command again", located)
+		return outcome.Failf(code, "", "%w\nThis run wrote nothing. Correct the source or the table, and run the same command again", located).
+			Because(cause.Rejected)
 	}
 
 	// The run stays suspended. Tell the operator how far it came, and how to go on.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
@@ -116,7 +117,7 @@ func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start
 		diverged, _ := errors.AsType[*changes.Diverged](err)
 		switch {
 		case spill.Failed(err, c.request.TempDir):
-			return step, outcome.Fail(outcome.Unavailable, "", spill.Advise(err))
+			return step, outcome.Fail(outcome.Unavailable, "", spill.Advise(err)).Because("temporary files cannot be written")
 		case diverged == nil:
 			return step, logFailure(err)
 		default:
@@ -169,7 +170,8 @@ func (c *Tracker) open(j *position.Job, from position.Start) error {
 	p := j.Plan
 	c.closeBatch()
 	if !c.useLog(j.Source) {
-		return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor"))
+		return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor")).
+			Because("the source does not support the job's mode")
 	}
 	source.Close(j.Source) // the source's own snapshot would hold locks
 
@@ -327,9 +329,9 @@ func logFailure(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, changes.ErrInUse):
-		return outcome.Failf(outcome.Locked, "", "%w; run the command again later", err)
+		return outcome.Failf(outcome.Locked, "", "%w; run the command again later", err).Because(cause.JobLocked)
 	case errors.Is(err, stage.ErrBusy):
-		return outcome.Failf(outcome.Locked, "", "%v; run the command again later, or use --wait", err)
+		return outcome.Failf(outcome.Locked, "", "%v; run the command again later, or use --wait", err).Because(cause.JobLocked)
 	}
 	return outcome.SourceFailure(err)
 }

@@ -41,11 +41,11 @@ func (c *Tracker) listTables(ctx context.Context, from position.Start) error {
 		return err
 	}
 	if len(listing.Tables) != 1 {
-		return cause.MissingTable.Mark(outcome.Failf(outcome.Usage, "", "cannot find the table %s; check its name, and add its schema",
-			c.tables.Root.Plan.Source.Table))
+		return outcome.Failf(outcome.Usage, "", "cannot find the table %s; check its name, and add its schema",
+			c.tables.Root.Plan.Source.Table).Because(cause.MissingTable)
 	}
 	if unreadable := listing.Tables[0].Unreadable; unreadable != nil {
-		return outcome.Fail(outcome.Usage, "", unreadable)
+		return outcome.Fail(outcome.Usage, "", unreadable).Because(cause.Privilege)
 	}
 
 	only := c.tables.All[0]
@@ -135,7 +135,7 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 func (c *Tracker) resyncedTables(j *position.Job) (map[*request.Table]bool, error) {
 	patterns, err := tablename.ParseAll(j.Plan.Incremental.Changes.Resync)
 	if err != nil {
-		return nil, outcome.Fail(outcome.Usage, "", err)
+		return nil, outcome.Fail(outcome.Usage, "", err).Because(cause.Arguments)
 	}
 
 	resynced := map[*request.Table]bool{}
@@ -148,7 +148,8 @@ func (c *Tracker) resyncedTables(j *position.Job) (map[*request.Table]bool, erro
 			}
 		}
 		if !matched && len(j.Exceptions.Postponed) == 0 { // the pattern might match a postponed table
-			return nil, outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern)
+			return nil, outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern).
+				Because("a pattern matches none of the job's tables")
 		}
 	}
 	return resynced, nil
@@ -266,7 +267,7 @@ func (c *Tracker) checkFirstCopies(ctx context.Context, records *history.Scanner
 			if populated || errors.Is(err, stage.ErrUnverifiable) {
 				return outcome.Failf(outcome.Usage, "",
 					"%s already has rows, which the log cannot bring up to date. Choose another destination, or start with `%s`. %s",
-					s.To, resync, position.ResyncEffect)
+					s.To, resync, position.ResyncEffect).Because(cause.NoPosition)
 			}
 			if err != nil {
 				return outcome.DestinationFailure(s.To, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 )
@@ -51,7 +52,7 @@ func (c *Tracker) Advise(req *request.Request, err error) error {
 			inLog, widen, c.resyncCommand(req, t.Listed.Ref))
 	}
 
-	return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\n%s", err, remedy)
+	return outcome.Failf(outcome.BadData, outcome.FailedResult(err).Next, "%w\n%s", err, remedy).Because(cause.InvalidData)
 }
 
 // sourceHolds reports whether the source table is known to still have a rejected value, so that a

@@ -129,9 +129,10 @@ func (t tableCheck) refuse(foreign *foreignMirror, wasOwn bool) error {
 
 	reason := cause.Cause("its mirror belongs to job " + foreign.owner.Job)
 	if wasOwn {
-		return reason.Mark(outcome.Failf(outcome.NeedsIntervention, "", "%w, which has taken it over from this one. %s", foreign, remedy))
+		return reason.Mark(outcome.Failf(outcome.NeedsIntervention, "", "%w, which has taken it over from this one. %s", foreign, remedy).
+			Because(cause.SharedTable))
 	}
-	return reason.Mark(outcome.Failf(outcome.Usage, "", "%w. %s", foreign, remedy))
+	return reason.Mark(outcome.Failf(outcome.Usage, "", "%w. %s", foreign, remedy).Because(cause.SharedTable))
 }
 
 // refuseFirstRun returns the failure of a job without a position, some of whose mirrors belong to others.
@@ -151,8 +152,8 @@ func (c *Tracker) refuseFirstRun(ctx context.Context, j *position.Job) error {
 		}
 	}
 
-	return cause.SharedTable.Mark(outcome.Failf(outcome.Usage, "",
-		"another job already mirrors to the destination of %s. Nothing was exported:%s", describeForeign(c.foreign), ways))
+	return outcome.Failf(outcome.Usage, "",
+		"another job already mirrors to the destination of %s. Nothing was exported:%s", describeForeign(c.foreign), ways).Because(cause.SharedTable)
 }
 
 var notInIdentifier = regexp.MustCompile(`[^a-z0-9]+`)

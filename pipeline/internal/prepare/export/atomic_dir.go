@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -46,7 +47,7 @@ func (exporter *Exporter) checkSets(ctx context.Context, req *request.Request) e
 			}
 			return outcome.Failf(outcome.Usage, "",
 				"destination %s already exists, but layout: dir needs a new directory; choose another name or move it away",
-				s.To)
+				s.To).Because(cause.Occupied)
 		}
 		if outcome.IgnoreAbsent(err) != nil {
 			return outcome.DestinationFailure(s.To, err)
@@ -72,9 +73,11 @@ func (o *opened) checkSwaps(ctx context.Context) error {
 			// The unknown files may be those of a rival, which has replaced the directory meanwhile.
 			latest, _ := o.ledgerOf(o.root).Lookup(ctx, o.req.Key, 0)
 			if latest != nil && latest.Run != o.Follows {
-				return outcome.Fail(outcome.Locked, "", stage.Overtaken(to, latest.Run))
+				return outcome.Fail(outcome.Locked, "", stage.Overtaken(to, latest.Run)).
+					Because(cause.LostRace)
 			}
-			return outcome.Failf(outcome.Usage, "", "cannot overwrite %s: %w; move away what this key did not export", to, err)
+			return outcome.Failf(outcome.Usage, "", "cannot overwrite %s: %w; move away what this key did not export", to, err).
+				Because(cause.Occupied)
 		}
 		if err != nil {
 			return outcome.DestinationFailure(to, err)

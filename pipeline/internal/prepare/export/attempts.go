@@ -34,7 +34,7 @@ func (c *command) finishInterrupted(ctx context.Context) ending {
 // retracts the runs that a table has rejected, if their job or source has been corrected since.
 func (c *command) reviewState(ctx context.Context) error {
 	if err := runstate.CheckHome(c.Store.FS, c.Store.Dir); err != nil {
-		return outcome.Fail(outcome.Usage, "", err)
+		return outcome.Fail(outcome.Usage, "", err).Because("the state directory cannot be locked reliably")
 	}
 
 	// Without a source, a state or a commit record, there is nothing to export or to finish.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/guarantee"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -146,7 +147,8 @@ func encodePlan(p plan.Plan) (json.RawMessage, error) {
 func (o *opened) begin(b *runstate.Begun, holdsLocks bool, runs []runstore.Entry) (*run.Active, error) {
 	if o.overtakenBy != nil {
 		if i := slices.IndexFunc(runs, o.overtakenBy); i >= 0 {
-			return nil, outcome.Fail(outcome.Locked, "", stage.Overtaken(b.Sinks[0].To, runs[i].Run))
+			return nil, outcome.Fail(outcome.Locked, "", stage.Overtaken(b.Sinks[0].To, runs[i].Run)).
+				Because(cause.LostRace)
 		}
 	}
 
@@ -155,10 +157,11 @@ func (o *opened) begin(b *runstate.Begun, holdsLocks bool, runs []runstore.Entry
 		return nil, err
 	}
 	if errors.Is(err, runstate.ErrBegun) { // the journal exists but may not be durable
-		return nil, outcome.Failf(outcome.Incomplete, o.Command("resume %s", b.Run), "start the run in %s: %w", o.Store.Home, err)
+		return nil, outcome.Failf(outcome.Incomplete, o.Command("resume %s", b.Run), "start the run in %s: %w", o.Store.Home, err).
+			Because(cause.State)
 	}
 	if err != nil {
-		return nil, outcome.Failf(outcome.Unavailable, "", "start the run in %s: %w", o.Store.Home, err)
+		return nil, outcome.StateFailure(fmt.Errorf("start the run in %s: %w", o.Store.Home, err))
 	}
 
 	o.started = true

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -66,7 +67,7 @@ func (exporter *Exporter) CarryOver(ctx context.Context, p plan.Plan, again int,
 		return carried, nil
 	}
 	if err := job.Record(ctx); err != nil {
-		return nil, outcome.Fail(outcome.Unavailable, "", err)
+		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
 	}
 	return carried, nil
 }

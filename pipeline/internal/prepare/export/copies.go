@@ -115,7 +115,7 @@ func (pl *placer) locateMark(ctx context.Context, mark *publish.Mark) (run.Locat
 	known := pl.Store.Entry(at.Begun.Job, mark.Run)
 	if pl.req.Plan.Overwrite && !errors.Is(known.Err, runstate.ErrNoRun) {
 		return at, outcome.Failf(outcome.Usage, "", "cannot overwrite run %s, which this state knows in %s: %s",
-			mark.Run, at.Original, copyAdvice(at))
+			mark.Run, at.Original, copyAdvice(at)).Because("the destination is a copy of another")
 	}
 
 	if !pl.copyWarned {

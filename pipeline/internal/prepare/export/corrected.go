@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -123,7 +124,8 @@ func (c *command) adoptIfSuspended(ctx context.Context, root *history.Ledger, ma
 			return outcome.Result{}, outcome.Failf(outcome.Usage, "",
 				"key %q belongs to run %s of job %s, which stopped after writing %s to %s; a new key would write them again. "+
 					"To replace that run with this one, add --name %s",
-				c.req.Key, b.Export(), b.Job, outcome.Count(standing.Rows, "row", "rows"), ledger.Plans[i].To, shell.Quote(b.Job))
+				c.req.Key, b.Export(), b.Job, outcome.Count(standing.Rows, "row", "rows"), ledger.Plans[i].To, shell.Quote(b.Job)).
+				Because(cause.EarlierRun)
 		}
 		r := c.Runner.Adopt(ctx, mark)
 		if errors.Is(r.Err(), run.ErrSuspended) || errors.Is(r.Err(), publish.ErrRetracted) {

@@ -257,13 +257,14 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 
 	if isEarlierCopyInDoubt(req, r) {
 		return nil, outcome.Failf(outcome.NeedsIntervention, "",
-			"--again was not started, because the receiver may have the files of run %s; decide about that run first", r.Run)
+			"--again was not started, because the receiver may have the files of run %s; decide about that run first", r.Run).
+			Because("it is unknown whether the receiver has an earlier run's files")
 	}
 	if repeats {
 		return nil, outcome.Failf(outcome.Usage, "",
 			"interrupted run %s exported the same source files to the same destination with a different job configuration; "+
 				"no new export was started, because it would duplicate their rows. To export them anyway, use --again %d",
-			r.Run, req.Again+1)
+			r.Run, req.Again+1).Because("the export was started or committed with other settings")
 	}
 	return nil, nil
 }
@@ -278,7 +279,8 @@ func (c *command) reportOther(r outcome.Result, why string) {
 	case errors.Is(r.Err(), source.ErrChanged):
 		c.leaveToStatus(r, "its source has changed")
 	case abortedOnPurpose:
-		r.Failed(outcome.Failf(outcome.Unavailable, "", "the run was interrupted, and then aborted (%s)", why))
+		r.Failed(outcome.Failf(outcome.Unavailable, "", "the run was interrupted, and then aborted (%s)", why).
+			Because("the run was aborted before its commit"))
 		c.leaveToStatus(r, why)
 	case r.Code != outcome.Done || completedNow:
 		c.others = append(c.others, r)
@@ -368,7 +370,8 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 		if s.Decision == runstate.Commit {
 			verb = "resume"
 		}
-		err = outcome.Fail(outcome.Usage, c.Command("%s %s", verb, b.Export()), err)
+		err = outcome.Fail(outcome.Usage, c.Command("%s %s", verb, b.Export()), err).
+			Because("the export was started or committed with other settings")
 	}
 	if err != nil {
 		return nil, errors.Join(err, ar.Close())

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/capture"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
@@ -57,7 +58,7 @@ func (exporter *Exporter) CompareTables(ctx context.Context, spec plan.Plan, aga
 	if errors.Is(err, errNothingExported) {
 		err = outcome.Failf(outcome.NeedsIntervention, "",
 			"job %s has no position at its destinations; check its settings, or run it first",
-			spec.Name)
+			spec.Name).Because("the job has no position")
 	}
 	return result, err
 }
@@ -75,7 +76,8 @@ func finishedPosition(ctx context.Context, j *position.Job) (position.Start, err
 	presence, err := j.Ledger.Presence(ctx, from.Previous)
 	if err == nil && presence.Interrupted {
 		err = outcome.Failf(outcome.Incomplete, j.Command("run %s", j.Job()),
-			"run %s has not finished, so the tables cannot be compared; wait for it, or run the job if it has stopped", from.Previous.Begun.Export())
+			"run %s has not finished, so the tables cannot be compared; wait for it, or run the job if it has stopped", from.Previous.Begun.Export()).
+			Because(cause.EarlierRun)
 	}
 	return from, err
 }
@@ -87,7 +89,8 @@ func (d draft) compareTables(ctx context.Context, j *position.Job, from position
 	j.Exceptions.Postponed = map[string]request.Postponed{}
 	for _, t := range j.StaleTables(from.At.Tables) {
 		if t.State == outcome.Postponed {
-			err := outcome.Failf(outcome.NeedsIntervention, "", "table %s is %s", t.Table, t.Status())
+			err := outcome.Failf(outcome.NeedsIntervention, "", "table %s is %s", t.Table, t.Status()).
+				Because("a table is postponed or missing")
 			j.Exceptions.Postponed[t.Table] = request.Postponed{Err: err}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -30,7 +31,7 @@ func TestEarlierPartsAreReported(t *testing.T) {
 	if r := c.includeEarlierParts(resultOf("last", runstate.Done, nil)); r.Rows != 4 || len(c.others) > 0 {
 		t.Errorf("after a success: %d rows, and the other results %v", r.Rows, c.others)
 	}
-	r := c.includeEarlierParts(resultOf("last", runstate.Aborted, outcome.Failf(outcome.BadData, "next", "bad row")))
+	r := c.includeEarlierParts(resultOf("last", runstate.Aborted, outcome.Failf(outcome.BadData, "next", "bad row").Because(cause.InvalidData)))
 	if r.Code != outcome.BadData || r.Next != "next" || !strings.Contains(r.Error, "Earlier ranges are committed, up to id <= 7") {
 		t.Errorf("after a failure: %+v", r)
 	}

@@ -44,7 +44,7 @@ func (exporter *Exporter) ReportPosition(ctx context.Context, spec plan.Plan, ag
 	if spec.Incremental == nil {
 		return report, outcome.Failf(outcome.Usage, exporter.Command("history %s", exporter.Job()),
 			"job %s is not incremental, so it has no position",
-			spec.Name)
+			spec.Name).Because("the command does not apply to this kind of job")
 	}
 
 	err := exporter.withDraft(ctx, spec, "", again, func(pl *placer) error {
@@ -205,7 +205,7 @@ func (d draft) checkKeyFree(ctx context.Context, t *table) error {
 		}
 		if taken != nil {
 			return outcome.Failf(outcome.Usage, "", "key %q at %s belongs to run %s of another job, so the rows would be duplicated; use another key, or leave the table out with --exclude-tables",
-				t.Key, s.To, taken.Run)
+				t.Key, s.To, taken.Run).Because("the key or its output belongs to another export")
 		}
 	}
 	return nil

@@ -94,7 +94,7 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 	defer ledger.Release()
 	switch {
 	case err != nil && outcome.KeyFailure(err) == nil:
-		return false, outcome.Fail(outcome.CodeOf(err), "", err)
+		return false, outcome.Fail(outcome.CodeOf(err), "", err).Because(cause.Records)
 	case mark != nil && c.readOnly:
 		return false, nil // the caller looks at the commit record
 	case mark != nil:

@@ -167,9 +167,9 @@ func (req keyless) losses(ctx context.Context, c *command, s *runstate.State) (h
 	case replaced && !c.readOnly:
 		return nil, outcome.Failf(outcome.Unavailable, "",
 			"cannot determine whether the output of run %s still exists: %w; if the destination was replaced on purpose, use --again %d",
-			b.Run, err, req.Again+1)
+			b.Run, err, req.Again+1).Because(cause.Records)
 	case err != nil:
-		return nil, outcome.Fail(outcome.Unavailable, "", err)
+		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
 	}
 
 	ledger, err := c.OpenLedger(ctx, req.Plan.Of(b.Export()).RowSinks(), c.readOnly)
@@ -197,7 +197,7 @@ func (req keyless) compare(_ context.Context, _ *Exporter, r *outcome.Result) {
 	case src.Connector == plan.ConnectorPipe:
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, "",
 			"finished the interrupted run %s and did not read the piped input; if that is new data, run the command again. Use --key to make retries unambiguous",
-			r.Run))
+			r.Run).Because("an interrupted run was finished instead of reading the pipe"))
 	case !src.Traits().Fingerprinted:
 		r.Warnings = append(r.Warnings, "finished the interrupted run only; run the command again to export the current data")
 	default:

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -22,6 +23,7 @@ func TestNextStep(t *testing.T) {
 	aborted := resultOf("run", runstate.Aborted, failed)
 	lostSlot := resultOf("run", runstate.Aborted, publish.ErrSlotLost)
 	suspended := resultOf("run", "", run.ErrSuspended)
+	redefined := resultOf("run", runstate.Aborted, keyranges.ErrRedefined)
 
 	for _, c := range []struct {
 		name string
@@ -46,6 +48,8 @@ func TestNextStep(t *testing.T) {
 
 		{"an empty replace", ending{err: errRedoEmpty, mayReplan: true}, redoEmpty},
 		{"a misleading sample", ending{result: aborted, sampleFailed: true, mayReplan: true}, inferAll},
+		{"an altered table", ending{result: redefined, mayRestart: true, mayReplan: true}, readAgain},
+		{"an altered table too many", ending{result: redefined}, done},
 		{"a failed table", ending{result: aborted, mayReplan: true}, replan},
 
 		{"a predecessor", ending{result: committed, unsatisfied: true, mayRestart: true}, restart},

@@ -57,7 +57,7 @@ func (exporter *Exporter) followMoves(ctx context.Context, p plan.Plan, key stri
 		committed, err := exporter.hasKey(ctx, then, key, again)
 		if err != nil {
 			return p, outcome.Failf(outcome.CodeOf(err), "", "look for the key at a former path: %w. If the keys of the former paths no longer matter, delete %s",
-				err, strings.Join(former.Notes, " and "))
+				err, strings.Join(former.Notes, " and ")).Because(cause.Records)
 		}
 		if committed {
 			return then, nil

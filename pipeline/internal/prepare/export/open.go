@@ -75,7 +75,7 @@ func (o *opened) openSinksOf(ctx context.Context, t *openTable) (err error) {
 
 		folders, err := p.PartitionPattern(s)
 		if err != nil {
-			return outcome.Fail(outcome.Usage, "", err)
+			return outcome.Fail(outcome.Usage, "", err).Because("partition_by is invalid for the source's columns")
 		}
 		t.ids = append(t.ids, runstate.SinkID{To: s.To, Identity: sink.Identity(), Rejects: s.Rejects, Folders: folders})
 	}
@@ -94,7 +94,8 @@ func (o *opened) openSinksOf(ctx context.Context, t *openTable) (err error) {
 		}
 		for _, identity := range []string{id.Identity, id.Manifests} {
 			if other, twice := addresses[stage.FolderOf(identity)]; twice && identity != "" {
-				return outcome.Failf(outcome.Usage, "", "two sinks resolve to the same directory: %s, %s", id.To, other)
+				return outcome.Failf(outcome.Usage, "", "two sinks resolve to the same directory: %s, %s", id.To, other).
+					Because("two destinations are the same")
 			}
 			addresses[stage.FolderOf(identity)] = id.To
 		}

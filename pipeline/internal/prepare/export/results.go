@@ -133,7 +133,7 @@ func (c *command) includeEarlierParts(last *outcome.Result) *outcome.Result {
 			parts = "files"
 		}
 		last.Failed(outcome.Failf(outcome.CodeOf(err), last.Next, "%w\nEarlier %s are committed, up to %s. The same command continues from there",
-			err, parts, c.total.State().Begun.Position.Describe()))
+			err, parts, c.total.State().Begun.Position.Describe()).Because(outcome.ReasonOf(err)))
 	case last.UpToDate: // another process has loaded the rest
 		return c.total
 	case last.Outcome == runstate.Done:

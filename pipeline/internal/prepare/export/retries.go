@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -14,7 +15,7 @@ import (
 // This file has the steps of command.loop that come between two attempts. A step that has cleared
 // the way returns an ending without a result or an error, and the loop then begins a new run.
 
-var errStoppedLoad = errors.New("the load was stopped between two ranges")
+var errStoppedLoad = cause.Stopped.Mark(errors.New("the load was stopped between two ranges"))
 
 // retract takes back an earlier run that a table has rejected, so that a new run can replace it.
 // If that is impossible, the last failure stands. The new ending lacks mayRetract, so the loop does
@@ -145,7 +146,8 @@ func (c *command) giveUp(last ending) ending {
 		return ending{err: last.err}
 	}
 	return ending{err: outcome.Failf(outcome.Locked, "",
-		"another process committed to the same destination first; run the command again")}
+		"another process committed to the same destination first; run the command again").
+		Because(cause.LostRace)}
 }
 
 // reportPredecessor adds a run that did not satisfy the request to the command's other results, if

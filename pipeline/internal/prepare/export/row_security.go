@@ -88,7 +88,7 @@ func rowSecurityOf(p plan.Plan, src source.Source) plan.RowSecurity {
 func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger) error {
 	all, err := ledger.Commits(ctx)
 	if err != nil {
-		return outcome.Fail(outcome.Unavailable, "", err)
+		return outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
 	}
 	runs, err := ledger.Store.Runs(p.Name) // a file without a key has no commit record
 	if err != nil {
@@ -129,8 +129,8 @@ func newPolicyError(p plan.Plan, before runstate.Token) error {
 	if p.Source.Cursor != nil {
 		verb = "permanently skip"
 	}
-	return cause.RowSecurity.Mark(outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
-		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", before, verb))
+	return outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
+		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", before, verb).Because(cause.RowSecurity)
 }
 
 // mayBeSameJob reports whether the run b, whose plan is then, may belong to the job of p. A

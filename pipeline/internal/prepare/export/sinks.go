@@ -128,7 +128,7 @@ func checkSchema(ctx context.Context, t *openTable) error {
 		}
 		err := sink.SchemaChecker.CheckSchema(ctx, columns)
 		if errors.Is(err, stage.ErrBusy) {
-			return outcome.Failf(outcome.Locked, "", "destination %s: %w", t.plans[i].To, err)
+			return outcome.Failf(outcome.Locked, "", "destination %s: %w", t.plans[i].To, err).Because(cause.DestinationLocked)
 		}
 		if err != nil {
 			return outcome.DestinationFailure(t.plans[i].To, err)
@@ -205,12 +205,13 @@ func (o *opened) checkLifecycle(t *openTable, s plan.Sink, l stage.Limits) error
 	switch {
 	case l.Expiry > 0 && s.Numbered():
 		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so {part} could start again at 1; %s",
-			s.To, days(l.Expiry), l.ExpiryBy, sinks.KeepRecords)
+			s.To, days(l.Expiry), l.ExpiryBy, sinks.KeepRecords).Because("a lifecycle rule would delete the job's commit records")
 	case l.Expiry == 0 || t.Plan.Incremental == nil:
 		return nil
 	case l.Expiry < position.MinExpiry:
 		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so an incremental job would lose its position; allow at least %s, %s",
-			s.To, days(l.Expiry), l.ExpiryBy, days(position.MinExpiry), sinks.KeepRecords)
+			s.To, days(l.Expiry), l.ExpiryBy, days(position.MinExpiry), sinks.KeepRecords).
+			Because("a lifecycle rule would delete the job's commit records")
 	case previous == nil || !strings.Contains(previous.Begun.Guarantee, sinks.RetriesWithin):
 		t.Log.Warn("commit records expire, so the job must run at least every "+days(l.Expiry/2)+" to renew its position; otherwise "+sinks.KeepRecords,
 			"destination", s.To, "after", days(l.Expiry), "by", l.ExpiryBy)
@@ -257,7 +258,7 @@ func checkDistinctSinks(b *runstate.Begun) error {
 		if conflicts {
 			return outcome.Failf(outcome.Usage, "",
 				"%s and %s resolve to the same destination; choose another path, or exclude the table",
-				b.Sinks[other].To, id.To)
+				b.Sinks[other].To, id.To).Because("two destinations are the same")
 		}
 		byIdentity[id.Identity] = i
 	}
@@ -305,7 +306,7 @@ func (o *opened) checkQuarantined(ctx context.Context) error {
 
 		visible, err := sinks.VisibleIn(ctx, a.Run, o.openSinks(), o.outline().Sinks)
 		if err != nil {
-			return outcome.Fail(outcome.Unavailable, "", err)
+			return outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
 		}
 		if len(visible) > 0 {
 			return outcome.Failf(outcome.NeedsIntervention, "", "run %s of this key was quarantined (%s), and %s still contains %s; delete those files and retry",

@@ -123,7 +123,7 @@ func (r *resolved) split(ctx context.Context, t *table) (err error) {
 		return outcome.SourceFailure(err)
 	}
 	if err := r.Sinks.CheckWritable(t.Plan, head); err != nil {
-		return outcome.Fail(outcome.Usage, "", err)
+		return outcome.Fail(outcome.Usage, "", err).Because("the output format cannot hold the source's columns")
 	}
 	return nil
 }

@@ -73,7 +73,7 @@ func (j *Job) refuseToStart(ctx context.Context, own sequence, earlier earlierEx
 			j.Job(), earlier.elsewhere)
 	}
 
-	return cause.NoPosition.Mark(outcome.Failf(outcome.Usage, "", "%s%s", text, j.offers(ctx, earlier.sequences)))
+	return outcome.Failf(outcome.Usage, "", "%s%s", text, j.offers(ctx, earlier.sequences)).Because(cause.NoPosition)
 }
 
 // offers formats the commands that give the job a position, one per line. A few of them continue

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -84,7 +85,8 @@ func (a *amendment) changeFiles(ctx context.Context) (paths []string, _ error) {
 	for _, name := range slices.Concat(change.Skip, change.Redo) {
 		skipsRemainder := at.IsPartial(name) && len(change.Skip) > 0
 		if !a.isListed(name) && !skipsRemainder {
-			return nil, outcome.Failf(outcome.Usage, "", "%s is not a file of the source %s", name, a.Plan.Source.Path)
+			return nil, outcome.Failf(outcome.Usage, "", "%s is not a file of the source %s", name, a.Plan.Source.Path).
+				Because("the requested position is invalid")
 		}
 	}
 
@@ -111,7 +113,7 @@ func (a *amendment) move(ctx context.Context) (at history.Position, err error) {
 	if a.Plan.CapturesChanges() && !wholeRun {
 		return at, outcome.Failf(outcome.Usage, "",
 			"a position in a log can only be taken over from a run, for all tables; to export rows again, run `%s`",
-			ResyncCommand(a.Env))
+			ResyncCommand(a.Env)).Because("the command does not apply to this kind of job")
 	}
 
 	// "current" keeps the value of a cursor, but lowers it if the source has fallen behind it.
@@ -163,7 +165,7 @@ func checkCursorValue(ctx context.Context, req *request.Request, value string) (
 
 	if req.Plan.Bookmarks() {
 		if err := plan.CheckBookmark(value); err != nil {
-			return "", outcome.Failf(outcome.Usage, "", "the bookmark %w", err)
+			return "", outcome.Failf(outcome.Usage, "", "the bookmark %w", err).Because("the requested position is invalid")
 		}
 		return "", nil
 	}
@@ -205,7 +207,7 @@ func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at hi
 	b := mark.State().Begun
 	if b.Position == nil || b.Position.Cursor != cursorOf(a.Plan) {
 		return at, outcome.Failf(outcome.Usage, "", "run %s has no position of this kind; choose another run from `%s`, or a value",
-			export, a.Command("history %s", a.Env.Job()))
+			export, a.Command("history %s", a.Env.Job())).Because("the requested position is invalid")
 	}
 
 	if err := a.finishIfPresent(ctx, key, mark); err != nil {
@@ -215,7 +217,7 @@ func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at hi
 	if errors.Is(err, publish.ErrMarkMissing) {
 		return at, outcome.Failf(outcome.Usage, "",
 			"the position of run %s is no longer known, because records that it needs were pruned or deleted; move to a later run, to %s or to a time",
-			export, plan.CurrentPosition)
+			export, plan.CurrentPosition).Because(cause.LostPosition)
 	}
 	if err != nil {
 		return at, err
@@ -268,7 +270,8 @@ func (j *Job) findCommit(ctx context.Context, export runstate.Token) (key publis
 	}
 	if !found {
 		return key, nil, outcome.Failf(outcome.Usage, "",
-			"the job's destinations have no commit record of run %s; if a former destination has it, name that with --records", export)
+			"the job's destinations have no commit record of run %s; if a former destination has it, name that with --records", export).
+			Because("the requested position is invalid")
 	}
 
 	slot := links[0].Begun.Slot

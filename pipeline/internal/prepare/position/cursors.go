@@ -150,7 +150,8 @@ func (c *cursor) advance(ctx context.Context) error {
 	}
 	windowed, ok := c.Source.(source.Windowed)
 	if !ok {
-		return outcome.Failf(outcome.Usage, "", "%s needs a database source", advice.Value("incremental", "cursor"))
+		return outcome.Failf(outcome.Usage, "", "%s needs a database source", advice.Value("incremental", "cursor")).
+			Because("the source does not support the job's mode")
 	}
 
 	low := at.High
@@ -201,7 +202,8 @@ func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start
 		case at.Cursor != column.Column:
 			return outcome.Failf(outcome.Usage, "",
 				"it is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
-				at.Cursor, column.Column, t.MoveCommand(t.Name, "VALUE"))
+				at.Cursor, column.Column, t.MoveCommand(t.Name, "VALUE")).
+				Because("the job's position belongs to another cursor or mode")
 		}
 
 		if j.Exceptions.Copies[t.Name] {
@@ -273,7 +275,8 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 	return outcome.Failf(outcome.Usage, "",
 		"it has no position, but %s has earlier exports, such as run %s. To continue after their last cursor value%s, run `%s`. "+
 			"To export everything, which duplicates the rows that are there, run `%s`",
-		ahead.to, ahead.run, gap, t.MoveCommand(t.Name, ahead.value), t.MoveCommand(t.Name, plan.StartBeginning))
+		ahead.to, ahead.run, gap, t.MoveCommand(t.Name, ahead.value), t.MoveCommand(t.Name, plan.StartBeginning)).
+		Because(cause.NoPosition)
 }
 
 // CheckReturned checks a table that is back in the source after it was missing. It fails if the

@@ -72,7 +72,7 @@ func (j *Job) deletedRecordsError(ctx context.Context, at history.Position) erro
 func (s *search) remainingFiles(ctx context.Context) (history.Position, error) {
 	if !s.own.holdsPosition() {
 		return history.Position{}, outcome.Failf(outcome.Usage, "", "this job has no current position; use a run ID, %s, %s or a time",
-			plan.StartBeginning, plan.StartNow)
+			plan.StartBeginning, plan.StartNow).Because("the job has no position")
 	}
 
 	at, err := s.Ledger.PositionAt(ctx, s.own.Key, s.own.Mark.State())

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -86,7 +87,7 @@ func (t *downloads) release(ctx context.Context, j *Job, copies downloader, from
 		lock, err := copies.LockCopies(limited, j.Plan)
 		if errors.Is(err, context.DeadlineExceeded) {
 			return outcome.Failf(outcome.Locked, "", "another process is exporting the files in %s; retry later, or use --wait",
-				j.Plan.Source.DownloadTo)
+				j.Plan.Source.DownloadTo).Because(cause.JobLocked)
 		}
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -50,7 +51,7 @@ func (j *Job) CheckUnmoved(ctx context.Context, from Start) error {
 	tail, err := j.Ledger.Key(from.Sequence, j.Again).Tail(ctx)
 	if err == nil && tail.Mark != nil && tail.Mark.Run != from.Previous.Begun.Run {
 		return outcome.Failf(outcome.Locked, "", "run %s has changed the tables during the comparison; repeat it between two runs",
-			tail.Mark.Run)
+			tail.Mark.Run).Because(cause.LostRace)
 	}
 	return err
 }

@@ -146,7 +146,7 @@ func (t *files) Advise(req *request.Request, err error) error {
 		err = fmt.Errorf("an abandoned export published a part of this file, and the rest cannot be exported: %w", err)
 	}
 	return outcome.Failf(code, "", "%w\nCorrect the file, or leave its remaining rows out with `%s`",
-		err, req.AmendCommand("--skip-file", data.File))
+		err, req.AmendCommand("--skip-file", data.File)).Because(cause.InvalidData)
 }
 
 // sameMetadata reports whether two files have the same size, modification time and version.
@@ -289,7 +289,8 @@ func (j *Job) filesBefore(ctx context.Context, start string) (history.Position, 
 	}
 	if err != nil && start != plan.StartNow {
 		return at, outcome.Failf(outcome.Usage, "",
-			"invalid position %q: use a run ID, beginning, now, a date or a time such as 2026-12-24T00:00:00Z", start)
+			"invalid position %q: use a run ID, beginning, now, a date or a time such as 2026-12-24T00:00:00Z", start).
+			Because("the requested position is invalid")
 	}
 
 	listed, err := j.list(ctx)

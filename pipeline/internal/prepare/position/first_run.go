@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -214,7 +215,8 @@ func (s *search) keyedExport(ctx context.Context, r history.IndexedRun) (*runsta
 	}
 	export := tail.Mark.State()
 	if !export.Final() {
-		return nil, outcome.Failf(outcome.Incomplete, "", "key %q of this job is only partly published; run it again to finish it first", r.Key)
+		return nil, outcome.Failf(outcome.Incomplete, "", "key %q of this job is only partly published; run it again to finish it first", r.Key).
+			Because(cause.EarlierRun)
 	}
 	if present, err := s.stillPresent(ctx, export); !present || err != nil {
 		return nil, err

@@ -112,7 +112,7 @@ func (j *Job) readFiles(ctx context.Context, step *Step, paths []string) error {
 	for _, f := range step.Files() {
 		if !sameMetadata(f.SourceFile, step.To.Files[f.Path]) {
 			return outcome.Failf(outcome.Unavailable, "", "%s is still being written; retry later, or set %s to skip such files",
-				f.Path, advice.Key("min_age"))
+				f.Path, advice.Key("min_age")).Because("a source file is still being written")
 		}
 	}
 	return nil
@@ -141,7 +141,8 @@ func (j *Job) checkSourceExists(ctx context.Context, at history.Position) error 
 		}
 		if errors.Is(err, fs.ErrNotExist) {
 			return outcome.Failf(outcome.Unavailable, "",
-				"the source directory %s, from which this job has exported, does not exist; mount it, or create it if it is meant to be empty", dir)
+				"the source directory %s, from which this job has exported, does not exist; mount it, or create it if it is meant to be empty", dir).
+				Because("the source directory does not exist")
 		}
 	}
 

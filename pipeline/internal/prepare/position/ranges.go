@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -111,7 +112,7 @@ func (l *load) open(ctx context.Context, j *Job, step *Step, from Start) error {
 	if !ok {
 		source.Close(src)
 		return outcome.Failf(outcome.Usage, "", "the %s source cannot be read in ranges; use %s",
-			p.Source.Connector, advice.Value("commit", "run"))
+			p.Source.Connector, advice.Value("commit", "run")).Because("the source does not support the job's mode")
 	}
 
 	step.Source = src
@@ -132,7 +133,7 @@ func (l *load) open(ctx context.Context, j *Job, step *Step, from Start) error {
 	// Fail before the first commit if the load would fail even with all of these rows.
 	p.History = &step.History
 	if err := run.CheckRowCount(p, runstate.Chain{Rows: rows}, false); err != nil {
-		return outcome.Fail(outcome.BadData, "", err)
+		return outcome.Fail(outcome.BadData, "", err).Because(cause.InvalidData)
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func (a *amendment) redo(ctx context.Context, at history.Position, paths []strin
 	if missing := slices.DeleteFunc(slices.Clone(paths), a.isListed); len(missing) > 0 {
 		return nil, outcome.Failf(outcome.NeedsIntervention, "",
 			"the output to replace also has the rows of files that are no longer in the source: %s. Restore them and repeat the command",
-			outcome.Abbreviate(missing))
+			outcome.Abbreviate(missing)).Because("a source file that must be exported again is gone")
 	}
 
 	// The replacement is one commit, and is exempt from the job's expected row counts.
@@ -125,7 +125,7 @@ func (a *amendment) replace(s *runstate.State) error {
 	if tables := history.TableSinks(p); len(tables) > 0 {
 		return outcome.Failf(outcome.Usage, "",
 			"cannot replace the rows of run %s, because the rows in %s do not record their file. Delete the file's rows yourself, and run the job once with --on-changed-file export",
-			b.Export(), tables[0].To)
+			b.Export(), tables[0].To).Because("the earlier export's rows cannot be replaced")
 	}
 	if verdict := run.Ownership(p, b); !verdict.Replaceable() && !a.Compare(b).SameFilter {
 		flags := fmt.Sprintf("--owns %s --redo-file", b.Export())
@@ -134,7 +134,8 @@ func (a *amendment) replace(s *runstate.State) error {
 		}
 		return outcome.Failf(outcome.Usage, "",
 			"run %s has rows of these files, but %s and has another filter. To delete its output, run `%s`",
-			b.Export(), verdict.Why, a.AmendCommand(flags, p.Amendment.Redo...))
+			b.Export(), verdict.Why, a.AmendCommand(flags, p.Amendment.Redo...)).
+			Because("the key or its output belongs to another export")
 	}
 
 	a.step.Supersedes = append(a.step.Supersedes, history.FilesOf(s))

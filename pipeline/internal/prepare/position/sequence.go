@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -119,7 +120,8 @@ func (j *Job) CheckOvertaken(ctx context.Context, from Start) error {
 
 	tail, err := j.Ledger.Key(from.Sequence, j.Again).Tail(ctx)
 	if err == nil && tail.Mark != nil && tail.Mark.Run != from.Follows && tail.Next > from.Slot {
-		return outcome.Fail(outcome.Locked, "", overtaken{publish.ErrSlotLost})
+		return outcome.Fail(outcome.Locked, "", overtaken{publish.ErrSlotLost}).
+			Because(cause.LostRace)
 	}
 	return nil
 }
@@ -145,7 +147,8 @@ func (s *search) takeOver(ctx context.Context, from publish.Key, tail publish.Ta
 	}
 	committedSince := err == nil && !unchanged
 	if committedSince || errors.Is(err, publish.ErrMoveLost) || errors.Is(err, publish.ErrMoved) {
-		return outcome.Fail(outcome.Locked, "", overtaken{publish.ErrMoveLost})
+		return outcome.Fail(outcome.Locked, "", overtaken{publish.ErrMoveLost}).
+			Because(cause.LostRace)
 	}
 
 	s.Slot = target.Next
@@ -163,22 +166,22 @@ func (s *search) compareSettings(last *runstate.Begun) error {
 	if p.CapturesChanges() && last.Position.Cursor != runstate.LogCursor {
 		return outcome.Failf(outcome.Usage, "",
 			"this source is exported by a cursor, whose position does not apply to its log; restore that, or start again with `%s`. %s",
-			ResyncCommand(s.Env), ResyncEffect)
+			ResyncCommand(s.Env), ResyncEffect).Because("the job's position belongs to another cursor or mode")
 	}
 	if column := cursorOf(p); last.Position.Cursor != column {
 		return outcome.Failf(outcome.Usage, "",
 			"this source is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
-			last.Position.Cursor, column, s.moveCommand("VALUE"))
+			last.Position.Cursor, column, s.moveCommand("VALUE")).Because("the job's position belongs to another cursor or mode")
 	}
 	if differs := s.OtherDatabase(last); differs != "" {
 		return outcome.Failf(outcome.Usage, "",
 			"%s, so its position does not apply. Name each database in its URL or, if it has only moved, run `%s`",
-			differs, s.moveCommand(string(last.Export())))
+			differs, s.moveCommand(string(last.Export()))).Because("the job now reads another database")
 	}
 	if changed := p.ChangedEnv(similar.Plan); changed != nil {
 		return outcome.Failf(outcome.Usage, "",
 			"getenv('%s') has another value than in run %s, so new rows would not match the earlier ones; restore it or, to continue with the new value, run `%s`",
-			changed[0], last.Export(), s.moveCommand(string(last.Export())))
+			changed[0], last.Export(), s.moveCommand(string(last.Export()))).Because("a value of getenv has changed")
 	}
 
 	s.access = similar.Plan.Source.Access

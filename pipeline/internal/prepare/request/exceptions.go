@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
@@ -95,7 +96,7 @@ func (ts *Tables) failuresByTable(failure error) map[string]error {
 		}
 		var part error = e
 		if _, hasCode := errors.AsType[*outcome.Failure](e); !hasCode {
-			part = outcome.Fail(code, "", e)
+			part = outcome.Fail(code, "", e).Because(cause.Unexportable)
 		}
 		parts[name] = append(parts[name], part)
 	}
@@ -179,5 +180,5 @@ func (ts *Tables) Advise(failure error) error {
 	// apart.
 	return outcome.Failf(outcome.CodeOf(failure), outcome.FailedResult(failure).Next,
 		"%w\n\nTo let the other tables commit while one fails, add %s",
-		failure, advice.Value("on_table_error", "postpone"))
+		failure, advice.Value("on_table_error", "postpone")).Because(outcome.ReasonOf(failure))
 }

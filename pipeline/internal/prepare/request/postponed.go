@@ -158,7 +158,8 @@ func (req *Request) ReportPostponed(r *outcome.Result, records []plan.TableRecor
 		next = "The others are committed, and the next key tries these again"
 	}
 	r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "%s postponed: %s. %s\n%w",
-		outcome.Count(int64(len(names)), "table is", "tables are"), outcome.Abbreviate(names), next, errors.Join(problems...)))
+		outcome.Count(int64(len(names)), "table is", "tables are"), outcome.Abbreviate(names), next, errors.Join(problems...)).
+		Because(cause.Postponed))
 	r.Reason = string(cause.Postponed)
 }
 

@@ -88,7 +88,7 @@ func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, agai
 	}
 
 	if err := cmp.Or(spec.CheckModes(key, again), spec.CheckValues(key, req.Run)); err != nil {
-		return nil, nil, outcome.Fail(outcome.Usage, "", err)
+		return nil, nil, outcome.Fail(outcome.Usage, "", err).Because("the job combines settings that exclude each other")
 	}
 	req.ExportDigest, err = spec.ExportDigest()
 	if err != nil {

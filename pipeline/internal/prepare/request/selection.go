@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
@@ -49,7 +50,7 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 	}
 
 	for i, err := range problems {
-		problems[i] = outcome.Fail(outcome.Usage, "", err)
+		problems[i] = outcome.Fail(outcome.Usage, "", err).Because(cause.Unexportable)
 	}
 	if len(problems) == 0 {
 		req.Warn(warnings)
@@ -99,7 +100,7 @@ func (ts *Tables) Choose(texts []string, among string) error {
 
 		pattern, err := tablename.Parse(text)
 		if err != nil {
-			return outcome.Fail(outcome.Usage, "", err)
+			return outcome.Fail(outcome.Usage, "", err).Because(cause.Arguments)
 		}
 		var names []string
 		matched := false
@@ -111,7 +112,8 @@ func (ts *Tables) Choose(texts []string, among string) error {
 			}
 		}
 		if !matched {
-			return outcome.Failf(outcome.Usage, "", "--for-table %s matches none of %s: %s", text, among, outcome.Abbreviate(names))
+			return outcome.Failf(outcome.Usage, "", "--for-table %s matches none of %s: %s", text, among, outcome.Abbreviate(names)).
+				Because("a pattern matches none of the job's tables")
 		}
 	}
 

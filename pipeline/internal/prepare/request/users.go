@@ -42,7 +42,8 @@ func (req *Request) CheckUser(b *runstate.Begun) error {
 	if err != nil {
 		err = outcome.SourceFailure(err)
 	} else if difference != "" {
-		err = outcome.Failf(outcome.Usage, "", "run %s does not count for this job, because %w: %s", b.Export(), ErrOtherRows, difference)
+		err = outcome.Failf(outcome.Usage, "", "run %s does not count for this job, because %w: %s", b.Export(), ErrOtherRows, difference).
+			Because("an earlier run used a database user who may see other rows")
 	}
 
 	req.users[b.Run] = err

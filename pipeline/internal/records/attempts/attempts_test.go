@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -70,7 +71,7 @@ func TestRecordsAreBounded(t *testing.T) {
 
 func TestLostRacesAreNotFailures(t *testing.T) {
 	l := newLog(t)
-	for _, err := range []error{outcome.Failf(outcome.Locked, "", "locked"), fmt.Errorf("commit: %w", publish.ErrSlotLost), vfs.ErrFenced} {
+	for _, err := range []error{outcome.Failf(outcome.Locked, "", "locked").Because(cause.JobLocked), fmt.Errorf("commit: %w", publish.ErrSlotLost), vfs.ErrFenced} {
 		l.attempt("k", err)
 	}
 	if found := l.read(t, Query{}); len(found) > 0 {

@@ -58,6 +58,10 @@ func (l Log) Abandon(id runstate.Token, abandonRun func() outcome.Result) outcom
 // dismiss deletes the failure that has the given ID, or accepts the findings that have it. It
 // returns an affected record, or nil if there is none.
 func (d *directory) dismiss(id runstate.Token) (dismissed *Attempt, _ error) {
+	if a, err := d.dismissPending(id); a != nil || err != nil {
+		return a, err
+	}
+
 	for _, e := range slices.Backward(d.entries) {
 		a, err := d.read(e.name())
 		if err != nil {

@@ -10,6 +10,8 @@
 //	committed-<run>                 the newest export that a retry found and the state has no journal of
 //	<time>-<series>.stale-<key>     the open findings of a key, or of the job as a whole
 //	<time>-<series>.accepted-<key>  the findings that `clinkctl abandon` has accepted
+//	keys.<id>.<digest>              the keys that a command with --keys has yet to export
+//	alive.<id>.<time>               the heartbeat of that command, in seconds
 //	job-...                         copies of failures, successes and findings; see jobPrefix
 //
 // A series is one set of values of the job's variables. Series and key are digests and the time is

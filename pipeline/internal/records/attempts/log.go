@@ -56,6 +56,8 @@ type directory struct {
 	entries   []entry  // oldest first
 	committed []string // the names with committedPrefix, oldest first
 	losses    []string // the names with lossesPrefix
+
+	pending, heartbeats []string // the names with pendingPrefix and heartbeatPrefix
 }
 
 // list returns the two sets of records that are kept under a job name. ofName treats all jobs with
@@ -76,6 +78,10 @@ func (l Log) list(job string) (ofName, ofJobs *directory, _ error) {
 			d.committed = append(d.committed, name)
 		} else if strings.HasPrefix(name, lossesPrefix) {
 			d.losses = append(d.losses, name)
+		} else if strings.HasPrefix(name, pendingPrefix) {
+			d.pending = append(d.pending, name)
+		} else if strings.HasPrefix(name, heartbeatPrefix) {
+			d.heartbeats = append(d.heartbeats, name)
 		} else if parts := strings.Split(name, "-"); len(parts) == 3 {
 			if at, err := strconv.ParseInt(parts[0], 10, 64); err == nil {
 				d.entries = append(d.entries, entry{at, parts[1], parts[2]})

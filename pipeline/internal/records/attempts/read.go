@@ -2,6 +2,7 @@ package attempts
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -53,7 +54,8 @@ func (l Log) Read(q Query) ([]Attempt, error) {
 		found = append(found, lost...)
 	}
 
-	return found, err
+	interrupted, unreadable := l.interruptedKeys(ofName, q)
+	return append(found, interrupted...), errors.Join(err, unreadable)
 }
 
 // failed reports whether the record is a failure or has the findings of a key. These are the
@@ -129,21 +131,9 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 			keys = append(keys, runstore.ExportName(a.Key, ""))
 		}
 	}
-	runs, err := l.Store.WorkingSet(q.Job, keys...)
+	commits, err := l.commitsFor(q, keys)
 	if err != nil {
 		return nil, err
-	}
-	if q.Plan != nil {
-		runs = slices.DeleteFunc(runs, func(r runstore.Entry) bool { return !q.Plan.MayHaveRun(r.Begun()) })
-	}
-
-	// A commit with a time in the future is not known to follow any failure, so forget its time.
-	commits := commitsOf(runs, q.Exports)
-	now := l.Store.Retry.Now()
-	for i, c := range commits {
-		if clockskew.InFuture(c.ended, now) {
-			commits[i].ended = time.Time{}
-		}
 	}
 
 	for _, a := range found {
@@ -178,6 +168,29 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 	}
 
 	return remaining, nil
+}
+
+// commitsFor returns the known commits of a query's job, including those of keys, which are given as by
+// runstore.ExportName.
+func (l Log) commitsFor(q Query, keys []string) ([]commit, error) {
+	runs, err := l.Store.WorkingSet(q.Job, keys...)
+	if err != nil {
+		return nil, err
+	}
+	if q.Plan != nil {
+		runs = slices.DeleteFunc(runs, func(r runstore.Entry) bool { return !q.Plan.MayHaveRun(r.Begun()) })
+	}
+
+	// A commit with a time in the future is not known to follow any failure, so forget its time.
+	commits := commitsOf(runs, q.Exports)
+	now := l.Store.Retry.Now()
+	for i, c := range commits {
+		if clockskew.InFuture(c.ended, now) {
+			commits[i].ended = time.Time{}
+		}
+	}
+
+	return commits, nil
 }
 
 // commit is an export that a journal or a destination records.

@@ -1,7 +1,6 @@
 package attempts
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -38,6 +37,9 @@ type Attempt struct {
 	Rows      int64                `json:"rows,omitempty"`
 	Code      outcome.Code         `json:"code"`
 	Error     string               `json:"error,omitempty"`
+	Cause     string               `json:"cause,omitempty"` // as in alerts
+
+	Pending *PendingKeys `json:"pending,omitempty"` // Key and To are then those of any of its keys
 
 	// Stale marks a record of findings. Such a record is neither a failure nor an export, and the
 	// same holds for a record with Losses.
@@ -86,6 +88,11 @@ func (l Log) Requested(req Request, began time.Time, results []outcome.Result) {
 	}
 	if own.LaterKey == "" { // skipping a key neither fails nor resolves a failure
 		l.record(req, began, *own)
+		return
+	}
+	skip := func(d *directory) error { return d.strikeKeys(req, []string{req.Key}, false) }
+	if err := l.update(req.Plan.Name, skip); err != nil {
+		l.Store.Log.Warn("cannot record this attempt for status", "error", err)
 	}
 }
 
@@ -172,7 +179,11 @@ func (l Log) store(req Request, began time.Time, r outcome.Result) (err error) {
 	return l.update(a.Job, func(d *directory) (err error) {
 		e := entry{a.Ended.UnixNano(), d.series(req.Plan), digest(req.Key)}
 		if r.Code != outcome.Done {
-			return d.add(e, a)
+			// The failure's own record takes over from that of a pending key.
+			if err := d.add(e, a); err != nil {
+				return err
+			}
+			return d.strikeKeys(req, []string{req.Key}, req.Plan.Overwrite)
 		}
 
 		// Monitoring cannot see an export that was committed from another state, so record it. Only
@@ -181,7 +192,7 @@ func (l Log) store(req Request, began time.Time, r outcome.Result) (err error) {
 			a.Rows = r.Rows
 			err = d.addCommitted(a)
 		}
-		return errors.Join(err, d.add(e, nil))
+		return errors.Join(err, d.add(e, nil), d.strikeKeys(req, []string{req.Key}, !r.Already))
 	})
 }
 
@@ -198,8 +209,7 @@ func seriesOf(variables map[string]string) string {
 	return digest(hidden)
 }
 
-// describe returns the record for a request and its result, without the times. The error is
-// stripped of passwords and cut to maxError bytes.
+// describe returns the record for a request and its result, without the times.
 func describe(req Request, r outcome.Result) *Attempt {
 	p := req.Plan
 	a := &Attempt{
@@ -221,27 +231,31 @@ func describe(req Request, r outcome.Result) *Attempt {
 		a.To = append(a.To, s.To)
 	}
 
-	a.Error = redact.Passwords(reasonOf(r))
-	if len(a.Error) > maxError {
-		a.Error = strings.ToValidUTF8(a.Error[:maxError], "") + "..."
-	}
+	a.Error = storable(reasonOf(r))
+	a.Cause = storable(r.Reason)
 	return a
+}
+
+// storable strips a text of passwords, and cuts it to maxError bytes.
+func storable(text string) string {
+	text = redact.Passwords(text)
+	if len(text) > maxError {
+		return strings.ToValidUTF8(text[:maxError], "") + "..."
+	}
+	return text
 }
 
 // reasonOf returns a description of a failure that may be stored, because it has no values of rows.
 // The first line makes sense alone, since tabular output shows only that line.
 func reasonOf(r outcome.Result) string {
-	cause := outcome.Cause(r.Err())
-
 	// The text of a usage error can quote replies to queries, and headers that may really be rows.
 	if r.Code == outcome.Usage {
-		return cmp.Or(cause,
-			"invalid job, or one that conflicts with its source, destinations or earlier exports; repeat the command for details")
+		return r.Reason
 	}
 
 	text := r.WithoutValues().Error
-	if cause != "" && r.Code == outcome.Unavailable && strings.Contains(r.Error, "\n") {
-		return cause + "\n" + text
+	if r.Code == outcome.Unavailable && strings.Contains(r.Error, "\n") {
+		return r.Reason + "\n" + text
 	}
 	return text
 }

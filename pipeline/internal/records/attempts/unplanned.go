@@ -14,6 +14,10 @@ type Unplanned struct {
 	Result    outcome.Result    // the failure, with the job's name
 	Keys      []string          // the keys that the command was meant to export
 	Variables map[string]string // the values as the command received them
+
+	// In a command with --keys, these are the plan of another key and the value of --again.
+	Plan  *plan.Plan
+	Again int
 }
 
 // RecordUnplanned records a command that failed before it had a plan, using the plan of the job's
@@ -23,13 +27,7 @@ func (l Log) RecordUnplanned(u Unplanned) error {
 	job := u.Result.Job
 	now := l.Store.Retry.Now()
 
-	// Try the recent runs first. If they all have other variable values, search every run.
-	runs, err := l.Store.RecentRuns(job)
-	p, found := lastPlan(runs, u.Variables)
-	if !found && len(runs) > 0 {
-		runs, err = l.Store.Summaries(job, "")
-		p, found = lastPlan(runs, u.Variables)
-	}
+	p, found, err := l.planFor(u)
 	if err != nil || !found {
 		return err
 	}
@@ -39,7 +37,7 @@ func (l Log) RecordUnplanned(u Unplanned) error {
 	for _, key := range u.Keys {
 		names = append(names, runstore.ExportName(key, ""))
 	}
-	runs, err = l.Store.WorkingSet(job, names...)
+	runs, err := l.Store.WorkingSet(job, names...)
 	if err != nil {
 		return err
 	}
@@ -54,11 +52,27 @@ func (l Log) RecordUnplanned(u Unplanned) error {
 		return l.store(Request{Plan: p}, now, u.Result)
 	}
 	for _, key := range keys {
-		if err := l.store(Request{Plan: p.ForKey(key), Key: key}, now, u.Result); err != nil {
+		if err := l.store(Request{Plan: p.ForKey(key), Key: key, Again: u.Again}, now, u.Result); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// planFor returns the plan that stands in for a command's own.
+func (l Log) planFor(u Unplanned) (_ plan.Plan, found bool, _ error) {
+	if u.Plan != nil {
+		return *u.Plan, true, nil
+	}
+
+	// Try the recent runs first. If they all have other variable values, search every run.
+	runs, err := l.Store.RecentRuns(u.Result.Job)
+	p, found := lastPlan(runs, u.Variables)
+	if !found && len(runs) > 0 {
+		runs, err = l.Store.Summaries(u.Result.Job, "")
+		p, found = lastPlan(runs, u.Variables)
+	}
+	return p, found, err
 }
 
 // lastPlan returns the plan of the latest run whose variables agree with values. A variable that

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/filename"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -155,7 +156,7 @@ func (l *Ledger) AddUnrecorded(ctx context.Context, job string, commits Commits)
 
 		if r.Open() {
 			return nil, outcome.Failf(outcome.Incomplete, l.Command("resume %s", b.Export()),
-				"run %s must be finished or abandoned before the job can become incremental", b.Export())
+				"run %s must be finished or abandoned before the job can become incremental", b.Export()).Because(cause.EarlierRun)
 		}
 		if b.MarkKey() == "" || manifests[b.Run] != nil || commits[b.Run] != nil {
 			commits[b.Run] = r.View.State

@@ -13,6 +13,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/slotname"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -138,7 +139,7 @@ func readList(ctx context.Context, home stage.Notes, run runstate.Token) (fileLi
 	if list.Format > listFormat {
 		return fileList{}, outcome.Failf(outcome.NeedsIntervention, "",
 			"position list %s has format %d, but this clinkctl supports up to %d; upgrade clinkctl",
-			list.note, list.Format, listFormat)
+			list.note, list.Format, listFormat).Because(cause.Damaged)
 	}
 	return list, nil
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
@@ -121,7 +122,7 @@ func (scanner *Scanner) ScanForDeletion(ctx context.Context, job string, spec *p
 	v := scanner.newSurvey(Scope{Job: job, Plan: spec}, &Activity{})
 	v.deleting = true
 	if err := v.readJournals(); err != nil {
-		return nil, outcome.Fail(outcome.Unavailable, "", err)
+		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.State)
 	}
 	return v.scan(ctx)
 }
@@ -137,12 +138,13 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 		v.addDestination(ctx, *v.Destination)
 	case v.Plan == nil && len(v.Journals) == 0:
 		return nil, outcome.Failf(outcome.Usage, v.Command("status"),
-			"job %s has no runs in %s; pass the job file instead of the name", v.Job, v.Store.Home)
+			"job %s has no runs in %s; pass the job file instead of the name", v.Job, v.Store.Home).Because(cause.UnknownRun)
 	case v.Plan == nil:
 		v.addJournaled(ctx)
 		v.addUnjournaled(ctx)
 	case slices.ContainsFunc(v.Plan.Sinks, func(s plan.Sink) bool { return s.To == "" }):
-		return nil, outcome.Failf(outcome.Usage, "", "a destination's URL is missing or invalid; check the job with clinkctl plan")
+		return nil, outcome.Failf(outcome.Usage, "", "a destination's URL is missing or invalid; check the job with clinkctl plan").
+			Because("a URL is missing or invalid")
 	default:
 		v.addPlanned(ctx)
 	}

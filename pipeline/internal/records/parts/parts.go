@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/filename"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -84,7 +85,7 @@ func (c *Counter) Read(ctx context.Context) error {
 	if json.Unmarshal(data, &c.last) != nil || c.last.Format != noteFormat {
 		return outcome.Failf(outcome.NeedsIntervention, "",
 			"the part counter %s of %s is damaged, or a newer clinkctl wrote it; restore it, or delete it and set first_part to the next number",
-			c.name(number), c.Begun.Sinks[c.Sink].To)
+			c.name(number), c.Begun.Sinks[c.Sink].To).Because(cause.Damaged)
 	}
 	return nil
 }

@@ -1,0 +1,254 @@
+//go:build integration
+
+package databases
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestPostgresKeyRanges(t *testing.T) { keyRangeSuite(t, newPostgres) }
+func TestMySQLKeyRanges(t *testing.T)    { keyRangeSuite(t, newMySQL) }
+
+func keyRangeSuite(t *testing.T, create func(*testing.T) *database) {
+	for name, test := range map[string]func(*testing.T, *database){
+		"Resume": testRangesResume, "Modes": testRangesInEveryMode, "LostCheckpoints": testLostCheckpoints,
+		"Redefined": testRedefinedTable, "Connection": testRangesNeedTheirDatabase, "ManyTables": testRangesOfManyTables,
+		"BackToSnapshot": testBackToSnapshot, "Refusals": testRangeRefusals, "KeyTypes": testKeyTypes,
+		"Migration": testMigrationBetweenRanges, "Kills": testRangeKills,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			db := create(t)
+			db.Env["SOURCE"] = db.url
+			test(t, db)
+		})
+	}
+}
+
+// rangeCommand is command for a job that reads in key ranges, with ten rows in a checkpoint.
+func (db *database) rangeCommand(args ...string) []string {
+	own := []string{"--set", "source.consistency=range", "--checkpoint-rows", "10"}
+	command := db.command(append(own, args...)...)
+	command[slices.Index(command, db.url)] = "env:SOURCE"
+	return command
+}
+
+// killAt kills a command while it completes its nth checkpoint, which is then not journaled.
+func (db *database) killAt(n int, args ...string) {
+	db.T.Helper()
+	db.Env["FAULTS"] = fmt.Sprintf("prepare@%d=kill", n)
+	if r := db.Wait(db.Start("clinkctl-faulty", args...)); r.Code != -1 {
+		db.T.Fatalf("the command was not killed, but exited with %d: %s", r.Code, r.Err)
+	}
+}
+
+// versionsIn returns the version of each ID in rows of the table t. No ID may occur twice.
+func versionsIn(t *testing.T, rows string) map[int]int {
+	t.Helper()
+	versions := map[int]int{}
+	for line := range strings.Lines(rows) {
+		var row struct{ ID, Version int }
+		check(t, json.Unmarshal([]byte(line), &row))
+		if _, twice := versions[row.ID]; twice {
+			t.Errorf("ID %d was exported twice", row.ID)
+		}
+		versions[row.ID] = row.Version
+	}
+	return versions
+}
+
+// assertVersions checks the number of published rows with version 0, and of all of them.
+func (db *database) assertVersions(old, all int) {
+	db.T.Helper()
+	rows := db.published()
+	equal(db.T, strings.Count(rows, `"version":0`), old)
+	equal(db.T, len(versionsIn(db.T, rows)), all)
+}
+
+func testRangesResume(t *testing.T, db *database) {
+	db.fill(50)
+	db.killAt(3, db.rangeCommand("--from-table", "t", "--key", "k")...)
+	equal(t, db.published(), "")
+	db.call(0, "status").Prints(db.ResumeCommand())
+
+	// The row at the boundary need not survive, and one behind it is not read.
+	db.exec("UPDATE t SET version = 1", "DELETE FROM t WHERE id = 20", "INSERT INTO t VALUES (0, 1, ''), (99, 1, '')")
+	db.call(0, "resume").Prints("not one snapshot")
+	db.assertVersions(20, 51)
+	contains(t, db.glob(db.out()+"_manifest*"), "exactly_once for each primary key (not one snapshot)")
+	db.call(0, "verify", "job1")
+}
+
+// Repeating the command continues its run, however the export is identified.
+func testRangesInEveryMode(t *testing.T, db *database) {
+	db.fill(50)
+	for _, mode := range []string{"", "--key k", "--key k --overwrite", "--overwrite"} {
+		args := db.rangeCommand(append(strings.Fields(mode), "--from-table", "t")...)
+		nights := 1 + strings.Count(mode, "--overwrite")
+		for range nights {
+			db.exec("UPDATE t SET version = 0")
+			db.killAt(2, args...)
+			db.killAt(3, args...)
+			db.exec("UPDATE t SET version = 1")
+			db.call(0, args...)
+			db.assertVersions(30, 50)
+		}
+	}
+}
+
+// The gap of a lost checkpoint is read again, even if it now has more rows, or none.
+func testLostCheckpoints(t *testing.T, db *database) {
+	db.fill(200)
+	db.exec("DELETE FROM t WHERE id % 3 <> 0")
+	db.killAt(6, db.rangeCommand("--from-table", "t", "--key", "k")...)
+
+	for _, unit := range []int{0, 2} {
+		name := fmt.Sprintf("*%s-%d.*", db.Token(), db.State().Units[unit].Checkpoint)
+		staged, err := filepath.Glob(filepath.Join(db.out(), ".clinkctl", "*", name))
+		check(t, err)
+		equal(t, len(staged), 1)
+		check(t, os.Remove(staged[0]))
+	}
+
+	db.exec("DELETE FROM t")
+	db.fill(200)
+	db.exec("UPDATE t SET version = 1", "DELETE FROM t WHERE id <= 30")
+	db.call(0, "resume")
+	db.assertVersions(30, 30+30+50) // the kept checkpoints, the IDs 61 to 90, and those after 150
+}
+
+func testRedefinedTable(t *testing.T, db *database) {
+	db.fill(50)
+	for i, finish := range []string{"resume", "run"} {
+		args := db.rangeCommand("--from-table", "t", "--key", "k")
+		db.killAt(3, args...)
+		db.exec(fmt.Sprintf("ALTER TABLE t ADD c%d int", i))
+		if finish == "resume" {
+			args = []string{finish}
+		}
+
+		db.call(0, args...).Says("starting the export again")
+		db.assertVersions(50, 50)
+		equal(t, strings.Count(db.published(), fmt.Sprintf(`"c%d":null`, i)), 50)
+		db.call(0, "status", "--check", "--failed-keys")
+	}
+}
+
+// No lock outlasts a range, so a migration need not wait for the export.
+func testMigrationBetweenRanges(t *testing.T, db *database) {
+	db.fill(50)
+	db.Env["FAULTS"] = "prepare@2=hang:" + db.Path("go")
+	p := db.Start("clinkctl-faulty", db.rangeCommand("--from-table", "t", "--key", "k")...)
+	eventually(t, func() bool {
+		_, err := os.Stat(db.Path("go.entered"))
+		return err == nil
+	})
+
+	db.exec("ALTER TABLE t DROP COLUMN name")
+	db.WriteFile("go", "")
+	db.Wait(p).Exits(0, "").Says("starting the export again")
+	db.assertVersions(50, 50)
+	equal(t, strings.Contains(db.published(), "name"), false)
+}
+
+// A command that cannot reach the run's own database keeps its checkpoints.
+func testRangesNeedTheirDatabase(t *testing.T, db *database) {
+	db.fill(50)
+	db.killAt(3, db.rangeCommand("--from-table", "t", "--key", "k")...)
+	db.exec("UPDATE t SET version = 1")
+
+	db.Env["SOURCE"] = strings.Replace(db.url, password, "wrong", 1)
+	db.call(3, "resume", "--json").Prints("authentication failed")
+	db.Env["SOURCE"] = db.url + "_other"
+	r := db.call(3, "resume").Says("repeat the job's own command")
+	_, suggested, _ := strings.Cut(strings.TrimSpace(r.Err), "next: ")
+	db.call(0, "status").Prints(suggested)
+	equal(t, strings.Contains(db.glob(db.Path("state/*/*/journal")), password), false)
+
+	db.Env["SOURCE"] = db.url
+	db.Wait(db.Start("sh", "-c", suggested)).Exits(0, "")
+	db.assertVersions(20, 50)
+}
+
+func testRangesOfManyTables(t *testing.T, db *database) {
+	db.fill(50)
+	db.exec("CREATE TABLE keyless AS SELECT * FROM t", "CREATE TABLE nothing (id int PRIMARY KEY)",
+		"CREATE TABLE small (id int PRIMARY KEY)", "INSERT INTO small VALUES (1), (2)")
+
+	for _, subtasks := range []string{"1", "4"} {
+		args := db.rangeCommand("--from-tables", "*", "--key", "k", "--subtasks", subtasks)
+		db.killAt(3, args...)
+		db.killAt(4, "resume")
+		db.call(0, args...)
+
+		for table, rows := range map[string]int{"t": 50, "keyless": 50, "small": 2, "nothing": 0} {
+			equal(t, len(versionsIn(t, db.glob(db.out()+table+"/*.ndjson"))), rows)
+		}
+		db.call(0, "verify", args[2])
+	}
+
+	// A dropped table is a changed definition too.
+	db.killAt(1, db.rangeCommand("--from-tables", "*", "--key", "k")...)
+	db.exec("DROP TABLE small")
+	db.call(0, "resume").Says("starting the export again", "without a usable primary key")
+}
+
+func testBackToSnapshot(t *testing.T, db *database) {
+	db.fill(50)
+	args := db.rangeCommand("--from-table", "t", "--key", "k")
+	db.killAt(3, args...)
+	db.exec("UPDATE t SET version = 1")
+
+	snapshot := slices.Clone(args)
+	snapshot[slices.Index(args, "source.consistency=range")] = "source.consistency=snapshot"
+	db.call(0, snapshot...)
+	db.assertVersions(0, 50)
+	db.call(0, args...).Prints("already committed")
+}
+
+func testRangeRefusals(t *testing.T, db *database) {
+	db.fill(20)
+	db.call(64, db.rangeCommand("--query", "SELECT 1")...).Says("a query has no primary key")
+	db.call(64, db.rangeCommand("--from-table", "t", "--cursor", "id")...).Says("incremental job")
+	db.call(0, db.rangeCommand("--from-table", "t", "--select", "name")...).Says("the primary key is masked")
+
+	ranges := []string{"run", "--set", "source.consistency=range"}
+	db.call(64, append(ranges, "--from", db.Path("orders.csv"), "--to", db.out())...).Says("needs a PostgreSQL")
+	ranges = append(ranges, "--from", db.url, "--from-table", "t")
+	db.call(64, append(ranges, "--to", db.url, "--table", "u", "--mode", "upsert", "--primary-key", "id")...).Says("serves only files")
+	db.call(64, append(ranges, "--to", "-")...).Says("does not apply to standard output")
+	db.call(0, append(ranges, "--to", db.Path("t.csv"))...).Says("allows no checkpoints")
+}
+
+// The setting that an interrupted snapshot suggests continues under the same key.
+func TestPostgresSuggestsKeyRanges(t *testing.T) {
+	db := newPostgres(t)
+	db.exec("CREATE UNLOGGED TABLE t AS SELECT generate_series(0, 1000000) AS id")
+	args := db.command("--from-table", "t", "--key", "k", "--checkpoint-rows", "1000000")
+	db.killAt(2, args...)
+
+	const setting = "--set source.consistency=range"
+	db.call(1, "resume").Says(setting)
+	db.call(0, append(args, strings.Fields(setting)...)...).Prints("1,000,001 rows")
+}
+
+// Rows that move to a new partition are found there.
+func TestPostgresKeyRangesFollowPartitions(t *testing.T) {
+	db := newPostgres(t)
+	db.Env["SOURCE"] = db.url
+	db.exec("CREATE TABLE t (id bigint PRIMARY KEY, version bigint, name text) PARTITION BY RANGE (id)", "CREATE TABLE rest PARTITION OF t DEFAULT")
+	db.fill(50)
+	db.killAt(3, db.rangeCommand("--from-tables", "*", "--key", "k")...)
+
+	db.exec(`CREATE TABLE high (LIKE t); INSERT INTO high SELECT * FROM t WHERE id >= 40; DELETE FROM t WHERE id >= 40;
+		ALTER TABLE t ATTACH PARTITION high FOR VALUES FROM (40) TO (99)`)
+	db.call(0, "resume")
+	equal(t, len(versionsIn(t, db.glob(db.out()+"t/*.ndjson"))), 50)
+	equal(t, len(db.RunDirs()), 1)
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/internal/text/timezone"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -58,7 +59,9 @@ func (d *decoding) column(s *section) runstate.Column {
 	if _, ok := s.value("value").(map[string]any); ok {
 		s.problem("value", "starts with a brace, which YAML reads as a mapping; quote it: \"{key}\"")
 	} else {
-		c.Value = d.expandValue(s.text("value", ""))
+		written := s.text("value", "")
+		d.warnUnexpanded(s.at("value"), written, template.InValue)
+		c.Value = d.expandValue(written)
 	}
 	s.close()
 	if c.Cast == "safe" {

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/envlocation"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/location"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -134,16 +135,19 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 		s.problem("path", "%v", err)
 	}
 	d.describeURL(s.at("path"), src.URL, c.ParseURL)
-	template, _ := c.Resolve(at, d.cwd) // fails if a variable is in the host name
-	d.identify(p, cmp.Or(src.Table, "query"), cmp.Or(template, src.Path), src.Table, src.Query)
+	masked, _ := template.MaskKeyFormats(at)
+	written, _ := c.Resolve(masked, d.cwd) // fails if a variable is in the host name
+	d.identify(p, cmp.Or(src.Table, "query"), cmp.Or(written, src.Path), src.Table, src.Query)
 	if d.many {
-		d.identify(p, "tables", cmp.Or(template, src.Path), d.expanded.written(src.Tables), d.expanded.written(src.ExcludeTables))
+		d.identify(p, "tables", cmp.Or(written, src.Path), d.expanded.written(src.Tables), d.expanded.written(src.ExcludeTables))
 	}
 	table := d.fillName(s.at("table"), src.Table)
 	d.expanded.addURL(src.Path, at, d.own)
 	d.expanded.add(table, src.Table)
 	src.Table = table
 	d.queryParams(src)
+	d.warnUnexpanded(s.at("table"), table, template.InName)
+	d.warnUnexpanded(s.at("query"), src.Query, template.InValue)
 }
 
 // describeURL applies a connector's parser, which may be nil, and passes on its warnings.
@@ -155,8 +159,10 @@ func (d *decoding) describeURL(at, url string, parse func(string) (stage.Server,
 	if d.env.Warn == nil {
 		return server
 	}
-	if variableInURL.MatchString(url) {
+	if template.HasShellVariable(url) {
 		d.warn(at, "$ is not expanded in a URL; put the whole URL in a variable and use env:NAME, or write a literal $ as %%24")
+	} else {
+		d.warnUnexpanded(at, url, template.InValue)
 	}
 	for _, w := range server.Warnings {
 		d.env.Warn(at + ": " + w)
@@ -172,11 +178,11 @@ func (d *decoding) queryParams(src *plan.Source) {
 	maps.DeleteFunc(src.Params, func(name, _ string) bool { return !slices.Contains(names, name) })
 }
 
-// fillName expands {key}, {job} and user-defined variables in a URL or table name. Values cannot
+// fillName expands the key, {job} and user-defined variables in a URL or table name. Values cannot
 // contain punctuation, which would change how the result is parsed. Other braces are kept.
 func (d *decoding) fillName(at, text string) string {
 	return plan.Expand(text, func(name string) string {
-		if name != plan.VarKey && name != plan.VarJob && d.own[name] == "" {
+		if !template.IsKey(name) && name != plan.VarJob && d.own[name] == "" {
 			return ""
 		}
 		value, _ := d.stands(at, name)
@@ -214,7 +220,12 @@ func (d *decoding) command(s *section, p *plan.Plan) {
 		argv = []string{"bash", "-o", "pipefail", "-c", script}
 	}
 	text := strings.Join(argv, "\x00")
-	for _, name := range plan.VariablesOf(strings.ReplaceAll(text, "${", "")) {
+	withoutShellVariables := strings.ReplaceAll(text, "${", "")
+	d.warnUnexpanded(s.at("command"), withoutShellVariables, template.InCommand)
+	for _, name := range plan.VariablesOf(withoutShellVariables) {
+		if template.IsKeyFormatInCode(name) && template.KeyValue(name, d.env.Key) == "" { // it may be meant for the program
+			d.warn(s.at("command"), "{key:FORMAT} is not expanded, because it requires a key such as 2026-11-30 and a strftime format")
+		}
 		if strings.HasPrefix(name, plan.VarDate+":%") {
 			name = plan.VarDate
 		}

@@ -7,12 +7,10 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/ncruces/go-strftime"
-
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/internal/names/filename"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -22,12 +20,8 @@ const (
 	maxFirstPart = 999_999_999_999_999
 )
 
-var (
-	anyPart   = regexp.MustCompile(`\{part(:[^{}]*)?\}`)
-	validPart = regexp.MustCompile(`^\{part(:(0?[1-9]|1[0-8]))?\}$`)
-	// joinedToKey matches a template in which only digits lie between the key and the number.
-	joinedToKey = regexp.MustCompile(`\{key\}[0-9]*\{part|\{part[^}]*\}[0-9]*\{key\}`)
-)
+// validPart matches the name of {part}, with an optional width.
+var validPart = regexp.MustCompile(`^part(:(0?[1-9]|1[0-8]))?$`)
 
 // readFileName reads file_name, whose extension gives the default format and compression.
 func (d *decoding) readFileName(s *sink) {
@@ -61,34 +55,41 @@ func (d *decoding) naming(s *sink, out *plan.Sink) {
 	}
 	if len(plan.VariablesOf(out.Marker)) > 0 {
 		d.trigger(s, out)
+	} else {
+		d.warnUnexpanded(s.at("marker"), out.Marker, template.InPath)
 	}
 }
 
 // nameTemplate expands the variables that are known before a run begins. It returns "" after a problem.
 func (d *decoding) nameTemplate(s *sink, setting, written string, out plan.Sink) filename.Template {
 	before := len(d.problems)
-	_, shadowed := d.own["part"]
-	part := anyPart.FindAllString(written, -1)
+	_, shadowed := d.own[filename.Part]
+	head, part, tail := template.Cut(written, filename.Part)
 	switch {
 	case d.many:
 		s.problem(setting, "a name template cannot be used with many tables; name their files in the destination, as in out/{table}_{key}.csv, or use one job per table")
 	case out.Layout == plan.LayoutDir:
 		s.problem(setting, "a name template cannot be used with %s; remove one of them", advice.Value("layout", "dir"))
-	case len(part) == 0:
-	case len(part) > 1 || !validPart.MatchString(part[0]):
+	case part == "":
+	case filename.Template(tail).Numbered() || !validPart.MatchString(part):
 		s.problem(setting, "expected one {part}, or one {part:N} for a number that is padded with zeros to N digits, from 1 to 18")
 	case shadowed:
 		s.problem(setting, "{part} is the file's number here; rename the variable part")
 	}
-	var filled []string
-	for _, text := range anyPart.Split(written, -1) {
-		filled = append(filled, d.fill(s.at(setting), text, false))
+	if len(d.problems) > before {
+		return ""
+	}
+
+	filled := d.fill(s.at(setting), head, false)
+	if part != "" {
+		filled += "{" + part + "}" + d.fill(s.at(setting), tail, false)
 	}
 	if len(d.problems) > before {
 		return ""
 	}
-	template := filename.Template(strings.Join(filled, anyPart.FindString(written)))
-	name := d.sampleName(template)
+
+	d.warnUnexpanded(s.at(setting), written, template.InPath)
+	name := d.sampleName(filename.Template(filled))
 	unmatchedBrace := strings.ContainsAny(plan.Expand(written, func(string) string { return "x" }), "{}")
 	switch {
 	case unmatchedBrace || strings.ContainsAny(name, `/\`) || strings.ContainsFunc(name, unicode.IsControl) || len(name) > maxNameBytes:
@@ -96,24 +97,7 @@ func (d *decoding) nameTemplate(s *sink, setting, written string, out plan.Sink)
 	case stage.CheckFinal(name) != nil || stage.CheckNote(name, "tmp-", "probe-", stage.Hidden) != nil:
 		s.problem(setting, "%q is reserved by clinkctl; start the name with other text", name)
 	}
-	return template
-}
-
-// keyFormat returns the strftime format of {key:FORMAT}.
-func keyFormat(name string) (form string, ok bool) { return strings.CutPrefix(name, plan.VarKey+":") }
-
-// formatKey formats the date in the key. It returns "" without a key or after a problem.
-func (d *decoding) formatKey(at, form string) string {
-	text, _ := d.stands(at, plan.VarKey)
-	switch key, dated := datekey.Parse(text); {
-	case form == "" || !plan.ValidDateFormat(form):
-		d.problem(at, "unsupported strftime format in {key:%s}; use one such as {key:%%Y%%m%%d}", form)
-	case dated:
-		return strftime.Format(form, key.Time)
-	case text != "" && !d.env.Loose:
-		d.problem(at, "{key:%s} requires a key such as 2026-11-30 or 2026-11-30T06, got %q; for other keys, use {key}", form, text)
-	}
-	return ""
+	return filename.Template(filled)
 }
 
 // sampleName returns the first name of a run that would begin now.
@@ -140,12 +124,22 @@ func (d *decoding) checkFileName(s *sink, out plan.Sink) {
 // ambiguous reports whether a name does not show where its number starts or ends, as with part 11 of
 // key 1 and part 1 of key 11.
 func (d *decoding) ambiguous(written string) bool {
-	return joinedToKey.MatchString(plan.Expand(written, func(name string) string {
+	literals, names := template.Split(plan.Expand(written, func(name string) string {
 		if strings.Contains(name, "%-") { // a date that is not padded
 			return "{key}"
 		}
 		return plan.RunVariable(name, d.next) + d.own[name]
 	}))
+
+	for i := 1; i < len(names); i++ {
+		keyThenPart := names[i-1] == plan.VarKey && template.Base(names[i]) == filename.Part
+		partThenKey := names[i] == plan.VarKey && template.Base(names[i-1]) == filename.Part
+		onlyDigitsBetween := strings.Trim(literals[i], "0123456789") == ""
+		if (keyThenPart || partThenKey) && onlyDigitsBetween {
+			return true
+		}
+	}
+	return false
 }
 
 // series returns what identifies a template's counter: the text that all of its names have.

@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/names/location"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
@@ -72,6 +73,7 @@ func (d *decoding) files(s *section, p *plan.Plan, paths []string) {
 		if at == "" || strings.Contains(at, ":/") && !d.wellFormed(s.at("path"), at) {
 			return
 		}
+		d.warnUnexpanded(s.at("path"), written, template.InValue)
 		pattern := d.pattern(s.at("path"), at, &p.Source)
 		d.remember(pattern, written)
 		if i == 0 {

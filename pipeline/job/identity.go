@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -128,12 +129,12 @@ func CheckOwns(owns []string) error {
 	return nil
 }
 
-// template returns a resolved destination with {key} in the places where it was written. It returns ""
-// if there is none, or a symbolic link has replaced one of those places.
+// template returns a resolved destination with {key} and {key:FORMAT} where they were written. It returns
+// "" if there is none, or a symbolic link has replaced one of those places.
 func (d *decoding) template(resolved, written string) string {
 	segments, tail := strings.Split(resolved, "/"), strings.Split(path.Clean(written), "/")
 	for i, text := range tail {
-		if !strings.Contains(text, "{"+plan.VarKey+"}") {
+		if !template.UsesKey(text) {
 			continue
 		}
 		text = plan.Expand(text, func(name string) string {
@@ -144,7 +145,7 @@ func (d *decoding) template(resolved, written string) string {
 			return d.own[name]
 		})
 		at := len(segments) - len(tail) + i
-		if at < 0 || segments[at] != plan.Expand(text, func(name string) string { return map[string]string{plan.VarKey: d.env.Key}[name] }) {
+		if at < 0 || segments[at] != template.ExpandKey(text, d.env.Key) {
 			return ""
 		}
 		segments[at] = text

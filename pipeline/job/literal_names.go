@@ -6,22 +6,19 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
 // Locations that are valid, but probably not what was meant.
 
-var (
-	// shellVariable matches a path to the end of the first segment with $NAME, ${NAME}, $(command) or a
-	// leading $name.
-	shellVariable = regexp.MustCompile(`^.*?(?:\$[A-Z{(]|(?:^|/)\$[a-z])[^/]*`)
-	// variableInURL is narrower, because a password may contain a dollar sign.
-	variableInURL = regexp.MustCompile(`\$\{[A-Z_][A-Z0-9_]*\}|[/:@=]\$[A-Z_][A-Z0-9_]*([/:@?&]|$)`)
-)
+// useKey is the advice for text that is not expanded.
+const useKey = "for a date, use --key '{date-1}' (yesterday) or another key, and write {key} or {key:%Y%m%d} where it belongs"
 
 func (d *decoding) warn(at, text string, args ...any) {
 	if d.env.Warn != nil && !d.env.Loose {
@@ -29,19 +26,44 @@ func (d *decoding) warn(at, text string, args ...any) {
 	}
 }
 
-// checkShellVariable rejects a new path that has a shell variable in it. It only warns about a URL or
-// a template, to which a job may have been writing all along.
-func (d *decoding) checkShellVariable(at, written, fix string) {
-	prefix := shellVariable.FindString(written)
-	if prefix == "" || d.env.Loose {
+// warnUnexpanded warns about text that looks like a date or variable but is taken literally. It is
+// not an error, because a job may have been using that text all along.
+func (d *decoding) warnUnexpanded(at, written string, in template.Context) {
+	if in == template.InPath { // there, the values of the job's variables are no secret
+		written = plan.Expand(written, func(name string) string { return d.own[name] })
+	}
+
+	literal := template.Unexpanded(written, in)
+	if literal == "" || slices.Contains(d.literals, literal) {
 		return
 	}
-	const text = "$ is not expanded in %q; %s"
-	if scheme.MatchString(prefix) || len(plan.VariablesOf(prefix)) > 0 {
-		d.warn(at, text, prefix, fix)
-	} else if _, err := d.env.Stat(d.absolute(prefix)); errors.Is(err, fs.ErrNotExist) {
-		d.problem(at, text+". If that is the name of a directory, create it first", prefix, fix)
+	d.literals = append(d.literals, literal)
+
+	fix := useKey
+	if at == "state" {
+		fix = "all runs of a job share one fixed state location"
+	} else if in == template.InPath && strings.HasPrefix(literal, "$") {
+		fix = "use env:NAME for a whole location, or {name} with --var; " + useKey
 	}
+	d.warn(at, "%s is not expanded, so it is the same on every run; %s", literal, fix)
+}
+
+// checkUnexpandedPath is warnUnexpanded for a location that the job writes to. It rejects a local path
+// with a shell variable, unless that directory exists. fix says how to use the variable instead.
+func (d *decoding) checkUnexpandedPath(at, written, fix string) {
+	prefix := template.ThroughShellVariable(written)
+	isFixedLocalPath := prefix != "" && !scheme.MatchString(prefix) && len(plan.VariablesOf(prefix)) == 0
+	if !isFixedLocalPath || d.env.Loose {
+		d.warnUnexpanded(at, written, template.InPath)
+		return
+	}
+
+	if _, err := d.env.Stat(d.absolute(prefix)); errors.Is(err, fs.ErrNotExist) {
+		d.problem(at, "$ is not expanded in %q; %s. If that is the name of a directory, create it first", prefix, fix)
+		return
+	}
+	d.warnUnexpanded(at, prefix, template.InValue)
+	d.warnUnexpanded(at, strings.TrimPrefix(written, prefix), template.InPath)
 }
 
 // likeFile matches a path whose last extension starts with a letter.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
 )
@@ -32,6 +33,11 @@ func (d *decoding) vars(top *section) {
 			s.problem(name, "invalid value %q: variables cannot contain other variables", v)
 		default:
 			d.own[name] = v
+			if template.HasShellVariable(v) { // not quoted, since it may be a secret
+				d.warn(s.at(name), "$ is not expanded in a variable's value; %s", useKey)
+			} else {
+				d.warnUnexpanded(s.at(name), v, template.InValue)
+			}
 		}
 	}
 }
@@ -42,7 +48,9 @@ func (d *decoding) fill(at, written string, pattern bool) string {
 	before := len(d.problems)
 	filled := plan.Expand(written, func(name string) string {
 		v, later := d.stands(at, name)
-		if strings.ContainsAny(v, `/\`) || v == "." || v == ".." {
+		if template.IsKey(name) && strings.Contains(name, "/") {
+			d.problem(at, "a variable in a path cannot contain /; instead of {%s}, use one for each directory, as in {key:%%Y}/{key:%%m}/{key:%%d}", name)
+		} else if strings.ContainsAny(v, `/\`) || v == "." || v == ".." {
 			d.problem(at, `uses {%s}, which is %q: a variable in a path cannot contain / or \, or be . or ..`, name, v)
 		}
 		if !later && len(plan.VariablesOf(v)) > 0 {
@@ -76,8 +84,8 @@ func (d *decoding) remember(place, written string) {
 
 // stands gives what a name in a path stands for. later says that only a run knows; the value is that of one that begins now.
 func (d *decoding) stands(at, name string) (v string, later bool) {
-	if form, ok := keyFormat(name); ok && (strings.HasSuffix(at, ".file_name") || strings.HasSuffix(at, ".marker")) {
-		return d.formatKey(at, form), false
+	if _, formatted := template.KeyFormat(name); formatted {
+		return d.formatKey(at, name), false
 	}
 	if !d.known(at, name, plan.VarKey, plan.VarJob, plan.VarRun, plan.VarDate) {
 		return "", false
@@ -106,6 +114,26 @@ func (d *decoding) stands(at, name string) (v string, later bool) {
 	return v, false
 }
 
+// formatKey returns the value of {key:FORMAT}. It returns "" without a key or after a problem.
+func (d *decoding) formatKey(at, name string) string {
+	key, _ := d.stands(at, plan.VarKey)
+	format, _ := template.KeyFormat(name)
+	value := template.KeyValue(name, key)
+
+	// Released jobs may have a format without a directive in a file's name, which only gets a warning.
+	inFileName := strings.HasSuffix(at, ".file_name") || strings.HasSuffix(at, ".marker")
+	lacksDirective := !strings.Contains(format, "%") && !inFileName
+
+	switch {
+	case format == "" || lacksDirective || !template.ValidFormat(format):
+		d.problem(at, "unsupported strftime format in {%s}; use one such as {key:%%Y%%m%%d}", name)
+		return ""
+	case value == "" && key != "" && !d.env.Loose:
+		d.problem(at, "{%s} requires a key such as 2026-11-30 or 2026-11-30T06, got %q; for other keys, use {key}", name, key)
+	}
+	return value
+}
+
 // known refuses a name in braces that stands for nothing. names are those that can be there beside the caller's own.
 func (d *decoding) known(at, name string, names ...string) bool {
 	if names = append(slices.Clip(names), slices.Sorted(maps.Keys(d.own))...); d.many {
@@ -117,8 +145,8 @@ func (d *decoding) known(at, name string, names ...string) bool {
 		return true
 	case plan.IsTableVariable(name):
 		d.problem(at, "unknown variable {%s}; define it with --var, or export many tables with --from-tables", name)
-	case strings.HasPrefix(name, plan.VarKey+":"):
-		d.problem(at, "{%s} works only in file_name and marker; use {key} here, and write the key in that form, as in --key 20261130", name)
+	case template.IsKey(name):
+		return d.formatKey(at, name) != ""
 	case date:
 		d.problem(at, "unsupported strftime directive in {%s}; use a format such as {date:%%Y%%m%%d}", name)
 	default:

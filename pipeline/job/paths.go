@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/names/location"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -41,7 +42,8 @@ func (d *decoding) usable(at, name string) bool {
 // wellFormed reports a location that is a mistyped URL or holds a secret. After that, no problem may
 // quote it.
 func (d *decoding) wellFormed(at, text string) bool {
-	err := location.Check(plan.ExpandRun(text, d.next))
+	masked, _ := template.MaskKeyFormats(plan.ExpandRun(text, d.next))
+	err := location.Check(masked)
 	if err != nil {
 		d.problem(at, "%v", err)
 	}
@@ -139,7 +141,7 @@ func (d *decoding) state(at string) string {
 		d.problem("state", "cannot use {%s}; all runs of a job share one fixed state location", names[0])
 		return ""
 	}
-	d.checkShellVariable("state", at, "use the full path, or set CLINKCTL_STATE")
+	d.checkUnexpandedPath("state", at, "use the full path, or set CLINKCTL_STATE")
 	m := scheme.FindStringSubmatch(at)
 	if at == atSink || m != nil && slices.ContainsFunc(d.env.Backends, func(b stage.Backend) bool { return b.Scheme == m[1] && b.State != nil }) {
 		return at
@@ -186,7 +188,7 @@ func (d *decoding) target(at, written string) target {
 		if t.filled = d.fill(at, written, false); !d.wellFormed(at, cmp.Or(t.filled, written)) {
 			return target{}
 		}
-		d.checkShellVariable(at, written, "use env:NAME for the whole location, or {name} with --var")
+		d.checkUnexpandedPath(at, written, "use env:NAME for the whole location, {name} with --var, or {key} with --key '{date}'")
 		t.kind = d.fileKind(t.filled)
 	}
 	return t
@@ -272,7 +274,9 @@ func (d *decoding) expand(s *section, name string, b stage.Backend, at string, l
 		return stage.Place{To: at}
 	}
 	given := s.section(b.Name)
-	place, err := b.Expand(at, given.values, largest)
+	masked, restore := template.MaskKeyFormats(at) // they remain if the job is read without a key
+	place, err := b.Expand(masked, given.values, largest)
+	place.To = restore(place.To)
 	if err != nil {
 		d.optionProblems(s.at(name), given, err)
 	}

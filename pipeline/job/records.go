@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 	"github.com/clinkctl/clinkctl/internal/names/location"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -30,9 +31,12 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	options := map[string]any{"table": d.fillName(s.at("table"), table), "mode": s.choice("mode", "append", "replace", "upsert"), "create_table": s.truth("create_table"),
 		"version_column": s.text("version_column", ""), "queue": s.truth("queue"), "replace_where": s.text("replace_where", "")}
 	maps.DeleteFunc(options, func(name string, _ any) bool { return s.values[name] == nil })
-	template, _ := options["table"].(string)
+	filled, _ := options["table"].(string)
 	if d.many {
-		template, options["table"] = cmp.Or(template, "{"+plan.VarTable+"}"), anyTable
+		filled, options["table"] = cmp.Or(filled, "{"+plan.VarTable+"}"), anyTable
+		d.warnUnexpanded(s.at("table"), filled, template.InPath)
+	} else {
+		d.warnUnexpanded(s.at("table"), filled, template.InName)
 	}
 	key, deleteMissing := s.columnNames("primary_key"), s.truth("delete_missing")
 	if m := envlocation.Reference.FindStringSubmatch(to); m != nil && d.env.Getenv != nil {
@@ -76,7 +80,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		return out
 	}
 	place, err := backend.Expand(out.URL, options, 0)
-	if err != nil && d.many && strings.Contains(template, ".") { // the backend may require a namespace
+	if err != nil && d.many && strings.Contains(filled, ".") { // the backend may require a namespace
 		options["table"] = anyTable + "." + anyTable
 		place, err = backend.Expand(out.URL, options, 0)
 	}
@@ -93,8 +97,8 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	out.Records = new(backend.Capabilities(place))
 	d.expanded.addURL(out.To, to+" "+table, d.own)
 	if d.many {
-		d.expanded.add(template, table)
-		d.checkTableSet(s, backend, out, template)
+		d.expanded.add(filled, table)
+		d.checkTableSet(s, backend, out, filled)
 	}
 	if d.many || out.URL != to || table != "" && options["table"] != table { // the default job name is the same for every key
 		d.written[out.To] = redact.Stable(withoutRoute(to, out)) + " " + table

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -18,6 +19,7 @@ func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[st
 	if text == "" {
 		return
 	}
+	d.warnUnexpanded(s.at("replace_where"), text, template.InValue)
 	parsed, err := scope.Parse(text)
 	switch mode := options["mode"]; {
 	case err != nil:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -70,6 +71,7 @@ func (d *decoding) expressionProblems(path string, errs ...*sqlparse.Error) {
 
 // bindVariables checks the variables in SQL text and stores the user-defined ones in src.
 func (d *decoding) bindVariables(path, text string, src *plan.Source) {
+	d.warnUnexpanded(path, text, template.InValue)
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(sqlparse.Variables(text)))) {
 		if name == plan.VarKey {
 			d.stands(path, name) // reports a missing --key
@@ -152,6 +154,7 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 
 // generatedValue checks a string literal's variables and returns it as a column's value.
 func (d *decoding) generatedValue(text string) string {
+	d.warnUnexpanded("select", text, template.InValue)
 	for _, name := range plan.VariablesOf(text) {
 		d.known("select", name, plan.Variables...)
 	}

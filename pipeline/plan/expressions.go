@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -37,7 +38,7 @@ func (p Plan) Comparisons() (all []Comparison) {
 		}
 		for _, arg := range e.Args {
 			if arg.Op == sqlparse.String {
-				all = append(all, Comparison{e.Args[column].Text, sqlparse.Expand(arg.Text, func(name string) string { return p.Vars[name] }), ordered})
+				all = append(all, Comparison{e.Args[column].Text, template.ExpandSQL(arg.Text, func(name string) string { return p.Vars[name] }), ordered})
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -75,9 +76,8 @@ func (p Plan) FilterDigest() string {
 func (s Sink) Root() stage.Place {
 	at := s.Place()
 	at.File, at.Ours = "", false
-	template := cmp.Or(s.Template, s.To)
-	if v := variable.FindStringIndex(template); v != nil && s.Records == nil {
-		if root := cmp.Or(template[:max(strings.LastIndexByte(template[:v[0]], '/'), 0)], "/"); root != at.To {
+	if prefix, found := template.Prefix(cmp.Or(s.Template, s.To)); found && s.Records == nil {
+		if root := cmp.Or(prefix[:max(strings.LastIndexByte(prefix, '/'), 0)], "/"); root != at.To {
 			at.To, at.Set = root, false
 		}
 	}

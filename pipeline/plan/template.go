@@ -4,20 +4,20 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/ncruces/go-strftime"
 
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // Template variables for paths and column values. Key, job and user-defined variables are expanded
 // when the job is loaded; run and date once the run has an ID.
 const (
-	VarKey  = "key"
+	VarKey  = "key" // {key:FORMAT} formats the date in the key with strftime(3)
 	VarJob  = "job"
 	VarRun  = "run"  // the run ID
 	VarDate = "date" // UTC start time: {date} is 2026-11-30, {date:FORMAT} uses strftime(3)
@@ -33,23 +33,11 @@ const (
 // Variables lists the built-in template variables.
 var Variables = []string{VarKey, VarJob, VarRun, VarDate, VarFile, VarPath, VarRow}
 
-var variable = regexp.MustCompile(`\{[a-zA-Z_][a-zA-Z0-9_]*(:[^{}]*)?\}`)
-
 // VariablesOf returns the variables in a template, in order and with arguments: "key", "date:%Y".
-func VariablesOf(text string) []string {
-	var names []string
-	for _, m := range variable.FindAllString(text, -1) {
-		names = append(names, m[1:len(m)-1])
-	}
-	return names
-}
+func VariablesOf(text string) []string { return template.Names(text) }
 
 // Expand replaces each {name} in text. Variables without a value are left as they are.
-func Expand(text string, of func(name string) string) string {
-	return variable.ReplaceAllStringFunc(text, func(m string) string {
-		return cmp.Or(of(m[1:len(m)-1]), m)
-	})
-}
+func Expand(text string, of func(name string) string) string { return template.Expand(text, of) }
 
 // ExpandRun expands only the variables that derive from the run ID.
 func ExpandRun(text string, run runstate.Token) string {
@@ -74,10 +62,7 @@ func DateFormat(name string) (form string, ok bool) {
 }
 
 // ValidDateFormat reports whether strftime supports every directive in a format.
-func ValidDateFormat(form string) bool {
-	form = strings.ReplaceAll(form, "%%", "")
-	return !strings.Contains(strftime.Format(form, time.Time{}), "%") // unknown directives are kept
-}
+func ValidDateFormat(form string) bool { return template.ValidFormat(form) }
 
 // NextRun returns a placeholder ID for a run that would start now.
 func NextRun(now time.Time) runstate.Token {
@@ -111,8 +96,8 @@ func (p Plan) Of(run runstate.Token) Plan {
 func (p Plan) ForKey(key string) Plan {
 	p.Sinks = slices.Clone(p.Sinks)
 	for i, s := range p.Sinks {
-		if s.Template != "" && !strings.ContainsAny(key, `/\`) && strings.Trim(key, ".") != "" {
-			p.Sinks[i].To = strings.ReplaceAll(s.Template, "{"+VarKey+"}", key)
+		if to, ok := template.ExpandKeyInPath(s.Template, key); ok && s.Template != "" {
+			p.Sinks[i].To = to
 		}
 	}
 	return p
@@ -127,7 +112,7 @@ func (p Plan) RunVars(key string, run runstate.Token) map[string]string {
 		names = append(names, VariablesOf(c.Value)...)
 	}
 	for _, name := range names {
-		if v := RunVariable(name, run); v != "" {
+		if v := cmp.Or(template.KeyValue(name, key), RunVariable(name, run)); v != "" {
 			vars[name] = v
 		}
 	}
@@ -140,23 +125,16 @@ func (p Plan) RunVars(key string, run runstate.Token) map[string]string {
 func (p *Plan) Reaches(to string, b *runstate.Begun) (values []string, ok bool) {
 	for _, s := range p.Sinks {
 		filled := Expand(s.To, func(name string) string {
-			if name == VarKey {
-				return b.Key
-			}
-			return RunVariable(name, b.Export())
+			return cmp.Or(template.KeyValue(name, b.Key), RunVariable(name, b.Export()))
 		})
 		if filled == to {
 			return nil, true
 		}
-		parts := variable.Split(filled, -1)
-		if len(parts) == 1 || b.Origin != p.Origin {
+		if b.Origin != p.Origin {
 			continue
 		}
-		for i, part := range parts {
-			parts[i] = regexp.QuoteMeta(part)
-		}
-		if m := regexp.MustCompile("^(?s:" + strings.Join(parts, "([^/]+)") + ")$").FindStringSubmatch(to); m != nil {
-			return m[1:], true
+		if values, ok := template.Match(filled, to, "[^/]+"); ok {
+			return values, true
 		}
 	}
 	return nil, false

@@ -4,10 +4,10 @@ package filename
 import (
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -15,19 +15,19 @@ import (
 // variables.
 type Template string
 
-var partVariable = regexp.MustCompile(`\{part(?::([0-9]+))?\}`)
+// Part is the name of the variable for a file's number.
+const Part = "part"
 
 // Numbered reports whether the template has {part}.
-func (t Template) Numbered() bool { return partVariable.MatchString(string(t)) }
+func (t Template) Numbered() bool {
+	_, part, _ := template.Cut(string(t), Part)
+	return part != ""
+}
 
 // Cut returns the text around {part}, and the least number of digits.
 func (t Template) Cut() (before, after string, width int) {
-	m := partVariable.FindStringSubmatch(string(t))
-	if m == nil {
-		return string(t), "", 0
-	}
-	before, after, _ = strings.Cut(string(t), m[0])
-	width, _ = strconv.Atoi(m[1]) // 0 without a width
+	before, part, after := template.Cut(string(t), Part)
+	width, _ = strconv.Atoi(strings.TrimPrefix(part, Part+":")) // 0 without a width
 	return before, after, width
 }
 

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"regexp"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/names/template"
 )
 
 var (
@@ -68,7 +70,7 @@ var hostAndPort = regexp.MustCompile(`^(\[.*\]|[^:]*)(:\d+)?$`)
 
 var (
 	fileURL = regexp.MustCompile(`^(?i:file://(?:localhost)?)(/.*)$`)
-	escape  = regexp.MustCompile(`\{[^{}]*\}|%[[:xdigit:]]{2}`) // a variable may hold a date's format
+	escape  = regexp.MustCompile(template.BracesPattern + `|%[[:xdigit:]]{2}`) // a variable may hold a date's format
 )
 
 // Local returns the path that a file:// URL of this host names, or else text.

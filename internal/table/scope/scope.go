@@ -10,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/clinkctl/clinkctl/internal/names/template"
 )
 
 // Scope is a conjunction of conditions. An empty one is the whole table.
@@ -23,7 +25,7 @@ type Condition struct {
 }
 
 var condition = sync.OnceValue(func() *regexp.Regexp {
-	const name, value = `([\pL_][\pL\pN_$]*|"(?:[^"]|"")+")`, `('(?:[^']|'')*'|(?:\{[^{}]*\}|[\pL\pN_.:+-])+)`
+	const name, value = `([\pL_][\pL\pN_$]*|"(?:[^"]|"")+")`, `('(?:[^']|'')*'|(?:` + template.BracesPattern + `|[\pL\pN_.:+-])+)`
 	return regexp.MustCompile(`(?i)^\s*(?:day\s*\(\s*` + name + `\s*\)|` + name + `)\s*=\s*` + value + `(\s+and\s+|\s*$)`)
 })
 

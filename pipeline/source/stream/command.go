@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/internal/subprocess"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -48,7 +49,12 @@ func Command(env Env) source.Connector {
 }
 
 func (e Env) command(p plan.Plan) *exec.Cmd {
-	program, args := p.Source.Command[0], p.Source.Command[1:]
+	var argv []string
+	for _, word := range p.Source.Command {
+		argv = append(argv, template.ExpandKeyInCommand(word, p.Vars[plan.VarKey]))
+	}
+
+	program, args := argv[0], argv[1:]
 	cmd := exec.Command(program, args...)
 	if cmd.Err != nil && program == "bash" && slices.Contains(args, "pipefail") {
 		cmd = exec.Command("sh", args...) // BusyBox has pipefail too; a shell without it fails
@@ -57,7 +63,7 @@ func (e Env) command(p plan.Plan) *exec.Cmd {
 	cmd.Env = slices.Clone(e.Environ())
 	cmd.WaitDelay = time.Second
 	for name, value := range p.Vars {
-		if !strings.Contains(name, ":") { // {date:FORMAT} of a column
+		if !strings.Contains(name, ":") { // {date:FORMAT} or {key:FORMAT} of a column
 			cmd.Env = append(cmd.Env, varPrefix+strings.ToUpper(name)+"="+value)
 		}
 	}

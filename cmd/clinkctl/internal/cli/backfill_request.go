@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -60,8 +61,11 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 	if first, err = a.locateRequest(cmd, s, valid[0].request); err != nil {
 		return first, nil, err
 	}
-	if len(valid) > 1 && !readsByKey(first.job.Plan, valid[1].job.Plan) {
-		a.log.Warn("the source does not use {key}, so every key exports the same rows")
+	for i := 1; i < len(valid); i++ {
+		if !readsByKey(valid[i-1].request, valid[i].request) {
+			a.log.Warn("the source does not use {key}, or only a part of its date, so several keys export the same rows")
+			break
+		}
 	}
 	for i := range all {
 		all[i].session, all[i].temporal = first.session, first.temporal
@@ -94,8 +98,9 @@ func checkBackfillJob(p plan.Plan) error {
 	return nil
 }
 
-// readsByKey reports whether the plans of two keys can select different rows.
-func readsByKey(p, other plan.Plan) bool {
+// readsByKey reports whether the requests of two keys can select different rows.
+func readsByKey(a, b request) bool {
+	p, other := a.job.Plan, b.job.Plan
 	text := p.Source.Query + p.Where
 	for _, rule := range p.Rules {
 		text += rule.Where
@@ -108,5 +113,6 @@ func readsByKey(p, other plan.Plan) bool {
 		maps.DeleteFunc(fields, func(name, _ string) bool { return strings.HasPrefix(name, "sinks.") })
 		return fields
 	}
-	return p.Source.Command != nil || slices.Contains(plan.VariablesOf(text), plan.VarKey) || !maps.Equal(sources(p), sources(other))
+	otherSQL := template.ExpandKey(text, a.key) != template.ExpandKey(text, b.key)
+	return p.Source.Command != nil || otherSQL || !maps.Equal(sources(p), sources(other))
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/names/location"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -52,7 +53,7 @@ func (a *app) destinationPrefix(to string) string {
 			to = real
 		}
 	}
-	prefix, _, _ := strings.Cut(strings.TrimSuffix(to, "/")+"/", "{")
+	prefix, _ := template.Prefix(strings.TrimSuffix(to, "/") + "/")
 	return prefix
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -23,8 +24,7 @@ func aboveTables(to string) string {
 	segments := strings.Split(to, "/")
 	first := slices.IndexFunc(segments, func(segment string) bool {
 		return slices.ContainsFunc(plan.VariablesOf(segment), func(name string) bool {
-			_, date := plan.DateFormat(name)
-			return date || plan.IsTableVariable(name) || slices.Contains(plan.Variables, name)
+			return plan.IsTableVariable(name) || slices.Contains(plan.Variables, template.Base(name))
 		})
 	})
 	if first == 0 {

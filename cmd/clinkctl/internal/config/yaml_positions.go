@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
@@ -68,7 +69,7 @@ func (l *positionReader) notAJob(line int, name, why string) error {
 }
 
 // unquoted matches values, such as globs and templates, that YAML misreads without quotes.
-var unquoted = regexp.MustCompile(":[ ]+([%@`]|\\*\\w*[^\\w\\s,}]|\\{\\w+\\}[^,}\\s])[^\\s,}]*")
+var unquoted = regexp.MustCompile(":[ ]+([%@`]|\\*\\w*[^\\w\\s,}]|" + template.CodePattern + "[^,}\\s])[^\\s,}]*")
 
 // sensitive matches lines that an error must not quote.
 var sensitive = regexp.MustCompile(`(?i)://|command|password|secret|token`)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -112,24 +113,20 @@ type syntax struct {
 var wildcards = strings.NewReplacer(`\*\*/`, `(?:.*/)?`, `\*\*`, `.*`, `\*`, `[^/]*`, `\?`, `[^/]`)
 
 // match returns the values with which a template expands to text, or nil.
-func (m matcher) match(template, text string, s syntax) map[string]string {
+func (m matcher) match(written, text string, s syntax) map[string]string {
 	var names []string
-	pattern := ""
-	for _, name := range plan.VariablesOf(template) {
-		var before string
-		before, template, _ = strings.Cut(template, "{"+name+"}")
-		pattern += s.literal(before)
+	pattern := template.Regexp(written, s.literal, func(name string) string {
 		value, userDefined := m.job.Identity.Variables[name]
-		switch {
-		case userDefined && s.fixed && value != "":
-			names, pattern = append(names, name), pattern+"("+regexp.QuoteMeta(value)+")"
-		case userDefined:
-			names, pattern = append(names, name), pattern+s.capture
-		default: // a column's value keeps its built-in variables
-			pattern += fmt.Sprintf("(?:%s|%s)", regexp.QuoteMeta(m.builtIn(name)), regexp.QuoteMeta("{"+name+"}"))
+		if !userDefined { // a column's value keeps its built-in variables
+			return fmt.Sprintf("(?:%s|%s)", regexp.QuoteMeta(m.builtIn(name)), regexp.QuoteMeta("{"+name+"}"))
 		}
-	}
-	pattern += s.literal(template)
+
+		names = append(names, name)
+		if s.fixed && value != "" {
+			return "(" + regexp.QuoteMeta(value) + ")"
+		}
+		return s.capture
+	})
 	if s.glob {
 		pattern += "(?:/.*)?"
 	}
@@ -160,9 +157,9 @@ func (s syntax) literal(text string) string {
 }
 
 func (m matcher) builtIn(name string) string {
-	switch name {
+	switch template.Base(name) {
 	case plan.VarKey:
-		return m.export.Key
+		return template.KeyValue(name, m.export.Key)
 	case plan.VarJob:
 		return m.export.Name
 	}

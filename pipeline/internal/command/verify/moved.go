@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
@@ -26,8 +27,8 @@ func (v *verifier) followMove(ctx context.Context, x *exportCheck, r *replay) bo
 	now := v.Plan.Of(x.Run)
 	fill := func(text string) string {
 		return plan.Expand(text, func(name string) string {
-			if name == plan.VarKey {
-				return m.Key
+			if template.IsKey(name) {
+				return template.KeyValue(name, m.Key)
 			} else if m.Identity != nil {
 				return m.Identity.Variables[name]
 			}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -21,7 +22,9 @@ func (runner *Runner) Period(p plan.Plan, b *runstate.Begun) datekey.Tense {
 
 	// The key selects rows only if the query, the filter or the table's name uses it.
 	variables := append(sqlparse.Variables(p.Source.Query), p.FilterVariables()...)
-	if !slices.Contains(variables, plan.VarKey) && !strings.Contains(p.Source.Table, b.Key) {
+	tableDate, _ := datekey.Parse(strings.ReplaceAll(p.Source.Table, "_", "-"))
+	namesTable := strings.Contains(p.Source.Table, b.Key) || tableDate.Time.Equal(key.Time)
+	if !slices.ContainsFunc(variables, template.IsKey) && !namesTable {
 		return datekey.Past
 	}
 

@@ -13,6 +13,8 @@ import (
 
 	"github.com/alecthomas/participle/v2"
 	"github.com/alecthomas/participle/v2/lexer"
+
+	"github.com/clinkctl/clinkctl/internal/names/template"
 )
 
 // MaxBytes limits the size of SQL text.
@@ -54,7 +56,7 @@ var definition = sync.OnceValue(func() *lexer.StatefulDefinition {
 		{Name: "Invalid", Pattern: "[eE]'|/\\*|['\"`$]"},
 		{Name: "Number", Pattern: `(?:\d+(?:_\d+)*\.?\d*|\.\d+)(?:[eE][-+]?\d+)?`},
 		{Name: "Word", Pattern: word},
-		{Name: "Variable", Pattern: `\{` + variableName + `\}`},
+		{Name: "Variable", Pattern: template.CodePattern},
 		{Name: "Symbol", Pattern: `<>|!=|<=|>=|==|::|(?s:.)`},
 		{Name: "Reserved", Pattern: word}, // assigned by lex
 	})

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/participle/v2/lexer"
+
+	"github.com/clinkctl/clinkctl/internal/names/template"
 )
 
 // Query is the unparsed query of an INSERT.
@@ -207,7 +209,7 @@ func (q Query) Bind(vars map[string]string) (_ string, offsets []int) {
 				text += " ESCAPE " + QuoteString(escape)
 			}
 		default:
-			text = oneLineString(Expand(unquote(text), value))
+			text = oneLineString(template.ExpandSQL(unquote(text), value))
 		}
 		offsets = append(offsets, out.Len())
 		out.WriteString(text)

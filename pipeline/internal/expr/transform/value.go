@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 )
 
@@ -98,7 +99,7 @@ func (c *compiler) compileValue(e *sqlparse.Expr) value {
 		return null(stringType)
 	case sqlparse.String:
 		unbound := false
-		v := literal(sqlparse.Expand(e.Text, func(name string) string {
+		v := literal(template.ExpandSQL(e.Text, func(name string) string {
 			unbound = c.Vars == nil
 			return c.variable(e, name)
 		}))

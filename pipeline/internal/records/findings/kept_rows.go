@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -54,7 +55,8 @@ func KeptRows(ctx context.Context, scanner *history.Scanner, p plan.Plan, s *run
 
 		// If each key replaces only its own rows or path, no later key replaces the old rows, so
 		// the finding belongs to this key.
-		replacesPerKey := sink.Scoped() || sink.Template != ""
+		hasOwnPath := sink.Template != "" && !template.SharedByKeys(sink.Template, s.Begun.Key)
+		replacesPerKey := sink.Scoped() || hasOwnPath
 		if replacesPerKey && s.Begun.Key != "" {
 			f.Keys = []string{s.Begun.Key}
 		}

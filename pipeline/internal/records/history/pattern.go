@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -36,17 +37,9 @@ var dateField = regexp.MustCompile(`[ 0-9]+|[A-Za-z]+`)
 // a slash, so each segment of the path is matched separately.
 func patternOf(s plan.Sink) (p pattern) {
 	for text := range strings.SplitSeq(strings.TrimSuffix(s.Place().To, "/"), "/") {
-		names := plan.VariablesOf(text)
-		seg := segment{prefix: text, literal: len(names) == 0}
-		for i, name := range names {
-			var before string
-			before, text, _ = strings.Cut(text, "{"+name+"}")
-			if i == 0 {
-				seg.prefix = before
-			}
-			seg.expr += regexp.QuoteMeta(before) + "(" + valuesOf(name) + ")"
-		}
-		seg.expr += regexp.QuoteMeta(text)
+		literals, names := template.Split(text)
+		seg := segment{prefix: literals[0], literal: len(names) == 0}
+		seg.expr = template.Regexp(text, regexp.QuoteMeta, func(name string) string { return "(" + valuesOf(name) + ")" })
 
 		p.segments = append(p.segments, seg)
 		p.names = append(p.names, names...)
@@ -56,6 +49,9 @@ func patternOf(s plan.Sink) (p pattern) {
 
 // valuesOf returns a regular expression for the values that a variable can have.
 func valuesOf(name string) string {
+	if format, ok := template.KeyFormat(name); ok {
+		name = plan.VarDate + ":" + format
+	}
 	if _, date := plan.DateFormat(name); !date {
 		return ".+"
 	}
@@ -115,10 +111,7 @@ func (s segment) matcher() func(name string) []string {
 // that this implies for the variables that are still unset.
 func Match(s plan.Sink, dir, key string, export runstate.Token) (values map[string]string, ok bool) {
 	s.To = plan.Expand(s.To, func(name string) string {
-		if name == plan.VarKey {
-			return key
-		}
-		return plan.RunVariable(name, export)
+		return cmp.Or(template.KeyValue(name, key), plan.RunVariable(name, export))
 	})
 	return patternOf(s).match(dir)
 }
@@ -238,7 +231,11 @@ const setPrefix = "set-"
 func (w *search) sinkAt(dir string) plan.Sink {
 	s := w.sink
 	values, _ := w.match(dir)
-	fill := func(text string) string { return plan.Expand(text, func(name string) string { return values[name] }) }
+	fill := func(text string) string {
+		return plan.Expand(text, func(name string) string {
+			return cmp.Or(template.KeyValue(name, values[plan.VarKey]), values[name])
+		})
+	}
 
 	s.To = dir
 	if s.File {

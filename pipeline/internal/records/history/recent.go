@@ -3,9 +3,9 @@ package history
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/names/slotname"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -94,19 +94,19 @@ func (v *Survey) recentKeys(ctx context.Context) (runs []IndexedRun) {
 	return runs
 }
 
-// addProduced adds the directories that a templated destination has produced. If {key} is the only
-// variable and the recent keys are known, it adds just their directories, without a search.
-func (v *Survey) addProduced(ctx context.Context, template plan.Sink) {
-	w := search{pattern: patternOf(template), sink: template}
-	if v.recent == nil || !slices.Equal(w.names, []string{plan.VarKey}) || template.Records != nil {
-		v.addMatching(ctx, template)
+// addProduced adds the directories that a templated destination has produced. If only the key
+// varies and the recent keys are known, it adds just their directories, without a search.
+func (v *Survey) addProduced(ctx context.Context, sink plan.Sink) {
+	w := search{pattern: patternOf(sink), sink: sink}
+	onlyKey := len(w.names) > 0 && !slices.ContainsFunc(w.names, func(name string) bool { return !template.IsKey(name) })
+	if v.recent == nil || !onlyKey || sink.Records != nil {
+		v.addMatching(ctx, sink)
 		return
 	}
 
 	for _, r := range v.recent {
-		validInPath := !strings.ContainsAny(r.Key, `/\`) && strings.Trim(r.Key, ".") != ""
-		if validInPath {
-			v.addSearched(ctx, w.sinkAt(strings.ReplaceAll(template.Place().To, "{"+plan.VarKey+"}", r.Key)))
+		if dir, ok := template.ExpandKeyInPath(sink.Place().To, r.Key); ok {
+			v.addSearched(ctx, w.sinkAt(dir))
 		}
 	}
 }

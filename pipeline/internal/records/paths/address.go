@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -22,7 +23,7 @@ func (a address) apply(s plan.Sink) plan.Sink {
 	s.To = a.To
 	s.File = a.File
 	s.Template = ""
-	if strings.Contains(a.To, "{"+plan.VarKey+"}") {
+	if template.UsesKey(a.To) {
 		s.Template = a.To
 	}
 	return s

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -142,15 +143,22 @@ func (d Dialect) query(text string, vars map[string]string) (r Relation, err err
 			return fail("parameter %s has no value; write {name} and pass --var name=VALUE", token)
 		case kind == quoted:
 			for _, name := range plan.VariablesOf(token) {
-				if _, defined := vars[name]; defined {
+				_, defined := vars[name]
+				if _, formatted := template.KeyFormat(name); formatted {
+					defined = template.IsKeyFormatInCode(name) // '{key: 1}' is data
+				}
+				if defined {
 					return fail("{%[1]s} is inside quotes, where it cannot be bound; remove the quotes, as in day = {%[1]s}. For the literal text, write concat('{', '%[1]s}')", name)
 				}
 			}
 		case kind == variable:
 			name := token[1 : n-1]
 			value, defined := vars[name]
-			if name == plan.VarKey && value == "" {
-				return fail("{key} has no value; pass --key")
+			if template.IsKey(name) && vars[plan.VarKey] == "" {
+				return fail("%s has no value; pass --key", token)
+			}
+			if _, formatted := template.KeyFormat(name); formatted && (!defined || !template.IsKeyFormatInCode(name)) {
+				return fail("%s requires a key such as 2026-11-30, and a strftime format such as {key:%%Y%%m%%d}", token)
 			}
 			if !defined {
 				return fail("%s is not defined; pass --var %s=VALUE", token, name)

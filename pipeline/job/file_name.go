@@ -55,8 +55,6 @@ func (d *decoding) naming(s *sink, out *plan.Sink) {
 	}
 	if len(plan.VariablesOf(out.Marker)) > 0 {
 		d.trigger(s, out)
-	} else {
-		d.warnUnexpanded(s.at("marker"), out.Marker, template.InPath)
 	}
 }
 

@@ -117,7 +117,7 @@ type decoding struct {
 	captures bool      // it has incremental: changes
 	oneTable bool      // it has source.table
 	defaults []Default // that mirror: true has supplied
-	literals []string  // the unexpanded texts that have had their warning
+	literals []literal // the unexpanded texts that have had their warning
 	problems []Problem
 	keys     []setting.Key // that were asked for
 	failed   error         // of the machine

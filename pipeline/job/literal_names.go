@@ -33,19 +33,28 @@ func (d *decoding) warnUnexpanded(at, written string, in template.Context) {
 		written = plan.Expand(written, func(name string) string { return d.own[name] })
 	}
 
-	literal := template.Unexpanded(written, in)
-	if literal == "" || slices.Contains(d.literals, literal) {
+	found := literal{at: at, text: template.Unexpanded(written, in), fix: useKey}
+	switch {
+	case found.text == "":
+		return
+	case at == "state", strings.HasSuffix(at, metadataTo), strings.HasSuffix(at, ".staging"):
+		found.fix = "all runs of a job share one fixed location"
+	case in == template.InPath && strings.HasPrefix(found.text, "$"):
+		found.fix = "use env:NAME for a whole location, or {name} with --var; " + useKey
+	}
+	d.warnLiteral(found)
+}
+
+// literal is unexpanded text in the setting at, with its advice.
+type literal struct{ at, text, fix string }
+
+// warnLiteral warns once about each text, however many settings have it.
+func (d *decoding) warnLiteral(l literal) {
+	if slices.ContainsFunc(d.literals, func(known literal) bool { return known.text == l.text }) {
 		return
 	}
-	d.literals = append(d.literals, literal)
-
-	fix := useKey
-	if at == "state" {
-		fix = "all runs of a job share one fixed state location"
-	} else if in == template.InPath && strings.HasPrefix(literal, "$") {
-		fix = "use env:NAME for a whole location, or {name} with --var; " + useKey
-	}
-	d.warn(at, "%s is not expanded, so it is the same on every run; %s", literal, fix)
+	d.literals = append(d.literals, l)
+	d.warn(l.at, "%s is not expanded, so it is the same on every run; %s", l.text, l.fix)
 }
 
 // checkUnexpandedPath is warnUnexpanded for a location that the job writes to. It rejects a local path

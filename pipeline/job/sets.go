@@ -1,11 +1,13 @@
 package job
 
 import (
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -55,6 +57,7 @@ func (d *decoding) manifestPlaces(top *section, p *plan.Plan, wanted []*sink) {
 			s.problem("manifest_to", "cannot be used with %s, which publishes the manifest inside the directory", advice.Value("layout", "dir"))
 			continue
 		}
+		checkManifestKey(s)
 		like := d.optionsOf(top, p, s.manifestTo)
 		like.path = s.path
 		to := d.target(s.at("manifest_to"), s.manifestTo)
@@ -66,6 +69,27 @@ func (d *decoding) manifestPlaces(top *section, p *plan.Plan, wanted []*sink) {
 			}
 		}
 		p.Sinks[i].ManifestTo = &plan.Location{To: place.To, Reach: place.Reach, Shape: place.Shape}
+	}
+}
+
+// checkManifestKey rejects formats of the key with which a directory's path does not tell where its
+// manifests are. verify and forget find them by that path.
+func checkManifestKey(s *sink) {
+	dir := s.written
+	if s.isFile() {
+		dir = path.Dir(dir)
+	}
+	known, needed := template.Names(dir), template.Names(s.manifestTo)
+
+	isFormat := func(name string) bool { return template.IsKey(name) && name != plan.VarKey }
+	if slices.Contains(known, plan.VarKey) || !slices.ContainsFunc(slices.Concat(known, needed), isFormat) {
+		return
+	}
+
+	for _, name := range needed {
+		if template.IsKey(name) && !slices.Contains(known, name) {
+			s.problem("manifest_to", "uses {%s}, but the destination's directory does not; write the key in the same form in both", name)
+		}
 	}
 }
 

@@ -1,5 +1,7 @@
 package job
 
+import "github.com/clinkctl/clinkctl/internal/names/template"
+
 // fileStaging is staging for a sink of files, which has temporary files but no spool.
 func (d *decoding) fileStaging(s *section) string {
 	dir := d.staging(s)
@@ -15,6 +17,7 @@ func (d *decoding) staging(s *section) string {
 	if location == "" || !d.wellFormed(at, location) {
 		return ""
 	}
+d.warnUnexpanded(at, location, template.InName)
 	m := scheme.FindStringSubmatch(location)
 	if m == nil {
 		return d.localFolder(at, location)

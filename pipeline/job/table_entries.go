@@ -48,6 +48,10 @@ func (d *decoding) decodeEntry(settings map[string]any, entry *section, base *pl
 	sub := &decoding{env: d.env, where: func(path string) Place { return d.where(own(path)) }, cwd: d.cwd, next: d.next, written: map[string]string{}, many: true}
 	sub.env.Warn = nil
 	job := sub.job(&section{d: sub, values: d.applyEntry(settings, entry, base), given: true})
+	for _, l := range sub.literals {
+		l.at = own(l.at)
+		d.warnLiteral(l)
+	}
 	for _, problem := range sub.problems {
 		if at := own(problem.Path); at != problem.Path {
 			problem.Path = at

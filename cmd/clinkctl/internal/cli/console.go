@@ -35,6 +35,7 @@ type console struct {
 	jsonLog   bool          // --log-format json
 	code      pipeline.Code // worst exit code so far
 	next      string        // suggested command, printed last
+	redo      string        // how to replace the output of a run that has committed with warnings
 	verdict   health.Verdict
 	jobName   string // if it is known
 	repairs   bool   // the command corrects a job, and succeeds even if findings remain

@@ -3,10 +3,12 @@ package cli
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path"
 	"runtime"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -86,6 +88,8 @@ func (a *app) newSession(s *config.Settings) (w session, err error) {
 // execute calls f with an engine that has signal handling, progress, events and metrics.
 func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context, e *pipeline.Engine) []pipeline.Result) []pipeline.Result {
 	e := a.engine(w.state)
+	warnings := warningWatch{a.log.Handler(), new(atomic.Bool)}
+	e.Log = slog.New(warnings)
 	e.Wait = w.wait
 	e.Workers = cmp.Or(w.workers, runtime.GOMAXPROCS(0))
 	ctx, monitor, unwatch := ui.WatchStalls(context.Background(), e)
@@ -110,6 +114,7 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	start := a.wiring.Now()
 	results := f(ctx, e)
 	stopper.explain(results)
+	a.redo = cmp.Or(warnings.redoHint(results), a.redo)
 	a.events.Results(a.wiring.Now(), results)
 	status.NoteUpToDate(e, results, a.log)
 	a.conclude(w, results, a.wiring.Now().Sub(start))

@@ -21,6 +21,8 @@ import (
 // printHint ends the output with the next command or a hint for the exit code. Errors with codes 5
 // and 65 already contain their advice.
 func (c *console) printHint(cmd *cobra.Command, err error) {
+	c.printRedoHint()
+
 	hint := ""
 	switch {
 	case c.next != "" || c.jsonLog || cmd.Name() == "status":

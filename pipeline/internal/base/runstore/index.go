@@ -66,6 +66,16 @@ func (store *Store) WorkingSet(job string, exports ...string) ([]Entry, error) {
 	return store.entries(job, names), nil
 }
 
+// HasManyRuns reports whether a job has outgrown runindex.Threshold, without listing its runs. It
+// returns false if the state cannot be read.
+func (store *Store) HasManyRuns(job string) bool {
+	if store.FS == nil { // see Verify
+		return false
+	}
+	names, partial, _ := store.index(job).Names()
+	return partial || len(names) > runindex.Threshold
+}
+
 // namesWithAsides returns names in a job's directory, including those of all quarantined runs.
 func (store *Store) namesWithAsides(job string) ([]string, error) {
 	names, partial, err := store.index(job).Names()

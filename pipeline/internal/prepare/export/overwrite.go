@@ -67,7 +67,12 @@ func (req overwrite) place(ctx context.Context, pl *placer, _ position.Tracker) 
 		return nil, err
 	}
 	pl.reviewIndex(ctx)
-	err := pl.withLedger(ctx, func() error { return pl.planOverwrite(ctx) })
+	err := pl.withLedger(ctx, func() error {
+		if err := pl.planOverwrite(ctx); err != nil {
+			return err
+		}
+		return pl.supersedeClaimed(ctx)
+	})
 	req.Plan = replacingFiles(req.Plan)
 	return nil, err
 }

@@ -85,31 +85,71 @@ func (req keylessOverwrite) place(ctx context.Context, pl *placer, _ position.Tr
 	return nil, err
 }
 
-// supersedeLatest makes the run replace every checkpoint of the source's latest export.
-func (req keylessOverwrite) supersedeLatest(ctx context.Context, pl *placer) (err error) {
-	bySink := make([][]*publish.Manifest, len(pl.ledger.Open))
-	for i := range bySink {
-		bySink[i], err = pl.ledger.KeylessManifests(ctx, i, req.Plan.Name)
-		if err != nil {
-			return err
-		}
+// supersedeLatest makes the run replace the source's latest export, and those that it claims.
+func (req keylessOverwrite) supersedeLatest(ctx context.Context, pl *placer) error {
+	bySink, err := pl.keylessManifests(ctx)
+	if err != nil {
+		return err
 	}
 
 	latest := req.latest(pl, slices.Concat(bySink...))
 	if latest == "" {
 		return req.warnAboutKept(ctx, pl)
 	}
+	pl.supersedeKeyless(bySink, append([]string{string(latest)}, req.Plan.Owns...))
+	return nil
+}
+
+// supersedeClaimed makes the overwrite of a key also replace the exports without a key that --owns
+// names by their run IDs.
+func (pl *placer) supersedeClaimed(ctx context.Context) error {
+	claimsRun := slices.ContainsFunc(pl.req.Plan.Owns, func(claim string) bool {
+		_, err := runstate.ParseToken(claim)
+		return err == nil
+	})
+	if !claimsRun || pl.req.Plan.AppendsRows() {
+		return nil
+	}
+
+	bySink, err := pl.keylessManifests(ctx)
+	if err != nil {
+		return err
+	}
+	pl.supersedeKeyless(bySink, pl.req.Plan.Owns)
+	return nil
+}
+
+// keylessManifests returns the manifests of the exports without a key, for each open sink.
+func (pl *placer) keylessManifests(ctx context.Context) (bySink [][]*publish.Manifest, _ error) {
+	for i := range pl.ledger.Open {
+		manifests, err := pl.ledger.KeylessManifests(ctx, i, pl.req.Plan.Name)
+		if err != nil {
+			return nil, err
+		}
+		bySink = append(bySink, manifests)
+	}
+	return bySink, nil
+}
+
+// supersedeKeyless makes the run replace every checkpoint of the exports with the given IDs.
+func (pl *placer) supersedeKeyless(bySink [][]*publish.Manifest, exports []string) {
+	jobs := map[runstate.Token]string{}
 	for i, manifests := range bySink {
 		for _, m := range manifests {
-			if cmp.Or(m.Export, m.Run) == latest {
+			if slices.Contains(exports, string(cmp.Or(m.Export, m.Run))) {
 				pl.supersedeManifest(i, m)
+				jobs[m.Run] = m.Job
 			}
 		}
 	}
 
 	// Prefer a run's journal to its manifests, because the journal also lists the files of rejects.
 	for i, old := range pl.Supersedes {
-		if known := pl.Store.Entry(req.Plan.Name, old.Run); known.Committed() {
+		job, added := jobs[old.Run]
+		if !added {
+			continue
+		}
+		if known := pl.Store.Entry(job, old.Run); known.Committed() {
 			s := known.View.State
 			pl.Supersedes[i] = history.FilesOf(s)
 			if len(s.Lost()) > 0 { // a run with lost files has kept the output that it was to replace
@@ -117,7 +157,6 @@ func (req keylessOverwrite) supersedeLatest(ctx context.Context, pl *placer) (er
 			}
 		}
 	}
-	return nil
 }
 
 // latest returns the ID of the newest export of the request's source among manifests, or "". It

@@ -45,6 +45,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 
 	r = c.includeEarlierParts(r)
 	c.warnOfPeriod(r)
+	c.warnOfEmptyPipe(r)
 
 	// Deleted output is normal if a catch-up's range of keys is longer than the retention.
 	if req.Plan.CatchUp && slices.Contains(r.Warnings, run.GoneWarning) {

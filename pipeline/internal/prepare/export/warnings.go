@@ -65,12 +65,18 @@ func (o *opened) warn(ctx context.Context) error {
 	runs, err := o.Store.WorkingSet(req.Plan.Name)
 	o.warnNewIdentity(runs)
 	o.warnIfCopy(ctx, runs)
-	keepsRows := func(s plan.Sink) bool { return accumulates(s) && !slices.Contains(o.root.dropped, s.To) }
-	if policyOf(req).commits().once && slices.ContainsFunc(req.Plan.RowSinks(), keepsRows) {
-		o.warnOverlap(ctx, o.Store.WithCommit(runs, o.Previous))
-		o.warnIncremental(ctx)
+	if slices.ContainsFunc(req.Plan.RowSinks(), o.keepsRows) && req.Plan.Incremental == nil {
+		overlapSearch{o}.warn(ctx, o.Store.WithCommit(runs, o.Previous))
+		if !req.Plan.Overwrite {
+			o.warnIncremental(ctx)
+		}
 	}
 	return err
+}
+
+// keepsRows reports whether a sink will have the rows of earlier exports beside those of this run.
+func (o *opened) keepsRows(s plan.Sink) bool {
+	return accumulates(s) && !slices.Contains(o.root.dropped, s.To)
 }
 
 // sinkWarnings collects the warnings of the given sinks, which may include nil.
@@ -87,34 +93,6 @@ func sinkWarnings(open []*features.Sink) (warnings []string) {
 func accumulates(s plan.Sink) bool {
 	adds := s.Records == nil || s.Appends()
 	return adds && s.Replace == plan.ReplaceNever
-}
-
-// warnOverlap warns if the job's previous export, still published, read some of the same files.
-func (o *opened) warnOverlap(ctx context.Context, runs []runstore.Entry) {
-	filtersByKey := slices.Contains(plan.VariablesOf(o.req.Plan.Where), plan.VarKey)
-	for _, r := range slices.Backward(runs) {
-		if !r.Committed() || r.View.State.Totals().Rows == 0 {
-			continue
-		}
-		if filtersByKey && r.Begun().Key != o.req.Key {
-			continue
-		}
-		if b := r.Begun(); b.Key != "" && b.Key == o.req.Key && !o.req.SharesSink(b) {
-			continue // a key belongs to its destinations
-		}
-
-		repeated, _ := o.req.CompareFiles(r.Begun(), request.ByContent)
-		if len(repeated) == 0 {
-			return
-		}
-		// The rows count as published if the manifests exist or cannot be read, or may yet be
-		// written.
-		if recorded, err := o.Outcome(ctx, r.Begun()); recorded != "" || err != nil || r.Open() {
-			advice.Warn(o.Log, advice.Textf("the previous export already included some of these source files, so their rows will be duplicated; use %s, or put {key} in the source path", advice.Flags("--incremental files")),
-				"previous_run", r.Run, "files", outcome.Abbreviate(repeated))
-		}
-		return
-	}
 }
 
 // warnIncremental warns if an incremental run of the job has already exported some of the files

@@ -1,0 +1,91 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// A warning often advises another setting, but its run commits all the same. Repeating the command
+// with that setting would add a second copy, so the output ends with the way to replace the first.
+
+// warningWatch is a log handler that notes whether a warning has passed through it.
+type warningWatch struct {
+	slog.Handler
+	warned *atomic.Bool
+}
+
+// Handle implements slog.Handler. A warning that is about --overwrite itself does not count.
+func (w warningWatch) Handle(ctx context.Context, r slog.Record) error {
+	if r.Level == slog.LevelWarn && !strings.Contains(r.Message, "--overwrite") {
+		w.warned.Store(true)
+	}
+	return w.Handler.Handle(ctx, r)
+}
+
+// WithAttrs implements slog.Handler.
+func (w warningWatch) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return warningWatch{w.Handler.WithAttrs(attrs), w.warned}
+}
+
+// redoHint says how to replace the output of the last result, if that has just committed rows with a
+// warning or with rejects. Otherwise it returns "".
+func (w warningWatch) redoHint(results []pipeline.Result) string {
+	if len(results) == 0 {
+		return ""
+	}
+
+	r := results[len(results)-1]
+	hasCommitted := r.Outcome == runstate.Done && !r.Already && r.State() != nil && r.Rows > 0
+	hasAdvice := w.warned.Load() || r.Rejected > 0
+	if !hasCommitted || !hasAdvice {
+		return ""
+	}
+	return "This export is committed. " + howToRedo(r.State().Begun)
+}
+
+// howToRedo names the flags that replace a run's output, even if the job's settings, and with them
+// its generated name, have changed.
+func howToRedo(b *runstate.Begun) string {
+	const redo = "To redo it with other settings or corrected data, "
+	p, _ := plan.Decode(b.Plan) // the run has just used it
+	_, hasTables := p.Records()
+	_, overwrite := advice.Overwriting(p.CommitCheckpoints)
+	if b.Again > 0 {
+		overwrite += " instead of --again"
+	}
+
+	switch {
+	case p.CapturesChanges():
+		return "Other settings apply to later changes; to copy a table again, add --resync with its name."
+	case b.Position != nil && p.Source.Traits().Files && !hasTables:
+		return "Other settings apply to later files; to replace a file's output, use clinkctl position --redo-file."
+	case b.Position != nil:
+		return "Other settings apply to later rows; to export earlier ones again, see clinkctl position --help."
+	case p.AppendsRows():
+		return fmt.Sprintf("%sdelete its rows from each destination, and add --again %d.", redo, b.Again+1)
+	case b.Key == "":
+		return fmt.Sprintf("%sadd%s --owns %s, which replaces its output.", redo, overwrite, b.Export())
+	case p.OnlyScopedTables():
+		return fmt.Sprintf("%sadd%s, which replaces the key's output.", redo, overwrite)
+	}
+	return fmt.Sprintf("%sdelete any files that it wrote, and add --again %d.", redo, b.Again+1)
+}
+
+// printRedoHint prints the hint of the command's last commit that has one, even with --quiet.
+func (c *console) printRedoHint() {
+	switch {
+	case c.redo == "":
+	case c.jsonLog:
+		c.log.Warn(c.redo)
+	default:
+		_, _ = fmt.Fprintln(c.err, c.redo)
+	}
+}

@@ -1,0 +1,139 @@
+package local_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
+)
+
+// sales is a workspace whose source ends with a total, so that a run advises --skip-footer 1.
+type sales struct{ *harness.Workspace }
+
+func newSales(t *testing.T) sales {
+	t.Parallel()
+	s := sales{harness.NewWorkspace(t)}
+	s.WriteFile("s.csv", "region,eur\nNorth,10\nSouth,20\nTotal,30\n")
+	return s
+}
+
+func (s sales) call(args ...string) harness.Result {
+	s.T.Helper()
+	return s.Call(production.Wiring(), args...).Exits(0, "")
+}
+
+func (s sales) run(flags string) harness.Result {
+	s.T.Helper()
+	if !strings.Contains(flags, "--from") {
+		flags += " --from DIR/s.csv"
+	}
+	return s.call(strings.Fields(strings.ReplaceAll("run -q --to DIR/out/ "+flags, "DIR", s.Dir))...)
+}
+
+// hasOneCopy checks that the destination has each row once, and no total.
+func (s sales) hasOneCopy() {
+	s.T.Helper()
+	names, _ := filepath.Glob(s.Path("out") + "/sub*")
+	text := ""
+	for _, name := range names {
+		text += s.ReadFile("out/" + filepath.Base(name))
+	}
+	if strings.Count(text, "North") != 1 || strings.Count(text, "South") != 1 || strings.Contains(text, "Total") {
+		s.T.Fatalf("the destination has:\n%s", text)
+	}
+	s.call("verify", s.Path("out"))
+}
+
+// secondAttempts are the flags of a first run, and those that a second has beside --skip-footer 1.
+var secondAttempts = map[string][2]string{
+	"same name":   {"", ""},
+	"filter":      {"", "--where eur>0"},
+	"named":       {"", "--name n"},
+	"renamed":     {"--name m", "--name n"},
+	"rejects":     {"", "--on-bad-row reject --rejects-to DIR/r"},
+	"no rejects":  {"--on-bad-row reject --rejects-to DIR/r", ""},
+	"format":      {"", "--format ndjson"},
+	"glob":        {"", "--from DIR/?.csv"},
+	"lost state":  {"--state DIR/lost", ""},
+	"key":         {"", "--key k"},
+	"overwrite":   {"", "--where eur>0 --overwrite"},
+	"checkpoints": {"--commit checkpoint --checkpoint-rows 1", "--name n"},
+}
+
+func TestSecondAttemptSuggestsAReplacement(t *testing.T) {
+	for name, flags := range secondAttempts {
+		t.Run(name, func(t *testing.T) {
+			s := newSales(t)
+			s.run(flags[0])
+			warned := s.run("--skip-footer 1 " + flags[1]).Says("will be duplicated")
+
+			if r := s.call(s.Suggested(warned)...); strings.Contains(r.Err, "duplicated") {
+				t.Errorf("the suggested command warns again: %s", r.Err)
+			}
+			s.hasOneCopy()
+		})
+	}
+}
+
+func TestAdviceIncludesTheWayToReplace(t *testing.T) {
+	hint := regexp.MustCompile(`add (--overwrite[^,]*), which replaces`)
+	check := func(name, first, second string) {
+		t.Run(name, func(t *testing.T) {
+			s := newSales(t)
+			advised := s.run(first).Says("--skip-footer 1").Says("which replaces")
+			s.run("--skip-footer 1 " + second + " " + hint.FindStringSubmatch(advised.Err)[1])
+			s.hasOneCopy()
+		})
+	}
+
+	for name, flags := range secondAttempts {
+		check(name, flags[0], flags[1])
+	}
+	check("same key", "--key k", "--key k --where eur>0")
+}
+
+func TestThirdAttemptReplacesBothEarlierOnes(t *testing.T) {
+	s := newSales(t)
+	s.run("--name a")
+	s.run("--name b")
+	s.call(s.Suggested(s.run("--skip-footer 1"))...)
+	s.hasOneCopy()
+	s.call("status", "--check")
+	s.call("verify", "a")
+}
+
+func TestSecondAttemptAfterAKey(t *testing.T) {
+	s := newSales(t)
+	s.run("--key k")
+	forget := s.Suggested(s.run("--skip-footer 1 --name n"))
+	s.call(append(forget, "--yes")...)
+	s.hasOneCopy()
+}
+
+func TestExportWithOtherFilesIsNotOfferedForDeletion(t *testing.T) {
+	s := newSales(t)
+	s.WriteFile("t.csv", "region,eur\nEast,1\n")
+	s.run("--from DIR/?.csv")
+
+	if r := s.run("--skip-footer 1").Says("will be duplicated"); strings.Contains(r.Err, "`clinkctl") {
+		t.Errorf("a command would delete the rows of t.csv: %s", r.Err)
+	}
+}
+
+func TestOtherRowsAreNoSecondAttempt(t *testing.T) {
+	s := newSales(t)
+	warnings := s.run("--skip-footer 1 --name small --where eur<15").Err
+	warnings += s.run("--skip-footer 1 --name large --where eur>15").Err
+	for day := range 2 {
+		s.WriteFile("s.csv", fmt.Sprintf("region,eur\nWest,%d\n", day))
+		warnings += s.run(fmt.Sprint("--state DIR/state", day)).Err
+	}
+
+	if warnings != "" {
+		t.Error(warnings)
+	}
+}

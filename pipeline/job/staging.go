@@ -17,7 +17,7 @@ func (d *decoding) staging(s *section) string {
 	if location == "" || !d.wellFormed(at, location) {
 		return ""
 	}
-d.warnUnexpanded(at, location, template.InName)
+	d.warnUnexpanded(at, location, template.InName)
 	m := scheme.FindStringSubmatch(location)
 	if m == nil {
 		return d.localFolder(at, location)

@@ -48,7 +48,12 @@ func (w warningWatch) redoHint(results []pipeline.Result) string {
 	if !hasCommitted || !hasAdvice {
 		return ""
 	}
-	return "This export is committed. " + howToRedo(r.State().Begun)
+
+	subject := "This export"
+	if r.Key != "" { // the command may have exported other keys too
+		subject = fmt.Sprintf("Key %q", r.Key)
+	}
+	return subject + " is committed. " + howToRedo(r.State().Begun)
 }
 
 // howToRedo names the flags that replace a run's output, even if the job's settings, and with them

@@ -145,6 +145,7 @@ func problemsOf(t *testing.T, name string, text []byte) string {
 		return err.Error()
 	}
 	env := (&app{wiring: production.Wiring()}).jobEnv()
+	env.Warn = nil // the app has no log
 	env.Real = func(name string) (string, error) { return name, nil }
 	env.Stat = func(string) (vfs.Info, error) { return vfs.Info{}, fs.ErrNotExist }
 	_, err = s.Decode(env)

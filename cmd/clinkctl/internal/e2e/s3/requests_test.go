@@ -60,7 +60,7 @@ func othersOfRun() map[s3test.Verb]int {
 		s3test.HeadObject:            2,                                                                            // the probe's: one object that is there, and one that is not
 		s3test.CreateMultipartUpload: 1, s3test.UploadPart: 2, s3test.ListParts: 2, s3test.AbortMultipartUpload: 1, // the probe's
 		s3test.ListMultipartUploads:            2, // the probe's, and the sweep
-		s3test.ListObjectsV2:                   3, // marks, before an ID is generated; manifests and forget notes, for the previous export
+		s3test.ListObjectsV2:                   5, // marks, before an ID is generated; manifests and forget notes, for the previous export and for duplicates
 		s3test.GetBucketLifecycleConfiguration: 1,
 	}
 }

@@ -223,8 +223,8 @@ func (d *decoding) command(s *section, p *plan.Plan) {
 	withoutShellVariables := strings.ReplaceAll(text, "${", "")
 	d.warnUnexpanded(s.at("command"), withoutShellVariables, template.InCommand)
 	for _, name := range plan.VariablesOf(withoutShellVariables) {
-		if template.IsKeyFormatInCode(name) && template.KeyValue(name, d.env.Key) == "" { // it may be meant for the program
-			d.warn(s.at("command"), "{key:FORMAT} is not expanded, because it requires a key such as 2026-11-30 and a strftime format")
+		if template.IsKeyFormatInCode(name) { // not an error, because it may be meant for the program
+			d.warn(s.at("command"), `{%s} is not expanded in a command; format the environment variable "$CLINKCTL_VAR_KEY" instead`, name)
 		}
 		if strings.HasPrefix(name, plan.VarDate+":%") {
 			name = plan.VarDate

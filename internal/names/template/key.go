@@ -73,16 +73,6 @@ func ExpandKeyInPath(text, key string) (path string, ok bool) {
 	return ExpandKey(text, key), true
 }
 
-// ExpandKeyInCommand expands only {key:FORMAT}. Unlike the key itself, its date cannot inject code.
-func ExpandKeyInCommand(text, key string) string {
-	return Expand(text, func(name string) string {
-		if !IsKeyFormatInCode(name) {
-			return ""
-		}
-		return KeyValue(name, key)
-	})
-}
-
 // SharedByKeys reports whether a template has the same text for a key and for the previous or next
 // one, as {key:%Y-%m} has for days.
 func SharedByKeys(text, key string) bool {

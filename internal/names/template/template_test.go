@@ -18,13 +18,6 @@ func TestExpandKeyInPath(t *testing.T) {
 	}
 }
 
-func TestOnlyTheDateOfAKeyEntersACommand(t *testing.T) {
-	got := ExpandKeyInCommand("get {key:%Y%m} {key} | jq '{key:.a}' ${key:-x}", "2026-11-30; other text")
-	if want := "get 202611 {key} | jq '{key:.a}' ${key:-x}"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
 func TestSharedByKeys(t *testing.T) {
 	for text, want := range map[string]bool{"{key}": false, "{key:%Y}/{key:%j}": false, "{key:%Y-%m}": true} {
 		for _, key := range []string{"2026-11-01", "2026-11-30"} {

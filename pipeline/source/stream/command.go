@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/internal/subprocess"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -49,12 +48,7 @@ func Command(env Env) source.Connector {
 }
 
 func (e Env) command(p plan.Plan) *exec.Cmd {
-	var argv []string
-	for _, word := range p.Source.Command {
-		argv = append(argv, template.ExpandKeyInCommand(word, p.Vars[plan.VarKey]))
-	}
-
-	program, args := argv[0], argv[1:]
+	program, args := p.Source.Command[0], p.Source.Command[1:]
 	cmd := exec.Command(program, args...)
 	if cmd.Err != nil && program == "bash" && slices.Contains(args, "pipefail") {
 		cmd = exec.Command("sh", args...) // BusyBox has pipefail too; a shell without it fails

@@ -29,7 +29,7 @@ func newAbandonCommand(a *app) *cobra.Command {
 			"With --from-sink, delete the staged files of a run whose state is lost. Make sure the run " +
 			"has stopped; clinkctl cannot check this. If it had started to commit and had no key, " +
 			"--reason is required and its published files stay.",
-		Example: "  clinkctl abandon orders\n  clinkctl abandon 20261130t013000z7f3a9c1e\n" +
+		Example: "  clinkctl abandon invoices\n  clinkctl abandon 20261130t013000z7f3a9c1e\n" +
 			"  clinkctl abandon --damaged 20261130t013000z7f3a9c1e --reason 'disk error'",
 		Args: usageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runAbandon(a, cmd, opts, args) },

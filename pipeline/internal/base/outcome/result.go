@@ -115,7 +115,7 @@ func (r *Result) Fill(s *runstate.State) {
 
 	r.Manifests = nil
 	if r.Outcome == runstate.Done || r.Outcome == runstate.Partial {
-		r.Manifests = manifestsOf(b)
+		r.Manifests = ManifestsOf(b)
 	}
 }
 

@@ -67,9 +67,10 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 
 	switch {
 	case err != nil:
-		r.Failed(outcome.Fail(outcome.Incomplete, runner.Command("resume %s", mark.Run), err).Because(cause.State))
+		r.Failed(outcome.Fail(outcome.Incomplete, runner.Command("resume %s", mark.Run), err).Because(cause.Records))
 	case recorded == runstate.Done:
 		r.Outcome, r.Pending = recorded, 0
+		r.Manifests = outcome.ManifestsOf(b)
 		runner.Log.Debug("key already committed", "run", mark.Run)
 	case recorded == runstate.Partial:
 		r.Outcome, r.Pending = recorded, 0

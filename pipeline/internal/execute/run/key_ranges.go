@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -161,8 +160,8 @@ func suggestKeyRanges(ar *Active, failure error) {
 	staged := ar.State().Totals()
 	tookLong := ar.Fresh && ar.runner.Retry.Now().Sub(ar.ID().Began()) >= muchTime
 	if staged.Rows >= muchRows || staged.Bytes >= muchBytes || tookLong {
-		text := advice.Textf("an interrupted snapshot must be read again from its start; if the export need not be one snapshot, use %s to make it resumable",
-			advice.Value("source.consistency", "range"))
-		advice.Warn(ar.runner.Log, text, "run", ar.ID(), "discarded_rows", staged.Rows)
+		ar.runner.Log.Warn("an interrupted snapshot must be read again from its start; "+
+			"if the export need not be one snapshot, add --set source.consistency=range to make it resumable",
+			"run", ar.ID(), "discarded_rows", staged.Rows)
 	}
 }

@@ -5,6 +5,7 @@ package databases
 import (
 	"encoding/json"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -36,6 +37,9 @@ func (db *database) rangeCommand(args ...string) []string {
 	own := []string{"--set", "source.consistency=range", "--checkpoint-rows", "10"}
 	command := db.command(append(own, args...)...)
 	command[slices.Index(command, db.url)] = "env:SOURCE"
+	if slices.Contains(args, "--from-tables") {
+		command[slices.Index(command, db.out())] += "{table}/"
+	}
 	return command
 }
 
@@ -109,11 +113,13 @@ func testLostCheckpoints(t *testing.T, db *database) {
 	db.killAt(6, db.rangeCommand("--from-table", "t", "--key", "k")...)
 
 	for _, unit := range []int{0, 2} {
-		name := fmt.Sprintf("*%s-%d.*", db.Token(), db.State().Units[unit].Checkpoint)
-		staged, err := filepath.Glob(filepath.Join(db.out(), ".clinkctl", "*", name))
-		check(t, err)
-		equal(t, len(staged), 1)
-		check(t, os.Remove(staged[0]))
+		name := fmt.Sprintf("%s-%06d.", db.Token(), db.State().Units[unit].Checkpoint)
+		check(t, filepath.WalkDir(db.out(), func(path string, _ fs.DirEntry, err error) error {
+			if strings.Contains(path, name) {
+				return os.Remove(path)
+			}
+			return err
+		}))
 	}
 
 	db.exec("DELETE FROM t")
@@ -215,7 +221,7 @@ func testBackToSnapshot(t *testing.T, db *database) {
 func testRangeRefusals(t *testing.T, db *database) {
 	db.fill(20)
 	db.call(64, db.rangeCommand("--query", "SELECT 1")...).Says("a query has no primary key")
-	db.call(64, db.rangeCommand("--from-table", "t", "--cursor", "id")...).Says("incremental job")
+	db.call(64, db.rangeCommand("--from-table", "t", "--cursor", "id", "--lag", "1s")...).Says("incremental job")
 	db.call(0, db.rangeCommand("--from-table", "t", "--select", "name")...).Says("the primary key is masked")
 
 	ranges := []string{"run", "--set", "source.consistency=range"}
@@ -235,7 +241,7 @@ func TestPostgresSuggestsKeyRanges(t *testing.T) {
 
 	const setting = "--set source.consistency=range"
 	db.call(1, "resume").Says(setting)
-	db.call(0, append(args, strings.Fields(setting)...)...).Prints("1,000,001 rows")
+	db.call(0, append(args, strings.Fields(setting)...)...).Prints("1000001 rows")
 }
 
 // Rows that move to a new partition are found there.

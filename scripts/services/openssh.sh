@@ -20,9 +20,11 @@ install_openssh() {
   need ssh-keygen openssh-client
 }
 
-# openssh_settings prints those for an unpacked server that accepts the key id_ed25519.
+# openssh_settings prints those for an unpacked server that accepts the key id_ed25519, and the
+# certificates that this key has signed.
 openssh_settings() {
   printf '%s\n' "AuthorizedKeysFile $data/id_ed25519.pub" 'PidFile none' 'StrictModes no' 'UsePAM no' 'MaxStartups 200' 'PasswordAuthentication no'
+  echo "TrustedUserCAKeys $data/id_ed25519.pub"
   if [ -e "$cache/openssh/usr/lib/openssh/sshd-session" ]; then # since 9.8
     printf '%s\n' 'PerSourcePenalties no' "SshdSessionPath $cache/openssh/usr/lib/openssh/sshd-session"
   fi

@@ -183,8 +183,7 @@ func userFiles(pattern string) (files []string) {
 // credentials returns the authentication methods and their description. Servers lock accounts after
 // a few failures, so the default keys are offered only if no credential is configured.
 func (l Login) credentials() (methods []ssh.AuthMethod, tried string, closeAgent func(), err error) {
-	var signers []ssh.Signer
-	var names []string
+	var ids identities
 	closeAgent = func() {}
 	// The reference is journaled, and an unset name may be the passphrase itself, as from env:$PASS.
 	// SFTP has been released with a passphrase that is read only if a key needs it.
@@ -198,12 +197,12 @@ func (l Login) credentials() (methods []ssh.AuthMethod, tried string, closeAgent
 		if err != nil {
 			return nil, "", nil, refuse("%skey_file: %v", l.Prefix, err)
 		}
-		signers = append(signers, signer)
-		names = append(names, l.KeyFile)
+		ids.addFile(l.KeyFile, signer)
 	} else if l.Password == "" {
-		signers, names, closeAgent = l.defaultKeys()
+		ids, closeAgent = l.defaultKeys()
 	}
-	methods = append(methods, ssh.PublicKeys(signers...))
+	methods = append(methods, ids.method())
+	names := ids.names
 	if l.Password != "" {
 		password, err := l.Secrets.read(l.Password)
 		if err != nil {
@@ -218,24 +217,23 @@ func (l Login) credentials() (methods []ssh.AuthMethod, tried string, closeAgent
 	return methods, strings.Join(names, ", "), closeAgent, nil
 }
 
-func (l Login) defaultKeys() (signers []ssh.Signer, names []string, closeAgent func()) {
+func (l Login) defaultKeys() (ids identities, closeAgent func()) {
 	for _, file := range userFiles("id_*") {
 		if signer, err := l.readKey(file); err != nil { // the agent may have it
-			names = append(names, fmt.Sprintf("%s (skipped: %v)", file, err))
+			ids.names = append(ids.names, fmt.Sprintf("%s (skipped: %v)", file, err))
 		} else {
-			signers = append(signers, signer)
-			names = append(names, file)
+			ids.addFile(file, signer)
 		}
 	}
 	socket, err := net.Dial("unix", os.Getenv("SSH_AUTH_SOCK"))
 	if err != nil {
-		return signers, names, func() {}
+		return ids, func() {}
 	}
 	_ = socket.SetDeadline(time.Now().Add(l.Timeout)) // the connection is open
 	inAgent, _ := agent.NewClient(socket).Signers()   // the description shows that there are none
-	signers = append(signers, inAgent...)
-	names = append(names, fmt.Sprintf("ssh-agent (%d keys)", len(inAgent)))
-	return signers, names, func() { _ = socket.Close() }
+	ids.keys = append(ids.keys, inAgent...)
+	ids.names = append(ids.names, fmt.Sprintf("ssh-agent (%d keys)", len(inAgent)))
+	return ids, func() { _ = socket.Close() }
 }
 
 func (l Login) readKey(file string) (ssh.Signer, error) {

@@ -94,3 +94,20 @@ func TestPasswordChangesAtEveryLogin(t *testing.T) {
 		}
 	})
 }
+
+func TestCertificate(t *testing.T) {
+	eachServer(t, func(t *testing.T, db *database) {
+		w := newWorkspace(t)
+		authority, key := variable(t, "BASTION_DIR")+"/id_ed25519", w.Path("key")
+		keygen := func(args ...string) {
+			if out, err := exec.Command("ssh-keygen", args...).CombinedOutput(); err != nil {
+				t.Fatal(string(out), err)
+			}
+		}
+		keygen("-N", "", "-t", "ed25519", "-f", key)
+		keygen("-s", authority, "-I", "test", "-n", variable(t, "BASTION_USER"), key+".pub")
+
+		url := strings.Replace(db.url(route(t, "BASTION")), authority, key, 1)
+		w.run("preview", url, "--query", "SELECT 42 AS n").Exits(0, "").Prints("42")
+	})
+}

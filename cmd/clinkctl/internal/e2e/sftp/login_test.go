@@ -120,3 +120,46 @@ func TestPasswords(t *testing.T) {
 	}
 	p.assertRows(2)
 }
+
+func TestCertificates(t *testing.T) {
+	t.Parallel()
+	p := newPartner(t, "OPENSSH", "", false)
+	p.trust(sftptest.HostKey(t, "ed25519"))
+	user := regexp.MustCompile(`//([^@]+)`).FindStringSubmatch(p.URL)[1]
+	keygen := func(args ...string) { p.Wait(p.Start("ssh-keygen", args...)).Exits(0, "") }
+
+	// The server accepts this key, and the certificates that it signs.
+	authorized := p.Path("authorized")
+	for _, suffix := range []string{"", ".pub"} {
+		data, err := os.ReadFile(p.KeyFile + suffix)
+		must(t, err)
+		must(t, os.WriteFile(authorized+suffix, data, 0o600))
+	}
+	certify := func(key, validity string) {
+		keygen("-s", authorized, "-I", "test", "-n", user, "-V", validity, key+".pub")
+	}
+	const current, expired = "-5m:+1h", "20200101:20200115"
+
+	for _, kind := range []string{"ed25519", "rsa"} {
+		key := p.Path(".ssh/id_" + kind)
+		keygen("-N", "", "-t", kind, "-f", key)
+		p.login(kind, "key_file="+key).Exits(1, "").Says("rejected the login")
+		certify(key, expired)
+		p.login(kind, "key_file="+key).Exits(1, "").Says("-cert.pub (valid until 2020-01-")
+		certify(key, current)
+		p.login(kind, "key_file="+key).Exits(0, "")
+	}
+	p.login("default").Exits(0, "")
+
+	// A key that works alone still does beside an unusable certificate.
+	certify(authorized, expired)
+	for name, certificate := range map[string]string{
+		"expired": p.ReadFile("authorized-cert.pub"),
+		"foreign": p.ReadFile(".ssh/id_rsa-cert.pub"),
+		"damaged": "not a certificate",
+	} {
+		p.WriteFile("authorized-cert.pub", certificate)
+		p.login(name, "key_file="+authorized).Exits(0, "")
+	}
+	p.assertRows(6)
+}

@@ -92,8 +92,9 @@ func (d *decoding) warnAboutDirectory(s *sink, name string) {
 		d.warn(s.at("to"), text+", or remove it and write a single file with layout: file (--layout file)", s.written)
 	case implied != ext && implied != textinput.Workbook:
 		d.warn(s.at("to"), text+", or remove it and write a single file with layout: file and format: %s (--layout file --format %[2]s)", s.written, implied)
+	case implied == textinput.Workbook:
+		d.warn(s.at("to"), "%s will be a directory, because workbooks cannot be written; for a file that a spreadsheet opens, end the name in .csv", s.written)
 	case name != "":
-		d.warn(s.at("to"), text+". For a single file, remove it, and note that .%s is not an output format: use the extension of one of %s, or write %s under this name with layout: file and that format (--layout file --format %[4]s)",
-			s.written, ext, d.writers(), name)
+		d.warn(s.at("to"), "%s will be a directory, because .%s is not an output format; for a single file, remove it and use layout: file and format: %s (--layout file --format %[3]s)", s.written, ext, name)
 	}
 }

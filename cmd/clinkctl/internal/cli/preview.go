@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -31,8 +32,8 @@ func newPreviewCommand(a *app) *cobra.Command {
 		Short: "Print the first rows of the output without exporting",
 		Long: "Print the first rows of a data file or another source. To print all, use `clinkctl run --to -`.\n\n" +
 			"If the job has destinations, rows appear as they would be written to the first, including partition" +
-			" columns. Binary formats are shown as NDJSON. Nothing is written to the destination or the" +
-			" state. On a terminal, control characters are escaped.\n\nWith --from-tables, each table's rows follow a line with its name, unless there is only one." +
+			" columns. Binary formats are shown as NDJSON, and all text as UTF-8. Nothing is written to the destination or the" +
+			" state. On a terminal, a first line shows the columns' types, and control characters are escaped.\n\nWith --from-tables, each table's rows follow a line with its name, unless there is only one." +
 			" For a database without a table, it lists the tables and views, with estimates of their rows.",
 		Example: "  clinkctl preview orders-1.csv\n" +
 			"  clinkctl preview orders.yaml\n" +
@@ -71,6 +72,7 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	var forTerminal strings.Builder // escaped as a whole, since a write may end within a character
 	if ui.IsTerminal(out) {
 		out = &forTerminal
+		shown = typedPreview{shown, func() []columnar.Column { return inferCopied(ctx, a, o) }}
 	}
 	var rejected []source.Rejected
 	if e := a.engine(o.session.state); o.job.Plan.ManyTables() {
@@ -144,7 +146,7 @@ func tableHeadings(out io.Writer) func(string, int) (io.Writer, error) {
 	}
 }
 
-// previewFormat returns the sink's format without compression, or NDJSON for a binary format, table or topic.
+// previewFormat returns the sink's format in UTF-8 without compression, or NDJSON for a binary format, table or topic.
 func previewFormat(a *app, s plan.Sink) (format.Writer, error) {
 	if s.Records != nil && s.Records.Lines {
 		s.Format = "lines"
@@ -162,5 +164,5 @@ func previewFormat(a *app, s plan.Sink) (format.Writer, error) {
 			return nil, err
 		}
 	}
-	return f.(format.Writer), nil
+	return forDisplay(f.(format.Writer)), nil
 }

@@ -105,7 +105,11 @@ func runToStdout(a *app, cmd *cobra.Command, s *config.Settings, w session) erro
 	defer stop()
 	defer onDeadline(w.deadline, a.wiring.Now, stop)()
 	out := &rowWriter{to: a.streams.Out, terminal: ui.IsTerminal(a.streams.Out)}
-	err = a.engine(stateLocation{}).Stream(ctx, p, o.key, f.(format.Writer), out)
+	writer := f.(format.Writer)
+	if out.terminal {
+		writer = forDisplay(writer)
+	}
+	err = a.engine(stateLocation{}).Stream(ctx, p, o.key, writer, out)
 	a.exported = out.started
 	switch {
 	case errors.Is(out.err, syscall.EPIPE):

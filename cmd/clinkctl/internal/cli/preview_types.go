@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"io"
+	"log/slog"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+)
+
+// typedPreview is a format that writes a line with the columns' types above the rows.
+type typedPreview struct {
+	format.Writer
+
+	// infer returns the columns of records that are copied without parsing, or nil if they are unknown.
+	infer func() []columnar.Column
+}
+
+// NewEncoder implements format.Writer.
+func (p typedPreview) NewEncoder(w io.Writer, t format.Target) (format.Encoder, error) {
+	var line string
+	if t.Schema != nil && len(t.Schema.Columns) > 0 {
+		line = typesLine("types", t.Schema.Columns)
+	} else if columns := p.infer(); len(columns) > 0 {
+		line = typesLine("types, if converted", columns)
+	}
+
+	if err := ui.WriteAll(w, line); err != nil {
+		return nil, err
+	}
+	return p.Writer.NewEncoder(w, t)
+}
+
+func typesLine(label string, columns []columnar.Column) string {
+	var declarations []string
+	for _, c := range columns {
+		c.Type.Kind = cmp.Or(c.Type.Kind, columnar.String) // a column without values
+		declarations = append(declarations, columnar.FormatColumns([]columnar.Column{c}))
+	}
+	return "# " + label + ": " + ui.EscapeLine(strings.Join(declarations, ", ")) + "\n"
+}
+
+// inferCopied returns the columns that a passthrough job would have if it parsed its records. It
+// returns nil if the source cannot be read a second time, or cannot be parsed.
+func inferCopied(ctx context.Context, a *app, o request) []columnar.Column {
+	p := o.job.Plan
+	if !p.Source.Traits().Rereadable || p.Source.DownloadTo != "" || p.Source.Format == "lines" {
+		return nil
+	}
+
+	// The job does not parse its records, so neither the warnings nor the errors of that concern it.
+	quiet := a.engine(stateLocation{})
+	quiet.Log = slog.New(slog.DiscardHandler)
+	p.Infer = true
+	tables, err := quiet.GuessTables(ctx, p, o.key)
+	if err != nil || len(tables) != 1 {
+		return nil
+	}
+	return tables[0].Columns
+}
+
+// forDisplay returns a format that writes UTF-8, whichever encoding f has.
+func forDisplay(f format.Writer) format.Writer {
+	if encoded, ok := f.(interface{ ForDisplay() format.Writer }); ok {
+		return encoded.ForDisplay()
+	}
+	return f
+}

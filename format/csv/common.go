@@ -39,7 +39,7 @@ func (e *rows) common() []rowtext.Column {
 
 // plain says which texts are never quoted. first says that they begin records, which a comment or a byte order mark must not.
 func (e *fields) plain(first bool) rowtext.Plain {
-	if e.escape != 0 || first && e.comment != 0 {
+	if e.quoteAll || e.escape != 0 || first && e.comment != 0 {
 		return rowtext.NonePlain()
 	}
 	below := byte(' ')

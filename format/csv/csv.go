@@ -7,7 +7,8 @@
 // UTF-8, columns that the header lacks, fields that are very long. NULL is an unquoted field that equals a null string;
 // a quoted field never is.
 //
-// What is written ends its lines with LF and quotes only what must be. It reads back as it was, by the same options.
+// By default, output is UTF-8, ends its lines with LF and quotes only the fields that need it. It reads
+// back unchanged with the same options, after [Format.ToUTF8] if it has another encoding.
 //
 // Numbers, dates and the like are text as package columnar has it; bytes are base64 or hexadecimal; lists and structs are JSON.
 package csv

@@ -28,6 +28,8 @@ type dialect struct {
 	excel     bool
 	given     func(option string) bool
 
+	output
+
 	skipAfter, skipFooter int
 	skipRepeated          bool   // headers
 	trailing              bool   // a delimiter may follow the last field
@@ -111,6 +113,7 @@ func readDialect(o *format.Options) *dialect {
 	}
 	d.readDump(o)
 	d.readNulls(o)
+	d.readOutput(o)
 	d.checkCharacters(o)
 	d.prepare()
 	return d

@@ -27,10 +27,13 @@ func (f *Format) NewEncoder(w io.Writer, t format.Target) (format.Encoder, error
 			return nil, err
 		}
 	}
-	if f.excel {
-		head = append([]byte(format.BOM), head...)
-	}
-	return format.NewTextEncoder(w, f.compression, head, func() format.RowText { return f.newRows(t.Schema.Columns) })
+
+	return format.NewTextEncoder(w, f.compression, f.startFile(head), func() format.RowText {
+		if f.charset != nil {
+			return &transcodedRows{rows: f.newRows(t.Schema.Columns)}
+		}
+		return f.newRows(t.Schema.Columns)
+	})
 }
 
 func (f *Format) newRows(columns []columnar.Column) *rows {
@@ -38,7 +41,7 @@ func (f *Format) newRows(columns []columnar.Column) *rows {
 		json: jsontext.Encoder{NonFinite: f.nonFinite, Binary: f.binary, Format: "csv"}}
 	e.alone = len(columns) == 1 && f.blankLines != keepBlanks
 	e.marker = len(columns) == 1 && f.quotesEndMarker()
-	e.Writer = rowtext.New(columns, e.common(), f.lineEnd(), e.row)
+	e.Writer = rowtext.New(columns, e.common(), f.lineEnd, e.row)
 	return e
 }
 
@@ -63,12 +66,15 @@ func (e *rows) header() ([]byte, error) {
 		if i > 0 {
 			head = append(head, e.delimiter...)
 		}
-		var err error
+		err := e.checkName(column.Name)
+		if err != nil {
+			return nil, err
+		}
 		if head, err = e.field(head, e.asText([]byte(column.Name)), i == 0); err != nil {
 			return nil, fmt.Errorf("column name %q: %w", column.Name, err)
 		}
 	}
-	return append(head, e.lineEnd()...), nil
+	return append(head, e.lineEnd...), nil
 }
 
 // row writes a row value by value.
@@ -82,7 +88,7 @@ func (e *rows) row(dst []byte, b *columnar.Batch, cursors []columnar.Cursor) ([]
 			return e.buf, err
 		}
 	}
-	return append(e.buf, e.lineEnd()...), nil
+	return append(e.buf, e.lineEnd...), nil
 }
 
 // value writes the next value of a column.

@@ -2,14 +2,6 @@ package csv
 
 import "strings"
 
-// lineEnd returns the line ending to write.
-func (d *dialect) lineEnd() string {
-	if d.excel {
-		return "\r\n"
-	}
-	return "\n"
-}
-
 // asText puts an apostrophe before a string that a spreadsheet would evaluate as a formula, if the
 // excel option is set. Quoting does not prevent evaluation.
 func (d *dialect) asText(text []byte) []byte {

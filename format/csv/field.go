@@ -19,7 +19,7 @@ type fields struct {
 }
 
 func newFields(d *dialect) fields {
-	e := fields{dialect: d, special: d.stops, bare: !d.trim}
+	e := fields{dialect: d, special: d.stops, bare: !d.trim && !d.quoteAll}
 	e.special[0] = true
 	if d.trim {
 		e.special[' '], e.special['\t'] = true, true
@@ -41,7 +41,7 @@ func (e *fields) field(dst, text []byte, first bool) ([]byte, error) {
 	for i < len(text) && !e.special[text[i]] {
 		i++
 	}
-	plain := i == len(text) || !e.needsQuotes(text[i:])
+	plain := !e.quoteAll && (i == len(text) || !e.needsQuotes(text[i:]))
 	if i < len(text) && !e.nul && bytes.IndexByte(text[i:], 0) >= 0 {
 		return dst, errNUL
 	}

@@ -114,7 +114,14 @@ func (s *sink) needsColumns(from sourceFormat) bool {
 func (s *sink) likeSource(from sourceFormat) {
 	source, ok := from.made.(format.Imitated)
 	own, _ := s.values[from.name].(map[string]any)
-	if !ok || len(dialect(own)) > 0 || s.values[from.name] != nil && own == nil {
+
+	// A source has no counterpart of these options, so they add to its dialect instead of replacing it.
+	ownDialect := dialect(own)
+	for _, name := range sinkOptions(from.made) {
+		delete(ownDialect, name)
+	}
+
+	if !ok || len(ownDialect) > 0 || s.values[from.name] != nil && own == nil {
 		return
 	}
 	options := source.Likewise(from.options)

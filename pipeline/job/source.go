@@ -79,6 +79,7 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	s.shareCSVOptions(from.name)
 	d.readingOptions(s, &p.Source, from.name)
 	from.made, from.options = d.format(s, from.name)
+	forbidSinkOptions(s, from)
 	p.Source.Options = from.options
 	p.Source.Format = from.name
 	if from.made != nil && !isRead(from.made) {

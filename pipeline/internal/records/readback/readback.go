@@ -135,6 +135,11 @@ type normalizer interface {
 	Normalize(record []byte) []byte
 }
 
+// transcoder is a text format whose files may have another encoding than UTF-8.
+type transcoder interface {
+	ToUTF8(written io.Reader) io.Reader
+}
+
 // readText decompresses a text file, adds the number of records to r.Rows, and passes each to f.Row
 // if that is set.
 func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
@@ -144,8 +149,13 @@ func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 	}
 	defer plain.Close()
 
+	var text io.Reader = plain
+	if t, ok := as.(transcoder); ok {
+		text = t.ToUTF8(plain)
+	}
+
 	// Skip what precedes the first record, such as a byte order mark or a header line.
-	in := bufio.NewReaderSize(plain, headBytes)
+	in := bufio.NewReaderSize(text, headBytes)
 	start, err := in.Peek(headBytes)
 	if err != nil && err != io.EOF {
 		return err

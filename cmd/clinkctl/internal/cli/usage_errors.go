@@ -98,7 +98,12 @@ func flagError(cmd *cobra.Command, err error) error {
 	if !ok || unknown.GetSpecifiedShortnames() != "" {
 		return config.UsageErrorf("%w", err)
 	}
-	near := format.Nearest(unknown.GetSpecifiedName(), flagNames(cmd.Flags()))
+
+	if setting := outputSettingFor(unknown.GetSpecifiedName()); setting != "" && cmd.Flags().Lookup("set") != nil {
+		return config.UsageErrorf("%w; CSV output has a setting for that, as in --set %s", err, setting)
+	}
+
+	near := nearestFlag(cmd.Flags(), unknown.GetSpecifiedName())
 	switch ours, known := flagSynonyms[unknown.GetSpecifiedName()]; {
 	case known && cmd.Flags().Lookup(ours.flag) != nil:
 		near = ours.flag

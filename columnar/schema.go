@@ -139,6 +139,7 @@ type Sample struct {
 	// the declaration.
 	Declare        *Type
 	DeclareOptions string
+	OtherOptions   string // an alternative to DeclareOptions that fits the sample as well, or ""
 
 	// Alternative, if not nil, is another type in which all the values can be read. It is for a
 	// column that already has a type other than the inferred one.

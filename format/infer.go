@@ -197,7 +197,7 @@ func AdviceNumber(t columnar.Type, text []byte, other string) string {
 	if seen.Kind.IsNanos() && seen.Kind.Micros() == t.Kind {
 		return "declare the column as " + seen.String()
 	}
-	if advice := notationAdvice(text); advice != "" && (t.Kind.Temporal() || spelling.IsNumber(t.Kind)) {
+	if advice := notationOf(text).advise(t); advice != "" {
 		return advice
 	}
 	if !isInteger && t.Kind != columnar.Decimal || seen.Kind != columnar.Int64 && seen.Kind != columnar.Decimal {

@@ -2,7 +2,6 @@ package format
 
 import (
 	"bytes"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode"
@@ -22,7 +21,8 @@ type Tally struct {
 
 	nullWords, spaced, notated, others outliers
 
-	dates outliers // of notated and others
+	dates    outliers // of notated and others
+	notation notation // of notated
 
 	codes     int        // values such as A17
 	letters   int        // values that are t or f
@@ -90,7 +90,8 @@ func (t *Tally) Add(text []byte) {
 	case commaFraction.Match(text) && !commaGroups.Match(text):
 		t.commas++
 		t.asNumbers.Add(bytes.Replace(bytes.ReplaceAll(text, []byte("."), nil), []byte(","), []byte("."), 1))
-	case notationAdvice(trimmed) != "":
+	case notationOf(trimmed).reason != "":
+		t.notation.merge(notationOf(trimmed))
 		t.notated.add(trimmed)
 	default:
 		t.others.add(text)
@@ -133,7 +134,7 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 		s.Warning, s.Declare = "is read as string; if its commas are decimal separators", new(Spacious(withCommas))
 		s.DeclareOptions = "decimal=, thousands=."
 	default:
-		text, example := t.warning(csv)
+		text, example := t.warning(s, csv)
 		s.Warning = advice.Attach(s, text)
 		if !IsNullWord([]byte(example)) {
 			s.Example = example
@@ -142,17 +143,18 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 	return s
 }
 
-func (t *Tally) warning(csv bool) (_ advice.Text, example string) {
+// warning explains why the column is a string. If the fix is a declaration, it puts that into s.
+func (t *Tally) warning(s *columnar.Sample, csv bool) (_ advice.Text, example string) {
 	kind := t.typed.Type().Kind
 	if t.commas > 0 && !Few(t.commas+t.others.count, t.fits) {
 		return advice.Text{}, ""
 	}
-	cause, fix := t.others, advice.Plain("fix the source, or declare the column's type")
+	cause, fix := t.others, advice.Text{}
 	switch {
 	case t.shapes != shapeText, t.others.count > 0 && !Few(t.others.count, t.fits):
 		return advice.Text{}, ""
 	case t.notated.count > 0:
-		return advice.Textf("is read as string because of values such as %q; %s", t.notated.first, advice.Verbatim(notationAdvice([]byte(t.notated.first)))), t.notated.first
+		return advice.Textf("is read as string because of values such as %q; %s", t.notated.first, t.notation.suggest(s, t.typed.Type())), t.notated.first
 	case kind == 0, kind == columnar.String, !csv && !kind.Temporal():
 		return advice.Text{}, ""
 	case t.others.count > 0:
@@ -168,6 +170,10 @@ func (t *Tally) warning(csv bool) (_ advice.Text, example string) {
 		if csv {
 			fix = advice.Textf("if it means NULL, %s", advice.Option("csv", `null: ["", %q]`, cause.first).Set())
 		}
+	}
+	if fix.String() == "" {
+		fix = advice.Plain("fix the source or, to keep it as text")
+		s.Declare = &columnar.Type{Kind: columnar.String}
 	}
 	return advice.Textf("is read as string instead of %s because of %d of its sampled values, such as %q; %s", kind, cause.count, cause.first, fix), cause.first
 }
@@ -188,25 +194,4 @@ func IsNullWord(text []byte) bool {
 		return true
 	}
 	return false
-}
-
-var (
-	dayAndMonth = regexp.MustCompile(`^[0-3]?\d([-./])[0-3]?\d[-./](?:19|20)\d\d\b`)
-	commaGroups = regexp.MustCompile(`^-?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$`)
-	pointGroups = regexp.MustCompile(`^-?[1-9]\d{0,2}(\.\d{3})+,\d+$`)
-
-	commaFraction = regexp.MustCompile(`^-?(0|[1-9]\d*|[1-9]\d{0,2}(\.\d{3})+),\d+$`)
-)
-
-// notationAdvice names the column option that would make a text a date or a number, if any.
-func notationAdvice(text []byte) string {
-	switch formats := spelling.DateFormats(string(text)); {
-	case formats != nil && dayAndMonth.Match(text):
-		return `the order of day and month is never guessed, so declare the column with a format such as "` + strings.Join(formats, `" or "`) + `"`
-	case commaGroups.Match(text):
-		return `if the comma groups digits, declare the column with thousands: ","`
-	case pointGroups.Match(text):
-		return `if the point groups digits, declare the column with thousands: "." and decimal: ","`
-	}
-	return ""
 }

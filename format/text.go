@@ -92,9 +92,6 @@ func AdviceNUL(start []byte) string {
 	return "if the file is UTF-16, convert it to UTF-8, for example with iconv -f UTF-16" + order + " -t UTF-8, or use --encoding UTF-16" + order
 }
 
-// AdviceUTF8 is the advice for a text that is not UTF-8.
-const AdviceUTF8 = "convert the file to UTF-8, for example with iconv -f WINDOWS-1252 -t UTF-8, or name its encoding, as in --encoding windows-1252"
-
 // ReplaceNotUTF8 makes each byte that is not UTF-8 U+FFFD.
 func ReplaceNotUTF8(text string) string { return string([]rune(text)) }
 

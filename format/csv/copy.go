@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
 // copying checks that records end where they seem to, and leaves them as they are, except for endMarker.
@@ -144,7 +145,7 @@ func (c copying) look(record []byte, start, fields int) *format.DataError {
 		e.Advice = "quote fields that contain a delimiter or a line break"
 	case !utf8.Valid(record):
 		e.Offset += int64(format.NotUTF8(record))
-		e.Reason, e.Advice = "the record is not valid UTF-8", format.AdviceUTF8
+		e.Reason, e.Advice = "the record is not valid UTF-8", textinput.AdviceEncoding
 	case !c.nul && bytes.IndexByte(record, 0) >= 0:
 		e.Offset += int64(bytes.IndexByte(record, 0))
 		e.Reason, e.Advice = "the record has a NUL byte", "check whether the file is UTF-16, binary or corrupt"

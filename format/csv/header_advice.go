@@ -17,18 +17,42 @@ var (
 	numberLabel = regexp.MustCompile(`^(\d{1,4}|\d{1,3}(\+| ?- ?\d{1,3})|(19|20)\d\d ?[-/] ?(19|20)?\d\d)$`)
 	// period matches a year, a span of years or a date.
 	period = regexp.MustCompile(`^(19|20)\d\d([-/]|$)|^\d\d?[-./]\d\d?[-./](19|20)\d\d$`)
+	// yearMonth matches a six-digit period, such as 202401.
+	yearMonth = regexp.MustCompile(`^ *(19|20)\d\d(0[1-9]|1[0-2]) *$`)
 )
 
 // isUnlikelyName reports whether field i of a header looks like a value.
-func isUnlikelyName(i int, name string) bool {
-	return isValue(name) && (i == 0 || !numberLabel.MatchString(name))
+func isUnlikelyName(names []string, i int) bool {
+	isLabel := i > 0 && (numberLabel.MatchString(names[i]) || isOneOfPeriods(names, names[i]))
+	return isValue(names[i]) && !isLabel
+}
+
+// isOneOfPeriods reports whether a cell is one of several six-digit periods in its row. A single one
+// is more likely the date of a record.
+func isOneOfPeriods(row []string, cell string) bool {
+	isAnother := func(other string) bool { return other != cell && yearMonth.MatchString(other) }
+	return yearMonth.MatchString(cell) && slices.ContainsFunc(row, isAnother)
+}
+
+// repeatsPeriods reports whether a header has six-digit periods, and a record has one below each.
+func repeatsPeriods(header, record []string) (found bool) {
+	for i, name := range header {
+		if !isOneOfPeriods(header, name) {
+			continue
+		}
+		if i >= len(record) || !yearMonth.MatchString(record[i]) {
+			return false
+		}
+		found = true
+	}
+	return found
 }
 
 // hasMeasures reports whether a row has values that would not name columns, as periods and ranges do.
 func (r gridRow) hasMeasures() bool {
 	return isValue(r.cells[0]) || slices.ContainsFunc(r.cells, func(cell string) bool {
 		isRange := numberLabel.MatchString(cell) && strings.ContainsAny(cell, "+-")
-		return isValue(cell) && !period.MatchString(cell) && !isRange
+		return isValue(cell) && !period.MatchString(cell) && !isRange && !isOneOfPeriods(r.cells, cell)
 	})
 }
 
@@ -67,8 +91,8 @@ func widerHeader(rows []gridRow, width int) (r gridRow, ok bool) {
 func (g grid) adviseHeader(r gridRow, skipped int) advice.Text {
 	lines := skipped + bytes.Count(g.text[:r.start], lineFeed)
 	fix := set("skip: %d", lines)
-	for i, name := range r.cells {
-		if isUnlikelyName(i, name) {
+	for i := range r.cells {
+		if isUnlikelyName(r.cells, i) {
 			fix = set("skip: %d, header: true", lines)
 		}
 	}
@@ -92,6 +116,10 @@ func (d *detection) checkHeader(skipped int) (doubtful bool) {
 	}
 	if f.given("header") {
 		return false
+	}
+	if repeatsPeriods(header.cells, body[0].cells) {
+		d.warn("the header has periods where the first record does; %s if the file has no header, or %s to confirm", set("header: false"), set("header: true"))
+		return true
 	}
 	if strings.HasPrefix(header.cells[0], "# ") && !f.given("skip") && !slices.ContainsFunc(body[0].cells, isValue) {
 		d.warn("the header looks like a comment; %s, or %s to confirm", g.adviseHeader(body[0], skipped), set("skip: %d", skipped+g.titleLines()))

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
 // NewSampler makes a sampler. The columns are the names of all headers, in the order in which they come first. In files that have
@@ -67,7 +68,7 @@ func (s *sampler) AddHead(head []byte) error {
 // behind the first one.
 func (d *dialect) doubtful(h header) error {
 	for i, name := range h.names {
-		if d.usualHeader && isUnlikelyName(i, name) {
+		if d.usualHeader && isUnlikelyName(h.names, i) {
 			return h.refuse(name, "is in the header, but looks like a value", advice.Textf("%s if the file has no header, or %s if it does", set("header: false"), option("header: true")))
 		}
 	}
@@ -102,7 +103,7 @@ func (s *sampler) name(h header) error {
 			name = fmt.Sprint(numbered, i+1)
 		}
 		if !utf8.ValidString(name) {
-			e := h.refuse("", "the name is not valid UTF-8", orSet(format.AdviceUTF8, "invalid_utf8: replace"))
+			e := h.refuse("", "the name is not valid UTF-8", orSet(textinput.AdviceEncoding, "invalid_utf8: replace"))
 			e.Field, e.Value = i+1, name
 			return e
 		}

@@ -41,17 +41,27 @@ func (s *sampler) withHints(columns []columnar.Column) []columnar.Column {
 		if c.Sample == nil || !strings.Contains(c.Sample.Warning, "is read as string instead of") {
 			continue
 		}
-		warning := advice.Of(c.Sample, c.Sample.Warning)
 		told = true
+
+		var hint advice.Text
 		switch {
 		case s.hints.repeated:
-			warning = advice.Textf("%s; a record equals the header, so %s", warning, adviceRepeated)
+			hint = advice.Textf("a record equals the header, so %s", adviceRepeated)
 		case s.hints.footer > 0:
-			warning = advice.Textf("%s; if the last line is a footer, %s", warning, s.adviseFooter(s.hints.footer))
+			hint = advice.Textf("if the last line is a footer, %s", s.adviseFooter(s.hints.footer))
 		case strings.Contains(c.Sample.Warning, `"\\N"`) && string(s.delimiter) == "\t" && !s.given("dump"):
-			warning = advice.Textf("%s; or %s", warning, adviceDump)
+			hint = advice.Textf("or %s", adviceDump)
+		default:
+			continue
 		}
-		c.Sample.Warning = advice.Attach(c.Sample, warning)
+
+		// Declaring the column as text would keep those lines, so the hint replaces that last clause.
+		warning := advice.Of(c.Sample, c.Sample.Warning)
+		if c.Sample.Declare != nil {
+			warning = advice.Plain(c.Sample.Warning[:strings.LastIndex(c.Sample.Warning, "; ")])
+			c.Sample.Declare = nil
+		}
+		c.Sample.Warning = advice.Attach(c.Sample, advice.Textf("%s; %s", warning, hint))
 	}
 	if s.hints.late && !told && len(columns) > 0 {
 		columns[0].Sample = cmp.Or(columns[0].Sample, &columnar.Sample{})

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
 // value appends a field to its column.
@@ -56,7 +57,8 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		text = dateAs(kind, text)
 	case d.comma && spelling.IsNumber(kind):
 		if i := bytes.IndexByte(text, '.'); i >= 0 {
-			return refuse(f.from, column, text, "has a point, but the decimal separator is a comma", advice.Plain("set thousands: \".\" on the column, or change the csv option decimal"))
+			fix := advice.Textf(`if it groups digits, declare the column as "%s thousands=."; otherwise %s`, column.Type, set(`decimal: "."`))
+			return refuse(f.from, column, text, "has a point, but the decimal separator is a comma", fix)
 		}
 		if i := bytes.IndexByte(text, ','); i >= 0 {
 			text[i] = '.'
@@ -97,7 +99,7 @@ func (d *decoder) string(f field, column *columnar.Column, v *columnar.Vector, o
 			advice.Plain("if the column is binary, use "+format.TypeFlag(column.Name, columnar.Type{Kind: columnar.Binary})+"; otherwise run the client with --default-character-set=utf8mb4"))
 	}
 	if !valid && !d.replaceBad {
-		return refuse(f.from+format.NotUTF8(text), column, text, "is not valid UTF-8", orSet(format.AdviceUTF8, "invalid_utf8: replace"))
+		return refuse(f.from+format.NotUTF8(text), column, text, "is not valid UTF-8", orSet(textinput.AdviceEncoding, "invalid_utf8: replace"))
 	}
 	text = d.text(out.Data, f)
 	if valid {

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
 // Decoder reads values into the columns of a batch. It is used by one goroutine at a time.
@@ -311,7 +312,7 @@ func (d *Decoder) checkText(t text, raw []byte) fault {
 
 func (d *Decoder) notUTF8(at int, raw []byte) fault {
 	return advise(&format.DataError{Offset: int64(at + format.NotUTF8(raw)), Value: string(raw), Reason: "is not valid UTF-8"},
-		d.policy.advise(advice.Plain(format.AdviceUTF8), "substitute U+FFFD", "invalid_utf8: replace"))
+		d.policy.advise(advice.Plain(textinput.AdviceEncoding), "substitute U+FFFD", "invalid_utf8: replace"))
 }
 
 func refuse(at int, column *columnar.Column, value []byte, reason string, fix advice.Text) fault {

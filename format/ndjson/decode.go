@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
 // decoder reads objects into columns.
@@ -101,7 +102,7 @@ func isUTF8(record []byte, start int) fault {
 		return nil
 	}
 	err := &format.DataError{Offset: int64(start + format.NotUTF8(record)), Reason: "the record is not valid UTF-8"}
-	err.Advice = advice.Attach(err, advice.Textf("%s, or %s", format.AdviceUTF8, advice.Option("ndjson", "invalid_utf8: replace").Set()))
+	err.Advice = advice.Attach(err, advice.Textf("%s, or %s", textinput.AdviceEncoding, advice.Option("ndjson", "invalid_utf8: replace").Set()))
 	return err
 }
 

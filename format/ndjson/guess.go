@@ -122,7 +122,9 @@ func (g *guess) sample(records, keys int) *columnar.Sample {
 		return &columnar.Sample{Rare: true, Extent: s.Extent}
 	case others > 0 && format.Few(others, numbers):
 		s.Warning = fmt.Sprintf(
-			"is read as json because it has non-numeric values (%d of %d sampled); fix the source, or declare the column's type", others, others+numbers)
+			"is read as json because it has non-numeric values (%d of %d sampled); fix the source or, to keep it as json", others, others+numbers)
+		s.Declare = &columnar.Type{Kind: columnar.JSON}
+		s.DeclareOptions, s.OtherOptions = "", ""
 	}
 	return s
 }

@@ -145,8 +145,8 @@ func (t *tableFile) Columns() []columnar.Column {
 	for i, n := range t.nodes {
 		c := n.column()
 		if what := dropped[n.name]; len(what) > 0 {
-			c.Sample = &columnar.Sample{Warning: fmt.Sprintf(
-				"keeps its values as %s, but loses its type annotation (%s); declare the column to accept that", c.Type, strings.Join(what, ", "))}
+			c.Sample = &columnar.Sample{Declare: new(c.Type), Warning: fmt.Sprintf(
+				"keeps its values as %s, but loses its type annotation (%s); to accept that", c.Type, strings.Join(what, ", "))}
 			c.Sample.EvenIfCopied = slices.ContainsFunc(what, func(s string) bool { return strings.HasPrefix(s, "Arrow ") })
 		}
 		if t.isNull(i) {

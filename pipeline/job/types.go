@@ -34,6 +34,14 @@ func (d *decoding) types(s *section, p *plan.Plan) {
 		}
 		for _, c := range d.typesOfText(s, text) {
 			listed := slices.IndexFunc(p.Columns, func(o runstate.Column) bool { return o.Name == cmp.Or(c.From, c.Name) || o.Name == c.Name })
+
+			// A renamed column can also be given by its name in the source, and stays renamed.
+			renamed := slices.IndexFunc(p.Columns, func(o runstate.Column) bool { return o.From == c.Name })
+			if listed < 0 && c.From == "" && renamed >= 0 {
+				listed = renamed
+				c.Name = p.Columns[renamed].Name
+			}
+
 			switch {
 			case c.Type == "":
 				s.problem("types", "column %s has no type; write NAME:TYPE, such as zip:string", c.Name)

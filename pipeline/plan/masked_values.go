@@ -46,15 +46,20 @@ type maskedError struct {
 func (e maskedError) Error() string { return e.text }
 func (e maskedError) Unwrap() error { return e.error }
 
+// MayMask reports whether the source may have any column whose values a message must not quote.
+func (p Plan) MayMask() bool {
+	declared := !p.Infer && len(p.Columns) > 0 // they may have absorbed a select list
+	return declared || len(p.Selected) > 0 || !lineage.Parse("", p.Select).PublishesAll()
+}
+
 // masks reports whether the value of a data error may be masked. Its column is a source column, a field
 // of one, an output column, or unknown.
 func (p Plan) masks(bad *format.DataError) bool {
 	x := lineage.Parse("", p.Select)
 	masksSome := !x.PublishesAll() || len(p.Selected) > 0
-	declared := !p.Infer && len(p.Columns) > 0 // they may have absorbed a select list
 
 	if bad.Unterminated || strings.HasPrefix(bad.Reason, cause.FieldTooLong) { // the value may run on into other columns
-		return masksSome || declared
+		return p.MayMask()
 	}
 	if bad.Column == "" {
 		return masksSome

@@ -54,7 +54,8 @@ type Source struct {
 	Detect    *bool    `json:"detect,omitempty"`            // nil: as in the job's previous export
 	Hive      *bool    `json:"hive_partitioning,omitempty"` // nil: on unless Detected.Off
 	Detected  Detected `json:"detected,omitzero"`
-	// Strict turns off Plan.KeepsFlawed, for a table that is not read by the data path.
+	// Strict turns off Plan.KeepsFlawed, for a table that is not read by the data path but by a
+	// DuckDB query. Such a plan does not show which columns are masked.
 	Strict bool `json:"-"`
 	// WorkDir is the base of a relative Path, if it has name=value segments. They are not columns.
 	WorkDir string `json:"-"`

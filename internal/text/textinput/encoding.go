@@ -17,6 +17,10 @@ type Error struct{ Reason, Advice string }
 
 func (e *Error) Error() string { return e.Reason + "; " + e.Advice }
 
+// AdviceEncoding starts the advice for text that is invalid in the encoding in which it is read. A file
+// source replaces it with the encodings that fit the file.
+const AdviceEncoding = "set the file's encoding with --encoding (source.encoding in a job file)"
+
 // Canonical names of the Unicode encodings.
 const (
 	UTF8    = "utf-8"
@@ -50,7 +54,7 @@ func EncodingOf(start []byte) string {
 
 // Decoder converts from a canonical encoding to UTF-8. Invalid input is an *Error.
 func Decoder(name string) (transform.Transformer, error) {
-	invalid := &Error{"the text is not valid " + name, "set the file's encoding with --encoding (source.encoding in a job file)"}
+	invalid := &Error{"the text is not valid " + name, AdviceEncoding}
 	switch name {
 	case utf16LE:
 		return &utf16Decoder{order: binary.LittleEndian, invalid: invalid}, nil

@@ -283,8 +283,8 @@ func (resolver *Resolver) GuessColumns(ctx context.Context, spec plan.Plan, src 
 		return nil, outcome.SourceFailure(err)
 	}
 	k, err := resolver.evolution(spec)
+	logSampleWarnings(resolver.Log, spec, columns)
 	for i, c := range columns {
-		resolver.warnAboutType(spec, c)
 		if c.Type.Kind != 0 {
 			columns[i].Type = k.withHeadroom(k.initialType(c))
 		}

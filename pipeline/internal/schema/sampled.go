@@ -3,11 +3,9 @@ package schema
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -47,6 +45,7 @@ func (resolver *Resolver) checkRareColumns(spec plan.Plan, found []columnar.Colu
 // warnAboutTypes logs the columns that got their type from the sample, if it says less than the source
 // does. With all set, it also logs those that have another type, or that the job does not use.
 func (r *resolution) warnAboutTypes(now []columnar.Column, all bool) {
+	var doubtful []columnar.Column
 	for _, c := range now {
 		if c.Sample == nil || c.Sample.Warning == "" || c.Declared || r.Plan.Copied && !c.Sample.EvenIfCopied || slices.ContainsFunc(r.Plan.Types, named(c.Name)) {
 			continue
@@ -58,23 +57,10 @@ func (r *resolution) warnAboutTypes(now []columnar.Column, all bool) {
 		}
 		unused := !lineage.Parse("", r.Plan.Select).Publishes(c.Name) && !r.Plan.Mentions(c.Name)
 		if all || !unused || c.Sample.EvenIfCopied { // the last is about whole records
-			r.warnAboutType(r.Plan, c)
+			doubtful = append(doubtful, c)
 		}
 	}
-}
-
-func (resolver *Resolver) warnAboutType(p plan.Plan, c columnar.Column) {
-	if c.Sample == nil || c.Sample.Warning == "" {
-		return
-	}
-	text := advice.Textf("column %s %s", c.Name, advice.Of(c.Sample, c.Sample.Warning))
-	if c.Sample.Example != "" && !lineage.Parse("", p.Select).Publishes(c.Name) {
-		text = advice.Textf("column %s %s", c.Name, format.WithoutExample(c.Sample))
-	}
-	if c.Sample.Declare != nil {
-		text = advice.Textf("%s, use %s", text, advice.Verbatim(format.TypeFlag(c.Name, *c.Sample.Declare, strings.Fields(c.Sample.DeclareOptions)...)))
-	}
-	advice.Warn(resolver.Log, text)
+	logSampleWarnings(r.Log, r.Plan, doubtful)
 }
 
 // restated restates a newly inferred type in the terms of the previous run's type, where the

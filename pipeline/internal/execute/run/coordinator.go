@@ -221,6 +221,7 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		resolver := schema.Resolver{Scanner: ar.runner.Scanner}
 		resolver.AdviseText(ctx, ar.Plan, bad)
 		resolver.AdviseField(ctx, ar.Plan, bad)
+		schema.AddTypeFlag(ar.Plan, bad)
 	}
 
 	if err != nil {

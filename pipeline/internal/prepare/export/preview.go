@@ -110,6 +110,7 @@ func (t *table) preview(ctx context.Context, rows int64, f format.Writer, out io
 
 	read, err = task.Preview(ctx, p, t.Input, rows, f, out)
 	if err != nil {
+		schema.AddTypeFlag(p, err)
 		return read, outcome.SourceFailure(err)
 	}
 	return read, nil

@@ -1,0 +1,135 @@
+package format
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
+)
+
+var (
+	dayAndMonth = regexp.MustCompile(`^[0-3]?\d([-./])[0-3]?\d[-./](?:19|20)\d\d\b`)
+	commaGroups = regexp.MustCompile(`^-?[1-9]\d{0,2}(,\d{3})+(\.\d+)?$`)
+	pointGroups = regexp.MustCompile(`^-?[1-9]\d{0,2}(\.\d{3})+,\d+$`)
+
+	commaFraction = regexp.MustCompile(`^-?(0|[1-9]\d*|[1-9]\d{0,2}(\.\d{3})+),\d+$`)
+)
+
+// notation is a way to write dates or numbers that is never inferred, and so has to be declared.
+type notation struct {
+	reason string // introduces the advice to declare it; "" if there is no notation
+	kind   columnar.Kind
+	scale  int
+
+	// options has the column options of each possible reading, or "". A date can have two.
+	options [2]string
+}
+
+// notationOf returns the notation in which a text is a date or a number, or the zero value.
+func notationOf(text []byte) notation {
+	switch formats := spelling.DateFormats(string(text)); {
+	case formats != nil && dayAndMonth.Match(text):
+		return dateNotation(text, formats)
+	case commaGroups.Match(text):
+		return numberNotation(text, "if the comma groups digits", ".", ",")
+	case pointGroups.Match(text):
+		return numberNotation(text, "if the point groups digits", ",", ".")
+	}
+	return notation{}
+}
+
+func dateNotation(text []byte, formats []string) notation {
+	n := notation{reason: "since the order of day and month is never guessed", kind: columnar.Date}
+	if strings.Contains(formats[0], "%M") {
+		n.kind = columnar.Timestamp
+	}
+
+	// The formats describe only the start of the text, which a fraction or a zone may follow.
+	for i, format := range formats {
+		if _, err := spelling.Apply(&columnar.Notation{Format: format}, n.kind, text, ""); err == nil {
+			n.options[i] = "format=" + format
+		}
+	}
+	return n
+}
+
+func numberNotation(text []byte, reason, decimal, thousands string) notation {
+	_, fraction, _ := bytes.Cut(text, []byte(decimal))
+	options := "decimal=" + decimal + " thousands=" + thousands
+	return notation{reason: reason, kind: columnar.Decimal, scale: len(fraction), options: [2]string{options}}
+}
+
+// merge keeps the readings that also fit another value of the column.
+func (n *notation) merge(other notation) {
+	if n.reason == "" {
+		*n = other
+	}
+
+	n.scale = max(n.scale, other.scale)
+	for i, options := range n.options {
+		if !slices.Contains(other.options[:], options) {
+			n.options[i] = ""
+		}
+	}
+}
+
+// readings returns the column options of each reading.
+func (n notation) readings() []string {
+	return slices.DeleteFunc(n.options[:], func(options string) bool { return options == "" })
+}
+
+// columnType returns the type to declare for a column whose other values have the given scale.
+func (n notation) columnType(scale int) columnar.Type {
+	if n.kind != columnar.Decimal {
+		return columnar.Type{Kind: n.kind}
+	}
+
+	scale = max(scale, n.scale)
+	if scale == 0 {
+		return columnar.Type{Kind: columnar.Int64}
+	}
+	return Spacious(columnar.Type{Kind: columnar.Decimal, Precision: scale, Scale: scale})
+}
+
+// suggest puts the declaration into a column's sample, and returns the end of its warning. plain is
+// the type of the column's values that need no notation, with Kind 0 if there are none.
+func (n notation) suggest(s *columnar.Sample, plain columnar.Type) string {
+	readings := n.readings()
+	fitsPlain := plain.Kind == 0 || n.kind == columnar.Decimal && spelling.IsNumber(plain.Kind)
+	if len(readings) == 0 || !fitsPlain {
+		s.Declare = &columnar.Type{Kind: columnar.String}
+		return "no common notation fits them all, so declare theirs or, to keep them as text"
+	}
+
+	s.Declare = new(n.columnType(plain.Scale))
+	s.DeclareOptions = readings[0]
+	if len(readings) > 1 {
+		s.OtherOptions = readings[1]
+	}
+	return n.reason
+}
+
+// advise returns the advice for a value in this notation that a column of type t has refused, or "".
+func (n notation) advise(t columnar.Type) string {
+	isNumber := n.kind == columnar.Decimal && spelling.IsNumber(t.Kind)
+	isDate := n.kind.Temporal() && t.Kind.Temporal()
+	if !isNumber && !isDate || len(n.readings()) == 0 {
+		return ""
+	}
+
+	isFloat := t.Kind == columnar.Float32 || t.Kind == columnar.Float64
+	holdsValue := isFloat || isNumber && t.Scale >= n.scale || t.Kind.Micros() == columnar.Timestamp
+	if !holdsValue {
+		t = n.columnType(0)
+	}
+
+	var declarations []string
+	for _, options := range n.readings() {
+		declarations = append(declarations, strconv.Quote(t.String()+" "+options))
+	}
+	return n.reason + ", declare the column as " + strings.Join(declarations, " or ")
+}

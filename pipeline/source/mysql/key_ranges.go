@@ -58,16 +58,18 @@ func (db *database) keyColumn(c shownColumn) (_ sqldb.KeyColumn, usable bool) {
 	name := sqldb.MySQL.Quote(c.Name)
 	column := sqldb.KeyColumn{Name: c.Name, Text: "CAST(" + name + " AS CHAR)", Value: "?"}
 
+	// Without CONCAT, MySQL would first convert the parameter to a type of its choice, such as a
+	// signed integer.
 	sized, modifiers, _ := strings.Cut(c.Type, " ") // such as "decimal(9,2)" and "unsigned"
 	base, _, _ := strings.Cut(sized, "(")
 	switch base {
 	case "tinyint", "smallint", "mediumint", "int", "bigint":
-		column.Value = "CAST(? AS SIGNED)"
+		column.Value = "CAST(CONCAT(?) AS SIGNED)"
 		if strings.Contains(modifiers, "unsigned") {
-			column.Value = "CAST(? AS UNSIGNED)"
+			column.Value = "CAST(CONCAT(?) AS UNSIGNED)"
 		}
 	case "decimal":
-		column.Value = "CAST(? AS " + sized + ")"
+		column.Value = "CAST(CONCAT(?) AS " + sized + ")"
 	case "binary", "varbinary":
 		column.Text = "HEX(" + name + ")"
 		column.Value = "UNHEX(?)"

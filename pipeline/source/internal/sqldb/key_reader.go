@@ -22,6 +22,9 @@ const (
 	maxRangeBytes = 64 << 20
 )
 
+var errLostBoundary = errors.New("the server has not found the row at the end of a key range; " +
+	"repeat the command and, if this recurs, remove source.consistency")
+
 // keyReader reads a gap between checkpoints as a series of key ranges, each in its own snapshot.
 //
 // To the data path, a range looks like a Parquet row group: its blocks leave the position unchanged,
@@ -197,8 +200,13 @@ func (r *keyReader) endRange(ctx context.Context) (source.Block, error) {
 		return nil, r.fail(r.snapshot.failed(err))
 	}
 
-	// A gap before another checkpoint has a fixed number of positions, whatever its rows are now.
+	// One row proves that the new boundary is above the previous one, so that no two ranges overlap.
 	rows := ended.rows.at - r.open.From
+	if rows == 0 && !ended.last {
+		return nil, r.fail(r.snapshot.failed(errLostBoundary))
+	}
+
+	// A gap before another checkpoint has a fixed number of positions, whatever its rows are now.
 	step := source.Step{To: min(r.open.From+max(1, rows), r.open.To-1)}
 	if ended.last && r.open.To != runstate.Endless {
 		step.To = r.open.To

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
 func TestPostgresKeyRanges(t *testing.T) { keyRangeSuite(t, newPostgres) }
@@ -21,7 +23,7 @@ func keyRangeSuite(t *testing.T, create func(*testing.T) *database) {
 		"Resume": testRangesResume, "Modes": testRangesInEveryMode, "LostCheckpoints": testLostCheckpoints,
 		"Redefined": testRedefinedTable, "Connection": testRangesNeedTheirDatabase, "ManyTables": testRangesOfManyTables,
 		"BackToSnapshot": testBackToSnapshot, "Refusals": testRangeRefusals, "KeyTypes": testKeyTypes,
-		"Migration": testMigrationBetweenRanges, "Kills": testRangeKills,
+		"Migration": testMigrationBetweenRanges, "Yield": testRangeGivesWay, "Kills": testRangeKills,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -50,6 +52,17 @@ func (db *database) killAt(n int, args ...string) {
 	if r := db.Wait(db.Start("clinkctl-faulty", args...)); r.Code != -1 {
 		db.T.Fatalf("the command was not killed, but exited with %d: %s", r.Code, r.Err)
 	}
+}
+
+// startUntil starts a command, and returns once it is in a call of its sink. It continues when the file go exists.
+func (db *database) startUntil(call string, args ...string) *harness.Process {
+	db.Env["FAULTS"] = call + "=hang:" + db.Path("go")
+	p := db.Start("clinkctl-faulty", args...)
+	eventually(db.T, func() bool {
+		_, err := os.Stat(db.Path("go.entered"))
+		return err == nil
+	})
+	return p
 }
 
 // versionsIn returns the version of each ID in rows of the table t. No ID may occur twice.
@@ -149,18 +162,24 @@ func testRedefinedTable(t *testing.T, db *database) {
 // No lock outlasts a range, so a migration need not wait for the export.
 func testMigrationBetweenRanges(t *testing.T, db *database) {
 	db.fill(50)
-	db.Env["FAULTS"] = "prepare@2=hang:" + db.Path("go")
-	p := db.Start("clinkctl-faulty", db.rangeCommand("--from-table", "t", "--key", "k")...)
-	eventually(t, func() bool {
-		_, err := os.Stat(db.Path("go.entered"))
-		return err == nil
-	})
+	p := db.startUntil("prepare@2", db.rangeCommand("--from-table", "t", "--key", "k")...)
 
 	db.exec("ALTER TABLE t DROP COLUMN name")
 	db.WriteFile("go", "")
 	db.Wait(p).Exits(0, "").Says("starting the export again")
 	db.assertVersions(50, 50)
 	equal(t, strings.Contains(db.published(), "name"), false)
+}
+
+// A range that gives way to a migration costs only its own checkpoint.
+func testRangeGivesWay(t *testing.T, db *database) {
+	db.fill(50)
+	p := db.startUntil("create@3", db.rangeCommand("--from-table", "t", "--key", "k", "--workers", "1", "--set", "yield_after=100ms")...)
+
+	db.exec("UPDATE t SET version = 1", "ALTER TABLE t ALTER version SET DEFAULT 7")
+	db.WriteFile("go", "")
+	db.Wait(p).Exits(0, "").Says("released the source's tables")
+	db.assertVersions(20, 50)
 }
 
 // A command that cannot reach the run's own database keeps its checkpoints.
@@ -257,4 +276,21 @@ func TestPostgresKeyRangesFollowPartitions(t *testing.T) {
 	db.call(0, "resume")
 	equal(t, len(versionsIn(t, db.glob(db.out()+"t/*.ndjson"))), 50)
 	equal(t, len(db.RunDirs()), 1)
+}
+
+func TestIcebergKeyRanges(t *testing.T) {
+	db := newPostgres(t)
+	db.Env["SOURCE"] = db.url
+	db.fill(50)
+	args := []string{"run", "--name", "job", "--key", "k", "--from", "env:SOURCE", "--from-table", "t", "--set", "source.consistency=range",
+		"--checkpoint-rows", "10", "--to", "iceberg+sqlite://" + db.Path("lake/catalog.db"), "--table", "shop.t", "--create-table"}
+	db.call(64, append(args, "--mode", "replace")...).Says("serves only files and appends")
+
+	db.killAt(3, args...)
+	db.exec("UPDATE t SET version = 1")
+	db.call(0, "resume").Prints("50 rows")
+	db.call(0, "verify", "job")
+
+	db.call(0, "run", "--from", db.Path("lake/shop/t/data/**/*.parquet"), "--to", db.out(), "--format", "ndjson")
+	db.assertVersions(20, 50)
 }

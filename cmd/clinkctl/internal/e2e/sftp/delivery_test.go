@@ -3,6 +3,7 @@
 package sftp_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"regexp"
@@ -35,6 +36,15 @@ func TestInboxSeesOnlyTemporaryNamesAndTheFile(t *testing.T) {
 	p.Call(watched, "doctor", p.job, "--key", "1").Exits(0, "")
 	for _, key := range []string{"1", "2", "1"} {
 		p.Call(watched, "run", p.job, "--key", key).Exits(0, "").Prints("guarantee: exactly_once\n")
+	}
+	var report struct {
+		Results []struct{ Manifests []string }
+	}
+	if err := json.Unmarshal([]byte(p.Call(watched, "run", p.job, "--key", "1", "--json").Out), &report); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(report.Results[0].Manifests[0]); err != nil {
+		t.Errorf("the result does not name the manifest below metadata_to: %v", err)
 	}
 	p.LoseState()
 	p.run("2").Exits(0, "").Prints("already committed")

@@ -337,3 +337,23 @@ func TestSnapshotFansOutToIceberg(t *testing.T) {
 	b.assertFannedOut(b.wait(client).Exits(0, ""))
 	b.assertBalanced(func(table string) string { return b.icebergRows(catalog, b.bucket+"."+table) })
 }
+
+func TestKeyRangesOutliveTheirWorker(t *testing.T) {
+	t.Parallel()
+	b := newBank(t)
+	b.Env["CLINKCTL_ALLOW"] = "s3://" + b.bucket + ",env:DATABASE"
+	b.startWorker(0)
+	reached, release := b.hold(nthPut(2, "/sub"))
+	client := b.startAll("--set=source.consistency=range", "--lease", lease.String())
+	reached()
+
+	must(t, b.workers[0].Cmd.Process.Kill())
+	release()
+	b.startWorker(1)
+	b.wait(client).Exits(0, "").Prints("not one snapshot")
+	b.assertBalanced(b.csvRows)
+	b.assertNoPasswordStored()
+	if b.runs() != 1 {
+		t.Errorf("the export took %d runs, want 1", b.runs())
+	}
+}

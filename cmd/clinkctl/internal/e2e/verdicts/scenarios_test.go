@@ -140,7 +140,7 @@ var scenarios = []scenario{
 		repair: wayOut{"Restore it or its grant", inSource("ALTER TABLE old.b SET SCHEMA public")}, accept: wayOut{byAbandon + ", or exclude the table", pasting(0)},
 	},
 	{
-		kind: health.MissingKey, meaning: "A key has failed or was [skipped](runs.md#relative-ranges), and later keys do not make up for it", subject: "k0",
+		kind: health.MissingKey, meaning: "A key has failed, was [skipped](runs.md#relative-ranges) or was [never reached](runs.md#ranges-of-keys), and later keys do not make up for it", subject: "k0",
 		setUp: keyedFiles, cause: withKey("k0"),
 		repair: wayOut{"Export it", func(j *job) {
 			j.deliver(0, 1)

@@ -207,10 +207,10 @@ func (s *Settler) checkVisible(ctx context.Context) error {
 	for h := range s.state().Kept() {
 		known[h.ID()] = true
 	}
-	for i, sink := range s.Sinks {
-		lister := features.Of(sink).Lister
+	return s.eachSink(ctx, func(ctx context.Context, i int) error {
+		lister := features.Of(s.Sinks[i]).Lister
 		if lister == nil {
-			continue
+			return nil
 		}
 		id := s.state().Begun.Sinks[i]
 		names, err := lister.Visible(ctx, s.state().Begun.Run, id.Folders)
@@ -222,8 +222,8 @@ func (s *Settler) checkVisible(ctx context.Context) error {
 				return &OlderError{fmt.Sprintf("%s in %s is not in the journal", name, s.state().Begun.Sinks[i].To)}
 			}
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // surveyed is the observed state of a unit.

@@ -50,8 +50,9 @@ const (
 	Variable          Cause = "an environment variable that the job needs is missing or has changed"
 	FileExists        Cause = "the output file already exists"
 	LostRace          Cause = "another run has committed to the same destination first"
-	Unexportable      Cause = "the job's settings do not suit the table"
+	Unexportable      Cause = "the table cannot be read or loaded as the job asks"
 	NoWorkflow        Cause = "the workflow cannot be started on Temporal"
+	Unreadable        Cause = "it cannot be read"
 	NoWorker          Cause = "no worker can use the state; check that it exists, and their credentials, endpoint and --allow"
 )
 

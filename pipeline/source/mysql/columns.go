@@ -40,7 +40,7 @@ func (db *database) startEmpty(ctx context.Context, r sqldb.Relation) (*sqldb.Re
 	}
 
 	if len(c.visible) > 0 {
-		err = sqldb.Refusef("%w; the user may read only %s, so list those with --columns or grant the others",
+		err = sqldb.Refusef("%w; the user may read only %s, so grant the others, or list those with --columns (for one of many tables, only in its own entry under tables)",
 			err, strings.Join(c.visible, ", "))
 	}
 	return nil, err

@@ -24,21 +24,22 @@ import (
 
 // console is an invocation's output, and the exit code and advice that it ends with.
 type console struct {
-	streams   Streams
-	err       *ui.Terminal // streams.Err, shared with the progress bar
-	log       *slog.Logger
-	quiet     bool          // --quiet
-	verbose   bool          // --verbose
-	flagsOnly bool          // the job was given without a job file
-	jobText   string        // its arguments, for suggested commands
-	exported  bool          // a run is committed, even if another has failed
-	jsonLog   bool          // --log-format json
-	code      pipeline.Code // worst exit code so far
-	next      string        // suggested command, printed last
-	redo      string        // how to replace the output of a run that has committed with warnings
-	verdict   health.Verdict
-	jobName   string // if it is known
-	repairs   bool   // the command corrects a job, and succeeds even if findings remain
+	streams    Streams
+	err        *ui.Terminal // streams.Err, shared with the progress bar
+	log        *slog.Logger
+	quiet      bool          // --quiet
+	verbose    bool          // --verbose
+	flagsOnly  bool          // the job was given without a job file
+	jobText    string        // its arguments, for suggested commands
+	exported   bool          // a run is committed, even if another has failed
+	jsonLog    bool          // --log-format json
+	code       pipeline.Code // worst exit code so far
+	next       string        // suggested command, printed last
+	stateFlags string        // select the command's state in a hint
+	redo       string        // how to replace the output of a run that has committed with warnings
+	verdict    health.Verdict
+	jobName    string // if it is known
+	repairs    bool   // the command corrects a job, and succeeds even if findings remain
 
 	// For the names of settings in hints.
 	jobFile    bool           // the job was given as a YAML file

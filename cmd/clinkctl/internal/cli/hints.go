@@ -33,7 +33,7 @@ func (c *console) printHint(cmd *cobra.Command, err error) {
 	case c.code == pipeline.NeedsIntervention && (cmd.Name() == "verify" || cmd.Name() == "doctor"):
 		hint = fmt.Sprintf("see: %s --help\n", cmd.CommandPath())
 	case c.code == pipeline.Incomplete || c.code == pipeline.NeedsIntervention:
-		hint = "see: clinkctl status\n"
+		hint = "see: clinkctl status" + c.stateFlags + "\n"
 	}
 	_, _ = fmt.Fprint(c.err, hint)
 	c.printNext(c.next)

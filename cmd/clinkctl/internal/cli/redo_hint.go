@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -22,9 +23,17 @@ type warningWatch struct {
 	warned *atomic.Bool
 }
 
+// progressAttrs mark the warnings about a run's progress or recovery, which say nothing about its rows.
+var progressAttrs = []string{"run", "checkpoint", "artifact", "reason", "error", "for", "max_run"}
+
 // Handle implements slog.Handler. A warning that is about --overwrite itself does not count.
 func (w warningWatch) Handle(ctx context.Context, r slog.Record) error {
-	if r.Level == slog.LevelWarn && !strings.Contains(r.Message, "--overwrite") {
+	isAdvice := r.Level == slog.LevelWarn && !strings.Contains(r.Message, "--overwrite")
+	for attr := range r.Attrs {
+		isAdvice = isAdvice && !slices.Contains(progressAttrs, attr.Key)
+	}
+
+	if isAdvice {
 		w.warned.Store(true)
 	}
 	return w.Handler.Handle(ctx, r)

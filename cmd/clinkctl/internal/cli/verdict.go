@@ -27,6 +27,7 @@ func (a *app) conclude(w session, results []pipeline.Result, took time.Duration)
 		return
 	}
 	e := a.engine(w.state)
+	a.stateFlags = w.state.flags
 	a.code = pipeline.Worst(a.code, pipeline.WorstOf(results))
 	a.verdict = withResults(a.verdict, results)
 	codes := map[string]pipeline.Code{} // that each job's findings call for

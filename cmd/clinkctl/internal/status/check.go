@@ -195,6 +195,8 @@ func runProblems(runs []Run) (problems []Problem) {
 			if more != "" {
 				text += " (and further problems)"
 			}
+		} else if r.Cause != "" {
+			text += ": " + ui.OneLine(r.Cause)
 		}
 		if r.awaitsWorker {
 			text += ": no worker has taken over workflow " + r.Workflow.ID + "; check the workers, or if it was canceled or Temporal is gone"

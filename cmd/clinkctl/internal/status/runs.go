@@ -58,7 +58,7 @@ type Run struct {
 
 	Variables map[string]string `json:"variables,omitempty"`
 	ExitCode  pipeline.Code     `json:"exit_code,omitempty"`  // of a recorded failure
-	Cause     string            `json:"cause,omitempty"`      // of that failure, as in its alert
+	Cause     string            `json:"cause,omitempty"`      // of that failure or of an interruption, as in its alert
 	FailedKey bool              `json:"failed_key,omitempty"` // the key's last attempt, and no commit of it is known
 
 	Losses []cursorcheck.Loss `json:"losses,omitempty"` // in the state missed_rows
@@ -185,6 +185,9 @@ func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
 	if !s.Finished() {
 		s.Next = e.FinishCommand(r.View.State)
 		s.Live = isLive(s.Progress, e)
+		if s.Progress != nil {
+			s.Cause = s.Progress.Cause
+		}
 		if s.setDeadline(r.View.State.Begun, now); !s.Live || s.expired() || s.Progress.Stuck() {
 			s.Code = pipeline.Incomplete
 		}

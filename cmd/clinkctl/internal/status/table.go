@@ -150,6 +150,9 @@ func (s Run) nextText() string {
 	if s.Next == "" && s.Position != "" {
 		return "(" + ui.Screen{}.Sanitize(s.Position) + ")"
 	}
+	if !s.Live && s.Next != "" && s.Cause != "" {
+		return s.Next + "  # " + ui.OneLine(s.Cause) // as a comment, so that the line can be pasted
+	}
 	if !s.Live {
 		return s.Next
 	}

@@ -185,6 +185,7 @@ func (w *ProgressReporter) show(left *pipeline.Result) {
 		Process: w.engine.Process.PID, Left: left != nil, Snapshot: w.chain.add(w.progress())}
 	if left != nil {
 		p.Code, p.Error, p.Next = left.Code, left.Error, left.Next
+		p.Cause = left.Reason
 	} else {
 		p.Stall = w.monitor.Stalled()
 	}

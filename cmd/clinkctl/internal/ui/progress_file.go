@@ -24,6 +24,7 @@ type Progress struct {
 	// Set if the run was released incomplete.
 	Code  pipeline.Code `json:"code,omitempty"`
 	Error string        `json:"error,omitempty"`
+	Cause string        `json:"cause,omitempty"`
 	Next  string        `json:"next,omitempty"`
 	pipeline.Snapshot
 	Rate     int64         `json:"bytes_per_second"`

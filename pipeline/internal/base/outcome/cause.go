@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"strings"
 	"syscall"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
@@ -48,8 +49,10 @@ func ReasonOf(err error) cause.Cause {
 	if text == "" {
 		text = string(impliedCause(err))
 	}
-	if text == "" {
-		return ""
+
+	// A stop is not the fault of whatever it has interrupted.
+	if text == "" || strings.HasPrefix(text, string(cause.Stopped)) {
+		return cause.Cause(text)
 	}
 
 	if table, ok := errors.AsType[*tablename.Error](err); ok {

@@ -38,7 +38,7 @@ func SourceFailure(err error) error {
 	if errors.Is(err, stage.ErrRefused) {
 		return Fail(Usage, "", err).Because("it cannot be read with the job's settings")
 	}
-	return Fail(Unavailable, "", err).Because("it cannot be read")
+	return Fail(Unavailable, "", err).Because(cause.Unreadable)
 }
 
 // DestinationFailure assigns an exit code to an error of the destination named to.

@@ -3,7 +3,6 @@ package outcome
 import (
 	"cmp"
 	"errors"
-	"os"
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
@@ -126,12 +125,6 @@ func (r *Result) Failed(err error) {
 
 	// Only the errors of reading and writing the job's own records arrive without a Failure.
 	r.Reason = string(cmp.Or(ReasonOf(err), cause.Records))
-	if ReasonOf(err) == "" {
-		if f, e := os.OpenFile("/tmp/uncaused", os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666); e == nil {
-			f.WriteString(r.Error + "\n")
-			f.Close()
-		}
-	} // TEMP
 	if f, ok := errors.AsType[*Failure](err); ok {
 		r.Next = f.Next
 	}

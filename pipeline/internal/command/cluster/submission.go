@@ -184,6 +184,8 @@ type storedResult struct {
 func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (string, error) {
 	var stored []storedResult
 	for _, r := range results {
+		r.Manifests = nil // older clients reject the field, and newer ones derive it from the journal
+
 		// The log must not show values of rows. They can be removed from the error only here,
 		// because a stored result has just the error's text.
 		node.Log.Info("export ended",
@@ -241,6 +243,9 @@ func (node *Node) SubmissionResults(id runstate.Token, name string) (results []o
 
 		if s.Code != outcome.Done && s.Reason == "" {
 			s.Reason = "a worker of an earlier version did not report the cause"
+		}
+		if state != nil && s.Outcome == runstate.Done {
+			s.Manifests = outcome.ManifestsOf(state.Begun)
 		}
 		s.SetState(state, s.Abandoned)
 		results = append(results, s.Result)

@@ -5,13 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -114,9 +118,9 @@ func (ar *Active) openSinks(ctx context.Context) error {
 		return nil
 	}
 
-	var opened []*features.Sink
+	opened, errs := reopenSinks(ctx, ar.runner.Sinks, ar.Plan, ar.State().Begun)
 	for i, id := range ar.State().Begun.Sinks {
-		s, err := ar.runner.Sinks.Reopen(ctx, ar.Plan.Sinks[i].Place().Of(ar.ID()), id)
+		err := errs[i]
 
 		// In a run of many tables, the root (the database or directory that holds them) has opened
 		// by now. A placeholder stands in for a table that is gone, so that the run can still end.
@@ -124,7 +128,7 @@ func (ar *Active) openSinks(ctx context.Context) error {
 			ar.runner.Log.Warn("a table's destination was deleted or replaced, so it lacks the rows of an unfinished run", "run", ar.ID(), "destination", id.To)
 			ar.deleted = append(ar.deleted, id.To)
 			committed := func() bool { return ar.State().Decision == runstate.Commit }
-			s = sinks.DeletedMember(ar.Plan.Sinks[i], id, committed)
+			opened[i] = sinks.DeletedMember(ar.Plan.Sinks[i], id, committed)
 			err = nil
 		}
 
@@ -146,8 +150,6 @@ func (ar *Active) openSinks(ctx context.Context) error {
 				"destination %s: %w%s", id.To, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err)).
 				Because("a destination of the run cannot be opened")
 		}
-
-		opened = append(opened, s)
 	}
 
 	manifestSinks, err := ar.openManifestSinks(ctx)
@@ -158,6 +160,44 @@ func (ar *Active) openSinks(ctx context.Context) error {
 	sinks.PrepareSwaps(ar.State().Begun, opened)
 	ar.Sinks, ar.ManifestSinks = opened, manifestSinks
 	return nil
+}
+
+// concurrentSinks limits the directories that a run of many tables opens at once.
+const concurrentSinks = 8
+
+// reopenSinks returns each sink of a run, or its error. The directories of many tables are opened
+// concurrently. After an error that stops the run, the later sinks may have neither.
+func reopenSinks(ctx context.Context, opener *sinks.Opener, p plan.Plan, b *runstate.Begun) ([]*features.Sink, []error) {
+	opened := make([]*features.Sink, len(b.Sinks))
+	errs := make([]error, len(b.Sinks))
+	var failed atomic.Bool
+	var group errgroup.Group
+	group.SetLimit(concurrentSinks)
+
+	for i, id := range b.Sinks {
+		if failed.Load() {
+			break
+		}
+		reopen := func() {
+			opened[i], errs[i] = opener.Reopen(ctx, p.Sinks[i].Place().Of(b.Run), id)
+			isDeletedTable := id.Stream > 0 && sinks.Deleted(errs[i])
+			if errs[i] != nil && !isDeletedTable {
+				failed.Store(true)
+			}
+		}
+
+		if id.Stream == 0 || p.Sinks[i].Records != nil {
+			reopen()
+			continue
+		}
+		group.Go(func() error {
+			reopen()
+			return nil
+		})
+	}
+
+	_ = group.Wait() // the errors are in errs
+	return opened, errs
 }
 
 // settler returns the publish.Settler that decides, publishes or aborts this run. The run's sinks

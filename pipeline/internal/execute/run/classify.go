@@ -98,6 +98,11 @@ func (ar *Active) classify(err error) error {
 	case errors.Is(err, source.ErrChanged):
 		return outcome.Failf(outcome.NeedsIntervention, runner.Command("abandon %s", run),
 			"%w; restore the source and resume, or abandon the run", err).Because(cause.ChangedFiles)
+	case errors.As(err, new(keyranges.ReadError)):
+		if errors.Is(err, stage.ErrRefused) {
+			err = fmt.Errorf("%w\nFix that to continue from the run's checkpoints, or discard them with `%s`", err, runner.Command("abandon %s", run))
+		}
+		return outcome.Fail(outcome.Incomplete, runner.FinishCommand(ar.State()), outcome.SourceFailure(err)).Because(cause.Unreadable)
 	case errors.Is(err, runstate.ErrReplaced): // the state directory was replaced, so resume cannot help
 		return outcome.Fail(outcome.Incomplete, "", err).Because("the state directory was removed or replaced during the run")
 	}
@@ -122,7 +127,7 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 		}
 	}
 	if len(lost) == 0 {
-		return outcome.Fail(outcome.NeedsIntervention, runner.Command("resume %s", run), err).Because(cause.LostFiles)
+		return outcome.Fail(outcome.NeedsIntervention, runner.Command("resume %s", run), err).Because(cause.Occupied)
 	}
 
 	var unrepeatable error // the first reason why a lost file cannot be rebuilt

@@ -41,7 +41,7 @@ func (Local) Split(ctx context.Context, s *streams.Stream, _ int64, _ []*feature
 	return s.Source.Split(ctx)
 }
 
-// Stage implements Executor. It reads the streams in parallel, the largest first, with at most
+// Stage implements Executor. It reads the streams in parallel, with at most
 // Plan.Subtasks subtasks at a time.
 func (Local) Stage(ctx context.Context, ar *Active, all []*streams.Stream, open []runstate.Range) error {
 	var work []streamWork
@@ -52,7 +52,15 @@ func (Local) Stage(ctx context.Context, ar *Active, all []*streams.Stream, open 
 		}
 		work = append(work, w)
 	}
-	slices.SortStableFunc(work, func(a, b streamWork) int { return cmp.Compare(b.bytes, a.bytes) })
+
+	// Reading the largest tables first keeps all subtasks busy. But a migration of any unread table restarts
+	// a run in key ranges, so there the many small tables must not wait for a huge one.
+	slices.SortStableFunc(work, func(a, b streamWork) int {
+		if ar.Plan.Source.ByRanges {
+			return cmp.Compare(a.bytes, b.bytes)
+		}
+		return cmp.Compare(b.bytes, a.bytes)
+	})
 
 	base := ar.baseConfig()
 	most := max(1, ar.Plan.Subtasks)

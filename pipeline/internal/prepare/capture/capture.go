@@ -329,7 +329,7 @@ func logFailure(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, changes.ErrInUse):
-		return outcome.Failf(outcome.Locked, "", "%w; run the command again later", err).Because(cause.JobLocked)
+		return outcome.Failf(outcome.Locked, "", "%w; run the command again later", err).Because("another transaction is using a table of the source")
 	case errors.Is(err, stage.ErrBusy):
 		return outcome.Failf(outcome.Locked, "", "%v; run the command again later, or use --wait", err).Because(cause.JobLocked)
 	}

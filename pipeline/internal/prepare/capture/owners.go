@@ -129,10 +129,9 @@ func (t tableCheck) refuse(foreign *foreignMirror, wasOwn bool) error {
 
 	reason := cause.Cause("its mirror belongs to job " + foreign.owner.Job)
 	if wasOwn {
-		return reason.Mark(outcome.Failf(outcome.NeedsIntervention, "", "%w, which has taken it over from this one. %s", foreign, remedy).
-			Because(cause.SharedTable))
+		return outcome.Failf(outcome.NeedsIntervention, "", "%w, which has taken it over from this one. %s", foreign, remedy).Because(reason)
 	}
-	return reason.Mark(outcome.Failf(outcome.Usage, "", "%w. %s", foreign, remedy).Because(cause.SharedTable))
+	return outcome.Failf(outcome.Usage, "", "%w. %s", foreign, remedy).Because(reason)
 }
 
 // refuseFirstRun returns the failure of a job without a position, some of whose mirrors belong to others.

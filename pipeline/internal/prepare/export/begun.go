@@ -76,7 +76,9 @@ func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 		p.History = &h
 	}
 
-	if mayNeedNewRun(p) {
+	// A cluster has its submission instead, and older workers would reject the field in their tasks.
+	mayHaveTasks := o.Runner.Workflow != nil && !p.Source.ByRanges
+	if mayNeedNewRun(p) && !mayHaveTasks {
 		p.Requested, err = savedrequest.Encode(o.Catalog, o.requested)
 		if err != nil {
 			return nil, err

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -179,8 +180,10 @@ func (l Log) store(req Request, began time.Time, r outcome.Result) (err error) {
 	return l.update(a.Job, func(d *directory) (err error) {
 		e := entry{a.Ended.UnixNano(), d.series(req.Plan), digest(req.Key)}
 		if r.Code != outcome.Done {
-			// The failure's own record takes over from that of a pending key.
-			if err := d.add(e, a); err != nil {
+			// The failure's own record takes over from that of a pending key. A key that was only stopped
+			// stays pending, so that one command exports it along with the rest.
+			wasStopped := strings.HasPrefix(r.Reason, string(cause.Stopped))
+			if err := d.add(e, a); err != nil || wasStopped {
 				return err
 			}
 			return d.strikeKeys(req, []string{req.Key}, req.Plan.Overwrite)

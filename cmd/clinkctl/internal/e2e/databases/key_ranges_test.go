@@ -138,7 +138,7 @@ func testLostCheckpoints(t *testing.T, db *database) {
 	db.exec("DELETE FROM t")
 	db.fill(200)
 	db.exec("UPDATE t SET version = 1", "DELETE FROM t WHERE id <= 30")
-	db.call(0, "resume")
+	equal(t, strings.Contains(db.call(0, "resume").Err, "To redo it"), false)
 	db.assertVersions(30, 30+30+50) // the kept checkpoints, the IDs 61 to 90, and those after 150
 }
 
@@ -189,7 +189,9 @@ func testRangesNeedTheirDatabase(t *testing.T, db *database) {
 	db.exec("UPDATE t SET version = 1")
 
 	db.Env["SOURCE"] = strings.Replace(db.url, password, "wrong", 1)
-	db.call(3, "resume", "--json").Prints("authentication failed")
+	db.call(3, "resume").Says("discard them with `clinkctl abandon " + db.Token())
+	db.call(0, "status").Prints("# source: authentication failed")
+	db.call(3, "status", "--check").Prints("source: authentication failed")
 	db.Env["SOURCE"] = db.url + "_other"
 	r := db.call(3, "resume").Says("repeat the job's own command")
 	_, suggested, _ := strings.Cut(strings.TrimSpace(r.Err), "next: ")
@@ -261,6 +263,19 @@ func TestPostgresSuggestsKeyRanges(t *testing.T) {
 	const setting = "--set source.consistency=range"
 	db.call(1, "resume").Says(setting)
 	db.call(0, append(args, strings.Fields(setting)...)...).Prints("1000001 rows")
+}
+
+// Small tables are read first, and a migration of a finished table costs nothing.
+func TestPostgresKeyRangesReadTheLargestTableLast(t *testing.T) {
+	db := newPostgres(t)
+	db.Env["SOURCE"] = db.url
+	db.fill(50)
+	db.exec("CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1); ANALYZE t, u")
+	db.killAt(4, db.rangeCommand("--from-tables", "*", "--key", "k")...)
+
+	db.exec("ALTER TABLE u ADD more int")
+	db.call(0, "resume").Prints("51 rows")
+	equal(t, len(db.RunDirs()), 1)
 }
 
 // Rows that move to a new partition are found there.

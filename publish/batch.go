@@ -14,9 +14,9 @@ import (
 // after a crash, an operator must resolve each.
 const maxBatch = 64
 
-// batch is consecutive files of a features.Batcher that are published and journaled together. It is only
+// fileBatch is consecutive files of a features.Batcher that are published and journaled together. It is only
 // a shortcut: any file that it does not finish is then published alone, which retries and explains failures.
-type batch struct {
+type fileBatch struct {
 	handles  []runstate.Handle
 	once     sync.Once
 	finished map[runstate.HandleID]bool
@@ -24,8 +24,8 @@ type batch struct {
 }
 
 // batches returns the batch of each handle that has one.
-func (s *Settler) batches(outstanding []runstate.Handle) map[runstate.HandleID]*batch {
-	batches, open := map[runstate.HandleID]*batch{}, map[int]*batch{}
+func (s *Settler) batches(outstanding []runstate.Handle) map[runstate.HandleID]*fileBatch {
+	batches, open := map[runstate.HandleID]*fileBatch{}, map[int]*fileBatch{}
 	for _, h := range outstanding {
 		rebuilt := len(s.state().Replaced[h.ID()]) > 0
 		if rebuilt || features.Of(s.Sinks[h.Sink]).Batcher == nil {
@@ -33,7 +33,7 @@ func (s *Settler) batches(outstanding []runstate.Handle) map[runstate.HandleID]*
 		}
 		b := open[h.Sink]
 		if b == nil || len(b.handles) == maxBatch {
-			b = &batch{finished: map[runstate.HandleID]bool{}}
+			b = &fileBatch{finished: map[runstate.HandleID]bool{}}
 			open[h.Sink] = b
 		}
 		b.handles = append(b.handles, h)
@@ -43,7 +43,7 @@ func (s *Settler) batches(outstanding []runstate.Handle) map[runstate.HandleID]*
 }
 
 // publishWith publishes an artifact, along with the rest of its batch if that is not nil.
-func (s *Settler) publishWith(ctx context.Context, b *batch, h runstate.Handle) error {
+func (s *Settler) publishWith(ctx context.Context, b *fileBatch, h runstate.Handle) error {
 	if b != nil && len(b.handles) > 1 {
 		b.once.Do(func() { b.err = s.publishBatch(ctx, b) })
 		if b.err != nil || b.finished[h.ID()] {
@@ -53,7 +53,7 @@ func (s *Settler) publishWith(ctx context.Context, b *batch, h runstate.Handle) 
 	return s.publishOne(ctx, h)
 }
 
-func (s *Settler) publishBatch(ctx context.Context, b *batch) error {
+func (s *Settler) publishBatch(ctx context.Context, b *fileBatch) error {
 	sink := features.Of(s.Sinks[b.handles[0].Sink])
 	defer stall.Wait(ctx, "publish at destination", b.handles[0].Place)()
 	if err := sink.Batcher.PublishBatch(ctx, b.handles); err != nil {

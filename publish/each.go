@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -8,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -23,6 +25,13 @@ func (s *Settler) each(ctx context.Context, handles []runstate.Handle, do func(c
 // once the calls in flight have returned.
 func (s *Settler) all(ctx context.Context, handles []runstate.Handle, do func(context.Context, runstate.Handle) error, stopped func() bool) error {
 	found := &findings{at: map[runstate.HandleID]int{}}
+	for i, h := range handles {
+		found.at[h.ID()] = i
+	}
+	if len(s.state().Begun.Streams) > 0 && s.areIndependent(handles) {
+		return allTogether(ctx, handles, found, do, stopped)
+	}
+
 	group, within := errgroup.WithContext(ctx)
 	turns := make([]chan struct{}, len(s.Sinks))
 	for i, sink := range s.Sinks {
@@ -30,14 +39,13 @@ func (s *Settler) all(ctx context.Context, handles []runstate.Handle, do func(co
 	}
 	halted, members := false, len(s.state().Begun.Streams) > 0
 	if members {
-		group.SetLimit(max(memberWidth, cap(turns[0])))
+		group.SetLimit(max(batch.Width, cap(turns[0])))
 	}
-	for i, h := range handles {
+	for _, h := range handles {
 		if halted = stopped(); halted || within.Err() != nil {
 			break
 		}
 		stall.From(ctx).Advance()
-		found.at[h.ID()] = i
 		turn := turns[h.Sink]
 		if cap(turn) == 1 && !members {
 			if err := found.take(do(ctx, h)); err != nil {
@@ -61,6 +69,35 @@ func (s *Settler) all(ctx context.Context, handles []runstate.Handle, do func(co
 		return errors.Join(ErrStopped, found.unfinished())
 	}
 	return found.unfinished()
+}
+
+// areIndependent reports whether each handle is the only one of a table, so that none has to wait for
+// another.
+func (s *Settler) areIndependent(handles []runstate.Handle) bool {
+	seen := map[int]bool{}
+	for _, h := range handles {
+		if seen[h.Sink] || features.Of(s.Sinks[h.Sink]).Bytes != nil {
+			return false
+		}
+		seen[h.Sink] = true
+	}
+	return true
+}
+
+// allTogether is Settler.all for independent handles, whose tables can combine their requests.
+func allTogether(ctx context.Context, handles []runstate.Handle, found *findings, do func(context.Context, runstate.Handle) error, stopped func() bool) error {
+	err := batch.UntilError(ctx, len(handles), batch.Width, func(ctx context.Context, i int) error {
+		if stopped() {
+			return ErrStopped
+		}
+		stall.From(ctx).Advance()
+		return found.take(do(ctx, handles[i]))
+	})
+
+	if errors.Is(err, ErrStopped) {
+		return errors.Join(err, found.unfinished())
+	}
+	return cmp.Or(err, ctx.Err(), found.unfinished())
 }
 
 // neverStop is for inspections, which continue during a graceful shutdown.

@@ -7,16 +7,13 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
-	"golang.org/x/sync/errgroup"
 )
 
 // A run of many tables commits in a sequence that is named after its roots, so that tables can come and
 // go. It also claims its key at the sink of each table, a member, where other jobs would look for it.
-
-// memberWidth is how many members are worked on at once.
-const memberWidth = 8
 
 // eachSink calls do for the run's own sinks in order, and then for its members.
 func (s *Settler) eachSink(ctx context.Context, do func(ctx context.Context, sink int) error) error {
@@ -31,17 +28,10 @@ func (s *Settler) eachSink(ctx context.Context, do func(ctx context.Context, sin
 // eachMember calls do concurrently for the run's members. It starts no more after an error.
 func (s *Settler) eachMember(ctx context.Context, do func(ctx context.Context, sink int) error) error {
 	b := s.state().Begun
-	group, within := errgroup.WithContext(ctx)
-	group.SetLimit(memberWidth)
-	for i := len(b.OwnSinks()); i < len(b.Sinks); i++ {
-		group.Go(func() error {
-			if err := within.Err(); err != nil {
-				return err
-			}
-			return do(ctx, i) // not the group's context: a started call must finish
-		})
-	}
-	return group.Wait()
+	first := len(b.OwnSinks())
+	return batch.UntilError(ctx, len(b.Sinks)-first, batch.Width, func(ctx context.Context, i int) error {
+		return do(ctx, first+i)
+	})
 }
 
 // memberTakenError reports that another job holds the key at the destination of one table.
@@ -73,20 +63,22 @@ func newMemberClaims(b *runstate.Begun, sinks []stage.Sink) *memberClaims {
 // CheckMembers returns a *memberTakenError for each table of a new run at which another job holds its
 // key. It modifies nothing.
 func CheckMembers(ctx context.Context, b *runstate.Begun, sinks []stage.Sink) error {
-	claims, errs := newMemberClaims(b, sinks), make([]error, len(sinks))
-	var group errgroup.Group
-	group.SetLimit(memberWidth)
-	for i := len(b.OwnSinks()); i < len(sinks) && b.Key != ""; i++ {
-		group.Go(func() error {
-			last, err := claims.key.at(sinks[i]).last(ctx)
-			errs[i] = err
-			if err == nil {
-				_, errs[i] = claims.pass(ctx, i, last, false)
-			}
-			return nil
-		})
+	if b.Key == "" {
+		return nil
 	}
-	return errors.Join(append(errs, group.Wait())...)
+
+	claims := newMemberClaims(b, sinks)
+	first := len(b.OwnSinks())
+	errs := make([]error, len(sinks))
+	batch.Each(ctx, len(sinks)-first, batch.Width, func(ctx context.Context, member int) {
+		i := first + member
+		last, err := claims.key.at(sinks[i]).last(ctx)
+		if err == nil {
+			_, err = claims.pass(ctx, i, last, false)
+		}
+		errs[i] = err
+	})
+	return errors.Join(errs...)
 }
 
 // pass is Key.pass for a member. It reports whether a commit in the run's own sequence holds the claim.
@@ -113,6 +105,7 @@ func (c *memberClaims) inherits(other *claim) bool {
 
 // committed reports whether a slot of the run's own sequence holds a mark.
 func (c *memberClaims) committed(ctx context.Context, number int, owner runstate.Token, tombstone bool) (_ bool, err error) {
+	ctx = batch.Alone(ctx) // the other members wait for the mutex
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.slots[number]

@@ -83,6 +83,16 @@ type sharedTx struct{ tx *jointTx }
 // On returns a view of the transaction that writes one table.
 func (x sharedTx) On(table upsert.SQLTable) upsert.MirrorTx { return x.tx.Rows(table).(transaction) }
 
+// Insert implements upsert.SharedTx. This connector stores nothing of its own about completed files.
+func (x sharedTx) Insert(ctx context.Context, records []upsert.NewRecord) (int, error) {
+	for i, r := range records {
+		if err := x.tx.Records(r.Store).Swap(ctx, upsert.Swap{Name: r.Name, New: r.Data}); err != nil {
+			return i, err
+		}
+	}
+	return 0, nil
+}
+
 // Ping keeps the server from closing the idle connection.
 func (x sharedTx) Ping(ctx context.Context) error {
 	defer x.tx.pool.supervise(ctx)()
@@ -105,10 +115,6 @@ func (x transaction) Update(ctx context.Context, ops []upsert.Op) ([]upsert.Op, 
 	}
 	return absent, classify(err)
 }
-
-// Record implements upsert.MirrorTx. This connector stores nothing of its own about completed
-// files.
-func (x transaction) Record(context.Context, []upsert.File) error { return nil }
 
 var _ upsert.Digester = (*table)(nil)
 

@@ -75,6 +75,20 @@ func (x sharedTx) On(table upsert.SQLTable) upsert.MirrorTx {
 	return mirrorTx{keyedTx{table.(*keyedTable), x.conn}}
 }
 
+// Insert implements upsert.SharedTx.
+func (x sharedTx) Insert(ctx context.Context, records []upsert.NewRecord) (int, error) {
+	for i, r := range records {
+		tx := keyedTx{&keyedTable{store: r.Store.(store)}, x.conn}
+		if err := tx.Swap(ctx, upsert.Swap{Name: r.Name, New: r.Data}); err != nil {
+			return i, err
+		}
+		if err := tx.Record(ctx, r.Completes); err != nil {
+			return i, err
+		}
+	}
+	return 0, nil
+}
+
 // mirrorTx implements upsert.MirrorTx. It writes to one table within a sharedTx.
 type mirrorTx struct{ keyedTx }
 

@@ -1,7 +1,7 @@
 package upsert
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -43,10 +44,23 @@ type MirrorStore interface {
 type SharedTx interface {
 	// On returns the transaction's view of one table.
 	On(table SQLTable) MirrorTx
+	// Insert creates metadata records of any tables, in the given order and in few requests. It returns
+	// ErrConflict if one exists. After an error, failed is the index of a record that it may concern.
+	Insert(ctx context.Context, records []NewRecord) (failed int, err error)
 	// Ping keeps the server from ending the transaction as idle.
 	Ping(ctx context.Context) error
 	// End commits or rolls back, and gives up the connection.
 	End(ctx context.Context, commit bool) error
+}
+
+// NewRecord is a metadata record of one of a SharedTx's tables.
+type NewRecord struct {
+	Store Store
+	Name  string
+	Data  []byte
+
+	// Completes has the files that the record proves to be applied, as Tx.Commit receives them.
+	Completes []File
 }
 
 // MirrorTx is a SharedTx's view of one table. Its Commit and Rollback are not used.
@@ -56,8 +70,6 @@ type MirrorTx interface {
 	// Update updates existing rows without changing their keys. It returns the operations whose key
 	// has no row.
 	Update(ctx context.Context, ops []Op) (absent []Op, err error)
-	// Record does what Tx.Commit does besides committing.
-	Record(ctx context.Context, completed []File) error
 }
 
 // ConstraintError is the error of MirrorTx.Check for a deferred constraint.
@@ -175,7 +187,7 @@ var errFenced = fmt.Errorf("%w: some of the run's changes were declared lost, so
 
 // unapplied returns the tables that have a spool file but no receipt for its run. It fails if the
 // run's file was declared lost at any table.
-func unapplied(ctx context.Context, loads []features.TableLoad) (tables []*mirrorTable, _ error) {
+func unapplied(ctx context.Context, loads []features.TableLoad) ([]*mirrorTable, error) {
 	first := slices.IndexFunc(loads, func(load features.TableLoad) bool { return len(load.Handles) > 0 })
 	if first < 0 {
 		return nil, nil
@@ -185,20 +197,23 @@ func unapplied(ctx context.Context, loads []features.TableLoad) (tables []*mirro
 		return nil, err
 	}
 
-	for _, load := range loads {
+	tables := make([]*mirrorTable, len(loads))
+	err = batch.UntilError(ctx, len(loads), batch.Width, func(ctx context.Context, i int) error {
+		load := loads[i]
 		s := features.Of(load.Table).Sink.(interface{ core() *Sink }).core()
 		switch r, err := s.receipt(ctx, a.Run); {
 		case err != nil:
-			return nil, err
+			return err
 		case len(r.Fenced) > 0:
-			return nil, errFenced
+			return errFenced
 		case len(load.Handles) > 1:
-			return nil, fmt.Errorf("%s has %d artifacts, but a mirror takes one", s.cfg.Table, len(load.Handles))
+			return fmt.Errorf("%s has %d artifacts, but a mirror takes one", s.cfg.Table, len(load.Handles))
 		case r.stored == nil && len(load.Handles) == 1:
-			tables = append(tables, &mirrorTable{sink: s, handle: load.Handles[0], receipt: r})
+			tables[i] = &mirrorTable{sink: s, handle: load.Handles[0], receipt: r}
 		}
-	}
-	return tables, nil
+		return nil
+	})
+	return slices.DeleteFunc(tables, func(t *mirrorTable) bool { return t == nil }), err
 }
 
 // Referrers implements features.Mirror.
@@ -278,12 +293,14 @@ func (x *mirrorTx) write(ctx context.Context, protected map[string]bool) error {
 		}
 	}()
 
-	// Processes lock the receipts in one order, so they cannot deadlock.
-	slices.SortFunc(x.tables, func(a, b *mirrorTable) int { return cmp.Compare(a.sink.Identity(), b.sink.Identity()) })
-	for _, t := range x.tables {
-		if err := x.begin(ctx, t); err != nil {
-			return t.blame(err)
-		}
+	err := batch.UntilError(ctx, len(x.tables), batch.Width, func(ctx context.Context, i int) error {
+		return x.tables[i].blame(x.tables[i].open(ctx, x.shared))
+	})
+	if err != nil {
+		return err
+	}
+	if err := x.do(func() error { return x.insertReceipts(ctx) }); err != nil {
+		return err
 	}
 
 	x.guard = newActionGuard(x.tables, protected)
@@ -310,33 +327,36 @@ func (x *mirrorTx) blameConstraint(err error) error {
 	return err
 }
 
-// begin opens a table and inserts its receipt, which makes other processes that apply the run wait.
-func (x *mirrorTx) begin(ctx context.Context, t *mirrorTable) error {
-	if err := t.open(ctx, x.shared); err != nil {
-		return err
+// insertReceipts inserts each table's receipt, which makes other processes that apply the run wait, and
+// then its list of files.
+func (x *mirrorTx) insertReceipts(ctx context.Context) error {
+	// Processes lock the receipts in one order, so they cannot deadlock.
+	slices.SortFunc(x.tables, func(a, b *mirrorTable) int { return bytes.Compare(a.sink.id, b.sink.id) })
+
+	var receipts, lists []NewRecord
+	for _, t := range x.tables {
+		// The receipt is complete from the start, because it commits together with the rows.
+		r := &t.receipt
+		r.files = []File{fileOf(t.handle)}
+		r.File = 1
+		r.Upserts = t.handle.Rows
+
+		swap := r.advance()
+		receipts = append(receipts, NewRecord{Store: t.sink.store, Name: swap.Name, Data: swap.New})
+		lists = append(lists, NewRecord{Store: t.sink.store, Name: filesRecord(r.run), Data: marshal(r.files), Completes: r.files})
 	}
 
-	// The receipt is complete from the start, because it commits together with the rows.
-	r := &t.receipt
-	r.files = []File{fileOf(t.handle)}
-	r.File = 1
-	r.Upserts = t.handle.Rows
+	if failed, err := x.shared.Insert(ctx, receipts); err != nil {
+		return x.tables[failed].blame(err)
+	}
 
-	return x.do(func() error {
-		if err := t.tx.Swap(ctx, r.advance()); err != nil {
-			return err
-		}
-
-		// The list of files commits with the receipt, so it exists alone only if the receipt was
-		// removed.
-		err := t.tx.Swap(ctx, Swap{Name: filesRecord(r.run), New: marshal(r.files)})
-		if errors.Is(err, ErrConflict) {
-			return fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receiptRecord(r.run))
-		}
-		if err != nil {
-			return err
-		}
-
-		return t.tx.Record(ctx, r.files)
-	})
+	// The list of files commits with the receipt, so it exists alone only if the receipt was removed.
+	failed, err := x.shared.Insert(ctx, lists)
+	if errors.Is(err, ErrConflict) {
+		err = fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receipts[failed].Name)
+	}
+	if err != nil {
+		return x.tables[failed].blame(err)
+	}
+	return nil
 }

@@ -200,8 +200,6 @@ func (x tableTx) Outdated(_ context.Context, ops []upsert.Op, _ bool) ([]bool, e
 // Check has nothing to do, because no constraint is deferred.
 func (x tableTx) Check(context.Context) error { return nil }
 
-func (x tableTx) Record(context.Context, []upsert.File) error { return nil }
-
 func (x tableTx) Commit(ctx context.Context, _ []upsert.File) error { return x.End(ctx, true) }
 
 func (x tableTx) Rollback() { x.rollback() }

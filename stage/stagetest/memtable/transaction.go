@@ -193,6 +193,15 @@ func (x *transaction) On(table upsert.SQLTable) upsert.MirrorTx {
 	return tableTx{transaction: x, name: t.store.name, columns: t.columns}
 }
 
+func (x *transaction) Insert(ctx context.Context, records []upsert.NewRecord) (int, error) {
+	for i, r := range records {
+		if err := x.Records(r.Store).Swap(ctx, upsert.Swap{Name: r.Name, New: r.Data}); err != nil {
+			return i, err
+		}
+	}
+	return 0, nil
+}
+
 func (x *transaction) Rows(table upsert.SQLTable) upsert.Tx { return x.On(table) }
 
 func (x *transaction) Records(s upsert.Store) upsert.Tx {

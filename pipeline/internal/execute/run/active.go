@@ -8,8 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -162,41 +161,30 @@ func (ar *Active) openSinks(ctx context.Context) error {
 	return nil
 }
 
-// concurrentSinks limits the directories that a run of many tables opens at once.
-const concurrentSinks = 8
-
-// reopenSinks returns each sink of a run, or its error. The directories of many tables are opened
-// concurrently. After an error that stops the run, the later sinks may have neither.
+// reopenSinks returns each sink of a run, or its error. The sinks of many tables are opened together.
+// After an error that stops the run, the other sinks may have neither.
 func reopenSinks(ctx context.Context, opener *sinks.Opener, p plan.Plan, b *runstate.Begun) ([]*features.Sink, []error) {
 	opened := make([]*features.Sink, len(b.Sinks))
 	errs := make([]error, len(b.Sinks))
 	var failed atomic.Bool
-	var group errgroup.Group
-	group.SetLimit(concurrentSinks)
-
-	for i, id := range b.Sinks {
+	reopen := func(ctx context.Context, i int) {
 		if failed.Load() {
-			break
-		}
-		reopen := func() {
-			opened[i], errs[i] = opener.Reopen(ctx, p.Sinks[i].Place().Of(b.Run), id)
-			isDeletedTable := id.Stream > 0 && sinks.Deleted(errs[i])
-			if errs[i] != nil && !isDeletedTable {
-				failed.Store(true)
-			}
+			return
 		}
 
-		if id.Stream == 0 || p.Sinks[i].Records != nil {
-			reopen()
-			continue
+		id := b.Sinks[i]
+		opened[i], errs[i] = opener.Reopen(ctx, p.Sinks[i].Place().Of(b.Run), id)
+		isDeletedTable := id.Stream > 0 && sinks.Deleted(errs[i])
+		if errs[i] != nil && !isDeletedTable {
+			failed.Store(true)
 		}
-		group.Go(func() error {
-			reopen()
-			return nil
-		})
 	}
 
-	_ = group.Wait() // the errors are in errs
+	own := len(b.OwnSinks())
+	for i := range own {
+		reopen(ctx, i)
+	}
+	batch.Each(ctx, len(b.Sinks)-own, batch.Width, func(ctx context.Context, i int) { reopen(ctx, own+i) })
 	return opened, errs
 }
 

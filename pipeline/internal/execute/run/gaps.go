@@ -7,8 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -32,7 +31,7 @@ func (ar *Active) noteGaps(ctx context.Context) error {
 		records[r.Table] = r
 	}
 
-	return ar.checkTables(func(sink int) error {
+	return ar.checkTables(ctx, func(ctx context.Context, sink int) error {
 		err := ar.noteGap(ctx, sink, records[streams.TableOf(b, sink)])
 		if ar.Sinks[sink].IsDropped() && errors.Is(err, stage.ErrElsewhere) { // the place for its notes is gone too
 			return nil
@@ -43,23 +42,17 @@ func (ar *Active) noteGaps(ctx context.Context) error {
 
 // checkTables calls check concurrently with the index of each sink that is a table. It skips file
 // sinks, and the root that stands for the whole database in a job of many tables.
-func (ar *Active) checkTables(check func(sink int) error) error {
-	const concurrency = 8
-
-	var group errgroup.Group
-	group.SetLimit(concurrency)
-	for i, s := range ar.Plan.Sinks {
+func (ar *Active) checkTables(ctx context.Context, check func(ctx context.Context, sink int) error) error {
+	return batch.UntilError(ctx, len(ar.Plan.Sinks), batch.Width, func(ctx context.Context, i int) error {
+		s := &ar.Plan.Sinks[i]
 		if s.Records == nil || s.Tables != "" {
-			continue
-		}
-		group.Go(func() error {
-			if err := check(i); err != nil {
-				return fmt.Errorf("check the rows of %s: %w", s.To, err)
-			}
 			return nil
-		})
-	}
-	return group.Wait()
+		}
+		if err := check(ctx, i); err != nil {
+			return fmt.Errorf("check the rows of %s: %w", s.To, err)
+		}
+		return nil
+	})
 }
 
 // noteGap stores a note at one table if the table had rows when the run was prepared, and has lost
@@ -112,7 +105,7 @@ func (ar *Active) noteEmptyTables(ctx context.Context) error {
 		return nil
 	}
 
-	return ar.checkTables(func(sink int) error {
+	return ar.checkTables(ctx, func(ctx context.Context, sink int) error {
 		table := ar.Sinks[sink]
 		if !ar.appliesChangelog(sink) || table.Populated == nil {
 			return nil

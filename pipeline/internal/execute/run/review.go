@@ -3,7 +3,9 @@ package run
 import (
 	"context"
 	"fmt"
+	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
@@ -19,10 +21,12 @@ func (ar *Active) review(ctx context.Context) (warnings []string) {
 		return nil
 	}
 
-	for _, s := range ar.streams() {
-		warnings = append(warnings, ar.reviewStream(ctx, s)...)
-	}
-	warnings = append(warnings, ar.maintain(ctx)...)
+	all := ar.streams()
+	byStream := make([][]string, len(all))
+	batch.Each(ctx, len(all), batch.Width, func(ctx context.Context, i int) {
+		byStream[i] = ar.reviewStream(ctx, all[i])
+	})
+	warnings = append(slices.Concat(byStream...), ar.maintain(ctx)...)
 
 	// Only the result of the last checkpoint is reported, so log the warnings of the others now.
 	if !state.Final() {

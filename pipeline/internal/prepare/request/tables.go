@@ -7,9 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -59,37 +58,22 @@ type Claim struct {
 // Member returns the table's name, which is "" for a job's only table.
 func (t *Table) Member() string { return t.Name }
 
-// maxConcurrentTables is how many tables are prepared at once.
-const maxConcurrentTables = 8
-
-// Each calls do concurrently for every table, and reports the failures together. It stops early
+// Each calls do for every table as batch.Each does, and reports the failures together. It stops early
 // only if a server is unavailable, because each further table would wait for that server too.
 func Each[T interface{ Member() string }](ctx context.Context, tables []T, do func(context.Context, T) error) error {
 	if len(tables) == 1 && tables[0].Member() == "" {
 		return do(ctx, tables[0])
 	}
 
-	// Cancelling the group only keeps further tables from starting. Calls in progress use ctx, so
-	// they are not interrupted.
 	errs := make([]error, len(tables))
-	group, groupCtx := errgroup.WithContext(ctx)
-	group.SetLimit(maxConcurrentTables)
-	for i, t := range tables {
-		group.Go(func() error {
-			if groupCtx.Err() != nil {
-				return groupCtx.Err()
-			}
-
-			err := streams.Named(t.Member(), do(ctx, t))
-			if outcome.CodeOf(err) == outcome.Unavailable {
-				return outcome.Combine([]error{err})
-			}
-			errs[i] = err
-			return nil
-		})
-	}
-
-	unavailable := group.Wait()
+	unavailable := batch.UntilError(ctx, len(tables), batch.Width, func(ctx context.Context, i int) error {
+		err := streams.Named(tables[i].Member(), do(ctx, tables[i]))
+		if outcome.CodeOf(err) == outcome.Unavailable {
+			return outcome.Combine([]error{err})
+		}
+		errs[i] = err
+		return nil
+	})
 	return outcome.Combine(append(errs, unavailable))
 }
 

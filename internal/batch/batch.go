@@ -103,6 +103,14 @@ func Alone(ctx context.Context) context.Context {
 	return context.WithValue(ctx, callKey{}, (*call)(nil))
 }
 
+// Once is Do for work that only one of the callers with an equal key has to do. All get its error.
+func Once(ctx context.Context, key any, do func(context.Context) error) error {
+	_, err := Do(ctx, key, struct{}{}, func(ctx context.Context, callers []struct{}) []Result[struct{}] {
+		return Failed[struct{}](len(callers), do(ctx))
+	})
+	return err
+}
+
 // Do makes a request, and returns its answer. Within Each, it joins the requests that have an equal key
 // and the same types. Elsewhere, it is a batch of one.
 //

@@ -37,27 +37,24 @@ func (b tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 	if err != nil {
 		return d, err
 	}
+	defer c.close()
 
 	d.Key = c.CreatedKey()
-	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		r, err := c.resolve(ctx, conn)
-		if err != nil || !r.exists {
-			return err
-		}
+	r, err := c.resolve(ctx, c.lookup)
+	if err != nil || !r.exists {
+		return d, dbconn.Refuse(err)
+	}
 
-		columns, err := r.columns(ctx, conn)
-		t := r.alterable(columns)
-		d = features.Definition{
-			Columns:       alter.Public(t.Columns),
-			Inferred:      t.Inferred,
-			Key:           c.CreatedKey(),
-			NotNull:       c.notNull,
-			CaseSensitive: true,
-			Fit:           func(i int, wanted columnar.Column) features.Fit { return columns[i].fit(wanted) },
-		}
-		return err
-	})
-	return d, errors.Join(dbconn.Refuse(err), c.close())
+	columns, err := r.columns(ctx, c.lookup)
+	t := r.alterable(columns)
+	return features.Definition{
+		Columns:       alter.Public(t.Columns),
+		Inferred:      t.Inferred,
+		Key:           c.CreatedKey(),
+		NotNull:       c.notNull,
+		CaseSensitive: true,
+		Fit:           func(i int, wanted columnar.Column) features.Fit { return columns[i].fit(wanted) },
+	}, dbconn.Refuse(err)
 }
 
 // Alter adds, widens and relaxes columns in one transaction, and returns the statements that do so.
@@ -71,7 +68,7 @@ func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 	var r relation
 	addresses := map[string]string{}
 	plan := func(ctx context.Context, conn *pgconn.PgConn) (_, statements []string, err error) {
-		if r, err = c.resolve(ctx, conn); err == nil {
+		if r, err = c.resolve(ctx, lookupOn(conn)); err == nil {
 			addresses[r.name] = at.To
 			statements, err = r.alterSQL(ctx, conn, changes)
 		}
@@ -197,7 +194,7 @@ func (r relation) alterSQL(ctx context.Context, conn *pgconn.PgConn, changes []s
 	if !r.exists {
 		return nil, r.missing()
 	}
-	columns, err := r.columns(ctx, conn)
+	columns, err := r.columns(ctx, lookupOn(conn))
 	if err != nil {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ var arrayTypes = map[columnar.Kind]struct{ element, array uint32 }{
 	columnar.String: {25, 1009}, columnar.Int16: {21, 1005}, columnar.Int32: {23, 1007}, columnar.Int64: {20, 1016},
 	columnar.Float64: {701, 1022}, columnar.Decimal: {1700, 1231}, columnar.Date: {1082, 1182},
 	columnar.Timestamp: {1114, 1115}, columnar.TimestampTZ: {1184, 1185}, columnar.UUID: {2950, 2951},
+	columnar.Binary: {17, 1001},
 }
 
 // array is a statement's parameter that holds one column's values for a batch of rows, as a
@@ -22,9 +23,9 @@ type array struct {
 }
 
 // newArray returns an array of the column's own type if arrayTypes has that type, and a text[]
-// otherwise.
+// otherwise. The text of a bytea is left to the server.
 func newArray(c column) array {
-	if _, ok := arrayTypes[kinds[c.base]]; ok && !c.array {
+	if _, ok := arrayTypes[kinds[c.base]]; ok && !c.array && c.base != "bytea" {
 		return array{field: field{kind: kinds[c.base]}}
 	}
 	return array{field: field{kind: columnar.String}}
@@ -56,4 +57,38 @@ func (a *array) add(text []byte) (ok bool) {
 	}
 	binary.BigEndian.PutUint32(a.data[start:], uint32(len(a.data)-start-4))
 	return ok
+}
+
+// textArray returns a text[] with an element for each item.
+func textArray[T any](items []T, element func(T) string) array {
+	return verbatimArray(columnar.String, items, element)
+}
+
+// bytesArray returns a bytea[] with an element for each item.
+func bytesArray[T any](items []T, element func(T) []byte) array {
+	return verbatimArray(columnar.Binary, items, element)
+}
+
+// verbatimArray returns an array of a type whose binary format is the value itself.
+func verbatimArray[T any, E string | []byte](kind columnar.Kind, items []T, element func(T) E) array {
+	a := array{field: field{kind: kind}}
+	a.start(len(items))
+	for _, item := range items {
+		value := element(item)
+		a.data = binary.BigEndian.AppendUint32(a.data, uint32(len(value)))
+		a.data = append(a.data, value...)
+	}
+	return a
+}
+
+// binaryFormat is the protocol's code for parameters in binary format.
+const binaryFormat = 1
+
+// parameters returns the values and type OIDs with which arrays are sent.
+func parameters(arrays []array) (values [][]byte, types []uint32) {
+	for i := range arrays {
+		values = append(values, arrays[i].data)
+		types = append(types, arrayTypes[arrays[i].kind].array)
+	}
+	return values, types
 }

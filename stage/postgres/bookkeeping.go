@@ -2,29 +2,26 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
-
-	"github.com/jackc/pgx/v5/pgconn"
-
-	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
 // bookkeepingDDL returns the statements that create the two tables which all loads into the schema
 // share. clinkctl_metadata holds notes, such as commit records and manifests. clinkctl_commits
 // holds receipts, which prove that a load has committed. Messages quote these statements.
-func (r relation) bookkeepingDDL() string {
-	return `CREATE TABLE IF NOT EXISTS ` + r.schema + `.clinkctl_metadata (target text, name text COLLATE "C", data bytea NOT NULL, ` +
-		`updated_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (target, name)); ` +
+func (r relation) bookkeepingDDL() []string {
+	return []string{
+		`CREATE TABLE IF NOT EXISTS ` + r.schema + `.clinkctl_metadata (target text, name text COLLATE "C", data bytea NOT NULL, ` +
+			`updated_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (target, name));`,
 		`CREATE TABLE IF NOT EXISTS ` + r.schema + `.clinkctl_commits (target text, run text COLLATE "C", artifact text, receipt text, mode text NOT NULL, ` +
-		`row_count bigint, seq bigint GENERATED ALWAYS AS IDENTITY, loaded_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (target, run, artifact));`
+			`row_count bigint, seq bigint GENERATED ALWAYS AS IDENTITY, loaded_at timestamptz NOT NULL DEFAULT now(), PRIMARY KEY (target, run, artifact));`,
+	}
 }
 
 // setupSQL returns the statements that an administrator runs for a role that may not create the
 // bookkeeping tables.
 func (r relation) setupSQL(role string) string {
-	return r.bookkeepingDDL() + " " + r.grantSQL(role)
+	return strings.Join(r.bookkeepingDDL(), " ") + " " + r.grantSQL(role)
 }
 
 // grantSQL returns the statement that lets a quoted role use the bookkeeping tables.
@@ -38,32 +35,20 @@ func (r relation) explainDenied(err error, role string) error {
 		err, r.grantSQL(role))
 }
 
-// errNoSchema tells backend.open to create the schema and try again.
-var errNoSchema = errors.New("the schema does not exist")
-
 // createsSchema reports whether create_table also creates a missing schema, as it does in a job of
 // many tables.
 func (s settings) createsSchema() bool { return s.CreateTable && (s.root || s.member) }
 
 // mayCreateSchema reports whether the role may create schemas in the database.
-func mayCreateSchema(ctx context.Context, conn *pgconn.PgConn) bool {
-	rows, _ := dbconn.Query(ctx, conn, "SELECT WHERE has_database_privilege(current_database(), 'CREATE')") // an error counts as no
+func mayCreateSchema(ctx context.Context, lookup lookupFunc) bool {
+	rows, _ := lookup(ctx, "SELECT WHERE has_database_privilege(current_database(), 'CREATE')") // an error counts as no
 	return !rows.Empty()
 }
 
-// createSchema creates the table's schema, or accepts that another session has just done so. It has
-// a transaction of its own, because losing that race fails the transaction.
-func (s *sink) createSchema(ctx context.Context) error {
-	var role string
-	err := s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		rows, err := dbconn.Query(ctx, conn, "SELECT quote_ident(current_user)")
-		if err != nil {
-			return err
-		}
-		role = rows.Value()
-		return s.commitAtOnce(ctx, conn, "CREATE SCHEMA "+s.schema)
-	})
-
+// createSchema creates the table's schema, or accepts that another session has just done so. role is
+// only used in advice.
+func (s *sink) createSchema(ctx context.Context, role string) error {
+	err := s.define(ctx, "CREATE SCHEMA "+s.schema)
 	switch state := sqlState(err); {
 	case err == nil || state == duplicateSchema || state == uniqueViolation:
 		return nil
@@ -77,19 +62,24 @@ func (s *sink) createSchema(ctx context.Context) error {
 // "clinkctl" in ASCII.
 const lockBookkeeping = `SELECT pg_advisory_xact_lock(x'636c696e6b63746c'::bigint);`
 
-// createBookkeeping creates the bookkeeping tables, commits conn's transaction and begins another.
-// It records a warning if the new tables could stop logical replication. role is only used in
-// advice.
-func (s *sink) createBookkeeping(ctx context.Context, conn *pgconn.PgConn, role string) error {
-	risk, err := s.publicationRisk(ctx, conn)
+// createBookkeeping creates the bookkeeping tables and, with withSchema, their schema. It records a
+// warning if the new tables could stop logical replication. role is only used in advice.
+func (s *sink) createBookkeeping(ctx context.Context, role string, withSchema bool) error {
+	if withSchema {
+		if err := s.createSchema(ctx, role); err != nil {
+			return err
+		}
+	}
+
+	risk, err := s.publicationRisk(ctx, s.lookup)
 	if err != nil {
 		return err
 	}
 	if risk != "" {
-		s.announcements = []string{risk + "; " + s.subscriberAdvice(conn)}
+		s.announcements = []string{risk + "; " + s.subscriberAdvice(ctx, s.lookup)}
 	}
 
-	err = s.commitAtOnce(ctx, conn, lockBookkeeping+s.bookkeepingDDL())
+	err = s.define(ctx, append([]string{lockBookkeeping}, s.bookkeepingDDL()...)...)
 	if sqlState(err) == insufficientPrivilege {
 		return fmt.Errorf("create %s and %s: %w; grant the CREATE privilege on the schema, or have an administrator run: %s",
 			s.metadata, s.commits, err, s.setupSQL(role))
@@ -108,22 +98,22 @@ func (s upsertFeatures) Announcements() []string { return s.table.announcements 
 
 // publicationRisk returns a warning that names the publications which include every new table of
 // the schema, and thus the bookkeeping tables. It returns "" if there are none.
-func (r relation) publicationRisk(ctx context.Context, conn *pgconn.PgConn) (string, error) {
+func (r relation) publicationRisk(ctx context.Context, lookup lookupFunc) (string, error) {
 	// The query returns no row if the database has no publication.
-	facts, err := dbconn.Query(ctx, conn, "SELECT to_regclass('pg_catalog.pg_publication_namespace') IS NOT NULL FROM pg_publication LIMIT 1")
+	facts, err := lookup(ctx, "SELECT to_regclass('pg_catalog.pg_publication_namespace') IS NOT NULL FROM pg_publication LIMIT 1")
 	if facts.Empty() {
 		return "", err
 	}
 
 	sql := "SELECT quote_ident(pubname) FROM pg_publication p WHERE puballtables"
-	args := []any{}
+	var args []string
 	hasSchemaPublications := facts.Value() == "t" // since version 15
 	if hasSchemaPublications {
-		sql += " OR p.oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = to_regnamespace($1))"
+		sql += " OR p.oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = to_regnamespace(arg1))"
 		args = append(args, r.schema)
 	}
 
-	names, err := dbconn.Query(ctx, conn, sql+" ORDER BY 1", args...)
+	names, err := lookup(ctx, sql+" ORDER BY 1", args...)
 	if names.Empty() {
 		return "", err
 	}
@@ -133,9 +123,10 @@ func (r relation) publicationRisk(ctx context.Context, conn *pgconn.PgConn) (str
 
 // subscriberAdvice says how to create the bookkeeping tables at a replication subscriber. It avoids
 // double quotes if it can, because a log line escapes them.
-func (r relation) subscriberAdvice(conn *pgconn.PgConn) string {
-	ddl := r.bookkeepingDDL()
-	if conn.ParameterStatus("server_encoding") == "UTF8" {
+func (r relation) subscriberAdvice(ctx context.Context, lookup lookupFunc) string {
+	ddl := strings.Join(r.bookkeepingDDL(), " ")
+	utf8, _ := lookup(ctx, "SELECT WHERE current_setting('server_encoding') = 'UTF8'") // the quotes are right in any case
+	if !utf8.Empty() {
 		ddl = strings.ReplaceAll(ddl, `COLLATE "C"`, "COLLATE ucs_basic") // both sort alike in UTF-8
 	}
 	return "on each subscriber, run: CREATE SCHEMA IF NOT EXISTS " + r.schema + "; " + ddl

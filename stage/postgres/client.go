@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
@@ -48,9 +49,9 @@ func (b *backend) newClient(at stage.Place) (*client, error) {
 }
 
 // acquire takes a connection from the pool, which the caller must release. An idle connection is
-// pinged first, except that the members of a table set trust a recently used one.
+// pinged first, except that the sinks of a table set trust a recently used one.
 func (c *client) acquire(ctx context.Context) (*pgconn.PgConn, error) {
-	if c.member {
+	if c.member || c.root {
 		return c.pool.get(ctx, idleGrace)
 	}
 	return c.pool.get(ctx, 0)
@@ -90,7 +91,12 @@ func (c *client) withConnection(ctx context.Context, f func(context.Context, *pg
 	}
 	defer leave()
 
-	ctx, done := c.pool.awaitTurn(ctx)
+	return c.onConnection(ctx, f)
+}
+
+// onConnection is withConnection for a caller that already keeps the client from being closed.
+func (c *client) onConnection(ctx context.Context, f func(context.Context, *pgconn.PgConn) error) error {
+	ctx, done := c.pool.awaitTurn(batch.Alone(ctx))
 	defer done()
 	conn, err := c.acquire(ctx)
 	if err != nil {
@@ -125,24 +131,20 @@ func (c *client) noteLockTimeout(ctx context.Context, err error) error {
 	return err
 }
 
-// begin starts a transaction, overriding the defaults that would weaken or interrupt it, or that
-// would misread values.
-func (c *client) begin(ctx context.Context, conn *pgconn.PgConn) error {
-	return dbconn.Exec(ctx, conn, fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED;
-		SET LOCAL lock_timeout = %d; SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
-		SET LOCAL array_nulls = on; SET LOCAL xmloption = content;
-		SELECT set_config('transaction_timeout', '0', true) WHERE current_setting('transaction_timeout', true) <> '0';
-		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
-		milliseconds(yield.LockTimeout(ctx, c.lockTimeout)))+dbconn.LocalLimits(conn))
-}
+// standardInput makes the server parse values in the default way.
+const standardInput = "SELECT set_config('array_nulls', 'on', true), set_config('xmloption', 'content', true)"
 
-// commitAtOnce runs statements, commits the transaction in the same round trip, and begins another.
-// Their locks therefore do not last longer if the network is slow.
-func (c *client) commitAtOnce(ctx context.Context, conn *pgconn.PgConn, statements string) error {
-	if err := dbconn.Exec(ctx, conn, statements+"; COMMIT"); err != nil {
-		return err
-	}
-	return c.begin(ctx, conn)
+// commitDurably makes a transaction's commit wait for the disk.
+const commitDurably = "SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'"
+
+// begin starts a transaction, overriding the defaults that would weaken or interrupt it, or that
+// would misread values. It also runs the statements of setUp.
+func (c *client) begin(ctx context.Context, conn *pgconn.PgConn, setUp ...string) error {
+	sql := fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED;
+		SET LOCAL lock_timeout = %d; SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
+		SELECT set_config('transaction_timeout', '0', true) WHERE current_setting('transaction_timeout', true) <> '0';`,
+		milliseconds(yield.LockTimeout(ctx, c.lockTimeout)))
+	return dbconn.Exec(ctx, conn, sql+standardInput+";"+commitDurably+dbconn.LocalLimits(conn)+";"+strings.Join(setUp, ";"))
 }
 
 // milliseconds converts a timeout for a server setting. The result is at least 1, because 0
@@ -151,7 +153,12 @@ func milliseconds(d time.Duration) int64 { return min(max(1, d.Milliseconds()), 
 
 // transact runs f in a short transaction, and commits unless f fails.
 func (c *client) transact(ctx context.Context, f func(context.Context, *pgconn.PgConn) error) error {
-	return c.withConnection(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+	return c.withConnection(ctx, c.inTransaction(f))
+}
+
+// inTransaction returns a function that begins a transaction, calls f, and commits unless f fails.
+func (c *client) inTransaction(f func(context.Context, *pgconn.PgConn) error) func(context.Context, *pgconn.PgConn) error {
+	return func(ctx context.Context, conn *pgconn.PgConn) error {
 		if err := c.begin(ctx, conn); err != nil {
 			return err
 		}
@@ -159,7 +166,7 @@ func (c *client) transact(ctx context.Context, f func(context.Context, *pgconn.P
 			return err
 		}
 		return finish(ctx, conn, "COMMIT", "")
-	})
+	}
 }
 
 // finish runs a command that ends a transaction. gid is the ID of a prepared transaction, or "" if

@@ -67,14 +67,14 @@ func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 
 // receipt returns the receipt that is committed under an artifact's name, or "" if there is none.
 func (s *sink) receipt(ctx context.Context, a runstate.Artifact) (string, error) {
-	found, err := s.list(ctx, "SELECT receipt FROM "+s.commits+" WHERE target = $1 AND run = $2 AND artifact = $3",
-		s.bareName, a.Run, a.Name())
+	found, err := s.list(ctx, "SELECT receipt FROM "+s.commits+" WHERE target = arg1 AND run = arg2 AND artifact = arg3",
+		s.bareName, string(a.Run), a.Name())
 	return cmp.Or(found...), err
 }
 
 // prepared lists the IDs of this database's prepared transactions that start with prefix.
 func (s *sink) prepared(ctx context.Context, prefix string) ([]string, error) {
-	return s.list(ctx, "SELECT gid FROM pg_prepared_xacts WHERE database = current_database() AND starts_with(gid, $1)", prefix)
+	return s.list(ctx, "SELECT gid FROM pg_prepared_xacts WHERE database = current_database() AND starts_with(gid, arg1)", prefix)
 }
 
 // Publish commits an artifact's open or prepared transaction. If the transaction was lost, it loads
@@ -159,7 +159,7 @@ func (l *load) commitFile(ctx context.Context, file *spool.Reader) error {
 // converted to text. Under row-level security, INSERT statements replace the COPY.
 func (l *load) sendFile(ctx context.Context, file *spool.Reader) error {
 	if l.payload.Types != nil && !l.payload.HasText {
-		columns, err := l.match(ctx, l.conn, upsert.Columns{Values: l.payload.Columns}.All())
+		columns, err := l.match(ctx, lookupOn(l.conn), upsert.Columns{Values: l.payload.Columns}.All())
 		if err != nil {
 			return err
 		}

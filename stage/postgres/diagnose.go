@@ -3,8 +3,6 @@ package postgres
 import (
 	"context"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -25,10 +23,8 @@ func (b *backend) diagnoseMode(ctx context.Context, at stage.Place, schema *colu
 	// Without a schema, diagnose skips its own check of the columns.
 	d := b.diagnose(ctx, at, nil)
 	s := &sink{client: c, env: b.env}
-	unreachable := c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-		s.relation, err = c.resolve(ctx, conn)
-		return err
-	})
+	var unreachable error
+	s.relation, unreachable = c.resolve(ctx, c.lookup)
 
 	source, err := c.Source(schema)
 	if err == nil && unreachable == nil && s.exists { // diagnose has reported the other cases

@@ -39,6 +39,7 @@
 // # Shared code
 //
 //   - Options and connections: backend.go, client.go, pool.go and turns.go.
+//   - Small requests, which the tables of a set send together: lookup.go, script.go and notes.go.
 //   - Replacing rows, in the first three ways: replace.go, scope.go and lock.go.
 //   - Encoding rows: part.go, field.go, tuple.go, binary*.go and text.go. exact.go prevents rounding.
 //   - Rows that the server rejects: errors.go, sift.go and find.go.

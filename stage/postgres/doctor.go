@@ -4,9 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
-
-	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
@@ -17,19 +16,13 @@ import (
 // staleTransaction is the age from which any prepared transaction deserves a warning.
 const staleTransaction = time.Hour
 
-// Manifests implements stage.ManifestLister. It lists the manifests among the table's notes.
-func (s *sink) Manifests(ctx context.Context) ([]string, error) {
-	names, err := s.list(ctx, "SELECT name FROM "+s.metadata+" WHERE target = $1 ORDER BY 1", s.bareName)
-	return stage.Manifests(names, nil), err
-}
-
 // diagnose runs the doctor command's checks of the connection, the server, the privileges and,
 // unless schema is nil, the columns. It only reads the catalogs, so it takes no locks.
 func (b *backend) diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d stage.Diagnosis) {
 	c, err := b.newClient(at)
 	if err == nil {
 		defer c.close()
-		err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error { return conn.Ping(ctx) })
+		_, err = c.lookup(ctx, "SELECT 1")
 	}
 	if !d.Try("connection", err, "check the URL, the password and pg_hba.conf") {
 		return d
@@ -38,16 +31,12 @@ func (b *backend) diagnose(ctx context.Context, at stage.Place, schema *columnar
 	// Setting prepares suppresses the sink's warning about disabled prepared transactions, which
 	// diagnoseServer already reports.
 	s := &sink{client: c, env: b.env, prepares: true}
-	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		return errors.Join(s.diagnoseServer(ctx, conn, &d), diagnoseTransactions(ctx, conn, &d), s.diagnoseTables(ctx, conn, &d))
-	})
+	err = errors.Join(s.diagnoseServer(ctx, &d), diagnoseTransactions(ctx, s.lookup, &d), s.diagnoseTables(ctx, &d))
 	if err != nil {
 		d.Fail("catalog", err.Error(), "check the table's name, and that its schema exists and grants USAGE")
 	} else if s.exists && schema != nil {
 		if err = s.CheckSchema(ctx, schema); err == nil {
-			err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-				return s.diagnoseColumnGrants(ctx, conn, schema, &d)
-			})
+			err = s.diagnoseColumnGrants(ctx, schema, &d)
 		}
 		d.Try("columns", err, "change the table or the job as described")
 		for _, w := range s.Warnings() {
@@ -59,12 +48,12 @@ func (b *backend) diagnose(ctx context.Context, at stage.Place, schema *columnar
 
 // diagnoseServer checks that the server is writable and durable, and that it has room for a
 // prepared transaction if the load would use one.
-func (s *sink) diagnoseServer(ctx context.Context, conn *pgconn.PgConn, d *stage.Diagnosis) error {
+func (s *sink) diagnoseServer(ctx context.Context, d *stage.Diagnosis) error {
 	type serverFacts struct {
 		ReadOnly, Fsync       bool
 		MaxPrepared, Prepared int64
 	}
-	server, err := dbconn.CollectOne[serverFacts](dbconn.Query(ctx, conn, `SELECT current_setting('transaction_read_only') AS read_only,
+	server, err := dbconn.CollectOne[serverFacts](s.lookup(ctx, `SELECT current_setting('transaction_read_only') AS read_only,
 		current_setting('fsync') AS fsync, current_setting('max_prepared_transactions') AS max_prepared,
 		(SELECT count(*) FROM pg_prepared_xacts) AS prepared`))
 	if err != nil {
@@ -97,13 +86,13 @@ func (s *sink) diagnoseServer(ctx context.Context, conn *pgconn.PgConn, d *stage
 
 // diagnoseTransactions lists the database's prepared transactions. It warns about old ones, and
 // about those of clinkctl that this role may not finish.
-func diagnoseTransactions(ctx context.Context, conn *pgconn.PgConn, d *stage.Diagnosis) error {
+func diagnoseTransactions(ctx context.Context, lookup lookupFunc, d *stage.Diagnosis) error {
 	type preparedTransaction struct {
 		GID, Owner string
 		Seconds    int64
 		MayFinish  bool
 	}
-	rows, err := dbconn.Collect[preparedTransaction](dbconn.Query(ctx, conn, `SELECT gid, owner, extract(epoch FROM now() - prepared)::bigint AS seconds,
+	rows, err := dbconn.Collect[preparedTransaction](lookup(ctx, `SELECT gid, owner, extract(epoch FROM now() - prepared)::bigint AS seconds,
 			owner = current_user OR current_setting('is_superuser')::bool AS may_finish
 		FROM pg_prepared_xacts WHERE database = current_database() ORDER BY prepared`))
 
@@ -128,8 +117,8 @@ func diagnoseTransactions(ctx context.Context, conn *pgconn.PgConn, d *stage.Dia
 // diagnoseTables resolves the table's name into s.relation. It checks that the table, the
 // bookkeeping tables and the schema exist or can be created, and that the role has the privileges
 // for its mode. Findings go to d; an error means that a check could not be made.
-func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage.Diagnosis) (err error) {
-	if s.relation, err = s.resolve(ctx, conn); err != nil {
+func (s *sink) diagnoseTables(ctx context.Context, d *stage.Diagnosis) (err error) {
+	if s.relation, err = s.resolve(ctx, s.lookup); err != nil {
 		return err
 	}
 
@@ -151,8 +140,8 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 			if object == s.name && p == "INSERT" {
 				has = "any_column" // diagnoseColumnGrants checks the individual columns
 			}
-			access, failed := dbconn.CollectOne[privilege](dbconn.Query(ctx, conn, "SELECT "+lookup+"($1) IS NOT NULL AS found, "+
-				"has_"+has+"_privilege("+lookup+"($1), $2) AS granted, quote_ident(current_user) AS role", object, p))
+			access, failed := dbconn.CollectOne[privilege](s.lookup(ctx, "SELECT "+lookup+"(arg1) IS NOT NULL AS found, "+
+				"has_"+has+"_privilege("+lookup+"(arg1), arg2) AS granted, quote_ident(current_user) AS role", object, p))
 			err = errors.Join(err, failed)
 			if failed != nil || !access.Found {
 				return false
@@ -194,9 +183,9 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 	createsTable := !s.root && !s.exists && s.CreateTable
 	if !hasMetadata || createsTable {
 		hasSchema := require("SCHEMA", "to_regnamespace", s.schema, "CREATE")
-		willCreateSchema := !hasSchema && s.createsSchema() && mayCreateSchema(ctx, conn)
+		willCreateSchema := !hasSchema && s.createsSchema() && mayCreateSchema(ctx, s.lookup)
 		if !hasSchema && !willCreateSchema {
-			role, failed := dbconn.Query(ctx, conn, "SELECT quote_ident(current_user)")
+			role, failed := s.lookup(ctx, "SELECT quote_ident(current_user)")
 			if failed != nil {
 				return errors.Join(err, failed)
 			}
@@ -204,30 +193,32 @@ func (s *sink) diagnoseTables(ctx context.Context, conn *pgconn.PgConn, d *stage
 		}
 	}
 
-	risk, failed := s.publicationRisk(ctx, conn)
+	risk, failed := s.publicationRisk(ctx, s.lookup)
 	if risk != "" && hasMetadata {
-		d.Pass("logical replication", risk+"; "+s.subscriberAdvice(conn))
+		d.Pass("logical replication", risk+"; "+s.subscriberAdvice(ctx, s.lookup))
 	} else if risk != "" {
-		d.Warn("logical replication", risk, s.subscriberAdvice(conn))
+		d.Warn("logical replication", risk, s.subscriberAdvice(ctx, s.lookup))
 	}
 	return errors.Join(err, failed)
 }
 
 // diagnoseColumnGrants reports the loaded columns that lack the INSERT privilege, for a role that
 // may insert only into some columns.
-func (s *sink) diagnoseColumnGrants(ctx context.Context, conn *pgconn.PgConn, schema *columnar.Schema, d *stage.Diagnosis) error {
-	matched, err := s.match(ctx, conn, schema.Columns)
-	for _, c := range matched {
-		role, err := dbconn.Query(ctx, conn, `SELECT quote_ident(current_user)
-			WHERE has_any_column_privilege($1::regclass, 'INSERT') AND NOT has_column_privilege($1::regclass, $2::text, 'INSERT')`, s.name, c.name)
-		if err != nil {
-			return err
-		}
+func (s *sink) diagnoseColumnGrants(ctx context.Context, schema *columnar.Schema, d *stage.Diagnosis) error {
+	matched, err := s.match(ctx, s.lookup, schema.Columns)
+	if err != nil {
+		return err
+	}
 
-		if !role.Empty() && !c.generated {
-			name := dbconn.QuotePostgres(c.name)
+	type denial struct{ Name, Role string }
+	denied, err := dbconn.Collect[denial](s.lookup(ctx, `SELECT attname AS name, quote_ident(current_user) AS role FROM pg_attribute
+		WHERE attrelid = arg1::regclass AND has_any_column_privilege(attrelid, 'INSERT') AND NOT has_column_privilege(attrelid, attnum, 'INSERT')
+		ORDER BY attnum`, s.name))
+	for _, row := range denied {
+		if slices.ContainsFunc(matched, func(c column) bool { return c.name == row.Name && !c.generated }) {
+			name := dbconn.QuotePostgres(row.Name)
 			d.Fail("INSERT on column "+name, "permission denied",
-				fmt.Sprintf("GRANT INSERT (%s) ON TABLE %s TO %s", name, s.name, role.Value()))
+				fmt.Sprintf("GRANT INSERT (%s) ON TABLE %s TO %s", name, s.name, row.Role))
 		}
 	}
 	return err

@@ -74,7 +74,7 @@ func (l *load) start(ctx context.Context) error {
 		return err
 	}
 	var err error
-	l.traits, err = l.readTraits(ctx, l.conn)
+	l.traits, err = l.readTraits(ctx, lookupOn(l.conn))
 	if err != nil {
 		return err
 	}

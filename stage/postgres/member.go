@@ -6,8 +6,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -45,11 +43,8 @@ var _ interface {
 // Open implements stage.Stager. It matches the source's columns with the table's, and creates a
 // spool file.
 func (m *member) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (stage.Writer, error) {
-	w := &spoolWriter{member: m, artifact: a}
-	err := m.table.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-		w.fields, err = m.table.writableFields(ctx, conn, schema)
-		return err
-	})
+	fields, err := m.table.writableFields(ctx, m.table.lookup, schema)
+	w := &spoolWriter{member: m, artifact: a, fields: fields}
 	if err == nil {
 		w.types = typesOf(columnsOf(w.fields))
 		w.file, err = m.table.spool.Create(a)

@@ -32,10 +32,10 @@ var _ upsert.MirrorStore = store{}
 // checkTriggers refuses a table with ordinary enabled triggers. A mirror's writes would fire them,
 // unlike logical replication, although the captured changes already include the effects of the
 // source's triggers.
-func (s store) checkTriggers(ctx context.Context, conn *pgconn.PgConn) error {
-	rows, err := dbconn.Query(ctx, conn, `SELECT format('ALTER TABLE %s.%I DISABLE TRIGGER %I;', relnamespace::regnamespace, relname, tgname)
+func (s store) checkTriggers(ctx context.Context) error {
+	rows, err := s.lookup(ctx, withTree+`SELECT format('ALTER TABLE %s.%I DISABLE TRIGGER %I;', relnamespace::regnamespace, relname, tgname)
 		FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid WHERE NOT tgisinternal AND tgenabled = 'O'
-			AND (tgrelid = $1::regclass OR tgrelid IN (SELECT relid FROM pg_partition_tree($1::regclass))) ORDER BY 1`, s.name)
+			AND tgrelid = ANY (ARRAY(TABLE tree)) AND (tgrelid = arg1::regclass OR relispartition) ORDER BY 1`, s.name)
 	if rows.Empty() {
 		return err
 	}
@@ -49,7 +49,7 @@ func (s store) checkTriggers(ctx context.Context, conn *pgconn.PgConn) error {
 func (s store) Referrers(ctx context.Context) (string, []string, error) {
 	referrers, err := s.list(ctx, `SELECT DISTINCT format('%I.%I', nspname, relname)
 		FROM pg_constraint JOIN pg_class c ON c.oid = coalesce(pg_partition_root(conrelid), conrelid) JOIN pg_namespace n ON n.oid = relnamespace
-		WHERE confrelid = to_regclass($1) AND NOT (condeferrable AND confdeltype = 'a')`, s.name)
+		WHERE confrelid = to_regclass(arg1) AND NOT (condeferrable AND confdeltype = 'a')`, s.name)
 	return s.name, referrers, err
 }
 
@@ -75,15 +75,30 @@ func (x sharedTx) On(table upsert.SQLTable) upsert.MirrorTx {
 	return mirrorTx{keyedTx{table.(*keyedTable), x.conn}}
 }
 
-// Insert implements upsert.SharedTx.
+// Insert implements upsert.SharedTx, with a few statements for each schema.
 func (x sharedTx) Insert(ctx context.Context, records []upsert.NewRecord) (int, error) {
-	for i, r := range records {
-		tx := keyedTx{&keyedTable{store: r.Store.(store)}, x.conn}
-		if err := tx.Swap(ctx, upsert.Swap{Name: r.Name, New: r.Data}); err != nil {
-			return i, err
+	for _, schema := range groupBy(records, func(r upsert.NewRecord) string { return r.Store.(store).schema }) {
+		var notes []newNote
+		var applied []appliedFile
+		for _, r := range schema.items {
+			table := r.Store.(store).sink
+			notes = append(notes, newNote{table, r.Name, r.Data})
+			applied = append(applied, table.applied(r.Completes)...)
 		}
-		if err := tx.Record(ctx, r.Completes); err != nil {
-			return i, err
+
+		refusals, err := insertNotes(ctx, x.conn, notes)
+		for i, refusal := range refusals {
+			if refusal != nil {
+				return schema.indexes[i], refusal
+			}
+		}
+
+		if err == nil {
+			err = insertReceipts(ctx, x.conn, applied)
+		}
+		if err != nil {
+			tx := keyedTx{keyedTable: &keyedTable{store: x.store}}
+			return schema.indexes[0], tx.classify(tx.noteLockTimeout(ctx, err))
 		}
 	}
 	return 0, nil
@@ -142,26 +157,19 @@ var _ upsert.Digester = (*keyedTable)(nil)
 // ScanDigests, it allows comparing rows that have no key.
 func (t *keyedTable) Digests(ctx context.Context, ops []upsert.Op, visit func([]byte)) error {
 	values := upsert.Join(t.written, ", ", func(i int, c column) string { return fmt.Sprintf("b.c%d::%s", i, c.declared) })
-	return t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		if err := dbconn.Exec(ctx, conn, exactOutput); err != nil {
-			return err
-		}
-		return t.execute(ctx, conn, "SELECT ROW("+values+")::text FROM "+t.batch(len(t.written), false),
-			ops, len(t.written), firstValue(visit))
-	})
+	rows, err := t.askAbout(ctx, "SELECT ROW("+values+")::text FROM "+t.batch(len(t.written), false), ops, len(t.written))
+	for _, text := range rows.Values() {
+		visit([]byte(text))
+	}
+	return err
 }
 
 // ScanDigests visits the text of every stored row, in the same form as Digests.
 func (t *keyedTable) ScanDigests(ctx context.Context, visit func([]byte)) error {
-	return t.scan(ctx, "SELECT ROW("+columnList(t.written)+")::text FROM "+t.name, firstValue(visit))
-}
-
-// firstValue adapts a visitor of values to the rows of a query with one column.
-func firstValue(visit func([]byte)) func(row [][]byte) error {
-	return func(row [][]byte) error {
+	return t.scan(ctx, "SELECT ROW("+columnList(t.written)+")::text FROM "+t.name, func(row [][]byte) error {
 		visit(row[0])
 		return nil
-	}
+	})
 }
 
 // Stamp implements features.Stamper. It returns the table's OID and column numbers, which change if
@@ -172,8 +180,8 @@ func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stam
 		MetadataOID, TableOID, Name string
 		Number                      int
 	}
-	rows, err := dbconn.Collect[attribute](s.table.query(ctx, `SELECT to_regclass($2)::oid AS metadata_oid, attrelid AS table_oid, attname AS name, attnum AS number
-		FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped`, s.table.name, s.table.metadata))
+	rows, err := dbconn.Collect[attribute](s.table.read(ctx, `SELECT to_regclass(arg2)::oid AS metadata_oid, attrelid AS table_oid, attname AS name, attnum AS number
+		FROM pg_attribute WHERE attrelid = to_regclass(arg1) AND attnum > 0 AND NOT attisdropped`, s.table.name, s.table.metadata))
 
 	stamp := origin.Stamp{Columns: map[string]int{}}
 	for _, row := range rows {

@@ -67,8 +67,7 @@ func (t *keyedTable) joinParents(q upsert.Dependents) (clause string, width int)
 func (x mirrorTx) IdentityOf(ctx context.Context, table upsert.TableName) (string, error) {
 	const undefinedTable = "42P01"
 
-	ids, err := x.list(ctx, "SELECT encode(data, 'hex') FROM "+table.Schema+".clinkctl_metadata WHERE target = $1 AND name = $2",
-		table.Bare, stage.IDNote)
+	ids, err := x.list(ctx, selectNote(table.Schema+".clinkctl_metadata"), table.Bare, stage.IDNote)
 
 	// Without a readable metadata table in that schema, the job cannot be writing to the table.
 	if sqlState(err) == undefinedTable || sqlState(err) == insufficientPrivilege {

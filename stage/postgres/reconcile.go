@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -138,9 +139,9 @@ func (s *sink) observe(ctx context.Context, tx *stage.Transaction, watch bool) e
 	start := time.Now()
 	for {
 		beats, err := dbconn.Collect[heartbeat](s.read(ctx, `SELECT encode(data, 'hex') AS owner, updated_at,
-				extract(epoch FROM now() - greatest(updated_at, pg_postmaster_start_time())) > $4 AS expired
-			FROM `+s.metadata+`, pg_prepared_xacts WHERE target = $1 AND name = $2 AND gid = $3`,
-			s.bareName, ownerNote(tx.Run), tx.ID, limit.Seconds()))
+				extract(epoch FROM now() - greatest(updated_at, pg_postmaster_start_time())) > arg4::float8 AS expired
+			FROM `+s.metadata+`, pg_prepared_xacts WHERE target = arg1 AND name = arg2 AND gid = arg3`,
+			s.bareName, ownerNote(tx.Run), tx.ID, fmt.Sprint(limit.Seconds())))
 		if err != nil || len(beats) == 0 {
 			return err
 		}

@@ -73,7 +73,7 @@ func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Re
 		}
 
 		t := &editedTable{released: wanted.Release, detached: wanted.Detach}
-		t.relation, err = s.resolve(ctx, conn)
+		t.relation, err = s.resolve(ctx, lookupOn(conn))
 
 		// A dropped table has no foreign keys left to edit. Its name may be unused now, or belong
 		// to a view or to another of the tables.
@@ -112,7 +112,7 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 		return nil
 	}
 
-	columns, err := t.columns(ctx, conn)
+	columns, err := t.columns(ctx, lookupOn(conn))
 	if err != nil {
 		return err
 	}

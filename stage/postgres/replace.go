@@ -265,10 +265,10 @@ func (s *sink) inheritedBy(child string) error {
 // keys and inheritance are left to the root, which knows the other tables.
 func (s *sink) checkDeleteEffects(ctx context.Context, conn *pgconn.PgConn) error {
 	type reach struct{ ForeignKey, Child string }
-	reached, err := dbconn.CollectOne[reach](dbconn.Query(ctx, conn, withTree+`SELECT
+	reached, err := dbconn.CollectOne[reach](lookupOn(conn)(ctx, withTree+`SELECT
 		(SELECT min(conname || ' of ' || conrelid::regclass) FROM pg_constraint
-			WHERE NOT $3::bool AND confrelid IN (TABLE tree) AND ($2 OR conrelid NOT IN (TABLE tree)) AND confdeltype IN ('c', 'n', 'd')) AS foreign_key,
-		(`+firstChild+` AND NOT $3 AND inhparent = $1::regclass) AS child`, s.name, s.ReplaceWhere != "", s.member))
+			WHERE NOT arg3::bool AND confrelid IN (TABLE tree) AND (arg2::bool OR conrelid NOT IN (TABLE tree)) AND confdeltype IN ('c', 'n', 'd')) AS foreign_key,
+		(`+firstChild+` AND NOT arg3::bool AND inhparent = arg1::regclass) AS child`, s.name, strconv.FormatBool(s.ReplaceWhere != ""), strconv.FormatBool(s.member)))
 	switch {
 	case err != nil:
 		return err

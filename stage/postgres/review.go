@@ -20,8 +20,8 @@ func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []
 			return nil, err
 		}
 
-		stored, err := s.list(ctx, "SELECT row_count FROM "+s.commits+" WHERE target = $1 AND run = $2 AND artifact = $3 AND row_count < $4",
-			s.bareName, a.Run, a.Name(), h.Rows)
+		stored, err := s.list(ctx, "SELECT row_count FROM "+s.commits+" WHERE target = arg1 AND run = arg2 AND artifact = arg3 AND row_count < arg4::bigint",
+			s.bareName, string(a.Run), a.Name(), fmt.Sprint(h.Rows))
 		if err != nil {
 			return nil, err
 		}
@@ -46,12 +46,12 @@ func (s *sink) checkSequences(ctx context.Context, written []string) (warnings [
 		return nil, nil
 	}
 
-	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		sequences, err := findSequences(ctx, conn, map[string][]string{s.name: written})
-		if err != nil || len(sequences) == 0 {
-			return err
-		}
+	sequences, err := findSequences(ctx, s.lockingLookup, map[string][]string{s.name: written})
+	if err != nil || len(sequences) == 0 {
+		return nil, err
+	}
 
+	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
 		// Finding a column's highest value takes a scan if the column has no index.
 		if err := dbconn.Exec(ctx, conn, "SET LOCAL statement_timeout = '10s'"); err != nil {
 			return err

@@ -5,8 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -44,7 +42,7 @@ var _ interface {
 // resolveRoot determines where a root keeps its notes. The schema is that of the template if it is
 // fixed, as in shop.{table}, and otherwise comes from search_path. The result's bareName, under
 // which the notes are stored, is too long to collide with a table's name.
-func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (relation, error) {
+func resolveRoot(ctx context.Context, lookup lookupFunc, template string) (relation, error) {
 	parts, err := parseTemplate(template)
 	if err != nil {
 		return relation{}, stage.Refuse(err)
@@ -53,7 +51,7 @@ func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (rel
 
 	hasFixedSchema := len(parts) == 2 && fill(parts[0], "", "") == parts[0]
 	if hasFixedSchema {
-		rows, err := dbconn.Query(ctx, conn, "SELECT quote_ident($1)", parts[0])
+		rows, err := lookup(ctx, "SELECT quote_ident(arg1)", parts[0])
 		if err == nil {
 			r.schema = rows.Value()
 		}
@@ -64,7 +62,7 @@ func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (rel
 		Schema  string
 		MayRead bool // the schema has a metadata table that the role may read
 	}
-	path, err := dbconn.Collect[pathEntry](dbconn.Query(ctx, conn, `SELECT quote_ident(s) AS schema,
+	path, err := dbconn.Collect[pathEntry](lookup(ctx, `SELECT quote_ident(s) AS schema,
 			has_table_privilege(to_regclass(quote_ident(s) || '.clinkctl_metadata'), 'SELECT') AS may_read
 		FROM unnest(current_schemas(false)) WITH ORDINALITY p (s, n) ORDER BY n`))
 	if err != nil {
@@ -81,7 +79,7 @@ func resolveRoot(ctx context.Context, conn *pgconn.PgConn, template string) (rel
 		if !entry.MayRead {
 			continue
 		}
-		found, err := dbconn.Query(ctx, conn, "SELECT FROM "+entry.Schema+".clinkctl_metadata WHERE target = $1 AND name = $2",
+		found, err := lookup(ctx, "SELECT FROM "+entry.Schema+".clinkctl_metadata WHERE target = arg1 AND name = arg2",
 			r.bareName, stage.IDNote)
 		if err != nil || !found.Empty() {
 			r.schema = entry.Schema

@@ -32,7 +32,7 @@ func (r relation) bindScope(ctx context.Context, conn *pgconn.PgConn, text strin
 	if f.Scope, err = scope.Parse(text); err != nil || text == "" {
 		return f, stage.Refuse(err)
 	}
-	columns, err := r.columns(ctx, conn)
+	columns, err := r.columns(ctx, lookupOn(conn))
 	if err != nil {
 		return f, err
 	}

@@ -50,7 +50,7 @@ func (m mirrorSink) Search(ctx context.Context, q features.Query) (features.Sear
 // prepare matches the query's columns with the table's, builds the SELECT, and looks for an index.
 func (s *search) prepare(ctx context.Context, conn *pgconn.PgConn, q features.Query) error {
 	t := s.table
-	all, err := t.columns(ctx, conn)
+	all, err := t.columns(ctx, lookupOn(conn))
 	if err != nil {
 		return err
 	}

@@ -26,18 +26,18 @@ type sequence struct {
 
 // findSequences returns the sequences of the written numeric columns, except sequences that cycle.
 // written maps each table's quoted name to the names of its columns.
-func findSequences(ctx context.Context, conn *pgconn.PgConn, written map[string][]string) (found []sequence, _ error) {
+func findSequences(ctx context.Context, lookup lookupFunc, written map[string][]string) (found []sequence, _ error) {
 	type sequenceRow struct {
 		TableName, ColumnName, QuotedColumn         string
 		Name, Literal, Min, Max, Increment          string
 		Descending, Selectable, Checkable, Settable bool
 	}
-	rows, err := dbconn.Collect[sequenceRow](dbconn.Query(ctx, conn, `SELECT t AS table_name, attname AS column_name, quote_ident(attname) AS quoted_column,
+	rows, err := dbconn.Collect[sequenceRow](lookup(ctx, `SELECT t AS table_name, attname AS column_name, quote_ident(attname) AS quoted_column,
 			name, quote_literal(name) AS literal, seqincrement < 0 AS descending, seqmin AS min, seqmax AS max, seqincrement AS increment,
 			has_sequence_privilege(seqrelid, 'SELECT') AS selectable,
 			has_sequence_privilege(seqrelid, 'SELECT, USAGE') AND has_column_privilege(attrelid, attnum, 'SELECT') AS checkable,
 			has_sequence_privilege(seqrelid, 'UPDATE') AS settable
-		FROM json_array_elements_text($1) t JOIN pg_attribute ON attrelid = to_regclass(t) CROSS JOIN LATERAL (
+		FROM json_array_elements_text(arg1::json) t JOIN pg_attribute ON attrelid = to_regclass(t) CROSS JOIN LATERAL (
 				SELECT refobjid FROM pg_attrdef d JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = d.oid AND refclassid = 'pg_class'::regclass
 					WHERE adrelid = attrelid AND adnum = attnum AND pg_get_expr(adbin, adrelid) = format('nextval(%L::regclass)', refobjid::regclass)
 				UNION SELECT objid FROM pg_depend WHERE attidentity <> '' AND classid = 'pg_class'::regclass AND refclassid = classid

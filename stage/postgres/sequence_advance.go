@@ -70,7 +70,7 @@ func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad)
 	var sequences []sequence
 	err := r.notes.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 		if err = dbconn.Exec(ctx, conn, "SET LOCAL jit = off"); err == nil {
-			sequences, err = findSequences(ctx, conn, written)
+			sequences, err = findSequences(ctx, lookupOn(conn), written)
 		}
 		return err
 	})

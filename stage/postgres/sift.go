@@ -57,7 +57,7 @@ func (w *writer) Sift(ctx context.Context, b *columnar.Batch) (refused []*format
 // until all rows are loaded.
 func (l *load) newSifter(ctx context.Context) (*sifter, error) {
 	s := &sifter{load: l, part: part{fields: l.fields, tuples: l.payload.Types != nil}}
-	own, err := dbconn.Query(ctx, l.conn, withTree+`SELECT DISTINCT connamespace::regnamespace || '.' || quote_ident(conname)
+	own, err := lookupOn(l.conn)(ctx, withTree+`SELECT DISTINCT connamespace::regnamespace || '.' || quote_ident(conname)
 		FROM pg_constraint WHERE conrelid IN (TABLE tree) AND condeferrable AND conparentid = 0`, l.name)
 	if err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -14,13 +13,14 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // sink is an open table. It appends to or replaces a single table by itself, and the sinks of table
@@ -69,13 +69,7 @@ func (b *backend) open(ctx context.Context, at stage.Place, create bool) (stage.
 	}
 
 	s := &sink{client: c, env: b.env, to: at.To, staged: map[string]*load{}, heartbeats: map[runstate.Token]func(){}}
-	attach := func(ctx context.Context, conn *pgconn.PgConn) error { return s.attach(ctx, conn, create) }
-	if err = c.transact(ctx, attach); err == errNoSchema {
-		if err = s.createSchema(ctx); err == nil {
-			err = c.transact(ctx, attach)
-		}
-	}
-	if err != nil {
+	if err := s.attach(ctx, create); err != nil {
 		return nil, errors.Join(dbconn.Refuse(err), c.close())
 	}
 
@@ -92,10 +86,9 @@ func (b *backend) open(ctx context.Context, at stage.Place, create bool) (stage.
 }
 
 // attach resolves the table's name, checks the server and reads the table's ID. If there is no ID,
-// it returns fs.ErrNotExist or, with create, sets up the bookkeeping tables and a new ID. It
-// returns errNoSchema if the caller has to create the schema first.
-func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (err error) {
-	if s.relation, err = s.resolve(ctx, conn); err != nil {
+// it returns fs.ErrNotExist or, with create, sets up the bookkeeping tables and a new ID.
+func (s *sink) attach(ctx context.Context, create bool) (err error) {
+	if s.relation, err = s.resolve(ctx, s.lookup); err != nil {
 		return err
 	}
 	s.metadata, s.commits = s.schema+".clinkctl_metadata", s.schema+".clinkctl_commits"
@@ -106,12 +99,12 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 		Role                                          string
 	}
 	// Unlike to_regclass, pg_class shows both tables or neither while another session creates them.
-	server, err := dbconn.CollectOne[serverFacts](dbconn.Query(ctx, conn, `SELECT pg_is_in_recovery() AS standby,
+	server, err := dbconn.CollectOne[serverFacts](s.lookup(ctx, `SELECT pg_is_in_recovery() AS standby,
 			current_setting('max_prepared_transactions') AS max_prepared,
 			EXISTS (SELECT FROM pg_class WHERE relnamespace = id AND relname = 'clinkctl_metadata') AS has_metadata,
 			EXISTS (SELECT FROM pg_class WHERE relnamespace = id AND relname = 'clinkctl_commits') AS has_commits,
 			quote_ident(current_user) AS role, id IS NULL AS lacks_schema
-		FROM to_regnamespace($1) id`, s.schema))
+		FROM to_regnamespace(arg1) id`, s.schema))
 	if err != nil {
 		return err
 	}
@@ -128,7 +121,7 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 		return stage.Refuse(advice.Errorf("two_phase is on, but the server has prepared transactions disabled; set max_prepared_transactions above 0 and restart it, or use %s",
 			advice.Value("two_phase", "auto")))
 	case server.HasMetadata:
-		s.id, err = s.readID(ctx, conn)
+		s.id, err = s.readID(ctx, s.lookup)
 		if sqlState(err) == insufficientPrivilege {
 			return s.explainDenied(err, server.Role)
 		}
@@ -143,10 +136,12 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 		return fmt.Errorf("nothing has been loaded into %s: %w", s.name, fs.ErrNotExist)
 	case !s.exists && !s.CreateTable && !s.root:
 		return s.missing()
-	case server.LacksSchema && s.createsSchema():
-		return errNoSchema
 	case !server.HasMetadata:
-		if err := s.createBookkeeping(ctx, conn, server.Role); err != nil {
+		createsSchema := server.LacksSchema && s.createsSchema()
+		err := batch.Once(ctx, s.batchKey(fmt.Sprint(s.schema, createsSchema)), func(ctx context.Context) error {
+			return s.createBookkeeping(ctx, server.Role, createsSchema)
+		})
+		if err != nil {
 			return err
 		}
 	}
@@ -156,26 +151,50 @@ func (s *sink) attach(ctx context.Context, conn *pgconn.PgConn, create bool) (er
 	if _, err := io.ReadFull(s.env.Random, id[:]); err != nil {
 		return err
 	}
-	if _, err := dbconn.Query(ctx, conn, s.insertNote("NOTHING"), s.bareName, stage.IDNote, hex.EncodeToString(id[:])); err != nil {
+	err = s.createNote(ctx, stage.IDNote, id[:])
+	hasLost := errors.Is(err, upsert.ErrConflict) || errors.Is(err, stage.ErrElsewhere)
+	if err != nil && !hasLost {
 		return err
 	}
-	s.id, err = s.readID(ctx, conn)
+	s.id, err = s.readID(ctx, s.lookup)
+	if err == nil && s.id == "" {
+		return stage.ErrElsewhere
+	}
 	return err
 }
 
-// readID returns the table's stored ID. It returns "" if there is none, or on a standby, whose
+// lookupOfID returns the lookup of the table's stored ID. It finds nothing on a standby, whose
 // answers may be out of date.
-func (s *sink) readID(ctx context.Context, conn *pgconn.PgConn) (string, error) {
-	rows, err := dbconn.Query(ctx, conn, s.selectID(), s.bareName, stage.IDNote)
-	if rows.Empty() {
-		return "", err
+func (s *sink) lookupOfID() lookup {
+	return lookup{selectNote(s.metadata) + " AND NOT pg_is_in_recovery()", []string{s.bareName, stage.IDNote}}
+}
+
+// idIn returns the ID that lookupOfID has found, or "".
+func idIn(found dbconn.Result) string {
+	if found.Empty() {
+		return ""
 	}
-	return rows.Value(), nil
+	return found.Value()
+}
+
+// readID returns the table's stored ID, or "".
+func (s *sink) readID(ctx context.Context, run lookupFunc) (string, error) {
+	id := s.lookupOfID()
+	found, err := run(ctx, id.sql, id.args...)
+	return idIn(found), err
+}
+
+// compareID returns stage.ErrElsewhere unless lookupOfID has found the ID that the sink has.
+func (s *sink) compareID(found dbconn.Result) error {
+	if idIn(found) != s.id {
+		return stage.ErrElsewhere
+	}
+	return nil
 }
 
 // checkID verifies that a connection leads to the database that was opened.
 func (s *sink) checkID(ctx context.Context, conn *pgconn.PgConn) error {
-	id, err := s.readID(ctx, conn)
+	id, err := s.readID(ctx, lookupOn(conn))
 	if err == nil && id != s.id {
 		return stage.ErrElsewhere
 	}
@@ -193,45 +212,22 @@ func (s *sink) query(ctx context.Context, sql string, args ...any) (rows dbconn.
 	return rows, err
 }
 
-// list runs a read-only query with one column, and returns its values.
-func (s *sink) list(ctx context.Context, sql string, args ...any) ([]string, error) {
+// list is read for a lookup with one column, whose values it returns.
+func (s *sink) list(ctx context.Context, sql string, args ...string) ([]string, error) {
 	result, err := s.read(ctx, sql, args...)
 	return result.Values(), err
 }
 
-// read runs a query and the check of the table's ID in one round trip. It sees the ID only after
-// the query has run, so sql must modify nothing.
-func (s *sink) read(ctx context.Context, sql string, args ...any) (result dbconn.Result, err error) {
-	var batch pgconn.Batch
-	add := func(sql string, args ...any) {
-		params := make([][]byte, len(args))
-		for i, arg := range args {
-			params[i] = fmt.Append([]byte{}, arg)
-		}
-		batch.ExecParams(sql, params, nil, nil, nil)
+// read runs a lookup, and checks the table's ID in the same transaction.
+func (s *sink) read(ctx context.Context, sql string, args ...string) (dbconn.Result, error) {
+	results, err := s.lookupAll(ctx, s.lookupOfID(), lookup{sql, args})
+	if err == nil {
+		err = s.compareID(results[0])
 	}
-
-	add("BEGIN ISOLATION LEVEL READ COMMITTED")
-	add("SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', '0', true)",
-		milliseconds(yield.LockTimeout(ctx, s.lockTimeout)))
-	add(s.selectID(), s.bareName, stage.IDNote)
-	add(sql, args...)
-	add("COMMIT")
-
-	err = s.withConnection(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		results, err := dbconn.ReadResults(conn.ExecBatch(ctx, &batch))
-		if err != nil {
-			return err
-		}
-
-		id, selected := results[2], results[3]
-		if id.Empty() || id.Value() != s.id {
-			return stage.ErrElsewhere
-		}
-		result = selected
-		return nil
-	})
-	return result, err
+	if err != nil {
+		return dbconn.Result{}, err
+	}
+	return results[1], nil
 }
 
 const identityPrefix = "db:postgres:"
@@ -253,61 +249,8 @@ func (s *sink) Close() error {
 	return s.close()
 }
 
-// insertNote returns a statement that stores a note. Its parameters are the table's bare name, the
-// note's name and the data in hexadecimal. onConflict follows ON CONFLICT DO. The statement returns
-// a row only if it has written one.
-func (s *sink) insertNote(onConflict string) string {
-	return "INSERT INTO " + s.metadata +
-		" (target, name, data) VALUES ($1, $2, decode($3, 'hex')) ON CONFLICT (target, name) DO " + onConflict + " RETURNING name"
-}
-
-// selectNote returns a query for a note's data in hexadecimal. Its parameters are the table's bare
-// name and the note's name.
-func (s *sink) selectNote() string {
-	return "SELECT encode(data, 'hex') FROM " + s.metadata + " WHERE target = $1 AND name = $2"
-}
-
-// selectID returns the query of selectNote, changed to find nothing on a standby.
-func (s *sink) selectID() string { return s.selectNote() + " AND NOT pg_is_in_recovery()" }
-
-// PutNote creates a note, or returns fs.ErrExist if the name is taken.
-func (s *sink) PutNote(ctx context.Context, name string, data []byte) error {
-	if err := stage.CheckNote(name); err != nil {
-		return err
-	}
-
-	inserted, err := s.query(ctx, s.insertNote("NOTHING"), s.bareName, name, hex.EncodeToString(data))
-	if err == nil && inserted.Empty() {
-		return fmt.Errorf("%s: %w", name, fs.ErrExist)
-	}
-	return err
-}
-
-// Note returns a note's data, or fs.ErrNotExist.
-func (s *sink) Note(ctx context.Context, name string) ([]byte, error) {
-	found, err := s.list(ctx, s.selectNote(), s.bareName, name)
-	if err != nil {
-		return nil, err
-	}
-	if len(found) == 0 {
-		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
-	}
-	return hex.DecodeString(found[0])
-}
-
-// MarksWithPrefix lists the table's commit records (marks) whose names start with prefix, in order.
-func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, error) {
-	return s.list(ctx, "SELECT name FROM "+s.metadata+" WHERE target = $1 AND starts_with(name, $2) AND name LIKE $3 ORDER BY 1",
-		s.bareName, prefix, stage.MarkNote("%"))
-}
-
-// Marks lists the names of all of the table's commit records.
-func (s *sink) Marks(ctx context.Context) ([]string, error) {
-	return s.MarksWithPrefix(ctx, stage.Hidden)
-}
-
 // Visible lists the artifacts that a run has committed to the table.
 func (s *sink) Visible(ctx context.Context, run runstate.Token, _ string) ([]string, error) {
-	return s.list(ctx, "SELECT artifact FROM "+s.commits+` WHERE target = $1 AND run = $2 ORDER BY artifact COLLATE "C"`,
-		s.bareName, run)
+	return s.list(ctx, "SELECT artifact FROM "+s.commits+` WHERE target = arg1 AND run = arg2 ORDER BY artifact COLLATE "C"`,
+		s.bareName, string(run))
 }

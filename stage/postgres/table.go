@@ -32,17 +32,17 @@ type relation struct {
 
 // resolve has the server look up the configured table. A missing table is not an error: it gets the
 // schema in which it would be created. Unusable names, views and the like are refused.
-func (s settings) resolve(ctx context.Context, conn *pgconn.PgConn) (relation, error) {
+func (s settings) resolve(ctx context.Context, lookup lookupFunc) (relation, error) {
 	table := s.Table
 	if s.root {
-		return resolveRoot(ctx, conn, table)
+		return resolveRoot(ctx, lookup, table)
 	}
 
 	type resolved struct{ Schema, Quoted, BareName, Kind string }
-	found, err := dbconn.CollectOne[resolved](dbconn.Query(ctx, conn, `SELECT
+	found, err := dbconn.CollectOne[resolved](lookup(ctx, `SELECT
 			quote_ident(coalesce(nspname, p[cardinality(p) - 1], current_schema())) AS schema,
 			quote_ident(p[cardinality(p)]) AS quoted, p[cardinality(p)] AS bare_name, relkind AS kind
-		FROM parse_ident($1) p LEFT JOIN pg_class c ON c.oid = to_regclass($1) LEFT JOIN pg_namespace n ON n.oid = relnamespace`, table))
+		FROM parse_ident(arg1) p LEFT JOIN pg_class c ON c.oid = to_regclass(arg1) LEFT JOIN pg_namespace n ON n.oid = relnamespace`, table))
 	if err != nil {
 		return relation{}, err
 	}
@@ -103,12 +103,12 @@ type columnRow struct {
 }
 
 // columns reads the table's columns in order. It returns none if the table does not exist.
-func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []column, err error) {
+func (r relation) columns(ctx context.Context, lookup lookupFunc) (columns []column, err error) {
 	// The recursion unwraps domains and arrays, and DISTINCT ON keeps each column's innermost type.
-	rows, err := dbconn.Collect[columnRow](dbconn.QueryCatalog(ctx, conn, `WITH RECURSIVE c AS (
+	rows, err := dbconn.Collect[columnRow](lookup(ctx, `WITH RECURSIVE c AS (
 			SELECT attnum, attname, format_type(atttypid, atttypmod) declared, attgenerated <> '' is_generated,
 				atttypid type_id, atttypmod modifier, false is_array, 0 depth
-			FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped
+			FROM pg_attribute WHERE attrelid = to_regclass(arg1) AND attnum > 0 AND NOT attisdropped
 		UNION ALL
 			SELECT attnum, attname, declared, is_generated, CASE typtype WHEN 'd' THEN typbasetype ELSE typelem END,
 				greatest(modifier, typtypmod), is_array OR typtype <> 'd', depth + 1
@@ -123,7 +123,7 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 				FROM pg_collation WHERE oid = attcollation AND oid <> typcollation) AS collate_clause,
 			`+dbconn.PostgresFamily+` AS family, typdelim AS delimiter,
 			CASE typname WHEN 'money' THEN 1234.5::money::text END AS money_sample, col_description(attrelid, a.attnum) AS comment
-		FROM c CROSS JOIN `+typeOfColumn+` JOIN pg_attribute a ON attrelid = to_regclass($1) AND a.attnum = c.attnum
+		FROM c CROSS JOIN `+typeOfColumn+` JOIN pg_attribute a ON attrelid = to_regclass(arg1) AND a.attnum = c.attnum
 		ORDER BY c.attnum, depth DESC`, r.name))
 
 	for _, row := range rows {
@@ -151,8 +151,8 @@ func (r relation) columns(ctx context.Context, conn *pgconn.PgConn) (columns []c
 }
 
 // match returns the table's column for each source column.
-func (r relation) match(ctx context.Context, conn *pgconn.PgConn, source []columnar.Column) ([]column, error) {
-	columns, err := r.columns(ctx, conn)
+func (r relation) match(ctx context.Context, lookup lookupFunc, source []columnar.Column) ([]column, error) {
+	columns, err := r.columns(ctx, lookup)
 	if err != nil {
 		return nil, err
 	}
@@ -174,56 +174,60 @@ func (b *backend) sourceColumns(ctx context.Context, at stage.Place, inferred []
 	if err != nil {
 		return nil, err
 	}
+	defer c.close()
 
-	err = c.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		r, err := c.resolve(ctx, conn)
-		if err != nil || !r.exists {
-			return err
-		}
+	r, err := c.resolve(ctx, c.lookup)
+	if err != nil || !r.exists {
+		return nil, dbconn.Refuse(err)
+	}
 
-		matched, err := r.match(ctx, conn, inferred)
-		if len(inferred) == 0 { // an empty source can still replace the table's rows
-			matched, err = r.columns(ctx, conn)
-			for _, to := range matched {
-				inferred = append(inferred, columnar.Column{Name: to.name})
-			}
+	matched, err := r.match(ctx, c.lookup, inferred)
+	if len(inferred) == 0 { // an empty source can still replace the table's rows
+		matched, err = r.columns(ctx, c.lookup)
+		for _, to := range matched {
+			inferred = append(inferred, columnar.Column{Name: to.name})
 		}
+	}
 
-		for i, to := range matched {
-			columns = append(columns, columnar.Column{Name: inferred[i].Name, Type: to.sourceType(inferred[i].Type)})
-		}
-		return err
-	})
-	return columns, errors.Join(dbconn.Refuse(err), c.close())
+	for i, to := range matched {
+		columns = append(columns, columnar.Column{Name: inferred[i].Name, Type: to.sourceType(inferred[i].Type)})
+	}
+	return columns, dbconn.Refuse(err)
 }
 
 // CheckSchema implements stage.SchemaChecker. It creates a missing table if the job asks for that,
 // checks that the table has the source's columns and that a replace is safe, and records warnings.
 func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
-	return dbconn.Refuse(s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		if !s.exists {
-			if err := s.create(ctx, conn, schema); err != nil {
-				return err
-			}
-		}
+	_, err := s.prepareTable(ctx, schema)
+	return dbconn.Refuse(err)
+}
 
-		matched, err := s.match(ctx, conn, schema.Columns)
-		if err != nil {
-			return err
+// prepareTable does the work of CheckSchema, and returns the table's column for each of the source's.
+func (s *sink) prepareTable(ctx context.Context, schema *columnar.Schema) ([]column, error) {
+	if !s.exists {
+		if err := s.create(ctx, schema); err != nil {
+			return nil, err
 		}
-		if s.Mode == "replace" {
-			if err := s.checkDeleteEffects(ctx, conn); err != nil {
-				return err
-			}
-		}
+	}
 
-		t, err := s.readTraits(ctx, conn)
-		s.setWarnings(matched, t)
-		if err != nil {
-			return err
+	matched, err := s.match(ctx, s.lookup, schema.Columns)
+	if err != nil {
+		return nil, err
+	}
+
+	// The root of a table set checks what deleting all rows of its tables would do.
+	if s.Mode == "replace" && (!s.member || s.ReplaceWhere != "") {
+		if err := s.transact(ctx, s.checkDeleteEffects); err != nil {
+			return nil, err
 		}
-		return s.warnAboutZone(ctx, conn, newFields(schema.Columns, matched))
-	}))
+	}
+
+	t, err := s.readTraits(ctx, s.lookup)
+	s.setWarnings(matched, t)
+	if err != nil {
+		return nil, err
+	}
+	return matched, s.warnAboutZone(ctx, newFields(schema.Columns, matched))
 }
 
 // lockCreation returns a statement that waits for others who are creating the same table. It also covers
@@ -238,7 +242,7 @@ func (r relation) lockCreation() string {
 
 // create creates the table for the source's columns, unless another session has just done so. It
 // fails without the option create_table.
-func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar.Schema) error {
+func (s *sink) create(ctx context.Context, schema *columnar.Schema) error {
 	if !s.CreateTable {
 		return s.missing()
 	}
@@ -268,16 +272,33 @@ func (s *sink) create(ctx context.Context, conn *pgconn.PgConn, schema *columnar
 		definitions = append(definitions, "PRIMARY KEY ("+keyColumns+")")
 	}
 
-	sql := s.lockCreation() + "CREATE TABLE IF NOT EXISTS " + s.name + " (" + strings.Join(definitions, ", ") + ")"
-	if err := dbconn.Exec(ctx, conn, sql); err != nil {
+	sql := "CREATE TABLE IF NOT EXISTS " + s.name + " (" + strings.Join(definitions, ", ") + ")"
+	explain := func(err error) error {
+		if err == nil {
+			return nil
+		}
 		return fmt.Errorf("create table %s: %w", s.name, err)
 	}
-	if comments == nil {
-		return nil
+	if comments == nil && s.ReplaceWhere == "" {
+		return explain(s.define(ctx, s.lockCreation(), sql))
 	}
 
-	// Mark columns as inferred only if this transaction has created the table. Another session may
-	// have created it first, with other types.
+	return s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+		if err := dbconn.Exec(ctx, conn, s.lockCreation()+sql); err != nil {
+			return explain(err)
+		}
+
+		// An invalid replace_where leaves no table behind.
+		if _, err := s.bindScope(ctx, conn, s.ReplaceWhere); err != nil {
+			return err
+		}
+		return s.commentIfCreated(ctx, conn, comments)
+	})
+}
+
+// commentIfCreated runs the statements that mark columns as inferred, but only if conn's transaction
+// has created the table. Another session may have created it first, with other types.
+func (s *sink) commentIfCreated(ctx context.Context, conn *pgconn.PgConn, comments []string) error {
 	ours, err := dbconn.Query(ctx, conn, "SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND age(xmin) = 0", s.name)
 	if err != nil || ours.Empty() {
 		return err

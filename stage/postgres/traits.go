@@ -2,15 +2,14 @@ package postgres
 
 import (
 	"context"
-
-	"github.com/jackc/pgx/v5/pgconn"
+	"strconv"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
 
-// withTree starts a query in which tree has the OIDs of the table $1, its partitions and the tables
+// withTree starts a lookup in which tree has the OIDs of the table arg1, its partitions and the tables
 // that inherit from it.
-const withTree = `WITH RECURSIVE tree (id) AS (SELECT $1::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id) `
+const withTree = `WITH RECURSIVE tree (id) AS (SELECT arg1::regclass::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id) `
 
 // traits are the properties of a table that decide how it is loaded.
 type traits struct {
@@ -22,17 +21,17 @@ type traits struct {
 
 // readTraits reads the table's traits from the catalog. It examines the triggers' code only if
 // two_phase is auto and would otherwise choose a prepared transaction.
-func (s *sink) readTraits(ctx context.Context, conn *pgconn.PgConn) (traits, error) {
+func (s *sink) readTraits(ctx context.Context, lookup lookupFunc) (traits, error) {
 	type tableFacts struct {
 		Unlogged, SelfReferencing, RowSecurity bool
 		HasStatementTrigger, HasTriggers       bool
 	}
-	facts, err := dbconn.CollectOne[tableFacts](dbconn.Query(ctx, conn, withTree+`SELECT relpersistence = 'u' AS unlogged,
+	facts, err := dbconn.CollectOne[tableFacts](lookup(ctx, withTree+`SELECT relpersistence = 'u' AS unlogged,
 			EXISTS (SELECT FROM pg_constraint WHERE conrelid = c.oid AND confrelid = c.oid) AS self_referencing,
 			row_security_active(c.oid) AS row_security,
 			EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgtype & 5 = 4) AS has_statement_trigger,
 			EXISTS (SELECT FROM pg_trigger WHERE tgrelid = ANY (ARRAY(TABLE tree)) AND NOT tgisinternal) AS has_triggers
-		FROM pg_class c WHERE oid = $1::regclass`, s.name))
+		FROM pg_class c WHERE oid = arg1::regclass`, s.name))
 	if err != nil {
 		return traits{}, err
 	}
@@ -42,7 +41,7 @@ func (s *sink) readTraits(ctx context.Context, conn *pgconn.PgConn) (traits, err
 	t.needsText = t.selfReferencing || facts.HasStatementTrigger || t.rowSecurity
 
 	if facts.HasTriggers && s.prepares && s.twoPhase == "auto" {
-		t.notifies, err = s.triggersNotify(ctx, conn)
+		t.notifies, err = s.triggersNotify(ctx, lookup)
 	}
 	return t, err
 }
@@ -51,20 +50,20 @@ func (s *sink) readTraits(ctx context.Context, conn *pgconn.PgConn) (traits, err
 // transaction can do neither, but the server says so only at the end of the load. The answer is a
 // guess: the query searches the triggers' source text, and follows the names of functions and
 // tables in it.
-func (s *sink) triggersNotify(ctx context.Context, conn *pgconn.PgConn) (bool, error) {
+func (s *sink) triggersNotify(ctx context.Context, lookup lookupFunc) (bool, error) {
 	events := 4 // INSERT, in pg_trigger.tgtype
 	if s.Mode == "replace" {
 		events |= 8 // DELETE
 	}
 
-	rows, err := dbconn.Query(ctx, conn, withTree+`, named (name, code) AS (
+	rows, err := lookup(ctx, withTree+`, named (name, code) AS (
 			SELECT lower(proname), lower(prosrc) COLLATE "C" FROM pg_proc WHERE pronamespace <> 'pg_catalog'::regnamespace
 			UNION ALL SELECT lower(relname), lower(prosrc) COLLATE "C" FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid JOIN pg_proc p ON p.oid = tgfoid
 				WHERE NOT tgisinternal AND tgrelid NOT IN (TABLE tree)
 		), reached (code) AS (
 			SELECT lower(prosrc) COLLATE "C" FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid
-				WHERE tgrelid IN (TABLE tree) AND NOT tgisinternal AND tgenabled <> 'D' AND tgtype & $2::int <> 0
+				WHERE tgrelid IN (TABLE tree) AND NOT tgisinternal AND tgenabled <> 'D' AND tgtype & arg2::int <> 0
 			UNION SELECT n.code FROM reached r, regexp_split_to_table(r.code, '\W+') word JOIN named n ON n.name = word COLLATE "C")
-		SELECT 1 FROM reached WHERE code ~ '\m((pg_)?notify|triggered_change_notification|temp(orary)?\s+table)\M' LIMIT 1`, s.name, events)
+		SELECT 1 FROM reached WHERE code ~ '\m((pg_)?notify|triggered_change_notification|temp(orary)?\s+table)\M' LIMIT 1`, s.name, strconv.Itoa(events))
 	return !rows.Empty(), err
 }

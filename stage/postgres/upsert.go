@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -32,6 +33,7 @@ type upsertFeatures struct{ table *sink }
 func (s *sink) openForUpserts(ctx context.Context, at stage.Place) (stage.Sink, error) {
 	cfg := upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: identityPrefix,
 		Atomic: true, Watch: 3 * s.env.Heartbeat}
+	cfg.CheckedID, _ = hex.DecodeString(s.id) // the server has encoded it
 	core, err := upsert.Open(ctx, cfg, store{s}, false)
 	if err != nil {
 		return nil, err
@@ -109,26 +111,26 @@ func (s store) Get(ctx context.Context, name string) ([]byte, error) {
 
 // List returns the names of the metadata records that start with prefix.
 func (s store) List(ctx context.Context, prefix string) ([]string, error) {
-	return s.list(ctx, "SELECT name FROM "+s.metadata+" WHERE target = $1 AND starts_with(name, $2)", s.bareName, prefix)
+	return s.list(ctx, s.selectNames(), s.bareName, prefix)
 }
 
-// Swap compares and swaps a metadata record in a transaction of its own.
+// Swap compares and swaps a metadata record, and commits that.
 func (s store) Swap(ctx context.Context, swap upsert.Swap) error {
+	if swap.Old == nil {
+		return s.createNote(ctx, swap.Name, swap.New)
+	}
 	return s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error { return s.swap(ctx, conn, swap) })
 }
 
 // swap writes a metadata record within conn's transaction. It returns upsert.ErrConflict unless the
 // record equals swap.Old, or is absent if that is nil.
 func (s store) swap(ctx context.Context, conn *pgconn.PgConn, swap upsert.Swap) error {
-	// The record stays locked until the transaction ends. If this process stalls, the server should
-	// end the session before others who wait for the lock give up.
-	idleMillis := min(max(1000, s.lockTimeout.Milliseconds()/2), 60_000)
-	_, err := dbconn.Query(ctx, conn, "SELECT set_config('idle_in_transaction_session_timeout', $1, true)", idleMillis)
+	refusals, err := beforeWritingNotes(ctx, conn, s.sink)
 	if err != nil {
 		return err
 	}
-	if err := s.checkID(ctx, conn); err != nil {
-		return err
+	if refusals[0] != nil {
+		return refusals[0]
 	}
 
 	sql := s.insertNote("NOTHING")
@@ -155,7 +157,7 @@ type keyColumn struct {
 
 // uniqueKey finds a unique index on exactly these columns that ON CONFLICT can use, and returns the
 // columns with that index's collations. It refuses a table without such an index.
-func (r relation) uniqueKey(ctx context.Context, conn *pgconn.PgConn, columns []column) ([]keyColumn, error) {
+func (r relation) uniqueKey(ctx context.Context, lookup lookupFunc, columns []column) ([]keyColumn, error) {
 	if len(columns) == 0 { // a mirror without a key
 		return nil, nil
 	}
@@ -164,12 +166,12 @@ func (r relation) uniqueKey(ctx context.Context, conn *pgconn.PgConn, columns []
 		Name, CollateClause string
 		Nondeterministic    bool
 	}
-	rows, err := dbconn.Collect[indexColumn](dbconn.Query(ctx, conn, `SELECT attname AS name, NOT collisdeterministic AS nondeterministic,
+	rows, err := dbconn.Collect[indexColumn](lookup(ctx, `SELECT attname AS name, NOT collisdeterministic AS nondeterministic,
 			' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname) AS collate_clause
 		FROM pg_index CROSS JOIN generate_series(0, indnkeyatts - 1) n JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[n]
 			LEFT JOIN pg_collation c ON c.oid = indcollation[n]
-		WHERE indrelid = $1::regclass AND indnkeyatts = $2 AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL
-		ORDER BY indexrelid`, r.name, len(columns)))
+		WHERE indrelid = arg1::regclass AND indnkeyatts = arg2::int AND indisunique AND indimmediate AND indisvalid AND indpred IS NULL AND indexprs IS NULL
+		ORDER BY indexrelid`, r.name, strconv.Itoa(len(columns))))
 	if err != nil {
 		return nil, err
 	}

@@ -25,15 +25,12 @@ func (s store) Layout(ctx context.Context, source upsert.Source, create bool) (l
 	if !s.exists && !create {
 		return l, s.missing()
 	}
-	if err := s.CheckSchema(ctx, &columnar.Schema{Columns: source.Columns}); err != nil {
-		return l, err
+	matched, err := s.prepareTable(ctx, &columnar.Schema{Columns: source.Columns})
+	if err != nil {
+		return l, dbconn.Refuse(err)
 	}
 
-	// The transaction is needed only for its lock timeout.
-	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-		l, err = s.layout(ctx, conn, source)
-		return err
-	})
+	l, err = s.layout(ctx, source, matched)
 	if sqlState(err) == lockNotAvailable {
 		return l, s.explain(ctx, err, 0)
 	}
@@ -41,22 +38,20 @@ func (s store) Layout(ctx context.Context, source upsert.Source, create bool) (l
 }
 
 // layout builds the result of Layout for an existing table, and checks its unique key and the
-// role's privileges.
-func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.Source) (l upsert.Layout, err error) {
-	matched, err := s.match(ctx, conn, source.Columns)
-	if err == nil && s.Changes {
-		err = s.checkTriggers(ctx, conn)
-	}
-	if err != nil {
-		return l, err
+// role's privileges. matched has the table's column for each of the source's.
+func (s store) layout(ctx context.Context, source upsert.Source, matched []column) (l upsert.Layout, err error) {
+	if s.Changes {
+		if err := s.checkTriggers(ctx); err != nil {
+			return l, err
+		}
 	}
 
 	type tableFacts struct {
 		MayDelete bool
 		MayFillIn bool // a BEFORE INSERT trigger may replace NULLs
 	}
-	facts, err := dbconn.CollectOne[tableFacts](dbconn.Query(ctx, conn, `SELECT has_table_privilege($1::text, 'DELETE') AS may_delete,
-		EXISTS (SELECT FROM pg_trigger WHERE tgrelid = $1::text::regclass AND tgtype & 7 = 7) AS may_fill_in`, s.name))
+	facts, err := dbconn.CollectOne[tableFacts](s.lookup(ctx, `SELECT has_table_privilege(arg1, 'DELETE') AS may_delete,
+		EXISTS (SELECT FROM pg_trigger WHERE tgrelid = arg1::regclass AND tgtype & 7 = 7) AS may_fill_in`, s.name))
 	if err != nil {
 		return l, err
 	}
@@ -81,19 +76,25 @@ func (s store) layout(ctx context.Context, conn *pgconn.PgConn, source upsert.So
 
 	// EXPLAIN checks the privileges for the statements without running them.
 	var names upsert.Columns
+	var written []column
 	for _, i := range source.Key {
 		names.Key = append(names.Key, matched[i].name)
+		written = append(written, matched[i])
 	}
 	for _, f := range l.Values {
 		names.Values = append(names.Values, f.Name)
+		written = append(written, matched[f.Source])
 	}
-	t, err := s.keyedTable(ctx, conn, names)
-	if err == nil {
-		err = t.execute(ctx, conn, "EXPLAIN "+t.upsertSQL(), nil, len(t.written), nil)
+	t, err := s.keyedTable(ctx, names, written)
+	if err != nil {
+		return l, err
 	}
-	if err == nil && (s.DeleteMissing || s.Changes) {
-		err = t.execute(ctx, conn, "EXPLAIN "+t.deleteSQL(), nil, len(t.key), nil)
+
+	checks := []statement{t.statement("EXPLAIN "+t.upsertSQL(), nil, len(t.written))}
+	if s.DeleteMissing || s.Changes {
+		checks = append(checks, t.statement("EXPLAIN "+t.deleteSQL(), nil, len(t.key)))
 	}
+	_, err = s.ask(ctx, checks...)
 	return l, err
 }
 
@@ -164,15 +165,8 @@ func (s store) verify(ctx context.Context, c column, values [][]byte) error {
 		sql = "SELECT count(t::" + c.declared + ") FROM unnest($1::text[]) t"
 	}
 
-	texts := newArray(column{base: "text"})
-	texts.start(len(values))
-	for _, value := range values {
-		texts.add(value)
-	}
-
-	err := s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		return conn.ExecParams(ctx, sql, [][]byte{texts.data}, nil, []int16{1}, nil).Read().Err
-	})
+	texts := verbatimArray(columnar.String, values, func(value []byte) []byte { return value })
+	_, err := s.ask(ctx, statement{sql: standardInput}, statement{sql, []array{texts}})
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && isRejection(e) {
 		rejected := &format.DataError{Offset: format.Unplaced, Reason: rejectedByServer + ": " + printable(e.Message)}
 		advice.Summarize(rejected, rejectedByServer)
@@ -188,14 +182,14 @@ func (s store) verify(ctx context.Context, c column, values [][]byte) error {
 // addLabels returns advice with the statements that would add a value's missing labels to the
 // column's enum, or "" if there are none. It changes nothing.
 func (s store) addLabels(ctx context.Context, c column, value string) string {
-	labels := "ARRAY[$2::text]"
+	labels := "ARRAY[arg2::text]"
 	if c.array {
-		labels = "$2::text[]"
+		labels = "arg2::text[]"
 	}
 
 	statements, err := s.list(ctx, `SELECT DISTINCT format('ALTER TYPE %s.%I ADD VALUE %L;', e.typnamespace::regnamespace, e.typname, label)
 		FROM pg_type t JOIN pg_type e ON e.oid IN (t.oid, t.typelem, t.typbasetype) AND e.typtype = 'e', unnest(`+labels+`) label
-		WHERE t.oid = $1::regtype AND octet_length(label) < 64 AND label !~ '[[:cntrl:]]'
+		WHERE t.oid = arg1::regtype AND octet_length(label) < 64 AND label !~ '[[:cntrl:]]'
 			AND NOT EXISTS (SELECT FROM pg_enum WHERE enumtypid = e.oid AND enumlabel = label)`, c.declared, value)
 	if err != nil || len(statements) == 0 { // the rejection is reported in any case
 		return ""

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -31,21 +32,22 @@ type keyedTable struct {
 }
 
 // Table implements upsert.Store. It prepares for operations on the named key and value columns.
-func (s store) Table(ctx context.Context, names upsert.Columns) (t upsert.Table, err error) {
-	err = s.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
-		t, err = s.keyedTable(ctx, conn, names)
-		return err
-	})
-	return t, dbconn.Refuse(err)
+func (s store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, error) {
+	written, err := s.match(ctx, s.lookup, names.All())
+	if err != nil {
+		return nil, dbconn.Refuse(err)
+	}
+	t, err := s.keyedTable(ctx, names, written)
+	if err != nil {
+		return nil, dbconn.Refuse(err)
+	}
+	return t, dbconn.Refuse(t.examine(ctx))
 }
 
-// keyedTable looks up the named columns, the key's unique index and the table's foreign keys.
-func (s store) keyedTable(ctx context.Context, conn *pgconn.PgConn, names upsert.Columns) (*keyedTable, error) {
-	written, err := s.match(ctx, conn, names.All())
-	if err != nil {
-		return nil, err
-	}
-	key, err := s.uniqueKey(ctx, conn, written[:len(names.Key)])
+// keyedTable looks up the key's unique index. written has the table's column for each of the names.
+// The result can build statements, but must be examined before it writes.
+func (s store) keyedTable(ctx context.Context, names upsert.Columns, written []column) (*keyedTable, error) {
+	key, err := s.uniqueKey(ctx, s.lookup, written[:len(names.Key)])
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +56,16 @@ func (s store) keyedTable(ctx context.Context, conn *pgconn.PgConn, names upsert
 	for _, c := range slices.Concat(written, written[:len(key)]) {
 		t.arrays = append(t.arrays, newArray(c))
 	}
-	return t, t.examine(ctx, conn, names)
+	t.traits.Version, err = t.Version(names)
+	return t, err
+}
+
+// Release implements upsert.Releaser. It frees the buffers, which would add up over many tables.
+func (t *keyedTable) Release() {
+	t.input = nil
+	for i := range t.arrays {
+		t.arrays[i].data = nil
+	}
 }
 
 // ExactKeys reports whether keys are equal only if their texts are, so that the client can compare
@@ -89,18 +100,24 @@ func (t *keyedTable) bind(ops []upsert.Op, width int) bool {
 	return true
 }
 
-// start sends a statement whose parameters are the first width columns of ops, as arrays in binary
-// format. The caller must close the result.
-func (t *keyedTable) start(ctx context.Context, conn *pgconn.PgConn, sql string, ops []upsert.Op, width int) *pgconn.ResultReader {
+// statement returns a statement whose parameters are the first width columns of ops. It is valid
+// until other operations are bound.
+func (t *keyedTable) statement(sql string, ops []upsert.Op, width int) statement {
 	for !t.bind(ops, width) { // each failure turns one array into text
 	}
+	return statement{sql, t.arrays[:width]}
+}
 
-	params, oids := make([][]byte, width), make([]uint32, width)
-	for i := range width {
-		params[i] = t.arrays[i].data
-		oids[i] = arrayTypes[t.arrays[i].kind].array
-	}
-	return conn.ExecParams(ctx, sql, params, oids, []int16{1}, nil)
+// start sends such a statement. The caller must close the result.
+func (t *keyedTable) start(ctx context.Context, conn *pgconn.PgConn, sql string, ops []upsert.Op, width int) *pgconn.ResultReader {
+	values, types := parameters(t.statement(sql, ops, width).arrays)
+	return conn.ExecParams(ctx, sql, values, types, []int16{binaryFormat}, nil)
+}
+
+// askAbout runs such a statement, which must modify nothing, in a transaction of its own. It does
+// not wait for other tables, because ops can be large.
+func (t *keyedTable) askAbout(ctx context.Context, sql string, ops []upsert.Op, width int) (dbconn.Result, error) {
+	return t.ask(batch.Alone(ctx), statement{sql: standardInput}, statement{sql: exactOutput}, t.statement(sql, ops, width))
 }
 
 // execute runs a statement on the first width columns of ops, and visits the resulting rows unless
@@ -267,7 +284,7 @@ func hasClass(e *pgconn.PgError, classes ...string) bool {
 }
 
 // exactOutput makes the server print keys in a form that reads back as the same value.
-const exactOutput = "SET LOCAL datestyle = ISO; SET LOCAL extra_float_digits = 3; SET LOCAL jit = off"
+const exactOutput = "SELECT set_config('datestyle', 'ISO', true), set_config('extra_float_digits', '3', true), set_config('jit', 'off', true)"
 
 // Lookup calls found for each operation whose key exists, with its index in ops, the key as it is
 // stored, and whether the row already has the operation's values.
@@ -286,20 +303,17 @@ func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int
 	sql := "SELECT b.n, " + same + ", " + upsert.Join(t.key, ", ", storedKey) +
 		" FROM " + t.batch(width, true) + " JOIN " + t.name + " t ON " + t.sameKey()
 
+	result, err := t.askAbout(ctx, sql, ops, width)
 	var key upsert.Tuple
-	return t.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		if err := dbconn.Exec(ctx, conn, exactOutput); err != nil {
-			return err
+	for _, row := range result.Rows {
+		position, isSame, stored := row[0], row[1], row[2:]
+		key = key[:0]
+		for _, value := range stored {
+			key = key.Append([]byte(value))
 		}
-		return t.execute(ctx, conn, sql, ops, width, func(row [][]byte) error {
-			position := row[0]
-			isSame := row[1]
-			stored := row[2:]
-			key = key[:0].Append(stored...)
-			found(int(dbconn.Integer(string(position))), key, string(isSame) == "t")
-			return nil
-		})
-	})
+		found(int(dbconn.Integer(position)), key, isSame == "t")
+	}
+	return err
 }
 
 // Scan visits every key of the table that contains no NULL. A key is valid only during its visit.
@@ -334,7 +348,7 @@ func (t *keyedTable) scan(ctx context.Context, sql string, visit func(row [][]by
 	}
 	defer t.release(conn)
 
-	if err := errors.Join(t.begin(ctx, conn), dbconn.Exec(ctx, conn, exactOutput)); err != nil {
+	if err := t.begin(ctx, conn, exactOutput); err != nil {
 		return err
 	}
 	return t.noteLockTimeout(ctx, t.execute(ctx, conn, sql, nil, 0, visit))

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -15,13 +13,13 @@ import (
 func (t *keyedTable) Traits() upsert.Traits { return t.traits }
 
 // examine reads the table's defaults and foreign keys, and sets t.avoidsConflicts and t.traits.
-func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names upsert.Columns) error {
+func (t *keyedTable) examine(ctx context.Context) error {
 	// An INSERT evaluates defaults and checks NOT NULL before it finds a conflict. Find the columns
 	// for which that could fail or use up a sequence value. If the upsert omits one of them,
 	// existing rows must be written with an UPDATE.
-	needValues, err := dbconn.Query(ctx, conn, `SELECT attname
+	needValues, err := t.lockingLookup(ctx, `SELECT attname
 		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_attrdef d ON adrelid = attrelid AND adnum = attnum
-		WHERE attrelid = $1::regclass AND attnum > 0 AND attgenerated = '' AND (attidentity <> ''
+		WHERE attrelid = arg1::regclass AND attnum > 0 AND attgenerated = '' AND (attidentity <> ''
 			OR coalesce(coalesce(pg_get_expr(adbin, adrelid), typdefault) LIKE '%nextval(%', attnotnull OR typnotnull)
 			OR EXISTS (SELECT FROM pg_depend JOIN pg_proc p ON p.oid = refobjid AND refclassid = 'pg_proc'::regclass JOIN pg_language l ON l.oid = prolang
 				WHERE classid = 'pg_attrdef'::regclass AND objid = d.oid AND provolatile = 'v' AND lanname <> 'c'))`, t.name)
@@ -32,7 +30,7 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 		return !slices.ContainsFunc(t.written, func(c column) bool { return c.name == name })
 	})
 
-	keys, err := t.foreignKeys(ctx, conn)
+	keys, err := t.foreignKeys(ctx)
 	if err != nil {
 		return err
 	}
@@ -49,7 +47,9 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 		}
 	}
 
+	version := t.traits.Version
 	t.traits = upsert.TraitsOf(t.name, values, respelled, keys)
+	t.traits.Version = version
 	t.traits.Keyed = len(t.key) > 0
 	for _, c := range t.written {
 		t.traits.Columns = append(t.traits.Columns, dbconn.QuotePostgres(c.name))
@@ -57,8 +57,7 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 	if t.member || t.Changes {
 		t.traits.SelfReferences = upsert.SelfReferencesOf(t.name, t.traits.Columns, keys)
 	}
-	t.traits.Version, err = t.Version(names)
-	return err
+	return nil
 }
 
 // foreignKeys returns the foreign keys that lead to the table, directly or through other tables.
@@ -66,22 +65,22 @@ func (t *keyedTable) examine(ctx context.Context, conn *pgconn.PgConn, names ups
 // If the table has several unique indexes, a delete may free a value that another row needs. A
 // deferrable NO ACTION key must not hold back such a delete, so the query gives it the action "t",
 // for upsert.Tolerate.
-func (t *keyedTable) foreignKeys(ctx context.Context, conn *pgconn.PgConn) (keys []upsert.ForeignKey, err error) {
+func (t *keyedTable) foreignKeys(ctx context.Context) (keys []upsert.ForeignKey, err error) {
 	type columnPair struct {
 		OID, Child, Parent, ChildColumn, ParentColumn string
 		OnUpdate, OnDelete                            string
 		Name, Root, RootSchema, RootName              string
 		IsDeferrable, IsKeptOnDelete, IsInherited     bool
 	}
-	rows, err := dbconn.Collect[columnPair](dbconn.QueryCatalog(ctx, conn, `WITH RECURSIVE below (id) AS (
-			SELECT $1::regclass::oid UNION SELECT conrelid FROM pg_constraint JOIN below ON confrelid = id),
+	rows, err := dbconn.Collect[columnPair](t.lookup(ctx, `WITH RECURSIVE below (id) AS (
+			SELECT arg1::regclass::oid UNION SELECT conrelid FROM pg_constraint JOIN below ON confrelid = id),
 		named AS (SELECT id, format('%I.%I', nspname, relname) name FROM below JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace)
 		SELECT k.oid, child.name AS child, parent.name AS parent, a.attname AS child_column, r.attname AS parent_column,
 			quote_ident(conname) AS name, conparentid <> 0 AS is_inherited,
 			format('%s.%I', root.relnamespace::regnamespace, root.relname) AS root, root.relnamespace::regnamespace AS root_schema, root.relname AS root_name,
 			coalesce(NOT nullif(to_jsonb(k) -> 'confdelsetcols', 'null') @> to_jsonb(own), false) AS is_kept_on_delete,
 			condeferrable AS is_deferrable, confupdtype AS on_update,
-			CASE WHEN confdeltype = 'a' AND condeferrable AND (SELECT count(*) FROM pg_index WHERE indrelid = $1::regclass AND indisunique) > 1
+			CASE WHEN confdeltype = 'a' AND condeferrable AND (SELECT count(*) FROM pg_index WHERE indrelid = arg1::regclass AND indisunique) > 1
 				THEN 't' ELSE confdeltype::text END AS on_delete
 		FROM pg_constraint k JOIN named child ON child.id = conrelid JOIN named parent ON parent.id = confrelid
 			JOIN pg_class root ON root.oid = coalesce(pg_partition_root(conrelid), conrelid)

@@ -40,10 +40,7 @@ func (s store) beginDeferred(ctx context.Context) (*pgconn.PgConn, error) {
 		return nil, err
 	}
 
-	if err = s.begin(ctx, conn); err == nil {
-		err = dbconn.Exec(ctx, conn, "SET CONSTRAINTS ALL DEFERRED; SET LOCAL jit = off")
-	}
-	if err != nil {
+	if err := s.begin(ctx, conn, deferConstraints, "SET LOCAL jit = off"); err != nil {
 		s.release(conn)
 		return nil, err
 	}
@@ -242,7 +239,8 @@ func (t *keyedTable) canonicalKey(key upsert.Tuple) (id upsert.Tuple, certain bo
 // Commit records the spool files that the transaction completes, checks the deferred constraints
 // and commits.
 func (x keyedTx) Commit(ctx context.Context, completed []upsert.File) error {
-	if err := x.Record(ctx, completed); err != nil {
+	err := x.run(ctx, func(ctx context.Context) error { return insertReceipts(ctx, x.conn, x.applied(completed)) })
+	if err != nil {
 		return err
 	}
 	if err := x.Check(ctx); err != nil {
@@ -251,20 +249,38 @@ func (x keyedTx) Commit(ctx context.Context, completed []upsert.File) error {
 	return x.run(ctx, func(ctx context.Context) error { return finish(ctx, x.conn, "COMMIT", "") })
 }
 
-// Record inserts a receipt into clinkctl_commits for each spool file that is now completely
-// applied.
-func (x keyedTx) Record(ctx context.Context, completed []upsert.File) error {
-	for _, f := range completed {
+// appliedFile is a spool file whose rows are all in a table.
+type appliedFile struct {
+	upsert.File
+	table *sink
+	run   runstate.Token
+}
+
+// applied returns an appliedFile for each of the table's files.
+func (s *sink) applied(files []upsert.File) (all []appliedFile) {
+	for _, f := range files {
 		a, _ := runstate.ParseName(f.Name) // its handle has been validated
-		err := x.run(ctx, func(ctx context.Context) error {
-			_, err := dbconn.Query(ctx, x.conn, "INSERT INTO "+x.commits+
-				" (target, run, artifact, receipt, mode, row_count) VALUES ($1, $2, $3, $4, 'upsert', $5) ON CONFLICT DO NOTHING",
-				x.bareName, a.Run, f.Name, f.Digest, f.Rows)
-			return err
-		})
-		if err != nil {
-			return err
-		}
+		all = append(all, appliedFile{File: f, table: s, run: a.Run})
 	}
-	return nil
+	return all
+}
+
+// insertReceipts adds a row to clinkctl_commits for each of the files, whose tables are in one schema.
+func insertReceipts(ctx context.Context, conn *pgconn.PgConn, files []appliedFile) error {
+	if len(files) == 0 {
+		return nil
+	}
+
+	_, err := send(ctx, conn, statement{
+		sql: "INSERT INTO " + files[0].table.commits + ` (target, run, artifact, receipt, row_count, mode)
+			SELECT *, 'upsert' FROM unnest($1, $2, $3, $4, $5::bigint[]) ON CONFLICT DO NOTHING`,
+		arrays: []array{
+			textArray(files, func(f appliedFile) string { return f.table.bareName }),
+			textArray(files, func(f appliedFile) string { return string(f.run) }),
+			textArray(files, func(f appliedFile) string { return f.Name }),
+			textArray(files, func(f appliedFile) string { return f.Digest }),
+			textArray(files, func(f appliedFile) string { return fmt.Sprint(f.Rows) }),
+		},
+	})
+	return err
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -74,7 +72,7 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 // mapColumns matches the source's columns with the table's, and chooses between a binary and a text
 // COPY. The load's lock keeps the table's definition from changing afterwards.
 func (l *load) mapColumns(ctx context.Context, schema *columnar.Schema) (err error) {
-	l.fields, err = l.writableFields(ctx, l.conn, schema)
+	l.fields, err = l.writableFields(ctx, lookupOn(l.conn), schema)
 	for _, f := range l.fields {
 		l.payload.Columns = append(l.payload.Columns, f.name)
 	}
@@ -103,8 +101,8 @@ func (l *load) encodeAs(types tupleTypes) {
 
 // writableFields returns a field for each source column whose table column is not generated. It
 // fails if that leaves none.
-func (s *sink) writableFields(ctx context.Context, conn *pgconn.PgConn, schema *columnar.Schema) ([]field, error) {
-	matched, err := s.match(ctx, conn, schema.Columns)
+func (s *sink) writableFields(ctx context.Context, lookup lookupFunc, schema *columnar.Schema) ([]field, error) {
+	matched, err := s.match(ctx, lookup, schema.Columns)
 	if err != nil {
 		return nil, err
 	}

@@ -8,8 +8,6 @@ import (
 	"time"
 	_ "time/tzdata" // containers often have no zone database
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -61,7 +59,7 @@ func (f *field) appendLocal(dst []byte, instant int64, kind columnar.Kind) []byt
 // warnAboutZone adds a warning if instants are written as UTC to columns without a time zone,
 // although the server's own conversion would use another zone. Setting time_zone silences the
 // warning.
-func (s *sink) warnAboutZone(ctx context.Context, conn *pgconn.PgConn, fields []field) error {
+func (s *sink) warnAboutZone(ctx context.Context, fields []field) error {
 	var names []string
 	for _, f := range fields {
 		if f.dropsZone() {
@@ -73,7 +71,7 @@ func (s *sink) warnAboutZone(ctx context.Context, conn *pgconn.PgConn, fields []
 	}
 
 	// Check two dates half a year apart, because a zone may equal UTC only in winter.
-	rows, err := dbconn.Query(ctx, conn, `SELECT current_setting('TimeZone')
+	rows, err := s.lookup(ctx, `SELECT current_setting('TimeZone')
 		WHERE extract(timezone FROM now()) <> 0 OR extract(timezone FROM now() + interval '6 months') <> 0`)
 	if !rows.Empty() {
 		s.mu.Lock()

@@ -48,15 +48,24 @@ func lastResult(reader *pgconn.MultiResultReader) (Result, error) {
 
 // ReadResults returns the result of each statement, and closes the reader.
 func ReadResults(reader *pgconn.MultiResultReader) ([]Result, error) {
-	var results []Result
-	for reader.NextResult() {
-		result, _ := readResult(reader.ResultReader()) // Close repeats its error
-		results = append(results, result)
-	}
-	if err := reader.Close(); err != nil {
-		return nil, Classify(err)
+	results, err := ReadUntilError(reader)
+	if err != nil {
+		return nil, err
 	}
 	return results, nil
+}
+
+// ReadUntilError is ReadResults, but also returns the results that precede an error.
+func ReadUntilError(reader *pgconn.MultiResultReader) ([]Result, error) {
+	var results []Result
+	for reader.NextResult() {
+		result, err := readResult(reader.ResultReader())
+		if err != nil {
+			break // Close repeats it
+		}
+		results = append(results, result)
+	}
+	return results, Classify(reader.Close())
 }
 
 func textParams(args []any) [][]byte {

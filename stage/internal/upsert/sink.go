@@ -30,6 +30,9 @@ type Config struct {
 	Random  io.Reader // generates the ID of a new table
 	Atomic  bool      // Table.Apply is one transaction
 
+	// CheckedID is the table's ID if the store has read it, and checks it with every request.
+	CheckedID []byte
+
 	BatchBytes int              // a batch ends once it is this large; 0 means 4 MiB
 	Now        func() time.Time // nil means time.Now
 	Watch      time.Duration    // a claim holder without progress for this long is dead; 0 means 3 s
@@ -84,7 +87,11 @@ func Open(ctx context.Context, cfg Config, store Store, create bool) (*Sink, err
 		cfg.Now = time.Now
 	}
 
-	id, err := store.Get(ctx, stage.IDNote)
+	var err error
+	id := cfg.CheckedID
+	if id == nil {
+		id, err = store.Get(ctx, stage.IDNote)
+	}
 	if err == nil && id == nil && create {
 		id = make([]byte, 12)
 		if _, err = io.ReadFull(cfg.Random, id); err == nil {
@@ -126,7 +133,7 @@ func (s *Sink) guarded(ctx context.Context, f func() error) error {
 // different too, the destination has been replaced, and get returns stage.ErrElsewhere instead.
 func (s *Sink) get(ctx context.Context, name string) (data []byte, err error) {
 	err = s.guarded(ctx, func() (err error) {
-		if data, err = s.store.Get(ctx, name); err != nil || data != nil {
+		if data, err = s.store.Get(ctx, name); err != nil || data != nil || s.cfg.CheckedID != nil {
 			return err
 		}
 

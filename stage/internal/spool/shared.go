@@ -159,16 +159,32 @@ func lostIfAbsent(path string, err error) error {
 	return fmt.Errorf("read spool file %s: %w", path, err)
 }
 
-// open verifies a handle's file, and opens the verified version at its first record.
-func (s *shared) open(ctx context.Context, h runstate.Handle) (*Reader, error) {
+// pin verifies a handle's file, and returns the opener of the verified version.
+func (s *shared) pin(ctx context.Context, h runstate.Handle) (opener, error) {
 	store, version, err := s.verify(ctx, h)
 	if err != nil {
 		return nil, err
 	}
 
-	file, err := store.Open(ctx, s.path(h), version, 0)
+	return func(offset int64) (io.ReadCloser, error) {
+		file, err := store.Open(ctx, s.path(h), version, offset)
+		if err != nil {
+			return nil, lostIfAbsent(s.path(h), err)
+		}
+		return file, nil
+	}, nil
+}
+
+// open verifies a handle's file, and opens it at its first record.
+func (s *shared) open(ctx context.Context, h runstate.Handle) (*Reader, error) {
+	openAt, err := s.pin(ctx, h)
 	if err != nil {
-		return nil, lostIfAbsent(s.path(h), err)
+		return nil, err
+	}
+
+	file, err := openAt(0)
+	if err != nil {
+		return nil, err
 	}
 	return &Reader{
 		file:    file,

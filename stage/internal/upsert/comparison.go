@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/internal/table/multiset"
@@ -64,7 +65,7 @@ func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignore
 		c.matcher = &keyMatcher{table: table, version: e.version, results: s.newNetter(), aside: s.newNetter()}
 	}
 
-	if err := c.matcher.scan(ctx); err != nil {
+	if err := c.matcher.scan(batch.Alone(ctx)); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -122,12 +123,12 @@ func (c *comparison) Append(ctx context.Context, encoded format.Part) error {
 		}
 
 		// Of captured changes, only the copy of the table is expected. The other rows are pending.
-		batch := &c.expected
+		next := &c.expected
 		if c.settingAside || row.sequence != changecolumn.Copied {
-			batch = &c.aside
+			next = &c.aside
 		}
-		batch.add(row.Op)
-		if s.full(batch) {
+		next.add(row.Op)
+		if s.full(next) {
 			if err := c.flush(ctx); err != nil {
 				return err
 			}

@@ -293,10 +293,7 @@ func (x *mirrorTx) write(ctx context.Context, protected map[string]bool) error {
 		}
 	}()
 
-	err := batch.UntilError(ctx, len(x.tables), batch.Width, func(ctx context.Context, i int) error {
-		return x.tables[i].blame(x.tables[i].open(ctx, x.shared))
-	})
-	if err != nil {
+	if err := openTables(ctx, x.shared, x.tables); err != nil {
 		return err
 	}
 	if err := x.do(func() error { return x.insertReceipts(ctx) }); err != nil {

@@ -2,11 +2,13 @@ package upsert
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -41,8 +43,7 @@ type deferring struct{ Tx }
 
 func (deferring) Check(context.Context) error { return nil }
 
-// open prepares the table for writing in the shared transaction, opens its spool file, and reads the
-// first change.
+// open prepares the table for writing in the shared transaction.
 func (t *mirrorTable) open(ctx context.Context, shared SharedTx) (err error) {
 	if _, t.columns, err = t.sink.decode(t.handle); err != nil {
 		return err
@@ -59,11 +60,37 @@ func (t *mirrorTable) open(ctx context.Context, shared SharedTx) (err error) {
 	t.reduced = map[string]SQLTable{}
 	t.tx = shared.On(table)
 	t.applier = applier{Traits: table.Traits(), table: table, tx: deferring{t.tx}}
+	return nil
+}
 
-	if t.file, err = t.sink.spool.Open(ctx, t.handle); err != nil {
-		return err
-	}
-	return t.advance()
+// The changes of all tables are read side by side. Only the largest spool files stay open meanwhile,
+// and the others share a budget for their buffers.
+const (
+	maxOpenFiles      = 32
+	sharedBufferBytes = 32 << 20
+)
+
+// openTables opens the tables and their spool files, and reads the first change of each.
+func openTables(ctx context.Context, shared SharedTx, tables []*mirrorTable) error {
+	bySize := slices.Clone(tables)
+	slices.SortStableFunc(bySize, func(a, b *mirrorTable) int { return cmp.Compare(b.handle.Bytes, a.handle.Bytes) })
+
+	return batch.UntilError(ctx, len(bySize), batch.Width, func(ctx context.Context, i int) (err error) {
+		t := bySize[i]
+		if err := t.open(ctx, shared); err != nil {
+			return t.blame(err)
+		}
+
+		if i < maxOpenFiles {
+			t.file, err = t.sink.spool.Open(ctx, t.handle)
+		} else {
+			t.file, err = t.sink.spool.OpenIntermittently(ctx, t.handle, sharedBufferBytes/len(tables))
+		}
+		if err != nil {
+			return t.blame(err)
+		}
+		return t.blame(t.advance())
+	})
 }
 
 // close frees the table's prepared statements and closes its spool file. The table can still be
@@ -80,6 +107,7 @@ func (t *mirrorTable) close() error {
 func (t *mirrorTable) closeFile() error {
 	file := t.file
 	t.file = nil
+	t.next = change{} // it refers to the file's buffer
 	if file == nil {
 		return nil
 	}

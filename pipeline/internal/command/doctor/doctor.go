@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -65,6 +66,7 @@ type doctor struct {
 	standing *export.Standing
 
 	tables []export.InspectedTable // of a job that has many
+	spools *sync.Map               // for each spool directory, a function that tests it once
 }
 
 // Doctor checks everything that a run of the plan would need, and leaves nothing behind. It returns
@@ -81,7 +83,7 @@ func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string
 	if err != nil {
 		return nil, err
 	}
-	d := &doctor{examiner: examiner, Request: *req}
+	d := &doctor{examiner: examiner, Request: *req, spools: &sync.Map{}}
 	keys := d.checkKeys()
 	if keys.Failed() { // the source has not been opened
 		return []Examined{keys, d.checkState(ctx)}, ctx.Err()
@@ -317,7 +319,8 @@ func (d *doctor) checkSink(ctx context.Context, s plan.Sink) Examined {
 		x.Fail("guarantee", err.Error(), "change the job as described, or remove its guarantee setting")
 	}
 	if dir := examiner.Sinks.Localize(s.Place()).Spool; s.Records != nil && s.Records.Spools && location.Server(dir) == "" {
-		x.Try("spool", d.tryDirectory(vfs.OS(), dir), "set staging to a writable directory")
+		try, _ := d.spools.LoadOrStore(dir, sync.OnceValue(func() error { return d.tryDirectory(vfs.OS(), dir) }))
+		x.Try("spool", try.(func() error)(), "set staging to a writable directory")
 		free, err := diskspace.Free(dir)
 		checkSpace(&x, "spool space", free, d.bytes, err)
 	}

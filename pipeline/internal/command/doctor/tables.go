@@ -1,12 +1,14 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/export"
@@ -33,17 +35,23 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 	}
 	x.Pass("read", outcome.Count(int64(len(d.tables)), "table", "tables"))
 	tryAll(x, "columns", err)
-	merged := newMerger(&x.Diagnosis)
-	for _, t := range d.tables {
-		own := stage.Diagnosis{Checks: t.Review}
+
+	diagnoses := make([]stage.Diagnosis, len(d.tables))
+	batch.Each(ctx, len(d.tables), 1, func(ctx context.Context, i int) {
+		t, own := &d.tables[i], &diagnoses[i]
+		own.Checks = t.Review
 		for _, w := range d.examiner.Sinks.Warnings(t.Plan) {
 			own.Warn("columns", w, "ignore this if those readers are not used")
 		}
-		checkCursor(&own, t.Plan)
+		checkCursor(own, t.Plan)
 		if diagnoser, ok := t.Source.(features.SourceDiagnoser); ok {
-			diagnoser.Diagnose(ctx, &own)
+			diagnoser.Diagnose(ctx, own)
 		}
-		merged.add(t.Plan.Source.Table, own.Checks)
+	})
+
+	merged := newMerger(&x.Diagnosis)
+	for i, own := range diagnoses {
+		merged.add(d.tables[i].Plan.Source.Table, own.Checks)
 	}
 	merged.close()
 }
@@ -79,37 +87,57 @@ func (d *doctor) checkRoot(ctx context.Context, sink int, root plan.Sink) Examin
 	if x.Failed() { // every table would repeat it
 		return x
 	}
-	merged, checked := newMerger(&x.Diagnosis), map[string]bool{root.To: true}
-	for _, t := range d.tables {
-		s, own := t.Plan.Sinks[sink], *d
-		own.Plan, own.changes = t.Plan, t.Changes
-		if t.Resolved {
-			own.schema, _ = t.Plan.Schema() // resolving has checked it
+
+	members := make([]Examined, len(d.tables))
+	checked := map[string]bool{root.To: true}
+	width := batch.Width
+	if files {
+		width = 1 // tables may share a directory
+	}
+	batch.Each(ctx, len(d.tables), width, func(ctx context.Context, i int) {
+		if ctx.Err() == nil {
+			members[i] = d.checkMember(ctx, &d.tables[i], sink, checked)
 		}
-		dir, separate := s.Place().To, !files
-		if files && !checked[dir] { // a directory that is in use can have other permissions than its root
-			used, err := d.examiner.HasID(ctx, s.Place())
-			separate = used || err != nil
-		}
-		var member Examined
-		if separate {
-			member, checked[dir] = own.checkSink(ctx, s), true
-		} else if err := outcome.IgnoreAbsent(own.checkContents(ctx, &member, s)); err != nil {
-			member.Fail("open", err.Error(), "correct the problem that the error names")
-		}
-		merged.add(t.Plan.Source.Table, member.Checks)
-		if x.Timing == nil {
-			x.Timing = member.Timing
-		}
-		if ctx.Err() != nil {
-			break
-		}
+	})
+
+	merged := newMerger(&x.Diagnosis)
+	for i, member := range members {
+		merged.add(d.tables[i].Plan.Source.Table, member.Checks)
+		x.Timing = cmp.Or(x.Timing, member.Timing)
 	}
 	merged.close()
 	if !files {
 		d.addRootFailures(ctx, &x, root)
 	}
 	return x
+}
+
+// checkMember checks one of a table's sinks. checked has the directories that were tested in full.
+func (d *doctor) checkMember(ctx context.Context, t *export.InspectedTable, sink int, checked map[string]bool) (member Examined) {
+	own := *d
+	own.Plan = t.Plan
+	own.changes = t.Changes
+	if t.Resolved {
+		own.schema, _ = t.Plan.Schema() // resolving has checked it
+	}
+
+	s := t.Plan.Sinks[sink]
+	if s.Records != nil {
+		return own.checkSink(ctx, s)
+	}
+
+	// A directory that is in use can have other permissions than its root.
+	if dir := s.Place().To; !checked[dir] {
+		if used, err := d.examiner.HasID(ctx, s.Place()); used || err != nil {
+			checked[dir] = true
+			return own.checkSink(ctx, s)
+		}
+	}
+
+	if err := outcome.IgnoreAbsent(own.checkContents(ctx, &member, s)); err != nil {
+		member.Fail("open", err.Error(), "correct the problem that the error names")
+	}
+	return member
 }
 
 // addRootFailures checks a database's commit records, which may be in a schema that has none of the tables.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -41,9 +42,9 @@ type ComparedTable struct {
 type tableVerifier struct {
 	*export.Exporter
 	Verification
-	activity   *history.Activity
-	readFailed bool                 // in the current snapshot
-	skipped    []*position.Expected // the tables that should have been compared
+	activity *history.Activity
+	snapshot *attempt
+	skipped  []*position.Expected // the tables that should have been compared
 }
 
 // CompareTables compares the tables that an incremental job upserts with its database, which may be in use.
@@ -68,26 +69,60 @@ func CompareTables(ctx context.Context, exporter *export.Exporter, spec plan.Pla
 	}
 }
 
-// verifyAll takes a new snapshot after a read has failed, which may have ended its connection.
+// attempt compares tables in one snapshot, until a read fails. That may have ended its connection.
+type attempt struct {
+	failed  *position.Expected                        // the table whose read has failed, or nil
+	cancels map[*position.Expected]context.CancelFunc // of the comparisons that have started
+	more    bool                                      // some tables are left for the next attempt
+}
+
+// fail ends the comparisons of all other tables.
+func (a *attempt) fail(t *position.Expected) {
+	a.failed = t
+	for other, cancel := range a.cancels {
+		if other != t {
+			cancel()
+		}
+	}
+}
+
+// defers reports whether a table has to wait for the next attempt.
+func (a *attempt) defers(t *position.Expected) bool { return a.failed != nil && a.failed != t }
+
+// verifyAll makes attempts until every table has a result.
 func (v *tableVerifier) verifyAll(ctx context.Context, spec plan.Plan, again int) (err error) {
 	differs := map[string]bool{}
+	compare := func(ctx context.Context, t *position.Expected, resolve func() ([]schema.Change, error)) bool {
+		if result, done := differs[t.Name]; done {
+			return result
+		}
+
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		v.snapshot.cancels[t] = cancel
+
+		changes, diffs, err := v.examine(ctx, t, resolve)
+		if v.snapshot.defers(t) {
+			v.snapshot.more = true
+			return false
+		}
+		differs[t.Name] = v.report(batch.Alone(ctx), t, changes, diffs, err)
+		return differs[t.Name]
+	}
+
 	intact := yield.Watch(ctx)
-	for more := true; more && err == nil && intact(); {
-		more, v.readFailed = false, false
+	for more := true; more && err == nil && intact(); more = v.snapshot.more {
+		v.snapshot = &attempt{cancels: map[*position.Expected]context.CancelFunc{}}
 		v.activity.Begin("taking a snapshot of the source", 0)
 		var compared export.Compared
-		compared, err = v.CompareTables(ctx, spec, again, func(t *position.Expected, resolve func() ([]schema.Change, error)) bool {
-			switch _, done := differs[t.Name]; {
-			case done:
-			case v.readFailed:
-				more = true
-			default:
-				differs[t.Name] = v.verifyTable(ctx, t, resolve)
-			}
-			return differs[t.Name]
-		})
+		compared, err = v.CompareTables(ctx, spec, again, compare)
 		v.Next, v.Open = compared.Repair, health.Open{Findings: compared.Findings, Fails: spec.FailIncomplete}
 	}
+
+	// The tables finish in any order.
+	slices.SortStableFunc(v.Tables, func(a, b ComparedTable) int { return cmp.Compare(a.Table, b.Table) })
+	slices.SortStableFunc(v.Problems, func(a, b Finding) int { return cmp.Compare(a.Table, b.Table) })
+
 	for i := range v.Open.Findings {
 		v.Open.Findings[i].Job = spec.Name
 	}
@@ -103,16 +138,23 @@ func (v *tableVerifier) note(text string, args ...any) {
 	}
 }
 
-// verifyTable is an export.CompareFunc.
-func (v *tableVerifier) verifyTable(ctx context.Context, t *position.Expected, resolve func() ([]schema.Change, error)) (differs bool) {
-	var changes []schema.Change
-	var diffs map[string]features.TableDiff
-	var err error
-	if t.Skipped == "" && slices.ContainsFunc(t.Plan.Sinks, plan.Sink.Upserts) {
-		if changes, err = resolve(); err == nil {
-			diffs, err = v.compare(ctx, t)
-		}
+// examine returns the schema changes that the next run would make to a table, and its differences by
+// destination. A table that cannot be compared has neither.
+func (v *tableVerifier) examine(ctx context.Context, t *position.Expected, resolve func() ([]schema.Change, error)) ([]schema.Change, map[string]features.TableDiff, error) {
+	if t.Skipped != "" || v.snapshot.defers(t) || !slices.ContainsFunc(t.Plan.Sinks, plan.Sink.Upserts) {
+		return nil, nil, nil
 	}
+
+	changes, err := resolve()
+	if err != nil {
+		return changes, nil, err
+	}
+	diffs, err := v.compare(ctx, t)
+	return changes, diffs, err
+}
+
+// report adds the results of examine to the verification, and reports whether the table needs a repair.
+func (v *tableVerifier) report(ctx context.Context, t *position.Expected, changes []schema.Change, diffs map[string]features.TableDiff, err error) (differs bool) {
 	kind := foundUnverifiable
 	alters := slices.ContainsFunc(changes, func(c schema.Change) bool { return len(c.DDL) > 0 })
 	switch why, _ := errors.AsType[cause.Cause](err); {

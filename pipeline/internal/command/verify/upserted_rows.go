@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -65,6 +66,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 			return nil, err
 		}
 		defer c.Close()
+		ctx = batch.Alone(ctx) // only one table at a time may have its keys in memory
 		comparisons[s.To] = c
 		cfg.Plan.Sinks = append(cfg.Plan.Sinks, s)
 		cfg.Sinks = append(cfg.Sinks, run.WithoutAbort(&features.Sink{Stager: c, Screener: sink.Screener}))
@@ -77,7 +79,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 
 // feed gives the comparisons, which are the sinks of cfg, the expected rows and then the pending ones.
 func (v *tableVerifier) feed(ctx context.Context, t *position.Expected, cfg task.Config, comparisons map[string]features.Comparison) (map[string]features.TableDiff, error) {
-	if err := v.read(ctx, cfg); err != nil {
+	if err := v.read(ctx, t, cfg); err != nil {
 		return nil, err
 	}
 	if t.Pending && t.ReadPending != nil {
@@ -87,7 +89,7 @@ func (v *tableVerifier) feed(ctx context.Context, t *position.Expected, cfg task
 		if err := t.ReadPending(ctx); err != nil {
 			return nil, err
 		}
-		if err := v.read(ctx, cfg); err != nil {
+		if err := v.read(ctx, t, cfg); err != nil {
 			return nil, err
 		}
 	}
@@ -102,7 +104,7 @@ func (v *tableVerifier) feed(ctx context.Context, t *position.Expected, cfg task
 	return diffs, nil
 }
 
-func (v *tableVerifier) read(ctx context.Context, cfg task.Config) (err error) {
+func (v *tableVerifier) read(ctx context.Context, t *position.Expected, cfg task.Config) (err error) {
 	cfg.Splits, err = cfg.Source.Split(ctx)
 	if err != nil {
 		return err
@@ -114,7 +116,9 @@ func (v *tableVerifier) read(ctx context.Context, cfg task.Config) (err error) {
 	}
 	to := cfg.Plan.Sinks[0].To
 	err = readAll(ctx, cfg, v.activity, "comparing the rows of "+to)
-	v.readFailed = err != nil
+	if err != nil && v.snapshot.failed == nil {
+		v.snapshot.fail(t)
+	}
 	if rejected > 0 {
 		v.note("%s: the job rejects %s of the source, which may be absent or outdated here", to, outcome.Count(rejected, "row", "rows"))
 	}

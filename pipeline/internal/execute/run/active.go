@@ -180,12 +180,17 @@ func reopenSinks(ctx context.Context, opener *sinks.Opener, p plan.Plan, b *runs
 		}
 	}
 
+	eachSink(ctx, b, reopen)
+	return opened, errs
+}
+
+// eachSink calls do for a run's own sinks in order, and then for those of its many tables together.
+func eachSink(ctx context.Context, b *runstate.Begun, do func(ctx context.Context, sink int)) {
 	own := len(b.OwnSinks())
 	for i := range own {
-		reopen(ctx, i)
+		do(ctx, i)
 	}
-	batch.Each(ctx, len(b.Sinks)-own, batch.Width, func(ctx context.Context, i int) { reopen(ctx, own+i) })
-	return opened, errs
+	batch.Each(ctx, len(b.Sinks)-own, batch.Width, func(ctx context.Context, i int) { do(ctx, own+i) })
 }
 
 // settler returns the publish.Settler that decides, publishes or aborts this run. The run's sinks

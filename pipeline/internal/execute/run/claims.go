@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -164,15 +165,24 @@ func (ar *Active) changes(ctx context.Context) (all []outcome.SinkChanges) {
 		return nil
 	}
 
-	for i, sink := range ar.Sinks {
-		if claimer := sink.Claimer; claimer != nil && ar.Plan.Sinks[i].Upserts() {
-			counts, err := claimer.Changes(ctx, ar.ID())
-			if err != nil { // the export is complete all the same
-				ar.runner.Log.Warn("could not read the counts of upserts and deletes", "error", err)
-				continue
-			}
-			all = append(all, outcome.SinkChanges{To: ar.Plan.Sinks[i].To, Changes: counts})
+	all = make([]outcome.SinkChanges, len(ar.Sinks))
+	batch.Each(ctx, len(ar.Sinks), batch.Width, func(ctx context.Context, i int) {
+		claimer := ar.Sinks[i].Claimer
+		if claimer == nil || !ar.Plan.Sinks[i].Upserts() {
+			return
 		}
+
+		counts, err := claimer.Changes(ctx, ar.ID())
+		if err != nil { // the export is complete all the same
+			ar.runner.Log.Warn("could not read the counts of upserts and deletes", "error", err)
+			return
+		}
+		all[i] = outcome.SinkChanges{To: ar.Plan.Sinks[i].To, Changes: counts}
+	})
+
+	all = slices.DeleteFunc(all, func(c outcome.SinkChanges) bool { return c.To == "" })
+	if len(all) == 0 {
+		return nil
 	}
 	return all
 }

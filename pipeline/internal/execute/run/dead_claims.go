@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -17,17 +18,22 @@ import (
 // b, and returns the results of the runs that it has finished to do so. Telling whether a holder is
 // dead takes seconds, so each is watched only once, however many claims it has.
 func (runner *Runner) clearClaims(ctx context.Context, b *runstate.Begun, sinks []*features.Sink) (finished []outcome.Result, _ error) {
+	holders := make([]runstate.Token, len(sinks))
+	err := batch.UntilError(ctx, len(sinks), batch.Width, func(ctx context.Context, i int) (err error) {
+		if stepper := sinks[i].Stepper(); stepper != nil {
+			holders[i], _, err = stepper.Holder(ctx)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+
 	// These holders need no watching. The empty ID stands for an unclaimed table.
 	alive := map[runstate.Token]bool{"": true, b.Run: true}
 	for i, sink := range sinks {
-		if stepper := sink.Stepper(); stepper != nil {
-			holder, _, err := stepper.Holder(ctx)
-			if err != nil {
-				return finished, err
-			}
-			if alive[holder] {
-				continue
-			}
+		if sink.Stepper() != nil && alive[holders[i]] {
+			continue
 		}
 
 		live, adopted, err := runner.clearClaim(ctx, b, sinks, i)

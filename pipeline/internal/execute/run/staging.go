@@ -294,19 +294,25 @@ func (ar *Active) newAttempt(subtasks int) error {
 // sweepOrphans deletes data that earlier attempts staged but never journaled. This frees space, and
 // names that a journal restored from a backup would reuse.
 func (ar *Active) sweepOrphans(ctx context.Context) {
-	for i, sink := range ar.Sinks {
-		sweeper := sink.Sweeper
+	sweep := func(ctx context.Context, i int) {
+		sweeper := ar.Sinks[i].Sweeper
 		if sweeper == nil {
-			continue
+			return
 		}
 		if err := sweeper.Sweep(ctx, ar.ID(), ar.keptAt(i)); err != nil {
 			ar.runner.Log.Warn("could not delete the staged files of earlier attempts; will retry when the run ends", "sink", ar.State().Begun.Sinks[i].To, "error", err)
 		}
 	}
+	eachSink(ctx, ar.State().Begun, sweep)
 }
 
 // keptAt returns the handles of the run's journaled files at one sink, without those of dropped
 // units.
-func (ar *Active) keptAt(sink int) []runstate.Handle {
-	return slices.DeleteFunc(slices.Collect(ar.State().Kept()), func(h runstate.Handle) bool { return h.Sink != sink })
+func (ar *Active) keptAt(sink int) (handles []runstate.Handle) {
+	for h := range ar.State().Kept() {
+		if h.Sink == sink {
+			handles = append(handles, h)
+		}
+	}
+	return handles
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -20,7 +21,10 @@ import (
 // CompareFunc compares a source table with its destinations, and reports whether they need a
 // repair. Unless the table is skipped, it must first call resolve, which sets the table's columns
 // and Input, and returns the schema changes that the next run would make.
-type CompareFunc func(t *position.Expected, resolve func() ([]schema.Change, error)) (differs bool)
+//
+// It runs under batch.Each with a width of 1, so another table's call goes on only while this one
+// waits for a combined request.
+type CompareFunc func(ctx context.Context, t *position.Expected, resolve func() ([]schema.Change, error)) (differs bool)
 
 // Compared is the result of CompareTables.
 type Compared struct {
@@ -111,18 +115,21 @@ func (d draft) compareTables(ctx context.Context, j *position.Job, from position
 	}
 
 	r := d.tablesOf(placementOf(position.Placement{Tables: tables, Previous: from.Previous}))
-	var differing []*request.Table
-	for _, e := range all {
-		resolve := func() ([]schema.Change, error) {
-			t := r.tables[slices.Index(tables.All, e.Table)]
+	differs := make([]bool, len(all))
+	batch.Each(ctx, len(all), 1, func(ctx context.Context, i int) {
+		differs[i] = compare(ctx, all[i], func() ([]schema.Change, error) {
+			t := r.tables[slices.Index(tables.All, all[i].Table)]
 			err := r.resolveTable(ctx, t)
 			return t.changes, err
-		}
-		if compare(e, resolve) {
+		})
+	})
+
+	var differing []*request.Table
+	for i, e := range all {
+		if differs[i] {
 			differing = append(differing, e.Table)
 		}
 	}
-
 	if differing != nil {
 		repair = expecter.Repair(j, differing)
 	}

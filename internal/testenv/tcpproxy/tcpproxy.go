@@ -39,6 +39,7 @@ type Proxy struct {
 type Counts struct {
 	Connections, Peak int // in all, and open at once
 	Requests          int // reads from clients
+	RoundTrips        int // those of Requests that begin a connection or follow a reply
 	Bytes             int // in both directions
 }
 
@@ -112,15 +113,19 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, address string) {
 		return
 	}
 
-	var dropReply atomic.Bool
+	var dropReply, awaitsReply atomic.Bool
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		l.relay(client, server, func() {}, func(reply []byte) bool {
+			awaitsReply.Store(false)
 			p.count(0, reply)
 			return !dropReply.Load()
 		})
 	})
 	l.relay(server, client, func() { p.forget(l) }, func(request []byte) bool {
+		if !awaitsReply.Swap(true) {
+			p.countRoundTrip()
+		}
 		p.count(1, request)
 		action := Forward
 		if rule := p.rule.Load(); rule != nil && *rule != nil {
@@ -136,6 +141,12 @@ func (p *Proxy) serve(ctx context.Context, client net.Conn, address string) {
 	if l.isStuck.Load() {
 		<-ctx.Done()
 	}
+}
+
+func (p *Proxy) countRoundTrip() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.counts.RoundTrips++
 }
 
 // admit registers a new connection, unless there is an outage.

@@ -91,3 +91,34 @@ func TestSweepKeepsLiveFilesAndOtherOwners(t *testing.T) {
 		t.Errorf("left %q, want %q", got, want)
 	}
 }
+
+func TestIntermittentReader(t *testing.T) {
+	d := New(t.TempDir(), "sink")
+	want := []string{"a", "", strings.Repeat("x", 100), "b", strings.Repeat("y", 30)}
+	h := write(t, d, run, 1, want)
+
+	for _, size := range []int{16, 17, 50, 1000} {
+		r, err := d.OpenIntermittently(t.Context(), h, size)
+		check(t, err)
+		var got []string
+		for record, err := r.Next(); err != io.EOF; record, err = r.Next() {
+			check(t, err)
+			got = append(got, string(record))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("read %q with a buffer of %d bytes", got, size)
+		}
+	}
+
+	// Another file takes its place after it was verified.
+	r, err := d.OpenIntermittently(t.Context(), h, 16)
+	check(t, err)
+	slices.Reverse(want)
+	check(t, os.Rename(d.Path(write(t, d, run, 2, want)), d.Path(h)))
+	if _, err := r.Next(); !errors.Is(err, ErrLost) {
+		t.Errorf("reading a replaced file: %v", err)
+	}
+	if _, err := d.OpenIntermittently(t.Context(), h, 16); !errors.Is(err, ErrLost) {
+		t.Errorf("opening a replaced file: %v", err)
+	}
+}

@@ -1,0 +1,132 @@
+//go:build integration
+
+package changes_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+)
+
+func TestRequestsPerTable(t *testing.T) {
+	checkRequestsPerTable(t, onPostgres, map[string]int{
+		"first copy": 10, "idle": 0, "one table changed": 0, "every table changed": 2,
+		"verify": 8, "doctor": 0, "status": 0, "status without state": 0, "idle cursor": 3,
+	})
+}
+
+func TestBinlogRequestsPerTable(t *testing.T) {
+	checkRequestsPerTable(t, onMariaDB, map[string]int{
+		"first copy": 19, "idle": 0, "one table changed": 0, "every table changed": 4,
+		"status": 0, "status without state": 0, "idle cursor": 5,
+	})
+}
+
+// checkRequestsPerTable compares a small database with a larger one. limits has the round trips that
+// each further table may add to a step, at both servers together.
+func checkRequestsPerTable(t *testing.T, kind string, limits map[string]int) {
+	const few, many, idleLimit = 10, 70, 150
+	small := countRequests(t, kind, few)
+	large := countRequests(t, kind, many)
+
+	// Heartbeats and new connections depend on timing, but stay below one request per table.
+	const noise = (many - few) * 3 / 4
+	for step, limit := range limits {
+		t.Logf("%s: %d requests for %d tables, and %d for %d", step, small[step], few, large[step], many)
+		if large[step] == 0 || large[step]-small[step] > limit*(many-few)+noise {
+			t.Errorf("%s takes more than %d requests per table", step, limit)
+		}
+	}
+	if large["idle"] > idleLimit {
+		t.Errorf("an idle run takes more than %d requests", idleLimit)
+	}
+}
+
+// countRequests returns the round trips of each step in the life of a job.
+func countRequests(t *testing.T, kind string, tables int) map[string]int {
+	j := newManyTables(t, kind, tables)
+	source, destination := j.proxy("SOURCE"), j.proxy("COPY")
+	counts := map[string]int{}
+	count := func(step string, args ...string) harness.Result {
+		before := source.Counts().RoundTrips + destination.Counts().RoundTrips
+		r := j.Wait(j.Start("clinkctl", args...)).Exits(0, "")
+		counts[step] = source.Counts().RoundTrips + destination.Counts().RoundTrips - before
+		return r
+	}
+
+	count("first copy", "run", "shop.yaml")
+	count("idle", "run", "shop.yaml").Prints("up to date")
+	j.from.query("UPDATE t0 SET n = n + 1")
+	count("one table changed", "run", "shop.yaml")
+	j.from.query(forTables(tables, "UPDATE TABLE_NAME SET n = n + 1"))
+	count("every table changed", "run", "shop.yaml")
+	count("verify", "verify", "shop.yaml", "--source")
+	count("doctor", "doctor", "shop.yaml")
+	count("status", "status", "shop.yaml")
+	count("status without state", "status", "shop.yaml", "--check", "--max-age", "1h", "--state", t.TempDir())
+
+	cursor := strings.Fields("run --name cursor --from env:SOURCE --from-tables t* --to env:COPY --table c_{table} --create-table " +
+		"--mode upsert --incremental cursor --cursor id --lag 0s")
+	count("first cursor", cursor...)
+	count("idle cursor", cursor...).Prints("up to date")
+	return counts
+}
+
+// newManyTables returns the mirror shop.yaml of the tables t0, t1 and so on, which have a row each.
+func newManyTables(t *testing.T, kind string, tables int) *remoteJob {
+	j := &remoteJob{Workspace: harness.NewWorkspace(t), from: newSide(t, kind), to: newSide(t, kind)}
+	params := j.from.choose("", "?ssl-mode=DISABLED")
+	j.Env["SOURCE"] = j.from.url + params
+	j.Env["COPY"] = j.to.url + params
+	j.WriteFile("shop.yaml", "mirror: true\nsource: {path: \"env:SOURCE\"}\nsinks: [{to: \"env:COPY\"}]\n")
+	j.from.query(forTables(tables, "CREATE TABLE TABLE_NAME (id int PRIMARY KEY, n int, label varchar(9)); INSERT INTO TABLE_NAME VALUES (1, 1, 'a')"))
+	return j
+}
+
+// forTables repeats statements with each table of newManyTables in place of TABLE_NAME.
+func forTables(tables int, statements string) string {
+	var all []string
+	for i := range tables {
+		all = append(all, strings.ReplaceAll(statements, "TABLE_NAME", fmt.Sprint("t", i)))
+	}
+	return strings.Join(all, ";")
+}
+
+func TestMoreTablesThanOpenFiles(t *testing.T) {
+	t.Parallel()
+	const tables = 220
+	j := newManyTables(t, onPostgres, tables)
+	run := func() { j.Wait(j.Start("sh", "-c", "ulimit -n 200 && clinkctl run shop.yaml")).Exits(0, "") }
+
+	run()
+	j.from.query(forTables(tables, "INSERT INTO TABLE_NAME VALUES (2, 2, 'b')") + ";" + forTables(tables, "UPDATE TABLE_NAME SET n = n * 10"))
+	run()
+
+	rows := strings.ReplaceAll(forTables(tables, "TABLE TABLE_NAME"), ";", " UNION ALL ")
+	j.to.expect("SELECT sum(n) FROM ("+rows+") t", fmt.Sprint(30*tables))
+}
+
+// The tables share their requests, so a fault at one must neither hide nor spread.
+func TestCombinedRequestsKeepTablesApart(t *testing.T) {
+	t.Parallel()
+	const tables = 20
+	j := newManyTables(t, onPostgres, tables)
+	role := j.to.pg.name
+	j.to.query(fmt.Sprintf("CREATE ROLE %s LOGIN PASSWORD 'test-secret'; GRANT ALL ON SCHEMA public TO %[1]s", role))
+	j.Env["COPY"] = j.to.pg.url(role)
+	j.run(asMirror).Exits(0, "")
+
+	j.to.query(fmt.Sprintf(`TRUNCATE t3; DROP TABLE t5; ALTER TABLE t7 DROP label; REVOKE INSERT ON t11, t12, t17 FROM %s`, role))
+	j.from.query(forTables(tables, "INSERT INTO TABLE_NAME VALUES (2, 2, 'b')"))
+	j.run(asMirror).Exits(4, "").Says("permission denied")
+
+	for i := range tables {
+		want := []string{"1 a", "2 b"}
+		if i == 11 || i == 12 || i == 17 {
+			want = want[:1]
+		}
+		j.to.expect(fmt.Sprintf("SELECT id, label FROM t%d ORDER BY id", i), want...)
+	}
+}

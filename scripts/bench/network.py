@@ -1,0 +1,63 @@
+"""A TCP proxy on loopback that makes a server seem distant."""
+
+import queue
+import socket
+import time
+from contextlib import suppress
+from threading import Thread
+
+from .harness import Bench
+
+
+class DistantServer:
+    """Delays the traffic to a local port, and counts how often a client sends after a reply."""
+
+    def __init__(self, b: Bench, port: int, round_trip_seconds: float) -> None:
+        self.target = port
+        self.delay = round_trip_seconds / 2
+        self.requests = 0
+        self.listener = b.enter_context(socket.create_server(("127.0.0.1", 0)))
+        self.port: int = self.listener.getsockname()[1]
+        Thread(target=self.accept, daemon=True).start()
+
+    def accept(self) -> None:
+        with suppress(OSError):  # the listener is closed
+            while True:
+                client, _ = self.listener.accept()
+                Thread(target=self.serve, args=(client,), daemon=True).start()
+
+    def serve(self, client: socket.socket) -> None:
+        with client, socket.create_connection(("127.0.0.1", self.target)) as server:
+            last_sender = server
+
+            def relay(sender: socket.socket, receiver: socket.socket) -> None:
+                nonlocal last_sender
+                packets: queue.Queue[tuple[float, bytes] | None] = queue.Queue()
+                delivery = Thread(target=deliver, args=(packets, receiver), daemon=True)
+                delivery.start()
+
+                with suppress(OSError):
+                    while data := sender.recv(1 << 20):
+                        if sender is client and last_sender is server:
+                            self.requests += 1
+                        last_sender = sender
+                        packets.put((time.monotonic() + self.delay, data))
+
+                packets.put(None)
+                delivery.join()
+
+            replies = Thread(target=relay, args=(server, client), daemon=True)
+            replies.start()
+            relay(client, server)
+            replies.join()
+
+
+def deliver(packets: queue.Queue[tuple[float, bytes] | None], receiver: socket.socket) -> None:
+    """Sends each packet when it is due, and ends the connection at None."""
+    with suppress(OSError):
+        receiver.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        while packet := packets.get():
+            due, data = packet
+            time.sleep(max(0.0, due - time.monotonic()))
+            receiver.sendall(data)
+        receiver.shutdown(socket.SHUT_RDWR)

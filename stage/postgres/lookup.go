@@ -50,14 +50,23 @@ func (c *client) lockingLookup(ctx context.Context, sql string, args ...string) 
 // lookupOn returns a lookupFunc that runs in a connection's open transaction.
 func lookupOn(conn *pgconn.PgConn) lookupFunc {
 	return func(ctx context.Context, sql string, args ...string) (dbconn.Result, error) {
-		// The server overestimates the cost of catalog queries, and would spend seconds compiling them.
-		joined := joinLookups([]lookup{{sql, args}})
-		results, err := send(ctx, conn, statement{sql: "SELECT set_config('jit', 'off', true)"}, joined.statement)
+		results, err := lookupAlike(ctx, conn, []lookup{{sql, args}})
 		if err != nil {
 			return dbconn.Result{}, err
 		}
-		return joined.split(results[1])[0], nil
+		return results[0], nil
 	}
+}
+
+// lookupAlike runs lookups that have the same query on a connection.
+func lookupAlike(ctx context.Context, conn *pgconn.PgConn, lookups []lookup) ([]dbconn.Result, error) {
+	// The server overestimates the cost of catalog queries, and would spend seconds compiling them.
+	joined := joinLookups(lookups)
+	results, err := send(ctx, conn, statement{sql: "SELECT set_config('jit', 'off', true)"}, joined.statement)
+	if err != nil {
+		return nil, err
+	}
+	return joined.split(results[1]), nil
 }
 
 // sendLookups answers calls of lookupAll, with one script for all that have the same queries.

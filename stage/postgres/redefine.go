@@ -64,16 +64,24 @@ type editedTable struct {
 // redefinitionSQL returns the tables that still need edits, and the statements that make them. It
 // records each table's destination URL in addresses, for applyPlan.
 func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Redefinition, addresses map[string]string) (edited, statements []string, _ error) {
-	tables := map[string]*editedTable{}
-	var names []string
+	var lookups []lookup
 	for _, wanted := range all {
 		s, err := settingsOf(wanted.At)
 		if err != nil {
 			return nil, nil, err
 		}
+		lookups = append(lookups, lookup{findRelation, []string{s.Table}})
+	}
+	found, err := lookupAlike(ctx, conn, lookups)
+	if err != nil {
+		return nil, nil, err
+	}
 
+	tables := map[string]*editedTable{}
+	var names []string
+	for i, wanted := range all {
 		t := &editedTable{released: wanted.Release, detached: wanted.Detach}
-		t.relation, err = s.resolve(ctx, lookupOn(conn))
+		t.relation, err = relationOf(lookups[i].args[0], found[i])
 
 		// A dropped table has no foreign keys left to edit. Its name may be unused now, or belong
 		// to a view or to another of the tables.

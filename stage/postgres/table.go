@@ -33,16 +33,26 @@ type relation struct {
 // resolve has the server look up the configured table. A missing table is not an error: it gets the
 // schema in which it would be created. Unusable names, views and the like are refused.
 func (s settings) resolve(ctx context.Context, lookup lookupFunc) (relation, error) {
-	table := s.Table
 	if s.root {
-		return resolveRoot(ctx, lookup, table)
+		return resolveRoot(ctx, lookup, s.Table)
 	}
 
+	result, err := lookup(ctx, findRelation, s.Table)
+	if err != nil {
+		return relation{}, err
+	}
+	return relationOf(s.Table, result)
+}
+
+// findRelation is the lookup of a table by its name in SQL.
+const findRelation = `SELECT quote_ident(coalesce(nspname, p[cardinality(p) - 1], current_schema())) AS schema,
+		quote_ident(p[cardinality(p)]) AS quoted, p[cardinality(p)] AS bare_name, relkind AS kind
+	FROM parse_ident(arg1) p LEFT JOIN pg_class c ON c.oid = to_regclass(arg1) LEFT JOIN pg_namespace n ON n.oid = relnamespace`
+
+// relationOf interprets the result of findRelation.
+func relationOf(table string, result dbconn.Result) (relation, error) {
 	type resolved struct{ Schema, Quoted, BareName, Kind string }
-	found, err := dbconn.CollectOne[resolved](lookup(ctx, `SELECT
-			quote_ident(coalesce(nspname, p[cardinality(p) - 1], current_schema())) AS schema,
-			quote_ident(p[cardinality(p)]) AS quoted, p[cardinality(p)] AS bare_name, relkind AS kind
-		FROM parse_ident(arg1) p LEFT JOIN pg_class c ON c.oid = to_regclass(arg1) LEFT JOIN pg_namespace n ON n.oid = relnamespace`, table))
+	found, err := dbconn.CollectOne[resolved](result, nil)
 	if err != nil {
 		return relation{}, err
 	}

@@ -12,14 +12,14 @@ import (
 
 func TestRequestsPerTable(t *testing.T) {
 	checkRequestsPerTable(t, onPostgres, map[string]int{
-		"first copy": 10, "idle": 0, "one table changed": 0, "every table changed": 2,
+		"first copy": 10, "idle": 0, "one table changed": 0, "one table migrated": 0, "every table changed": 2,
 		"verify": 8, "doctor": 0, "status": 0, "status without state": 0, "idle cursor": 3,
 	})
 }
 
 func TestBinlogRequestsPerTable(t *testing.T) {
 	checkRequestsPerTable(t, onMariaDB, map[string]int{
-		"first copy": 19, "idle": 0, "one table changed": 0, "every table changed": 4,
+		"first copy": 19, "idle": 0, "one table changed": 0, "one table migrated": 0, "every table changed": 4,
 		"status": 0, "status without state": 0, "idle cursor": 5,
 	})
 }
@@ -48,6 +48,7 @@ func checkRequestsPerTable(t *testing.T, kind string, limits map[string]int) {
 func countRequests(t *testing.T, kind string, tables int) map[string]int {
 	j := newManyTables(t, kind, tables)
 	source, destination := j.proxy("SOURCE"), j.proxy("COPY")
+	file := j.Path("shop.yaml")
 	counts := map[string]int{}
 	count := func(step string, args ...string) harness.Result {
 		before := source.Counts().RoundTrips + destination.Counts().RoundTrips
@@ -56,16 +57,18 @@ func countRequests(t *testing.T, kind string, tables int) map[string]int {
 		return r
 	}
 
-	count("first copy", "run", "shop.yaml")
-	count("idle", "run", "shop.yaml").Prints("up to date")
+	count("first copy", "run", file)
+	count("idle", "run", file).Prints("up to date")
 	j.from.query("UPDATE t0 SET n = n + 1")
-	count("one table changed", "run", "shop.yaml")
+	count("one table changed", "run", file)
 	j.from.query(forTables(tables, "UPDATE TABLE_NAME SET n = n + 1"))
-	count("every table changed", "run", "shop.yaml")
-	count("verify", "verify", "shop.yaml", "--source")
-	count("doctor", "doctor", "shop.yaml")
-	count("status", "status", "shop.yaml")
-	count("status without state", "status", "shop.yaml", "--check", "--max-age", "1h", "--state", t.TempDir())
+	count("every table changed", "run", file)
+	j.from.query("ALTER TABLE t0 DROP label; UPDATE t0 SET n = n + 1")
+	count("one table migrated", "run", file)
+	count("verify", "verify", file, "--source")
+	count("doctor", "doctor", file)
+	count("status", "status", file)
+	count("status without state", "status", file, "--check", "--max-age", "1h", "--state", t.TempDir())
 
 	cursor := strings.Fields("run --name cursor --from env:SOURCE --from-tables t* --to env:COPY --table c_{table} --create-table " +
 		"--mode upsert --incremental cursor --cursor id --lag 0s")
@@ -98,7 +101,9 @@ func TestMoreTablesThanOpenFiles(t *testing.T) {
 	t.Parallel()
 	const tables = 220
 	j := newManyTables(t, onPostgres, tables)
-	run := func() { j.Wait(j.Start("sh", "-c", "ulimit -n 200 && clinkctl run shop.yaml")).Exits(0, "") }
+	run := func() {
+		j.Wait(j.Start("sh", "-c", `ulimit -n 200 && clinkctl run "$0"`, j.Path("shop.yaml"))).Exits(0, "")
+	}
 
 	run()
 	j.from.query(forTables(tables, "INSERT INTO TABLE_NAME VALUES (2, 2, 'b')") + ";" + forTables(tables, "UPDATE TABLE_NAME SET n = n * 10"))

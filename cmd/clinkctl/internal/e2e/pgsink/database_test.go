@@ -5,6 +5,7 @@ package pgsink
 import (
 	"bytes"
 	"crypto/rand"
+	"encoding/hex"
 	"fmt"
 	"os"
 	"os/exec"
@@ -132,13 +133,19 @@ func after(texts ...string) func([]byte) bool {
 	var seen atomic.Int32
 	return func(request []byte) bool {
 		n := seen.Load()
-		return int(n) < len(texts) && bytes.Contains(request, []byte(texts[n])) && seen.CompareAndSwap(n, n+1) && int(n+1) == len(texts)
+		return int(n) < len(texts) && carries(request, texts[n]) && seen.CompareAndSwap(n, n+1) && int(n+1) == len(texts)
 	}
+}
+
+// carries reports whether a request has a text, which releases up to 0.5.0 send in hexadecimal if it is
+// part of a note.
+func carries(request []byte, text string) bool {
+	return bytes.Contains(request, []byte(text)) || bytes.Contains(request, hex.AppendEncode(nil, []byte(text)))
 }
 
 const (
 	lastStatement = "SET CONSTRAINTS ALL IMMEDIATE" // of a load
-	markContent   = "226a6f75726e616c22"            // "journal" in hexadecimal
+	markContent   = `"journal"`
 )
 
 func beforeDecision() func([]byte) bool { return after(lastStatement, markContent) }

@@ -3,7 +3,6 @@
 package pgsink
 
 import (
-	"encoding/hex"
 	"os"
 	"testing"
 
@@ -64,7 +63,7 @@ func upgradeLostState(d *database, release harness.Release, _ bool) {
 
 // Without the journal and the manifest, only the receipt proves the commit.
 func upgradeReceipt(d *database, release harness.Release, _ bool) {
-	manifest := hex.EncodeToString([]byte(`"clinkctl_manifest"`))
+	manifest := `"clinkctl_manifest"`
 	d.Using(release, func() {
 		d.killAt(after(lastStatement, markContent, "pg_prepared_xacts", manifest), d.args("orders.csv", "a")...)
 	})

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
@@ -105,7 +106,7 @@ func (t tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 
 	// Each attempt builds the statements again, because another run may have altered the table.
 	err = s.whileAltering(ctx, func(conn *sql.Conn) (err error) {
-		statements, err = s.alter(ctx, conn, changes)
+		statements, err = s.alter(batch.Alone(ctx), conn, changes)
 		return err
 	})
 	return statements, err
@@ -113,7 +114,7 @@ func (t tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 
 // whileAltering repeats attempt for as long as it returns stage.ErrBusy, up to lock_timeout. The
 // connection that it passes waits only briefly for locks, because readers queue behind a waiting
-// ALTER TABLE.
+// ALTER TABLE. Other tables wait for their turn, so attempt must not join a batch.
 func (s *store) whileAltering(ctx context.Context, attempt func(*sql.Conn) error) error {
 	s.altering.Lock()
 	defer s.altering.Unlock()
@@ -163,8 +164,7 @@ func (s *store) alter(ctx context.Context, conn *sql.Conn, changes []stage.Colum
 // execAlter runs the single statement in statements, an ALTER TABLE or a CREATE INDEX. It
 // returns stage.ErrBusy if the table is locked, and adds advice to the errors that a user must fix.
 func (s *store) execAlter(ctx context.Context, conn *sql.Conn, statements []string) error {
-	_, err := conn.ExecContext(ctx, statements[0])
-	err = dbconn.Classify(err)
+	err := execSingle(ctx, conn, statements[0])
 
 	switch number := errorNumber(err); {
 	case number == lockWaitTimeout || number == deadlock:

@@ -27,7 +27,8 @@ func denied(err error) bool {
 // find out, because information_schema also omits a table on which the user has no privileges. If
 // both statements are denied, the table counts as present.
 func (s *store) absent(ctx context.Context) (bool, error) {
-	err := s.check(ctx, s.firstRow())
+	_, err := s.ask(ctx, step{sql: prepareOnly(s.firstRow()), reads: s})
+	err = dbconn.Refuse(err)
 	if denied(err) {
 		err = s.check(ctx, "INSERT INTO "+s.name+" () VALUES ()")
 	}
@@ -42,7 +43,7 @@ func (s *store) absent(ctx context.Context) (bool, error) {
 // HasRows reports whether the table exists and has a row. It returns stage.ErrUnverifiable if the
 // user may not read the table.
 func (s *store) HasRows(ctx context.Context) (bool, error) {
-	rows, err := s.query(ctx, s.firstRow())
+	rows, err := s.ask(ctx, step{sql: s.firstRow(), reads: s})
 	switch {
 	case errorNumber(err) == noSuchTable:
 		return false, nil

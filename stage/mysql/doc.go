@@ -17,5 +17,11 @@
 // records, and loads the appended and replaced members in one transaction. A mirror is a table that
 // receives the changes captured from a source's log.
 //
+// The tables of a job combine their small requests; see package batch. Metadata records (recordTable)
+// and definitions (catalogQuery) take one statement for all tables. Statements that must name their
+// table, such as checks of privileges, are the steps of one script. Since every connection accepts
+// scripts, a statement with any text but quoted names and hexadecimal literals must be prepared, or
+// be run by execSingle.
+//
 // Start reading at [Backend] and open, then follow store.Layout and transaction.Upsert.
 package mysql

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
@@ -23,11 +22,7 @@ func (fk foreignKey) String() string { return quoteName(fk.name) + " of " + fk.C
 // qualify returns a table's catalog name, which is the same for all its spellings:
 // `database`.`table`, in lower case if the server ignores the case of names.
 func (p *pool) qualify(database, table string) string {
-	name := quoteName(database) + "." + quoteName(table)
-	if p.foldsNames {
-		return strings.ToLower(name)
-	}
-	return name
+	return p.foldName(quoteName(database) + "." + quoteName(table))
 }
 
 func (s *store) catalogName() string { return s.qualify(s.database, s.bareName) }

@@ -15,8 +15,11 @@ func (s *store) findIndexes(ctx context.Context, columns []*column) error {
 		IndexName   string
 		WholeColumn string // "" for a prefix or an expression
 	}
-	parts, err := dbconn.Collect[indexPart](s.query(ctx, `SELECT index_name, IF(sub_part IS NULL, column_name, '') AS whole_column FROM information_schema.statistics
-		WHERE table_schema = ? AND table_name = ? AND index_type = 'BTREE' AND index_name <> 'PRIMARY'`, s.database, s.bareName))
+	parts, err := dbconn.Collect[indexPart](s.queryCatalog(ctx, catalogQuery{
+		view:   "statistics",
+		output: "index_name, IF(sub_part IS NULL, column_name, '') AS whole_column",
+		rest:   "AND index_type = 'BTREE' AND index_name <> 'PRIMARY'",
+	}))
 
 	widths := map[string]int{}
 	for _, part := range parts {

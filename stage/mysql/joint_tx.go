@@ -13,10 +13,11 @@ import (
 // jointTx is a transaction that writes several tables. It implements upsert.JointTx. It does not
 // use sql.Tx, which would keep the prepared statements of every table until its end.
 type jointTx struct {
-	pool    *pool
-	conn    *sql.Conn
-	reading sync.Mutex // held while a result may be open, which a ping would corrupt
-	stop    func()     // stops the pings
+	pool     *pool
+	conn     *sql.Conn
+	prepared *statementCache
+	reading  sync.Mutex // held while a result may be open, which a ping would corrupt
+	stop     func()     // stops the pings
 }
 
 // startTransaction takes a connection from the pool, and begins a transaction on it. The caller
@@ -32,7 +33,7 @@ func (p *pool) startTransaction(ctx context.Context) (*jointTx, error) {
 		discard(conn)
 		return nil, dbconn.Classify(err)
 	}
-	return &jointTx{pool: p, conn: conn, stop: func() {}}, nil
+	return &jointTx{pool: p, conn: conn, prepared: newStatementCache(conn), stop: func() {}}, nil
 }
 
 // beginJoint begins a transaction, and pings the server in the background until it ends.
@@ -90,7 +91,7 @@ func (x *jointTx) Records(s upsert.Store) upsert.Tx {
 // prepares its statements on the transaction's connection.
 func (x *jointTx) Rows(opened upsert.SQLTable) upsert.Tx {
 	t := opened.(*table)
-	t.preparer = x.conn
+	t.prepared = x.prepared
 	return transaction{table: t, tx: x.conn}
 }
 

@@ -24,7 +24,7 @@ var _ upsert.MirrorStore = (*store)(nil)
 
 // checkMirror refuses a table that could come to differ from its source, because the collation of
 // its key can merge rows or because it has a trigger.
-func (t *table) checkMirror(ctx context.Context, source upsert.Source) error {
+func (t *table) checkMirror(source upsert.Source, triggers []trigger) error {
 	for i, c := range t.key {
 		if !c.distinguishes(source.Columns[source.Key[i]]) {
 			return stage.Refuse(fmt.Errorf("the key column %s of %s is a %s with the collation %s, which can merge rows that differ at the source; make it a VARCHAR with %s or, on MariaDB, %s",
@@ -32,13 +32,10 @@ func (t *table) checkMirror(ctx context.Context, source upsert.Source) error {
 		}
 	}
 
-	triggers, err := t.query(ctx,
-		"SELECT trigger_name FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ? ORDER BY 1",
-		t.database, t.bareName)
-	if triggers.Empty() {
-		return err
+	if len(triggers) == 0 {
+		return nil
 	}
-	return stage.Refuse(fmt.Errorf("%s has the trigger %s, which could make a mirror differ from its source; drop it", t.name, quoteName(triggers.Value())))
+	return stage.Refuse(fmt.Errorf("%s has the trigger %s, which could make a mirror differ from its source; drop it", t.name, quoteName(triggers[0].TriggerName)))
 }
 
 // distinguishes reports whether a key column keeps apart all values that are different keys at the source.
@@ -85,10 +82,14 @@ func (x sharedTx) On(table upsert.SQLTable) upsert.MirrorTx { return x.tx.Rows(t
 
 // Insert implements upsert.SharedTx. This connector stores nothing of its own about completed files.
 func (x sharedTx) Insert(ctx context.Context, records []upsert.NewRecord) (int, error) {
-	for i, r := range records {
-		if err := x.tx.Records(r.Store).Swap(ctx, upsert.Swap{Name: r.Name, New: r.Data}); err != nil {
-			return i, err
+	defer x.tx.pool.supervise(ctx)()
+
+	for done := 0; done < len(records); {
+		table, leading := leadingRecords(records[done:])
+		if err := swapped(x.tx.conn.ExecContext(ctx, table.insert(leading...))); err != nil {
+			return done, classify(err)
 		}
+		done += len(leading)
 	}
 	return 0, nil
 }
@@ -150,9 +151,7 @@ func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stam
 		ColumnName      string
 		OrdinalPosition int
 	}
-	rows, err := dbconn.Collect[position](s.store.query(ctx,
-		"SELECT column_name, ordinal_position FROM information_schema.columns WHERE table_schema = ? AND table_name = ?",
-		s.store.database, s.store.bareName))
+	rows, err := dbconn.Collect[position](s.store.queryCatalog(ctx, catalogQuery{view: "columns", output: "column_name, ordinal_position"}))
 
 	stamp := origin.Stamp{Columns: map[string]int{}, Ordinal: true}
 	for _, row := range rows {

@@ -3,7 +3,6 @@ package mysql
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -88,11 +87,7 @@ func (t *table) matchParents(ops []upsert.Op, changing string) (condition string
 // IdentityOf returns the identity that another table has as a sink, from the metadata table of its
 // database. It returns "" if the table has none.
 func (x transaction) IdentityOf(ctx context.Context, table upsert.TableName) (string, error) {
-	target := table.Bare
-	if x.foldsNames {
-		target = strings.ToLower(target)
-	}
-
+	target := x.foldName(table.Bare)
 	ids, err := x.query(ctx, "SELECT lower(hex(data)) FROM "+table.Schema+"."+metadataTable+" WHERE target = ? AND name = ?", target, stage.IDNote)
 	if errorNumber(err) == noSuchTable || denied(err) { // the job cannot be writing to that database
 		return "", nil

@@ -109,17 +109,45 @@ func (s *store) scaleWarning(columns []columnar.Column) string {
 // definitionOf returns the SQL definition of a nullable column of type n, without its name. If the
 // server lacks the type's collation, it substitutes a binary one.
 func (s *store) definitionOf(ctx context.Context, n nativeType) (string, error) {
-	if n.base == "timestamp" { // without NULL, the server may make it NOT NULL and update it by itself
-		return n.String() + " NULL", nil
+	definitions, err := s.definitionsOf(ctx, []nativeType{n})
+	if err != nil {
+		return "", err
 	}
-	if n.collation == "" {
-		return n.String(), nil
+	return definitions[0], nil
+}
+
+// definitionsOf is definitionOf for several types, in one request.
+func (s *store) definitionsOf(ctx context.Context, types []nativeType) ([]string, error) {
+	definitions := make([]string, len(types))
+	var collated []int
+	var probes []step
+	for i, n := range types {
+		switch {
+		case n.base == "timestamp": // without NULL, the server may make it NOT NULL and update it by itself
+			definitions[i] = n.String() + " NULL"
+		case n.collation == "":
+			definitions[i] = n.String()
+		default: // servers have different collations, so ask this one whether it has the source's
+			collated = append(collated, i)
+			probes = append(probes, step{sql: "SELECT CONVERT('' USING " + quoteName(n.charset()) + ") COLLATE " + quoteName(n.collation)})
+		}
 	}
 
-	// Keeping the source's character set keeps the row as short as the source's. Servers have
-	// different collations, so ask this one whether it has the source's.
+	for i, probe := range s.askAll(ctx, probes) {
+		definition, err := s.collatedDefinition(types[collated[i]], probe.Err)
+		if err != nil {
+			return nil, err
+		}
+		definitions[collated[i]] = definition
+	}
+	return definitions, nil
+}
+
+// collatedDefinition returns the definition of a type with a collation. err is the outcome of using
+// that collation on this server.
+func (s *store) collatedDefinition(n nativeType, err error) (string, error) {
+	// Keeping the source's character set keeps the row as short as the source's.
 	charset := n.charset()
-	_, err := s.query(ctx, "SELECT CONVERT('' USING "+quoteName(charset)+") COLLATE "+quoteName(n.collation))
 	if errorNumber(err) == unknownCollation && !n.isNoPadKey() {
 		n.collation = charset + "_bin"
 		err = nil

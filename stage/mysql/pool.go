@@ -123,7 +123,7 @@ func (key poolKey) idleLimit() time.Duration {
 // openPool connects to a server. Every connection gets the same session settings, whatever the
 // server's defaults are.
 func openPool(ctx context.Context, key poolKey) (*pool, error) {
-	connector, err := dbconn.MySQL(key.url)
+	connector, err := dbconn.MySQLMultiStatement(key.url)
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
@@ -164,6 +165,8 @@ func (s status) HasReplaceableRows(ctx context.Context) (bool, error) {
 // Clear implements upsert.Clearer. It deletes the rows that a replace removes, and returns their
 // number.
 func (x transaction) Clear(ctx context.Context) (int64, error) {
+	ctx = batch.Alone(ctx) // the transaction has locks, and must not go idle
+
 	all, err := x.columns(ctx)
 	if err != nil {
 		return 0, err

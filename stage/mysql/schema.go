@@ -43,8 +43,9 @@ type column struct {
 
 	notNull, hasDefault, autoIncrement, generated, primary bool
 
-	inferred   bool // the type was inferred from text; see features.InferredComment
-	indexWidth int  // the number of columns in the widest index on its whole value; see findIndexes
+	hasSequence bool // its default takes a number from a sequence
+	inferred    bool // the type was inferred from text; see features.InferredComment
+	indexWidth  int  // the number of columns in the widest index on its whole value; see findIndexes
 
 	// Layout sets these fields from the source column.
 	fromMySQL   bool // the values come from another MySQL or MariaDB server
@@ -74,27 +75,13 @@ type columnRow struct {
 	CharacterMaximumLength           int64
 	NumericPrecision, Scale          int
 	IsNullable, HasDefault           bool
+	HasSequence                      bool
 	Extra, GenerationExpression      string
 	ColumnKey, ColumnComment         string
 }
 
-// columns reads the table's columns from the catalog, in order. It returns nil if the table does
-// not exist, or the user has no privileges on it.
-func (s *store) columns(ctx context.Context) (columns []*column, err error) {
-	rows, err := dbconn.Collect[columnRow](s.query(ctx, `SELECT column_name, data_type, column_type, character_set_name, collation_name,
-			character_maximum_length, numeric_precision, coalesce(numeric_scale, datetime_precision) AS scale, is_nullable,
-			column_default IS NOT NULL AND NOT (is_nullable = 'YES' AND column_default = 'NULL') AS has_default,
-			extra, generation_expression, column_key, column_comment
-		FROM information_schema.columns WHERE table_schema = ? AND table_name = ? ORDER BY ordinal_position`, s.database, s.bareName))
-
-	// MariaDB's JSON type is a LONGTEXT with a constraint, so only the constraints reveal it.
-	var checks dbconn.Result
-	if err == nil && s.mariaDB {
-		checks, err = s.query(ctx,
-			"SELECT check_clause FROM information_schema.check_constraints WHERE constraint_schema = ? AND table_name = ?",
-			s.database, s.bareName)
-	}
-
+// decodeColumns interprets the catalog's rows. checks has the clauses of the table's CHECK constraints.
+func (s *store) decodeColumns(rows []columnRow, checks []string) (columns []*column) {
 	for _, row := range rows {
 		c := &column{
 			name:          row.ColumnName,
@@ -108,6 +95,7 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 			scale:         row.Scale,
 			notNull:       !row.IsNullable,
 			hasDefault:    row.HasDefault,
+			hasSequence:   row.HasSequence,
 			autoIncrement: strings.Contains(row.Extra, "auto_increment"),
 			generated:     row.GenerationExpression != "",
 			primary:       row.ColumnKey == "PRI",
@@ -120,7 +108,7 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 			c.kind = columnar.Uint64
 		case integerBits[c.base] > 0:
 			c.kind = columnar.Int64
-		case slices.Contains(checks.Values(), "json_valid("+quoteName(c.name)+")"):
+		case slices.Contains(checks, "json_valid("+quoteName(c.name)+")"):
 			c.kind = columnar.JSON
 		}
 
@@ -129,7 +117,7 @@ func (s *store) columns(ctx context.Context) (columns []*column, err error) {
 		}
 		columns = append(columns, c)
 	}
-	return columns, dbconn.Refuse(err)
+	return columns
 }
 
 // missing returns the error for a table that the catalog does not show.
@@ -185,19 +173,24 @@ func (s *store) columnType(c columnar.Column, key []string) nativeType {
 // executes it or only checks it.
 func (s *store) createTable(ctx context.Context, source upsert.Source, run func(context.Context, string) error) error {
 	key := s.CreatedKey()
-	var definitions []string
-	for _, c := range source.Columns {
-		definition, err := s.definitionOf(ctx, s.columnType(c, key))
-		if err != nil {
-			return err
-		}
+	types := make([]nativeType, len(source.Columns))
+	for i, c := range source.Columns {
+		types[i] = s.columnType(c, key)
+	}
+	definitions, err := s.definitionsOf(ctx, types)
+	if err != nil {
+		return err
+	}
+
+	for i, c := range source.Columns {
+		definition := definitions[i]
 		if c.Required || slices.Contains(s.notNull, c.Name) {
 			definition += " NOT NULL"
 		}
 		if c.Inferred {
 			definition += inferredClause
 		}
-		definitions = append(definitions, quoteName(c.Name)+" "+definition)
+		definitions[i] = quoteName(c.Name) + " " + definition
 	}
 
 	if len(key) > 0 {
@@ -210,8 +203,9 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 // that cannot take the rows. With create, it first creates a missing table. It leaves its warnings
 // in s.lostScales and s.otherZone.
 func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (l upsert.Layout, err error) {
-	all, err := s.columns(ctx)
-	if err == nil && all == nil && create {
+	parts := []catalogQuery{engineQuery, uniqueQuery, triggersQuery}
+	d, err := s.describe(ctx, parts...)
+	if err == nil && d.columns == nil && create {
 		err = s.createTable(ctx, source, s.exec)
 		if slices.Contains(tooWide, errorNumber(err)) {
 			err = s.createTable(ctx, withoutLengths(source), s.exec)
@@ -224,12 +218,13 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 		}
 
 		s.lostScales = s.scaleWarning(source.Columns)
-		all, err = s.columns(ctx)
+		d, err = s.describe(ctx, parts...)
 	}
 	if err != nil {
 		return l, err
 	}
 
+	all := d.columns
 	matched, err := s.match(all, source.Columns)
 	if err != nil {
 		return l, err
@@ -243,18 +238,14 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	}
 
 	// A BEFORE INSERT trigger may supply the value of any NOT NULL column.
-	triggers, err := s.query(ctx, `SELECT 1 FROM information_schema.triggers WHERE event_object_schema = ? AND event_object_table = ?
-		AND action_timing = 'BEFORE' AND event_manipulation = 'INSERT'`, s.database, s.bareName)
-	if err != nil {
-		return l, err
-	}
+	mayBeSupplied := slices.ContainsFunc(d.triggers, func(t trigger) bool { return t.BeforeInsert })
 
 	// Make a field of each column that the source writes, and list the required columns that it
 	// omits.
 	fields := make([]upsert.Field, len(matched))
 	var omitted []string
 	for _, c := range all {
-		needsValue := c.notNull && !c.autoIncrement && triggers.Empty()
+		needsValue := c.notNull && !c.autoIncrement && !mayBeSupplied
 		switch i := slices.Index(matched, c); {
 		case c.generated: // the server computes it
 		case i >= 0:
@@ -284,24 +275,29 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	for _, f := range l.Values {
 		t.values = append(t.values, matched[f.Source])
 	}
-	l.Check, err = t.rowCheck(ctx, omitted)
+	l.Check, err = t.rowCheck(ctx, d, omitted)
 	if err == nil && s.Changes {
-		err = t.checkMirror(ctx, source)
+		err = t.checkMirror(source, d.triggers)
 	}
 	return l, err
 }
 
 // rowCheck validates the table and the user's privileges, and returns a function that rejects the
 // rows that cannot be written. omitted names the required columns that the source lacks.
-func (t *table) rowCheck(ctx context.Context, omitted []string) (func(upsert.Op) error, error) {
-	if err := errors.Join(t.checkDefinition(ctx), t.check(ctx, t.statement(upsertRows, 1))); err != nil {
+func (t *table) rowCheck(ctx context.Context, d description, omitted []string) (func(upsert.Op) error, error) {
+	statements := []string{t.statement(upsertRows, 1)}
+	if len(t.key) > 0 {
+		statements = append(statements, t.statement(deleteRows, 1))
+	}
+	errs := t.checkAll(ctx, statements...)
+	if err := errors.Join(t.checkDefinition(ctx, d), errs[0]); err != nil {
 		return nil, err
 	}
 
 	// Unless the job deletes missing keys, it needs the DELETE privilege only once a row is a delete.
 	var denied error
 	if len(t.key) > 0 {
-		denied = t.check(ctx, t.statement(deleteRows, 1))
+		denied = errs[1]
 		if denied != nil && (t.DeleteMissing || !errors.Is(denied, stage.ErrRefused)) {
 			return nil, denied
 		}
@@ -323,31 +319,20 @@ func (t *table) rowCheck(ctx context.Context, omitted []string) (func(upsert.Op)
 
 // checkDefinition refuses a table that has no transactions, or no unique index on exactly the key.
 // If there is a key, it also calls chooseStatements, which sets how t upserts.
-func (t *table) checkDefinition(ctx context.Context) error {
-	engine, err := t.query(ctx, "SELECT engine FROM information_schema.tables WHERE table_schema = ? AND table_name = ?", t.database, t.bareName)
-	if err == nil && (engine.Empty() || engine.Value() != "InnoDB") {
-		err = stage.Refuse(fmt.Errorf("%s is not an InnoDB table, so a batch would not be atomic; run ALTER TABLE ... ENGINE = InnoDB", t.name))
+func (t *table) checkDefinition(ctx context.Context, d description) error {
+	if !d.isInnoDB {
+		return stage.Refuse(fmt.Errorf("%s is not an InnoDB table, so a batch would not be atomic; run ALTER TABLE ... ENGINE = InnoDB", t.name))
 	}
-	if err != nil || len(t.key) == 0 {
-		return err
+	if len(t.key) == 0 {
+		return nil
 	}
-
-	type indexPart struct{ IndexName, ColumnName, SubPart string }
-	parts, err := dbconn.Collect[indexPart](t.query(ctx, `SELECT index_name, lower(column_name) AS column_name, sub_part FROM information_schema.statistics
-		WHERE table_schema = ? AND table_name = ? AND non_unique = 0`, t.database, t.bareName))
-	if err != nil {
-		return err
-	}
-	all, err := t.columns(ctx)
-	if err != nil {
-		return err
-	}
+	all := d.columns
 
 	// Compare each unique index with the key.
 	width := map[string]int{}     // the number of its columns
 	covered := map[string]int{}   // how many of them are key columns
 	numbered := map[string]bool{} // it has an AUTO_INCREMENT column that the run does not write
-	for _, part := range parts {
+	for _, part := range d.unique {
 		isPart := func(c *column) bool {
 			return strings.EqualFold(c.name, part.ColumnName) && !c.generated && part.SubPart == ""
 		}

@@ -69,8 +69,11 @@ func (c *column) returns(source features.QueryColumn) bool {
 func (s *search) findIndex(ctx context.Context) error {
 	t := s.store
 	type indexPart struct{ IndexName, ColumnName string }
-	parts, err := dbconn.Collect[indexPart](t.query(ctx, `SELECT index_name, column_name FROM information_schema.statistics
-		WHERE table_schema = ? AND table_name = ? AND index_type = 'BTREE' ORDER BY seq_in_index`, t.database, t.bareName))
+	parts, err := dbconn.Collect[indexPart](t.queryCatalog(ctx, catalogQuery{
+		view:   "statistics",
+		output: "index_name, column_name",
+		rest:   "AND index_type = 'BTREE' ORDER BY seq_in_index",
+	}))
 	if err != nil {
 		return err
 	}

@@ -155,8 +155,7 @@ func (c *column) identity() string {
 }
 
 // statementRows returns how many of ops the next statement takes, within the limits on rows,
-// parameters and bytes. The result is a power of two, so that few different statements are
-// prepared. ops must not be empty.
+// parameters and bytes. ops must not be empty.
 func (t *table) statementRows(op operation, ops []upsert.Op) (n int) {
 	keyCopies := 1 // at most how often each row's key is sent
 	limit := maxRows[op]
@@ -185,6 +184,12 @@ func (t *table) statementRows(op operation, ops []upsert.Op) (n int) {
 		}
 	}
 
+	// A table's first statements fit exactly, so that a small write takes only one. Later ones have a
+	// power of two, so that a long run prepares few different statements.
+	const exactStatements = 4
+	if n == len(ops) && t.prepared.count(t) < exactStatements {
+		return n
+	}
 	return 1 << (bits.Len(uint(n)) - 1)
 }
 
@@ -257,12 +262,6 @@ func (t *table) bind(ctx context.Context, op operation, ops []upsert.Op) (statem
 		}
 	}
 
-	shape := [2]int{int(op), n}
-	statement = t.prepared[shape]
-	if statement == nil {
-		if statement, err = t.preparer.PrepareContext(ctx, t.statement(op, n)); err == nil {
-			t.prepared[shape] = statement
-		}
-	}
+	statement, err = t.prepared.get(ctx, t, shape{op, n})
 	return statement, n, err
 }

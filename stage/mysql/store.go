@@ -104,10 +104,16 @@ func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error)
 	}
 	s.name = quoteName(s.database) + "." + quoteName(s.bareName)
 	s.metadata = quoteName(s.database) + "." + metadataTable
-	if s.foldsNames {
-		s.bareName = strings.ToLower(s.bareName)
-	}
+	s.bareName = s.foldName(s.bareName)
 	return s, nil
+}
+
+// foldName returns a name in lower case if the server ignores the case of table names.
+func (p *pool) foldName(name string) string {
+	if p.foldsNames {
+		return strings.ToLower(name)
+	}
+	return name
 }
 
 // Close releases the store's pool. It is idempotent.
@@ -120,7 +126,11 @@ func (s *store) Close() (err error) {
 // valid only during its visit.
 func visitRows(rows *sql.Rows, visit func(row [][]byte) error) error {
 	defer rows.Close()
+	return visitResult(rows, visit)
+}
 
+// visitResult is visitRows, but leaves rows open for its next result.
+func visitResult(rows *sql.Rows, visit func(row [][]byte) error) error {
 	names, err := rows.Columns()
 	row, targets := make([][]byte, len(names)), make([]any, len(names))
 	for i := range row {
@@ -146,7 +156,7 @@ func (p *pool) scan(ctx context.Context, statement string, visit func(row [][]by
 }
 
 // query runs a statement, and returns its whole result, which should be small. It waits if the pool
-// is at its limit on concurrent requests.
+// is at its limit on concurrent requests. It never joins a batch, so the caller may hold a mutex.
 func (p *pool) query(ctx context.Context, statement string, args ...any) (dbconn.Result, error) {
 	defer p.request(ctx)()
 	return p.read(ctx, statement, args...)
@@ -159,9 +169,14 @@ func (p *pool) read(ctx context.Context, statement string, args ...any) (result 
 	if err != nil {
 		return result, dbconn.Classify(err)
 	}
+	defer rows.Close()
+	return readResult(rows)
+}
 
-	result.Columns, _ = rows.Columns() // visitRows reports the error
-	err = visitRows(rows, func(row [][]byte) error {
+// readResult returns the current result of rows as strings.
+func readResult(rows *sql.Rows) (result dbconn.Result, err error) {
+	result.Columns, _ = rows.Columns() // visitResult reports the error
+	err = visitResult(rows, func(row [][]byte) error {
 		texts := make([]string, len(row))
 		for i, value := range row {
 			texts[i] = string(value)
@@ -173,19 +188,34 @@ func (p *pool) read(ctx context.Context, statement string, args ...any) (result 
 }
 
 // exec runs a statement outside a transaction, and discards its result.
-func (s *store) exec(ctx context.Context, statement string) error {
-	_, err := s.query(ctx, statement)
-	return err
+func (p *pool) exec(ctx context.Context, statement string) error {
+	defer p.request(ctx)()
+	return execSingle(ctx, p.db, statement)
 }
 
 // check has the server validate a statement and its privileges without running it.
 func (s *store) check(ctx context.Context, statement string) error {
-	defer s.request(ctx)()
-	prepared, err := s.db.PrepareContext(ctx, statement)
-	if err != nil {
-		return dbconn.Refuse(err)
+	return s.checkAll(ctx, statement)[0]
+}
+
+// checkAll is check for several statements. It returns an error or nil for each.
+func (s *store) checkAll(ctx context.Context, statements ...string) []error {
+	steps := make([]step, len(statements))
+	for i, statement := range statements {
+		steps[i].sql = prepareOnly(statement)
 	}
-	return prepared.Close()
+
+	errs := make([]error, len(statements))
+	for i, a := range s.askAll(ctx, steps) {
+		errs[i] = dbconn.Refuse(a.Err)
+	}
+	return errs
+}
+
+// prepareOnly returns the SQL of a step that prepares a statement, which may contain any text. Each
+// such statement replaces the session's previous one.
+func prepareOnly(statement string) string {
+	return "SET @clinkctl_check = " + textLiteral(statement) + "; PREPARE clinkctl_check FROM @clinkctl_check; SELECT 1"
 }
 
 // createMetadata returns the statement that creates the metadata table.
@@ -224,63 +254,10 @@ func (s *store) setUp(ctx context.Context) error {
 
 	err := s.check(ctx, s.updateRecord())
 	if errorNumber(err) == noSuchTable {
-		_, err = s.query(ctx, s.createMetadata())
+		_, err = s.ask(ctx, step{sql: s.createMetadata() + "; SELECT 1"})
 	}
 	if dbconn.Permanent(err) {
 		return fmt.Errorf("%w; the user needs the privileges CREATE, SELECT, INSERT and UPDATE on %s", err, s.metadata)
 	}
 	return err
-}
-
-// Get returns a metadata record, or nil if the record or the metadata table does not exist.
-func (s *store) Get(ctx context.Context, name string) ([]byte, error) {
-	rows, err := s.query(ctx, "SELECT data FROM "+s.metadata+" WHERE target = ? AND name = ?", s.bareName, name)
-	if errorNumber(err) == noSuchTable {
-		return nil, nil
-	}
-	if rows.Empty() {
-		return nil, err
-	}
-	return []byte(rows.Value()), err
-}
-
-// List returns the names of the metadata records that begin with prefix. Names are ASCII, so "\x7f"
-// ends the range.
-func (s *store) List(ctx context.Context, prefix string) ([]string, error) {
-	rows, err := s.query(ctx, "SELECT name FROM "+s.metadata+" WHERE target = ? AND name >= ? AND name < ?", s.bareName, prefix, prefix+"\x7f")
-	return rows.Values(), err
-}
-
-// Swap writes a metadata record if it still has the value swap.Old, or does not exist if that is
-// nil. Otherwise it returns upsert.ErrConflict.
-func (s *store) Swap(ctx context.Context, swap upsert.Swap) error {
-	defer s.request(ctx)()
-	return s.swapOn(ctx, s.db, swap)
-}
-
-// swapOn performs a Swap in the given session, which may be a transaction.
-func (s *store) swapOn(ctx context.Context, on session, swap upsert.Swap) error {
-	if len(swap.New)+packetOverhead > s.maxPacket {
-		return fmt.Errorf("%s has %d bytes; raise the server's max_allowed_packet, or use fewer checkpoints", swap.Name, len(swap.New))
-	}
-
-	if swap.Old != nil {
-		return swapped(on.ExecContext(ctx, s.updateRecord(), swap.New, s.bareName, swap.Name, swap.Old))
-	}
-	return swapped(on.ExecContext(ctx, s.insertRecord(), swap.New, s.bareName, swap.Name))
-}
-
-// swapped interprets the outcome of a swap's statement. It returns upsert.ErrConflict if the UPDATE
-// matched no record, or the INSERT found one already there.
-func swapped(result sql.Result, err error) error {
-	var rows int64
-	if err == nil {
-		rows, err = result.RowsAffected()
-	}
-
-	matchedNothing := err == nil && rows == 0
-	if matchedNothing || errorNumber(err) == duplicateKey {
-		return upsert.ErrConflict
-	}
-	return dbconn.Classify(err)
 }

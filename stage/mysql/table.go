@@ -1,8 +1,8 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -28,18 +28,17 @@ type table struct {
 	// that the run does not write, or use up a generated number.
 	separate bool
 
-	preparer session              // prepares statements: the pool, or the connection of a jointTx
-	prepared map[[2]int]*sql.Stmt // by operation and number of rows
-	args     []any                // the arguments of the statement that was bound last
+	prepared *statementCache // its own, or that of a jointTx
+	args     []any           // the arguments of the statement that was bound last
 }
 
 // Table implements upsert.Store. It prepares to read and write the named columns.
 func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, error) {
-	all, err := s.columns(ctx)
+	d, err := s.describe(ctx, engineQuery, uniqueQuery)
 	if err != nil {
 		return nil, err
 	}
-	matched, err := s.match(all, names.All())
+	matched, err := s.match(d.columns, names.All())
 	if err != nil {
 		return nil, err
 	}
@@ -48,8 +47,7 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 		store:    s,
 		key:      matched[:len(names.Key)],
 		values:   matched[len(names.Key):],
-		preparer: s.db,
-		prepared: map[[2]int]*sql.Stmt{},
+		prepared: newStatementCache(s.db),
 	}
 
 	// Updates and deletes can trigger the actions of foreign keys, which limits how rows may be
@@ -81,16 +79,11 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 	if t.traits.SelfReferences, err = t.selfReferences(ctx); err != nil {
 		return nil, err
 	}
-	return t, t.checkDefinition(ctx)
+	return t, t.checkDefinition(ctx, d)
 }
 
 // Release implements upsert.Releaser. It closes the prepared statements.
-func (t *table) Release() {
-	for _, statement := range t.prepared {
-		_ = statement.Close() // at worst, it lasts as long as its connection
-	}
-	clear(t.prepared)
-}
+func (t *table) Release() { t.prepared.release(t) }
 
 // Traits returns how the table's rows depend on each other.
 func (t *table) Traits() upsert.Traits { return t.traits }
@@ -109,24 +102,19 @@ func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex
 
 	// ON DUPLICATE KEY builds a whole new row even if the key exists. For a column that the run does
 	// not write, that fails if a value is required, and wastes a number if one is generated.
-	sequences, err := t.query(ctx,
-		"SELECT column_name FROM information_schema.columns WHERE table_schema = ? AND table_name = ? AND column_default LIKE '%nextval(%'",
-		t.database, t.bareName)
-	if err != nil {
-		return err
-	}
 	t.mayMerge = !secondIndex && t.traits.Version == 0
 	t.separate = !t.mayMerge || slices.ContainsFunc(all, func(c *column) bool {
 		written := slices.ContainsFunc(slices.Concat(t.key, t.values), func(w *column) bool { return w.name == c.name })
 		required := c.notNull && !c.hasDefault && !c.generated && c.base != "enum"
-		return !written && (required || c.autoIncrement || slices.Contains(sequences.Values(), c.name))
+		return !written && (required || c.autoIncrement || c.hasSequence)
 	})
 
 	// If the server refuses the separate statements, fall back on ON DUPLICATE KEY where it is safe.
-	denied := t.check(ctx, t.statement(lockRows, 1))
-	if denied == nil && len(t.assigned(updateRows)) > 0 {
-		denied = t.check(ctx, t.statement(updateRows, 1))
+	statements := []string{t.statement(lockRows, 1)}
+	if len(t.assigned(updateRows)) > 0 {
+		statements = append(statements, t.statement(updateRows, 1))
 	}
+	denied := cmp.Or(t.checkAll(ctx, statements...)...)
 	if denied != nil && (!t.mayMerge || !errors.Is(denied, stage.ErrRefused)) {
 		return denied
 	}

@@ -103,12 +103,13 @@ func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (stri
 	// Find the TIMESTAMP columns and those that the server sets to the current time, provided that
 	// its zone differs from UTC now or in six months.
 	type timeColumn struct{ ColumnName, DataType, ServerZone string }
-	rows, err := dbconn.Collect[timeColumn](s.query(ctx, `SELECT column_name, data_type,
-			if(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone) AS server_zone
-		FROM information_schema.columns WHERE table_schema = ? AND table_name = ?
-			AND (data_type = 'timestamp' OR extra LIKE '%on update%' OR data_type IN ('datetime', 'date', 'time') AND lower(column_default) REGEXP 'cur|now')
+	rows, err := dbconn.Collect[timeColumn](s.queryCatalog(ctx, catalogQuery{
+		view:   "columns",
+		output: "column_name, data_type, if(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone) AS server_zone",
+		rest: `AND (data_type = 'timestamp' OR extra LIKE '%on update%' OR data_type IN ('datetime', 'date', 'time') AND lower(column_default) REGEXP 'cur|now')
 			AND (CONVERT_TZ(now(), '+00:00', @@global.time_zone) <> now() OR CONVERT_TZ(now() + INTERVAL 6 MONTH, '+00:00', @@global.time_zone) <> now() + INTERVAL 6 MONTH)
-		ORDER BY ordinal_position`, s.database, s.bareName))
+			ORDER BY ordinal_position`,
+	}))
 
 	var names []string
 	for _, row := range rows {

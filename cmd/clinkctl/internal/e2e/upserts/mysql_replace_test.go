@@ -4,6 +4,7 @@ package upserts
 
 import (
 	cryptorand "crypto/rand"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -91,7 +92,7 @@ func TestMySQLReplaceOrder(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := newDatabase(t, mysql, "CREATE TABLE t (day int, v text)")
 			d.to = d.url(d.proxy.Addr)
-			old, action := d.pause(`"holder"`, d.replace("day = 1", "day,v\n1,old\n")...)
+			old, action := d.pause(hex.EncodeToString([]byte(`"holder"`)), d.replace("day = 1", "day,v\n1,old\n")...)
 			d.exits(0, d.replace(c.newer, fmt.Sprintf("day,v\n%d,new\n", 2-c.code/4), "--state", d.Path("other"))...)
 			action <- tcpproxy.Forward
 			d.ends(c.code, old)

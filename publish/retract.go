@@ -33,9 +33,10 @@ type Table struct {
 
 // Tables returns those sinks of a decided run.
 func (s *Settler) Tables() (tables []Table) {
+	bySink := inSourceOrder(s.state())
 	for i, sink := range s.Sinks {
 		if retractor := features.Of(sink).Retractor; retractor != nil {
-			if handles := s.inSourceOrder(i); len(handles) > 0 {
+			if handles := bySink[i]; len(handles) > 0 {
 				tables = append(tables, Table{retractor, i, handles})
 			}
 		}

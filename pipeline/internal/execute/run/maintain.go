@@ -4,33 +4,54 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
-// maintain runs the maintenance of the tables of a run that this process has just completed, one
-// table at a time. It returns warnings instead of errors, because the export is complete whatever
-// happens here.
+// maintain runs the maintenance of the tables of a run that this process has just completed. It
+// returns warnings instead of errors, because the export is complete whatever happens here.
 func (ar *Active) maintain(ctx context.Context) (warnings []string) {
+	var tables []MaintainedTable
 	for i, sink := range ar.Sinks {
-		if sink.Maintainer == nil || ctx.Err() != nil {
-			continue
+		if sink.Maintainer != nil {
+			tables = append(tables, MaintainedTable{To: ar.Plan.Sinks[i].To, Maintainer: sink.Maintainer})
 		}
-		warnings = append(warnings, ar.runner.Maintain(ctx, ar.Plan, ar.Plan.Sinks[i].To, sink.Maintainer)...)
 	}
-	return warnings
+	return ar.runner.Maintain(ctx, ar.Plan, tables)
 }
 
-// Maintain does the maintenance that is due at a table after a run of the plan p, and returns a
-// warning if it is incomplete. to names the table in messages.
-func (runner *Runner) Maintain(ctx context.Context, p plan.Plan, to string, table features.Maintainer) []string {
-	defer process.WaitOnSinks(ctx, "maintain the table at", p)()
+// MaintainedTable is a table that may need maintenance.
+type MaintainedTable struct {
+	features.Maintainer
+	To string // names the table in messages
+}
+
+// Maintain does the maintenance that is due after a run of the plan p, a few tables at a time. It
+// returns a warning for each table whose maintenance is incomplete.
+func (runner *Runner) Maintain(ctx context.Context, p plan.Plan, tables []MaintainedTable) []string {
+	random := stage.Locked(runner.Random)
+	warnings := make([][]string, len(tables))
+	batch.Each(ctx, len(tables), batch.Width, func(ctx context.Context, i int) {
+		// A table that waited for a batch would keep its memory while further tables start.
+		if ctx.Err() == nil {
+			warnings[i] = runner.maintainTable(batch.Alone(ctx), p, tables[i], random)
+		}
+	})
+	return slices.Concat(warnings...)
+}
+
+func (runner *Runner) maintainTable(ctx context.Context, p plan.Plan, table MaintainedTable, random io.Reader) []string {
+	defer stall.Wait(ctx, "maintain the table at destination", table.To)()
 
 	var steps []features.MaintenanceStep
-	request, err := sinks.NewMaintenance(p, runner.Retry.Now(), runner.Random)
+	request, err := sinks.NewMaintenance(p, runner.Retry.Now(), random)
 	if err == nil {
 		request.AfterRun = true
 		steps, err = table.Maintain(ctx, request)
@@ -41,12 +62,12 @@ func (runner *Runner) Maintain(ctx context.Context, p plan.Plan, to string, tabl
 		if step.Warn {
 			err = errors.Join(err, errors.New(step.Skipped))
 		} else if step.Skipped == "" {
-			runner.Log.Info("maintained the table", "destination", to, step.Kind, step.Name, "files", step.Files, "bytes", step.Bytes)
+			runner.Log.Info("maintained the table", "destination", table.To, step.Kind, step.Name, "files", step.Files, "bytes", step.Bytes)
 		}
 	}
 
 	if err != nil {
-		return []string{fmt.Sprintf("the maintenance of %s is incomplete, and the next run tries again: %v", to, err)}
+		return []string{fmt.Sprintf("the maintenance of %s is incomplete, and the next run tries again: %v", table.To, err)}
 	}
 	return nil
 }

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -36,21 +38,39 @@ func (c *command) maintainIdle(ctx context.Context, r *outcome.Result) {
 		return
 	}
 
+	var tables []run.MaintainedTable
 	for _, s := range idle {
-		if c.Stopped() || ctx.Err() != nil {
-			return
-		}
-		sink, err := c.Sinks.Open(ctx, s.Place(), false)
-		if err != nil { // the next run that writes to the table reports the error
-			continue
-		}
-		r.Warnings = append(r.Warnings, c.Runner.Maintain(ctx, c.spec, s.To, sink.Maintainer)...)
-		_ = sink.Close() // nothing is staged
+		tables = append(tables, run.MaintainedTable{To: s.To, Maintainer: idleTable{c, s}})
+	}
+	r.Warnings = append(r.Warnings, c.Runner.Maintain(ctx, c.spec, tables)...)
+	if c.Stopped() || ctx.Err() != nil {
+		return
 	}
 
 	if err := c.Store.ReplaceAdvisory(note, []byte(c.Retry.Now().UTC().Format(time.RFC3339))); err != nil {
 		c.Log.Warn("cannot record the maintenance of idle tables, so the next run repeats it", "error", err)
 	}
+}
+
+// idleTable is a table that is open only during its maintenance.
+type idleTable struct {
+	command *command
+	sink    plan.Sink
+}
+
+// Maintain implements features.Maintainer.
+func (t idleTable) Maintain(ctx context.Context, maintenance features.Maintenance) ([]features.MaintenanceStep, error) {
+	if t.command.Stopped() {
+		return nil, nil
+	}
+
+	sink, err := t.command.Sinks.Open(ctx, t.sink.Place(), false)
+	if err != nil {
+		return nil, nil // the next run that writes to the table reports the error
+	}
+	defer sink.Close() // nothing is staged
+
+	return sink.Maintainer.Maintain(ctx, maintenance)
 }
 
 // idleTables returns the sinks that may need maintenance, and to which a completed request has not written.

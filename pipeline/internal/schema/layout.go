@@ -21,9 +21,9 @@ import (
 
 // CompareLayouts warns if the new files cannot be read together with those of the job's previous
 // export, for reasons that Resolve does not refuse. Files that cannot be read are not compared.
-// spec and src are results of Resolve.
-func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, src source.Source) {
-	previous := &previousExport{resolver: resolver, plan: spec}
+// spec, src and searched are results of Explain; searched may be nil.
+func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, src source.Source, searched map[string]*history.Previous) {
+	previous := &previousExport{resolver: resolver, plan: spec, found: searched}
 	for _, s := range spec.RowSinks() {
 		if s.Records != nil {
 			continue

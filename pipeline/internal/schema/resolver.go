@@ -62,6 +62,8 @@ type Resolution struct {
 	Stale string
 	// NeedsCopy means that the job reads them again.
 	NeedsCopy bool
+	// Searched has the previous export, or nil, of each destination whose manifests were read.
+	Searched map[string]*history.Previous
 }
 
 // resolution is the state of one call of Explain.
@@ -95,7 +97,10 @@ func (resolver *Resolver) Resolve(ctx context.Context, spec plan.Plan, src sourc
 // previous export. It fails if on_schema_change does not allow that.
 func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src source.Source) (Resolution, error) {
 	defer stall.Wait(ctx, "read the columns of source", spec.Source.Path)()
-	r := &resolution{Resolver: resolver, previous: &previousExport{resolver: resolver, plan: spec}}
+	r := &resolution{Resolver: resolver}
+	r.Searched = map[string]*history.Previous{}
+	r.previous = &previousExport{resolver: resolver, plan: spec, found: r.Searched}
+
 	var err error
 	if r.Plan, r.Source, err = resolver.detect(ctx, spec, src, r.previous); err != nil {
 		return r.Resolution, spec.Mask(err)

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -27,6 +28,8 @@ type table struct {
 	changes, compared []schema.Change // the schema changes, and the comparison with every destination table
 	stale             string          // why the rows exported earlier no longer match the source, or ""
 	needsCopy         bool            // the job reads those rows again
+
+	searched map[string]*history.Previous // of a member; see schema.Resolution
 }
 
 // resolveColumns detects the table's format and infers its columns. It stores the resolved plan and
@@ -44,6 +47,9 @@ func resolveColumns(ctx context.Context, t *table) error {
 
 	t.Input = r.Source
 	t.changes = r.Changes
+	if t.Name != "" {
+		t.searched = r.Searched
+	}
 	if rebound, ok := t.Source.(source.Rebinder); ok {
 		t.Found = new(*t.Found)
 		t.Found.Own, err = rebound.Own()

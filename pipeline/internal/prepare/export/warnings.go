@@ -39,7 +39,7 @@ func (o *opened) warn(ctx context.Context) error {
 	o.Warn(slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
 
 	_ = request.Each(ctx, o.tables, func(ctx context.Context, t *table) error { // it cannot fail
-		t.resolver.CompareLayouts(ctx, t.Plan, t.Source)
+		t.resolver.CompareLayouts(ctx, t.Plan, t.Source, t.searched)
 		return nil
 	})
 	for _, t := range o.tables {

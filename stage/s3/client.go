@@ -59,6 +59,9 @@ type client struct {
 	rules   clientpool.Memo[bucketRules]
 
 	enforcesAbsence clientpool.Memo[bool]
+
+	// The probes that the tables of a set share.
+	probedUploads, probedCondition clientpool.Check
 }
 
 // newClient finds region, endpoint and credentials as the AWS SDK does: environment, profile, web identity, container, the

@@ -58,6 +58,11 @@ func (s *sink) Manifests(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	defer leave()
+
+	if s.place.Under != "" && s.id == "" && s.Dir.IsUnused(ctx) {
+		return nil, nil
+	}
+
 	names, err := s.Dir.List(ctx, "")
 	if err != nil {
 		return nil, err

@@ -46,6 +46,9 @@ func (s *sink) ownUploads(ctx context.Context) ([]types.MultipartUpload, error) 
 	if s.place.Tables != "" {
 		return s.uploads(ctx, s.at.key(stage.Hidden+"/"))
 	}
+	if s.place.Under != "" && !s.place.Passive {
+		return s.memberUploads(ctx)
+	}
 	return s.uploads(ctx, s.at.key(""))
 }
 

@@ -40,6 +40,8 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 		}
 	} else if s.client.vended { // an upload may not be abortable
 		probes = probes[:3]
+	} else if s.place.Under != "" {
+		probes = []func(context.Context, runstate.Token) error{s.probeMember}
 	}
 	for _, try := range probes {
 		if err := try(ctx, run); err != nil {

@@ -56,6 +56,7 @@ func (s *sink) publish(ctx context.Context, h runstate.Handle, p promise) error 
 		err = s.complete(ctx, p, match, false)
 	}
 	if err == nil {
+		s.sole.completed(p.Key, p.Upload)
 		return nil
 	}
 	err = s.settled(ctx, p, wrap(err, "complete the upload of %s", p.Key))

@@ -101,6 +101,7 @@ type sink struct {
 	versions  map[string]string // of artifacts that were seen published, by key
 
 	surveyed sync.Map // the uploads that ListStaged has found, until their first Publish
+	sole     soleUploads
 }
 
 var (
@@ -130,7 +131,7 @@ func (c *connector) open(ctx context.Context, at stage.Place, create bool) (*sin
 		s.id = bareID
 		return s, nil
 	}
-	if s.id, err = s.History.OpenID(ctx, c.env.Random, create, at.Passive); errors.Is(err, errNoBucket) && !create {
+	if s.id, err = s.History.OpenID(ctx, c.env.Random, at, create); errors.Is(err, errNoBucket) && !create {
 		err = errors.Join(fs.ErrNotExist, err)
 	} else if err == nil {
 		err = s.checkBackslash(ctx)
@@ -221,7 +222,7 @@ func (s *sink) keysOf(run runstate.Token) []string {
 	defer s.touchedMu.Unlock()
 	var keys []string
 	for key := range s.touched {
-		if name, ok := s.at.name(key); ok && runOf(name) == run {
+		if name, ok := s.at.name(key); ok && runOf(name) == run && !s.sole.isCompleted(key) {
 			keys = append(keys, key)
 		}
 	}

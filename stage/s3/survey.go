@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -17,7 +18,7 @@ func (s *sink) ListStaged(ctx context.Context, handles []runstate.Handle) map[ru
 		return nil
 	}
 	defer leave()
-	uploads, err := s.ownUploads(ctx)
+	uploads, err := s.uploadsFor(ctx, handles)
 	if err != nil { // Inspect retries and reports it
 		return nil
 	}
@@ -33,6 +34,21 @@ func (s *sink) ListStaged(ctx context.Context, handles []runstate.Handle) map[ru
 		}
 	}
 	return staged
+}
+
+// uploadsFor returns a listing that covers the uploads of some handles, if the server has one.
+func (s *sink) uploadsFor(ctx context.Context, handles []runstate.Handle) ([]types.MultipartUpload, error) {
+	// MinIO still lists an upload whose completion was interrupted, although its parts are gone. Only
+	// the owner of a cleaned directory, a table, knows that no completion was tried.
+	if !s.place.Cleaned || s.client.lists.Load() != listsByKey {
+		return s.ownUploads(ctx)
+	}
+
+	var keys []string
+	for _, h := range handles {
+		keys = append(keys, s.at.key(h.Final()))
+	}
+	return s.uploadsAt(ctx, keys)
 }
 
 // beforePublish is finalOf, without a request if the upload has just been listed.

@@ -203,7 +203,10 @@ func (w *writer) create() error {
 		in.Metadata, in.StorageClass, in.Tagging = map[string]string{metaToken: w.token}, "", nil
 		in.ContentType, in.ContentEncoding, in.CacheControl = aws.String(blob.ContentType("", "")), nil, nil
 	}
-	out, err := s.client.CreateMultipartUpload(w.ctx, in)
+
+	var sent requestCounter
+	defer func() { s.sole.created(w.key, w.upload, sent.requests == 1 && w.artifact.Attempt == 1) }()
+	out, err := s.client.CreateMultipartUpload(w.ctx, in, sent.install)
 	if err != nil {
 		return wrap(err, "create the upload of %s", w.key)
 	}

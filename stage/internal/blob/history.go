@@ -29,7 +29,11 @@ type History struct {
 	// Open reads one version of an object, or fails with stage.ErrChanged.
 	Open func(ctx context.Context, name string, version Version) (io.ReadCloser, error)
 
-	digests sync.Map // so that each version is downloaded once
+	// IsUnused is Directory.IsUnused.
+	IsUnused func(ctx context.Context) bool
+
+	createdID bool     // OpenID has written the ID
+	digests   sync.Map // so that each version is downloaded once
 }
 
 const tokenBytes = 16
@@ -50,16 +54,24 @@ func IsToken(s string) bool {
 
 // OpenID returns the destination's ID. A missing ID is restored from the marks, whose names depend
 // on it, and generated only if there are none. Of two processes that write one, the first wins.
-// See stage.Place for passive.
-func (h *History) OpenID(ctx context.Context, random io.Reader, create, passive bool) (string, error) {
-	id, missing := h.ReadID(ctx)
-	if !errors.Is(missing, fs.ErrNotExist) {
-		return id, missing
+func (h *History) OpenID(ctx context.Context, random io.Reader, at stage.Place, create bool) (id string, err error) {
+	missing := fs.ErrNotExist
+	mayBeNewMember := at.Under != "" && (create || at.Passive)
+	if !mayBeNewMember || !h.IsUnused(ctx) {
+		id, missing = h.ReadID(ctx)
+		if !errors.Is(missing, fs.ErrNotExist) {
+			return id, missing
+		}
+
+		// A table's own directories have no marks.
+		if !at.Cleaned || !at.DataOnly {
+			id, err = h.recoverID(ctx)
+		}
 	}
-	id, err := h.recoverID(ctx)
-	if passive {
+	if at.Passive {
 		return id, err
 	}
+
 	if err == nil && id == "" {
 		if !create && h.ID != "" { // unlike a volume, a bucket needs no ID to show that it is there
 			return h.ID, nil
@@ -78,9 +90,18 @@ func (h *History) OpenID(ctx context.Context, random io.Reader, create, passive 
 		return id, nil // read-only credentials can work with the recovered ID
 	case err != nil && !errors.Is(err, fs.ErrExist):
 		return "", err
+	case err == nil:
+		h.createdID = true
+	}
+
+	if h.createdID && at.Cleaned { // nothing depends on whose ID is stored there
+		return id, nil
 	}
 	return h.ReadID(ctx)
 }
+
+// CreatedID reports whether OpenID has written the ID, which shows that the destination is writable.
+func (h *History) CreatedID() bool { return h.createdID }
 
 // ReadID returns the stored ID.
 func (h *History) ReadID(ctx context.Context) (string, error) {

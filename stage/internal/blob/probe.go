@@ -18,8 +18,12 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 	_, invalid := runstate.ParseToken(string(run))
 	return s.do(ctx, invalid, func() error {
 		err := s.History.CheckFree(ctx, s.place, run)
-		if err == nil && (s.place.Under == "" || s.place.File == "") { // otherwise the root's probe has tested the server
+		switch {
+		case err != nil:
+		case s.place.Under == "":
 			err = s.probe(ctx, run)
+		case s.place.File == "": // for a single file, the root's probe has tested the server
+			err = s.probeMember(ctx, run)
 		}
 		if err != nil {
 			return fmt.Errorf("probe %s: %w", s.at, err)
@@ -28,6 +32,21 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 		s.renewID(ctx)
 		return nil
 	})
+}
+
+// probeMember tests the server once for all tables of a set. Permissions can differ by prefix, so each
+// other directory must accept a write, which its precondition keeps from changing anything.
+func (s *sink) probeMember(ctx context.Context, run runstate.Token) error {
+	ran, err := s.probed.Do(string(run), func() error { return s.probe(ctx, run) })
+	if ran || s.History.CreatedID() {
+		return err
+	}
+
+	err = s.bucket.Put(ctx, s.at.Key(stage.IDNote), Absent, []byte(s.id+"\n"), nil)
+	if errors.Is(err, ErrPrecondition) {
+		return nil
+	}
+	return err
 }
 
 func (s *sink) probe(ctx context.Context, run runstate.Token) (err error) {

@@ -50,6 +50,8 @@ type client struct {
 	bucket  Bucket
 	buffers Buffers
 	sending chan struct{} // a semaphore for the parts in flight
+
+	probed clientpool.Check // the bucket has passed a probe
 }
 
 // Backend returns the service as a sink, source and state store.

@@ -54,7 +54,7 @@ var _ interface {
 } = (*sink)(nil)
 
 func newSink(d *directory, at stage.Place, backend string, sequential bool) *sink {
-	history := &History{URL: d.at.String(), Backend: backend, ID: at.ID, Get: d.Get, Create: d.Create, List: d.List, Stat: d.Stat,
+	history := &History{URL: d.at.String(), Backend: backend, ID: at.ID, Get: d.Get, Create: d.Create, List: d.List, Stat: d.Stat, IsUnused: d.IsUnused,
 		Open: func(ctx context.Context, name string, version Version) (io.ReadCloser, error) {
 			return readVersion(ctx, d.bucket, d.at.Key(name), version, 0, -1)
 		}}
@@ -63,7 +63,7 @@ func newSink(d *directory, at stage.Place, backend string, sequential bool) *sin
 }
 
 func (s *sink) open(ctx context.Context, create bool) (err error) {
-	s.id, err = s.History.OpenID(ctx, s.env.Random, create, s.place.Passive)
+	s.id, err = s.History.OpenID(ctx, s.env.Random, s.place, create)
 	if errors.Is(err, ErrNoBucket) && !create {
 		return &Error{fs.ErrNotExist, err.Error()}
 	}
@@ -102,6 +102,10 @@ func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, er
 
 func (s *sink) Manifests(ctx context.Context) ([]string, error) {
 	return query(ctx, s.Destination, nil, func() ([]string, error) {
+		if s.place.Under != "" && s.id == "" && s.Dir.IsUnused(ctx) {
+			return nil, nil
+		}
+
 		names, err := s.entries(ctx, "", "_", "") // skips the data files
 		if err != nil {
 			return nil, err

@@ -94,6 +94,31 @@ func (s *Source) Peek(ctx context.Context, url string, n int64) (stage.Object, [
 	return o, nil, err
 }
 
+// ReadFile reads a whole object, normally with one request.
+func (s *Source) ReadFile(ctx context.Context, url string) ([]byte, error) {
+	bucket, key, err := s.Locate(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+
+	body, err := bucket.Get(ctx, key, Any, 0, -1)
+	if err != nil {
+		return nil, err
+	}
+	data, err := io.ReadAll(body)
+	if errors.Join(err, body.Close()) == nil {
+		return data, nil
+	}
+
+	// The download broke off. The reader of Open continues after such failures.
+	r, err := s.Open(ctx, url, "", 0)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return io.ReadAll(r)
+}
+
 // Open returns a reader that is also an io.ReaderAt. Every request is conditional on the version.
 func (s *Source) Open(ctx context.Context, url, version string, offset int64) (io.ReadCloser, error) {
 	bucket, key, err := s.Locate(ctx, url)

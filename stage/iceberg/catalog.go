@@ -39,6 +39,7 @@ type client struct {
 	catalog       catalog.Catalog
 	storage       *storage
 	disconnect    func() error
+	leaveSet      func() error
 	catalogs      *clientpool.Pool[catalog.Catalog]
 	loaded        atomic.Pointer[loadedTable]
 	announcements []string // about the table that it has created
@@ -55,8 +56,14 @@ func (c connector) newClient(at stage.Place) (*client, error) {
 	files := newStorage(c.files, given)
 	files.passive = at.Passive
 	files.under = clientpool.Root(at)
+
+	newSet := func() (*shared, func() error, error) { return newShared(), nil, nil }
+	set, release, _ := c.sets.Get(stage.Place{Under: files.under}, "", newSet) // it cannot fail
+	files.shared = set
+	files.owner = set.files.owners.Add(1)
+
 	files.tableBucket = s.tableBucket()
-	client := &client{settings: s, storage: files, catalogs: c.catalogs, disconnect: func() error { return nil }}
+	client := &client{settings: s, storage: files, catalogs: c.catalogs, leaveSet: release, disconnect: func() error { return nil }}
 	files.vending.renew = func(ctx context.Context) error {
 		_, err := client.load(ctx)
 		return err
@@ -66,10 +73,10 @@ func (c connector) newClient(at stage.Place) (*client, error) {
 
 func (c connector) connect(ctx context.Context, at stage.Place, create bool) (*client, error) {
 	client, err := c.newClient(at)
-	if err != nil {
-		return nil, err
+	if err == nil {
+		err = client.dial(ctx, create)
 	}
-	if err := client.dial(ctx, create); err != nil {
+	if err != nil {
 		return nil, errors.Join(err, client.close())
 	}
 	return client, nil
@@ -79,7 +86,7 @@ func (c connector) connect(ctx context.Context, at stage.Place, create bool) (*c
 func (c *client) dial(ctx context.Context, create bool) error {
 	options := fmt.Sprintf("%q", []string{c.catalogURL.String(), c.warehouse, c.catalogName, c.token, c.credential, c.oauthURL,
 		c.scope, c.sigv4, c.region, c.caFile, c.timeout.String(), fmt.Sprint(c.headers, c.vended)})
-	shared, release, err := c.catalogs.Get(stage.Place{Under: c.storage.under}, options, func() (_ catalog.Catalog, _ func() error, err error) {
+	connection, release, err := c.catalogs.Get(stage.Place{Under: c.storage.under}, options, func() (_ catalog.Catalog, _ func() error, err error) {
 		if c.sqlite() {
 			err = c.openSQLite(create && c.create)
 		} else {
@@ -91,7 +98,7 @@ func (c *client) dial(ctx context.Context, create bool) error {
 		return c.catalog, c.disconnect, err
 	})
 	if err == nil {
-		c.catalog, c.disconnect = shared, release
+		c.catalog, c.disconnect = connection, release
 	}
 	return err
 }
@@ -111,7 +118,7 @@ func (c *client) openREST(ctx context.Context) error {
 	return err
 }
 
-func (c *client) close() error { return errors.Join(c.storage.close(), c.disconnect()) }
+func (c *client) close() error { return errors.Join(c.storage.close(), c.disconnect(), c.leaveSet()) }
 
 func (c *client) openSQLite(create bool) error {
 	file := c.catalogURL.Path

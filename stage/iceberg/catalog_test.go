@@ -53,7 +53,7 @@ func TestFirstRunsRaceForTheNotesProperty(t *testing.T) {
 				return changes
 			}
 			s.catalog = c
-			tt.check(s.openNotes(t.Context(), unrecorded, "", true))
+			tt.check(s.recordDirectories(t.Context(), unrecorded, nil))
 			if after, _ := tt.load(s); after.Properties()[notesProperty] != s.dir || after.Properties()["rival"] == "" {
 				t.Errorf("the properties are %v, want those of both writers", after.Properties())
 			}

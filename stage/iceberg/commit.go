@@ -3,7 +3,9 @@
 package iceberg
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -65,6 +67,13 @@ func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode f
 	if err != nil {
 		return err
 	}
+
+	release, err := s.reserve(ctx, handles)
+	if err != nil {
+		return err
+	}
+	defer release()
+
 	c := commit{sink: s, run: a.Run, artifacts: artifacts, files: files}
 	c.snapshots = mode(&c)
 	return conflictPolicy().Do(ctx, func() error {
@@ -77,7 +86,7 @@ func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode f
 		}
 		// Only the receipt tells the outcome, whatever the catalog replies.
 		failed := c.attempt(ctx, t)
-		after, done, err := s.receipt(ctx, a.Run, handles...)
+		after, done, err := c.outcome(ctx, failed == nil, handles)
 		switch {
 		case err != nil:
 			return errors.Join(failed, err)
@@ -98,13 +107,53 @@ func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode f
 	})
 }
 
+// outcome is receipt after an attempt. If the catalog has accepted that and shows a receipt, the commit
+// is this one, so no manifest is needed to tell which artifacts it has.
+func (c *commit) outcome(ctx context.Context, accepted bool, handles []runstate.Handle) (*table.Table, bool, error) {
+	if accepted {
+		t, err := c.reload(ctx)
+		if err != nil {
+			return nil, false, err
+		}
+		if hasReceipt(t, c.run) {
+			for _, h := range handles {
+				c.committed.Store(h.Name, true)
+			}
+			return t, true, nil
+		}
+	}
+	return c.receipt(ctx, c.run, handles...)
+}
+
+func hasReceipt(t *table.Table, run runstate.Token) bool {
+	_, ok := t.Properties()[receiptPrefix+string(run)]
+	return ok
+}
+
 // ensureBase gives every run a base note, which shows later if its receipt was lost; see restored. A
 // replace cannot commit without its own.
 func (c *commit) ensureBase(ctx context.Context) error {
-	if c.mode == modeReplace {
+	if _, stored := c.bases.Load(c.run); stored || c.mode == modeReplace {
 		return nil
 	}
-	return ignore(c.PutNote(ctx, baseNote(c.run), []byte("{}")), fs.ErrExist)
+	return c.putBase(ctx, c.run, []byte("{}"))
+}
+
+// putBase creates a run's base note unless it has one.
+func (s *sink) putBase(ctx context.Context, run runstate.Token, note []byte) error {
+	err := s.PutNote(ctx, baseNote(run), note)
+	if err == nil {
+		s.bases.Store(run, note)
+	}
+	return ignore(err, fs.ErrExist)
+}
+
+// readBase decodes a run's base note, which never changes.
+func (s *sink) readBase(ctx context.Context, run runstate.Token, into any) error {
+	if note, stored := s.bases.Load(run); stored {
+		return json.Unmarshal(note.([]byte), into)
+	}
+	return s.readJSON(ctx, baseNote(run), into)
 }
 
 // receipt loads the table and reports whether a run has committed. If so, it adds the run's
@@ -116,7 +165,7 @@ func (s *sink) receipt(ctx context.Context, run runstate.Token, handles ...runst
 	// The manifest is read second, because gc removes the property once the manifest exists.
 	names, err := s.manifestArtifacts(ctx, run)
 	if errors.Is(err, fs.ErrNotExist) {
-		if _, ok := t.Properties()[receiptPrefix+string(run)]; !ok {
+		if !hasReceipt(t, run) {
 			return t, false, nil
 		}
 		for _, h := range handles {
@@ -267,9 +316,13 @@ func (c *commit) dataFiles() []dataFile {
 // c.entries.
 func (c *commit) publishFiles(ctx context.Context, m table.Metadata) error {
 	// If one is lost, the others of its artifact would become orphans.
-	if err := c.checkFiles(ctx, c.files, stage.Staged, stage.Published); err != nil {
-		return err
+	listed := c.takeListed(c.files)
+	if !listed {
+		if err := c.checkFiles(ctx, c.files, stage.Staged, stage.Published); err != nil {
+			return err
+		}
 	}
+
 	err := c.eachFile(ctx, c.files, func(dir directory, h runstate.Handle) error {
 		err := dir.Publish(ctx, h)
 		if errors.Is(err, stage.ErrRestage) { // make Inspect report the loss
@@ -277,13 +330,19 @@ func (c *commit) publishFiles(ctx context.Context, m table.Metadata) error {
 		}
 		return err
 	})
-	if err == nil {
-		err = c.checkFiles(ctx, c.files, stage.Published)
+	if err != nil && listed { // one may have been lost since the listing
+		return cmp.Or(c.checkFiles(ctx, c.files, stage.Staged, stage.Published), err)
 	}
 	if err != nil {
 		return err
 	}
+
+	// The table never refers to a key file, and reading one verifies its digest.
 	files := c.dataFiles()
+	if err := c.checkFiles(ctx, files, stage.Published); err != nil {
+		return err
+	}
+
 	entries := make([]*iceberg.DataFileBuilder, len(files))
 	err = parallel(len(entries), func(i int) (err error) {
 		entries[i], err = c.describe(ctx, m, files[i])

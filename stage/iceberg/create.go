@@ -18,6 +18,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -36,9 +37,10 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 	}
 	// A namespace may exist already, or be beyond our privileges, so only the table's creation counts.
 	name := c.identifier()
-	namespaceErr := c.createNamespaces(ctx, name[:len(name)-1])
+	namespaceErr := c.ensureNamespace(ctx, name[:len(name)-1])
 	location := m.Location()
-	if location != "" && c.location == "" {
+	isChosenHere := location != "" && c.location == ""
+	if isChosenHere {
 		if location, err = c.unusedLocation(ctx, location, m); err != nil {
 			return nil, err
 		}
@@ -64,7 +66,7 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 	if err != nil {
 		return nil, cmp.Or(created, err)
 	}
-	if created == nil && !c.tableBucket() {
+	if created == nil && !isChosenHere && !c.tableBucket() {
 		c.warnIfShared(ctx, t)
 	}
 	return t, nil
@@ -80,6 +82,10 @@ func (c *client) createAt(ctx context.Context, m table.Metadata, location string
 		properties[createdForProperty] = modeUpsert
 	}
 	maps.Copy(properties, c.properties)
+
+	if c.sqlite() { // this process writes the first metadata file
+		c.storage.tableDirs.Store(&[]string{strings.TrimRight(location, "/")})
+	}
 	return c.request(ctx, "create table "+c.table, func(ctx context.Context) error {
 		_, err := c.catalog.CreateTable(ctx, c.identifier(), m.CurrentSchema(), catalog.WithLocation(location),
 			catalog.WithPartitionSpec(new(m.PartitionSpec())), catalog.WithProperties(properties))
@@ -95,6 +101,19 @@ func (c *client) namespaceLocation(ctx context.Context, name []string) (location
 		return err
 	})
 	return location, err
+}
+
+// ensureNamespace is createNamespaces, once for all tables of a batch.
+func (c *client) ensureNamespace(ctx context.Context, name []string) error {
+	type namespace struct {
+		catalog catalog.Catalog
+		name    string
+	}
+	create := func(ctx context.Context, names [][]string) []batch.Result[struct{}] {
+		return batch.Failed[struct{}](len(names), c.createNamespaces(ctx, name))
+	}
+	_, err := batch.Do(ctx, namespace{c.catalog, strings.Join(name, ".")}, name, create)
+	return err
 }
 
 // createNamespaces tries to create a namespace and its parents, and returns the error for the former.

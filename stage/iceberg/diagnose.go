@@ -15,7 +15,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/internal/sink/rehearse"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -106,7 +105,6 @@ const recordsCheck = "metadata_to"
 
 // rehearse tests a directory, and adds the results to d under a name.
 func (c *client) rehearse(ctx context.Context, d *stage.Diagnosis, name, location string, random io.Reader) stage.Limits {
-	var files stage.Diagnosis
 	backend, at, err := c.storage.resolve(location)
 	if err != nil {
 		d.Fail(name, err.Error(), "choose another location")
@@ -125,7 +123,8 @@ func (c *client) rehearse(ctx context.Context, d *stage.Diagnosis, name, locatio
 		return stage.Limits{}
 	}
 	at.DataOnly = name != recordsCheck
-	rehearse.Files(ctx, &files, backend, at, random)
+	at.Under = c.storage.under
+	files := c.storage.shared.rehearsals.Files(ctx, backend, at, random)
 	for _, result := range files.Checks {
 		result.Name = name + ": " + result.Name
 		d.Checks = append(d.Checks, result)

@@ -47,30 +47,13 @@ var registerSchemes = sync.OnceFunc(func() {
 })
 
 func (f fileIO) Open(location string) (icebergio.File, error) {
-	parent, name := split(location)
-	store, dir, err := f.storage.store(f.ctx, parent)
-	if err != nil {
+	if err := stopIfCached(f.ctx, location, nil); err != nil {
 		return nil, err
 	}
-	r, err := store.Open(f.ctx, dir+"/"+name, "", 0)
-	if err != nil {
-		return nil, err
+	if strings.HasSuffix(location, ".parquet") {
+		return f.storage.openParquet(f.ctx, location)
 	}
-	if ranges, ok := r.(io.ReaderAt); ok && strings.HasSuffix(name, ".parquet") {
-		object, err := store.Stat(f.ctx, dir+"/"+name)
-		if err != nil {
-			return nil, errors.Join(err, r.Close())
-		}
-		if object.Size > maxLoadedBytes {
-			return rangedFile{io.NewSectionReader(ranges, 0, object.Size), r}, nil
-		}
-	}
-	defer r.Close()
-	data, err := io.ReadAll(r)
-	if err == nil {
-		err = stopIfCached(f.ctx, location, data)
-	}
-	return loadedFile{bytes.NewReader(data)}, err
+	return f.storage.openLoaded(f.ctx, location)
 }
 
 func (f fileIO) Create(location string) (icebergio.FileWriter, error) {
@@ -82,6 +65,9 @@ func (f fileIO) Create(location string) (icebergio.FileWriter, error) {
 func (f fileIO) WriteFile(location string, data []byte) error {
 	return f.modify(location, func(dir directory, name string) error {
 		err := dir.PutNote(f.ctx, name, data)
+		if err == nil {
+			f.storage.remember(location, data)
+		}
 		if errors.Is(err, fs.ErrExist) { // after a lost reply
 			if stored, err := dir.Note(f.ctx, name); err != nil || bytes.Equal(stored, data) {
 				return err
@@ -92,6 +78,7 @@ func (f fileIO) WriteFile(location string, data []byte) error {
 }
 
 func (f fileIO) Remove(location string) error {
+	f.storage.shared.files.remove(f.storage.cacheKey(location))
 	return f.modify(location, func(dir directory, name string) error { return dir.Remove(f.ctx, name) })
 }
 
@@ -107,9 +94,6 @@ func (f fileIO) modify(location string, change func(dir directory, name string) 
 		}
 	}
 }
-
-// maxLoadedBytes is the size up to which a Parquet file is read with one request.
-const maxLoadedBytes = 1 << 20
 
 type rangedFile struct {
 	*io.SectionReader

@@ -110,6 +110,19 @@ func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 		return stage.Evidence{}, err
 	}
 	defer leave()
+
+	// No commit can have files that are still staged, but the table must still be there.
+	staged := stage.Evidence{State: stage.Staged, Detail: "table " + s.table + " has no receipt for it"}
+	if a, err := runstate.ParseName(h.Name); err == nil && s.listFresh(ctx, files) {
+		t, err := s.reload(ctx)
+		if err != nil {
+			return stage.Evidence{}, err
+		}
+		if !hasReceipt(t, a.Run) {
+			return staged, nil
+		}
+	}
+
 	// The files come first: after the commit, table maintenance may delete them at any time.
 	var lost error
 	if _, known := s.committed.Load(h.Name); !known {
@@ -125,7 +138,7 @@ func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 	case lost != nil:
 		return stage.Evidence{}, lost
 	}
-	return stage.Evidence{State: stage.Staged, Detail: "table " + s.table + " has no receipt for it"}, nil
+	return staged, nil
 }
 
 // Publish only confirms the commit of PublishAll. One artifact must not take the run's receipt.

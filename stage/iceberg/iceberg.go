@@ -19,8 +19,10 @@ import (
 	"io/fs"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/catalog"
 	"github.com/apache/iceberg-go/table"
 
@@ -38,7 +40,7 @@ const backendName = "iceberg"
 // Backend returns the backend for Iceberg catalogs. Tables can be stored in any of the file
 // backends among backends.
 func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
-	c := connector{random: stage.Locked(random), catalogs: &clientpool.Pool[catalog.Catalog]{}}
+	c := connector{random: stage.Locked(random), catalogs: &clientpool.Pool[catalog.Catalog]{}, sets: &clientpool.Pool[*shared]{}}
 	keys := []string{"partition_by", "max_folders", "max_file_bytes"}
 	for _, b := range backends {
 		if b.Store == nil {
@@ -87,6 +89,7 @@ type connector struct {
 	files    []stage.Backend
 	random   io.Reader
 	catalogs *clientpool.Pool[catalog.Catalog]
+	sets     *clientpool.Pool[*shared]
 }
 
 type sink struct {
@@ -99,8 +102,12 @@ type sink struct {
 
 	layouts   layoutCache
 	index     fileIndex
+	fresh     sync.Map // a freshState for each file that it has staged and not yet tried to publish
+	bases     sync.Map // the base notes that putBase has created, by run
 	committed sync.Map // names of the artifacts that are known to have a receipt
 	collected sync.Map // names of the receipt properties that Collect has removed
+
+	artifactCount atomic.Int64 // how many it has prepared
 }
 
 func (c connector) open(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
@@ -123,12 +130,17 @@ func (c connector) open(ctx context.Context, at stage.Place, create bool) (stage
 			t, err = s.createTable(ctx, schema.Columns)
 		}
 	}
+
+	properties := iceberg.Properties{}
 	if err == nil {
 		s.opened = t.Metadata()
 		err = s.openNotes(ctx, t, at.Run, create)
 	}
 	if err == nil && create && s.member {
-		err = c.recordRoot(ctx, at, s)
+		properties, err = c.rootProperty(ctx, at, s)
+	}
+	if err == nil && create {
+		err = s.recordDirectories(ctx, t, properties)
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())

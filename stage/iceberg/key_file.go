@@ -47,11 +47,7 @@ func appendRecord(dst []byte, kind byte, value []byte) []byte {
 
 // readKeyFile visits the records of a published key file. It may detect damage only after the last.
 func (s *sink) readKeyFile(ctx context.Context, a payload, visit func(kind byte, value []byte) error) error {
-	store, dir, err := s.storage.store(ctx, a.keysDir())
-	if err != nil {
-		return err
-	}
-	stored, err := store.Open(ctx, dir+"/"+a.Keys.Name, "", 0)
+	stored, err := publishedFile{ctx, s.storage, a.keysDir(), a.Keys.Handle}.open(0)
 	if err != nil {
 		return err
 	}

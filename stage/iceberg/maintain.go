@@ -34,6 +34,13 @@ func (s *sink) Maintain(ctx context.Context, request features.Maintenance) ([]fe
 		return nil, err
 	}
 	defer leave()
+
+	release, err := s.reserve(ctx, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+
 	t, err := s.reload(ctx)
 	if err != nil {
 		return nil, err

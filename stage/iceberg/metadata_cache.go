@@ -13,7 +13,7 @@ import (
 // A run loads its table many times, and parsing the metadata takes longer with every snapshot. Each
 // load still asks the catalog, but stops before it parses the same bytes again.
 
-// loadedTable is a table, and a digest of the reply or file that it was parsed from.
+// loadedTable is a table, and a digest of the reply, or the name of the file, that it was parsed from.
 type loadedTable struct {
 	table  *table.Table
 	digest [sha256.Size]byte
@@ -38,7 +38,11 @@ func (c *client) loadCached(ctx context.Context) (*table.Table, error) {
 	return t, err
 }
 
+// lastLoaded returns the version that the catalog has last sent, for questions that its metadata answers.
+func (s *sink) lastLoaded() *table.Table { return s.loaded.Load().table }
+
 // stopIfCached returns errSameMetadata if loadCached has read the same data from a location last time.
+// A file needs no data, because it never changes.
 func stopIfCached(ctx context.Context, location string, data []byte) error {
 	loaded, _ := ctx.Value(loadedKey{}).(*loadedTable)
 	if loaded == nil {

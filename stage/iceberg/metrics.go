@@ -8,7 +8,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"io"
 	"math"
 	"slices"
 	"strings"
@@ -22,7 +21,7 @@ import (
 )
 
 // describe builds the manifest entry of a published file. The statistics come from its footer, which
-// keeps them out of the journal and proves that the file can be read.
+// keeps them out of the journal.
 func (s *sink) describe(ctx context.Context, m table.Metadata, f dataFile) (*iceberg.DataFileBuilder, error) {
 	schemas, spec := m.Schemas(), m.PartitionSpecByID(f.artifact.Spec)
 	i := slices.IndexFunc(schemas, func(s *iceberg.Schema) bool { return s.ID == f.artifact.Schema })
@@ -33,11 +32,7 @@ func (s *sink) describe(ctx context.Context, m table.Metadata, f dataFile) (*ice
 	if err != nil {
 		return nil, fmt.Errorf("%w: partition of %s: %w", stage.ErrRejected, f.Name, err)
 	}
-	store, dir, err := s.storage.store(ctx, f.artifact.Dir)
-	if err != nil {
-		return nil, err
-	}
-	offsets, chunks, err := parquet.ReadStatistics(storedFile{ctx, store, dir + "/" + f.Name}, f.Bytes)
+	offsets, chunks, err := parquet.ReadStatistics(publishedFile{ctx, s.storage, f.dir(), f.Handle}, f.Bytes)
 	if err != nil {
 		return nil, fmt.Errorf("read the footer of %s: %w", f.Name, err)
 	}
@@ -74,21 +69,6 @@ func partitionOf(f dataFile, spec *iceberg.PartitionSpec, staged, current *icebe
 		partition[field.FieldID] = value.Any()
 	}
 	return partition, nil
-}
-
-type storedFile struct {
-	ctx   context.Context
-	store stage.Store
-	path  string
-}
-
-func (f storedFile) ReadAt(p []byte, offset int64) (int, error) {
-	r, err := f.store.Open(f.ctx, f.path, "", offset)
-	if err != nil {
-		return 0, err
-	}
-	defer r.Close()
-	return io.ReadFull(r, p)
 }
 
 type counts = map[int]int64

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -78,18 +79,27 @@ func (s *sink) openNotes(ctx context.Context, t *table.Table, run runstate.Token
 	if err != nil && !recorded && s.metadataTo == "" && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w; the commit records go beside the table, so if the credentials cover only the table itself, set iceberg.metadata_to", err)
 	}
-	if err != nil || recorded || !create {
+	if err != nil || recorded || !create || run == "" {
 		return err
 	}
-	if run != "" { // once the table names the directory, the job cannot choose another
-		if err := s.probe(ctx, run, s.dir); err != nil {
-			return err
-		}
+	return s.probe(ctx, run, s.dir) // once the table names the directory, the job cannot choose another
+}
+
+// recordDirectories sets the properties that t lacks in one commit: notesProperty, and those of its root.
+func (s *sink) recordDirectories(ctx context.Context, t *table.Table, ofRoot iceberg.Properties) error {
+	changes := iceberg.Properties{}
+	maps.Copy(changes, ofRoot)
+	if t.Properties()[notesProperty] != s.dir {
+		changes[notesProperty] = s.dir
 	}
-	if err := s.setProperties(ctx, s.opened, iceberg.Properties{notesProperty: s.dir}); err != nil {
+	if len(changes) == 0 {
+		return nil
+	}
+
+	if err := s.setProperties(ctx, s.opened, changes); err != nil {
 		return err
 	}
-	_, err = s.reload(ctx)
+	_, err := s.reload(ctx) // another job may have named another directory
 	return err
 }
 

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -38,6 +39,9 @@ type storage struct {
 	options  map[string]any // by backend name
 	passive  bool           // see stage.Place
 	under    string         // the root of the table set whose clients it uses, if any
+
+	shared *shared
+	owner  int64 // of its entries in the cache
 
 	tableBucket bool // see settings.tableBucket
 
@@ -154,7 +158,7 @@ func cached[T any](ctx context.Context, s *storage, cache map[string]T, location
 		}
 		ctx = vended.With(ctx, p)
 	}
-	v, err := open(ctx, b, at)
+	v, err := open(batch.Alone(ctx), b, at) // a table that waited for a batch would keep its metadata in memory
 	if err != nil {
 		return none, err
 	}

@@ -132,14 +132,11 @@ func (s upsertSink) Publish(ctx context.Context, h runstate.Handle) error {
 }
 
 // HasRows implements stage.Populated. It counts rows that only an equality delete removes.
+//
+// Every run asks right after it has opened the table or committed to it, so the version that was
+// loaded then can show rows. Only the current version shows that there are none.
 func (s upsertSink) HasRows(ctx context.Context) (bool, error) {
-	t, err := s.reload(ctx)
-	if err != nil {
-		return false, err
-	}
-
-	// Every run asks, and the snapshot's totals usually answer without reading a manifest.
-	if current := t.CurrentSnapshot(); current != nil {
+	if current := s.lastLoaded().CurrentSnapshot(); current != nil {
 		records, errRecords := strconv.ParseInt(summary(*current, "total-records"), 10, 64)
 		deletes, errDeletes := strconv.ParseInt(summary(*current, "total-position-deletes"), 10, 64)
 		if errRecords == nil && errDeletes == nil && records > deletes {
@@ -147,6 +144,10 @@ func (s upsertSink) HasRows(ctx context.Context) (bool, error) {
 		}
 	}
 
+	t, err := s.reload(ctx)
+	if err != nil {
+		return false, err
+	}
 	files, _, err := s.tableFiles(ctx, t)
 	if err != nil {
 		return false, err

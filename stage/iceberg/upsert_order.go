@@ -80,7 +80,7 @@ func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, _ []b
 	if err != nil {
 		return err
 	}
-	return ignore(s.PutNote(ctx, baseNote(run), note), fs.ErrExist)
+	return s.putBase(ctx, run, note)
 }
 
 // Claimant implements stage.Claimer.
@@ -96,6 +96,10 @@ func (upsertSink) Fence(context.Context, runstate.Handle) error { return nil }
 
 // Changes implements stage.Claimer.
 func (s upsertSink) Changes(ctx context.Context, run runstate.Token) (stage.Changes, error) {
+	if t := s.lastLoaded(); hasReceipt(t, run) { // a receipt never changes
+		return upsertReceiptOf(t, run).Changes, nil
+	}
+
 	t, err := s.reload(ctx)
 	if err != nil {
 		return stage.Changes{}, err
@@ -106,7 +110,7 @@ func (s upsertSink) Changes(ctx context.Context, run runstate.Token) (stage.Chan
 // checkOrder returns the run's export, or features.ErrTooLate if a newer one has written to t.
 func (c *upsertCommit) checkOrder(ctx context.Context, t *table.Table) (runstate.Token, error) {
 	b := upsertBase{Export: c.run}
-	if err := c.readJSON(ctx, baseNote(c.run), &b); ignore(err, fs.ErrNotExist) != nil {
+	if err := c.readBase(ctx, c.run, &b); ignore(err, fs.ErrNotExist) != nil {
 		return "", err
 	}
 	if newer := c.overtaker(t.Metadata(), b); newer != "" {

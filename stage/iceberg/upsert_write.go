@@ -73,7 +73,7 @@ func (w *upsertWriter) Append(ctx context.Context, encoded format.Part) error {
 	w.truncates += p.truncates
 	w.skipped = w.skipped || p.skipped
 	w.inPair = p.inPair
-	if _, err := io.MultiWriter(w.keyFile, w.keyFile.hasher).Write(p.records); err != nil {
+	if _, err := io.MultiWriter(w.keyFile, w.keyFile.hasher, &w.keyFile.content).Write(p.records); err != nil {
 		return fmt.Errorf("write the keys of %s: %w", w.artifact.Name(), err)
 	}
 	return w.unlocated(w.writer.Append(ctx, p.data))

@@ -82,6 +82,7 @@ type openFile struct {
 	staged           dataFile
 	encoder          format.Encoder
 	hasher           *runstate.Hasher
+	content          smallCopy
 	key              string
 	index            int // in writer.files
 	lastPart         int // that had rows for it
@@ -186,7 +187,7 @@ func (w *writer) create(p *regroup.Piece) (_ *openFile, err error) {
 		return nil, fmt.Errorf("stage %s: %w", a.Name(), err)
 	}
 	w.open[p.Key], w.files = f, append(w.files, f)
-	f.encoder, err = w.format.NewEncoder(io.MultiWriter(f, f.hasher), format.Target{Schema: &w.stored, Meta: [][2]string{{summaryRun, string(a.Run)}}})
+	f.encoder, err = w.format.NewEncoder(io.MultiWriter(f, f.hasher, &f.content), format.Target{Schema: &w.stored, Meta: [][2]string{{summaryRun, string(a.Run)}}})
 	return f, err
 }
 
@@ -206,6 +207,18 @@ func (w *writer) finish(ctx context.Context, f *openFile) error {
 	if err != nil {
 		return fmt.Errorf("prepare %s: %w", w.artifact.Name(), err)
 	}
+
+	if !f.content.exceeded && !w.sink.storage.setsStorageClass() {
+		location := dataDir(w.sink.opened)
+		if f.encoder == nil {
+			location = w.sink.workDir(location)
+		}
+		w.sink.storage.remember(location+"/"+h.Name, f.content.data)
+	}
+	if !w.completesEarly(f.dir) {
+		w.sink.fresh.Store(h.ID(), freshPrepared)
+	}
+
 	*f = openFile{dir: f.dir, staged: dataFile{Handle: h, Partition: f.staged.Partition}} // releases its buffers
 	return nil
 }
@@ -239,6 +252,7 @@ func (w *writer) prepare(ctx context.Context, keys *keyFile) (runstate.Handle, e
 	if w.digest != "" && w.digest != h.Digest {
 		return runstate.Handle{}, stage.ErrNotReproduced
 	}
+	w.sink.artifactCount.Add(1)
 	var err error
 	h.Payload, err = json.Marshal(payload{Identity: w.sink.Identity(), Dir: dataDir(m), Schema: w.schemaID, Spec: w.specID, Files: files,
 		Keys: keys, Revision: w.revision, Regroup: w.regroup, Edits: w.sink.editsFor(w.source)})

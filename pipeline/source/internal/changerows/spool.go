@@ -47,15 +47,18 @@ func parseHeader(data []byte) header {
 // one temporary file, to which each writes chunks of whole rows.
 type spool struct {
 	dir   string
-	file  *os.File // nil until the first chunk is full
+	file  *os.File // nil until the first chunk is written
 	size  int64    // the size of the file
 	bytes int64    // the size of all rows, including those still in memory
 	err   error    // the first error in writing the file
+
+	tables   []*spooled // those that have rows
+	buffered int        // the capacity of their last chunks
 }
 
 // spooled is one table's rows in a spool.
 type spooled struct {
-	chunks []extent // the full chunks, which are in the file
+	chunks []extent // the chunks that are in the file
 	last   []byte   // the chunk that is being filled, which follows them
 	count  int64    // the number of rows
 }
@@ -65,6 +68,9 @@ type extent struct{ offset, length int64 }
 
 // chunkBytes is the size at which a table's last chunk is written to the file.
 const chunkBytes = 64 << 10
+
+// maxBufferedBytes limits the memory of all last chunks, which would otherwise grow with the tables.
+const maxBufferedBytes = 16 << 20
 
 // add appends a change to a table's rows. sources has, for each of the table's fields, the index of
 // its cell in tuple, or -1 for NULL. A write error is stored in s.err.
@@ -87,14 +93,43 @@ func (s *spool) add(to *spooled, h header, sources []int, tuple []Cell) {
 		}
 	}
 
+	if to.count == 0 {
+		s.tables = append(s.tables, to)
+	}
 	s.bytes += int64(len(data) - len(to.last))
+	s.buffered += cap(data) - cap(to.last)
 	to.last = data
 	to.count++
-	if len(data) >= chunkBytes && s.err == nil {
-		if err := s.flush(to); err != nil {
+
+	if s.err == nil {
+		if err := s.limitMemory(to); err != nil {
 			s.err = fmt.Errorf("spool the changes in %s: %w", s.dir, err)
 		}
 	}
+}
+
+// limitMemory writes a table's last chunk if it is full, and those of all tables if they exceed
+// maxBufferedBytes.
+func (s *spool) limitMemory(grown *spooled) error {
+	if len(grown.last) >= chunkBytes {
+		if err := s.flush(grown); err != nil {
+			return err
+		}
+	}
+	if s.buffered <= maxBufferedBytes {
+		return nil
+	}
+
+	for _, table := range s.tables {
+		if len(table.last) > 0 {
+			if err := s.flush(table); err != nil {
+				return err
+			}
+		}
+		table.last = nil
+	}
+	s.buffered = 0
+	return nil
 }
 
 // flush moves a table's last chunk to the end of the file, which it creates on first use.
@@ -122,6 +157,7 @@ func (s *spool) flush(from *spooled) (err error) {
 	// Reuse the buffer, unless a large row has inflated it.
 	from.last = from.last[:0]
 	if cap(from.last) > 4*chunkBytes {
+		s.buffered -= cap(from.last)
 		from.last = nil
 	}
 	return nil

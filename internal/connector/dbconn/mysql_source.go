@@ -23,7 +23,11 @@ var (
 // MySQLSource is the URL of a MySQL or MariaDB source, which may also have a time zone.
 type MySQLSource struct {
 	// Zone is the session's time zone, or "" for UTC. It is safe in an SQL string.
-	Zone    string
+	Zone string
+	// MultiStatements makes Connect open sessions that accept several statements in one request. They
+	// must never be given SQL that a user has written.
+	MultiStatements bool
+
 	address address
 }
 
@@ -61,6 +65,7 @@ func (s MySQLSource) Connect(ctx context.Context) (driver.Conn, *Link, error) {
 	cfg.Params["net_write_timeout"] = strconv.Itoa(seconds)
 	cfg.Params["wait_timeout"] = strconv.Itoa(seconds * 5 / 3)
 	cfg.DialFunc = Paced(cfg.DialFunc, ResultPause)
+	cfg.MultiStatements = s.MultiStatements
 
 	conn, socket, err := mysqlConnector{cfg, s.address.route}.connectWithSocket(ctx)
 	if err != nil {

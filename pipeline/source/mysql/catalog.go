@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -17,7 +18,14 @@ type catalog struct {
 // Attach implements sqldb.Catalog. It gives a selected table its own database value on the shared
 // connection.
 func (c *catalog) Attach(m *sqldb.Member) {
-	m.DB = &database{Conn: c.Conn, locks: c.locks, zone: c.zone, wanted: sqldb.WantedBy(m.Plan), packs: c.packs}
+	m.DB = &database{
+		Conn:          c.Conn,
+		locks:         c.locks,
+		zone:          c.zone,
+		wanted:        sqldb.WantedBy(m.Plan),
+		packs:         c.packs,
+		keepsWarnings: c.keepsWarnings,
+	}
 }
 
 // Share implements sqldb.Catalog. It takes one snapshot of all tables, and starts over if a
@@ -56,27 +64,12 @@ func (c *catalog) takeSnapshot(ctx context.Context, members []*sqldb.Member) err
 	}
 
 	begin := func() error { return c.Exec(ctx, repeatableRead, start) }
-	open := func(i int) (err error) {
-		m := members[i]
-		m.Fields, err = m.DB.(*database).open(ctx, m.Relation)
-		if err != nil {
-			return tablename.Wrap(m.Table.Ref, err)
-		}
-		return nil
-	}
-	if err := c.beginLocked(ctx, relations, begin, open); err != nil {
+	lock := func() (sqldb.Relation, error) { return lockMembers(ctx, c.Conn, members) }
+	if err := c.beginLocked(ctx, relations, begin, lock); err != nil {
 		return err
 	}
 
-	// Reading a row detects a table that was truncated or rebuilt.
-	for _, m := range members {
-		if c.engines[m.Table.Name] == "" { // a view's first row may cost as much as all of its rows
-			continue
-		}
-		if _, err := c.Unprepared(ctx, m.Relation.Select("1")+" LIMIT 1"); err != nil {
-			return tablename.Wrap(m.Table.Ref, err)
-		}
-	}
-
-	return nil
+	// A view's first row may cost as much as all of its rows.
+	isView := func(m *sqldb.Member) bool { return c.engines[m.Table.Name] == "" }
+	return checkUnchanged(ctx, c.Conn, slices.DeleteFunc(slices.Clone(members), isView))
 }

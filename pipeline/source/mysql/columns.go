@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"context"
 	"slices"
 	"strings"
 
@@ -9,49 +8,28 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// startEmpty runs a query that has the relation's columns and no rows. For a table, SELECT * is not
-// always enough: it leaves out invisible columns, and needs the privilege on all the others.
-func (db *database) startEmpty(ctx context.Context, r sqldb.Relation) (*sqldb.Result, error) {
-	start := func(list ...string) (*sqldb.Result, error) {
-		return db.Start(ctx, r.Select(list...)+" LIMIT 0", r.Args...)
-	}
-	if r.Table == "" {
-		return start("*")
-	}
-
-	c, err := db.listColumns(ctx, r.Table)
-	if err != nil {
-		return nil, err
-	}
-	db.omitted = c.omitted
-
-	result, err := start(append([]string{"*"}, c.invisible...)...)
-	if !isDenied(err) {
-		return result, err
-	}
-
-	// The user may not read every column. That is acceptable only if the job names its columns.
-	if db.wanted.Key { // the binary log has whole rows
-		return nil, sqldb.Refusef("%w; change capture needs SELECT on the whole table", err)
-	}
-	list := slices.Concat(c.visible, c.invisible, c.unknown)
-	if !db.wanted.All && len(list) > 0 {
-		return start(list...)
-	}
-
-	if len(c.visible) > 0 {
-		err = sqldb.Refusef("%w; the user may read only %s, so grant the others, or list those with --columns (for one of many tables, only in its own entry under tables)",
-			err, strings.Join(c.visible, ", "))
-	}
-	return nil, err
-}
-
 // tableColumns groups a table's columns by whether they can be selected. The names are quoted.
 type tableColumns struct {
 	visible   []string // visible columns that the user may read
 	invisible []string // invisible columns that the job names or needs
 	omitted   []string // invisible columns that the job does not name
 	unknown   []string // named by the job, but missing or not granted; the server can tell which
+}
+
+// granted returns the select list for a user who may not read every column, as the error denied has
+// shown. That is acceptable only if the job names its columns.
+func (c tableColumns) granted(wanted sqldb.Wanted, denied error) ([]string, error) {
+	list := slices.Concat(c.visible, c.invisible, c.unknown)
+	switch {
+	case wanted.Key: // the binary log has whole rows
+		return nil, sqldb.Refusef("%w; change capture needs SELECT on the whole table", denied)
+	case !wanted.All && len(list) > 0:
+		return list, nil
+	case len(c.visible) > 0:
+		return nil, sqldb.Refusef("%w; the user may read only %s, so grant the others, or list those with --columns (for one of many tables, only in its own entry under tables)",
+			denied, strings.Join(c.visible, ", "))
+	}
+	return nil, denied
 }
 
 // shownColumn is a row of SHOW FULL COLUMNS.
@@ -62,15 +40,15 @@ type shownColumn struct {
 	Extra, Privileges             string `db:",optional"`
 }
 
-// listColumns groups the columns of a quoted table. It also stores their definitions in db.shown.
-func (db *database) listColumns(ctx context.Context, table string) (c tableColumns, err error) {
-	result, err := db.Conn.Query(ctx, "SHOW FULL COLUMNS FROM "+table)
-	db.shown, err = dbconn.CollectSubset[shownColumn](result, err)
+// groupColumns groups the columns in a reply to SHOW FULL COLUMNS. It also stores their definitions in
+// db.shown.
+func (db *database) groupColumns(r reply) (c tableColumns, err error) {
+	db.shown, err = dbconn.CollectSubset[shownColumn](r.rows, r.err)
 	if err != nil {
 		return c, err
 	}
 
-	showsPrivileges := slices.Contains(result.Columns, "Privileges")
+	showsPrivileges := slices.Contains(r.rows.Columns, "Privileges")
 	unknown := slices.Clone(db.wanted.Names)
 	for _, shown := range db.shown {
 		hasName := func(name string) bool { return strings.EqualFold(name, shown.Name) }

@@ -22,13 +22,17 @@ var _ interface {
 } = (*database)(nil)
 
 // queryAt runs a query in a transaction of its own, at the given isolation level.
-func (db *database) queryAt(ctx context.Context, isolation, query string, args []string) (rows dbconn.Result, err error) {
+func (db *database) queryAt(ctx context.Context, isolation string, s boundQuery) (rows dbconn.Result, err error) {
 	begin := func() error {
 		return db.Exec(ctx, "SET TRANSACTION ISOLATION LEVEL "+isolation, "START TRANSACTION READ ONLY")
 	}
-	err = db.beginLocked(ctx, []sqldb.Relation{{Query: query}}, begin, func(int) (err error) {
-		rows, err = db.Query(ctx, query, args...)
-		return err
+	r := sqldb.Relation{Query: s.text}
+	err = db.beginLocked(ctx, []sqldb.Relation{r}, begin, func() (_ sqldb.Relation, err error) {
+		rows, err = db.Query(ctx, s.text, s.args...)
+		if s.isCombined && isContention(err) {
+			return r, errBusy
+		}
+		return r, err
 	})
 
 	endErr := db.End(ctx)
@@ -41,7 +45,12 @@ func (db *database) queryAt(ctx context.Context, isolation, query string, args [
 // ReadsDirty implements sqldb.DirtyReader. It tries READ UNCOMMITTED on the relation, which some
 // storage engines and MySQL-compatible servers refuse.
 func (db *database) ReadsDirty(ctx context.Context, r sqldb.Relation) (bool, error) {
-	_, err := db.queryAt(ctx, "READ UNCOMMITTED", r.Select("1")+" LIMIT 0", r.Args)
+	try := func(ctx context.Context, s boundQuery) ([]string, error) {
+		rows, err := db.queryAt(ctx, "READ UNCOMMITTED", s)
+		return firstRow(rows), err
+	}
+
+	_, err := askCombined(ctx, "reads dirty", r.Select("1")+" LIMIT 0", r.Args, try)
 	if number := errorNumber(err); number != 0 && !slices.Contains(transient, number) {
 		return false, nil
 	}
@@ -51,16 +60,35 @@ func (db *database) ReadsDirty(ctx context.Context, r sqldb.Relation) (bool, err
 // transient lists the errors that say nothing about support for dirty reads: shutdown, lock wait
 // timeout, deadlock, an interrupted query, a killed connection, and the statement timeouts of
 // MariaDB and MySQL.
-var transient = []uint16{1053, 1205, 1213, 1317, 1927, 1969, 3024}
+var transient = []uint16{errShutdown, errLockTimeout, errDeadlock, errInterrupted, errKilled, 1969, errQueryTimeout}
 
 // QueryTwice implements sqldb.DirtyReader. It runs a query on the committed rows, and then again
 // including uncommitted rows.
 func (db *database) QueryTwice(ctx context.Context, query string, args ...string) (committed, dirty dbconn.Result, err error) {
-	committed, err = db.queryAt(ctx, "REPEATABLE READ", query, args)
+	return db.queryTwice(ctx, boundQuery{text: query, args: args})
+}
+
+func (db *database) queryTwice(ctx context.Context, s boundQuery) (committed, dirty dbconn.Result, err error) {
+	committed, err = db.queryAt(ctx, "REPEATABLE READ", s)
 	if err == nil {
-		dirty, err = db.queryAt(ctx, "READ UNCOMMITTED", query, args)
+		dirty, err = db.queryAt(ctx, "READ UNCOMMITTED", s)
 	}
 	return committed, dirty, err
+}
+
+// DiffersDirty implements sqldb.DirtyReader. It reports whether uncommitted rows change a query's value.
+func (db *database) DiffersDirty(ctx context.Context, query string, args ...string) (bool, error) {
+	return askCombined(ctx, "differs dirty", query, args, func(ctx context.Context, s boundQuery) (differs []bool, _ error) {
+		committed, dirty, err := db.queryTwice(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+
+		for i, value := range firstRow(committed) {
+			differs = append(differs, value != firstRow(dirty)[i])
+		}
+		return differs, nil
+	})
 }
 
 // oldestWriter finds the oldest open transaction that has changed rows. It computes the age in the
@@ -95,13 +123,11 @@ func (db *database) OldestWriter(ctx context.Context) (name string, age time.Dur
 // CursorLimit implements sqldb.Limited. It returns why the session cannot see uncommitted rows, or
 // "" if it can.
 func (db *database) CursorLimit(ctx context.Context, r sqldb.Relation, _ bool) (string, error) {
-	rows, err := db.Query(ctx, "SELECT VERSION()")
+	isReplica, err := sqldb.AskOnce(ctx, "replica", db.isReplica)
 	if err != nil {
 		return "", err
 	}
-
-	// The error is ignored, because Horizon reports a replica whose state cannot be read.
-	if delay, _ := db.replicationDelay(ctx, strings.Contains(rows.Value(), "MariaDB")); delay > 0 {
+	if isReplica {
 		return sqldb.ReplicaLimit, nil
 	}
 
@@ -109,4 +135,16 @@ func (db *database) CursorLimit(ctx context.Context, r sqldb.Relation, _ bool) (
 		return "", err
 	}
 	return "the server refuses READ UNCOMMITTED for this source, so only the lag protects rows that commit late", nil
+}
+
+// isReplica reports whether the server is known to be a running replica.
+func (db *database) isReplica(ctx context.Context) (bool, error) {
+	rows, err := db.Query(ctx, "SELECT VERSION()")
+	if err != nil {
+		return false, err
+	}
+
+	// The error is ignored, because Horizon reports a replica whose state cannot be read.
+	delay, _ := db.replicationDelay(ctx, strings.Contains(rows.Value(), "MariaDB"))
+	return delay > 0, nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
 // planStep is a row of EXPLAIN. Its fields are optional, because MySQL-compatible servers have other
@@ -23,4 +24,13 @@ func (db *database) Sorts(ctx context.Context, query string, args ...string) (bo
 		return false, nil
 	}
 	return slices.ContainsFunc(steps, func(step planStep) bool { return strings.Contains(step.Extra, "Using filesort") }), err
+}
+
+// explain returns the server's plan for reading a relation.
+func (db *database) explain(ctx context.Context, r sqldb.Relation) (dbconn.Result, error) {
+	statement := "EXPLAIN FORMAT=TRADITIONAL " + r.Select("1")
+	if r.Table != "" && r.Filter == "" {
+		return db.queryInScript(ctx, statement)
+	}
+	return db.Conn.Query(ctx, statement, r.Args...)
 }

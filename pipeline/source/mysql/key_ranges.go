@@ -22,7 +22,7 @@ type keyPart struct {
 // Define implements sqldb.Keyed.
 func (db *database) Define(ctx context.Context, r sqldb.Relation) (sqldb.Definition, error) {
 	// A user with privileges on single columns may be unable to see the key.
-	parts, err := dbconn.CollectSubset[keyPart](db.Unprepared(ctx, "SHOW KEYS FROM "+r.Table))
+	parts, err := dbconn.CollectSubset[keyPart](db.queryInScript(ctx, "SHOW KEYS FROM "+r.Table))
 	if err != nil && !isDenied(err) {
 		return sqldb.Definition{}, err
 	}

@@ -23,10 +23,14 @@ const (
 	lockPause      = 100 * time.Millisecond // between attempts to lock a view or query
 )
 
+// lockFunc locks some relations by using them. With an error, it returns the relation that has caused
+// it, if that is known.
+type lockFunc func() (failed sqldb.Relation, _ error)
+
 // beginLocked starts a transaction that holds the metadata locks of all relations. It calls begin to
-// start the transaction, and then use with the index of each relation, which must lock it. It
-// repeats both while a lock is unavailable, for up to the server's lock_wait_timeout.
-func (db *database) beginLocked(ctx context.Context, relations []sqldb.Relation, begin func() error, use func(i int) error) error {
+// start the transaction, and then lock. It repeats both while a lock is unavailable, for up to the
+// server's lock_wait_timeout.
+func (db *database) beginLocked(ctx context.Context, relations []sqldb.Relation, begin func() error, lock lockFunc) error {
 	var first string // the table that was busy in the previous attempt, and is now locked first
 	start := time.Now()
 	for {
@@ -37,7 +41,7 @@ func (db *database) beginLocked(ctx context.Context, relations []sqldb.Relation,
 			return err
 		}
 
-		busy, err := db.tryLocks(ctx, relations, use)
+		busy, err := db.tryLocks(ctx, lock)
 		if err == nil {
 			return db.hold(ctx, relations)
 		}
@@ -74,17 +78,13 @@ func isContention(err error) bool {
 	return n == errLockTimeout || n == errDeadlock || n == errConcurrentDDL
 }
 
-// tryLocks calls use for each relation, with lock waits turned off. It stops at the first error, and
-// returns the relation that caused it.
-func (db *database) tryLocks(ctx context.Context, relations []sqldb.Relation, use func(i int) error) (failed sqldb.Relation, err error) {
+// tryLocks calls lock with lock waits turned off.
+func (db *database) tryLocks(ctx context.Context, lock lockFunc) (failed sqldb.Relation, err error) {
 	if err := db.Exec(ctx, noLockWait); err != nil {
 		return failed, err
 	}
 
-	for i := 0; i < len(relations) && err == nil; i++ {
-		failed = relations[i]
-		err = use(i)
-	}
+	failed, err = lock()
 
 	restoreErr := db.Exec(ctx, normalLockWait)
 	if err == nil {

@@ -39,10 +39,30 @@ func (b *batch) storedDefinition(name tablename.Name) *definition {
 	return nil
 }
 
+// createStatements has the replies to SHOW CREATE TABLE, by table.
+type createStatements map[tablename.Name]reply
+
+// fetch adds the replies for those of some tables that have none yet.
+func (c createStatements) fetch(ctx context.Context, conn *sqldb.Conn, names ...tablename.Name) error {
+	var missing []tablename.Name
+	var statements []string
+	for _, name := range names {
+		if _, known := c[name]; !known {
+			missing = append(missing, name)
+			statements = append(statements, "SHOW CREATE TABLE "+quoteTable(name))
+		}
+	}
+
+	return runScript(ctx, conn, statements, func(i int, r reply) error {
+		c[missing[i]] = r
+		return nil
+	})
+}
+
 // readDefinition adds a table to b.showCreate and its foreign keys to b.keys. It then does the same for
 // the tables whose changes cascade to it. It parses SHOW CREATE TABLE, because MariaDB's
 // information_schema hides foreign keys from a user who may only read.
-func (b *batch) readDefinition(ctx context.Context, name tablename.Name) error {
+func (b *batch) readDefinition(ctx context.Context, shown createStatements, name tablename.Name) error {
 	l := b.log
 	if b.showCreate[name] != nil {
 		return nil
@@ -52,7 +72,11 @@ func (b *batch) readDefinition(ctx context.Context, name tablename.Name) error {
 			name.Schema)
 	}
 
-	created, err := dbconn.MySQLDefinition(l.control.Unprepared(ctx, "SHOW CREATE TABLE "+quoteTable(name)))
+	// Only a parent that the job does not capture has not been fetched yet.
+	if err := shown.fetch(ctx, l.control.Conn, name); err != nil {
+		return err
+	}
+	created, err := dbconn.MySQLDefinition(shown[name].rows, shown[name].err)
 	if errorNumber(err) == errTableDenied {
 		return l.needsGrant("see the foreign keys of "+name.Table+", which can change captured rows", "SELECT ON "+quoteTable(name))
 	}
@@ -84,7 +108,7 @@ func (b *batch) readDefinition(ctx context.Context, name tablename.Name) error {
 			isSettled: key.isAmong(present) && key.isAmong(stored),
 		})
 
-		err := b.readDefinition(ctx, parent)
+		err := b.readDefinition(ctx, shown, parent)
 		switch {
 		case err == nil, errorNumber(err) == errNoSuchTable: // a key may outlive its parent
 		case errors.Is(err, stage.ErrRefused) && l.server.logsCascades():

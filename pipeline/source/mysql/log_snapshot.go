@@ -44,23 +44,26 @@ func (b *batch) startCopies(ctx context.Context) error {
 		relations = append(relations, t.Relation)
 	}
 	begin := func() error { return b.startSnapshot(ctx, copied) }
-	open := func(i int) error { return tablename.Blame(copied[i].Table.Ref, b.openCopy(ctx, copied[i])) }
-	return b.beginLocked(ctx, relations, begin, open)
+	lock := func() (sqldb.Relation, error) { return lockCopies(ctx, b.Conn, copied) }
+	return b.beginLocked(ctx, relations, begin, lock)
 }
 
-// openCopy locks a table's definition, and makes sure that it is the one that the snapshot has.
-func (b *batch) openCopy(ctx context.Context, t *followed) error {
-	inspected := t.state
-	if err := t.open(ctx, b.Conn); err != nil {
-		return err
-	}
-	if !slices.Equal(t.state.Columns, inspected.Columns) {
-		return changes.ErrRetry
+// lockCopies locks the definitions of some tables, and makes sure that they are the ones that the
+// snapshot has. Its results are those of a lockFunc.
+func lockCopies(ctx context.Context, conn *sqldb.Conn, copied []*followed) (failed sqldb.Relation, err error) {
+	members := membersOf(copied)
+	failed, err = lockMembers(ctx, conn, members)
+	if err != nil {
+		return failed, err
 	}
 
-	// This fails if the table was truncated or rebuilt after the snapshot began.
-	_, err := b.Unprepared(ctx, t.Relation.Select("1")+" LIMIT 1")
-	return err
+	for _, t := range copied {
+		inspected := t.state
+		if !t.updateState() || !slices.Equal(t.state.Columns, inspected.Columns) {
+			return t.Relation, tablename.Blame(t.Table.Ref, changes.ErrRetry)
+		}
+	}
+	return sqldb.Relation{}, checkUnchanged(ctx, conn, members)
 }
 
 // startSnapshot begins the batch's transaction, moves the window's end there, and inspects the

@@ -76,23 +76,24 @@ type followed struct {
 	key        []string    // its primary key, or the unique key that the server takes for it
 }
 
-// open makes conn the table's connection, and reads its present columns and key. It returns
-// changes.ErrRetry if the columns show that the table was altered meanwhile.
-func (t *followed) open(ctx context.Context, conn *sqldb.Conn) (err error) {
-	db := t.DB.(*database)
-	db.Conn = conn
-	t.Fields, err = db.open(ctx, t.Relation)
-	if err != nil {
-		return tablename.Wrap(t.Table.Ref, err)
+func membersOf(tables []*followed) (members []*sqldb.Member) {
+	for _, t := range tables {
+		members = append(members, t.Member)
 	}
+	return members
+}
 
+// updateState takes the present columns and key from a table that has just been opened. It reports
+// false if the columns show that the table was altered meanwhile.
+func (t *followed) updateState() (isConsistent bool) {
+	db := t.DB.(*database)
 	t.state = tableState{Shape: t.Needs.Shape()}
 	t.filled = nil
 	t.key = nil
 	for _, f := range t.Fields {
 		i := slices.IndexFunc(db.shown, func(shown shownColumn) bool { return shown.Name == f.Name })
 		if i < 0 || !slices.Contains(t.Table.Columns, f.Name) {
-			return changes.ErrRetry
+			return false
 		}
 
 		shown := db.shown[i]
@@ -105,7 +106,23 @@ func (t *followed) open(ctx context.Context, conn *sqldb.Conn) (err error) {
 			t.key = append(t.key, f.Name)
 		}
 	}
-	return nil
+	return true
+}
+
+// openOnControl opens all tables outside a transaction, and returns those that the user may not read.
+func (b *batch) openOnControl(ctx context.Context) (denied map[*sqldb.Member]bool, _ error) {
+	denied = map[*sqldb.Member]bool{}
+	err := openTables(ctx, b.log.control.Conn, membersOf(b.tables), func(m *sqldb.Member, err error) error {
+		switch {
+		case isDenied(err):
+			denied[m] = true
+			return nil
+		case b.postpones && errorNumber(err) == errLockTimeout:
+			return tablename.Wrap(m.Table.Ref, tableset.ErrLocked)
+		}
+		return tablename.Wrap(m.Table.Ref, err)
+	})
+	return denied, err
 }
 
 // inspect reads the tables' definitions and foreign keys, and compares them with the stored state.
@@ -118,20 +135,33 @@ func (b *batch) inspect(ctx context.Context) error {
 		}
 	}
 
+	isUnreadable, err := b.openOnControl(ctx)
+	if err != nil {
+		return err
+	}
+
+	var names []tablename.Name
+	for _, t := range b.tables {
+		if !isUnreadable[t.Member] && b.engines[t.Table.Name] == "InnoDB" {
+			names = append(names, b.log.server.fold(t.Table.Name))
+		}
+	}
+	shown := createStatements{}
+	if err := shown.fetch(ctx, b.log.control.Conn, names...); err != nil {
+		return err
+	}
+
 	var problems []error
 	b.showCreate = map[tablename.Name]tokens{}
 	b.keys, b.hiddenParents = nil, nil
 	for _, t := range b.tables {
-		err := t.open(ctx, b.log.control.Conn)
-		switch {
-		case isDenied(err):
+		if isUnreadable[t.Member] {
 			denied := b.log.needsGrant("read the whole table", "SELECT ON "+quoteTable(t.Table.Name))
 			problems = append(problems, tablename.Wrap(t.Table.Ref, denied))
 			continue
-		case b.postpones && errorNumber(err) == errLockTimeout:
-			return tablename.Wrap(t.Table.Ref, tableset.ErrLocked)
-		case err != nil:
-			return err
+		}
+		if !t.updateState() {
+			return changes.ErrRetry
 		}
 
 		if b.engines[t.Table.Name] != "InnoDB" {
@@ -142,7 +172,11 @@ func (b *batch) inspect(ctx context.Context) error {
 		}
 
 		name := b.log.server.fold(t.Table.Name)
-		if err := b.readDefinition(ctx, name); err != nil {
+		err := b.readDefinition(ctx, shown, name)
+		if b.postpones && errorNumber(shown[name].err) == errLockTimeout {
+			return tablename.Wrap(t.Table.Ref, tableset.ErrLocked)
+		}
+		if err != nil {
 			problems = append(problems, tablename.Wrap(t.Table.Ref, err))
 		}
 		problems = append(problems, t.check(b.showCreate[name]))

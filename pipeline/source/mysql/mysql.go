@@ -39,6 +39,8 @@ func Connector() source.Connector {
 // capture. An invalid URL is reported when the source first connects.
 func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	parsed, invalid := dbconn.ParseMySQLSource(p.Source.URL)
+	parsed.MultiStatements = p.Source.Query == "" // the query is the only SQL of the user's that is sent
+
 	connect := func(ctx context.Context) (driver.Conn, *dbconn.Link, error) {
 		if invalid != nil {
 			return nil, nil, invalid
@@ -91,6 +93,9 @@ type database struct {
 
 	// postpones means that the job can leave a table that stays locked to a later run.
 	postpones bool
+
+	// keepsWarnings means that max_error_count is known to be positive.
+	keepsWarnings bool
 }
 
 const (
@@ -105,32 +110,17 @@ func (db *database) Begin(ctx context.Context, r sqldb.Relation) (fields []sqldb
 	}
 
 	begin := func() error { return db.Exec(ctx, repeatableRead, startSnapshot) }
-	err = db.beginLocked(ctx, []sqldb.Relation{r}, begin, func(int) (err error) {
+	err = db.beginLocked(ctx, []sqldb.Relation{r}, begin, func() (_ sqldb.Relation, err error) {
 		fields, err = db.open(ctx, r)
-		return err
+		return r, err
 	})
 	return fields, err
-}
-
-// open locks a relation's definition until the transaction ends, and returns its columns.
-func (db *database) open(ctx context.Context, r sqldb.Relation) ([]sqldb.Field, error) {
-	result, err := db.startEmpty(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	defer result.Close()
-
-	db.local = map[string]bool{}
-	for i, name := range result.Columns() {
-		db.local[name] = db.zone != "" && result.TypeName(i) == "TIMESTAMP"
-	}
-	return describe(result), nil
 }
 
 // Partition implements sqldb.Database. It always returns one part, with the server's estimate of its
 // rows, since connections cannot share a snapshot without a global lock.
 func (db *database) Partition(ctx context.Context, r sqldb.Relation, _ int) ([]sqldb.Part, error) {
-	steps, err := dbconn.CollectSubset[planStep](db.Conn.Query(ctx, "EXPLAIN FORMAT=TRADITIONAL "+r.Select("1"), r.Args...))
+	steps, err := dbconn.CollectSubset[planStep](db.explain(ctx, r))
 	if errorNumber(err) == errViewNoExplain {
 		err = nil
 	}
@@ -259,18 +249,22 @@ func (r *rows) Close() {
 // Server error numbers.
 const (
 	errDatabaseDenied  = 1044
+	errShutdown        = 1053
 	errSyntax          = 1064
 	errTableDenied     = 1142
 	errColumnDenied    = 1143
 	errNoSuchTable     = 1146
+	errPacketTooLarge  = 1153
 	errLockTimeout     = 1205
 	errDeadlock        = 1213
 	errPrivilegeNeeded = 1227
 	errUnreadableLog   = 1236
 	errUnknownTimeZone = 1298
+	errInterrupted     = 1317
 	errViewNoExplain   = 1345
 	errTableChanged    = 1412
 	errConcurrentDDL   = 1684
+	errKilled          = 1927
 	errQueryTimeout    = 3024
 )
 

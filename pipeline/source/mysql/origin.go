@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"regexp"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -19,14 +20,16 @@ func (db *database) Origins(ctx context.Context, r sqldb.Relation, _ []sqldb.Fie
 		return nil, nil
 	}
 
+	// The prefix tells a view, which may have no creation time, from a table that is not found.
 	schema, name := r.Name()
-	created, err := db.Query(ctx, `SELECT unix_timestamp(create_time) FROM information_schema.tables
-		WHERE table_schema = coalesce(nullif(?, ''), database()) AND table_name = ?`, schema, name)
-	if created.Empty() {
+	created, err := db.QueryValue(ctx, `SELECT concat_ws('', '@', unix_timestamp(create_time)) FROM information_schema.tables
+		WHERE table_schema = coalesce(nullif(?, ''), database()) AND table_name = ? LIMIT 1`, schema, name)
+	id, found := strings.CutPrefix(created, "@")
+	if !found {
 		return nil, err
 	}
 
-	t := origin.Table{ID: created.Value()}
+	t := origin.Table{ID: id}
 	for _, column := range db.shown {
 		t.Columns = append(t.Columns, origin.Column{Name: column.Name, Labels: label.FindAllString(column.Type, -1)})
 	}

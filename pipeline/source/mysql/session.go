@@ -25,9 +25,7 @@ func (db *database) configure(ctx context.Context) error {
 		return err
 	}
 
-	// MySQL lets only administrators raise this limit, so ignore a refusal. serverWarnings notices
-	// if the limit is too low.
-	if err := db.Exec(ctx, "SET SESSION max_error_count = 65535"); err != nil && errorNumber(err) == 0 {
+	if err := db.keepWarnings(ctx); err != nil {
 		return err
 	}
 
@@ -39,6 +37,24 @@ func (db *database) configure(ctx context.Context) error {
 		return sqldb.Refusef("%w; check the URL's time_zone, and load the server's time zone tables or use an offset such as +09:00", err)
 	}
 	return err
+}
+
+// keepWarnings makes the server keep as many warnings as it can, and sets db.keepsWarnings.
+func (db *database) keepWarnings(ctx context.Context) error {
+	err := db.Exec(ctx, "SET SESSION max_error_count = 65535")
+	db.keepsWarnings = err == nil
+	if errorNumber(err) == 0 {
+		return err
+	}
+
+	// MySQL lets only administrators raise this limit, and a compatible server may lack it, so ignore
+	// refusals. serverWarnings notices if the limit is too low.
+	limit, err := db.Unprepared(ctx, "SELECT @@max_error_count")
+	db.keepsWarnings = !limit.Empty() && dbconn.Integer(limit.Value()) > 0
+	if errorNumber(err) == 0 {
+		return err
+	}
+	return nil
 }
 
 // Advise implements sqldb.Adviser. It adds the remedy to a query's timeout.

@@ -105,16 +105,16 @@ func (l *snapshotLocks) Waiters(ctx context.Context) (waiters []yield.Waiter, er
 
 	n := min(len(l.relations), probesPerCheck)
 	var contended, free []sqldb.Relation
-	for _, r := range l.relations[:n] {
-		err := l.probe(ctx, r)
-		switch {
-		case isContention(err):
-			contended = append(contended, r)
-		case err != nil && errorNumber(err) == 0:
-			return nil, err
-		default:
-			free = append(free, r)
+	err = l.probe(ctx, l.relations[:n], func(i int, r reply) error {
+		if isContention(r.err) {
+			contended = append(contended, l.relations[i])
+		} else {
+			free = append(free, l.relations[i])
 		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 
 	// The next call starts with the contended relations, and then those that were not probed.
@@ -135,14 +135,22 @@ func (l *snapshotLocks) Waiters(ctx context.Context) (waiters []yield.Waiter, er
 	return waiters, nil
 }
 
-// probe takes a relation's metadata locks for a moment, which fails if a migration is waiting for
-// one of them.
-func (l *snapshotLocks) probe(ctx context.Context, r sqldb.Relation) error {
-	if r.Table == "" {
-		return l.monitor.Prepare(ctx, r.Query)
+// probe takes each relation's metadata locks for a moment, which fails if a migration is waiting for
+// one of them. It passes the outcomes to handle. A query is always the only relation of its snapshot.
+func (l *snapshotLocks) probe(ctx context.Context, relations []sqldb.Relation, handle func(int, reply) error) error {
+	if len(relations) == 1 && relations[0].Table == "" {
+		err := l.monitor.Prepare(ctx, relations[0].Query)
+		if err != nil && errorNumber(err) == 0 {
+			return err
+		}
+		return handle(0, reply{err: err})
 	}
-	_, err := l.monitor.Unprepared(ctx, "SELECT 1 FROM "+r.Table+" LIMIT 0")
-	return err
+
+	var statements []string
+	for _, r := range relations {
+		statements = append(statements, "SELECT 1 FROM "+r.Table+" LIMIT 0")
+	}
+	return runScript(ctx, l.monitor, statements, handle)
 }
 
 // migration matches the statements that may have to wait for a snapshot's metadata locks.

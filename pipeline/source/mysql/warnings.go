@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -65,25 +66,39 @@ func (db *database) Review() []stage.Check {
 func (db *database) Query(ctx context.Context, query string, args ...string) (dbconn.Result, error) {
 	rows, err := db.Conn.Query(ctx, query, args...)
 	if err == nil {
-		_, err = db.serverWarnings(ctx)
+		_, err = db.checkComplete(ctx)
 	}
 	return rows, err
+}
+
+// errIncomplete starts the error for a result that the server has truncated.
+var errIncomplete = errors.New("the server returned an incomplete result")
+
+// warning is a row of SHOW WARNINGS.
+type warning struct{ Code, Message string }
+
+// checkComplete fails if the result of the previous statement is incomplete, and returns its warnings.
+func (db *database) checkComplete(ctx context.Context) ([]warning, error) {
+	warnings, err := dbconn.CollectSubset[warning](db.Unprepared(ctx, "SHOW WARNINGS"))
+	for _, w := range warnings {
+		if remedy, truncated := truncations[w.Code]; truncated {
+			return nil, sqldb.Refusef("%w: %s (warning %s); %s", errIncomplete, w.Message, w.Code, remedy)
+		}
+	}
+	return warnings, err
 }
 
 // serverWarnings fails if the result of the previous statement is incomplete. Otherwise it
 // describes the first warning of each kind.
 func (db *database) serverWarnings(ctx context.Context) (texts []string, err error) {
-	type warning struct{ Code, Message string }
-	warnings, err := dbconn.CollectSubset[warning](db.Unprepared(ctx, "SHOW WARNINGS"))
-	if err != nil {
+	warnings, err := db.checkComplete(ctx)
+	hadNone := len(warnings) == 0 && db.keepsWarnings
+	if err != nil || hadNone {
 		return nil, err
 	}
 
 	var codes []string
 	for _, w := range warnings {
-		if remedy, truncated := truncations[w.Code]; truncated {
-			return nil, sqldb.Refusef("the server returned an incomplete result: %s (warning %s); %s", w.Message, w.Code, remedy)
-		}
 		if !slices.Contains(codes, w.Code) {
 			codes = append(codes, w.Code)
 			texts = append(texts, fmt.Sprintf(

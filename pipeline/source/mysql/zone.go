@@ -5,8 +5,19 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
+
+// noteLocalTimes records which of a relation's columns the session shows in local time.
+func (db *database) noteLocalTimes(fields []sqldb.Field) {
+	db.local = map[string]bool{}
+	for _, f := range fields {
+		if db.zone != "" && f.Type.Kind == columnar.TimestampTZ {
+			db.local[f.Name] = true
+		}
+	}
+}
 
 // inUTC returns the SQL for a column's value in UTC. For a TIMESTAMP in a session with a time zone,
 // it uses Unix time, because local time is ambiguous when daylight saving time ends. Other columns

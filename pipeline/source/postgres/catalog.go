@@ -32,19 +32,16 @@ type catalog struct {
 	// captures means that the job reads the change log, in which a unique index can stand for a
 	// primary key.
 	captures bool
-	// queriesUntilReset is the number of queries that the leader may still run before it returns to
-	// the savepoint.
-	queriesUntilReset int
 
-	fields  []sqldb.Field     // the columns of all tables, one table after another
-	natives []columnar.Native // the server's types of fields; nil until a table asks for them
-	origins []origin.Table    // the catalog entries of fields; nil until a table asks for them
+	fields  []sqldb.Field           // the columns of all tables, one table after another
+	natives []columnar.Native       // the server's types of fields; nil until a table asks for them
+	origins map[string]origin.Table // the catalog entries of fields, by OID; nil until a table asks for them
 }
 
 const (
 	// toSavepoint returns the leader to its state just after it locked the tables.
 	toSavepoint = "ROLLBACK TO locked"
-	// batchTables is the number of tables that are described in one round trip.
+	// batchTables is the number of tables that are described or queried in one round trip.
 	batchTables = 200
 )
 
@@ -81,6 +78,11 @@ func (c *catalog) Share(ctx context.Context, members []*sqldb.Member) error {
 // so that releaseUnread can unlock them early.
 func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map[*sqldb.Member]bool) (err error) {
 	defer func() { c.locks.noteFailure(err) }()
+
+	// An earlier snapshot may have listed the tables again.
+	if err := c.checkListed(members); err != nil {
+		return err
+	}
 
 	lockMembers := func() error {
 		read := slices.DeleteFunc(slices.Clone(members), func(m *sqldb.Member) bool { return unread[m] })
@@ -121,15 +123,25 @@ func (c *catalog) share(ctx context.Context, members []*sqldb.Member, unread map
 	if _, err := c.relist(ctx); err != nil {
 		return err
 	}
+	if err := c.checkListed(members); err != nil {
+		return err
+	}
 	for _, m := range members {
 		r := c.listed[m.Table.Name]
-		if r == nil || !r.separable() {
-			return fmt.Errorf("table %s was replaced or attached to another after the tables were listed; run the job again", m.Table.Ref)
-		}
 		m.Relation, m.Granted = r.scope(), r.granted
 	}
 
 	return c.inspectAll(ctx, members)
+}
+
+// checkListed fails if the latest listing no longer has one of the members as a table of its own.
+func (c *catalog) checkListed(members []*sqldb.Member) error {
+	for _, m := range members {
+		if r := c.listed[m.Table.Name]; r == nil || !r.separable() {
+			return fmt.Errorf("table %s was replaced or attached to another after the tables were listed; run the job again", m.Table.Ref)
+		}
+	}
+	return nil
 }
 
 // releaseUnread unlocks the members that were passed to share as unread. The rollback also removes
@@ -141,19 +153,25 @@ func (c *catalog) releaseUnread(ctx context.Context) error {
 // lockAll locks the members' tables on the leader. Where possible it uses LOCK TABLE, which unlike
 // a query does not take the snapshot yet. It locks the other tables with an empty query.
 func (c *catalog) lockAll(ctx context.Context, members []*sqldb.Member) error {
-	var lockable, statements []string
+	var lockable, others []*sqldb.Member
+	var locks, queries []string
 	for _, m := range members {
 		if r := c.listed[m.Table.Name]; r.lockable {
-			lockable = append(lockable, r.quoted())
+			lockable = append(lockable, m)
+			locks = append(locks, "LOCK TABLE "+r.quoted()+" IN ACCESS SHARE MODE NOWAIT")
 		} else {
-			statements = append(statements, "SELECT FROM "+r.quoted()+" LIMIT 0")
+			others = append(others, m)
+			queries = append(queries, "SELECT FROM "+r.quoted()+" LIMIT 0")
 		}
 	}
 
-	if len(lockable) > 0 {
-		statements = slices.Insert(statements, 0, "LOCK TABLE "+strings.Join(lockable, ", ")+" IN ACCESS SHARE MODE NOWAIT")
+	script := strings.Join(slices.Concat(locks, queries), "; ")
+	locked, err := dbconn.ReadUntilError(c.leader.Exec(ctx, script))
+	if dbconn.Permanent(err) && len(locked) < len(members) {
+		failed := slices.Concat(lockable, others)[len(locked)]
+		return tablename.Wrap(failed.Table.Ref, withHint(err))
 	}
-	return withHint(dbconn.Exec(ctx, c.leader, strings.Join(statements, "; ")))
+	return withHint(err)
 }
 
 // exclusivelyLocked finds one of the tables $1 that another session has locked against readers, or is about to.
@@ -215,7 +233,8 @@ func (c *catalog) inspectAll(ctx context.Context, members []*sqldb.Member) error
 
 	first := 0
 	for i, m := range members {
-		t := &table{database: m.DB.(*database), catalog: c, relation: c.listed[m.Table.Name], firstField: first}
+		attached := m.DB.(*database)
+		t := &table{database: new(*attached), attached: attached, catalog: c, relation: c.listed[m.Table.Name], firstField: first}
 		m.DB = t
 		m.Fields = c.fields[first:][:len(columns[i])]
 		first += len(columns[i])
@@ -227,6 +246,7 @@ func (c *catalog) inspectAll(ctx context.Context, members []*sqldb.Member) error
 			return tablename.Wrap(m.Table.Ref, err)
 		}
 
+		t.sharer = c // only now, because a shared query would undo the locks that checkPolicy looks at
 		t.settings = t.security.setting()
 		if localized && slices.ContainsFunc(columns[i], isMoney) {
 			t.settings += plainMoney
@@ -261,20 +281,6 @@ func (c *catalog) describeAll(ctx context.Context, members []*sqldb.Member) (col
 	}
 
 	return columns, nil
-}
-
-// resetLeaderIfDue is called before a query on the leader. It rolls back to the savepoint from time
-// to time, to release the locks of earlier queries, and after an error, to make the transaction
-// usable again.
-func (c *catalog) resetLeaderIfDue(ctx context.Context) error {
-	const interval = 32
-	c.queriesUntilReset--
-	if c.queriesUntilReset >= 0 && c.leader.TxStatus() != txFailed {
-		return nil
-	}
-
-	c.queriesUntilReset = interval
-	return dbconn.Exec(ctx, c.leader, toSavepoint)
 }
 
 // Close disconnects the leader and the other readers, and stops watching the snapshot's locks.

@@ -64,9 +64,6 @@ func (t *table) Export(ctx context.Context, _ sqldb.Relation) (json.RawMessage, 
 		return nil, nil
 	}
 
-	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
-		return nil, err
-	}
 	return t.export(ctx, t.catalog.snapshot, t.relation.oid)
 }
 

@@ -81,10 +81,6 @@ func (db *database) Define(ctx context.Context, r sqldb.Relation) (sqldb.Definit
 // Define implements sqldb.Keyed for one of many tables. The shared snapshot reads a fixed list of
 // partitions, but ranges must also find the rows that move to a new one.
 func (t *table) Define(ctx context.Context, r sqldb.Relation) (sqldb.Definition, error) {
-	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
-		return sqldb.Definition{}, err
-	}
-
 	if !t.relation.partial {
 		r = sqldb.Relation{Table: r.Table}
 	}

@@ -279,11 +279,15 @@ func (l *changeLog) exec(ctx context.Context, statements string) error {
 	return withHint(dbconn.Exec(ctx, l.control.leader, statements))
 }
 
+// beginWrite returns the statements that start a writing transaction on the control connection.
+func (l *changeLog) beginWrite() string {
+	return "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE" + dbconn.LocalLimits(l.control.leader) + "; " + controlSettings
+}
+
 // transact runs statements on the control connection, in a transaction that may write. If check is
 // not nil, it is called before the commit, and an error from it rolls the transaction back.
 func (l *changeLog) transact(ctx context.Context, statements string, check func() error) error {
-	begin := "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE" + dbconn.LocalLimits(l.control.leader)
-	err := l.exec(ctx, begin+"; "+controlSettings+"; "+statements)
+	err := l.exec(ctx, l.beginWrite()+"; "+statements)
 	if err == nil && check != nil {
 		err = check()
 	}

@@ -3,10 +3,12 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -14,17 +16,30 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// omittedColumns returns the generated columns that the job leaves out of a table because the log
-// lacks their values. It is used when the table is read without the log, so that it has the same
+// omitColumns finds the generated columns that the job leaves out of each table because the log lacks
+// their values. It is used when the tables are read without the log, so that they have the same
 // columns as in a run.
-func omittedColumns(ctx context.Context, t *changerows.Captured) ([]string, error) {
-	if !t.Plan.Follow || len(t.Fields) == 0 {
-		return nil, nil
+func omitColumns(ctx context.Context, tables []*changerows.Captured) error {
+	byOID := map[string]*changerows.Captured{}
+	for _, t := range tables {
+		t.Omitted = nil
+		if t.Plan.Follow && len(t.Fields) > 0 {
+			byOID[fmt.Sprint(t.Fields[0].Own.(wire).described.TableOID)] = t
+		}
+	}
+	if len(byOID) == 0 {
+		return nil
 	}
 
-	tableOID := fmt.Sprint(t.Fields[0].Own.(wire).described.TableOID)
-	rows, err := t.DB.Query(ctx, "SELECT attname FROM pg_catalog.pg_attribute WHERE attrelid = $1 AND "+unloggedColumn, tableOID)
-	return slices.DeleteFunc(rows.Values(), func(name string) bool { return !mayOmit(t, name) }), err
+	const query = "SELECT attrelid AS oid, attname AS name FROM pg_catalog.pg_attribute WHERE attrelid = ANY ($1::oid[]) AND " + unloggedColumn
+	type column struct{ OID, Name string }
+	columns, err := dbconn.Collect[column](tables[0].DB.Query(ctx, query, arrayOf(slices.Collect(maps.Keys(byOID)))))
+	for _, c := range columns {
+		if t := byOID[c.OID]; mayOmit(t, c.Name) {
+			t.Omitted = append(t.Omitted, c.Name)
+		}
+	}
+	return err
 }
 
 // openChanges opens the source of a change capture job. By itself, the source reads a snapshot and
@@ -33,7 +48,7 @@ func openChanges(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	readers := max(1, p.Subtasks)
 	connector := changerows.Connector{
 		Dialect: sqldb.Postgres,
-		Omitted: omittedColumns,
+		Omit:    omitColumns,
 		NewLog:  func() changes.Log { return &changeLog{ctx: ctx, url: p.Source.URL, options: *p.Incremental.Changes} },
 	}
 

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -82,7 +81,7 @@ func (l *changeLog) makeWritable(ctx context.Context, p plan.Plan, r changes.Req
 		}
 	}
 
-	err := l.editPublication(ctx, publicationEdit{statement: unpublish(publication, leaf.Name)})
+	_, err := l.editPublication(ctx, publicationEdit{statement: unpublish(publication, leaf.Name)})
 	if err == nil {
 		r.Logger.Warn("removed a table from the publication, which made its updates and deletes fail; it needs a new copy once it can be published again",
 			"table", leaf.Name)
@@ -104,18 +103,6 @@ func (l *changeLog) exports(ctx context.Context, p plan.Plan, leaf relationInfo)
 	return slices.ContainsFunc(tables, func(t *relation) bool {
 		return slices.ContainsFunc(t.stores, func(s *relation) bool { return s.oid == leaf.OID })
 	})
-}
-
-var errUnwritable = errors.New("the table has lost its key")
-
-// checkWritable returns errUnwritable if the publication makes the table with the given OID
-// unwritable. It runs in the transaction that adds the table, which can then be rolled back.
-func (l *changeLog) checkWritable(ctx context.Context, publication, oid string) error {
-	rows, err := l.control.Query(ctx, unwritableMembers(publication)+" AND c.oid = $1", oid)
-	if err == nil && !rows.Empty() {
-		return errUnwritable
-	}
-	return err
 }
 
 // unpublishTrigger returns the statements that create an event trigger, which unpublishes a table

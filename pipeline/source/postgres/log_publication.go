@@ -11,7 +11,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
@@ -146,65 +145,46 @@ func (b *batch) keepPostponed(edits []publicationEdit) []publicationEdit {
 	return slices.DeleteFunc(edits, func(e publicationEdit) bool { return selected[e.removes] })
 }
 
-// publishTimeout limits the attempts to lock a table in order to publish or unpublish it. No read
-// or write of the application waits for that lock.
-const publishTimeout = 30 * time.Second
-
-// editPublication makes one edit, and retries while its table is locked. It returns errUnwritable
-// instead of adding a table that has lost its key since it was checked.
-func (l *changeLog) editPublication(ctx context.Context, e publicationEdit) error {
-	policy := retry.Policy{
-		Backoff:   retry.Exponential(50*time.Millisecond, time.Second),
-		Timeout:   publishTimeout,
-		Retryable: isLockFailure,
-	}
-
-	return policy.Do(ctx, func() error {
-		return l.lockAlone(ctx, publishTimeout, e.statement, func() error {
-			if e.oid == "" {
-				return nil
-			}
-			return l.checkWritable(ctx, e.publication, e.oid)
-		})
-	})
-}
-
 // lockAlone runs a statement that locks one table, in a transaction of its own. If check is not
 // nil, it is called before the commit.
+func (l *changeLog) lockAlone(ctx context.Context, limit time.Duration, statement string, check func() error) error {
+	return l.transact(ctx, withLockLimit(limit, statement), check)
+}
+
+// withLockLimit surrounds a statement that locks one table with the timeouts of its transaction.
 //
 // The statement waits for its lock a little longer than deadlock_timeout, after which autovacuum
 // gives way, but at most for limit. A concurrent index build waits for this transaction even while
 // the transaction has no lock, so the two can deadlock. With so short a wait, either this session
 // finds the deadlock first, or it has given up before the index build looks for one.
-func (l *changeLog) lockAlone(ctx context.Context, limit time.Duration, statement string, check func() error) error {
+func withLockLimit(limit time.Duration, statement string) string {
 	const limited = `SELECT set_config('lock_timeout', least(setting::int * 1.2, %d)::int::text, true)
 		FROM pg_catalog.pg_settings WHERE name = 'deadlock_timeout'; %s`
-	return l.transact(ctx, fmt.Sprintf(limited, limit.Milliseconds(), statement)+briefWait, check)
+	return fmt.Sprintf(limited, limit.Milliseconds(), statement) + briefWait
 }
 
 // applyEdits makes the edits that publish has returned. isNew means that the first required edit
 // creates the publication.
 func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional []publicationEdit) error {
 	l := b.log
-	for i, e := range required {
-		switch err := l.editPublication(ctx, e); {
-		case denied(err):
-			// Tell the user the remaining statements. A new publication is removed again after the
-			// failure, so it needs all of them.
-			if !isNew {
-				required = required[i:]
-			}
-			return sqldb.Refusef("the role may not publish the tables (%v); have their owner run, one by one: %s",
-				err, strings.Join(statementsOf(required), " "))
-		case errorCode(err) == undefinedTable, errors.Is(err, errUnwritable):
-			return changes.ErrRetry
-		case isLockFailure(err):
-			return tablename.Wrap(e.table, fmt.Errorf("cannot publish it while %w", changes.ErrInUse))
-		case err != nil:
-			return fmt.Errorf("publish the tables: %w", err)
-		case isNew:
-			l.created.publication = b.from.Slot
+	// A new publication has a request of its own, so that Undo knows of it whatever happens to the rest.
+	adds := required
+	if isNew {
+		if _, err := l.editPublication(ctx, required[0]); err != nil {
+			return explainEdit(err, required[0], required)
 		}
+		l.created.publication = b.from.Slot
+		adds = required[1:]
+	}
+
+	made, err := l.editPublication(ctx, adds...)
+	if err != nil {
+		// The connection may have failed after the last commit.
+		remaining := adds[min(made, len(adds)-1):]
+		if isNew { // the publication is removed again after the failure, so it needs all edits
+			return explainEdit(err, remaining[0], required)
+		}
+		return explainEdit(err, remaining[0], remaining)
 	}
 
 	// A table that cannot be unpublished now is left for a later run.
@@ -216,6 +196,20 @@ func (b *batch) applyEdits(ctx context.Context, isNew bool, required, optional [
 		}
 	}
 	return nil
+}
+
+// explainEdit describes the failure of a required edit. remaining has the edits that are still needed.
+func explainEdit(err error, failed publicationEdit, remaining []publicationEdit) error {
+	switch {
+	case denied(err):
+		return sqldb.Refusef("the role may not publish the tables (%v); have their owner run, one by one: %s",
+			err, strings.Join(statementsOf(remaining), " "))
+	case errorCode(err) == undefinedTable, errors.Is(err, errUnwritable):
+		return changes.ErrRetry
+	case isLockFailure(err):
+		return tablename.Wrap(failed.table, fmt.Errorf("cannot publish it while %w", changes.ErrInUse))
+	}
+	return fmt.Errorf("publish the tables: %w", err)
 }
 
 // checkPublishable returns an error for each unpublished table that the job cannot publish itself,

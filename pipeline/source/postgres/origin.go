@@ -34,14 +34,20 @@ func (db *database) Origins(ctx context.Context, _ sqldb.Relation, fields []sqld
 func (t *table) Origins(ctx context.Context, _ sqldb.Relation, fields []sqldb.Field) (_ []origin.Table, err error) {
 	c := t.catalog
 	if c.origins == nil {
-		c.queriesUntilReset = 0 // the next query rolls back noJIT
 		if err := dbconn.Exec(ctx, c.leader, toSavepoint+noJIT); err != nil {
 			return nil, err
 		}
-		c.origins, err = queryJSON[origin.Table](ctx, c.database, originsQuery, arrayOf(tableOIDs(c.fields)))
-	}
+		tables, err := queryJSON[origin.Table](ctx, c.database, originsQuery, arrayOf(slices.Compact(tableOIDs(c.fields))))
+		if err != nil {
+			return nil, err
+		}
 
-	return originsOf(fields, c.origins), err
+		c.origins = map[string]origin.Table{}
+		for _, table := range tables {
+			c.origins[table.ID] = table
+		}
+	}
+	return originsOf(fields, []origin.Table{c.origins[t.relation.oid]}), nil
 }
 
 // tableOIDs returns the OID of each field's table, which is 0 for an expression.

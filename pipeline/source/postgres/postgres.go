@@ -50,7 +50,8 @@ type database struct {
 	imported string              // the name of another session's snapshot for the leader to use, or ""
 	settings string              // an optional statement with local settings for each query outside a transaction
 	security rowSecurity
-	locks    *locks // nil until the leader has connected
+	locks    *locks   // nil until the leader has connected
+	sharer   *catalog // runs the queries of a table in a shared snapshot; otherwise nil
 }
 
 // connect opens the leader's connection, unless it is open already.
@@ -147,6 +148,7 @@ func withTimeoutHint(err error) error {
 
 // SQLSTATE codes.
 const (
+	divisionByZero        = "22012"
 	transactionTimeout    = "25P04"
 	undefinedSchema       = "3F000"
 	deadlockDetected      = "40P01"
@@ -156,11 +158,8 @@ const (
 	adminShutdown         = "57P01"
 )
 
-// Results of pgconn.PgConn.TxStatus.
-const (
-	txIdle   = 'I' // outside a transaction
-	txFailed = 'E' // in a transaction in which a statement has failed
-)
+// txIdle is the result of pgconn.PgConn.TxStatus outside a transaction.
+const txIdle = 'I'
 
 // errorCode returns the SQLSTATE code of a server error, or "" for nil and any other error.
 func errorCode(err error) string {
@@ -173,15 +172,23 @@ func errorCode(err error) string {
 // start sends a query with text arguments and returns the reader of its result. formats has the
 // wire format of each result column; nil requests text for all of them.
 func start(ctx context.Context, conn *pgconn.PgConn, query string, args []string, formats []int16) *pgconn.ResultReader {
-	var params [][]byte
+	return conn.ExecParams(ctx, query, textParams(args), nil, nil, formats)
+}
+
+// textParams converts a query's arguments for the driver.
+func textParams(args []string) (params [][]byte) {
 	for _, arg := range args {
 		params = append(params, []byte(arg))
 	}
-	return conn.ExecParams(ctx, query, params, nil, nil, formats)
+	return params
 }
 
 // Query implements sqldb.Database. It runs a query with a small result on the leader.
 func (db *database) Query(ctx context.Context, query string, args ...string) (dbconn.Result, error) {
+	if db.sharer != nil {
+		return db.sharer.queryShared(ctx, query, args)
+	}
+
 	values := make([]any, len(args))
 	for i, arg := range args {
 		values[i] = arg

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"sync"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -20,6 +19,7 @@ import (
 // savepoint to drop the settings and further locks that the work on one table leaves behind.
 type table struct {
 	*database
+	attached   *database // from Attach; it takes snapshots of its own, once this one has ended
 	catalog    *catalog
 	relation   *relation
 	firstField int    // the index of the table's first column in catalog.fields
@@ -41,33 +41,12 @@ func (t *table) checkPolicy(ctx context.Context) error {
 	if err := dbconn.Exec(ctx, t.leader, toSavepoint); err != nil {
 		return err
 	}
-	t.catalog.queriesUntilReset = 0 // the next query rolls back what findPolicy leaves behind
 	return t.findPolicy(ctx, t.relation.scope())
-}
-
-// Query implements sqldb.Database. It runs a query with a small result on the shared leader.
-func (t *table) Query(ctx context.Context, query string, args ...string) (dbconn.Result, error) {
-	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
-		return dbconn.Result{}, err
-	}
-	return t.database.Query(ctx, query, args...)
-}
-
-// Clock implements sqldb.Server. It reads the server's current time on the shared leader.
-func (t *table) Clock(ctx context.Context) (time.Time, error) {
-	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
-		return time.Time{}, err
-	}
-	return t.database.Clock(ctx)
 }
 
 // Partition implements sqldb.Database. It divides the table into at most n parts. The catalog has
 // already exported the snapshot for the connections that read them.
 func (t *table) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
-	if err := t.catalog.resetLeaderIfDue(ctx); err != nil {
-		return nil, err
-	}
-
 	if t.catalog.pool.size == 1 {
 		return t.undivided(ctx, r)
 	}
@@ -79,7 +58,6 @@ func (t *table) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb
 func (t *table) NativeTypes(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (_ []columnar.Native, err error) {
 	c := t.catalog
 	if c.natives == nil {
-		c.queriesUntilReset = 0 // the next query rolls back noJIT
 		if err := dbconn.Exec(ctx, c.leader, toSavepoint+noJIT); err != nil {
 			return nil, err
 		}
@@ -140,7 +118,6 @@ func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relati
 			return remote.ErrDisconnected
 		}
 		statements = toSavepoint + "; " + lock
-		c.queriesUntilReset = 0
 	}
 
 	verify := fmt.Sprintf(unchanged, literal(r.Table), t.relation.oid, t.relation.oids())

@@ -28,6 +28,7 @@ type cursor struct {
 	chosen  bool              // the position is a starting point that the user has chosen
 	held    *cursorcheck.Hold // the rows that cannot be exported yet, or nil
 	changed bool              // the position must be committed even without new rows
+	idle    bool              // the run leaves the table out
 }
 
 // Advance takes a snapshot of the source, and returns the step that reads each table's new rows.
@@ -62,26 +63,12 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 	}
 
 	// Leave out the tables without new rows, unless they are new to the job or have been altered.
+	if err := request.Each(ctx, all, func(ctx context.Context, c *cursor) error { return c.checkIdle(ctx, j, from) }); err != nil {
+		return err
+	}
 	idle := map[*request.Table]bool{}
-	for _, t := range tables.All {
-		readsFromBeginning := t.Range != nil && t.Range.Low == ""
-		t.Copied = j.Exceptions.Copies[t.Name] || readsFromBeginning
-
-		hasEmptyRange := t.Range != nil && t.Range.Low == t.Range.High
-		if !hasEmptyRange || t.Joins {
-			continue
-		}
-		changed, err := mayBeStale(ctx, t, from.Previous)
-		if err != nil {
-			return err
-		}
-		idle[t] = !changed
-
-		// An altered table stays in the run. Record the run's empty range, because the next run
-		// compares the rows in the recorded range with the number that this run has read.
-		if changed {
-			t.Record.Position.Low, t.Record.Position.Run = t.Range.Low, j.Run
-		}
+	for _, c := range all {
+		idle[c.Table] = c.idle
 	}
 	tables.LeaveOut(func(t *request.Table) bool { return idle[t] })
 	for _, t := range tables.Left {
@@ -90,6 +77,29 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 
 	step.To.Tables = tables.Records()
 	step.Found = len(tables.All) > 0
+	return nil
+}
+
+// checkIdle decides whether the run copies a table that has advanced, and whether it leaves it out.
+func (c *cursor) checkIdle(ctx context.Context, j *Job, from Start) error {
+	readsFromBeginning := c.Range != nil && c.Range.Low == ""
+	c.Copied = j.Exceptions.Copies[c.Name] || readsFromBeginning
+
+	hasEmptyRange := c.Range != nil && c.Range.Low == c.Range.High
+	if !hasEmptyRange || c.Joins {
+		return nil
+	}
+	altered, err := mayBeStale(ctx, c.Table, from.Previous)
+	if err != nil {
+		return err
+	}
+	c.idle = !altered
+
+	// An altered table stays in the run. Record the run's empty range, because the next run compares
+	// the rows in the recorded range with the number that this run has read.
+	if altered {
+		c.Record.Position.Low, c.Record.Position.Run = c.Range.Low, j.Run
+	}
 	return nil
 }
 

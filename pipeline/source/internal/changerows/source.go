@@ -54,9 +54,9 @@ type Connector struct {
 	Dialect sqldb.Dialect
 	NewLog  func() changes.Log
 
-	// Omitted returns the columns of a table that the log lacks, so that a preview leaves out the
-	// same columns as a window. It may be nil.
-	Omitted func(context.Context, *Captured) ([]string, error)
+	// Omit sets Omitted to the columns that the log lacks, for tables of one snapshot, so that a preview
+	// leaves out the same columns as a window. It may be nil.
+	Omit func(context.Context, []*Captured) error
 }
 
 // Log implements changes.Source.
@@ -123,16 +123,16 @@ func (p preview) Begin(ctx context.Context, r sqldb.Relation) (_ []sqldb.Field, 
 	if err != nil {
 		return nil, err
 	}
-	return p.fields(ctx)
+	err = p.connector.omit(ctx, []*Captured{p.table})
+	return p.fieldsFor(p.table.Fields), err
 }
 
-// fields finds out which columns the log lacks. It returns the table's other fields, followed by
-// those that change capture adds.
-func (p preview) fields(ctx context.Context) (_ []sqldb.Field, err error) {
-	if p.connector.Omitted != nil {
-		p.table.Omitted, err = p.connector.Omitted(ctx, p.table)
+// omit finds out which columns of some tables the log lacks.
+func (c Connector) omit(ctx context.Context, tables []*Captured) error {
+	if c.Omit == nil {
+		return nil
 	}
-	return p.fieldsFor(p.table.Fields), err
+	return c.Omit(ctx, tables)
 }
 
 // previewCatalog is a catalog whose tables are previews.
@@ -148,14 +148,19 @@ func (c previewCatalog) Share(ctx context.Context, members []*sqldb.Member) erro
 		return err
 	}
 
-	for _, m := range members {
-		db := c.connector.preview(m)
-		fields, err := db.fields(ctx)
-		if err != nil {
-			return err
-		}
-		m.DB = db
-		m.Fields = fields
+	previews := make([]preview, len(members))
+	tables := make([]*Captured, len(members))
+	for i, m := range members {
+		previews[i] = c.connector.preview(m)
+		tables[i] = previews[i].table
+	}
+	if err := c.connector.omit(ctx, tables); err != nil {
+		return err
+	}
+
+	for i, m := range members {
+		m.DB = previews[i]
+		m.Fields = previews[i].fieldsFor(m.Fields)
 		m.Granted = true
 	}
 	return nil

@@ -82,7 +82,7 @@ type Reading struct {
 // Serve replaces the table's database and fields, so that reading the table returns the changes that
 // b has collected, followed by a copy if r asks for one.
 func (b *Builder) Serve(t *Captured, r Reading) {
-	db := &database{Database: t.DB, Reading: r, table: t, spool: &b.spool}
+	db := &database{Database: t.DB, Reading: r, table: t, spool: &b.spool, compares: b.request.Compare}
 	t.DB = db
 	t.Fields = db.fieldsFor(t.Fields)
 	t.Granted = true
@@ -96,6 +96,8 @@ type database struct {
 	table *Captured
 	own   []sqldb.Field // the table's own fields, including the omitted ones
 	spool *spool
+
+	compares bool // the rows are compared with a mirror instead of being exported
 }
 
 // fieldsFor stores the table's own fields in db, and returns the fields of the exported rows: the
@@ -151,7 +153,9 @@ func (db *database) NativeTypes(ctx context.Context, r sqldb.Relation, _ []sqldb
 // Partition implements sqldb.Database. It divides only a whole copy without changes. Anything else
 // is one part, since changes must stay in order.
 func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
-	if db.Copies && db.CopyWhere == "" && !db.table.HasChanges() {
+	isWholeCopy := db.Copies && db.CopyWhere == "" && !db.table.HasChanges()
+	needsOnlyRows := db.compares && n == 1 // and not the server's estimate of their number
+	if isWholeCopy && !needsOnlyRows {
 		return db.Database.Partition(ctx, r, n)
 	}
 	return []sqldb.Part{{Rows: db.table.rows.count}}, nil

@@ -3,7 +3,6 @@ package sqldb
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -18,6 +17,8 @@ type DirtyReader interface {
 	ReadsDirty(ctx context.Context, r Relation) (bool, error)
 	// QueryTwice runs a query on the committed rows, and then again including uncommitted ones.
 	QueryTwice(ctx context.Context, query string, args ...string) (committed, dirty dbconn.Result, err error)
+	// DiffersDirty reports whether QueryTwice has two different results for a query of one value.
+	DiffersDirty(ctx context.Context, query string, args ...string) (bool, error)
 	// OldestWriter returns the name and age of the oldest open transaction that has changed any table.
 	// The name is "" if there is none, or if the session may not see it.
 	OldestWriter(ctx context.Context) (name string, age time.Duration, err error)
@@ -46,9 +47,9 @@ func (g dirtyGuard) bound(ctx context.Context, b bounds) (_ *columnar.Int128, ho
 
 	// Compare a count and a checksum first. If they agree, the values need not be listed.
 	c := g.cursor
-	summary := g.relation.Where(c.between(b.low, b.high)).Select("count(*)", "sum(crc32("+c.Expression+"))")
-	committed, dirty, err := g.reader.QueryTwice(ctx, summary, g.relation.Args...)
-	if err != nil || slices.Equal(committed.Rows[0], dirty.Rows[0]) {
+	summary := g.relation.Where(c.between(b.low, b.high)).Select("concat_ws(' ', count(*), sum(crc32(" + c.Expression + ")))")
+	differs, err := g.reader.DiffersDirty(ctx, summary, g.relation.Args...)
+	if err != nil || !differs {
 		return b.high, hold, err
 	}
 

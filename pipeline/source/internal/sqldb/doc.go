@@ -25,7 +25,8 @@
 // # Many tables
 //
 // OpenTables, in tables.go, reads many tables in one snapshot through a connector's Catalog. A
-// Selector applies the job's patterns, and each selected table is a Member of the snapshot.
+// Selector applies the job's patterns, and each selected table is a Member of the snapshot. The
+// tables take turns with one connection, and a connector combines their small requests with Together.
 //
 // # Key ranges
 //

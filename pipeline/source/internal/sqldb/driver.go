@@ -31,14 +31,16 @@ func (c *Conn) Link() *dbconn.Link { return c.link }
 type Result struct {
 	driver.Rows
 	Values      []driver.Value // a buffer for Next
-	statement   driver.Stmt
+	statement   driver.Stmt    // nil unless it was prepared
 	resumePings func()
 }
 
 // Close releases the statement. Any error that matters was returned by Next.
 func (r *Result) Close() {
 	_ = r.Rows.Close()
-	_ = r.statement.Close()
+	if r.statement != nil {
+		_ = r.statement.Close()
+	}
 	r.resumePings()
 }
 
@@ -111,6 +113,17 @@ func (c *Conn) Start(ctx context.Context, query string, args ...string) (*Result
 		statement:   statement,
 		resumePings: c.pings.pause(ctx),
 	}, nil
+}
+
+// StartUnprepared is Start for text that cannot be prepared, and may have several results.
+func (c *Conn) StartUnprepared(ctx context.Context, text string) (*Result, error) {
+	resume := c.pings.pause(ctx)
+	rows, err := c.conn.(driver.QueryerContext).QueryContext(ctx, text, nil)
+	if err != nil {
+		resume()
+		return nil, dbconn.Classify(err)
+	}
+	return &Result{Rows: rows, resumePings: resume}, nil
 }
 
 // Prepare has the server check a query without running it.

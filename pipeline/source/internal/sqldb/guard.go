@@ -62,21 +62,29 @@ func reportCursor(d *stage.Diagnosis, note string, err error) {
 
 // cursorNote explains why the job's cursor cannot be fully checked against open transactions. It
 // returns "" if the check is complete, or if the job has no cursor. It may end the snapshot.
-func (s *snapshot) cursorNote(ctx context.Context) (note string, err error) {
-	defer func() { err = s.failed(err) }()
-
-	db, ok := s.db.(Limited)
-	if !ok || s.plan.Source.Cursor == nil {
+func (s *snapshot) cursorNote(ctx context.Context) (string, error) {
+	if _, ok := s.db.(Limited); !ok || s.plan.Source.Cursor == nil {
 		return "", nil
 	}
+
 	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
-		return "", err
+		return "", s.failed(err)
+	}
+	if err := s.end(ctx); err != nil {
+		return "", s.failed(err)
+	}
+	return s.cursorLimit(ctx)
+}
+
+// cursorLimit is cursorNote for a caller that has opened the cursor and ended the snapshot.
+func (s *snapshot) cursorLimit(ctx context.Context) (string, error) {
+	db, ok := s.db.(Limited)
+	if !ok || s.cursor == nil {
+		return "", nil
 	}
 
-	if err := s.end(ctx); err != nil {
-		return "", err
-	}
-	return db.CursorLimit(ctx, s.relation, s.cursor.kind == columnar.Int64)
+	note, err := db.CursorLimit(ctx, s.relation, s.cursor.kind == columnar.Int64)
+	return note, s.failed(err)
 }
 
 // ReplicaLimit is the CursorLimit of a replica.

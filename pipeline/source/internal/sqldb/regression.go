@@ -125,6 +125,6 @@ func (s *snapshot) past(ctx context.Context) (*columnar.Int128, error) {
 	if server, ok := s.db.(Server); ok {
 		clock = server.Clock
 	}
-	now, err := clock(ctx)
+	now, err := AskOnce(ctx, "clock", clock)
 	return s.cursor.before(now), err
 }

@@ -24,7 +24,10 @@ type Server interface {
 type settlement struct {
 	waitLog *slog.Logger      // may be nil
 	held    *cursorcheck.Hold // see Held
-	turns   *turns            // nil unless other cursors use the same connection
+	logged  map[string]bool   // the waits that any of the job's tables has logged; nil for its only table
+
+	// heldRange is the SQL condition for the rows of held, until countHeld has counted them.
+	heldRange string
 }
 
 // LogWaits implements cursorcheck.Checker. It makes Window log what it waits for.
@@ -36,8 +39,13 @@ func (s *settlement) Held() *cursorcheck.Hold { return s.held }
 
 // logWait logs the reason for a wait. Cursors that share a connection log each message only once.
 func (s *settlement) logWait(message string, args ...any) {
-	if s.waitLog != nil && s.turns.isNew(message) {
-		s.waitLog.Info(message, args...)
+	if s.waitLog == nil || s.logged[message] {
+		return
+	}
+
+	s.waitLog.Info(message, args...)
+	if s.logged != nil {
+		s.logged[message] = true
 	}
 }
 
@@ -64,73 +72,97 @@ func (s *snapshot) times(ctx context.Context) (now, horizon time.Time, err error
 	return now, horizon, err
 }
 
-// settle chooses the upper bound of a run that starts after low: a cursor value up to which all rows
-// have committed. It returns nil if an integer cursor has no new rows. If an open transaction or a
-// replica's delay holds rows back, it records that in s.held.
-//
-// If there may be new rows, settle ends the snapshot, because only a later one is certain to contain
-// them all.
-func (s *snapshot) settle(ctx context.Context, low *columnar.Int128) (_ *columnar.Int128, err error) {
-	c := s.cursor
-	b := bounds{low: low}
-	if c.kind == columnar.Int64 {
-		b.high, err = s.highest(ctx)
-		if err != nil || !below(low, b.high) {
+// proposal is a cursor's range before open transactions have been considered.
+type proposal struct {
+	bounds
+	due   *columnar.Int128 // what the upper bound would be without open transactions or a replica's delay
+	guard guard            // may be nil
+}
+
+// propose reads what choosing the upper bound needs from a snapshot, which it takes if there is none.
+// It returns nil if there can be no rows after the position low.
+func (s *snapshot) propose(ctx context.Context, low string) (_ *proposal, err error) {
+	s.held = nil
+	s.heldRange = ""
+	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
+		return nil, err
+	}
+
+	p := &proposal{}
+	p.low, err = s.cursor.parse(low)
+	if err != nil {
+		return nil, err
+	}
+	if s.cursor.kind == columnar.Int64 {
+		p.high, err = s.highest(ctx)
+		if err != nil || !below(p.low, p.high) {
 			return nil, err
 		}
 	}
 
-	guard, err := s.openGuard(ctx)
-	if err != nil {
-		return nil, err
-	}
-	now, horizon, err := s.times(ctx)
-	if err != nil {
-		return nil, err
-	}
+	p.guard, err = s.openGuard(ctx)
+	return p, err
+}
 
-	// Apply the lag. An integer cursor waits that long after reading its highest value, and a time
-	// cursor stays that far behind the horizon. due is what the bound would be without open
-	// transactions or a replica's delay.
-	due := b.high
-	b.at = horizon
-	if c.kind == columnar.Int64 {
-		if err := s.await(ctx, b); err != nil {
-			return nil, err
-		}
-	} else {
-		due = c.before(now.Add(-s.lag()))
-		b.high = c.before(horizon.Add(-s.lag()))
-	}
+// waitsForLag reports whether the cursor must wait for the lag after reading its highest value, as an
+// integer cursor does. A time cursor stays that far behind the horizon instead.
+func (s *snapshot) waitsForLag() bool { return s.cursor.kind == columnar.Int64 }
 
+// applyLag completes a proposal with the server's times, which were read after its snapshot had ended.
+func (s *snapshot) applyLag(p *proposal, now, horizon time.Time) {
+	p.at = horizon
+	p.due = p.high
+	if !s.waitsForLag() {
+		p.due = s.cursor.before(now.Add(-s.lag()))
+		p.high = s.cursor.before(horizon.Add(-s.lag()))
+	}
+}
+
+// settle returns the upper bound for a proposal whose lag has passed: a cursor value up to which all
+// rows have committed. If an open transaction or a replica's delay holds it back, settle records that
+// in s.held. It is called outside a snapshot, and leaves none open.
+func (s *snapshot) settle(ctx context.Context, p *proposal) (high *columnar.Int128, err error) {
 	// Stay below the rows of open transactions, but never move the position back.
 	var hold cursorcheck.Hold
-	if guard != nil && below(low, b.high) {
-		if b.high, hold, err = guard(ctx, b); err != nil {
+	high = p.high
+	if p.guard != nil && below(p.low, high) {
+		high, hold, err = p.guard(ctx, p.bounds)
+		if err != nil {
 			return nil, err
 		}
 	}
-	if below(b.high, low) {
-		b.high = low
+	if below(high, p.low) {
+		high = p.low
 	}
-	if !below(b.high, due) {
-		return b.high, nil
+	if !below(high, p.due) {
+		return high, nil
 	}
 
 	// The bound is held back. If no transaction is the cause, the replica's delay is.
 	if hold.Reason == "" {
-		hold.Reason = notReplayed(horizon)
+		hold.Reason = notReplayed(p.at)
 	}
-	hold.Rows, err = s.count(ctx, c.between(b.high, due))
-	if hold.Rows > 0 || hold.Overdue {
-		s.held = &hold
+	s.held = &hold
+	s.heldRange = s.cursor.between(high, p.due)
+	return high, nil
+}
+
+// countHeld counts the rows that settle has held back. It drops a hold that is not worth reporting.
+func (s *snapshot) countHeld(ctx context.Context) error {
+	if s.heldRange == "" {
+		return nil
 	}
+	rows, err := s.count(ctx, s.heldRange)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
-	// Counting has taken a snapshot again.
-	return b.high, s.end(ctx)
+	s.heldRange = ""
+	s.held.Rows = rows
+	if rows == 0 && !s.held.Overdue {
+		s.held = nil
+	}
+	return nil
 }
 
 // notReplayed tells the user that rows are held back by a replica's delay, and what to do about it.
@@ -173,7 +205,7 @@ func (s *snapshot) await(ctx context.Context, b bounds) error {
 // pause sleeps as part of an intended, bounded wait, so it reports progress to the stall monitor.
 // Other cursors may use the connection meanwhile. It must be called outside a snapshot.
 func (s *settlement) pause(ctx context.Context, d time.Duration) error {
-	resume := s.turns.yield()
+	resume := yieldTurn(ctx)
 	defer resume()
 
 	stall.From(ctx).Advance()

@@ -38,14 +38,16 @@ type local interface {
 // snapshot must not end, so settleAll does that work beforehand and stores the results here.
 type table struct {
 	local
-	s   *snapshot
-	set *tables // the source of all tables, which controls access to the server
+	s        *snapshot
+	set      *tables // the source of all tables, which controls access to the server
+	attached *Member // as Catalog.Attach has left it
 
-	low     string           // the cursor position after which this run starts
-	high    *columnar.Int128 // the cursor's upper bound
-	times   timesFunc        // returns the server's times from before the shared snapshot
-	note    string           // with noteErr, the result of cursorNote
-	noteErr error
+	low      string           // the cursor position after which this run starts
+	proposal *proposal        // nil if the cursor cannot advance
+	high     *columnar.Int128 // the cursor's upper bound
+	times    timesFunc        // returns the server's times from before the shared snapshot
+	note     string           // with noteErr, the result of cursorLimit
+	noteErr  error
 }
 
 var _ interface {

@@ -12,7 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
-	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -31,6 +30,9 @@ type Catalog interface {
 	// member's DB and Relation. From then on, Begin, End and Close are not called on the members'
 	// databases, and Read is called only for as many readers as OpenTables allows. Any other use of
 	// the server is exclusive, with no reader open.
+	//
+	// If tables have cursors, Share is first called for those alone. That snapshot is only queried, and
+	// is ended through a database from Attach.
 	Share(ctx context.Context, members []*Member) error
 	io.Closer
 }
@@ -113,16 +115,6 @@ func (t *tables) enter(ctx context.Context, units int64) (_ context.Context, lea
 	return ctx, leave, nil
 }
 
-// alone calls f with exclusive use of the server. It first waits until all readers are closed.
-func alone[T any](ctx context.Context, t *tables, f func(context.Context) (T, error)) (none T, _ error) {
-	ctx, leave, err := t.enter(ctx, t.readers)
-	if err != nil {
-		return none, err
-	}
-	defer leave()
-	return f(ctx)
-}
-
 // List implements tableset.Source. It returns the tables that the job's patterns select, and the
 // patterns that select nothing.
 func (t *tables) List(ctx context.Context) (tableset.Listing, error) {
@@ -139,44 +131,56 @@ func (t *tables) List(ctx context.Context) (tableset.Listing, error) {
 // Begin implements tableset.Source. It takes one snapshot of the requested tables, and returns a
 // source for each, in the same order.
 func (t *tables) Begin(ctx context.Context, requests []tableset.Request, log *slog.Logger) ([]source.Snapshot, error) {
-	return alone(ctx, t, func(ctx context.Context) (sources []source.Snapshot, err error) {
-		members := make([]*Member, len(requests))
-		all := make([]*table, len(requests))
-		for i, r := range requests {
-			m := &Member{Request: r}
-			if m.Relation, err = t.dialect.table(r.Plan.Source.Table); err != nil {
-				return nil, err
-			}
-			t.catalog.Attach(m)
-			s := &snapshot{ctx: t.ctx, db: m.DB, dialect: t.dialect, plan: r.Plan, relation: m.Relation}
-			members[i] = m
-			all[i] = &table{local: s, s: s, set: t, low: r.Low}
-		}
-
-		// Choose the cursors' upper bounds first, since only a later snapshot is certain to contain
-		// all rows up to them.
-		if err := settleAll(ctx, all, log); err != nil {
+	all := make([]*table, len(requests))
+	sources := make([]source.Snapshot, len(requests))
+	for i, r := range requests {
+		relation, err := t.dialect.table(r.Plan.Source.Table)
+		if err != nil {
 			return nil, err
 		}
+		m := &Member{Request: r, Relation: relation}
+		t.catalog.Attach(m)
 
-		defer stall.Wait(ctx, "lock the tables and take a snapshot of source", t.path)()
-		if err := t.catalog.Share(ctx, members); err != nil {
-			return nil, fmt.Errorf("take a snapshot of %s: %w", t.path, dbconn.Refuse(err))
-		}
+		s := &snapshot{ctx: t.ctx, db: m.DB, dialect: t.dialect, plan: r.Plan, relation: m.Relation}
+		all[i] = &table{local: s, s: s, set: t, attached: m, low: r.Low}
+		sources[i] = all[i]
+	}
 
-		// Share may have replaced each member's database and relation.
-		for i, m := range members {
-			s := all[i].s
-			s.db = m.DB
-			s.relation = m.Relation
-			s.granted = m.Granted
-			if err := s.setFields(m.Fields); err != nil {
-				return nil, tablename.Blame(m.Table.Ref, s.failed(err))
-			}
-			sources = append(sources, all[i])
+	// Choose the cursors' upper bounds first, since only a later snapshot is certain to contain all
+	// rows up to them.
+	if err := settleAll(ctx, t, all, log); err != nil {
+		return nil, err
+	}
+	if err := t.share(ctx, all); err != nil {
+		return nil, err
+	}
+	return sources, nil
+}
+
+// share takes one snapshot of some tables, and makes them use it.
+func (t *tables) share(ctx context.Context, all []*table) error {
+	defer stall.Wait(ctx, "lock the tables and take a snapshot of source", t.path)()
+
+	// Share gets copies, because it may replace each member's database and relation.
+	members := make([]*Member, len(all))
+	for i, own := range all {
+		members[i] = new(*own.attached)
+	}
+	err := t.exclusively(ctx, func(ctx context.Context) error { return t.catalog.Share(ctx, members) })
+	if err != nil {
+		return fmt.Errorf("take a snapshot of %s: %w", t.path, dbconn.Refuse(err))
+	}
+
+	for i, m := range members {
+		s := all[i].s
+		s.db = m.DB
+		s.relation = m.Relation
+		s.granted = m.Granted
+		if err := s.setFields(m.Fields); err != nil {
+			return all[i].blame(err)
 		}
-		return sources, nil
-	})
+	}
+	return nil
 }
 
 // Reached implements source.Locator. It names the database that is read, if the URL can leave that

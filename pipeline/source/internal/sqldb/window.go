@@ -28,16 +28,24 @@ func (s *snapshot) Window(ctx context.Context, low string) (high string, err err
 // upperBound returns the highest cursor value that a run after the position low may export, or nil
 // if there is none. It may wait for rows to commit, and may end the snapshot.
 func (s *snapshot) upperBound(ctx context.Context, low string) (*columnar.Int128, error) {
-	s.held = nil
-	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
+	p, err := s.propose(ctx, low)
+	if err != nil || p == nil {
 		return nil, err
 	}
 
-	from, err := s.cursor.parse(low)
+	// This ends the snapshot, because only a later one is certain to contain all new rows.
+	now, horizon, err := s.times(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return s.settle(ctx, from)
+	s.applyLag(p, now, horizon)
+
+	if s.waitsForLag() {
+		if err := s.await(ctx, p.bounds); err != nil {
+			return nil, err
+		}
+	}
+	return s.settle(ctx, p)
 }
 
 // restrict checks that the cursor's values are usable, and limits the snapshot to the rows with
@@ -51,6 +59,9 @@ func (s *snapshot) restrict(ctx context.Context, low string, to *columnar.Int128
 
 	from, err := s.cursor.parse(low)
 	if err != nil {
+		return "", err
+	}
+	if err := s.countHeld(ctx); err != nil {
 		return "", err
 	}
 	if err := s.checkValues(ctx, s.cursor.Cursor); err != nil {
@@ -129,10 +140,21 @@ func (s *snapshot) exists(ctx context.Context, where string) (bool, error) {
 	return found != "", err
 }
 
+// ValueQuerier is a Database with a cheaper way than Query to get one value from each of many tables.
+type ValueQuerier interface {
+	// QueryValue runs a query with one column and at most one row. It returns "" for NULL or no row.
+	QueryValue(ctx context.Context, query string, args ...string) (string, error)
+}
+
 // first returns an expression's value in the first row that matches where, or "" if no row does.
 // clauses is "" or further SQL with a leading space, such as " ORDER BY id".
 func (s *snapshot) first(ctx context.Context, expression, where, clauses string) (string, error) {
-	rows, err := s.db.Query(ctx, s.relation.Where(where).Select(expression)+clauses+" LIMIT 1", s.relation.Args...)
+	query := s.relation.Where(where).Select(expression) + clauses + " LIMIT 1"
+	if db, ok := s.db.(ValueQuerier); ok {
+		return db.QueryValue(ctx, query, s.relation.Args...)
+	}
+
+	rows, err := s.db.Query(ctx, query, s.relation.Args...)
 	if err != nil || rows.Empty() {
 		return "", err
 	}

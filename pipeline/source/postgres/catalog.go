@@ -41,8 +41,9 @@ type catalog struct {
 const (
 	// toSavepoint returns the leader to its state just after it locked the tables.
 	toSavepoint = "ROLLBACK TO locked"
-	// batchTables is the number of tables that are described or queried in one round trip.
-	batchTables = 200
+	// describedPerRequest is the number of tables that are described in one round trip. Describing
+	// takes no lock that the leader does not have.
+	describedPerRequest = 5000
 )
 
 // newCatalog returns a catalog that reads with at most readers connections. It does not connect.
@@ -258,7 +259,7 @@ func (c *catalog) inspectAll(ctx context.Context, members []*sqldb.Member) error
 // describeAll returns the columns of each member, in order. It pipelines the requests to save round
 // trips.
 func (c *catalog) describeAll(ctx context.Context, members []*sqldb.Member) (columns [][]pgconn.FieldDescription, _ error) {
-	for batch := range slices.Chunk(members, batchTables) {
+	for batch := range slices.Chunk(members, describedPerRequest) {
 		pipeline := c.leader.StartPipeline(ctx)
 		for _, m := range batch {
 			pipeline.SendPrepare("", m.Relation.Select("*"), nil)

@@ -28,11 +28,14 @@ func (c *catalog) queryShared(ctx context.Context, text string, args []string) (
 	return q.result, q.err
 }
 
+// queriesPerRequest bounds a round trip, and so the queries that one failure makes the job send again.
+const queriesPerRequest = 200
+
 // sendQueries gives each query its outcome. The server skips the queries after one that fails, so
 // those are sent again.
 func (c *catalog) sendQueries(ctx context.Context, queries []*sharedQuery) error {
 	for len(queries) > 0 {
-		answered, err := c.pipeline(ctx, queries[:min(len(queries), batchTables)])
+		answered, err := c.pipeline(ctx, queries[:min(len(queries), queriesPerRequest)])
 		queries = queries[answered:]
 		if err == nil {
 			continue

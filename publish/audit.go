@@ -7,11 +7,16 @@ import (
 )
 
 // ReadSlot decodes a mark note. It returns a commit, or the run that a tombstone keeps from ever
-// committing, or neither.
+// committing, or neither. A mark that refers to a base needs ReadSlotWith.
 func ReadSlot(name string, data []byte) (mark *Mark, fenced runstate.Token, err error) {
+	return ReadSlotWith(name, data, runstate.NoBases)
+}
+
+// ReadSlotWith is ReadSlot with access to the bases that are stored beside the note.
+func ReadSlotWith(name string, data []byte, bases runstate.BaseReader) (mark *Mark, fenced runstate.Token, err error) {
 	var f fence
 	if json.Unmarshal(data, &f) != nil || !f.valid() {
-		mark, err = readMark(name, data)
+		mark, err = readMark(name, data, bases)
 	} else if f.Claim == nil && !f.Closed { // a closing tombstone names the chain's committed first link
 		fenced = f.Run
 	}

@@ -66,7 +66,7 @@ func indexKeys(ctx context.Context, sink stage.Sink) error {
 // committedClaim returns the claim that a mark or manifest implies for a directory, or nil. A
 // damaged note is skipped: it is reported when its own key is used.
 func committedClaim(directory, name string, data []byte) *fence {
-	if m, err := readMark(name, data); err == nil {
+	if m, err := readMark(name, data, nil); err == nil {
 		for _, identity := range rowIdentities(m.state.Begun) {
 			if stage.FolderOf(identity) == directory {
 				return &fence{Format: fenceFormat, Run: m.Run, Key: m.Key, Again: m.Again, Identity: identity, Claim: &claim{To: rowDestinations(m.state.Begun)}}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"runtime/debug"
 
+	"github.com/clinkctl/clinkctl/internal/names/slotname"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -75,13 +76,20 @@ type BadMarkError struct {
 }
 
 func (e *BadMarkError) Error() string {
+	if base := runstate.LostBase(e.Err); base != "" {
+		return fmt.Sprintf("cannot read commit record %s, because its base plan %s is missing or damaged. "+
+			"Restore that from a backup, or delete any damaged copy and run the job with a state that has %s/%s. "+
+			"If every copy is lost, move the job's commit records away, and the next run says how to continue",
+			e.Name, slotname.BaseNote(e.Name, base), runstate.BasesDir, base)
+	}
 	return fmt.Sprintf("cannot read commit record %s: %v. Restore it from a backup, or move it away if the destinations hold no output of this key",
 		e.Name, e.Err)
 }
 
 func (e *BadMarkError) Unwrap() error { return e.Err }
 
-func readMark(name string, data []byte) (*Mark, error) {
+// readMark decodes a mark. See runstate.ParseLinesWith for bases.
+func readMark(name string, data []byte, bases runstate.BaseReader) (*Mark, error) {
 	var m Mark
 	if err := json.Unmarshal(data, &m); err != nil {
 		return nil, &BadMarkError{name, err}
@@ -89,7 +97,10 @@ func readMark(name string, data []byte) (*Mark, error) {
 	if m.Format < 1 || m.Format > MarkFormat {
 		return nil, &BadMarkError{name, fmt.Errorf("its format %d is not supported (expected %d)", m.Format, MarkFormat)}
 	}
-	state, err := runstate.ParseLines(name, []byte(m.Journal))
+	state, err := runstate.ParseLinesWith(name, []byte(m.Journal), bases)
+	if failed, ok := errors.AsType[*runstate.BaseError](err); ok && failed.Err != nil {
+		return nil, err
+	}
 	if err != nil {
 		return nil, &BadMarkError{name, err}
 	}
@@ -154,6 +165,9 @@ func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifest
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := putBase(ctx, q.home, q.name(b.Slot), b.Base); err != nil {
+		return nil, nil, err
+	}
 	size, digest := len(data), runstate.DigestOf(data)
 	if err := q.home.PutNote(ctx, q.name(b.Slot), data); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, nil, fmt.Errorf("write the commit record: %w", err)
@@ -184,6 +198,9 @@ func (s *Settler) copyMark(ctx context.Context, mark any) error {
 		singleFile := h.As != "" && stage.FolderOf(sink.Identity()) != sink.Identity()
 		if !singleFile || sink.Identity() == q.home.Identity() || b.Sinks[h.Sink].Stream > 0 { // a table's next run finds the root
 			continue
+		}
+		if err := putBase(ctx, sink, q.name(b.Slot), b.Base); err != nil {
+			return err
 		}
 		if err := putJSON(ctx, sink, q.name(b.Slot), mark); err != nil {
 			return fmt.Errorf("copy the commit record to %s: %w", b.Sinks[h.Sink].To, err)

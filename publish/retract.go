@@ -144,7 +144,7 @@ func (s *Settler) removeMark(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if mark, err := readMark(name, old); err == nil && mark.Run == b.Run {
+	if mark, err := readMark(name, old, nil); err == nil && mark.Run == b.Run {
 		tombstone, _ := json.Marshal(fence{Format: fenceFormat, Run: b.Run, Key: q.key, Again: q.again, Identity: q.sinks[0]}) // it has only strings and integers
 		if err := features.Of(q.home).NoteReplacer.ReplaceNote(ctx, name, old, append(tombstone, '\n')); err != nil {
 			return err

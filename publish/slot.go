@@ -118,7 +118,7 @@ func (q sequence) read(ctx context.Context, number int) (slot, error) {
 		s.fence = &f
 		return s, nil
 	}
-	if s.mark, err = readMark(name, data); err != nil {
+	if s.mark, err = readMark(name, data, basesBeside(ctx, q.home, name)); err != nil {
 		return s, err
 	}
 	if n := len(rowDestinations(s.mark.state.Begun)); n != len(q.sinks) {
@@ -148,6 +148,12 @@ func (q sequence) highest(ctx context.Context) (slot, error) {
 	last, listed := slot{number: -1}, false
 	for number := q.hint; ; {
 		next, err := q.read(ctx, number)
+		if runstate.LostBase(err) != "" { // a cleanup may have deleted the base of an old mark
+			if found, _ := q.list(ctx, true); found > number {
+				number = found
+				continue
+			}
+		}
 		if err != nil {
 			return last, err
 		}

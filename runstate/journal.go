@@ -83,17 +83,24 @@ func Begin(fsys vfs.FS, dir string, b Begun, o Options) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := SaveBase(fsys, path.Dir(dir), b.Base); err != nil {
+		return nil, err
+	}
 	return Import(fsys, dir, line, o)
 }
 
 // FirstLine is the line that a run's journal begins with.
 func FirstLine(b Begun, o Options) ([]byte, error) {
 	b.Journal = b.format()
-	return begunLine(Record{At: o.Now().UTC(), Begun: &b})
+	r := Record{At: o.Now().UTC(), Begun: &b}
+	if b.Journal == PackedFormat {
+		return packedLine(r)
+	}
+	return begunLine(r)
 }
 
 // Import makes a run's journal in its folder from the lines of another copy of it. A journal that is there is replaced:
-// put it aside first.
+// put it aside first. If the lines refer to a base, call SaveBase first.
 func Import(fsys vfs.FS, dir string, lines []byte, o Options) (*Journal, error) {
 	reserve, err := allocateReserve(fsys, dir, int64(len(lines)))
 	if err != nil {
@@ -119,7 +126,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := parse(at, data, o.newest())
+	c, err := parse(at, data, o.newest(), nil) // install reads the plan
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +169,7 @@ func keepTorn(fsys vfs.FS, dir string, c *content) error {
 // install makes lines the journal of a folder, durably, and opens it.
 func install(fsys vfs.FS, dir string, lines []byte, o Options) (*Journal, error) {
 	at := path.Join(dir, newFile)
-	c, state, err := fold(path.Join(dir, journalFile), lines, o.newest())
+	c, state, err := fold(path.Join(dir, journalFile), lines, o.newest(), BasesOf(fsys, path.Dir(dir)))
 	if err != nil {
 		return nil, err
 	}
@@ -209,8 +216,8 @@ func markEnd(c *content) int64 {
 }
 
 // fold replays a journal's bytes. With a *DamageError it gives what stands before the damage.
-func fold(at string, data []byte, newest int) (*content, *State, error) {
-	c, damage := parse(at, data, newest)
+func fold(at string, data []byte, newest int, bases BaseReader) (*content, *State, error) {
+	c, damage := parse(at, data, newest, bases)
 	state := NewState()
 	for i, r := range c.records {
 		if err := state.Apply(r); err != nil {

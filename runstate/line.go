@@ -82,7 +82,7 @@ func (c *content) cut(n int) {
 }
 
 // parse takes a journal's bytes apart. newest is the newest format to accept. What stands before an error is given with it.
-func parse(path string, data []byte, newest int) (*content, error) {
+func parse(path string, data []byte, newest int, bases BaseReader) (*content, error) {
 	c := &content{}
 	for rest := data; len(rest) > 0; {
 		n := bytes.IndexByte(rest, '\n') + 1
@@ -90,7 +90,7 @@ func parse(path string, data []byte, newest int) (*content, error) {
 		if !ok {
 			return c, c.tail(path, rest, n)
 		}
-		r, err := decodeLine(path, text, len(c.records) == 0, newest)
+		r, err := decodeLine(path, text, len(c.records) == 0, newest, bases)
 		if err != nil {
 			return c, damagedAt(err, path, c.size())
 		}
@@ -102,13 +102,14 @@ func parse(path string, data []byte, newest int) (*content, error) {
 }
 
 func damagedAt(err error, path string, at int64) error {
-	if newer, ok := err.(*NewerError); ok {
-		return newer
+	switch err.(type) {
+	case *NewerError, *BaseError:
+		return err
 	}
 	return &DamageError{Path: path, Offset: at, Why: "its checksum is valid, but " + err.Error()}
 }
 
-func decodeLine(path string, text []byte, first bool, newest int) (Record, error) {
+func decodeLine(path string, text []byte, first bool, newest int, bases BaseReader) (Record, error) {
 	if first {
 		var peek struct {
 			Begun struct {
@@ -119,6 +120,9 @@ func decodeLine(path string, text []byte, first bool, newest int) (Record, error
 		peek.Begun.Source.text = text
 		if err := json.Unmarshal(text, &peek); err == nil && peek.Begun.Journal > newest {
 			return Record{}, &NewerError{Path: path, Has: peek.Begun.Journal, Ours: newest}
+		}
+		if peek.Begun.Journal == PackedFormat {
+			return decodePacked(text, bases)
 		}
 		return peek.Begun.Source.decode()
 	}

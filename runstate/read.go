@@ -28,7 +28,7 @@ func Read(fsys vfs.FS, dir string, newest int) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, state, err := fold(at, data, newest)
+	c, state, err := fold(at, data, newest, BasesOf(fsys, path.Dir(dir)))
 	if c == nil || len(c.records) == 0 {
 		if err == nil {
 			err = noBegun(at)
@@ -55,9 +55,19 @@ func SyncJournal(fsys vfs.FS, dir string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// ParseLines replays lines that were copied from a journal. A torn end is damage here.
+// ParseLines replays lines that were copied from a journal. A torn end is damage here. Lines that
+// refer to a base need ParseLinesWith.
 func ParseLines(name string, lines []byte) (*State, error) {
-	c, state, err := fold(name, lines, Format)
+	return ParseLinesWith(name, lines, NoBases)
+}
+
+// NoBases is the BaseReader that has none.
+func NoBases(BaseID) ([]byte, error) { return nil, fs.ErrNotExist }
+
+// ParseLinesWith is ParseLines with access to bases. A caller that does not need Begun.Plan and Begun.Base
+// passes nil, and must not use those fields.
+func ParseLinesWith(name string, lines []byte, bases BaseReader) (*State, error) {
+	c, state, err := fold(name, lines, Format, bases)
 	if err != nil {
 		return nil, err
 	}

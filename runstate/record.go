@@ -20,10 +20,11 @@ import (
 //	   can be restaged; remote tasks can stage units
 //	5  a run can have streams
 //	6  a run can encrypt and decrypt, and its position can be a bookmark
+//	7  the plan and streams are compressed, and the plan can be a delta against a base
 //
 // A journal declares a format above 3 only if its begun record needs it. A restaged record may follow in a
 // journal of format 3 too, so that runs of earlier releases can be rebuilt.
-const Format = 6
+const Format = 7
 
 // Record is one line of a journal: when it was written, and exactly one of the others.
 type Record struct {
@@ -71,6 +72,9 @@ type Begun struct {
 	Streams []Stream `json:"streams,omitempty"` // set if the run exports many tables
 
 	OpenPGP bool `json:"openpgp,omitempty"` // the plan has keys, which a reader must not ignore
+
+	// Base, if set, is the earlier plan against which the journal stores Plan. Plan is complete either way.
+	Base *Base `json:"-"`
 }
 
 // Workflow identifies the workflow that drives a run on a cluster.
@@ -81,6 +85,9 @@ type Workflow struct {
 
 // format returns the oldest journal format that can hold the record.
 func (b *Begun) format() int {
+	if b.Base != nil || len(b.Streams) >= manyStreams {
+		return PackedFormat
+	}
 	if b.OpenPGP || b.Position != nil && b.Position.Cursor == BookmarkCursor {
 		return 6
 	}
@@ -271,11 +278,13 @@ type Ended struct {
 }
 
 // encode gives the record's JSON, without line end.
-func (r Record) encode() ([]byte, error) {
+func (r Record) encode() ([]byte, error) { return encodeJSON(r) }
+
+func encodeJSON(record any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(r); err != nil {
+	if err := e.Encode(record); err != nil {
 		return nil, fmt.Errorf("encode record: %w", err)
 	}
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), nil
@@ -283,13 +292,18 @@ func (r Record) encode() ([]byte, error) {
 
 func decodeRecord(line []byte) (Record, error) {
 	var r Record
+	err := decodeStrict(line, &r)
+	return r, err
+}
+
+func decodeStrict(line []byte, record any) error {
 	d := json.NewDecoder(bytes.NewReader(line))
 	d.DisallowUnknownFields()
-	if err := d.Decode(&r); err != nil {
-		return Record{}, err
+	if err := d.Decode(record); err != nil {
+		return err
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return Record{}, fmt.Errorf("unexpected data after the record")
+		return fmt.Errorf("unexpected data after the record")
 	}
-	return r, nil
+	return nil
 }

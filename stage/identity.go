@@ -49,7 +49,7 @@ func markIdentity(to, name string, data []byte) (runstate.Token, string, error) 
 	if err := json.Unmarshal(data, &note); err != nil || note.Identity != "" {
 		return note.Run, note.Identity, err
 	}
-	state, err := runstate.ParseLines(name, []byte(note.Journal))
+	state, err := runstate.ParseLinesWith(name, []byte(note.Journal), nil)
 	if err != nil {
 		return "", "", err
 	}

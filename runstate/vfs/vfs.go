@@ -40,7 +40,7 @@ type Files interface {
 type Names interface {
 	// Link gives a file a second name; an existing name is fs.ErrExist.
 	Link(oldname, newname string) error
-	// Rename replaces newname if it exists. Only the journal's copy on opening may use it.
+	// Rename replaces newname if it exists. Only the journal's copy on opening and a base plan may use it.
 	Rename(oldname, newname string) error
 	// RenameNoReplace renames; an existing newname is fs.ErrExist; a file system without it answers ErrUnsupported.
 	RenameNoReplace(oldname, newname string) error

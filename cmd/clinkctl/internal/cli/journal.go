@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -86,13 +87,24 @@ func journalFailure(r pipeline.Entry, e *pipeline.Engine) error {
 	return r.Err
 }
 
-// showRawRecords prints each record's JSON exactly as stored.
+// showRawRecords prints each record's JSON exactly as stored, except that it unpacks the first.
 func showRawRecords(out io.Writer, r pipeline.Entry, e *pipeline.Engine) error {
 	data, err := vfs.ReadFile(e.FS, path.Join(r.Dir, "journal"))
 	if err != nil {
 		return err
 	}
-	for line := range bytes.Lines(data[:min(r.View.Size, int64(len(data)))]) {
+	data = data[:min(r.View.Size, int64(len(data)))]
+
+	if r.Begun().Journal == runstate.PackedFormat {
+		encoder := json.NewEncoder(out)
+		encoder.SetEscapeHTML(false)
+		if err := encoder.Encode(r.View.Records[0]); err != nil {
+			return err
+		}
+		_, data, _ = bytes.Cut(data, []byte("\n"))
+	}
+
+	for line := range bytes.Lines(data) {
 		_, text, _ := bytes.Cut(line, []byte(" ")) // after the checksum
 		if _, err := out.Write(text); err != nil {
 			return err

@@ -17,10 +17,13 @@ import (
 // Begin creates a run's directory, lock and journal. The caller holds the job lock and found no
 // match among runs. Shared state has no job lock, so there begin first claims the key and returns
 // *runstate.ClaimedError if another process won.
-// It calls bind with the journal's first line before it creates anything else.
+// It calls bind with the journal's first line before it creates the run's directory.
 func (store *Store) Begin(b runstate.Begun, exportDigest string, runs []Entry, bind func(line []byte) error) (*Locked, error) {
 	line, err := runstate.FirstLine(b, store.options())
 	if err != nil {
+		return nil, err
+	}
+	if err := runstate.SaveBase(store.FS, path.Join(store.Dir, b.Job), b.Base); err != nil {
 		return nil, err
 	}
 	if err := store.claim(b, claimName(b, exportDigest), line, runs); err != nil {
@@ -76,7 +79,7 @@ func (store *Store) claim(b runstate.Begun, name string, line []byte, runs []Ent
 		return err
 	}
 	err = home.Claim(path.Join(store.Dir, b.Job, "keys", name), line, func(theirs []byte) (bool, error) {
-		s, err := runstate.ParseLines("the claim of a key", theirs)
+		s, err := runstate.ParseLinesWith("the claim of a key", theirs, nil)
 		if err != nil {
 			return false, err
 		}
@@ -113,7 +116,7 @@ func claimName(b runstate.Begun, exportDigest string) string {
 // Complete creates the journal of a claimed run, in case its process died before doing so. It
 // also puts the run in the working set, where the next request finds it.
 func (store *Store) Complete(job string, line []byte) error {
-	s, err := runstate.ParseLines("the claim of a key", line)
+	s, err := runstate.ParseLinesWith("the claim of a key", line, nil)
 	if err != nil {
 		return err
 	}

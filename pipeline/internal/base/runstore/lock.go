@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -84,6 +85,9 @@ func (store *Store) LockAdopted(ctx context.Context, mark *publish.Mark) (l *Loc
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, job.Release()) }()
+	if err := runstate.SaveBase(store.FS, path.Join(store.Dir, b.Job), b.Base); err != nil {
+		return nil, err
+	}
 	dir := path.Join(store.Dir, b.Job, string(b.Run))
 	stamp := store.index(b.Job).Stamp()
 	if _, err := vfs.MkdirAll(store.FS, dir); err != nil {
@@ -106,7 +110,8 @@ func (store *Store) LockAdopted(ctx context.Context, mark *publish.Mark) (l *Loc
 	return l, nil
 }
 
-// ImportMark creates the journal of a locked directory from the run's commit record.
+// ImportMark creates the journal of a locked directory from the run's commit record. The state
+// must have the record's base, as it does after LockAdopted or if the run has had a journal.
 func (store *Store) ImportMark(dir string, lock *runstate.Lock, mark *publish.Mark) (*Locked, error) {
 	journal, err := runstate.Import(store.FS, dir, []byte(mark.Journal), store.options())
 	if err != nil {
@@ -141,6 +146,7 @@ var ErrInUse = errors.New("another process has locked the run")
 type pruner interface {
 	Prune(ctx context.Context, dir string) error
 	Pruned(dir string) (bool, error)
+	Delete(ctx context.Context, name string) error
 }
 
 // pruned reports whether a run has ended and its journal was removed from an object store.
@@ -255,6 +261,12 @@ func (store *Store) Lock(r Entry) (*Locked, error) {
 func (store *Store) Unreadable(r Entry) error {
 	if newer, ok := errors.AsType[*runstate.NewerError](r.Err); ok {
 		return outcome.Fail(outcome.NeedsIntervention, "", newer).Because(cause.Damaged)
+	}
+	if base := runstate.LostBase(r.Err); base != "" {
+		dir := strings.TrimSuffix(store.Home, "/") + "/" + r.Job
+		return outcome.Failf(outcome.NeedsIntervention, "", "the journal of run %s needs %s/%s/%s, which is missing or damaged. "+
+			"Restore that from a backup, or move %[2]s out of the state; the job then continues from the commit records at its destination",
+			r.Run, dir, runstate.BasesDir, base).Because(cause.Damaged)
 	}
 	if _, ok := errors.AsType[*runstate.DamageError](r.Err); ok {
 		return outcome.Fail(outcome.NeedsIntervention, store.Command("abandon --damaged %s --reason '...'", r.Run), r.Err).Because(cause.Damaged)

@@ -130,6 +130,7 @@ func (store *Store) LogRecovered(entries []Entry) {
 //	<state>/<job>/lock               held while a run is chosen
 //	<state>/<job>/<run>/             lock, journal, reserve, progress.json
 //	<state>/<job>/aside-<run>/       a run quarantined by abandon --damaged, with aside.json
+//	<state>/<job>/bases/             plans that journals refer to; see runstate.Base
 //	<state>/<job>/index/             of a job with many runs; see package runindex
 const asidePrefix = "aside-"
 

@@ -115,7 +115,7 @@ func GC(ctx context.Context, scanner *history.Scanner, scope history.Scope, opts
 	if scope.Job != "" && len(c.errs) == 0 { // a journal may be the only proof that a leftover is garbage
 		activity.Begin("examining "+c.Store.Home, 0)
 		c.collectJournals(ctx)
-		err = c.clusterRecords(ctx)
+		err = errors.Join(c.collectBases(ctx), c.clusterRecords(ctx))
 	}
 	return c.found, errors.Join(append(c.errs, err)...)
 }

@@ -85,7 +85,12 @@ func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 		}
 	}
 	b.Plan, err = encodePlan(p)
-	return b, err
+	if err != nil {
+		return nil, err
+	}
+
+	b.Base = baseFor(b, len(h.Tables), o.Previous)
+	return b, nil
 }
 
 // needsSlots reports whether a run needs a commit record, and so a slot to store it in, even

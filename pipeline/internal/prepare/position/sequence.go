@@ -103,12 +103,33 @@ func (j *Job) readSequence(ctx context.Context, name string) (sequence, error) {
 	if j.Ledger.ReadOnly {
 		q.Tail, err = q.Key.Tail(ctx)
 	} else {
-		q.Tail, err = q.Begin(ctx)
+		q.Tail, err = j.beginAt(ctx, q.Key)
 	}
 	if errors.As(err, &q.taken) {
 		return q, nil
 	}
 	return q, err
+}
+
+// beginAt is key.Begin. If the destination has lost the base plan of its last commit record, it first
+// restores that from the state.
+func (j *Job) beginAt(ctx context.Context, key publish.Key) (publish.Tail, error) {
+	tail, err := key.Begin(ctx)
+	lost := runstate.LostBase(err)
+	if lost == "" {
+		return tail, err
+	}
+
+	base, unavailable := j.Store.Base(j.Plan.Name, lost)
+	if unavailable != nil {
+		return tail, err
+	}
+	if err := key.RestoreBase(ctx, base); err != nil {
+		return tail, err
+	}
+
+	j.Log.Warn("the base plan of the last commit record was missing, and has been restored from the state", "base", lost)
+	return key.Begin(ctx)
 }
 
 // CheckOvertaken fails if another process has committed since the position from was read. If the

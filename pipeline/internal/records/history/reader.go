@@ -117,7 +117,11 @@ func readSlots(ctx context.Context, sink *features.Sink) ([]storedSlot, error) {
 	if err != nil {
 		return nil, err
 	}
-	return readNotes(ctx, sink, names, decodeSlot)
+
+	decoder := slotDecoder{sink: sink}
+	slots, err := decoder.read(ctx, names, nil)
+	excuseExpired(slots)
+	return slots, err
 }
 
 // slotNames lists the slots of all keys at a sink. It returns none if the sink is absent or cannot
@@ -133,16 +137,6 @@ func slotNames(ctx context.Context, sink *features.Sink) (names []string, err er
 		return nil, nil
 	}
 	return names, outcome.IgnoreAbsent(err)
-}
-
-// decodeSlot decodes a slot. It reports invalid content in the result's Damage.
-func decodeSlot(name string, text []byte) storedSlot {
-	mark, fenced, err := publish.ReadSlot(name, text)
-	slot := storedSlot{Name: name, Bytes: int64(len(text)), Fenced: fenced, Damage: err}
-	if mark != nil {
-		slot.Commit = mark.State()
-	}
-	return slot
 }
 
 // readNotes reads and decodes notes concurrently, and returns them in order. It omits those that

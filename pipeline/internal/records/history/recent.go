@@ -145,8 +145,9 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 	if err != nil {
 		return nil, err
 	}
+	decoder := slotDecoder{sink: sink}
 	if v.Since == "" || len(names) <= overlap {
-		return readNotes(ctx, sink, names, v.decodeSlot)
+		return decoder.read(ctx, names, v.shrinkSlot)
 	}
 
 	// Group the names by sequence, the highest slot first. A sequence is skipped only if it has just
@@ -174,7 +175,7 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 			}
 		}
 
-		read, err := readNotes(ctx, sink, batch, v.decodeSlot)
+		read, err := decoder.read(ctx, batch, v.shrinkSlot)
 		if err != nil {
 			return nil, err
 		}
@@ -194,11 +195,10 @@ func (v *Survey) readSlots(ctx context.Context, sink *features.Sink) (slots []st
 	return slots, nil
 }
 
-// decodeSlot decodes a slot so that it takes little memory. A commit shares the state of its journal
+// shrinkSlot makes a decoded slot take little memory. A commit shares the state of its journal
 // if that has ended, and otherwise drops its position's files. A survey for a deletion keeps the
 // whole record.
-func (v *Survey) decodeSlot(name string, text []byte) storedSlot {
-	slot := decodeSlot(name, text)
+func (v *Survey) shrinkSlot(slot storedSlot) storedSlot {
 	if slot.Commit == nil || v.deleting {
 		return slot
 	}

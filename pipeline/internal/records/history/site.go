@@ -99,6 +99,7 @@ func (s *Site) read(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	excuseExpired(s.slots)
 	for _, slot := range s.slots {
 		if slot.Damage != nil {
 			s.Damaged[slot.Name] = slot.Damage

@@ -41,6 +41,7 @@ func (s *Settler) jointGroups() (groups []jointGroup) {
 			table := features.Of(s.Sinks[i])
 			load := features.TableLoad{Table: table.Sink, Handles: handles[i]}
 			if table.Mirror != nil {
+				load.Confirm = s.confirmLatest
 				mirrors.loads, mirrors.sinks = append(mirrors.loads, load), append(mirrors.sinks, i)
 				if mirrors.loader == nil {
 					mirrors.loader = table.Mirror
@@ -98,7 +99,7 @@ func (s *Settler) commitJoint(ctx context.Context, outstanding []runstate.Handle
 func (s *Settler) retryGroup(ctx context.Context, sink int, example runstate.Handle, publish func() error) error {
 	err, c := publish(), s.at(sink)
 	start, backoff := c.policy.Now(), c.policy.start()
-	for err != nil && !errors.Is(err, stage.ErrRestage) && !errors.Is(err, stage.ErrRejected) &&
+	for err != nil && !errors.Is(err, stage.ErrRestage) && !errors.Is(err, stage.ErrRejected) && !errors.Is(err, errOutdated) &&
 		!s.stopped() && c.shouldRetry(ctx, &Problem{example, Unknown, err}, start, backoff) {
 		err = publish()
 	}

@@ -179,7 +179,7 @@ func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifest
 	if len(stored) != size || runstate.DigestOf(stored) != digest {
 		return nil, nil, nil
 	}
-	return stored, m.Manifests, nil
+	return stored, m.Manifests, s.withdrawLateMark(ctx)
 }
 
 // makeRoom returns free memory to the system before a large allocation, which seldom fits into it.

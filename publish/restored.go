@@ -35,8 +35,20 @@ func (s *Settler) CheckRestored(ctx context.Context, builds, lost bool) error {
 	if !decided && !marked && !own.free() {
 		return nil // it has lost its slot
 	}
+	if marked && !decided {
+		if err := s.withdrawLateMark(ctx); errors.Is(err, ErrSlotLost) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+	}
+
+	// A run whose commit record was pruned has ended long ago, whatever its journal says.
 	undone := lost
-	if builds && !lost {
+	if decided && own.free() && !undone && s.mayBePruned() {
+		undone, err = s.slotPruned(ctx)
+	}
+	if builds && !undone && err == nil {
 		undone, err = s.lacksPredecessor(ctx)
 	}
 	if decided && !marked && !undone && err == nil {

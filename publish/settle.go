@@ -179,6 +179,9 @@ func (s *Settler) findMark(ctx context.Context) (*Mark, error) {
 	if mark.Run != b.Run {
 		return nil, &ForeignMark{mark}
 	}
+	if err := s.withdrawLateMark(ctx); err != nil {
+		return nil, err
+	}
 	lines, err := s.Journal.Lines()
 	if err != nil {
 		return nil, err

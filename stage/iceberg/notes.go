@@ -117,11 +117,6 @@ func (s *noteStore) Note(ctx context.Context, name string) ([]byte, error) {
 	return s.notes.Note(ctx, name)
 }
 
-// PruneNote implements features.NotePruner.
-func (s *noteStore) PruneNote(ctx context.Context, name string) error {
-	return s.notes.Remove(ctx, name)
-}
-
 func (s *noteStore) Manifests(ctx context.Context) ([]string, error) { return s.notes.Manifests(ctx) }
 
 func (s *noteStore) Marks(ctx context.Context) ([]string, error) { return s.notes.Marks(ctx) }

@@ -33,4 +33,8 @@ type JointLoader interface {
 type TableLoad struct {
 	Table   stage.Sink
 	Handles []runstate.Handle
+
+	// Confirm is nil, or the same function for all tables of a call. CommitAll calls it once a transaction
+	// has inserted the receipts, and rolls back if it fails. It may use another connection.
+	Confirm func(context.Context) error
 }

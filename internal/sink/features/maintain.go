@@ -36,6 +36,15 @@ type MaintenanceStep struct {
 
 // NotePruner is a table, or a root of tables, whose old commit records can be deleted.
 type NotePruner interface {
-	// PruneNote deletes a note if it exists.
-	PruneNote(ctx context.Context, name string) error
+	// NoteSizes returns the bytes of every note by its name. It includes the records that a SQL table
+	// keeps under ReceiptPrefix and FileListPrefix.
+	NoteSizes(ctx context.Context) (map[string]int64, error)
+	// PruneNotes deletes those of the notes that exist. No note disappears before an earlier one in names.
+	PruneNotes(ctx context.Context, names []string) error
 }
+
+// These prefixes and a run's ID name the records that prove the run's commit to an upserted table.
+const (
+	ReceiptPrefix  = "receipt/"
+	FileListPrefix = "files/"
+)

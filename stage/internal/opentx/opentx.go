@@ -68,7 +68,7 @@ func (h *Holder) Commit(ctx context.Context, tables []features.TableLoad, replay
 	isLoaded := h.tx != nil && slices.Equal(h.loaded, artifactsOf(tables))
 	if isLoaded {
 		// An error can be dropped: the replay learns from the receipts whether the commit took effect.
-		if err := h.take().Commit(ctx); err == nil {
+		if err := commit(ctx, h.take(), tables); err == nil {
 			return nil
 		}
 	}
@@ -77,6 +77,18 @@ func (h *Holder) Commit(ctx context.Context, tables []features.TableLoad, replay
 	tx, err := replay(ctx, tables)
 	if err != nil || tx == nil {
 		return err
+	}
+	return commit(ctx, tx, tables)
+}
+
+// commit commits a transaction if the caller confirms it. That a receipt could be inserted is not proof
+// enough, because the receipts of old runs may have been pruned.
+func commit(ctx context.Context, tx Tx, tables []features.TableLoad) error {
+	if len(tables) > 0 && tables[0].Confirm != nil {
+		if err := tables[0].Confirm(ctx); err != nil {
+			tx.Rollback()
+			return err
+		}
 	}
 	return tx.Commit(ctx)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -14,8 +15,8 @@ import (
 
 // filesRecord and receiptRecord name the two metadata records of a run that has decided to commit:
 // the immutable list of its files in source order, and a receipt with its position in that list.
-func filesRecord(run runstate.Token) string   { return "files/" + string(run) }
-func receiptRecord(run runstate.Token) string { return "receipt/" + string(run) }
+func filesRecord(run runstate.Token) string   { return features.FileListPrefix + string(run) }
+func receiptRecord(run runstate.Token) string { return features.ReceiptPrefix + string(run) }
 
 // File identifies a spool file, which holds staged rows of a run that has decided to commit.
 type File struct {

@@ -148,7 +148,7 @@ func (c *client) open(ctx context.Context, at stage.Place, create bool) (stage.S
 	case err != nil:
 		return nil, err
 	case at.Tables != "":
-		return &root{Member: core, client: c}, nil
+		return &root{NotePruner: s, Member: core, client: c}, nil
 	case s.Changes:
 		return mirrorSink{upsert.NewMirror(core), status{s, absent}}, nil
 	case loadsJointly(at):

@@ -20,6 +20,7 @@ import (
 // root is the root of a table set. It has the notes, and loads the appended and replaced members.
 type root struct {
 	upsert.Member
+	features.NotePruner
 	client *client
 
 	open opentx.Holder

@@ -41,7 +41,7 @@ func newGCCommand(a *app) *cobra.Command {
 	addScopeFlags(cmd)
 	cmd.Flags().BoolVar(&opts.Remove, "yes", false, "Remove the leftovers (default: dry run)")
 	cmd.Flags().StringVar(&keep, "keep-journals", "30d", "Keep the journals of runs that ended within this `duration`")
-	cmd.Flags().BoolVar(&opts.Prune, "prune", false, "Also remove superseded position lists, an Iceberg mirror's commit records, and journals in an object store, once they are older than --keep-journals")
+	cmd.Flags().BoolVar(&opts.Prune, "prune", false, "Also remove superseded position lists, a mirror's commit records, and journals in an object store, once they are older than --keep-journals")
 	cmd.Flags().BoolVar(&opts.Maintain, "maintain", false, "Also compact Iceberg tables, expire their old snapshots and delete the files that only those use")
 	return cmd
 }

@@ -193,7 +193,8 @@ func (store *Store) RemoveJournal(ctx context.Context, r Entry) (err error) {
 	if err := store.FS.SyncDir(path.Dir(r.Dir)); err != nil {
 		return err
 	}
-	return store.index(r.Job).Forget(r.Run, ExportName(r.Begun().Key, r.Begun().Fingerprint))
+	index := store.index(r.Job)
+	return errors.Join(index.Forget(r.Run, ExportName(r.Begun().Key, r.Begun().Fingerprint)), index.Trim())
 }
 
 // Take locks a run and opens its journal, waiting up to Wait.

@@ -120,7 +120,7 @@ func (j *Job) beginAt(ctx context.Context, key publish.Key) (publish.Tail, error
 		return tail, err
 	}
 
-	base, unavailable := j.Store.Base(j.Plan.Name, lost)
+	base, unavailable := j.Ledger.Store.Base(j.Plan.Name, lost)
 	if unavailable != nil {
 		return tail, err
 	}

@@ -16,13 +16,6 @@ import (
 // slots, and the remaining slots must be consecutive: a process that searches from an old slot
 // number would take a gap for the end of the sequence.
 
-// Record is a slot or manifest that can be pruned.
-type Record struct {
-	Site  *Site
-	Name  string
-	Bytes int64
-}
-
 // isMirror reports whether a run applies captured changes to a single destination, at which all its
 // tables are mirrors.
 func isMirror(b *runstate.Begun) bool {
@@ -59,16 +52,14 @@ func (s storedSlot) number() int {
 	return number
 }
 
-// OldRecords returns the records of the job's mirror commits that began before a time and that nothing
-// needs, in the order in which to delete them. last is the newest of those runs.
-func (s *Site) OldRecords(before time.Time) (records []Record, last runstate.Token) {
-	if s.Data == nil || s.Data.NotePruner == nil || len(s.Damaged) > 0 {
-		return nil, ""
-	}
+// sequenceCut divides the slots of a mirror's sequence. The kept ones include a commit.
+type sequenceCut struct{ pruned, kept []storedSlot }
 
+// cutSequences finds the slots to prune in each sequence of the job's mirror commits.
+func (s *Site) cutSequences(before time.Time) (cuts []sequenceCut) {
 	sequences := s.sequences()
 	for _, id := range slices.Sorted(maps.Keys(sequences)) {
-		// Find the last commit, which always stays.
+		// The last commit always stays.
 		slots := sequences[id]
 		tail := len(slots) - 1
 		for tail >= 0 && slots[tail].Commit == nil {
@@ -79,32 +70,32 @@ func (s *Site) OldRecords(before time.Time) (records []Record, last runstate.Tok
 		}
 
 		// Prune from the oldest slot on, and stop at the first slot that must stay.
-		pruned, first := map[runstate.Token]bool{}, 0
-		for ; first < tail && s.mayPrune(slots[first], slots[first+1:], before); first++ {
-			if commit := slots[first].Commit; commit != nil {
-				pruned[commit.Begun.Run] = true
-				last = max(last, commit.Begun.Run)
-			}
-			records = append(records, Record{s, slots[first].Name, slots[first].Bytes})
+		first := 0
+		for first < tail && s.mayPrune(slots[first], slots[first+1:], before) {
+			first++
 		}
-
-		firstKept := firstCommit(slots[first:])
-		needed := runsWithRows(slots[tail].Commit)
-		records = append(records, s.oldManifests(firstKept, pruned, needed)...)
+		if b := firstCommit(slots).Begun; first > 0 || !s.survey.IsForeign(b.Run, b) {
+			cuts = append(cuts, sequenceCut{slots[:first], slots[first:]})
+		}
 	}
-	return records, last
+	return cuts
 }
 
-// firstCommit returns the first of the commits in some slots, which must have one.
-func firstCommit(slots []storedSlot) *runstate.Begun {
-	return slots[slices.IndexFunc(slots, func(s storedSlot) bool { return s.Commit != nil })].Commit.Begun
+// firstCommit returns the first of the commits in some slots, or nil.
+func firstCommit(slots []storedSlot) *runstate.State {
+	for _, slot := range slots {
+		if slot.Commit != nil {
+			return slot.Commit
+		}
+	}
+	return nil
 }
 
 // mayPrune reports whether a slot can be deleted. The next commit in the later slots must have begun
 // before the given time and have its manifest. If the slot holds a commit itself, that must be a
 // finished mirror run of this job.
 func (s *Site) mayPrune(slot storedSlot, later []storedSlot, before time.Time) bool {
-	next := firstCommit(later)
+	next := firstCommit(later).Begun
 	if !next.Run.Began().Before(before) || s.Manifests[next.Run] == nil {
 		return false
 	}
@@ -129,39 +120,47 @@ func runsWithRows(commit *runstate.State) map[runstate.Token]bool {
 	return runs
 }
 
-// oldManifests returns the manifests of the runs whose slots are in pruned or were pruned earlier,
-// except for the needed runs. first is the oldest commit that stays. In a run of many tables, the
-// manifests of the tables precede the manifest of their root.
-func (s *Site) oldManifests(first *runstate.Begun, pruned, needed map[runstate.Token]bool) (records []Record) {
-	for _, run := range slices.Sorted(maps.Keys(s.Manifests)) {
-		m := s.Manifests[run]
-		prunedEarlier := !s.marked[run] && run < first.Run && m.Job == first.Job && m.Key == "" && m.Position != ""
-		isPruned := pruned[run] || prunedEarlier
-		if needed[run] || !isPruned {
-			continue
-		}
-
-		var holders []*Site
-		for _, member := range s.survey.Sites {
-			if member.Root(run) == s && member != s && member.Manifests[run] != nil && member.Data.NotePruner != nil {
-				holders = append(holders, member)
+// oldRuns returns the runs whose slots are being pruned or were pruned earlier, and whose other records
+// nothing needs.
+func (s *Site) oldRuns(cuts []sequenceCut) map[runstate.Token]bool {
+	old := map[runstate.Token]bool{}
+	remaining := s.sequences()
+	for _, cut := range cuts {
+		id, _ := slotname.Parse(cut.kept[0].Name)
+		remaining[id] = cut.kept
+		for _, slot := range cut.pruned {
+			if slot.Commit != nil {
+				old[slot.Commit.Begun.Run] = true
 			}
 		}
-		for _, site := range append(holders, s) {
-			records = append(records, Record{site, runstate.ManifestName(run), site.manifestBytes(run)})
+
+		first := firstCommit(cut.kept).Begun
+		for run, m := range s.Manifests {
+			prunedEarlier := !s.marked[run] && run < first.Run && m.Job == first.Job && m.Key == "" && m.Position != ""
+			if prunedEarlier && !s.survey.IsForeign(run, nil) {
+				old[run] = true
+			}
 		}
 	}
-	return records
-}
 
-// manifestBytes returns the size of a run's manifest, or 0 if the site does not have its text.
-func (s *Site) manifestBytes(run runstate.Token) int64 {
-	compareName := func(m StoredManifest, name string) int { return cmp.Compare(m.Name, name) }
-	i, found := slices.BinarySearchFunc(s.Stored, runstate.ManifestName(run), compareName)
-	if !found {
-		return 0
+	// Later commits rely on the same runs as the first that remains, or on runs that remain too.
+	for _, slots := range remaining {
+		if first := firstCommit(slots); first != nil {
+			for run := range runsWithRows(first) {
+				delete(old, run)
+			}
+		}
 	}
-	return int64(len(s.Stored[i].Note.Manifest))
+
+	// A table's newest manifest names its owner, even if the table is empty or has left the job.
+	for _, table := range s.membersOf(old) {
+		var newest runstate.Token
+		for run := range table.Manifests {
+			newest = max(newest, run)
+		}
+		delete(old, newest)
+	}
+	return old
 }
 
 // dropPruned moves the ended runs that precede a mirror's first remaining commit record from

@@ -1,0 +1,123 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
+)
+
+var _ = []features.NotePruner{(*root)(nil), mirrorSink{}}
+
+const (
+	// notesPerDelete keeps a statement within the memory of MySQL's range optimizer. Beyond that, it would
+	// scan and lock the whole table.
+	notesPerDelete = 2000
+	// maxKeyText is the most bytes that a statement needs to name one note.
+	maxKeyText = 1100
+)
+
+// pruneKey groups the tables whose notes one statement can reach.
+type pruneKey struct {
+	pool     *pool
+	metadata string
+}
+
+// prunedNote is the primary key of a note.
+type prunedNote struct{ target, name string }
+
+// NoteSizes implements features.NotePruner.
+func (s status) NoteSizes(ctx context.Context) (map[string]int64, error) {
+	return batch.Do(ctx, pruneKey{s.store.pool, s.store.metadata}, s.store.bareName, s.store.measureNotes)
+}
+
+// measureNotes answers NoteSizes for several tables of the store's database.
+func (s *store) measureNotes(ctx context.Context, targets []string) []batch.Result[map[string]int64] {
+	sizes := map[string]map[string]int64{}
+	var literals []string
+	for _, target := range targets {
+		sizes[target] = map[string]int64{}
+		literals = append(literals, fmt.Sprintf("x'%x'", target))
+	}
+
+	type note struct {
+		Target, Name string
+		Bytes        int64
+	}
+	notes, err := dbconn.Collect[note](s.query(ctx,
+		"SELECT target, name, length(data) AS bytes FROM "+s.metadata+" WHERE target IN ("+strings.Join(literals, ", ")+")"))
+	if err != nil {
+		return batch.Failed[map[string]int64](len(targets), err)
+	}
+	for _, n := range notes {
+		sizes[n.Target][n.Name] = n.Bytes
+	}
+
+	results := make([]batch.Result[map[string]int64], len(targets))
+	for i, target := range targets {
+		results[i].Value = sizes[target]
+	}
+	return results
+}
+
+// PruneNotes implements features.NotePruner.
+func (s status) PruneNotes(ctx context.Context, names []string) error {
+	notes := make([]prunedNote, len(names))
+	for i, name := range names {
+		notes[i] = prunedNote{s.store.bareName, name}
+	}
+
+	send := func(ctx context.Context, requests [][]prunedNote) []batch.Result[struct{}] {
+		return batch.Failed[struct{}](len(requests), s.store.deleteNotes(ctx, slices.Concat(requests...)))
+	}
+	_, err := batch.Do(ctx, pruneKey{s.store.pool, s.store.metadata}, notes, send)
+	return err
+}
+
+// deleteNotes deletes notes of any tables of the store's database.
+func (s *store) deleteNotes(ctx context.Context, notes []prunedNote) error {
+	size := min(notesPerDelete, max(1, (s.maxPacket-packetOverhead)/maxKeyText))
+	for chunk := range slices.Chunk(notes, size) {
+		keys := make([]string, len(chunk))
+		for i, n := range chunk {
+			keys[i] = fmt.Sprintf("target = x'%x' AND name = x'%x'", n.target, n.name)
+		}
+
+		// A scan would wait for the receipts of a run in progress. Only this form of DELETE takes an index hint.
+		err := s.exec(ctx, "DELETE "+s.metadata+" FROM "+s.metadata+" FORCE INDEX (PRIMARY) WHERE "+strings.Join(keys, " OR "))
+		if denied(err) {
+			return s.adviseDeleteGrant(ctx, err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// adviseDeleteGrant adds the remedy for a user who may not delete from the metadata table.
+func (s *store) adviseDeleteGrant(ctx context.Context, refusal error) error {
+	rows, err := s.query(ctx, "SELECT CURRENT_USER()")
+	if err != nil || !strings.Contains(rows.Value(), "@") {
+		return refusal
+	}
+
+	account := rows.Value()
+	at := strings.LastIndex(account, "@")
+	grant := fmt.Sprintf("GRANT DELETE ON %s TO %s@%s;", s.metadata, quoteName(account[:at]), quoteName(account[at+1:]))
+	return fmt.Errorf("%w; have an administrator run: %s", refusal, grant)
+}
+
+// NoteSizes implements features.NotePruner.
+func (r *root) NoteSizes(ctx context.Context) (map[string]int64, error) {
+	return status{store: r.store}.NoteSizes(ctx)
+}
+
+// PruneNotes implements features.NotePruner.
+func (r *root) PruneNotes(ctx context.Context, names []string) error {
+	return status{store: r.store}.PruneNotes(ctx, names)
+}

@@ -1,0 +1,122 @@
+package postgres
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
+)
+
+var _ = []features.NotePruner{(*sink)(nil), (*root)(nil), mirrorSink{}}
+
+// notesPerDelete bounds the size and duration of one statement.
+const notesPerDelete = 20000
+
+// pruneKey groups the tables whose notes one statement can reach.
+type pruneKey struct {
+	pool   *pool
+	schema string
+}
+
+// prunedNote is the primary key of a note.
+type prunedNote struct {
+	Target string `json:"target"`
+	Name   string `json:"name"`
+}
+
+// NoteSizes implements features.NotePruner.
+func (s *sink) NoteSizes(ctx context.Context) (map[string]int64, error) {
+	return batch.Do(ctx, pruneKey{s.pool, s.schema}, s.bareName, s.measureNotes)
+}
+
+// measureNotes answers NoteSizes for several tables of the sink's schema.
+func (s *sink) measureNotes(ctx context.Context, targets []string) []batch.Result[map[string]int64] {
+	type note struct {
+		Request int
+		Name    string
+		Bytes   int64
+	}
+	list, _ := json.Marshal(targets) // strings cannot fail
+	notes, err := dbconn.Collect[note](s.query(ctx, `SELECT t.n - 1 AS request, m.name, octet_length(m.data) AS bytes
+		FROM json_array_elements_text($1) WITH ORDINALITY t (target, n) JOIN `+s.metadata+` m USING (target)`, string(list)))
+	if err != nil {
+		return batch.Failed[map[string]int64](len(targets), err)
+	}
+
+	results := make([]batch.Result[map[string]int64], len(targets))
+	for i := range results {
+		results[i].Value = map[string]int64{}
+	}
+	for _, n := range notes {
+		results[n.Request].Value[n.Name] = n.Bytes
+	}
+	return results
+}
+
+// PruneNotes implements features.NotePruner. A run's rows in clinkctl_commits go with its receipt.
+func (s *sink) PruneNotes(ctx context.Context, names []string) error {
+	notes := make([]prunedNote, len(names))
+	for i, name := range names {
+		notes[i] = prunedNote{s.bareName, name}
+	}
+
+	send := func(ctx context.Context, requests [][]prunedNote) []batch.Result[struct{}] {
+		return batch.Failed[struct{}](len(requests), s.deleteNotes(ctx, slices.Concat(requests...)))
+	}
+	_, err := batch.Do(ctx, pruneKey{s.pool, s.schema}, notes, send)
+	return err
+}
+
+// deleteNotes deletes notes of any tables of the sink's schema.
+func (s *sink) deleteNotes(ctx context.Context, notes []prunedNote) error {
+	for chunk := range slices.Chunk(notes, notesPerDelete) {
+		list, _ := json.Marshal(chunk) // strings cannot fail
+		_, err := s.query(ctx, `WITH deleted AS (
+				DELETE FROM `+s.metadata+` m USING json_to_recordset($1) old (target text, name text)
+				WHERE m.target = old.target AND m.name = old.name RETURNING m.target, m.name)
+			DELETE FROM `+s.commits+` c USING deleted d
+			WHERE starts_with(d.name, 'receipt/') AND c.target = d.target AND c.run = split_part(d.name, '/', 2)`, string(list))
+		if sqlState(err) == insufficientPrivilege {
+			return s.adviseDeleteGrant(ctx, err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// adviseDeleteGrant adds the remedy for a role that may not delete from the bookkeeping tables.
+func (s *sink) adviseDeleteGrant(ctx context.Context, denied error) error {
+	role, err := s.query(ctx, "SELECT quote_ident(current_user)")
+	if err != nil {
+		return denied
+	}
+
+	grant := fmt.Sprintf("GRANT DELETE ON %s, %s TO %s;", s.metadata, s.commits, role.Value())
+	return fmt.Errorf("%w; have the owner run: %s", denied, grant)
+}
+
+// NoteSizes implements features.NotePruner.
+func (r *root) NoteSizes(ctx context.Context) (map[string]int64, error) {
+	return r.notes.NoteSizes(ctx)
+}
+
+// PruneNotes implements features.NotePruner.
+func (r *root) PruneNotes(ctx context.Context, names []string) error {
+	return r.notes.PruneNotes(ctx, names)
+}
+
+// NoteSizes implements features.NotePruner.
+func (s upsertFeatures) NoteSizes(ctx context.Context) (map[string]int64, error) {
+	return s.table.NoteSizes(ctx)
+}
+
+// PruneNotes implements features.NotePruner.
+func (s upsertFeatures) PruneNotes(ctx context.Context, names []string) error {
+	return s.table.PruneNotes(ctx, names)
+}

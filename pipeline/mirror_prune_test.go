@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
@@ -48,12 +49,15 @@ func TestPrunedMirrorStaysAtASteadySize(t *testing.T) {
 	single := newShop(t, byLog)
 	single.onlyTable("orders")
 
-	for _, w := range []*mirrorWorld{single, newShopWithBase(t)} {
-		w.tradeAndSync(42) // enough for a run index and a second base
+	single.tradeAndSync(42) // enough for a run index
+	many := newShopWithBase(t)
+	many.runUntilSecondBase()
+
+	for _, w := range []*mirrorWorld{single, many} {
 		w.prune()
 		records, files := w.mirror.RecordSizes(), w.fileSizes(state)
 
-		w.tradeAndSync(5)
+		w.tradeAndSync(2)
 		w.prune()
 		if now := w.mirror.RecordSizes(); len(now) != len(records) {
 			t.Errorf("the records have changed from %v to %v", records, now)
@@ -73,7 +77,7 @@ func TestPrunedMirrorStaysAtASteadySize(t *testing.T) {
 func TestPrunedMirrorStillNoticesLosses(t *testing.T) {
 	t.Parallel()
 	w := newShop(t, byLog)
-	addQuietTables(w, 2)
+	addQuietTables(w, 2, 0)
 	w.tradeAndSync(3)
 	w.prune()
 
@@ -134,13 +138,15 @@ func (w *mirrorWorld) forksDuring(command func()) (killed []*mirrorWorld) {
 func TestOldJournalNeverRepeatsAPrunedRun(t *testing.T) {
 	t.Parallel()
 	w := newShop(t, byLog)
-	addQuietTables(w, 1) // the records of the run's predecessor stay
+	addQuietTables(w, 1, 0) // the records of the run's predecessor stay
 	w.sync()
 	backups := w.forksDuring(func() { w.tradeAndSync(1) })
 	w.tradeAndSync(2)
 	w.prune()
 
-	for _, old := range backups {
+	first, step := sampleOperations(3)
+	for i := first - 1; i < len(backups); i += step {
+		old := backups[i]
 		old.source, old.mirror, old.clock = w.source.Clone(), w.mirror.Clone(), w.clock.fork()
 		old.sync()
 		old.tradeAndSync(1)
@@ -201,4 +207,18 @@ func TestStalledProcessNeverRepeatsAPrunedRun(t *testing.T) {
 			w.prune()
 		})
 	}
+}
+
+func TestPruneRemovesBasesFromSharedState(t *testing.T) {
+	t.Parallel()
+	w := newShop(t, byLog)
+	w.bucket = objectstest.New()
+	addQuietTables(w, tablesForBase, 0)
+	w.runUntilSecondBase()
+
+	w.prune()
+	if bases, err := w.bucket.List(t.Context(), "job/bases"); err != nil || len(bases) != 1 {
+		t.Errorf("the state has the bases %v, want one: %v", bases, err)
+	}
+	w.tradeAndSync(1)
 }

@@ -4,22 +4,24 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"path"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
 // tablesForBase is the number of tables that newShop lacks for its plans to be stored as deltas.
 const tablesForBase = 14
 
 // addQuietTables adds tables that have one row, and no column names in common for compression to remove.
-func addQuietTables(w *mirrorWorld, n int) {
+func addQuietTables(w *mirrorWorld, n, width int) {
 	for i := range n {
 		name := fmt.Sprintf("quiet%d", i)
 		columns := []string{"id int32 key", "version int64 not null"}
-		for j := range 20 {
+		for j := range width {
 			columns = append(columns, fmt.Sprintf("c%.8x string", sha256.Sum256(fmt.Append(nil, i, j))))
 		}
 		w.source.Create(name, columns...)
@@ -72,11 +74,11 @@ func tally(sizes map[string]int, part string) (count, bytes int) {
 
 func TestUnchangedTablesStoreLittle(t *testing.T) {
 	t.Parallel()
-	const runs, moreTables = 8, 16
+	const runs, moreTables = 4, 10
 
 	// stored returns what the runs after the first add to the destination and to the state.
 	stored := func(w *mirrorWorld, quiet int) (inMirror, inState int) {
-		addQuietTables(w, quiet)
+		addQuietTables(w, quiet, 12)
 		w.sync()
 		_, mirrorBefore := tally(w.mirror.RecordSizes(), "")
 		_, stateBefore := tally(w.fileSizes(state), "")
@@ -100,7 +102,7 @@ func TestUnchangedTablesStoreLittle(t *testing.T) {
 
 func newShopWithBase(t *testing.T) *mirrorWorld {
 	w := newShop(t, byLog)
-	addQuietTables(w, tablesForBase)
+	addQuietTables(w, tablesForBase, 0)
 	w.sync()
 	return w
 }
@@ -149,4 +151,49 @@ func TestLostBase(t *testing.T) {
 	w.run(pipeline.NeedsIntervention, "--resync")
 	w.expect(w.try("*"), pipeline.Done)
 	w.checkEqual()
+}
+
+// runUntilSecondBase runs the job until its deltas have cost as much as a new base.
+func (w *mirrorWorld) runUntilSecondBase() {
+	w.t.Helper()
+	for range 30 {
+		w.tradeAndSync(1)
+		if bases, _ := tally(w.mirror.RecordSizes(), "/base-"); bases == 2 {
+			return
+		}
+	}
+	w.t.Fatal("the job has kept its first base")
+}
+
+// TestNewBaseSurvivesACrash interrupts the run that stores a job's first base, around each write of the base
+// and of a record that refers to it. With -long, it does so at every operation.
+func TestNewBaseSurvivesACrash(t *testing.T) {
+	t.Parallel()
+	w := newShop(t, byLog)
+	addQuietTables(w, tablesForBase-1, 0)
+	w.sync()
+	w.source.Create("notes", "id int32 key")
+	w.source.Insert("notes", row{"id": "1"})
+
+	var killed []*mirrorWorld
+	concernsBase := regexp.MustCompile(`/bases|/base-|/key-|/journal\.new`)
+	previous := ""
+	w.mem.OnOp(func(op vfs.Op) vfs.Fault {
+		if op.Modifies() || modifiesDatabase(op) {
+			isNear := op.Path != previous && concernsBase.MatchString(previous+" "+op.Path)
+			if *long || isNear || strings.Contains(op.Path, "/bases") {
+				killed = append(killed, w.fork())
+			}
+			previous = op.Path
+		}
+		return vfs.Fault{}
+	})
+	w.sync()
+	w.mem.OnOp(nil)
+
+	for i, f := range killed {
+		f.fork().afterPowerLoss(*seed + uint64(i)).sync()
+		f.sync()
+	}
+	t.Logf("%d operations", len(killed))
 }

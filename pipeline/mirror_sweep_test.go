@@ -1,7 +1,6 @@
 package pipeline_test
 
 import (
-	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -55,14 +54,6 @@ func changeKey(w *mirrorWorld) {
 var nights = []night{
 	{name: "first copy", load: byLog, prepare: func(*mirrorWorld) {}},
 	{name: "window", load: byLog, prepare: nextWindow},
-	{name: "first base plan", load: byLog, prepare: func(w *mirrorWorld) {
-		for i := range tablesForBase - 1 {
-			w.source.Create(fmt.Sprint("empty", i), "id int32 key")
-		}
-		w.sync()
-		w.source.Create("notes", "id int32 key")
-		w.source.Insert("notes", row{"id": "1"})
-	}},
 	{name: "steps of one table", load: byLog, prepare: func(w *mirrorWorld) {
 		w.onlyTable("orders")
 		w.job["step_bytes"] = 1

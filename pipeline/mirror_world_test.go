@@ -18,6 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
+	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
@@ -48,7 +49,8 @@ type mirrorWorld struct {
 	t      *testing.T
 	source *logtest.Database
 	mirror *memtable.Database
-	spool  string // on disk, because spools bypass vfs
+	spool  string           // on disk, because spools bypass vfs
+	bucket runstate.Objects // if set, it has the state; such a world cannot be forked
 
 	// The job. A test may edit it between runs.
 	job, from, to settings
@@ -154,6 +156,9 @@ func (w *mirrorWorld) command(f func(*pipeline.Engine, pipeline.Plan)) {
 	w.t.Helper()
 	e, process := w.process()
 	defer process.Kill() // its exit frees a lock that a fault has kept it from releasing
+	if w.bucket != nil {
+		e = w.elsewhere(w.bucket)
+	}
 	toMirror := func(c memtable.Call, send func() error) error {
 		return callServer(process, "mirror", c, c.Modifies, send)
 	}

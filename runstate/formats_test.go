@@ -27,12 +27,12 @@ func TestFormats(t *testing.T) {
 	newer := machine(t)
 	text := read(t, m, dir+"/journal")
 	_, line, _ := bytes.Cut(text[:bytes.IndexByte(text, '\n')], []byte(" "))
-	line = bytes.Replace(line, []byte(`"journal":3`), []byte(`"journal":7`), 1)
+	line = bytes.Replace(line, []byte(`"journal":3`), []byte(`"journal":8`), 1)
 	line = bytes.Replace(line, []byte(`"job"`), []byte(`"of_the_future":{},"job"`), 1)
 	put(t, newer, dir+"/journal", chained(string(line), `{"also":"of the future"}`))
 	for what, err := range map[string]error{"read": readErr(newer), "open": openErr(newer)} {
 		n, is := errors.AsType[*runstate.NewerError](err)
-		if !is || n.Has != 7 || n.Ours != runstate.Format || !strings.Contains(err.Error(), "format 7") || !strings.Contains(err.Error(), "up to 6") {
+		if !is || n.Has != 8 || n.Ours != runstate.Format || !strings.Contains(err.Error(), "format 8") || !strings.Contains(err.Error(), "up to 7") {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/runstate/internal/delta"
 )
@@ -144,6 +145,8 @@ func unpackStreams(packed []byte) ([]Stream, error) {
 		case err != nil:
 			return nil, err
 		}
+
+		stream.Columns = slices.Clone(stream.Columns) // the decoder leaves up to half of the capacity unused
 		streams = append(streams, stream)
 	}
 }

@@ -9,3 +9,11 @@ func TestGrowth(t *testing.T) {
 		}
 	}
 }
+
+func TestRelaxedGrowth(t *testing.T) {
+	for live, want := range map[int]int{0: 100, 48 << 20: 100, 96 << 20: 50, 1 << 30: 20} {
+		if got := relaxedGrowth(live); got != want {
+			t.Errorf("a heap of %d bytes: got %d percent, want %d", live, got, want)
+		}
+	}
+}

@@ -79,7 +79,7 @@ func (k evolution) initialType(c columnar.Column) columnar.Type {
 
 // fresh returns columns that have no history.
 func (k evolution) fresh(now ...columnar.Column) []runstate.Column {
-	columns := []runstate.Column{}
+	columns := make([]runstate.Column, 0, len(now))
 	for _, c := range now {
 		columns = append(columns, runstate.Column{Name: c.Name, Type: k.typeOf(c).String(), Required: c.Required, Unseen: c.Type.Kind == 0 || c.Unseen})
 	}

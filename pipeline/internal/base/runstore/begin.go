@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -61,6 +62,11 @@ func (store *Store) Begin(b runstate.Begun, exportDigest string, runs []Entry, b
 	if decoded := journal.State().Begun; bytes.Equal(decoded.Source, b.Source) && slices.Equal(decoded.Splits, b.Splits) {
 		decoded.Source, decoded.Splits = b.Source, b.Splits
 	}
+	streams.ShareMemory(journal.State().Begun, &b)
+	if len(runs) > 0 {
+		streams.ShareMemory(journal.State().Begun, runs[len(runs)-1].Begun())
+	}
+
 	l, err := withPlan(dir, lock, journal)
 	if err != nil {
 		return nil, errors.Join(err, lock.Release())

@@ -45,6 +45,7 @@ func OfRun(p plan.Plan, b *runstate.Begun) (all []*Stream) {
 	for i, stream := range b.Streams {
 		s := &Stream{Table: stream.Table, Sinks: b.SinksOf(i + 1), Fingerprint: b.Source}
 		s.Plan, _ = plan.Decode(stream.Plan) // decoding p has checked it
+		s.Plan.Columns = sharedColumns(s.Plan.Columns, stream.Columns)
 		s.Plan.Sinks, s.Plan.Vars = Select(s, p.Sinks), s.Plan.RunVars(b.Key, b.Export())
 		all = append(all, s)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -104,6 +105,9 @@ func (j *Job) readSequence(ctx context.Context, name string) (sequence, error) {
 		q.Tail, err = q.Key.Tail(ctx)
 	} else {
 		q.Tail, err = j.beginAt(ctx, q.Key)
+	}
+	if q.Mark != nil {
+		streams.ShareMemory(q.Mark.State().Begun, j.lastInState[name])
 	}
 	if errors.As(err, &q.taken) {
 		return q, nil

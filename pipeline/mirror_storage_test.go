@@ -148,7 +148,7 @@ func TestLostBase(t *testing.T) {
 	w.loseState()
 	w.run(pipeline.NeedsIntervention, "its base plan", "move the job's commit records away")
 	w.deleteRecords("/key-")
-	w.run(pipeline.NeedsIntervention, "--resync")
+	w.run(pipeline.Usage, "--resync '*'")
 	w.expect(w.try("*"), pipeline.Done)
 	w.checkEqual()
 }

@@ -103,6 +103,14 @@ func (m *Memory) Replace(_ context.Context, name string, data []byte) error {
 	})
 }
 
+// Delete removes an object if it exists.
+func (m *Memory) Delete(_ context.Context, name string) error {
+	return m.do("delete", name, func() error {
+		delete(m.objects, name)
+		return nil
+	})
+}
+
 // Get gives an object.
 func (m *Memory) Get(_ context.Context, name string) (data []byte, err error) {
 	err = m.do("get", name, func() error {

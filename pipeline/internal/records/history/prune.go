@@ -196,3 +196,17 @@ func (v *Survey) FollowsPruned(b *runstate.Begun) bool {
 	first := v.firstKept[b.MarkKey()]
 	return first != nil && first.Run == b.Run
 }
+
+// isPrunedMirrorRun reports whether the site is a mirror, and a run precedes the commit records that remain.
+func (s *Site) isPrunedMirrorRun(run runstate.Token) bool {
+	if !s.Mirrors() || s.survey.Commits[run] != nil {
+		return false
+	}
+
+	for _, first := range s.survey.firstKept {
+		if first.Slot > 0 && run < first.Run {
+			return true
+		}
+	}
+	return false
+}

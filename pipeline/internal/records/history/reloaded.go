@@ -107,7 +107,8 @@ func (r Reloads) After(b *runstate.Begun, sink int) runstate.Token {
 // ReloadedBy returns a run that has loaded the whole table after the given one and is not lost, or "".
 func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Token, error) {
 	state, i := s.Commit(run)
-	if state == nil || s.Records == nil || s.Data == nil {
+	isKnown := state != nil || s.isPrunedMirrorRun(run)
+	if !isKnown || s.Records == nil || s.Data == nil {
 		return "", nil
 	}
 
@@ -123,11 +124,13 @@ func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Tok
 		}
 	})
 
-	by := s.reloads.After(state.Begun, i)
 	// A mirror that has lost rows gets no changes until it is copied again, so any later rows imply
 	// a full load.
+	var by runstate.Token
 	if s.Mirrors() {
 		by = s.lastLoadAfter(run)
+	} else {
+		by = s.reloads.After(state.Begun, i)
 	}
 	if by == "" {
 		return "", nil
@@ -141,6 +144,11 @@ func (s *Site) ReloadedBy(ctx context.Context, run runstate.Token) (runstate.Tok
 
 // RecopiedAfter reports whether the site is a mirror that was created and copied again after a run.
 func (s *Site) RecopiedAfter(run runstate.Token) bool {
+	// The identity that the table had is no longer known, and gc may be about to delete the rest of the run.
+	if s.isPrunedMirrorRun(run) {
+		return s.lastLoadAfter(run) != ""
+	}
+
 	state := s.survey.Commits[run]
 	if state == nil || !s.Mirrors() {
 		return false

@@ -22,11 +22,11 @@ func TestBegunLineMatchesThePlainEncoding(t *testing.T) {
 				t.Fatalf("got %.300s, %v\nwant %.300s", got, err, want)
 			}
 			plain, _ := decodeRecord(text)
-			if got, err := decodeLine("journal", text, true, Format); err != nil || !reflect.DeepEqual(got, plain) {
+			if got, err := decodeLine("journal", text, true, Format, nil); err != nil || !reflect.DeepEqual(got, plain) {
 				t.Fatalf("a source of %d bytes and a plan of %d decode differently: %v", len(source), len(plan), err)
 			}
 			unknown := bytes.Replace(text, []byte(`"guarantee"`), []byte(`"unknown"`), 1)
-			if _, err := decodeLine("journal", unknown, true, Format); err == nil {
+			if _, err := decodeLine("journal", unknown, true, Format, nil); err == nil {
 				t.Fatal("an unknown field was accepted")
 			}
 		}

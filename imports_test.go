@@ -57,6 +57,7 @@ var layers = []struct {
 	{"runstate", nil},
 	{"runstate/objects/...", []string{"runstate", "runstate/vfs", "internal/retry"}},
 	{"runstate/*", nil},
+	{"runstate/internal/*", nil},
 
 	{"stage", with(utilities, "format", "runstate")},
 	{"stage/s3/s3test", []string{"stage/stagetest/switches"}},

@@ -17,8 +17,7 @@ const (
 	headroom       = 8 << 20 // bytes by which a small heap may grow
 
 	// A relaxed heap doubles only up to this size. Beyond it, most of it describes tables and is never garbage.
-	relaxedHeadroom   = 48 << 20
-	minRelaxedPercent = 20
+	relaxedHeadroom = 32 << 20
 )
 
 // tuneGC adjusts the heap's allowed growth after every collection. relax raises its minimum.
@@ -48,5 +47,5 @@ func growth(live int) int {
 
 // relaxedGrowth returns the least GC percentage of a relaxed heap.
 func relaxedGrowth(live int) int {
-	return min(max(minRelaxedPercent, relaxedHeadroom/max(live/100, 1)), relaxedPercent)
+	return min(relaxedHeadroom/max(live/100, 1), relaxedPercent)
 }

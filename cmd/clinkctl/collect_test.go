@@ -11,7 +11,7 @@ func TestGrowth(t *testing.T) {
 }
 
 func TestRelaxedGrowth(t *testing.T) {
-	for live, want := range map[int]int{0: 100, 48 << 20: 100, 96 << 20: 50, 1 << 30: 20} {
+	for live, want := range map[int]int{0: 100, 32 << 20: 100, 64 << 20: 50, 320 << 20: 10} {
 		if got := relaxedGrowth(live); got != want {
 			t.Errorf("a heap of %d bytes: got %d percent, want %d", live, got, want)
 		}

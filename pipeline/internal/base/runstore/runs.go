@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -215,6 +216,9 @@ func (store *Store) Entry(job string, run runstate.Token) Entry {
 	}
 	r.View, r.Err = runstate.Read(store.FS, r.Dir, runstate.Format)
 	if !r.Open() {
+		if previous, ok := store.Ended.Load(path.Join(store.Dir, job, string(r.Begun().Follows))); ok {
+			streams.ShareMemory(r.Begun(), previous.(Entry).Begun())
+		}
 		store.Ended.Store(r.Dir, r)
 	}
 	return r

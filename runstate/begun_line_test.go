@@ -12,7 +12,7 @@ func TestBegunLineMatchesThePlainEncoding(t *testing.T) {
 	large := `{"files":["` + strings.Repeat(`\u003c`, largeSource) + `"]}`
 	for _, source := range [][]byte{nil, []byte("{ }\n"), []byte(`[ "a b", "\" c", "\\", "\\\" d" ]`), []byte(large)} {
 		for _, plan := range []string{`{"source":` + sourceStandIn + `}`, large} {
-			r := Record{At: time.Unix(1, 0).UTC(), Begun: &Begun{Journal: Format, Plan: []byte(plan), Source: source, Guarantee: `"source":` + sourceStandIn}}
+			r := Record{At: time.Unix(1, 0).UTC(), Begun: &Begun{Journal: PackedFormat - 1, Plan: []byte(plan), Source: source, Guarantee: `"source":` + sourceStandIn}}
 			text, err := r.encode()
 			if err != nil {
 				t.Fatal(err)
@@ -34,7 +34,7 @@ func TestBegunLineMatchesThePlainEncoding(t *testing.T) {
 }
 
 func TestBegunLineRejectsAnInvalidSource(t *testing.T) {
-	if line, err := begunLine(Record{Begun: &Begun{Journal: Format, Source: []byte(`[1 2]`)}}); err == nil {
+	if line, err := begunLine(Record{Begun: &Begun{Journal: PackedFormat - 1, Source: []byte(`[1 2]`)}}); err == nil {
 		t.Fatalf("encoded as %s", line)
 	}
 }

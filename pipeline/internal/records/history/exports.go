@@ -7,8 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -61,38 +60,56 @@ type part struct {
 
 // Exports returns the exports in a scope, oldest first. An export without a commit record, a key or
 // a position is listed only while it has a manifest.
-func (scanner *Scanner) Exports(ctx context.Context, scope Scope, activity *Activity) (exports []Export, err error) {
-	v, err := scanner.Scan(ctx, scope, activity)
-	if err != nil {
+func (scanner *Scanner) Exports(ctx context.Context, scope Scope, activity *Activity) ([]Export, error) {
+	return scanner.newSurvey(scope, activity).exports(ctx)
+}
+
+// exports reads a new survey, returns its exports, and closes it.
+func (v *Survey) exports(ctx context.Context) (exports []Export, _ error) {
+	if _, err := v.read(ctx); err != nil {
 		return nil, err
 	}
 	defer v.Close()
 
-	byExport := map[runstate.Token][]*part{}
+	var parts []*part
+	width := min(len(v.Sites), batch.Width)
 	for _, s := range v.Sites {
-		parts, err := s.parts(ctx)
-		if err != nil {
-			return nil, outcome.DestinationFailure(s.At.To, err)
+		if s.Err != nil {
+			return nil, outcome.DestinationFailure(s.At.To, s.Err)
 		}
-		for _, p := range parts {
-			id := cmp.Or(p.manifest.Export, p.manifest.Run)
-			byExport[id] = append(byExport[id], p)
+		if s.Data != nil {
+			width = max(width, s.Data.Wide())
 		}
+		parts = append(parts, s.parts()...)
 	}
 
+	err := batch.UntilError(ctx, len(parts), width, func(ctx context.Context, i int) error { return parts[i].examine(ctx) })
+	if err != nil {
+		return nil, err
+	}
+
+	byExport := map[runstate.Token][]*part{}
+	for _, p := range parts {
+		id := cmp.Or(p.manifest.Export, p.manifest.Run)
+		byExport[id] = append(byExport[id], p)
+	}
 	for _, id := range slices.Sorted(maps.Keys(byExport)) {
 		exports = append(exports, v.merge(ctx, id, byExport[id]))
 	}
 	return exports, ctx.Err()
 }
 
-// LatestExports returns at least the last n exports of a job, oldest first.
+// LatestExports returns at least the last n exports of a job, oldest first. Of many tables, it reads
+// the records of only those that show a loss.
 func (scanner *Scanner) LatestExports(ctx context.Context, p *plan.Plan, n int) ([]Export, error) {
 	// Some runs are checkpoints, failures or another job's, so widen the range until it has enough
 	// exports or covers the whole history.
 	for runs := 2 * n; ; runs *= 8 {
 		scope := Scope{Job: p.Name, Plan: p, Since: scanner.sinceLatest(ctx, p, runs)}
-		exports, err := scanner.Exports(ctx, scope, &Activity{})
+		v := scanner.newSurvey(scope, &Activity{})
+		v.onlyLosses = true
+
+		exports, err := v.exports(ctx)
 		if err != nil || len(exports) >= n || scope.Since == "" {
 			return exports, err
 		}
@@ -100,9 +117,9 @@ func (scanner *Scanner) LatestExports(ctx context.Context, p *plan.Plan, n int) 
 }
 
 // parts returns the commits in the scope that a site has, or should have.
-func (s *Site) parts(ctx context.Context) (parts []*part, err error) {
-	if s.Err != nil || s.Rejects {
-		return nil, s.Err
+func (s *Site) parts() (parts []*part) {
+	if s.Rejects {
+		return nil
 	}
 
 	for _, m := range s.Manifests {
@@ -113,25 +130,21 @@ func (s *Site) parts(ctx context.Context) (parts []*part, err error) {
 			parts = append(parts, &part{site: s, manifest: s.Expected(run)})
 		}
 	}
-	parts = slices.DeleteFunc(parts, func(p *part) bool { return p.manifest.Rejects || !s.survey.Selects(s, p.manifest) })
+	return slices.DeleteFunc(parts, func(p *part) bool { return p.manifest.Rejects || !s.survey.Selects(s, p.manifest) })
+}
 
-	// Finding a part's state and end may take requests, so examine the parts concurrently.
-	var group errgroup.Group
-	group.SetLimit(1)
-	if s.Data != nil {
-		group.SetLimit(s.Data.Wide())
+// examine finds the part's state and end, which may take requests.
+func (p *part) examine(ctx context.Context) (err error) {
+	p.member = p.site.Root(p.manifest.Run) != nil
+	p.state, err = p.findState(ctx)
+	if err != nil {
+		return outcome.DestinationFailure(p.site.At.To, err)
 	}
-	for _, p := range parts {
-		group.Go(func() (err error) {
-			p.member = s.Root(p.manifest.Run) != nil
-			p.state, err = p.findState(ctx)
-			if !p.member {
-				p.ended = p.findEnd(ctx)
-			}
-			return err
-		})
+
+	if !p.member {
+		p.ended = p.findEnd(ctx)
 	}
-	return parts, group.Wait()
+	return nil
 }
 
 // findState returns the value of Export.State that applies to this part alone.

@@ -7,69 +7,99 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
-	"golang.org/x/sync/errgroup"
 )
 
-// memberWidth is how many members are opened at once. In a run of many tables, each destination of
-// the job is a root, and the destinations of the single tables below it are its members.
-const memberWidth = 8
+// In a run of many tables, each destination of the job is a root, and the destinations of the single
+// tables below it are its members.
 
-// foundMember is a member before it is opened.
+// foundMember is a member of one run.
 type foundMember struct {
 	membership
-	sink plan.Sink
+	sink *plan.Sink
 }
 
-// addMembers opens the sites of a set's tables, and adds them to the set and the survey. If the
-// members cannot be determined, the root's manifest is recorded as damaged.
-func (v *Survey) addMembers(ctx context.Context, set *Set) {
+// pendingMember is a member that the survey has yet to open, with all of its runs.
+type pendingMember struct {
+	sink plan.Sink
+	runs []membership
+}
+
+// addMembers opens the sites of some sets' tables, all together, and adds them to the sets and the survey.
+func (v *Survey) addMembers(ctx context.Context, sets []*Set) {
+	var members []foundMember
+	for _, set := range sets {
+		members = append(members, v.membersOf(set)...)
+	}
+
+	pending := v.unopened(members)
+	if v.onlyLosses && len(pending) > 0 {
+		pending = v.withoutIntact(ctx, pending)
+	}
+
+	opened := make([]*Site, len(pending))
+	batch.Each(ctx, len(pending), batch.Width, func(ctx context.Context, i int) {
+		// Without the member's settings, its layout must be detected.
+		sink := pending[i].sink
+		if sink.Format == "" {
+			sink = v.withLayout(ctx, sink)
+		}
+		opened[i] = v.openAndList(ctx, sink, !v.deleting)
+	})
+	v.loadManifests(ctx, opened)
+	for _, site := range opened {
+		v.include(site)
+	}
+
+	for _, m := range members {
+		if site := v.byAddress[v.addressOf(*m.sink)]; site != nil {
+			site.memberOf[m.set.Run] = m.membership
+			m.set.Members = append(m.set.Members, site)
+		}
+	}
+}
+
+// membersOf returns a set's members. If they cannot be determined, it records the root's manifest as damaged.
+func (v *Survey) membersOf(set *Set) []foundMember {
 	find := v.listedMembers
 	if set.begun != nil {
 		find = v.recordedMembers
 	}
+
 	members, err := find(set)
 	if err != nil {
 		set.Root.Damaged[runstate.ManifestName(set.Run)] = err
 	}
+	return members
+}
 
-	// Open the members that the survey does not have yet.
-	opened := make([]*Site, len(members))
-	var group errgroup.Group
-	group.SetLimit(memberWidth)
-	for i, m := range members {
-		if v.byAddress[v.addressOf(m.sink)] == nil {
-			group.Go(func() error {
-				// Without the member's settings, its layout must be detected.
-				if m.sink.Format == "" {
-					m.sink = v.withLayout(ctx, m.sink)
-				}
-				opened[i] = v.open(ctx, m.sink, !v.deleting)
-				return nil
-			})
+// unopened returns the members that the survey does not have yet, each with the settings of its first run.
+func (v *Survey) unopened(members []foundMember) (pending []*pendingMember) {
+	byAddress := map[string]*pendingMember{}
+	for _, m := range members {
+		address := v.addressOf(*m.sink)
+		if v.byAddress[address] != nil {
+			continue
 		}
-	}
-	_ = group.Wait() // errors are stored in the sites
 
-	for i, m := range members {
-		if opened[i] != nil {
-			v.include(opened[i])
+		if byAddress[address] == nil {
+			byAddress[address] = &pendingMember{sink: *m.sink}
+			pending = append(pending, byAddress[address])
 		}
-		site := v.byAddress[v.addressOf(m.sink)]
-		site.memberOf[set.Run] = m.membership
-		set.Members = append(set.Members, site)
+		byAddress[address].runs = append(byAddress[address].runs, m.membership)
 	}
+	return pending
 }
 
 // recordedMembers returns the members that a run's journal or commit record names.
 func (v *Survey) recordedMembers(set *Set) (members []foundMember, _ error) {
 	b := set.begun
-	recordedRoot := b.Sinks[set.index].To
-	seen := map[string]bool{recordedRoot: true}
+	seen := map[string]bool{b.Sinks[set.index].To: true}
 
 	// The tables' sinks follow the run's own. Single files in one directory are one member.
 	for i := len(b.OwnSinks()); i < len(b.Sinks); i++ {
@@ -79,23 +109,47 @@ func (v *Survey) recordedMembers(set *Set) (members []foundMember, _ error) {
 		}
 		seen[dir] = true
 
-		s, err := sinks.SinkOf(b, b.Sinks[i])
-		if err != nil {
-			return nil, err
-		}
-		if set.Root.Records != nil {
-			s, err = set.Root.memberTable(s, recordedRoot)
-		} else {
-			relativeDir := strings.TrimPrefix(dir, strings.TrimSuffix(recordedRoot, "/")+"/")
-			file := strings.TrimPrefix(fileOf(b.Sinks[i]), "/")
-			s, err = set.Root.memberDirectory(s, relativeDir, file)
-		}
+		s, err := v.memberSink(set, b.Sinks[i])
 		if err != nil {
 			return nil, err
 		}
 		members = append(members, foundMember{membership{set: set, index: i}, s})
 	}
 	return members, nil
+}
+
+// recordedMember identifies a member by what its runs record.
+type recordedMember struct {
+	root         *Site
+	recordedRoot string // the address that the root had during the run
+	to           string
+}
+
+// memberSink returns the sink by which one of a set's members is reached. It decodes the table's plan
+// only for the first run that has the member.
+func (v *Survey) memberSink(set *Set, id runstate.SinkID) (*plan.Sink, error) {
+	key := recordedMember{set.Root, set.begun.Sinks[set.index].To, id.To}
+	if known := v.memberSinks[key]; known != nil {
+		return known, nil
+	}
+
+	s, err := sinks.SinkOf(set.begun, id)
+	if err != nil {
+		return nil, err
+	}
+
+	if set.Root.Records != nil {
+		s, err = set.Root.memberTable(s, key.recordedRoot)
+	} else {
+		relativeDir := strings.TrimPrefix(directoryOf(id), strings.TrimSuffix(key.recordedRoot, "/")+"/")
+		s, err = set.Root.memberDirectory(s, relativeDir, strings.TrimPrefix(fileOf(id), "/"))
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	v.memberSinks[key] = &s
+	return &s, nil
 }
 
 // listedMembers returns the members that the root's manifest lists, for a run whose journal and
@@ -131,7 +185,7 @@ func (v *Survey) listedMembers(set *Set) (members []foundMember, err error) {
 			}
 
 			byAddress[t.To] = m
-			members = append(members, foundMember{membership{set: set, index: -1, listed: m}, s})
+			members = append(members, foundMember{membership{set: set, index: -1, listed: m}, &s})
 		} else {
 			// Single files in one directory share a manifest, which lists all their tables.
 			t.To = "."

@@ -8,8 +8,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/publish"
@@ -148,22 +147,17 @@ func (l *Ledger) MissingManifests(ctx context.Context, b *runstate.Begun) Losses
 	// missing returns a loss with the given state for each of the sinks that lacks the manifest.
 	missing := func(ids []runstate.SinkID, state State) Losses {
 		losses := make(Losses, len(ids))
-		var group errgroup.Group
-		group.SetLimit(memberWidth)
-		for i, id := range ids {
-			group.Go(func() error {
-				s, err := sinks.SinkOf(b, id)
-				checkedByOfKey := state == Replaced && s.Records != nil
-				if err != nil || id.Rejects || checkedByOfKey {
-					return nil
-				}
-				if _, err := l.noteAt(ctx, b, id, runstate.ManifestName(b.Run), false); sinks.Deleted(err) {
-					losses[i] = l.lossAt(s, state)
-				}
-				return nil
-			})
-		}
-		_ = group.Wait() // always nil
+		batch.Each(ctx, len(ids), batch.Width, func(ctx context.Context, i int) {
+			id := ids[i]
+			s, err := sinks.SinkOf(b, id)
+			checkedByOfKey := state == Replaced && s.Records != nil
+			if err != nil || id.Rejects || checkedByOfKey {
+				return
+			}
+			if _, err := l.noteAt(ctx, b, id, runstate.ManifestName(b.Run), false); sinks.Deleted(err) {
+				losses[i] = l.lossAt(s, state)
+			}
+		})
 
 		// The entries that were not set have the zero state, Present.
 		return slices.DeleteFunc(losses, func(loss Loss) bool { return loss.State == Present })

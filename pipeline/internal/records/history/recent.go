@@ -212,29 +212,6 @@ func (v *Survey) shrinkSlot(slot storedSlot) storedSlot {
 	return slot
 }
 
-// readManifests reads the manifests of the exports in the survey's range. It keeps their text only
-// for a deletion, since nothing else needs it.
-func (v *Survey) readManifests(ctx context.Context, sink *features.Sink) ([]StoredManifest, error) {
-	names, err := manifestNames(ctx, sink)
-	if err != nil {
-		return nil, err
-	}
-	names = slices.DeleteFunc(names, func(name string) bool { return runOfManifest(name) < v.Since })
-
-	stored, err := readNotes(ctx, sink, names, func(name string, text []byte) StoredManifest {
-		m := decodeManifest(name, text)
-		if !v.deleting {
-			m.Note.Manifest = ""
-		}
-		return m
-	})
-
-	// A recent run may be a checkpoint of an export that began before the range.
-	return slices.DeleteFunc(stored, func(m StoredManifest) bool {
-		return m.Damage == nil && m.Manifest.Export != "" && m.Manifest.Export < v.Since
-	}), err
-}
-
 // runOfManifest returns the run that a manifest or forget note is named after.
 func runOfManifest(name string) runstate.Token {
 	run, err := runstate.ParseManifestName(name)

@@ -18,13 +18,19 @@ import (
 type memo[K comparable, V any] struct{ results sync.Map }
 
 // get returns the result for a key. Only the first call for that key runs compute, and concurrent
-// calls wait for it.
+// calls wait for it, so compute must make any request with batch.Alone.
 func (m *memo[K, V]) get(key K, compute func() V) V {
 	result, known := m.results.Load(key)
 	if !known {
 		result, _ = m.results.LoadOrStore(key, sync.OnceValue(compute))
 	}
 	return result.(func() V)()
+}
+
+// has reports whether get has been called for a key.
+func (m *memo[K, V]) has(key K) bool {
+	_, known := m.results.Load(key)
+	return known
 }
 
 // sinksByName returns the indexes of a run's sinks by the ID and by the address of their directories.
@@ -123,11 +129,15 @@ func (s *Site) Expected(run runstate.Token) *publish.Manifest {
 	if i < 0 {
 		return nil
 	}
+	return s.survey.expectedAt(state, i)
+}
 
+// expectedAt returns the manifest that a run should have at its sink i.
+func (v *Survey) expectedAt(state *runstate.State, i int) *publish.Manifest {
 	if len(state.Begun.Streams) <= fewTables {
 		return publish.ExpectedManifests(state)(i)
 	}
-	manifestAt := s.survey.expected.get(state, func() func(int) *publish.Manifest {
+	manifestAt := v.expected.get(state, func() func(int) *publish.Manifest {
 		return publish.ExpectedManifests(state)
 	})
 	return manifestAt(i)

@@ -111,7 +111,8 @@ func (v *Survey) addSets(ctx context.Context) {
 		return len(b.Streams) == 0 || !v.mayConcern(b.Run, b.Job, b.Origin, b.Key)
 	})
 
-	for _, root := range slices.Clone(v.Sites) {
+	var sets []*Set
+	for _, root := range v.Sites {
 		if root.Err != nil || root.Rejects {
 			continue
 		}
@@ -122,10 +123,11 @@ func (v *Survey) addSets(ctx context.Context) {
 			// A deleted run normally has nothing left at its members. An overwrite, however, leaves
 			// the files of a table that has disappeared.
 			if v.leftovers || overwritten[set.Run] || !root.forgotten(ctx, set.Run) {
-				v.addMembers(ctx, set)
+				sets = append(sets, set)
 			}
 		}
 	}
+	v.addMembers(ctx, sets)
 }
 
 // setsAt returns the sets that have a site as their root, oldest first and without their members.

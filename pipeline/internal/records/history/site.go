@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -39,6 +40,7 @@ type Site struct {
 	Sets       []*Set                               // the runs of many tables with this root, oldest first
 
 	survey *Survey
+	unread []string                // the names of the manifests that loadManifests has yet to read
 	slots  []storedSlot            // the commit records, tombstones and claims
 	marked map[runstate.Token]bool // the runs whose commit record is here
 	copies map[string]bool         // journaled addresses that have the site's ID but other contents
@@ -66,9 +68,22 @@ type manifestDir struct {
 // open reads a destination, and stores any error in the site's Err. With passive, opening it writes
 // nothing. The site is not yet part of the survey.
 func (v *Survey) open(ctx context.Context, sink plan.Sink, passive bool) *Site {
+	s := v.openAndList(ctx, sink, passive)
+	v.loadManifests(ctx, []*Site{s})
+	return s
+}
+
+// sitePlace returns the place at which a survey opens a sink.
+func sitePlace(sink plan.Sink, passive bool) stage.Place {
 	at := sink.Place()
 	at.File, at.Ours = "", false
 	at.Passive = passive
+	return at
+}
+
+// openAndList is the part of open that precedes loadManifests.
+func (v *Survey) openAndList(ctx context.Context, sink plan.Sink, passive bool) *Site {
+	at := sitePlace(sink, passive)
 	s := &Site{
 		Sink:       sink,
 		At:         at,
@@ -86,7 +101,7 @@ func (v *Survey) open(ctx context.Context, sink plan.Sink, passive bool) *Site {
 	return s
 }
 
-// read opens the site, and loads its commit records and manifests.
+// read opens the site, loads its commit records, and lists its manifests.
 func (s *Site) read(ctx context.Context) (err error) {
 	if s.Data, err = s.survey.Sinks.Open(ctx, s.At, false); err != nil {
 		return err
@@ -109,13 +124,35 @@ func (s *Site) read(ctx context.Context) (err error) {
 	}
 
 	if s.ManifestTo == nil {
-		s.Stored, err = s.survey.readManifests(ctx, s.Data)
+		s.unread, err = s.survey.manifestNames(ctx, s.Data)
 	} else {
 		dir := s.survey.manifestsIn(ctx, s.ManifestTo, s.At.Passive)
 		s.Notes = cmp.Or(dir.sink, s.Data)
 		s.Stored, err = dir.stored, dir.err
 	}
+	return err
+}
 
+// loadManifests reads the listed manifests of some sites, all together. It stores an error in its site.
+func (v *Survey) loadManifests(ctx context.Context, sites []*Site) {
+	var lists []*manifestList
+	for _, s := range sites {
+		lists = append(lists, &manifestList{sink: s.Data, names: s.unread})
+	}
+	v.readManifests(ctx, lists...)
+
+	for i, s := range sites {
+		if s.ManifestTo == nil {
+			s.Stored = lists[i].stored
+		}
+		s.Err = cmp.Or(s.Err, lists[i].err())
+		s.unread = nil
+		s.indexManifests()
+	}
+}
+
+// indexManifests sorts Stored into Manifests, Forgetting and Damaged.
+func (s *Site) indexManifests() {
 	for _, m := range s.Stored {
 		switch {
 		case m.Forgetting != "":
@@ -128,19 +165,25 @@ func (s *Site) read(ctx context.Context) (err error) {
 			s.Manifests[m.Manifest.Run] = m.Manifest
 		}
 	}
-	return err
 }
 
 // manifestsIn opens and reads a manifest_to directory. Sites can share such a directory, so it is
 // read only once, and stays open until the survey is closed.
 func (v *Survey) manifestsIn(ctx context.Context, location *plan.Location, passive bool) manifestDir {
+	ctx = batch.Alone(ctx) // other sites may be waiting for the result
 	read, _ := v.manifestDirs.LoadOrStore(location.To, sync.OnceValue(func() (dir manifestDir) {
 		at := location.Place()
 		at.Passive = passive
 		dir.sink, dir.err = v.Sinks.Open(ctx, at, false)
-		if dir.err == nil {
-			dir.stored, dir.err = v.readManifests(ctx, dir.sink)
+		if dir.err != nil {
+			return dir
 		}
+
+		names, err := v.manifestNames(ctx, dir.sink)
+		list := &manifestList{sink: dir.sink, names: names}
+		v.readManifests(ctx, list)
+		dir.stored = list.stored
+		dir.err = cmp.Or(err, list.err())
 		return dir
 	}))
 	return read.(func() manifestDir)()
@@ -268,10 +311,22 @@ func (s *Site) Deleted(ctx context.Context, run runstate.Token) bool {
 // hasNote reports whether a sink certainly has a note, and caches the answer. An error counts as
 // false. at is s.Data or s.Notes, and may be nil.
 func (s *Site) hasNote(ctx context.Context, at *features.Sink, name string) bool {
-	return at != nil && s.notes.get(noteIn{at, name}, func() bool {
+	if at == nil {
+		return false
+	}
+	read := func(ctx context.Context) bool {
 		found, _ := hasNote(ctx, at, name)
 		return found
-	})
+	}
+
+	// Many tables wait for one note of their root, so it is read alone. A member's own note joins the
+	// requests of the other members, and so must be read before anyone can wait for it.
+	key := noteIn{at, name}
+	if len(s.memberOf) == 0 || s.notes.has(key) {
+		return s.notes.get(key, func() bool { return read(batch.Alone(ctx)) })
+	}
+	found := read(ctx)
+	return s.notes.get(key, func() bool { return found })
 }
 
 // Done reports whether a run has certainly written all its manifests, which may be gone by now.

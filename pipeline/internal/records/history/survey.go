@@ -53,11 +53,12 @@ type Survey struct {
 	Journaled map[runstate.Token]runstore.Entry  // the committed runs among Journals and Claimed
 	Commits   map[runstate.Token]*runstate.State // each run's state from Journaled, or else from Marks
 
-	deleting  bool         // set by ScanForDeletion
-	leftovers bool         // also find the tables of runs that did not commit
-	job       *plan.Plan   // Plan, or else the plan of the job's latest run
-	templates []plan.Sink  // the destinations of Plan, as they are searched for
-	recent    []IndexedRun // the keyed runs back to Since; nil if they are unknown
+	deleting   bool         // set by ScanForDeletion
+	leftovers  bool         // also find the tables of runs that did not commit
+	onlyLosses bool         // omit the members that have lost nothing
+	job        *plan.Plan   // Plan, or else the plan of the job's latest run
+	templates  []plan.Sink  // the destinations of Plan, as they are searched for
+	recent     []IndexedRun // the keyed runs back to Since; nil if they are unknown
 
 	byAddress    map[string]*Site                   // keyed by addressOf
 	byID         map[string][]*Site                 // copies of a directory share an ID
@@ -68,6 +69,7 @@ type Survey struct {
 	runsByName   map[string][]runstate.Token        // the runs of Commits, by their sinks' IDs and addresses
 	firstKept    map[string]*runstate.Begun         // each mirror's first unpruned commit, keyed as sequences is
 	sets         map[rootOfRun]*Set                 // what each run of many tables wrote under each root
+	memberSinks  map[recordedMember]*plan.Sink      // the cached results of memberSink
 	belowRoots   []plan.Sink                        // found directories, to be added unless they are members
 
 	// These cache the results of sinksByName, Site.Expected and viewsOf.
@@ -78,16 +80,17 @@ type Survey struct {
 
 func (scanner *Scanner) newSurvey(scope Scope, activity *Activity) *Survey {
 	return &Survey{
-		Scanner:   scanner,
-		Scope:     scope,
-		Activity:  activity,
-		Marks:     map[runstate.Token]*runstate.State{},
-		Fenced:    map[runstate.Token]bool{},
-		Pruned:    map[runstate.Token]bool{},
-		foreign:   map[runstate.Token]bool{},
-		byAddress: map[string]*Site{},
-		byID:      map[string][]*Site{},
-		sets:      map[rootOfRun]*Set{},
+		Scanner:     scanner,
+		Scope:       scope,
+		Activity:    activity,
+		Marks:       map[runstate.Token]*runstate.State{},
+		Fenced:      map[runstate.Token]bool{},
+		Pruned:      map[runstate.Token]bool{},
+		foreign:     map[runstate.Token]bool{},
+		byAddress:   map[string]*Site{},
+		byID:        map[string][]*Site{},
+		memberSinks: map[recordedMember]*plan.Sink{},
+		sets:        map[rootOfRun]*Set{},
 	}
 }
 

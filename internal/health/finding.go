@@ -55,6 +55,8 @@ type Finding struct {
 	Cause string `json:"cause"`
 	// Remedy has the details, and says how to repair or accept the finding. It may quote a cursor's value.
 	Remedy string `json:"remedy,omitempty"`
+	// RemedyForAll replaces Remedy where the tables with this cause are reported together. It may be "".
+	RemedyForAll string `json:"-"`
 
 	// Evidence identifies what was found. Accepting a finding does not cover one with other evidence.
 	Evidence string `json:"-"`
@@ -106,5 +108,5 @@ func (f Finding) String() string { return strings.TrimSuffix(f.Brief()+". "+f.Re
 
 // Repeats reports whether two findings say the same about the same subject.
 func (f Finding) Repeats(o Finding) bool {
-	return f.Kind == o.Kind && f.Job == o.Job && f.Subject() == o.Subject() && f.Cause == o.Cause
+	return f.Kind == o.Kind && f.Job == o.Job && f.Table == o.Table && f.Subject() == o.Subject() && f.Cause == o.Cause
 }

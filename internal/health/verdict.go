@@ -49,13 +49,15 @@ func (v Verdict) With(findings ...Finding) Verdict {
 	return v
 }
 
-// Headline describes the most urgent finding in one line, and counts the others. It is "" if there is none.
+// Headline describes the most urgent cause in one line, and counts the others. It is "" if there is none.
 func (v Verdict) Headline() string {
 	if len(v.Findings) == 0 {
 		return ""
 	}
-	line, _, _ := strings.Cut(v.Findings[0].Brief(), "\n")
-	if more := len(v.Findings) - 1; more > 0 {
+
+	groups := Groups(v.Findings, false)
+	line, _, _ := strings.Cut(groups[0].Brief(), "\n")
+	if more := len(groups) - 1; more > 0 {
 		line += fmt.Sprintf("; and %d more", more)
 	}
 	return line

@@ -9,6 +9,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -39,8 +41,8 @@ func (s store) checkTriggers(ctx context.Context) error {
 	if rows.Empty() {
 		return err
 	}
-	return stage.Refuse(fmt.Errorf("%s has triggers, which could make a mirror differ from its source. Set one that must fire to ENABLE ALWAYS; for the others, have its owner run: %s",
-		s.name, strings.Join(rows.Values(), " ")))
+	return stage.Refuse(advice.Errorf("%s has triggers, which could make a mirror differ from its source. Set one that must fire to ENABLE ALWAYS; for the others, have its owner run: %s",
+		s.name, advice.Statement(cause.Triggers, strings.Join(rows.Values(), " "))))
 }
 
 // Referrers returns the table's name, and the tables whose foreign keys would forbid, or act on,

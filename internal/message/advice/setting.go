@@ -5,6 +5,8 @@ package advice
 import (
 	"fmt"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 )
 
 // Setting is an argument of Textf or Errorf that names settings. Format it with %s.
@@ -15,6 +17,10 @@ type Setting struct {
 	Sink  bool     // Owner is the format of the sink, not of the source
 	Flags []string // each a flag that has a job key, with its value if any
 	Verb  bool     // it starts with "set", or whichever verb suits the style
+
+	Fixes     cause.Cause // what it removes, if it is a remedy
+	SQL       bool        // it is a statement for one table
+	ForSchema string      // the statement for all tables of that one's schema, or ""
 
 	text string
 }

@@ -100,6 +100,16 @@ func Render(err error, style Style) string {
 	case interface{ Unwrap() []error }:
 		causes = err.Unwrap()
 	}
+
+	// Searching a list of thousands of tables once for each would take quadratic time.
+	if len(causes) > 1 && message == errors.Join(causes...).Error() {
+		lines := make([]string, len(causes))
+		for i, cause := range causes {
+			lines[i] = Render(cause, style)
+		}
+		return strings.Join(lines, "\n")
+	}
+
 	for _, cause := range slices.Backward(causes) {
 		message = RenderCause(message, cause, style)
 	}

@@ -2,6 +2,8 @@
 // secret nor a row, so it can be stored.
 package cause
 
+import "strings"
+
 // Cause is found in an error with errors.As.
 type Cause string
 
@@ -56,7 +58,23 @@ const (
 	NoWorker          Cause = "no worker can use the state; check that it exists, and their credentials, endpoint and --allow"
 )
 
+// The causes that tend to affect many tables of a database at once.
+const (
+	ReplicaIdentity Cause = "the replica identity lacks columns that the job needs"
+	NotOwner        Cause = "only the owner can set the replica identity"
+	Unpublished     Cause = "an administrator must add to the publication"
+	StorageEngine   Cause = "the storage engine is not InnoDB"
+	ZeroDates       Cause = "a column has the date 0000-00-00"
+	Triggers        Cause = "the mirror has triggers"
+)
+
 func (c Cause) Error() string { return string(c) }
+
+// WithoutPlace returns the last part of a stored reason, which has the form "place: place: cause".
+func (c Cause) WithoutPlace() Cause {
+	parts := strings.Split(string(c), ": ")
+	return Cause(parts[len(parts)-1])
+}
 
 // Mark returns err with the cause added and its text unchanged.
 func (c Cause) Mark(err error) error { return marked{err, c} }

@@ -192,7 +192,7 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 				return err
 			}
 		case errTableDenied, errColumnDenied:
-			t.Unreadable = cause.Privilege.Mark(fmt.Errorf("permission denied; exclude it, or grant the user SELECT on %s", quoted))
+			t.Unreadable = cause.Privilege.Mark(fmt.Errorf("permission denied; grant the user SELECT on %s, or exclude it", quoted))
 		default:
 			t.Unreadable = fmt.Errorf("%w; repair or exclude it", err)
 		}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
@@ -166,8 +168,8 @@ func (b *batch) inspect(ctx context.Context) error {
 
 		if b.engines[t.Table.Name] != "InnoDB" {
 			problems = append(problems, stage.Refuse(t.Problem(
-				"only InnoDB tables can be captured; exclude it or, unless it is a view, run: ALTER TABLE %s ENGINE = InnoDB;",
-				quoteTable(t.Table.Name))))
+				"only InnoDB tables can be captured; exclude it or, unless it is a view, run: %s",
+				advice.Statement(cause.StorageEngine, "ALTER TABLE "+quoteTable(t.Table.Name)+" ENGINE = InnoDB;"))))
 			continue
 		}
 

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
@@ -283,7 +284,8 @@ func (r *relation) unreadable(row obstacleRow) error {
 	case !utf8.ValidString(r.ref()):
 		return errors.New("its name is not valid UTF-8; rename or exclude it")
 	case len(grants) > 0:
-		return cause.Privilege.Mark(errors.New("permission denied; exclude it, or run: " + strings.Join(grants, " ")))
+		all := fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON ALL TABLES IN SCHEMA %[1]s TO %[2]s;", row.Schema, row.Role)
+		return advice.Errorf("permission denied; exclude it, or run: %s", advice.Statement(cause.Privilege, strings.Join(grants, " ")).OrForSchema(all))
 	case row.UnloggedOnStandby && r.kind != partitionedTable:
 		return errors.New("a standby does not have the rows of an unlogged table; exclude it, or read from the primary")
 	case row.Unpopulated:

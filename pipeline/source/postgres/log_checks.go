@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -61,11 +62,12 @@ func (t *followed) check(secured bool, publication string) error {
 		statements := strings.Join(t.identityStatements(), " ")
 		if !t.Plan.Incremental.Changes.SetReplicaIdentity {
 			statements = cmp.Or(t.indexIdentity(), statements)
-			problem("%s; %s. Otherwise give it REPLICA IDENTITY FULL with %s, or have its owner run: %s",
-				t.needsFull(first), first.excludeAdvice(publication), advice.Value("set_replica_identity", "true"), statements)
+			problem("%s; give it REPLICA IDENTITY FULL with %s. Otherwise %s, or have its owner run: %s", t.needsFull(first),
+				advice.Value("set_replica_identity", "true").Fixing(cause.ReplicaIdentity), first.excludeAdvice(publication),
+				advice.Statement(cause.ReplicaIdentity, statements))
 		} else if !allOwned(lacking) {
 			problem("%s, and %s applies only to tables that the role owns; have its owner run: %s",
-				t.needsFull(first), advice.Key("set_replica_identity"), statements)
+				t.needsFull(first), advice.Key("set_replica_identity"), advice.Statement(cause.NotOwner, statements))
 		}
 	}
 

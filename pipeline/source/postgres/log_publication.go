@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
@@ -230,7 +231,7 @@ func (b *batch) checkPublishable(p *publicationInfo) error {
 			}
 			statements := strings.Join(append(t.identityStatements(), statementsOf(required)...), " ")
 			problem := sqldb.Refusef("it is not published, for which the job needs %s; "+
-				"have an administrator run: %s", needs, statements)
+				"have an administrator run: %s", needs, advice.Statement(cause.Unpublished, statements))
 			problems = append(problems, tablename.Wrap(t.Table.Ref, problem))
 		}
 	}

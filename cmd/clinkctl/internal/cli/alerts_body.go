@@ -43,8 +43,8 @@ func (al alerts) body(job string, full report) alertBody {
 // alertText has the verdict in its first line, and then the other findings and what was committed.
 func alertText(job string, r report) string {
 	var lines []string
-	for _, f := range r.Verdict.Findings {
-		lines = append(lines, strings.Split(f.Brief(), "\n")...)
+	for _, g := range health.Groups(r.Verdict.Findings, false) {
+		lines = append(lines, strings.Split(g.Brief(), "\n")...)
 	}
 	lines = lines[min(1, len(lines)):]
 	if r.Keys != nil {

@@ -72,7 +72,7 @@ func TestTextAlertIsBounded(t *testing.T) {
 	}
 	body, err := json.Marshal(alerts{onlyText: true}.body("j", r))
 	var fields map[string]string
-	if err := errors.Join(err, json.Unmarshal(body, &fields)); err != nil || len(fields) != 1 || len(body) > 2000 || !strings.Contains(fields["text"], "it is gone; and 399 more\n") {
+	if err := errors.Join(err, json.Unmarshal(body, &fields)); err != nil || len(fields) != 1 || len(body) > 2000 || !strings.Contains(fields["text"], " and 397 more): it is gone") {
 		t.Errorf("%v, %d bytes: %s", err, len(body), body)
 	}
 }

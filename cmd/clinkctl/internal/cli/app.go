@@ -37,6 +37,7 @@ func Main(args []string, w wiring.Wiring, s Streams) int {
 	// A closed pipe is handled as EPIPE. Unlike Ignore, this is not inherited by a source command.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	a := &app{wiring: w.WithDefaults(), console: console{streams: s, err: ui.NewTerminal(s.Err, w.Getenv), verdict: health.Of()}}
+	a.repeats = new(ui.Repeats)
 	a.log = a.logger(ui.TextHandler(a.err, slog.LevelInfo))
 	a.backends = a.wiring.Backends
 	for _, k := range a.wiring.Formats {
@@ -48,6 +49,7 @@ func Main(args []string, w wiring.Wiring, s Streams) int {
 	if err == nil {
 		cmd, err = root.ExecuteC()
 	}
+	a.repeats.Flush()
 	if err != nil {
 		a.fail(cmd, err)
 	}
@@ -78,6 +80,7 @@ func newRootCommand(a *app) *cobra.Command {
 			a.flags = cmd.Flags()
 			a.quiet, _ = cmd.Flags().GetBool(quietFlag) // false if the command has no such flag
 			a.verbose, _ = cmd.Flags().GetBool(verboseFlag)
+			a.listsAll = wantsJSON(cmd) || cmd.Name() == "worker"
 			return checkArguments(cmd, args)
 		},
 		SilenceUsage: true,

@@ -29,6 +29,8 @@ type console struct {
 	log        *slog.Logger
 	quiet      bool          // --quiet
 	verbose    bool          // --verbose
+	listsAll   bool          // the command has --json, or is a worker, whose log serves many jobs
+	repeats    *ui.Repeats   // of the log
 	flagsOnly  bool          // the job was given without a job file
 	jobText    string        // its arguments, for suggested commands
 	exported   bool          // a run is committed, even if another has failed
@@ -53,6 +55,9 @@ type console struct {
 	collect func([]pipeline.Result) // if set, takes the place of printResults
 }
 
+// detailed reports whether the output has an entry for each table, instead of one for each cause.
+func (c *console) detailed() bool { return c.verbose || c.jsonLog || c.listsAll }
+
 // fail reports a command-level error and sets the exit code.
 func (c *console) fail(cmd *cobra.Command, err error) {
 	if errors.Is(err, syscall.EPIPE) {
@@ -75,7 +80,12 @@ func (c *console) fail(cmd *cobra.Command, err error) {
 		}
 		return
 	}
-	c.printError(advice.Render(err, c.spell), pipeline.Result{Code: code})
+
+	text := advice.Render(err, c.spell)
+	if !c.jsonLog {
+		text = tableErrorsOf(err).rewrite(text, c.spell, c.detailed())
+	}
+	c.printError(text, pipeline.Result{Code: code})
 }
 
 // exitCode returns the exit code for an error.
@@ -118,11 +128,26 @@ func (c *console) printError(text string, r pipeline.Result) {
 		return
 	}
 	text = advice.RenderCause(text, r.Err(), c.spell)
+	text = tableErrorsOf(r.Err()).rewrite(text, c.spell, c.detailed())
 	text = canceled.ReplaceAllString(text, "interrupted")
 	if r.Job != "" {
 		text = displayName(r) + ": " + text
 	}
 	_, _ = fmt.Fprintf(c.err, "clinkctl: %s\n", ui.EscapeLines(text))
+}
+
+// nextAfter returns the command to suggest after a result, or "". If flags fix many of its tables at once,
+// that is the job with those flags. A key is not repeated, since it may be committed without the tables.
+func (c *console) nextAfter(r pipeline.Result) string {
+	if r.Next != "" || r.Key != "" || c.jobText == "" {
+		return r.Next
+	}
+
+	flags := tableErrorsOf(r.Err()).flags(c.asFlags)
+	if len(flags) == 0 {
+		return ""
+	}
+	return "clinkctl run " + c.jobText + " " + strings.Join(flags, " ") + c.stateFlags
 }
 
 // printNext prints the suggested next command, if any.

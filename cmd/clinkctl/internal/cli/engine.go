@@ -113,6 +113,7 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	}
 	start := a.wiring.Now()
 	results := f(ctx, e)
+	a.repeats.Flush()
 	stopper.explain(results)
 	a.redo = cmp.Or(warnings.redoHint(results), a.redo)
 	a.events.Results(a.wiring.Now(), results)

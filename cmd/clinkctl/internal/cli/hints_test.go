@@ -102,7 +102,7 @@ func TestWorkerCommandsReplaceConflictingFlags(t *testing.T) {
 func TestWorkerWarningsNameTheJob(t *testing.T) {
 	for _, kind := range []string{"text", "json"} {
 		var out bytes.Buffer
-		c := &console{err: ui.NewTerminal(&out, func(string) string { return "" })}
+		c := &console{repeats: new(ui.Repeats), err: ui.NewTerminal(&out, func(string) string { return "" })}
 		c.workerJob = workerJob(func(...string) string { return "--from in/ --to out/" }, plan.Plan{})
 		if err := c.setLog(kind); err != nil {
 			t.Fatal(err)
@@ -116,7 +116,7 @@ func TestWorkerWarningsNameTheJob(t *testing.T) {
 
 func TestCommittedExportDoesNotExpire(t *testing.T) {
 	var text strings.Builder
-	summarize(&text, pipeline.Result{Run: "r", Outcome: runstate.Done, Label: "exactly_once until 2026-12-01T01:30:00Z"})
+	summarize(&text, pipeline.Result{Run: "r", Outcome: runstate.Done, Label: "exactly_once until 2026-12-01T01:30:00Z"}, false)
 	if !strings.HasSuffix(text.String(), "guarantee: exactly_once\n") {
 		t.Error(text.String())
 	}

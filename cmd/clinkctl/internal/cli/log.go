@@ -23,8 +23,8 @@ func (c *console) setLog(kind string) error {
 	case "", "text":
 		c.log = c.logger(ui.TextHandler(c.err, level))
 	case "json":
-		c.log = c.logger(ui.JSONHandler(c.err, level))
 		c.jsonLog = true
+		c.log = c.logger(ui.JSONHandler(c.err, level))
 	default:
 		return config.InvalidChoice(logFormatOption(), kind, "text", "json")
 	}
@@ -32,6 +32,9 @@ func (c *console) setLog(kind string) error {
 }
 
 func (c *console) logger(h slog.Handler) *slog.Logger {
+	if !c.detailed() {
+		h = c.repeats.Handler(h)
+	}
 	return slog.New(ui.Rewriting(h, c.warningText))
 }
 

@@ -54,7 +54,7 @@ func sessionOptions() []config.Option {
 func addFlags(flags *pflag.FlagSet, options ...config.Option) {
 	config.AddFlags(flags, options...)
 	if slices.Contains(options, logFormatOption()) {
-		flags.BoolP(verboseFlag, "v", false, "Log each step of the commit protocol")
+		flags.BoolP(verboseFlag, "v", false, "List every table, and log each step of the commit protocol")
 	}
 }
 

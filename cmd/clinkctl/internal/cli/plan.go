@@ -65,7 +65,8 @@ type planReport struct {
 	Unencrypted []string                `json:"unencrypted,omitempty"` // where a job with OpenPGP may still put plain rows
 	Execution   string                  `json:"execution,omitempty"`   // with --temporal
 
-	unverified bool // a destination could not be checked for an earlier export
+	missing    []string // the tables that the source no longer has
+	unverified bool     // a destination could not be checked for an earlier export
 }
 
 // sinkMemory is the peak buffer memory of a sink.
@@ -89,6 +90,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	}
 	ctx := advice.Collect(context.Background())
 	p, err := buildPlanReport(ctx, a, o)
+	a.repeats.Flush()
 	if err != nil {
 		return err
 	}
@@ -98,6 +100,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		p.Mirror[d.Path] = d.Value
 	}
 	p.Job = displayedPlan(p.Job)
+	p.Warnings = append(missingWarnings(p.missing, a.detailed()), p.Warnings...)
 	if wantsJSON(cmd) {
 		return a.printJSON(p)
 	}
@@ -105,7 +108,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		for i, w := range p.Warnings {
 			p.Warnings[i] = advice.Lookup(ctx, w).In(a.spell)
 		}
-		return ui.WriteAll(a.streams.Out, p.summary(s))
+		return ui.WriteAll(a.streams.Out, p.summary(s, a.detailed()))
 	}
 	text, err := asYAML(p)
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 )
 
-// summary renders the plan for a terminal.
-func (p planReport) summary(s ui.Screen) string {
+// summary renders the plan for a terminal. With detailed, it lists all tables.
+func (p planReport) summary(s ui.Screen, detailed bool) string {
 	var text strings.Builder
 	line := func(label, value string) {
 		if value != "" {
@@ -51,7 +51,7 @@ func (p planReport) summary(s ui.Screen) string {
 	for _, path := range slices.Sorted(maps.Keys(p.Mirror)) {
 		line("Mirror", fmt.Sprintf("%s: %v", path, p.Mirror[path]))
 	}
-	p.summarizeTables(&text)
+	p.summarizeTables(&text, detailed)
 	for _, change := range p.Schema {
 		for _, difference := range change.Lines() {
 			line("Schema", difference)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message/bycause"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -53,10 +54,21 @@ func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o reques
 		}
 		p.Tables = append(p.Tables, table)
 	}
-	for _, table := range found.Missing {
-		p.Warnings = append(p.Warnings, "the source no longer has table "+table+", or the role cannot see it; its exported data stays")
-	}
+	p.missing = found.Missing
 	return nil
+}
+
+// missingWarnings returns a warning for each table that the source no longer has, or one for many.
+func missingWarnings(tables []string, detailed bool) (warnings []string) {
+	if len(tables) > bycause.Few && !detailed {
+		all := bycause.Tables(tables, func(name string) string { return name })
+		return []string{"the source no longer has " + all + ", or the role cannot see them; their exported data stays"}
+	}
+
+	for _, table := range tables {
+		warnings = append(warnings, "the source no longer has table "+table+", or the role cannot see it; its exported data stays")
+	}
+	return warnings
 }
 
 func newPlannedSink(s plan.Sink) plannedSink {
@@ -93,24 +105,48 @@ func (t plannedTable) settings() string {
 }
 
 // findings returns the lines about a table that the user should read before a run.
-func (t plannedTable) findings() (lines [][]string) {
+func (t plannedTable) findings() (lines []bycause.Key) {
 	for _, change := range t.Schema {
-		for _, text := range slices.Concat(change.Lines(), change.DDL) {
-			lines = append(lines, []string{t.Table, text})
+		for _, text := range change.Lines() {
+			lines = append(lines, bycause.Key{Table: t.Table, Kind: "difference", Text: text})
+		}
+		for _, text := range change.DDL {
+			lines = append(lines, bycause.Key{Table: t.Table, Kind: "statement", Text: text})
 		}
 	}
 	for _, w := range t.Warnings {
-		lines = append(lines, []string{t.Table, "warning: " + w})
+		lines = append(lines, bycause.Key{Table: t.Table, Kind: "warning", Text: "warning: " + w})
 	}
 	return lines
 }
 
+// findingRows returns the tables and the text of each cause among findings or, with detailed, of each finding.
+func findingRows(findings []bycause.Key, detailed bool) (rows [][]string) {
+	groups := bycause.Singly(findings)
+	if !detailed {
+		groups = bycause.Group(findings, func(k bycause.Key) bycause.Key { return k })
+	}
+
+	for _, group := range groups {
+		tables, text := group[0].Table, group[0].Text
+		if len(group) > 1 {
+			tables = bycause.Tables(group, func(k bycause.Key) string { return k.Table })
+		}
+		if slices.ContainsFunc(group, func(k bycause.Key) bool { return k.Text != text }) {
+			text = "for example, " + text
+		}
+		rows = append(rows, []string{tables, text})
+	}
+	return rows
+}
+
 // summarizeTables renders the tables for a terminal. In a long list, those with uncommon settings come first.
-func (p planReport) summarizeTables(text *strings.Builder) {
+func (p planReport) summarizeTables(text *strings.Builder, detailed bool) {
 	if len(p.Tables) == 0 {
 		return
 	}
-	var rows, findings [][]string
+	var rows [][]string
+	var findings []bycause.Key
 	common := map[string]int{}
 	for _, t := range p.Tables {
 		settings := t.settings()
@@ -122,9 +158,9 @@ func (p planReport) summarizeTables(text *strings.Builder) {
 		slices.SortStableFunc(rows, func(a, b []string) int { return cmp.Compare(common[a[3]], common[b[3]]) })
 	}
 	fmt.Fprintf(text, "%-13s%d\n", "Tables:", len(rows))
-	writeTables(text, rows)
+	writeTables(text, rows, detailed)
 	if len(findings) > 0 {
 		text.WriteString("Schema changes and warnings:\n")
-		writeTables(text, findings)
+		writeTables(text, findingRows(findings, detailed), detailed)
 	}
 }

@@ -93,7 +93,7 @@ func amendPosition(a *app, cmd *cobra.Command, opts positionFlags, o request, p 
 	a.repairs = true
 	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result { return e.Run(ctx, p, "", o.again) })
 	if pipeline.WorstOf(results) == pipeline.Done && !wantsJSON(cmd) && !a.quiet {
-		defer fmt.Fprintf(a.streams.Out, "%s: the position is now%s", p.Name, amendedText(report))
+		defer fmt.Fprintf(a.streams.Out, "%s: the position is now%s", p.Name, amendedText(report, a.detailed()))
 	}
 	return a.printResults(cmd, results, nil)
 }
@@ -206,7 +206,7 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 	if report.Amended == nil {
 		writeTablePositions(&text, shown.Tables)
 	} else {
-		text.WriteString("  would become" + amendedText(report))
+		text.WriteString("  would become" + amendedText(report, a.detailed()))
 	}
 	for _, t := range shown.Stale {
 		fmt.Fprintf(&text, "  %s\n", ui.EscapeLine(t.Table+" is "+t.Status()))

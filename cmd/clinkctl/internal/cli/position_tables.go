@@ -45,7 +45,7 @@ func writeTablePositions(text *strings.Builder, tables []pipeline.TablePosition)
 }
 
 // amendedText completes a line with the position after an amendment, or lists the tables that it moves.
-func amendedText(report pipeline.PositionReport) string {
+func amendedText(report pipeline.PositionReport, detailed bool) string {
 	before := map[string]string{}
 	for _, t := range cmp.Or(report.Position, &pipeline.PositionSummary{}).Tables {
 		before[t.Table] = t.Text
@@ -60,6 +60,6 @@ func amendedText(report pipeline.PositionReport) string {
 		return " " + ui.EscapeLine(report.Amended.Text) + "\n"
 	}
 	var text strings.Builder
-	writeTables(&text, rows)
+	writeTables(&text, rows, detailed)
 	return ":\n" + text.String()
 }

@@ -74,7 +74,7 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 			continue
 		}
 		if r.Error == "" || r.Outcome != "" || r.Handles > 0 {
-			summarize(&text, r)
+			summarize(&text, r, a.detailed())
 		}
 	}
 	return a.logWriteError(ui.WriteAll(a.streams.Out, text.String()+a.verdictText()))
@@ -100,14 +100,12 @@ func (l *errWriter) print(w io.Writer, text string, args ...any) {
 func (c *console) printErrors(results []pipeline.Result) {
 	worst := pipeline.Done
 	for _, r := range results {
-		for _, w := range r.Warnings {
-			notice.Log(c.log, w, "job", r.Job, "run", r.Run)
-		}
+		c.logWarnings(r)
 		if r.Error != "" {
 			c.printError(r.Error, r)
 		}
-		if r.Next != "" && (c.next == "" || pipeline.Worst(worst, r.Code) != worst) {
-			c.next, worst = r.Next, r.Code
+		if next := c.nextAfter(r); next != "" && (c.next == "" || pipeline.Worst(worst, r.Code) != worst) {
+			c.next, worst = next, r.Code
 		}
 	}
 	for _, r := range results { // status does not list aborted runs, so each needs its command now
@@ -117,11 +115,28 @@ func (c *console) printErrors(results []pipeline.Result) {
 	}
 }
 
+// logWarnings logs a result's warnings, except for the findings that warnOfFindings logs as a group.
+func (c *console) logWarnings(r pipeline.Result) {
+	isGrouped := map[string]bool{}
+	for _, g := range health.Groups(c.verdict.Findings, c.detailed()) {
+		for _, f := range g {
+			isGrouped[f.String()] = len(g) > 1
+		}
+	}
+
+	for _, w := range r.Warnings {
+		if !isGrouped[w] {
+			notice.Log(c.log, w, "job", r.Job, "run", r.Run)
+		}
+	}
+	c.repeats.Flush()
+}
+
 // displayName identifies a run by its job and key.
 func displayName(r pipeline.Result) string { return strings.TrimSuffix(r.Job+" "+r.Key, " ") }
 
-// summarize writes the summary of one run.
-func summarize(text *strings.Builder, r pipeline.Result) {
+// summarize writes the summary of one run. With detailed, it lists all tables.
+func summarize(text *strings.Builder, r pipeline.Result, detailed bool) {
 	name := displayName(r)
 	if r.Held != nil && r.Held.Rows > 0 {
 		fmt.Fprintf(text, "%s: %s held back for a later run\n", name, ui.Plural(r.Held.Rows, "row", "rows"))
@@ -166,7 +181,7 @@ func summarize(text *strings.Builder, r pipeline.Result) {
 			summarizeTableChanges(text, r, i)
 		}
 	}
-	summarizeTables(text, r.Tables)
+	summarizeTables(text, r.Tables, detailed)
 	if n := r.Replaced(); n > 0 && !r.Already {
 		fmt.Fprintf(text, "  replaced the output of %s\n", ui.Plural(int64(n), "earlier run", "earlier runs"))
 	}

@@ -17,18 +17,23 @@ const (
 	tablesShown     = 10
 )
 
-// writeTables appends one aligned and indented line for each table, and abbreviates a long list. The
+// shownOf returns the start of a long list. It returns all of a short one, and of any if detailed is set.
+func shownOf[T any](list []T, detailed bool) []T {
+	if detailed || len(list) <= maxTablesListed {
+		return list
+	}
+	return list[:tablesShown]
+}
+
+// writeTables appends one aligned and indented line for each table that shownOf selects. The
 // cells with the indexes in right are right-aligned.
-func writeTables(text *strings.Builder, rows [][]string, right ...int) {
+func writeTables(text *strings.Builder, rows [][]string, detailed bool, right ...int) {
 	if len(rows) == 0 {
 		return
 	}
-	g := ui.Grid{Columns: make([]ui.Column, len(rows[0])), Rows: rows}
+	g := ui.Grid{Columns: make([]ui.Column, len(rows[0])), Rows: shownOf(rows, detailed)}
 	for _, i := range right {
 		g.Columns[i].Right = true
-	}
-	if len(rows) > maxTablesListed {
-		g.Rows = rows[:tablesShown]
 	}
 	for _, row := range g.Rows {
 		for i, cell := range row {
@@ -40,7 +45,7 @@ func writeTables(text *strings.Builder, rows [][]string, right ...int) {
 		fmt.Fprintf(text, "    %s\n", g.Line(row))
 	}
 	if more := len(rows) - len(g.Rows); more > 0 {
-		fmt.Fprintf(text, "    and %d more; --json lists them all\n", more)
+		fmt.Fprintf(text, "    and %d more; --verbose lists them all\n", more)
 	}
 }
 
@@ -61,7 +66,7 @@ func writtenSinks(r pipeline.Result) []string {
 }
 
 // summarizeTables lists a run's tables, the largest first.
-func summarizeTables(text *strings.Builder, tables []pipeline.TableResult) {
+func summarizeTables(text *strings.Builder, tables []pipeline.TableResult, detailed bool) {
 	if len(tables) == 0 {
 		return
 	}
@@ -71,7 +76,7 @@ func summarizeTables(text *strings.Builder, tables []pipeline.TableResult) {
 		rows = append(rows, []string{t.Table, fmt.Sprintf("%s %-4s", count, noun), strings.TrimSpace(t.Position + ui.RejectedSuffix(t.Rejected))})
 	}
 	fmt.Fprintf(text, "  %s:\n", ui.Plural(int64(len(tables)), "table", "tables"))
-	writeTables(text, rows, 1)
+	writeTables(text, rows, detailed, 1)
 }
 
 // summarizeTableChanges is summarizeChanges for all tables under one of the job's sinks together.

@@ -118,4 +118,5 @@ func (a *app) examine(w session, f func(context.Context, *pipeline.Engine, *pipe
 	defer display.Wait()
 	defer stop()
 	f(ctx, e, &activity)
+	a.repeats.Flush()
 }

@@ -147,21 +147,44 @@ func examineJobs(a *app, groups []runGroup, opts statusFlags, exports groupExpor
 		runs = append(runs, listed.Runs...)
 		scopes = append(scopes, status.Scope{Engine: e, Names: g.names, Listing: listed})
 	}
-	h, err := status.Check(scopes, status.Limits{MaxAge: opts.maxAge, FailedKeys: opts.failedKeys})
+	h, err := status.Check(scopes, status.Limits{MaxAge: opts.maxAge, FailedKeys: opts.failedKeys, Detailed: opts.json})
 	return runs, h, err
 }
 
-// checkStatus prints the worst problem in one line and sets the exit code. It scans the destinations only
-// if they can clear a problem, or if a key that they have lost would be one.
-func checkStatus(a *app, groups []runGroup, opts statusFlags) error {
-	runs, h, err := examineJobs(a, groups, opts, nil)
-	mayClear := len(status.FailedKeys(runs)) > 0 || slices.ContainsFunc(h.Problems, func(p status.Problem) bool { return p.Code == pipeline.Unavailable })
-	whole := opts.json || mayClear || opts.failedKeys
-	if err == nil && (whole || slices.ContainsFunc(a.loaded, mayLoseKeys)) {
-		if exports := destinationExports(a, groups, whole); len(exports) > 0 {
-			runs, h, err = examineJobs(a, groups, opts, exports)
-		}
+// examineForCheck is examineJobs for --check. It reads the destinations only if they can clear a
+// problem, or if a key that they have lost would be one. It tries their latest exports before all.
+func examineForCheck(a *app, groups []runGroup, opts statusFlags) (runs []status.Run, h status.Health, err error) {
+	runs, h, err = examineJobs(a, groups, opts, nil)
+	if err != nil {
+		return nil, h, err
 	}
+
+	mayClear := func() bool {
+		return slices.ContainsFunc(h.Problems, func(p status.Problem) bool { return p.Code == pipeline.Unavailable })
+	}
+	mayLose := slices.ContainsFunc(a.loaded, mayLoseKeys)
+	whole := opts.json || opts.failedKeys || len(status.FailedKeys(runs)) > 0 || (mayLose && mayClear())
+	if !whole && !mayLose && !mayClear() {
+		return runs, h, nil
+	}
+
+	for {
+		exports := destinationExports(a, groups, whole)
+		if len(exports) == 0 {
+			return runs, h, nil
+		}
+
+		runs, h, err = examineJobs(a, groups, opts, exports)
+		if err != nil || whole || !mayClear() {
+			return runs, h, err
+		}
+		whole = true
+	}
+}
+
+// checkStatus prints the worst problem in one line and sets the exit code.
+func checkStatus(a *app, groups []runGroup, opts statusFlags) error {
+	runs, h, err := examineForCheck(a, groups, opts)
 	if err != nil {
 		return err
 	}
@@ -194,11 +217,12 @@ func showStatus(a *app, home stateLocation, opts statusFlags, runs []status.Run,
 	if !opts.watch {
 		report.Prepared = status.Transactions(a.engine(home), a.loaded, runs)
 	}
+	a.repeats.Flush()
 	if opts.json {
 		return a.printJSON(report)
 	}
 	s, _ := ui.ScreenOf(a.streams.Out, a.wiring.Getenv)
-	text := report.Text(s)
+	text := report.Text(s, a.detailed())
 	for _, r := range runs {
 		if r.Log != nil {
 			text += r.Job + ": " + r.Log.String() + "\n"

@@ -153,8 +153,8 @@ func (a *app) unplanned(cmd *cobra.Command, s *config.Settings, r pipeline.Resul
 
 // warnOfFindings logs the findings that the command has not printed yet.
 func (c *console) warnOfFindings(printed []pipeline.Result) {
-	for _, f := range c.verdict.Findings {
-		text := f.String()
+	for _, g := range health.Groups(c.verdict.Findings, c.detailed()) {
+		f, text := g[0], g.String()
 		isPrinted := func(r pipeline.Result) bool { return slices.Contains(r.Warnings, text) }
 		if !f.Kind.IsPrintedAsError() && !slices.ContainsFunc(printed, isPrinted) {
 			c.log.Warn(text, "job", f.Job)
@@ -168,13 +168,13 @@ const maxListedFindings = 10
 // verdictText returns the end of a summary. It is "" if the verdict has no findings but failures.
 func (c *console) verdictText() string {
 	var lines []string
-	for _, f := range c.verdict.Findings {
-		if !f.Kind.IsFailure() {
-			lines = append(lines, ui.EscapeLine(c.verdict.Label(f)+f.Brief())+"\n")
+	for _, g := range health.Groups(c.verdict.Findings, c.detailed()) {
+		if !g[0].Kind.IsFailure() {
+			lines = append(lines, ui.EscapeLine(c.verdict.Label(g[0])+g.Brief())+"\n")
 		}
 	}
-	if more := len(lines) - maxListedFindings; more > 0 {
-		lines = append(lines[:maxListedFindings], fmt.Sprintf("and %d more; --json lists them all\n", more))
+	if more := len(lines) - maxListedFindings; more > 0 && !c.detailed() {
+		lines = append(lines[:maxListedFindings], fmt.Sprintf("and %d more; --verbose lists them all\n", more))
 	}
 	return strings.Join(lines, "")
 }

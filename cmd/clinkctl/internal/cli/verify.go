@@ -96,10 +96,10 @@ func printVerification(a *app, cmd *cobra.Command, v pipeline.Verification) erro
 	if a.quiet && a.verdict.State == health.OK {
 		return nil
 	}
-	return ui.WriteAll(a.streams.Out, verificationText(v)+a.verdictText())
+	return ui.WriteAll(a.streams.Out, verificationText(v, a.detailed())+a.verdictText())
 }
 
-func verificationText(v pipeline.Verification) string {
+func verificationText(v pipeline.Verification, detailed bool) string {
 	var text strings.Builder
 	var rows [][]string
 	for _, x := range v.Exports {
@@ -116,21 +116,8 @@ func verificationText(v pipeline.Verification) string {
 		rows = append(rows, []string{string(x.Run), ui.FormatKey(x.Key, x.Again), fmt.Sprint(x.Rows), x.To, result})
 	}
 	ui.WriteTable(&text, []ui.Column{{Header: "RUN"}, {Header: "KEY"}, {Header: "ROWS", Right: true}, {Header: "TO"}, {Header: "RESULT"}}, rows)
-	writeComparedTables(&text, v.Tables)
-	for _, note := range v.Notes {
-		fmt.Fprintln(&text, "note:", ui.OneLine(note))
-	}
-	for _, f := range v.Problems {
-		where := f.To
-		if f.Name != "" {
-			where = f.Name + " in " + f.To
-		} else if f.Run != "" {
-			where = fmt.Sprintf("run %s in %s", f.Run, f.To)
-		}
-		if f.Table != "" {
-			where = "table " + f.Table + ": " + where
-		}
-		fmt.Fprintln(&text, ui.OneLine(f.Kind+": "+where+": "+f.Detail))
-	}
+	writeComparedTables(&text, v.Tables, detailed)
+	writeNotes(&text, v.Notes, detailed)
+	writeProblems(&text, v.Problems, detailed)
 	return text.String()
 }

@@ -85,7 +85,8 @@ func checkNamedJob(e *pipeline.Engine, name string) error {
 	return failure
 }
 
-func writeComparedTables(text *strings.Builder, tables []pipeline.ComparedTable) {
+// writeComparisons appends a table with a row for each compared table.
+func writeComparisons(text *strings.Builder, tables []pipeline.ComparedTable) {
 	columns := []ui.Column{{Header: "TABLE"}}
 	for _, header := range []string{"EQUAL", "MISSING", "EXTRA", "ALTERED", "SET ASIDE"} {
 		columns = append(columns, ui.Column{Header: header, Right: true})

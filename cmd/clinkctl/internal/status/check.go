@@ -38,6 +38,7 @@ type Scope struct {
 type Limits struct {
 	MaxAge     time.Duration // if positive, the longest time since each job's last success
 	FailedKeys bool          // a failed key is a problem
+	Detailed   bool          // each table is a problem of its own, even if many have one cause
 }
 
 // Check returns the health of the jobs and runs that were listed from one or more scopes.
@@ -60,7 +61,7 @@ func Check(scopes []Scope, limits Limits) (Health, error) {
 		found = append(found, health.Failure("", p.Text, p.Next))
 	}
 	for _, s := range scopes {
-		problems = append(problems, s.findingProblems()...)
+		problems = append(problems, s.findingProblems(limits.Detailed)...)
 	}
 	if i := slices.IndexFunc(all.Runs, func(r Run) bool { return r.FailedKey }); i >= 0 && limits.FailedKeys {
 		problems = append(problems, Problem{pipeline.Unavailable, failedKeysText(FailedKeys(all.Runs)), all.Runs[i].historyCommand()})
@@ -89,11 +90,11 @@ func failures(scopes []Scope, runs []Run, maxAge time.Duration) ([]Problem, erro
 }
 
 // findingProblems returns the findings that fail the check.
-func (s Scope) findingProblems() (problems []Problem) {
+func (s Scope) findingProblems(detailed bool) (problems []Problem) {
 	for _, open := range s.Open {
-		for _, f := range open.Findings {
-			if open.FailsCheck(f) {
-				text := ui.OneLine(f.Job + ": incomplete: " + f.String())
+		for _, g := range health.Groups(open.Findings, detailed) {
+			if f := g[0]; open.FailsCheck(f) {
+				text := ui.OneLine(f.Job + ": incomplete: " + g.String())
 				problems = append(problems, Problem{pipeline.NeedsIntervention, text, "clinkctl status " + f.Job + s.Engine.Flags})
 			}
 		}

@@ -27,14 +27,15 @@ type Report struct {
 }
 
 // Text renders the runs as a table that fits s, followed by the findings and the prepared transactions.
-func (r Report) Text(s ui.Screen) string {
+// With detailed, the findings are not grouped by cause.
+func (r Report) Text(s ui.Screen, detailed bool) string {
 	var text strings.Builder
 	for _, l := range runTable(s, r.State, r.Runs) {
 		text.WriteString(s.Paint(l.text, l.colour) + "\n")
 	}
-	for _, f := range r.Verdict.Findings {
-		if !f.Kind.IsFailure() { // those are in the table
-			text.WriteString(s.Paint(ui.OneLine(r.Verdict.Label(f)+f.String()), ui.Yellow) + "\n")
+	for _, g := range health.Groups(r.Verdict.Findings, detailed) {
+		if !g[0].Kind.IsFailure() { // those are in the table
+			text.WriteString(s.Paint(ui.OneLine(r.Verdict.Label(g[0])+g.String()), ui.Yellow) + "\n")
 		}
 	}
 	for _, tx := range r.Prepared {

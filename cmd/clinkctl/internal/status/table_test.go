@@ -108,5 +108,5 @@ func TestWatchedFits(t *testing.T) {
 }
 
 func tableText(s ui.Screen, runs []Run) string {
-	return Report{State: "/state", Runs: runs}.Text(s)
+	return Report{State: "/state", Runs: runs}.Text(s, false)
 }

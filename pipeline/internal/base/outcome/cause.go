@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/bycause"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/secret"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -34,15 +36,19 @@ func (l located) Unwrap() error { return l.error }
 // of the text of err, so status and alerts can pass it on to anyone.
 func ReasonOf(err error) cause.Cause {
 	if found := dataErrors(err); len(found) > 0 {
-		return cause.Cause(summaryOf(found[0]))
+		summary := summaryOf(found[0])
+		if why := remediedCause(found[0]); why != "" {
+			summary += ": " + string(why)
+		}
+		return cause.Cause(summary)
 	}
 	if several, ok := errors.AsType[Problems](err); ok { // the parts must all describe one of them
-		err = several.error.(interface{ Unwrap() []error }).Unwrap()[0]
+		err = several.errs[0]
 	}
 
 	marked, _ := errors.AsType[cause.Cause](err)
 	reply, _ := errors.AsType[cause.Reply](err)
-	text := string(cmp.Or(reply.Cause, marked))
+	text := string(cmp.Or(reply.Cause, marked, remediedCause(err)))
 	if reply.Code != "" {
 		text = cmp.Or(text, "the database reported an error") + " (" + reply.Code + ")"
 	}
@@ -62,6 +68,15 @@ func ReasonOf(err error) cause.Cause {
 		text = at.where + ": " + text
 	}
 	return cause.Cause(text)
+}
+
+// remediedCause returns the cause for which an error names a remedy, or "". Of the errors of several
+// tables, the first counts.
+func remediedCause(err error) cause.Cause {
+	if table, ok := errors.AsType[*tablename.Error](err); ok {
+		err = table
+	}
+	return bycause.RemedyOf(advice.Textf("%v", err)).Cause
 }
 
 // sentinels lists the errors that imply a cause. The first match counts.

@@ -3,6 +3,7 @@ package outcome
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -72,18 +73,23 @@ func Combine(errs []error) error {
 	if len(lines) > maxListed {
 		lines = append(lines[:maxListed], advice.Textf("and %d more", len(lines)-maxListed))
 	}
-	var list advice.Text
-	for _, line := range lines {
-		list = advice.Textf("%s\n  %s", list, line)
-	}
-	return Failf(combined.Code, "", "%d problems:%s%.0w", len(found), list, Problems{errors.Join(found...), lines}).
-		Because(ReasonOf(found[0]))
+	return Failf(combined.Code, "", "%d problems:%w", len(found), Problems{found, lines}).Because(ReasonOf(found[0]))
 }
 
 // Problems is the cause of a failure that combines several.
 type Problems struct {
-	error
+	errs  []error
 	Lines []advice.Text // as the failure lists them
 }
 
-func (p Problems) Unwrap() error { return p.error }
+// Error starts each problem on a new line.
+func (p Problems) Error() string {
+	var list strings.Builder
+	for _, line := range p.Lines {
+		list.WriteString("\n  " + line.String())
+	}
+	return list.String()
+}
+
+// Unwrap returns all problems, including those that Lines omits.
+func (p Problems) Unwrap() []error { return p.errs }

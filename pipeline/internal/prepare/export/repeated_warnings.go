@@ -19,10 +19,11 @@ func newWarningFilter(h slog.Handler) warningFilter {
 	return warningFilter{Handler: h, first: &sync.Map{}}
 }
 
-// Handle passes a record on, unless it is a warning that another attempt has logged with the same
-// message and attributes. One attempt may repeat its own warnings.
+// Handle passes a record on, unless it is a warning or notice that another attempt has logged with the
+// same message and attributes. One attempt may repeat its own warnings.
 func (f warningFilter) Handle(ctx context.Context, r slog.Record) error {
-	if r.Level != slog.LevelWarn {
+	isNotice := r.Level == slog.LevelInfo && r.NumAttrs() == 0
+	if r.Level != slog.LevelWarn && !isNotice {
 		return f.Handler.Handle(ctx, r)
 	}
 

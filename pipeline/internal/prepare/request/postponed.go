@@ -54,9 +54,13 @@ func (ts *Tables) postpone(planned *tableset.Planned) (records []plan.TableRecor
 	}
 
 	// The problems of a table that is left out must not stop the run.
+	isLeftOut := map[string]bool{}
+	for _, r := range records {
+		isLeftOut[r.Table] = true
+	}
 	planned.Problems = slices.DeleteFunc(planned.Problems, func(err error) bool {
 		e, ok := errors.AsType[*tablename.Error](err)
-		return ok && slices.ContainsFunc(records, func(r plan.TableRecord) bool { return r.Table == e.Table })
+		return ok && isLeftOut[e.Table]
 	})
 
 	if len(planned.Tables) > 0 {
@@ -172,6 +176,11 @@ func (req *Request) explain(record plan.TableRecord) error {
 	err := tablename.Wrap(record.Table, errors.New(stale.Reason))
 	if failure, tried := req.Exceptions.Postponed[record.Table]; tried {
 		err = failure.Err
+	}
+
+	// A sink knows the table only by its address, but the output groups tables by their names.
+	if e, ok := errors.AsType[*tablename.Error](err); !ok || e.Table != record.Table {
+		err = tablename.Blame(record.Table, err)
 	}
 
 	text := advice.Textf("%s has been stale since %s", record.Table, p.Since.Format(time.RFC3339))

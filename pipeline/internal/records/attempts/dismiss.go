@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -71,7 +72,8 @@ func (d *directory) dismiss(id runstate.Token) (dismissed *Attempt, _ error) {
 		if a == nil {
 			continue
 		}
-		hasID := a.ID == id || slices.ContainsFunc(a.Findings, func(s storedFinding) bool { return s.ID == id })
+		allMissing, _ := a.missingTablesID()
+		hasID := a.ID == id || allMissing == id || slices.ContainsFunc(a.Findings, func(s storedFinding) bool { return s.ID == id })
 		if !hasID {
 			continue
 		}
@@ -98,8 +100,10 @@ func (d *directory) accept(e entry, a *Attempt, id runstate.Token) error {
 	}
 
 	a.Findings = a.stored()
+	allMissing, _ := a.missingTablesID()
 	for i, s := range a.Findings {
-		if !s.Accepted && s.ID == id && a.isAcceptedByID(s.Finding) {
+		hasID := s.ID == id || (allMissing == id && s.Kind == health.MissingTable)
+		if !s.Accepted && hasID && a.isAcceptedByID(s.Finding) {
 			a.Findings[i].Accepted = true
 		}
 	}

@@ -90,6 +90,7 @@ const maxAccepted = 200
 func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
 	var ids [][]string // ids[i] has the IDs that accept all[i]
 	for _, a := range records {
+		remedyForAll := l.remediesForAll(a)
 		for _, s := range a.stored() {
 			if s.Accepted {
 				continue
@@ -97,6 +98,7 @@ func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
 
 			f := s.Finding
 			f.Variables = a.Identity.Variables
+			f.RemedyForAll = remedyForAll(f)
 			i := slices.IndexFunc(all, func(o health.Finding) bool { return differOnlyInKeys(f, o) })
 			if i < 0 {
 				i = len(all)

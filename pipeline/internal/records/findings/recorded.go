@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -70,8 +71,8 @@ func ofStaleTable(r plan.TableRecord, t outcome.StaleTable) health.Finding {
 	repair := "Restore the table or its grant"
 	if t.State == outcome.Postponed {
 		f.Kind = health.PostponedTable
-		f.Cause = "it is postponed: " + t.Reason
-		repair = "Remove the cause, which the job's runs print"
+		f.Cause = health.PostponedPrefix + t.Reason
+		repair = RepairPostponed(t.Reason)
 	} else if r.RenamedTo != "" {
 		repair = "That is exported as a new table. Rename it back"
 	}
@@ -79,6 +80,17 @@ func ofStaleTable(r plan.TableRecord, t outcome.StaleTable) health.Finding {
 	f.Remedy = fmt.Sprintf("Its exported data stays, and has been stale since %s. %s, or give it up for good by adding %s to --exclude-tables (source.exclude_tables)",
 		t.Since.UTC().Format(time.RFC3339), repair, shell.Quote(tablename.Exact(t.Table)))
 	return f
+}
+
+// RepairPostponed says how to bring back the tables that were postponed for a stored reason.
+func RepairPostponed(reason string) string {
+	switch cause.Cause(reason).WithoutPlace() {
+	case cause.ReplicaIdentity:
+		return "Add --set set_replica_identity=true to the job"
+	case cause.ZeroDates:
+		return "Add --zero-dates null to the job"
+	}
+	return "Remove the cause as the job's runs advise"
 }
 
 // ofLosses returns a finding for each loss of one position, with the commands that repair or accept

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/bycause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -113,9 +114,17 @@ func describe(misfits []misfit) string {
 	}
 	var groups []string
 	for _, lacks := range slices.Sorted(maps.Keys(tables)) {
-		groups = append(groups, fmt.Sprintf("without %s: %s", lacks, strings.Join(tables[lacks], ", ")))
+		groups = append(groups, fmt.Sprintf("without %s: %s", lacks, listNames(tables[lacks])))
 	}
 	return strings.Join(groups, "; ")
+}
+
+// listNames names a few tables, and counts many.
+func listNames(tables []string) string {
+	if len(tables) <= bycause.Few {
+		return strings.Join(tables, ", ")
+	}
+	return bycause.Tables(tables, func(name string) string { return name })
 }
 
 // notice describes the tables that begin to use a fallback, or is empty.
@@ -165,7 +174,7 @@ func refusal(misfits []misfit, hasEntries bool) error {
 		choice = advice.Textf("Earlier upserts may have kept rows of %s that the source has deleted, so not even %s replaces them unasked; to keep those rows, set %s in their entries instead.",
 			strings.Join(kept, ", "), advice.Flags("--on-schema-change follow"), advice.Verbatim("primary_key"))
 	}
-	return advice.Errorf("cannot upsert the tables %s. Exclude them, or export them whole on every run, where a replace deletes the rows that the source lacks. %s%s",
+	return advice.Errorf("cannot upsert the tables %s. Export them whole on every run, where a replace deletes the rows that the source lacks. %s Otherwise exclude them.%s",
 		describe(misfits), choice, edits)
 }
 

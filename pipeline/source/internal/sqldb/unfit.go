@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -73,7 +74,8 @@ func (d *decoder) handleUnfit(row, column int, bad BadValue) {
 	if bad.Advice.String() == "" {
 		switch {
 		case zero:
-			bad.Advice = advice.Textf("use --zero-dates null to export it as NULL, or %s to export it as text", u.typeFlag)
+			bad.Advice = advice.Textf("use %s to export it as NULL, or %s to export it as text",
+				advice.Verbatim("--zero-dates null").Fixing(cause.ZeroDates), u.typeFlag)
 		case u.mirrored:
 			bad.Advice = advice.Textf("to export it as text, give the mirror's column a text type and use %s", u.typeFlag)
 		case u.captured:

@@ -109,11 +109,8 @@ func (c *client) ensureNamespace(ctx context.Context, name []string) error {
 		catalog catalog.Catalog
 		name    string
 	}
-	create := func(ctx context.Context, names [][]string) []batch.Result[struct{}] {
-		return batch.Failed[struct{}](len(names), c.createNamespaces(ctx, name))
-	}
-	_, err := batch.Do(ctx, namespace{c.catalog, strings.Join(name, ".")}, name, create)
-	return err
+	key := namespace{c.catalog, strings.Join(name, ".")}
+	return batch.Once(ctx, key, func(ctx context.Context) error { return c.createNamespaces(ctx, name) })
 }
 
 // createNamespaces tries to create a namespace and its parents, and returns the error for the former.

@@ -21,18 +21,9 @@ const (
 	maxKeyText = 1100
 )
 
-// pruneKey groups the tables whose notes one statement can reach.
-type pruneKey struct {
-	pool     *pool
-	metadata string
-}
-
-// prunedNote is the primary key of a note.
-type prunedNote struct{ target, name string }
-
 // NoteSizes implements features.NotePruner.
 func (s status) NoteSizes(ctx context.Context) (map[string]int64, error) {
-	return batch.Do(ctx, pruneKey{s.store.pool, s.store.metadata}, s.store.bareName, s.store.measureNotes)
+	return batch.Do(ctx, s.store.recordTable(), s.store.bareName, s.store.measureNotes)
 }
 
 // measureNotes answers NoteSizes for several tables of the store's database.
@@ -41,7 +32,7 @@ func (s *store) measureNotes(ctx context.Context, targets []string) []batch.Resu
 	var literals []string
 	for _, target := range targets {
 		sizes[target] = map[string]int64{}
-		literals = append(literals, fmt.Sprintf("x'%x'", target))
+		literals = append(literals, bytesLiteral(target))
 	}
 
 	type note struct {
@@ -66,25 +57,25 @@ func (s *store) measureNotes(ctx context.Context, targets []string) []batch.Resu
 
 // PruneNotes implements features.NotePruner.
 func (s status) PruneNotes(ctx context.Context, names []string) error {
-	notes := make([]prunedNote, len(names))
+	notes := make([]recordKey, len(names))
 	for i, name := range names {
-		notes[i] = prunedNote{s.store.bareName, name}
+		notes[i] = recordKey{s.store.bareName, name}
 	}
 
-	send := func(ctx context.Context, requests [][]prunedNote) []batch.Result[struct{}] {
+	send := func(ctx context.Context, requests [][]recordKey) []batch.Result[struct{}] {
 		return batch.Failed[struct{}](len(requests), s.store.deleteNotes(ctx, slices.Concat(requests...)))
 	}
-	_, err := batch.Do(ctx, pruneKey{s.store.pool, s.store.metadata}, notes, send)
+	_, err := batch.Do(ctx, s.store.recordTable(), notes, send)
 	return err
 }
 
 // deleteNotes deletes notes of any tables of the store's database.
-func (s *store) deleteNotes(ctx context.Context, notes []prunedNote) error {
+func (s *store) deleteNotes(ctx context.Context, notes []recordKey) error {
 	size := min(notesPerDelete, max(1, (s.maxPacket-packetOverhead)/maxKeyText))
 	for chunk := range slices.Chunk(notes, size) {
 		keys := make([]string, len(chunk))
 		for i, n := range chunk {
-			keys[i] = fmt.Sprintf("target = x'%x' AND name = x'%x'", n.target, n.name)
+			keys[i] = "target = " + bytesLiteral(n.target) + " AND " + nameIs(n.name)
 		}
 
 		// A scan would wait for the receipts of a run in progress. Only this form of DELETE takes an index hint.

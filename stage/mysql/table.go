@@ -82,8 +82,11 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 	return t, t.checkDefinition(ctx, d)
 }
 
-// Release implements upsert.Releaser. It closes the prepared statements.
-func (t *table) Release() { t.prepared.release(t) }
+// Release implements upsert.Releaser. It closes the prepared statements, and frees their arguments.
+func (t *table) Release() {
+	t.prepared.release(t)
+	t.args = nil
+}
 
 // Traits returns how the table's rows depend on each other.
 func (t *table) Traits() upsert.Traits { return t.traits }

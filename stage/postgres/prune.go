@@ -16,12 +16,6 @@ var _ = []features.NotePruner{(*sink)(nil), (*root)(nil), mirrorSink{}}
 // notesPerDelete bounds the size and duration of one statement.
 const notesPerDelete = 20000
 
-// pruneKey groups the tables whose notes one statement can reach.
-type pruneKey struct {
-	pool   *pool
-	schema string
-}
-
 // prunedNote is the primary key of a note.
 type prunedNote struct {
 	Target string `json:"target"`
@@ -30,31 +24,17 @@ type prunedNote struct {
 
 // NoteSizes implements features.NotePruner.
 func (s *sink) NoteSizes(ctx context.Context) (map[string]int64, error) {
-	return batch.Do(ctx, pruneKey{s.pool, s.schema}, s.bareName, s.measureNotes)
-}
-
-// measureNotes answers NoteSizes for several tables of the sink's schema.
-func (s *sink) measureNotes(ctx context.Context, targets []string) []batch.Result[map[string]int64] {
 	type note struct {
-		Request int
-		Name    string
-		Bytes   int64
+		Name  string
+		Bytes int64
 	}
-	list, _ := json.Marshal(targets) // strings cannot fail
-	notes, err := dbconn.Collect[note](s.query(ctx, `SELECT t.n - 1 AS request, m.name, octet_length(m.data) AS bytes
-		FROM json_array_elements_text($1) WITH ORDINALITY t (target, n) JOIN `+s.metadata+` m USING (target)`, string(list)))
-	if err != nil {
-		return batch.Failed[map[string]int64](len(targets), err)
-	}
+	notes, err := dbconn.Collect[note](s.read(ctx, "SELECT name, octet_length(data) AS bytes FROM "+s.metadata+" WHERE target = arg1", s.bareName))
 
-	results := make([]batch.Result[map[string]int64], len(targets))
-	for i := range results {
-		results[i].Value = map[string]int64{}
-	}
+	sizes := map[string]int64{}
 	for _, n := range notes {
-		results[n.Request].Value[n.Name] = n.Bytes
+		sizes[n.Name] = n.Bytes
 	}
-	return results
+	return sizes, err
 }
 
 // PruneNotes implements features.NotePruner. A run's rows in clinkctl_commits go with its receipt.
@@ -67,7 +47,7 @@ func (s *sink) PruneNotes(ctx context.Context, names []string) error {
 	send := func(ctx context.Context, requests [][]prunedNote) []batch.Result[struct{}] {
 		return batch.Failed[struct{}](len(requests), s.deleteNotes(ctx, slices.Concat(requests...)))
 	}
-	_, err := batch.Do(ctx, pruneKey{s.pool, s.schema}, notes, send)
+	_, err := batch.Do(ctx, s.batchKey(s.schema), notes, send)
 	return err
 }
 

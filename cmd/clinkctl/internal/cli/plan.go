@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/bycause"
 	"github.com/clinkctl/clinkctl/internal/message/secret"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -25,6 +26,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
+
+const summaryFlag = "summary"
 
 func newPlanCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
@@ -38,6 +41,7 @@ func newPlanCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, args []string) error { return runPlan(a, cmd, args) },
 	}
 	addRunFlags(cmd)
+	cmd.Flags().Bool(summaryFlag, false, "Print the summary even if the output is not a terminal")
 	return cmd
 }
 
@@ -104,7 +108,9 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	if wantsJSON(cmd) {
 		return a.printJSON(p)
 	}
-	if s, ok := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); ok {
+
+	wantsSummary, _ := cmd.Flags().GetBool(summaryFlag) // the command has that flag
+	if s, isTerminal := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); isTerminal || wantsSummary {
 		for i, w := range p.Warnings {
 			p.Warnings[i] = advice.Lookup(ctx, w).In(a.spell)
 		}
@@ -115,6 +121,9 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		return err
 	}
 	_, err = a.streams.Out.Write(text)
+	if len(p.Tables) > bycause.Few && !a.verbose {
+		a.log.Info("the YAML lists every table; add --summary for a short plan")
+	}
 	return err
 }
 

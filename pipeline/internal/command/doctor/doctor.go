@@ -65,8 +65,9 @@ type doctor struct {
 	bytes    int64 // of the source; 0 if unknown
 	standing *export.Standing
 
-	tables []export.InspectedTable // of a job that has many
-	spools *sync.Map               // for each spool directory, a function that tests it once
+	tables  []export.InspectedTable // of a job that has many
+	spools  *sync.Map               // for each spool directory, a function that tests it once
+	buckets *rehearse.Buckets
 }
 
 // Doctor checks everything that a run of the plan would need, and leaves nothing behind. It returns
@@ -83,7 +84,7 @@ func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string
 	if err != nil {
 		return nil, err
 	}
-	d := &doctor{examiner: examiner, Request: *req, spools: &sync.Map{}}
+	d := &doctor{examiner: examiner, Request: *req, spools: &sync.Map{}, buckets: &rehearse.Buckets{}}
 	keys := d.checkKeys()
 	if keys.Failed() { // the source has not been opened
 		return []Examined{keys, d.checkState(ctx)}, ctx.Err()
@@ -368,6 +369,8 @@ func (d *doctor) diagnose(ctx context.Context, x *Examined, s plan.Sink) bool {
 		x.Warn("columns", "the next run alters the table: "+strings.Join(statements, "; "), "make sure that the user may do that, or run it as an administrator")
 	case s.Records != nil:
 		x.Warn("permissions", "this connector cannot test them", "try a small export")
+	case s.Under != "":
+		x.Diagnosis = d.buckets.Files(ctx, backend, splitsink.Data(at), d.examiner.Random)
 	default:
 		if at.Tables != "" && slices.ContainsFunc(d.Plan.Rules, func(r plan.TableRule) bool { return r.Sinks[0].File }) {
 			at.Tables = "" // each table is a single file, so test the root as one

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/names/slotname"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/publish"
@@ -26,7 +27,7 @@ func (d *slotDecoder) decode(ctx context.Context, name string, text []byte) stor
 	readBase := func(id runstate.BaseID) ([]byte, error) {
 		note := slotname.BaseNote(name, id)
 		result := d.bases.get(note, func() noteResult {
-			data, err := d.sink.Note(ctx, note)
+			data, err := d.sink.Note(batch.Alone(ctx), note)
 			return noteResult{data, err}
 		})
 		return result.data, result.err

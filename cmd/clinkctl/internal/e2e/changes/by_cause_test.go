@@ -82,6 +82,9 @@ func TestCrowdLacksKeys(t *testing.T) {
 
 func TestCrowdIsAlteredAndDropped(t *testing.T) {
 	j := newCrowd(t, onPostgres)
+	j.brief(0, "clinkctl plan shop.yaml --summary").Prints("Tables:")
+	j.sh(0, "clinkctl plan shop.yaml").Prints("table: public.t9").Says("add --summary")
+
 	j.brief(0, runShop)
 	j.to.query("CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN new; END';" +
 		forTables(crowdSize, "CREATE TRIGGER audit BEFORE INSERT ON TABLE_NAME FOR EACH ROW EXECUTE FUNCTION f()"))

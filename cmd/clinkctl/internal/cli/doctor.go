@@ -45,10 +45,11 @@ type doctorSection struct {
 }
 
 type doctorCheck struct {
-	Name   string `json:"name"`
-	Status string `json:"status"` // ok, warn or fail
-	Detail string `json:"detail,omitempty"`
-	Fix    string `json:"fix,omitempty"`
+	Name   string   `json:"name"`
+	Status string   `json:"status"` // ok, warn or fail
+	Detail string   `json:"detail,omitempty"`
+	Fix    string   `json:"fix,omitempty"`
+	Tables []string `json:"tables,omitempty"` // that it is about, in a job of many
 }
 
 func runDoctor(a *app, cmd *cobra.Command, args []string) error {
@@ -71,7 +72,7 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
-	spelled := func(message string) string { return ui.OneLine(advice.Lookup(offers, message).In(a.spell)) }
+	writer := checkWriter{offers: offers, style: a.spell, detailed: a.detailed()}
 	var sections []doctorSection
 	var text strings.Builder
 	counts := map[string]int{}
@@ -82,12 +83,9 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 		if s.Guarantee != "" {
 			fmt.Fprintln(&text, "  guarantee:", s.Guarantee)
 		}
+		writer.write(&text, s.Checks)
 		for _, c := range s.Checks {
-			fmt.Fprintf(&text, "  %-4s  %s\n", c.Status, strings.TrimSuffix(c.Name+": "+spelled(c.Detail), ": "))
 			counts[c.Status]++
-			if c.Fix != "" {
-				fmt.Fprintln(&text, "        fix:", spelled(c.Fix))
-			}
 		}
 	}
 	defer a.concludeChecks(counts["fail"])()
@@ -105,14 +103,14 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 
 func newDoctorSection(a *app, x pipeline.Examined) doctorSection {
 	s := doctorSection{Role: x.Role, At: x.At, Guarantee: x.Guarantee}
-	for _, c := range x.Checks {
+	for i, c := range x.Checks {
 		status := "ok"
 		if c.Warning {
 			status = "warn"
 		} else if c.Fix != "" {
 			status = "fail"
 		}
-		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), c.Fix})
+		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), c.Fix, x.Tables[i]})
 	}
 	if t := x.Timing; t != nil {
 		s.Timeouts = map[string]any{"hold_seconds": nil, "margin_seconds": nil,

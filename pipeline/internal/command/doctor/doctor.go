@@ -41,7 +41,8 @@ type Examiner struct{ *export.Exporter }
 // Examined is Doctor's result for the source, the state or one destination.
 type Examined struct {
 	stage.Diagnosis
-	Role      string // source, state, sink, staging, manifests or keys
+	Tables    map[int][]string // the tables that a check is about, by its index, in a job of many
+	Role      string           // source, state, sink, staging, manifests or keys
 	At        string
 	Guarantee string  // of a sink
 	Timing    *Timing // of a sink whose limits are known

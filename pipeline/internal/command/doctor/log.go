@@ -14,7 +14,7 @@ func (d *doctor) checkLog(ctx context.Context, x *Examined, p plan.Plan, again i
 	if err = cmp.Or(report.Problem, err); err != nil && outcome.FailedResult(err).Next != "" {
 		x.Fail("log", err.Error(), "run "+outcome.FailedResult(err).Next)
 	} else {
-		tryAll(x, "log", err)
+		tryAll(ctx, x, "log", err)
 	}
 	for _, warning := range report.Warnings {
 		x.Warn("log", warning, "")

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/export"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -28,13 +29,14 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 			fix = "remove the cause, and the table returns by itself"
 		}
 		x.Warn("tables", t.Table+" is "+t.Status(), fix)
+		x.attribute(t.Table)
 	}
 	if d.tables = found.Tables; d.tables == nil {
-		tryAll(x, "read", err)
+		tryAll(ctx, x, "read", err)
 		return
 	}
 	x.Pass("read", outcome.Count(int64(len(d.tables)), "table", "tables"))
-	tryAll(x, "columns", err)
+	tryAll(ctx, x, "columns", err)
 
 	diagnoses := make([]stage.Diagnosis, len(d.tables))
 	batch.Each(ctx, len(d.tables), 1, func(ctx context.Context, i int) {
@@ -49,22 +51,42 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 		}
 	})
 
-	merged := newMerger(&x.Diagnosis)
+	merged := newMerger(x)
 	for i, own := range diagnoses {
 		merged.add(d.tables[i].Plan.Source.Table, own.Checks)
 	}
 	merged.close()
 }
 
-// tryAll is Try for a result of outcome.Combine. Each of its problems is a check of its own.
-func tryAll(x *Examined, name string, err error) {
+// attribute records the tables that the last check is about.
+func (x *Examined) attribute(tables ...string) {
+	if x.Tables == nil {
+		x.Tables = map[int][]string{}
+	}
+	x.Tables[len(x.Checks)-1] = tables
+}
+
+// tryAll is Try for an error that may list several problems. Each is a check of its own.
+func tryAll(ctx context.Context, x *Examined, name string, err error) {
 	const fix = "correct the problem that the error names"
-	problems, several := errors.AsType[outcome.Problems](err)
-	if !several {
+	_, problems := tablename.SplitErrors(err)
+	if combined, ok := errors.AsType[outcome.Problems](err); ok {
+		problems = combined.Unwrap()
+	}
+	if problems == nil {
 		x.Try(name, err, fix)
 	}
-	for _, line := range problems.Lines {
-		x.Fail(name, line.String(), fix)
+
+	for _, problem := range problems {
+		text := advice.Textf("%v", problem)
+		if next := outcome.FailedResult(problem).Next; next != "" {
+			text = advice.Textf("%s: `%s`", text, next)
+		}
+
+		x.Fail(name, advice.Offer(ctx, text), fix)
+		if e, ok := errors.AsType[*tablename.Error](problem); ok {
+			x.attribute(e.Table)
+		}
 	}
 }
 
@@ -100,7 +122,7 @@ func (d *doctor) checkRoot(ctx context.Context, sink int, root plan.Sink) Examin
 		}
 	})
 
-	merged := newMerger(&x.Diagnosis)
+	merged := newMerger(&x)
 	for i, member := range members {
 		merged.add(d.tables[i].Plan.Source.Table, member.Checks)
 		x.Timing = cmp.Or(x.Timing, member.Timing)
@@ -152,19 +174,16 @@ func (d *doctor) addRootFailures(ctx context.Context, x *Examined, root plan.Sin
 	}
 }
 
-// maxFindings is how many different results of one check are shown.
-const maxFindings = 5
-
-// merger adds the checks of many tables to one diagnosis, whose size does not grow with their number.
+// merger adds the checks of many tables to one diagnosis. It lists equal results once.
 type merger struct {
-	*stage.Diagnosis
+	*Examined
 	passed   []stage.Check
 	findings [][]stage.Check          // distinct, and grouped by Name and Warning
 	tables   map[stage.Check][]string // that have each finding
 }
 
-func newMerger(d *stage.Diagnosis) *merger {
-	return &merger{Diagnosis: d, tables: map[stage.Check][]string{}}
+func newMerger(x *Examined) *merger {
+	return &merger{Examined: x, tables: map[stage.Check][]string{}}
 }
 
 func (m *merger) add(table string, checks []stage.Check) {
@@ -204,17 +223,16 @@ func (m *merger) close() {
 		}
 	}
 	for _, all := range m.findings {
-		for i, c := range all {
+		for _, c := range all {
+			tables := m.tables[c]
 			label := "table "
-			if len(m.tables[c]) > 1 {
+			if len(tables) > 1 {
 				label = "tables "
 			}
-			all[i].Detail = label + outcome.Abbreviate(m.tables[c]) + ": " + c.Detail
+
+			c.Detail = label + outcome.Abbreviate(tables) + ": " + c.Detail
+			m.Checks = append(m.Checks, c)
+			m.attribute(tables...)
 		}
-		if more := len(all) - maxFindings; more > 0 {
-			all = all[:maxFindings]
-			all[maxFindings-1].Detail += fmt.Sprintf(" (and %d more like it)", more)
-		}
-		m.Checks = append(m.Checks, all...)
 	}
 }

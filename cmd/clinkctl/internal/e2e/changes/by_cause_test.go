@@ -71,6 +71,7 @@ func TestCrowdLacksKeys(t *testing.T) {
 	j.brief(0, "clinkctl status shop.yaml").Prints("the replica identity lacks", "--set set_replica_identity=true")
 	j.brief(4, "clinkctl status shop.yaml --check")
 	j.brief(4, "clinkctl verify shop.yaml")
+	j.brief(4, "clinkctl doctor shop.yaml").Prints("for all of them, add set_replica_identity: true")
 
 	j.sh(4, runShop+" --verbose").Says("t9 has no primary key")
 	j.sh(4, runShop+" --json").Prints("t9 has no primary key")

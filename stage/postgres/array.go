@@ -18,17 +18,17 @@ var arrayTypes = map[columnar.Kind]struct{ element, array uint32 }{
 // array is a statement's parameter that holds one column's values for a batch of rows, as a
 // PostgreSQL array in binary format.
 type array struct {
-	field // only kind is set; it is the type of the elements
-	data  []byte
+	kind columnar.Kind // of the elements
+	data []byte
 }
 
 // newArray returns an array of the column's own type if arrayTypes has that type, and a text[]
 // otherwise. The text of a bytea is left to the server.
 func newArray(c column) array {
 	if _, ok := arrayTypes[kinds[c.base]]; ok && !c.array && c.base != "bytea" {
-		return array{field: field{kind: kinds[c.base]}}
+		return array{kind: kinds[c.base]}
 	}
-	return array{field: field{kind: columnar.String}}
+	return array{kind: columnar.String}
 }
 
 // start empties the array and writes the header for length elements. Its words are the number of
@@ -51,7 +51,7 @@ func (a *array) add(text []byte) (ok bool) {
 	// Reserve four bytes for the element's length, which is known only afterwards.
 	start := len(a.data)
 	a.data = append(a.data, 0, 0, 0, 0)
-	a.data, ok = a.appendBinary(a.data, text)
+	a.data, ok = appendBinaryOf(a.data, text, a.kind, "")
 	if !ok {
 		a.kind = columnar.String
 	}
@@ -71,7 +71,7 @@ func bytesArray[T any](items []T, element func(T) []byte) array {
 
 // verbatimArray returns an array of a type whose binary format is the value itself.
 func verbatimArray[T any, E string | []byte](kind columnar.Kind, items []T, element func(T) E) array {
-	a := array{field: field{kind: kind}}
+	a := array{kind: kind}
 	a.start(len(items))
 	for _, item := range items {
 		value := element(item)

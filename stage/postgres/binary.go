@@ -40,23 +40,28 @@ var infiniteTimestamps = map[string]string{
 // appendBinary converts a value's text to the binary form of the field's type, and appends that. It
 // appends nothing and reports false if the server has to parse the text.
 func (f *field) appendBinary(dst, text []byte) ([]byte, bool) {
-	out, ok := f.appendParsed(dst, text)
+	return appendBinaryOf(dst, text, f.kind, f.base)
+}
+
+// appendBinaryOf is appendBinary for a column's kind and base type.
+func appendBinaryOf(dst, text []byte, kind columnar.Kind, base string) ([]byte, bool) {
+	out, ok := appendParsed(dst, text, kind, base)
 	if !ok {
-		form, known := specialValues[f.kind][string(text)]
+		form, known := specialValues[kind][string(text)]
 		return append(dst, form...), known
 	}
 	return out, true
 }
 
-// appendParsed parses text as the field's kind, and appends the binary form. If it reports false,
+// appendParsed parses text as a kind, and appends the binary form. If it reports false,
 // the returned slice may end in garbage and must be discarded.
-func (f *field) appendParsed(dst, text []byte) ([]byte, bool) {
+func appendParsed(dst, text []byte, kind columnar.Kind, base string) ([]byte, bool) {
 	order := binary.BigEndian
-	switch f.kind {
+	switch kind {
 	case columnar.String:
 		return append(dst, text...), true
 	case columnar.JSON:
-		if f.base == "jsonb" {
+		if base == "jsonb" {
 			dst = append(dst, jsonbVersion)
 		}
 		return append(dst, text...), true
@@ -68,10 +73,10 @@ func (f *field) appendParsed(dst, text []byte) ([]byte, bool) {
 			return append(dst, 0), true
 		}
 	case columnar.Int16:
-		v, err := columnar.ParseInt(text, f.kind)
+		v, err := columnar.ParseInt(text, kind)
 		return order.AppendUint16(dst, uint16(v)), err == nil
 	case columnar.Int32:
-		v, err := columnar.ParseInt(text, f.kind)
+		v, err := columnar.ParseInt(text, kind)
 		return order.AppendUint32(dst, uint32(v)), err == nil
 	case columnar.Int64:
 		v, err := columnar.ParseInt64(text)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
@@ -210,7 +211,7 @@ func wroteNothing(s *runstate.State, p plan.Plan) bool {
 // Role names the committed runs that compareWithState treats alike, so that the state's working
 // set keeps the latest of each kind.
 func (resolver *Resolver) Role(s *runstate.State) string {
-	p, err := plan.Decode(s.Begun.Plan)
+	p, err := outline.Plan(s.Begun)
 	k, unknown := resolver.evolution(p)
 	role := fmt.Sprint("schema ", err == nil, unknown == nil, k.fixedSchema, p.Infer || len(p.Columns) > 0)
 	if wroteNothing(s, p) {

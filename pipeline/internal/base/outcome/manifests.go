@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -13,7 +13,7 @@ import (
 // ManifestsOf returns the path or URL of a completed run's manifest for each destination of files.
 // Tables and topics keep theirs among their own records, which have no such address.
 func ManifestsOf(b *runstate.Begun) (addresses []string) {
-	p, _ := plan.Decode(b.Plan) // the run could not have ended with an unreadable plan
+	p, _ := outline.Plan(b) // the run could not have ended with an unreadable plan
 	for _, s := range p.RowSinks() {
 		if s.Records != nil {
 			continue

@@ -104,7 +104,8 @@ type verifier struct {
 	tableOfFile map[fileAt]string
 	substituted map[*publish.Manifest]bool // the expected manifests that stand in for missing ones
 	noted       map[string]bool
-	located     sync.Map // the paths of the files that the current site's exports have in a table
+	interleaved map[string]bool // the addresses of the sites that are being verified together
+	located     sync.Map        // the paths of the files that the current site's exports have in a table
 }
 
 // exportCheck is one export at one site.
@@ -142,13 +143,8 @@ func Verify(ctx context.Context, scanner *history.Scanner, scope history.Scope, 
 	var places []string
 	for _, s := range v.Sites {
 		places = append(places, s.At.To)
-		if s.Err == nil {
-			s.Err = v.verifySite(ctx, s)
-		}
-		if s.Err != nil {
-			v.report(foundUnverifiable, s, "", "", "%v", s.Err)
-		}
 	}
+	v.verifySites(ctx)
 	// Later runs may have replaced every table of an export.
 	v.Exports = slices.DeleteFunc(v.Exports, func(x VerifiedExport) bool { return x.OK && len(x.Checked) == 0 })
 	if v.Since != "" && slices.ContainsFunc(v.Sites, (*history.Site).Exists) {
@@ -261,7 +257,7 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	}
 	v.located.Clear()
 	for _, x := range exports {
-		x.conclude(v.Problems[earlier:])
+		x.conclude(v.problemsOf(s, earlier))
 		v.record(x)
 	}
 	return nil

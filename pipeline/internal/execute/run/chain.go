@@ -9,9 +9,9 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -280,5 +280,5 @@ func (ar *Active) committedRanges(ctx context.Context, splits []runstate.Split) 
 // with more ranges of the same load to follow. Only the job's run command can continue the load,
 // since that needs the source's credentials.
 func UnfinishedLoad(r outcome.Result) bool {
-	return r.Code == outcome.Done && r.Outcome == runstate.Done && r.State() != nil && plan.HistoryOf(r.State().Begun).CursorRange().More
+	return r.Code == outcome.Done && r.Outcome == runstate.Done && r.State() != nil && outline.History(r.State().Begun).CursorRange().More
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
@@ -29,7 +30,7 @@ import (
 // relocate returns a version of a run's first record in which each sink has the address of the
 // ledger's sink with the same ID. It does not modify b.
 func relocate(b *runstate.Begun, ours *history.Ledger) *runstate.Begun {
-	p, err := plan.Decode(b.Plan)
+	p, err := outline.Plan(b)
 	if err != nil || len(p.Sinks) != len(b.OwnSinks()) {
 		return b // the code that uses the plan reports the problem
 	}
@@ -46,6 +47,7 @@ func relocate(b *runstate.Begun, ours *history.Ledger) *runstate.Begun {
 		p.Sinks[i].To = now.To
 		p.Sinks[i].Reach = now.Reach
 		moved.Sinks[i].To = now.To
+		p.History = plan.HistoryOf(b)
 		moved.Plan, err = json.Marshal(p)
 		if err != nil {
 			return b

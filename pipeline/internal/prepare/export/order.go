@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -119,7 +120,7 @@ func (o *opened) laterKey(sink int, replaces bool) (later string) {
 		}
 
 		// Consider the commit's own key, and the later key that it has noted.
-		for _, text := range []string{s.Begun.Key, cmp.Or(plan.HistoryOf(s.Begun), &plan.History{}).LaterKey} {
+		for _, text := range []string{s.Begun.Key, cmp.Or(outline.History(s.Begun), &plan.History{}).LaterKey} {
 			if key, ok := datekey.Parse(text); ok && key.Series == newest.Series && key.Time.After(newest.Time) {
 				newest, later = key, text
 			}
@@ -156,7 +157,7 @@ func reportBackfill(p plan.Plan, r *outcome.Result) {
 	if table < 0 || r.Outcome != runstate.Done || r.Already || r.Rows == 0 {
 		return
 	}
-	if h := plan.HistoryOf(r.State().Begun); h != nil && h.LaterKey != "" {
+	if h := outline.History(r.State().Begun); h != nil && h.LaterKey != "" {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("key %s was upserted after the later key %s, so it may have reverted newer values in %s; "+
 			"to restore them, run the later keys again, in order, with --again", r.Key, h.LaterKey, p.Sinks[table].To))
 	}

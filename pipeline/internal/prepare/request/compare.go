@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -36,7 +37,15 @@ func (s Similarity) Related() bool { return s.SameJob || s.SameFilter }
 // request.
 func (req *Request) Compare(b *runstate.Begun) Similarity {
 	p := req.Plan
-	then, _ := plan.Decode(b.Plan) // an unreadable plan has nothing in common
+	then, _ := outline.Plan(b) // an unreadable plan has nothing in common
+
+	// The tables' records matter only for comparing the access of two users.
+	if then.Source.Path == p.Source.Path {
+		b = outline.Of(b)
+	} else {
+		then, _ = plan.Decode(b.Plan)
+	}
+
 	sameTables := slices.Equal(then.Source.Tables, p.Source.Tables) &&
 		slices.Equal(then.Source.ExcludeTables, p.Source.ExcludeTables)
 	sequence := SourceSequence(p)
@@ -148,7 +157,7 @@ func (req *Request) sameFiles(b *runstate.Begun, ifMissing bool) bool {
 // the same URL, and otherwise "". That can happen when the environment completes the URL.
 func (req *Request) OtherDatabase(b *runstate.Begun) string {
 	now := req.Plan.Source.Reached
-	then, _ := plan.Decode(b.Plan)
+	then, _ := outline.Plan(b)
 
 	bothKnown := now != "" && then.Source.Reached != ""
 	sameURL := then.Source.Path == req.Plan.Source.Path

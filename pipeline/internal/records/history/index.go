@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -169,7 +170,7 @@ func (x *JobIndex) Read(ctx context.Context, p plan.Plan) bool {
 	// The job's latest journal has the number of a recent note, which shortens the search.
 	hint := 0
 	if runs, _ := x.Store.WorkingSet(p.Name); len(runs) > 0 && runs[len(runs)-1].Begun() != nil {
-		hint = cmp.Or(plan.HistoryOf(runs[len(runs)-1].Begun()), &plan.History{}).Index
+		hint = cmp.Or(outline.History(runs[len(runs)-1].Begun()), &plan.History{}).Index
 	}
 
 	x.Last, err = index{root, p.Name}.Last(ctx, hint)

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -31,7 +32,7 @@ func (p Presence) Finished() bool {
 // Builds reports whether a run adds to the output of its predecessor, as an incremental run or a
 // later checkpoint of an export does. A sink must not receive such a run without the predecessor.
 func Builds(b *runstate.Begun) bool {
-	if h := plan.HistoryOf(b); h == nil || h.Moved || b.Follows == "" {
+	if h := outline.History(b); h == nil || h.Moved || b.Follows == "" {
 		return false
 	}
 	return b.Position != nil || b.Continues()
@@ -39,7 +40,7 @@ func Builds(b *runstate.Begun) bool {
 
 // LastRows returns the latest run with rows that a commit's output or position relies on, or "".
 func LastRows(s *runstate.State) runstate.Token {
-	h := plan.HistoryOf(s.Begun)
+	h := outline.History(s.Begun)
 	switch {
 	case s.Rows() > 0:
 		return s.Begun.Run
@@ -125,7 +126,7 @@ func (p *Presence) stateAt(ctx context.Context, sink *features.Sink, trace *publ
 
 	// Runs of older releases, whose plans have no history, left only the manifest. A consumer may
 	// take that from a directory, so its absence proves nothing there.
-	leavesTrace := plan.HistoryOf(b) != nil || sink.Stager != nil
+	leavesTrace := outline.History(b) != nil || sink.Stager != nil
 	switch {
 	case *trace == publish.Deleted:
 		return Present, nil // the output was deleted on purpose
@@ -283,5 +284,5 @@ func predecessorRows(b *runstate.Begun) runstate.Token {
 	case b.Continues():
 		return b.Follows
 	}
-	return plan.HistoryOf(b).LastRows
+	return outline.History(b).LastRows
 }

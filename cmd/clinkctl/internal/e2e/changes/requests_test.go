@@ -13,14 +13,14 @@ import (
 func TestRequestsPerTable(t *testing.T) {
 	checkRequestsPerTable(t, onPostgres, map[string]int{
 		"first copy": 10, "idle": 0, "one table changed": 0, "one table migrated": 0, "every table changed": 2,
-		"verify": 8, "doctor": 0, "status": 0, "status without state": 0, "idle cursor": 3,
+		"verify": 8, "doctor": 0, "status": 0, "status without state": 0, "idle cursor": 0, "verify records": 0, "gc": 0,
 	})
 }
 
 func TestBinlogRequestsPerTable(t *testing.T) {
 	checkRequestsPerTable(t, onMariaDB, map[string]int{
-		"first copy": 19, "idle": 0, "one table changed": 0, "one table migrated": 0, "every table changed": 4,
-		"status": 0, "status without state": 0, "idle cursor": 5,
+		"first copy": 12, "idle": 0, "one table changed": 0, "one table migrated": 0, "every table changed": 4,
+		"status": 0, "status without state": 0, "idle cursor": 2, "verify": 8, "doctor": 0, "verify records": 0, "gc": 0,
 	})
 }
 
@@ -66,6 +66,8 @@ func countRequests(t *testing.T, kind string, tables int) map[string]int {
 	j.from.query("ALTER TABLE t0 DROP label; UPDATE t0 SET n = n + 1")
 	count("one table migrated", "run", file)
 	count("verify", "verify", file, "--source")
+	count("verify records", "verify", file)
+	count("gc", "gc", file, "--prune", "--yes")
 	count("doctor", "doctor", file)
 	count("status", "status", file)
 	count("status without state", "status", file, "--check", "--max-age", "1h", "--state", t.TempDir())

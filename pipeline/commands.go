@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -16,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/verify"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/attempts"
+	"github.com/clinkctl/clinkctl/pipeline/internal/records/findings"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -162,9 +164,15 @@ func (e *Engine) LatestExports(ctx context.Context, p plan.Plan, n int) ([]PastE
 // Attempts returns a job's unresolved failures, and the newest export that a retry found committed elsewhere.
 func (e *Engine) Attempts(q AttemptQuery) ([]Attempt, error) { return e.attempts().Read(q) }
 
-// OpenFindings returns the findings among the attempts that a query has returned.
+// OpenFindings returns the findings among the attempts that a query has returned, and its exports.
 func (e *Engine) OpenFindings(q AttemptQuery, found []Attempt) health.Open {
-	return e.attempts().Open(q, found)
+	open := e.attempts().Open(q, found)
+	for _, f := range findings.PostponedElsewhere(e.parts().Env, q.Plan, q.Exports) {
+		if !slices.ContainsFunc(open.Findings, f.Repeats) {
+			open.Findings = append(open.Findings, f)
+		}
+	}
+	return open
 }
 
 // AnnounceKeys records that this process is about to export keys, so that those it never reaches become a

@@ -53,7 +53,7 @@ func (s *store) HasRows(ctx context.Context) (bool, error) {
 		}
 		return false, fmt.Errorf("the user may not read %s, so its contents %w", s.name, stage.ErrUnverifiable)
 	}
-	return !rows.Empty(), err
+	return !rows.Empty(), s.explainBusy(err)
 }
 
 // Count implements upsert.Counter.

@@ -39,6 +39,9 @@ func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *colum
 	}
 
 	columns, err := s.columns(ctx)
+	if err == nil && columns == nil {
+		err = s.checkHidden(ctx)
+	}
 	if err == nil && columns == nil && !s.CreateTable {
 		err = s.missing()
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -35,7 +37,12 @@ func (t *table) checkMirror(source upsert.Source, triggers []trigger) error {
 	if len(triggers) == 0 {
 		return nil
 	}
-	return stage.Refuse(fmt.Errorf("%s has the trigger %s, which could make a mirror differ from its source; drop it", t.name, quoteName(triggers[0].TriggerName)))
+
+	drops := upsert.Join(triggers, " ", func(_ int, found trigger) string {
+		return "DROP TRIGGER " + quoteName(t.database) + "." + quoteName(found.TriggerName) + ";"
+	})
+	return stage.Refuse(advice.Errorf("%s has the trigger %s, which could make a mirror differ from its source; have an administrator run: %s",
+		t.name, quoteName(triggers[0].TriggerName), advice.Statement(cause.Triggers, drops)))
 }
 
 // distinguishes reports whether a key column keeps apart all values that are different keys at the source.
@@ -66,6 +73,14 @@ func (s *store) Referrers(ctx context.Context) (table string, referrers []string
 // IsBusy reports whether err was caused by another transaction's lock.
 func (s *store) IsBusy(err error) bool {
 	return errorNumber(err) == lockWaitTimeout || errorNumber(err) == deadlock
+}
+
+// explainBusy turns such an error into stage.ErrBusy. Other errors, and nil, are unchanged.
+func (s *store) explainBusy(err error) error {
+	if !s.IsBusy(err) {
+		return err
+	}
+	return fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise mysql.lock_timeout", stage.ErrBusy, err)
 }
 
 // BeginShared begins the transaction in which a run applies its changes to all its mirrors.

@@ -92,14 +92,10 @@ func (s *store) deleteNotes(ctx context.Context, notes []recordKey) error {
 
 // adviseDeleteGrant adds the remedy for a user who may not delete from the metadata table.
 func (s *store) adviseDeleteGrant(ctx context.Context, refusal error) error {
-	rows, err := s.query(ctx, "SELECT CURRENT_USER()")
-	if err != nil || !strings.Contains(rows.Value(), "@") {
+	grant, err := s.grantStatement(ctx, "DELETE", s.metadata)
+	if err != nil {
 		return refusal
 	}
-
-	account := rows.Value()
-	at := strings.LastIndex(account, "@")
-	grant := fmt.Sprintf("GRANT DELETE ON %s TO %s@%s;", s.metadata, quoteName(account[:at]), quoteName(account[at+1:]))
 	return fmt.Errorf("%w; have an administrator run: %s", refusal, grant)
 }
 

@@ -48,9 +48,9 @@ func (r *root) LoadAll(ctx context.Context, loads []features.TableLoad) error {
 		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: where + ": " + v.Error()}, err)
 	}
 
-	switch number := errorNumber(err); {
-	case number == lockWaitTimeout || number == deadlock:
-		return fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise mysql.lock_timeout", stage.ErrBusy, err)
+	switch {
+	case r.store.IsBusy(err):
+		return r.store.explainBusy(err)
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
 		return tablename.Attribute(fmt.Errorf("%v%.0w", err, stage.ErrUnpublishable), err)
 	}

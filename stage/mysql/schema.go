@@ -202,7 +202,13 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 // Layout implements upsert.Store. It maps the source's columns to the table's, and refuses a table
 // that cannot take the rows. With create, it first creates a missing table. It leaves its warnings
 // in s.lostScales and s.otherZone.
-func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (l upsert.Layout, err error) {
+func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (upsert.Layout, error) {
+	l, err := s.layout(ctx, source, create)
+	return l, s.explainBusy(err)
+}
+
+// layout does the work of Layout.
+func (s *store) layout(ctx context.Context, source upsert.Source, create bool) (l upsert.Layout, err error) {
 	parts := []catalogQuery{engineQuery, uniqueQuery, triggersQuery}
 	d, err := s.describe(ctx, parts...)
 	if err == nil && d.columns == nil && create {
@@ -219,6 +225,9 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 
 		s.lostScales = s.scaleWarning(source.Columns)
 		d, err = s.describe(ctx, parts...)
+	}
+	if err == nil && d.columns == nil {
+		err = s.checkHidden(ctx)
 	}
 	if err != nil {
 		return l, err
@@ -279,7 +288,7 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	if err == nil && s.Changes {
 		err = t.checkMirror(source, d.triggers)
 	}
-	return l, err
+	return l, s.adviseGrant(ctx, err)
 }
 
 // rowCheck validates the table and the user's privileges, and returns a function that rejects the

@@ -41,7 +41,10 @@ func GuardedOnce(ctx context.Context, env *Env, p plan.Plan, work func(context.C
 // StartOver pauses after an attempt that has lost its snapshot to guard, and then failed. It returns nil
 // if another attempt may follow, and otherwise the command's failure.
 func (env *Env) StartOver(ctx context.Context, guard *yield.Guard, failure error) error {
-	if guard.Waited() && outcome.CodeOf(failure) == outcome.Locked { // that wait has had its whole timeout
+	// If other tables were refused as well, theirs is the code of the whole failure.
+	code := outcome.CodeOf(failure)
+	isLocked := code == outcome.Locked || (code == outcome.Usage && errors.Is(failure, stage.ErrBusy))
+	if guard.Waited() && isLocked { // that wait has had its whole timeout
 		guard.Reset()
 		return failure
 	}

@@ -69,12 +69,20 @@ func (x *Examined) attribute(tables ...string) {
 // tryAll is Try for an error that may list several problems. Each is a check of its own.
 func tryAll(ctx context.Context, x *Examined, name string, err error) {
 	const fix = "correct the problem that the error names"
-	_, problems := tablename.SplitErrors(err)
+	list, problems := tablename.SplitErrors(err)
 	if combined, ok := errors.AsType[outcome.Problems](err); ok {
+		list = combined
 		problems = combined.Unwrap()
 	}
 	if problems == nil {
 		x.Try(name, err, fix)
+		return
+	}
+
+	// Beside the list and its heading, the error may have a problem of the whole server.
+	rest := strings.TrimSpace(strings.Replace(err.Error(), list.Error(), "", 1))
+	if rest != "" && !strings.HasSuffix(rest, ":") {
+		x.Fail(name, rest, fix)
 	}
 
 	for _, problem := range problems {

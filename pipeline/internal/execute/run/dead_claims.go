@@ -18,13 +18,7 @@ import (
 // b, and returns the results of the runs that it has finished to do so. Telling whether a holder is
 // dead takes seconds, so each is watched only once, however many claims it has.
 func (runner *Runner) clearClaims(ctx context.Context, b *runstate.Begun, sinks []*features.Sink) (finished []outcome.Result, _ error) {
-	holders := make([]runstate.Token, len(sinks))
-	err := batch.UntilError(ctx, len(sinks), batch.Width, func(ctx context.Context, i int) (err error) {
-		if stepper := sinks[i].Stepper(); stepper != nil {
-			holders[i], _, err = stepper.Holder(ctx)
-		}
-		return err
-	})
+	claims, err := readClaims(ctx, sinks)
 	if err != nil {
 		return nil, err
 	}
@@ -32,13 +26,18 @@ func (runner *Runner) clearClaims(ctx context.Context, b *runstate.Begun, sinks 
 	// These holders need no watching. The empty ID stands for an unclaimed table.
 	alive := map[runstate.Token]bool{"": true, b.Run: true}
 	for i, sink := range sinks {
-		if sink.Stepper() != nil && alive[holders[i]] {
+		if sink.Stepper() != nil && alive[claims[i].holder] {
 			continue
 		}
 
 		live, adopted, err := runner.clearClaim(ctx, b, sinks, i)
 		alive[live] = true
 		finished = append(finished, adopted...)
+
+		// Clearing one claim releases all of its holder's.
+		if err == nil && claims[i].holder != "" {
+			claims, err = readClaims(ctx, sinks)
+		}
 		if err != nil {
 			return finished, err
 		}
@@ -81,12 +80,12 @@ func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks [
 	}
 
 	// Release the run's claims at all sinks, so that the others need not be watched.
-	for _, s := range sinks {
-		if s.Claimer != nil && err == nil {
-			err = s.Claimer.Release(ctx, holder.Run)
+	err = batch.UntilError(ctx, len(sinks), batch.Width, func(ctx context.Context, i int) error {
+		if sinks[i].Claimer == nil {
+			return nil
 		}
-	}
-
+		return sinks[i].Claimer.Release(ctx, holder.Run)
+	})
 	return "", finished, err
 }
 
@@ -117,15 +116,32 @@ func watchClaim(ctx context.Context, self runstate.Token, sinks []*features.Sink
 // progressAt returns, for each run that holds claims at the sinks, one value per claim. A value
 // changes whenever the run makes progress at that table.
 func progressAt(ctx context.Context, sinks []*features.Sink) (map[runstate.Token][]string, error) {
+	claims, err := readClaims(ctx, sinks)
+	if err != nil {
+		return nil, err
+	}
+
 	all := map[runstate.Token][]string{}
-	for _, sink := range sinks {
-		if stepper := sink.Stepper(); stepper != nil {
-			holder, progress, err := stepper.Holder(ctx)
-			if err != nil {
-				return nil, err
-			}
-			all[holder] = append(all[holder], progress)
-		}
+	for _, c := range claims {
+		all[c.holder] = append(all[c.holder], c.progress)
 	}
 	return all, nil
+}
+
+// claimState is the result of features.Stepper.Holder.
+type claimState struct {
+	holder   runstate.Token
+	progress string
+}
+
+// readClaims returns the state of each sink's claim, which is zero unless the sink is a Stepper.
+func readClaims(ctx context.Context, sinks []*features.Sink) ([]claimState, error) {
+	claims := make([]claimState, len(sinks))
+	err := batch.UntilError(ctx, len(sinks), batch.Width, func(ctx context.Context, i int) (err error) {
+		if stepper := sinks[i].Stepper(); stepper != nil {
+			claims[i].holder, claims[i].progress, err = stepper.Holder(ctx)
+		}
+		return err
+	})
+	return claims, err
 }

@@ -128,15 +128,19 @@ func checkSchema(ctx context.Context, t *openTable) error {
 		if sink.SchemaChecker == nil {
 			continue
 		}
-		err := sink.SchemaChecker.CheckSchema(ctx, columns)
-		if errors.Is(err, stage.ErrBusy) {
-			return outcome.Failf(outcome.Locked, "", "destination %s: %w", t.plans[i].To, err).Because(cause.DestinationLocked)
-		}
-		if err != nil {
-			return outcome.DestinationFailure(t.plans[i].To, err)
+		if err := sink.SchemaChecker.CheckSchema(ctx, columns); err != nil {
+			return tableFailure(t.plans[i].To, err)
 		}
 	}
 	return nil
+}
+
+// tableFailure is outcome.DestinationFailure for a table, whose lock is no outage of its server.
+func tableFailure(to string, err error) error {
+	if errors.Is(err, stage.ErrBusy) {
+		return outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err).Because(cause.DestinationLocked)
+	}
+	return outcome.DestinationFailure(to, err)
 }
 
 // checkLimits rejects a destination that may delete staged data before the run can finish. It sets the

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/table/origin"
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -30,7 +29,7 @@ func stampTables(ctx context.Context, t *openTable) error {
 			written.Mirrors[identity], err = t.stamp(ctx, i, written)
 		}
 		if err != nil {
-			return outcome.DestinationFailure(s.To, err)
+			return tableFailure(s.To, err)
 		}
 	}
 	return nil

@@ -25,6 +25,23 @@ func OfCommit(ctx context.Context, scanner *history.Scanner, p plan.Plan, s *run
 	return append(Recorded(scanner.Env, p, *h), KeptRows(ctx, scanner, p, s)...)
 }
 
+// PostponedElsewhere returns the tables that the newest of a job's exports has postponed, if the state
+// does not have that run. Other findings may have been accepted in the state that does.
+func PostponedElsewhere(env *process.Env, p *plan.Plan, exports []history.Export) (found []health.Finding) {
+	if p == nil || len(exports) == 0 || exports[len(exports)-1].Unjournaled == nil {
+		return nil
+	}
+
+	h := cmp.Or(plan.HistoryOf(exports[len(exports)-1].Unjournaled), &plan.History{})
+	for _, f := range Recorded(env, *p, *h) {
+		if f.Kind == health.PostponedTable {
+			f.Job = p.Name
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
 // Recorded returns the findings in h, the history that each commit passes on to the next. These are
 // losses (ranges of a position in which the job may have missed rows) and stale tables. Only the
 // tables that p selects count.

@@ -35,6 +35,9 @@ type Export struct {
 	// HasManifest is set if some destination has a manifest of the export. Otherwise the export is
 	// known only from a commit record or a journal.
 	HasManifest bool `json:"-"`
+
+	// Unjournaled is the commit of the newest export, if only its destinations know it.
+	Unjournaled *runstate.Begun `json:"-"`
 }
 
 // The values of Export.State, besides runstate.Done and runstate.Partial.
@@ -95,6 +98,13 @@ func (v *Survey) exports(ctx context.Context) (exports []Export, _ error) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(byExport)) {
 		exports = append(exports, v.merge(ctx, id, byExport[id]))
+	}
+	if len(exports) > 0 {
+		newest := &exports[len(exports)-1]
+		_, isJournaled := v.Journaled[newest.Run]
+		if mark := v.Marks[newest.Run]; mark != nil && !isJournaled {
+			newest.Unjournaled = mark.Begun
+		}
 	}
 	return exports, ctx.Err()
 }

@@ -83,7 +83,7 @@ func TestCrowdLacksKeys(t *testing.T) {
 
 func TestCrowdIsAlteredAndDropped(t *testing.T) {
 	j := newCrowd(t, onPostgres)
-	j.brief(0, "clinkctl plan shop.yaml --summary").Prints("Tables:")
+	j.sh(0, "clinkctl plan shop.yaml --summary").Prints("Tables:")
 	j.sh(0, "clinkctl plan shop.yaml").Prints("table: public.t9").Says("add --summary")
 
 	j.brief(0, runShop)

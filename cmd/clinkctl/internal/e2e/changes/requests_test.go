@@ -4,6 +4,7 @@ package changes_test
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -12,7 +13,7 @@ import (
 
 func TestRequestsPerTable(t *testing.T) {
 	checkRequestsPerTable(t, onPostgres, map[string]int{
-		"first copy": 10, "idle": 0, "one table changed": 0, "one table migrated": 0, "every table changed": 2,
+		"first copy": 7, "idle": 0, "one table changed": 0, "one table migrated": 0, "every table changed": 2,
 		"verify": 8, "doctor": 0, "status": 0, "status without state": 0, "idle cursor": 0, "verify records": 0, "gc": 0,
 	})
 }
@@ -136,4 +137,41 @@ func TestCombinedRequestsKeepTablesApart(t *testing.T) {
 		}
 		j.to.expect(fmt.Sprintf("SELECT id, label FROM t%d ORDER BY id", i), want...)
 	}
+}
+
+func TestBinlogCombinedRequestsKeepTablesApart(t *testing.T) {
+	t.Parallel()
+	const tables = 5
+	j := newManyTables(t, onMariaDB, tables)
+	j.WriteFile("shop.yaml", "mirror: true\nsource: {path: \"env:SOURCE\"}\nsinks: [{to: \"env:COPY\", mysql: {lock_timeout: 4s}}]\n")
+	command := func(name string, flags ...string) harness.Result {
+		return j.Wait(j.Start("clinkctl", append([]string{name, j.Path("shop.yaml")}, flags...)...))
+	}
+	command("run").Exits(0, "")
+
+	// The new user lacks all privileges on t1, t2 has a trigger, and t3 is locked.
+	user := j.to.query("SELECT DATABASE()")[0]
+	j.to.query(fmt.Sprintf("CREATE USER %s IDENTIFIED BY 'test-secret'; GRANT CREATE, TRIGGER ON %[1]s.* TO %[1]s", user))
+	for _, table := range []string{"clinkctl_metadata", "t0", "t2", "t3", "t4"} {
+		j.to.query("GRANT ALL ON " + table + " TO " + user)
+	}
+	j.Env["COPY"] = strings.Replace(j.to.url, "//clink:", "//"+user+":", 1)
+	j.to.query("CREATE TRIGGER bump BEFORE INSERT ON t2 FOR EACH ROW SET NEW.n = 9")
+	analyst := j.to.session()
+	analyst.run("LOCK TABLES t3 WRITE")
+
+	j.from.query(forTables(tables, "UPDATE TABLE_NAME SET n = 2"))
+	r := command("run").Exits(4, "")
+	j.to.expect("SELECT t0.n, t1.n, t2.n, t4.n FROM t0, t1, t2, t4", "2 1 1 2")
+	analyst.run("UNLOCK TABLES")
+	if check := command("status", "--check", "--state", t.TempDir()).Prints("postponed"); check.Code != 4 {
+		t.Errorf("status without the state exits %d", check.Code)
+	}
+	command("doctor").Prints("GRANT SELECT")
+
+	for _, match := range regexp.MustCompile(`have an administrator run: ([^;]+);`).FindAllStringSubmatch(r.Err, -1) {
+		j.to.query(match[1])
+	}
+	command("run").Exits(0, "")
+	j.to.expect("SELECT t1.n, t2.n, t3.n FROM t1, t2, t3", "2 2 2")
 }

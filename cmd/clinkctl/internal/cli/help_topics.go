@@ -23,7 +23,7 @@ var flagGroups = []flagGroup{
 	{"", "Destination", "to format output-compression partition-by table create-table mode primary-key on-schema-change"},
 	{"", "Job", "name key keys overwrite state timeout var set dry-run"},
 	{"", "Incremental export", "mirror incremental cursor lag"},
-	{"", "Output", "rows for-table json quiet verbose help"},
+	{"", "Output", "rows for-table summary json quiet verbose help"},
 	{"csv", "CSV dialect and repair", "sheet delimiter null encoding no-header skip skip-after-header skip-footer repeated-headers trailing-delimiter mixed-line-ends dump"},
 	{"files", "File layout and replacement", "json-records compression hive-partitioning max-file-bytes layout marker replace"},
 	{"tables", "Database and upsert", "exclude-tables accept-row-security zero-dates replace-where delete-missing version-column queue staging"},

@@ -2,9 +2,9 @@ package tablename
 
 import "slices"
 
-// SplitErrors finds in err the list that joins the errors of several tables, and returns it and its entries.
-// Some of those may belong to no table. Both results are nil if there is no such list.
-func SplitErrors(err error) (list error, entries []error) {
+// SplitErrors finds in err the list that joins the errors of several tables, and returns its entries and the list.
+// Some entries may belong to no table. Both results are nil if there is no such list.
+func SplitErrors(err error) (entries []error, list error) {
 	if !hasSeveralTables(err) {
 		return nil, nil
 	}
@@ -22,13 +22,13 @@ func SplitErrors(err error) (list error, entries []error) {
 
 	// Flatten the nested lists, unless that would drop the text around them.
 	for _, child := range children {
-		if inner, nested := SplitErrors(child); inner != nil && inner.Error() == child.Error() {
+		if nested, inner := SplitErrors(child); inner != nil && inner.Error() == child.Error() {
 			entries = append(entries, nested...)
 		} else {
 			entries = append(entries, child)
 		}
 	}
-	return err, entries
+	return entries, err
 }
 
 func hasSeveralTables(err error) bool {

@@ -22,7 +22,7 @@ type tableErrors struct {
 
 // tableErrorsOf returns the zero value unless err, which may be nil, has more than a few tables.
 func tableErrorsOf(err error) tableErrors {
-	list, entries := tablename.SplitErrors(err)
+	entries, list := tablename.SplitErrors(err)
 	if len(entries) <= bycause.Few {
 		return tableErrors{}
 	}

@@ -69,7 +69,7 @@ func (x *Examined) attribute(tables ...string) {
 // tryAll is Try for an error that may list several problems. Each is a check of its own.
 func tryAll(ctx context.Context, x *Examined, name string, err error) {
 	const fix = "correct the problem that the error names"
-	list, problems := tablename.SplitErrors(err)
+	problems, list := tablename.SplitErrors(err)
 	if combined, ok := errors.AsType[outcome.Problems](err); ok {
 		list = combined
 		problems = combined.Unwrap()

@@ -118,7 +118,8 @@ func (q sequence) read(ctx context.Context, number int) (slot, error) {
 		s.fence = &f
 		return s, nil
 	}
-	if s.mark, err = readMark(name, data, basesBeside(ctx, q.home, name)); err != nil {
+	s.mark, err = readMark(name, data, basesBeside(ctx, q.home, name))
+	if err != nil {
 		return s, err
 	}
 	if n := len(rowDestinations(s.mark.state.Begun)); n != len(q.sinks) {

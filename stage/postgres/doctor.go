@@ -118,7 +118,8 @@ func diagnoseTransactions(ctx context.Context, lookup lookupFunc, d *stage.Diagn
 // bookkeeping tables and the schema exist or can be created, and that the role has the privileges
 // for its mode. Findings go to d; an error means that a check could not be made.
 func (s *sink) diagnoseTables(ctx context.Context, d *stage.Diagnosis) (err error) {
-	if s.relation, err = s.resolve(ctx, s.lookup); err != nil {
+	s.relation, err = s.resolve(ctx, s.lookup)
+	if err != nil {
 		return err
 	}
 

@@ -88,7 +88,8 @@ func (b *backend) open(ctx context.Context, at stage.Place, create bool) (stage.
 // attach resolves the table's name, checks the server and reads the table's ID. If there is no ID,
 // it returns fs.ErrNotExist or, with create, sets up the bookkeeping tables and a new ID.
 func (s *sink) attach(ctx context.Context, create bool) (err error) {
-	if s.relation, err = s.resolve(ctx, s.lookup); err != nil {
+	s.relation, err = s.resolve(ctx, s.lookup)
+	if err != nil {
 		return err
 	}
 	s.metadata, s.commits = s.schema+".clinkctl_metadata", s.schema+".clinkctl_commits"

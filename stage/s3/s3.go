@@ -131,7 +131,8 @@ func (c *connector) open(ctx context.Context, at stage.Place, create bool) (*sin
 		s.id = bareID
 		return s, nil
 	}
-	if s.id, err = s.History.OpenID(ctx, c.env.Random, at, create); errors.Is(err, errNoBucket) && !create {
+	s.id, err = s.History.OpenID(ctx, c.env.Random, at, create)
+	if errors.Is(err, errNoBucket) && !create {
 		err = errors.Join(fs.ErrNotExist, err)
 	} else if err == nil {
 		err = s.checkBackslash(ctx)

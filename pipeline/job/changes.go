@@ -49,6 +49,15 @@ func (d *decoding) checkCapturedSource(top *section, p *plan.Plan) {
 	}
 }
 
+// copyInSteps gives commit: checkpoint its meaning for change capture. Each step of a copy is a run of
+// its own, which commits once.
+func copyInSteps(p *plan.Plan) {
+	if p.CapturesChanges() {
+		p.Incremental.Changes.CopyInSteps = p.CommitCheckpoints
+		p.CommitCheckpoints = false
+	}
+}
+
 // mirror makes a sink that upserts apply captured changes.
 func (s *section) mirror(backend *stage.Backend, options map[string]any) {
 	if !features.CanMirror(*backend) {

@@ -184,6 +184,7 @@ func (d *decoding) job(top *section) *Job {
 	from := d.input(top, p)
 	d.transform(top, p, &from)
 	d.incremental(top, p, from.database)
+	copyInSteps(p)
 	d.sinks(top, p, from)
 	violations := d.onConstraint(top, p)
 	d.oneUnit(p, checkpoint)

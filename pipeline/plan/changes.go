@@ -13,6 +13,7 @@ type Changes struct {
 	SetReplicaIdentity    bool `json:"set_replica_identity,omitempty"`    // the job may set it to FULL where it needs that
 	FullIdentities        bool `json:"full_identities,omitempty"`         // and on all other tables that it does not harm
 	KeepDroppedPartitions bool `json:"keep_dropped_partitions,omitempty"` // their rows stay at the destinations
+	CopyInSteps           bool `json:"copy_in_steps,omitempty"`           // commit: checkpoint, with which StepBytes also limits copies
 }
 
 // withoutChangePolicies returns p without the settings of change capture that digests ignore.
@@ -23,6 +24,7 @@ func (p Plan) withoutChangePolicies() Plan {
 		c.SetReplicaIdentity = false
 		c.FullIdentities = false
 		c.KeepDroppedPartitions = false
+		c.CopyInSteps = false
 		p.Incremental.Changes = &c
 	}
 	return p

@@ -46,6 +46,7 @@ type Sink struct {
 	JointLoader    JointLoader
 	Mirror         Mirror
 	Searcher       Searcher
+	KeyScanner     KeyScanner
 	Fencer         Fencer
 	Reconciler     stage.Reconciler
 	Claimer        stage.Claimer
@@ -156,6 +157,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.JointLoader)
 	resolve(sink, &s.Mirror)
 	resolve(sink, &s.Searcher)
+	resolve(sink, &s.KeyScanner)
 	resolve(sink, &s.Fencer)
 	resolve(sink, &s.Reconciler)
 	resolve(sink, &s.Claimer)

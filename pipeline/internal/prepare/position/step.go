@@ -140,6 +140,7 @@ func (j *Job) place(from Start, step Step) Placement {
 	h.LastRows = to.LastRows
 	h.Tables = to.Tables
 	h.Log = to.Log
+	h.Unfinished = to.Unfinished
 
 	p := &runstate.Position{
 		Start:  to.Start,

@@ -26,11 +26,12 @@ type Position struct {
 	Last  *runstate.State
 	Lists FileLists // the records that Files was read from
 
-	// The next four fields are described in plan.History.
-	LastRows runstate.Token
-	Losses   []cursorcheck.Loss
-	Accepted string
-	Log      json.RawMessage
+	// The next five fields are described in plan.History.
+	LastRows   runstate.Token
+	Losses     []cursorcheck.Loss
+	Accepted   string
+	Log        json.RawMessage
+	Unfinished []plan.TableCopy
 
 	Tables []plan.TableRecord // set for a job of many tables
 }
@@ -59,6 +60,7 @@ func (scanner *Scanner) PositionAt(ctx context.Context, key publish.Key, last *r
 		p.Losses = h.Losses
 		p.Accepted = h.Accepted
 		p.Log = h.Log
+		p.Unfinished = h.Unfinished
 	}
 
 	// In a job of many tables, each table has its own last run with rows.

@@ -108,6 +108,8 @@ type Window struct {
 	Age      time.Duration   // time between them
 	// Changed has the tables, by Ref, that have rows, or have gained or lost a column.
 	Changed map[string]bool
+	// Copies has the tables that need a copy, in the state in which this window leaves each.
+	Copies []plan.TableCopy
 	// Noteworthy means that Position holds more news than an offset.
 	Noteworthy bool
 	Diagnosis  stage.Diagnosis // in a dry run: what an administrator should change on the server

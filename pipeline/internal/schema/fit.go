@@ -10,13 +10,19 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
 // This file collects the facts for tablechange.Plan, and tries its verdict in dry runs. It decides nothing.
 
 // job describes the plan for the planner.
-func (r *resolution) job() tablechange.Job { return tablechange.JobOf(r.Plan, r.Copies) }
+func (r *resolution) job() tablechange.Job {
+	job := tablechange.JobOf(r.Plan, r.Copies)
+	job.InPlace = r.Copy.InPlace
+	job.Completes = r.Copy.Phase == plan.CopyComplete
+	return job
+}
 
 // fitOutput is fitTables for a plan whose columns are already known.
 func (r *resolution) fitOutput(ctx context.Context) error {

@@ -120,7 +120,7 @@ func (r *resolution) startsAfresh() bool {
 func (r *resolution) resyncsFiles() bool {
 	p := r.Plan
 	hasFiles := slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Records == nil })
-	return p.CapturesChanges() && r.Copies && hasFiles && len(p.Incremental.Changes.Resync) > 0
+	return p.CapturesChanges() && r.Copies && hasFiles && (r.Resynced || len(p.Incremental.Changes.Resync) > 0)
 }
 
 func (r *resolution) exportsAllRows() bool {

@@ -34,7 +34,10 @@ type Resolver struct {
 	// Written is what the table's previous commit has written, or nil.
 	Written *origin.Written
 	// Copies means that an incremental run reads the whole table, or all that follows its start.
-	Copies   bool
+	Copies bool
+	// Copy and Resynced are as in request.Table.
+	Copy     plan.TableCopy
+	Resynced bool
 	Sampling Sampling
 }
 

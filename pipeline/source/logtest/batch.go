@@ -19,6 +19,8 @@ type tableState struct {
 	ID      int           `json:"id"`
 	Shape   string        `json:"shape,omitempty"` // see changes.Needs
 	Columns []columnState `json:"columns"`
+
+	Copy *changerows.Progress `json:"copy,omitempty"`
 }
 
 type columnState struct {
@@ -44,7 +46,7 @@ func (now tableState) compare(old tableState) string {
 			return fmt.Sprintf("the values of column %s were rewritten, which the log does not show", c.Name)
 		}
 	}
-	if now.Shape != old.Shape {
+	if old.Copy.Shape(now.Shape) != old.Shape {
 		return "its key has changed, or the job's columns or filter for it"
 	}
 	return ""
@@ -53,8 +55,8 @@ func (now tableState) compare(old tableState) string {
 // followed is a table of a window. With changes.Request.Compare, it has both changes and a copy.
 type followed struct {
 	*changerows.Captured
-	state           tableState
-	follows, copies bool
+	state   tableState
+	follows bool
 }
 
 // batch is the sqldb.Catalog of one window. A window with copies ends at its snapshot.
@@ -65,6 +67,8 @@ type batch struct {
 	from    position
 	tables  []*followed
 	rows    *changerows.Builder
+	copies  []*changerows.Copy
+	copier  changerows.Copier
 	window  changes.Window
 }
 
@@ -94,7 +98,12 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	if err := b.rows.Check(); err != nil {
 		return err
 	}
+	followsLog := slices.ContainsFunc(b.tables, func(t *followed) bool { return t.follows })
+	if b.copier, err = changerows.Schedule(ctx, b.rows, b.copies, followsLog); err != nil {
+		return err
+	}
 	if b.request.DryRun {
+		b.copier.Describe(&b.window)
 		return changes.ErrDryRun
 	}
 	to := position{Slot: b.from.Slot, At: len(b.snapshot), Commit: b.from.Commit, Tables: map[string]tableState{}}
@@ -102,6 +111,9 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 		if err := b.call(ctx, Call{Name: "read log"}, func() error { return b.read(ctx, &to) }); err != nil {
 			return err
 		}
+	}
+	if err := b.copier.Finish(ctx, to.At == len(b.snapshot)); err != nil {
+		return err
 	}
 	return b.describeWindow(to)
 }
@@ -143,12 +155,20 @@ func (b *batch) follow(m *sqldb.Member) error {
 	}
 	old, known := b.from.Tables[m.Table.Ref]
 	t.follows = known && !t.Truncates
-	t.copies = !t.follows || b.request.Compare
 	if reason := t.state.compare(old); t.follows && reason != "" {
 		b.rows.Diverge(t.Captured, "%s", reason)
 	}
-	if !t.follows && b.request.Compare {
+
+	switch {
+	case t.follows && old.Copy == nil:
+	case t.follows && b.request.Compare:
+		b.rows.Diverge(t.Captured, "its copy is unfinished")
+	case t.follows:
+		b.copies = append(b.copies, &changerows.Copy{Table: t.Captured, Slicer: slicer{definition}, Stored: old.Copy})
+	case b.request.Compare:
 		b.rows.Diverge(t.Captured, "it is new")
+	default:
+		b.copies = append(b.copies, &changerows.Copy{Table: t.Captured, Slicer: slicer{definition}, Bytes: int64(definition.size) * PageBytes})
 	}
 	b.tables = append(b.tables, t)
 	return nil
@@ -163,9 +183,9 @@ func (p *position) nextCommit() changerows.Commit {
 // read reports the window's transactions to the builder, and sets where it ends.
 func (b *batch) read(ctx context.Context, to *position) error {
 	keys := b.newCascades()
-	hasCopies := slices.ContainsFunc(b.tables, func(t *followed) bool { return t.copies })
+	usesSnapshot := len(b.copies) > 0 || b.request.Compare
 	for to.At = b.from.At; to.At < len(b.snapshot); to.At++ {
-		if !hasCopies && b.rows.Full() {
+		if b.copier.IsFull() || !usesSnapshot && b.rows.Full() {
 			break
 		}
 		b.rows.Begin(to.nextCommit())
@@ -193,7 +213,14 @@ func (b *batch) report(t *changerows.Captured, e event) {
 	case e.after == nil:
 		b.rows.Delete(layout, cellsOf(e.before, columns))
 	default:
-		b.rows.Update(layout, cellsOf(e.before, columns), cellsOf(e.after, columns))
+		after := cellsOf(e.after, columns)
+		for i, name := range columns {
+			isKept := len(e.after[name]) >= LargeValue && e.after[name] == e.before[name]
+			if isKept && !t.Needs.Value(name) && !t.Needs.Previous(name) {
+				after[i] = changerows.Cell{Kind: changerows.Unchanged}
+			}
+		}
+		b.rows.Update(layout, cellsOf(e.before, columns), after)
 	}
 }
 
@@ -223,9 +250,14 @@ func (b *batch) describeWindow(to position) (err error) {
 		ref := t.Table.Ref
 		hasOtherColumns := len(t.state.Columns) != len(b.from.Tables[ref].Columns)
 		b.window.Changed[ref] = !t.follows || t.HasChanges() || hasOtherColumns
-		to.Tables[ref] = t.state
-		b.rows.Serve(t.Captured, changerows.Reading{At: end, Copies: t.copies})
+		t.state.Copy = t.Progress()
+		t.state.Shape = t.state.Copy.Shape(t.state.Shape)
+		if !t.Waits() {
+			to.Tables[ref] = t.state
+		}
+		b.rows.Serve(t.Captured, changerows.Reading{At: end, Copies: b.request.Compare})
 	}
+	b.copier.Describe(&b.window)
 	b.window.Position, err = json.Marshal(to)
 	return err
 }

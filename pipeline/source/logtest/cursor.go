@@ -119,7 +119,10 @@ func (s *session) selectRows(r sqldb.Relation) ([]Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	rows := slices.Clone(t.Rows)
+	rows := t.clone().Rows
+	for i, row := range rows {
+		row[pageColumn] = strconv.Itoa(t.pages[i])
+	}
 	for text := range strings.SplitSeq(r.Filter, " AND ") {
 		holds, err := parseCondition(strings.Trim(text, "()"))
 		if err != nil {

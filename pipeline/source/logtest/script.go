@@ -16,12 +16,16 @@ type table struct {
 	numbers  map[string]int // of its columns; see origin.Column
 	versions map[string]int // of their values: 0 for a column that was added without any
 	keys     []ForeignKey
-	storage  int // changes when its rows are rewritten
+	storage  int   // changes when its rows are rewritten
+	pages    []int // the page of each row
+	size     int   // the number of pages, including empty ones
 }
 
 func (t *table) clone() *table {
 	c := &table{id: t.id, numbers: maps.Clone(t.numbers), versions: maps.Clone(t.versions), storage: t.storage, keys: slices.Clone(t.keys)}
 	c.Columns = slices.Clone(t.Columns)
+	c.pages = slices.Clone(t.pages)
+	c.size = t.size
 	c.Key = slices.Clone(t.Key)
 	for _, row := range t.Rows {
 		c.Rows = append(c.Rows, maps.Clone(row))
@@ -160,6 +164,7 @@ func (db *Database) Insert(name string, rows ...Row) {
 	db.edit(name, func(t *table) {
 		for _, row := range rows {
 			t.Rows = append(t.Rows, maps.Clone(row))
+			t.pages = append(t.pages, t.newPage())
 			db.record(t, nil, row)
 		}
 	})
@@ -187,9 +192,15 @@ func (db *Database) changeRows(name string, where Row, isLogged bool, change fun
 				if matches(row, where) {
 					t.Rows[i] = change(maps.Clone(row))
 					events = append(events, event{t, row, maps.Clone(t.Rows[i])})
+					t.pages[i] = t.newPage()
 				}
 			}
-			t.Rows = slices.DeleteFunc(t.Rows, func(row Row) bool { return row == nil })
+			for i, row := range slices.Backward(t.Rows) {
+				if row == nil {
+					t.Rows = slices.Delete(t.Rows, i, i+1)
+					t.pages = slices.Delete(t.pages, i, i+1)
+				}
+			}
 		})
 		if isLogged {
 			db.open.events = append(db.open.events, events...)
@@ -204,6 +215,7 @@ func (db *Database) changeRows(name string, where Row, isLogged bool, change fun
 func (db *Database) Truncate(name string) {
 	db.edit(name, func(t *table) {
 		t.Rows = nil
+		t.pages = nil
 		db.record(t, nil, nil)
 	})
 }

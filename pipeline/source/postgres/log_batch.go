@@ -31,8 +31,8 @@ import (
 // A window that copies tables takes them from the snapshot of a new replication slot, which is
 // temporary unless it is the job's own, and ends exactly where that snapshot was taken. All tables
 // are then consistent, and none needs a position of its own. Any other window ends at a marker, a
-// message that is written to the log while the tables are locked against DDL, or earlier if it has
-// reached its size limit.
+// message that is written to the log while the tables are locked against DDL. Either ends earlier
+// if it has reached its size limit, and then copies nothing.
 type batch struct {
 	*catalog
 	log     *changeLog
@@ -40,6 +40,7 @@ type batch struct {
 	from    position // where the window starts
 	tables  []*followed
 	rows    *changerows.Builder // spools the window's changes until the tables are read
+	copier  changerows.Copier
 	window  changes.Window
 }
 
@@ -172,11 +173,17 @@ func (b *batch) prepare(ctx context.Context, slot *slotInfo) (version string, er
 	setup := strings.Join(b.describeSetup(identities, statementsOf(required), slot), " ")
 	b.diagnoseSetup(p, setup)
 
+	if r.Compare {
+		return "", changes.ErrDryRun
+	}
+	if err := b.scheduleCopies(ctx); err != nil {
+		return "", err
+	}
+
 	switch {
 	case r.DryRun:
+		b.copier.Describe(&b.window)
 		return "", cmp.Or(b.reviewProtection(ctx), changes.ErrDryRun)
-	case r.Compare:
-		return "", changes.ErrDryRun
 	case setup != "" && !l.options.Create:
 		return "", sqldb.Refusef("the server is not set up for these tables; add --create-slot, or have an administrator run, one by one: %s", setup)
 	case len(identities) > 0: // replica identities must be set before the tables are published
@@ -310,7 +317,7 @@ func (b *batch) copies() bool {
 	if !b.continues() || b.request.Compare {
 		return true
 	}
-	return slices.ContainsFunc(b.tables, func(t *followed) bool { return len(t.copied) > 0 || t.Truncates })
+	return slices.ContainsFunc(b.tables, (*followed).readsSnapshot)
 }
 
 // lockTables takes the snapshot and the locks, and sets to.LSN if the window ends at that snapshot.
@@ -321,7 +328,7 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 	if copies {
 		unread = map[*sqldb.Member]bool{}
 		for _, t := range b.tables {
-			unread[t.Member] = len(t.copied) == 0 && !b.request.Compare
+			unread[t.Member] = !t.readsSnapshot() && !b.request.Compare
 		}
 
 		// Creating a slot yields a snapshot whose exact place in the log is known.
@@ -362,7 +369,7 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 			return f.Name == c.Name && int(f.Own.(wire).described.TableAttributeNumber) == c.Number
 		})
 		unpublished := !b.request.Compare && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Member == "" })
-		unplanned := len(t.copied) > 0 && (!copies || unread[t.Member])
+		unplanned := !b.request.Compare && len(t.copied) > 0 && len(t.scheduled) == 0
 		if !sameColumns || unpublished || unplanned {
 			return changes.ErrRetry
 		}
@@ -376,6 +383,11 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 func (b *batch) blameCopies(err error) error {
 	if !errors.Is(err, errOpenTransaction) || !b.continues() || b.request.Compare {
 		return err
+	}
+
+	// An unfinished copy needs a snapshot in any case, and postponing it would discard its progress.
+	if slices.ContainsFunc(b.tables, func(t *followed) bool { return t.IsUnfinished() }) {
+		return fmt.Errorf("%w%.0w", err, changes.ErrInUse)
 	}
 
 	var blamed []error
@@ -431,6 +443,10 @@ func (b *batch) read(ctx context.Context, stream *replication, to *position) err
 		return err
 	}
 
+	if err := b.copier.Finish(ctx, to.LSN >= present); err != nil {
+		return err
+	}
+
 	// Remember where the log ended at the first window, to tell when later windows have caught up.
 	b.log.present = cmp.Or(b.log.present, present)
 	return nil
@@ -457,10 +473,12 @@ func (b *batch) describeWindow(ctx context.Context, to position) (err error) {
 	w.Noteworthy = to.Timeline != b.from.Timeline || len(b.tables) != len(b.from.Tables)
 	for _, t := range b.tables {
 		old, known := b.from.Tables[t.Table.Ref]
-		to.Tables[t.Table.Ref] = t.state
-		w.Noteworthy = w.Noteworthy || !reflect.DeepEqual(old, t.state)
+		if !t.Waits() {
+			to.Tables[t.Table.Ref] = t.nextState()
+		}
+		w.Noteworthy = w.Noteworthy || !reflect.DeepEqual(old, to.Tables[t.Table.Ref])
 
-		hasRows := t.HasChanges() || len(t.copied) > 0
+		hasRows := t.HasChanges() || b.request.Compare && len(t.copied) > 0
 		gainedColumn := t.state.Highest != old.Highest
 		w.Changed[t.Table.Ref] = !known || hasRows || gainedColumn || t.hasLostColumn(old)
 
@@ -477,11 +495,12 @@ func (b *batch) describeWindow(ctx context.Context, to position) (err error) {
 			At:        changerows.Commit{Position: to.commitPosition(to.LSN), Micros: to.Time.UnixMicro()},
 		}
 		if len(t.copied) < len(t.leaves) {
-			reading.CopyWhere = "tableoid = ANY ('" + arrayOf(t.copied) + "')"
+			reading.CopyWhere = inLeaves(t.copied)
 		}
 		b.rows.Serve(t.Captured, reading)
 	}
 
+	b.copier.Describe(w)
 	w.Text = to.LSN.String()
 	w.More = to.LSN < b.log.present
 	w.Skipped = int64(to.LSN - b.from.LSN)

@@ -15,8 +15,10 @@ func (b *batch) compare(ctx context.Context, members []*sqldb.Member) error {
 	// A table that the job has not exported yet cannot be compared.
 	unknown := map[string]string{}
 	for _, t := range b.tables {
-		if _, known := b.from.Tables[t.Table.Ref]; !known {
+		if old, known := b.from.Tables[t.Table.Ref]; !known {
 			unknown[t.Table.Ref] = "it is new"
+		} else if old.Copy != nil {
+			unknown[t.Table.Ref] = "its copy is unfinished"
 		}
 	}
 	if len(unknown) > 0 {

@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"cmp"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -81,13 +83,14 @@ func newDecoding(b *batch, to *position, marker pglogrepl.LSN) *decoding {
 }
 
 // message handles one pgoutput message, and sets d.done if it ends the window.
-func (d *decoding) message(data []byte) error {
+func (d *decoding) message(ctx context.Context, data []byte) error {
 	// An insert, update or delete has its kind, the OID of its leaf, and then its tuples.
 	if kind := data[0]; kind == 'I' || kind == 'U' || kind == 'D' {
 		if l := d.relations[binary.BigEndian.Uint32(data[1:])]; l != nil && !d.skipping {
 			d.change(l, kind, data[5:])
+			return cmp.Or(d.rows.RereadIfDue(ctx, l.table.Captured), d.rows.Err())
 		}
-		return d.rows.Err()
+		return nil
 	}
 
 	parsed, err := pglogrepl.Parse(data)
@@ -95,12 +98,7 @@ func (d *decoding) message(data []byte) error {
 	case *pglogrepl.BeginMessage:
 		return d.begin(witness{LSN: m.FinalLSN, Micros: m.CommitTime.UnixMicro()})
 	case *pglogrepl.CommitMessage:
-		// A window that has reached its size limit ends before the marker, unless leaves were
-		// dropped: a later window would not know them, and would miss their changes.
-		endsStep := d.rows.Full() && len(d.dropped) == 0
-		passedMarker := m.TransactionEndLSN > d.marker
-		mayEndHere := !d.endsAtSnapshot && !d.skipping && !d.unverified
-		if mayEndHere && (passedMarker || endsStep) {
+		if d.endsAfter(m.TransactionEndLSN) {
 			d.to.LSN = m.TransactionEndLSN
 			d.done = true
 		}
@@ -112,6 +110,21 @@ func (d *decoding) message(data []byte) error {
 		d.truncate(m.RelationIDs)
 	}
 	return err
+}
+
+// endsAfter reports whether the window ends with the transaction that has just committed at lsn.
+func (d *decoding) endsAfter(lsn pglogrepl.LSN) bool {
+	if d.skipping || d.unverified {
+		return false
+	}
+
+	// A window that has reached its size limit ends early, unless leaves were dropped: a later window
+	// would not know them, and would miss their changes.
+	mayEndEarly := len(d.dropped) == 0
+	if d.endsAtSnapshot {
+		return mayEndEarly && d.batch.copier.IsFull() && lsn < d.to.LSN
+	}
+	return lsn > d.marker || mayEndEarly && d.rows.Full()
 }
 
 // begin starts the transaction with the given commit. It verifies the previous run's witness, and

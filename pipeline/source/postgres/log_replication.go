@@ -363,7 +363,7 @@ func (r *replication) read(ctx context.Context, l *changeLog, d *decoding) error
 		}
 
 		if data[0] == logData {
-			err = d.message(data[headerBytes:])
+			err = d.message(ctx, data[headerBytes:])
 		}
 
 		// Once the witness is verified, the log of the previous run can be confirmed if that run is

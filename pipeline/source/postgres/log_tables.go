@@ -27,6 +27,8 @@ type tableState struct {
 	Highest int                  `json:"highest"`          // the highest column number, including dropped columns
 	Former  []string             `json:"former,omitempty"` // names of dropped columns
 	Index   string               `json:"index,omitempty"`  // OID of the unique index that stands for a mirror's primary key
+
+	Copy *changerows.Progress `json:"copy,omitempty"` // nil once the table is complete
 }
 
 // leafState is what a position stores about a leaf.
@@ -55,6 +57,7 @@ type relationInfo struct {
 	OID, Name, Kind string
 	Highest         int // the highest column number, including dropped columns
 	Unlogged        bool
+	Heap            bool     // it has the standard access method
 	Owned           bool     // the role has its owner's privileges
 	Full            bool     // it has REPLICA IDENTITY FULL
 	Identity        []string // without Full, the replica identity's columns; nil if updates could not be published
@@ -69,6 +72,7 @@ type relationInfo struct {
 // columnInfo is the catalog's entry for a column.
 type columnInfo struct {
 	columnState
+	TypeName       string // for a cast, without a length or precision
 	Virtual        bool   // it is generated when it is read
 	Unlogged       bool   // the log lacks its values
 	Large          bool   // it can be stored out of line
@@ -89,7 +93,7 @@ const unloggedColumn = `(attgenerated = 'v' OR attgenerated = 's' AND current_se
 // relationsQuery returns a relationInfo as JSON for each of the relations $1, given the job's
 // publication $2. It uses to_jsonb for catalog columns that some versions lack.
 const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relnamespace::regnamespace || '.' || quote_ident(relname), 'kind', relkind,
-		'owned', pg_has_role(relowner, 'USAGE'),
+		'owned', pg_has_role(relowner, 'USAGE'), 'heap', relam = (SELECT oid FROM pg_catalog.pg_am WHERE amname = 'heap'),
 		'file', relfilenode, 'member', m.oid, 'highest', relnatts, 'unlogged', relpersistence = 'u', 'full', relreplident = 'f', 'toasts', reltoastrelid <> 0,
 		'attached', (SELECT string_agg(i.xmin::text, ' ' ORDER BY inhrelid, inhseqno) FROM pg_catalog.pg_inherits i
 			WHERE inhrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(c.oid)))),
@@ -103,6 +107,7 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 				AND EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attgenerated <> ''))),
 		'columns', (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'type', atttypid::int8, 'version', a.xmin, 'default', atthasmissing,
 				'virtual', attgenerated = 'v', 'unlogged', ` + unloggedColumn + `, 'large', attlen = -1 AND attstorage <> 'p',
+				'typename', format_type(atttypid, -1),
 				'defaultversion', (SELECT d.xmin FROM pg_catalog.pg_attrdef d WHERE adrelid = c.oid AND adnum = attnum),
 				'labels', (SELECT json_agg(e.oid || ' ' || enumlabel ORDER BY e.oid) FROM pg_catalog.pg_enum e WHERE enumtypid IN (t.oid, t.typelem, t.typbasetype))) ORDER BY attnum)
 			FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = atttypid WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped))
@@ -118,6 +123,8 @@ type followed struct {
 
 	dropped []string // the OIDs of former leaves whose rows the destinations keep
 	copied  []string // the OIDs of the leaves to copy instead of following them
+
+	scheduled []string // copied, as it was before the tables were locked
 }
 
 // mayOmit reports whether a column can be left out of the export if the log lacks it. The job must
@@ -194,7 +201,7 @@ func (t *followed) compare(old tableState) string {
 	switch {
 	case old.OID != now.OID:
 		return "it was dropped and created again, or replaced by another table"
-	case old.Shape != now.Shape:
+	case old.Shape != old.Copy.Shape(now.Shape):
 		return "its key has changed, or the job's columns or filter for it"
 	case indexReplaced && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Full }):
 		return "the unique index of its key was replaced, so the log may have duplicates"

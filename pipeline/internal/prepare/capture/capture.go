@@ -49,6 +49,7 @@ type Tracker struct {
 
 	tables  *request.Tables // the tables of the current run
 	mirrors *mirrors        // the value of request.Mirrors
+	steps   steps
 
 	foreign []*foreignMirror // the mirrors that were left alone because other jobs own them
 	lostLog string           // why the source no longer has the log after the committed position, or ""
@@ -74,13 +75,8 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, from position.St
 	step.To.Log = w.Position
 	step.Changed = step.Changed || w.Noteworthy || w.Skipped > idleBytes || w.Age > idleAge
 
+	c.steps.record(&step, c.request, w)
 	c.recordTables(tables, step.Low)
-	for _, t := range tables.All {
-		t.Copied = c.request.Copy[t.Listed.Ref]
-		if t.Copied && t.Plan.OnlyMirrors() {
-			step.History.Recopied = append(step.History.Recopied, t.Name)
-		}
-	}
 
 	tables.LeaveOut(func(t *request.Table) bool { return !w.Changed[t.Listed.Ref] })
 	step.To.Tables = tables.Records()
@@ -97,7 +93,7 @@ func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start
 		step := j.Stay(from)
 		err := c.tryRead(ctx, j, from, step.Tables)
 		if err == nil || errors.Is(err, changes.ErrDryRun) {
-			return step, err
+			return step, cmp.Or(c.reportCopies(ctx, j), err)
 		}
 
 		// The source changed while the run started, as when a table was altered.
@@ -115,7 +111,11 @@ func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start
 		}
 
 		diverged, _ := errors.AsType[*changes.Diverged](err)
+		unsweepable, _ := errors.AsType[*changes.Unsweepable](err)
 		switch {
+		case unsweepable != nil:
+			name := step.Tables.Of(err).Name
+			return step, request.NotInPlace{name: unsweepable.Error()}
 		case spill.Failed(err, c.request.TempDir):
 			return step, outcome.Fail(outcome.Unavailable, "", spill.Advise(err)).Because("temporary files cannot be written")
 		case diverged == nil:
@@ -180,6 +180,7 @@ func (c *Tracker) open(j *position.Job, from position.Start) error {
 	c.request.From = from.At.Log
 	c.request.Inherits = from.Inherits
 	c.request.Copy = map[string]bool{}
+	c.request.Copies = c.steps.rules(j)
 	c.request.TempDir = cmp.Or(p.TempDir(), j.Ledger.Sinks.LocalSpool())
 	c.request.DryRun = j.Ledger.ReadOnly
 	c.mirrors = &mirrors{job: j, readOnly: j.Ledger.ReadOnly}
@@ -215,7 +216,7 @@ func requestFor(env *process.Env, p plan.Plan) changes.Request {
 }
 
 // Committed acknowledges the window if the request's own run has finished, which lets the source
-// discard that part of its log. It reports whether there is more of the log to export.
+// discard that part of its log. It reports whether there is more to export.
 func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcome.Result) bool {
 	if !c.located {
 		return false
@@ -229,7 +230,9 @@ func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcom
 	c.closeBatch()
 	c.request.From = c.window.Position
 	c.acknowledge(ctx, r)
-	if !c.window.More || r.Code != outcome.Done {
+	c.steps.committed(c.window)
+	hasMore := c.window.More || c.window.MoreCopies
+	if !hasMore || r.Code != outcome.Done {
 		return false
 	}
 
@@ -288,6 +291,7 @@ type Report struct {
 	Status   *logstatus.Status // may be nil
 	Checks   []stage.Check
 	Warnings []string
+	Copies   []plan.TableCopy
 	Problem  error // why a run would fail
 }
 
@@ -319,6 +323,7 @@ func (c *Tracker) Inspect(ctx context.Context, j *position.Job, from position.St
 		Status:   status,
 		Checks:   append(c.checkWritable(ctx, j.Plan), c.window.Diagnosis.Checks...),
 		Warnings: c.window.Warnings,
+		Copies:   c.window.Copies,
 		Problem:  problem,
 	}, logFailure(err)
 }

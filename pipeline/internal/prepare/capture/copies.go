@@ -57,19 +57,30 @@ func (c *Tracker) listTables(ctx context.Context, from position.Start) error {
 // recordTables updates the members' positions for the current window, which begins after low.
 func (c *Tracker) recordTables(tables *request.Tables, low string) {
 	for _, t := range tables.Members() {
+		if t.Copy.Phase == plan.CopyWaiting {
+			skipWindow(&t.Record)
+			continue
+		}
+
+		// The first run of a copy in place has no rows that would supersede those of earlier runs.
 		t.Joins = t.Record.Position == nil
-		if t.Joins || t.Record.Position.High == "" {
+		startsAfresh := t.Joins || t.Copied && t.Copy.InPlace
+		if startsAfresh || t.Record.Position.High == "" {
 			t.Record.Position = &plan.TablePosition{Cursor: runstate.LogCursor, High: c.window.Text, Run: t.Run}
 			t.Plan.OnEmpty = plan.EmptyWrite // write the table's schema even if it has no rows
 		}
 		t.Range = &runstate.Position{Cursor: runstate.LogCursor, Low: low, High: c.window.Text}
 	}
 
-	// Absent tables miss this window. Clear their High, so that they are copied when they return.
-	for i, r := range tables.Absent {
-		if r.Position != nil {
-			tables.Absent[i].Position = &plan.TablePosition{Cursor: runstate.LogCursor}
-		}
+	for i := range tables.Absent {
+		skipWindow(&tables.Absent[i])
+	}
+}
+
+// skipWindow records that a table misses the current window, so that it is copied when it returns.
+func skipWindow(r *plan.TableRecord) {
+	if r.Position != nil {
+		r.Position = &plan.TablePosition{Cursor: runstate.LogCursor}
 	}
 }
 
@@ -81,11 +92,7 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 	if err != nil {
 		return err
 	}
-	for _, t := range c.tables.All {
-		if resynced[t] || j.Exceptions.Copies[t.Name] {
-			c.request.Copy[t.Listed.Ref] = true
-		}
-	}
+	c.steps.resume(&c.request, c.tables, from.At.Unfinished, resynced)
 
 	var partial map[string]bool
 	if from.Partial {

@@ -4,7 +4,8 @@
 // acknowledges each window to the source once every sink has it. model/README.md has the rules.
 //
 // Start reading at Tracker.Advance and Tracker.Committed in capture.go. copies.go decides which
-// tables must be copied again, and owners.go decides which job a mirror belongs to.
+// tables must be copied again, steps.go follows the copies that take several runs, and owners.go
+// decides which job a mirror belongs to.
 //
 // The package uses these terms:
 //

@@ -48,6 +48,7 @@ func (exporter *Exporter) newCommand(spec plan.Plan) *command {
 	return &command{
 		Exporter:   exporter,
 		requested:  spec,
+		resyncs:    resyncs,
 		tracker:    position.TrackerOf(spec),
 		log:        newWarningFilter(exporter.Log.Handler()),
 		exceptions: request.Exceptions{BacksOff: spec.PostponeTables && !resyncs},
@@ -95,6 +96,7 @@ type command struct {
 	guard      *yield.Guard  // releases the source's locks for its application; nil if readOnly
 	log        warningFilter // keeps later attempts from repeating warnings
 	readOnly   bool          // the command only reports what Run would do
+	resyncs    bool          // it has --resync, which only its first commit applies
 	ownRunOnly bool          // the job's other interrupted runs are left to the caller
 
 	// The current attempt, which renew replaces.

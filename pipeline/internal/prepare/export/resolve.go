@@ -120,12 +120,15 @@ func each[T interface{ Member() string }](ctx context.Context, root T, members [
 	return request.Each(ctx, members, do)
 }
 
-// staleTables returns the tables that must be copied again, because the rows before their positions
+// staleTables returns an error that asks for new copies of the tables whose rows before their positions
 // no longer match the source. If the job may not copy such a table, it records a loss with the
 // table's position instead.
-func (r *resolved) staleTables() (stale request.NeedCopies) {
+func (r *resolved) staleTables() error {
+	var stale request.NeedCopies
 	for _, t := range r.tables {
 		switch {
+		case t.needsCopy && t.Copied: // the table cannot hold old and new rows side by side
+			return request.NotInPlace{t.Name: t.stale}
 		case t.needsCopy:
 			t.Log.Warn("copying the table again, because " + t.stale)
 			stale = append(stale, t.Name)
@@ -136,6 +139,10 @@ func (r *resolved) staleTables() (stale request.NeedCopies) {
 			}
 			*losses, _ = cursorcheck.Add(*losses, cursorcheck.Loss{Kind: cursorcheck.StaleRows, Change: t.stale})
 		}
+	}
+
+	if len(stale) == 0 {
+		return nil
 	}
 	return stale
 }

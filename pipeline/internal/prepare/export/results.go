@@ -133,8 +133,12 @@ func (c *command) includeEarlierParts(last *outcome.Result) *outcome.Result {
 		} else if c.spec.Source.Traits().Files {
 			parts = "files"
 		}
-		last.Failed(outcome.Failf(outcome.CodeOf(err), last.Next, "%w\nEarlier %s are committed, up to %s. The same command continues from there",
-			err, parts, c.total.State().Begun.Position.Describe()).Because(outcome.ReasonOf(err)))
+		again := "The same command"
+		if c.resyncs {
+			again += " without --resync"
+		}
+		last.Failed(outcome.Failf(outcome.CodeOf(err), last.Next, "%w\nEarlier %s are committed, up to %s. %s continues from there",
+			err, parts, c.total.State().Begun.Position.Describe(), again).Because(outcome.ReasonOf(err)))
 	case last.UpToDate: // another process has loaded the rest
 		return c.total
 	case last.Outcome == runstate.Done:

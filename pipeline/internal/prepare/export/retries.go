@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -38,7 +39,9 @@ func (c *command) retractSuspended(ctx context.Context) bool {
 // the steps of a long log.
 func (c *command) nextPart(ctx context.Context, last ending) ending {
 	c.total = c.withEarlierParts(*last.result)
-	c.exceptions.Copies = nil // the committed part has made them
+	c.exceptions.Copies = nil // the committed part has made them, or recorded that they wait
+	c.spec = withoutResync(c.spec)
+	c.requested = withoutResync(c.requested)
 	c.restarts = 0
 
 	if c.guard.Err() != nil {
@@ -50,6 +53,16 @@ func (c *command) nextPart(ctx context.Context, last ending) ending {
 
 	c.guard.Reset()
 	return c.renew(ctx)
+}
+
+// withoutResync returns a plan for the runs after the one that has committed its --resync.
+func withoutResync(p plan.Plan) plan.Plan {
+	if p.CapturesChanges() {
+		p.Incremental = new(*p.Incremental)
+		p.Incremental.Changes = new(*p.Incremental.Changes)
+		p.Incremental.Changes.Resync = nil
+	}
+	return p
 }
 
 // startOver repeats an attempt that failed because it released its snapshot of the source.

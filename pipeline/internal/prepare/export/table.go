@@ -66,6 +66,8 @@ func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	t.resolver.Sampling = r.sampling
 	t.resolver.Written = r.lastWritten(t)
 	t.resolver.Copies = t.Joins || t.Copied
+	t.resolver.Copy = t.Copy
+	t.resolver.Resynced = t.Resynced
 	if err := resolveColumns(ctx, t); err != nil {
 		return err
 	}

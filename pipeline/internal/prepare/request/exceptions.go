@@ -21,6 +21,11 @@ import (
 type Exceptions struct {
 	Copies    map[string]bool      // the tables whose earlier rows are read again
 	Postponed map[string]Postponed // the tables that are left out, so that the others can commit
+
+	// For copies in steps.
+	Paused     map[string]error // the failures of unfinished copies; their tables only follow the log
+	NotInPlace NotInPlace
+
 	// BacksOff also leaves out the postponed tables whose time for another attempt has not come.
 	BacksOff bool
 }
@@ -37,6 +42,15 @@ type NeedCopies []string
 
 func (NeedCopies) Error() string { return "a table has to be read again" }
 
+// NotInPlace says why the mirrors of some tables cannot keep their rows during a copy in steps. It is also
+// the error of the attempt that finds this out.
+type NotInPlace map[string]string
+
+func (NotInPlace) Error() string { return "a table has to be copied in one step" }
+
+// Unwrap asks for new copies of the tables.
+func (n NotInPlace) Unwrap() error { return NeedCopies(slices.Sorted(maps.Keys(n))) }
+
 // Replan decides which tables the next attempt copies again or postpones. failure is the error of
 // the last attempt, and reading is how long its run has read rows. changed is false if there is no
 // new exception, so that another attempt would be the same.
@@ -44,6 +58,11 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 	last := ts.Root.Exceptions
 	next = Exceptions{Copies: map[string]bool{}, Postponed: map[string]Postponed{}, BacksOff: last.BacksOff}
 	maps.Copy(next.Postponed, last.Postponed)
+	next.Paused = maps.Collect(maps.All(last.Paused))
+	next.NotInPlace = maps.Collect(maps.All(last.NotInPlace))
+
+	whole, _ := errors.AsType[NotInPlace](failure)
+	maps.Copy(next.NotInPlace, whole)
 
 	stale, _ := errors.AsType[NeedCopies](failure)
 	for _, name := range stale {
@@ -56,7 +75,11 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 		case tablechange.Copy:
 			t.Log.Warn("copying the table again, because its log has a change that cannot be exported", "error", err)
 			next.Copies[name] = true
+			delete(next.Paused, name)
+		case tablechange.Pause:
+			next.Paused[name] = err
 		case tablechange.Postpone:
+			delete(next.Paused, name)
 			next.Postponed[name] = Postponed{Err: err, Backoff: tablechange.Backoff(ts.readingTimeOf(t, reading))}
 		}
 	}
@@ -68,7 +91,8 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 	}
 
 	maps.Copy(next.Copies, last.Copies)
-	return next, len(next.Copies) > len(last.Copies)
+	changesSteps := len(next.Paused) > len(last.Paused) || len(next.NotInPlace) > len(last.NotInPlace)
+	return next, changesSteps || len(next.Copies) > len(last.Copies)
 }
 
 // MayReplan reports whether a failure could lead to exceptions.
@@ -133,9 +157,16 @@ func (ts *Tables) recovery(name string, t *Table, err error) tablechange.Action 
 		New:   len(ts.Known) > 0 && !IsFollowed(ts.Known[name]),
 	}
 
+	if t != nil && t.Unfinished {
+		f.Unfinished = true
+		f.Paused = ts.Root.Exceptions.Paused[name] != nil
+		f.Locked = outcome.CodeOf(err) == outcome.Locked || errors.Is(err, tableset.ErrLocked)
+	}
+
 	// A copy gets past a bad value in the log of changes, unless the source still has the value.
 	data, isBadData := errors.AsType[*format.DataError](err)
-	readsOnlyLog := !copies && ts.SourceHolds != nil
+	readsSlice := f.Unfinished && !f.Paused
+	readsOnlyLog := !copies && !readsSlice && ts.SourceHolds != nil
 	if isBadData && readsOnlyLog && ts.Root.Plan.Follow {
 		f.BadChange = outcome.CodeOf(err) == outcome.BadData && !ts.SourceHolds(t, data)
 	}

@@ -38,6 +38,11 @@ type Table struct {
 	Input  source.Source      // what the run reads of Source, once the columns are resolved
 	Open   []*features.Sink   // its sinks, once they are opened
 
+	// For change capture.
+	Copy       plan.TableCopy // what the run does for the table's copy; zero if it needs none
+	Unfinished bool           // an earlier run has begun that copy
+	Resynced   bool           // --resync has asked for it
+
 	// Populated has the identities of the sinks that had rows when the position was checked.
 	Populated []string
 

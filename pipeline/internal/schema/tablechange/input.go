@@ -49,6 +49,11 @@ type Failure struct {
 	Alone     bool // it is the job's only table
 	New       bool // the job's position covers other tables, but not this one
 	BadChange bool // it cannot take a value that the source is not known to have any more
+
+	// For a table whose copy in steps has begun.
+	Unfinished bool
+	Paused     bool // the run has read only its changes
+	Locked     bool // another transaction was in the way
 }
 
 // Policy is on_schema_change. Each allows what the earlier ones do.
@@ -77,6 +82,8 @@ type Job struct {
 	Policy    Policy
 	Position  Position
 	Copies    bool // this run reads the rows behind the position again
+	InPlace   bool // the run is a step of a copy during which the mirrors keep their earlier rows
+	Completes bool // the run is the last step of its copy
 	postpones bool // on_table_error
 	fromTable bool // the source is a table, and so has constraints
 
@@ -106,7 +113,7 @@ func JobOf(p plan.Plan, copies bool) Job {
 // ReplacesRows reports whether none of a sink's rows outlasts the run.
 func (j Job) ReplacesRows(s plan.Sink) bool {
 	deletesMissing := s.Upserts() && s.Records.DeleteMissing
-	copiesMirror := s.Mirrors() && j.Copies
+	copiesMirror := s.Mirrors() && j.Copies && !j.InPlace
 	return s.ReplacesAll() || deletesMissing || copiesMirror
 }
 

@@ -27,7 +27,10 @@ func Plan(in Input) Verdict {
 	if p.altersTable() {
 		p.Action = Alter
 	}
-	p.repairRows(cmp.Or(p.Stale, in.Evidence))
+	if !in.Job.Copies {
+		p.Stale = cmp.Or(p.Stale, in.Evidence)
+	}
+	p.repairRows(p.Stale)
 	return p.Verdict
 }
 
@@ -40,7 +43,8 @@ type planner struct {
 // repairRows handles the rows behind a position that no longer match their source.
 func (p *planner) repairRows(reason string) {
 	p.Stale = ""
-	if reason == "" || p.Job.Position == NoPosition || p.Job.Copies {
+	replacesRows := p.Job.Copies && !p.Job.InPlace
+	if reason == "" || p.Job.Position == NoPosition || replacesRows {
 		return
 	}
 	p.Stale = reason
@@ -205,6 +209,13 @@ func (p *planner) holdOldAndNewRows(d drift) Refusal {
 	if sink.Mirrors() && p.Table.created() {
 		p.dropFromMirror(d)
 	}
+
+	// After the last step of a copy, no earlier row is left. Iceberg could be converted only by the commit
+	// of all its rows.
+	if p.Job.InPlace && p.Job.Completes && !sink.Records.WholeRows {
+		p.After.Convert = d.other
+		p.After.Require = d.lax
+	}
 	return Refusal{}
 }
 
@@ -304,10 +315,14 @@ func (p *planner) relaxColumns() Refusal {
 	return Refusal{}
 }
 
-// Recover returns the action for a table whose failure has left nothing behind: Copy, Postpone or Refuse.
+// Recover returns the action for a table whose failure has left nothing behind: Copy, Pause, Postpone or Refuse.
 func Recover(job Job, f Failure) Action {
 	followsLog := job.Policy == Follow && job.Position == Log
 	switch {
+	case f.Unfinished && f.Locked: // any other action would discard the copy's progress
+		return Refuse
+	case f.Unfinished && !f.Paused:
+		return Pause
 	case followsLog && f.BadChange && !job.Copies: // the source may have corrected the value since
 		return Copy
 	case f.Alone:

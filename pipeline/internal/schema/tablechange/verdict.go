@@ -18,6 +18,7 @@ const (
 	Copy                   // the command begins again, and reads all its rows
 	Postpone               // the command begins again without it
 	Refuse                 // the command stops
+	Pause                  // the command begins again, and reads only its changes, without advancing its copy
 )
 
 // Verdict is an action with its reasons and edits.

@@ -61,12 +61,13 @@ type Subscription interface {
 
 // Request asks for the window after a position.
 type Request struct {
-	StepBytes int64  // of changes, after which a window without copies ends
+	StepBytes int64  // of changes, after which a window ends
 	Job       string // gives the subscription its default name
 	Owner     string // identifies the job's destinations
 	From      json.RawMessage
 	// Copy has the tables, by Ref, to copy again, after a truncate. Those that From lacks are copied anyway.
-	Copy map[string]bool
+	Copy   map[string]bool
+	Copies CopyRules
 	// Restart means that Copy has all tables, and that the subscription may be replaced.
 	Restart bool
 	// Inherits means that the subscription is the job's even if it was made for another Owner.
@@ -81,12 +82,28 @@ type Request struct {
 	Compare bool
 }
 
-// Mirrors has the rows of the followed tables at the request's position, by Ref. It is valid during Begin,
-// for a log that omits what foreign keys do. Errors are those of a features.Searcher.
+// CopyRules says how a window treats the tables that need a copy. With the zero value, it copies all of
+// them whole. The maps are by Ref.
+type CopyRules struct {
+	InSteps  bool // StepBytes also limits the copied rows
+	MayDefer bool // a window that is full of changes may leave its copies to a later one
+
+	Begun      map[string]int    // how many copies of a table the command has begun
+	Paused     map[string]bool   // unfinished copies that must not advance
+	NotInPlace map[string]string // why a table's mirrors cannot keep their earlier rows during a copy
+}
+
+// Mirrors has the rows of the followed tables at the request's position, by Ref. It is valid during Begin.
+// Errors are those of a features.Searcher.
 type Mirrors interface {
 	Search(ctx context.Context, table string, q features.Query) (FindFunc, error)
 	// HasReferrers reports whether a mirror of the table has any; see features.Mirror.
 	HasReferrers(ctx context.Context, table string) (bool, error)
+
+	// These combine the answers of all mirrors of a table; see features.KeyScanner. ScanKeys returns JSON.
+	Constraints(ctx context.Context, tables []string) (map[string]features.Constraints, error)
+	HasRows(ctx context.Context, table string) (bool, error)
+	ScanKeys(ctx context.Context, table string, scan features.KeyScan, visit func(key [][]byte) error) ([]byte, error)
 }
 
 // FindFunc is features.Search.Find.
@@ -110,6 +127,8 @@ type Window struct {
 	Changed map[string]bool
 	// Copies has the tables that need a copy, in the state in which this window leaves each.
 	Copies []plan.TableCopy
+	// MoreCopies means that another window would advance one of them.
+	MoreCopies bool
 	// Noteworthy means that Position holds more news than an offset.
 	Noteworthy bool
 	Diagnosis  stage.Diagnosis // in a dry run: what an administrator should change on the server
@@ -137,6 +156,15 @@ func (d *Diverged) Error() string {
 	}
 	return strings.TrimSpace(strings.Join(reasons, "\n"))
 }
+
+// Unsweepable reports that the keys of a table's mirror cannot be looked up at the source, so that the
+// mirror cannot keep its rows during a copy in steps.
+type Unsweepable struct {
+	Table string // its Ref
+	Err   error
+}
+
+func (u *Unsweepable) Error() string { return u.Err.Error() }
 
 // Unwritable reports the tables whose updates and deletes a subscription rejects.
 type Unwritable struct {

@@ -34,6 +34,8 @@ type Layout struct {
 	sources []int // for each of the table's fields, its index in a change, or -1
 	key     []int // indexes of the columns whose previous values the job needs
 
+	sourceKey []int // in an unfinished copy, the index of each column that identifies a row, or -1
+
 	before       bool // an update needs its previous row even if it keeps its key
 	insertsOnly  bool // a mirror has no key, so it cannot apply updates or deletes
 	lacksColumns bool // the logged rows lack a column that the job reads
@@ -65,7 +67,18 @@ func NewLayout(t *Captured, columns []string) *Layout {
 			l.key = append(l.key, i)
 		}
 	}
+	if t.IsUnfinished() {
+		for _, name := range t.sourceKey() {
+			l.sourceKey = append(l.sourceKey, slices.Index(columns, name))
+		}
+	}
 	return l
+}
+
+// needsBefore reports whether the destinations need the previous row of an update.
+func (l *Layout) needsBefore(before, after []Cell) bool {
+	differs := func(i int) bool { return !bytes.Equal(before[i].Text, after[i].Text) }
+	return l.before || slices.ContainsFunc(l.key, differs)
 }
 
 // Uses reports whether the builder needs the cell at index i of a change.
@@ -105,8 +118,16 @@ func (b *Builder) Delete(l *Layout, row []Cell) { b.add(l, kindDelete, row) }
 // Update adds a changed row. before is nil if the log omits it because the key has stayed the same.
 // The previous row is added too if the key has changed or the layout always needs it.
 func (b *Builder) Update(l *Layout, before, after []Cell) {
-	differs := func(i int) bool { return !bytes.Equal(before[i].Text, after[i].Text) }
-	if before != nil && (l.before || slices.ContainsFunc(l.key, differs)) {
+	if l.table.IsUnfinished() {
+		b.updateUnfinished(l, before, after)
+	} else {
+		b.updateStored(l, before, after)
+	}
+}
+
+// updateStored adds the update of a row that the destinations are known to have.
+func (b *Builder) updateStored(l *Layout, before, after []Cell) {
+	if before != nil && l.needsBefore(before, after) {
 		b.add(l, kindBefore, before)
 	}
 	b.add(l, kindAfter, after)

@@ -7,7 +7,10 @@
 // table needs one when it is new to the job, or when it has diverged, which means that its logged
 // changes do not lead to its present rows.
 //
-// Start with builder.go, table.go and rows.go. Two further mechanisms serve only some servers:
+// Start with builder.go, table.go and rows.go. A Copier decides which copies a window makes, and
+// divides large ones into slices; copy.go explains why that is exact.
+//
+// Two further mechanisms serve only some servers:
 //
 //   - Cascades repeats the actions of foreign keys that the log omits. It finds the affected rows in
 //     the table's mirror, which is its replica at the destination.

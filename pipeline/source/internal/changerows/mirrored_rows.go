@@ -262,7 +262,7 @@ func (m *mirroredRows) delete(row Values) { m.builder.Delete(m.layout, m.cells(r
 // update adds the update of a row to the window. The untracked columns are marked as unchanged, so
 // the mirror keeps their values.
 func (m *mirroredRows) update(before, after Values) {
-	m.builder.Update(m.layout, m.cells(before, Null), m.cells(after, Unchanged))
+	m.builder.updateStored(m.layout, m.cells(before, Null), m.cells(after, Unchanged))
 }
 
 // checkUpdate returns a doubt if an update with only the tracked columns is not enough for the

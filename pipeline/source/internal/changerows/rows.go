@@ -26,6 +26,8 @@ var kindNames = [...][]byte{
 // its rows if it is being copied. Only a copy queries the server.
 func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (_ sqldb.Rows, err error) {
 	rows := &changeRows{database: db, truncate: db.table.Truncates}
+	rows.logged = spoolReader{spool: db.spool, rows: &db.table.rows}
+	rows.repairs = spoolReader{spool: db.spool, rows: &db.table.repairs}
 
 	// Separate the columns that change capture adds from the table's own.
 	var own []sqldb.Field
@@ -48,14 +50,14 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 
 	c := db.table.correction
 	if c == nil || len(c.last) == 0 {
-		rows.copy, err = db.Database.Read(ctx, r.Where(db.CopyWhere), own)
+		rows.copy, err = db.Database.Read(ctx, db.copied(r), own)
 		return rows, err
 	}
 
 	// The snapshot may have outdated versions of some rows. Skip those by their keys, and return the
 	// correction's versions instead.
 	own, key := c.fieldsToRead(own, db.own)
-	all, err := db.Database.Read(ctx, r.Where(db.CopyWhere), own)
+	all, err := db.Database.Read(ctx, db.copied(r), own)
 	rows.copy = &withoutKeys{Rows: all, replaced: c.last, columns: key}
 	rows.corrected = c.rows()
 	return rows, err
@@ -70,7 +72,7 @@ type output struct {
 
 // changeRows implements sqldb.Rows for a captured table. It returns, in this order: a truncate if
 // the copy replaces earlier rows, the changes in the spool (the temporary storage of the log's
-// rows), the corrected rows of the copy, and the copy's other rows.
+// rows), the repairs of a copy in slices, the corrected rows of the copy, and the copy's other rows.
 type changeRows struct {
 	*database
 	outputs   []output
@@ -78,10 +80,9 @@ type changeRows struct {
 	copy      sqldb.Rows // nil without a copy
 	corrected [][]Cell   // the corrected rows that have yet to be returned
 
-	next         int    // the index of the spool's next chunk
-	buffer, left []byte // the current chunk, and its unread rest
-	tuple        []Cell // the current change, with a cell for each of the table's own fields
-	scratch      []byte // the current row of the copy
+	logged, repairs spoolReader
+	tuple           []Cell // the current change, with a cell for each of the table's own fields
+	scratch         []byte // the current row of the copy
 }
 
 // Append implements sqldb.Rows. The rows of a copy appear as inserts at the commit r.At.
@@ -93,18 +94,18 @@ func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 		return r.appendChange(data, header{Commit: r.At, kind: kindTruncate, sequence: changecolumn.BeforeCopy})
 	}
 
-	// Return the next spooled change. The index len(chunks) is valid: it stands for the last chunk,
-	// which is still in memory.
-	for ; len(r.left) == 0 && r.next <= len(r.table.rows.chunks); r.next++ {
-		r.buffer, err = r.spool.chunk(&r.table.rows, r.next, r.buffer)
+	for _, spooled := range [...]*spoolReader{&r.logged, &r.repairs} {
+		h, err := spooled.read(&r.tuple)
+		if err == io.EOF {
+			continue
+		}
 		if err != nil {
 			return data, err
 		}
-		r.left = r.buffer
-	}
-	if len(r.left) > 0 {
-		h := parseHeader(r.left)
-		r.tuple, r.left = ParseTuple(r.tuple, r.left[headerBytes:])
+
+		if spooled == &r.repairs {
+			h.Commit = r.At
+		}
 		return r.appendChange(data, h)
 	}
 

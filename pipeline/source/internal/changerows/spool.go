@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
 )
@@ -177,6 +178,34 @@ func (s *spool) chunk(of *spooled, n int, buffer []byte) ([]byte, error) {
 		return nil, fmt.Errorf("read the spooled changes: %v", err)
 	}
 	return buffer, nil
+}
+
+// spoolReader reads some rows of a spool in order.
+type spoolReader struct {
+	spool *spool
+	rows  *spooled
+
+	next         int    // the index of the next chunk
+	buffer, left []byte // the current chunk, and its unread rest
+}
+
+// read returns the header of the next row, or io.EOF, and stores its cells in tuple.
+func (r *spoolReader) read(tuple *[]Cell) (h header, err error) {
+	// The index len(chunks) is valid: it stands for the last chunk, which is still in memory.
+	for ; len(r.left) == 0 && r.next <= len(r.rows.chunks); r.next++ {
+		r.buffer, err = r.spool.chunk(r.rows, r.next, r.buffer)
+		if err != nil {
+			return h, err
+		}
+		r.left = r.buffer
+	}
+	if len(r.left) == 0 {
+		return h, io.EOF
+	}
+
+	h = parseHeader(r.left)
+	*tuple, r.left = ParseTuple(*tuple, r.left[headerBytes:])
+	return h, nil
 }
 
 // close closes and removes the file. It may be called more than once.

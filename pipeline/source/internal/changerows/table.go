@@ -25,6 +25,10 @@ type Captured struct {
 
 	rows       spooled     // the table's changes in the builder's spool
 	correction *correction // nil unless its copy needs one
+
+	copy    *Copy   // nil unless it needs a copy
+	repairs spooled // changes that a copy in slices derives from the snapshot
+	rereads rereads
 }
 
 // Capture returns the state of a table for the requested window, without any changes yet.
@@ -34,7 +38,7 @@ func Capture(m *sqldb.Member, r changes.Request) *Captured {
 
 // HasChanges reports whether the table has a logged change or a truncate to export. The rows of a
 // copy do not count.
-func (t *Captured) HasChanges() bool { return t.Truncates || t.rows.count > 0 }
+func (t *Captured) HasChanges() bool { return t.Truncates || t.rows.count+t.repairs.count > 0 }
 
 // UniqueKey returns the source's unique key that serves as a mirror's primary key, or nil.
 // Connectors watch this key: once it has been dropped, the log may have duplicates of it, so the
@@ -75,13 +79,17 @@ type ConvertFunc func(dst, text []byte) ([]byte, error)
 type Reading struct {
 	Converter func(sqldb.Field) ConvertFunc // returns the conversion for a field; may be nil
 	At        Commit                        // the window's end, which is the commit of copied rows
-	Copies    bool                          // a copy of the table follows its changes
+	Copies    bool                          // a copy follows the changes; for a scheduled Copy, Serve sets it
 	CopyWhere string                        // a SQL condition that limits the copy; "" copies all rows
 }
 
 // Serve replaces the table's database and fields, so that reading the table returns the changes that
 // b has collected, followed by a copy if r asks for one.
 func (b *Builder) Serve(t *Captured, r Reading) {
+	if t.copy != nil {
+		r.Copies = t.copy.slice != nil
+	}
+
 	db := &database{Database: t.DB, Reading: r, table: t, spool: &b.spool, compares: b.request.Compare}
 	t.DB = db
 	t.Fields = db.fieldsFor(t.Fields)
@@ -150,13 +158,31 @@ func (db *database) NativeTypes(ctx context.Context, r sqldb.Relation, _ []sqldb
 	return types, err
 }
 
+// copied restricts the table's relation to the rows that the window copies.
+func (db *database) copied(r sqldb.Relation) sqldb.Relation {
+	if c := db.table.copy; c != nil && c.slice.Restrict != nil {
+		return c.slice.Restrict(r)
+	}
+	return r.Where(db.CopyWhere)
+}
+
 // Partition implements sqldb.Database. It divides only a whole copy without changes. Anything else
 // is one part, since changes must stay in order.
 func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]sqldb.Part, error) {
-	isWholeCopy := db.Copies && db.CopyWhere == "" && !db.table.HasChanges()
+	changed := db.table.rows.count + db.table.repairs.count
 	needsOnlyRows := db.compares && n == 1 // and not the server's estimate of their number
-	if isWholeCopy && !needsOnlyRows {
-		return db.Database.Partition(ctx, r, n)
+	if !db.Copies || needsOnlyRows {
+		return []sqldb.Part{{Rows: changed}}, nil
 	}
-	return []sqldb.Part{{Rows: db.table.rows.count}}, nil
+
+	copied := db.copied(r)
+	if copied.Filter != r.Filter || db.table.HasChanges() {
+		n = 1
+	}
+	parts, err := db.Database.Partition(ctx, copied, n)
+	if err != nil {
+		return nil, err
+	}
+	parts[0].Rows += changed
+	return parts, nil
 }

@@ -1,0 +1,115 @@
+package capture
+
+import (
+	"slices"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
+	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// steps follows the copies of one command, which may take many runs. The source's position has what
+// remains of each copy that has begun. The job's own records have a summary, and the copies that wait.
+type steps struct {
+	begun    map[string]int // how many copies of each table the command has begun, by Ref
+	caughtUp bool           // a commit has passed the moment at which the command began
+}
+
+// rules returns how the next window treats the copies.
+func (s *steps) rules(j *position.Job) changes.CopyRules {
+	// An atomic copy gives way only to the backlog that the command has found, so that a busy source
+	// cannot put it off for ever.
+	inSteps := j.Plan.Incremental.Changes.CopyInSteps
+	return changes.CopyRules{
+		InSteps:    inSteps,
+		MayDefer:   inSteps || !s.caughtUp,
+		Begun:      s.begun,
+		Paused:     map[string]bool{},
+		NotInPlace: map[string]string{},
+	}
+}
+
+// resume adds to a request what the last commit and earlier attempts have left for the tables. resynced
+// has those that --resync names, and gains those that still wait for an earlier --resync.
+func (s *steps) resume(r *changes.Request, tables *request.Tables, unfinished []plan.TableCopy, resynced map[*request.Table]bool) {
+	copies := byTable(unfinished)
+	exceptions := tables.Root.Exceptions
+
+	for _, t := range tables.All {
+		ref := t.Listed.Ref
+		stored := copies[ref]
+		hasBegun := stored.Phase == plan.CopySweeping || stored.Phase == plan.CopyReading
+		if hasBegun && resynced[t] {
+			t.Log.Warn("--resync starts an unfinished copy over; a run without it continues a copy")
+		}
+
+		resynced[t] = resynced[t] || stored.Resynced
+		t.Resynced = resynced[t]
+		if resynced[t] || stored.Replaces || exceptions.Copies[t.Name] {
+			r.Copy[ref] = true
+		}
+
+		t.Unfinished = hasBegun && !r.Copy[ref]
+		r.Copies.Paused[ref] = t.Unfinished && exceptions.Paused[t.Name] != nil
+		r.Copies.NotInPlace[ref] = exceptions.NotInPlace[t.Name]
+	}
+}
+
+// record tells a step and its tables what a window has done for the copies.
+func (s *steps) record(step *position.Step, r changes.Request, w changes.Window) {
+	copies := byTable(w.Copies)
+	before := step.To.Unfinished
+	step.To.Unfinished = nil
+
+	for _, t := range step.Tables.All {
+		ref := t.Listed.Ref
+		t.Copy = copies[ref]
+		t.Copied = r.Copy[ref] && t.Copy.Phase != plan.CopyWaiting
+
+		switch {
+		case t.Copied && t.Copy.InPlace:
+			step.To.LastRows = "" // the position no longer relies on the rows of earlier runs
+		case t.Copied && t.Plan.OnlyMirrors():
+			step.History.Recopied = append(step.History.Recopied, t.Name)
+		}
+		if t.Copy.Begins && t.Copy.Whole != "" {
+			t.Log.Warn("copying a table in one step, because " + t.Copy.Whole)
+		}
+
+		if t.Copy.Phase == "" || t.Copy.Phase == plan.CopyComplete {
+			continue
+		}
+		stored := plan.TableCopy{Table: ref, Phase: t.Copy.Phase, Bytes: t.Copy.Bytes, Done: t.Copy.Done}
+		if stored.Phase == plan.CopyWaiting {
+			stored.Replaces = r.Copy[ref]
+			stored.Resynced = t.Resynced
+		}
+		step.To.Unfinished = append(step.To.Unfinished, stored)
+	}
+
+	step.Changed = step.Changed || w.MoreCopies || !slices.Equal(before, step.To.Unfinished)
+}
+
+// committed notes that a window is committed.
+func (s *steps) committed(w changes.Window) {
+	s.caughtUp = !w.More
+	if s.begun == nil {
+		s.begun = map[string]int{}
+	}
+
+	for _, c := range w.Copies {
+		if c.Begins {
+			s.begun[c.Table]++
+		}
+	}
+}
+
+// byTable indexes copies by Ref.
+func byTable(copies []plan.TableCopy) map[string]plan.TableCopy {
+	indexed := map[string]plan.TableCopy{}
+	for _, c := range copies {
+		indexed[c.Table] = c
+	}
+	return indexed
+}

@@ -55,14 +55,9 @@ func (s *search) prepare(ctx context.Context, conn *pgconn.PgConn, q features.Qu
 		return err
 	}
 
-	// A column is usable only if it gives back the source's values unchanged.
-	returns := func(c column, wanted features.QueryColumn) bool {
-		mayReplace := t.nul == "replace" && wanted.Kind == columnar.String
-		return wanted.IsStoredAs(kinds[c.base]) && !c.array && !c.generated && !mayReplace
-	}
 	name := func(c column) string { return c.name }
-	by, byErr := upsert.MatchQuery(t.name, all, name, q.By, returns)
-	columns, err := upsert.MatchQuery(t.name, all, name, q.Columns, returns)
+	by, byErr := upsert.MatchQuery(t.name, all, name, q.By, t.returns)
+	columns, err := upsert.MatchQuery(t.name, all, name, q.Columns, t.returns)
 	if err = cmp.Or(byErr, err); err != nil {
 		return err
 	}
@@ -84,6 +79,12 @@ func (s *search) prepare(ctx context.Context, conn *pgconn.PgConn, q features.Qu
 	outputs := upsert.Join(columns, ", ", func(_ int, c column) string { return c.searchOutput() })
 	s.sql = "SELECT " + outputs + " FROM " + t.name + " WHERE " + strings.Join(conditions, " AND ")
 	return s.findIndex(ctx, conn, keys)
+}
+
+// returns reports whether a column gives back the source's values unchanged.
+func (s *sink) returns(c column, wanted features.QueryColumn) bool {
+	mayReplace := s.nul == "replace" && wanted.Kind == columnar.String
+	return wanted.IsStoredAs(kinds[c.base]) && !c.array && !c.generated && !mayReplace
 }
 
 // searchOutput returns the expression that selects the column. Read in binary format, it yields
@@ -135,7 +136,7 @@ func (s *search) MissingIndex() string { return s.missingIndex }
 
 // AddIndex creates the missing index.
 func (s *search) AddIndex(ctx context.Context) error {
-	err := s.execute(ctx, s.missingIndex, nil, nil, nil)
+	err := s.table.runSearch(ctx, s.missingIndex, nil, nil, nil)
 	if err == nil {
 		s.missingIndex = ""
 	}
@@ -169,26 +170,26 @@ func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byt
 		oids = append(oids, arrayTypes[a.kind].array)
 	}
 
-	return s.execute(ctx, s.sql, params, oids, visit)
+	return s.table.runSearch(ctx, s.sql, params, oids, visit)
 }
 
 // searchSettings is a statement whose settings last for the batch that it starts. It disables
 // sequential scans, because without statistics the planner may prefer to read the whole table.
 const searchSettings = `SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', '0', true),
-	set_config('datestyle', 'ISO', true), set_config('jit', 'off', true), set_config('enable_seqscan', 'off', true)`
+	set_config('datestyle', 'ISO', true), set_config('extra_float_digits', '3', true),
+	set_config('jit', 'off', true), set_config('enable_seqscan', 'off', true)`
 
-// execute runs a statement in one round trip, and visits its rows. Parameters and results are in
+// runSearch runs a statement in one round trip, and visits its rows. Parameters and results are in
 // binary format. It has no deadline, which a large table would exceed.
-func (s *search) execute(ctx context.Context, sql string, params [][]byte, oids []uint32, visit func([][]byte) error) error {
-	t := s.table
-	conn, err := t.acquire(ctx)
+func (s *sink) runSearch(ctx context.Context, sql string, params [][]byte, oids []uint32, visit func([][]byte) error) error {
+	conn, err := s.acquire(ctx)
 	if err != nil {
 		return err
 	}
-	defer t.release(conn)
+	defer s.release(conn)
 
 	var batch pgconn.Batch
-	batch.ExecParams(searchSettings, [][]byte{fmt.Append(nil, milliseconds(yield.LockTimeout(ctx, t.lockTimeout)))}, nil, nil, nil)
+	batch.ExecParams(searchSettings, [][]byte{fmt.Append(nil, milliseconds(yield.LockTimeout(ctx, s.lockTimeout)))}, nil, nil, nil)
 	batch.ExecParams(sql, params, oids, []int16{1}, []int16{1})
 
 	results := conn.ExecBatch(ctx, &batch)
@@ -200,7 +201,7 @@ func (s *search) execute(ctx context.Context, sql string, params [][]byte, oids 
 		_, _ = rows.Close() // results.Close returns the same error
 	}
 
-	err = t.noteLockTimeout(ctx, cmp.Or(err, results.Close()))
+	err = s.noteLockTimeout(ctx, cmp.Or(err, results.Close()))
 	if sqlState(err) == lockNotAvailable {
 		return fmt.Errorf("%w: %w", stage.ErrBusy, err)
 	}

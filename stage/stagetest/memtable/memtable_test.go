@@ -52,6 +52,8 @@ func TestRedefiner(t *testing.T) { recordtest.RunRedefiner(t, newDatabase) }
 
 func TestMirror(t *testing.T) { recordtest.RunMirror(t, newDatabase) }
 
+func TestCopyInSteps(t *testing.T) { recordtest.RunCopyInSteps(t, newDatabase) }
+
 func TestRecordSink(t *testing.T) {
 	recordtest.Run(t, func(t *testing.T) recordtest.Target {
 		db := memtable.New()

@@ -165,6 +165,9 @@ func (d *database) load(at stage.Place, columns string, rows ...string) {
 	if sink.Claimer != nil {
 		d.check(sink.Claimer.Claim(d.ctx, run, run, []byte("{}")))
 	}
+	if sink.Mirror != nil {
+		d.check(sink.Mirror.CommitAll(d.ctx, []features.TableLoad{{Table: sink, Handles: []runstate.Handle{h}}}))
+	}
 	if sink.GroupPublisher != nil {
 		d.check(sink.GroupPublisher.PublishAll(d.ctx, []runstate.Handle{h}))
 	}

@@ -29,6 +29,7 @@ func tableLaws(t *testing.T, kind string) {
 	newDatabase := func(t *testing.T) recordtest.Database { return newSide(t, kind).asDestination() }
 	t.Run("Redefiner", func(t *testing.T) { recordtest.RunRedefiner(t, newDatabase) })
 	t.Run("Mirror", func(t *testing.T) { recordtest.RunMirror(t, newDatabase) })
+	t.Run("CopyInSteps", func(t *testing.T) { recordtest.RunCopyInSteps(t, newDatabase) })
 }
 
 func (s side) asDestination() recordtest.Database {

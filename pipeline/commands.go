@@ -54,6 +54,18 @@ func (e *Engine) Position(ctx context.Context, spec plan.Plan, again int) (Posit
 	})
 }
 
+// Copies describes the tables of a change capture job that need a copy. It modifies nothing.
+func (e *Engine) Copies(ctx context.Context, spec plan.Plan, again int) ([]plan.TableCopy, error) {
+	exporter := e.parts()
+	return process.Guarded(ctx, exporter.Env, spec, func(ctx context.Context) ([]plan.TableCopy, error) {
+		report, err := exporter.InspectLog(ctx, spec, again)
+		if err != nil {
+			return nil, err
+		}
+		return report.Copies, report.Problem
+	})
+}
+
 // CarryOver makes a job continue the keys and part numbers that it has under a former path of the same
 // metadata_to. Unless confirmed is set, it modifies nothing. It returns nil if former is no such path.
 func (e *Engine) CarryOver(ctx context.Context, spec plan.Plan, again int, former string, confirmed bool) (*Carried, error) {
@@ -172,6 +184,10 @@ func (e *Engine) OpenFindings(q AttemptQuery, found []Attempt) health.Open {
 			open.Findings = append(open.Findings, f)
 		}
 	}
+
+	copies := findings.OfLatestCopies(q.Runs, q.Exports)
+	open.Findings = append(open.Findings, copies.Findings...)
+	open.Fails = open.Fails || copies.Fails
 	return open
 }
 

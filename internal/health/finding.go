@@ -17,6 +17,7 @@ const (
 	Error          Kind = "error"
 	Difference     Kind = "difference"
 	PostponedTable Kind = "postponed_table"
+	UnfinishedCopy Kind = "unfinished_copy"
 	MissedRows     Kind = "missed_rows"
 	LostExport     Kind = "lost_export"
 	MissingFile    Kind = "missing_file"
@@ -32,7 +33,7 @@ const (
 // Kinds lists every Kind, the most urgent first.
 func Kinds() []Kind {
 	return []Kind{Error, Difference, PostponedTable, MissedRows, LostExport, MissingFile, MissingTable, MissingKey,
-		ChangedSource, KeptRows, StaleRows, HeldRows, Unverified}
+		ChangedSource, KeptRows, StaleRows, HeldRows, UnfinishedCopy, Unverified}
 }
 
 // IsFailure reports whether a finding of this kind makes the verdict Failed.

@@ -8,6 +8,8 @@ type TableCopy struct {
 	Bytes int64     `json:"bytes"`          // of the whole copy
 	Done  int64     `json:"done,omitempty"` // the part of Bytes that is copied after the run
 
+	Paused string `json:"paused,omitempty"` // why it has failed to advance; it quotes no value
+
 	// For a copy that waits.
 	Replaces bool `json:"replaces,omitempty"` // it replaces earlier rows
 	Resynced bool `json:"resynced,omitempty"` // --resync has asked for it

@@ -57,6 +57,7 @@ type planReport struct {
 	Columns     string                  `json:"columns,omitempty"` // flag that pins the inferred columns
 	Schema      []pipeline.SchemaChange `json:"schema_changes,omitempty"`
 	Tables      []plannedTable          `json:"tables,omitempty"` // of a job that has many
+	Copies      []plannedCopy           `json:"copies,omitempty"`
 	Key         string                  `json:"key,omitempty"`
 	Again       int                     `json:"again,omitempty"`
 	DefaultKey  string                  `json:"default_key,omitempty"` // digest of plan and source, if no key was given
@@ -97,6 +98,10 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	a.repeats.Flush()
 	if err != nil {
 		return err
+	}
+	p.Copies, err = planCopies(ctx, a.engine(o.session.state), o.job.Plan, o.again)
+	if err != nil {
+		p.Warnings = append(p.Warnings, "cannot tell how the tables would be copied: "+err.Error())
 	}
 	p.Execution = o.execution()
 	p.Mirror = map[string]any{}

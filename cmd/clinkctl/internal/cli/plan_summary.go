@@ -52,6 +52,9 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 		line("Mirror", fmt.Sprintf("%s: %v", path, p.Mirror[path]))
 	}
 	p.summarizeTables(&text, detailed)
+	for _, c := range p.Copies {
+		line("Copy", c.String())
+	}
 	for _, change := range p.Schema {
 		for _, difference := range change.Lines() {
 			line("Schema", difference)

@@ -58,6 +58,11 @@ func (w warningWatch) redoHint(results []pipeline.Result) string {
 		return ""
 	}
 
+	// A job that follows its source's definitions warns of routine events, and copies tables by itself.
+	if p, _ := plan.Decode(r.State().Begun.Plan); p.CapturesChanges() && p.Follow && r.Rejected == 0 {
+		return ""
+	}
+
 	subject := "This export"
 	if r.Key != "" { // the command may have exported other keys too
 		subject = fmt.Sprintf("Key %q", r.Key)

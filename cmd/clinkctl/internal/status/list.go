@@ -81,7 +81,7 @@ func List(e *pipeline.Engine, q Query) (l Listing, _ error) {
 			return Listing{}, err
 		}
 		upToDate := lastUpToDate(e, job, file)
-		query := pipeline.AttemptQuery{Job: job, Plan: file, Exports: q.Exports[job]}
+		query := pipeline.AttemptQuery{Job: job, Plan: file, Exports: q.Exports[job], Runs: entries}
 		attempts, err := e.Attempts(query)
 		if err != nil {
 			return Listing{}, err

@@ -2,6 +2,7 @@ package outcome
 
 import (
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 
@@ -42,6 +43,20 @@ func TablesOf(s *runstate.State) (tables []TableResult) {
 		tables = append(tables, t)
 	}
 	return tables
+}
+
+// SumTables returns the results of the tables of two successive runs, sorted by table.
+func SumTables(earlier, later []TableResult) []TableResult {
+	sums := map[string]TableResult{}
+	for _, t := range slices.Concat(earlier, later) {
+		before := sums[t.Table]
+		t.Rows += before.Rows
+		t.Bytes += before.Bytes
+		t.Rejected += before.Rejected
+		t.Filtered += before.Filtered
+		sums[t.Table] = t
+	}
+	return slices.SortedFunc(maps.Values(sums), func(a, b TableResult) int { return strings.Compare(a.Table, b.Table) })
 }
 
 // maxListed limits the lines of a combined failure.

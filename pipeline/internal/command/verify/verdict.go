@@ -31,7 +31,7 @@ func (v *Verification) conclude(job string) {
 // skip notes a table that a later comparison can cover, unless another finding says why this one does not.
 func (v *Verification) skip(job, table, why string) {
 	isStale := func(f health.Finding) bool {
-		return f.Table == table && (f.Kind == health.PostponedTable || f.Kind == health.MissingTable)
+		return f.Table == table && slices.Contains([]health.Kind{health.PostponedTable, health.MissingTable, health.UnfinishedCopy}, f.Kind)
 	}
 	if !slices.ContainsFunc(v.Open.Findings, isStale) {
 		v.Open.Findings = append(v.Open.Findings, health.Finding{Kind: health.Unverified, Job: job, Table: table, Count: 1,

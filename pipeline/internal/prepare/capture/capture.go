@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/records/findings"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -230,7 +231,7 @@ func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcom
 	c.closeBatch()
 	c.request.From = c.window.Position
 	c.acknowledge(ctx, r)
-	c.steps.committed(c.window)
+	c.steps.committed(c.window, req.Log)
 	hasMore := c.window.More || c.window.MoreCopies
 	if !hasMore || r.Code != outcome.Done {
 		return false
@@ -264,6 +265,7 @@ func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Re
 
 	r.Log, _ = c.log.Status(ctx, c.request) // the status is only informative
 	c.reportLostLog(req, r)
+	r.Findings = append(r.Findings, findings.OfCopies(c.steps.unfinished)...)
 
 	// Warn once the replication slot retains more than half of the log that the server allows it.
 	status := r.Log

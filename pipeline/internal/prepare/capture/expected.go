@@ -15,6 +15,10 @@ import (
 // the next run would copy.
 func (c *Tracker) Expect(ctx context.Context, j *position.Job, from position.Start) (*request.Tables, []*position.Expected, error) {
 	skipped := map[string]string{} // why a table is skipped, by Ref
+	for _, unfinished := range from.At.Unfinished {
+		skipped[unfinished.Table] = "its copy is unfinished"
+	}
+
 	exceptions := j.Exceptions
 	attempt := 0
 	for {

@@ -34,7 +34,7 @@ func (c *Tracker) Advise(req *request.Request, err error) error {
 		// The error does not name a table.
 		remedy = advice.Textf("%s%sIf the destination cannot be made to accept it, correct the source, and copy the table again with --resync TABLE",
 			inLog, widen)
-	case t.Joins || c.request.Copy[t.Listed.Ref]:
+	case t.Joins || t.Copy.Read > 0 || c.request.Copy[t.Listed.Ref]:
 		// The value came from a copy of the table, and not from the log.
 		if data.Column == "" {
 			return err

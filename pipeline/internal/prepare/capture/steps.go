@@ -1,8 +1,9 @@
 package capture
 
 import (
-	"slices"
+	"log/slog"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
@@ -14,7 +15,14 @@ import (
 type steps struct {
 	begun    map[string]int // how many copies of each table the command has begun, by Ref
 	caughtUp bool           // a commit has passed the moment at which the command began
+	deferred int            // the latest commits in a row that were too full of changes to advance a copy
+
+	unfinished []plan.TableCopy // at the job's position
+	next       []plan.TableCopy // after the current run
 }
+
+// deferralWarning is the value of steps.deferred at which a command warns.
+const deferralWarning = 20
 
 // rules returns how the next window treats the copies.
 func (s *steps) rules(j *position.Job) changes.CopyRules {
@@ -33,6 +41,7 @@ func (s *steps) rules(j *position.Job) changes.CopyRules {
 // resume adds to a request what the last commit and earlier attempts have left for the tables. resynced
 // has those that --resync names, and gains those that still wait for an earlier --resync.
 func (s *steps) resume(r *changes.Request, tables *request.Tables, unfinished []plan.TableCopy, resynced map[*request.Table]bool) {
+	s.unfinished = unfinished
 	copies := byTable(unfinished)
 	exceptions := tables.Root.Exceptions
 
@@ -59,8 +68,7 @@ func (s *steps) resume(r *changes.Request, tables *request.Tables, unfinished []
 // record tells a step and its tables what a window has done for the copies.
 func (s *steps) record(step *position.Step, r changes.Request, w changes.Window) {
 	copies := byTable(w.Copies)
-	before := step.To.Unfinished
-	step.To.Unfinished = nil
+	s.next = nil
 
 	for _, t := range step.Tables.All {
 		ref := t.Listed.Ref
@@ -72,6 +80,9 @@ func (s *steps) record(step *position.Step, r changes.Request, w changes.Window)
 			step.To.LastRows = "" // the position no longer relies on the rows of earlier runs
 		case t.Copied && t.Plan.OnlyMirrors():
 			step.History.Recopied = append(step.History.Recopied, t.Name)
+		}
+		if t.Copy.InPlace && t.Copy.Phase == plan.CopyComplete {
+			t.Plan.OnEmpty = plan.EmptyWrite // only a table that the run loads gets its final definition
 		}
 		if t.Copy.Begins && t.Copy.Whole != "" {
 			t.Log.Warn("copying a table in one step, because " + t.Copy.Whole)
@@ -85,15 +96,29 @@ func (s *steps) record(step *position.Step, r changes.Request, w changes.Window)
 			stored.Replaces = r.Copy[ref]
 			stored.Resynced = t.Resynced
 		}
-		step.To.Unfinished = append(step.To.Unfinished, stored)
+		if r.Copies.Paused[ref] {
+			stored.Paused = outcome.TableReason(t.Exceptions.Paused[t.Name])
+		}
+		s.next = append(s.next, stored)
 	}
 
-	step.Changed = step.Changed || w.MoreCopies || !slices.Equal(before, step.To.Unfinished)
+	step.To.Unfinished = s.next
+	step.Changed = step.Changed || len(s.unfinished)+len(s.next) > 0
 }
 
 // committed notes that a window is committed.
-func (s *steps) committed(w changes.Window) {
+func (s *steps) committed(w changes.Window, log *slog.Logger) {
+	s.unfinished = s.next
 	s.caughtUp = !w.More
+
+	s.deferred++
+	if w.More || !w.Deferred {
+		s.deferred = 0
+	}
+	if s.deferred == deferralWarning {
+		log.Warn("the copy is not advancing, because the source's new changes fill every step; if that lasts, raise step_bytes")
+	}
+
 	if s.begun == nil {
 		s.begun = map[string]int{}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -65,7 +66,7 @@ func (m *mirrors) constraintsOf(ctx context.Context, t *request.Table) (all feat
 
 // HasRows reports whether any mirror of a table has rows, or may have.
 func (m *mirrors) HasRows(ctx context.Context, ref string) (bool, error) {
-	ledger, err := m.ledgerOf(ctx, ref)
+	ledger, err := m.existing(ctx, ref)
 	if err != nil {
 		return false, err
 	}
@@ -85,6 +86,35 @@ func (m *mirrors) HasRows(ctx context.Context, ref string) (bool, error) {
 	return false, nil
 }
 
+// existing is ledgerOf, and also opens the tables that no job has written to yet, as after a restore of
+// the source's dump. A dry run cannot, and so takes them for empty.
+func (m *mirrors) existing(ctx context.Context, ref string) (*history.Ledger, error) {
+	ledger, err := m.ledgerOf(ctx, ref)
+	if err != nil || m.readOnly {
+		return ledger, err
+	}
+
+	for _, s := range ledger.Absent {
+		backend, _ := m.job.Catalog.Backend(s.To) // opening the ledger has reported the error
+		columns, err := backend.Tables.Describe(ctx, ledger.Sinks.Localize(s.Place()))
+		if err != nil {
+			return nil, searchFailure(ref, s, err)
+		}
+		if columns == nil {
+			continue
+		}
+
+		sink, err := ledger.Sinks.Open(ctx, s.Place(), true)
+		if err != nil {
+			return nil, searchFailure(ref, s, err)
+		}
+		ledger.Add(s, sink)
+	}
+
+	ledger.Absent = nil
+	return ledger, nil
+}
+
 // isMissing reports whether a mirror's table does not exist.
 func isMissing(mirror *features.Sink) bool { return mirror.IsDropped() || mirror.Populated == nil }
 
@@ -102,7 +132,7 @@ func (m *mirrors) ScanKeys(ctx context.Context, ref string, scan features.KeySca
 			return nil, fmt.Errorf("decode the stored progress of the copy: %w", err)
 		}
 	}
-	ledger, err := m.ledgerOf(ctx, ref)
+	ledger, err := m.existing(ctx, ref)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +145,7 @@ func (m *mirrors) ScanKeys(ctx context.Context, ref string, scan features.KeySca
 	}
 
 	next := sweptKeys{Finished: swept.Finished, After: map[string][]byte{}}
-	scan.Limit = max(1, scan.Limit/len(ledger.Open))
+	scan.Limit = max(1, scan.Limit/max(1, len(ledger.Open)))
 	for i, sink := range ledger.Open {
 		mirror := sink.Identity()
 		if isMissing(sink) || slices.Contains(swept.Finished, mirror) {

@@ -46,6 +46,7 @@ func (c *command) addFindings(ctx context.Context, r *outcome.Result) {
 	}
 
 	req.ReportPostponed(r, h.Tables)
+	c.exceptions.ReportPaused(r)
 }
 
 // isOutdated reports whether r may not describe the job's latest commit. That is so if its key was

@@ -161,6 +161,7 @@ func (c *command) withEarlierParts(r outcome.Result) *outcome.Result {
 	r.Filtered += t.Filtered
 	r.Handles += t.Handles
 	r.Bytes += t.Bytes
+	r.Tables = outcome.SumTables(t.Tables, r.Tables)
 
 	newWarnings := slices.DeleteFunc(r.Warnings, func(w string) bool { return slices.Contains(t.Warnings, w) })
 	r.Warnings = slices.Concat(t.Warnings, newWarnings)

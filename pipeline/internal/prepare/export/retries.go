@@ -43,6 +43,9 @@ func (c *command) nextPart(ctx context.Context, last ending) ending {
 	c.spec = withoutResync(c.spec)
 	c.requested = withoutResync(c.requested)
 	c.restarts = 0
+	if c.spec.CapturesChanges() { // hundreds of steps must not repeat the same warnings
+		c.log.attempt++
+	}
 
 	if c.guard.Err() != nil {
 		return c.waitAndRenew(ctx, ending{err: errStoppedLoad})

@@ -67,6 +67,7 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 	stale, _ := errors.AsType[NeedCopies](failure)
 	for _, name := range stale {
 		next.Copies[name] = true
+		delete(next.Paused, name)
 	}
 
 	for name, err := range ts.failuresByTable(failure) {

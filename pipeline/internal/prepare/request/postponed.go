@@ -167,6 +167,22 @@ func (req *Request) ReportPostponed(r *outcome.Result, records []plan.TableRecor
 	r.Reason = string(cause.Postponed)
 }
 
+// ReportPaused turns a completed result into a failure if a copy in steps cannot advance.
+func (e Exceptions) ReportPaused(r *outcome.Result) {
+	if len(e.Paused) == 0 {
+		return
+	}
+
+	problems := []error{r.Err()}
+	for _, name := range slices.Sorted(maps.Keys(e.Paused)) {
+		problems = append(problems, advice.Errorf(
+			"%w\n  The table's copy is paused, and its changes are still applied. Remove the cause, and the next run continues the copy",
+			e.Paused[name]))
+	}
+	r.Failed(outcome.Fail(outcome.NeedsIntervention, "", errors.Join(problems...)).Because(cause.Postponed))
+	r.Reason = string(cause.Postponed)
+}
+
 // explain returns an error that says why a table is postponed, since when, and what to do about it.
 func (req *Request) explain(record plan.TableRecord) error {
 	p := record.Postponed

@@ -48,6 +48,11 @@ func (l Log) keepFindings(req Request, r *outcome.Result) {
 		r.Findings[i].Job = req.Plan.Name
 	}
 
+	// Unfinished copies are not recorded, because the job's latest commit always has them.
+	isCopy := func(f health.Finding) bool { return f.Kind == health.UnfinishedCopy }
+	copies := slices.DeleteFunc(slices.Clone(r.Findings), func(f health.Finding) bool { return !isCopy(f) })
+	r.Findings = slices.DeleteFunc(r.Findings, isCopy)
+
 	v := &review{Log: l, req: req, result: *r, ids: map[string]runstate.Token{}}
 
 	// The command's outcome does not depend on the records. If they cannot be written, report all
@@ -65,6 +70,7 @@ func (l Log) keepFindings(req Request, r *outcome.Result) {
 	r.Findings = slices.DeleteFunc(l.findingsOf(v.open), func(f health.Finding) bool {
 		return len(f.Keys) == 0 && !slices.ContainsFunc(v.result.Findings, f.Repeats)
 	})
+	r.Findings = append(r.Findings, copies...)
 
 	for _, f := range r.Findings {
 		if !f.Kind.IsPrintedAsError() {

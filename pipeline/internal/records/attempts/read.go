@@ -25,6 +25,7 @@ type Query struct {
 	Plan       *plan.Plan       // if set, omit the attempts of other jobs with that name
 	OnlyLatest bool             // omit the failures that are not Latest, and the cost of reading them
 	Exports    []history.Export // what the destinations have, if they were asked
+	Runs       []runstore.Entry // the recent runs in the state, if they were read
 	Running    bool             // Plan is that of a running command, so only its variable values have findings
 }
 

@@ -22,7 +22,7 @@ import (
 // OfCommit returns the findings of a job whose latest commit is s. p is the job as it is now.
 func OfCommit(ctx context.Context, scanner *history.Scanner, p plan.Plan, s *runstate.State) []health.Finding {
 	h := cmp.Or(plan.HistoryOf(s.Begun), &plan.History{})
-	return append(Recorded(scanner.Env, p, *h), KeptRows(ctx, scanner, p, s)...)
+	return slices.Concat(Recorded(scanner.Env, p, *h), OfCopies(h.Unfinished), KeptRows(ctx, scanner, p, s))
 }
 
 // PostponedElsewhere returns the tables that the newest of a job's exports has postponed, if the state

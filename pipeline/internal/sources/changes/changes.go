@@ -129,6 +129,8 @@ type Window struct {
 	Copies []plan.TableCopy
 	// MoreCopies means that another window would advance one of them.
 	MoreCopies bool
+	// Deferred means that the window has advanced none, because it was full of changes.
+	Deferred bool
 	// Noteworthy means that Position holds more news than an offset.
 	Noteworthy bool
 	Diagnosis  stage.Diagnosis // in a dry run: what an administrator should change on the server

@@ -17,6 +17,7 @@ type Copier struct {
 
 	due      []*Copy // the copies that the command is to finish
 	canDefer bool    // all copies can be left to a later window
+	deferred bool    // they were
 }
 
 // IsFull reports whether the window should end before its snapshot, because the changes fill the step.
@@ -25,6 +26,11 @@ func (p *Copier) IsFull() bool { return p.canDefer && p.rows.Full() }
 // Finish completes the window once its changes are read. Copies advance only if it has reached its
 // snapshot, because their rows must not be ahead of the position.
 func (p *Copier) Finish(ctx context.Context, reachedSnapshot bool) error {
+	if len(p.copies) == 0 {
+		return nil
+	}
+
+	p.deferred = !reachedSnapshot
 	for _, c := range p.copies {
 		t := c.Table
 		c.chosen = c.chosen && reachedSnapshot
@@ -36,10 +42,6 @@ func (p *Copier) Finish(ctx context.Context, reachedSnapshot bool) error {
 		if err := p.advance(ctx, c); err != nil {
 			return tablename.Wrap(t.Table.Ref, err)
 		}
-	}
-
-	if len(p.copies) == 0 {
-		return nil
 	}
 	return p.rows.Check()
 }
@@ -87,5 +89,6 @@ func (p *Copier) Describe(w *changes.Window) {
 		}
 	}
 
+	w.Deferred = p.deferred
 	w.MoreCopies = slices.ContainsFunc(p.due, func(c *Copy) bool { return !c.chosen || c.next != nil })
 }

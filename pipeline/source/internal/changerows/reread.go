@@ -107,5 +107,8 @@ func (b *Builder) reread(ctx context.Context, t *Captured) error {
 	err := t.copy.Slicer.(Rereader).Reread(ctx, t.fieldsNamed(t.sourceKey()), keys, t.fieldsNamed(names), func(row [][]byte) {
 		b.addRepair(layout, kindInsert, row)
 	})
-	return tablename.Wrap(t.Table.Ref, err)
+	if err != nil {
+		return tablename.Wrap(t.Table.Ref, err)
+	}
+	return nil
 }

@@ -29,7 +29,7 @@ func (s scenario) codes(policy string) codes {
 		return codes{0, 0, 4}
 	case policy == "fail":
 		return codes{4, 4, 4}
-	case s.kind == health.PostponedTable:
+	case s.kind == health.PostponedTable, s.kind == health.UnfinishedCopy:
 		return codes{4, 4, 0}
 	case s.kind == health.MissedRows:
 		return codes{0, 4, 0}

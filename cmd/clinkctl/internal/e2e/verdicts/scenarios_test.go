@@ -188,6 +188,16 @@ var scenarios = []scenario{
 		accept: wayOut{"Increase `lag`", func(j *job) { j.settings = strings.Replace(j.settings, "lag: 0s", "lag: 1h", 1) }},
 	},
 	{
+		kind: health.UnfinishedCopy, meaning: "A table's [copy in steps](large-copies.md) is running, was interrupted or is paused", subject: "public.c", isFoundAgain: true,
+		setUp: func(j *job) {
+			j.exec("SOURCE", twoTables)
+			j.settings = "mirror: true\ncommit: checkpoint\nstep_bytes: 64KiB\nsource: {path: env:SOURCE}\nsinks: [{to: env:TARGET}]"
+			j.T.Cleanup(func() { j.call("position", j.file, "--drop-slot", "--yes") })
+		},
+		cause:  inSource(`CREATE TABLE c (id int PRIMARY KEY, doc json); INSERT INTO c SELECT generate_series(1, 3000); INSERT INTO c VALUES (88888, '"\u0000"')`),
+		repair: wayOut{"Let the job run, and remove the cause of a pause", inSource("DELETE FROM c WHERE id = 88888")},
+	},
+	{
 		kind: health.Unverified, meaning: "`verify` has skipped a table, or has compared nothing", subject: "public.a", onlyVerify: true,
 		setUp: cursorJob("id", upserted), cause: inSource("ALTER TABLE a ADD n int DEFAULT 1"),
 		repair: wayOut{"Run the job, and verify again", inSource("INSERT INTO a VALUES (88888)")},

@@ -3,6 +3,7 @@ package capture
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -16,7 +17,7 @@ import (
 func (c *Tracker) Expect(ctx context.Context, j *position.Job, from position.Start) (*request.Tables, []*position.Expected, error) {
 	skipped := map[string]string{} // why a table is skipped, by Ref
 	for _, unfinished := range from.At.Unfinished {
-		skipped[unfinished.Table] = "its copy is unfinished"
+		skipped[unfinished.Table] = fmt.Sprintf("its copy is %d%% complete", unfinished.Percent())
 	}
 
 	exceptions := j.Exceptions

@@ -51,10 +51,13 @@ func OfLatestCopies(runs []runstore.Entry, exports []history.Export) (open healt
 	if p.History == nil {
 		return open
 	}
+
+	// Like a postponed table, a paused copy needs a person whatever the job's on_incomplete.
+	anyPaused := slices.ContainsFunc(p.History.Unfinished, func(c plan.TableCopy) bool { return c.Paused != "" })
 	for _, f := range OfCopies(p.History.Unfinished) {
 		f.Job = latest.Job
 		open.Findings = append(open.Findings, f)
-		open.Fails = p.FailIncomplete
+		open.Fails = p.FailIncomplete || anyPaused
 	}
 	return open
 }

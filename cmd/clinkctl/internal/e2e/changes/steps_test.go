@@ -47,7 +47,7 @@ func TestStepsReadMovedRowsAgain(t *testing.T) {
 
 	// The updated rows move to a page that is copied already.
 	j.source.exec("DELETE FROM big WHERE id < 100", "VACUUM (INDEX_CLEANUP ON) big",
-		"UPDATE big SET doc = '1' WHERE id IN (7001, 7002); UPDATE big SET id = -id WHERE id IN (7002, 7003, 7004, 100)")
+		"UPDATE big SET price = 2 WHERE id IN (7001, 7002); UPDATE big SET id = -id WHERE id IN (7002, 7003, 7004, 100)")
 	if moved := j.source.value("SELECT count(*) FROM big WHERE body IS NOT NULL AND ctid < '(2,0)'"); moved == "0" {
 		t.Fatal("no row has moved")
 	}

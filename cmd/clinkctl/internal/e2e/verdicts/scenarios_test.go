@@ -188,7 +188,7 @@ var scenarios = []scenario{
 		accept: wayOut{"Increase `lag`", func(j *job) { j.settings = strings.Replace(j.settings, "lag: 0s", "lag: 1h", 1) }},
 	},
 	{
-		kind: health.UnfinishedCopy, meaning: "A table's [copy in steps](large-copies.md) is running, was interrupted or is paused", subject: "public.c", isFoundAgain: true,
+		kind: health.UnfinishedCopy, meaning: "A table's [copy in steps](large-copies.md) is running, interrupted or paused. The exit codes are those of a pause", subject: "public.c", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
 			j.settings = "mirror: true\ncommit: checkpoint\nstep_bytes: 64KiB\nsource: {path: env:SOURCE}\nsinks: [{to: env:TARGET}]"

@@ -17,6 +17,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -254,6 +255,16 @@ func TestLockedTablesInABatch(t *testing.T) {
 	timeout, err := set.stores[0].query(t.Context(), "SELECT @@lock_wait_timeout")
 	if err != nil || timeout.Value() != "2" {
 		t.Errorf("lock_wait_timeout is %v, %v", timeout, err)
+	}
+}
+
+func TestKeyScanOfALockedTable(t *testing.T) {
+	set := newTestSetWithTimeout(t, "2s", grantAll+createTables("t")+"LOCK TABLES t WRITE", "t")
+	m := mirrorSink{status: status{store: set.stores[0]}}
+
+	scan := features.KeyScan{Key: []features.QueryColumn{{Name: "k", Kind: columnar.Int64}}, Limit: 1}
+	if _, err := m.ScanKeys(t.Context(), scan, nil); !errors.Is(err, stage.ErrBusy) {
+		t.Errorf("got %v, want ErrBusy", err)
 	}
 }
 

@@ -123,10 +123,15 @@ func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byt
 		return quoteName(c.name) + " IN (" + repeat(c.operand(), ",", len(values[i])) + ")"
 	})
 
-	defer s.store.supervise(ctx)()
-	rows, err := s.store.db.QueryContext(ctx, "SELECT "+outputList(s.columns)+" FROM "+s.store.name+" WHERE "+conditions, args...)
+	return s.store.runSearch(ctx, "SELECT "+outputList(s.columns)+" FROM "+s.store.name+" WHERE "+conditions, args, visit)
+}
+
+// runSearch visits the rows of a query. Its errors are those of a features.Search.
+func (s *store) runSearch(ctx context.Context, query string, args []any, visit func([][]byte) error) error {
+	defer s.supervise(ctx)()
+	rows, err := s.db.QueryContext(ctx, query, args...)
 	switch {
-	case s.store.IsBusy(err):
+	case s.IsBusy(err):
 		return fmt.Errorf("%w: %w", stage.ErrBusy, err)
 	case err != nil:
 		return upsert.UnsearchableIfRefused(dbconn.Refuse(err))

@@ -43,13 +43,7 @@ func (m mirrorSink) Constraints(ctx context.Context) (features.Constraints, erro
 		indexes[p.IndexOID] = append(indexes[p.IndexOID], p.ColumnName)
 	}
 
-	found := features.Constraints{ForeignKey: !results[0].Empty()}
-	for _, columns := range indexes {
-		if !t.CoversKey(columns) {
-			found.Unique = true
-		}
-	}
-	return found, err
+	return features.Constraints{ForeignKey: !results[0].Empty(), Unique: !t.KeySatisfies(indexes)}, err
 }
 
 // ScanKeys implements features.KeyScanner.

@@ -95,13 +95,19 @@ func NoKeyIndex(table string, key []string) error {
 	return Unsearchable(fmt.Errorf("%s has no primary key or equivalent index on (%s)", table, strings.Join(key, ", ")))
 }
 
-// CoversKey reports whether some columns include the whole key, so that rows with distinct keys
-// satisfy a unique index on them. Like Match, it ignores case.
-func (s Settings) CoversKey(columns []string) bool {
-	for _, name := range s.PrimaryKey {
-		if !slices.ContainsFunc(columns, func(column string) bool { return strings.EqualFold(column, name) }) {
-			return false
+// KeySatisfies reports whether rows with distinct keys satisfy some unique indexes, because the
+// columns of each include the whole key. Like Match, it ignores case.
+func (s Settings) KeySatisfies(indexes map[string][]string) bool {
+	if len(s.PrimaryKey) == 0 {
+		return len(indexes) == 0
+	}
+
+	for _, columns := range indexes {
+		for _, name := range s.PrimaryKey {
+			if !slices.ContainsFunc(columns, func(column string) bool { return strings.EqualFold(column, name) }) {
+				return false
+			}
 		}
 	}
-	return len(s.PrimaryKey) > 0
+	return true
 }

@@ -25,7 +25,7 @@ func (m mirrorSink) Constraints(ctx context.Context) (features.Constraints, erro
 	involvesTable := func(fk upsert.ForeignKey) bool { return fk.Child == name || fk.Parent == name }
 	return features.Constraints{
 		ForeignKey: slices.ContainsFunc(now.foreignKeys(), involvesTable),
-		Unique:     len(key) > 0 && !m.store.CoversKey(key),
+		Unique:     len(key) > 0 && !m.store.KeySatisfies(map[string][]string{"primary": key}),
 	}, nil
 }
 

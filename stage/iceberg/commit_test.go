@@ -88,7 +88,7 @@ func (t *testTable) add(value int64) *sink {
 func (t *testTable) load(s *sink) (loaded *table.Table, files []iceberg.DataFile) {
 	loaded, err := s.reload(t.Context())
 	t.check(err)
-	t.check(s.eachEntry(t.Context(), loaded, func(e iceberg.ManifestEntry) error { files = append(files, e.DataFile()); return nil }))
+	t.check(s.eachEntry(t.Context(), loaded.CurrentSnapshot(), func(e iceberg.ManifestEntry) error { files = append(files, e.DataFile()); return nil }))
 	return loaded, files
 }
 

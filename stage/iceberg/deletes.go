@@ -35,8 +35,13 @@ type tableFile struct {
 // tableFiles returns the data files of t's current snapshot, and all of its delete files. Those include
 // equality deletes, and deletes whose data file is gone.
 func (s *sink) tableFiles(ctx context.Context, t *table.Table) (data []tableFile, deletes []iceberg.ManifestEntry, err error) {
+	return s.snapshotFiles(ctx, t.CurrentSnapshot())
+}
+
+// snapshotFiles is tableFiles for any snapshot, or nil.
+func (s *sink) snapshotFiles(ctx context.Context, snapshot *table.Snapshot) (data []tableFile, deletes []iceberg.ManifestEntry, err error) {
 	byTarget := map[string][]iceberg.ManifestEntry{} // by data file or, without one, by partition
-	err = s.eachEntry(ctx, t, func(e iceberg.ManifestEntry) error {
+	err = s.eachEntry(ctx, snapshot, func(e iceberg.ManifestEntry) error {
 		f := e.DataFile()
 		if f.ContentType() == iceberg.EntryContentData {
 			data = append(data, tableFile{ManifestEntry: e})

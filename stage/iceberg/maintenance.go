@@ -109,7 +109,7 @@ func (s *sink) liveFiles(ctx context.Context, t *table.Table) (map[string][]live
 		return s.index.files, nil
 	}
 	files := map[string][]liveFile{}
-	err := s.eachEntry(ctx, t, func(e iceberg.ManifestEntry) error {
+	err := s.eachEntry(ctx, t.CurrentSnapshot(), func(e iceberg.ManifestEntry) error {
 		f := e.DataFile()
 		if a, err := runstate.ParseName(path.Base(f.FilePath())); err == nil {
 			name := runstate.Artifact{Run: a.Run, Subtask: a.Subtask, Checkpoint: a.Checkpoint}.Name()

@@ -16,18 +16,18 @@ import (
 	"github.com/clinkctl/clinkctl/stage/stagetest/recordtest"
 )
 
-func TestRedefinerLaws(t *testing.T) {
-	recordtest.RunRedefiner(t, func(t *testing.T) recordtest.Database {
-		tt := newTestTable(t)
-		backend := Backend([]stage.Backend{file.Backend(vfs.OS(), rand.Reader)}, rand.Reader)
-		d := recordtest.Database{Backend: backend, URL: "iceberg+sqlite://" + tt.dir + "/c.db", Prefix: "a."}
-		d.Rows = func(name string, columns ...string) []string {
-			at, err := backend.Expand(d.URL, map[string]any{"table": d.Prefix + name}, 0)
-			tt.check(err)
-			return tt.rowsAt(backend.Tables.(connector), at, columns)
-		}
-		return d
-	})
+func TestRedefinerLaws(t *testing.T) { recordtest.RunRedefiner(t, newDatabase) }
+
+func newDatabase(t *testing.T) recordtest.Database {
+	tt := newTestTable(t)
+	backend := Backend([]stage.Backend{file.Backend(vfs.OS(), rand.Reader)}, rand.Reader)
+	d := recordtest.Database{Backend: backend, URL: "iceberg+sqlite://" + tt.dir + "/c.db", Prefix: "a."}
+	d.Rows = func(name string, columns ...string) []string {
+		at, err := backend.Expand(d.URL, map[string]any{"table": d.Prefix + name}, 0)
+		tt.check(err)
+		return tt.rowsAt(backend.Tables.(connector), at, columns)
+	}
+	return d
 }
 
 // rowsAt implements recordtest.Database.Rows.

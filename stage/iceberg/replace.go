@@ -132,7 +132,7 @@ func (c *commit) replaced(ctx context.Context, t *table.Table) (r replacement, e
 	if err != nil {
 		return r, err
 	}
-	err = c.eachEntry(ctx, t, func(e iceberg.ManifestEntry) error {
+	err = c.eachEntry(ctx, t.CurrentSnapshot(), func(e iceberg.ManifestEntry) error {
 		f := e.DataFile()
 		covered, isData := files.covers(f), f.ContentType() == iceberg.EntryContentData
 		switch keep, known := since[e.SnapshotID()]; {
@@ -214,13 +214,13 @@ func (c *commit) tooLate(reason string) error {
 		features.ErrTooLate, c.table, reason)
 }
 
-// eachEntry visits the live files of the table's current snapshot.
-func (s *sink) eachEntry(ctx context.Context, t *table.Table, visit func(iceberg.ManifestEntry) error) error {
-	if t.CurrentSnapshot() == nil {
+// eachEntry visits the live files of a snapshot, which may be nil.
+func (s *sink) eachEntry(ctx context.Context, snapshot *table.Snapshot, visit func(iceberg.ManifestEntry) error) error {
+	if snapshot == nil {
 		return nil
 	}
 	files := fileIO{ctx, s.storage}
-	manifests, err := t.CurrentSnapshot().Manifests(files)
+	manifests, err := snapshot.Manifests(files)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package recordtest
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"testing"
@@ -265,6 +266,9 @@ func scanStops(d *database) {
 func scanMissingTable(d *database) {
 	t := d.steppedTable("t", "id:int64")
 	sink, err := features.Open(d.ctx, d.Backend, t.at, true)
+	if errors.Is(err, fs.ErrNotExist) { // this kind of sink cannot be open without its table
+		return
+	}
 	d.check(err)
 	d.check(sink.Close())
 

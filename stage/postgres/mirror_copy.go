@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -49,6 +50,19 @@ func (x mirrorTx) InsertBulk(ctx context.Context, ops []upsert.Op, types []strin
 		_, err := copyFrom(ctx, x.conn, x.name, names, isBinary, bytes.NewReader(x.input))
 		return err
 	})
+}
+
+// KeepIdenticalRows implements upsert.BulkInserter. Without it, a repeated copy would leave a dead
+// version of every row.
+func (x mirrorTx) KeepIdenticalRows() { x.keepsIdentical = true }
+
+// differs returns the condition that an update would change a row of the table t. value supplies each
+// new value. The comparison is of the bytes that would be stored, so it tells 1.0 from 1.00, and needs
+// no equality operator, which json lacks.
+func (t *keyedTable) differs(value func(int, column) string) string {
+	stored := upsert.Join(t.updated(), ", ", func(_, i int) string { return "t." + dbconn.QuotePostgres(t.written[i].name) })
+	given := upsert.Join(t.updated(), ", ", func(_, i int) string { return value(i, t.written[i]) + "::" + t.written[i].declared })
+	return "ROW(" + stored + ")::record *<> ROW(" + given + ")::record"
 }
 
 // appendBinaryRow appends an operation's key and values, which are in binary form, as a row of a

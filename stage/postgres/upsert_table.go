@@ -29,6 +29,7 @@ type keyedTable struct {
 	input           []byte   // the reused buffer of InsertBulk
 	traits          upsert.Traits
 	avoidsConflicts bool // update first, since ON CONFLICT would fail or use up a sequence value
+	keepsIdentical  bool // do not update a row that already has the values; see KeepIdenticalRows
 }
 
 // Table implements upsert.Store. It prepares for operations on the named key and value columns.
@@ -196,15 +197,24 @@ func (t *keyedTable) notNewer(version string) string {
 	return "coalesce(" + stored + " <= " + version + ", " + stored + " IS NULL)"
 }
 
-// versionGuard returns keyword and a condition that keeps an update from overwriting a newer
-// version, or "" without a version column. It protects a row that another writer has inserted since
-// the versions were compared.
-func (t *keyedTable) versionGuard(keyword string, value func(int, column) string) string {
-	if t.traits.Version == 0 {
+// updateGuard returns keyword and the condition under which an existing row is updated, or "" if it
+// always is.
+func (t *keyedTable) updateGuard(keyword string, value func(int, column) string) string {
+	var conditions []string
+	if t.keepsIdentical {
+		conditions = append(conditions, t.differs(value))
+	}
+
+	// Protect a newer row that another writer has inserted since the versions were compared.
+	if t.traits.Version != 0 {
+		i := len(t.key) + t.traits.Version - 1
+		conditions = append(conditions, t.notNewer(value(i, t.written[i])))
+	}
+
+	if conditions == nil {
 		return ""
 	}
-	i := len(t.key) + t.traits.Version - 1
-	return keyword + t.notNewer(value(i, t.written[i]))
+	return keyword + strings.Join(conditions, " AND ")
 }
 
 // upsertSQL returns the statement that inserts the batch's rows, and updates those whose keys
@@ -219,7 +229,7 @@ func (t *keyedTable) upsertSQL() string {
 	excluded := func(_ int, c column) string { return "excluded." + dbconn.QuotePostgres(c.name) }
 	action := "NOTHING"
 	if updated := t.updated(); len(updated) > 0 {
-		action = "UPDATE SET " + t.assignments(updated, excluded) + t.versionGuard(" WHERE ", excluded)
+		action = "UPDATE SET " + t.assignments(updated, excluded) + t.updateGuard(" WHERE ", excluded)
 	}
 	return fmt.Sprintf("%s ON CONFLICT (%s) DO %s", insert, columnList(t.written[:len(t.key)]), action)
 }
@@ -228,11 +238,16 @@ func (t *keyedTable) upsertSQL() string {
 // batch. If there is no column to set, the statement only selects the positions.
 func (t *keyedTable) updateSQL() string {
 	rows := t.batch(len(t.written), true) + " WHERE " + t.sameKey()
+	existing := "SELECT b.n FROM " + t.name + " t, " + rows
 	if len(t.updated()) == 0 {
-		return "SELECT b.n FROM " + t.name + " t, " + rows
+		return existing
 	}
-	return "UPDATE " + t.name + " t SET " + t.assignments(t.updated(), typed) + " FROM " + rows +
-		t.versionGuard(" AND ", typed) + " RETURNING b.n"
+
+	update := "UPDATE " + t.name + " t SET " + t.assignments(t.updated(), typed) + " FROM " + rows + t.updateGuard(" AND ", typed)
+	if t.keepsIdentical { // RETURNING would omit the identical rows
+		return "WITH updated AS (" + update + ") " + existing
+	}
+	return update + " RETURNING b.n"
 }
 
 // moveSQL returns a statement for rows whose key changes. It finds each row by its old key, sets

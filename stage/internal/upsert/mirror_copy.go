@@ -16,6 +16,8 @@ type BulkInserter interface {
 	InsertBulk(ctx context.Context, ops []Op, types []string) error
 	// FromBulk returns an operation as Field.Encode would have made it.
 	FromBulk(op Op, types []string) Op
+	// KeepIdenticalRows makes the following upserts skip the rows that already have their values.
+	KeepIdenticalRows()
 }
 
 // bulkTypes returns the BulkType of each field, or nil unless all have one.
@@ -29,15 +31,43 @@ func bulkTypes(fields []Field) (types []string) {
 	return types
 }
 
-// insertCopy writes the rows of a copy, a full read of the source table, to its mirror. It inserts
-// them in bulk until a batch is refused, and upserts the rest, which also finds the row at fault.
+// bulkBackoff decides which batches of a copy to try in bulk. A refused batch leaves dead rows and an
+// error in the server's log. If all are refused, the attempts grow only with the logarithm of their
+// number. If few are, nearly all others are tried.
+type bulkBackoff struct {
+	pause int // the batches to skip after the next refusal
+	skip  int // the batches to skip now
+}
+
+// try calls insert unless it is pausing, and reports whether that has inserted the batch. A refusal
+// is not an error.
+func (b *bulkBackoff) try(insert func() error) (inserted bool, _ error) {
+	if b.skip > 0 {
+		b.skip--
+		return false, nil
+	}
+
+	err := insert()
+	if errors.Is(err, stage.ErrRejected) {
+		b.skip = b.pause
+		b.pause = 4 * (b.pause + 1)
+		return false, nil
+	}
+
+	b.pause = max(0, b.pause-1)
+	return err == nil, err
+}
+
+// insertCopy writes the rows of a copy, or of one slice of it, to a mirror that may have some of
+// their keys. It upserts the batches that it cannot insert in bulk, which also finds a row at fault.
 func (x *mirrorTx) insertCopy(ctx context.Context, t *mirrorTable) error {
 	a := &t.applier
 	rows := t.copiedRows(ctx)
-	bulk, inBulk := t.tx.(BulkInserter)
-	if !inBulk {
+	bulk, hasBulk := t.tx.(BulkInserter)
+	if !hasBulk {
 		return t.sink.insertRows(ctx, a, rows, x.do)
 	}
+	bulk.KeepIdenticalRows()
 
 	// Rows that refer to each other may have to be sorted, which insertRows does.
 	if len(a.SelfReferences) > 0 {
@@ -47,19 +77,23 @@ func (x *mirrorTx) insertCopy(ctx context.Context, t *mirrorTable) error {
 		return t.sink.insertRows(ctx, a, converted, x.do)
 	}
 
+	var backoff bulkBackoff
 	insert := func(ops []Op) error {
-		if inBulk && !slices.ContainsFunc(ops, func(op Op) bool { return op.Delete }) {
-			err := a.try(ctx, "bulk", func() error { return bulk.InsertBulk(ctx, ops, t.bulkTypes) })
-			if !errors.Is(err, stage.ErrRejected) {
+		if !slices.ContainsFunc(ops, func(op Op) bool { return op.Delete }) {
+			inserted, err := backoff.try(func() error {
+				return a.try(ctx, "bulk", func() error { return bulk.InsertBulk(ctx, ops, t.bulkTypes) })
+			})
+			if inserted || err != nil {
 				return err
 			}
-			inBulk = false
 		}
 
 		for i := range ops {
 			ops[i] = bulk.FromBulk(ops[i], t.bulkTypes)
-			ops[i].id = int32(i) // the keys of a copy are distinct
 		}
+
+		// A row that was read by its key can be in the slice too.
+		new(buffer).numberByBytes(ops)
 		return a.apply(ctx, ops)
 	}
 

@@ -19,11 +19,6 @@ import (
 
 var _ features.KeyScanner = upsertSink{}
 
-// Constraints implements features.KeyScanner. Iceberg enforces none between rows.
-func (upsertSink) Constraints(context.Context) (features.Constraints, error) {
-	return features.Constraints{}, nil
-}
-
 // ScanKeys implements features.KeyScanner. It also visits the rows that have been deleted since the
 // series began, or only by an equality delete; see keyBookmark.
 func (s upsertSink) ScanKeys(ctx context.Context, scan features.KeyScan, visit func([][]byte) error) ([]byte, error) {

@@ -11,15 +11,21 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 var _ features.KeyScanner = mirrorSink{}
 
-// Constraints implements features.KeyScanner. It misses the foreign keys of tables that the user
+// Constraints implements features.ConstraintFinder. It misses the foreign keys of tables that the user
 // cannot see.
-func (m mirrorSink) Constraints(ctx context.Context) (features.Constraints, error) {
-	s := m.store
+func (t tables) Constraints(ctx context.Context, at stage.Place) (features.Constraints, error) {
+	s, err := connect(ctx, t.shared, at)
+	if err != nil {
+		return features.Constraints{}, err
+	}
+	defer s.Close()
+
 	parentsQuery := catalogQuery{view: "key_column_usage", output: "constraint_name", rest: "AND referenced_table_name IS NOT NULL"}
 	rows, err := s.readCatalog(ctx, uniqueQuery, parentsQuery)
 	parts, err := dbconn.Collect[uniquePart](rows[uniqueQuery], err)

@@ -9,29 +9,37 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 var _ features.KeyScanner = mirrorSink{}
 
-// Constraints implements features.KeyScanner. It includes the constraints of the table's partitions.
-func (m mirrorSink) Constraints(ctx context.Context) (features.Constraints, error) {
-	// Unlike withTree, this accepts a missing table.
-	const tree = `WITH RECURSIVE tree (id) AS (SELECT to_regclass(arg1)::oid UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id) `
+// Constraints implements features.ConstraintFinder. It includes the constraints of the table's partitions.
+func (b tables) Constraints(ctx context.Context, at stage.Place) (features.Constraints, error) {
+	c, err := b.newClient(at)
+	if err != nil {
+		return features.Constraints{}, err
+	}
+	defer c.close()
+
+	t, err := c.resolve(ctx, c.lookup)
+	if err != nil || !t.exists {
+		return features.Constraints{}, dbconn.Refuse(err)
+	}
 
 	// A foreign key depends on the columns at both its ends, and pg_depend has an index for that.
-	const foreignKeys = tree + `SELECT 1 FROM pg_depend JOIN pg_constraint k ON classid = 'pg_constraint'::regclass AND k.oid = objid
+	const foreignKeys = withTree + `SELECT 1 FROM pg_depend JOIN pg_constraint k ON classid = 'pg_constraint'::regclass AND k.oid = objid
 		WHERE refclassid = 'pg_class'::regclass AND refobjid = ANY (ARRAY(TABLE tree)) AND contype = 'f'`
 
 	// A part of an index gets no name if distinct values of a column can conflict in it.
-	const indexParts = tree + `SELECT indexrelid AS index_oid, attname AS column_name
+	const indexParts = withTree + `SELECT indexrelid AS index_oid, attname AS column_name
 		FROM pg_index CROSS JOIN generate_series(0, indnkeyatts - 1) n LEFT JOIN pg_collation c ON c.oid = indcollation[n]
 			LEFT JOIN pg_attribute ON attrelid = indrelid AND attnum = indkey[n] AND NOT indisexclusion
 				AND (attcollation = indcollation[n] OR collisdeterministic)
 		WHERE indrelid = ANY (ARRAY(TABLE tree)) AND (indisunique OR indisexclusion)`
 
-	t := m.table
-	results, err := t.lookupAll(ctx, lookup{foreignKeys, []string{t.name}}, lookup{indexParts, []string{t.name}})
+	results, err := c.lookupAll(ctx, lookup{foreignKeys, []string{t.name}}, lookup{indexParts, []string{t.name}})
 	if err != nil {
 		return features.Constraints{}, err
 	}
@@ -43,7 +51,7 @@ func (m mirrorSink) Constraints(ctx context.Context) (features.Constraints, erro
 		indexes[p.IndexOID] = append(indexes[p.IndexOID], p.ColumnName)
 	}
 
-	return features.Constraints{ForeignKey: !results[0].Empty(), Unique: !t.KeySatisfies(indexes)}, err
+	return features.Constraints{ForeignKey: !results[0].Empty(), Unique: !c.KeySatisfies(indexes)}, err
 }
 
 // ScanKeys implements features.KeyScanner.

@@ -91,8 +91,6 @@ func (x *mirrorTx) insertCopy(ctx context.Context, t *mirrorTable) error {
 		for i := range ops {
 			ops[i] = bulk.FromBulk(ops[i], t.bulkTypes)
 		}
-
-		// A row that was read by its key can be in the slice too.
 		new(buffer).numberByBytes(ops)
 		return a.apply(ctx, ops)
 	}

@@ -8,15 +8,21 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 var _ features.KeyScanner = mirrorSink{}
 
-// Constraints implements features.KeyScanner. A table's only unique constraint is its primary key.
-func (m mirrorSink) Constraints(ctx context.Context) (features.Constraints, error) {
-	name := m.store.name
-	now, err := m.store.read(ctx, "describe", name)
+// Constraints implements features.ConstraintFinder. A table's only unique constraint is its primary key.
+func (c *client) Constraints(ctx context.Context, at stage.Place) (features.Constraints, error) {
+	s, err := c.storeAt(at)
+	if err != nil {
+		return features.Constraints{}, err
+	}
+
+	name := s.name
+	now, err := c.read(ctx, "describe", name)
 	if err != nil || now.tables[name] == nil {
 		return features.Constraints{}, err
 	}
@@ -25,7 +31,7 @@ func (m mirrorSink) Constraints(ctx context.Context) (features.Constraints, erro
 	involvesTable := func(fk upsert.ForeignKey) bool { return fk.Child == name || fk.Parent == name }
 	return features.Constraints{
 		ForeignKey: slices.ContainsFunc(now.foreignKeys(), involvesTable),
-		Unique:     len(key) > 0 && !m.store.KeySatisfies(map[string][]string{"primary": key}),
+		Unique:     len(key) > 0 && !s.KeySatisfies(map[string][]string{"primary": key}),
 	}, nil
 }
 

@@ -157,13 +157,16 @@ func (t *steppedTable) expectKeys(limit int, want ...string) {
 
 func (t *steppedTable) expectConstraints(want features.Constraints) {
 	t.Helper()
-	t.inspect(func(s features.KeyScanner) {
-		got, err := s.Constraints(t.ctx)
-		t.check(err)
-		if got != want {
-			t.Fatalf("the constraints are %+v, want %+v", got, want)
-		}
-	})
+	finder, hasConstraints := t.Backend.Tables.(features.ConstraintFinder)
+	if !hasConstraints && want == (features.Constraints{}) {
+		return
+	}
+
+	got, err := finder.Constraints(t.ctx, t.at)
+	t.check(err)
+	if got != want {
+		t.Fatalf("the constraints are %+v, want %+v", got, want)
+	}
 }
 
 // With a limit of 1, every key is a bookmark. Neighbours are too close for a float to tell apart.

@@ -12,7 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -42,21 +41,16 @@ func (m *mirrors) Constraints(ctx context.Context, refs []string) (map[string]fe
 }
 
 func (m *mirrors) constraintsOf(ctx context.Context, t *request.Table) (all features.Constraints, _ error) {
-	// Iceberg has no constraints, and opening its tables takes requests for each.
-	isSkipped := func(s plan.Sink) bool { return !s.Mirrors() || s.Records.WholeRows }
-	ledger, err := m.job.Ledger.OpenLedger(ctx, slices.DeleteFunc(t.Plan.RowSinks(), isSkipped), true)
-	defer ledger.Release()
-	if err != nil {
-		return all, err
-	}
-
-	for i, sink := range ledger.Open {
-		if sink.KeyScanner == nil {
+	for _, s := range t.Plan.RowSinks() {
+		backend, _ := m.job.Catalog.Backend(s.To) // checking the table has reported the error
+		finder, hasConstraints := backend.Tables.(features.ConstraintFinder)
+		if !hasConstraints || !s.Mirrors() {
 			continue
 		}
-		own, err := sink.KeyScanner.Constraints(ctx)
+
+		own, err := finder.Constraints(ctx, m.job.Ledger.Sinks.Localize(s.Place()))
 		if err != nil {
-			return all, outcome.DestinationFailure(ledger.Plans[i].To, err)
+			return all, outcome.DestinationFailure(s.To, err)
 		}
 		all.ForeignKey = all.ForeignKey || own.ForeignKey
 		all.Unique = all.Unique || own.Unique
@@ -72,7 +66,7 @@ func (m *mirrors) HasRows(ctx context.Context, ref string) (bool, error) {
 	}
 
 	for i, sink := range ledger.Open {
-		if isMissing(sink) {
+		if sink.IsDropped() {
 			continue
 		}
 		hasRows, err := sink.Populated.HasRows(ctx)
@@ -115,9 +109,6 @@ func (m *mirrors) existing(ctx context.Context, ref string) (*history.Ledger, er
 	return ledger, nil
 }
 
-// isMissing reports whether a mirror's table does not exist.
-func isMissing(mirror *features.Sink) bool { return mirror.IsDropped() || mirror.Populated == nil }
-
 // sweptKeys is how far the keys of a table's mirrors have been scanned. It names the mirrors by identity.
 type sweptKeys struct {
 	Finished []string          `json:"finished,omitempty"`
@@ -148,7 +139,7 @@ func (m *mirrors) ScanKeys(ctx context.Context, ref string, scan features.KeySca
 	scan.Limit = max(1, scan.Limit/max(1, len(ledger.Open)))
 	for i, sink := range ledger.Open {
 		mirror := sink.Identity()
-		if isMissing(sink) || slices.Contains(swept.Finished, mirror) {
+		if sink.IsDropped() || slices.Contains(swept.Finished, mirror) {
 			continue
 		}
 		if sink.KeyScanner == nil {

@@ -279,6 +279,9 @@ func TestRecover(t *testing.T) {
 		want    Action
 	}{
 		{"a followed table", log, Failure{}, Refuse},
+		{"a slice", postpones(log), Failure{Unfinished: true}, Pause},
+		{"the changes of a paused copy", postpones(log), Failure{Unfinished: true, Paused: true}, Postpone},
+		{"a lock during a copy", postpones(log), Failure{Unfinished: true, Locked: true}, Refuse},
 		{"a new table", log, Failure{New: true}, Postpone},
 		{"a new table without follow", Job{Policy: Evolve, Position: Log}, Failure{New: true}, Refuse},
 		{"a new table of a cursor", Job{Policy: Follow, Position: Cursor}, Failure{New: true}, Refuse},

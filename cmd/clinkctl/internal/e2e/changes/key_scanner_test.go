@@ -34,6 +34,8 @@ type keyedMirror struct {
 	*features.Sink
 	t   *testing.T
 	key []features.QueryColumn
+
+	constraints func(context.Context) (features.Constraints, error)
 }
 
 // openMirror opens a table with a key such as "a:int64,b:string".
@@ -54,6 +56,9 @@ func (s mirrorServer) openMirror(table, key string, more map[string]any) keyedMi
 	at, err = s.backend.TableSets.Member(at, "{table}", source)
 	must(s.t, err)
 	at.Spool = s.t.TempDir()
+	m.constraints = func(ctx context.Context) (features.Constraints, error) {
+		return s.backend.Tables.(features.ConstraintFinder).Constraints(ctx, at)
+	}
 
 	m.Sink, err = features.Open(s.t.Context(), s.backend, at, true)
 	must(s.t, err)
@@ -127,7 +132,7 @@ func TestPostgresKeyScanner(t *testing.T) {
 	s.query(`CREATE TABLE parted (k int PRIMARY KEY, v int) PARTITION BY RANGE (k); CREATE TABLE leaf PARTITION OF parted DEFAULT;
 		ALTER TABLE leaf ADD UNIQUE (v), ADD FOREIGN KEY (v) REFERENCES k3; INSERT INTO parted VALUES (1), (2)`)
 	m := s.openMirror("parted", "k:int64", nil)
-	got, err := m.KeyScanner.Constraints(t.Context())
+	got, err := m.constraints(t.Context())
 	if keys := m.scanEach(); err != nil || !got.ForeignKey || !got.Unique || keys != "[1][2]" {
 		t.Errorf("a partitioned table has the keys %s and %+v, %v", keys, got, err)
 	}
@@ -162,7 +167,7 @@ func (s mirrorServer) checkUnique(cases map[string]bool) {
 		table := fmt.Sprint("u", tables)
 		s.query(strings.ReplaceAll("CREATE TABLE TABLE_NAME (k varchar(9) PRIMARY KEY, v int);"+statement, "TABLE_NAME", table))
 
-		got, err := s.openMirror(table, "k:string", nil).KeyScanner.Constraints(s.t.Context())
+		got, err := s.openMirror(table, "k:string", nil).constraints(s.t.Context())
 		if err != nil || got != (features.Constraints{Unique: want}) {
 			s.t.Errorf("%s: got %+v, %v", statement, got, err)
 		}
@@ -225,7 +230,7 @@ func checkConstraintRequests(t *testing.T, kind string) {
 	for _, n := range []int{3, tables} {
 		before := proxy.Counts().Requests
 		must(t, batch.UntilError(t.Context(), n, batch.Width, func(ctx context.Context, i int) error {
-			_, err := mirrors[i].KeyScanner.Constraints(ctx)
+			_, err := mirrors[i].constraints(ctx)
 			return err
 		}))
 

@@ -118,6 +118,7 @@ func (store *Store) prune(job string, names []string) ([]string, error) {
 			continue
 		}
 		dropped[string(r.Run)] = true
+		store.Ended.Delete(r.Dir) // or a command of many steps would keep every journal in memory
 		if s := r.View.State; s.Ended.Outcome != runstate.Aborted {
 			exports[r.Run] = ExportName(s.Begun.Key, s.Begun.Fingerprint)
 		}

@@ -87,7 +87,11 @@ func (w *mirrorWorld) moveTo(position string) {
 }
 
 // loseState deletes the state directory, with the journals of all runs.
-func (w *mirrorWorld) loseState() { removeAll(w.t, w.mem.Outside(), state) }
+func (w *mirrorWorld) loseState() {
+	if _, err := w.mem.Outside().Stat(state); err == nil { // a first run may not have created it yet
+		removeAll(w.t, w.mem.Outside(), state)
+	}
+}
 
 // editMirror changes a table as another user would.
 func (w *mirrorWorld) editMirror(name string, edits ...func(*memtable.Table)) {

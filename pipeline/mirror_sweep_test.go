@@ -67,6 +67,11 @@ var nights = []night{
 	}},
 	{name: "retyped column", load: byLog, prepare: retypeColumn},
 	{name: "changed key", load: byLog, prepare: changeKey},
+	{name: "dropped column", load: byLog, prepare: func(w *mirrorWorld) {
+		nextWindow(w)
+		w.source.Alter("orders", logtest.DropColumn("code"))
+		w.source.Insert("orders", row{"id": "4", "version": "99"})
+	}},
 	{name: "new table that fails", load: byLog, failing: "notes", prepare: func(w *mirrorWorld) {
 		nextWindow(w)
 		w.source.Create("notes", "id int32 key")
@@ -107,19 +112,32 @@ func (n night) recover(w *mirrorWorld) {
 }
 
 // recoverWithoutSpools is recover after the spool files have been deleted. If they had the only copy of
-// decided rows, the job stops, and the operator does what it says.
+// a replace's decided rows, the job stops, and the operator does what it says.
 func (n night) recoverWithoutSpools(w *mirrorWorld) {
 	w.t.Helper()
 	must(w.t, os.RemoveAll(w.spool))
 	must(w.t, os.Mkdir(w.spool, 0o700))
 	results := w.try()
-	if stopped := results[len(results)-1]; strings.Contains(stopped.Next, "--all --as lost") {
+	stopped := results[len(results)-1]
+	if n.load.name == byReplace.name && strings.Contains(stopped.Next, "--all --as lost") {
 		w.expect(results, pipeline.NeedsIntervention, "the spool file is missing")
 		n.checkConsistent(w)
 		w.declareLost(stopped)
 		results = w.try()
 	}
 	n.finish(w, results)
+}
+
+// recoverOnAnotherHost is recover without the state and the spools. It may scan the source's tables only
+// as often as the undisturbed command has.
+func (n night) recoverOnAnotherHost(w *mirrorWorld, undisturbed *mirrorWorld) {
+	w.t.Helper()
+	w.loseHost()
+	n.recover(w)
+	if w.scans > undisturbed.scans || w.copies() > undisturbed.copies() {
+		w.t.Fatalf("%d scans and %d repeated copies, want at most %d and %d:\n%s",
+			w.scans, w.copies(), undisturbed.scans, undisturbed.copies(), w.log)
+	}
 }
 
 // finish checks the results of the run that has followed a failure.
@@ -161,7 +179,7 @@ func checkAt(t *testing.T, what string, op vfs.Op, check func()) {
 
 // TestMirrorSurvivesAKillAtEveryOperation kills a run before each operation that modifies a file or a
 // database. That is also right after the one before, whose reply it thus never acts on. A sample of the
-// kills also deletes the spools, or is a power loss.
+// kills also deletes the spools, or those and the state, or is a power loss.
 func TestMirrorSurvivesAKillAtEveryOperation(t *testing.T) {
 	t.Parallel()
 	eachNight(t, func(w *mirrorWorld, n night) {
@@ -182,6 +200,9 @@ func TestMirrorSurvivesAKillAtEveryOperation(t *testing.T) {
 			isSampled := (i+first)%step == 0
 			if isSampled || modifiesDatabase(ops[i]) {
 				checkAt(w.t, "a kill that deletes the spools", ops[i], func() { n.recoverWithoutSpools(f.fork()) })
+				if n.load.name == byLog.name {
+					checkAt(w.t, "a lost host", ops[i], func() { n.recoverOnAnotherHost(f.fork(), w) })
+				}
 			}
 			if isSampled {
 				checkAt(w.t, "a power loss", ops[i], func() { n.recover(f.fork().afterPowerLoss(*seed + uint64(i))) })

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/format"
@@ -54,10 +55,12 @@ type mirrorWorld struct {
 
 	// The job. A test may edit it between runs.
 	job, from, to settings
-	keyed         bool // its key is the source's position
+	alsoTo        settings // a second sink, or nil
+	keyed         bool     // its key is the source's position
 	// stale has the tables that the checks leave out, because the test expects them to be behind.
 	stale map[string]bool
 	log   string // of the latest command
+	scans int    // how often the latest command has scanned a table of the source
 }
 
 // newMirrorWorld returns a world whose job follows all tables of an empty source.
@@ -115,6 +118,7 @@ func (w *mirrorWorld) fork() *mirrorWorld {
 			w.t.Error(err)
 		}
 	}
+	f.alsoTo = maps.Clone(w.alsoTo)
 	f.world = w.world.fork()
 	f.source = w.source.Clone()
 	f.mirror = w.mirror.Clone()
@@ -162,7 +166,11 @@ func (w *mirrorWorld) command(f func(*pipeline.Engine, pipeline.Plan)) {
 	toMirror := func(c memtable.Call, send func() error) error {
 		return callServer(process, "mirror", c, c.Modifies, send)
 	}
+	var scans atomic.Int32
 	toSource := func(c logtest.Call, send func() error) error {
+		if c.Name == "scan" {
+			scans.Add(1)
+		}
 		return callServer(process, "source", c, c.Modifies, send)
 	}
 	c := tableCatalog{
@@ -176,11 +184,16 @@ func (w *mirrorWorld) command(f func(*pipeline.Engine, pipeline.Plan)) {
 	e.Log = slog.New(slog.NewTextHandler(&log, nil))
 	f(e, w.decode(c))
 	w.log = log.String()
+	w.scans = int(scans.Load())
 }
 
 func (w *mirrorWorld) decode(c tableCatalog) pipeline.Plan {
 	w.t.Helper()
-	all := settings{"source": maps.Clone(w.from), "sinks": []any{maps.Clone(w.to)}}
+	sinks := []any{maps.Clone(w.to)}
+	if w.alsoTo != nil {
+		sinks = append(sinks, maps.Clone(w.alsoTo))
+	}
+	all := settings{"source": maps.Clone(w.from), "sinks": sinks}
 	maps.Copy(all, w.job)
 	fsys := w.mem.Outside()
 	files, err := c.catalog.Backend("")

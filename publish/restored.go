@@ -19,7 +19,8 @@ var ErrUndone = errors.New(runstate.WhyUndone)
 //
 // If a sink has lost that run, or the mark is gone along with the files beside it, CheckRestored ends
 // the run and returns ErrUndone. If a sink has lost only files that the journal counts as published,
-// it returns *OwnMark, so that the run is finished again from its mark.
+// it returns *OwnMark, so that the run is finished again from its mark. If another process has taken
+// the run back with RetractUnapplied, it ends the run and returns ErrRetracted.
 func (s *Settler) CheckRestored(ctx context.Context, builds, lost bool) error {
 	b, decided := s.state().Begun, s.state().Decision == runstate.Commit
 	if b.MarkKey() == "" || s.state().Decision == runstate.Abort || !decided && !builds {
@@ -31,6 +32,10 @@ func (s *Settler) CheckRestored(ctx context.Context, builds, lost bool) error {
 	} else if err != nil {
 		return err
 	}
+	if decided && own.fence != nil && own.fence.Unapplied && own.fence.Run == b.Run {
+		return RetractUnapplied(ctx, s)
+	}
+
 	marked := own.mark != nil && own.mark.Run == b.Run
 	if !decided && !marked && !own.free() {
 		return nil // it has lost its slot

@@ -120,7 +120,12 @@ func (s *Settler) Retract(ctx context.Context, first Table) error {
 			return fmt.Errorf("delete the staged data in %s: %w", b.Sinks[h.Sink].To, err)
 		}
 	}
-	if err := s.removeMark(ctx); err != nil {
+	return s.endRetracted(ctx, fence{})
+}
+
+// endRetracted puts a tombstone in the place of the run's mark, and ends the run. It returns ErrRetracted.
+func (s *Settler) endRetracted(ctx context.Context, tombstone fence) error {
+	if err := s.removeMark(ctx, tombstone); err != nil {
 		return fmt.Errorf("retract the commit record: %w", err)
 	}
 	if err := s.end(ctx, runstate.Ended{Outcome: runstate.Done, Superseded: true, Warnings: []string{runstate.WhyRetracted}}); err != nil {
@@ -130,7 +135,7 @@ func (s *Settler) Retract(ctx context.Context, first Table) error {
 }
 
 // removeMark deletes the copies of the run's mark, replaces it by a tombstone and releases its claims.
-func (s *Settler) removeMark(ctx context.Context) error {
+func (s *Settler) removeMark(ctx context.Context, tombstone fence) error {
 	q, b := s.key().own(), s.state().Begun
 	name := q.name(b.Slot)
 	for h := range s.state().Kept() {
@@ -145,8 +150,9 @@ func (s *Settler) removeMark(ctx context.Context) error {
 		return err
 	}
 	if mark, err := readMark(name, old, nil); err == nil && mark.Run == b.Run {
-		tombstone, _ := json.Marshal(fence{Format: fenceFormat, Run: b.Run, Key: q.key, Again: q.again, Identity: q.sinks[0]}) // it has only strings and integers
-		if err := features.Of(q.home).NoteReplacer.ReplaceNote(ctx, name, old, append(tombstone, '\n')); err != nil {
+		tombstone.Run = b.Run
+		data, _ := json.Marshal(q.complete(tombstone)) // it has only plain values
+		if err := features.Of(q.home).NoteReplacer.ReplaceNote(ctx, name, old, append(data, '\n')); err != nil {
 			return err
 		}
 	}

@@ -43,6 +43,7 @@ type fence struct {
 	Closed   bool           `json:"closed,omitempty"` // the chain that reached this slot was abandoned
 
 	Successor *Successor `json:"successor,omitempty"`
+	Unapplied bool       `json:"unapplied,omitempty"` // it replaces the mark of a run that no mirror has applied
 }
 
 // valid reports whether f was decoded from a tombstone or claim of a supported format.
@@ -209,13 +210,18 @@ func (q sequence) put(ctx context.Context, number int, v any) error {
 	return nil
 }
 
-// putFence stores a claim or a tombstone and returns what the slot holds afterwards.
-func (q sequence) putFence(ctx context.Context, number int, f fence) (slot, error) {
+// complete returns a claim or a tombstone with the fields that tie it to the sequence.
+func (q sequence) complete(f fence) fence {
 	f.Format = cmp.Or(f.Format, fenceFormat)
 	f.Key = q.key
 	f.Again = q.again
 	f.Identity = q.sinks[0]
-	if err := q.put(ctx, number, f); err != nil {
+	return f
+}
+
+// putFence stores a claim or a tombstone and returns what the slot holds afterwards.
+func (q sequence) putFence(ctx context.Context, number int, f fence) (slot, error) {
+	if err := q.put(ctx, number, q.complete(f)); err != nil {
 		return slot{}, err
 	}
 	s, err := q.read(ctx, number)

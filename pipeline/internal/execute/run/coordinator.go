@@ -86,6 +86,7 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 
 	// Prepare: stage and journal every source range that is not staged yet.
 	if ar.State().Decision == runstate.Undecided {
+		sweepStaleSpools(ctx, ar)
 		err := ar.stageAll(ctx, settler, opts)
 		err = ar.explainConflict(ctx, settler, err)
 		if ar.canRestartOnChange(ctx, opts, err) {
@@ -139,6 +140,9 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 	}
 	if table, found := ar.lostUpserts(settler, err); found {
 		return ar.retractLost(ctx, settler, table, err)
+	}
+	if hasLostChanges(ar, err) {
+		err = settleLostChanges(ctx, ar, settler)
 	}
 	if err != nil {
 		failure := ar.suspendAfter(ctx, settler, err)

@@ -16,6 +16,8 @@ import (
 // cursor's run that has lost its spool is retracted (its commit is taken back), and the next run
 // reads its range again.
 
+const retractionWarning = "an interrupted run has lost its staged rows, so the job returns to its previous position and reads them again"
+
 // lostUpserts returns a table whose spool err shows to be lost, if the run can safely be repeated.
 func (ar *Active) lostUpserts(settler *publish.Settler, err error) (_ publish.Table, found bool) {
 	unfinished, ok := errors.AsType[*publish.Unfinished](err)
@@ -85,7 +87,7 @@ func (ar *Active) retractLost(ctx context.Context, settler *publish.Settler, tab
 		return lost
 	}
 
-	ar.runner.Log.Warn("an interrupted run has lost its staged rows, so the job returns to its previous position and reads them again", "run", ar.ID())
+	ar.runner.Log.Warn(retractionWarning, "run", ar.ID())
 	return settler.Retract(ctx, table)
 }
 

@@ -38,7 +38,11 @@ func (pl *placer) noteFinished(r outcome.Result) error {
 	if r.Outcome == "" || r.State().Retracted() {
 		return r.Err()
 	}
-	if !r.Already && !run.UnfinishedChain(r) {
+
+	// A mirror's partial run is not a failure of this command, which goes on to copy its tables.
+	p := pl.req.Plan
+	repairs := r.Outcome == runstate.Partial && p.CapturesChanges() && p.Amendment == nil && history.HasOnlyMirrors(p)
+	if !r.Already && !run.UnfinishedChain(r) && !repairs {
 		pl.finished = append(pl.finished, r)
 	}
 	return nil

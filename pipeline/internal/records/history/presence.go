@@ -212,6 +212,15 @@ func (l *Ledger) LostAfter(ctx context.Context, key publish.Key, last *publish.M
 			return nil, err
 		}
 
+		// Nor is anything lost if the later commits were taken back before they had any effect.
+		unapplied, err := key.Unapplied(ctx, tail)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(later, func(m *publish.Manifest) bool { return !unapplied[m.Run] }) {
+			continue
+		}
+
 		return Losses{l.lossAt(l.Plans[slices.IndexFunc(l.Open, isHome)], Restored)}, nil
 	}
 	return nil, nil

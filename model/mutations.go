@@ -26,6 +26,7 @@ func mutationsOf(model string) []Mutation {
 	add("move", moveMutations())
 	add("tables", tablesMutations())
 	add("capture", captureMutations())
+	add("copy", copyMutations())
 	return mutations
 }
 

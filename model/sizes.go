@@ -61,6 +61,9 @@ func QuickSizes() []Size {
 		captureModel{procs: 1, jobs: []captureJob{withB, resyncB, copyAll}, writes: 1, marks: 2, losses: 1, fault: slotTampered}.size(),
 		captureModel{procs: 1, jobs: []captureJob{withB, resyncB}, writes: 2, marks: 2, fault: sourceRestored}.size(),
 		captureModel{procs: 1, jobs: []captureJob{withB}, writes: 2, marks: 2, fault: serverCrashes}.size(),
+		copyModel{writes: 2, losses: 2}.size(),
+		copyModel{stale: true, writes: 2, losses: 2}.size(),
+		copyModel{unique: true, writes: 3}.size(),
 	}
 }
 
@@ -102,6 +105,8 @@ func LongSizes() []Size {
 		captureModel{procs: 1, jobs: []captureJob{withB, resyncB, copyAll}, writes: 1, marks: 3, losses: 2}.size(),
 		captureModel{procs: 1, jobs: []captureJob{withB, resyncB, copyAll}, writes: 2, marks: 2, fault: slotTampered | sourceRestored}.size(),
 		captureModel{procs: 1, jobs: []captureJob{onlyA, withB}, writes: 2, marks: 2, fault: sourceRestored}.size(),
+		copyModel{writes: 3, losses: 1}.size(),
+		copyModel{stale: true, writes: 3, losses: 1}.size(),
 	}
 }
 

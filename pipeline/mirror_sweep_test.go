@@ -17,6 +17,7 @@ type night struct {
 	load    load
 	prepare func(w *mirrorWorld) // starts from newShop
 	failing string               // a table whose rows the mirror rejects, or ""
+	inSteps bool                 // the run copies the table of addLargeTable
 }
 
 // code returns the exit code of the run.
@@ -85,6 +86,23 @@ var nights = []night{
 		w.mirror.SetFault("orders", memtable.RejectsRows)
 		w.stale["orders"] = true
 	}},
+	{name: "copy in steps", load: byLog, inSteps: true, prepare: func(w *mirrorWorld) {
+		w.sync()
+		w.addLargeTable(3 * rowsPerStep)
+		var killed *mirrorWorld
+		w.syncInSteps(atStep(1, func() { killed = w.fork() }))
+
+		*w = *killed
+		trade(w)
+		w.source.Update("big", row{"id": "12"}, row{"id": "0"})
+	}},
+	{name: "repeated copy in steps", load: byLog, inSteps: true, prepare: func(w *mirrorWorld) {
+		w.addLargeTable(rowsPerStep + 1)
+		w.onlyTable("big")
+		w.sync()
+		w.source.Delete("big", row{"id": "1"})
+		addFlag(w)
+	}},
 	{name: "replace with a changed key", load: byReplace, prepare: changeKey},
 	{name: "cursor", load: byCursor, prepare: func(w *mirrorWorld) {
 		w.sync()
@@ -152,6 +170,10 @@ func (n night) finish(w *mirrorWorld, results []pipeline.Result) {
 
 func (n night) checkConsistent(w *mirrorWorld) {
 	w.t.Helper()
+	if n.inSteps { // only the other tables are consistent meanwhile
+		w.stale["big"] = true
+		defer delete(w.stale, "big")
+	}
 	if n.load.name != byCursor.name { // whose tables commit one by one
 		w.checkNothingIsLost()
 	}

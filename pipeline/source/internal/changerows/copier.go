@@ -21,7 +21,10 @@ type Copier struct {
 }
 
 // IsFull reports whether the window should end before its snapshot, because the changes fill the step.
-func (p *Copier) IsFull() bool { return p.canDefer && p.rows.Full() }
+func (p *Copier) IsFull() bool {
+	mustReachSnapshot := func(c *Copy) bool { return c.mayHaveCollided && c.Table.rereads.seen != nil }
+	return p.canDefer && p.rows.Full() && !slices.ContainsFunc(p.copies, mustReachSnapshot)
+}
 
 // Finish completes the window once its changes are read. Copies advance only if it has reached its
 // snapshot, because their rows must not be ahead of the position.

@@ -31,6 +31,10 @@ type Copy struct {
 	chosen  bool  // this window works on it
 	budget  int64 // the bytes that this window may spend on it, if it is divided
 
+	// A row that is read again is ahead of a window that ends early, and may have a unique value that
+	// another row has yet to give up. That is rare, so a window exceeds its step only after a failure.
+	mayHaveCollided bool
+
 	// Copier.Finish sets these.
 	slice *Slice    // what this window reads, or nil
 	next  *Progress // for the next position

@@ -91,6 +91,7 @@ func (p *Copier) divide(ctx context.Context, c *Copy, constraints features.Const
 	if c.Stored != nil {
 		c.divided = true
 		c.inPlace = c.Stored.InPlace
+		c.mayHaveCollided = constraints.Unique && r.Copies.Paused[t.Table.Ref]
 		if c.Indivisible != "" {
 			p.rows.Diverge(t, "its copy cannot continue in steps: %s", c.Indivisible)
 		}

@@ -54,6 +54,18 @@ func TestStepsReadMovedRowsAgain(t *testing.T) {
 	j.finishCopy()
 }
 
+func TestStepsSurviveARowThatIsReadAheadOfItsWindow(t *testing.T) {
+	j := newJobInSteps(t, `CREATE TABLE big (id int PRIMARY KEY, doc json, u int UNIQUE, body text);
+		ALTER TABLE big ALTER body SET STORAGE EXTERNAL; INSERT INTO big VALUES (-1, NULL, 1, ''), (-2, NULL, 2, repeat('x', 3000));`+pausingRows, toMirror)
+	j.runUntilPause()
+	j.mirror.exec("CREATE UNIQUE INDEX ON big (u)")
+
+	fillsStep := "UPDATE big SET doc = '1' WHERE id > 3000"
+	j.source.exec("UPDATE big SET doc = '1' WHERE id = -2", fillsStep, "DELETE FROM big WHERE id = -1; UPDATE big SET u = 1 WHERE id = -2")
+	j.run().Exits(4, "").Says("duplicate key", "copy is paused")
+	j.finishCopy()
+}
+
 func TestStepsFollowPartitionsAndRewrites(t *testing.T) {
 	j := newJobInSteps(t, `CREATE TABLE big (id int PRIMARY KEY, doc json) PARTITION BY RANGE (id);
 		CREATE TABLE small PARTITION OF big FOR VALUES FROM (0) TO (100);

@@ -126,6 +126,22 @@ type (
 	TableProgress  = outcome.TableProgress
 )
 
+// The progress of a load or a copy; see Snapshot.
+type (
+	Overall = outcome.Overall
+	Phase   = outcome.Phase
+)
+
+// The values of Overall.Phase.
+const (
+	PhaseCatchingUp = outcome.PhaseCatchingUp
+	PhaseComparing  = outcome.PhaseComparing
+	PhaseReading    = outcome.PhaseReading
+	PhaseLoading    = outcome.PhaseLoading
+	PhaseCommitting = outcome.PhaseCommitting
+	PhaseDone       = outcome.PhaseDone
+)
+
 // TablePositions describes the positions that a commit of many tables has recorded.
 func TablePositions(b *runstate.Begun) []TablePosition {
 	return position.TablePositions(cmp.Or(plan.HistoryOf(b), &plan.History{}).Tables, "")

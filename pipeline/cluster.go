@@ -3,6 +3,7 @@ package pipeline
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -31,6 +32,7 @@ func (e *Engine) SubmissionResults(id runstate.Token, name string) ([]Result, er
 // Coordinate runs a submission and returns the name to pass to SubmissionResults. A failed export
 // is a result; after an error, Coordinate can be repeated. It needs an engine of its own.
 func (e *Engine) Coordinate(ctx context.Context, c Coordination) (string, error) {
+	ctx = outcome.CountLoads(ctx, e.Progress)
 	return e.node().Coordinate(ctx, c)
 }
 

@@ -27,6 +27,7 @@ import (
 // Run exports a plan under an idempotency key, which may be empty. The job's interrupted runs are
 // finished first. The last result is that of the requested export.
 func (e *Engine) Run(ctx context.Context, spec plan.Plan, key string, again int) []Result {
+	ctx = outcome.CountLoads(ctx, e.Progress)
 	return e.attempts().Run(attempts.Request{Plan: spec, Key: key, Again: again}, func() []Result { return e.parts().Run(ctx, spec, key, again) })
 }
 
@@ -224,6 +225,7 @@ func (e *Engine) Find(id runstate.Token) (Entry, error) { return e.parts().Store
 
 // Resume finishes the named jobs and runs, or all incomplete runs if names is empty.
 func (e *Engine) Resume(ctx context.Context, names []string, opts ResumeOptions) []Result {
+	ctx = outcome.CountLoads(ctx, e.Progress)
 	return e.attempts().Resumed(e.operator().Resume(ctx, names, opts))
 }
 
@@ -248,11 +250,13 @@ func (e *Engine) AbandonDamaged(ctx context.Context, id runstate.Token, why stri
 
 // Resolve records an operator's verdict on an artifact of a committed run and resumes the run.
 func (e *Engine) Resolve(ctx context.Context, id runstate.Token, artifact, sink string, as runstate.Verdict, why string) Result {
+	ctx = outcome.CountLoads(ctx, e.Progress)
 	return e.operator().Resolve(ctx, id, artifact, sink, as, why)
 }
 
 // ResolveAll is Resolve for every file that cannot be published, at one sink or, if sink is empty, at all.
 func (e *Engine) ResolveAll(ctx context.Context, id runstate.Token, sink string, as runstate.Verdict, why string) Result {
+	ctx = outcome.CountLoads(ctx, e.Progress)
 	return e.operator().ResolveAll(ctx, id, sink, as, why)
 }
 

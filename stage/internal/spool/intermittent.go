@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 
-	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -26,10 +25,10 @@ func (d Dir) OpenIntermittently(ctx context.Context, h runstate.Handle, maxBuffe
 
 	file := &intermittentFile{openAt: openAt, size: h.Bytes}
 	return &Reader{
-		file:    io.NopCloser(file),
-		in:      bufio.NewReaderSize(file, int(min(h.Bytes, int64(maxBuffer)))),
-		record:  make([]byte, prefixBytes),
-		monitor: stall.From(ctx),
+		file:     io.NopCloser(file),
+		in:       bufio.NewReaderSize(file, int(min(h.Bytes, int64(maxBuffer)))),
+		record:   make([]byte, prefixBytes),
+		progress: newProgress(ctx, h),
 	}, nil
 }
 

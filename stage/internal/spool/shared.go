@@ -187,10 +187,10 @@ func (s *shared) open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 		return nil, err
 	}
 	return &Reader{
-		file:    file,
-		in:      bufio.NewReaderSize(file, bufferFor(h)),
-		record:  make([]byte, prefixBytes),
-		monitor: stall.From(ctx),
+		file:     file,
+		in:       bufio.NewReaderSize(file, bufferFor(h)),
+		record:   make([]byte, prefixBytes),
+		progress: newProgress(ctx, h),
 	}, nil
 }
 

@@ -111,7 +111,7 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 
 	if err == io.EOF {
 		if digest.Digest() == h.Digest {
-			return &Reader{file: f, in: bufio.NewReaderSize(f, len(buf)), record: buf, monitor: stall.From(ctx)}, nil
+			return &Reader{file: f, in: bufio.NewReaderSize(f, len(buf)), record: buf, progress: newProgress(ctx, h)}, nil
 		}
 		err = fmt.Errorf("%w: %s does not match the journaled digest", ErrLost, f.Name())
 	}
@@ -122,19 +122,26 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 // keep the buffers small in a run of many small tables.
 func bufferFor(h runstate.Handle) int { return int(min(bufferBytes, max(h.Bytes, 0)+4096)) }
 
-// Reader reads the records of a verified file.
+// Reader reads the records of a verified file. They count as loaded, unless it was opened with
+// loading.Uncounted.
 type Reader struct {
 	file   io.Closer
 	in     *bufio.Reader
 	record []byte // holds a record that was not wholly in the buffer of in
 
-	monitor *stall.Monitor // a sink that takes another record is making progress
+	progress progress
 }
 
 // Next returns the next record, which is valid until the next call, or io.EOF after the last.
 func (r *Reader) Next() ([]byte, error) {
-	r.monitor.Advance()
+	record, err := r.next()
+	if err == nil {
+		r.progress.add(record)
+	}
+	return record, err
+}
 
+func (r *Reader) next() ([]byte, error) {
 	// If the whole record is already buffered, return it without copying.
 	if buffered, _ := r.in.Peek(r.in.Buffered()); len(buffered) >= prefixBytes {
 		if end := prefixBytes + int(binary.BigEndian.Uint32(buffered)); end <= len(buffered) {

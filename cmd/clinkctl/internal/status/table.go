@@ -125,6 +125,8 @@ func (s Run) stateText() string {
 	case s.State == stateSubmitted:
 	case s.Live && p.Stall != nil:
 		return "stalled (" + s.State + ")"
+	case s.Live && p.Overall != nil:
+		return fmt.Sprintf("%s %d%%", ui.OneLine(string(p.Overall.Phase)), p.Overall.Percent)
 	case s.Live && s.State == stateReading && p.Sized():
 		return fmt.Sprintf("%s %d%%", s.State, p.Percent())
 	case s.Live && s.State == stateDecided && p.Decision != runstate.Undecided && p.Artifacts > 0:

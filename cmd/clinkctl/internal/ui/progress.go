@@ -64,6 +64,9 @@ type ProgressReporter struct {
 	lines  time.Time // when the last line was logged
 	stored time.Time // last write to an object store
 	noted  string    // directory in which a stall outside a run is on record
+
+	forecast forecast
+	lastStep string // directory of the previous run, while the next step of its copy is prepared
 }
 
 // Refresh intervals.
@@ -89,13 +92,18 @@ func (w *ProgressReporter) StartRun(dir string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if !w.chain.handsOver {
-		now := w.engine.Patience.Now()
 		w.chain = chainProgress{}
 		w.rates = rateMeter{}
+	}
+	if !w.chain.handsOver && w.lastStep == "" {
+		now := w.engine.Patience.Now()
+		w.forecast = forecast{}
 		w.began = now
 		w.lines = now
 	}
+
 	w.dir = dir
+	w.lastStep = ""
 	w.stored = time.Time{}
 	w.chain.handsOver = false
 	if _, ok := w.engine.FS.(ObjectStore); !ok {
@@ -152,6 +160,12 @@ func (w *ProgressReporter) EndRun(r pipeline.Result) {
 	} else if r.Code != pipeline.Locked { // otherwise the lock's owner reports progress
 		w.show(&r)
 	}
+
+	if o := w.progress().Overall; o != nil && r.Code == pipeline.Done {
+		if o.Phase == pipeline.PhaseCatchingUp || o.Phase == pipeline.PhaseComparing {
+			w.lastStep = w.dir
+		}
+	}
 	w.dir = ""
 }
 
@@ -177,11 +191,12 @@ func (w *ProgressReporter) loop() {
 
 // show reports progress once. left is the final result, if there is one. The caller holds w.mu.
 func (w *ProgressReporter) show(left *pipeline.Result) {
-	if w.dir == "" {
+	dir := cmp.Or(w.dir, w.lastStep)
+	if dir == "" {
 		return
 	}
 	now := w.engine.Patience.Now()
-	p := Progress{At: now.UTC(), Job: path.Base(path.Dir(w.dir)), Run: cmp.Or(string(w.chain.export), path.Base(w.dir)), Host: w.engine.Process.Host,
+	p := Progress{At: now.UTC(), Job: path.Base(path.Dir(dir)), Run: cmp.Or(string(w.chain.export), path.Base(dir)), Host: w.engine.Process.Host,
 		Process: w.engine.Process.PID, Left: left != nil, Snapshot: w.chain.add(w.progress())}
 	if left != nil {
 		p.Code, p.Error, p.Next = left.Code, left.Error, left.Next
@@ -190,12 +205,13 @@ func (w *ProgressReporter) show(left *pipeline.Result) {
 		p.Stall = w.monitor.Stalled()
 	}
 	p.Rate, p.Subtasks = w.rates.update(now, p.Snapshot)
+	p.SecondsLeft = w.forecast.update(now, p.Overall)
 	text, err := json.Marshal(p)
 	if err != nil {
 		return // progress is advisory
 	}
 	text = append(text, '\n')
-	if !w.mirror {
+	if !w.mirror && w.dir != "" {
 		w.save(w.dir, text, now, p.Left)
 	}
 	switch {
@@ -206,6 +222,10 @@ func (w *ProgressReporter) show(left *pipeline.Result) {
 		w.err.Draw(s.Bars(p.Job, &p, max(1, s.Height/2))) // leave room for the log
 	case w.kind == ProgressLines && !p.Left && now.Sub(w.lines) >= min(slowPeriod, max(LinePeriod, now.Sub(w.began)/10)):
 		w.lines = now
+		if p.Overall != nil {
+			w.log.Info("progress", append(overallAttributes(&p), tableAttributes(p.Tables)...)...)
+			return
+		}
 		counts := append([]any{"rows", p.Rows, "units", p.Units, "published", p.Published}, tableAttributes(p.Tables)...)
 		if !p.Sized() {
 			w.log.Info("progress", append([]any{"run", p.Run, "bytes", p.Bytes}, counts...)...)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
+	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -18,6 +19,8 @@ func (s Screen) Bars(name string, p *Progress, most int) []string {
 	switch {
 	case p.Decision == runstate.Abort:
 		return []string{Shorten(name+"  aborting", s.Width-1)}
+	case p.Overall != nil && p.Overall.Phase != pipeline.PhaseReading:
+		return s.barLines([]barLine{overallLine(name, p)})
 	case p.Decision == runstate.Commit:
 		return s.barLines([]barLine{{name, p.Published, p.Artifacts,
 			[]string{fmt.Sprintf("%d of %s published", p.Published, Plural(p.Artifacts, "file", "files"))}}})
@@ -26,6 +29,7 @@ func (s Screen) Bars(name string, p *Progress, most int) []string {
 		whole.Tables, whole.Subtasks = nil, nil
 		lines := s.Bars(name, &whole, 1)
 		return append(lines, s.tableLines(p.Tables, most-len(lines))...)
+	case p.Overall != nil: // it has a percentage, even if this run has no size
 	case p.Total == 0 && p.Bytes == 0 && p.Rows == 0:
 		return nil
 	case !p.Sized():
@@ -34,6 +38,9 @@ func (s Screen) Bars(name string, p *Progress, most int) []string {
 	}
 	whole := newBarLine(name, ShareRate{p.Share, p.Rate})
 	whole.done, whole.total = whole.done+p.Kept, whole.total+p.Kept
+	if p.Overall != nil {
+		whole = overallLine(name, p)
+	}
 	lines, more := subtaskLines(p.Subtasks, most-1)
 	shown := s.barLines(append([]barLine{whole}, lines...))
 	if more != "" {

@@ -30,6 +30,8 @@ type Progress struct {
 	Rate     int64         `json:"bytes_per_second"`
 	Subtasks []ShareRate   `json:"subtasks,omitempty"`
 	Stall    *stall.Report `json:"stall,omitempty"`
+
+	SecondsLeft int64 `json:"seconds_left,omitempty"` // until Overall is done; 0 if unknown
 }
 
 // Sized reports whether the source has a size, or an estimate that has not been exceeded.
@@ -38,9 +40,12 @@ func (p *Progress) Sized() bool { return p.Total > 0 && p.Bytes <= p.Total }
 // Percent returns how much of the source all attempts together have read.
 func (p *Progress) Percent() int64 { return min(100, 100*(p.Kept+p.Bytes)/max(1, p.Kept+p.Total)) }
 
-// Remaining formats the estimated time to read the rest, or returns "" if it is unknown.
+// Remaining formats the estimated time for the rest, or returns "" if it is unknown.
 func (p *Progress) Remaining() string {
-	if p.Rate <= 0 || !p.Sized() || p.Decision != runstate.Undecided {
+	if p.SecondsLeft > 0 {
+		return FormatAge(time.Duration(p.SecondsLeft)*time.Second) + " left"
+	}
+	if p.Overall != nil || p.Rate <= 0 || !p.Sized() || p.Decision != runstate.Undecided {
 		return ""
 	}
 	return FormatAge(ShareRate{p.Share, p.Rate}.remaining()) + " left"

@@ -52,7 +52,9 @@ func (b *KeysBar) lines(s Screen, key string, done, failed int) []string {
 	const perKey = 100
 	p := b.current.Load().Snapshot()
 	line := barLine{name: s.Sanitize(b.job + " " + key), done: int64(done) * perKey, total: int64(b.keys) * perKey}
-	if p.Total > 0 {
+	if p.Overall != nil {
+		line.done += p.Overall.Percent
+	} else if p.Total > 0 {
 		line.done += min(p.Bytes, p.Total) * perKey / p.Total
 	}
 	rows, failures := "", ""

@@ -15,6 +15,14 @@ type Progress struct {
 	read     bool          // the whole source has been read, whatever its estimated size
 	combined bool          // all units count toward subtask 0
 	tables   *tableTracker // set if the run has many tables, which all count toward subtask 0
+
+	load   loadTracker
+	isLink bool // the run is one checkpoint of an export that commits each
+	done   bool // the run has succeeded, and no link follows it
+
+	// These outlast a run.
+	copies                     copyTracker
+	earlierRead, earlierLoaded int64 // the rows of the command's earlier steps or links
 }
 
 // Share is the progress on a portion of the source.
@@ -34,6 +42,7 @@ type Snapshot struct {
 	Published int64             `json:"published"`          // files published
 	Subtasks  []Share           `json:"subtasks,omitempty"` // by number
 	Tables    *TableProgress    `json:"tables,omitempty"`   // if the run has many
+	Overall   *Overall          `json:"overall,omitempty"`  // if the run loads a spool, or is part of a copy
 }
 
 // Snapshot returns the current progress.
@@ -56,6 +65,9 @@ func (p *Progress) Snapshot() Snapshot {
 		}
 		now.add(*s)
 	}
+	if now.Overall == nil { // otherwise it is another process's
+		now.Overall = p.overall(now)
+	}
 	return now
 }
 
@@ -63,8 +75,31 @@ func (p *Progress) Snapshot() Snapshot {
 func (p *Progress) Begin(s *runstate.State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.now, p.combined, p.tables = Snapshot{}, false, trackTables(s)
+
+	p.reset(len(p.copies.tables) > 0 || s.Begun.Continues())
+	p.tables = trackTables(s)
+	p.load = trackLoads(s)
+	p.isLink = s.Begun.Chain != nil
 	p.decided(s)
+}
+
+// reset forgets the current run. If the next one continues its work, its committed rows still count.
+func (p *Progress) reset(continues bool) {
+	if !continues {
+		p.earlierRead = 0
+		p.earlierLoaded = 0
+	} else if p.now.Decision == runstate.Commit {
+		for _, s := range p.now.Subtasks {
+			p.earlierRead += s.Rows
+		}
+		p.earlierLoaded += p.load.loadedRows()
+	}
+
+	p.now = Snapshot{}
+	p.combined = false
+	p.tables = nil
+	p.load = loadTracker{}
+	p.done = false
 }
 
 // decided records the decision and the number of files to publish.
@@ -84,7 +119,14 @@ func (p *Progress) decided(s *runstate.State) {
 func (p *Progress) Follow(s *runstate.State, r runstate.Record) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
+	if r.Prepared != nil {
+		p.load.add(r.Prepared.Handles)
+	}
+
 	switch {
+	case r.Ended != nil:
+		p.done = r.Ended.Outcome == runstate.Done && (!p.isLink || s.Final())
 	case r.Prepared != nil && p.tables != nil:
 		p.share(0).Units++
 		p.tables.prepared(r.Prepared)

@@ -194,6 +194,9 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 
 	c.selector = s
 	c.begin = c.beginStatements()
+	if c.captures {
+		c.begin += c.liftTimeLimits()
+	}
 	if err := dbconn.Exec(ctx, c.leader, c.begin+noJIT); err != nil {
 		return l, err
 	}

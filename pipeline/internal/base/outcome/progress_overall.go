@@ -41,14 +41,15 @@ type copyTracker struct {
 }
 
 // FollowCopies makes p report the next run as a part of some copies, or by itself if there are none.
-func FollowCopies(p *Progress, copies []plan.TableCopy) {
+// It reports whether a table is new among them.
+func FollowCopies(p *Progress, copies []plan.TableCopy) (hasNew bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
 	p.reset(p.copies.unfinished && len(copies) > 0)
 	if len(copies) == 0 {
 		p.copies = copyTracker{}
-		return
+		return false
 	}
 
 	// A complete table is no longer listed. It still counts, or the percentage would fall.
@@ -56,6 +57,8 @@ func FollowCopies(p *Progress, copies []plan.TableCopy) {
 	maps.Copy(t.tables, p.copies.tables)
 	maps.DeleteFunc(t.tables, func(_ string, c plan.TableCopy) bool { return c.Phase != plan.CopyComplete })
 	for _, c := range copies {
+		_, known := p.copies.tables[c.Table]
+		hasNew = hasNew || !known
 		t.tables[c.Table] = c
 		t.read += c.Read
 	}
@@ -67,6 +70,7 @@ func FollowCopies(p *Progress, copies []plan.TableCopy) {
 		t.unfinished = t.unfinished || c.Phase != plan.CopyComplete
 	}
 	p.copies = t
+	return hasNew
 }
 
 // widen turns the progress of a run into that of the copies.

@@ -21,6 +21,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/sink/rehearse"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/capacity"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/export"
@@ -66,6 +67,9 @@ type doctor struct {
 	bytes    int64 // of the source; 0 if unknown
 	standing *export.Standing
 
+	estimate   int64 // the bytes of a database source; 0 if unknown
+	lacksSpool bool  // a check of the source has found too little spool space
+
 	tables  []export.InspectedTable // of a job that has many
 	spools  *sync.Map               // for each spool directory, a function that tests it once
 	buckets *rehearse.Buckets
@@ -94,6 +98,7 @@ func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string
 	if spec.CapturesChanges() && missing == nil {
 		d.checkLog(ctx, &all[0], spec, again)
 	}
+	d.checkEstimate(ctx, &all[0])
 	activity.Begin("checking "+examiner.Store.Home, 0)
 	all = append(all, d.checkState(ctx))
 	for i, s := range req.Plan.Of(req.Run).Sinks {
@@ -182,7 +187,9 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	src = resolved.Source
 	d.changes = resolved.Changes
 	if err == nil {
-		_, err = src.Split(ctx)
+		var splits []runstate.Split
+		splits, err = src.Split(ctx)
+		d.estimate = capacity.SizeOf(p, src, splits)
 	}
 	if err == nil {
 		head, err = src.Head(ctx)
@@ -290,6 +297,17 @@ func (d *doctor) tryDirectory(fsys vfs.FS, dir string) error {
 	return cmp.Or(err, fsys.Remove(name))
 }
 
+// checkEstimate compares a database's size with the space of the spools, which the sinks may share. How much
+// a cursor job reads is unknown, and checkLog has compared the copies of a change capture job.
+func (d *doctor) checkEstimate(ctx context.Context, x *Examined) {
+	if d.Plan.Incremental == nil {
+		for _, risk := range capacity.OfExport(d.estimate).Spools(d.Plan, d.examiner.Sinks.LocalSpool()) {
+			x.Warn(risk.Check, risk.Problem, advice.Offer(ctx, risk.Fix))
+		}
+	}
+	d.lacksSpool = slices.ContainsFunc(x.Checks, sameName(stage.Check{Name: capacity.SpoolCheck}))
+}
+
 // checkSpace compares free bytes with the source's size, which only approximates the output's.
 func checkSpace(x *Examined, name string, free, need int64, err error) {
 	const fix = "free some space, or use another volume"
@@ -324,7 +342,9 @@ func (d *doctor) checkSink(ctx context.Context, s plan.Sink) Examined {
 		try, _ := d.spools.LoadOrStore(dir, sync.OnceValue(func() error { return d.tryDirectory(vfs.OS(), dir) }))
 		x.Try("spool", try.(func() error)(), "set staging to a writable directory")
 		free, err := diskspace.Free(dir)
-		checkSpace(&x, "spool space", free, d.bytes, err)
+		if !d.lacksSpool || free < minFree {
+			checkSpace(&x, capacity.SpoolCheck, free, d.bytes, err)
+		}
 	}
 	if !reached {
 		return x

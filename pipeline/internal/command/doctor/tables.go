@@ -53,6 +53,7 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 
 	merged := newMerger(x)
 	for i, own := range diagnoses {
+		d.estimate += d.tables[i].Bytes
 		merged.add(d.tables[i].Plan.Source.Table, own.Checks)
 	}
 	merged.close()

@@ -124,6 +124,7 @@ type InspectedTable struct {
 	Position *plan.TablePosition // nil without a cursor
 	Review   []stage.Check       // what the source may leave out
 	Source   source.Source       // usable until the request's source is closed
+	Bytes    int64               // its estimated size; 0 if unknown
 }
 
 // Inspection describes the tables of a job.
@@ -171,6 +172,7 @@ func (exporter *Exporter) InspectTables(ctx context.Context, req *request.Reques
 
 	for _, t := range r.tables {
 		inspected := InspectedTable{Plan: t.Plan, Resolved: t.Input != nil, Changes: t.changes, Position: t.Record.Position, Source: t.Source}
+		inspected.Bytes = t.estimatedBytes()
 		if reviewer, ok := t.Source.(features.SourceReviewer); ok {
 			inspected.Review = reviewer.Review()
 		}

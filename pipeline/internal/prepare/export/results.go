@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/capacity"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
@@ -37,6 +38,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 
 	// Add explanations and remedies to a failure.
 	if r.Err() != nil {
+		r.Failed(capacity.AdviseFullSpool(req.Plan, c.Sinks.LocalSpool(), r.Err()))
 		r.Failed(c.Schema.ExplainDrift(ctx, c.compared, c.tracker.Advise(req, r.Err())))
 	}
 	if r.Err() != nil && c.tables != nil {

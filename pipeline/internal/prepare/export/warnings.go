@@ -21,6 +21,7 @@ func (o *opened) warn(ctx context.Context) error {
 	o.Warn(req.Plan.Warnings())
 	own := sinkWarnings(slices.Concat(o.root.Open, o.root.manifests))
 	o.Warn(own)
+	o.warnOfSpoolSpace()
 
 	// In a job of many tables, log each table's warnings once, unless the job's own sinks had them.
 	var ofMembers []string

@@ -3,13 +3,69 @@ package capture
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/capacity"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 )
 
 // reportCopies is called once a window is read, also in a dry run, and before any row of its copies is.
-func (c *Tracker) reportCopies(_ context.Context, j *position.Job) error {
-	for _, table := range c.window.Copies {
-		j.Log.Debug("copy", "table", table.Table, "phase", table.Phase, "percent", table.Percent())
+// It passes the copies to the progress display, and warns if they may not fit.
+func (c *Tracker) reportCopies(ctx context.Context, j *position.Job) error {
+	if c.request.DryRun {
+		for _, risk := range c.copyRisks(ctx, j) {
+			c.window.Diagnosis.Warn(risk.Check, risk.Problem, advice.Offer(ctx, risk.Fix))
+		}
+		return nil
+	}
+
+	hasNewCopy := outcome.FollowCopies(j.Progress, c.window.Copies)
+	if hasNewCopy {
+		for _, risk := range c.copyRisks(ctx, j) {
+			advice.Warn(j.Log, risk.Warning(), "run", j.Run)
+		}
 	}
 	return nil
+}
+
+// copyRisks compares the window's copies with the limits of the disk and the servers. It skips a server
+// that does not answer: whatever needs that server next reports why.
+func (c *Tracker) copyRisks(ctx context.Context, j *position.Job) []capacity.Risk {
+	demand := capacity.OfCopies(j.Plan, c.window.Copies)
+	if demand.Bytes < capacity.Negligible {
+		return nil
+	}
+
+	risks := demand.Spools(j.Plan, j.Ledger.Sinks.LocalSpool())
+	if log, ok := c.log.(limitedLog); ok {
+		if name, limit, err := log.LogLimit(ctx); err == nil {
+			risks = append(risks, demand.Log(name, limit)...)
+		}
+	}
+
+	for _, s := range j.Plan.Of(j.Run).RowSinks() {
+		if !s.Mirrors() || !s.Records.Spools {
+			continue
+		}
+		_ = j.Ledger.Sinks.Peek(ctx, s.Place(), func(sink *features.Sink) error {
+			if sink.TxLimiter == nil {
+				return nil
+			}
+			name, limit, err := sink.TxLimiter.TxLimit(ctx)
+			risks = append(risks, demand.Transaction(s.To, name, limit)...)
+			return err
+		})
+	}
+
+	if len(risks) > 0 { // they name the option already
+		return risks
+	}
+	return demand.Undivided()
+}
+
+// limitedLog is a changes.Log whose server may limit the size of the log that it keeps for a job.
+type limitedLog interface {
+	// LogLimit returns the setting's name and its value in bytes, which is 0 without a limit.
+	LogLimit(ctx context.Context) (name string, bytes int64, err error)
 }

@@ -7,6 +7,7 @@ import (
 	"math/bits"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -56,7 +57,7 @@ func SizeOf(p plan.Plan, src source.Source, splits []runstate.Split) (bytes int6
 func OfCopies(p plan.Plan, copies []plan.TableCopy) Demand {
 	options := p.Incremental.Changes
 	d := Demand{subject: "the copy", inSteps: options.CopyInSteps}
-	if p.OnlyMirrors() {
+	if table := (plan.Plan{Sinks: outline.TableSinks(p)}); table.OnlyMirrors() {
 		d.step = options.StepBytes
 	}
 

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -23,7 +24,7 @@ const SpoolCheck = "spool space"
 // spoolDirs counts a plan's spools by local directory. localSpool is the default one.
 func spoolDirs(p plan.Plan, localSpool string) map[string]int64 {
 	dirs := map[string]int64{}
-	for _, s := range p.Sinks {
+	for _, s := range outline.TableSinks(p) {
 		if s.Records != nil && s.Records.Spools && location.Server(s.Staging) == "" {
 			dirs[cmp.Or(s.Staging, localSpool)]++
 		}

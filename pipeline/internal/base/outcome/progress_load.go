@@ -37,7 +37,8 @@ func loadsAfterReading(p plan.Plan, s plan.Sink) bool {
 func trackLoads(s *runstate.State) loadTracker {
 	t := loadTracker{sinks: map[int]bool{}, files: map[runstate.HandleID]loading.Position{}}
 	p, _ := outline.Plan(s.Begun) // an unreadable plan is reported as the run's error
-	for _, sink := range p.Sinks {
+	sinks := outline.TableSinks(p)
+	for _, sink := range sinks {
 		if loadsAfterReading(p, sink) {
 			t.destinations++
 		}
@@ -48,7 +49,7 @@ func trackLoads(s *runstate.State) loadTracker {
 	for i, id := range s.Begun.Sinks {
 		n := seen[id.Stream]
 		seen[id.Stream]++
-		t.sinks[i] = n < len(p.Sinks) && loadsAfterReading(p, p.Sinks[n])
+		t.sinks[i] = n < len(sinks) && loadsAfterReading(p, sinks[n])
 	}
 
 	t.add(s.Outstanding())

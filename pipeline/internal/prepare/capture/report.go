@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/capacity"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 )
 
@@ -44,8 +45,10 @@ func (c *Tracker) copyRisks(ctx context.Context, j *position.Job) []capacity.Ris
 		}
 	}
 
-	for _, s := range j.Plan.Of(j.Run).RowSinks() {
-		if !s.Mirrors() || !s.Records.Spools {
+	tableSinks := outline.TableSinks(j.Plan)
+	for i, s := range j.Plan.Of(j.Run).RowSinks() {
+		isSQLMirror := tableSinks[i].Mirrors() && tableSinks[i].Records.Spools
+		if !isSQLMirror {
 			continue
 		}
 		_ = j.Ledger.Sinks.Peek(ctx, s.Place(), func(sink *features.Sink) error {

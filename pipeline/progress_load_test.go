@@ -3,7 +3,6 @@ package pipeline_test
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 
@@ -11,17 +10,19 @@ import (
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
 
-// newLongShop returns a world whose spool has many batches.
-func newLongShop(t *testing.T, l load) *mirrorWorld {
-	w := newShop(t, l)
-	w.to["memtable"] = settings{"batch_rows": 20}
-	for id := 3; id <= 198; id++ {
-		w.source.Insert("items", row{"id": fmt.Sprint(id), "name": strings.Repeat("x", 2000), "version": "1"})
+// newWorldOfRows returns a world whose tables share 40 rows.
+func newWorldOfRows(t *testing.T, l load, tables ...string) *mirrorWorld {
+	w := newMirrorWorld(t, l)
+	for _, table := range tables {
+		w.source.Create(table, "id int32 key", "version int64 not null")
+		for id := range 40 / len(tables) {
+			w.source.Insert(table, row{"id": fmt.Sprint(id), "version": fmt.Sprint(id + 1)})
+		}
 	}
 	return w
 }
 
-// watchOverall runs the job, and returns its progress at each request to the mirror and in the end. If
+// watchOverall runs the job, and returns its progress at each write to the mirror and in the end. If
 // steps is not 0, it stops the command after that many runs.
 func watchOverall(w *mirrorWorld, steps int) (seen []pipeline.Overall) {
 	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
@@ -35,8 +36,10 @@ func watchOverall(w *mirrorWorld, steps int) (seen []pipeline.Overall) {
 		}
 
 		c := e.Catalog.(tableCatalog)
-		c.backend = w.mirror.Backend(memtable.Client{Random: w.random, Now: w.clock.Now, Intercept: func(_ memtable.Call, send func() error) error {
-			sample()
+		c.backend = w.mirror.Backend(memtable.Client{Random: w.random, Now: w.clock.Now, Intercept: func(call memtable.Call, send func() error) error {
+			if call.Name == "upsert" {
+				sample()
+			}
 			return send()
 		}})
 		e.Catalog = c
@@ -50,7 +53,9 @@ func watchOverall(w *mirrorWorld, steps int) (seen []pipeline.Overall) {
 			}
 		}
 
-		e.Run(w.t.Context(), p, "", 0)
+		for _, r := range e.Run(w.t.Context(), p, "", 0) {
+			w.t.Log(r.Code, r.Error)
+		}
 		sample()
 	})
 
@@ -64,12 +69,12 @@ func watchOverall(w *mirrorWorld, steps int) (seen []pipeline.Overall) {
 func TestProgressOfALoad(t *testing.T) {
 	for _, l := range []load{byLog, byCursor, byReplace} {
 		t.Run(l.name, func(t *testing.T) {
-			seen := watchOverall(newLongShop(t, l), 0)
+			seen := watchOverall(newWorldOfRows(t, l, "a", "b", "c", "d"), 0)
 
 			isHalfLoaded := func(o pipeline.Overall) bool {
-				return o.Phase == pipeline.PhaseLoading && o.Percent > 65 && o.Percent < 85
+				return o.Phase == pipeline.PhaseLoading && o.Percent > 60 && o.Percent < 90
 			}
-			end := pipeline.Overall{Phase: pipeline.PhaseDone, Percent: 100, Read: 1, Loaded: 1, RowsRead: 200, RowsLoaded: 200}
+			end := pipeline.Overall{Phase: pipeline.PhaseDone, Percent: 100, Read: 1, Loaded: 1, RowsRead: 40, RowsLoaded: 40}
 			if !slices.ContainsFunc(seen, isHalfLoaded) || seen[len(seen)-1] != end {
 				t.Errorf("the progress was %v", seen)
 			}
@@ -78,9 +83,9 @@ func TestProgressOfALoad(t *testing.T) {
 }
 
 func TestProgressOfACopyInSteps(t *testing.T) {
-	w := newLongShop(t, byLog)
+	w := newWorldOfRows(t, byLog, "a", "b")
 	w.job["commit"] = "checkpoint"
-	w.job["step_bytes"] = "32KiB"
+	w.job["step_bytes"] = "5KiB"
 
 	first := watchOverall(w, 3)
 	stopped := first[len(first)-1]
@@ -88,10 +93,9 @@ func TestProgressOfACopyInSteps(t *testing.T) {
 		t.Errorf("the first command's progress was %v", first)
 	}
 
-	// The small table is complete, so it no longer counts.
 	second := watchOverall(w, 0)
 	end := second[len(second)-1]
-	if second[0].Percent < stopped.Percent-1 || end.Percent != 100 || stopped.RowsLoaded+end.RowsLoaded != 200 {
+	if second[0].Percent < stopped.Percent || end.Percent != 100 || stopped.RowsLoaded+end.RowsLoaded != 40 {
 		t.Errorf("after %v, the second command's progress was %v", stopped, second)
 	}
 	w.checkEqual()

@@ -5,18 +5,20 @@ import (
 	"strconv"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // TxLimit implements features.TxLimiter.
-func (r *root) TxLimit(ctx context.Context) (string, int64, error) { return r.store.txLimit(ctx) }
+func (t tables) TxLimit(ctx context.Context, at stage.Place) (name string, bytes int64, _ error) {
+	s, err := connect(ctx, t.shared, at)
+	if err != nil {
+		return "", 0, err
+	}
+	defer s.Close()
 
-// TxLimit implements features.TxLimiter.
-func (m mirrorSink) TxLimit(ctx context.Context) (string, int64, error) { return m.store.txLimit(ctx) }
-
-// txLimit uses SHOW, because the variables of group replication exist only with its plugin.
-func (p *pool) txLimit(ctx context.Context) (name string, bytes int64, _ error) {
+	// A SELECT would fail, since the variables of group replication exist only with its plugin.
 	type variable struct{ VariableName, Value string }
-	rows, err := dbconn.Collect[variable](p.read(ctx, `SHOW GLOBAL VARIABLES WHERE Variable_name IN
+	rows, err := dbconn.Collect[variable](s.read(ctx, `SHOW GLOBAL VARIABLES WHERE Variable_name IN
 		('log_bin', 'max_binlog_cache_size', 'group_replication_group_name', 'group_replication_transaction_size_limit')`))
 	if err != nil {
 		return "", 0, err

@@ -47,7 +47,6 @@ type Sink struct {
 	Mirror         Mirror
 	Searcher       Searcher
 	KeyScanner     KeyScanner
-	TxLimiter      TxLimiter
 	Fencer         Fencer
 	Reconciler     stage.Reconciler
 	Claimer        stage.Claimer
@@ -159,7 +158,6 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Mirror)
 	resolve(sink, &s.Searcher)
 	resolve(sink, &s.KeyScanner)
-	resolve(sink, &s.TxLimiter)
 	resolve(sink, &s.Fencer)
 	resolve(sink, &s.Reconciler)
 	resolve(sink, &s.Claimer)

@@ -34,7 +34,7 @@ func (db *database) liftTimeLimits() (statements string) {
 	}
 
 	for _, setting := range settings {
-		if !db.setByUser(setting) && db.cfg.RuntimeParams[setting] == "" {
+		if !db.setByUser(setting) {
 			statements += "; SET LOCAL " + setting + " = 0"
 		}
 	}

@@ -47,18 +47,14 @@ func (c *Tracker) copyRisks(ctx context.Context, j *position.Job) []capacity.Ris
 
 	tableSinks := outline.TableSinks(j.Plan)
 	for i, s := range j.Plan.Of(j.Run).RowSinks() {
-		isSQLMirror := tableSinks[i].Mirrors() && tableSinks[i].Records.Spools
-		if !isSQLMirror {
+		backend, _ := j.Catalog.Backend(s.To) // the job has been validated
+		limiter, ok := backend.Tables.(features.TxLimiter)
+		if !ok || !tableSinks[i].Mirrors() {
 			continue
 		}
-		_ = j.Ledger.Sinks.Peek(ctx, s.Place(), func(sink *features.Sink) error {
-			if sink.TxLimiter == nil {
-				return nil
-			}
-			name, limit, err := sink.TxLimiter.TxLimit(ctx)
-			risks = append(risks, demand.Transaction(s.To, name, limit)...)
-			return err
-		})
+		if name, limit, err := limiter.TxLimit(ctx, j.Ledger.Sinks.Localize(s.Place())); err == nil {
+			risks = append(risks, demand.Transaction(s.Written(), name, limit)...)
+		}
 	}
 
 	if len(risks) > 0 { // they name the option already

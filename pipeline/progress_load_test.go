@@ -67,7 +67,7 @@ func watchOverall(w *mirrorWorld, steps int) (seen []pipeline.Overall) {
 }
 
 func TestProgressOfALoad(t *testing.T) {
-	for _, l := range []load{byLog, byCursor, byReplace} {
+	for _, l := range []load{byLog, byCursor, byReplace, byUpsert} {
 		t.Run(l.name, func(t *testing.T) {
 			seen := watchOverall(newWorldOfRows(t, l, "a", "b", "c", "d"), 0)
 

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/loading"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -162,7 +163,7 @@ func (p *publisher) pairAll(ctx context.Context) error {
 			continue
 		}
 
-		err := p.readKinds(ctx, f, 0, func(kind rowKind, op Op) error {
+		err := p.readKinds(loading.Uncounted(ctx), f, 0, func(kind rowKind, op Op) error {
 			seq++
 			rows.add(Op{Key: op.Key, Seq: seq})
 			kinds = append(kinds, kind)

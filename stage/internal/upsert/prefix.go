@@ -11,6 +11,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/loading"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -59,7 +60,7 @@ func (s *Sink) readFirst(
 ) (err error) {
 	var seq int64
 	for i := 0; i < len(handles) && seq < rows && err == nil; i++ {
-		err = s.read(ctx, handles[i], 0, func(record []byte) error {
+		err = s.read(loading.Uncounted(ctx), handles[i], 0, func(record []byte) error {
 			seq++
 			if seq > rows {
 				return io.EOF // stops the reading

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/loading"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -204,6 +205,12 @@ func (p *publisher) publish(ctx context.Context, handles []runstate.Handle) (err
 // addRows adds all remaining rows to batches, and advances the receipt's position. The last batch is
 // left for the caller to flush.
 func (p *publisher) addRows(ctx context.Context) error {
+	// The files that an earlier process has applied count as loaded.
+	for _, f := range p.files[:p.File] {
+		h := p.handles[f]
+		loading.From(ctx)(loading.Position{Sink: h.Sink, Name: h.Name, Bytes: h.Bytes})
+	}
+
 	rowsBefore := totalRows(p.files[:p.File])
 	for p.File < len(p.files) {
 		f := p.files[p.File]
@@ -382,7 +389,7 @@ func (s *Sink) readBatches(ctx context.Context, handles []runstate.Handle, net b
 	}
 
 	for _, h := range handles {
-		err := s.read(ctx, h, 0, func(record []byte) error {
+		err := s.read(loading.Uncounted(ctx), h, 0, func(record []byte) error {
 			b.add(decodeOp(record))
 			if s.full(&b) {
 				return flush()

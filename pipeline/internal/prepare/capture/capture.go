@@ -94,7 +94,8 @@ func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start
 		step := j.Stay(from)
 		err := c.tryRead(ctx, j, from, step.Tables)
 		if err == nil || errors.Is(err, changes.ErrDryRun) {
-			return step, cmp.Or(c.reportCopies(ctx, j), err)
+			c.reportCopies(ctx, j)
+			return step, err
 		}
 
 		// The source changed while the run started, as when a table was altered.

@@ -13,12 +13,12 @@ import (
 
 // reportCopies is called once a window is read, also in a dry run, and before any row of its copies is.
 // It passes the copies to the progress display, and warns if they may not fit.
-func (c *Tracker) reportCopies(ctx context.Context, j *position.Job) error {
+func (c *Tracker) reportCopies(ctx context.Context, j *position.Job) {
 	if c.request.DryRun {
 		for _, risk := range c.copyRisks(ctx, j) {
 			c.window.Diagnosis.Warn(risk.Check, risk.Problem, advice.Offer(ctx, risk.Fix))
 		}
-		return nil
+		return
 	}
 
 	hasNewCopy := outcome.FollowCopies(j.Progress, c.window.Copies)
@@ -27,7 +27,6 @@ func (c *Tracker) reportCopies(ctx context.Context, j *position.Job) error {
 			advice.Warn(j.Log, risk.Warning(), "run", j.Run)
 		}
 	}
-	return nil
 }
 
 // copyRisks compares the window's copies with the limits of the disk and the servers. It skips a server

@@ -98,6 +98,7 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	if err := b.rows.Check(); err != nil {
 		return err
 	}
+	b.newCascades(changerows.NewBuilder(b.request), true).Constrain(b.copies)
 	followsLog := slices.ContainsFunc(b.tables, func(t *followed) bool { return t.follows })
 	if b.copier, err = changerows.Schedule(ctx, b.rows, b.copies, followsLog); err != nil {
 		return err
@@ -182,7 +183,7 @@ func (p *position) nextCommit() changerows.Commit {
 
 // read reports the window's transactions to the builder, and sets where it ends.
 func (b *batch) read(ctx context.Context, to *position) error {
-	keys := b.newCascades()
+	keys := b.newCascades(b.rows, false)
 	usesSnapshot := len(b.copies) > 0 || b.request.Compare
 	for to.At = b.from.At; to.At < len(b.snapshot); to.At++ {
 		if b.copier.IsFull() || !usesSnapshot && b.rows.Full() {

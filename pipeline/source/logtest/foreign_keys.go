@@ -52,7 +52,9 @@ type cascades struct {
 	names map[int]tablename.Name // by table ID
 }
 
-func (b *batch) newCascades() cascades {
+// newCascades returns cascades that add their changes to rows. They cover the tables whose changes the
+// window reads, or all tables.
+func (b *batch) newCascades(rows *changerows.Builder, all bool) cascades {
 	names := map[int]tablename.Name{}
 	var keys []changerows.ForeignKey
 	tables := b.snapshot.tables()
@@ -70,12 +72,12 @@ func (b *batch) newCascades() cascades {
 	}
 	followed := map[tablename.Name]*changerows.Captured{}
 	for _, t := range b.tables {
-		if t.follows {
+		if t.follows || all {
 			followed[names[t.state.ID]] = t.Captured
 		}
 	}
 	exact := func(*changerows.Captured, string) changerows.Collation { return changerows.Collation{} }
-	return cascades{changerows.NewCascades(b.rows, keys, followed, exact), names}
+	return cascades{changerows.NewCascades(rows, keys, followed, exact), names}
 }
 
 func (c cascades) follow(ctx context.Context, e event) error {

@@ -17,8 +17,9 @@
 //   - A place is a file of the binary log and an offset in it.
 //   - A position is a place together with all that the job must remember between runs.
 //   - A window is the part of the log between two positions, which one run exports.
-//   - A table is followed if its changes are read from the log. Otherwise it is copied: all of its
-//     rows are read from a snapshot, as they are at the window's end.
+//   - A table is followed if its changes are read from the log. Otherwise it needs a copy: its rows
+//     are read from a snapshot, as they are at the window's end. A large table can be copied in
+//     slices, one per window, and is followed from the first of them; see log_copies.go.
 //   - A table has diverged, or needs a copy, if the log does not show all that has happened to it.
 //   - A mirror is a destination table that the job keeps equal to its source.
 //   - A Ref is the name by which the job refers to a table. A folded name is the spelling by which

@@ -26,9 +26,20 @@ func (db *database) Sorts(ctx context.Context, query string, args ...string) (bo
 	return slices.ContainsFunc(steps, func(step planStep) bool { return strings.Contains(step.Extra, "Using filesort") }), err
 }
 
+func explainRead(r sqldb.Relation) string { return "EXPLAIN FORMAT=TRADITIONAL " + r.Select("1") }
+
+// plannedRows returns the estimated number of rows in the reply to explainRead.
+func plannedRows(plan dbconn.Result, err error) (int64, error) {
+	steps, err := dbconn.CollectSubset[planStep](plan, err)
+	if len(steps) == 0 {
+		return 0, err
+	}
+	return dbconn.Integer(steps[0].Rows), err
+}
+
 // explain returns the server's plan for reading a relation.
 func (db *database) explain(ctx context.Context, r sqldb.Relation) (dbconn.Result, error) {
-	statement := "EXPLAIN FORMAT=TRADITIONAL " + r.Select("1")
+	statement := explainRead(r)
 	if r.Table != "" && r.Filter == "" {
 		return db.queryInScript(ctx, statement)
 	}

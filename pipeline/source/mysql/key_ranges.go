@@ -21,8 +21,16 @@ type keyPart struct {
 
 // Define implements sqldb.Keyed.
 func (db *database) Define(ctx context.Context, r sqldb.Relation) (sqldb.Definition, error) {
+	shown, err := db.queryInScript(ctx, showKeys(r))
+	return db.defineBy(r, reply{rows: shown, err: err})
+}
+
+func showKeys(r sqldb.Relation) string { return "SHOW KEYS FROM " + r.Table }
+
+// defineBy is Define, given the reply to showKeys.
+func (db *database) defineBy(r sqldb.Relation, keys reply) (sqldb.Definition, error) {
 	// A user with privileges on single columns may be unable to see the key.
-	parts, err := dbconn.CollectSubset[keyPart](db.queryInScript(ctx, "SHOW KEYS FROM "+r.Table))
+	parts, err := dbconn.CollectSubset[keyPart](keys.rows, keys.err)
 	if err != nil && !isDenied(err) {
 		return sqldb.Definition{}, err
 	}
@@ -42,13 +50,16 @@ func (db *database) Define(ctx context.Context, r sqldb.Relation) (sqldb.Definit
 		}
 
 		column, usable := db.keyColumn(db.shown[at])
-		if !usable {
+		if !usable || db.local[part.Column] { // local time repeats an hour each year
 			break
 		}
 		defined.Key = append(defined.Key, column)
 	}
 	return defined, nil
 }
+
+// fromHex is a parameter whose bytes are given in hexadecimal.
+const fromHex = "UNHEX(?)"
 
 // keyColumn returns the expressions that make a column's values boundaries. A parameter needs the
 // column's own type: the server compares a number with text as two floats, and two texts by the
@@ -72,15 +83,14 @@ func (db *database) keyColumn(c shownColumn) (_ sqldb.KeyColumn, usable bool) {
 		column.Value = "CAST(CONCAT(?) AS " + sized + ")"
 	case "binary", "varbinary":
 		column.Text = "HEX(" + name + ")"
-		column.Value = "UNHEX(?)"
+		column.Value = fromHex
 	case "char", "varchar":
 		charset, _, _ := strings.Cut(c.Collation, "_")
 		column.Text = "HEX(" + name + ")"
-		column.Value = fmt.Sprintf("CONVERT(UNHEX(?) USING %s) COLLATE %s", sqldb.MySQL.Quote(charset), sqldb.MySQL.Quote(c.Collation))
+		column.Value = fmt.Sprintf("CONVERT(%s USING %s) COLLATE %s", fromHex, sqldb.MySQL.Quote(charset), sqldb.MySQL.Quote(c.Collation))
 	case "date", "datetime", "timestamp":
 		// A table can hold dates such as 0000-00-00 and 2026-02-30, which a comparison may not accept.
 		column.Valid = fmt.Sprintf("YEAR(%[1]s) > 0 AND DAY(%[1]s) BETWEEN 1 AND DAY(LAST_DAY(%[1]s))", name)
-		return column, !db.local[c.Name] // local time repeats an hour each year
 	case "uuid":
 	default:
 		return column, false

@@ -85,10 +85,11 @@ type changeLog struct {
 
 	control  *database // the session that holds the job's lock; it has no transaction
 	server   server
-	account  string              // USER@HOST
-	locked   string              // the name of the job's lock, once it is held
-	present  place               // where the log ended when the first window was read
-	charsets map[string]*charset // by name
+	account  string               // USER@HOST
+	locked   string               // the name of the job's lock, once it is held
+	present  place                // where the log ended when the first window was read
+	charsets map[string]*charset  // by name
+	sizes    map[string]tableSize // of the tables that have needed a copy, by Ref
 }
 
 // connect opens the control session and reads the server's settings, unless that is already done.
@@ -116,6 +117,7 @@ func (l *changeLog) connect(ctx context.Context) (err error) {
 	l.control = db
 	l.account = user.Value()
 	l.charsets = map[string]*charset{}
+	l.sizes = map[string]tableSize{}
 	return nil
 }
 

@@ -18,7 +18,8 @@ import (
 )
 
 // batch is the sqldb.Catalog of one window: the part of the binary log from the job's stored
-// position to a new position. Each table either follows the log, or is copied from a snapshot.
+// position to a new position. A window that copies rows ends at their snapshot. If its changes fill
+// the step before there, it ends early and copies nothing.
 //
 // The tables' definitions are read after the window's end is known, so they are never older than its
 // changes. They may be newer: a later window then finds the statement that has altered them.
@@ -35,6 +36,7 @@ type batch struct {
 	hiddenParents []tablename.Name             // the parents whose own foreign keys cannot be followed
 	isRelocated   bool                         // the stored position came from another server
 	rows          *changerows.Builder          // collects the window's changes
+	copier        changerows.Copier
 	window        changes.Window
 }
 
@@ -66,15 +68,13 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 		return err
 	}
 
-	// A table follows the log if the position knows it and no new copy was requested. A comparison
-	// (verify --source) needs both its changes and a copy.
+	// A table follows the log if the position knows it and no new copy was requested.
 	b.byName = map[tablename.Name]*followed{}
 	for _, m := range members {
 		b.postpones = m.Plan.PostponeTables
 		t := &followed{Captured: changerows.Capture(m, b.request)}
 		_, known := b.from.Tables[m.Table.Ref]
 		t.follows = known && !t.Truncates
-		t.copies = !t.follows || b.request.Compare
 		b.tables = append(b.tables, t)
 		b.byName[b.log.server.fold(t.Table.Name)] = t
 	}
@@ -111,7 +111,11 @@ func (b *batch) read(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := b.scheduleCopies(ctx); err != nil {
+		return err
+	}
 	if b.request.DryRun {
+		b.copier.Describe(&b.window)
 		return changes.ErrDryRun
 	}
 
@@ -134,6 +138,10 @@ func (b *batch) read(ctx context.Context) error {
 	}
 	if b.request.Compare { // a comparison stores no position
 		return b.describeWindow(to)
+	}
+
+	if err := b.copier.Finish(ctx, to.place == b.state.end); err != nil {
+		return err
 	}
 
 	// Complete the position with the GTIDs for a failover, and with the tables' definitions.
@@ -239,23 +247,30 @@ func (b *batch) describeWindow(to position) (err error) {
 	l.present = cmp.Or(l.present, b.state.end)
 	end := to.nextCommit(to.place, to.Time.UnixMicro())
 
-	// Even without changes, a position in a new file is worth storing: an idle job must not depend
-	// on a file that the server will purge.
-	w.Noteworthy = w.Noteworthy || to.File != b.from.File || len(b.tables) != len(b.from.Tables)
-
 	w.Changed = map[string]bool{}
 	to.Tables = map[string]tableState{}
 	for _, t := range b.tables {
+		b.rows.Serve(t.Captured, changerows.Reading{At: end, Copies: b.request.Compare})
+		if t.Waits() {
+			continue
+		}
+
 		old := b.from.Tables[t.Table.Ref]
 		if t.follows { // remember dropped columns, unless a copy removes their values
 			t.state.Former = slices.Concat(old.Former, old.namesNotIn(t.state))
 		}
+		t.state.Copy = t.Progress()
+		t.state.Shape = t.state.Copy.Shape(t.state.Shape)
 		to.Tables[t.Table.Ref] = t.state
 
 		w.Noteworthy = w.Noteworthy || !reflect.DeepEqual(t.state.Definition, old.Definition)
 		w.Changed[t.Table.Ref] = t.HasChanges() || b.isNewOrAltered(t)
-		b.rows.Serve(t.Captured, changerows.Reading{At: end, Copies: t.copies})
 	}
+	b.copier.Describe(w)
+
+	// Even without changes, a position in a new file is worth storing: an idle job must not depend
+	// on a file that the server will purge.
+	w.Noteworthy = w.Noteworthy || to.File != b.from.File || len(to.Tables) != len(b.from.Tables)
 
 	w.Text = to.place.String()
 	w.More = to.before(l.present)

@@ -28,8 +28,9 @@ type decoding struct {
 	stream      *stream
 	to          position // the position that has been reached
 	end         place    // where to stop
-	mayEndEarly bool     // the window may end once the builder is full, as at step_bytes
-	opened      place    // where the log ended once the job had opened all tables
+	mayEndEarly bool     // the window may end once isFull says so, as at step_bytes
+	isFull      func() bool
+	opened      place // where the log ended once the job had opened all tables
 
 	// All table names below are spelled as server.fold returns them.
 	followed map[tablename.Name]*followed // the tables whose changes are read
@@ -104,9 +105,13 @@ func (b *batch) windowDecoding(opened place) *decoding {
 		d.defined[name] = b.storedDefinition(name)
 	}
 
-	// A new column is read by its present type, which only the whole log can confirm. Copies and
-	// comparisons also need the window to reach their snapshot.
-	d.mayEndEarly = !b.request.Compare && !slices.ContainsFunc(b.tables, b.isNewOrAltered)
+	// A new column is read by its present type, which only the whole log can confirm. A comparison
+	// also needs the window to reach its snapshot.
+	d.mayEndEarly = !b.request.Compare && !slices.ContainsFunc(following, b.isNewOrAltered)
+	d.isFull = b.rows.Full
+	if slices.ContainsFunc(b.tables, b.readsSnapshot) {
+		d.isFull = b.copier.IsFull
+	}
 	return d
 }
 
@@ -227,7 +232,7 @@ func (d *decoding) otherEvent(h *replication.EventHeader, data []byte) error {
 // begin starts a transaction that was committed at a Unix time in microseconds. It returns
 // errStepEnds instead if the window is full and can end here.
 func (d *decoding) begin(micros int64) error {
-	if d.mayEndEarly && d.rows.Full() && d.stream.at.canResume() && len(d.prepared) == 0 {
+	if d.mayEndEarly && d.isFull() && d.stream.at.canResume() && len(d.prepared) == 0 {
 		return errStepEnds
 	}
 

@@ -146,7 +146,8 @@ func (b *batch) define(t *followed) *definition {
 // settleDefinitions chooses the definitions to store with the position at end, where the window
 // ends. The present definitions were read at some time before the place readBefore, so they may be
 // newer. A table that was redefined between the two places is left without a definition.
-// If the window has ended early, every table keeps its stored definition instead.
+// If the window has ended early, no copy has begun, and the followed tables keep their stored
+// definitions instead.
 func (b *batch) settleDefinitions(ctx context.Context, end, readBefore place) error {
 	endedEarly := end != b.state.end
 	later := newDecoding(b, changerows.NewCorrector(), end, readBefore, nil)

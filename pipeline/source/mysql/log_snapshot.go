@@ -34,7 +34,7 @@ const (
 // startCopies takes a snapshot and locks the definitions of the tables to copy, if there are any. It
 // moves the window's end to the snapshot's place.
 func (b *batch) startCopies(ctx context.Context) error {
-	copied := slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !t.copies })
+	copied := slices.DeleteFunc(slices.Clone(b.tables), func(t *followed) bool { return !b.readsSnapshot(t) })
 	if len(copied) == 0 {
 		return nil
 	}

@@ -26,7 +26,8 @@ type tableState struct {
 	Columns []columnState `json:"columns"`
 	Former  []string      `json:"former,omitempty"` // names of dropped columns
 
-	Definition *definition `json:"definition,omitempty"` // nil if it is not known
+	Definition *definition          `json:"definition,omitempty"` // nil if it is not known
+	Copy       *changerows.Progress `json:"copy,omitempty"`       // nil unless its copy is unfinished
 }
 
 // columnState is a column as SHOW FULL COLUMNS describes it.
@@ -67,11 +68,11 @@ func (s tableState) columnIgnoringCase(name string) columnState {
 
 func (s tableState) has(column string) bool { return s.columnIgnoringCase(column).Name != "" }
 
-// followed is a table of a change capture run. With changes.Request.Compare, it has both changes and a copy.
+// followed is a table of a change capture run. It has both changes and copied rows during a copy in
+// slices, and with changes.Request.Compare. It has neither while it waits for its copy.
 type followed struct {
 	*changerows.Captured
 	follows    bool        // its changes are read from the log
-	copies     bool        // its rows are read from a snapshot
 	state      tableState  // its present state, for the next position
 	definition *definition // its definition when it was last inspected
 	filled     []string    // the columns that get a value in every row when they are added
@@ -184,9 +185,13 @@ func (b *batch) inspect(ctx context.Context) error {
 		problems = append(problems, t.check(b.showCreate[name]))
 		t.definition = b.define(t)
 
-		if !t.follows && b.request.Compare {
+		old := b.from.Tables[t.Table.Ref]
+		switch reason := t.compare(old); {
+		case b.request.Compare && !t.follows:
 			b.rows.Diverge(t.Captured, "it is new")
-		} else if reason := t.compare(b.from.Tables[t.Table.Ref]); t.follows && reason != "" {
+		case b.request.Compare && old.Copy != nil:
+			b.rows.Diverge(t.Captured, "its copy is unfinished")
+		case t.follows && reason != "":
 			b.rows.Diverge(t.Captured, "%s", reason)
 		}
 	}
@@ -260,7 +265,7 @@ func (t *followed) compare(old tableState) string {
 		}
 	}
 
-	if old.Shape != t.state.Shape {
+	if old.Shape != old.Copy.Shape(t.state.Shape) {
 		return "its key has changed, or the job's columns or filter for it"
 	}
 	return ""

@@ -120,16 +120,11 @@ func (db *database) Begin(ctx context.Context, r sqldb.Relation) (fields []sqldb
 // Partition implements sqldb.Database. It always returns one part, with the server's estimate of its
 // rows, since connections cannot share a snapshot without a global lock.
 func (db *database) Partition(ctx context.Context, r sqldb.Relation, _ int) ([]sqldb.Part, error) {
-	steps, err := dbconn.CollectSubset[planStep](db.explain(ctx, r))
+	rows, err := plannedRows(db.explain(ctx, r))
 	if errorNumber(err) == errViewNoExplain {
 		err = nil
 	}
-
-	var part sqldb.Part
-	if len(steps) > 0 {
-		part.Rows = dbconn.Integer(steps[0].Rows)
-	}
-	return []sqldb.Part{part}, err
+	return []sqldb.Part{{Rows: rows}}, err
 }
 
 // Read implements sqldb.Database. It starts the query for the given fields in the snapshot.

@@ -105,6 +105,10 @@ func (c *Cascades) Deleted(ctx context.Context, table tablename.Name, rows []Val
 // followDeletes repeats one key's ON DELETE action: it deletes the children of the deleted parents,
 // or sets their references to NULL. It returns a doubt if it cannot do that reliably.
 func (c *Cascades) followDeletes(ctx context.Context, l *link, parents []Values) error {
+	if err := c.actOnUnfinished(l, l.OnDelete == Cascade); err != nil {
+		return err
+	}
+
 	children, err := l.children(ctx, parents)
 	if err != nil {
 		return err
@@ -195,6 +199,10 @@ func mayDiffer(before, after Values, column string) bool {
 // followUpdate repeats one key's ON UPDATE action: it gives the children of the updated parent its
 // new values, or sets their references to NULL. It returns a doubt if it cannot do that reliably.
 func (c *Cascades) followUpdate(ctx context.Context, l *link, before, after Values) error {
+	if err := c.actOnUnfinished(l, false); err != nil {
+		return err
+	}
+
 	children, err := l.children(ctx, []Values{before})
 	if err != nil || len(children) == 0 {
 		return err
@@ -307,9 +315,13 @@ func (c *Cascades) divergeThrough(l *link, t trigger, why string) {
 			t.table.Table, why)
 	}
 
-	// Unknown rows of the child have changed in turn. ON DELETE CASCADE has deleted them, and any
-	// other action has updated the key's columns.
-	if isDelete && action == Cascade {
+	c.divergeBelow(l, isDelete && action == Cascade)
+}
+
+// divergeBelow marks for a copy the tables that a key's action reaches through unknown rows of its
+// child. The action either deletes those rows, or updates the key's columns.
+func (c *Cascades) divergeBelow(l *link, deletes bool) {
+	if deletes {
 		c.divergeFrom(trigger{table: l.Child})
 		return
 	}

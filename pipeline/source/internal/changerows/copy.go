@@ -24,6 +24,11 @@ type Copy struct {
 
 	Slicer      Slicer
 	Indivisible string // why the table cannot be read in slices, or ""
+	Unsweepable string // why its mirrors cannot keep earlier rows beside the slices, or ""
+
+	// Unmeasured means that Bytes may be far too low, so the copy waits. A connector may stop measuring
+	// tables once the measured ones exceed a step.
+	Unmeasured bool
 
 	// Copier.Schedule sets these.
 	divided bool  // it is copied in slices

@@ -122,10 +122,18 @@ func (m *mirroredRows) searchBy(ctx context.Context, by []string) (changes.FindF
 	return m.builder.request.Mirrors.Search(ctx, m.table.Table.Ref, q)
 }
 
-// canonical returns a copy of a value in a form that is the same whether the value comes from the
-// log or from a mirror. column is an index into m.columns. NULL, strings and bytes stay as they are.
+// canonical is Canonical for a value of m.columns[column].
 func (m *mirroredRows) canonical(column int, text []byte) ([]byte, error) {
-	t := m.table.Fields[m.fields[column]].Type
+	text, err := Canonical(&m.vector, m.table.Fields[m.fields[column]].Type, text)
+	if err != nil {
+		return nil, doubt("the column " + m.columns[column] + " has a value that cannot be searched")
+	}
+	return text, nil
+}
+
+// Canonical returns a copy of a value in a form that is the same whether the value comes from the
+// source or from a mirror. NULL, strings and bytes stay as they are. It overwrites scratch.
+func Canonical(scratch *columnar.Vector, t columnar.Type, text []byte) ([]byte, error) {
 	if text == nil || t.Kind.Spans() {
 		return bytes.Clone(text), nil
 	}
@@ -134,15 +142,11 @@ func (m *mirroredRows) canonical(column int, text []byte) ([]byte, error) {
 	if t.Kind == columnar.TimestampTZ {
 		t.Kind = columnar.Timestamp
 	}
-	m.vector.Reset(t)
-	err := m.vector.Parse(t, text)
-	if err == nil {
-		text, err = m.vector.Append(nil, t, 0)
+	scratch.Reset(t)
+	if err := scratch.Parse(t, text); err != nil {
+		return nil, err
 	}
-	if err != nil {
-		return nil, doubt("the column " + m.columns[column] + " has a value that cannot be searched")
-	}
-	return text, nil
+	return scratch.Append(nil, t, 0)
 }
 
 // keep returns the identity and a canonical copy of a row, given its tracked columns. It counts the

@@ -53,6 +53,7 @@ func Schedule(ctx context.Context, b *Builder, copies []*Copy, followsLog bool) 
 		case constraints[ref].ForeignKey: // the changes of other tables may need its rows
 			p.canDefer = false
 			c.choose(0)
+		case c.Unmeasured:
 		case c.divided, needsSteps && r.Copies.InSteps:
 			queue = append(queue, c)
 		default:
@@ -113,7 +114,7 @@ func (p *Copier) divide(ctx context.Context, c *Copy, constraints features.Const
 		return err
 	}
 
-	why := cmp.Or(r.Copies.NotInPlace[t.Table.Ref], t.whyUnsweepable())
+	why := cmp.Or(r.Copies.NotInPlace[t.Table.Ref], t.whyUnsweepable(), c.Unsweepable)
 	if constraints.Unique {
 		why = "they could collide with new ones in a unique index"
 	}

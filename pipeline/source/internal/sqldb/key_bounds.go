@@ -16,30 +16,30 @@ type KeyColumn struct {
 	Valid string
 }
 
-// key is the leading columns of a primary key. Rows that agree in all of them share a range.
-type key []KeyColumn
+// Key is the leading columns of a primary key. Rows that agree in all of them share a range.
+type Key []KeyColumn
 
-// bound has one text for each column of a key, or is nil if a range is open at that side. The texts
+// Bound has one text for each column of a key, or is nil if a range is open at that side. The texts
 // are bytes because they need not be UTF-8. Only the server ever compares them.
-type bound [][]byte
+type Bound [][]byte
 
-// boundOf converts a row of the query of inKeyOrder.
-func boundOf(row []string) (b bound) {
+// BoundOf converts a row of the query of InKeyOrder.
+func BoundOf(row []string) (b Bound) {
 	for _, text := range row {
 		b = append(b, []byte(text))
 	}
 	return b
 }
 
-func (k key) names() (names []string) {
+func (k Key) names() (names []string) {
 	for _, c := range k {
 		names = append(names, c.Name)
 	}
 	return names
 }
 
-// between restricts a table to the rows with low < key <= high.
-func (k key) between(d Dialect, r Relation, low, high bound) Relation {
+// Between restricts a table to the rows with low < key <= high.
+func (k Key) Between(d Dialect, r Relation, low, high Bound) Relation {
 	if low != nil {
 		r = k.compare(d, r, ">", low)
 	}
@@ -50,7 +50,7 @@ func (k key) between(d Dialect, r Relation, low, high bound) Relation {
 }
 
 // compare restricts a table to the rows whose key relates to b as the operator says.
-func (k key) compare(d Dialect, r Relation, operator string, b bound) Relation {
+func (k Key) compare(d Dialect, r Relation, operator string, b Bound) Relation {
 	r.Args = slices.Clone(r.Args)
 	bind := func(i int) string {
 		r.Args = append(r.Args, string(b[i]))
@@ -79,22 +79,32 @@ func (k key) compare(d Dialect, r Relation, operator string, b bound) Relation {
 	return r.Where(condition + strings.Repeat(")", last))
 }
 
-// inKeyOrder returns a query for the bounds of a table's rows, the lowest first. limit, which may be
+// InKeyOrder returns a query for the bounds of a table's rows, the lowest first. limit, which may be
 // empty, is a LIMIT clause. Only the rows that remain after it are converted to text.
-func (k key) inKeyOrder(d Dialect, r Relation, limit string) string {
-	var texts, order []string
+func (k Key) InKeyOrder(d Dialect, r Relation, limit string) string {
+	return k.selectBounds(d, r, "", limit)
+}
+
+// Highest returns a query for the highest bound among a table's rows.
+func (k Key) Highest(d Dialect, r Relation) string { return k.selectBounds(d, r, " DESC", "LIMIT 1") }
+
+// selectBounds returns a query for the bounds of the rows that a LIMIT clause leaves, once they are
+// sorted in a direction.
+func (k Key) selectBounds(d Dialect, r Relation, direction, limit string) string {
+	var texts, inner, order []string
 	for _, c := range k {
 		r = r.Where(c.Valid)
 		texts = append(texts, c.Text)
+		inner = append(inner, d.Quote(c.Name)+direction)
 		order = append(order, "q."+d.Quote(c.Name)) // a bare name would mean the text
 	}
 
-	keys := Relation{Query: r.Select(k.list(d)) + " ORDER BY " + k.list(d) + " " + limit}
+	keys := Relation{Query: r.Select(k.list(d)) + " ORDER BY " + strings.Join(inner, ", ") + " " + limit}
 	return keys.Select(texts...) + " ORDER BY " + strings.Join(order, ", ")
 }
 
 // list returns the quoted names of the columns, separated by commas.
-func (k key) list(d Dialect) string {
+func (k Key) list(d Dialect) string {
 	var quoted []string
 	for _, c := range k {
 		quoted = append(quoted, d.Quote(c.Name))

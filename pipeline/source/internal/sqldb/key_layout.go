@@ -40,12 +40,12 @@ type layout struct {
 	Definition string `json:"definition"` // the digest of its Facts
 	KeyColumns int    `json:"key_columns,omitempty"`
 
-	Cuts []bound `json:"cuts,omitempty"` // between its splits
+	Cuts []Bound `json:"cuts,omitempty"` // between its splits
 	Rows int64   `json:"rows,omitempty"` // an estimate
 }
 
 // splitBounds returns the bounds of one of the table's splits.
-func (l layout) splitBounds(split int) (low, high bound) {
+func (l layout) splitBounds(split int) (low, high Bound) {
 	if split > 0 {
 		low = l.Cuts[split-1]
 	}
@@ -85,7 +85,7 @@ func (s *snapshot) Divide(ctx context.Context) (d keyranges.Division, _ error) {
 		return d, s.failed(err)
 	}
 
-	d.Key = key(defined.Key).names()
+	d.Key = Key(defined.Key).names()
 	for range len(l.Cuts) + 1 {
 		d.Splits = append(d.Splits, whole[0])
 	}
@@ -103,7 +103,7 @@ const sampledKeys = 20_000
 
 // sampleCuts returns the bounds that give each subtask a similar share of a table with the estimated
 // number of rows. It returns none for MySQL, which cannot sample a table without reading it.
-func (s *snapshot) sampleCuts(ctx context.Context, k key, rows int64) (cuts []bound, _ error) {
+func (s *snapshot) sampleCuts(ctx context.Context, k Key, rows int64) (cuts []Bound, _ error) {
 	if s.plan.Subtasks <= 1 || len(k) == 0 || s.dialect != Postgres {
 		return nil, nil
 	}
@@ -111,14 +111,14 @@ func (s *snapshot) sampleCuts(ctx context.Context, k key, rows int64) (cuts []bo
 	sample := s.relation
 	percent := min(100, 100*sampledKeys/float64(max(rows, 1)))
 	sample.Table += fmt.Sprintf(" TABLESAMPLE SYSTEM (%f)", percent)
-	keys, err := s.db.Query(ctx, k.inKeyOrder(s.dialect, sample, ""))
+	keys, err := s.db.Query(ctx, k.InKeyOrder(s.dialect, sample, ""))
 	if err != nil {
 		return nil, err
 	}
 
 	parts := min(s.plan.Subtasks, len(keys.Rows))
 	for i := 1; i < parts; i++ {
-		cuts = append(cuts, boundOf(keys.Rows[i*len(keys.Rows)/parts-1]))
+		cuts = append(cuts, BoundOf(keys.Rows[i*len(keys.Rows)/parts-1]))
 	}
 	return cuts, nil
 }

@@ -34,7 +34,7 @@ type keyReader struct {
 	table    *keyedTable
 	db       Keyed
 	snapshot *snapshot // on db; its fields are nil between ranges
-	key      key
+	key      Key
 
 	rest     span           // the keys that no completed range has covered
 	open     runstate.Range // the same, as positions
@@ -166,18 +166,18 @@ func (r *keyReader) beginRange(ctx context.Context, rows int64) error {
 
 	// Every range takes at least one position, so the gap's last position must take all that is left.
 	if len(r.key) > 0 && r.open.To-r.open.From > 1 {
-		rest := r.key.between(s.dialect, s.relation, r.rest.From.After, r.rest.To.After)
-		query := r.key.inKeyOrder(s.dialect, rest, fmt.Sprintf("LIMIT 2 OFFSET %d", rows-1))
+		rest := r.key.Between(s.dialect, s.relation, r.rest.From.After, r.rest.To.After)
+		query := r.key.InKeyOrder(s.dialect, rest, fmt.Sprintf("LIMIT 2 OFFSET %d", rows-1))
 		found, err := r.db.Query(ctx, query, rest.Args...)
 		if err != nil {
 			return s.failed(err)
 		}
 		if hasMore := len(found.Rows) == 2; hasMore {
-			next = &keyRange{to: boundary{After: boundOf(found.Rows[0])}}
+			next = &keyRange{to: boundary{After: BoundOf(found.Rows[0])}}
 		}
 	}
 
-	opened, err := s.read(ctx, 0, r.key.between(s.dialect, s.relation, r.rest.From.After, next.to.After))
+	opened, err := s.read(ctx, 0, r.key.Between(s.dialect, s.relation, r.rest.From.After, next.to.After))
 	if err != nil {
 		return err
 	}

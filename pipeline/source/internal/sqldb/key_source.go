@@ -86,7 +86,7 @@ type position struct {
 
 // boundary is a place between the keys of a split.
 type boundary struct {
-	After bound `json:"after,omitempty"` // nil at the table's start, and at its end
+	After Bound `json:"after,omitempty"` // nil at the table's start, and at its end
 	End   bool  `json:"end,omitempty"`   // no key of the split follows
 }
 

@@ -34,6 +34,7 @@ func (d Dialect) Quote(name string) string {
 type Relation struct {
 	Table  string   // quoted; "" for a query
 	Only   bool     // in PostgreSQL, without the tables that inherit from it
+	Index  string   // in MySQL, the quoted index through which the table must be read, or ""
 	Query  string   // with placeholders
 	Args   []string // one per placeholder
 	Filter string   // what follows WHERE; "" selects all rows
@@ -59,6 +60,9 @@ func (r Relation) Select(expressions ...string) string {
 		s += "ONLY "
 	}
 	s += cmp.Or(r.Table, "("+r.Query+"\n) AS q")
+	if r.Index != "" {
+		s += " FORCE INDEX (" + r.Index + ")"
+	}
 	if r.Filter != "" {
 		s += " WHERE " + r.Filter
 	}

@@ -3,13 +3,14 @@ package mysql
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
+	"io"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -27,25 +28,41 @@ const (
 
 // Missing implements changerows.Slicer. The server finds the rows that its collations take for equal,
 // and their keys are then compared byte for byte.
-func (s slicer) Missing(ctx context.Context, key []sqldb.Field, keys [][][]byte) (missing [][][]byte, err error) {
+func (s slicer) Missing(ctx context.Context, key []sqldb.Field, keys [][][]byte) ([][][]byte, error) {
+	var scratch columnar.Vector
+	identity := func(texts [][]byte) string {
+		var encoded []byte
+		for i, text := range texts {
+			value, _ := canonicalKey(&scratch, key[i], text) // Reread rejects the keys that do not fit
+			encoded = sqldb.AppendCell(encoded, value)
+		}
+		return string(encoded)
+	}
+
+	found := map[string]bool{}
+	if err := s.Reread(ctx, key, keys, key, func(row [][]byte) { found[identity(row)] = true }); err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(keys, func(texts [][]byte) bool { return found[identity(texts)] }), nil
+}
+
+// Reread implements changerows.Rereader.
+func (s slicer) Reread(ctx context.Context, key []sqldb.Field, keys [][][]byte, fields []sqldb.Field, visit func([][]byte)) error {
 	l, err := s.newLookup(key)
 	if err != nil {
-		return nil, err
+		return err
 	}
 
+	// An error ends the window, and with it the session.
 	if err := l.db.Exec(ctx, beginLookups); err != nil {
-		return nil, err
+		return err
 	}
-	defer func() { err = errors.Join(err, l.db.Exec(ctx, endLookups)) }()
-
 	for some := range slices.Chunk(keys, valuesPerLookup/len(key)) {
-		absent, err := l.missing(ctx, some)
-		if err != nil {
-			return nil, err
+		if err := l.read(ctx, some, fields, visit); err != nil {
+			return err
 		}
-		missing = append(missing, absent...)
 	}
-	return missing, nil
+	return l.db.Exec(ctx, endLookups)
 }
 
 // lookup finds a table's rows by a unique key.
@@ -80,40 +97,58 @@ func (s slicer) newLookup(key []sqldb.Field) (*lookup, error) {
 	return l, nil
 }
 
-// missing returns those of some keys that no row has.
-func (l *lookup) missing(ctx context.Context, keys [][][]byte) (missing [][][]byte, _ error) {
-	var identities, args []string
-	for _, key := range keys {
-		identity, values, fits := l.canonical(key)
-		if !fits {
-			return nil, fmt.Errorf("one of their keys does not fit the source's type%.0w", features.ErrUnsearchable)
-		}
-		identities = append(identities, identity)
+// read visits some fields of the rows with the given keys.
+func (l *lookup) read(ctx context.Context, keys [][][]byte, fields []sqldb.Field, visit func([][]byte)) error {
+	args, err := l.arguments(keys)
+	if err != nil {
+		return err
+	}
+	var list []string
+	for _, f := range fields {
+		list = append(list, l.db.expression(f))
+	}
 
-		for i, value := range values {
+	result, err := l.db.Start(ctx, l.table.Where(l.condition(len(keys))).Select(list...), args...)
+	if err != nil {
+		return err
+	}
+	defer result.Close()
+
+	for {
+		err := result.Next(result.Values)
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return dbconn.Classify(err)
+		}
+
+		row := make([][]byte, len(fields))
+		for i, value := range result.Values {
+			if value != nil {
+				row[i] = dbconn.AppendValue([]byte{}, value)
+			}
+		}
+		visit(row)
+	}
+}
+
+// arguments returns the parameters of the condition for some keys.
+func (l *lookup) arguments(keys [][][]byte) (args []string, _ error) {
+	for _, key := range keys {
+		for i, text := range key {
+			value, fits := canonicalKey(&l.scratch, l.key[i], text)
+			if !fits {
+				return nil, fmt.Errorf("one of their keys does not fit the source's type%.0w", features.ErrUnsearchable)
+			}
+
 			if strings.Contains(l.operands[i], fromHex) {
 				value = hex.AppendEncode(nil, value)
 			}
 			args = append(args, string(value))
 		}
 	}
-
-	rows, err := l.db.Conn.Query(ctx, l.table.Where(l.condition(len(keys))).Select(l.names...), args...)
-	if err != nil {
-		return nil, err
-	}
-	found := map[string]bool{}
-	for _, row := range rows.Rows {
-		identity, _, _ := l.canonical(sqldb.BoundOf(row))
-		found[identity] = true
-	}
-
-	for i, key := range keys {
-		if !found[identities[i]] {
-			missing = append(missing, key)
-		}
-	}
-	return missing, nil
+	return args, nil
 }
 
 // condition returns the SQL for the rows that have one of n keys.
@@ -132,21 +167,12 @@ func (l *lookup) condition(n int) string {
 // anyDate matches MySQL's dates and times, even such as 0000-00-00, which a MySQL mirror can hold too.
 var anyDate = regexp.MustCompile(`^\d{4}-\d\d-\d\d( \d\d:\d\d:\d\d(\.\d+)?)?$`)
 
-// canonical returns a key's values in a form that is the same at the source and at a mirror, and their
-// encoding as a map key. It reports whether the columns can have such values.
-func (l *lookup) canonical(key [][]byte) (identity string, values [][]byte, fits bool) {
-	var encoded []byte
-	for i, text := range key {
-		value, err := changerows.Canonical(&l.scratch, l.key[i].Type, text)
-		if err != nil {
-			if !anyDate.Match(text) {
-				return "", nil, false
-			}
-			value = text
-		}
-
-		values = append(values, value)
-		encoded = sqldb.AppendCell(encoded, value)
+// canonicalKey returns a value of a key's column in a form that is the same at the source and at a
+// mirror. It reports whether the column can have such a value.
+func canonicalKey(scratch *columnar.Vector, f sqldb.Field, text []byte) (_ []byte, fits bool) {
+	value, err := changerows.Canonical(scratch, f.Type, text)
+	if err != nil {
+		return text, anyDate.Match(text)
 	}
-	return string(encoded), values, true
+	return value, true
 }

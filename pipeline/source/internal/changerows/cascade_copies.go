@@ -13,14 +13,9 @@ import (
 //
 //   - The action goes on to the children of such a row, which are not known either.
 //   - The action changes the row's key, which can move it out of the reach of later slices.
-//   - The action deletes a row that the sweep has kept, and whose outdated version has another parent.
+//   - The action deletes a row whose outdated version has another parent; see cascade_sweep.go.
 //
 // actOnUnfinished makes tables diverge in these cases, and Constrain plans the copies to avoid them.
-
-const (
-	movesRows   = "a foreign key can change its primary key, which the log does not show"
-	deletesRows = "a foreign key could delete one of them unnoticed"
-)
 
 // actOnUnfinished precedes each action of a key, which either deletes or updates the children. If their
 // table's copy is unfinished, it marks for a copy the tables behind it. It returns a doubt if that copy
@@ -31,8 +26,9 @@ func (c *Cascades) actOnUnfinished(l *link, deletes bool) error {
 		return nil
 	}
 
-	missesStaleRows := deletes && child.copy.Stored.InPlace
-	if missesStaleRows || !deletes && l.sharesKeyOf(child) {
+	missesStaleRows := deletes && child.copy.mayKeepOutdated(l.Columns)
+	movesRows := !deletes && l.sharesKeyOf(child)
+	if missesStaleRows || movesRows {
 		return doubt("its copy is unfinished")
 	}
 	c.divergeBelow(l, deletes)
@@ -85,14 +81,14 @@ func (c *Cascades) Constrain(copies []*Copy) {
 		case isInCycle:
 			why = "its foreign keys with CASCADE or SET NULL lead back to itself"
 		case slices.ContainsFunc(byChild[name], func(l *link) bool { return l.OnUpdate != NoAction && l.sharesKeyOf(t) }):
-			why = movesRows
+			why = "a foreign key can change its primary key, which the log does not show"
 		case c.builder.HasDiverged(t):
 			why = "the job cannot repeat what foreign keys with CASCADE or SET NULL do to it"
 		}
 		planned.Indivisible = cmp.Or(planned.Indivisible, why)
 
-		if slices.ContainsFunc(byChild[name], func(l *link) bool { return l.OnDelete == Cascade }) {
-			planned.Unsweepable = deletesRows
+		if links := byChild[name]; links != nil {
+			planned.mirrored = links[0].rows
 		}
 	}
 }

@@ -252,6 +252,14 @@ func (c *Cascades) update(ctx context.Context, l *link, children []Values, colum
 		return err
 	}
 
+	// The slices that follow the sweep restore these rows.
+	if l.rows.table.isComparing(columns) {
+		for _, child := range children {
+			l.rows.delete(child)
+		}
+		return nil
+	}
+
 	for _, before := range children {
 		after := Values{before.Columns, slices.Clone(before.Texts)}
 		for i, column := range columns {

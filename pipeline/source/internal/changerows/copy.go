@@ -24,11 +24,12 @@ type Copy struct {
 
 	Slicer      Slicer
 	Indivisible string // why the table cannot be read in slices, or ""
-	Unsweepable string // why its mirrors cannot keep earlier rows beside the slices, or ""
 
 	// Unmeasured means that Bytes may be far too low, so the copy waits. A connector may stop measuring
 	// tables once the measured ones exceed a step.
 	Unmeasured bool
+
+	mirrored *mirroredRows // set by Cascades.Constrain if foreign keys act on the table
 
 	// Copier.Schedule sets these.
 	divided bool  // it is copied in slices
@@ -53,6 +54,7 @@ type Progress struct {
 
 	Sweeping bool            `json:"sweeping,omitempty"` // the slices have to wait for the sweep
 	Swept    json.RawMessage `json:"swept,omitempty"`    // where Mirrors.ScanKeys continues
+	Compared []string        `json:"compared,omitempty"` // the columns that the sweep compares besides the key
 	Rest     json.RawMessage `json:"rest,omitempty"`     // where Slicer.Slice continues
 }
 

@@ -194,25 +194,30 @@ func (l *link) search(ctx context.Context, keys [][][]byte, visit func([][]byte)
 	}
 
 	if l.find == nil {
-		l.find, err = l.rows.searchBy(ctx, l.Columns)
+		l.find, err = l.rows.searchBy(ctx, l.Columns, true)
 		if err != nil {
 			return err
 		}
 	}
+	return findKeys(ctx, l.find, keys, visit)
+}
 
+// findKeys runs a search for one or more keys, each of which has a value per searched column.
+func findKeys(ctx context.Context, find changes.FindFunc, keys [][][]byte, visit func([][]byte) error) error {
+	columns := len(keys[0])
 	keysPerQuery := 512
-	if len(l.Columns) > 1 { // a server tries all combinations of the columns' values
+	if columns > 1 { // a server tries all combinations of the columns' values
 		keysPerQuery = 16
 	}
 	for some := range slices.Chunk(keys, keysPerQuery) {
 		// find takes a list of values for each column.
-		values := make([][][]byte, len(l.Columns))
+		values := make([][][]byte, columns)
 		for _, key := range some {
 			for i, value := range key {
 				values[i] = append(values[i], value)
 			}
 		}
-		if err := l.find(ctx, values, visit); err != nil {
+		if err := find(ctx, values, visit); err != nil {
 			return err
 		}
 	}

@@ -101,8 +101,9 @@ func canSearch(k columnar.Kind) bool {
 }
 
 // searchBy returns a function that finds the mirror's rows by the given tracked columns. The rows
-// that it finds have all tracked columns.
-func (m *mirroredRows) searchBy(ctx context.Context, by []string) (changes.FindFunc, error) {
+// that it finds have all tracked columns. With loosely, it also finds the values that the source's
+// collations take for equal.
+func (m *mirroredRows) searchBy(ctx context.Context, by []string, loosely bool) (changes.FindFunc, error) {
 	var q features.Query
 	for i, name := range m.columns {
 		q.Columns = append(q.Columns, features.QueryColumn{
@@ -115,7 +116,7 @@ func (m *mirroredRows) searchBy(ctx context.Context, by []string) (changes.FindF
 	for _, name := range by {
 		at := indexOf(m.columns, name)
 		column := q.Columns[at]
-		column.Loose = m.collations[at].Loose
+		column.Loose = loosely && m.collations[at].Loose
 		q.By = append(q.By, column)
 	}
 

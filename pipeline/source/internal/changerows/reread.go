@@ -12,7 +12,7 @@ import (
 // not have them either, and the update may have moved the row out of the reach of later slices. Such
 // a row is read again from the snapshot.
 
-// Rereader is the Slicer of a log that omits values.
+// Rereader is the Slicer of a log that omits values, or what foreign keys do.
 type Rereader interface {
 	// Reread visits some fields of the followed rows that have the given keys. All values are in the
 	// form of the log. A row is valid only during its visit.

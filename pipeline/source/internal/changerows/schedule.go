@@ -114,7 +114,7 @@ func (p *Copier) divide(ctx context.Context, c *Copy, constraints features.Const
 		return err
 	}
 
-	why := cmp.Or(r.Copies.NotInPlace[t.Table.Ref], t.whyUnsweepable(), c.Unsweepable)
+	why := cmp.Or(r.Copies.NotInPlace[t.Table.Ref], t.whyUnsweepable())
 	if constraints.Unique {
 		why = "they could collide with new ones in a unique index"
 	}

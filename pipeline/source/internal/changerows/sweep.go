@@ -25,6 +25,7 @@ func (b *Builder) sweep(ctx context.Context, c *Copy) error {
 	for _, f := range t.fieldsNamed(t.sourceKey()) {
 		scan.Key = append(scan.Key, features.QueryColumn{Name: f.Name, Kind: f.Type.Kind})
 	}
+	c.chooseCompared()
 
 	var err error
 	if c.Stored == nil {
@@ -50,7 +51,7 @@ func (b *Builder) sweepKeys(ctx context.Context, c *Copy, scan features.KeyScan)
 
 	var keys [][][]byte
 	lookUp := func() error {
-		missing, err := c.Slicer.Missing(ctx, t.fieldsNamed(t.sourceKey()), keys)
+		missing, err := c.outdated(ctx, keys)
 		for _, key := range missing {
 			b.addRepair(layout, kindDelete, key)
 		}

@@ -170,7 +170,7 @@ func TestBinlogStepsWithInvalidDates(t *testing.T) {
 
 func TestBinlogStepsCopySomeKeysWhole(t *testing.T) {
 	j := newSlicedJob(t, `CREATE TABLE a (id int, k enum('z', 'a'), body text, PRIMARY KEY (id, k));
-		CREATE TABLE b (k text, body text, PRIMARY KEY (k(5))); CREATE TABLE c (k timestamp PRIMARY KEY, body text);
+		CREATE TABLE b (k varchar(9), body text, PRIMARY KEY (k(5))); CREATE TABLE c (k timestamp PRIMARY KEY, body text);
 		INSERT INTO a SELECT n, 'a', body FROM skip_n WHERE n <= 15; INSERT INTO b SELECT id, body FROM a;
 		INSERT INTO c SELECT '2026-01-01' + INTERVAL id HOUR, body FROM a`, toMirror)
 	j.Env["SOURCE"] += "&time_zone=%2B09:00"
@@ -223,7 +223,7 @@ func TestBinlogStepsBesideAWriter(t *testing.T) {
 			steps++
 			j.apply(`SET @s = %d; UPDATE t SET id = -id WHERE n = 40 - @s; UPDATE t SET id = 390 + @s WHERE n = @s;
 				UPDATE t SET body = 'edited' WHERE n = 10 * @s - 3; DELETE FROM t WHERE n = 10 * @s - 2;
-				INSERT INTO t SELECT 1000 * @s + n, 0, body FROM skip_n WHERE n <= 6`, steps)
+				INSERT INTO t SELECT 1000 * @s + n, 0, body FROM skip_n WHERE n <= 3`, steps)
 		}
 		hasSnapshot = bytes.Contains(request, []byte(takesSnapshot))
 	})
@@ -237,6 +237,7 @@ func TestBinlogStepsBesideAWriter(t *testing.T) {
 
 func TestBinlogStepsContinueAfterAnInterruption(t *testing.T) {
 	j := newSlicedJob(t, fortyRows, toMirror)
+	j.writeAll(tenRowSteps, "commit: checkpoint") // without follow, a refused table stops the job
 	j.runWatching(func(request []byte) {
 		if bytes.Contains(request, []byte(listsTables)) && j.mirrored("t") == 20 {
 			j.apply("CREATE TABLE IF NOT EXISTS refused (id int PRIMARY KEY) ENGINE = MyISAM")
@@ -246,7 +247,7 @@ func TestBinlogStepsContinueAfterAnInterruption(t *testing.T) {
 	j.LoseState()
 	j.verify().Prints("its copy is unfinished")
 
-	j.assertSliced(j.runSteps(func(int) {}).Prints("10 rows"))
+	j.assertSliced(j.runSteps(func(int) {}).Prints("20 rows"))
 }
 
 func TestBinlogStepsStartOverInAnotherCollation(t *testing.T) {
@@ -272,6 +273,22 @@ func TestBinlogStepsWithCascades(t *testing.T) {
 	j.assertSliced(j.runSteps(func(n int) {
 		j.apply("DELETE FROM users WHERE id = %d; UPDATE users SET id = -id WHERE id = %d", n*17%31, n*11%31)
 	}))
+}
+
+// Order 30 has an outdated parent at the mirror, and is deleted between the sweep and its slice.
+func TestBinlogStepsSweepOutdatedParents(t *testing.T) {
+	j := newSlicedJob(t, threeLevels+"; DROP TABLE items; UPDATE orders SET up = NULL WHERE id = 29", toMirror)
+	j.run().Exits(0, "")
+
+	j.change("SET sql_log_bin = 0; UPDATE orders SET up = 31 WHERE id = 30; UPDATE orders SET body = 'new' WHERE id = 1; SET sql_log_bin = 1")
+	j.assertSliced(j.runSteps(func(int) {
+		if j.mirrored("orders WHERE body = 'new'") > 0 {
+			j.apply("DELETE FROM users WHERE id = 31")
+		}
+		if rows := j.mirrored("orders"); rows < 29 {
+			t.Errorf("the sweep has left %d rows", rows)
+		}
+	}, "--resync", "orders"))
 }
 
 func TestBinlogStepsWithACascadeAtTheSnapshot(t *testing.T) {

@@ -192,7 +192,9 @@ func (db *Database) changeRows(name string, where Row, isLogged bool, change fun
 				if matches(row, where) {
 					t.Rows[i] = change(maps.Clone(row))
 					events = append(events, event{t, row, maps.Clone(t.Rows[i])})
-					t.pages[i] = t.newPage()
+					if isLogged { // as in InnoDB, the action of a foreign key leaves a row in its place
+						t.pages[i] = t.newPage()
+					}
 				}
 			}
 			for i, row := range slices.Backward(t.Rows) {

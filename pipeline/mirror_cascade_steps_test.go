@@ -11,7 +11,7 @@ import (
 )
 
 // generations are tables of which each refers to the one before by its column "up".
-var generations = []string{"users", "orders", "items"}
+var generations = []string{"users", "orders", "items", "notes"}
 
 // newGenerations returns a world whose job copies in steps, and has not run yet. Its tables have the given
 // numbers of rows. Each row refers to the parent with its own ID.
@@ -72,6 +72,18 @@ func TestCascadeStepsThroughAMissingRow(t *testing.T) {
 	w.syncInSteps(atStep(2, func() { w.source.Delete("users", row{"id": "12"}) }))
 	w.expectCopies("items")
 	w.checkEqual()
+}
+
+// The items diverge while the orders are copied, and need more than half of a step.
+func TestCascadeStepsCopyADivergedAncestorFirst(t *testing.T) {
+	w := newGenerations(t, 0, 8, 3, 16)
+	w.syncInSteps(func(int) {
+		w.source.Insert("users", row{"id": "1"})
+		w.source.Insert("orders", row{"id": "99", "up": "1"})
+		w.source.Delete("users", row{"id": "1"})
+	})
+	w.expectCopies("items")
+	w.sync()
 }
 
 // Step 2 is the sweep, and step 3 the first slice.

@@ -143,12 +143,19 @@ func fillStep(queue []*Copy, step int64, begun map[string]int) {
 		}
 	}
 
+	var next *Copy
+	if len(large) > 0 {
+		next = slices.MinFunc(large, byUrgency)
+	}
+
 	// Some tables need a copy after any update. They get at most half of a step, so that the others
 	// advance, and all of them are copied in the command's last step, so that it ends.
 	left := step
 	isLast := len(small)+len(large) == 0
 	for _, c := range repeated {
-		if isLast || 2*(left-c.Bytes) >= step {
+		// The actions of foreign keys that pass through a waiting table would restart a copy behind it.
+		precedesNext := next != nil && next.Stored == nil && 0 < c.Rank && c.Rank < next.Rank
+		if isLast || precedesNext || 2*(left-c.Bytes) >= step {
 			c.choose(0)
 			left -= c.Bytes
 		}
@@ -162,11 +169,10 @@ func fillStep(queue []*Copy, step int64, begun map[string]int) {
 		left -= c.Bytes
 	}
 
-	if len(large) > 0 {
-		c := slices.MinFunc(large, byUrgency)
-		sharesStep := c.divided && 2*left >= step
+	if next != nil {
+		sharesStep := next.divided && 2*left >= step
 		if sharesStep || len(small) == 0 {
-			c.choose(left)
+			next.choose(max(left, step/2))
 		}
 	}
 }

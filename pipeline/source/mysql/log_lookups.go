@@ -17,8 +17,8 @@ import (
 )
 
 // valuesPerLookup keeps a query within the memory of the server's range optimizer, beyond which it
-// would scan the table.
-const valuesPerLookup = 1000
+// would scan the table. MariaDB also turns a list of 1,000 values into a join.
+const valuesPerLookup = 500
 
 // A mirror's keys have their instants in UTC, and may have dates that the session's mode rejects.
 const (

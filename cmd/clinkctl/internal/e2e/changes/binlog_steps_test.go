@@ -245,7 +245,7 @@ func TestBinlogStepsContinueAfterAnInterruption(t *testing.T) {
 	}).Says("only InnoDB")
 	j.change("DROP TABLE refused")
 	j.LoseState()
-	j.verify().Prints("its copy is unfinished")
+	j.verify().Prints(`"skipped": "its copy is`)
 
 	j.assertSliced(j.runSteps(func(int) {}).Prints("20 rows"))
 }

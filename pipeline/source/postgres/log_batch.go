@@ -42,6 +42,8 @@ type batch struct {
 	rows    *changerows.Builder // spools the window's changes until the tables are read
 	copier  changerows.Copier
 	window  changes.Window
+
+	listedKeys map[tablename.Name][]string // the tables' own keys, for which a job may substitute others
 }
 
 // Window describes what Share has read or, after a dry run, what it has found wrong.
@@ -370,7 +372,8 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 		})
 		unpublished := !b.request.Compare && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Member == "" })
 		unplanned := !b.request.Compare && len(t.copied) > 0 && len(t.scheduled) == 0
-		if !sameColumns || unpublished || unplanned {
+		sameConstraints := t.hasListedConstraints(b.listedKeys[t.Table.Name])
+		if !sameColumns || !sameConstraints || unpublished || unplanned {
 			return changes.ErrRetry
 		}
 	}

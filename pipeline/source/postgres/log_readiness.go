@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -17,6 +18,12 @@ import (
 // server is ready for change capture, so that the user learns of everything it lacks at once.
 func (b *batch) List(ctx context.Context, s *sqldb.Selector) (tableset.Listing, error) {
 	listing, err := b.catalog.List(ctx, s)
+
+	b.listedKeys = map[tablename.Name][]string{}
+	for _, t := range listing.Tables {
+		b.listedKeys[t.Name] = slices.Clone(t.PrimaryKey)
+	}
+
 	if err != nil || b.continues() || b.request.Compare {
 		return listing, err
 	}

@@ -62,6 +62,7 @@ type relationInfo struct {
 	Full            bool     // it has REPLICA IDENTITY FULL
 	Identity        []string // without Full, the replica identity's columns; nil if updates could not be published
 	Keyed           bool     // it has a primary key
+	Key             []string // the columns of that key, or else of its replica identity index
 	Deferrable      bool     // its primary key is deferrable
 	Toasts          bool     // it has a TOAST table for large values
 	Filtered        bool     // the publication has a row filter or column list for it
@@ -73,6 +74,7 @@ type relationInfo struct {
 type columnInfo struct {
 	columnState
 	TypeName       string // for a cast, without a length or precision
+	NotNull        bool
 	Virtual        bool   // it is generated when it is read
 	Unlogged       bool   // the log lacks its values
 	Large          bool   // it can be stored out of line
@@ -99,6 +101,8 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 			WHERE inhrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(c.oid)))),
 		'filtered', coalesce(to_jsonb(m) ->> 'prqual', to_jsonb(m) ->> 'prattrs') IS NOT NULL,
 		'keyed', EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisprimary),
+		'key', (SELECT json_agg(attname) FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((SELECT (indkey::int2[])[0:indnkeyatts - 1]
+			FROM pg_catalog.pg_index WHERE indrelid = c.oid AND (indisprimary OR indisreplident AND indisvalid) ORDER BY indisprimary DESC LIMIT 1)::int2[])),
 		'deferrable', EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate),
 		'identity', (SELECT json_agg(attname) FROM pg_catalog.pg_index JOIN pg_catalog.pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey[0:indnkeyatts - 1])
 			WHERE indrelid = c.oid AND indisvalid AND indimmediate AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)),
@@ -107,7 +111,7 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 				AND EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attgenerated <> ''))),
 		'columns', (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'type', atttypid::int8, 'version', a.xmin, 'default', atthasmissing,
 				'virtual', attgenerated = 'v', 'unlogged', ` + unloggedColumn + `, 'large', attlen = -1 AND attstorage <> 'p',
-				'typename', format_type(atttypid, -1),
+				'typename', format_type(atttypid, -1), 'notnull', attnotnull,
 				'defaultversion', (SELECT d.xmin FROM pg_catalog.pg_attrdef d WHERE adrelid = c.oid AND adnum = attnum),
 				'labels', (SELECT json_agg(e.oid || ' ' || enumlabel ORDER BY e.oid) FROM pg_catalog.pg_enum e WHERE enumtypid IN (t.oid, t.typelem, t.typbasetype))) ORDER BY attnum)
 			FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = atttypid WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped))
@@ -131,6 +135,14 @@ type followed struct {
 // allow that, and the column must not be part of the primary key.
 func mayOmit(t *changerows.Captured, column string) bool {
 	return t.Needs.MayOmit(column) && !slices.Contains(t.Table.PrimaryKey, column)
+}
+
+// hasListedConstraints reports whether the table still has the key and the NOT NULL constraints with
+// which it was listed. The run defines its mirrors by those.
+func (t *followed) hasListedConstraints(listedKey []string) bool {
+	becameNullable := func(c columnInfo) bool { return !c.NotNull && slices.Contains(t.Table.NotNull, c.Name) }
+	sameKey := slices.Equal(slices.Sorted(slices.Values(t.root.Key)), slices.Sorted(slices.Values(listedKey)))
+	return sameKey && !slices.ContainsFunc(t.root.Columns, becameNullable)
 }
 
 // keepsDropped reports whether the destinations keep the rows of dropped and detached partitions.

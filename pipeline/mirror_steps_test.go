@@ -227,6 +227,23 @@ func TestIndivisibleTablesAreCopiedWhole(t *testing.T) {
 	}
 }
 
+func TestFirstCopyStartsOverInSteps(t *testing.T) {
+	for name, alter := range map[string]logtest.Alteration{"type": logtest.Retype("n string"), "key": logtest.SetKey("body")} {
+		t.Run(name, func(t *testing.T) {
+			w := newLargeShop(t)
+			steps := w.syncInSteps(atStep(2, func() {
+				w.source.Alter("big", alter)
+				w.source.Delete("big", row{"id": "1"})
+			}))
+
+			if steps < 2+4 {
+				t.Errorf("the two copies took %d steps:\n%s", steps, w.log)
+			}
+			w.checkEqual()
+		})
+	}
+}
+
 func TestFailedSlicePausesTheCopy(t *testing.T) {
 	w := newLargeShop(t)
 	results, _ := w.trySteps(atStep(2, func() {

@@ -10,6 +10,10 @@ type TableCopy struct {
 
 	Paused string `json:"paused,omitempty"` // why it has failed to advance; it quotes no value
 
+	// FromEmpty means that the mirrors have only the rows of unfinished copies, and no earlier version
+	// of the whole table.
+	FromEmpty bool `json:"from_empty,omitempty"`
+
 	// For a copy that waits.
 	Replaces bool `json:"replaces,omitempty"` // it replaces earlier rows
 	Resynced bool `json:"resynced,omitempty"` // --resync has asked for it

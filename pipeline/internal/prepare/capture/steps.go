@@ -34,6 +34,7 @@ func (s *steps) rules(j *position.Job) changes.CopyRules {
 		MayDefer:   inSteps || !s.caughtUp,
 		Begun:      s.begun,
 		Paused:     map[string]bool{},
+		FromEmpty:  map[string]bool{},
 		NotInPlace: map[string]string{},
 	}
 }
@@ -61,6 +62,7 @@ func (s *steps) resume(r *changes.Request, tables *request.Tables, unfinished []
 
 		t.Unfinished = hasBegun && !r.Copy[ref]
 		r.Copies.Paused[ref] = t.Unfinished && exceptions.Paused[t.Name] != nil
+		r.Copies.FromEmpty[ref] = stored.FromEmpty
 		r.Copies.NotInPlace[ref] = exceptions.NotInPlace[t.Name]
 	}
 }
@@ -92,6 +94,7 @@ func (s *steps) record(step *position.Step, r changes.Request, w changes.Window)
 			continue
 		}
 		stored := plan.TableCopy{Table: ref, Phase: t.Copy.Phase, Bytes: t.Copy.Bytes, Done: t.Copy.Done}
+		stored.FromEmpty = t.Copy.FromEmpty || r.Copies.FromEmpty[ref]
 		if stored.Phase == plan.CopyWaiting {
 			stored.Replaces = r.Copy[ref]
 			stored.Resynced = t.Resynced

@@ -90,6 +90,7 @@ type CopyRules struct {
 
 	Begun      map[string]int    // how many copies of a table the command has begun
 	Paused     map[string]bool   // unfinished copies that must not advance
+	FromEmpty  map[string]bool   // see plan.TableCopy
 	NotInPlace map[string]string // why a table's mirrors cannot keep their earlier rows during a copy
 }
 

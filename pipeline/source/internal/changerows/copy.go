@@ -155,6 +155,7 @@ func (t *Captured) whyUnsweepable() string {
 func (c *Copy) describe() plan.TableCopy {
 	d := plan.TableCopy{Table: c.Table.Table.Ref, Bytes: c.Bytes, InPlace: c.inPlace, Whole: c.Indivisible}
 	d.Begins = c.chosen && c.Stored == nil
+	d.FromEmpty = d.Begins && c.divided && !c.inPlace && !c.Partial
 	if c.slice != nil {
 		d.Read = c.slice.Bytes
 	}

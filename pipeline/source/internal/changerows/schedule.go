@@ -118,6 +118,12 @@ func (p *Copier) divide(ctx context.Context, c *Copy, constraints features.Const
 	if constraints.Unique {
 		why = "they could collide with new ones in a unique index"
 	}
+
+	// A part of a table is not worth an unbounded step, so the first slice replaces it.
+	if why != "" && r.Copies.FromEmpty[t.Table.Ref] {
+		return nil
+	}
+
 	if why != "" {
 		c.divided = false
 		c.Indivisible = "its mirror has earlier rows, and " + why + "; an empty mirror would be filled in steps"

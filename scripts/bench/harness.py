@@ -37,6 +37,7 @@ class Bench(ExitStack):
         self.work = Path(self.enter_context(tempfile.TemporaryDirectory(dir=shared)))
         self.scratch = self.work / "scratch"  # emptied before each command that compare measures
         self.out, self.state = self.scratch / "out", self.scratch / "state"
+        self.log = self.work / "log"  # the output of the last measured command
         self.env = dict(os.environ)  # of measured commands
         self.run_id = ""  # different for each command that compare measures
 
@@ -59,7 +60,7 @@ class Bench(ExitStack):
 
     def measure(self, command: Command) -> Sample:
         """Runs a command once. GNU time reports the peak, because our own children inherit ours."""
-        log, peak = self.work / "log", self.work / "peak"
+        log, peak = self.log, self.work / "peak"
         words = ["/usr/bin/time", "-f%M", f"-o{peak}", *(str(word).replace(RUN, self.run_id) for word in command)]
         with log.open("wb") as output:
             began = time.perf_counter()

@@ -1,21 +1,20 @@
-"""A TCP proxy on loopback that makes a server seem distant."""
+"""TCP proxies on loopback, which make a server seem distant or count its bytes."""
 
 import queue
 import socket
 import time
+from abc import ABC, abstractmethod
 from contextlib import suppress
-from threading import Thread
+from threading import Lock, Thread
 
 from .harness import Bench
 
 
-class DistantServer:
-    """Delays the traffic to a local port, and counts how often a client sends after a reply."""
+class Proxy(ABC):
+    """Accepts the clients of a local port on another one."""
 
-    def __init__(self, b: Bench, port: int, round_trip_seconds: float) -> None:
+    def __init__(self, b: Bench, port: int) -> None:
         self.target = port
-        self.delay = round_trip_seconds / 2
-        self.requests = 0
         self.listener = b.enter_context(socket.create_server(("127.0.0.1", 0)))
         self.port: int = self.listener.getsockname()[1]
         Thread(target=self.accept, daemon=True).start()
@@ -25,6 +24,48 @@ class DistantServer:
             while True:
                 client, _ = self.listener.accept()
                 Thread(target=self.serve, args=(client,), daemon=True).start()
+
+    @abstractmethod
+    def serve(self, client: socket.socket) -> None:
+        """Relays one connection until it ends."""
+
+
+class MeteredServer(Proxy):
+    """Counts the bytes that a server sends. It has no queue, so it reads only as fast as the client."""
+
+    def __init__(self, b: Bench, port: int) -> None:
+        self.sent = 0
+        self.lock = Lock()
+        super().__init__(b, port)
+
+    def serve(self, client: socket.socket) -> None:
+        with client, socket.create_connection(("127.0.0.1", self.target)) as server:
+
+            def relay(sender: socket.socket, receiver: socket.socket) -> None:
+                with suppress(OSError):
+                    receiver.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                    while data := sender.recv(1 << 16):
+                        receiver.sendall(data)
+                        if sender is server:
+                            with self.lock:
+                                self.sent += len(data)
+
+                with suppress(OSError):
+                    receiver.shutdown(socket.SHUT_RDWR)
+
+            replies = Thread(target=relay, args=(server, client), daemon=True)
+            replies.start()
+            relay(client, server)
+            replies.join()
+
+
+class DistantServer(Proxy):
+    """Delays the traffic to a local port, and counts how often a client sends after a reply."""
+
+    def __init__(self, b: Bench, port: int, round_trip_seconds: float) -> None:
+        self.delay = round_trip_seconds / 2
+        self.requests = 0
+        super().__init__(b, port)
 
     def serve(self, client: socket.socket) -> None:
         with client, socket.create_connection(("127.0.0.1", self.target)) as server:

@@ -1,0 +1,132 @@
+"""Copies of a large PostgreSQL table to a mirror, with --commit checkpoint.
+
+--scale shrinks the table, the step and the allowed disk alike. The disk is sampled, because a quota
+would need privileges.
+"""
+
+import re
+import shlex
+import shutil
+from collections.abc import Iterator
+from datetime import datetime
+from urllib.parse import urlsplit
+
+from ..databases import Postgres
+from ..datasets import Table
+from ..harness import OURS, Bench
+from ..network import MeteredServer
+from ..programs import Command, Failure
+from ..results import MIB, Row, Sample
+from ..watched import Watched, watch
+from .sources import COLUMNS
+
+ROWS = 10_000_000
+STEP = 64 * MIB
+MAX_DISK = 256 * MIB
+MAX_MEMORY = 200 * MIB
+MAX_KILLS = 100
+
+
+class LargeTable:
+    """A table of mixed rows, and another server for its mirror."""
+
+    def __init__(self, b: Bench) -> None:
+        self.b = b
+        self.source = Postgres(b, POSTGRES_WAL_LEVEL="logical")
+        self.mirror = Postgres(b)
+        self.rows = b.size(ROWS)
+        self.in_steps = ["--commit=checkpoint", f"--step-bytes={b.size(STEP)}"]
+
+        file = Table(b, self.rows).file()
+        self.source.sql(f"CREATE TABLE t {COLUMNS}", f"\\copy t FROM '{file}' csv header", "VACUUM (FREEZE, ANALYZE) t", "CHECKPOINT")
+        self.expected = self.source.digest("t")
+
+        stored = int(self.source.sql("SELECT pg_table_size('t')"))
+        self.label = f"{self.rows:,} mixed rows ({stored / 1e9:.2f} GB) in steps of {b.size(STEP) / MIB:.3g} MiB"
+
+    def job(self, url: str, *flags: str) -> Command:
+        """Returns the command. It waits for its locks, because a server may not have noticed a kill yet."""
+        ends = [f"--from={url}", f"--to={self.mirror.url}", f"--state={self.b.state}"]
+        return [self.b.binary(), "run", "--name=large", "--mirror", "--wait=1m", *ends, *flags]
+
+    def lose_disk(self) -> None:
+        shutil.rmtree(self.b.scratch, ignore_errors=True)
+        self.b.scratch.mkdir()
+
+    def remove_job(self) -> None:
+        self.source.sql("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_type = 'logical'")
+        for name in self.source.sql("SELECT quote_ident(pubname) FROM pg_publication").split():
+            self.source.sql(f"DROP PUBLICATION {name}")
+        self.mirror.sql("DROP SCHEMA public CASCADE", "CREATE SCHEMA public", "CHECKPOINT")
+        self.lose_disk()
+
+    def is_exact(self) -> bool:
+        return self.mirror.digest("t") == self.expected
+
+
+def undisturbed(b: Bench) -> Iterator[Row]:
+    """Times a first copy, and then a repeated one whose mirror already has the right rows."""
+    table = LargeTable(b)
+    source = table.source
+    dump: Command = [source.bin / "pg_dump", "--table=t", source.url]
+    pipe = " | ".join(shlex.join(map(str, end)) for end in (dump, table.mirror.psql()))
+    peers: dict[str, Command] = {
+        f"`pg_dump` {source.version} piped to `psql`": ["bash", "-o", "pipefail", "-c", pipe],
+        "the atomic copy": table.job(source.url),
+    }
+    ours = table.job(source.url, *table.in_steps)
+
+    samples = b.compare(peers | {OURS: ours}, lambda _: table.is_exact(), 1, before_run=table.remove_job)
+    for peer in peers:
+        yield Row(f"First copy of {table.label}", samples[OURS], {peer: samples[peer]})
+
+    if not b.state.exists():  # pg_dump has had the last turn
+        table.remove_job()
+        b.measure(ours)
+    table.mirror.sql("VACUUM ANALYZE", "CHECKPOINT")
+
+    repeated = b.measure([*ours, "--resync=t"])
+    if not table.is_exact():
+        raise Failure("the repeated copy is wrong")
+    note = f"The sweep checks {table.rows / sweep_seconds(b.log.read_text()):,.0f} keys per second"
+    yield Row(f"Repeated copy of {table.label}", [repeated], {"the first copy": samples[OURS][-1:]}, note)
+
+
+def sweep_seconds(log: str) -> float:
+    """Returns the duration of a sweep that deletes nothing. It begins after the copy's first step."""
+    times = re.findall(r'time=(\S+) .*msg="committed a step".* rows=0\b', log)
+    if len(times) < 2:
+        raise Failure(f"the repeated copy had no sweep: {log[-2000:]}")
+    return (datetime.fromisoformat(times[-1]) - datetime.fromisoformat(times[0])).total_seconds()
+
+
+def killed(b: Bench) -> Iterator[Row]:
+    """Kills a first copy after each tenth of its undisturbed time. Both copies read through a proxy."""
+    table = LargeTable(b)
+    port = urlsplit(table.source.url).port or 0
+    proxy = MeteredServer(b, port)
+    command = table.job(table.source.url.replace(f":{port}/", f":{proxy.port}/"), *table.in_steps)
+
+    table.remove_job()
+    baseline = watch(b, command)
+    needed = proxy.sent
+
+    table.remove_job()
+    attempts: list[Watched] = []
+    while not attempts or attempts[-1].killed:
+        if len(attempts) == MAX_KILLS:
+            raise Failure(f"the copy is unfinished after {MAX_KILLS} commands of {baseline.sample.wall / 10:.1f} s")
+        table.lose_disk()
+        attempts.append(watch(b, command, kill_after=baseline.sample.wall / 10))
+    if not table.is_exact():
+        raise Failure("the killed copy is wrong")
+
+    memory = max(run.sample.peak for run in [baseline, *attempts])
+    disk = max(run.disk for run in [baseline, *attempts])
+    total = Sample(sum(run.sample.wall for run in attempts), sum(run.sample.cpu for run in attempts), memory)
+    task = f"First copy of {table.label}, killed and its state deleted {len(attempts) - 1} times"
+    note = f"Exact. Reads {(proxy.sent - needed) / needed:.2f} times the bytes, with at most {disk / MIB:.0f} MiB of disk in any sample"
+    yield Row(task, [total], {"the undisturbed copy": [baseline.sample]}, note)
+
+    if memory > MAX_MEMORY or disk > b.size(MAX_DISK):
+        raise Failure(f"the copy exceeds {MAX_MEMORY / MIB:.0f} MiB of memory or {b.size(MAX_DISK) / MIB:.0f} MiB of disk")

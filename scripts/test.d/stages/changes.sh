@@ -42,6 +42,16 @@ long:application() {
   integration_long -run '^TestBinlogApplication$' $changes_e2e -rounds "${rounds:-120}"
 }
 
+long:application-steps() {
+  full_build
+  use_python scripts/judges/iceberg-requirements.txt
+  serve_postgres
+  MYSQL_BINLOG=full serve mariadb
+  integration_long -run 'ApplicationInManySteps$' $changes_e2e -copies "${copies:-24}"
+  MYSQL_BINLOG=full MYSQL_VERSION=8.4 serve mysql
+  integration_long -run '^TestBinlog.*ApplicationInManySteps$' $changes_e2e -copies "${copies:-24}"
+}
+
 long:changes-18() { POSTGRES_VERSION=18 default:changes; }
 
 long:kill-changes() {

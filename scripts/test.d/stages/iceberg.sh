@@ -14,7 +14,7 @@ default:iceberg() {
   integration -skip '^Test(KilledMaintenance|Bucket)$' ./stage/iceberg $iceberg_e2e
   serve_postgres
   integration -run '^TestIcebergKeyRanges$' ./cmd/clinkctl/internal/e2e/databases
-  integration -parallel 4 -run '^TestIceberg(Mirror|MirrorUpgrade|MirrorStaysSmall|MirrorPrunes|Migrations|Keys|Postpones.*|LostTable|ChangedMirror|Restored.*|Damaged.*)$|^TestMirror(Flag|Owner.*)$/iceberg' ./cmd/clinkctl/internal/e2e/changes
+  integration -parallel 4 -run '^TestIceberg(ApplicationInSteps|Mirror|MirrorUpgrade|MirrorStaysSmall|MirrorPrunes|Migrations|Keys|Postpones.*|LostTable|ChangedMirror|Restored.*|Damaged.*)$|^TestMirror(Flag|Owner.*)$/iceberg' ./cmd/clinkctl/internal/e2e/changes
 }
 
 serve_table_bucket() {

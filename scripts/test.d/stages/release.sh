@@ -3,6 +3,7 @@
 # joins them by itself, with ten kills if it reads $kills.
 
 release:application() { rounds=36 long:application; }
+release:application-steps() { copies=6 long:application-steps; }
 release:bench() { scale=0.02 long:bench; }
 release:cross() { long:cross darwin/arm64 windows/amd64; } # every system and architecture once
 release:fuzz() { FUZZTIME=5s long:fuzz; }

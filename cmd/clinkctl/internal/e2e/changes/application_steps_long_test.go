@@ -1,0 +1,52 @@
+//go:build integration && long && unix
+
+package changes_test
+
+import (
+	"flag"
+	"testing"
+)
+
+var steppedCopies = flag.Int("copies", 12, "number of repeated copies in steps that run beside the application")
+
+func TestApplicationInManySteps(t *testing.T) {
+	newSteppedJob(newPostgresArchive(t, toMirror, toMySQL)).copyOften()
+}
+
+func TestBinlogApplicationInManySteps(t *testing.T) {
+	for _, action := range []string{"CASCADE", "SET NULL"} {
+		t.Run(action, func(t *testing.T) {
+			j := newSteppedJob(newBinlogArchive(t, toMirror, toMySQL))
+			j.commit("ALTER TABLE documents DROP FOREIGN KEY owned")
+			j.commit("ALTER TABLE documents ADD FOREIGN KEY (account) REFERENCES accounts (id) ON UPDATE CASCADE ON DELETE " + action)
+			j.copyOften()
+		})
+	}
+}
+
+// copyOften disturbs a first copy and many repeated ones at random.
+func (j *steppedJob) copyOften() {
+	j.copyBesideWriter(6, nil, j.randomDisturbances()...)
+
+	for round := range *steppedCopies {
+		turn := round % (len(j.migrations) + 1)
+		if turn == len(j.migrations) {
+			j.copyBesideWriter(6, []string{"--resync", "*"}, j.randomDisturbances()...)
+			continue
+		}
+
+		j.migrate(j.migrations[turn])
+		j.copyBesideWriter(3, nil, j.randomDisturbances()...)
+	}
+}
+
+func (j *steppedJob) randomDisturbances() (chosen []func()) {
+	maintain := func() { j.migrate(j.maintenance[j.random.IntN(len(j.maintenance))]) }
+	migrate := func() { j.migrate(j.migrations[j.random.IntN(len(j.migrations))]) }
+	all := []func(){j.kill, j.evict, j.evict, maintain, maintain, maintain, migrate}
+
+	for _, i := range j.random.Perm(len(all))[:5] {
+		chosen = append(chosen, all[i])
+	}
+	return chosen
+}

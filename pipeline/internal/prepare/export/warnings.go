@@ -18,9 +18,9 @@ import (
 // warn logs the likely mistakes in a run that is about to start.
 func (o *opened) warn(ctx context.Context) error {
 	req := o.req
-	o.Warn(req.Plan.Warnings())
+	req.Warn(req.Plan.Warnings())
 	own := sinkWarnings(slices.Concat(o.root.Open, o.root.manifests))
-	o.Warn(own)
+	req.Warn(own)
 	o.warnOfSpoolSpace()
 
 	// In a job of many tables, log each table's warnings once, unless the job's own sinks had them.
@@ -37,7 +37,7 @@ func (o *opened) warn(ctx context.Context) error {
 		o.Log.Info(note)
 	}
 	slices.Sort(ofMembers)
-	o.Warn(slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
+	req.Warn(slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
 
 	_ = request.Each(ctx, o.tables, func(ctx context.Context, t *table) error { // it cannot fail
 		t.resolver.CompareLayouts(ctx, t.Plan, t.Source, t.searched)

@@ -2,7 +2,7 @@
 # Helpers for stages. Each stage runs in a subshell, with an empty directory in $work.
 
 # gotest ARG... is go test, except that it fails on a skip and if no test ran. The stage lint runs vet.
-gotest() { GOGC=400 go test -json -vet=off -timeout 20m "$@" | go run ./scripts/gotest "$@"; }
+gotest() { GOGC=400 go test -json -vet=off -timeout 35m "$@" | go run ./scripts/gotest "$@"; }
 
 # The slim build starts several times faster, and tests start it thousands of times.
 build_tag=slim

@@ -100,6 +100,10 @@ func (t *followed) updateState() (isConsistent bool) {
 		}
 
 		shown := db.shown[i]
+		if shown.Nullable && slices.Contains(t.Table.NotNull, f.Name) { // the run defines its mirrors by the listing
+			return false
+		}
+
 		t.state.Columns = append(t.state.Columns, columnState{Name: f.Name, Type: shown.Type, Collation: shown.Collation})
 		if !shown.Nullable || shown.Default != "" || strings.Contains(shown.Extra, "GENERATED") {
 			t.filled = append(t.filled, f.Name)

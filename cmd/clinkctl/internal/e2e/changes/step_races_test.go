@@ -30,6 +30,23 @@ func TestMigrationBeforeTheSnapshotOfAStep(t *testing.T) {
 	}
 }
 
+func TestBinlogMigrationBeforeTheSnapshotOfAStep(t *testing.T) {
+	t.Parallel()
+	for name, migration := range map[string]string{
+		"nullable": "ALTER TABLE t MODIFY n int; UPDATE t SET n = NULL WHERE id = 300",
+		"key":      "ALTER TABLE t DROP PRIMARY KEY, ADD PRIMARY KEY (id, n); INSERT INTO t VALUES (1, 2, '')",
+	} {
+		t.Run(name, func(t *testing.T) {
+			j := newBinlogJob(t, racedTable, toMirror)
+			j.Env["SOURCE"] += "?ssl-mode=disabled"
+			j.migrateInSecondStep("CONSISTENT SNAPSHOT", func() error {
+				_, err := j.binlog.mysql.Exec(migration)
+				return err
+			})
+		})
+	}
+}
+
 // migrateInSecondStep runs a copy in steps, and calls migrate just before the source receives the request
 // for the second snapshot. By then, the step has listed its tables. The one command must finish the copy.
 func (j *job) migrateInSecondStep(snapshotRequest string, migrate func() error) {

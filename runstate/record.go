@@ -20,7 +20,7 @@ import (
 //	   can be restaged; remote tasks can stage units
 //	5  a run can have streams
 //	6  a run can encrypt and decrypt, and its position can be a bookmark
-//	7  the plan and streams are compressed, and the plan can be a delta against a base
+//	7  the plan and streams are compressed, and the plan can be a delta against a base; a run can leave a copy unfinished
 //
 // A journal declares a format above 3 only if its begun record needs it. A restaged record may follow in a
 // journal of format 3 too, so that runs of earlier releases can be rebuilt.
@@ -73,6 +73,10 @@ type Begun struct {
 
 	OpenPGP bool `json:"openpgp,omitempty"` // the plan has keys, which a reader must not ignore
 
+	// PartialCopy means that the run is a step after which a table lacks rows. Releases that would report
+	// the job as complete must refuse its records.
+	PartialCopy bool `json:"partial_copy,omitempty"`
+
 	// Base, if set, is the earlier plan against which the journal stores Plan. Plan is complete either way.
 	Base *Base `json:"-"`
 }
@@ -85,7 +89,7 @@ type Workflow struct {
 
 // format returns the oldest journal format that can hold the record.
 func (b *Begun) format() int {
-	if b.Base != nil || len(b.Streams) >= manyStreams {
+	if b.Base != nil || len(b.Streams) >= manyStreams || b.PartialCopy {
 		return PackedFormat
 	}
 	if b.OpenPGP || b.Position != nil && b.Position.Cursor == BookmarkCursor {

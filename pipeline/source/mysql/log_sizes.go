@@ -56,7 +56,8 @@ func sumOf(terms []string) string {
 // reachesTotal returns a SQL condition that adds each row to the totals, and holds once they have the
 // given bytes.
 func reachesTotal(t *changerows.Captured, bytes int64) string {
-	const condition = "(@clinkctl_rows := @clinkctl_rows + 1) > 0 AND (@clinkctl_bytes := @clinkctl_bytes + %s) >= %d"
+	// MariaDB would evaluate a separate condition for the count only once, since it has no column.
+	const condition = "(@clinkctl_bytes := @clinkctl_bytes + %s) >= %d + 0 * (@clinkctl_rows := @clinkctl_rows + 1)"
 	return fmt.Sprintf(condition, rowSize(t), bytes)
 }
 

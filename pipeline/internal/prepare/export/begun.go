@@ -89,6 +89,10 @@ func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 		return nil, err
 	}
 
+	b.PartialCopy = slices.ContainsFunc(h.Unfinished, func(c plan.TableCopy) bool {
+		hasBegun := c.Done > 0 || c.Phase == plan.CopySweeping
+		return hasBegun || p.Incremental.Changes.CopyInSteps
+	})
 	b.Base = baseFor(b, len(h.Tables), o.Previous)
 	return b, nil
 }

@@ -96,6 +96,20 @@ func (j slicedJob) assertSliced(r harness.Result) {
 	}
 }
 
+func TestBinlogStepsReportTheirPercentage(t *testing.T) {
+	j := newSlicedJob(t, "CREATE TABLE t (PRIMARY KEY (n)) SELECT * FROM skip_n; ANALYZE TABLE t", toMirror)
+	var halfway string
+	j.runSteps(func(int) {
+		if j.mirrored("t") == 50 {
+			halfway = j.shell("clinkctl status shop").Out
+		}
+	})
+
+	if !strings.Contains(halfway, "50% complete") {
+		t.Errorf("after half of the rows, status says: %s", halfway)
+	}
+}
+
 // Each table is copied in slices, and then again after it has lost rows that the log does not show.
 func TestBinlogStepsByKindOfKey(t *testing.T) {
 	type keyed struct{ columns, key, values, options string }

@@ -50,8 +50,11 @@ func testDowngradeDuringSteps(t *testing.T, create jobConstructor) {
 						j.interruptCopy(phase)
 						if state == "lost" {
 							j.LoseState()
+						} else {
+							j.requireRefusedOrExact("resume")
 						}
 
+						j.requireRefusedOrExact("status", j.file, "--check")
 						j.requireRefusedOrExact("verify", j.file, "--source")
 						j.requireRefusedOrExact("run", j.file, "--commit", "checkpoint")
 						j.requireRefusedOrExact("run", j.file)
@@ -111,7 +114,10 @@ func (j *twoVersionJob) execSource(statements string) {
 }
 
 func (j *twoVersionJob) callRelease(arguments ...string) (r harness.Result) {
-	j.Using(j.release, func() { r = j.Wait(j.Start("clinkctl", append(arguments, "--wait", "1m")...)) })
+	if arguments[0] != "status" {
+		arguments = append(arguments, "--wait", "1m")
+	}
+	j.Using(j.release, func() { r = j.Wait(j.Start("clinkctl", arguments...)) })
 	return r
 }
 
@@ -140,14 +146,7 @@ func (j *twoVersionJob) interruptCopy(phase string) {
 	p := j.Start("clinkctl", arguments...)
 	victim <- p
 	j.Wait(p).Exits(-1, "").Says("committed a step")
-
-	journals := j.shell("cat "+j.Path("state/*/*/journal")).Exits(0, "").Out
-	phases := []string{phase, "waiting"}
-	for _, want := range phases[:len(j.tables)] {
-		if !strings.Contains(journals, `"phase":"`+want+`"`) {
-			j.T.Errorf("no journal has a table that is %s", want)
-		}
-	}
+	j.call("status").Prints("% complete")
 }
 
 func (j *twoVersionJob) requireRefusedOrExact(arguments ...string) {

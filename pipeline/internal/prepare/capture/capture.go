@@ -266,6 +266,7 @@ func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Re
 
 	r.Log, _ = c.log.Status(ctx, c.request) // the status is only informative
 	c.reportLostLog(req, r)
+	c.steps.warnIfStopped(req)
 	r.Findings = append(r.Findings, findings.OfCopies(c.steps.unfinished)...)
 
 	// Warn once the replication slot retains more than half of the log that the server allows it.

@@ -3,6 +3,7 @@ package capture
 import (
 	"log/slog"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -119,7 +120,8 @@ func (s *steps) committed(w changes.Window, log *slog.Logger) {
 		s.deferred = 0
 	}
 	if s.deferred == deferralWarning {
-		log.Warn("the copy is not advancing, because the source's new changes fill every step; if that lasts, raise step_bytes")
+		advice.Warn(log, advice.Textf("the copy is not advancing, because the source's new changes fill every step; if that lasts, raise %s",
+			advice.Key("step_bytes")))
 	}
 
 	if s.begun == nil {
@@ -130,6 +132,15 @@ func (s *steps) committed(w changes.Window, log *slog.Logger) {
 		if c.Begins {
 			s.begun[c.Table]++
 		}
+	}
+}
+
+// warnIfStopped warns if a copy in steps was stopped before any commit, as it always is by too short a timeout.
+func (s *steps) warnIfStopped(req *request.Request) {
+	hasCommitted := s.begun != nil
+	if req.Stopped() && req.Plan.Incremental.Changes.CopyInSteps && len(s.next) > 0 && !hasCommitted {
+		advice.Warn(req.Log, advice.Textf("the command was stopped within its first step; if that recurs, allow more time or lower %s",
+			advice.Key("step_bytes")))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
 // maxBeginnings is how often one command begins to copy a table in slices. Without a limit, a table
@@ -87,6 +88,13 @@ func (p *Copier) divide(ctx context.Context, c *Copy, constraints features.Const
 	c.Indivisible = cmp.Or(t.whyIndivisible(), c.Indivisible)
 	if constraints.ForeignKey {
 		c.Indivisible = "a foreign key at the destination needs all its rows at once"
+	}
+
+	// The error stops the whole job, because postponing the table would discard its progress. Nor can
+	// the copy pause, since its updates may delete and insert rows, on which the key would act.
+	if c.Stored != nil && constraints.ForeignKey {
+		return sqldb.Refusef("the copy of table %s is unfinished, but its mirror has gained a foreign key, or one refers to it. "+
+			"Drop that key until the copy is complete, or copy the whole table in one step with --resync", t.Table.Ref)
 	}
 
 	if c.Stored != nil {

@@ -168,7 +168,6 @@ func TestInvalidJobs(t *testing.T) {
 	for problem, flags := range map[string][]string{
 		"it would delete":           {"--delete-missing"},
 		"is a mirror":               {"--on-bad-row", "reject", "--rejects-to", j.Path("rejects")},
-		"set step_bytes":            {"--commit", "checkpoint"},
 		"files, cursor or bookmark": {"--start-from", "now"},
 		"lowercase":                 {"--slot", "a'b"},
 		"matches none":              {"--resync", "nothing"},

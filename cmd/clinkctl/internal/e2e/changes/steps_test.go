@@ -3,13 +3,16 @@
 package changes_test
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 )
 
 // newJobInSteps returns a job that copies eight pages at a time.
@@ -136,6 +139,38 @@ func TestPlanNamesTablesThatAreCopiedWhole(t *testing.T) {
 	if r := j.sync("--resync", "public.big"); stepsOf(r) != 2 {
 		t.Errorf("the empty mirror took %d steps", stepsOf(r))
 	}
+}
+
+func TestNewForeignKeyStopsAnUnfinishedCopy(t *testing.T) {
+	j := newJobInSteps(t, `CREATE TABLE big (id int PRIMARY KEY, doc json);`+pausingRows, toMirror)
+	j.runUntilPause()
+
+	j.mirror.exec("CREATE TABLE notes (id int REFERENCES big)")
+	j.run().Exits(64, "").Says("Drop that key until")
+	j.mirror.exec("DROP TABLE notes")
+	j.finishCopy()
+}
+
+func TestResumedStepLeavesTheJobIncomplete(t *testing.T) {
+	j := newJobInSteps(t, `CREATE TABLE big (id int PRIMARY KEY); INSERT INTO big SELECT generate_series(1, 3000)`, toMirror)
+	proxy := tcpproxy.Start(t, "127.0.0.1:0", j.mirror.host)
+	j.Env["MIRROR"] = database{t, proxy.Addr, j.mirror.name}.url("clink")
+
+	// Stop the command while it loads its first step.
+	victim := make(chan *harness.Process, 1)
+	stop := sync.OnceFunc(func() { _ = (<-victim).Cmd.Process.Kill() })
+	proxy.Intercept(func(request []byte) tcpproxy.Action {
+		if bytes.Contains(request, []byte("FROM STDIN")) {
+			stop()
+		}
+		return tcpproxy.Forward
+	})
+	p := j.Start("clinkctl", "run", j.file)
+	victim <- p
+	j.Wait(p).Exits(-1, "")
+
+	j.shell("clinkctl resume").Exits(0, "").Prints("% complete")
+	j.sync("--wait", "1m")
 }
 
 func TestLockedMirrorKeepsItsUnfinishedCopy(t *testing.T) {

@@ -50,11 +50,11 @@ func testDowngradeDuringSteps(t *testing.T, create jobConstructor) {
 						j.interruptCopy(phase)
 						if state == "lost" {
 							j.LoseState()
-						} else {
+						} else { // these two judge only the runs in the state
 							j.requireRefusedOrExact("resume")
+							j.requireRefusedOrExact("status", j.file, "--check")
 						}
 
-						j.requireRefusedOrExact("status", j.file, "--check")
 						j.requireRefusedOrExact("verify", j.file, "--source")
 						j.requireRefusedOrExact("run", j.file, "--commit", "checkpoint")
 						j.requireRefusedOrExact("run", j.file)

@@ -271,7 +271,7 @@ func TestPostgresKeyRangesReadTheLargestTableLast(t *testing.T) {
 	db.Env["SOURCE"] = db.url
 	db.fill(50)
 	db.exec("CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1); ANALYZE t, u")
-	db.killAt(4, db.rangeCommand("--from-tables", "*", "--key", "k")...)
+	db.killAt(4, db.rangeCommand("--from-tables", "*", "--key", "k", "--subtasks", "1")...)
 
 	db.exec("ALTER TABLE u ADD more int")
 	db.call(0, "resume").Prints("51 rows")

@@ -100,7 +100,8 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	}
 	b.newCascades(changerows.NewBuilder(b.request), true).Constrain(b.copies)
 	followsLog := slices.ContainsFunc(b.tables, func(t *followed) bool { return t.follows })
-	if b.copier, err = changerows.Schedule(ctx, b.rows, b.copies, followsLog); err != nil {
+	b.copier, err = changerows.Schedule(ctx, b.rows, b.copies, followsLog)
+	if err != nil {
 		return err
 	}
 	if b.request.DryRun {

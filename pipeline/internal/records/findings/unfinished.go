@@ -52,7 +52,7 @@ func OfLatestCopies(runs []runstore.Entry, exports []history.Export) (open healt
 		return open
 	}
 
-	// Like a postponed table, a paused copy needs a person whatever the job's on_incomplete.
+	// Like a postponed table, a paused copy requires intervention, regardless of the job's on_incomplete.
 	anyPaused := slices.ContainsFunc(p.History.Unfinished, func(c plan.TableCopy) bool { return c.Paused != "" })
 	for _, f := range OfCopies(p.History.Unfinished) {
 		f.Job = latest.Job

@@ -94,7 +94,7 @@ func (p *Copier) divide(ctx context.Context, c *Copy, constraints features.Const
 	// the copy pause, since its updates may delete and insert rows, on which the key would act.
 	if c.Stored != nil && constraints.ForeignKey {
 		return sqldb.Refusef("the copy of table %s is unfinished, but its mirror has gained a foreign key, or one refers to it. "+
-			"Drop that key until the copy is complete, or copy the whole table in one step with --resync", t.Table.Ref)
+			"Drop that key until the copy is complete", t.Table.Ref)
 	}
 
 	if c.Stored != nil {

@@ -1,6 +1,10 @@
 package main
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
 
 // The invariants of copyModel.
 const (
@@ -104,12 +108,15 @@ func (m copyModel) settle(s *copyState) Label {
 		s.endStep()
 		return say("the step ends, and the log is acknowledged")
 	case s.status == stepLost && m.keeps(lostStepFenced):
+		if !m.keeps(loadersFenced) {
+			s.unfenced = s.loaderRows()
+		}
 		s.status = stepFenced
 		s.step.spool = copySpool{}
 		return say("another host fences the step")
 	}
 
-	s.unfenced = s.step.spool
+	s.unfenced = cmp.Or(s.step.spool, s.unfenced)
 	if !m.keeps(progressRetracted) {
 		s.progress = s.step.progress
 	}
@@ -121,6 +128,25 @@ func (s *copyState) commit() {
 	s.step.spool.applyTo(&s.mirror)
 	s.step.spool = copySpool{}
 	s.status = stepApplied
+}
+
+// loaderRows returns the rows that further transactions can commit before the step's own: those of a
+// slice, other than the first, that the step's changes leave alone.
+func (s *copyState) loaderRows() (rows copySpool) {
+	if s.progress.phase != copyReading {
+		return rows
+	}
+
+	for key, copied := range s.step.spool.fromSnapshot {
+		changesRow := func(c copyChange) bool {
+			hasKey := c.key == copied.key || c.oldKey == copied.key
+			return c.kind == tableTruncated || c.kind != 0 && hasKey
+		}
+		if !slices.ContainsFunc(s.step.spool.logged[:], changesRow) {
+			rows.fromSnapshot[key] = copied
+		}
+	}
+	return rows
 }
 
 func (s *copyState) endStep() {
@@ -147,6 +173,9 @@ func (m copyModel) faults(s copyState, edges []Edge[copyState]) []Edge[copyState
 			next.status = stepLost
 			next.losses++
 		})
+	}
+	if rows := s.loaderRows(); rows != (copySpool{}) && !m.unique {
+		add(say("the step's loaders commit"), func(next *copyState) { rows.applyTo(&next.mirror) })
 	}
 	if s.status == stepLost {
 		add(say("the step's process wakes up and applies it"), (*copyState).commit)

@@ -1,6 +1,6 @@
 package main
 
-type copyRule uint8
+type copyRule uint16
 
 const (
 	omittedReread copyRule = 1 << iota
@@ -11,6 +11,7 @@ const (
 	measuredAfterSweep
 	progressRetracted
 	uniqueNeverAhead
+	loadersFenced
 )
 
 func copyMutations() []Mutation {
@@ -21,6 +22,7 @@ func copyMutations() []Mutation {
 		violates(CopyInexact, first(omittedReread), "A row whose update omits a value is read again"),
 		violates(CopyInexact, first(rewriteRestarts), "A rewrite restarts the page range"),
 		violates(CopyInexact, first(lostStepFenced), "A lost step is fenced before it is retracted"),
+		violates(CopyInexact, first(loadersFenced), "A fence also stops the step's loaders"),
 		violates(CopyInexact, repeated(mirrorSwept), "A mirror with rows is swept"),
 		violates(CopyInexact, first(advancesAtSnapshot), "A copy advances only in a window that reaches its snapshot"),
 		violates(CopyInexact, repeated(measuredAfterSweep), "The page range is measured after the sweep"),

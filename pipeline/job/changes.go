@@ -58,6 +58,19 @@ func copyInSteps(p *plan.Plan) {
 	}
 }
 
+// sliceSubtasks applies subtasks to the slices of a job's only table, with the same default as for many.
+func sliceSubtasks(p *plan.Plan, isSet bool) {
+	if !p.CapturesChanges() || !p.Incremental.Changes.CopyInSteps || !p.OnlyMirrors() {
+		return
+	}
+
+	p.Incremental.Changes.SliceSubtasks = plan.DefaultTableSubtasks
+	if isSet {
+		p.Incremental.Changes.SliceSubtasks = p.Subtasks
+	}
+	p.Subtasks = 1
+}
+
 // mirror makes a sink that upserts apply captured changes.
 func (s *section) mirror(backend *stage.Backend, options map[string]any) {
 	if !features.CanMirror(*backend) {

@@ -188,6 +188,9 @@ func (d *decoding) job(top *section) *Job {
 	d.sinks(top, p, from)
 	violations := d.onConstraint(top, p)
 	d.oneUnit(p, checkpoint)
+	if !d.many {
+		sliceSubtasks(p, top.values["subtasks"] != nil)
+	}
 	d.serialSinks(p, checkpoint, top.values["commit"] != nil)
 	d.rejects(top, p, violations)
 	d.checkCapture(top, p)

@@ -14,6 +14,10 @@ type Changes struct {
 	FullIdentities        bool `json:"full_identities,omitempty"`         // and on all other tables that it does not harm
 	KeepDroppedPartitions bool `json:"keep_dropped_partitions,omitempty"` // their rows stay at the destinations
 	CopyInSteps           bool `json:"copy_in_steps,omitempty"`           // commit: checkpoint, with which StepBytes also limits copies
+
+	// SliceSubtasks is the setting subtasks of a job that copies one table in steps. Its Plan.Subtasks is 1,
+	// because a mirror takes one artifact.
+	SliceSubtasks int `json:"slice_subtasks,omitempty"`
 }
 
 // withoutChangePolicies returns p without the settings of change capture that digests ignore.
@@ -25,10 +29,14 @@ func (p Plan) withoutChangePolicies() Plan {
 		c.FullIdentities = false
 		c.KeepDroppedPartitions = false
 		c.CopyInSteps = false
+		c.SliceSubtasks = 0
 		p.Incremental.Changes = &c
 	}
 	return p
 }
+
+// CopyConnections returns how many connections a change capture job may use at each end of a copy.
+func CopyConnections(p Plan) int { return max(1, p.Subtasks, p.Incremental.Changes.SliceSubtasks) }
 
 // CapturesChanges reports whether the plan's rows come from a log of changes.
 func (p Plan) CapturesChanges() bool { return p.Incremental != nil && p.Incremental.Changes != nil }

@@ -19,10 +19,11 @@ type TableCopy struct {
 	Resynced bool `json:"resynced,omitempty"` // --resync has asked for it
 
 	// These describe only the run itself, and are not stored.
-	Read    int64  `json:"-"` // the part of Done that the run reads
-	Begins  bool   `json:"-"` // the run is the copy's first
-	InPlace bool   `json:"-"` // the mirrors keep their earlier rows until the copy reaches them
-	Whole   string `json:"-"` // why a copy that exceeds a step cannot be divided, or ""
+	Read     int64  `json:"-"` // the part of Done that the run reads
+	Begins   bool   `json:"-"` // the run is the copy's first
+	InPlace  bool   `json:"-"` // the mirrors keep their earlier rows until the copy reaches them
+	Parallel bool   `json:"-"` // several connections may load what the run reads
+	Whole    string `json:"-"` // why a copy that exceeds a step cannot be divided, or ""
 }
 
 // CopyPhase is the state of a TableCopy.

@@ -38,6 +38,8 @@ type History struct {
 	// A job's only table has the name "".
 	Recopied []string `json:"recopied,omitempty"`
 
+	Parallel []string `json:"parallel,omitempty"` // the tables whose slices several connections may load, named as in Recopied
+
 	Unfinished []TableCopy `json:"unfinished,omitempty"` // the copies that later runs continue
 
 	Tables []TableRecord `json:"tables,omitempty"` // for a job of many tables, sorted

@@ -1,5 +1,6 @@
-"""TCP proxies on loopback, which make a server seem distant or count its bytes."""
+"""TCP proxies on loopback, which make a server seem distant or slow, or count its bytes."""
 
+import math
 import queue
 import socket
 import time
@@ -8,6 +9,8 @@ from contextlib import suppress
 from threading import Lock, Thread
 
 from .harness import Bench
+
+BURST_SECONDS = 0.01  # the unused time that a limited connection may make up for
 
 
 class Proxy(ABC):
@@ -31,9 +34,13 @@ class Proxy(ABC):
 
 
 class MeteredServer(Proxy):
-    """Counts the bytes that a server sends. It has no queue, so it reads only as fast as the client."""
+    """Counts the bytes that a server sends. It has no queue, so it reads only as fast as the client.
 
-    def __init__(self, b: Bench, port: int) -> None:
+    bytes_per_second limits each direction of each connection.
+    """
+
+    def __init__(self, b: Bench, port: int, bytes_per_second: float = math.inf) -> None:
+        self.bytes_per_second = bytes_per_second
         self.sent = 0
         self.lock = Lock()
         super().__init__(b, port)
@@ -44,7 +51,13 @@ class MeteredServer(Proxy):
             def relay(sender: socket.socket, receiver: socket.socket) -> None:
                 with suppress(OSError):
                     receiver.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                    due = 0.0
                     while data := sender.recv(1 << 16):
+                        now = time.monotonic()
+                        due = max(due, now - BURST_SECONDS) + len(data) / self.bytes_per_second
+                        if due > now:
+                            time.sleep(due - now)
+
                         receiver.sendall(data)
                         if sender is server:
                             with self.lock:

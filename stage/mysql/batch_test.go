@@ -358,7 +358,7 @@ func TestSharedTransactionRequests(t *testing.T) {
 	set.expect("ok ok ok", doSetUp)
 	opened, err := set.stores[0].Table(ctx, written)
 	set.must(err)
-	tx, err := set.stores[0].BeginShared(ctx)
+	tx, err := set.stores[0].BeginShared(ctx, false)
 	set.must(err)
 	defer tx.End(ctx, false)
 

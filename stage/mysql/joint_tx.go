@@ -20,18 +20,20 @@ type jointTx struct {
 	stop     func()     // stops the pings
 }
 
-// startTransaction takes a connection from the pool, and begins a transaction on it. The caller
-// must keep the connection from going idle.
-func (p *pool) startTransaction(ctx context.Context) (*jointTx, error) {
+// startTransaction takes a connection from the pool, and begins a transaction on it, after any
+// SET TRANSACTION statements. The caller must keep the connection from going idle.
+func (p *pool) startTransaction(ctx context.Context, settings ...string) (*jointTx, error) {
 	defer p.supervise(ctx)()
 
 	conn, err := p.db.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if _, err := conn.ExecContext(ctx, "START TRANSACTION"); err != nil {
-		discard(conn)
-		return nil, dbconn.Classify(err)
+	for _, statement := range append(settings, "START TRANSACTION") {
+		if _, err := conn.ExecContext(ctx, statement); err != nil {
+			discard(conn)
+			return nil, dbconn.Classify(err)
+		}
 	}
 	return &jointTx{pool: p, conn: conn, prepared: newStatementCache(conn), stop: func() {}}, nil
 }

@@ -84,8 +84,14 @@ func (s *store) explainBusy(err error) error {
 }
 
 // BeginShared begins the transaction in which a run applies its changes to all its mirrors.
-func (s *store) BeginShared(ctx context.Context) (upsert.SharedTx, error) {
-	x, err := s.startTransaction(ctx)
+func (s *store) BeginShared(ctx context.Context, parallel bool) (upsert.SharedTx, error) {
+	// The default level also locks the gaps between keys.
+	var settings []string
+	if parallel {
+		settings = append(settings, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
+	}
+
+	x, err := s.startTransaction(ctx, settings...)
 	return sharedTx{x}, err
 }
 

@@ -61,7 +61,7 @@ func (s store) IsBusy(err error) bool {
 }
 
 // BeginShared starts the transaction that a run's mirrors share, with deferred constraints.
-func (s store) BeginShared(ctx context.Context) (upsert.SharedTx, error) {
+func (s store) BeginShared(ctx context.Context, _ bool) (upsert.SharedTx, error) {
 	conn, err := s.beginDeferred(ctx)
 	return sharedTx{s, conn}, err
 }

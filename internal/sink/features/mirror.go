@@ -18,6 +18,10 @@ type Mirror interface {
 	// Protect takes the identities of all of the job's mirrors, including those that the run does not write.
 	// A later load fails if a foreign key would change a row of one that the run's own changes leave alone.
 	Protect(identities map[string]bool)
+	// LoadInParallel lets later calls of LoadAll insert this table's copied rows on several connections.
+	// Those rows whose keys the run does not change may then commit without the run, though only in
+	// CommitAll, and never after Fence. The table must have no foreign key and no other unique index.
+	LoadInParallel(connections int)
 	// Referrers returns the table's name in its database, and those of the tables whose foreign keys
 	// forbid deleting and inserting its rows again in one transaction, or would act on that.
 	Referrers(ctx context.Context) (table string, referrers []string, err error)

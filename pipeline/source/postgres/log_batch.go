@@ -52,7 +52,7 @@ func (b *batch) Window() changes.Window { return b.window }
 // Next implements changes.Log. It returns the batch for the window after the request's position,
 // without using the server yet.
 func (l *changeLog) Next(p plan.Plan, r changes.Request) (changes.Batch, error) {
-	readers := max(1, p.Subtasks)
+	readers := plan.CopyConnections(p)
 	b := &batch{catalog: newCatalog(l.url, readers), log: l, request: r, rows: changerows.NewBuilder(r)}
 	b.captures = true
 	return changerows.OpenBatch(l.ctx, p, sqldb.Postgres, b, readers)

@@ -60,8 +60,10 @@ func (s slicer) Slice(ctx context.Context, rest json.RawMessage, bytes int64) (s
 	}
 	slice.Bytes = current.bytesBefore(sizes, to)
 	slice.Restrict = func(r sqldb.Relation) sqldb.Relation {
-		return r.Where(inLeaves(leaves)).Where(fmt.Sprintf("ctid >= '(%d,0)' AND ctid < '(%d,0)'", from, to))
+		return r.Where(inLeaves(leaves)).Where(inPages(from, to))
 	}
+	slice.Parts = current.divide(sizes, from, to, s.DB.(*table).catalog.pool.size)
+	slice.SkipsChanges = len(s.copied) > 0
 
 	for oid, r := range current {
 		r.Next = to
@@ -134,6 +136,21 @@ func (ranges pageRanges) cut(sizes map[string]leafSize, from, bytes int64) int64
 	return low
 }
 
+// divide returns the conditions for at most n parts of similar size, which together have the given pages.
+// The ranges start at from.
+func (ranges pageRanges) divide(sizes map[string]leafSize, from, to int64, n int) (parts []string) {
+	bytes := ranges.bytesBefore(sizes, to)
+	start := from
+	for i := 1; i < n; i++ {
+		end := ranges.cut(sizes, from, bytes*int64(i)/int64(n))
+		if start < end && end < to {
+			parts = append(parts, inPages(start, end))
+			start = end
+		}
+	}
+	return append(parts, inPages(start, to))
+}
+
 // A slice is sampled at one page in sampleDistance, and at no more than maxSamples.
 const (
 	sampleDistance = 16
@@ -177,6 +194,11 @@ func (s slicer) trim(ctx context.Context, leaves []string, from, to, bytes int64
 
 // inLeaves returns the SQL condition for the rows of some leaves.
 func inLeaves(oids []string) string { return "tableoid = ANY ('" + arrayOf(oids) + "')" }
+
+// inPages returns the SQL condition for the rows from one page up to, but excluding, another.
+func inPages(from, to int64) string {
+	return fmt.Sprintf("ctid >= '(%d,0)' AND ctid < '(%d,0)'", from, to)
+}
 
 // aliased returns the table's relation under the name t.
 func (s slicer) aliased() sqldb.Relation {

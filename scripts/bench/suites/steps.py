@@ -4,6 +4,7 @@
 would need privileges.
 """
 
+import math
 import re
 import shlex
 import shutil
@@ -21,7 +22,10 @@ from ..watched import Watched, watch
 from .sources import COLUMNS
 
 ROWS = 10_000_000
-STEP = 64 * MIB
+STEP = 256 * MIB  # the default
+SMALL_STEP = 64 * MIB
+SLOW_ROWS = 3_000_000
+SLOW_BYTES_PER_SECOND = 10e6
 MAX_DISK = 256 * MIB
 MAX_MEMORY = 200 * MIB
 MAX_KILLS = 100
@@ -30,23 +34,23 @@ MAX_KILLS = 100
 class LargeTable:
     """A table of mixed rows, and another server for its mirror."""
 
-    def __init__(self, b: Bench) -> None:
+    def __init__(self, b: Bench, rows: int = ROWS, step: int = STEP) -> None:
         self.b = b
         self.source = Postgres(b, POSTGRES_WAL_LEVEL="logical")
         self.mirror = Postgres(b)
-        self.rows = b.size(ROWS)
-        self.in_steps = ["--commit=checkpoint", f"--step-bytes={b.size(STEP)}"]
+        self.rows = b.size(rows)
+        self.in_steps = ["--commit=checkpoint", f"--step-bytes={b.size(step)}"]
 
         file = Table(b, self.rows).file()
         self.source.sql(f"CREATE TABLE t {COLUMNS}", f"\\copy t FROM '{file}' csv header", "VACUUM (FREEZE, ANALYZE) t", "CHECKPOINT")
         self.expected = self.source.digest("t")
 
         stored = int(self.source.sql("SELECT pg_table_size('t')"))
-        self.label = f"{self.rows:,} mixed rows ({stored / 1e9:.2f} GB) in steps of {b.size(STEP) / MIB:.3g} MiB"
+        self.label = f"{self.rows:,} mixed rows ({stored / 1e9:.2f} GB) in steps of {b.size(step) / MIB:.3g} MiB"
 
-    def job(self, url: str, *flags: str) -> Command:
+    def job(self, url: str, *flags: str, to: str = "") -> Command:
         """Returns the command. It waits for its locks, because a server may not have noticed a kill yet."""
-        ends = [f"--from={url}", f"--to={self.mirror.url}", f"--state={self.b.state}"]
+        ends = [f"--from={url}", f"--to={to or self.mirror.url}", f"--state={self.b.state}"]
         return [self.b.binary(), "run", "--name=large", "--mirror", "--wait=1m", *ends, *flags]
 
     def lose_disk(self) -> None:
@@ -100,12 +104,31 @@ def sweep_seconds(log: str) -> float:
     return (datetime.fromisoformat(times[-1]) - datetime.fromisoformat(times[0])).total_seconds()
 
 
+def through_proxy(b: Bench, server: Postgres, bytes_per_second: float = math.inf) -> tuple[MeteredServer, str]:
+    """Starts a proxy for a server, and returns it with its URL."""
+    port = urlsplit(server.url).port or 0
+    proxy = MeteredServer(b, port, bytes_per_second)
+    return proxy, server.url.replace(f":{port}/", f":{proxy.port}/")
+
+
+def slow(b: Bench) -> Iterator[Row]:
+    """Compares four subtasks with one, when each connection to either server is slow."""
+    table = LargeTable(b, SLOW_ROWS)
+    _, source = through_proxy(b, table.source, SLOW_BYTES_PER_SECOND)
+    _, mirror = through_proxy(b, table.mirror, SLOW_BYTES_PER_SECOND)
+    command = table.job(source, *table.in_steps, to=mirror)
+
+    tools: dict[str, Command] = {"one subtask": [*command, "--subtasks=1"], OURS: [*command, "--subtasks=4"]}
+    samples = b.compare(tools, lambda _: table.is_exact(), 1, before_run=table.remove_job)
+    task = f"First copy of {table.label}, on four connections of {SLOW_BYTES_PER_SECOND / 1e6:.0f} MB/s"
+    yield Row(task, samples.pop(OURS), samples)
+
+
 def killed(b: Bench) -> Iterator[Row]:
     """Kills a first copy after each tenth of its undisturbed time. Both copies read through a proxy."""
-    table = LargeTable(b)
-    port = urlsplit(table.source.url).port or 0
-    proxy = MeteredServer(b, port)
-    command = table.job(table.source.url.replace(f":{port}/", f":{proxy.port}/"), *table.in_steps)
+    table = LargeTable(b, step=SMALL_STEP)
+    proxy, url = through_proxy(b, table.source)
+    command = table.job(url, *table.in_steps)
 
     table.remove_job()
     baseline = watch(b, command)

@@ -7,12 +7,11 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -31,8 +30,9 @@ import (
 // MirrorStore is a Store whose tables can share a transaction.
 type MirrorStore interface {
 	Store
-	// BeginShared starts a transaction in which constraints are deferred if they can be.
-	BeginShared(ctx context.Context) (SharedTx, error)
+	// BeginShared starts a transaction in which constraints are deferred if they can be. With parallel,
+	// it must lock only the keys that it writes, because it will wait for others that insert between them.
+	BeginShared(ctx context.Context, parallel bool) (SharedTx, error)
 	// IsBusy reports whether an error is about another transaction's lock.
 	IsBusy(err error) bool
 	// Referrers returns the table's name, and those of the tables whose foreign keys would forbid or
@@ -47,7 +47,7 @@ type SharedTx interface {
 	// Insert creates metadata records of any tables, in the given order and in few requests. It returns
 	// ErrConflict if one exists. After an error, failed is the index of a record that it may concern.
 	Insert(ctx context.Context, records []NewRecord) (failed int, err error)
-	// Ping keeps the server from ending the transaction as idle.
+	// Ping keeps the server from ending the transaction as idle, and fails if it has ended.
 	Ping(ctx context.Context) error
 	// End commits or rolls back, and gives up the connection.
 	End(ctx context.Context, commit bool) error
@@ -104,6 +104,8 @@ type Mirror struct {
 
 	mu        sync.Mutex      // guards protected
 	protected map[string]bool // see Protect
+
+	connections atomic.Int64 // see LoadInParallel
 }
 
 var _ interface {
@@ -114,8 +116,15 @@ var _ interface {
 // NewMirror wraps a sink.
 func NewMirror(s *Sink) *Mirror { return &Mirror{mirrorBase: s, sink: s} }
 
-// core lets unapplied reach the Sink through a connector's type that embeds the Mirror.
-func (m *Mirror) core() *Sink { return m.sink }
+func (m *Mirror) core() *Mirror { return m }
+
+// mirrorOf returns the Mirror that a connector's type embeds.
+func mirrorOf(load features.TableLoad) *Mirror {
+	return features.Of(load.Table).Sink.(interface{ core() *Mirror }).core()
+}
+
+// LoadInParallel implements features.Mirror.
+func (m *Mirror) LoadInParallel(connections int) { m.connections.Store(int64(connections)) }
 
 // Protect implements features.Mirror. It takes the identities of all the job's mirrors, whose rows
 // no foreign key may change unless the run's own changes do so too.
@@ -128,7 +137,7 @@ func (m *Mirror) Protect(identities map[string]bool) {
 // LoadAll implements features.Mirror. It applies the changes before the commit decision, and leaves
 // the transaction open. A row that violates a constraint becomes a data error.
 func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error {
-	switch err := m.open.Load(ctx, loads, m.load); {
+	switch err := m.open.Load(ctx, loads, m.firstLoad); {
 	case isViolation(err):
 		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: err.Error()}, err)
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
@@ -147,14 +156,28 @@ func (m *Mirror) CommitAll(ctx context.Context, loads []features.TableLoad) erro
 	return m.open.Commit(ctx, loads, m.replay)
 }
 
+// firstLoad is the opentx.LoadFunc before the commit decision.
+func (m *Mirror) firstLoad(ctx context.Context, loads []features.TableLoad) (opentx.Tx, error) {
+	parallel := slices.ContainsFunc(loads, func(load features.TableLoad) bool { return mirrorOf(load).connections.Load() > 1 })
+	tx, err := m.load(ctx, loads, parallel)
+
+	// One transaction may succeed where several have failed. They can block each other, as through a
+	// trigger, or through an ALTER TABLE that has queued between them.
+	if parallel && err != nil && !isViolation(err) && ctx.Err() == nil {
+		return m.load(ctx, loads, false)
+	}
+	return tx, err
+}
+
 // replay is the opentx.LoadFunc that repeats a lost transaction after the commit decision.
 func (m *Mirror) replay(ctx context.Context, loads []features.TableLoad) (opentx.Tx, error) {
-	tx, err := m.load(ctx, loads)
+	tx, err := m.load(ctx, loads, false)
 	return tx, afterDecision(err)
 }
 
 // load returns an open transaction that has applied the changes, or nil if they are committed.
-func (m *Mirror) load(ctx context.Context, loads []features.TableLoad) (opentx.Tx, error) {
+// With parallel, it uses loaders for the tables that allow them.
+func (m *Mirror) load(ctx context.Context, loads []features.TableLoad, parallel bool) (opentx.Tx, error) {
 	m.mu.Lock()
 	protected := m.protected
 	m.mu.Unlock()
@@ -166,12 +189,17 @@ func (m *Mirror) load(ctx context.Context, loads []features.TableLoad) (opentx.T
 			return err
 		}
 
-		shared, err := m.sink.store.(MirrorStore).BeginShared(ctx)
+		if !parallel {
+			for _, t := range tables {
+				t.connections = 0
+			}
+		}
+
+		shared, err := m.sink.store.(MirrorStore).BeginShared(ctx, parallel)
 		if err != nil {
 			return err
 		}
-		tx := &mirrorTx{shared: shared, tables: tables}
-		tx.keepAlive(ctx)
+		tx := &mirrorTx{liveTx: keepAlive(ctx, shared), tables: tables}
 		if err := tx.write(ctx, protected); err != nil {
 			tx.Rollback()
 			return err
@@ -200,7 +228,8 @@ func unapplied(ctx context.Context, loads []features.TableLoad) ([]*mirrorTable,
 	tables := make([]*mirrorTable, len(loads))
 	err = batch.UntilError(ctx, len(loads), batch.Width, func(ctx context.Context, i int) error {
 		load := loads[i]
-		s := features.Of(load.Table).Sink.(interface{ core() *Sink }).core()
+		m := mirrorOf(load)
+		s := m.sink
 		switch r, err := s.receipt(ctx, a.Run); {
 		case err != nil:
 			return err
@@ -209,7 +238,7 @@ func unapplied(ctx context.Context, loads []features.TableLoad) ([]*mirrorTable,
 		case len(load.Handles) > 1:
 			return fmt.Errorf("%s has %d artifacts, but a mirror takes one", s.cfg.Table, len(load.Handles))
 		case r.stored == nil && len(load.Handles) == 1:
-			tables[i] = &mirrorTable{sink: s, handle: load.Handles[0], receipt: r}
+			tables[i] = &mirrorTable{sink: s, handle: load.Handles[0], receipt: r, connections: int(m.connections.Load())}
 		}
 		return nil
 	})
@@ -225,12 +254,19 @@ func (m *Mirror) Referrers(ctx context.Context) (table string, referrers []strin
 // storing a receipt that declares the file lost. The run's transaction then cannot insert its own.
 func (m *Mirror) Fence(ctx context.Context, h runstate.Handle) error {
 	r, err := m.sink.receiptOf(ctx, h)
-	if err != nil || r.stored != nil {
+	if err != nil {
 		return err
 	}
 
-	r.Fenced = []string{h.Name}
-	return ignoreConflict(m.sink.swap(ctx, r.advance()))
+	if r.stored == nil {
+		r.Fenced = []string{h.Name}
+		if err := ignoreConflict(m.sink.swap(ctx, r.advance())); err != nil {
+			return err
+		}
+	}
+
+	// An earlier call may have been interrupted after storing the receipt.
+	return fenceLoaders(ctx, m.sink)
 }
 
 // Sweep implements stage.Sweeper. It also rolls back the run's open transaction, if there is one.
@@ -247,40 +283,28 @@ func (m *Mirror) Close() error {
 
 // mirrorTx is the transaction of a run.
 type mirrorTx struct {
-	shared    SharedTx
-	tables    []*mirrorTable // parents first, once they are open
-	guard     *actionGuard   // checks what the tables' foreign keys change
-	busy      sync.Mutex     // held during statements
-	stopPings func()
+	*liveTx
+	tables []*mirrorTable // parents first, once they are open
+	guard  *actionGuard   // checks what the tables' foreign keys change
 }
 
 // Commit implements opentx.Tx.
 func (x *mirrorTx) Commit(ctx context.Context) error {
-	x.stopPings()
-	return x.shared.End(ctx, true)
+	for _, t := range x.tables {
+		if err := t.loaders.commit(ctx); err != nil {
+			x.Rollback()
+			return err
+		}
+	}
+	return x.commit(ctx)
 }
 
 // Rollback implements opentx.Tx.
 func (x *mirrorTx) Rollback() {
-	x.stopPings()
-	_ = x.shared.End(context.Background(), false) // closing the connection has the same effect
-}
-
-// keepAlive starts to ping the server, so that the transaction can wait for spool files and for the
-// commit decision. If the process stalls, the pings stop and the server ends the transaction.
-func (x *mirrorTx) keepAlive(ctx context.Context) {
-	const interval = 250 * time.Millisecond
-	ctx = context.WithoutCancel(ctx) // cancelling a ping would close the connection
-	x.stopPings = retry.Every(ctx, interval, func(context.Context) {
-		_ = x.do(func() error { return x.shared.Ping(ctx) }) // the next statement reports a lost connection
-	})
-}
-
-// do runs statements while no ping can use the connection. Calls must not be nested.
-func (x *mirrorTx) do(statements func() error) error {
-	x.busy.Lock()
-	defer x.busy.Unlock()
-	return statements()
+	for _, t := range x.tables {
+		t.loaders.rollback()
+	}
+	x.rollback()
 }
 
 // write inserts the receipts, applies the changes and checks the deferred constraints, but does not

@@ -14,7 +14,7 @@ import (
 type BulkInserter interface {
 	// InsertBulk returns stage.ErrRejected if a key exists, or the table does not take the rows this way.
 	InsertBulk(ctx context.Context, ops []Op, types []string) error
-	// FromBulk returns an operation as Field.Encode would have made it.
+	// FromBulk returns an operation as Field.Encode would have made it. It may be called at any time.
 	FromBulk(op Op, types []string) Op
 	// KeepIdenticalRows makes the following upserts skip the rows that already have their values.
 	KeepIdenticalRows()
@@ -59,44 +59,94 @@ func (b *bulkBackoff) try(insert func() error) (inserted bool, _ error) {
 }
 
 // insertCopy writes the rows of a copy, or of one slice of it, to a mirror that may have some of
-// their keys. It upserts the batches that it cannot insert in bulk, which also finds a row at fault.
+// their keys.
 func (x *mirrorTx) insertCopy(ctx context.Context, t *mirrorTable) error {
-	a := &t.applier
 	rows := t.copiedRows(ctx)
-	bulk, hasBulk := t.tx.(BulkInserter)
-	if !hasBulk {
-		return t.sink.insertRows(ctx, a, rows, x.do)
-	}
-	bulk.KeepIdenticalRows()
 
 	// Rows that refer to each other may have to be sorted, which insertRows does.
-	if len(a.SelfReferences) > 0 {
+	if len(t.applier.SelfReferences) > 0 {
+		t.keepIdenticalRows()
 		converted := func(visit func(Op) error) error {
-			return rows(func(op Op) error { return visit(bulk.FromBulk(op, t.bulkTypes)) })
+			return rows(func(op Op) error { return visit(t.fromBulk(op)) })
 		}
-		return t.sink.insertRows(ctx, a, converted, x.do)
+		return t.sink.insertRows(ctx, &t.applier, converted, x.do)
 	}
 
-	var backoff bulkBackoff
-	insert := func(ops []Op) error {
-		if !slices.ContainsFunc(ops, func(op Op) bool { return op.Delete }) {
-			inserted, err := backoff.try(func() error {
-				return a.try(ctx, "bulk", func() error { return bulk.InsertBulk(ctx, ops, t.bulkTypes) })
-			})
-			if inserted || err != nil {
-				return err
-			}
-		}
-
-		for i := range ops {
-			ops[i] = bulk.FromBulk(ops[i], t.bulkTypes)
-		}
-		new(buffer).numberByBytes(ops)
-		return a.apply(ctx, ops)
+	if t.connections > 1 {
+		return x.insertInParallel(ctx, t)
 	}
 
-	return t.sink.inBatches(rows, func(ops []Op) error {
-		return x.do(func() error { return insert(ops) })
+	w := copyWriter{tx: x.liveTx, table: t}
+	return t.sink.inBatches(rows, func(ops []Op) error { return w.insert(ctx, ops) })
+}
+
+// copyWriter writes batches of a table's copy in one transaction.
+type copyWriter struct {
+	tx      *liveTx
+	table   *mirrorTable
+	backoff bulkBackoff
+	batch   buffer // what a distributor has given it
+}
+
+// insert writes rows whose keys are probably absent. If it cannot insert them in bulk, it upserts them,
+// which also finds a row at fault.
+func (w *copyWriter) insert(ctx context.Context, ops []Op) error {
+	t := w.table
+	bulk, hasBulk := t.tx.(BulkInserter)
+	if !hasBulk || slices.ContainsFunc(ops, func(op Op) bool { return op.Delete }) {
+		return w.upsert(ctx, ops)
+	}
+
+	insertBulk := func() error {
+		return t.applier.try(ctx, "bulk", func() error { return bulk.InsertBulk(ctx, ops, t.bulkTypes) })
+	}
+	inserted, err := w.backoff.try(func() error { return w.tx.do(insertBulk) })
+	if inserted || err != nil {
+		return err
+	}
+	return w.upsert(ctx, ops)
+}
+
+// upsert writes rows whose keys may exist. It may be called during an insert.
+func (w *copyWriter) upsert(ctx context.Context, ops []Op) error {
+	for i := range ops {
+		ops[i] = w.table.fromBulk(ops[i])
+	}
+	new(buffer).numberByBytes(ops)
+
+	return w.tx.do(func() error {
+		w.table.keepIdenticalRows()
+		return w.table.applier.apply(ctx, ops)
+	})
+}
+
+// release frees the writer's prepared statements.
+func (w *copyWriter) release() {
+	_ = w.tx.do(w.table.close) // a spool file is only read, so no data can be lost
+}
+
+// fromBulk returns a copied row in the form of a change.
+func (t *mirrorTable) fromBulk(op Op) Op {
+	if bulk, ok := t.tx.(BulkInserter); ok {
+		return bulk.FromBulk(op, t.bulkTypes)
+	}
+	return op
+}
+
+func (t *mirrorTable) keepIdenticalRows() {
+	if bulk, ok := t.tx.(BulkInserter); ok {
+		bulk.KeepIdenticalRows()
+	}
+}
+
+// readRecords visits all records of the table's spool file, each with its number in Seq.
+func (t *mirrorTable) readRecords(ctx context.Context, visit func(change) error) error {
+	var seq int64
+	return t.sink.read(ctx, t.handle, 0, func(record []byte) error {
+		c := decodeChange(record)
+		seq++
+		c.Seq = seq
+		return visit(c)
 	})
 }
 
@@ -104,14 +154,10 @@ func (x *mirrorTx) insertCopy(ctx context.Context, t *mirrorTable) error {
 // spool file.
 func (t *mirrorTable) copiedRows(ctx context.Context) opSource {
 	return func(visit func(Op) error) error {
-		var seq int64
-		return t.sink.read(ctx, t.handle, 0, func(record []byte) error {
-			c := decodeChange(record)
-			seq++
+		return t.readRecords(ctx, func(c change) error {
 			if c.sequence != changecolumn.Copied {
 				return nil
 			}
-			c.Seq = seq
 			return visit(c.Op)
 		})
 	}

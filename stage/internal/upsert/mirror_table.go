@@ -24,6 +24,9 @@ type mirrorTable struct {
 	receipt receipt
 	rank    int // a referenced table has a lower rank than those that refer to it
 
+	connections int // how many may load its slice, or 0; see features.Mirror
+	loaders     loaders
+
 	shared    SharedTx
 	columns   Columns
 	bulkTypes []string // set if the copied rows are encoded for a BulkInserter

@@ -128,7 +128,7 @@ func (s *store) Count(ctx context.Context) (int64, error) {
 	return int64(len(now.tables[s.name].Rows)), nil
 }
 
-func (s *store) BeginShared(context.Context) (upsert.SharedTx, error) { return s.begin(), nil }
+func (s *store) BeginShared(context.Context, bool) (upsert.SharedTx, error) { return s.begin(), nil }
 
 func (s *store) IsBusy(err error) bool { return errors.Is(err, errLocked) }
 

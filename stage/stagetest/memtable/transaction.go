@@ -44,11 +44,10 @@ func (c *client) begin() *transaction { return &transaction{client: c, ended: ma
 
 // request sends a request of the transaction, which ends if that or its reply is lost.
 func (x *transaction) request(ctx context.Context, call Call, send func() error) error {
-	select {
-	case <-x.ended:
-		return errEnded
-	default:
+	if err := x.Ping(ctx); err != nil {
+		return err
 	}
+
 	var reply error
 	err := x.client.call(ctx, call, func() error {
 		reply = send()
@@ -185,8 +184,15 @@ func (x *transaction) Exec(ctx context.Context, statement string) error {
 	})
 }
 
-// Ping is not a Call, because a timer sends it and nothing depends on its reply.
-func (x *transaction) Ping(context.Context) error { return nil }
+// Ping is not a Call, because a timer sends it.
+func (x *transaction) Ping(context.Context) error {
+	select {
+	case <-x.ended:
+		return errEnded
+	default:
+		return nil
+	}
+}
 
 func (x *transaction) On(table upsert.SQLTable) upsert.MirrorTx {
 	t := table.(*openTable)

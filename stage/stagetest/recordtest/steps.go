@@ -62,7 +62,11 @@ func (d *database) steppedTable(name, key string) *steppedTable {
 // copy.
 func (t *steppedTable) write(changes ...string) {
 	t.Helper()
-	var rows []string
+	t.load(t.at, t.list, rowsOf(changes)...)
+}
+
+// rowsOf adds a position and a sequence number to each such change.
+func rowsOf(changes []string) (rows []string) {
 	for i, change := range changes {
 		if values, isCopy := strings.CutPrefix(change, "copy "); isCopy {
 			rows = append(rows, fmt.Sprint("insert ", values, " ", len(changes), " ", changecolumn.Copied))
@@ -70,7 +74,7 @@ func (t *steppedTable) write(changes ...string) {
 			rows = append(rows, fmt.Sprint(change, " ", i+1, " 1"))
 		}
 	}
-	t.load(t.at, t.list, rows...)
+	return rows
 }
 
 // copyKeys commits a slice with the given keys.
@@ -169,22 +173,25 @@ func (t *steppedTable) expectConstraints(want features.Constraints) {
 	}
 }
 
-// With a limit of 1, every key is a bookmark. Neighbours are too close for a float to tell apart.
+// keysByType has some keys of each type. Neighbours are too close for a float to tell apart.
+var keysByType = []struct{ kind, keys string }{
+	{"int16", "-1 9 10"},
+	{"int64", "9223372036854775805 9223372036854775806 9223372036854775807"},
+	{"uint64", "1 18446744073709551614 18446744073709551615"},
+	{"decimal(30,2)", "-0.50 1234567890123456789012.01 1234567890123456789012.02"},
+	{"bool", "false true"},
+	{"string", `a A á '\ 😀`},
+	{"binary", "\x00 \x00\x00 \xfe' \xff"},
+	{"uuid", "00000000-0000-1000-8000-00000000000f f0000000-0000-1000-8000-000000000000"},
+	{"date", "1969-12-31 2024-02-29"},
+	{"time", "09:00:00.000001 09:00:00.000002"},
+	{"timestamp", "2024-03-31T02:30:00.000001 2024-03-31T02:30:00.000002"},
+	{"timestamptz", "2024-10-27T00:30:00.000001Z 2024-10-27T00:30:00.000002Z"},
+}
+
+// With a limit of 1, every key is a bookmark.
 func scanKeyTypes(d *database) {
-	for i, c := range []struct{ kind, keys string }{
-		{"int16", "-1 9 10"},
-		{"int64", "9223372036854775805 9223372036854775806 9223372036854775807"},
-		{"uint64", "1 18446744073709551614 18446744073709551615"},
-		{"decimal(30,2)", "-0.50 1234567890123456789012.01 1234567890123456789012.02"},
-		{"bool", "false true"},
-		{"string", `a A á '\ 😀`},
-		{"binary", "\x00 \x00\x00 \xfe' \xff"},
-		{"uuid", "00000000-0000-1000-8000-00000000000f f0000000-0000-1000-8000-000000000000"},
-		{"date", "1969-12-31 2024-02-29"},
-		{"time", "09:00:00.000001 09:00:00.000002"},
-		{"timestamp", "2024-03-31T02:30:00.000001 2024-03-31T02:30:00.000002"},
-		{"timestamptz", "2024-10-27T00:30:00.000001Z 2024-10-27T00:30:00.000002Z"},
-	} {
+	for i, c := range keysByType {
 		t := d.steppedTable(fmt.Sprint("t", i), "id:"+c.kind)
 		t.copyKeys(strings.Fields(c.keys)...)
 		t.expectKeys(1, strings.Fields(c.keys)...)

@@ -60,6 +60,7 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 	}
 	defer process.WaitOnSinks(ctx, "check the run's staged data at", ar.Plan)()
 	ar.protectMirrors()
+	allowParallelLoads(ar)
 	settler := ar.settler()
 
 	// A destination may have been restored or emptied while the run was interrupted.

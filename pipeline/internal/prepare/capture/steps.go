@@ -87,6 +87,9 @@ func (s *steps) record(step *position.Step, r changes.Request, w changes.Window)
 		if t.Copy.InPlace && t.Copy.Phase == plan.CopyComplete {
 			t.Plan.OnEmpty = plan.EmptyWrite // only a table that the run loads gets its final definition
 		}
+		if t.Copy.Parallel {
+			step.History.Parallel = append(step.History.Parallel, t.Name)
+		}
 		if t.Copy.Begins && t.Copy.Whole != "" {
 			t.Log.Warn("copying a table in one step, because " + t.Copy.Whole)
 		}

@@ -89,6 +89,7 @@ func (c *Cascades) Constrain(copies []*Copy) {
 
 		if links := byChild[name]; links != nil {
 			planned.mirrored = links[0].rows
+			planned.overwritten = slices.ContainsFunc(links, func(l *link) bool { return l.OnDelete == SetNull || l.OnUpdate != NoAction })
 		}
 	}
 }

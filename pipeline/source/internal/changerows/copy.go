@@ -29,13 +29,15 @@ type Copy struct {
 	// tables once the measured ones exceed a step.
 	Unmeasured bool
 
-	mirrored *mirroredRows // set by Cascades.Constrain if foreign keys act on the table
+	mirrored    *mirroredRows // set by Cascades.Constrain if foreign keys act on the table
+	overwritten bool          // and if they can change its values, instead of only deleting rows
 
 	// Copier.Schedule sets these.
 	divided bool  // it is copied in slices
 	inPlace bool  // its mirrors have earlier rows, which stay until a sweep or slice reaches them
 	chosen  bool  // this window works on it
 	budget  int64 // the bytes that this window may spend on it, if it is divided
+	unique  bool  // a mirror has a unique index besides its key
 
 	// A row that is read again is ahead of a window that ends early, and may have a unique value that
 	// another row has yet to give up. That is rare, so a window exceeds its step only after a failure.
@@ -84,6 +86,11 @@ type Slicer interface {
 type Slice struct {
 	Restrict func(sqldb.Relation) sqldb.Relation // selects them; nil selects all
 	Rest     json.RawMessage                     // nil if no rows are left
+
+	Parts []string // SQL conditions that divide it among connections; may be empty
+
+	// SkipsChanges means that the window has ignored changes of some of its rows, as in a new partition.
+	SkipsChanges bool
 
 	Bytes, Left int64 // estimates of the stored size of the slice, and of the rest
 }
@@ -151,6 +158,13 @@ func (t *Captured) whyUnsweepable() string {
 	return ""
 }
 
+// loadsInParallel reports whether the slice's unchanged rows may commit apart from the window. They must
+// be right at the previous position too, so the window must have every change to the slice since then.
+func (c *Copy) loadsInParallel() bool {
+	hasEveryChange := c.Stored != nil && !c.slice.SkipsChanges && !c.overwritten
+	return hasEveryChange && !c.unique
+}
+
 // describe returns the state in which the window leaves the copy.
 func (c *Copy) describe() plan.TableCopy {
 	d := plan.TableCopy{Table: c.Table.Table.Ref, Bytes: c.Bytes, InPlace: c.inPlace, Whole: c.Indivisible}
@@ -158,6 +172,7 @@ func (c *Copy) describe() plan.TableCopy {
 	d.FromEmpty = d.Begins && c.divided && !c.inPlace && !c.Partial
 	if c.slice != nil {
 		d.Read = c.slice.Bytes
+		d.Parallel = c.loadsInParallel()
 	}
 	if c.next != nil {
 		d.Done = c.next.Done

@@ -50,17 +50,25 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 
 	c := db.table.correction
 	if c == nil || len(c.last) == 0 {
-		rows.copy, err = db.Database.Read(ctx, db.copied(r), own)
+		rows.copy, err = db.readCopy(ctx, r, own)
 		return rows, err
 	}
 
 	// The snapshot may have outdated versions of some rows. Skip those by their keys, and return the
 	// correction's versions instead.
 	own, key := c.fieldsToRead(own, db.own)
-	all, err := db.Database.Read(ctx, db.copied(r), own)
+	all, err := db.readCopy(ctx, r, own)
 	rows.copy = &withoutKeys{Rows: all, replaced: c.last, columns: key}
 	rows.corrected = c.rows()
 	return rows, err
+}
+
+// readCopy starts to read the rows that the window copies.
+func (db *database) readCopy(ctx context.Context, r sqldb.Relation, fields []sqldb.Field) (sqldb.Rows, error) {
+	if c := db.table.copy; c != nil && len(c.slice.Parts) > 1 {
+		return sqldb.ReadMerged(ctx, db.Database, db.copied(r), c.slice.Parts, fields), nil
+	}
+	return db.Database.Read(ctx, db.copied(r), fields)
 }
 
 // output says where one field of the returned rows comes from.

@@ -13,6 +13,9 @@ import (
 // that needs a new copy before each one is complete would keep the command from ending.
 const maxBeginnings = 3
 
+// firstSliceBytes limits the slice with which a copy begins, because it cannot be loaded in parallel.
+const firstSliceBytes = 8 << 20
+
 // Schedule chooses the copies that the window works on, before it has a snapshot. b collects the
 // window's changes, and followsLog says whether there may be any.
 func Schedule(ctx context.Context, b *Builder, copies []*Copy, followsLog bool) (Copier, error) {
@@ -100,7 +103,8 @@ func (p *Copier) divide(ctx context.Context, c *Copy, constraints features.Const
 	if c.Stored != nil {
 		c.divided = true
 		c.inPlace = c.Stored.InPlace
-		c.mayHaveCollided = constraints.Unique && r.Copies.Paused[t.Table.Ref]
+		c.unique = constraints.Unique
+		c.mayHaveCollided = c.unique && r.Copies.Paused[t.Table.Ref]
 		if c.Indivisible != "" {
 			p.rows.Diverge(t, "its copy cannot continue in steps: %s", c.Indivisible)
 		}
@@ -214,5 +218,8 @@ func (c *Copy) choose(budget int64) {
 		c.next = new(*c.Stored)
 	default:
 		c.next = &Progress{Bytes: c.Bytes, InPlace: c.inPlace, Sweeping: c.inPlace}
+		if !c.inPlace {
+			c.budget = min(budget, firstSliceBytes)
+		}
 	}
 }

@@ -104,7 +104,7 @@ func JobKeys() []Option {
 		{"tables.0.delete_missing", FileOnly, "As in sinks"},
 		{"tables.0.version_column", FileOnly, "As in sinks"},
 		{"tables.0.replace_where", FileOnly, "As in sinks"},
-		{"subtasks", "", "Number of parallel writers; with --from-tables, of parallel readers, and 4 by default"},
+		{"subtasks", "", "Number of parallel writers; with --from-tables or a copy in steps, of connections, and 4 by default"},
 		{"checkpoint.bytes", "", "Source bytes per checkpoint"},
 		{"checkpoint.rows", "", "Rows per checkpoint (default: unlimited)"},
 		{"checkpoint.interval", "", "Longest time per checkpoint, such as 1m (default: unlimited)"},

@@ -30,7 +30,8 @@ func TestSlicesAreReadAndLoadedInParallel(t *testing.T) {
 
 	var parts atomic.Int32
 	proxy.Intercept(func(request []byte) tcpproxy.Action {
-		if bytes.Count(request, []byte("ctid >= '")) == 2 { // the bounds of a slice, and of a part of it
+		isPart := bytes.Count(request, []byte("ctid >= '")) == 2 // the bounds of a slice, and of a part of it
+		if isPart && !bytes.Contains(request, []byte("LIMIT 0")) {
 			parts.Add(1)
 		}
 		return tcpproxy.Forward

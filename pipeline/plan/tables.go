@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
+	"github.com/clinkctl/clinkctl/internal/table/masking"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
@@ -147,6 +148,8 @@ type TableRecord struct {
 	Written *origin.Written `json:"written,omitempty"`
 	// Absent has the columns that its last export wrote as NULL, because the source had lost them.
 	Absent []string `json:"absent,omitempty"`
+	// Masked is set if the job is incremental, and its own select list has * EXCLUDE or * REPLACE.
+	Masked *masking.Record `json:"masked,omitempty"`
 	// Replaced means that it lacked a key or the cursor column, so its last export replaced its rows.
 	Replaced bool `json:"replaced,omitempty"`
 	// Unrestricted is the last run that read it without a row-level security policy, unless one was accepted since.

@@ -111,8 +111,12 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 	}
 	missing, appeared := outcome.Abbreviate(slices.Compact(gone)), outcome.Abbreviate(slices.Compact(added))
 	if p.Follow {
-		return outcome.Failf(outcome.Usage, "", "the masked column %s is missing where %s appears, so it may have been renamed. "+
-			"If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there", missing, appeared).
+		fix := "If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there"
+		if isOneOfMany := len(p.Sinks) > 0 && p.Sinks[0].Under != ""; isOneOfMany {
+			fix = "If so, add the new name to EXCLUDE or REPLACE; if not, give the table its own select list in an entry of tables. " +
+				"Keep the old name only where it masks other tables"
+		}
+		return outcome.Failf(outcome.Usage, "", "the masked column %s is missing where %s appears, so it may have been renamed. %s", missing, appeared, fix).
 			Because("a masked column may have been renamed")
 	}
 	r.Log.Warn("a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there",

@@ -37,6 +37,9 @@ func (d draft) resolve(ctx context.Context, at placement) (*resolved, error) {
 	if err := request.Each(ctx, r.tables, r.resolveTable); err != nil {
 		return r, err
 	}
+	if err := at.Tables.CheckMasks(); err != nil {
+		return r, err
+	}
 
 	return r, each(ctx, r.job, r.memberTables(), func(ctx context.Context, t *table) error {
 		return d.checkSets(ctx, t.Request)

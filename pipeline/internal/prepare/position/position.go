@@ -61,7 +61,8 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (Placement, *publish.Ma
 
 	// Without new data, a run is needed only if the position itself must be committed.
 	if err == nil && !step.Found {
-		mustCommit := step.Changed || step.Tables.ChangesPostponements() || j.needsRenewal(ctx, from.own)
+		changesRecords := step.Tables.ChangesPostponements() || step.Tables.ChangesMasks()
+		mustCommit := step.Changed || changesRecords || j.needsRenewal(ctx, from.own)
 		if mustCommit {
 			err = j.readNothing(ctx, &step, from.Previous)
 		} else {

@@ -98,6 +98,8 @@ type Tables struct {
 	// SourceHolds reports whether the source table is known to still have a bad value, so that a
 	// copy would fail too. It is nil unless the job reads a log of changes.
 	SourceHolds func(*Table, *format.DataError) bool
+
+	masks tableset.Masks
 }
 
 // TablesOf returns the tables of a new run, which are not listed yet. Their Root is a copy of req,
@@ -148,6 +150,10 @@ func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 	if last != nil {
 		views = history.Views(last)
 	}
+
+	ts.masks = tableset.MatchMasks(req.Plan, listing.Tables, tableset.MaskHistory{Tables: ts.Known, Commit: last})
+	listing.Warnings = slices.Concat(listing.Warnings, ts.masks.Warnings)
+
 	planner := tableset.Planner{
 		Plan:     req.Plan,
 		Key:      req.Key,
@@ -155,6 +161,7 @@ func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 		Backend:  req.Catalog.Backend,
 		Records:  exported,
 		Previous: views,
+		Masks:    ts.masks,
 	}
 	planned := planner.PlanTables(listing)
 
@@ -247,6 +254,10 @@ func (ts *Tables) Records() []plan.TableRecord {
 	for _, t := range slices.Concat(ts.Members(), ts.Left) {
 		records = append(records, t.Record)
 	}
+	for i, r := range records {
+		records[i].Masked = ts.masks.Records[r.Table]
+	}
+
 	slices.SortFunc(records, byTable)
 	return records
 }

@@ -24,6 +24,8 @@ type Planner struct {
 	// These are of the previous commit, by Table.Ref: what it handed on, and each table's view of it.
 	Records  map[string]plan.TableRecord
 	Previous map[string]*runstate.State
+
+	Masks Masks
 }
 
 // Planned is a job's tables.
@@ -54,6 +56,7 @@ func (p Planner) PlanTables(listing Listing) (planned Planned) {
 	if err != nil {
 		return Planned{Problems: []error{err}}
 	}
+	planned.Problems = append(planned.Problems, p.Masks.Problems...)
 	var total int64
 	for _, t := range listing.Tables {
 		total += t.Bytes
@@ -62,6 +65,7 @@ func (p Planner) PlanTables(listing Listing) (planned Planned) {
 	var refused, announced []misfit
 	for _, t := range p.exportedFirst(listing.Tables) {
 		rule := p.Plan.Rules[rules.choose(t.Name)]
+		rule.Select = withoutMasks(rule.Select, p.Masks.Skipped[t.Ref])
 		t.PrimaryKey = t.chooseKey(p.Plan.WithRule(rule), historyOf(p.Records[t.Ref]))
 		m, record := p.findMisfit(t, rule), p.Records[t.Ref]
 		switch {

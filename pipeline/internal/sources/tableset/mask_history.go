@@ -1,0 +1,123 @@
+package tableset
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/clinkctl/clinkctl/internal/table/masking"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// MaskHistory is what the previous commit says about the columns that a job has masked.
+type MaskHistory struct {
+	Tables map[string]plan.TableRecord // by Table.Ref, including those that were never exported
+	Commit *runstate.State             // nil if there is none
+}
+
+// records returns a record for each known table. A commit has none if only the job's entries had masks,
+// or if an earlier release made it. No table could skip a mask then, so it had all those of its rule.
+func (h MaskHistory) records(masks []string) map[string]*masking.Record {
+	earlier := sync.OnceValues(h.rules)
+
+	records := map[string]*masking.Record{}
+	for ref, table := range h.Tables {
+		if table.Masked != nil {
+			records[ref] = table.Masked
+			continue
+		}
+
+		switch rules, patterns := earlier(); {
+		case table.Postponed != nil && table.Postponed.New: // it may have failed for lacking them
+			records[ref] = &masking.Record{}
+		case len(rules) == 0:
+			records[ref] = &masking.Record{Columns: masks}
+		default:
+			rule := rules[patterns.choose(table.TableName())]
+			records[ref] = &masking.Record{Columns: sourceMasks(rule.Select)}
+		}
+	}
+	return records
+}
+
+// rules returns the rules of the commit, or none if they are unknown.
+func (h MaskHistory) rules() ([]plan.TableRule, ruleSet) {
+	if h.Commit == nil {
+		return nil, ruleSet{}
+	}
+
+	then, _ := plan.Decode(h.Commit.Begun.Plan) // an unreadable plan has no rules
+	patterns, _ := parseRules(then.Rules)       // the commit's run has parsed them
+	return then.Rules, patterns
+}
+
+// ofListed returns the masked columns that each listed table is expected to have. One that is new under
+// its name also inherits those of the table that it evidently was: one with its ID, or a vanished one
+// with its name in another schema.
+func (h MaskHistory) ofListed(tables []Table, records map[string]*masking.Record) map[string]masking.Record {
+	isListed := map[string]bool{}
+	for _, t := range tables {
+		isListed[t.Ref] = true
+	}
+	refs := slices.Sorted(maps.Keys(h.Tables))
+
+	expected := map[string]masking.Record{}
+	for _, t := range tables {
+		own, isKnown := h.Tables[t.Ref]
+		if isKnown {
+			expected[t.Ref] = *records[t.Ref]
+		}
+		if isKnown && own.ID == t.ID {
+			continue
+		}
+
+		for _, ref := range refs {
+			other := h.Tables[ref]
+			wasRenamed := t.ID != "" && other.ID == t.ID
+			wasMoved := !isKnown && !isListed[ref] && other.Name == t.Table
+			if wasRenamed || wasMoved {
+				expected[t.Ref] = withMasked(*records[ref], expected[t.Ref].Columns)
+			}
+		}
+	}
+	return expected
+}
+
+// maskRecord describes a table with the given columns, which are sorted.
+func maskRecord(columns, masks []string) masking.Record {
+	masked := among(columns, masks)
+	if len(masked) == 0 {
+		return masking.Record{}
+	}
+
+	others := fmt.Appendf(nil, "%q", notAmong(columns, masks))
+	return masking.Record{Columns: masked, Others: runstate.DigestOf(others)}
+}
+
+// withMasked returns a record that also has some further masked columns.
+func withMasked(r masking.Record, columns []string) masking.Record {
+	r.Columns = slices.Concat(r.Columns, notAmong(columns, r.Columns))
+	return r
+}
+
+// lostColumns returns the columns that the job still masks, and that a table no longer has. It returns
+// none if they were only renamed to names that are masked too.
+func lostColumns(was, now masking.Record, masks []string) (lost []string) {
+	// Pair the columns one to one, because a table can have two spellings of a name.
+	gained := slices.Clone(now.Columns)
+	for _, name := range among(was.Columns, masks) {
+		if i := indexOfSpelling(gained, name); i >= 0 {
+			gained = slices.Delete(gained, i, i+1)
+		} else {
+			lost = append(lost, name)
+		}
+	}
+
+	staysMasked := len(gained) >= len(lost) && was.Others == now.Others
+	if staysMasked {
+		return nil
+	}
+	return lost
+}

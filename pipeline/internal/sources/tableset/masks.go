@@ -1,0 +1,189 @@
+package tableset
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
+	"github.com/clinkctl/clinkctl/internal/table/masking"
+	"github.com/clinkctl/clinkctl/internal/table/tablename"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// A mask is a name in * EXCLUDE or * REPLACE. In an incremental job, a table skips those masks of the
+// job's select list whose columns it has never had. Other jobs can run without their previous commit,
+// so they could not tell such a table from one whose column was renamed, and would publish that.
+
+const (
+	causeLostMask   cause.Cause = "a masked column may have been renamed"
+	causeUnusedMask cause.Cause = "no table has a masked column"
+)
+
+// Masks says how the masks of a job's select list apply to its tables.
+type Masks struct {
+	Skipped  map[string][]string        // by Table.Ref, the masks that do not apply to the table
+	Records  map[string]*masking.Record // by Table.Ref, for the next commit; also of unlisted tables
+	Warnings []string
+	Problems []error
+}
+
+// MatchMasks compares the masks of a job with the columns of its tables.
+func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
+	jobSelect := p.Rules[len(p.Rules)-1].Select
+	masks := sourceMasks(jobSelect)
+	rules, err := parseRules(p.Rules)
+	if len(masks) == 0 || err != nil { // PlanTables reports the error
+		return m
+	}
+
+	m.Skipped = map[string][]string{}
+	m.Records = history.records(masks)
+	before := history.ofListed(tables, m.Records)
+
+	unused := masks
+	var overriding []string
+	var losses []error
+	for _, t := range tables {
+		rule := p.Rules[rules.choose(t.Name)]
+		columns := inputNames(t, rule)
+		was, now := before[t.Ref], maskRecord(columns, masks)
+
+		switch lost := lostColumns(was, now, masks); {
+		case t.Unreadable != nil: // its columns may be missing from the listing
+			now = withMasked(was, now.Columns)
+		case rule.Select != jobSelect:
+			if passesAny(rule.Select, now.Columns) {
+				overriding = append(overriding, t.Ref)
+			}
+		default:
+			if len(lost) > 0 {
+				losses = append(losses, lostMaskError(t, lost))
+				now = withMasked(was, now.Columns)
+			}
+			if skipped := notAmong(masks, now.Columns); len(skipped) > 0 {
+				m.Skipped[t.Ref] = skipped
+			}
+		}
+
+		m.Records[t.Ref] = &now
+		unused = notAmong(unused, slices.Concat(t.Columns, now.Columns))
+	}
+
+	if len(overriding) > 0 {
+		m.Warnings = append(m.Warnings, "tables: an entry replaces the job's select list, so a column that the job masks is published from "+
+			listNames(overriding)+"; mask it in the entry too, or list the columns there instead of *")
+	}
+
+	switch {
+	case p.Incremental == nil:
+		if len(m.Skipped) > 0 {
+			m.Warnings = append(m.Warnings, "every table must have the columns in EXCLUDE and REPLACE, because only an incremental job "+
+				"can always tell whether one was renamed; move the select list to an entry of tables that matches the tables which have them")
+		}
+		return Masks{Warnings: m.Warnings}
+	case len(m.Skipped) == 0:
+		// Every table has the whole select list, so on_schema_change judges a lost column, as it
+		// does in a job of one table.
+	case len(unused) > 0:
+		m.Problems = append(losses, causeUnusedMask.Mark(advice.Errorf(
+			"%s: none of the job's tables has the column %s; correct or remove that name in EXCLUDE or REPLACE",
+			advice.Key("select"), strings.Join(unused, " or "))))
+	default:
+		m.Problems = losses
+	}
+	return m
+}
+
+func lostMaskError(t Table, lost []string) error {
+	return tablename.Wrap(t.Ref, causeLostMask.Mark(fmt.Errorf(
+		"the masked column %s is missing, and would be published if it has another name now. "+
+			"If it was renamed, add the new name to EXCLUDE or REPLACE. If the table still stops, or the column was dropped, "+
+			"run the job once with an entry of tables that gives this table its own select list",
+		strings.Join(lost, ", "))))
+}
+
+// sourceMasks returns the masks of a select list, except for the columns that change capture adds.
+func sourceMasks(selectList string) []string {
+	return slices.DeleteFunc(lineage.Masks(selectList), func(mask string) bool {
+		name := sqlparse.Loose(mask)
+		return name == stage.RowKind || changecolumn.Is(name)
+	})
+}
+
+// inputNames returns the sorted names of the columns that a rule reads from a table. A column that the
+// rule renames has both names, so that a mask with the wrong one is an error instead of being skipped.
+func inputNames(t Table, rule plan.TableRule) (names []string) {
+	listed := slices.Concat(rule.Columns, rule.Selected)
+	if len(listed) == 0 {
+		names = slices.Clone(t.Columns)
+	}
+
+	for _, c := range slices.Concat(listed, rule.Types) {
+		names = append(names, c.Name)
+		if c.From != "" {
+			names = append(names, c.From)
+		}
+	}
+
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// passesAny reports whether a select list publishes any of the columns without naming it.
+func passesAny(selectList string, columns []string) bool {
+	items, _ := sqlparse.ParseItems(selectList) // decoding the job has checked it
+	hasStar := len(items) == 0 || lineage.StarOf(items) != nil
+	return hasStar && len(notAmong(columns, lineage.Masks(selectList))) > 0
+}
+
+// withoutMasks returns a select list without some of its masks. A lone * becomes "", so that a table to
+// which no mask applies has the same plan as without a select list, and needs no new copy.
+func withoutMasks(selectList string, masks []string) string {
+	if len(masks) == 0 {
+		return selectList
+	}
+
+	items, _ := sqlparse.ParseItems(selectList) // decoding the job has checked it
+	star := lineage.StarOf(items)
+	star.Exclude = slices.DeleteFunc(star.Exclude, func(name sqlparse.Name) bool { return slices.Contains(masks, name.Text) })
+	star.Replace = slices.DeleteFunc(star.Replace, func(item sqlparse.Item) bool { return slices.Contains(masks, item.Name) })
+
+	if text := sqlparse.FormatItems(items); text != "*" {
+		return text
+	}
+	return ""
+}
+
+// Unmasked returns a column that a table's resolved plan reads although its mask was skipped, or "".
+// That happens if the table gains the column between the listing and the snapshot.
+func (m Masks) Unmasked(p plan.Plan) string {
+	for _, c := range p.Columns {
+		isRead := !slices.Contains(p.Resolved.Optional, c.Name)
+		if isRead && indexOfSpelling(m.Skipped[p.Source.Table], c.Name) >= 0 {
+			return c.Name
+		}
+	}
+	return ""
+}
+
+// indexOfSpelling is slices.Index, but ignores case and surrounding spaces, as a mask does.
+func indexOfSpelling(names []string, name string) int {
+	loose := sqlparse.Loose(name)
+	return slices.IndexFunc(names, func(other string) bool { return sqlparse.Loose(other) == loose })
+}
+
+// among returns the names of which others has a spelling.
+func among(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return indexOfSpelling(others, name) < 0 })
+}
+
+// notAmong returns the names of which others has no spelling.
+func notAmong(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return indexOfSpelling(others, name) >= 0 })
+}

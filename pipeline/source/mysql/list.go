@@ -167,6 +167,9 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 		if !row.IsNullable {
 			t.NotNull = append(t.NotNull, row.ColumnName)
 		}
+		if row.DataType == "date" || row.DataType == "datetime" || row.DataType == "timestamp" {
+			t.Dates = append(t.Dates, row.ColumnName)
+		}
 		if row.DataType == "float" || row.DataType == "double" {
 			t.Inexact = append(t.Inexact, row.ColumnName)
 		}

@@ -3,6 +3,7 @@ package sqlite
 import (
 	"context"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
@@ -22,7 +23,8 @@ const (
 
 	// columns lists the columns of the table ?1, with the primary key first. A primary key without
 	// an index is the row ID, which unlike other keys cannot be NULL.
-	columns = `SELECT name, pk > 0 AS in_key, "notnull" OR pk > 0 AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk') AS not_null
+	columns = `SELECT name, upper(type) AS declared, pk > 0 AS in_key,
+			"notnull" OR pk > 0 AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk') AS not_null
 		FROM pragma_table_xinfo(?1) ORDER BY pk = 0, pk, cid`
 )
 
@@ -83,7 +85,7 @@ func (c catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listin
 func (c catalog) inspect(ctx context.Context, name tablename.Name, kind string) tableset.Table {
 	t := tableset.Table{Name: name, Ref: sqldb.Ref(name.Table), IsView: kind == "view"}
 	type column struct {
-		Name           string
+		Name, Declared string
 		InKey, NotNull bool
 	}
 	rows, err := dbconn.Collect[column](c.Query(ctx, columns, name.Table))
@@ -99,6 +101,9 @@ func (c catalog) inspect(ctx context.Context, name tablename.Name, kind string) 
 		}
 		if row.NotNull {
 			t.NotNull = append(t.NotNull, row.Name)
+		}
+		if slices.ContainsFunc(suggestedTypes(row.Declared), tableset.IsDate) {
+			t.Dates = append(t.Dates, row.Name)
 		}
 	}
 

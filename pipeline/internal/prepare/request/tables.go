@@ -162,6 +162,7 @@ func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 		Records:  exported,
 		Previous: views,
 		Masks:    ts.masks,
+		Copies:   req.Exceptions.Copies,
 	}
 	planned := planner.PlanTables(listing)
 

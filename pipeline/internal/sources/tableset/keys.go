@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -15,13 +16,31 @@ import (
 type keyHistory struct {
 	isNew bool     // the job has not exported it
 	key   []string // by exported names; nil if it had none, or that is unknown
+
+	// mayBeKeyless means that it may have a mirror without a key, which this run need not copy.
+	mayBeKeyless bool
 }
 
-func historyOf(record plan.TableRecord) keyHistory {
-	if record.Written == nil {
-		return keyHistory{isNew: record.Table == ""}
+func (p Planner) historyOf(t Table) keyHistory {
+	record := p.Records[t.Ref]
+	was := keyHistory{isNew: record.Table == ""}
+	if record.Written != nil {
+		was = keyHistory{key: record.Written.Key}
 	}
-	return keyHistory{key: record.Written.Key}
+
+	isFollowed := record.Position != nil && record.Position.High != ""
+	was.mayBeKeyless = len(was.key) == 0 && isFollowed && !p.copiesAgain(t)
+	return was
+}
+
+// copiesAgain reports whether --resync or an earlier attempt has asked for a new copy of a table.
+func (p Planner) copiesAgain(t Table) bool {
+	if !p.Plan.CapturesChanges() {
+		return false
+	}
+
+	resync, _ := tablename.ParseAll(p.Plan.Incremental.Changes.Resync) // choosing the copies reports the error
+	return p.Copies[t.Ref] || slices.ContainsFunc(resync, func(pattern tablename.Pattern) bool { return pattern.Match(t.Name) })
 }
 
 // chooseKey returns the source columns that stand for the table's primary key in its plan. A primary key
@@ -31,12 +50,18 @@ func (t Table) chooseKey(p plan.Plan, was keyHistory) []string {
 	if isUsable(t.PrimaryKey) {
 		return t.PrimaryKey
 	}
-	canMirror := p.CapturesChanges() && slices.ContainsFunc(p.Sinks, awaitsKey) && !p.Source.NullZeroDates
+
+	// Up to 0.5.0, zero_dates: null ruled out every unique key. Taking one needs a copy, so such a
+	// mirror waits until it gets one anyway.
+	staysKeyless := p.Source.NullZeroDates && was.mayBeKeyless
+	canMirror := p.CapturesChanges() && slices.ContainsFunc(p.Sinks, awaitsKey) && !staysKeyless
+	mayBeNull := func(column string) bool { return t.nullsZeroDates(column, p) }
+
 	var first []string
 	for _, unique := range t.Unique {
 		key := unique.Columns
 		switch {
-		case !canMirror || !isUsable(key):
+		case !canMirror || !isUsable(key) || slices.ContainsFunc(key, mayBeNull):
 		case sameSet(exportedNames(key, p), was.key):
 			return key
 		case first == nil && (was.isNew || t.canSwitchTo(key, p)):

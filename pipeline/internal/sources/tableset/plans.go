@@ -25,7 +25,8 @@ type Planner struct {
 	Records  map[string]plan.TableRecord
 	Previous map[string]*runstate.State
 
-	Masks Masks
+	Masks  Masks
+	Copies map[string]bool // by Table.Ref, the tables that an earlier attempt has found to need a new copy
 }
 
 // Planned is a job's tables.
@@ -66,7 +67,7 @@ func (p Planner) PlanTables(listing Listing) (planned Planned) {
 	for _, t := range p.exportedFirst(listing.Tables) {
 		rule := p.Plan.Rules[rules.choose(t.Name)]
 		rule.Select = withoutMasks(rule.Select, p.Masks.Skipped[t.Ref])
-		t.PrimaryKey = t.chooseKey(p.Plan.WithRule(rule), historyOf(p.Records[t.Ref]))
+		t.PrimaryKey = t.chooseKey(p.Plan.WithRule(rule), p.historyOf(t))
 		m, record := p.findMisfit(t, rule), p.Records[t.Ref]
 		switch {
 		case m.lacks == "" || t.Unreadable != nil:
@@ -265,7 +266,7 @@ func escape(name string) string {
 func exportedAs(t Table, p plan.Plan) stage.SourceTable {
 	out := stage.SourceTable{Schema: t.Schema, Name: t.Table, PrimaryKey: exportedNames(t.PrimaryKey, p)}
 	for _, name := range t.NotNull {
-		if as := p.ExportedName(name); as != "" && !p.Source.NullZeroDates { // which can make a NULL
+		if as := p.ExportedName(name); as != "" && !t.nullsZeroDates(name, p) {
 			out.NotNull = append(out.NotNull, as)
 		}
 	}

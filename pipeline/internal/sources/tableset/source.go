@@ -26,6 +26,7 @@ type Table struct {
 	Unique     []UniqueKey // those that a log can use besides the primary key, the best first
 	NotNull    []string
 	Inexact    []string // floating-point and nested columns
+	Dates      []string // columns that can have the date 0000-00-00
 	Long       []string // columns whose values may exceed what a destination can index
 	Columns    []string
 	MayFilter  bool  // it is a view, or row-level security applies to it

@@ -82,7 +82,7 @@ func readKey(ctx context.Context, p plan.Plan, sources source.Opener) (key []any
 	}
 	table := listing.Tables[0]
 	if p.CapturesChanges() { // nothing else can do without a key
-		table.PrimaryKey = table.chooseKey(p, keyHistory{})
+		table.PrimaryKey = table.chooseKey(p, keyHistory{mayBeKeyless: true}) // its commits are not read yet
 	}
 	if len(table.PrimaryKey) == 0 {
 		return nil, refuse("the source table " + name + " has none")

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
@@ -246,6 +247,8 @@ func (b *batch) describeWindow(to position) (err error) {
 		Skipped:    int64(to.At - b.from.At),
 		Changed:    map[string]bool{},
 		Noteworthy: len(b.tables) != len(b.from.Tables),
+
+		CompleteUntil: time.Unix(int64(to.At), 0), // a second for each position
 	}
 	end := to.nextCommit()
 	for _, t := range b.tables {

@@ -29,6 +29,7 @@ type batch struct {
 	request       changes.Request
 	from          position // where the window starts
 	state         logState // state.end is where the window ends at the latest
+	clock         sourceClock
 	tables        []*followed
 	byName        map[tablename.Name]*followed // the same tables; see server.fold for the names
 	showCreate    map[tablename.Name]tokens    // SHOW CREATE TABLE of the tables and their parents
@@ -132,7 +133,8 @@ func (b *batch) read(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	to, err := b.windowDecoding(inspected.end).read(ctx)
+	decoded := b.windowDecoding(inspected.end)
+	to, err := decoded.read(ctx)
 	if err != nil {
 		return err
 	}
@@ -140,7 +142,9 @@ func (b *batch) read(ctx context.Context) error {
 		return b.describeWindow(to)
 	}
 
-	if err := b.copier.Finish(ctx, to.place == b.state.end); err != nil {
+	reachedEnd := to.place == b.state.end
+	b.window.CompleteUntil = b.clock.completeUntil(decoded.lastCommit, reachedEnd)
+	if err := b.copier.Finish(ctx, reachedEnd); err != nil {
 		return err
 	}
 
@@ -158,7 +162,8 @@ func (b *batch) read(ctx context.Context) error {
 // checkLog finds the end of the log, and makes sure that the stored position leads there.
 func (b *batch) checkLog(ctx context.Context) (err error) {
 	l := b.log
-	if err := cmp.Or(l.server.check(), l.checkReplica(ctx)); err != nil {
+	b.clock, err = l.readClock(ctx)
+	if err := cmp.Or(l.server.check(), err); err != nil {
 		return err
 	}
 

@@ -30,7 +30,8 @@ type decoding struct {
 	end         place    // where to stop
 	mayEndEarly bool     // the window may end once isFull says so, as at step_bytes
 	isFull      func() bool
-	opened      place // where the log ended once the job had opened all tables
+	opened      place     // where the log ended once the job had opened all tables
+	lastCommit  time.Time // of the latest transaction that was read
 
 	// All table names below are spelled as server.fold returns them.
 	followed map[tablename.Name]*followed // the tables whose changes are read
@@ -245,6 +246,7 @@ func (d *decoding) begin(micros int64) error {
 		d.cascades.HasChildren = d.hasChildren
 	}
 
+	d.lastCommit = time.UnixMicro(micros)
 	d.rows.Begin(d.to.nextCommit(d.stream.at, micros))
 	return nil
 }

@@ -40,7 +40,7 @@ func (l *changeLog) checkReadiness(ctx context.Context, unreadable []error) erro
 
 	// Try each operation that needs a privilege. This works even without a log, because the server
 	// checks the privilege first. A run reports any other error.
-	replicaErr := l.checkReplica(ctx)
+	_, replicaErr := l.checkReplica(ctx)
 	_, stateErr := readLogState(ctx, l.control)
 	s, dumpErr := l.dump(ctx, place{Offset: firstEvent})
 	if dumpErr == nil {

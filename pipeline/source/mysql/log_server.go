@@ -112,19 +112,20 @@ func (s server) problems() (problems []error) {
 			"and let applications reconnect: %s", strings.Join(statements, " ")))
 }
 
-// checkReplica fails on a replica that has stopped, or does not log what it applies.
-func (l *changeLog) checkReplica(ctx context.Context) error {
+// checkReplica fails on a replica that has stopped, or does not log what it applies. It returns the
+// result of replicationDelay.
+func (l *changeLog) checkReplica(ctx context.Context) (time.Duration, error) {
 	delay, err := l.control.replicationDelay(ctx, l.server.isMariaDB())
 	isGalera := l.server["wsrep_on"] == "ON"
 	isReplica := delay > 0 || errors.Is(err, errNotReplicating) || isGalera
 	if setting, isOn := l.server.replicaUpdates(); isReplica && !isOn {
-		return sqldb.Refusef("the server is a replica whose binary log omits what it replicates; restart it with %s = ON, or connect to the primary", setting)
+		return 0, sqldb.Refusef("the server is a replica whose binary log omits what it replicates; restart it with %s = ON, or connect to the primary", setting)
 	}
 
 	if errors.Is(err, errNotReplicating) {
-		return fmt.Errorf("%w. If the server has been promoted, have an administrator run: RESET REPLICA ALL", err)
+		return 0, fmt.Errorf("%w. If the server has been promoted, have an administrator run: RESET REPLICA ALL", err)
 	}
-	return err
+	return delay, err
 }
 
 // logState is the end of the log, and the databases that it is limited to or omits.

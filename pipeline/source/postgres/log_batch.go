@@ -43,6 +43,8 @@ type batch struct {
 	copier  changerows.Copier
 	window  changes.Window
 
+	beforeSnapshot time.Time // the server's time, if the window has a snapshot
+
 	listedKeys map[tablename.Name][]string // the tables' own keys, for which a job may substitute others
 }
 
@@ -339,6 +341,11 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 			return err
 		}
 		defer exporter.close() // the connection must stay open and idle until the snapshot has been imported
+
+		b.beforeSnapshot, err = b.log.readClock(ctx)
+		if err != nil {
+			return err
+		}
 		if b.imported, to.LSN, err = b.log.createSlot(ctx, exporter, b.from.Slot, slot); err != nil {
 			return b.blameCopies(err)
 		}
@@ -446,7 +453,9 @@ func (b *batch) read(ctx context.Context, stream *replication, to *position) err
 		return err
 	}
 
-	if err := b.copier.Finish(ctx, to.LSN >= present); err != nil {
+	reachedEnd := to.LSN >= present
+	b.window.CompleteUntil = b.completeUntil(*to, reachedEnd)
+	if err := b.copier.Finish(ctx, reachedEnd); err != nil {
 		return err
 	}
 

@@ -124,6 +124,9 @@ type Window struct {
 	More     bool            // Position is before the moment at which the Log's first window was read
 	Skipped  int64           // bytes of log between the two positions
 	Age      time.Duration   // time between them
+	// CompleteUntil is a time on the source's clock. Every transaction that had committed by then is before
+	// Position. It is zero if the window proves no such time.
+	CompleteUntil time.Time
 	// Changed has the tables, by Ref, that have rows, or have gained or lost a column.
 	Changed map[string]bool
 	// Copies has the tables that need a copy, in the state in which this window leaves each.

@@ -170,6 +170,7 @@ func (n night) finish(w *mirrorWorld, results []pipeline.Result) {
 
 func (n night) checkConsistent(w *mirrorWorld) {
 	w.t.Helper()
+	w.checkFreshness()
 	if n.inSteps { // only the other tables are consistent meanwhile
 		w.stale["big"] = true
 		defer delete(w.stale, "big")

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -17,6 +18,8 @@ type state struct {
 	tables  map[string]*table
 	records map[record][]byte
 	lastID  int // of tables and columns
+
+	freshness map[string]features.Freshness // by table
 }
 
 // record names an entry of upsert.Metadata.
@@ -29,7 +32,7 @@ type table struct {
 }
 
 func (s *state) clone() *state {
-	return &state{tables: maps.Clone(s.tables), records: maps.Clone(s.records), lastID: s.lastID}
+	return &state{tables: maps.Clone(s.tables), records: maps.Clone(s.records), lastID: s.lastID, freshness: s.freshness}
 }
 
 func (t *table) clone() *table {

@@ -52,6 +52,8 @@ type Tracker struct {
 	mirrors *mirrors        // the value of request.Mirrors
 	steps   steps
 
+	freshness freshness
+
 	foreign []*foreignMirror // the mirrors that were left alone because other jobs own them
 	lostLog string           // why the source no longer has the log after the committed position, or ""
 
@@ -69,6 +71,7 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, from position.St
 	if !c.warned {
 		c.warned = true
 		j.Warn(w.Warnings)
+		warnOfRowKindFilters(tables)
 	}
 
 	step.Low = from.At.High
@@ -78,6 +81,7 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, from position.St
 
 	c.steps.record(&step, c.request, w)
 	c.recordTables(tables, step.Low)
+	c.freshness.tables = slices.Clone(tables.All)
 
 	tables.LeaveOut(func(t *request.Table) bool { return !w.Changed[t.Listed.Ref] })
 	step.To.Tables = tables.Records()
@@ -187,6 +191,7 @@ func (c *Tracker) open(j *position.Job, from position.Start) error {
 	c.request.DryRun = j.Ledger.ReadOnly
 	c.mirrors = &mirrors{job: j, readOnly: j.Ledger.ReadOnly}
 	c.request.Mirrors = c.mirrors
+	c.freshness = freshness{job: j, from: from, claims: map[*request.Table]map[string]int{}}
 	return nil
 }
 
@@ -217,6 +222,11 @@ func requestFor(env *process.Env, p plan.Plan) changes.Request {
 	}
 }
 
+// UpToDate tells the readers of the job's mirrors that the window had nothing for them.
+func (c *Tracker) UpToDate(ctx context.Context) {
+	c.freshness.publish(ctx, c.window, c.tables.Absent, c.freshness.from.Slot)
+}
+
 // Committed acknowledges the window if the request's own run has finished, which lets the source
 // discard that part of its log. It reports whether there is more to export.
 func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcome.Result) bool {
@@ -232,6 +242,7 @@ func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcom
 	c.closeBatch()
 	c.request.From = c.window.Position
 	c.acknowledge(ctx, r)
+	c.freshness.publish(ctx, c.window, c.tables.Absent, r.State().Begun.Slot+1)
 	c.steps.committed(c.window, req.Log)
 	hasMore := c.window.More || c.window.MoreCopies
 	if !hasMore || r.Code != outcome.Done {

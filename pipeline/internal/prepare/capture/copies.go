@@ -99,7 +99,7 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 		partial = j.Ledger.LostTables(ctx, from.Previous.Begun)
 	}
 
-	var mu sync.Mutex           // guards gaps and c.foreign
+	var mu sync.Mutex           // guards gaps, c.foreign and c.freshness
 	gaps := map[string]string{} // why a table needs a copy, by Ref
 	err = request.Each(ctx, c.tables.All, func(ctx context.Context, t *request.Table) error {
 		check := tableCheck{
@@ -109,6 +109,7 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 			resynced: resynced[t],
 			copied:   c.request.Copy[t.Listed.Ref],
 			partial:  partial[t.Name],
+			owned:    map[string]int{},
 		}
 		gap, err := check.run(ctx, j.Ledger)
 
@@ -116,6 +117,10 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 		defer mu.Unlock()
 		if gap != "" {
 			gaps[t.Listed.Ref] = gap
+		}
+		c.freshness.claims[t] = check.owned
+		if gap != "" && !check.wasLeftOut() {
+			c.freshness.damaged = append(c.freshness.damaged, t)
 		}
 		if foreign, ok := errors.AsType[*foreignMirror](err); ok {
 			c.foreign = append(c.foreign, foreign)
@@ -168,6 +173,9 @@ func (c *Tracker) resyncedTables(j *position.Job) (map[*request.Table]bool, erro
 func (c *Tracker) planCopies(ctx context.Context, j *position.Job, from position.Start, d *changes.Diverged) error {
 	// The tables may only seem to have diverged, because another process has committed meanwhile.
 	if err := j.CheckOvertaken(ctx, from); err != nil {
+		return err
+	}
+	if err := c.freshness.withdraw(ctx, c.freshness.damaged); err != nil {
 		return err
 	}
 	if err := c.addReferrers(ctx, j, d.Tables); err != nil {
@@ -239,9 +247,13 @@ func (c *Tracker) restartCommand(env *process.Env) (command, effect string) {
 }
 
 // Reserve fails if the destination of a table's first copy has rows that the copy would not replace.
-// Otherwise it takes over the mirrors of other jobs that the run is going to replace.
+// Otherwise it marks the mirrors that the run is going to replace as incomplete, and takes over those of
+// other jobs.
 func (c *Tracker) Reserve(ctx context.Context, records *history.Scanner, at position.Placement) (position.Placement, error) {
 	if err := c.checkFirstCopies(ctx, records, at.Tables.All); err != nil {
+		return at, err
+	}
+	if err := c.freshness.withdrawCopies(ctx); err != nil {
 		return at, err
 	}
 	return at, request.Each(ctx, at.Tables.All, takeOver)

@@ -62,6 +62,7 @@ func (t tableCheck) claimMirrors(ctx context.Context, ledger *history.Ledger) (c
 			return false, t.refuse(&foreignMirror{table: t.Listed.Ref, to: sink.To, owner: *owner}, t.hasWritten(mirror))
 		}
 		t.Claims[mirror.Identity()] = claim
+		t.owned[sink.To] = claim.Takeovers
 
 		if t.hasWritten(mirror) && takeovers != t.stamps()[mirror.Identity()].Takeovers {
 			changedOwner = true

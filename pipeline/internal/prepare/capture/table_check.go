@@ -22,6 +22,8 @@ type tableCheck struct {
 	resynced bool // --resync names the table
 	copied   bool // the run copies the table again, for --resync or another reason
 	partial  bool // the previous commit has lost the table's staged changes
+
+	owned map[string]int // receives the takeovers of each mirror that the job may write to, by address
 }
 
 // run returns why the log cannot bring the table's destinations up to date, or "". It fails if one of
@@ -42,8 +44,7 @@ func (t tableCheck) run(ctx context.Context, root *history.Ledger) (gap string, 
 		return "", err
 	}
 
-	// A commit that leaves a table out, and so skips its changes, clears the High of its position.
-	wasLeftOut := t.Record.Position != nil && t.Record.Position.High == ""
+	wasLeftOut := t.wasLeftOut()
 	hasMoved := t.known.Position != nil && !strings.EqualFold(t.known.Schema, t.Listed.Name.Schema)
 	switch {
 	case wasLeftOut && t.known.Postponed != nil:
@@ -65,6 +66,11 @@ func (t tableCheck) run(ctx context.Context, root *history.Ledger) (gap string, 
 		return loss.String(), nil
 	}
 	return "", err
+}
+
+// wasLeftOut reports whether a commit has skipped the table's changes, which clears the High of its position.
+func (t tableCheck) wasLeftOut() bool {
+	return t.Record.Position != nil && t.Record.Position.High == ""
 }
 
 // written returns what the table's last commit has written, or nil.

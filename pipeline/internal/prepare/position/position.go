@@ -66,6 +66,7 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (Placement, *publish.Ma
 		if mustCommit {
 			err = j.readNothing(ctx, &step, from.Previous)
 		} else {
+			tracker.UpToDate(ctx)
 			err = ErrUpToDate
 		}
 	}
@@ -101,6 +102,9 @@ type Tracker interface {
 	// Job.Stay, and return it even with an error, because the caller needs the step's Tables to
 	// handle the error.
 	Advance(ctx context.Context, j *Job, from Start) (Step, error)
+
+	// UpToDate is called if that step has nothing to commit, while the job's sinks are still open.
+	UpToDate(ctx context.Context)
 
 	// Reserve is called for a run that has data, once its columns are resolved and its sinks are
 	// open. It may reduce what the run reads.
@@ -140,6 +144,7 @@ func (singleRun) Reserve(_ context.Context, _ *history.Scanner, at Placement) (P
 	return at, nil
 }
 
+func (singleRun) UpToDate(context.Context)                                          {}
 func (singleRun) Committed(context.Context, *request.Request, *outcome.Result) bool { return false }
 func (singleRun) Advise(_ *request.Request, err error) error                        { return err }
 func (singleRun) Close(context.Context, *request.Request, *outcome.Result)          {}

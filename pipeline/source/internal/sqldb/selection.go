@@ -44,7 +44,7 @@ const (
 func (c Choice) Selected() bool { return c >= Matched }
 
 // bookkeeping lists the tables that clinkctl's sinks create for themselves.
-var bookkeeping = []string{"clinkctl_metadata", "clinkctl_commits"}
+var bookkeeping = []string{"clinkctl_metadata", "clinkctl_commits", "clinkctl_freshness"}
 
 // Selector applies a job's patterns, and remembers which of them have matched.
 type Selector struct {

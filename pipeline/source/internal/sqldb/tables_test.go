@@ -38,7 +38,7 @@ func testTables(t *testing.T, create func(*testing.T) *database) {
 }
 
 func selection(db *database) {
-	db.create("a", "b", "tmp_1", "clinkctl_metadata", "clinkctl_commits", "clinkctl_jobs")
+	db.create("a", "b", "tmp_1", "clinkctl_metadata", "clinkctl_commits", "clinkctl_freshness", "clinkctl_jobs")
 	db.exec("CREATE VIEW v AS SELECT * FROM b")
 	db.equal(db.list("*", "-tmp_*").refs(), "[a b clinkctl_jobs]")
 	db.equal(db.list("*.*", "-*.tmp_?").refs(), "[a b clinkctl_jobs]")

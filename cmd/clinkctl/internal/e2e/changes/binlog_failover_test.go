@@ -24,6 +24,16 @@ func (s *mysqlServer) root() side {
 // catchUp applies what a primary has logged so far, and leaves the server promoted.
 func (s *mysqlServer) catchUp(primary *mysqlServer) {
 	s.t.Helper()
+	s.replicate(primary)
+
+	db := s.root()
+	defer db.mysql.Close()
+	db.query("STOP REPLICA; RESET REPLICA ALL")
+}
+
+// replicate makes the server a replica, and waits until it has what the primary has logged so far.
+func (s *mysqlServer) replicate(primary *mysqlServer) {
+	s.t.Helper()
 	from, db := primary.root(), s.root()
 	defer from.mysql.Close()
 	defer db.mysql.Close()
@@ -38,7 +48,7 @@ func (s *mysqlServer) catchUp(primary *mysqlServer) {
 	if db.query(wait)[0] != "0" {
 		s.t.Fatalf("the replica has not reached %s: %s\n%s", gtids, db.query("SHOW REPLICA STATUS"), s.sh("tail log.err"))
 	}
-	db.query("STOP REPLICA; RESET REPLICA ALL; SET GLOBAL " + delay + " = @delay")
+	db.query("SET GLOBAL " + delay + " = @delay")
 }
 
 // moveTo makes the job and the application use another server.

@@ -116,6 +116,9 @@ type Native struct {
 	// Binary, from a source, offers values in the server's binary form. In a sink's schema, it means
 	// that the column's strings are in that form.
 	Binary bool
+	// Definition, from a source, describes an enum, extension type or collation that Type leaves out.
+	// In a sink's schema, it names those that the column keeps. Its format is internal.
+	Definition string
 }
 
 // Notation describes how a text source writes a column's dates or numbers.

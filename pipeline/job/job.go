@@ -195,6 +195,7 @@ func (d *decoding) job(top *section) *Job {
 	d.rejects(top, p, violations)
 	d.checkCapture(top, p)
 	d.checkDelivery(top, p)
+	decodeKeepDefinitions(top, p)
 	d.warnIgnored(p)
 	d.apart(p)
 	d.checkSQL(top, p)

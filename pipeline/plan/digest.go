@@ -42,6 +42,7 @@ func (p Plan) withoutRunSettings() Plan {
 	p.ExpectRows = nil
 	p.MinRows = 0
 	p.YieldAfter = 0
+	p.KeepDefinitions = false
 	p.Source.ByRanges = false
 	p.Source.Layout = nil
 	p.Requested = nil

@@ -28,6 +28,7 @@ func (p Plan) withNative(columns []columnar.Column) []columnar.Column {
 	if p.Source.Format == "" {
 		for i, c := range columns {
 			columns[i].Native = columnar.Native{Server: p.Source.Connector, Type: p.Resolved.Native[c.Name], Binary: p.PassesBinary(c.Name)}
+			columns[i].Native.Definition = p.Resolved.Definitions[c.Name]
 		}
 	}
 	return columns

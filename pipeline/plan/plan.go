@@ -59,6 +59,8 @@ type Plan struct {
 
 	// YieldAfter is how long the source's application may wait for a snapshot; 0 means without a limit.
 	YieldAfter Duration `json:"yield_after,omitempty"`
+	// KeepDefinitions gives created tables the types, collations and indexes of their source.
+	KeepDefinitions bool `json:"keep_definitions,omitempty"`
 	// PostponeTables is on_table_error: postpone.
 	PostponeTables bool `json:"postpone_tables,omitempty"`
 

@@ -34,6 +34,8 @@ type Resolved struct {
 	Binary []string `json:"binary,omitempty"`
 	// Native has the columnar.Native.Type of output columns.
 	Native map[string]string `json:"native,omitempty"`
+	// Definitions has their columnar.Native.Definition.
+	Definitions map[string]string `json:"definitions,omitempty"`
 	// Traits has what expressions must know about source columns besides their types.
 	Traits map[string]string `json:"traits,omitempty"`
 	// WideFactors has the source columns whose decimals give a product 38 digits.

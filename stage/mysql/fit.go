@@ -25,6 +25,7 @@ func (c *column) declaredType() nativeType {
 // its values. For example, int(11) becomes int, and datetime(0) becomes datetime.
 func (n nativeType) canonical() nativeType {
 	n.key = false
+	n.keepsCollation = false
 	if n.base == "boolean" {
 		return nativeType{base: "tinyint"}
 	}
@@ -216,6 +217,9 @@ func hasAllLabels(n, other nativeType) bool {
 // the collation is compared only for a key column.
 func (c *column) hasType(n nativeType) bool {
 	own := c.declaredType().canonical()
+	if n.keepsCollation && own.collation != n.collation {
+		return false
+	}
 
 	// definitionOf substitutes an exact utf8mb4 collation for a NO PAD collation that the server
 	// lacks.

@@ -6,10 +6,11 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/table/tabledef"
 )
 
 // findIndexes sets each column's indexWidth: the number of columns in the widest index that
-// includes its whole value. The primary key does not count.
+// includes its whole value. The primary key does not count, nor do indexes copied from the source.
 func (s *store) findIndexes(ctx context.Context, columns []*column) error {
 	type indexPart struct {
 		IndexName   string
@@ -18,7 +19,7 @@ func (s *store) findIndexes(ctx context.Context, columns []*column) error {
 	parts, err := dbconn.Collect[indexPart](s.queryCatalog(ctx, catalogQuery{
 		view:   "statistics",
 		output: "index_name, IF(sub_part IS NULL, column_name, '') AS whole_column",
-		rest:   "AND index_type = 'BTREE' AND index_name <> 'PRIMARY'",
+		rest:   "AND index_type = 'BTREE' AND index_name <> 'PRIMARY' AND index_name NOT LIKE '" + tabledef.IndexPrefix + "%'",
 	}))
 
 	widths := map[string]int{}

@@ -26,7 +26,8 @@ type nativeType struct {
 	attributes string // such as " unsigned", with the leading space
 	collation  string
 
-	key bool // the column is in a unique key of the source
+	key            bool // the column is in a unique key of the source
+	keepsCollation bool // an existing column needs this very collation, and not just its character set
 }
 
 // parseNative returns a source column's own type, or zero unless the source is MySQL or MariaDB.
@@ -34,7 +35,10 @@ func parseNative(n columnar.Native) nativeType {
 	if n.Server != backendName {
 		return nativeType{}
 	}
-	return parseType(n.Type)
+
+	t := parseType(n.Type)
+	t.keepsCollation = t.collation != "" && n.Definition != ""
+	return t
 }
 
 // parseType parses a type such as "decimal(10,2) unsigned". It returns zero if it cannot.

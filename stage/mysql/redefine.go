@@ -33,6 +33,7 @@ type editedTable struct {
 	created  string   // the output of SHOW CREATE TABLE; "" if no column is edited
 	clauses  []string // the clauses of its ALTER TABLE statement
 	changed  []string // columns whose type changes
+	retyped  []string // those of changed whose indexes may not suit their new type
 	dropped  []string // columns to drop
 	oldKey   []string // the columns of the primary key, if that key is dropped
 	released []string // columns that get no more values, so that references to them are dropped
@@ -128,7 +129,8 @@ func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) er
 		}
 	}
 
-	t.clauses = append(t.clauses, dropSearchIndexes(t.created, t.changed)...)
+	t.clauses = append(t.clauses, dropIndexes(searchIndex, t.created, t.changed)...)
+	t.clauses = append(t.clauses, dropIndexes(copiedIndex, t.created, t.retyped)...)
 	if wanted.AddKey != nil && (!hasKey || wanted.DropKey) {
 		t.clauses = append(t.clauses, "ADD PRIMARY KEY ("+nameList(wanted.AddKey)+")")
 	}
@@ -189,6 +191,9 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 			attributes = jsonCheck.ReplaceAllString(attributes, "")
 			changes = true
 			t.changed = append(t.changed, quoteName(c.name))
+			if !c.keepsIndexesAs(to) {
+				t.retyped = append(t.retyped, quoteName(c.name))
+			}
 		}
 	}
 

@@ -142,11 +142,11 @@ func (s *store) runSearch(ctx context.Context, query string, args []any, visit f
 // searchIndex matches, in the output of SHOW CREATE TABLE, an index that AddIndex has created.
 var searchIndex = regexp.MustCompile("(?m)^  KEY (`" + upsert.SearchIndexPrefix + "\\w+`) (.*)")
 
-// dropSearchIndexes returns the clauses that drop the search indexes on any of the quoted columns,
-// whose new types may not suit an index. The next search adds its index again. created is the
-// output of SHOW CREATE TABLE.
-func dropSearchIndexes(created string, columns []string) (clauses []string) {
-	for _, index := range searchIndex.FindAllStringSubmatch(created, -1) {
+// dropIndexes returns the clauses that drop the job's own indexes, which match a pattern, on any of
+// the quoted columns, whose new types may not suit an index. The job adds again those that it still
+// needs. created is the output of SHOW CREATE TABLE.
+func dropIndexes(pattern *regexp.Regexp, created string, columns []string) (clauses []string) {
+	for _, index := range pattern.FindAllStringSubmatch(created, -1) {
 		name, list := index[1], index[2]
 		if slices.ContainsFunc(columns, func(column string) bool { return strings.Contains(list, column) }) {
 			clauses = append(clauses, "DROP INDEX "+name)

@@ -270,7 +270,7 @@ func addColumn(to stage.ColumnChange) (string, error) {
 	if len(to.Name) > maxName || to.Name == "" || strings.ContainsRune(to.Name, 0) {
 		return "", fmt.Errorf("a name has 1 to %d bytes and no NUL; %s", maxName, renameAdvice(to.Name, to.Type))
 	}
-	return "ADD COLUMN " + dbconn.QuotePostgres(to.Name) + " " + cmp.Or(nativeType(to.Native), changedType(to)), nil
+	return "ADD COLUMN " + dbconn.QuotePostgres(to.Name) + " " + withDefinition(cmp.Or(nativeType(to.Native), changedType(to)), to.Native), nil
 }
 
 // widen returns the ALTER TABLE clause that gives the column a wider type. An error says why that

@@ -156,6 +156,14 @@ func (c column) builtInType() (t builtIn, custom bool) {
 // fit compares the column's type with the type that a new table would have for a source column. The
 // zero result means that the column needs no change.
 func (c column) fit(source columnar.Column) features.Fit {
+	if source.Native.Definition != "" {
+		return c.fitKept(source)
+	}
+	return c.fitMapped(source)
+}
+
+// fitMapped is fit for the built-in type that the source's type maps to.
+func (c column) fitMapped(source columnar.Column) features.Fit {
 	own, custom := c.builtInType()
 	wanted := parseBuiltIn(createdType(source))
 	both, longer := own.widenedFor(wanted)
@@ -165,6 +173,24 @@ func (c column) fit(source columnar.Column) features.Fit {
 		return features.Fit{}
 	}
 	return features.Fit{Wanted: createdType(source), Holds: both == own, Longer: longer}
+}
+
+// retypeFor returns the ALTER TABLE clause that gives the column a source column's type, or "" if it
+// needs none. If widens is set, the new type also holds the present values.
+func (c column) retypeFor(source columnar.Column, widens bool) string {
+	if source.Native.Definition != "" {
+		return c.retypeKept(source, widens)
+	}
+
+	own, _ := c.builtInType()
+	to := parseBuiltIn(createdType(source))
+	if widens {
+		to, _ = own.widenedFor(to)
+	}
+	if to == own || c.fit(source).Wanted == "" {
+		return ""
+	}
+	return c.retype(to)
 }
 
 // retype returns the ALTER TABLE clause that converts the column and its values to another type.

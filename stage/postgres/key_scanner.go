@@ -86,7 +86,7 @@ func (c column) isReadAsString() bool {
 	if c.base == "numeric" {
 		return c.sourceType(columnar.Type{}).Kind != columnar.Decimal
 	}
-	return slices.Contains([]string{"inet", "cidr", "macaddr", "macaddr8"}, c.base) || c.unmodified == "citext"
+	return slices.Contains([]string{"inet", "cidr", "macaddr", "macaddr8"}, c.base) || c.unmodified == "citext" || c.unmodified == "ltree"
 }
 
 // keyPager implements upsert.KeyPager with a unique index.

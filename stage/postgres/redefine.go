@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/tabledef"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
@@ -54,6 +55,7 @@ type editedTable struct {
 	relation
 	clauses  []string // the clauses of its ALTER TABLE statement
 	changed  []string // columns whose type changes, which a foreign key cannot use meanwhile
+	retyped  []string // those of changed that get more than a higher limit
 	dropped  []string // columns that are dropped
 	dropsKey bool     // its primary key is dropped
 	released []string // columns that get no more values, so that no foreign key may refer to them
@@ -101,11 +103,15 @@ func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Re
 		tables[t.name] = t
 		names = append(names, t.name)
 
-		unindex, err := t.dropSearchIndexes(ctx, conn, t.changed)
+		searchIndexes, err := t.dropIndexes(ctx, conn, upsert.SearchIndexPrefix, t.changed)
 		if err != nil {
 			return nil, nil, err
 		}
-		statements = slices.Concat(statements, unindex, alter.Statement(t.name, t.clauses))
+		copiedIndexes, err := t.dropIndexes(ctx, conn, tabledef.IndexPrefix, t.retyped)
+		if err != nil {
+			return nil, nil, err
+		}
+		statements = slices.Concat(statements, searchIndexes, copiedIndexes, alter.Statement(t.name, t.clauses))
 	}
 
 	before, after, err := aroundForeignKeys(ctx, conn, names, tables)
@@ -151,16 +157,16 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 	// A converted column gets the source's type. A widened one must also hold its present values.
 	each(slices.Concat(wanted.Widen, wanted.Convert), func(c column, name string) string {
 		source, _ := alter.Named(wanted.Columns, name)
-		own, _ := c.builtInType()
-		to := parseBuiltIn(createdType(source))
-		if slices.Contains(wanted.Widen, name) {
-			to, _ = own.widenedFor(to)
-		}
-		if to == own || c.fit(source).Wanted == "" {
+		clause := c.retypeFor(source, slices.Contains(wanted.Widen, name))
+		if clause == "" {
 			return ""
 		}
+
 		t.changed = append(t.changed, c.name)
-		return c.retype(to)
+		if !c.fit(source).Longer {
+			t.retyped = append(t.retyped, c.name)
+		}
+		return clause
 	})
 
 	each(slices.Concat(wanted.Relax, wanted.Require), func(c column, name string) string {

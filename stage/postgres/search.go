@@ -208,10 +208,10 @@ func (s *sink) runSearch(ctx context.Context, sql string, params [][]byte, oids 
 	return upsert.UnsearchableIfRefused(dbconn.Refuse(err))
 }
 
-// dropSearchIndexes returns the statements that drop the indexes which searches have added on the
-// given columns. The columns' new types may not suit these indexes. The next search adds its index
-// again.
-func (r relation) dropSearchIndexes(ctx context.Context, conn *pgconn.PgConn, columns []string) (statements []string, _ error) {
+// dropIndexes returns the statements that drop the job's own indexes, whose names have a prefix, on
+// the given columns. The columns' new types may not suit these indexes. The job adds again those
+// that it still needs.
+func (r relation) dropIndexes(ctx context.Context, conn *pgconn.PgConn, prefix string, columns []string) (statements []string, _ error) {
 	if len(columns) == 0 {
 		return nil, nil
 	}
@@ -220,7 +220,7 @@ func (r relation) dropSearchIndexes(ctx context.Context, conn *pgconn.PgConn, co
 	rows, err := dbconn.Collect[dependency](dbconn.Query(ctx, conn, `SELECT quote_ident(relname) AS index_name, attname AS column_name
 		FROM pg_depend JOIN pg_class c ON classid = 'pg_class'::regclass AND c.oid = objid JOIN pg_attribute ON attrelid = refobjid AND attnum = refobjsubid
 		WHERE refclassid = 'pg_class'::regclass AND refobjid = $1::regclass AND starts_with(relname::text, $2) ORDER BY 1`,
-		r.name, upsert.SearchIndexPrefix))
+		r.name, prefix))
 
 	for _, row := range rows {
 		if slices.Contains(columns, row.ColumnName) {

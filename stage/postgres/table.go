@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/tabledef"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -97,6 +98,10 @@ type column struct {
 	delimiter           byte   // separates an array's elements
 	money               moneyNotation
 	inferred            bool // clinkctl inferred the type from text; see features.InferredComment
+
+	kept             tabledef.Column // its enum, json or extension type, and its collation
+	nondeterministic bool            // that collation lets different strings be equal
+	isUsersType      bool            // a domain or composite type, which no job creates
 }
 
 // typeOfColumn is a FROM item for the row of pg_type with the OID type_id. OFFSET 0 makes the join
@@ -110,6 +115,8 @@ type columnRow struct {
 	IsArray, IsGenerated, IsDomain, IsPrimary      bool
 	NotNull, AlwaysIdentity, HasDefault            bool
 	CollateClause, Delimiter, MoneySample, Comment string
+	Kept                                           string
+	Nondeterministic, IsUsersType                  bool
 }
 
 // columns reads the table's columns in order. It returns none if the table does not exist.
@@ -132,8 +139,15 @@ func (r relation) columns(ctx context.Context, lookup lookupFunc) (columns []col
 			(SELECT ' COLLATE ' || collnamespace::regnamespace || '.' || quote_ident(collname)
 				FROM pg_collation WHERE oid = attcollation AND oid <> typcollation) AS collate_clause,
 			`+dbconn.PostgresFamily+` AS family, typdelim AS delimiter,
-			CASE typname WHEN 'money' THEN 1234.5::money::text END AS money_sample, col_description(attrelid, a.attnum) AS comment
+			CASE typname WHEN 'money' THEN 1234.5::money::text END AS money_sample, col_description(attrelid, a.attnum) AS comment,
+			CASE WHEN kind IS NOT NULL OR attcollation <> typcollation THEN json_build_object(
+				'type', CASE WHEN kind IS NOT NULL THEN json_build_object(`+dbconn.PostgresTypeName+`, 'array', is_array) END,
+				'collation', (SELECT json_build_object('schema', (parse_ident(collnamespace::regnamespace::text))[1], 'name', collname)
+					FROM pg_collation WHERE oid = attcollation AND oid <> typcollation)) END AS kept,
+			(SELECT NOT collisdeterministic FROM pg_collation WHERE oid = attcollation) AS nondeterministic,
+			depth > is_array::int OR kind = 'composite' AS is_users_type
 		FROM c CROSS JOIN `+typeOfColumn+` JOIN pg_attribute a ON attrelid = to_regclass(arg1) AND a.attnum = c.attnum
+			CROSS JOIN LATERAL (SELECT `+dbconn.PostgresKind+` AS kind) k
 		ORDER BY c.attnum, depth DESC`, r.name))
 
 	for _, row := range rows {
@@ -155,6 +169,10 @@ func (r relation) columns(ctx context.Context, lookup lookupFunc) (columns []col
 			delimiter:      row.Delimiter[0],
 			money:          moneyNotationOf(row.MoneySample),
 			inferred:       strings.Contains(row.Comment, features.InferredComment),
+
+			kept:             tabledef.Decode[tabledef.Column](row.Kept),
+			nondeterministic: row.Nondeterministic,
+			isUsersType:      row.IsUsersType,
 		})
 	}
 	return columns, err
@@ -268,7 +286,7 @@ func (s *sink) create(ctx context.Context, schema *columnar.Schema) error {
 				c.Name, maxName, advice.Key("source.columns")))
 		}
 
-		definition := dbconn.QuotePostgres(c.Name) + " " + createdType(c)
+		definition := dbconn.QuotePostgres(c.Name) + " " + withDefinition(createdType(c), c.Native)
 		if c.Required || slices.Contains(s.notNull, c.Name) {
 			definition += " NOT NULL"
 		}

@@ -15,6 +15,9 @@ type Written struct {
 	// Populated has the identities of the upserted tables that had rows, to which the run adds. They keep
 	// their identities when they are recreated.
 	Populated []string `json:"populated,omitempty"`
+
+	// KeepsTypes means that the table has been loaded with keep_definitions.
+	KeepsTypes bool `json:"keeps_types,omitempty"`
 }
 
 // Migration returns why the values that were written may differ from those of a source with these

@@ -56,6 +56,9 @@ func (r *resolution) fitNative(ctx context.Context) error {
 		isOther := func(c nativeColumn) bool { return !features.IsDecimalText(c.Column) }
 		p.Resolved.Native = outputTypes(slices.DeleteFunc(slices.Clone(columns), isOther))
 	}
+	if err := matchDefinitions(ctx, r, columns); err != nil {
+		return err
+	}
 	if err := r.fitOutput(ctx); err != nil || len(own) < len(sinks) { // it compares the exported types
 		return err
 	}

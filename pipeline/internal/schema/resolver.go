@@ -67,6 +67,8 @@ type Resolution struct {
 	NeedsCopy bool
 	// Searched has the previous export, or nil, of each destination whose manifests were read.
 	Searched map[string]*history.Previous
+	// Definitions has an entry for each SQL table that the run creates, or that keeps its source's types.
+	Definitions []Definition
 }
 
 // resolution is the state of one call of Explain.

@@ -34,6 +34,7 @@ func (r *resolution) recordWritten(ctx context.Context) (err error) {
 		now.Former = append(now.Former, t.former...)
 		now.Retyped = append(now.Retyped, t.retyped...)
 	}
+	now.KeepsTypes = keepsTypes(r)
 	p.Resolved.Written = now
 	evidence := job.ChangedValues(p.Sinks, r.written, columns)
 	if src, ok := r.Source.(origin.Source); ok && job.Position == tablechange.Cursor && slices.ContainsFunc(p.Sinks, plan.Sink.Upserts) {

@@ -132,6 +132,11 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 	if err := c.inspect(ctx, schema, tables); err != nil {
 		return err
 	}
+	if s.WithIndexes {
+		if err := c.listIndexes(ctx, schema, tables); err != nil {
+			return err
+		}
+	}
 	for _, t := range tables {
 		l.Tables = append(l.Tables, *t)
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/table/tabledef"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -44,6 +45,7 @@ func (db *database) NativeTypes(_ context.Context, _ sqldb.Relation, fields []sq
 		if i >= 0 && t.Family == "" {
 			shown := db.shown[i]
 			t.Type = shown.Type
+			t.Definition = tabledef.Encode(shown.describe())
 			if shown.Collation != "" {
 				t.Type += " COLLATE " + shown.Collation
 				if shown.Key == "PRI" || shown.Key == "UNI" {
@@ -54,4 +56,16 @@ func (db *database) NativeTypes(_ context.Context, _ sqldb.Relation, fields []sq
 		types = append(types, t)
 	}
 	return types, nil
+}
+
+// describe returns what a server of another kind cannot keep of the column. A binary collation does
+// not count, because any server tells the same strings apart.
+func (c shownColumn) describe() (source tabledef.Source) {
+	if strings.HasPrefix(c.Type, "enum(") || strings.HasPrefix(c.Type, "set(") {
+		source.Kind = tabledef.Enum
+	}
+	if !strings.HasSuffix(c.Collation, "_bin") {
+		source.Collation.Name = c.Collation
+	}
+	return source
 }

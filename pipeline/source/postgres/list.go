@@ -223,6 +223,8 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 			IsView:     r.kind == plainView,
 			Unreadable: r.unreadable(rows[i]),
 			MayFilter:  r.secured || r.kind == plainView,
+
+			OmitsChildren: r.partial,
 		}
 		for _, s := range r.stores {
 			t.Bytes += s.bytes
@@ -260,6 +262,12 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 
 	if c.captures {
 		if err := c.listUniqueKeys(ctx, oids, l.Tables); err != nil {
+			return l, err
+		}
+	}
+
+	if s.WithIndexes {
+		if err := c.listIndexes(ctx, l.Tables); err != nil {
 			return l, err
 		}
 	}

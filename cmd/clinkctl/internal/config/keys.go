@@ -133,6 +133,7 @@ func JobKeys() []Option {
 		{"max_rejects", "", "Maximum number of rejected rows"},
 		{"commit_wait", "", "How long to retry an unavailable destination during commit"},
 		{"on_table_error", FileOnly, "Action if one of many tables fails; postpone commits the others and exits 4, and needs on_schema_change: follow"},
+		{"keep_definitions", FileOnly, "Give the SQL tables that the job creates their source's indexes and, within one database family, its enums, collations, json and extension types; needs on_schema_change: follow"},
 		{"yield_after", FileOnly, "Release the snapshot of a PostgreSQL or MySQL source and start over once a migration has waited this long for it (default: never)"},
 		{"max_run", "", "Longest expected run; a longer one logs a warning, and destinations must keep staged files for this plus the maximum downtime"},
 		{"max_downtime", "", "Longest expected delay before an interrupted run is resumed"},

@@ -117,6 +117,8 @@ func (c *command) prepareAndFinish(ctx context.Context) (*outcome.Result, error)
 		return new(c.Runner.ContinueExport(ctx, r, run.OptionsFor(c.req.Plan))), nil
 	}
 
+	c.copied.add(p.tables)
+
 	// The source's snapshot may have been released during the preparation.
 	if err := c.guard.Err(); err != nil {
 		return nil, err

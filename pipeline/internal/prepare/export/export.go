@@ -54,6 +54,7 @@ func (exporter *Exporter) newCommand(spec plan.Plan) *command {
 		exceptions: request.Exceptions{BacksOff: spec.PostponeTables && !resyncs},
 		sampling:   schema.TrySample,
 		tried:      map[runstate.Token]error{},
+		copied:     copiedTables{},
 	}
 }
 
@@ -112,6 +113,8 @@ type command struct {
 
 	// tried has the runs not to work on again. The value says why a run is unreadable, or is nil.
 	tried map[runstate.Token]error
+
+	copied copiedTables
 
 	// What the command reports besides the result of its last attempt.
 	others    []outcome.Result // the job's other runs that it has worked on

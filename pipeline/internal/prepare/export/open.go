@@ -153,6 +153,11 @@ func (o *opened) check(ctx context.Context) error {
 		return err
 	}
 
+	if err := createTypes(ctx, o.tables); err != nil {
+		return err
+	}
+	reportLosses(o.req, o.tables)
+
 	if err := o.Schema.Loosen(ctx, append(o.compared(), o.unloadedTables()...)); err != nil {
 		return err
 	}

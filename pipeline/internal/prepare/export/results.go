@@ -64,6 +64,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	c.tracker.Close(ctx, req, r)
 	c.addFindings(ctx, r)
 	c.maintainIdle(ctx, r)
+	c.buildIndexes(ctx, r)
 
 	// A new commit may change what can be done about the other runs that are suspended.
 	if r.Outcome == runstate.Done && !r.Already {

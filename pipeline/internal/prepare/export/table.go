@@ -30,6 +30,8 @@ type table struct {
 	needsCopy         bool            // the job reads those rows again
 
 	searched map[string]*history.Previous // of a member; see schema.Resolution
+
+	definitions []schema.Definition
 }
 
 // resolveColumns detects the table's format and infers its columns. It stores the resolved plan and
@@ -47,6 +49,7 @@ func resolveColumns(ctx context.Context, t *table) error {
 
 	t.Input = r.Source
 	t.changes = r.Changes
+	t.definitions = r.Definitions
 	if t.Name != "" {
 		t.searched = r.Searched
 	}

@@ -25,7 +25,7 @@ func Constrain(ctx context.Context, p plan.Plan, sources source.Opener, backendO
 	if !p.Follow || p.Source.Table == "" || !slices.ContainsFunc(p.Sinks, creates) {
 		return p, nil
 	}
-	t, err := lookUp(ctx, p, sources)
+	t, err := LookUp(ctx, p, sources)
 	if err != nil {
 		return p, err
 	}
@@ -45,9 +45,9 @@ func Constrain(ctx context.Context, p plan.Plan, sources source.Opener, backendO
 	return p, nil
 }
 
-// lookUp describes a plan's only table. One that is not listed has no constraints, and reading it
+// LookUp describes a plan's only table. One that is not listed has no constraints, and reading it
 // reports why.
-func lookUp(ctx context.Context, p plan.Plan, sources source.Opener) (Table, error) {
+func LookUp(ctx context.Context, p plan.Plan, sources source.Opener) (Table, error) {
 	name := p.Source.Table
 	p.Source.Table = ""
 	p.Source.Cursor = nil

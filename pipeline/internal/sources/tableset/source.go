@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/table/tabledef"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -31,6 +32,9 @@ type Table struct {
 	Columns    []string
 	MayFilter  bool  // it is a view, or row-level security applies to it
 	Unreadable error // why the role cannot read it, and the fix; nil if it can
+
+	Indexes       []tabledef.Index // listed only for keep_definitions
+	OmitsChildren bool             // a query of it also returns the rows of inheriting tables, but its export does not
 }
 
 // LockLimit is how long a job that postpones tables waits for one that is locked, unless its session has a

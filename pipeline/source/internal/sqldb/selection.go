@@ -53,6 +53,8 @@ type Selector struct {
 	passedOver       []string // for each include pattern, a relation that it matches but cannot select, and why
 	views            bool     // wildcards select views too
 	seen             []Entry  // every relation that was passed to Choose
+
+	WithIndexes bool // the listing includes the tables' indexes
 }
 
 // NewSelector returns the selector of a source with many tables.

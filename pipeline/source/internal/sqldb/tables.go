@@ -77,6 +77,7 @@ func OpenTables(ctx context.Context, p plan.Plan, d Dialect, c Catalog, readers 
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}
+	selector.WithIndexes = p.KeepDefinitions
 
 	t := &tables{
 		path:     p.Source.Path,

@@ -255,9 +255,13 @@ func (c *Tracker) Committed(ctx context.Context, req *request.Request, r *outcom
 }
 
 // Close undoes the setup of a first run that has failed, checks that the application can write to
-// the source's tables, and adds the state of the log to the result. It then releases the source.
+// the source's tables, and adds the state of the log to the result.
 func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Result) {
-	defer c.Release()
+	// A command that goes on to build indexes keeps the job's lock. Another run would otherwise find
+	// a mirror locked by the build, and postpone it.
+	if !req.Plan.KeepDefinitions {
+		defer c.Release()
+	}
 	if c.log == nil {
 		return
 	}

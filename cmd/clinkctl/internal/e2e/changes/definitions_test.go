@@ -223,6 +223,9 @@ func TestKeptIndexesSurviveAKill(t *testing.T) {
 				return j.mirror.value(building) != "", "no index is being built"
 			})
 			j.source.exec("BEGIN; LOCK TABLE t NOWAIT; COMMIT")
+			if strings.HasPrefix(name, "log") {
+				j.call("run", "--state", j.Path("other-host")).Exits(5, "")
+			}
 			must(t, p.Cmd.Process.Kill())
 			j.Wait(p)
 			must(t, holder.Close(t.Context()))

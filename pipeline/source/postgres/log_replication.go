@@ -176,7 +176,7 @@ var errOpenTransaction = errors.New("a transaction has been open for minutes; fi
 // place in the log. If existing is nil or lost, the new slot becomes the job's own. Otherwise it is
 // temporary, and serves only to give a copy its snapshot.
 func (l *changeLog) createSlot(ctx context.Context, r *replication, name string, existing *slotInfo) (snapshot string, at pglogrepl.LSN, err error) {
-	defer stall.Wait(ctx, "wait for open transactions to create the replication slot", name)()
+	defer stall.Wait(ctx, "create, once open transactions have ended, the replication slot", name)()
 
 	temporary := existing != nil && !existing.Lost
 	if temporary {

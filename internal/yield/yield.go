@@ -227,6 +227,16 @@ func (g *Guard) StartOver() (pause time.Duration, _ error) {
 	return pause, nil
 }
 
+// ForgetTimeout undoes TimedOut for an attempt that has committed all the same, so that the next one need
+// not repeat the wait.
+func (g *Guard) ForgetTimeout() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.release != nil && g.release.reason == timedOut {
+		g.release = nil
+	}
+}
+
 // Reset forgets the earlier attempts, once the command has made progress or needs a new run for another reason.
 func (g *Guard) Reset() {
 	g.mu.Lock()

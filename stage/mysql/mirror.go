@@ -129,6 +129,11 @@ func (x sharedTx) End(ctx context.Context, commit bool) error {
 	return x.tx.end(ctx, "ROLLBACK")
 }
 
+// Lock implements upsert.MirrorTx, by taking the table's metadata lock.
+func (x transaction) Lock(ctx context.Context) error {
+	return x.Exec(ctx, "SELECT 1 FROM "+x.name+" WHERE false FOR UPDATE")
+}
+
 // Update sets the values of the rows that exist, and returns the operations whose key has no row.
 func (x transaction) Update(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {
 	present, absent, err := x.lockAndSplit(ctx, ops, ops)

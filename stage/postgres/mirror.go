@@ -109,6 +109,11 @@ func (x sharedTx) Insert(ctx context.Context, records []upsert.NewRecord) (int, 
 // mirrorTx implements upsert.MirrorTx. It writes to one table within a sharedTx.
 type mirrorTx struct{ keyedTx }
 
+// Lock implements upsert.MirrorTx.
+func (x mirrorTx) Lock(ctx context.Context) error {
+	return x.run(ctx, func(ctx context.Context) error { return x.lockForInsert(ctx, x.conn) })
+}
+
 // Check checks the deferred constraints. That covers all tables of the transaction, so the error
 // names the tables of the violated constraint if it can.
 func (x mirrorTx) Check(ctx context.Context) error {

@@ -32,6 +32,8 @@ type Monitor struct {
 	now   func() time.Time
 	moved atomic.Bool // since the last Check
 
+	slowdowns sync.Map // the messages that Slowed has logged
+
 	mu          sync.Mutex
 	waits       []*wait // in the order they began
 	job, export string
@@ -52,6 +54,17 @@ func New(ctx context.Context, log *slog.Logger, now func() time.Time) (context.C
 	start := now()
 	m := &Monitor{log: log, now: now, began: start, progressed: start, warnAfter: Threshold}
 	return context.WithValue(ctx, contextKey{}, m), m
+}
+
+// Slowed warns, once per command, of something that makes it slower but does not stop it.
+func Slowed(ctx context.Context, message string, args ...any) {
+	m := From(ctx)
+	if m == nil {
+		return
+	}
+	if _, repeated := m.slowdowns.LoadOrStore(message, true); !repeated {
+		m.log.Warn(message, args...)
+	}
 }
 
 // From returns the context's Monitor, or nil. Advance, Reader and Stalled accept a nil Monitor.

@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -67,6 +68,8 @@ type NewRecord struct {
 type MirrorTx interface {
 	Tx
 	Clearer
+	// Lock takes the table lock that writing takes, which other writers can share.
+	Lock(ctx context.Context) error
 	// Update updates existing rows without changing their keys. It returns the operations whose key
 	// has no row.
 	Update(ctx context.Context, ops []Op) (absent []Op, err error)
@@ -160,13 +163,16 @@ func (m *Mirror) CommitAll(ctx context.Context, loads []features.TableLoad) erro
 func (m *Mirror) firstLoad(ctx context.Context, loads []features.TableLoad) (opentx.Tx, error) {
 	parallel := slices.ContainsFunc(loads, func(load features.TableLoad) bool { return mirrorOf(load).connections.Load() > 1 })
 	tx, err := m.load(ctx, loads, parallel)
-
-	// One transaction may succeed where several have failed. They can block each other, as through a
-	// trigger, or through an ALTER TABLE that has queued between them.
-	if parallel && err != nil && !isViolation(err) && ctx.Err() == nil {
-		return m.load(ctx, loads, false)
+	if !parallel || err == nil || isViolation(err) || ctx.Err() != nil {
+		return tx, err
 	}
-	return tx, err
+
+	// One transaction may succeed where several have failed. They can block each other, as through a trigger.
+	tx, serialErr := m.load(ctx, loads, false)
+	if serialErr == nil {
+		stall.Slowed(ctx, "a parallel load has failed, and was repeated on one connection; if that recurs, use one subtask", "error", err)
+	}
+	return tx, serialErr
 }
 
 // replay is the opentx.LoadFunc that repeats a lost transaction after the commit decision.
@@ -322,6 +328,14 @@ func (x *mirrorTx) write(ctx context.Context, protected map[string]bool) error {
 	}
 	if err := x.do(func() error { return x.insertReceipts(ctx) }); err != nil {
 		return err
+	}
+
+	for _, t := range x.tables {
+		if t.connections > 1 {
+			if err := t.loaders.begin(ctx, &copyWriter{tx: x.liveTx, table: t}); err != nil {
+				return t.blame(err)
+			}
+		}
 	}
 
 	x.guard = newActionGuard(x.tables, protected)

@@ -6,7 +6,10 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message/stall"
 )
 
 // A loader is a further transaction that inserts some rows of a slice beside the run's own transaction.
@@ -62,22 +65,40 @@ type loaders struct {
 	count loaderCount
 }
 
-// begin starts up to n loaders for a table. The caller's transaction must hold the run's receipt.
-func (l *loaders) begin(ctx context.Context, t *mirrorTable, n int) (err error) {
+// begin starts the loaders that help the run's own writer. Its transaction must hold the run's receipt,
+// and must not have written to the table yet.
+func (l *loaders) begin(ctx context.Context, own *copyWriter) (err error) {
+	t := own.table
 	l.count, err = readLoaderCount(ctx, t.sink)
 	if err != nil {
 		return err
 	}
 
-	for _, shared := range beginAvailable(ctx, t.sink.store.(MirrorStore), n) {
-		own := &mirrorTable{sink: t.sink, handle: t.handle}
-		l.open = append(l.open, &copyWriter{tx: keepAlive(ctx, shared), table: own})
+	for _, shared := range beginAvailable(ctx, t.sink.store.(MirrorStore), t.connections-1) {
+		table := &mirrorTable{sink: t.sink, handle: t.handle}
+		l.open = append(l.open, &copyWriter{tx: keepAlive(ctx, shared), table: table})
+	}
+	if available := 1 + len(l.open); available < t.connections {
+		stall.Slowed(ctx, "the destination has too few free connections, which delays each step; use fewer subtasks", "available", available)
 	}
 
-	return batch.UntilError(ctx, len(l.open), batch.Width, func(ctx context.Context, i int) error {
+	err = batch.UntilError(ctx, len(l.open), batch.Width, func(ctx context.Context, i int) error {
 		w := l.open[i]
 		return w.table.open(ctx, w.tx.shared)
 	})
+	if err != nil {
+		return err
+	}
+
+	// All lock the table at once. A CREATE INDEX that came between two of them would wait for the first
+	// and block the second, and no server can see that this is a deadlock.
+	var locking errgroup.Group
+	for _, w := range append([]*copyWriter{own}, l.open...) {
+		locking.Go(func() error {
+			return w.tx.do(func() error { return w.table.tx.Lock(ctx) })
+		})
+	}
+	return locking.Wait()
 }
 
 // beginAvailable begins as many of n transactions as the server allows, while leaving one connection

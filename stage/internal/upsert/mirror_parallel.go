@@ -11,10 +11,6 @@ import (
 
 // insertInParallel is insertCopy for a slice that the run's transaction shares with loaders.
 func (x *mirrorTx) insertInParallel(ctx context.Context, t *mirrorTable) error {
-	if err := t.loaders.begin(ctx, t, t.connections-1); err != nil {
-		return err
-	}
-
 	own := &copyWriter{tx: x.liveTx, table: t}
 	d := &distributor{own: own, idle: make(chan *copyWriter, 1+len(t.loaders.open))}
 	d.idle <- own

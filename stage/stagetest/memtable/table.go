@@ -197,6 +197,9 @@ func (x tableTx) Outdated(_ context.Context, ops []upsert.Op, _ bool) ([]bool, e
 	return make([]bool, len(ops)), nil
 }
 
+// Lock has nothing to do, because tables have no locks.
+func (x tableTx) Lock(context.Context) error { return nil }
+
 // Check has nothing to do, because no constraint is deferred.
 func (x tableTx) Check(context.Context) error { return nil }
 

@@ -47,6 +47,7 @@ func (c *command) nextPart(ctx context.Context, last ending) ending {
 		c.log.attempt++
 	}
 
+	c.guard.ForgetTimeout()
 	if c.guard.Err() != nil {
 		return c.waitAndRenew(ctx, ending{err: errStoppedLoad})
 	}

@@ -64,19 +64,55 @@ func TestSlicesUseTheConnectionsThatAreAllowed(t *testing.T) {
 		j.mirror.exec("CREATE ROLE " + role + " LOGIN PASSWORD 'test-secret' CONNECTION LIMIT 3; GRANT CREATE ON SCHEMA public TO " + role)
 		j.Env["MIRROR"] = j.mirror.url(role)
 
-		j.run().Exits(0, "")
+		j.run().Exits(0, "").Says("use fewer subtasks")
 		j.Env["MIRROR"] = j.mirror.url("clink")
 		j.assertEqual()
 	})
 }
 
+// The command must also go on to the step after the one that was blocked.
 func TestLoadersThatBlockEachOtherGiveWayToOne(t *testing.T) {
-	j := newJobInSteps(t, twoSlices, toMirror)
+	j := newJobInSteps(t, twoSlices+"; INSERT INTO big SELECT generate_series(3001, 4000)", toMirror)
 	j.mirror.exec(`CREATE TABLE big (id int PRIMARY KEY);
 		CREATE FUNCTION serialize() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
 		CREATE TRIGGER serialize AFTER INSERT ON big EXECUTE FUNCTION serialize();
 		ALTER TABLE big ENABLE ALWAYS TRIGGER serialize`)
 
-	j.sync("--set", "sinks.0.postgres.lock_timeout=2s")
+	j.sync("--set", "sinks.0.postgres.lock_timeout=2s").Says("repeated on one connection")
 	j.assertLoaders("0")
+}
+
+func TestNewIndexWaitsForAllLoaders(t *testing.T)       { indexWaitsForAllLoaders(t, onPostgres) }
+func TestBinlogNewIndexWaitsForAllLoaders(t *testing.T) { indexWaitsForAllLoaders(t, onMariaDB) }
+
+// A row lock holds up the step's changes until CREATE INDEX has queued behind them.
+func indexWaitsForAllLoaders(t *testing.T, kind string) {
+	const table = "CREATE TABLE big (id int PRIMARY KEY, doc json);"
+	var j *job
+	var mirror side
+	if kind == onPostgres {
+		j = newJobInSteps(t, table+pausingRows, toMirror)
+		mirror = side{t: t, kind: kind, pg: j.mirror}
+	} else { // only the PostgreSQL mirror pauses the copy
+		j = newJobInSteps(t, table+pausingRows, toMirror, toMySQL)
+		mirror = side{t: t, kind: kind, mysql: j.mysql, url: j.Env["MYSQL"]}
+	}
+	j.runUntilPause()
+	j.source.exec("DELETE FROM big WHERE id = 1")
+
+	reader, analyst := mirror.session(), mirror.session()
+	reader.run("BEGIN")
+	reader.run("SELECT id FROM big WHERE id = 1 FOR UPDATE")
+	p := j.Start("clinkctl", "run", j.file)
+	const waiting = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = "
+	mirror.awaitSession(waiting+"'transactionid'", "[Uu]pdating")
+
+	indexed := make(chan error, 1)
+	go func() { indexed <- analyst.exec("CREATE INDEX again ON big (id)") }()
+	mirror.awaitSession(waiting+"'relation'", "Waiting for table metadata lock")
+	reader.run("ROLLBACK")
+
+	assertSilentOn(t, j.Wait(p).Exits(0, ""), "repeated on one connection")
+	must(t, <-indexed)
+	j.assertEqual()
 }

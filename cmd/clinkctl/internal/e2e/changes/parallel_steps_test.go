@@ -5,6 +5,7 @@ package changes_test
 import (
 	"bytes"
 	"os"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -70,13 +71,15 @@ func TestSlicesUseTheConnectionsThatAreAllowed(t *testing.T) {
 	})
 }
 
+// serializingTrigger lets only one transaction at a time write to big.
+const serializingTrigger = `CREATE FUNCTION serialize() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
+	CREATE TRIGGER serialize AFTER INSERT ON big EXECUTE FUNCTION serialize();
+	ALTER TABLE big ENABLE ALWAYS TRIGGER serialize`
+
 // The command must also go on to the step after the one that was blocked.
 func TestLoadersThatBlockEachOtherGiveWayToOne(t *testing.T) {
 	j := newJobInSteps(t, twoSlices+"; INSERT INTO big SELECT generate_series(3001, 4000)", toMirror)
-	j.mirror.exec(`CREATE TABLE big (id int PRIMARY KEY);
-		CREATE FUNCTION serialize() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_advisory_xact_lock(1); RETURN NULL; END';
-		CREATE TRIGGER serialize AFTER INSERT ON big EXECUTE FUNCTION serialize();
-		ALTER TABLE big ENABLE ALWAYS TRIGGER serialize`)
+	j.mirror.exec("CREATE TABLE big (id int PRIMARY KEY)", serializingTrigger)
 
 	j.sync("--set", "sinks.0.postgres.lock_timeout=2s").Says("repeated on one connection")
 	j.assertLoaders("0")
@@ -85,7 +88,7 @@ func TestLoadersThatBlockEachOtherGiveWayToOne(t *testing.T) {
 func TestNewIndexWaitsForAllLoaders(t *testing.T)       { indexWaitsForAllLoaders(t, onPostgres) }
 func TestBinlogNewIndexWaitsForAllLoaders(t *testing.T) { indexWaitsForAllLoaders(t, onMariaDB) }
 
-// A row lock holds up the step's changes until CREATE INDEX has queued behind them.
+// A lock holds up the step's changes until CREATE INDEX has queued behind them.
 func indexWaitsForAllLoaders(t *testing.T, kind string) {
 	const table = "CREATE TABLE big (id int PRIMARY KEY, doc json);"
 	var j *job
@@ -100,12 +103,14 @@ func indexWaitsForAllLoaders(t *testing.T, kind string) {
 	j.runUntilPause()
 	j.source.exec("DELETE FROM big WHERE id = 1")
 
+	// In PostgreSQL, a row lock would also hold up the snapshot, since the source is on the same server.
+	j.mirror.exec(strings.Replace(serializingTrigger, "INSERT", "DELETE", 1))
 	reader, analyst := mirror.session(), mirror.session()
 	reader.run("BEGIN")
-	reader.run("SELECT id FROM big WHERE id = 1 FOR UPDATE")
+	reader.run(mirror.choose("SELECT pg_advisory_xact_lock(1)", "SELECT id FROM big WHERE id = 1 FOR UPDATE"))
 	p := j.Start("clinkctl", "run", j.file)
 	const waiting = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event = "
-	mirror.awaitSession(waiting+"'transactionid'", "[Uu]pdating")
+	mirror.awaitSession(waiting+"'advisory'", "[Uu]pdating")
 
 	indexed := make(chan error, 1)
 	go func() { indexed <- analyst.exec("CREATE INDEX again ON big (id)") }()

@@ -14,6 +14,7 @@ import (
 	"net"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -108,6 +109,8 @@ func (a application) migrate() string {
 	return ""
 }
 
+var copyReason = regexp.MustCompile(`(copying|reading) [^\n]*again, because .*`)
+
 // TestApplicationHistory replays Wagtail's migrations, one per night, to a replaced database, a mirror and
 // change files. Half of the runs are killed. No job may stop, and each copy must be right every night.
 func TestApplicationHistory(t *testing.T) {
@@ -127,22 +130,28 @@ func TestApplicationHistory(t *testing.T) {
 	app, random := startApplication(t, j.source), rand.New(rand.NewPCG(*seed, 0))
 	night := 0
 	kills := 0
+	nightsWithCopy := 0
 	took := time.Second
 	for migration := app.migrate(); migration != "" && night < *nights; migration = app.migrate() {
 		night++
 		j.source.exec("CALL test.traffic()")
 		for _, flags := range jobs {
 			command := strings.Fields("run --from env:SOURCE --wait 1m " + strings.ReplaceAll(flags, "NIGHT", fmt.Sprint(night)))
+			var killedLog string
 			if random.IntN(2) == 0 {
 				victim := j.Start("clinkctl", command...)
 				time.Sleep(time.Duration(random.Int64N(int64(took))))
 				if !victim.Exited() && victim.Cmd.Process.Kill() == nil {
 					kills++
 				}
-				j.Wait(victim)
+				killedLog = j.Wait(victim).Err
 			}
 			began := time.Now()
 			r := j.Wait(j.Start("clinkctl", command...))
+			if reason := copyReason.FindString(killedLog + r.Err); reason != "" && strings.Contains(flags, "--mirror") {
+				nightsWithCopy++
+				t.Logf("%s: %s", migration, reason)
+			}
 			if findings := strings.Split(r.Err, "To accept this, run `")[1:]; len(findings) > 0 && r.Code == 4 {
 				for _, finding := range findings { // one for each table that the migration has dropped
 					accept, _, _ := strings.Cut(finding, "`")
@@ -160,7 +169,7 @@ func TestApplicationHistory(t *testing.T) {
 	if night < min(*nights, 100) {
 		t.Errorf("only %d migrations", night)
 	}
-	t.Logf("%d nights, %d kills", night, kills)
+	t.Logf("%d nights, %d kills, %d nights on which the mirror copied a table again", night, kills, nightsWithCopy)
 }
 
 // assertCopies compares the source's columns of every table.

@@ -59,7 +59,16 @@ func (b tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 
 // Alter adds, widens and relaxes columns in one transaction, and returns the statements that do so.
 // With dryRun, it only returns the statements.
-func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) (statements []string, err error) {
+func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.ColumnChange, dryRun bool) ([]string, error) {
+	return b.alterTable(ctx, at, dryRun, func(ctx context.Context, conn *pgconn.PgConn, r relation) ([]string, error) {
+		return r.alterSQL(ctx, conn, changes)
+	})
+}
+
+// alterTable is applyPlan for one table, whose statements come from build.
+func (b tables) alterTable(
+	ctx context.Context, at stage.Place, dryRun bool, build func(context.Context, *pgconn.PgConn, relation) ([]string, error),
+) (statements []string, err error) {
 	c, err := b.newClient(at)
 	if err != nil {
 		return nil, err
@@ -70,7 +79,7 @@ func (b tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 	plan := func(ctx context.Context, conn *pgconn.PgConn) (_, statements []string, err error) {
 		if r, err = c.resolve(ctx, lookupOn(conn)); err == nil {
 			addresses[r.name] = at.To
-			statements, err = r.alterSQL(ctx, conn, changes)
+			statements, err = build(ctx, conn, r)
 		}
 		return []string{r.name}, statements, err
 	}

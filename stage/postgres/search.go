@@ -181,15 +181,15 @@ const searchSettings = `SELECT set_config('lock_timeout', $1, true), set_config(
 
 // runSearch runs a statement in one round trip, and visits its rows. Parameters and results are in
 // binary format. It has no deadline, which a large table would exceed.
-func (s *sink) runSearch(ctx context.Context, sql string, params [][]byte, oids []uint32, visit func([][]byte) error) error {
-	conn, err := s.acquire(ctx)
+func (c *client) runSearch(ctx context.Context, sql string, params [][]byte, oids []uint32, visit func([][]byte) error) error {
+	conn, err := c.acquire(ctx)
 	if err != nil {
 		return err
 	}
-	defer s.release(conn)
+	defer c.release(conn)
 
 	var batch pgconn.Batch
-	batch.ExecParams(searchSettings, [][]byte{fmt.Append(nil, milliseconds(yield.LockTimeout(ctx, s.lockTimeout)))}, nil, nil, nil)
+	batch.ExecParams(searchSettings, [][]byte{fmt.Append(nil, milliseconds(yield.LockTimeout(ctx, c.lockTimeout)))}, nil, nil, nil)
 	batch.ExecParams(sql, params, oids, []int16{1}, []int16{1})
 
 	results := conn.ExecBatch(ctx, &batch)
@@ -201,7 +201,7 @@ func (s *sink) runSearch(ctx context.Context, sql string, params [][]byte, oids 
 		_, _ = rows.Close() // results.Close returns the same error
 	}
 
-	err = s.noteLockTimeout(ctx, cmp.Or(err, results.Close()))
+	err = c.noteLockTimeout(ctx, cmp.Or(err, results.Close()))
 	if sqlState(err) == lockNotAvailable {
 		return fmt.Errorf("%w: %w", stage.ErrBusy, err)
 	}

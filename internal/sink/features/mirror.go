@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -25,6 +26,9 @@ type Mirror interface {
 	// Referrers returns the table's name in its database, and those of the tables whose foreign keys
 	// forbid deleting and inserting its rows again in one transaction, or would act on that.
 	Referrers(ctx context.Context) (table string, referrers []string, err error)
+	// CheckBounds returns ErrUnsearchable unless a load can delete ranges that have these bounds; see
+	// changecolumn.Truncate. It modifies nothing.
+	CheckBounds(ctx context.Context, bounds []migration.Bound) error
 	Fencer // it stops the artifact's whole run, at all of them
 }
 

@@ -17,7 +17,8 @@ const (
 	Copied     = 0
 )
 
-// Truncate is the row kind that removes all rows of a table. Its other columns are NULL.
+// Truncate is the row kind that removes all rows of a table. The table's own columns are NULL. If
+// Unchanged is not, it has an encoded migration.Range, and the rows outside that range stay.
 const Truncate = "truncate"
 
 // Is reports whether a name is one of the columns.

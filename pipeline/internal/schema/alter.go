@@ -2,11 +2,8 @@ package schema
 
 import (
 	"context"
-	"errors"
 
-	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -28,10 +25,8 @@ func (resolver *Resolver) Alter(ctx context.Context, changes []Change, to string
 		done := stall.Wait(ctx, "alter the table of destination", to)
 		statements, err := backend.Tables.Alter(ctx, resolver.Sinks.Localize(c.sink.Place()), c.alter, false)
 		done()
-		if errors.Is(err, stage.ErrBusy) {
-			return false, outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err).Because(cause.DestinationLocked)
-		} else if err != nil {
-			return false, outcome.DestinationFailure(to, err)
+		if err != nil {
+			return false, alterFailure(to, err)
 		}
 		for _, statement := range statements {
 			resolver.Log.Warn("altered the table: "+statement, "destination", to)

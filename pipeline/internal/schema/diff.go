@@ -47,6 +47,9 @@ type Change struct {
 	sink  plan.Sink
 	alter []stage.ColumnChange
 
+	migrator  features.Migrator // nil unless the table repeats its source's migration
+	migration features.Migration
+
 	// These are set if the table was compared with the one that the run would create.
 	redefiner       features.Redefiner
 	columns         []columnar.Column

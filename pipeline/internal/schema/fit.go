@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -89,6 +90,7 @@ func (r *resolution) newFitting(t *table, columns []columnar.Column) *fitting {
 func (f *fitting) describeColumns(columns []columnar.Column) {
 	r, in := f.r, &f.input
 	in.Source = slices.DeleteFunc(slices.Clone(columns), func(c columnar.Column) bool { return slices.Contains(r.absent(), c.Name) })
+	in.Defaults = slices.Collect(maps.Keys(r.Migration.Defaults))
 	in.Unrelated = !slices.ContainsFunc(columns, func(c columnar.Column) bool {
 		return tablechange.FindColumn(f.table.columns, c.Name) >= 0 || tablechange.FindColumn(f.table.columns, r.sourceName(c.Name)) >= 0
 	})
@@ -126,6 +128,9 @@ func (f *fitting) run(ctx context.Context) error {
 	if err := f.tryEdits(ctx, v); err != nil {
 		return err
 	}
+	if err := f.tryMigration(ctx, v); err != nil {
+		return err
+	}
 	v = tablechange.Plan(f.input)
 	if v.Action == tablechange.Refuse {
 		return f.refuse(ctx, v)
@@ -133,7 +138,7 @@ func (f *fitting) run(ctx context.Context) error {
 	defer func() { r.Compared = append(r.Compared, *c) }()
 	f.adoptWidths(v)
 	r.noteVerdict(v)
-	altered := slices.Concat(c.Added, c.Widened)
+	altered := slices.Concat(c.addedAsNull(), c.Widened)
 	statements, err := r.tryAlter(ctx, f.table, altered)
 	if err != nil {
 		return err

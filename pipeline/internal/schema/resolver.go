@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -20,7 +21,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Resolver resolves columns. Only Alter, Loosen and Tighten modify anything.
+// Resolver resolves columns. Only Migrate, Alter, Loosen and Tighten modify anything.
 type Resolver struct {
 	*history.Scanner
 	// Latest is the job's latest commit according to its destinations, or nil if that is not known.
@@ -35,10 +36,11 @@ type Resolver struct {
 	Written *origin.Written
 	// Copies means that an incremental run reads the whole table, or all that follows its start.
 	Copies bool
-	// Copy and Resynced are as in request.Table.
-	Copy     plan.TableCopy
-	Resynced bool
-	Sampling Sampling
+	// Migration, Copy and Resynced are as in request.Table.
+	Migration migration.Columns
+	Copy      plan.TableCopy
+	Resynced  bool
+	Sampling  Sampling
 }
 
 // runs returns a job's working set, or all its runs.
@@ -65,6 +67,8 @@ type Resolution struct {
 	Stale string
 	// NeedsCopy means that the job reads them again.
 	NeedsCopy bool
+	// Renamed has the new names of the columns that the mirrors rename, by the former ones.
+	Renamed map[string]string
 	// Searched has the previous export, or nil, of each destination whose manifests were read.
 	Searched map[string]*history.Previous
 	// Definitions has an entry for each SQL table that the run creates, or that keeps its source's types.

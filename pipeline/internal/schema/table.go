@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
@@ -32,6 +33,8 @@ type table struct {
 
 	exact []string // see tablechange.Table
 
+	renames map[string]string // that the run will make; columns has the new names
+
 	former, retyped []string // as in origin.Written
 }
 
@@ -54,9 +57,7 @@ func (r *resolution) describeTables(ctx context.Context) error {
 		if err != nil && (p.AddColumns || p.Infer && r.rules.text && p.Select == "") {
 			return outcome.DestinationFailure(s.To, err)
 		}
-		if t.definition.CaseSensitive {
-			t.exact = slices.AppendSeq(slices.Clone(r.written.Former), maps.Keys(r.written.Types))
-		}
+		t.exact = exactNames(t.definition, r.written)
 		if t.definition.Key != nil {
 			r.createdKey = t.definition.Key
 		}
@@ -65,7 +66,16 @@ func (r *resolution) describeTables(ctx context.Context) error {
 		}
 	}
 	r.rules.follows = !r.rules.text && len(r.tables) > 0 && len(r.tables) == len(p.RowSinks())
+	assumeRenames(r)
 	return nil
+}
+
+// exactNames returns tablechange.Table.Exact.
+func exactNames(d features.Definition, w origin.Written) []string {
+	if !d.CaseSensitive {
+		return nil
+	}
+	return slices.AppendSeq(slices.Clone(w.Former), maps.Keys(w.Types))
 }
 
 func (r *resolution) inTable(name string) bool {

@@ -1,6 +1,12 @@
 package logtest
 
-import "slices"
+import (
+	"slices"
+	"strconv"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
+)
 
 // Alteration is a change of a table's definition. The log does not show what it does to the rows.
 type Alteration func(*Database, *table)
@@ -24,6 +30,34 @@ func AddColumn(definition string) Alteration {
 		if isKey {
 			t.Key = append(t.Key, c.Name)
 		}
+	}
+}
+
+// AddDefault adds a column, given as for Create, that has a constant in every row.
+func AddDefault(definition, value string) Alteration {
+	return func(db *Database, t *table) {
+		AddColumn(definition)(db, t)
+
+		name := t.Columns[len(t.Columns)-1].Name
+		t.defaults[t.numbers[name]] = value
+		for _, row := range t.Rows {
+			row[name] = value
+		}
+	}
+}
+
+// TruncatePartition removes the rows in which an integer column is at least from, and less than to.
+func TruncatePartition(column string, from, to int) Alteration {
+	return func(db *Database, t *table) {
+		for i := len(t.Rows) - 1; i >= 0; i-- {
+			if n, err := strconv.Atoi(t.Rows[i][column]); err == nil && from <= n && n < to {
+				t.Rows = slices.Delete(t.Rows, i, i+1)
+				t.pages = slices.Delete(t.pages, i, i+1)
+			}
+		}
+
+		bound := migration.Bound{Column: column, Kind: columnar.Int64, From: strconv.Itoa(from), To: strconv.Itoa(to)}
+		db.open.events = append(db.open.events, event{table: t, partition: migration.Range{bound}})
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -21,7 +22,8 @@ type tableState struct {
 	Shape   string        `json:"shape,omitempty"` // see changes.Needs
 	Columns []columnState `json:"columns"`
 
-	Copy *changerows.Progress `json:"copy,omitempty"`
+	Copy      *changerows.Progress `json:"copy,omitempty"`
+	Migration migration.Columns    `json:"migration,omitzero"` // after a window that has ended early
 }
 
 type columnState struct {
@@ -30,27 +32,66 @@ type columnState struct {
 	Version int    `json:"version"`
 }
 
-// compare returns why the log does not lead from an earlier state to this one's rows, or "".
-func (now tableState) compare(old tableState) string {
-	if now.ID != old.ID {
+// compare sets the table's migration. It returns why that and the log do not lead from an earlier state
+// to the present rows, or "". defaults is as in table.
+func (t *followed) compare(old tableState, defaults map[int]string) (reason string) {
+	if t.state.ID != old.ID {
 		return "another table has taken its name"
 	}
-	for _, was := range old.Columns {
-		isOther := func(c columnState) bool { return (c.Name == was.Name) != (c.Number == was.Number) }
-		if slices.ContainsFunc(now.Columns, isOther) { // a column that was only dropped needs no copy
+	if t.follows && !old.Migration.IsZero() {
+		t.Migration = old.Migration
+		t.Migrated = true
+	}
+
+	for _, c := range t.state.Columns {
+		reason = cmp.Or(reason, t.compareColumn(old, c, defaults))
+	}
+	if old.Copy.Shape(t.FormerShape()) != old.Shape {
+		reason = cmp.Or(reason, "its key has changed, or the job's columns or filter for it")
+	}
+	return reason
+}
+
+// compareColumn is compare for one of the present columns. One that was only dropped needs no copy.
+func (t *followed) compareColumn(old tableState, c columnState, defaults map[int]string) string {
+	was := columnState{Name: c.Name}
+	for _, earlier := range old.Columns {
+		if earlier.Number == c.Number {
+			was = earlier
+		} else if earlier.Name == c.Name {
+			return fmt.Sprintf("column %s was renamed or replaced", c.Name)
+		}
+	}
+
+	if was.Name != c.Name {
+		if t.Migrated || !t.CanRename(was.Name, c.Name) {
 			return fmt.Sprintf("column %s was renamed or replaced", was.Name)
 		}
+		t.Migration.Rename(was.Name, c.Name)
 	}
-	for _, c := range now.Columns {
-		wasEmpty := c.Version == 0
-		if !wasEmpty && !slices.Contains(old.Columns, c) {
-			return fmt.Sprintf("the values of column %s were rewritten, which the log does not show", c.Name)
+
+	if value, hasDefault := defaults[c.Number]; hasDefault && was.Number == 0 {
+		if t.Migrated || !t.CanFill(c.Name) {
+			return fmt.Sprintf("the new column %s has a default", c.Name)
 		}
+		t.Migration.Add(c.Name, value)
 	}
-	if old.Copy.Shape(now.Shape) != old.Shape {
-		return "its key has changed, or the job's columns or filter for it"
+
+	if was.Version != c.Version {
+		return fmt.Sprintf("the values of column %s were rewritten, which the log does not show", c.Name)
 	}
 	return ""
+}
+
+// presentNames returns the present names of the columns that a table had when a change was made.
+func (t *followed) presentNames(then *table) []string {
+	names := make([]string, len(then.Columns))
+	for i, name := range then.names() {
+		if at := slices.IndexFunc(t.state.Columns, func(c columnState) bool { return c.Number == then.numbers[name] }); at >= 0 {
+			names[i] = t.state.Columns[at].Name
+		}
+	}
+	return names
 }
 
 // followed is a table of a window. With changes.Request.Compare, it has both changes and a copy.
@@ -115,10 +156,25 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 			return err
 		}
 	}
+	if err := b.checkMigrations(ctx, to.At == len(b.snapshot)); err != nil {
+		return err
+	}
 	if err := b.copier.Finish(ctx, to.At == len(b.snapshot)); err != nil {
 		return err
 	}
 	return b.describeWindow(to)
+}
+
+func (b *batch) checkMigrations(ctx context.Context, reachedEnd bool) error {
+	for _, t := range b.tables {
+		if err := b.rows.CheckMigration(ctx, t.Captured, nil, &b.window); err != nil {
+			return err
+		}
+		if !reachedEnd {
+			t.state.Migration = t.Migration
+		}
+	}
+	return b.rows.Check()
 }
 
 // openSlot makes sure that the slot has the log after the position, or after the snapshot to come.
@@ -158,7 +214,7 @@ func (b *batch) follow(m *sqldb.Member) error {
 	}
 	old, known := b.from.Tables[m.Table.Ref]
 	t.follows = known && !t.Truncates
-	if reason := t.state.compare(old); t.follows && reason != "" {
+	if reason := t.compare(old, definition.defaults); t.follows && reason != "" {
 		b.rows.Diverge(t.Captured, "%s", reason)
 	}
 
@@ -198,19 +254,23 @@ func (b *batch) read(ctx context.Context, to *position) error {
 			}
 			at := slices.IndexFunc(b.tables, func(t *followed) bool { return t.follows && t.state.ID == e.table.id })
 			if at >= 0 {
-				b.report(b.tables[at].Captured, e)
+				b.report(b.tables[at], e)
 			}
 		}
 	}
 	return b.rows.Check()
 }
 
-func (b *batch) report(t *changerows.Captured, e event) {
-	columns := e.table.names()
-	layout := changerows.NewLayout(t, columns)
+func (b *batch) report(t *followed, e event) {
+	columns, present := e.table.names(), t.presentNames(e.table)
+	layout := changerows.NewLayout(t.Captured, present)
 	switch {
+	case t.CanDelete(e.partition):
+		b.rows.DeleteRange(t.Captured, e.partition)
+	case e.partition != nil:
+		b.rows.Diverge(t.Captured, "one of its partitions was truncated")
 	case e.before == nil && e.after == nil:
-		b.rows.Truncate(t)
+		b.rows.Truncate(t.Captured)
 	case e.before == nil:
 		b.rows.Insert(layout, cellsOf(e.after, columns))
 	case e.after == nil:
@@ -219,7 +279,7 @@ func (b *batch) report(t *changerows.Captured, e event) {
 		after := cellsOf(e.after, columns)
 		for i, name := range columns {
 			isKept := len(e.after[name]) >= LargeValue && e.after[name] == e.before[name]
-			if isKept && !t.Needs.Value(name) && !t.Needs.Previous(name) {
+			if isKept && !t.Needs.Value(present[i]) && !t.Needs.Previous(present[i]) {
 				after[i] = changerows.Cell{Kind: changerows.Unchanged}
 			}
 		}
@@ -246,6 +306,7 @@ func (b *batch) describeWindow(to position) (err error) {
 		More:       to.At < b.log.present,
 		Skipped:    int64(to.At - b.from.At),
 		Changed:    map[string]bool{},
+		Migrations: b.window.Migrations,
 		Noteworthy: len(b.tables) != len(b.from.Tables),
 
 		CompleteUntil: time.Unix(int64(to.At), 0), // a second for each position
@@ -253,7 +314,7 @@ func (b *batch) describeWindow(to position) (err error) {
 	end := to.nextCommit()
 	for _, t := range b.tables {
 		ref := t.Table.Ref
-		hasOtherColumns := len(t.state.Columns) != len(b.from.Tables[ref].Columns)
+		hasOtherColumns := !slices.Equal(t.state.Columns, b.from.Tables[ref].Columns)
 		b.window.Changed[ref] = !t.follows || t.HasChanges() || hasOtherColumns
 		t.state.Copy = t.Progress()
 		t.state.Shape = t.state.Copy.Shape(t.state.Shape)

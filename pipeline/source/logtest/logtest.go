@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 )
 
 // Row has the text of each value, by column. A column that it lacks is NULL.
@@ -59,6 +60,7 @@ type transaction struct {
 type event struct {
 	table         *table // as it was defined then
 	before, after Row
+	partition     migration.Range // the rows that a truncate is limited to
 }
 
 // slot is what the server stores for a job.

@@ -15,6 +15,7 @@ type table struct {
 	id       int
 	numbers  map[string]int // of its columns; see origin.Column
 	versions map[string]int // of their values: 0 for a column that was added without any
+	defaults map[int]string // by column number: what it had in the earlier rows, unless that is NULL
 	keys     []ForeignKey
 	storage  int   // changes when its rows are rewritten
 	pages    []int // the page of each row
@@ -26,6 +27,7 @@ func (t *table) clone() *table {
 	c.Columns = slices.Clone(t.Columns)
 	c.pages = slices.Clone(t.pages)
 	c.size = t.size
+	c.defaults = maps.Collect(maps.All(t.defaults))
 	c.Key = slices.Clone(t.Key)
 	for _, row := range t.Rows {
 		c.Rows = append(c.Rows, maps.Clone(row))
@@ -139,7 +141,7 @@ func (db *Database) edit(name string, change func(*table)) {
 }
 
 func (db *Database) record(t *table, before, after Row) {
-	db.open.events = append(db.open.events, event{t, maps.Clone(before), maps.Clone(after)})
+	db.open.events = append(db.open.events, event{table: t, before: maps.Clone(before), after: maps.Clone(after)})
 }
 
 // Create creates a table. A column is its name, its type as in a job, and perhaps "not null" or "key":
@@ -191,7 +193,7 @@ func (db *Database) changeRows(name string, where Row, isLogged bool, change fun
 			for i, row := range t.Rows {
 				if matches(row, where) {
 					t.Rows[i] = change(maps.Clone(row))
-					events = append(events, event{t, row, maps.Clone(t.Rows[i])})
+					events = append(events, event{table: t, before: row, after: maps.Clone(t.Rows[i])})
 					if isLogged { // as in InnoDB, the action of a foreign key leaves a row in its place
 						t.pages[i] = t.newPage()
 					}

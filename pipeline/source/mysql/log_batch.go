@@ -142,6 +142,10 @@ func (b *batch) read(ctx context.Context) error {
 		return b.describeWindow(to)
 	}
 
+	if err := b.checkMigrations(ctx); err != nil {
+		return err
+	}
+
 	reachedEnd := to.place == b.state.end
 	b.window.CompleteUntil = b.clock.completeUntil(decoded.lastCommit, reachedEnd)
 	if err := b.copier.Finish(ctx, reachedEnd); err != nil {
@@ -153,7 +157,7 @@ func (b *batch) read(ctx context.Context) error {
 		to.GTIDs, err = b.log.historyAt(ctx, to.place)
 		b.window.Noteworthy = b.window.Noteworthy || to.GTIDs != nil
 	}
-	if err := cmp.Or(err, b.settleDefinitions(ctx, to.place, inspected.end)); err != nil {
+	if err := cmp.Or(err, b.settleDefinitions(ctx, decoded, inspected.end)); err != nil {
 		return err
 	}
 	return b.describeWindow(to)
@@ -268,7 +272,8 @@ func (b *batch) describeWindow(to position) (err error) {
 		t.state.Shape = t.state.Copy.Shape(t.state.Shape)
 		to.Tables[t.Table.Ref] = t.state
 
-		w.Noteworthy = w.Noteworthy || !reflect.DeepEqual(t.state.Definition, old.Definition)
+		isRedefined := !reflect.DeepEqual(t.state.Definition, old.Definition) || !reflect.DeepEqual(t.state.Partitions, old.Partitions)
+		w.Noteworthy = w.Noteworthy || isRedefined
 		w.Changed[t.Table.Ref] = t.HasChanges() || b.isNewOrAltered(t)
 	}
 	b.copier.Describe(w)

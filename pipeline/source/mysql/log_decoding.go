@@ -41,6 +41,7 @@ type decoding struct {
 
 	defined   map[tablename.Name]*definition // the definitions at the window's start, if known
 	redefined map[tablename.Name]*redefined  // what ALTER TABLE has done to them since
+	migrator  *migrator
 
 	// These fields describe the current transaction.
 	mapped  map[uint64]*layout // by table ID; nil for a table of no interest
@@ -83,6 +84,7 @@ func newDecoding(b *batch, rows *changerows.Builder, from, end place, tables []*
 		d.parents[key.Parent] = true
 	}
 	d.cascades = b.newCascades(rows, tables, false)
+	d.migrator = &migrator{decoding: d, partitions: map[tablename.Name]partitions{}}
 	return d
 }
 
@@ -97,6 +99,7 @@ func (b *batch) windowDecoding(opened place) *decoding {
 		d.to.UnreliableUntil = b.from.UnreliableUntil
 	}
 
+	d.migrator.tables = d.followed
 	d.opened = opened
 	if b.isRelocated { // the job has not seen when this server started
 		d.noteRestart()
@@ -272,21 +275,31 @@ func (d *decoding) query(h *replication.EventHeader, e *replication.QueryEvent) 
 		verb, xid, _ := strings.Cut(sql[len("XA "):], " ")
 		d.xa(verb, xid)
 	default:
-		d.statement(h, tokenize(sql, hasBackslashEscapes(e.StatusVars)), string(e.Schema))
+		mode := sqlModeOf(e.StatusVars)
+		statement := tokenize(sql, mode&noBackslashEscapes == 0)
+		d.statement(h, d.migrator.repeat(statement, string(e.Schema), mode), string(e.Schema))
 	}
 }
 
-// hasBackslashEscapes reports whether a backslash is an escape character in a statement's strings,
-// as it is by default. It reads the sql_mode, which is the second of the event's status variables.
-func hasBackslashEscapes(status []byte) bool {
+// sqlMode is the sql_mode of a statement's session.
+type sqlMode uint64
+
+const (
+	noBackslashEscapes sqlMode = 1 << 20
+	emptyStringIsNull  sqlMode = 1 << 32 // only on MariaDB
+)
+
+// sqlModeOf reads the second of an event's status variables.
+func sqlModeOf(status []byte) sqlMode {
 	const (
-		modeCode           = 1 // the byte that precedes the sql_mode
-		modeAt             = 6
-		noBackslashEscapes = 1 << 20
+		modeCode = 1 // the byte that precedes the sql_mode
+		modeAt   = 6
 	)
 
-	hasMode := len(status) >= modeAt+8 && status[modeAt-1] == modeCode
-	return !hasMode || binary.LittleEndian.Uint64(status[modeAt:])&noBackslashEscapes == 0
+	if len(status) < modeAt+8 || status[modeAt-1] != modeCode {
+		return 0
+	}
+	return sqlMode(binary.LittleEndian.Uint64(status[modeAt:]))
 }
 
 // xa handles the statement "XA verb xid". The rows of an XA transaction are logged when it is

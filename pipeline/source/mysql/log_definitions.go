@@ -143,12 +143,13 @@ func (b *batch) define(t *followed) *definition {
 	return now
 }
 
-// settleDefinitions chooses the definitions to store with the position at end, where the window
-// ends. The present definitions were read at some time before the place readBefore, so they may be
+// settleDefinitions chooses the definitions and partitions to store with the position at which a
+// window ends. The present definitions were read at some time before the place readBefore, so they may be
 // newer. A table that was redefined between the two places is left without a definition.
 // If the window has ended early, no copy has begun, and the followed tables keep their stored
 // definitions instead.
-func (b *batch) settleDefinitions(ctx context.Context, end, readBefore place) error {
+func (b *batch) settleDefinitions(ctx context.Context, window *decoding, readBefore place) error {
+	end := window.to.place
 	endedEarly := end != b.state.end
 	later := newDecoding(b, changerows.NewCorrector(), end, readBefore, nil)
 	if !endedEarly && end != readBefore {
@@ -164,6 +165,12 @@ func (b *batch) settleDefinitions(ctx context.Context, end, readBefore place) er
 			t.state.Definition = b.storedDefinition(name)
 		case later.redefined[name] == nil:
 			t.state.Definition = t.definition
+		}
+
+		if _, alteredLater := later.migrator.partitions[name]; endedEarly || alteredLater {
+			t.state.Partitions = window.migrator.partitionsOf(name)
+		} else if t.Needs.Mirrored() {
+			t.state.Partitions = partitionsOf(t, b.showCreate[name])
 		}
 	}
 	return nil

@@ -68,6 +68,7 @@ func (d *decoding) newLayout(ctx context.Context, name tablename.Name, e *replic
 		return l
 	}
 
+	l.columns = t.presentNames(l.columns)
 	n := len(l.columns)
 	l.table = t
 	l.rows = changerows.NewLayout(t.Captured, l.columns)

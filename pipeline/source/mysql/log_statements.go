@@ -93,17 +93,10 @@ func effectOfNamed(ts tokens, schema string) effect {
 
 // effectOfAlter returns the effect of an ALTER statement, given the tokens after that keyword.
 func effectOfAlter(ts tokens, schema string) (e effect) {
-	ts.accept("ONLINE")
-	dropsDuplicates := ts.accept("IGNORE") // ALTER IGNORE deletes the rows that violate a unique key
-	ts.accept("ONLINE")
-	if !ts.accept("TABLE") {
+	table, dropsDuplicates, isTable := ts.alteredTable(schema)
+	if !isTable {
 		return effect{}
 	}
-	table := ts.tableName(schema)
-	if ts.accept("WAIT") {
-		ts.next()
-	}
-	ts.accept("NOWAIT")
 
 	onlyDrops := !dropsDuplicates // so far, rows change only by losing columns
 	for _, clause := range ts.list() {
@@ -152,6 +145,24 @@ func effectOfAlter(ts tokens, schema string) (e effect) {
 		e.dropped = nil
 	}
 	return e
+}
+
+// alteredTable consumes what precedes the clauses of an ALTER statement, after that keyword. ignores
+// means ALTER IGNORE, which deletes the rows that violate a unique key.
+func (ts *tokens) alteredTable(schema string) (table tablename.Name, ignores, isTable bool) {
+	ts.accept("ONLINE")
+	ignores = ts.accept("IGNORE")
+	ts.accept("ONLINE")
+	if !ts.accept("TABLE") {
+		return table, false, false
+	}
+
+	table = ts.tableName(schema)
+	if ts.accept("WAIT") {
+		ts.next()
+	}
+	ts.accept("NOWAIT")
+	return table, ignores, true
 }
 
 // modifiedColumn returns the name and the definition in a clause of ALTER TABLE that redefines a column under

@@ -27,7 +27,8 @@ type tableState struct {
 	Former  []string      `json:"former,omitempty"` // names of dropped columns
 
 	Definition *definition          `json:"definition,omitempty"` // nil if it is not known
-	Copy       *changerows.Progress `json:"copy,omitempty"`       // nil unless its copy is unfinished
+	Partitions partitions           `json:"partitions,omitempty"`
+	Copy       *changerows.Progress `json:"copy,omitempty"` // nil unless its copy is unfinished
 }
 
 // columnState is a column as SHOW FULL COLUMNS describes it.
@@ -77,6 +78,8 @@ type followed struct {
 	definition *definition // its definition when it was last inspected
 	filled     []string    // the columns that get a value in every row when they are added
 	key        []string    // its primary key, or the unique key that the server takes for it
+
+	unconfirmed []string // the new names whose statements have yet to be read; see expectMigration
 }
 
 func membersOf(tables []*followed) (members []*sqldb.Member) {
@@ -190,6 +193,7 @@ func (b *batch) inspect(ctx context.Context) error {
 		t.definition = b.define(t)
 
 		old := b.from.Tables[t.Table.Ref]
+		t.expectMigration(old)
 		switch reason := t.compare(old); {
 		case b.request.Compare && !t.follows:
 			b.rows.Diverge(t.Captured, "it is new")
@@ -235,7 +239,15 @@ func (t *followed) check(created tokens) error {
 func (t *followed) followsDrop(columns ...string) bool {
 	isUserManaged := func(s plan.Sink) bool { return s.Reach["create_table"] != true }
 	mirrorsDrop := t.Plan.Follow && t.Plan.OnlyMirrors() && !slices.ContainsFunc(t.Plan.RowSinks(), isUserManaged)
-	return mirrorsDrop && len(columns) > 0 && !slices.ContainsFunc(columns, t.state.has)
+	hasReturned := func(column string) bool {
+		for former := range t.Migration.Renamed {
+			if strings.EqualFold(former, column) {
+				return true
+			}
+		}
+		return t.state.has(column)
+	}
+	return mirrorsDrop && len(columns) > 0 && !slices.ContainsFunc(columns, hasReturned)
 }
 
 // widens reports whether a column's present type holds all values of its stored type. The types in
@@ -248,10 +260,12 @@ func (t *followed) widens(was, now columnState) bool {
 // if the differences leave the exported rows valid.
 func (t *followed) compare(old tableState) string {
 	added := t.state.namesNotIn(old)
+	mayBeRenamed := slices.ContainsFunc(added, func(name string) bool { return !slices.Contains(t.unconfirmed, name) })
 	for _, was := range old.Columns {
 		now, exists := t.state.column(was.Name)
 		switch {
-		case !exists && (len(added) > 0 || !t.followsDrop(was.Name)): // an added column may be a rename
+		case t.Migration.Renamed[was.Name] != "":
+		case !exists && (mayBeRenamed || !t.followsDrop(was.Name)):
 			return fmt.Sprintf("column %s was dropped or renamed", was.Name)
 		case exists && now != was && !t.widens(was, now):
 			return fmt.Sprintf("column %s was altered, which can change its values without an entry in the log", was.Name)
@@ -264,12 +278,12 @@ func (t *followed) compare(old tableState) string {
 		}
 	}
 	for _, name := range t.filled {
-		if _, existed := old.column(name); !existed {
+		if _, existed := old.column(name); !existed && !slices.Contains(t.unconfirmed, name) {
 			return fmt.Sprintf("the new column %s may have values in the existing rows, which the log does not show", name)
 		}
 	}
 
-	if old.Shape != old.Copy.Shape(t.state.Shape) {
+	if old.Shape != old.Copy.Shape(t.FormerShape()) {
 		return "its key has changed, or the job's columns or filter for it"
 	}
 	return ""

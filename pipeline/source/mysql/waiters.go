@@ -153,8 +153,8 @@ func (l *snapshotLocks) probe(ctx context.Context, relations []sqldb.Relation, h
 	return runScript(ctx, l.monitor, statements, handle)
 }
 
-// migration matches the statements that may have to wait for a snapshot's metadata locks.
-var migration = regexp.MustCompile(`(?i)(^|[^a-z_])(alter|create|drop|rename|truncate|lock|flush|optimize)\s`)
+// migrationStatement matches the statements that may have to wait for a snapshot's metadata locks.
+var migrationStatement = regexp.MustCompile(`(?i)(^|[^a-z_])(alter|create|drop|rename|truncate|lock|flush|optimize)\s`)
 
 // findWaiter names the session that waits for a table, if the user may see it. It prefers a statement that
 // mentions the table, and then the oldest, because those that queue behind it have waited less.
@@ -162,7 +162,7 @@ func (l *snapshotLocks) findWaiter(ctx context.Context, table string) (string, e
 	all, err := dbconn.CollectSubset[dbconn.MySQLProcess](l.monitor.Unprepared(ctx, "SHOW FULL PROCESSLIST"))
 	var waiting, mentioning []dbconn.MySQLProcess
 	for _, p := range all {
-		if !strings.HasPrefix(p.State, "Waiting for table") || !migration.MatchString(p.Info) {
+		if !strings.HasPrefix(p.State, "Waiting for table") || !migrationStatement.MatchString(p.Info) {
 			continue
 		}
 		waiting = append(waiting, p)

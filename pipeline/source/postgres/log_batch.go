@@ -442,6 +442,14 @@ func (b *batch) read(ctx context.Context, stream *replication, to *position) err
 		return err
 	}
 
+	// The log does not show when a partition left, and others may have taken rows of its range since. Its
+	// rows are therefore deleted before all changes, and its own changes are ignored.
+	for _, t := range b.tables {
+		for _, r := range t.departed {
+			b.rows.DeleteRange(t.Captured, r)
+		}
+	}
+
 	d := newDecoding(b, to, marker)
 	if !b.continues() { // everything is copied, so the log is read only to find a witness
 		d.from = position{Slot: to.Slot, LSN: to.LSN}
@@ -449,11 +457,11 @@ func (b *batch) read(ctx context.Context, stream *replication, to *position) err
 	if err := stream.read(ctx, b.log, d); err != nil {
 		return err
 	}
-	if err := b.rows.Check(); err != nil {
-		return err
-	}
 
 	reachedEnd := to.LSN >= present
+	if err := b.checkMigrations(ctx, reachedEnd); err != nil {
+		return err
+	}
 	b.window.CompleteUntil = b.completeUntil(*to, reachedEnd)
 	if err := b.copier.Finish(ctx, reachedEnd); err != nil {
 		return err

@@ -150,25 +150,35 @@ func (d *decoding) begin(commit witness) error {
 	return nil
 }
 
-// truncate handles a TRUNCATE of the given leaves. A change row can express only the truncation of
-// a whole table, so a table that has lost just some of its followed leaves diverges: it needs a new
-// copy.
+// truncate handles a TRUNCATE of the given leaves.
 func (d *decoding) truncate(leaves []uint32) {
-	counts := map[*followed]int{}
+	emptied := map[*followed][]string{}
 	for _, oid := range leaves {
-		if !d.dropped[oid] {
-			counts[d.tables[oid]]++
+		if t := d.tables[oid]; !d.dropped[oid] {
+			emptied[t] = append(emptied[t], strconv.FormatUint(uint64(oid), 10))
 		}
 	}
 
 	for _, t := range d.batch.tables {
-		switch n := counts[t]; {
+		switch n := len(emptied[t]); {
 		case n == 0 || d.skipping:
 		case n < len(t.leaves)-len(t.copied):
-			d.rows.Diverge(t.Captured, "one of its partitions was truncated")
+			d.truncatePartitions(t, emptied[t])
 		default:
 			d.rows.Truncate(t.Captured)
 		}
+	}
+}
+
+// truncatePartitions deletes the ranges of some of a table's followed leaves. If its destinations cannot
+// do that, the table diverges: it needs a new copy.
+func (d *decoding) truncatePartitions(t *followed, oids []string) {
+	ranges, ok := t.rangesOf(t.state, oids)
+	if !ok {
+		d.rows.Diverge(t.Captured, "one of its partitions was truncated")
+	}
+	for _, r := range ranges {
+		d.rows.DeleteRange(t.Captured, r)
 	}
 }
 
@@ -179,25 +189,29 @@ func (d *decoding) bind(l *layout) {
 	t := l.table
 	var names []string
 	for _, c := range l.Columns {
-		at := t.state.column(c.Name)
-		isRead := at >= 0 && t.Needs.Reads(c.Name)
-		needsValue := isRead && (t.Needs.Value(c.Name) || t.Needs.Previous(c.Name))
+		name := t.Migration.PresentName(c.Name)
+		at := t.state.column(name)
+		isRead := at >= 0 && t.Needs.Reads(name)
+		needsValue := isRead && (t.Needs.Value(name) || t.Needs.Previous(name))
 		inIdentity := c.Flags&1 != 0
-		names = append(names, c.Name)
+		names = append(names, name)
 		l.whole = append(l.whole, needsValue)
 
 		switch {
-		case at < 0 && !t.state.knows(c.Name) && l.isRoot():
-			d.rows.Diverge(t.Captured, "its column %s was added and then renamed or dropped", c.Name)
+		case at < 0 && !t.state.knows(name) && l.isRoot():
+			d.rows.Diverge(t.Captured, "its column %s was added and then renamed or dropped", name)
 		case !isRead:
 		case !sameValues(c.DataType, t.state.Columns[at].Type):
-			d.rows.Diverge(t.Captured, "column %s had another type for a while", c.Name)
-		case !inIdentity && t.Needs.Previous(c.Name):
+			d.rows.Diverge(t.Captured, "column %s had another type for a while", name)
+		case !inIdentity && t.Needs.Previous(name):
 			d.rows.Diverge(t.Captured,
-				"the log lacks the previous values of column %s, because the replica identity did not include it", c.Name)
+				"the log lacks the previous values of column %s, because the replica identity did not include it", name)
 		}
 	}
 
+	if name := t.misnamedColumn(names); name != "" {
+		d.rows.Diverge(t.Captured, "column %s may have had another name for a while", name)
+	}
 	l.rows = changerows.NewLayout(t.Captured, names)
 }
 

@@ -87,6 +87,9 @@ func (s slicer) remaining(rest json.RawMessage, sizes map[string]leafSize) (page
 		}
 	}
 
+	// A partition may have left the table.
+	maps.DeleteFunc(ranges, func(oid string, _ pageRange) bool { return sizes[oid].OID == "" })
+
 	followsSweep := rest == nil && s.IsUnfinished()
 	for _, leaf := range s.leaves {
 		stored, isUnfinished := ranges[leaf.OID]

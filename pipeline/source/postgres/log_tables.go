@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 )
@@ -29,6 +30,9 @@ type tableState struct {
 	Index   string               `json:"index,omitempty"`  // OID of the unique index that stands for a mirror's primary key
 
 	Copy *changerows.Progress `json:"copy,omitempty"` // nil once the table is complete
+
+	// Migration is set while the log after the position may have changes that precede it.
+	Migration migration.Columns `json:"migration,omitzero"`
 }
 
 // leafState is what a position stores about a leaf.
@@ -38,6 +42,8 @@ type leafState struct {
 	// Attached has the xmin of the rows in pg_inherits that lead to the leaf, so it changes if the
 	// leaf is detached and attached again. Older positions lack it.
 	Attached string `json:"attached,omitempty"`
+
+	Range migration.Range `json:"range,omitempty"` // of a mirrored partition; see rangeOf
 }
 
 // columnState is what a position stores about a column.
@@ -68,6 +74,7 @@ type relationInfo struct {
 	Filtered        bool     // the publication has a row filter or column list for it
 	AgainstFull     string   // another publication that would make its updates fail under FULL, or ""
 	Columns         []columnInfo
+	Levels          []partitionLevel
 }
 
 // columnInfo is the catalog's entry for a column.
@@ -79,6 +86,7 @@ type columnInfo struct {
 	Unlogged       bool   // the log lacks its values
 	Large          bool   // it can be stored out of line
 	DefaultVersion string // xmin of its row in pg_attrdef, or ""
+	Missing        string // with Default, that value
 }
 
 // keptValues reports whether the catalog proves that no statement has converted the column's values
@@ -99,6 +107,7 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 		'file', relfilenode, 'member', m.oid, 'highest', relnatts, 'unlogged', relpersistence = 'u', 'full', relreplident = 'f', 'toasts', reltoastrelid <> 0,
 		'attached', (SELECT string_agg(i.xmin::text, ' ' ORDER BY inhrelid, inhseqno) FROM pg_catalog.pg_inherits i
 			WHERE inhrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(c.oid)))),
+		'levels', ` + partitionLevels + `,
 		'filtered', coalesce(to_jsonb(m) ->> 'prqual', to_jsonb(m) ->> 'prattrs') IS NOT NULL,
 		'keyed', EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisprimary),
 		'key', (SELECT json_agg(attname) FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attnum = ANY ((SELECT (indkey::int2[])[0:indnkeyatts - 1]
@@ -111,7 +120,7 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 				AND EXISTS (SELECT FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attgenerated <> ''))),
 		'columns', (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'type', atttypid::int8, 'version', a.xmin, 'default', atthasmissing,
 				'virtual', attgenerated = 'v', 'unlogged', ` + unloggedColumn + `, 'large', attlen = -1 AND attstorage <> 'p',
-				'typename', format_type(atttypid, -1), 'notnull', attnotnull,
+				'typename', format_type(atttypid, -1), 'notnull', attnotnull, 'missing', array_to_string(attmissingval, ''),
 				'defaultversion', (SELECT d.xmin FROM pg_catalog.pg_attrdef d WHERE adrelid = c.oid AND adnum = attnum),
 				'labels', (SELECT json_agg(e.oid || ' ' || enumlabel ORDER BY e.oid) FROM pg_catalog.pg_enum e WHERE enumtypid IN (t.oid, t.typelem, t.typbasetype))) ORDER BY attnum)
 			FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = atttypid WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped))
@@ -127,6 +136,8 @@ type followed struct {
 
 	dropped []string // the OIDs of former leaves whose rows the destinations keep
 	copied  []string // the OIDs of the leaves to copy instead of following them
+
+	departed []migration.Range // the rows of former leaves, if the mirrors can delete them all
 
 	scheduled []string // copied, as it was before the tables were locked
 }
@@ -182,6 +193,9 @@ func inspectTables(ctx context.Context, db *database, c *catalog, tables []*foll
 		for _, s := range listed.stores {
 			if s.kind != partitionedTable {
 				leaf := byOID[s.oid]
+				if t.root.Kind == partitionedTable && t.Needs.Mirrored() {
+					leaf.Range = rangeOf(leaf.Levels)
+				}
 				t.leaves = append(t.leaves, leaf)
 				t.state.Leaves[s.oid] = leaf.leafState
 			}
@@ -213,7 +227,7 @@ func (t *followed) compare(old tableState) string {
 	switch {
 	case old.OID != now.OID:
 		return "it was dropped and created again, or replaced by another table"
-	case old.Shape != old.Copy.Shape(now.Shape):
+	case old.Shape != old.Copy.Shape(t.FormerShape()):
 		return "its key has changed, or the job's columns or filter for it"
 	case indexReplaced && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Full }):
 		return "the unique index of its key was replaced, so the log may have duplicates"
@@ -222,7 +236,7 @@ func (t *followed) compare(old tableState) string {
 	rewritten := false
 	for _, oid := range slices.Sorted(maps.Keys(old.Leaves)) {
 		leaf, kept := now.Leaves[oid]
-		if !kept && t.keepsDropped() {
+		if !kept && (t.keepsDropped() || t.departed != nil) {
 			continue
 		}
 
@@ -246,6 +260,7 @@ func (t *followed) compare(old tableState) string {
 // file, as after ALTER COLUMN TYPE, but also after a harmless VACUUM FULL.
 func (t *followed) compareColumns(old tableState, rewritten bool) string {
 	now := t.state
+	repeated := t.newMigration()
 
 	// Column numbers are never reused, so a gap among the new numbers is a dropped column.
 	added := slices.DeleteFunc(slices.Clone(now.Columns), func(c columnState) bool { return c.Number <= old.Highest })
@@ -261,15 +276,16 @@ func (t *followed) compareColumns(old tableState, rewritten bool) string {
 			was = old.Columns[at]
 		}
 		mayBeConverted := rewritten && !t.root.Columns[i].keptValues(was.Version)
+		hasUnknownDefault := c.Default && !repeated.HasDefault(c.Name)
 
 		switch {
 		case !t.Needs.Reads(c.Name): // the column does not matter to the job
-		case isNew && (c.Default || rewritten):
+		case isNew && (hasUnknownDefault || rewritten):
 			return fmt.Sprintf("the new column %s may have values in the existing rows, which the log does not show", c.Name)
 		case isNew && (old.knows(c.Name) || someAddedAndDropped):
 			return fmt.Sprintf("the new column %s may have taken the name of a dropped one", c.Name)
-		case isNew: // the column is NULL in the existing rows
-		case was.Name != c.Name:
+		case isNew: // the existing rows have NULL or a known default
+		case repeated.PresentName(was.Name) != c.Name:
 			return fmt.Sprintf("column %s was renamed to %s", was.Name, c.Name)
 		case was.Omitted:
 			return fmt.Sprintf("column %s is no longer generated, and the destinations lack its values", c.Name)
@@ -311,7 +327,7 @@ func (s tableState) knows(name string) bool {
 }
 
 // follow continues the table from an earlier state, which is empty for a new table. It carries over
-// the names of dropped columns, and sets t.dropped and t.copied.
+// the names of dropped columns, and finds its migration and the leaves that have come and gone.
 func (t *followed) follow(old tableState) {
 	t.state.Former = slices.Clone(old.Former)
 	for _, c := range old.Columns {
@@ -320,11 +336,19 @@ func (t *followed) follow(old tableState) {
 		}
 	}
 
-	t.copied, t.dropped = nil, nil
+	t.findMigration(old)
+
+	var gone []string
 	for oid := range old.Leaves {
 		if _, kept := t.state.Leaves[oid]; !kept && !t.Truncates {
-			t.dropped = append(t.dropped, oid)
+			gone = append(gone, oid)
 		}
+	}
+	t.copied, t.dropped, t.departed = nil, nil, nil
+	if t.keepsDropped() {
+		t.dropped = gone
+	} else {
+		t.departed, _ = t.rangesOf(old, gone)
 	}
 
 	// A leaf that the earlier state lacks was not published, so its rows must be copied. If the

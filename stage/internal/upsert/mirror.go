@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -39,6 +40,8 @@ type MirrorStore interface {
 	// Referrers returns the table's name, and those of the tables whose foreign keys would forbid or
 	// act on deleting and inserting its rows again. See features.Mirror.
 	Referrers(ctx context.Context) (table string, referrers []string, err error)
+	// CheckBounds returns features.ErrUnsearchable unless the table compares the bounds as the source does.
+	CheckBounds(ctx context.Context, bounds []migration.Bound) error
 }
 
 // SharedTx is a transaction on several tables.
@@ -73,6 +76,8 @@ type MirrorTx interface {
 	// Update updates existing rows without changing their keys. It returns the operations whose key
 	// has no row.
 	Update(ctx context.Context, ops []Op) (absent []Op, err error)
+	// DeleteRange deletes the rows in a range.
+	DeleteRange(ctx context.Context, r migration.Range) error
 }
 
 // ConstraintError is the error of MirrorTx.Check for a deferred constraint.

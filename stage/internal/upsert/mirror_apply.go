@@ -179,6 +179,13 @@ func (x *mirrorTx) applyChanges(ctx context.Context) error {
 
 // add adds a table's next change to the batch, which it first applies if the change cannot join it.
 func (x *mirrorTx) add(ctx context.Context, b *changeBatch, t *mirrorTable) error {
+	if t.next.kind == rangeRow {
+		if err := x.flush(ctx, b); err != nil {
+			return err
+		}
+		return t.blame(x.deleteRange(ctx, t))
+	}
+
 	c, traits := &t.next, &t.applier.Traits
 	removesKey := c.Delete || changesKey(c.Op)
 	isReferenced := traits.SelfReferencing || len(traits.Referrers) > 0

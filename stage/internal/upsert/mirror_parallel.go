@@ -129,7 +129,7 @@ func (d *distributor) flushReserved(ctx context.Context) error {
 // changedKeys is a set of keys in bounded memory. It may report keys that were never added.
 type changedKeys struct {
 	hashes []bool // nil until the first key
-	all    bool   // the table was truncated
+	all    bool   // the table was truncated, or has lost a range
 }
 
 const changedKeyHashes = 1 << 22
@@ -137,7 +137,7 @@ const changedKeyHashes = 1 << 22
 func (k *changedKeys) isEmpty() bool { return k.hashes == nil && !k.all }
 
 func (k *changedKeys) add(c change) {
-	if c.kind == truncateRow {
+	if c.kind == truncateRow || c.kind == rangeRow {
 		k.all = true
 		return
 	}

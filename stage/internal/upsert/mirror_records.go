@@ -18,8 +18,11 @@ import (
 // That field is empty, or has a byte for each value: 1 if the update omits the value as unchanged.
 // An ordinary record, as decodeOp reads it, follows.
 
-// truncateRow is the kind of a record that empties the table. It has no key.
-const truncateRow = rowKind('T')
+// These kinds of record have no key.
+const (
+	truncateRow = rowKind('T') // empties the table
+	rangeRow    = rowKind('R') // deletes the migration.Range that it has in place of values
+)
 
 // change is a decoded record.
 type change struct {
@@ -51,6 +54,7 @@ type changeReader struct {
 	*encoding
 	position, sequence []int64
 	names              *columnar.Cursor // reads changecolumn.Unchanged; nil without that column
+	listed             []byte           // the current row's value in that column
 	unchanged          []byte           // the current row's flags, as in the record's prefix
 }
 
@@ -73,10 +77,12 @@ func (e *encoding) newChangeReader(b *columnar.Batch) *changeReader {
 // appendPrefix appends the prefix of a row's record, and sets r.unchanged. It advances a cursor, so
 // it must be called for each row, in order.
 func (r *changeReader) appendPrefix(dst []byte, b *columnar.Batch, row int) []byte {
+	r.listed = nil
 	r.unchanged = r.unchanged[:0]
 	if r.names != nil {
 		if i, ok := r.names.Next(); ok {
-			r.findUnchanged(b.Bytes(r.names.Vector().Str[i]))
+			r.listed = b.Bytes(r.names.Vector().Str[i])
+			r.findUnchanged(r.listed)
 		}
 	}
 
@@ -114,7 +120,7 @@ func (p *part) encodeChanges(b *columnar.Batch, inputs []input, kinds *columnar.
 		kind := b.Bytes(kinds.Vector().Str[i])
 		switch {
 		case string(kind) == changecolumn.Truncate:
-			p.out.Data = append(p.out.Data, byte(truncateRow), 0)
+			p.appendTruncate(changes.listed)
 			for i := range inputs {
 				inputs[i].Skip()
 			}
@@ -133,4 +139,16 @@ func (p *part) encodeChanges(b *columnar.Batch, inputs []input, kinds *columnar.
 		p.out.End(start)
 	}
 	return nil
+}
+
+// appendTruncate appends the removal of an encoded range or, if there is none, of all rows.
+func (p *part) appendTruncate(encodedRange []byte) {
+	kind := truncateRow
+	if len(encodedRange) > 0 {
+		kind = rangeRow
+		p.hasRanges = true
+	}
+
+	p.out.Data = append(p.out.Data, byte(kind), 0)
+	p.out.Data = append(p.out.Data, encodedRange...)
 }

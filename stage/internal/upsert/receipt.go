@@ -153,26 +153,35 @@ type payload struct {
 	Columns
 	MarksUpdates bool     `json:"marks_updates,omitempty"` // the records distinguish update_after from insert
 	BulkTypes    []string `json:"bulk_types,omitempty"`    // set if the rows of a mirror's copy are in bulk form
+	Ranges       bool     `json:"ranges,omitempty"`        // some record is a rangeRow
 }
 
-// encode returns the payload as JSON. A payload with BulkTypes is wrapped in an array, so that an
-// earlier release refuses the handle instead of taking its rows for text.
+// encode returns the payload as JSON. Each addition to the records' format wraps it in another array,
+// so that an earlier release refuses the handle instead of misreading them.
 func (p payload) encode() []byte {
-	if p.BulkTypes != nil {
+	switch {
+	case p.Ranges:
+		return marshal([1][1]payload{{p}})
+	case p.BulkTypes != nil:
 		return marshal([1]payload{p})
 	}
 	return marshal(p)
 }
 
-// decodePayload reads a handle's payload in either of the forms that encode writes.
+// decodePayload reads a handle's payload in any of the forms that encode writes.
 func decodePayload(h runstate.Handle) (payload, error) {
-	var wrapped [1]payload
-	if json.Unmarshal(h.Payload, &wrapped) == nil {
-		return wrapped[0], nil
+	const maxArrays = 2
+
+	data := h.Payload
+	for range maxArrays {
+		var wrapped [1]json.RawMessage
+		if json.Unmarshal(data, &wrapped) == nil {
+			data = wrapped[0]
+		}
 	}
 
 	var p payload
-	err := json.Unmarshal(h.Payload, &p)
+	err := json.Unmarshal(data, &p)
 	return p, err
 }
 

@@ -209,6 +209,8 @@ type writer struct {
 	bulkTypes []string
 	hasBulk   bool
 
+	hasRanges bool // some record is a rangeRow
+
 	pairs   pairing // finds the update_before rows that still wait for their update_after
 	tracked int64   // the number of rows that pairs has seen
 	trial   *trial  // the transaction in which Sift tries rows; nil until its first call
@@ -232,6 +234,7 @@ func (w *writer) NewPart() format.Part {
 	p.allowsBulk = w.bulkTypes != nil
 	p.inBulk = false
 	p.hasBulk = false
+	p.hasRanges = false
 	return p
 }
 
@@ -242,6 +245,7 @@ func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 
 	p := encoded.(*part)
 	w.hasBulk = w.hasBulk || p.hasBulk
+	w.hasRanges = w.hasRanges || p.hasRanges
 	if err := w.track(p); err != nil {
 		return err
 	}
@@ -268,7 +272,7 @@ func (w *writer) Prepare(ctx context.Context) (h runstate.Handle, err error) {
 
 	// Another process may apply the file, so the handle says which table the records are for and how
 	// they are encoded.
-	p := payload{Identity: s.Identity(), Columns: w.encoding.Columns, MarksUpdates: w.marksUpdates}
+	p := payload{Identity: s.Identity(), Columns: w.encoding.Columns, MarksUpdates: w.marksUpdates, Ranges: w.hasRanges}
 	if w.hasBulk {
 		p.BulkTypes = w.bulkTypes
 	}

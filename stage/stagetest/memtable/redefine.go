@@ -134,6 +134,7 @@ func (c *client) alterTable(now *state, a alterTable, dryRun bool) ([]string, er
 	}
 	err := now.edit(a.name, func(t *table) error {
 		t.Table = e.Table
+		t.columnIDs = e.columnIDs
 		return nil
 	})
 	if err != nil {

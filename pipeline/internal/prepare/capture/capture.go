@@ -13,11 +13,13 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/findings"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -144,6 +146,9 @@ func (c *Tracker) tryRead(ctx context.Context, j *position.Job, from position.St
 	if err := c.nextBatch(ctx, from, tables); err != nil {
 		return err
 	}
+	for _, t := range tables.All {
+		c.request.Shortcuts[t.Listed.Ref] = tablechange.ShortcutsOf(t.Plan)
+	}
 	if err := c.chooseCopies(ctx, j, from); err != nil {
 		return err
 	}
@@ -154,6 +159,9 @@ func (c *Tracker) tryRead(ctx context.Context, j *position.Job, from position.St
 
 	err := tables.Begin(ctx, c.batch)
 	c.window = c.batch.Window()
+	for _, t := range tables.All {
+		t.Migration = c.window.Migrations[t.Listed.Ref]
+	}
 	return err
 }
 
@@ -186,6 +194,7 @@ func (c *Tracker) open(j *position.Job, from position.Start) error {
 	c.request.From = from.At.Log
 	c.request.Inherits = from.Inherits
 	c.request.Copy = map[string]bool{}
+	c.request.Shortcuts = map[string]migration.Shortcuts{}
 	c.request.Copies = c.steps.rules(j)
 	c.request.TempDir = cmp.Or(p.TempDir(), j.Ledger.Sinks.LocalSpool())
 	c.request.DryRun = j.Ledger.ReadOnly

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
@@ -71,6 +72,22 @@ func (m *mirrors) HasReferrers(ctx context.Context, ref string) (bool, error) {
 		}
 	}
 	return false, nil
+}
+
+// CheckBounds returns features.ErrUnsearchable unless every mirror of the table ref can delete ranges
+// with these bounds.
+func (m *mirrors) CheckBounds(ctx context.Context, ref string, bounds []migration.Bound) error {
+	ledger, err := m.ledgerOf(ctx, ref)
+	if err != nil {
+		return err
+	}
+
+	for i, sink := range ledger.Open {
+		if err := sink.Mirror.CheckBounds(ctx, bounds); err != nil {
+			return searchFailure(ref, ledger.Plans[i], err)
+		}
+	}
+	return nil
 }
 
 // Search prepares a query at the first mirror of the table ref that can answer it. It returns

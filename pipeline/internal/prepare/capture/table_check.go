@@ -3,12 +3,14 @@ package capture
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -81,6 +83,24 @@ func (t tableCheck) written() *origin.Written {
 	return t.Record.Written
 }
 
+// mirrorColumns returns the columns that the table's mirrors must still have, or nil if they are unknown.
+func (t tableCheck) mirrorColumns() *history.MirrorColumns {
+	written := t.written()
+	if written == nil {
+		return nil
+	}
+
+	// An interrupted run may have renamed a column. If the source has dropped one and added another
+	// instead, the run finds that the mirror has other values in the new one.
+	allowed := tablechange.ShortcutsOf(t.Plan)
+	mayBeRenamed := func(former, present string) bool {
+		_, wasWritten := written.Types[former]
+		matchesSource := !slices.Contains(t.Listed.Columns, former) && slices.Contains(t.Listed.Columns, present)
+		return allowed.KeepsRows && allowed.Renames && wasWritten && matchesSource
+	}
+	return &history.MirrorColumns{Written: *written, MayBeRenamed: mayBeRenamed}
+}
+
 // stamps returns what the table's last commit recorded about each mirror that the job has written
 // to, by the mirror's identity. It is nil if there is no such record.
 func (t tableCheck) stamps() map[string]origin.Stamp {
@@ -93,11 +113,11 @@ func (t tableCheck) losses(ctx context.Context, ledger *history.Ledger) (losses 
 	switch at := t.Record.Position; {
 	case at != nil && at.LastRows != "":
 		lastRows = at.LastRows
-		losses, err = ledger.MemberLosses(ctx, at.Sinks, lastRows, t.written())
+		losses, err = ledger.MemberLosses(ctx, at.Sinks, lastRows, t.mirrorColumns())
 	case t.Name == "" && t.previous != nil:
 		// Reading the position has checked the sinks of a job's only table, apart from their contents.
 		lastRows = history.LastRows(t.previous)
-		losses, err = ledger.AlteredMirrors(ctx, lastRows, t.written())
+		losses, err = ledger.AlteredMirrors(ctx, lastRows, t.mirrorColumns())
 	}
 	if err != nil || len(losses) > 0 {
 		return losses, err

@@ -158,6 +158,9 @@ func (o *opened) check(ctx context.Context) error {
 	}
 	reportLosses(o.req, o.tables)
 
+	if err := o.migrateMirrors(ctx); err != nil {
+		return err
+	}
 	if err := o.Schema.Loosen(ctx, append(o.compared(), o.unloadedTables()...)); err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ func (t *openTable) stamp(ctx context.Context, sink int, written *origin.Written
 
 	if before := t.resolver.Written; before != nil {
 		// The table may have changed since the run checked it, which the next run must still notice.
-		if earlier := before.StampOf(mirror.Identity()); earlier.Change(now) != "" {
+		if earlier := before.Rename(t.renamed).StampOf(mirror.Identity()); earlier.Change(now) != "" {
 			stamp = earlier
 		}
 	}

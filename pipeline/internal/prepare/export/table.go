@@ -25,9 +25,10 @@ type table struct {
 	rangeKey []string // the columns that bound its key ranges, if it has any
 
 	// These fields are copied from the table's schema.Resolution.
-	changes, compared []schema.Change // the schema changes, and the comparison with every destination table
-	stale             string          // why the rows exported earlier no longer match the source, or ""
-	needsCopy         bool            // the job reads those rows again
+	changes, compared []schema.Change   // the schema changes, and the comparison with every destination table
+	stale             string            // why the rows exported earlier no longer match the source, or ""
+	needsCopy         bool              // the job reads those rows again
+	renamed           map[string]string // the columns that its mirrors rename
 
 	searched map[string]*history.Previous // of a member; see schema.Resolution
 
@@ -49,6 +50,7 @@ func resolveColumns(ctx context.Context, t *table) error {
 
 	t.Input = r.Source
 	t.changes = r.Changes
+	t.renamed = r.Renamed
 	t.definitions = r.Definitions
 	if t.Name != "" {
 		t.searched = r.Searched
@@ -69,6 +71,7 @@ func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	t.resolver.Sampling = r.sampling
 	t.resolver.Written = r.lastWritten(t)
 	t.resolver.Copies = t.Joins || t.Copied
+	t.resolver.Migration = t.Migration
 	t.resolver.Copy = t.Copy
 	t.resolver.Resynced = t.Resynced
 	if err := resolveColumns(ctx, t); err != nil {

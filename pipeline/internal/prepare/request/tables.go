@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
@@ -42,6 +43,9 @@ type Table struct {
 	Copy       plan.TableCopy // what the run does for the table's copy; zero if it needs none
 	Unfinished bool           // an earlier run has begun that copy
 	Resynced   bool           // --resync has asked for it
+
+	// Migration is what the table's mirrors have to repeat before they take the run's changes.
+	Migration migration.Columns
 
 	// Populated has the identities of the sinks that had rows when the position was checked.
 	Populated []string

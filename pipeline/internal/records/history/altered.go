@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
@@ -25,10 +26,23 @@ func NoteAltered(ctx context.Context, table *features.Sink, run runstate.Token, 
 	return sinks.PutNote(ctx, table, alteredNote(run), detail)
 }
 
+// MirrorColumns describes a table's mirrors as their last commit left them.
+type MirrorColumns struct {
+	origin.Written
+	MayBeRenamed func(former, present string) bool // whether the job accepts a new name for a column
+}
+
+// change returns how the mirror with the given identity has lost what was written to it, or "".
+func (c MirrorColumns) change(identity string, now origin.Stamp) string {
+	renamed := c.StampOf(identity).Renames(now)
+	maps.DeleteFunc(renamed, func(former, present string) bool { return !c.MayBeRenamed(former, present) })
+	return c.Rename(renamed).StampOf(identity).Change(now)
+}
+
 // AlteredMirrors returns the ledger's tables that someone else has changed since a run. columns
 // describes the tables as the last commit left them, and may be nil. Unlike MemberLosses, it looks
 // only for the state Altered.
-func (l *Ledger) AlteredMirrors(ctx context.Context, run runstate.Token, columns *origin.Written) (losses Losses, _ error) {
+func (l *Ledger) AlteredMirrors(ctx context.Context, run runstate.Token, columns *MirrorColumns) (losses Losses, _ error) {
 	for i, s := range l.Plans {
 		detail, err := l.alteration(ctx, i, run, columns)
 		if err != nil {
@@ -43,7 +57,7 @@ func (l *Ledger) AlteredMirrors(ctx context.Context, run runstate.Token, columns
 
 // alteration describes how someone else has changed the table with the given index since a run, or
 // returns "" if no change is known. If columns is nil, only a change that is already noted is found.
-func (l *Ledger) alteration(ctx context.Context, sink int, run runstate.Token, columns *origin.Written) (detail string, _ error) {
+func (l *Ledger) alteration(ctx context.Context, sink int, run runstate.Token, columns *MirrorColumns) (detail string, _ error) {
 	table := l.Open[sink]
 	if l.Plans[sink].Records == nil || run == "" {
 		return "", nil
@@ -67,7 +81,7 @@ func (l *Ledger) alteration(ctx context.Context, sink int, run runstate.Token, c
 		return "", fmt.Errorf("read the table's columns: %w", err)
 	}
 
-	detail = columns.StampOf(table.Identity()).Change(now)
+	detail = columns.change(table.Identity(), now)
 	if detail == "" || l.ReadOnly {
 		return detail, nil
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -241,7 +240,7 @@ func (l *Ledger) TableLosses(ctx context.Context, rows []plan.Sink, written []st
 // MemberLosses looks for a run's rows at the ledger's sinks, which must be those of one of many
 // tables. A sink counts as Replaced if it is absent or its identity is not in written. Unless
 // columns is nil, mirrors are also compared with the columns that their last commit has written.
-func (l *Ledger) MemberLosses(ctx context.Context, written []string, run runstate.Token, columns *origin.Written) (losses Losses, err error) {
+func (l *Ledger) MemberLosses(ctx context.Context, written []string, run runstate.Token, columns *MirrorColumns) (losses Losses, err error) {
 	for _, s := range l.Absent {
 		losses = append(losses, l.lossAt(s, Replaced))
 	}

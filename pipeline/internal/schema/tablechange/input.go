@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -25,6 +26,9 @@ type Input struct {
 	Guessed   []string // columns that had no values when they were first exported
 	Grown     []string // nested columns that will hold their source once they have gained its fields
 
+	Renamed  map[string]string // the source's new column names, by the former ones
+	Defaults []string          // its new columns whose value in the earlier rows is a known constant
+
 	Conflict string // why the columns cannot continue those of the job's earlier exports
 	Evidence string // why the rows behind the position may differ, as after a gap in the log
 	Refused  Refused
@@ -42,6 +46,7 @@ type Narrow struct {
 type Refused struct {
 	Before bool     // Verdict.Before
 	Widen  []string // columns of Verdict.Widths
+	Fill   string   // why the columns of Verdict.Fill or CheckFilled cannot have the source's values
 }
 
 // Failure describes a table that has failed.
@@ -88,11 +93,13 @@ type Job struct {
 	fromTable bool // the source is a table, and so has constraints
 
 	onlyMirrors, onlyUpserts bool
+	shortcuts                migration.Shortcuts
 }
 
 // JobOf describes the plan of one table.
 func JobOf(p plan.Plan, copies bool) Job {
 	j := Job{Copies: copies, postpones: p.PostponeTables, fromTable: p.Source.Table != "", onlyMirrors: p.OnlyMirrors(), onlyUpserts: p.OnlyUpserts()}
+	j.shortcuts = ShortcutsOf(p)
 	switch {
 	case p.Follow:
 		j.Policy = Follow

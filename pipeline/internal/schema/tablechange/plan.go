@@ -1,4 +1,4 @@
-// Package tablechange decides what a job does about a table whose source has changed. All rules are in
+// Package tablechange decides what a job does about a table whose source has changed. The rules start in
 // plan.go. They do no I/O: the caller collects the facts, tries the verdict's edits in a dry run, and plans
 // again with what the server has refused.
 package tablechange
@@ -17,7 +17,8 @@ import (
 // Plan returns the verdict on one table. Facts that the caller has not collected count as no change.
 func Plan(in Input) Verdict {
 	p := &planner{Input: in}
-	for _, rule := range []func() Refusal{p.continueColumns, p.redefine, p.addColumns, p.widenColumns, p.relaxColumns} {
+	rules := []func() Refusal{p.continueColumns, p.renameColumns, p.redefine, p.addColumns, p.fillColumns, p.widenColumns, p.relaxColumns}
+	for _, rule := range rules {
 		p.Refusal = rule()
 		if p.Refusal.Cause != None {
 			p.Action = Refuse

@@ -39,11 +39,23 @@ type Verdict struct {
 	Relax  []string         // columns that lose NOT NULL, apart from those of Before
 	Widths map[string]Width // of the Narrow columns that need a remark or an edit of their own
 
+	// A mirror repeats its source's migration.
+	Rename       []string // the columns of Input.Renamed that still have their former names
+	CannotRename bool     // they count as dropped and added instead
+	Fill         []Fill   // the columns of Add that get their default in all rows
+	CheckFilled  []string // new columns that it has already, and that need their default or NULL in all rows
+
 	Types     map[string]TypeChange // the columns whose type differs from a new table's
 	Redefined []string              // the columns to report as getting another type
 	Misfits   []string              // those of Types that stay, although they cannot hold every value
 
 	Former, Retyped []string // as in origin.Written
+}
+
+// Fill is a column to add with a value.
+type Fill struct {
+	Name    string
+	NotNull bool
 }
 
 // Edited returns the columns whose type Before or After changes.
@@ -53,7 +65,7 @@ func (v Verdict) Edited() []string {
 
 func (v Verdict) altersTable() bool {
 	widens := slices.Contains(slices.Collect(maps.Values(v.Widths)), Widens)
-	return widens || len(v.Add)+len(v.Relax) > 0 || !v.Before.IsEmpty() || !v.After.IsEmpty()
+	return widens || len(v.Add)+len(v.Relax)+len(v.Rename) > 0 || !v.Before.IsEmpty() || !v.After.IsEmpty()
 }
 
 // TypeChange is a column whose type differs from the one that it would get in a new table.

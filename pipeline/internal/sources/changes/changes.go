@@ -17,6 +17,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -68,6 +69,8 @@ type Request struct {
 	// Copy has the tables, by Ref, to copy again, after a truncate. Those that From lacks are copied anyway.
 	Copy   map[string]bool
 	Copies CopyRules
+	// Shortcuts has, by Ref, the migrations that need not make a table diverge.
+	Shortcuts map[string]migration.Shortcuts
 	// Restart means that Copy has all tables, and that the subscription may be replaced.
 	Restart bool
 	// Inherits means that the subscription is the job's even if it was made for another Owner.
@@ -100,6 +103,8 @@ type Mirrors interface {
 	Search(ctx context.Context, table string, q features.Query) (FindFunc, error)
 	// HasReferrers reports whether a mirror of the table has any; see features.Mirror.
 	HasReferrers(ctx context.Context, table string) (bool, error)
+	// CheckBounds is that of features.Mirror, for all mirrors of the table.
+	CheckBounds(ctx context.Context, table string, bounds []migration.Bound) error
 
 	// These combine the answers of all mirrors of a table; see features.KeyScanner. ScanKeys returns JSON.
 	Constraints(ctx context.Context, tables []string) (map[string]features.Constraints, error)
@@ -129,6 +134,8 @@ type Window struct {
 	CompleteUntil time.Time
 	// Changed has the tables, by Ref, that have rows, or have gained or lost a column.
 	Changed map[string]bool
+	// Migrations has, by Ref, what the mirrors of changed tables must repeat before they take the rows.
+	Migrations map[string]migration.Columns
 	// Copies has the tables that need a copy, in the state in which this window leaves each.
 	Copies []plan.TableCopy
 	// MoreCopies means that another window would advance one of them.

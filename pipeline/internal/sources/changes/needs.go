@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -207,18 +208,31 @@ func (n Needs) InsertsOnly() bool {
 }
 
 // Shape is a digest of the settings that decide a mirror's rows, or "" without a mirror.
-func (n Needs) Shape() string {
-	if n.Mirrored() {
-		p := n.plan
-		var values []string
-		for _, name := range plan.VariablesOf(p.Where + p.Select) {
-			values = append(values, p.Source.Params[name])
-		}
-		var names []string
-		for _, c := range slices.Concat(p.Columns, p.Selected) {
-			names = append(names, c.Name, c.From, c.Value)
-		}
-		return runstate.DigestOf(fmt.Appendf(nil, "%q %q %q %q %q", p.Where, p.Select, values, names, p.UpsertKeys()))
+func (n Needs) Shape() string { return n.ShapeBefore(migration.Columns{}) }
+
+// ShapeBefore returns what Shape was before a migration, which may have renamed columns of the key.
+func (n Needs) ShapeBefore(m migration.Columns) string {
+	if !n.Mirrored() {
+		return ""
 	}
-	return ""
+
+	p := n.plan
+	var values []string
+	for _, name := range plan.VariablesOf(p.Where + p.Select) {
+		values = append(values, p.Source.Params[name])
+	}
+	var names []string
+	for _, c := range slices.Concat(p.Columns, p.Selected) {
+		names = append(names, c.Name, c.From, c.Value)
+	}
+
+	var keys [][]string
+	for _, key := range p.UpsertKeys() {
+		var former []string
+		for _, name := range key {
+			former = append(former, m.FormerName(name))
+		}
+		keys = append(keys, former)
+	}
+	return runstate.DigestOf(fmt.Appendf(nil, "%q %q %q %q %q", p.Where, p.Select, values, names, keys))
 }

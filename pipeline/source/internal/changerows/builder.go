@@ -25,6 +25,8 @@ const (
 	Null      = 'n'
 	Unchanged = 'u' // an update has kept a large value, which the log omits
 	Present   = 't'
+
+	absent = 'a' // only in the spool: the job does not read the column, or the change precedes it
 )
 
 // Layout maps the cells of a table's logged changes to the table's present fields. The two can
@@ -41,7 +43,7 @@ type Layout struct {
 	lacksColumns bool // the logged rows lack a column that the job reads
 }
 
-// NewLayout matches the columns of a change with the table's fields, by name.
+// NewLayout matches the columns of a change with the table's fields, by their present names.
 func NewLayout(t *Captured, columns []string) *Layout {
 	l := &Layout{table: t, before: t.Needs.Before(), insertsOnly: t.Needs.InsertsOnly()}
 

@@ -8,7 +8,8 @@
 // changes do not lead to its present rows.
 //
 // Start with builder.go, table.go and rows.go. A Copier decides which copies a window makes, and
-// divides large ones into slices; copy.go explains why that is exact.
+// divides large ones into slices; copy.go explains why that is exact. migration.go spares the
+// copy after DDL that mirrors can repeat.
 //
 // Two further mechanisms serve only some servers:
 //

@@ -213,6 +213,9 @@ func (m *mirroredRows) catchUp() error {
 // apply records one spooled change in m.changed, and passes a written row on to the links. tuple has
 // a cell for each of the table's fields.
 func (m *mirroredRows) apply(k kind, tuple []Cell) error {
+	if k == kindRange {
+		return doubt("it has lost the rows of a partition")
+	}
 	if k == kindTruncate {
 		m.truncated = true
 		clear(m.changed)

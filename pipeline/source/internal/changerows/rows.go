@@ -20,6 +20,7 @@ var kindNames = [...][]byte{
 	kindBefore:   []byte("update_before"),
 	kindAfter:    []byte("update_after"),
 	kindTruncate: []byte(changecolumn.Truncate),
+	kindRange:    []byte(changecolumn.Truncate),
 }
 
 // Read implements sqldb.Database. It returns the table's changes from the log, followed by a copy of
@@ -37,6 +38,9 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 			continue
 		}
 		out := output{column: slices.IndexFunc(db.own, func(o sqldb.Field) bool { return o.Name == f.Name })}
+		if text, hasDefault := db.table.Migration.Defaults[f.Name]; hasDefault {
+			out.initial = Cell{Kind: Present, Text: []byte(text)}
+		}
 		if db.Converter != nil {
 			out.convert = db.Converter(f)
 		}
@@ -76,6 +80,18 @@ type output struct {
 	name    string      // the name of a column that change capture adds; "" for one of the table's own
 	column  int         // the index of the table's own column in database.own
 	convert ConvertFunc // converts that column's text from the log; may be nil
+	initial Cell        // its value in the changes that precede it
+}
+
+// cellIn returns the value of one of the table's own columns in a change, which is empty for a truncate.
+func (out *output) cellIn(tuple []Cell) Cell {
+	switch {
+	case len(tuple) == 0:
+		return Cell{Kind: Null}
+	case tuple[out.column].Kind == absent:
+		return out.initial
+	}
+	return tuple[out.column]
 }
 
 // changeRows implements sqldb.Rows for a captured table. It returns, in this order: a truncate if
@@ -144,8 +160,7 @@ func (r *changeRows) Append(data []byte) (_ []byte, err error) {
 	return data, nil
 }
 
-// appendChange appends the change in r.tuple, which is empty for a truncate, as a row. Values that
-// the change lacks are NULL.
+// appendChange appends the change in r.tuple, which is empty for a truncate, as a row.
 func (r *changeRows) appendChange(data []byte, h header) (_ []byte, err error) {
 	// List the columns whose values an update has omitted, each followed by a NUL byte.
 	var unchanged []byte
@@ -155,16 +170,25 @@ func (r *changeRows) appendChange(data []byte, h header) (_ []byte, err error) {
 		}
 	}
 
-	for _, out := range r.outputs {
-		switch {
-		case out.name != "":
+	if h.kind == kindRange { // see changecolumn.Truncate
+		unchanged = r.tuple[0].Text
+		r.tuple = nil
+	}
+
+	for i := range r.outputs {
+		out := &r.outputs[i]
+		if out.name != "" {
 			data = appendAdded(data, out.name, h, unchanged)
-		case len(r.tuple) == 0 || r.tuple[out.column].Kind != Present:
+			continue
+		}
+
+		cell := out.cellIn(r.tuple)
+		if cell.Kind != Present {
 			data = sqldb.AppendCell(data, nil)
-		default:
-			if data, err = AppendConverted(data, r.tuple[out.column].Text, out.convert); err != nil {
-				return data, fmt.Errorf("column %s: %w", r.own[out.column].Name, err)
-			}
+			continue
+		}
+		if data, err = AppendConverted(data, cell.Text, out.convert); err != nil {
+			return data, fmt.Errorf("column %s: %w", r.own[out.column].Name, err)
 		}
 	}
 	return data, nil

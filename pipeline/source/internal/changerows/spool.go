@@ -18,6 +18,7 @@ const (
 	kindBefore // the row before an update
 	kindAfter  // the row after an update
 	kindTruncate
+	kindRange // its only cell is an encoded migration.Range
 )
 
 // header starts a spooled row. It is stored as the kind in one byte, followed by the position, the
@@ -74,7 +75,7 @@ const chunkBytes = 64 << 10
 const maxBufferedBytes = 16 << 20
 
 // add appends a change to a table's rows. sources has, for each of the table's fields, the index of
-// its cell in tuple, or -1 for NULL. A write error is stored in s.err.
+// its cell in tuple, or -1. A write error is stored in s.err.
 func (s *spool) add(to *spooled, h header, sources []int, tuple []Cell) {
 	data := append(to.last, byte(h.kind))
 	for _, n := range [...]int64{h.Position, h.sequence, h.Micros} {
@@ -84,7 +85,7 @@ func (s *spool) add(to *spooled, h header, sources []int, tuple []Cell) {
 	data = binary.BigEndian.AppendUint16(data, uint16(len(sources)))
 	for _, i := range sources {
 		if i < 0 {
-			data = append(data, Null)
+			data = append(data, absent)
 			continue
 		}
 		data = append(data, tuple[i].Kind)

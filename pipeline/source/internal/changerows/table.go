@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
@@ -23,6 +24,13 @@ type Captured struct {
 	Truncates bool          // the table's copy replaces earlier rows, so a truncate precedes it
 	Generates bool          // the server computes some of its columns from others
 
+	// Migration leads from the columns of the window's earliest changes to the present ones. Its values
+	// are in the form of the log. Migrated means that an earlier window has reported it.
+	Migration migration.Columns
+	Migrated  bool
+	shortcuts migration.Shortcuts
+	deleted   []migration.Range
+
 	rows       spooled     // the table's changes in the builder's spool
 	correction *correction // nil unless its copy needs one
 
@@ -33,7 +41,7 @@ type Captured struct {
 
 // Capture returns the state of a table for the requested window, without any changes yet.
 func Capture(m *sqldb.Member, r changes.Request) *Captured {
-	return &Captured{Member: m, Needs: changes.NeedsOf(m.Plan), Truncates: r.Copy[m.Table.Ref]}
+	return &Captured{Member: m, Needs: changes.NeedsOf(m.Plan), Truncates: r.Copy[m.Table.Ref], shortcuts: r.Shortcuts[m.Table.Ref]}
 }
 
 // HasChanges reports whether the table has a logged change or a truncate to export. The rows of a

@@ -1,0 +1,101 @@
+// Package migration describes the DDL of a source table that its SQL mirrors can repeat, so that the
+// table needs no new copy: renamed columns, new columns with a constant default, and removed partitions.
+//
+// Unless stated otherwise, a value is text that columnar.Vector.Parse reads. An instant is a
+// timestamp in UTC, and the only list is EmptyList.
+package migration
+
+import (
+	"strings"
+
+	"github.com/clinkctl/clinkctl/columnar"
+)
+
+// EmptyList is the value of a list without elements.
+const EmptyList = "[]"
+
+// ParseValue returns a value in the package's form, given any text of it. An instant needs its offset.
+// It returns "" and false for a value that not every mirror has.
+func ParseValue(kind columnar.Kind, text string) (string, bool) {
+	if kind.Spans() {
+		return text, true
+	}
+
+	t := columnar.Type{Kind: kind}
+	var v columnar.Vector
+	v.Reset(t)
+	if err := v.Parse(t, []byte(text)); err != nil {
+		return "", false
+	}
+	return FormatValue(&v, t)
+}
+
+// FormatValue is ParseValue for the first value of a vector, whose type is neither a string nor nested.
+func FormatValue(v *columnar.Vector, t columnar.Type) (string, bool) {
+	if t.Kind == columnar.TimestampTZ {
+		t.Kind = columnar.Timestamp
+	}
+
+	text, err := v.Append(nil, t, 0)
+	if err != nil || strings.HasPrefix(string(text), "0000-") {
+		return "", false
+	}
+	return string(text), true
+}
+
+// Shortcuts says which migrations a job repeats at a table's mirrors. With the zero value, every
+// migration that changes rows needs a copy.
+type Shortcuts struct {
+	KeepsRows bool // the mirrors can delete the range of a partition, and need no copy for the edits below
+	Defaults  bool // they gain a column together with its value
+	Renames   bool // they rename a column, even in a run that copies the table
+}
+
+// Columns is what has happened to a table's columns between two positions. Positions store it.
+type Columns struct {
+	Renamed  map[string]string `json:"renamed,omitempty"`  // the present names, by former name
+	Defaults map[string]string `json:"defaults,omitempty"` // what each new column holds in the earlier rows
+}
+
+// IsZero reports whether nothing has happened.
+func (c Columns) IsZero() bool { return len(c.Renamed)+len(c.Defaults) == 0 }
+
+// Rename records a renamed column.
+func (c *Columns) Rename(former, present string) {
+	if c.Renamed == nil {
+		c.Renamed = map[string]string{}
+	}
+	c.Renamed[former] = present
+}
+
+// Add records a new column, and its value in the earlier rows.
+func (c *Columns) Add(name, value string) {
+	if c.Defaults == nil {
+		c.Defaults = map[string]string{}
+	}
+	c.Defaults[name] = value
+}
+
+// HasDefault reports whether a column is new, and has a known value in the earlier rows.
+func (c Columns) HasDefault(name string) bool {
+	_, known := c.Defaults[name]
+	return known
+}
+
+// PresentName returns the name that a column has now, given either of its names.
+func (c Columns) PresentName(name string) string {
+	if present, isRenamed := c.Renamed[name]; isRenamed {
+		return present
+	}
+	return name
+}
+
+// FormerName returns the name that a column had before, given its present one.
+func (c Columns) FormerName(name string) string {
+	for former, present := range c.Renamed {
+		if present == name {
+			return former
+		}
+	}
+	return name
+}

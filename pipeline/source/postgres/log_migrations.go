@@ -1,0 +1,120 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/table/migration"
+	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+)
+
+// findMigration sets t.Migration to the changes of columns since an earlier state that the table's
+// mirrors can repeat. compareColumns finds any others.
+func (t *followed) findMigration(old tableState) {
+	// A window that has ended early leaves changes from before its migration in the log.
+	t.Migrated = !old.Migration.IsZero() && !t.Truncates
+	if t.Migrated {
+		t.Migration = old.Migration
+		return
+	}
+
+	t.Migration = migration.Columns{}
+	if old.OID != t.state.OID {
+		return
+	}
+
+	for _, c := range t.state.Columns {
+		at := slices.IndexFunc(old.Columns, func(o columnState) bool { return o.Number == c.Number })
+		if at < 0 {
+			if value, ok := t.constantDefault(old, c); ok {
+				t.Migration.Add(c.Name, value)
+			}
+			continue
+		}
+
+		// The log identifies columns only by name. A copy does not need the log.
+		was := old.Columns[at]
+		isAmbiguous := old.knows(c.Name) && !t.Truncates
+		isExported := !was.Omitted && !c.Omitted
+		if was.Name != c.Name && isExported && !isAmbiguous && t.CanRename(was.Name, c.Name) {
+			t.Migration.Rename(was.Name, c.Name)
+		}
+	}
+}
+
+// constantDefault returns the value that a new column has in all rows of an earlier state, if the
+// catalog proves it and the mirrors can take it.
+func (t *followed) constantDefault(old tableState, c columnState) (value string, ok bool) {
+	// A table that inherits the column may have had it before.
+	hasChildren := t.root.Kind != partitionedTable && len(t.leaves) > 1
+	if !c.Default || c.Omitted || hasChildren || !t.CanFill(c.Name) {
+		return "", false
+	}
+
+	for _, leaf := range t.leaves {
+		if _, isFollowed := old.Leaves[leaf.OID]; !isFollowed {
+			continue
+		}
+
+		at := slices.IndexFunc(leaf.Columns, func(own columnInfo) bool { return own.Name == c.Name && own.Default })
+		if at < 0 || ok && leaf.Columns[at].Missing != value {
+			return "", false
+		}
+		value, ok = leaf.Columns[at].Missing, true
+	}
+	return value, ok
+}
+
+// newMigration returns the part of t.Migration that has happened since the stored state.
+func (t *followed) newMigration() migration.Columns {
+	if t.Migrated {
+		return migration.Columns{}
+	}
+	return t.Migration
+}
+
+// misnamedColumn takes the present names of a logged change's columns, in their order. It returns a
+// column of the migration that may have had yet another name then, or "".
+func (t *followed) misnamedColumn(names []string) string {
+	for _, name := range t.Migration.Renamed {
+		at := slices.Index(names, name)
+		if at < 0 || slices.Contains(names[at+1:], name) {
+			return name
+		}
+	}
+
+	// New columns come last, so a change from before one was added ends with an older column.
+	for name := range t.Migration.Defaults {
+		if slices.Contains(names, name) {
+			continue
+		}
+		if last := t.state.column(names[len(names)-1]); last < 0 || last > t.state.column(name) {
+			return name
+		}
+	}
+	return ""
+}
+
+// checkMigrations completes the migrations of a window that has been read, and returns the tables that
+// need a copy as Builder.Check does.
+func (b *batch) checkMigrations(ctx context.Context, reachedEnd bool) error {
+	for _, t := range b.tables {
+		if err := b.rows.CheckMigration(ctx, t.Captured, defaultConverter, &b.window); err != nil {
+			return err
+		}
+		if !reachedEnd {
+			t.state.Migration = t.Migration
+		}
+	}
+	return b.rows.Check()
+}
+
+// defaultConverter is converter for the default of a new column. It refuses money, whose text depends on
+// the locale.
+func defaultConverter(f sqldb.Field) convertFunc {
+	if w := f.Own.(wire); w.cast != "" && !w.array {
+		return func(_, _ []byte) ([]byte, error) { return nil, errors.ErrUnsupported }
+	}
+	return converter(f, 0)
+}

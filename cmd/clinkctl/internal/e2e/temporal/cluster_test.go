@@ -141,6 +141,31 @@ func (c *cluster) hold(match func(*http.Request) bool) (reached func() int, rele
 	}, sync.OnceFunc(func() { close(released) })
 }
 
+// occupyFirstWorker blocks worker 0 from claiming a job's tasks until release is called. occupied
+// waits until both its only slot and the job's coordinator are blocked. Either may be first, because
+// a coordinator takes any task that no worker has claimed within moments.
+func (c *cluster) occupyFirstWorker(job string) (occupied, release func()) {
+	var blocked atomic.Int64
+	released := make(chan struct{})
+	c.beforeRequest.Store(new(func(worker int, r *http.Request) {
+		isClaim := r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, "/claim")
+		if worker != 0 || !isClaim || !strings.Contains(r.URL.Path, "/state/"+job+"/") {
+			return
+		}
+
+		blocked.Add(1)
+		select {
+		case <-released:
+		case <-c.T.Context().Done():
+		}
+	}))
+
+	occupied = func() {
+		c.await("the claims of the slot and the coordinator", func() bool { return blocked.Load() >= 2 })
+	}
+	return occupied, sync.OnceFunc(func() { close(released) })
+}
+
 // nthPut matches the nth PUT request whose path contains text.
 func nthPut(n int, text string) func(*http.Request) bool {
 	var seen atomic.Int64

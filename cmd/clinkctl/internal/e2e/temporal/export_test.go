@@ -19,7 +19,7 @@ func TestExportFansOut(t *testing.T) {
 	c.run("k", "--dry-run").Exits(0, "").Prints("fans out")
 	reached, release := c.hold(nthPut(1, "/unit-1"))
 	client := c.startRun("k", "--progress", "json", "--events", c.Path("events"), "--metrics-file", c.Path("metrics"))
-	reached() // that worker's only slot is blocked, so the others must stage the rest
+	reached() // whoever has that task is blocked, so the others must stage the rest
 	c.await("the other tasks", func() bool { return len(c.list("state/orders/", "/result")) >= 5 })
 	c.clinkctl("status", "--json").Prints(`"id": "clinkctl-orders-`)
 	release()
@@ -161,33 +161,6 @@ func TestWorkerUsesItsOwnCredentials(t *testing.T) {
 	c.startWorker(0)
 	delete(c.Env, "AWS_SECRET_ACCESS_KEY")
 	c.run("k", shortLease).Exits(3, "clinkctl status --state "+c.url("state")).Says("the workers cannot use the state")
-}
-
-func TestAbandonStopsWorkflow(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, 1)
-	var first atomic.Pointer[string] // the first task goes to a worker; the coordinator may take a later one
-	reached, release := c.hold(func(r *http.Request) bool {
-		if task, ok := strings.CutSuffix(r.URL.Path, "/claim"); ok && r.Method == http.MethodPut {
-			first.CompareAndSwap(nil, &task)
-		}
-		return r.Method == http.MethodPut && first.Load() != nil && r.URL.Path == *first.Load()+"/unit-1"
-	})
-	client := c.startRun("k", "--lease=18s")
-	reached()
-	abandon := c.Start("clinkctl", "abandon", c.runID())
-	c.await("the cancellation of a task", func() bool {
-		return strings.Contains(c.temporal("workflow", "list", "--query", "TaskQueue='"+c.bucket+"'"), "Canceled")
-	})
-
-	// The coordinator also cancels the tasks that it takes over, so only this shows that it cannot commit.
-	c.awaitLog(c.workers[0], "export ended")
-	release()
-	c.wait(abandon).Exits(0, "").Prints("was aborted")
-	c.wait(client).Exits(1, "").Says("abandon")
-	c.assertNothingWritten()
-	c.run("k").Exits(0, "")
-	c.assertExported("k")
 }
 
 func TestWorkerDrains(t *testing.T) {

@@ -22,9 +22,9 @@ func TestIdleCoordinatorTakesUnclaimedTasks(t *testing.T) {
 	t.Parallel()
 	b := newBank(t)
 	b.startWorker(0)
-	reached, release := b.hold(nthPut(1, "/claim")) // another export occupies the only slot
+	occupied, release := b.occupyFirstWorker("other")
 	other := b.startRun("k", "--name=other")
-	reached()
+	occupied()
 	b.assertFannedOut(b.wait(b.startOne()).Exits(0, ""))
 	b.balance("a", b.csvRows("a"))
 	release()

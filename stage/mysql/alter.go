@@ -184,17 +184,9 @@ func (s *store) execAlter(ctx context.Context, conn *sql.Conn, statements []stri
 // alterSQL reads the table's definition, and returns the ALTER TABLE statement for the changes that
 // it still needs, or nil if it needs none.
 func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]string, error) {
-	all, err := s.columns(ctx)
+	all, created, err := s.readDefinition(ctx)
 	if err != nil {
 		return nil, err
-	}
-	if all == nil {
-		return nil, s.missing()
-	}
-
-	created, err := dbconn.MySQLDefinition(s.query(ctx, "SHOW CREATE TABLE "+s.name))
-	if err != nil {
-		return nil, dbconn.Refuse(err)
 	}
 
 	t := alter.Table{

@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"errors"
+	"reflect"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
@@ -80,4 +81,31 @@ func (s *store) describe(ctx context.Context, parts ...catalogQuery) (descriptio
 func (s *store) columns(ctx context.Context) ([]*column, error) {
 	d, err := s.describe(ctx)
 	return d.columns, err
+}
+
+// readDefinition returns the columns and the output of SHOW CREATE TABLE for one version of the
+// table, which must exist. Another session may alter the table between the two requests, so they are
+// repeated until the columns are the same before and after.
+func (s *store) readDefinition(ctx context.Context) (columns []*column, created string, err error) {
+	columns, err = s.columns(ctx)
+	if err != nil {
+		return nil, "", err
+	}
+
+	for columns != nil {
+		created, err = dbconn.MySQLDefinition(s.query(ctx, "SHOW CREATE TABLE "+s.name))
+		if err != nil {
+			return nil, "", dbconn.Refuse(err)
+		}
+
+		after, err := s.columns(ctx)
+		if err != nil {
+			return nil, "", err
+		}
+		if reflect.DeepEqual(columns, after) {
+			return columns, created, nil
+		}
+		columns = after
+	}
+	return nil, "", s.missing()
 }

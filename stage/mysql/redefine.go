@@ -1,7 +1,6 @@
 package mysql
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"encoding/json"
@@ -11,7 +10,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
 	"github.com/clinkctl/clinkctl/stage/internal/loadorder"
@@ -87,16 +85,6 @@ func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 	return statements, nil
 }
 
-// showCreate reads the table's definition into t.created.
-func (t *editedTable) showCreate(ctx context.Context) error {
-	created, err := dbconn.MySQLDefinition(t.query(ctx, "SHOW CREATE TABLE "+t.name))
-	if err != nil {
-		return dbconn.Refuse(err)
-	}
-	t.created = created
-	return nil
-}
-
 // plan works out the clauses for the edits that the table still needs, and notes in t which columns
 // they affect. It changes nothing on the server.
 func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) error {
@@ -107,8 +95,12 @@ func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) er
 		return nil
 	}
 
-	all, err := t.columns(ctx)
-	if err = cmp.Or(err, t.showCreate(ctx), t.findIndexes(ctx, all)); err != nil {
+	all, created, err := t.readDefinition(ctx)
+	if err != nil {
+		return err
+	}
+	t.created = created
+	if err := t.findIndexes(ctx, all); err != nil {
 		return err
 	}
 

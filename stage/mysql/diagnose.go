@@ -24,6 +24,16 @@ func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *colum
 		d.Warn("durability", notDurable, "set it to 1")
 	}
 
+	// A load makes requests beside its transaction. The session's variable has the account's own
+	// limit, or else the server's.
+	switch limit, err := s.ask(ctx, step{sql: "SELECT @@max_user_connections"}); {
+	case err != nil:
+		d.Warn("connection limit", err.Error(), "check the user's MAX_USER_CONNECTIONS")
+	case limit.Value() == "1":
+		d.Fail("connection limit", "the user may open only one connection, and a run needs at least two",
+			"raise its MAX_USER_CONNECTIONS to 7 or more")
+	}
+
 	// The user must be able to write the metadata table, or to create it if it is missing.
 	err = s.check(ctx, s.updateRecord())
 	if errorNumber(err) == noSuchTable {

@@ -31,7 +31,8 @@ func (b *backend) diagnose(ctx context.Context, at stage.Place, schema *columnar
 	// Setting prepares suppresses the sink's warning about disabled prepared transactions, which
 	// diagnoseServer already reports.
 	s := &sink{client: c, env: b.env, prepares: true}
-	err = errors.Join(s.diagnoseServer(ctx, &d), diagnoseTransactions(ctx, s.lookup, &d), s.diagnoseTables(ctx, &d))
+	err = errors.Join(s.diagnoseServer(ctx, &d), diagnoseConnectionLimit(ctx, c, &d),
+		diagnoseTransactions(ctx, s.lookup, &d), s.diagnoseTables(ctx, &d))
 	if err != nil {
 		d.Fail("catalog", err.Error(), "check the table's name, and that its schema exists and grants USAGE")
 	} else if s.exists && schema != nil {
@@ -80,6 +81,29 @@ func (s *sink) diagnoseServer(ctx context.Context, d *stage.Diagnosis) error {
 		d.Fail(name, fmt.Sprintf("all %d are in use", slots), "finish the stale transactions, or "+raise)
 	default:
 		d.Pass(name, fmt.Sprintf("%d of %d in use", used, slots))
+	}
+	return nil
+}
+
+// diagnoseConnectionLimit reports a role or database that allows only one connection. Superusers
+// are exempt from both limits.
+func diagnoseConnectionLimit(ctx context.Context, c *client, d *stage.Diagnosis) error {
+	limited, err := c.lookup(ctx, `SELECT CASE WHEN rolconnlimit = 1 THEN 'role ' || quote_ident(rolname) ELSE 'database ' || quote_ident(datname) END
+		FROM pg_roles, pg_database
+		WHERE rolname = session_user AND datname = current_database() AND NOT rolsuper AND 1 IN (rolconnlimit, datconnlimit)`)
+	if err != nil || limited.Empty() {
+		return err
+	}
+
+	const name, fix = "connection limit", "raise its CONNECTION LIMIT to 5 or more"
+	problem := limited.Value() + " allows only one connection"
+
+	// These loads make requests while their transaction is open.
+	needsSecond := c.root || c.member || c.Changes
+	if needsSecond {
+		d.Fail(name, problem+", and a run needs at least two", fix)
+	} else {
+		d.Warn(name, problem+", and a run may need more", fix)
 	}
 	return nil
 }

@@ -399,6 +399,12 @@ func (d *doctor) diagnose(ctx context.Context, x *Examined, s plan.Sink) bool {
 		rehearse.Files(ctx, &x.Diagnosis, backend, splitsink.Data(at), d.examiner.Random)
 	}
 	reached := len(x.Checks) > 1 || !x.Failed()
+	if indexes, ok := backend.Tables.(features.IndexDiagnoser); ok {
+		buildsIndexes := d.Plan.KeepDefinitions && s.Tables == "" // a root has no table
+		if reached && buildsIndexes {
+			indexes.DiagnoseIndexes(ctx, at, &x.Diagnosis)
+		}
+	}
 	if splitsink.Base(s.Reach).To != "" {
 		d.diagnoseRecords(ctx, x, splitsink.Records(s.Place()))
 	}

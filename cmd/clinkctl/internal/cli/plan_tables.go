@@ -9,9 +9,11 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message/bycause"
+	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // plannedTable is one of many tables in the output of plan.
@@ -25,6 +27,8 @@ type plannedTable struct {
 	Columns  []runstate.Column       `json:"columns"` // as exported
 	Schema   []pipeline.SchemaChange `json:"schema_changes,omitempty"`
 	Warnings []string                `json:"warnings,omitempty"`
+
+	isMirror bool // of the first sink, which the summary shows
 }
 
 type plannedSink struct {
@@ -43,6 +47,7 @@ func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o reques
 	}
 	for _, t := range found.Tables {
 		table := plannedTable{Table: t.Plan.Source.Table, Where: t.Plan.Where, Select: t.Plan.Select, Columns: t.Plan.OutputColumns(), Schema: t.Changes, Warnings: e.Warnings(t.Plan)}
+		table.isMirror = t.Plan.RowSinks()[0].Mirrors()
 		if t.Position != nil {
 			table.Cursor, table.Position = t.Position.Cursor, t.Position.High
 		}
@@ -83,6 +88,17 @@ func newPlannedSink(s plan.Sink) plannedSink {
 		sink.Mode = "append"
 	}
 	return sink
+}
+
+// storedColumns counts the columns that the first sink stores. A mirror omits those that describe a change.
+func (t plannedTable) storedColumns() (count int64) {
+	for _, c := range t.Columns {
+		describesChange := c.Name == stage.RowKind || changecolumn.Is(c.Name)
+		if !t.isMirror || !describesChange {
+			count++
+		}
+	}
+	return count
 }
 
 // settings describes in a few words how a table is exported.
@@ -150,7 +166,7 @@ func (p planReport) summarizeTables(text *strings.Builder, detailed bool) {
 	common := map[string]int{}
 	for _, t := range p.Tables {
 		settings := t.settings()
-		rows = append(rows, []string{t.Table, ui.Plural(int64(len(t.Columns)), "column", "columns"), t.Sinks[0].To, settings})
+		rows = append(rows, []string{t.Table, ui.Plural(t.storedColumns(), "column", "columns"), t.Sinks[0].To, settings})
 		findings = append(findings, t.findings()...)
 		common[settings]++
 	}

@@ -15,8 +15,9 @@ import (
 type runGroup struct {
 	session  session
 	names    []string
-	optional map[string]bool // jobs given as files, which may have no runs yet
-	plans    []plan.Plan     // of those jobs
+	optional map[string]bool   // jobs given as files, which may have no runs yet
+	plans    []plan.Plan       // of those jobs
+	files    map[string]string // their paths, by name
 }
 
 // planOf returns the plan of a job that was given as a file, or nil.
@@ -74,12 +75,13 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 			return g.session.state.name == at.state.name && !namesake
 		})
 		if i < 0 {
-			groups = append(groups, runGroup{session: at, optional: map[string]bool{}})
+			groups = append(groups, runGroup{session: at, optional: map[string]bool{}, files: map[string]string{}})
 			i = len(groups) - 1
 		}
 		groups[i].names = append(groups[i].names, name)
 		groups[i].optional[name] = config.IsJobFile(arg)
 		if config.IsJobFile(arg) {
+			groups[i].files[name] = arg
 			groups[i].plans = append(groups[i].plans, a.loaded[len(a.loaded)-1])
 		}
 	}

@@ -145,7 +145,7 @@ func examineJobs(a *app, groups []runGroup, opts statusFlags, exports groupExpor
 			}
 		}
 		runs = append(runs, listed.Runs...)
-		scopes = append(scopes, status.Scope{Engine: e, Names: g.names, Listing: listed})
+		scopes = append(scopes, status.Scope{Engine: e, Names: g.names, Files: g.files, Listing: listed})
 	}
 	h, err := status.Check(scopes, status.Limits{MaxAge: opts.maxAge, FailedKeys: opts.failedKeys, Detailed: opts.json})
 	return runs, h, err

@@ -31,7 +31,14 @@ type Health struct {
 type Scope struct {
 	Engine *pipeline.Engine
 	Names  []string
+	Files  map[string]string // the paths of the jobs that were given as files, by name
 	Listing
+}
+
+// statusCommand returns the command that lists a job's runs. It prefers the job's file, because a
+// state that was lost does not know the name.
+func (s Scope) statusCommand(job string) string {
+	return "clinkctl status " + ui.ShellQuote(cmp.Or(s.Files[job], job)) + s.Engine.Flags
 }
 
 // Limits holds the optional conditions of Check.
@@ -80,7 +87,7 @@ func failures(scopes []Scope, runs []Run, maxAge time.Duration) ([]Problem, erro
 		}
 		problems = append(problems, stalled...)
 		if maxAge > 0 {
-			problems = append(problems, overdueJobs(s.Runs, maxAge, s.Engine.Patience.Now(), s.Engine.Flags)...)
+			problems = append(problems, overdueJobs(s.Runs, maxAge, s.Engine.Patience.Now(), s.statusCommand)...)
 		}
 	}
 	if len(runs) == 0 && len(problems) == 0 {
@@ -95,7 +102,7 @@ func (s Scope) findingProblems(detailed bool) (problems []Problem) {
 		for _, g := range health.Groups(open.Findings, detailed) {
 			if f := g[0]; open.FailsCheck(f) {
 				text := ui.OneLine(f.Job + ": incomplete: " + g.String())
-				problems = append(problems, Problem{pipeline.NeedsIntervention, text, "clinkctl status " + f.Job + s.Engine.Flags})
+				problems = append(problems, Problem{pipeline.NeedsIntervention, text, s.statusCommand(f.Job)})
 			}
 		}
 	}
@@ -224,7 +231,7 @@ func neverRan(scopes []Scope) (problems []Problem) {
 
 // overdueJobs reports the jobs whose last success is older than most. A job that has never succeeded
 // is measured from its first run. Times in the future prove nothing, so a job with no others is overdue.
-func overdueJobs(runs []Run, most time.Duration, now time.Time, flags string) (problems []Problem) {
+func overdueJobs(runs []Run, most time.Duration, now time.Time, next func(job string) string) (problems []Problem) {
 	last, text := map[string]time.Time{}, map[string]string{}
 	var jobs []string
 	for _, r := range runs { // oldest first within each job
@@ -240,10 +247,10 @@ func overdueJobs(runs []Run, most time.Duration, now time.Time, flags string) (p
 	}
 	for _, job := range jobs {
 		if clockskew.InFuture(last[job], now) {
-			problems = append(problems, Problem{pipeline.Unavailable, job + ": its runs are dated in the future; correct the clock, and run the job again", "clinkctl status " + job + flags})
+			problems = append(problems, Problem{pipeline.Unavailable, job + ": its runs are dated in the future; correct the clock, and run the job again", next(job)})
 		} else if age := now.Sub(last[job]); age > most {
 			problems = append(problems, Problem{pipeline.Unavailable,
-				fmt.Sprintf("%s: %s %s ago, which exceeds --max-age %s", job, text[job], ui.FormatAge(age), ui.FormatAge(most)), "clinkctl status " + job + flags})
+				fmt.Sprintf("%s: %s %s ago, which exceeds --max-age %s", job, text[job], ui.FormatAge(age), ui.FormatAge(most)), next(job)})
 		}
 	}
 	return problems

@@ -26,7 +26,7 @@ func TestCheck(t *testing.T) {
 		99 * time.Hour: "[]",
 	} {
 		var texts []string
-		for _, p := range overdueJobs(runs, most, now, "") {
+		for _, p := range overdueJobs(runs, most, now, func(string) string { return "" }) {
 			texts = append(texts, p.Text)
 		}
 		if got := fmt.Sprint(texts); got != want {

@@ -98,7 +98,7 @@ func TestCopyThatLosesItsSlot(t *testing.T) {
 	})
 
 	finding := j.run("--json").Exits(0, "").Prints(`"incomplete"`, "max_slot_wal_keep_size")
-	j.call("status", "--check").Exits(4, "clinkctl status shop")
+	j.call("status", "--check").Exits(4, "clinkctl status "+j.file)
 
 	finding.Err = finding.Out
 	pasteContaining(j.Workspace, finding, "--resync")

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
@@ -22,6 +23,10 @@ func sourceExactness(to column, from columnar.Column) func(text []byte) bool {
 	}
 
 	exact := exactness(to, from.Type)
+	if mayLoseSpaces(to, from) {
+		exact = func(text []byte) bool { return keepsSpaces(text, to.modifier-4) } // less its header
+	}
+
 	switch {
 	case nativeType(from.Native) != to.declared:
 		return exact
@@ -31,6 +36,21 @@ func sourceExactness(to column, from columnar.Column) func(text []byte) bool {
 		return exact
 	}
 	return nil
+}
+
+// mayLoseSpaces reports whether a database's strings may be too long for a varchar(n) column. The
+// padding of a char(n) is not part of its value.
+func mayLoseSpaces(to column, from columnar.Column) bool {
+	isLimited := to.base == "varchar" && to.modifier > 0 && !to.array
+	isDatabaseText := from.Native.Server != "" && from.Type.Kind == columnar.String
+	return isLimited && isDatabaseText && parseBuiltIn(from.Native.Type).base != "bpchar"
+}
+
+// keepsSpaces reports false for a text that exceeds a length only by trailing spaces, which the server
+// would cut off without an error.
+func keepsSpaces(text []byte, length int) bool {
+	fits := len(text) <= length || utf8.RuneCount(text) <= length
+	return fits || utf8.RuneCount(bytes.TrimRight(text, " ")) > length
 }
 
 // exactness returns a function that reports whether the column stores a value without rounding it,

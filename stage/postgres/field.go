@@ -56,6 +56,8 @@ func (f *field) storesUnchanged() bool {
 	switch {
 	case f.array || f.kind == 0:
 		return false
+	case f.kind == columnar.String && f.exact != nil:
+		return false
 	case f.binaryType != "":
 		isPreciseTime := f.kind != columnar.Decimal && keepsMicros
 		return f.binaryType == f.base && (f.exact == nil || isPreciseTime)

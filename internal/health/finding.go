@@ -26,6 +26,7 @@ const (
 	ChangedSource  Kind = "changed_source"
 	KeptRows       Kind = "kept_rows"
 	StaleRows      Kind = "stale_rows"
+	LeftoverColumn Kind = "leftover_column"
 	HeldRows       Kind = "held_rows"
 	Unverified     Kind = "unverified"
 )
@@ -33,7 +34,7 @@ const (
 // Kinds lists every Kind, the most urgent first.
 func Kinds() []Kind {
 	return []Kind{Error, Difference, PostponedTable, MissedRows, LostExport, MissingFile, MissingTable, MissingKey,
-		ChangedSource, KeptRows, StaleRows, HeldRows, UnfinishedCopy, Unverified}
+		ChangedSource, KeptRows, StaleRows, LeftoverColumn, HeldRows, UnfinishedCopy, Unverified}
 }
 
 // IsFailure reports whether a finding of this kind makes the verdict Failed.

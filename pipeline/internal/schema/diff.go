@@ -58,6 +58,7 @@ type Change struct {
 	unadded         []string       // the statements for new columns that it may not add
 	follows         bool
 	optional        bool // the run goes on if loosen is refused
+	blocked         []tablechange.Blocked
 }
 
 // Lines describes each column's difference.

@@ -118,6 +118,9 @@ func (d Difference) isSampled() bool {
 // run plans, tries the edits, and plans again with what the server has refused.
 func (f *fitting) run(ctx context.Context) error {
 	r, c := f.r, &f.change
+	if err := f.findViews(ctx); err != nil {
+		return err
+	}
 	v := tablechange.Plan(f.input)
 	if err := unmatchedKey(v.Refusal); err != nil {
 		return err
@@ -137,6 +140,7 @@ func (f *fitting) run(ctx context.Context) error {
 	}
 	defer func() { r.Compared = append(r.Compared, *c) }()
 	f.adoptWidths(v)
+	f.adoptBlocked(v)
 	r.noteVerdict(v)
 	altered := slices.Concat(c.addedAsNull(), c.Widened)
 	statements, err := r.tryAlter(ctx, f.table, altered)

@@ -132,6 +132,9 @@ func (c *client) alterTable(now *state, a alterTable, dryRun bool) ([]string, er
 	if c.db.faults[a.name]&RefusesAlter != 0 {
 		return nil, alter.Denied(a.name, errors.New("the role does not own the table"), statements)
 	}
+	if err := checkViews(now.tables[a.name], e.table); err != nil {
+		return nil, alter.InUse(a.name, err, statements)
+	}
 	err := now.edit(a.name, func(t *table) error {
 		t.Table = e.Table
 		t.columnIDs = e.columnIDs

@@ -41,6 +41,7 @@ func (t *table) clone() *table {
 	c.Key = slices.Clone(t.Key)
 	c.ForeignKeys = slices.Clone(t.ForeignKeys)
 	c.Indexes = slices.Clone(t.Indexes)
+	c.Views = maps.Clone(t.Views)
 	for _, row := range t.Rows {
 		c.Rows = append(c.Rows, maps.Clone(row))
 	}

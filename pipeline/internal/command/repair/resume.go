@@ -58,6 +58,9 @@ func (operator *Operator) review(ctx context.Context, r *outcome.Result) {
 	p, _ := plan.Decode(r.State().Begun.Plan) // it has just been used
 	r.Findings = append(r.Findings, findings.OfCommit(ctx, operator.Scanner, p, r.State())...)
 	r.Losses, r.Reviewed = findings.Losses(p, *cmp.Or(p.History, &plan.History{})), !r.State().Ended.Superseded
+	if r.Reviewed {
+		findings.AddLeftoverColumns(ctx, operator.Scanner, p, r.State(), r)
+	}
 }
 
 // Abandon aborts an undecided run. If the run turns out to have a mark, it is finished instead.

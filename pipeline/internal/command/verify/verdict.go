@@ -50,7 +50,8 @@ func (v *verifier) addRecorded(ctx context.Context) {
 		}
 		seen[s.Begun.Job] = true
 		p := v.planNow(s.Begun)
-		for _, f := range findings.OfCommit(ctx, v.Scanner, p, s) {
+		leftover, _ := findings.LeftoverColumns(ctx, v.Scanner, p, s)
+		for _, f := range append(findings.OfCommit(ctx, v.Scanner, p, s), leftover...) {
 			f.Job = cmp.Or(v.Job, s.Begun.Job)
 			if f.Keys == nil { // the state knows whether a key's findings are accepted
 				v.Open.Findings = append(v.Open.Findings, f)

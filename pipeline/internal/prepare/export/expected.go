@@ -50,6 +50,8 @@ func (exporter *Exporter) CompareTables(ctx context.Context, spec plan.Plan, aga
 			}
 
 			result.Findings = findings.Recorded(exporter.Env, spec, plan.History{Losses: from.At.Losses, Tables: from.At.Tables})
+			leftover, _ := findings.LeftoverColumns(ctx, exporter.Scanner, spec, from.Previous)
+			result.Findings = append(result.Findings, leftover...)
 			result.Repair, err = pl.compareTables(ctx, j, from, expecter, compare)
 			if result.Repair == "" && err == nil {
 				return nil

@@ -45,8 +45,22 @@ func (c *command) addFindings(ctx context.Context, r *outcome.Result) {
 		r.Findings = append(r.Findings, slices.DeleteFunc(kept, func(f health.Finding) bool { return !r.Reviewed && f.Keys == nil })...)
 	}
 
+	c.reportLeftoverColumns(ctx, r)
 	req.ReportPostponed(r, h.Tables)
 	c.exceptions.ReportPaused(r)
+}
+
+// reportLeftoverColumns adds the findings for columns that the job's latest commit has failed to drop.
+func (c *command) reportLeftoverColumns(ctx context.Context, r *outcome.Result) {
+	if !r.Reviewed {
+		return
+	}
+
+	latest := r.State()
+	if latest == nil && c.tables != nil {
+		latest = c.tables.Previous
+	}
+	findings.AddLeftoverColumns(ctx, c.Scanner, c.req.Plan, latest, r)
 }
 
 // isOutdated reports whether r may not describe the job's latest commit. That is so if its key was

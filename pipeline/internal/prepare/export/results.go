@@ -42,7 +42,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 		r.Failed(c.Schema.ExplainDrift(ctx, c.compared, c.tracker.Advise(req, r.Err())))
 	}
 	if r.Err() != nil && c.tables != nil {
-		r.Failed(c.tables.Advise(r.Err()))
+		r.Failed(c.tables.Advise(c.explainViews(r.Err())))
 	}
 
 	r = c.includeEarlierParts(r)

@@ -127,6 +127,7 @@ func (c *command) replan(ctx context.Context, last ending) ending {
 	}
 
 	exceptions, changed := c.tables.Replan(last.failure(), wasted)
+	c.explainNewExceptions(exceptions)
 	c.exceptions = exceptions
 	if !changed {
 		last.mayReplan = false

@@ -96,6 +96,9 @@ type Tables struct {
 	// Dropped has the sinks of the tables that have just disappeared from the source.
 	Dropped []plan.Sink
 
+	// Previous is the previous commit, or nil.
+	Previous *runstate.State
+
 	// Known has the records of the previous commit, by Name.
 	Known map[string]plan.TableRecord
 
@@ -114,7 +117,7 @@ func TablesOf(req *Request) *Tables { return &Tables{Root: new(*req)} }
 // the table records and the state of the previous commit, and may be nil.
 func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *runstate.State) error {
 	req := ts.Root
-	*ts = Tables{Root: req, Known: map[string]plan.TableRecord{}, SourceHolds: ts.SourceHolds}
+	*ts = Tables{Root: req, Previous: last, Known: map[string]plan.TableRecord{}, SourceHolds: ts.SourceHolds}
 	for _, r := range records {
 		ts.Known[r.Table] = r
 	}

@@ -136,7 +136,7 @@ func differOnlyInKeys(a, b health.Finding) bool {
 // isAcceptedByID reports whether `clinkctl abandon ID` can accept a finding of this record. Other
 // findings end only when their cause does.
 func (a Attempt) isAcceptedByID(f health.Finding) bool {
-	ofJob := []health.Kind{health.LostExport, health.KeptRows, health.MissingTable}
+	ofJob := []health.Kind{health.LostExport, health.KeptRows, health.MissingTable, health.LeftoverColumn}
 	return !a.unrecorded && (len(f.Keys) > 0 || slices.Contains(ofJob, f.Kind))
 }
 

@@ -59,7 +59,7 @@ func findDrift(in Input) drift {
 func (f *driftFinder) compareType(at int, c columnar.Column) {
 	fit := f.Table.Fit(at, c)
 	usersChoice := !f.Table.created() && !fit.Longer && !IsRetyped(f.Written, c)
-	if fit.Wanted == "" || slices.Contains(f.Grown, c.Name) || usersChoice {
+	if fit.Wanted == "" || slices.Contains(f.Grown, c.Name) || usersChoice || f.isBlocked(c) {
 		return
 	}
 	own := f.Table.Columns[at]

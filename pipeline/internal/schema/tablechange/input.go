@@ -32,6 +32,8 @@ type Input struct {
 	Conflict string // why the columns cannot continue those of the job's earlier exports
 	Evidence string // why the rows behind the position may differ, as after a gap in the log
 	Refused  Refused
+
+	Views map[string][]string // that use each of the table's columns; see DependsOnViews
 }
 
 // Narrow is a column that cannot hold some of the source's numbers or strings.

@@ -33,7 +33,7 @@ func describe(in Input) string {
 		{len(v.Former) > len(v.After.Drop), "kept"},
 		{converts, "converted"},
 		{widens && !converts, "widened"},
-		{len(v.Misfits) > 0 && !widens, "checked"},
+		{len(v.Misfits)+len(v.Blocked) > 0 && !widens, "checked"},
 		{v.After.AddKey != nil, "rekeyed"},
 		{len(v.Relax) > 0 || slices.Contains(v.Before.Relax, "n"), "made nullable"},
 	} {

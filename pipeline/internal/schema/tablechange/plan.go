@@ -17,6 +17,7 @@ import (
 // Plan returns the verdict on one table. Facts that the caller has not collected count as no change.
 func Plan(in Input) Verdict {
 	p := &planner{Input: in}
+	p.deferWidenings()
 	rules := []func() Refusal{p.continueColumns, p.renameColumns, p.redefine, p.addColumns, p.fillColumns, p.widenColumns, p.relaxColumns}
 	for _, rule := range rules {
 		p.Refusal = rule()

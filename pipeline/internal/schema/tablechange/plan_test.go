@@ -91,6 +91,11 @@ var changes = []change{
 	{"Longer text", func(in *Input) { in.Source[2].Native.Type = "longer" }, [4]string{"KKAA", "KKAA", "KKAA", "KKAA"}},
 	{"Another type", toText(1), [4]string{"KKKA", "KKKA", "CCCC", "CCCC"}},
 	{"Another kind of value in the key", toText(0), [4]string{"KKKA", "KKKA", "CCCR", "CCCC"}},
+	{"A larger number type or longer text, under a [view](#views)", func(in *Input) {
+		in.Source[1].Type, in.Narrow = int64Type, []Narrow{{Name: "n"}}
+		in.Source[2].Native.Type = "longer"
+		in.Views = map[string][]string{"n": {"report"}, "s": {"report"}}
+	}, [4]string{"KKKK", "KKKK", "KKKK", "KKKK"}},
 	{"`NOT NULL` is dropped", func(in *Input) {
 		in.Source[1].Required, in.Nullable = false, []string{"n"}
 	}, [4]string{"RRAA", "RRAA", "RRAA", "RRAA"}},

@@ -48,6 +48,7 @@ type Verdict struct {
 	Types     map[string]TypeChange // the columns whose type differs from a new table's
 	Redefined []string              // the columns to report as getting another type
 	Misfits   []string              // those of Types that stay, although they cannot hold every value
+	Blocked   []Blocked             // the columns that views keep from being widened; they are not in Types
 
 	Former, Retyped []string // as in origin.Written
 }

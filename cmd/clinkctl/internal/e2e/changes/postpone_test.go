@@ -80,7 +80,7 @@ var constraintObstacles = obstacles{
 }
 
 var postgresObstacles = slices.Concat(constraintObstacles, obstacles{
-	{table: "viewed", mirror: "CREATE VIEW v AS TABLE TABLE_", source: "ALTER TABLE TABLE_ ALTER n TYPE bigint; INSERT INTO TABLE_ VALUES (3, 3)", fixMirror: "DROP VIEW v"},
+	{table: "viewed", mirror: "CREATE VIEW v AS TABLE TABLE_", source: "ALTER TABLE TABLE_ ALTER n TYPE bigint; INSERT INTO TABLE_ VALUES (3, 5000000000)", fixMirror: "DROP VIEW v"},
 	{table: "late", mirror: "ALTER TABLE TABLE_ ADD UNIQUE (n) INITIALLY DEFERRED", source: "INSERT INTO TABLE_ VALUES (3, 1)", fixSource: "UPDATE TABLE_ SET n = id"},
 	{table: "secret", source: "REVOKE ALL ON TABLE_ FROM ROLE_", fixSource: "GRANT ALL ON TABLE_ TO ROLE_"},
 	{table: "bare", source: "ALTER TABLE TABLE_ DROP id, DROP n", fixSource: "DROP TABLE TABLE_; CREATE TABLE TABLE_ (id int PRIMARY KEY, n int); ALTER TABLE TABLE_ OWNER TO ROLE_"},

@@ -177,6 +177,20 @@ var scenarios = []scenario{
 		repair: wayOut{"Move the position back", pasting(0)}, accept: byMoving,
 	},
 	{
+		kind: health.LeftoverColumn, meaning: "A table has a [column that no longer gets values](table-changes.md#leftover-columns), and that `follow` could not drop", subject: "public.a", isFoundAgain: true,
+		setUp: func(j *job) {
+			j.exec("SOURCE", twoTables)
+			j.settings = "mirror: true\nsource: {path: env:SOURCE}\nsinks: [{to: env:TARGET}]"
+			j.T.Cleanup(func() { j.call("position", j.file, "--drop-slot", "--yes") })
+		},
+		cause: func(j *job) {
+			j.exec("TARGET", "CREATE VIEW report AS SELECT at FROM a")
+			j.exec("SOURCE", "ALTER TABLE a DROP at")
+		},
+		repair: wayOut{"Drop its views, and then the column", inTarget("DROP VIEW report; ALTER TABLE a DROP at")},
+		accept: wayOut{byAbandon, pasting(0)},
+	},
+	{
 		kind: health.HeldRows, meaning: "An overdue [transaction](positions.md#open-transactions) keeps a cursor from advancing", subject: "public.a", isFoundAgain: true,
 		setUp: cursorJob("at", upserted),
 		cause: func(j *job) {

@@ -117,7 +117,7 @@ func (c *command) prepareAndFinish(ctx context.Context) (*outcome.Result, error)
 		return new(c.Runner.ContinueExport(ctx, r, run.OptionsFor(c.req.Plan))), nil
 	}
 
-	c.copied.add(p.tables)
+	c.copied.Add(p.tables)
 
 	// The source's snapshot may have been released during the preparation.
 	if err := c.guard.Err(); err != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/capture"
+	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/indexes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -54,7 +55,7 @@ func (exporter *Exporter) newCommand(spec plan.Plan) *command {
 		exceptions: request.Exceptions{BacksOff: spec.PostponeTables && !resyncs},
 		sampling:   schema.TrySample,
 		tried:      map[runstate.Token]error{},
-		copied:     copiedTables{},
+		copied:     indexes.Copied{},
 	}
 }
 
@@ -114,7 +115,7 @@ type command struct {
 	// tried has the runs not to work on again. The value says why a run is unreadable, or is nil.
 	tried map[runstate.Token]error
 
-	copied copiedTables
+	copied indexes.Copied
 
 	// What the command reports besides the result of its last attempt.
 	others    []outcome.Result // the job's other runs that it has worked on

@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
+	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/indexes"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -64,7 +65,10 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	c.tracker.Close(ctx, req, r)
 	c.addFindings(ctx, r)
 	c.maintainIdle(ctx, r)
-	c.buildIndexes(ctx, r)
+	if c.missing == nil {
+		builder := indexes.Builder{Env: c.Env, Sinks: c.Sinks, Request: req, Tables: c.tables, Copied: c.copied}
+		builder.Build(ctx, r)
+	}
 
 	// A new commit may change what can be done about the other runs that are suspended.
 	if r.Outcome == runstate.Done && !r.Already {

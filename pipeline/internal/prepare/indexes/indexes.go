@@ -1,4 +1,7 @@
-package export
+// Package indexes gives the tables of a job with keep_definitions their source's indexes. Every command
+// ends by comparing those of its complete tables. Nothing records that work, so whatever interrupts
+// it, the next command continues. Start reading at [Builder.Build].
+package indexes
 
 import (
 	"context"
@@ -12,20 +15,19 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tabledef"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
-// With keep_definitions, every command ends by comparing the indexes of its complete tables with
-// their source's. Nothing records that work, so whatever interrupts it, the next command continues.
+// Copied has the names of the tables that a command has read in full, in any of its runs.
+type Copied map[string]bool
 
-// copiedTables has the names of the tables that a command has read in full, in any of its runs.
-type copiedTables map[string]bool
-
-// add notes those of a run's tables, which may be nil.
-func (copied copiedTables) add(tables *request.Tables) {
+// Add notes those of a run's tables, which may be nil.
+func (copied Copied) Add(tables *request.Tables) {
 	if tables == nil {
 		return
 	}
@@ -36,15 +38,26 @@ func (copied copiedTables) add(tables *request.Tables) {
 	}
 }
 
-// buildIndexes closes the source, and then indexes and analyzes the tables of a completed request.
-// Problems are only warnings.
-func (c *command) buildIndexes(ctx context.Context, r *outcome.Result) {
-	if !c.spec.KeepDefinitions || !r.Completed() || c.spec.Amendment != nil || c.missing != nil || c.Stopped() {
+// Builder indexes the tables of one command.
+type Builder struct {
+	*process.Env
+	Sinks *sinks.Opener
+
+	Request *request.Request // of the command's last attempt
+	Tables  *request.Tables  // that the attempt has listed, or nil
+	Copied  Copied
+}
+
+// Build closes the source, and then indexes and analyzes the tables of a completed request. It adds
+// its problems to r as warnings.
+func (b Builder) Build(ctx context.Context, r *outcome.Result) {
+	job := b.Request.Plan
+	if !job.KeepDefinitions || !r.Completed() || job.Amendment != nil || b.Stopped() {
 		return
 	}
-	source.Close(c.req.Source)
+	source.Close(b.Request.Source)
 
-	tables, err := c.completeTables(ctx, r)
+	tables, err := b.completeTables(ctx, r)
 	if err != nil {
 		r.Warnings = append(r.Warnings, fmt.Sprintf("cannot read the source's indexes, and the next run tries again: %v", err))
 		return
@@ -53,13 +66,13 @@ func (c *command) buildIndexes(ctx context.Context, r *outcome.Result) {
 	var total atomic.Int64
 	failures := make([]error, len(tables))
 	batch.Each(ctx, len(tables), batch.Width, func(ctx context.Context, i int) {
-		created, err := c.indexTable(ctx, tables[i])
+		created, err := b.indexTable(ctx, tables[i])
 		total.Add(int64(created))
 		failures[i] = err
 	})
 
 	if total.Load() > 0 {
-		c.Log.Info("created the source's indexes", "indexes", total.Load())
+		b.Log.Info("created the source's indexes", "indexes", total.Load())
 	}
 	if warning := indexWarning(tables, failures); warning != "" {
 		r.Warnings = append(r.Warnings, warning)
@@ -68,17 +81,17 @@ func (c *command) buildIndexes(ctx context.Context, r *outcome.Result) {
 
 // completeTables returns the job's tables with their listings, except those that are postponed or
 // still being copied.
-func (c *command) completeTables(ctx context.Context, r *outcome.Result) ([]*request.Table, error) {
+func (b Builder) completeTables(ctx context.Context, r *outcome.Result) ([]*request.Table, error) {
 	var tables []*request.Table
-	if c.tables != nil {
-		tables = slices.Concat(c.tables.All, c.tables.Left)
+	if b.Tables != nil {
+		tables = slices.Concat(b.Tables.All, b.Tables.Left)
 	}
 
 	// A committed key lists no tables, and a run without changes forgets a job's only table.
-	isComplete := r.UpToDate || c.spec.Incremental == nil
+	isComplete := r.UpToDate || b.Request.Plan.Incremental == nil
 	if len(tables) == 0 && isComplete {
 		var err error
-		tables, err = c.listAgain(ctx)
+		tables, err = b.listAgain(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +101,7 @@ func (c *command) completeTables(ctx context.Context, r *outcome.Result) ([]*req
 		if t.Listed.Ref != "" {
 			continue
 		}
-		listed, err := tableset.LookUp(ctx, t.Expanded(), c.Catalog.Sources())
+		listed, err := tableset.LookUp(ctx, t.Expanded(), b.Catalog.Sources())
 		if err != nil || listed.Ref == "" {
 			return nil, err
 		}
@@ -100,10 +113,10 @@ func (c *command) completeTables(ctx context.Context, r *outcome.Result) ([]*req
 }
 
 // listAgain lists the job's tables on a new connection.
-func (c *command) listAgain(ctx context.Context) ([]*request.Table, error) {
-	tables := request.TablesOf(c.req)
-	if c.spec.ManyTables() {
-		src, _, err := c.Catalog.Sources().Find(ctx, c.req.Expanded())
+func (b Builder) listAgain(ctx context.Context) ([]*request.Table, error) {
+	tables := request.TablesOf(b.Request)
+	if b.Request.Plan.ManyTables() {
+		src, _, err := b.Catalog.Sources().Find(ctx, b.Request.Expanded())
 		if err != nil {
 			return nil, err
 		}
@@ -116,21 +129,21 @@ func (c *command) listAgain(ctx context.Context) ([]*request.Table, error) {
 }
 
 // indexTable indexes a table at the job's SQL destination, and returns the number of new indexes.
-func (c *command) indexTable(ctx context.Context, t *request.Table) (int, error) {
+func (b Builder) indexTable(ctx context.Context, t *request.Table) (int, error) {
 	exported := func(part tabledef.IndexPart) (tabledef.IndexPart, bool) {
 		part.Column = t.Plan.ExportedName(part.Column)
 		return part, part.Column != ""
 	}
-	indexing := features.Indexing{Server: t.Plan.Source.Connector, Copied: c.copied[t.Name], Stopped: c.Stopped}
+	indexing := features.Indexing{Server: t.Plan.Source.Connector, Copied: b.Copied[t.Name], Stopped: b.Stopped}
 	for _, index := range t.Listed.Indexes {
 		indexing.Indexes = append(indexing.Indexes, index.Leading(exported))
 	}
 
 	for _, s := range t.Expanded().RowSinks() {
-		backend, _ := c.Catalog.Backend(s.To) // the run has used it
+		backend, _ := b.Catalog.Backend(s.To) // the run has used it
 		if keeper, ok := backend.Tables.(features.DefinitionKeeper); ok {
 			done := stall.Wait(ctx, "build the indexes of destination", s.To)
-			created, err := keeper.Index(ctx, c.Sinks.Localize(s.Place()), indexing)
+			created, err := keeper.Index(ctx, b.Sinks.Localize(s.Place()), indexing)
 			done()
 			return created, err
 		}

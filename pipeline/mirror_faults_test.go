@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
 
@@ -36,6 +37,8 @@ func callServer(process *vfs.Process, server string, call fmt.Stringer, modifies
 	switch {
 	case errors.Is(err, errLostRequest):
 		return errLostRequest
+	case errors.Is(err, stage.ErrBusy):
+		return stage.ErrBusy
 	case errors.Is(err, errLostReply):
 		_ = send() // its result is what is lost
 		return errLostReply

@@ -41,6 +41,7 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	setIdentity, allIdentities := replicaIdentity(top)
 	changes := &plan.Changes{Slot: top.text("slot", ""), Create: top.truth("create_slot"), StepBytes: top.size("step_bytes", defaultStep, 1),
 		SetReplicaIdentity: setIdentity, FullIdentities: allIdentities, KeepDroppedPartitions: top.truth("keep_dropped_partitions")}
+	changes.PostponeAfter = postponeAfter(top, d.many)
 	if mode == "" && top.values["incremental"] != nil {
 		return // already reported
 	}
@@ -60,7 +61,7 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	}
 	onlyFor(byCursor, "cursor", "lag", "cursor_zone")
 	onlyFor(byFiles, "min_age", "on_changed_file")
-	onlyFor(byChanges, "slot", "create_slot", "step_bytes", "set_replica_identity", "keep_dropped_partitions")
+	onlyFor(byChanges, "slot", "create_slot", "step_bytes", "set_replica_identity", "keep_dropped_partitions", "postpone_after")
 	if mode != byFiles && mode != byCursor && mode != byBookmark {
 		onlyFor("files, cursor or bookmark", "start_from")
 	}
@@ -77,6 +78,20 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 		p.Incremental = &plan.Incremental{Start: inc.Start, Bookmark: true}
 		d.bookmarkedCommand(top, p)
 	}
+}
+
+// postponeAfter reads postpone_after, and returns nil if it is not set.
+func postponeAfter(top *section, manyTables bool) *plan.Duration {
+	limit := plan.Duration(top.duration("postpone_after", 0))
+	if top.values["postpone_after"] == nil {
+		return nil
+	}
+
+	// An explicit on_table_error: fail is accepted, because it may override the job's for one run.
+	if !manyTables || top.values["on_table_error"] == nil {
+		top.problem("postpone_after", "applies only to a job of many tables with %s", advice.Value("on_table_error", "postpone"))
+	}
+	return &limit
 }
 
 // bookmarkedCommand identifies a command by the job's name and variables, so that its text can be edited.

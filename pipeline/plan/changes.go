@@ -15,6 +15,9 @@ type Changes struct {
 	KeepDroppedPartitions bool `json:"keep_dropped_partitions,omitempty"` // their rows stay at the destinations
 	CopyInSteps           bool `json:"copy_in_steps,omitempty"`           // commit: checkpoint, with which StepBytes also limits copies
 
+	// PostponeAfter is how long a command waits for locked tables. If it is nil, that depends on the table.
+	PostponeAfter *Duration `json:"postpone_after,omitempty"`
+
 	// SliceSubtasks is the setting subtasks of a job that copies one table in steps. Its Plan.Subtasks is 1,
 	// because a mirror takes one artifact.
 	SliceSubtasks int `json:"slice_subtasks,omitempty"`
@@ -28,6 +31,7 @@ func (p Plan) withoutChangePolicies() Plan {
 		c.SetReplicaIdentity = false
 		c.FullIdentities = false
 		c.KeepDroppedPartitions = false
+		c.PostponeAfter = nil
 		c.CopyInSteps = false
 		c.SliceSubtasks = 0
 		p.Incremental.Changes = &c

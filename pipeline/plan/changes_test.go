@@ -7,7 +7,7 @@ import (
 )
 
 func TestDigestIgnoresChangePolicies(t *testing.T) {
-	changes := &plan.Changes{SetReplicaIdentity: true, KeepDroppedPartitions: true}
+	changes := &plan.Changes{SetReplicaIdentity: true, KeepDroppedPartitions: true, PostponeAfter: new(plan.Duration(1))}
 	got, err := plan.Plan{Incremental: &plan.Incremental{Changes: changes}}.Digest()
 	want, _ := plan.Plan{Incremental: &plan.Incremental{Changes: &plan.Changes{}}}.Digest()
 	if got != want || err != nil {

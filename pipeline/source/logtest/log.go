@@ -108,7 +108,7 @@ func (l *changeLog) Status(ctx context.Context, r changes.Request) (*logstatus.S
 	if s == nil || err != nil {
 		return nil, err
 	}
-	return &logstatus.Status{Slot: at.Slot, Retained: int64(l.db.Position() - s.oldest()), Lost: s.lost}, nil
+	return &logstatus.Status{Slot: at.Slot, Retained: int64(l.db.Position() - s.oldest()), Margin: l.db.margin, Lost: s.lost}, nil
 }
 
 func (l *changeLog) Holds(ctx context.Context, name tablename.Name, column, value string) (holds bool, _ error) {

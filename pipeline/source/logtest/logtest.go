@@ -33,6 +33,7 @@ const (
 	NoFault    Fault = iota
 	Unreadable       // the catalog shows that the role may not read it
 	FailsScan        // that shows only when its rows are read, which its changes in the log do not need
+	Locked           // another transaction keeps it out of every snapshot
 )
 
 // Database is the server. It is safe for concurrent use, but only one goroutine may write to it. Its
@@ -48,6 +49,7 @@ type Database struct {
 	slots   map[string]slot
 	readers map[string]*changeLog // that have locked a slot
 	faults  map[string]Fault
+	margin  *int64 // see SetMargin
 }
 
 // transaction is an entry of the log.
@@ -83,7 +85,7 @@ func (db *Database) Clone() *Database {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	return &Database{log: slices.Clone(db.log), lastID: db.lastID, slots: maps.Clone(db.slots), readers: map[string]*changeLog{},
-		faults: maps.Clone(db.faults)}
+		faults: maps.Clone(db.faults), margin: db.margin}
 }
 
 // SetFault makes a table fail until it is called with NoFault. The table need not exist yet.
@@ -92,6 +94,9 @@ func (db *Database) SetFault(name string, f Fault) {
 	defer db.mu.Unlock()
 	db.faults[name] = f
 }
+
+// SetMargin sets how many more transactions each slot claims to be able to retain. Call it between commands.
+func (db *Database) SetMargin(transactions int64) { db.margin = &transactions }
 
 func (db *Database) fault(name string) Fault {
 	db.mu.Lock()

@@ -105,6 +105,9 @@ func (s *session) table(r sqldb.Relation) (*table, error) {
 	if s.db.fault(name) == Unreadable {
 		return nil, denied(name)
 	}
+	if s.db.fault(name) == Locked {
+		return nil, tableset.ErrLocked
+	}
 	return t, nil
 }
 
@@ -125,6 +128,7 @@ func (s *session) List(ctx context.Context, selector *sqldb.Selector) (l tablese
 			continue
 		}
 		listed := tableset.Table{Name: entry.Name, Ref: sqldb.Ref(name), ID: strconv.Itoa(t.id), PrimaryKey: t.Key, Columns: t.names()}
+		listed.Bytes = int64(t.size) * PageBytes
 		for _, c := range t.Columns {
 			if c.Required {
 				listed.NotNull = append(listed.NotNull, c.Name)

@@ -115,6 +115,7 @@ func JobKeys() []Option {
 		{"step_bytes", "", "Size of the changes after which a change capture job commits and continues; with commit: checkpoint, also of the copied rows"},
 		{"set_replica_identity", FileOnly, "Let a change capture job set REPLICA IDENTITY FULL on the tables that need it or, with all, on every table, which locks each for a moment"},
 		{"keep_dropped_partitions", FileOnly, "Keep the rows of a dropped or detached partition in change files, instead of copying its table again"},
+		{"postpone_after", FileOnly, "Keep trying a locked table this long before postponing it, which costs a copy (default: 1h for a table that is copied in steps, otherwise 0s)"},
 		{"cursor", "", "Export only new rows, by this column that increases with each, such as id or created_at; implies incremental cursor"},
 		{"lag", "", "Longest time from assigning a cursor value to committing its row; required with a cursor"},
 		{"cursor_zone", "", "Time zone of a cursor column that has none, such as Europe/Berlin"},

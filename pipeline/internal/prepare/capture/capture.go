@@ -293,11 +293,8 @@ func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Re
 	c.steps.warnIfStopped(req)
 	r.Findings = append(r.Findings, findings.OfCopies(c.steps.unfinished)...)
 
-	// Warn once the replication slot retains more than half of the log that the server allows it.
-	status := r.Log
-	nearsLimit := status != nil && !status.Lost && status.Margin != nil && *status.Margin < status.Retained
-	if nearsLimit {
-		r.Warnings = append(r.Warnings, status.String()+"; run the job more often, or raise the server's limit")
+	if nearsSizeLimit(r.Log) {
+		r.Warnings = append(r.Warnings, r.Log.String()+"; run the job more often, or raise the server's limit")
 	}
 }
 

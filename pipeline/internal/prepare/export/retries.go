@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -40,6 +41,7 @@ func (c *command) retractSuspended(ctx context.Context) bool {
 func (c *command) nextPart(ctx context.Context, last ending) ending {
 	c.total = c.withEarlierParts(*last.result)
 	c.exceptions.Copies = nil // the committed part has made them, or recorded that they wait
+	c.exceptions.Waiting = request.Waiting{}
 	c.spec = withoutResync(c.spec)
 	c.requested = withoutResync(c.requested)
 	c.restarts = 0
@@ -117,8 +119,8 @@ func (c *command) readAgain(ctx context.Context, last ending) ending {
 	return c.renew(ctx)
 }
 
-// replan repeats a failed attempt with exceptions for single tables: a table is copied in full, or
-// postponed so that the others can commit. If no new exception applies, the failure stands.
+// replan repeats a failed attempt with exceptions for single tables: a table is copied in full, waited
+// for, or postponed so that the others can commit. If none of that applies, the failure stands.
 func (c *command) replan(ctx context.Context, last ending) ending {
 	// The time that the failed run has wasted determines how long a table is postponed.
 	var wasted time.Duration
@@ -132,6 +134,9 @@ func (c *command) replan(ctx context.Context, last ending) ending {
 	if !changed {
 		last.mayReplan = false
 		return last
+	}
+	if err := c.pauseForLocks(ctx, last.failure()); err != nil {
+		return ending{err: err}
 	}
 
 	c.log.attempt++

@@ -28,6 +28,8 @@ type Exceptions struct {
 
 	// BacksOff also leaves out the postponed tables whose time for another attempt has not come.
 	BacksOff bool
+
+	Waiting Waiting
 }
 
 // Postponed is the failure of a table that is left out.
@@ -53,13 +55,15 @@ func (n NotInPlace) Unwrap() error { return NeedCopies(slices.Sorted(maps.Keys(n
 
 // Replan decides which tables the next attempt copies again or postpones. failure is the error of
 // the last attempt, and reading is how long its run has read rows. changed is false if there is no
-// new exception, so that another attempt would be the same.
+// new exception and no lock to wait for, so that another attempt would be the same.
 func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions, changed bool) {
 	last := ts.Root.Exceptions
 	next = Exceptions{Copies: map[string]bool{}, Postponed: map[string]Postponed{}, BacksOff: last.BacksOff}
 	maps.Copy(next.Postponed, last.Postponed)
 	next.Paused = maps.Collect(maps.All(last.Paused))
 	next.NotInPlace = maps.Collect(maps.All(last.NotInPlace))
+	next.Waiting = last.Waiting
+	next.Waiting.Pause = 0
 
 	whole, _ := errors.AsType[NotInPlace](failure)
 	maps.Copy(next.NotInPlace, whole)
@@ -72,14 +76,18 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 
 	for name, err := range ts.failuresByTable(failure) {
 		t := ts.named(name)
-		switch ts.recovery(name, t, err) {
+		job, facts := ts.describeFailure(name, t, err)
+		switch tablechange.Recover(job, facts) {
 		case tablechange.Copy:
 			t.Log.Warn("copying the table again, because its log has a change that cannot be exported", "error", err)
 			next.Copies[name] = true
 			delete(next.Paused, name)
 		case tablechange.Pause:
 			next.Paused[name] = err
+		case tablechange.Wait:
+			next.Waiting.extend(t, facts.Wait, err)
 		case tablechange.Postpone:
+			warnOfCopy(t, facts)
 			delete(next.Paused, name)
 			next.Postponed[name] = Postponed{Err: err, Backoff: tablechange.Backoff(ts.readingTimeOf(t, reading))}
 		}
@@ -93,7 +101,7 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 
 	maps.Copy(next.Copies, last.Copies)
 	changesSteps := len(next.Paused) > len(last.Paused) || len(next.NotInPlace) > len(last.NotInPlace)
-	return next, changesSteps || len(next.Copies) > len(last.Copies)
+	return next, changesSteps || len(next.Copies) > len(last.Copies) || next.Waiting.Pause > 0
 }
 
 // MayReplan reports whether a failure could lead to exceptions.
@@ -149,19 +157,20 @@ func (ts *Tables) named(name string) *Table {
 	return nil
 }
 
-// recovery decides whether a failed table is copied again, is postponed or stops the command. It
-// collects the facts for tablechange.Recover. t is nil if the table failed before it was listed.
-func (ts *Tables) recovery(name string, t *Table, err error) tablechange.Action {
+// describeFailure collects the facts for tablechange.Recover. t is nil if the table failed before it
+// was listed.
+func (ts *Tables) describeFailure(name string, t *Table, err error) (tablechange.Job, tablechange.Failure) {
 	copies := t == nil || t.Joins || t.Copied
 	f := tablechange.Failure{
-		Alone: !ts.Root.Plan.ManyTables(),
-		New:   len(ts.Known) > 0 && !IsFollowed(ts.Known[name]),
+		Alone:  !ts.Root.Plan.ManyTables(),
+		New:    len(ts.Known) > 0 && !IsFollowed(ts.Known[name]),
+		Locked: isLockFailure(err),
+		Wait:   ts.lockWait(t),
 	}
 
 	if t != nil && t.Unfinished {
 		f.Unfinished = true
 		f.Paused = ts.Root.Exceptions.Paused[name] != nil
-		f.Locked = outcome.CodeOf(err) == outcome.Locked || errors.Is(err, tableset.ErrLocked)
 	}
 
 	// A copy gets past a bad value in the log of changes, unless the source still has the value.
@@ -172,7 +181,7 @@ func (ts *Tables) recovery(name string, t *Table, err error) tablechange.Action 
 		f.BadChange = outcome.CodeOf(err) == outcome.BadData && !ts.SourceHolds(t, data)
 	}
 
-	return tablechange.Recover(tablechange.JobOf(ts.Root.Plan, copies), f)
+	return tablechange.JobOf(ts.Root.Plan, copies), f
 }
 
 // readingTimeOf estimates how much of a run's reading time was spent on t. It divides the time

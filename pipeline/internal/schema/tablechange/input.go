@@ -60,7 +60,9 @@ type Failure struct {
 	// For a table whose copy in steps has begun.
 	Unfinished bool
 	Paused     bool // the run has read only its changes
-	Locked     bool // another transaction was in the way
+
+	Locked bool // another transaction was in the way
+	Wait   LockWait
 }
 
 // Policy is on_schema_change. Each allows what the earlier ones do.

@@ -317,12 +317,14 @@ func (p *planner) relaxColumns() Refusal {
 	return Refusal{}
 }
 
-// Recover returns the action for a table whose failure has left nothing behind: Copy, Pause, Postpone or Refuse.
+// Recover returns the action for a table whose failure has left nothing behind: Copy, Pause, Wait, Postpone or Refuse.
 func Recover(job Job, f Failure) Action {
 	followsLog := job.Policy == Follow && job.Position == Log
 	switch {
 	case f.Unfinished && f.Locked: // any other action would discard the copy's progress
 		return Refuse
+	case f.Locked && f.Wait.continues():
+		return Wait
 	case f.Unfinished && !f.Paused:
 		return Pause
 	case followsLog && f.BadChange && !job.Copies: // the source may have corrected the value since

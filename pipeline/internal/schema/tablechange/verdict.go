@@ -19,6 +19,7 @@ const (
 	Postpone               // the command begins again without it
 	Refuse                 // the command stops
 	Pause                  // the command begins again, and reads only its changes, without advancing its copy
+	Wait                   // the command begins again with it, after a delay
 )
 
 // Verdict is an action with its reasons and edits.

@@ -51,7 +51,7 @@ func (w *mirrorWorld) diffRows(position int) string {
 	want, got := map[string][]string{}, map[string][]string{}
 	for name := range w.source.Tables() {
 		if !w.stale[name] {
-			want[name] = sortedRows(then[name].Rows)
+			want[name] = w.expected(name, then[name].Rows)
 			got[name] = w.mirrored(name)
 		}
 	}
@@ -99,4 +99,15 @@ func definition(columns []columnar.Column, key []string) (texts []string) {
 	}
 	slices.Sort(texts)
 	return texts
+}
+
+// expected returns some rows of a source table, which it may modify, as mirrored would.
+func (w *mirrorWorld) expected(name string, rows []row) []string {
+	if w.migrate != nil {
+		mirror, _ := w.mirror.Table(name)
+		for _, r := range rows {
+			w.migrate(mirror, r)
+		}
+	}
+	return sortedRows(rows)
 }

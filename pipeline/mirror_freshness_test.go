@@ -30,7 +30,7 @@ func (w *mirrorWorld) checkFreshness() {
 	for name, f := range w.mirror.Freshness() {
 		isTrue := claimedPosition(f) == noPosition
 		for at := claimedPosition(f); !isTrue && at <= w.source.Position(); at++ {
-			isTrue = slices.Equal(w.mirrored(name), sortedRows(w.source.TablesAt(at)[name].Rows))
+			isTrue = slices.Equal(w.mirrored(name), w.expected(name, w.source.TablesAt(at)[name].Rows))
 		}
 		if !isTrue {
 			w.t.Errorf("%s claims to be complete up to %d, but has %q", name, claimedPosition(f), w.mirrored(name))

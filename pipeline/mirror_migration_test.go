@@ -84,7 +84,7 @@ var outcomes = map[string]map[string]string{
 		"added column":   "64 loaded loaded loaded",
 		"added default":  "64 copied copied copied",
 		"dropped column": "64 64 stale loaded",
-		"renamed column": "64 64 copied copied",
+		"renamed column": "64 64 copied loaded",
 		"wider number":   "65 65 copied copied",
 		"number to text": "65 65 65 copied",
 		"text to number": "copied copied copied copied",

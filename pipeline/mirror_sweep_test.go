@@ -73,6 +73,10 @@ var nights = []night{
 		w.source.Alter("orders", logtest.DropColumn("code"))
 		w.source.Insert("orders", row{"id": "4", "version": "99"})
 	}},
+	{name: "routine migration", load: byLog, prepare: func(w *mirrorWorld) {
+		w.sync()
+		migrateRoutinely(w)
+	}},
 	{name: "new table that fails", load: byLog, failing: "notes", prepare: func(w *mirrorWorld) {
 		nextWindow(w)
 		w.source.Create("notes", "id int32 key")

@@ -61,6 +61,9 @@ type mirrorWorld struct {
 	stale map[string]bool
 	log   string // of the latest command
 	scans int    // how often the latest command has scanned a table of the source
+
+	// migrate gives a row of the source the columns that its mirror has gained before the run's commit.
+	migrate func(mirror memtable.Table, r row)
 }
 
 // newMirrorWorld returns a world whose job follows all tables of an empty source.
@@ -119,6 +122,7 @@ func (w *mirrorWorld) fork() *mirrorWorld {
 		}
 	}
 	f.alsoTo = maps.Clone(w.alsoTo)
+	f.migrate = w.migrate
 	f.world = w.world.fork()
 	f.source = w.source.Clone()
 	f.mirror = w.mirror.Clone()

@@ -24,6 +24,12 @@ func (f *fitting) findViews(ctx context.Context) (err error) {
 	sink := f.table.sink
 	defer stall.Wait(ctx, "find the views of destination", sink.To)()
 	f.input.Views, err = finder.FindViews(ctx, f.r.Sinks.Localize(sink.Place()))
+	for former, present := range f.table.renames {
+		if views := f.input.Views[former]; views != nil {
+			f.input.Views[present] = views
+			delete(f.input.Views, former)
+		}
+	}
 	return err
 }
 

@@ -113,7 +113,7 @@ func (b *batch) checkMigrations(ctx context.Context, reachedEnd bool) error {
 // defaultConverter is converter for the default of a new column. It refuses money, whose text depends on
 // the locale.
 func defaultConverter(f sqldb.Field) convertFunc {
-	if w := f.Own.(wire); w.cast != "" && !w.array {
+	if f.Own.(wire).oid == moneyOID {
 		return func(_, _ []byte) ([]byte, error) { return nil, errors.ErrUnsupported }
 	}
 	return converter(f, 0)

@@ -16,7 +16,7 @@ import (
 
 var _ features.Migrator = (*client)(nil)
 
-// Migrate implements features.Migrator.
+// Migrate implements features.Migrator. It refuses to rename a column of a foreign key or view.
 func (c *client) Migrate(ctx context.Context, at stage.Place, m features.Migration, dryRun bool) ([]string, error) {
 	return c.alterTables(ctx, []alterTable{{nameAt(at), func(e *editor) error { return stage.Refuse(e.migrate(m)) }}}, dryRun)
 }

@@ -147,7 +147,9 @@ func (c *Tracker) tryRead(ctx context.Context, j *position.Job, from position.St
 		return err
 	}
 	for _, t := range tables.All {
-		c.request.Shortcuts[t.Listed.Ref] = tablechange.ShortcutsOf(t.Plan)
+		if !j.Exceptions.CannotMigrate[t.Name] {
+			c.request.Shortcuts[t.Listed.Ref] = tablechange.ShortcutsOf(t.Plan)
+		}
 	}
 	if err := c.chooseCopies(ctx, j, from); err != nil {
 		return err

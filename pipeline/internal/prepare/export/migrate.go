@@ -3,6 +3,7 @@ package export
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/stage"
@@ -11,25 +12,23 @@ import (
 // migrateMirrors repeats the migrations of the run's tables at their mirrors. If a server refuses that,
 // it asks for a copy of the table instead.
 func (r *resolved) migrateMirrors(ctx context.Context) error {
-	refused := make(chan string, len(r.tables))
+	var mu sync.Mutex
+	refused := request.CannotMigrate{}
 	err := request.Each(ctx, r.tables, func(ctx context.Context, t *table) error {
 		err := t.resolver.Migrate(ctx, t.compared)
-		if !errors.Is(err, stage.ErrRefused) || t.Copied {
+		if !errors.Is(err, stage.ErrRefused) {
 			return err
 		}
 
 		t.Log.Warn("copying the table again, because its mirror cannot repeat a migration", "error", err)
-		refused <- t.Name
+		mu.Lock()
+		defer mu.Unlock()
+		refused[t.Name] = true
 		return nil
 	})
-	close(refused)
 
-	var stale request.NeedCopies
-	for name := range refused {
-		stale = append(stale, name)
-	}
-	if err == nil && len(stale) > 0 {
-		return stale
+	if err == nil && len(refused) > 0 {
+		return refused
 	}
 	return err
 }

@@ -22,6 +22,8 @@ type Exceptions struct {
 	Copies    map[string]bool      // the tables whose earlier rows are read again
 	Postponed map[string]Postponed // the tables that are left out, so that the others can commit
 
+	CannotMigrate CannotMigrate
+
 	// For copies in steps.
 	Paused     map[string]error // the failures of unfinished copies; their tables only follow the log
 	NotInPlace NotInPlace
@@ -53,6 +55,15 @@ func (NotInPlace) Error() string { return "a table has to be copied in one step"
 // Unwrap asks for new copies of the tables.
 func (n NotInPlace) Unwrap() error { return NeedCopies(slices.Sorted(maps.Keys(n))) }
 
+// CannotMigrate has the tables whose mirrors have refused to repeat a migration. It is also the error of
+// the attempt that finds this out.
+type CannotMigrate map[string]bool
+
+func (CannotMigrate) Error() string { return "a mirror cannot repeat a migration" }
+
+// Unwrap asks for new copies of the tables.
+func (c CannotMigrate) Unwrap() error { return NeedCopies(slices.Sorted(maps.Keys(c))) }
+
 // Replan decides which tables the next attempt copies again or postpones. failure is the error of
 // the last attempt, and reading is how long its run has read rows. changed is false if there is no
 // new exception and no lock to wait for, so that another attempt would be the same.
@@ -67,6 +78,10 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 
 	whole, _ := errors.AsType[NotInPlace](failure)
 	maps.Copy(next.NotInPlace, whole)
+
+	refused, _ := errors.AsType[CannotMigrate](failure)
+	next.CannotMigrate = maps.Collect(maps.All(last.CannotMigrate))
+	maps.Copy(next.CannotMigrate, refused)
 
 	stale, _ := errors.AsType[NeedCopies](failure)
 	for _, name := range stale {
@@ -101,7 +116,8 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 
 	maps.Copy(next.Copies, last.Copies)
 	changesSteps := len(next.Paused) > len(last.Paused) || len(next.NotInPlace) > len(last.NotInPlace)
-	return next, changesSteps || len(next.Copies) > len(last.Copies) || next.Waiting.Pause > 0
+	changesCopies := len(next.Copies) > len(last.Copies) || len(next.CannotMigrate) > len(last.CannotMigrate)
+	return next, changesSteps || changesCopies || next.Waiting.Pause > 0
 }
 
 // MayReplan reports whether a failure could lead to exceptions.

@@ -29,6 +29,7 @@ func describe(in Input) string {
 		word    string
 	}{
 		{len(v.Add) > 0, "added"},
+		{len(v.Fill) > 0, "filled"},
 		{len(v.After.Drop) > 0, "dropped"},
 		{len(v.Former) > len(v.After.Drop), "kept"},
 		{converts, "converted"},

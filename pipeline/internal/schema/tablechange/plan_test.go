@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -78,6 +79,13 @@ type change struct {
 var changes = []change{
 	{"A new column", func(in *Input) {
 		in.Source, in.New = append(in.Source, columnar.Column{Name: "x", Type: int32Type}), []string{"x"}
+	}, [4]string{"RAAA", "RAAA", "RCCC", "RAAA"}},
+	{"A new column with a [constant default](#migrations-without-a-copy)", func(in *Input) {
+		in.Source, in.New = append(in.Source, columnar.Column{Name: "x", Type: int32Type}), []string{"x"}
+		if in.Job.onlyMirrors {
+			in.Job.shortcuts = migration.Shortcuts{KeepsRows: true, Defaults: in.Job.Policy >= Add}
+			in.Defaults = []string{"x"}
+		}
 	}, [4]string{"RAAA", "RAAA", "RCCC", "RAAA"}},
 	{"A dropped column", func(in *Input) {
 		in.Source = in.Source[:2]
@@ -191,7 +199,7 @@ func TestStaleRowsWithoutATable(t *testing.T) {
 }
 
 func TestRefusedEdits(t *testing.T) {
-	longer, otherType := changes[3], changes[4]
+	longer, otherType := changes[4], changes[5]
 	in := inputFor(Evolve, appended, longer)
 	in.Refused.Before = true
 	if v := Plan(in); v.Action == Refuse {
@@ -206,7 +214,7 @@ func TestRefusedEdits(t *testing.T) {
 
 func TestColumnThatCannotBeWidened(t *testing.T) {
 	fixed := func(l load, wholeRows bool) Verdict {
-		in := inputFor(Follow, l, changes[4])
+		in := inputFor(Follow, l, changes[5])
 		in.Table.Sink.Records.WholeRows = wholeRows
 		in.Table.Fit = func(i int, _ columnar.Column) features.Fit {
 			if i != 1 {
@@ -266,7 +274,7 @@ func TestUsersTableKeepsItsDefinition(t *testing.T) {
 }
 
 func TestDroppedColumnBesideChangeFiles(t *testing.T) {
-	in := inputFor(Follow, mirrored, changes[1])
+	in := inputFor(Follow, mirrored, changes[2])
 	in.Job.onlyMirrors = false
 	if v := Plan(in); v.Action != Copy || v.After.Drop != nil {
 		t.Errorf("%+v", v)

@@ -11,7 +11,7 @@ import (
 
 func assertNoCopy(t *testing.T, r harness.Result) {
 	t.Helper()
-	if strings.Contains(r.Exits(0, "").Err, "copying a table again") {
+	if strings.Contains(r.Exits(0, "").Err, " table again, because") {
 		t.Errorf("a table was copied: %s", r.Err)
 	}
 }

@@ -89,6 +89,9 @@ func (t *followed) misnamedColumn(names []string) string {
 		if slices.Contains(names, name) {
 			continue
 		}
+		if len(names) == 0 {
+			return name
+		}
 		if last := t.state.column(names[len(names)-1]); last < 0 || last > t.state.column(name) {
 			return name
 		}
@@ -103,7 +106,7 @@ func (b *batch) checkMigrations(ctx context.Context, reachedEnd bool) error {
 		if err := b.rows.CheckMigration(ctx, t.Captured, defaultConverter, &b.window); err != nil {
 			return err
 		}
-		if !reachedEnd {
+		if !reachedEnd && !t.Truncates {
 			t.state.Migration = t.Migration
 		}
 	}

@@ -80,7 +80,7 @@ var changes = []change{
 	{"A new column", func(in *Input) {
 		in.Source, in.New = append(in.Source, columnar.Column{Name: "x", Type: int32Type}), []string{"x"}
 	}, [4]string{"RAAA", "RAAA", "RCCC", "RAAA"}},
-	{"A new column with a [constant default](#migrations-without-a-copy)", func(in *Input) {
+	{"A new column with a [constant default](routine-migrations.md#new-columns)", func(in *Input) {
 		in.Source, in.New = append(in.Source, columnar.Column{Name: "x", Type: int32Type}), []string{"x"}
 		if in.Job.onlyMirrors {
 			in.Job.shortcuts = migration.Shortcuts{KeepsRows: true, Defaults: in.Job.Policy >= Add}

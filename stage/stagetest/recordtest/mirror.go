@@ -37,6 +37,8 @@ func RunMirror(t *testing.T, newDatabase func(*testing.T) Database) {
 		{"AParallelSliceWaitsForTheCommit", parallelSliceWaits},
 		{"AParallelSliceFollowsTheChanges", parallelSliceFollowsChanges},
 		{"AParallelSliceKnowsChangedKeysOfAllTypes", parallelSliceKnowsChangedKeys},
+		{"ARangeIsDeletedAtItsPlaceAmongTheChanges", rangeIsDeleted},
+		{"AMigrationKeepsTheRows", migrationKeepsRows},
 		{"ReferrersAreTheTablesWithForeignKeys", referrers},
 		{"ASearchFindsTheCommittedRows", searchFinds},
 		{"ALooseSearchMissesNoSpelling", looseSearch},

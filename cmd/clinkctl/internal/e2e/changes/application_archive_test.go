@@ -87,9 +87,9 @@ func newPostgresArchive(t *testing.T, sinks ...string) *archive {
 		execute: func(statements string) error { return conn.Exec(context.Background(), statements).Close() },
 		migrations: []string{
 			"ALTER TABLE documents ALTER n TYPE int USING n + 1; DELETE FROM documents WHERE id % 97 = # % 97",
-			"ALTER TABLE accounts ADD c# int NOT NULL DEFAULT 1; UPDATE accounts SET id = -id WHERE id % 50 = 1",
+			"ALTER TABLE accounts ADD c# int NOT NULL DEFAULT 1 + 0 * random(); UPDATE accounts SET id = -id WHERE id % 50 = 1",
 			"ALTER TABLE events ALTER n TYPE bigint USING n + 1; UPDATE events SET kind = lower(kind) WHERE id % 9 = 1",
-			"ALTER TABLE documents ADD c# int DEFAULT 2",
+			"ALTER TABLE documents ADD c# int DEFAULT 2 + 0 * random()",
 			"ALTER TABLE events DETACH PARTITION events_low; UPDATE events_low SET kind = 'm#' WHERE id % 9 = 0; " +
 				"ALTER TABLE events ATTACH PARTITION events_low FOR VALUES FROM (MINVALUE) TO (0)",
 		},
@@ -120,9 +120,9 @@ func newBinlogArchive(t *testing.T, sinks ...string) *archive {
 		},
 		migrations: []string{
 			// The child waits for the copy of its parent.
-			"ALTER TABLE documents ADD c# int DEFAULT 2; ALTER TABLE accounts ADD c# int DEFAULT 2; DELETE FROM accounts WHERE id % 97 = # % 97",
-			"ALTER TABLE accounts ADD c# int NOT NULL DEFAULT 1; UPDATE accounts SET id = -id WHERE id % 50 = 1",
-			"ALTER TABLE events MODIFY n bigint, ADD c# int DEFAULT 3; UPDATE events SET kind = lower(kind) WHERE id % 9 = 1",
+			"ALTER TABLE documents ADD c# int DEFAULT (2 + 0); ALTER TABLE accounts ADD c# int DEFAULT (2 + 0); DELETE FROM accounts WHERE id % 97 = # % 97",
+			"ALTER TABLE accounts ADD c# int NOT NULL DEFAULT (1 + 0); UPDATE accounts SET id = -id WHERE id % 50 = 1",
+			"ALTER TABLE events MODIFY n bigint, ADD c# int DEFAULT (3 + 0); UPDATE events SET kind = lower(kind) WHERE id % 9 = 1",
 		},
 		maintenance: []string{
 			"OPTIMIZE TABLE accounts, documents, events",

@@ -4,7 +4,9 @@ package changes_test
 
 import (
 	"flag"
+	"fmt"
 	"testing"
+	"time"
 )
 
 var steppedCopies = flag.Int("copies", 12, "number of repeated copies in steps that run beside the application")
@@ -49,4 +51,32 @@ func (j *steppedJob) randomDisturbances() (chosen []func()) {
 		chosen = append(chosen, all[i])
 	}
 	return chosen
+}
+
+func TestRoutinelyMigratedApplicationInManySteps(t *testing.T) {
+	newSteppedJob(newPostgresArchive(t, toMirror, toMySQL)).migrateRoutinely("TRUNCATE events_low",
+		"DROP TABLE events_low; CREATE TABLE events_low PARTITION OF events FOR VALUES FROM (MINVALUE) TO (0)")
+}
+
+func TestBinlogRoutinelyMigratedApplicationInManySteps(t *testing.T) {
+	newSteppedJob(newBinlogArchive(t, toMirror, toMySQL)).migrateRoutinely("ALTER TABLE events TRUNCATE PARTITION low")
+}
+
+// migrateRoutinely disturbs copies with the migrations that mirrors repeat, and kills the job soon after each.
+func (j *steppedJob) migrateRoutinely(retention ...string) {
+	j.commit("ALTER TABLE documents ADD r0 int DEFAULT 1")
+	renames := 0
+	migrate := func() {
+		j.migrate(fmt.Sprintf("ALTER TABLE documents RENAME COLUMN r%d TO r%d", renames, renames+1))
+		j.migrate("ALTER TABLE accounts ADD c# int NOT NULL DEFAULT #")
+		j.migrate(retention[renames%len(retention)])
+		renames++
+
+		time.Sleep(time.Duration(j.random.IntN(1000)) * time.Millisecond) // to any point of the step that finds them
+		j.evict()
+	}
+
+	for range *steppedCopies {
+		j.copyBesideWriter(6, []string{"--resync", "*"}, migrate, migrate, migrate)
+	}
 }

@@ -83,7 +83,7 @@ func TestBinlogApplication(t *testing.T) {
 	j := newBinlogJob(t, applicationSchema(), toMirror, toFiles)
 	j.writeAll(following)
 	a := &liveApplication{job: j, migrations: []string{
-		"LOCK TABLES @B WRITE; ALTER TABLE @B ADD b# int | ALTER TABLE @B ADD c# int DEFAULT 1; UNLOCK TABLES; ALTER TABLE @A ADD a# int",
+		"LOCK TABLES @B WRITE; ALTER TABLE @B ADD b# int | ALTER TABLE @B ADD c# int DEFAULT (1 + 0); UNLOCK TABLES; ALTER TABLE @A ADD a# int",
 		"LOCK TABLES @B WRITE | UNLOCK TABLES; RENAME TABLE @B TO skip_swap, @A TO @B, skip_swap TO @A",
 		"ALTER TABLE @B ADD INDEX (n) | ALTER TABLE @A DROP PRIMARY KEY; UPDATE @A SET n = 0; ALTER TABLE @A ADD PRIMARY KEY (id)",
 	}}

@@ -153,7 +153,7 @@ func TestBinlogMigrations(t *testing.T) {
 	j.sync()
 	j.night(`UPDATE t SET n = 4; ALTER TABLE t ADD u varchar(5) DEFAULT NULL COMMENT 'not null' FIRST, ADD INDEX (n); UPDATE t SET u = 'x' WHERE id = 1;
 		CREATE INDEX t ON u (n); ANALYZE TABLE t; OPTIMIZE TABLE u; CREATE TABLE IF NOT EXISTS t (id int); CREATE VIEW w AS SELECT * FROM t`)
-	j.night("ALTER TABLE t ADD e varchar(5) DEFAULT ''", "t")
+	j.night("ALTER TABLE t ADD e varchar(5) DEFAULT ''")
 	j.night("ALTER TABLE t RENAME COLUMN note TO remark, MODIFY n varchar(9), DROP e; UPDATE u SET n = 2", "t")
 	j.night("ALTER TABLE t DROP u; ALTER TABLE t ADD u varchar(5) FIRST", "t")
 	j.night("CREATE TABLE _u_gho LIKE u; INSERT INTO _u_gho VALUES (8, 8), (9, 9); /* swap */ RENAME /* now */ TABLE u TO skip_u, _u_gho TO `u`", "u")

@@ -27,7 +27,7 @@ func TestDDLThatChangesRows(t *testing.T) {
 	} {
 		t.Run(reason, func(t *testing.T) {
 			sink := toFiles
-			if strings.HasPrefix(statements, "TRUNCATE") {
+			if strings.Contains(statements, "USING") {
 				sink = toMirror
 			}
 			j := newJob(t, plain+partitioned, sink)

@@ -123,7 +123,7 @@ func randomRedefinition(random *rand.Rand, round int) string {
 		fmt.Sprintf("DROP IF EXISTS s%d", round-1),
 	}
 	random.Shuffle(len(steps), func(a, b int) { steps[a], steps[b] = steps[b], steps[a] })
-	steps = append(steps[:2+random.IntN(3)], "ADD n# int DEFAULT 1") // which makes each of them a copy
+	steps = append(steps[:2+random.IntN(3)], "ADD n# int DEFAULT 1 + 0 * random()") // which makes each of them a copy
 	const alter = "ALTER TABLE prices "
 	return strings.ReplaceAll(alter+"REPLICA IDENTITY FULL; "+alter+strings.Join(steps, "; "+alter), "#", fmt.Sprint(round))
 }

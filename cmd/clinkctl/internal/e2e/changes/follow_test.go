@@ -87,15 +87,15 @@ func migrations(kind string) (schema, migration string) {
 		CREATE TABLE moved (id int PRIMARY KEY, n int); INSERT INTO moved VALUES (1, 1), (2, 2)`, strings.Join(columns, ", "), strings.Join(old, ", "))
 	migration = fmt.Sprintf(`DELETE FROM types; ALTER TABLE types %s; INSERT INTO types VALUES (2, %s);
 		ALTER TABLE names RENAME COLUMN old TO renamed; ALTER TABLE names DROP gone; UPDATE names SET lax = 5;
-		ALTER TABLE names RELAX, REQUIRE, ADD added int NOT NULL DEFAULT 6; UPDATE names SET strict = NULL;
+		ALTER TABLE names RELAX, REQUIRE, ADD added int NOT NULL DEFAULT VOLATILE; UPDATE names SET strict = NULL;
 		ALTER TABLE wider DROP_KEY_wider, ADD PRIMARY KEY (id, n); INSERT INTO wider VALUES (1, 2);
 		DELETE FROM narrower WHERE n = 1; ALTER TABLE narrower DROP_KEY_narrower, ADD PRIMARY KEY (id);
 		ALTER TABLE moved ADD uid varchar(9); UPDATE moved SET uid = concat('u', id); ALTER TABLE moved DROP id, ADD PRIMARY KEY (uid)`,
 		strings.Join(clauses, ", "), strings.Join(now, ", "))
-	dialect := []string{"RELAX", "ALTER strict DROP NOT NULL", "REQUIRE", "ALTER lax SET NOT NULL",
+	dialect := []string{"VOLATILE", "6 + 0 * random()", "RELAX", "ALTER strict DROP NOT NULL", "REQUIRE", "ALTER lax SET NOT NULL",
 		"DROP_KEY_wider", "DROP CONSTRAINT wider_pkey", "DROP_KEY_narrower", "DROP CONSTRAINT narrower_pkey"}
 	if kind == onMariaDB {
-		dialect = []string{"RELAX", "MODIFY strict int", "REQUIRE", "MODIFY lax int NOT NULL", "DROP_KEY_wider", "DROP PRIMARY KEY", "DROP_KEY_narrower", "DROP PRIMARY KEY"}
+		dialect = []string{"VOLATILE", "6", "RELAX", "MODIFY strict int", "REQUIRE", "MODIFY lax int NOT NULL", "DROP_KEY_wider", "DROP PRIMARY KEY", "DROP_KEY_narrower", "DROP PRIMARY KEY"}
 	}
 	return schema, strings.NewReplacer(dialect...).Replace(migration)
 }

@@ -219,7 +219,7 @@ func TestVerifyWaitsWithoutTheSnapshot(t *testing.T) {
 func TestMirrorIsAlteredWithoutASnapshot(t *testing.T) {
 	c := newCopier(t, onPostgres, onPostgres, mirroring, twoPlainTables)
 	c.run().Exits(0, "")
-	c.from.query("ALTER TABLE a ADD x int DEFAULT 5")
+	c.from.query("ALTER TABLE a ADD x int DEFAULT 5 + 0 * random()") // which needs a copy
 	reader := c.to.session()
 	reader.run("BEGIN; TABLE a")
 	p := c.Start("clinkctl", c.arguments("run")...)

@@ -29,7 +29,7 @@ func TestReferringTablesAreCopiedToo(t *testing.T) {
 		j.mirror.exec(chain + "ALTER TABLE notes ADD FOREIGN KEY (author) REFERENCES users DEFERRABLE")
 		j.write(allTables, "on_schema_change: add")
 		j.sync()
-		j.source.exec("ALTER TABLE users ADD vip boolean NOT NULL DEFAULT false; INSERT INTO users VALUES (2); INSERT INTO notes VALUES (2, 2)")
+		j.source.exec("ALTER TABLE users ADD vip boolean NOT NULL DEFAULT random() < 0; INSERT INTO users VALUES (2); INSERT INTO notes VALUES (2, 2)")
 		assertSilentOn(t, j.sync().Says("table=public.orders", "table=public.items"), "table=public.notes")
 	})
 	t.Run("MySQL and files", func(t *testing.T) {

@@ -152,7 +152,7 @@ func TestForeignKeysAtTheMirrors(t *testing.T) {
 		"UPDATE customers SET id = 40 WHERE id = 4", "DELETE FROM customers WHERE id = 3")
 	j.sync()
 
-	j.source.exec("ALTER TABLE customers ADD note int DEFAULT 1")
+	j.source.exec("ALTER TABLE customers ADD note int DEFAULT 1 + 0 * random()")
 	j.write(`tables: "public.*"`, "on_schema_change: add")
 	j.sync().Says("has a foreign key to that of public.customers")
 	j.source.exec("TRUNCATE customers CASCADE")

@@ -135,8 +135,9 @@ func TestAdministratorPreparesTheServer(t *testing.T) {
 	}
 }
 
+// This test is not parallel, because its writes would make the idle runs of other tests commit too.
 func TestIdleRunFreesTheLog(t *testing.T) {
-	j := newJob(t, plain, toMirror)
+	j := newJobOn(t, os.Getenv("CLINKCTL_TEST_POSTGRES"), plain, toMirror)
 	j.sync()
 	confirmed := "SELECT confirmed_flush_lsn FROM pg_replication_slots WHERE database = current_database()"
 	before := j.source.value(confirmed)

@@ -97,7 +97,7 @@ func TestSweepComparesKeysOfAllTypes(t *testing.T) {
 	j.sync()
 
 	// The rows are the deletes of the sweep, and those of the slices. A key that is wrongly deleted adds one.
-	j.source.exec("DELETE FROM big WHERE id % 8 = 0; ALTER TABLE big ADD flag bool NOT NULL DEFAULT true")
+	j.source.exec("DELETE FROM big WHERE id % 8 = 0; ALTER TABLE big ADD flag bool NOT NULL DEFAULT random() < 2")
 	if r := j.sync(); stepsOf(r) < 5 || !strings.Contains(r.Out, " 800 rows") {
 		t.Errorf("want a sweep that deletes 100 rows: %s%s", r.Out, r.Err)
 	}

@@ -148,7 +148,7 @@ func TestCopyOutlastsTheIdleTimeout(t *testing.T) {
 func TestCopyLocksOnlyItsOwnTable(t *testing.T) {
 	j := newCopier(t, onPostgres, onPostgres, mirroring, customers)
 	j.run().Exits(0, "")
-	j.from.query("ALTER TABLE users ADD vip int DEFAULT 1; INSERT INTO orders VALUES (2, 1)")
+	j.from.query("ALTER TABLE users ADD vip int DEFAULT 1 + 0 * random(); INSERT INTO orders VALUES (2, 1)")
 	gate := j.to.session() // it keeps the run from altering the mirror, and so from reading the copy
 	gate.run("CREATE FUNCTION gate() RETURNS event_trigger LANGUAGE plpgsql AS $$ BEGIN " + passGate + "; END $$; " +
 		"CREATE EVENT TRIGGER gate ON ddl_command_end EXECUTE FUNCTION gate(); " + closeGate)

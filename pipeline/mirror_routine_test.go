@@ -92,6 +92,22 @@ func TestRoutineMigrationsNeedNoCopy(t *testing.T) {
 	}
 }
 
+func TestRoutineMigrationsPassAFilterAndAMask(t *testing.T) {
+	t.Parallel()
+	w := newShop(t, byLog)
+	w.onlyTable("orders")
+	w.job["where"] = "code <> 'a'"
+	w.job["select"] = "* EXCLUDE (version)"
+	w.run(pipeline.Done)
+
+	migrateRoutinely(w)
+	w.run(pipeline.Done)
+	w.expectRows("orders", "code:b id:2 note:none", "code:c id:11 note:new sum:7", "code:z id:20 note:none sum:5")
+	if w.copies() > 0 {
+		t.Fatalf("the table was copied:\n%s", w.log)
+	}
+}
+
 func TestDoubtfulMigrationsAreCopied(t *testing.T) {
 	t.Parallel()
 	for name, prepare := range map[string]func(*mirrorWorld){

@@ -58,6 +58,8 @@ func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignore
 		ignorer.Ignore(ignored)
 	}
 
+	// From here on, the table has its keys in memory, and may occupy the source that other tables need.
+	ctx = batch.Alone(ctx)
 	c := &comparison{writer: &writer{ctx: ctx, sink: s, encoding: e}, table: table}
 	if digester, ok := table.(Digester); ok && !s.keyed() {
 		c.matcher = &rowMatcher{table: digester, rows: multiset.New()}
@@ -65,7 +67,7 @@ func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignore
 		c.matcher = &keyMatcher{table: table, version: e.version, results: s.newNetter(), aside: s.newNetter()}
 	}
 
-	if err := c.matcher.scan(batch.Alone(ctx)); err != nil {
+	if err := c.matcher.scan(ctx); err != nil {
 		c.Close()
 		return nil, err
 	}

@@ -268,3 +268,12 @@ func TestVerifyContinuesAfterABadValue(t *testing.T) {
 		t.Errorf("want a problem only with the first table: %+v", v)
 	}
 }
+
+// Only the destination can validate an enum's labels, and is asked while the table still occupies the source.
+func TestVerifyValidatesValuesWhileItReads(t *testing.T) {
+	c := newCopier(t, onPostgres, onPostgres, mirroring+" --set keep_definitions=true", "CREATE TYPE mood AS ENUM ('ok');"+
+		forTables(2, `CREATE TABLE TABLE_NAME (id int PRIMARY KEY, m mood, s text);
+			INSERT INTO TABLE_NAME SELECT i, 'ok', repeat('x', 50000) FROM generate_series(1, 300) i`))
+	c.run().Exits(0, "")
+	assertSettled(t, c.verify().Exits(0, ""))
+}

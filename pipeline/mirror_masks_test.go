@@ -95,6 +95,28 @@ func TestNewMaskCopiesOnlyItsTables(t *testing.T) {
 	}
 }
 
+func TestMaskWhoseNameIsReusedStopsItsTable(t *testing.T) {
+	eachMaskedShop(t, func(w *mirrorWorld) {
+		w.runMasked(pipeline.Done)
+
+		// The second time, the column is the table's last.
+		masks := "pw"
+		for _, name := range []string{"old_pw", "older_pw"} {
+			w.source.Alter("users", logtest.RenameColumn("pw", name), logtest.AddColumn("pw string"))
+			w.writeMasked("users", "pw")
+			w.loseState()
+			w.runMasked(pipeline.Usage, "has taken the place of the masked column pw")
+
+			masks += ", " + name
+			w.job["select"] = "* EXCLUDE (" + masks + ")"
+			w.runMasked(pipeline.Done)
+		}
+
+		w.source.Alter("users", logtest.AddColumn("note string"))
+		w.runMasked(pipeline.Done)
+	})
+}
+
 func TestRenamedMaskKeepsItsTablePostponed(t *testing.T) {
 	eachMaskedShop(t, func(w *mirrorWorld) {
 		w.job["on_table_error"] = "postpone"

@@ -2,7 +2,10 @@
 // a table that has lost such a column from one that never had it.
 package masking
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // Record is what a commit stores about one table.
 type Record struct {
@@ -12,6 +15,9 @@ type Record struct {
 	// Others is a digest of the names of its other columns. It is "" if they are unknown, or if
 	// Columns is empty.
 	Others string `json:"others,omitempty"`
+
+	// Places has the place of each of Columns, if that is known.
+	Places map[string]Place `json:"places,omitempty"`
 }
 
 // Equal reports whether two records are the same. Either may be nil.
@@ -19,5 +25,5 @@ func (r *Record) Equal(other *Record) bool {
 	if r == nil || other == nil {
 		return r == other
 	}
-	return slices.Equal(r.Columns, other.Columns) && r.Others == other.Others
+	return slices.Equal(r.Columns, other.Columns) && r.Others == other.Others && maps.Equal(r.Places, other.Places)
 }

@@ -53,8 +53,11 @@ func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 		rule := p.Rules[rules.choose(t.Name)]
 		columns := inputNames(t, rule)
 		was, now := before[t.Ref], maskRecord(columns, masks)
+		if len(now.Columns) > 0 {
+			now.Places = masking.PlacesOf(now.Columns, t.Columns)
+		}
 
-		switch lost := lostColumns(was, now, masks); {
+		switch {
 		case t.Unreadable != nil: // its columns may be missing from the listing
 			now = withMasked(was, now.Columns)
 		case rule.Select != jobSelect:
@@ -62,8 +65,8 @@ func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 				overriding = append(overriding, t.Ref)
 			}
 		default:
-			if len(lost) > 0 {
-				losses = append(losses, lostMaskError(t, lost))
+			if err := checkMasked(t, was, now, masks); err != nil {
+				losses = append(losses, tablename.Wrap(t.Ref, causeLostMask.Mark(err)))
 				now = withMasked(was, now.Columns)
 			}
 			if skipped := notAmong(masks, now.Columns); len(skipped) > 0 {
@@ -100,12 +103,22 @@ func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 	return m
 }
 
-func lostMaskError(t Table, lost []string) error {
-	return tablename.Wrap(t.Ref, causeLostMask.Mark(fmt.Errorf(
-		"the masked column %s is missing, and would be published if it has another name now. "+
-			"If it was renamed, add the new name to EXCLUDE or REPLACE. If the table still stops, or the column was dropped, "+
-			"run the job once with an entry of tables that gives this table its own select list",
-		strings.Join(lost, ", "))))
+// checkMasked returns an error if the values of a masked column may have another name now.
+func checkMasked(t Table, was, now masking.Record, masks []string) error {
+	const ownList = "run the job once with an entry of tables that gives this table its own select list"
+
+	if lost := lostColumns(was, now, masks); len(lost) > 0 {
+		return fmt.Errorf("the masked column %s is missing, and would be published if it has another name now. "+
+			"If it was renamed, add the new name to EXCLUDE or REPLACE. If the table still stops, or the column was dropped, %s",
+			strings.Join(lost, ", "), ownList)
+	}
+
+	if displaced := among(was.Displaced(t.Columns), masks); len(displaced) > 0 && was.Others != now.Others {
+		return fmt.Errorf("another column has taken the place of the masked column %s, and may have its values. "+
+			"If that column was renamed and added again, add the other name to EXCLUDE or REPLACE. If not, or if the table still stops, %s",
+			strings.Join(displaced, ", "), ownList)
+	}
+	return nil
 }
 
 // sourceMasks returns the masks of a select list, except for the columns that change capture adds.

@@ -98,8 +98,14 @@ func effectOfAlter(ts tokens, schema string) (e effect) {
 		return effect{}
 	}
 
+	// The commas of REORGANIZE PARTITION separate names.
+	clauses := []tokens{ts}
+	if len(ts) == 0 || !ts[0].is("REORGANIZE") {
+		clauses = ts.list()
+	}
+
 	onlyDrops := !dropsDuplicates // so far, rows change only by losing columns
-	for _, clause := range ts.list() {
+	for _, clause := range clauses {
 		dropsConstraint := clause.contains("DROP", "CONSTRAINT") // may be a unique key or a foreign key
 		if dropsConstraint || clause.contains("DROP", "INDEX") || clause.contains("DROP", "KEY") {
 			e.unindexed = table

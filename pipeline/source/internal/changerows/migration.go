@@ -20,7 +20,8 @@ import (
 // CanRename reports whether the table's mirrors can follow the renaming of a column.
 func (t *Captured) CanRename(former, present string) bool {
 	mayRename := t.shortcuts.Renames && (t.shortcuts.KeepsRows || t.Truncates)
-	return mayRename && t.Needs.Verbatim(former) && t.Needs.Verbatim(present)
+	isReused := slices.Contains(t.Table.Columns, former)
+	return mayRename && !isReused && t.Needs.Verbatim(former) && t.Needs.Verbatim(present)
 }
 
 // CanFill reports whether the table's mirrors can gain a new column together with its default.

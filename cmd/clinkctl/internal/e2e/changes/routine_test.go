@@ -85,6 +85,7 @@ func columnEvents() map[string]event {
 		"renamed":         altering(false, rename+"a TO x"),
 		"several":         altering(false, rename+"a TO x", rename+"b TO y", adding("int DEFAULT 1")),
 		"renamed_key":     {smallTable, "DELETE FROM T_ WHERE id = 1; " + rename + "id TO k; UPDATE T_ SET k = 9 WHERE k = 2", false},
+		"reused":          altering(true, rename+"a TO x", "ALTER TABLE T_ ADD a varchar(9) DEFAULT 'new'"),
 		"swapped":         altering(true, rename+"a TO x", rename+"b TO a", rename+"x TO b"),
 		"renamed_twice":   altering(true, rename+"a TO x", "UPDATE T_ SET x = 8", rename+"x TO y"),
 		"replaced":        altering(true, "ALTER TABLE T_ DROP b", "ALTER TABLE T_ ADD b int DEFAULT 4", "UPDATE T_ SET b = 6 WHERE id = 1", rename+"b TO x"),
@@ -198,6 +199,7 @@ func TestBinlogPartitionsLeaveWithoutACopy(t *testing.T) {
 		followEvents(t, onMariaDB, to, "", map[string]event{
 			"rotated":     {numbers, "INSERT INTO T_ VALUES (1); " + split + drop + "p1; INSERT INTO T_ VALUES (2)", false},
 			"taken_over":  {numbers, drop + "p1; INSERT INTO T_ VALUES (2); ALTER TABLE T_ TRUNCATE PARTITION P2, p3", false},
+			"merged":      {numbers, "ALTER TABLE T_ REORGANIZE PARTITION p0, p1 INTO (PARTITION p VALUES LESS THAN (10)); " + drop + "p2", false},
 			"reorganized": {numbers, split + drop + "p3", true},
 			"days":        {days, drop + "p1", false},
 			"no_days":     {days, drop + "p0", false},
@@ -240,6 +242,19 @@ func TestRenamedColumnKeepsItsViewAndIndex(t *testing.T) {
 	c.run().Exits(0, "")
 	c.to.expect("TABLE total", "1000")
 	c.to.expect("SELECT count(*) FROM pg_indexes WHERE tablename = 't' AND indexdef LIKE '%cents)'", "2")
+}
+
+func TestLabelThatIsRenamedAtBothEndsKeepsItsView(t *testing.T) {
+	c := newCopier(t, onPostgres, onPostgres, mirroring+" --set keep_definitions=true",
+		"CREATE TYPE mood AS ENUM ('ok'); CREATE TABLE t (id int PRIMARY KEY, m mood); INSERT INTO t VALUES (1, 'ok')")
+	c.run().Exits(0, "")
+	c.to.query("CREATE VIEW fine AS SELECT count(*) FROM t WHERE m = 'ok'")
+
+	const rename = "ALTER TYPE mood RENAME VALUE 'ok' TO 'fine'"
+	c.from.query("INSERT INTO t VALUES (2, 'ok'); " + rename)
+	c.to.query(rename)
+	c.run().Exits(0, "")
+	c.to.expect("TABLE fine", "2")
 }
 
 func TestOwnerRepeatsTheMigration(t *testing.T)       { ownerRepeatsTheMigration(t, onPostgres) }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -94,7 +93,7 @@ func splitName(name string) (database, table string, err error) {
 	}
 
 	database, table = m[1], m[2]
-	if strings.EqualFold(table, metadataTable) || strings.EqualFold(table, features.FreshnessTable) {
+	if strings.EqualFold(table, metadataTable) {
 		return "", "", fmt.Errorf("the table name %s is reserved; choose another", name)
 	}
 	return database, table, nil

@@ -47,7 +47,6 @@ func TestInvalidMembers(t *testing.T) {
 		{"a_{table}", strings.Repeat("n", 63), map[string]any{}, "65 characters"},
 		{"{table}", "a ", map[string]any{}, "ends with a space"},
 		{"clinkctl_{table}", "Metadata", map[string]any{}, "reserved"},
-		{"clinkctl_{table}", "freshness", map[string]any{}, "reserved"},
 		{"{schema}", "a", map[string]any{}, "must contain {table}"},
 		{"a.b.{table}", "a", map[string]any{}, "invalid table name"},
 		{"{table}", "a", map[string]any{"mode": "upsert"}, "set primary_key"},

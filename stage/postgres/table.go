@@ -73,9 +73,7 @@ func relationOf(table string, result dbconn.Result) (relation, error) {
 }
 
 // reserved reports whether a name is that of a bookkeeping table.
-func reserved(table string) bool {
-	return table == "clinkctl_metadata" || table == "clinkctl_commits" || table == features.FreshnessTable
-}
+func reserved(table string) bool { return table == "clinkctl_metadata" || table == "clinkctl_commits" }
 
 // missing returns the error for a table that does not exist.
 func (r relation) missing() error {

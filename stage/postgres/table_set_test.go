@@ -33,7 +33,6 @@ func TestMemberNames(t *testing.T) {
 		{"{table}", strings.Repeat("x", 63), "{table}", strings.Repeat("x", 63)},
 		{"a{table}", strings.Repeat("x", 63), "a{table}", "longer than PostgreSQL's limit"},
 		{"clinkctl_{table}", "commits", "clinkctl_{table}", "reserved"},
-		{"clinkctl_{table}", "freshness", "clinkctl_{table}", "reserved"},
 		{"shop.orders", "t", "", "include {table}"},
 		{"raw-{table}", "t", "", "invalid table name"},
 		{"a.b.{table}", "t", "", "invalid table name"},

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 
 default:cli() {
+  need gpg gnupg
   need jq
   need xxhsum xxhash
   need systemd-analyze systemd
@@ -10,6 +11,7 @@ default:cli() {
   integration -run '^TestScriptsWithTools$|^TestSchedulingPage' ./cmd/clinkctl/internal/e2e/local
 
   full_build
+  serve_postgres
   integration -run '^TestDocumentedCommandsWithTools$' ./cmd/clinkctl/internal/e2e/local
   gotest -short ./cmd/clinkctl/internal/{allowlist,cli,production} # with the connectors that the quick tier leaves out
 

@@ -81,7 +81,7 @@ func schedulerShell(t *testing.T) func(script string) string {
 
 // schedulingSnippet returns the page's code block with the given info string.
 func schedulingSnippet(t *testing.T, info string) string {
-	for _, s := range snippets(t, repoRoot+"docs/operations/scheduling.md") {
+	for _, s := range readPage(t, "docs/operations/scheduling.md").snippets {
 		if s.info == info {
 			return s.text
 		}

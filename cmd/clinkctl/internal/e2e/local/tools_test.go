@@ -6,6 +6,3 @@ import "testing"
 
 // TestScriptsWithTools runs the scripts that need jq, xxhsum or Python.
 func TestScriptsWithTools(t *testing.T) { runScripts(t, "testdata/tools") }
-
-// TestDocumentedCommandsWithTools runs the pages that TestDocumentedCommands leaves to this tier.
-func TestDocumentedCommandsWithTools(t *testing.T) { runPages(t, true) }

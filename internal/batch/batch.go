@@ -10,6 +10,18 @@
 //
 // A table that waits in Do must hold nothing that the other tables need, such as a shared mutex or a
 // connection. Code that holds such a thing makes its requests with the context that [Alone] returns.
+//
+// Each connector sends a batch in its own way:
+//
+//   - stage/postgres makes one query for all tables (lookup.go, notes.go). It pipelines the statements
+//     that lock a table, each in a transaction of its own (script.go).
+//   - stage/mysql makes one query (records.go, information_schema.go), or one request with many
+//     statements (script.go).
+//   - The tables of a database source take turns with one connection, and sqldb.Together gives up the
+//     turn while a request waits.
+//   - Object stores list the parent directory once (blob/siblings.go, s3/members.go).
+//   - An Iceberg catalog has no such requests. Its tables share a cache of immutable files and a memory
+//     budget (shared.go), and commit concurrently.
 package batch
 
 import (

@@ -1,5 +1,16 @@
 // Package health defines a command's verdict, which every channel reports: the summary, JSON, alerts,
 // metrics, status and verify.
+//
+// Code that finds data missing or stale adds a [Finding] to its result, and logs nothing. From there:
+//
+//  1. export/findings.go collects the findings, with those that the latest commit has recorded.
+//  2. attempts/keep_findings.go stores them in the state, deletes those that are repaired, and
+//     remembers those that are accepted. The commands status and verify read the same records.
+//  3. cli/verdict.go makes the command's one [Verdict] from its failures and the job's open findings.
+//     Each channel only formats it.
+//
+// A new kind of finding needs a scenario in e2e/verdicts, which generates the table in
+// docs/reference/status.md.
 package health
 
 import (

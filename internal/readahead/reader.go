@@ -1,5 +1,8 @@
 // Package readahead fetches the ranges of a remote file concurrently, before they are read, in
 // bounded memory.
+//
+// source/files/read_ahead.go fetches the next files, and sourcefiles/overlap.go decides when an SFTP
+// server allows that.
 package readahead
 
 import (

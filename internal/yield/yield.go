@@ -6,6 +6,9 @@
 // wait for a lock. The command's attempt then fails, and StartOver decides about the next.
 //
 // A Guard travels in a context. The functions of this package do nothing without one.
+//
+// Code that is about to wait for a lock says so through BeforeWait, During or LockTimeout. The loop of
+// package export, or process.Guarded, begins the next attempt.
 package yield
 
 import (

@@ -8,6 +8,9 @@
 //
 // Marks and manifests are in a directory outside the table, because table properties have no
 // compare-and-set and orphan cleanup deletes unknown files inside it.
+//
+// Upserts start at upsert.go, and maintenance at maintain.go. intent.go explains how maintenance
+// survives a crash.
 package iceberg
 
 import (

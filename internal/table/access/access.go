@@ -1,5 +1,9 @@
 // Package access describes what a table or query means to a database user, so that a job can tell a
 // rotated user from one who reads other rows.
+//
+// A job's stored identity includes its source's user. Request.CheckUser compares the current user's
+// [Access] with the one that an earlier run has recorded. If they agree, SamePlan accepts that run, and
+// position/users.go continues its sequence.
 package access
 
 import (

@@ -3,6 +3,20 @@
 //
 // Unless stated otherwise, a value is text that columnar.Vector.Parse reads. An instant is a
 // timestamp in UTC, and the only list is EmptyList.
+//
+// A migration passes through these steps. If one cannot handle it, the table is copied.
+//
+//  1. tablechange.ShortcutsOf decides which kinds the job allows.
+//  2. The source proves what has happened, from PostgreSQL's catalog or MySQL's statements
+//     (log_migrations.go and log_partitions.go).
+//  3. changerows/migration.go exports the earlier changes with the present columns.
+//  4. tablechange/migrate.go and schema/migrate.go check each mirror's columns, and have a
+//     features.Migrator alter them before the run begins.
+//  5. upsert/mirror_ranges.go deletes a partition's rows. The range travels as a truncate, so it is
+//     committed and replayed like any other change.
+//
+// Nothing records that a mirror was altered. After an interruption, the mirror's origin.Stamp shows a
+// rename, and a scan shows that a new column has its value.
 package migration
 
 import (

@@ -1,6 +1,8 @@
 // Package xlsx reads a sheet of an Office Open XML workbook (ECMA-376, part 1, section 18). It
 // converts the sheet to CSV with one line per row, and leaves headers, types and bad rows to
 // package csv.
+//
+// Journals hold positions in that CSV text, so the conversion must not change between releases.
 package xlsx
 
 import (

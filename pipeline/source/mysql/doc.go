@@ -24,4 +24,7 @@
 //   - A mirror is a destination table that the job keeps equal to its source.
 //   - A Ref is the name by which the job refers to a table. A folded name is the spelling by which
 //     the server compares it.
+//
+// A position also has the server's GTIDs (log_failover.go), and each table's definition
+// (log_definitions.go), against which the next window judges statements.
 package mysql

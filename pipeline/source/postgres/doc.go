@@ -25,4 +25,6 @@
 //     or copies its rows from a snapshot.
 //   - A table has diverged if it has changed in a way that the log does not show. It then needs a
 //     new copy.
+//
+// With an administrator's publication, log_external.go proves that a table has stayed in it.
 package postgres

@@ -11,6 +11,9 @@
 // A [SQLTable] can also be replaced in one transaction (replace.go), loaded together with other
 // tables ([JointLoader]), or kept up to date from a database's log ([Mirror]).
 //
+// mirror_actions.go checks that a mirror's own foreign keys change only rows that the source has changed
+// too.
+//
 // # Terms
 //
 //   - A spool file holds the encoded rows of one artifact until they are applied.

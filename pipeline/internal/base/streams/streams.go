@@ -1,6 +1,9 @@
 // Package streams divides a run into streams. A stream is one table's way from the source to its
 // sinks. It has a single-table plan and numbers its own splits and sinks from 0, so that connectors
 // and the data path need not know about the others. A job has one stream unless it has Source.Tables.
+//
+// The journal has one layout for a job's only table, and another for many. Package export writes both,
+// in opened.outline, and [OfRun] and history.Views read them.
 package streams
 
 import (

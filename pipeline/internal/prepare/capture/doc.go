@@ -17,4 +17,18 @@
 //   - A subscription is what the server stores for the job, such as PostgreSQL's replication slot
 //     and publication.
 //   - A Ref is the name by which the source identifies a table.
+//
+// # Mirrors
+//
+// A source reports a table as diverged, and this package copies it again or stops. gaps.go copies all
+// tables after the server has discarded its log. protect.go repairs the subscription before anything
+// else happens, so that the application can write. search.go looks up the rows of a mirror for
+// changerows.Cascades, with a features.Searcher.
+//
+// A destination has three separate capabilities. With Mirrors, changes apply by primary key and a copy
+// replaces the rows. With WholeRows, it cannot keep a value that an update omits. A features.Mirror
+// commits all tables in one transaction.
+//
+// freshness.go writes clinkctl_freshness outside that transaction. It publishes a window's time after
+// the commit, and withdraws it before a commit that would make it false.
 package capture

@@ -22,5 +22,6 @@
 //     member, with its own plan and sinks.
 //
 // Start reading at Exporter.Run and command.loop. Then read existing.go for the runs that exist
-// already, and draft.go for a new one.
+// already, and draft.go for a new one. The command resume enters the loop through Exporter.Continue
+// when a run has to be replaced.
 package export

@@ -14,6 +14,16 @@
 // The package also reads the [Position] of an incremental job, and maintains the [JobIndex] through
 // which a run finds the job's recent exports.
 //
+// A ledger caches nothing, since another process may commit at any time. For a job without a key,
+// manifests stand in for a commit record, and a new key checks the previous one. A mirror is [Altered]
+// if it no longer matches the origin.Stamp of its last commit, and [Ledger.CheckRows] finds upserted
+// tables that were emptied. output.go checks the destinations of a single run, as when it is resumed.
+// The test of Decide generates the table in docs/reference/errors.md.
+//
+// In a survey, file_lists.go merges a position's file records, recent.go selects recent runs, and
+// intact.go skips the tables that show no loss. The files prune*.go select a mirror's old records, and
+// publish/pruned.go keeps a pruned run from being applied again.
+//
 // # Terms
 //
 //   - A note is a small named record at a destination, beside the data.

@@ -1,6 +1,21 @@
 // Package tablechange decides what a job does about a table whose source has changed. The rules start in
 // plan.go. They do no I/O: the caller collects the facts, tries the verdict's edits in a dry run, and plans
 // again with what the server has refused.
+//
+// [Plan] maps the facts to a verdict (keep, alter, copy or refuse) and its edits. Its test generates the
+// table in docs/reference/table-changes.md. [Recover] chooses what follows a table's failure: a copy, a
+// wait for a lock, a postponement or a stop. views.go defers the widenings that views block.
+//
+// Other packages supply the facts and act on the verdict:
+//
+//   - tableset first chooses each table's key and fallback.
+//   - schema/fit.go compares the columns and makes the dry run. A connector only says how two types
+//     relate, as a features.Redefiner, and attributes a failure to its table with tablename.Error.
+//   - capture/copies.go and schema/written.go find evidence that earlier rows are stale, in a log or
+//     for a cursor.
+//   - schema/verdict.go turns a verdict into edits, warnings and errors.
+//   - The step replan of export's loop begins again, with request.Exceptions that copy or postpone
+//     tables. export/locks.go waits for a lock.
 package tablechange
 
 import (

@@ -5,6 +5,10 @@
 // checkpoint consists of whole ranges, and journals its first and last boundary in
 // runstate.Range.Digest. Any later process can therefore read exactly the keys that no checkpoint
 // covers. A boundary is chosen when its range is read, so a huge table needs no pass beforehand.
+//
+// run/key_ranges.go ends the snapshot that has prepared the run, and stages the run in the same rounds as
+// files. sqldb/key_reader.go presents each range as an indivisible group of blocks, so that checkpoints
+// end only between ranges. A connector only describes its key, as a sqldb.Keyed.
 package keyranges
 
 import (

@@ -1,4 +1,7 @@
 // Package tableset describes the tables of a job that exports many, and gives each its own plan.
+//
+// masks.go fits the job's * EXCLUDE and * REPLACE to each table, and mask_history.go finds the tables
+// that have lost such a column since the previous commit.
 package tableset
 
 import (

@@ -16,4 +16,20 @@
 //   - Cascades repeats the actions of foreign keys that the log omits. It finds the affected rows in
 //     the table's mirror, which is its replica at the destination.
 //   - NewCorrector corrects a copy whose snapshot lacks some of the window's last transactions.
+//
+// # Copies in steps
+//
+// Each step of a large copy is an ordinary run. A slice of the table follows the table's changes in the
+// same artifact and under the same receipt, so the commit protocol does not know of it.
+//
+//   - schedule.go chooses the tables that a window copies, and the connector's [Slicer] their next
+//     rows: pages in PostgreSQL, and primary keys in MySQL.
+//   - reread.go supplies a value that an update omits and the mirror does not have yet.
+//   - sweep.go deletes stale keys before the slices of a repeated copy, with a features.KeyScanner.
+//   - cascade_copies.go and cascade_sweep.go handle the cascades that the log omits.
+//   - [Progress] is stored in the source's position. capture/steps.go keeps a summary of it in
+//     plan.History.Unfinished, and capture/report.go reports it.
+//
+// Several connections can share a slice. sqldb.ReadMerged joins their rows, and upsert/mirror_parallel.go
+// distributes those among the destination's transactions.
 package changerows

@@ -97,8 +97,8 @@ var changes = []change{
 		in.Source[1].Type, in.Narrow = int64Type, []Narrow{{Name: "n"}}
 	}, [4]string{"KKAA", "KKAA", "KKAA", "KKAA"}},
 	{"Longer text", func(in *Input) { in.Source[2].Native.Type = "longer" }, [4]string{"KKAA", "KKAA", "KKAA", "KKAA"}},
-	{"Another type", toText(1), [4]string{"KKKA", "KKKA", "CCCC", "CCCC"}},
-	{"Another kind of value in the key", toText(0), [4]string{"KKKA", "KKKA", "CCCR", "CCCC"}},
+	{"Another type, such as integer to text", toText(1), [4]string{"KKKA", "KKKA", "CCCC", "CCCC"}},
+	{"Such a type change in the primary key", toText(0), [4]string{"KKKA", "KKKA", "CCCR", "CCCC"}},
 	{"A larger number type or longer text, under a [view](#views)", func(in *Input) {
 		in.Source[1].Type, in.Narrow = int64Type, []Narrow{{Name: "n"}}
 		in.Source[2].Native.Type = "longer"
@@ -107,13 +107,13 @@ var changes = []change{
 	{"`NOT NULL` is dropped", func(in *Input) {
 		in.Source[1].Required, in.Nullable = false, []string{"n"}
 	}, [4]string{"RRAA", "RRAA", "RRAA", "RRAA"}},
-	{"A key on a new column", func(in *Input) {
+	{"The primary key moves to a new column", func(in *Input) {
 		in.Source, in.New = append(in.Source, columnar.Column{Name: "x", Type: int32Type, Required: true}), []string{"x"}
 		if in.Table.Key != nil {
 			in.Table.Key = []string{"x"}
 		}
 	}, [4]string{"RAAA", "RAAA", "RRRR", "RRRC"}},
-	{"Values are rewritten, or the log has a gap", func(in *Input) {
+	{"Values are [rewritten](#when-earlier-rows-are-stale), or the log has a gap", func(in *Input) {
 		if in.Table.Sink.Upserts() { // only then does a job look for that
 			in.Evidence = "the values were converted"
 		}

@@ -31,29 +31,29 @@ var situations = []struct {
 	states             []State
 	keyed, incremental cell
 }{
-	{"Someone took or deleted the files and their manifest", anyKind, []State{Consumed},
+	{"Someone has taken or deleted the exported files and their manifest", anyKind, []State{Consumed},
 		cell{Warn, ""}, cell{Proceed, ""}},
-	{"The only table or topic was restored with its metadata, or has a new ID (a recreated topic or Iceberg table, `FLUSHALL`)", []Kind{Table}, []State{Unrecorded},
-		cell{Reload, "it warns if the state knows the key"}, cell{Reload, "it continues from the restored position, or from the beginning"}},
-	{"The only directory was restored", []Kind{Directory}, []State{Unrecorded},
-		cell{Warn, "a consumer may have taken the files, so use `--overwrite`. Without the state, exports it"}, cell{Reload, "it continues from the restored position"}},
+	{"The job's only destination, a table or topic, was restored with its metadata. Or it has lost both rows and metadata, as with a recreated topic or Iceberg table, or Redis `FLUSHALL`", []Kind{Table}, []State{Unrecorded},
+		cell{Reload, "warns if the state shows that the key was committed"}, cell{Reload, "continues from the restored position, or from the beginning if none is left"}},
+	{"The job's only destination, a directory, was restored", []Kind{Directory}, []State{Unrecorded},
+		cell{Warn, "a consumer may have taken the files, so only `--overwrite` exports the key again. If the state is lost too, the key is simply exported"}, cell{Reload, "continues from the restored position"}},
 	{"The commit records of an [SFTP](../connectors/sftp.md#delivering-to-a-partner) destination were restored", []Kind{Receiver}, []State{Unrecorded},
-		cell{Warn, ""}, cell{Refuse, "choose a position"}},
-	{"An appended table has lost its metadata, but has rows", []Kind{Table}, []State{UnrecordedWithRows},
+		cell{Warn, ""}, cell{Refuse, "choose the position to continue from, because the receiver may have the later files"}},
+	{"A table that the job appends to has lost its metadata, but still has rows", []Kind{Table}, []State{UnrecordedWithRows},
 		cell{Refuse, "restore the metadata, or use `--overwrite`"}, cell{}},
-	{"One of several destinations was restored", anyKind, []State{Restored, Recreated},
-		cell{Refuse, "`--overwrite` reloads it and adds no copy to the others"}, cell{Refuse, "move the position back, which **duplicates rows in the others** unless they are upserted or restored too"}},
+	{"One of the job's several destinations was restored", anyKind, []State{Restored, Recreated},
+		cell{Refuse, "`--overwrite` reloads that destination, and adds no duplicates to the others"}, cell{Refuse, "move the position back, which **duplicates rows in the others** unless they are upserted or restored too"}},
 	{"A table was dropped, and its metadata is left", []Kind{Table}, []State{Dropped},
-		cell{Refuse, "use `--overwrite`, for each key, or for one if that [reloads](upserts.md#reloaded-tables) the table"}, cell{Refuse, "move the position to the beginning"}},
-	{"One of many tables has a new ID", []Kind{Table}, []State{Replaced},
+		cell{Refuse, "run each lost key with `--overwrite`. One key is enough if it [reloads the whole table](upserts.md#reloaded-tables)"}, cell{Refuse, "move the position to the beginning"}},
+	{"In a job of many tables, one table has lost both rows and metadata, as a recreated Iceberg table has", []Kind{Table}, []State{Replaced},
 		overwrite, moveBack},
-	{"The directory of one of many tables was deleted or replaced", []Kind{Directory, Receiver}, []State{Replaced},
-		cell{Warn, "`--overwrite` exports it again"}, moveBack},
+	{"In a job of many tables, one table's directory was deleted or replaced", []Kind{Directory, Receiver}, []State{Replaced},
+		cell{Warn, "`--overwrite` exports the key again"}, moveBack},
 	{"Someone else has [changed a mirror](change-capture.md#changes-at-the-mirror), or a table lost its earlier rows while a run was unfinished", []Kind{Table}, []State{Altered},
 		cell{}, moveBack},
 	{"An Iceberg table was rolled back, or its catalog was restored", []Kind{Table}, []State{RolledBack},
-		cell{Warn, "`--overwrite` loads it"}, cell{Refuse, "move the position to the last surviving run"}},
-	{"It was rolled back into an export that has several commits", []Kind{Table}, []State{RolledBackInPart},
+		cell{Warn, "`--overwrite` loads the key again"}, cell{Refuse, "move the position to the last surviving run"}},
+	{"An Iceberg table was rolled back to the middle of an export that has several commits", []Kind{Table}, []State{RolledBackInPart},
 		cell{Refuse, "delete the key's remaining rows, and use `--again 1`"}, cell{Refuse, "move the position to the last surviving run"}},
 }
 
@@ -61,7 +61,7 @@ var situations = []struct {
 func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) string {
 	t.Helper()
 	if mode == Incremental && states[0] == UnrecordedWithRows { // only a repeated key looks for the rows
-		return "As for a table with a new ID"
+		return "Starts from the beginning, which **duplicates the rows that are left**"
 	}
 	if mode == Keyed && states[0] == Altered { // only a position has the evidence
 		return "Not noticed"

@@ -95,7 +95,7 @@ var scenarios = []scenario{
 		}},
 	},
 	{
-		kind: health.PostponedTable, meaning: "A table fails, and is [left out](many-tables.md#postponed-tables)", subject: "public.b", isFoundAgain: true,
+		kind: health.PostponedTable, meaning: "One of many tables fails, so the job [exports the others without it](many-tables.md#postponed-tables)", subject: "public.b", isFoundAgain: true,
 		setUp: cursorJob("id", upserted),
 		cause: func(j *job) {
 			j.exec("TARGET", "ALTER TABLE b ADD CONSTRAINT small CHECK (id < 80000)")
@@ -104,31 +104,31 @@ var scenarios = []scenario{
 		repair: wayOut{"Remove the cause", inTarget("ALTER TABLE b DROP CONSTRAINT small")}, accept: excluding,
 	},
 	{
-		kind: health.MissedRows, meaning: "An incremental job has a [known loss](../guides/cursors.md#known-losses), or has [lost its log](change-capture.md#gaps-in-the-log) during a run", subject: "public.a", isFoundAgain: true,
+		kind: health.MissedRows, meaning: "An incremental job [knows that it has missed rows](../guides/cursors.md#known-losses), or the source's change log [was lost](change-capture.md#gaps-in-the-log) during a run", subject: "public.a", isFoundAgain: true,
 		setUp: cursorJob("id", upserted), cause: inSource("INSERT INTO a VALUES (2)"),
 		repair: wayOut{"Move the position back", pasting(0)}, accept: byMoving,
 	},
 	{
-		kind: health.LostExport, meaning: "A destination [has lost](errors.md#stale-keys) a committed export", subject: "k1",
+		kind: health.LostExport, meaning: "A destination [has lost](errors.md#stale-keys) a committed export, as when its table was dropped", subject: "k1",
 		setUp: keyedJob("{to: env:TARGET, table: t, create_table: true}"),
 		cause: func(j *job) {
 			j.exec("TARGET", "DROP TABLE t")
 			j.LoseState()
 		},
-		repair: wayOut{"Export it with `--overwrite`", pasting(0)}, accept: wayOut{byAbandon, pasting(1)},
+		repair: wayOut{"Run the key with `--overwrite`", pasting(0)}, accept: wayOut{byAbandon, pasting(1)},
 	},
 	{
-		kind: health.MissingFile, meaning: "An incremental job [passes over](positions.md#files-that-are-passed-over) a file, or one of a [mailbox](../connectors/sftp.md) was not downloaded whole", subject: "b.csv", isFoundAgain: true,
+		kind: health.MissingFile, meaning: "An incremental job [skips a source file](positions.md#files-that-are-passed-over), such as one that stays empty. Or a download from an [SFTP mailbox](../connectors/sftp.md) broke off", subject: "b.csv", isFoundAgain: true,
 		setUp: mailboxJob,
 		cause: func(j *job) {
 			must(j.T, os.MkdirAll(filepath.Dir(j.Path(j.Env["PART"])), 0o755))
 			j.WriteFile(j.Env["PART"], "id\n")
 		},
-		repair: wayOut{"Have it sent again, and delete any part", func(j *job) {
+		repair: wayOut{"Have the file sent again, and delete any partial download", func(j *job) {
 			j.undo()
 			must(j.T, os.Remove(j.Path(j.Env["PART"])))
 		}},
-		accept: wayOut{"Delete the file or its part", func(j *job) { must(j.T, os.Remove(j.remedy[strings.LastIndexByte(j.remedy, ' ')+1:])) }},
+		accept: wayOut{"Delete the file or the partial download", func(j *job) { must(j.T, os.Remove(j.remedy[strings.LastIndexByte(j.remedy, ' ')+1:])) }},
 	},
 	{
 		kind: health.MissingTable, meaning: "A table has [left the source](many-tables.md#renamed-and-dropped-tables), or the role cannot see it", subject: "public.b", isFoundAgain: true,
@@ -137,47 +137,47 @@ var scenarios = []scenario{
 			j.keyed, j.settings = true, "source: {path: env:SOURCE, tables: ['*']}\nsinks: [{to: 'DIR/out/{table}/'}]"
 		},
 		cause:  inSource("CREATE SCHEMA old; ALTER TABLE b SET SCHEMA old"),
-		repair: wayOut{"Restore it or its grant", inSource("ALTER TABLE old.b SET SCHEMA public")}, accept: wayOut{byAbandon + ", or exclude the table", pasting(0)},
+		repair: wayOut{"Restore the table, or the role's grant", inSource("ALTER TABLE old.b SET SCHEMA public")}, accept: wayOut{byAbandon + ", or exclude the table", pasting(0)},
 	},
 	{
 		kind: health.MissingKey, meaning: "A key has failed, was [skipped](runs.md#relative-ranges) or was [never reached](runs.md#ranges-of-keys), and later keys do not make up for it", subject: "k0",
 		setUp: keyedFiles, cause: withKey("k0"),
-		repair: wayOut{"Export it", func(j *job) {
+		repair: wayOut{"Export the key", func(j *job) {
 			j.deliver(0, 1)
 			withKey("k0")(j)
 		}},
 		accept: wayOut{byAbandon, pasting(0)},
 	},
 	{
-		kind: health.ChangedSource, meaning: "A key was repeated, and its source has changed", subject: "k1",
+		kind: health.ChangedSource, meaning: "A committed key was repeated, and its source files have changed since the export", subject: "k1",
 		setUp: keyedFiles,
 		cause: func(j *job) {
 			j.deliver(1, 2)
 			withKey("k1")(j)
 		},
-		repair: wayOut{"Export it with `--overwrite`", pasting(0)},
+		repair: wayOut{"Run the key with `--overwrite`", pasting(0)},
 		accept: wayOut{byAbandon, func(j *job) {
 			j.paste(1, 0)
 			j.run("--key", "k1").Exits(0, "") // it stays accepted
 		}},
 	},
 	{
-		kind: health.KeptRows, meaning: "A replace had no rows, so the old ones were kept", subject: "old rows were kept", isFoundAgain: true,
+		kind: health.KeptRows, meaning: "The source of a replacing export was empty, so the destination has kept its old rows", subject: "old rows were kept", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
 			j.keyed, j.settings = true, "source: {path: env:SOURCE, table: a}\nsinks: [{to: env:TARGET, table: a, mode: replace, create_table: true}]"
 		},
 		cause:  inSource("DELETE FROM a"),
-		repair: wayOut{"Repeat it with `on_empty: write`", func(j *job) { j.run("--key", fmt.Sprint("k", j.day), "--on-empty", "write").Exits(0, "") }},
+		repair: wayOut{"Repeat the export with `on_empty: write`", func(j *job) { j.run("--key", fmt.Sprint("k", j.day), "--on-empty", "write").Exits(0, "") }},
 		accept: wayOut{"Set `on_empty: skip`", setting("on_empty: skip")},
 	},
 	{
-		kind: health.StaleRows, meaning: "A migration has changed rows that a cursor has passed, and the job [may not copy them](table-changes.md)", subject: "public.a", isFoundAgain: true,
+		kind: health.StaleRows, meaning: "A schema change has altered rows that a cursor job has already exported, and the job [is not allowed to export them again](table-changes.md)", subject: "public.a", isFoundAgain: true,
 		setUp: cursorJob("id", upserted, "{to: 'DIR/out/{table}/'}"), cause: inSource("ALTER TABLE a ADD n int DEFAULT 1; INSERT INTO a VALUES (88888)"),
 		repair: wayOut{"Move the position back", pasting(0)}, accept: byMoving,
 	},
 	{
-		kind: health.LeftoverColumn, meaning: "A table has a [column that no longer gets values](table-changes.md#leftover-columns), and that `follow` could not drop", subject: "public.a", isFoundAgain: true,
+		kind: health.LeftoverColumn, meaning: "A destination table has a [column that no longer gets values](table-changes.md#leftover-columns), and `on_schema_change: follow` could not drop it", subject: "public.a", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
 			j.settings = "mirror: true\nsource: {path: env:SOURCE}\nsinks: [{to: env:TARGET}]"
@@ -187,22 +187,22 @@ var scenarios = []scenario{
 			j.exec("TARGET", "CREATE VIEW report AS SELECT at FROM a")
 			j.exec("SOURCE", "ALTER TABLE a DROP at")
 		},
-		repair: wayOut{"Drop its views, and then the column", inTarget("DROP VIEW report; ALTER TABLE a DROP at")},
+		repair: wayOut{"Drop the views that use the column, and then the column", inTarget("DROP VIEW report; ALTER TABLE a DROP at")},
 		accept: wayOut{byAbandon, pasting(0)},
 	},
 	{
-		kind: health.HeldRows, meaning: "An overdue [transaction](positions.md#open-transactions) keeps a cursor from advancing", subject: "public.a", isFoundAgain: true,
+		kind: health.HeldRows, meaning: "A [long-open transaction](positions.md#open-transactions) at the source keeps a cursor job from exporting newer rows", subject: "public.a", isFoundAgain: true,
 		setUp: cursorJob("at", upserted),
 		cause: func(j *job) {
 			j.undo = j.session("SOURCE", "BEGIN; INSERT INTO a VALUES (2, now())")
 			j.exec("SOURCE", "INSERT INTO a VALUES (3, now())")
 			harness.Eventually(j.T, func() (bool, string) { return j.night().Code != 0, "the transaction is not overdue" })
 		},
-		repair: wayOut{"End it", func(j *job) { j.undo() }},
+		repair: wayOut{"End the transaction", func(j *job) { j.undo() }},
 		accept: wayOut{"Increase `lag`", func(j *job) { j.settings = strings.Replace(j.settings, "lag: 0s", "lag: 1h", 1) }},
 	},
 	{
-		kind: health.UnfinishedCopy, meaning: "A table's [copy in steps](large-copies.md) is running, interrupted or paused. The exit codes are those of a pause", subject: "public.c", isFoundAgain: true,
+		kind: health.UnfinishedCopy, meaning: "A table is being [copied in several commits](large-copies.md), and the copy is running, interrupted or paused. The exit codes are for a paused copy", subject: "public.c", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
 			j.settings = "mirror: true\ncommit: checkpoint\nstep_bytes: 64KiB\nsource: {path: env:SOURCE}\nsinks: [{to: env:TARGET}]"

@@ -120,9 +120,9 @@ func TestEventTriggerUnpublishes(t *testing.T) {
 	j := newJob(t, plain+"CREATE TYPE k AS ENUM ('a'); CREATE TABLE v (id k PRIMARY KEY, n int); CREATE TABLE w (id k PRIMARY KEY, n int)", toMirror)
 	j.sync()
 	statements := strings.ReplaceAll(j.installTrigger(), j.slots(), "clinkctl_shop_shop")
-	guide, err := os.ReadFile("../../../../../docs/guides/change-capture.md")
+	page, err := os.ReadFile("../../../../../docs/reference/postgres-change-capture.md")
 	must(t, err)
-	if !strings.Contains(strings.Join(strings.Fields(string(guide)), " "), statements) {
+	if !strings.Contains(strings.Join(strings.Fields(string(page)), " "), statements) {
 		t.Errorf("the manual lacks: %s", statements)
 	}
 	role := j.source.name

@@ -171,11 +171,10 @@ func TestBacklogIsCommittedInSteps(t *testing.T) {
 }
 
 func TestManualGivesTheCurrentRows(t *testing.T) {
-	manual, err := os.ReadFile("../../../../../docs/guides/change-capture.md")
+	manual, err := os.ReadFile("../../../../../docs/guides/change-files.md")
 	must(t, err)
-	_, section, _ := strings.Cut(string(manual), "## Change files")
-	_, query, _ := strings.Cut(section, "```sql\n")
-	query, _, _ = strings.Cut(query, "```")
+	_, query, _ := strings.Cut(string(manual), "cat > current.sql <<'EOF'\n")
+	query, _, _ = strings.Cut(query, "EOF\n")
 	j := newJob(t, plain, `{to: "env:MIRROR", table: changes, create_table: true}`)
 	j.write("table: t")
 	for i, statement := range []string{"SELECT 1", "UPDATE t SET id = 9 WHERE id = 1; UPDATE t SET n = 0; DELETE FROM t WHERE id = 2", "DELETE FROM t WHERE id = 3",

@@ -58,7 +58,7 @@ func All() []Mode {
 			Supports: func(b stage.Backend) bool { return b.InMode(b.Modes()[0]).Sifts }},
 		{Name: "tables", Title: "`--from-tables`", Page: "../guides/many-tables.md", Source: Tables,
 			Supports: func(b stage.Backend) bool { return IsFiles(b) || b.TableSets != nil }},
-		{Name: "changes", Title: "`--incremental changes`, appended", Page: "../guides/change-capture.md#change-files", Writes: "append", Flags: captures, Source: Log, Supports: has("append")},
+		{Name: "changes", Title: "`--incremental changes`, appended", Page: "../guides/change-files.md", Writes: "append", Flags: captures, Source: Log, Supports: has("append")},
 		{Name: "mirror", Title: "`--incremental changes`, upserted", Page: "../guides/change-capture.md#mirrors", Writes: "upsert", Flags: captures, Source: Log, Supports: features.CanMirror},
 		{Name: "state", Title: "`--state sink`", Page: "../operations/state.md#state-in-an-object-store", Flags: "--state sink",
 			Supports: func(b stage.Backend) bool { return b.State != nil }},

@@ -107,6 +107,24 @@ func TestLeftoverColumnIsAFinding(t *testing.T) {
 	}
 }
 
+func TestDroppedColumnNeedsNoDeferredWidening(t *testing.T) {
+	for _, l := range []load{byLog, byCursor, byReplace, byUpsert} {
+		t.Run(l.name, func(t *testing.T) {
+			w := newShop(t, l)
+			w.sync()
+
+			w.viewColumns("total")
+			w.source.Alter("orders", logtest.Retype("total int64"))
+			trade(w)
+			w.run(pipeline.Done, "column total stays int32 instead of int64")
+
+			w.source.Alter("orders", logtest.DropColumn("total"))
+			w.source.Insert("orders", row{"id": "90", "code": "new", "version": "900"})
+			w.run(pipeline.Done)
+		})
+	}
+}
+
 func TestColumnThatIsKeptOnPurposeIsNoFinding(t *testing.T) {
 	for name, test := range map[string]struct {
 		load   load

@@ -70,7 +70,12 @@ func (r *resolution) newFitting(t *table, columns []columnar.Column) *fitting {
 	}
 	f := &fitting{r: r, table: t, grown: r.grownColumns(t, columns), widenRefusals: map[string]error{}}
 	f.change = Change{Table: t.sink.To, Diff: r.rules.compareTable(columns, t.columns, t.exact...), sink: t.sink}
-	f.narrow, f.change.Widened = f.change.Widened, nil
+
+	// A column that the source has dropped gets no more values, so it need not be widened.
+	isAbsent := func(d Difference) bool { return slices.Contains(r.absent(), d.Column) }
+	f.narrow = slices.DeleteFunc(f.change.Widened, isAbsent)
+	f.change.Widened = nil
+
 	f.input = tablechange.Input{Job: r.job(), Table: tablechange.Table{Sink: t.sink, Exact: t.exact}, Written: r.written, New: columnsOf(f.change.Added)}
 	switch {
 	case r.rules.text:

@@ -2,6 +2,7 @@ package pipeline_test
 
 import (
 	"bytes"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -197,8 +198,14 @@ func TestSourceChangesWhileRead(t *testing.T) {
 					}
 					return vfs.Fault{}
 				})
-				r := w.run(t, p, key, test.want)
+				var log bytes.Buffer
+				e, _ := w.process()
+				e.Log = slog.New(slog.NewTextHandler(&log, nil))
+				r := w.expect(t, e.Run(t.Context(), p, key, 0), test.want)
 				w.mem.OnOp(nil)
+				if n := strings.Count(log.String(), "has grown"); test.name == "grown" && n != 1 {
+					t.Errorf("got %d warnings, want 1:\n%s", n, &log)
+				}
 				if test.want == pipeline.Done {
 					w.checkWhole(t, sourceRows(trapRows))
 					return

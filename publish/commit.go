@@ -90,6 +90,7 @@ type committer struct {
 // durable at the destination, and otherwise a Problem or the context's error.
 func (c committer) commit(ctx context.Context, h runstate.Handle) error {
 	start, backoff := c.policy.Now(), c.policy.start()
+	var previous *Problem
 	for {
 		if err := ctx.Err(); err != nil {
 			return err
@@ -98,9 +99,10 @@ func (c committer) commit(ctx context.Context, h runstate.Handle) error {
 		if problem == nil {
 			return nil
 		}
-		if problem.Fate == Conflict || !c.shouldRetry(ctx, problem, start, backoff) {
+		if problem.Fate == Conflict || !c.shouldRetry(ctx, problem, previous, start, backoff) {
 			return *problem
 		}
+		previous = problem
 	}
 }
 
@@ -151,7 +153,8 @@ func verdict(h runstate.Handle, e stage.Evidence, err error) *Problem {
 }
 
 // shouldRetry reports whether to retry after a problem, and waits for the backoff delay if so.
-func (c committer) shouldRetry(ctx context.Context, p *Problem, start time.Time, backoff *retry.Retrier) bool {
+// previous is the problem of the attempt before, or nil.
+func (c committer) shouldRetry(ctx context.Context, p, previous *Problem, start time.Time, backoff *retry.Retrier) bool {
 	wait := c.policy.Wait
 	if p.Fate == Lost {
 		wait = 0
@@ -162,7 +165,12 @@ func (c committer) shouldRetry(ctx context.Context, p *Problem, start time.Time,
 	if c.policy.Now().Sub(start) >= wait {
 		return false
 	}
-	c.log.Warn("retrying", "artifact", p.Handle.Name, "fate", p.Fate, "error", p.Err)
+	switch {
+	case p.Fate != Lost:
+		c.log.Warn("retrying", "artifact", p.Handle.Name, "fate", p.Fate, "error", p.Err)
+	case previous == nil || previous.Fate != Lost:
+		c.log.Warn("a file is missing; waiting in case a delayed request still publishes it", "artifact", p.Handle.Name, "for", wait, "error", p.Err)
+	}
 	return backoff.Wait(ctx, p) == nil
 }
 
@@ -174,6 +182,7 @@ func (p RetryPolicy) start() *retry.Retrier {
 // inspect inspects an artifact, retrying errors and waiting out late writes.
 func (c committer) inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, error) {
 	start, backoff := c.policy.Now(), c.policy.start()
+	var previous *Problem
 	for {
 		e, err := c.sink.Inspect(ctx, h)
 		if err == nil && e.State != stage.Gone {
@@ -183,8 +192,9 @@ func (c committer) inspect(ctx context.Context, h runstate.Handle) (stage.Eviden
 		if err := ctx.Err(); err != nil {
 			return e, err
 		}
-		if !c.shouldRetry(ctx, p, start, backoff) {
+		if !c.shouldRetry(ctx, p, previous, start, backoff) {
 			return e, err
 		}
+		previous = p
 	}
 }

@@ -3,7 +3,9 @@ package publish_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -227,4 +229,23 @@ func TestStopBetweenHandles(t *testing.T) {
 	}
 	b.stop = make(chan struct{})
 	b.ok(b.settler().Finish(t.Context()))
+}
+
+func TestMissingFileIsLoggedOnce(t *testing.T) {
+	b := newBench(t, "", 1, "a")
+	b.wrap = func(l *liar) stage.Sink { return lateLiar{l} }
+	b.decide()
+	b.sinks[0].late = 30 * time.Second
+	clear(b.sinks[0].staged)
+
+	var log strings.Builder
+	settler := b.settler()
+	settler.Log = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	if err := settler.Finish(t.Context()); err == nil {
+		t.Fatal("a missing file was committed")
+	}
+
+	if len(b.slept) < 2 || strings.Count(log.String(), "\n") != 1 {
+		t.Errorf("after %d retries:\n%s", len(b.slept), &log)
+	}
 }

@@ -100,7 +100,7 @@ func (s *Settler) retryGroup(ctx context.Context, sink int, example runstate.Han
 	err, c := publish(), s.at(sink)
 	start, backoff := c.policy.Now(), c.policy.start()
 	for err != nil && !errors.Is(err, stage.ErrRestage) && !errors.Is(err, stage.ErrRejected) && !errors.Is(err, errOutdated) &&
-		!s.stopped() && c.shouldRetry(ctx, &Problem{example, Unknown, err}, start, backoff) {
+		!s.stopped() && c.shouldRetry(ctx, &Problem{example, Unknown, err}, nil, start, backoff) {
 		err = publish()
 	}
 	return err

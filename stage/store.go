@@ -43,7 +43,7 @@ var ErrNoMatch = fmt.Errorf("%w", fs.ErrNotExist)
 // NoMatch returns the ErrNoMatch error for a glob or path that matches no file.
 func NoMatch(pattern string) error {
 	if strings.ContainsAny(pattern, `*?[`) {
-		return fmt.Errorf("source %s: no files match: %w", pattern, ErrNoMatch)
+		return fmt.Errorf("source %s: no files match%.0w", pattern, ErrNoMatch)
 	}
 	return fmt.Errorf("source %s: %w", pattern, ErrNoMatch)
 }

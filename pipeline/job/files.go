@@ -140,6 +140,16 @@ func (d *decoding) isDirectory(at string) bool {
 	return err == nil && info.Dir
 }
 
+// isMissing reports whether a source path is local, has no wildcard or variable, and does not exist.
+func (d *decoding) isMissing(at string) bool {
+	if scheme.MatchString(at) || strings.ContainsAny(at, "*?[{") {
+		return false
+	}
+
+	_, err := d.env.Stat(at)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
 // kindOf returns the format that reads a file, judging by its extension, or "".
 func (d *decoding) kindOf(name string) string {
 	if sourcefiles.IsArchive(name) { // as in orders.csv.zip
@@ -181,6 +191,7 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 				continue
 			}
 		}
+		isMissing := path.Ext(plain) == "" && d.isMissing(at)
 		kinds := map[string]bool{}
 		for _, name := range names {
 			name = src.PlainName(name)
@@ -196,6 +207,10 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		}
 		if implied := s.impliedFormat(); implied != "" && (len(kinds) == 0 || kinds[copied]) {
 			kinds = map[string]bool{implied: true}
+		}
+		if len(kinds) == 0 && isMissing && !d.env.Loose {
+			s.problem("path", "%s does not exist, so its format cannot be detected; correct the path", at)
+			return "", false
 		}
 		if len(kinds) == 0 {
 			if !d.env.Loose && d.failed == nil && !s.offerDecryption(src, names) && !d.offerConversion(s, src, names) && !d.offerSQLite(s, src, at) { // recovery has the format in its journal
@@ -275,7 +290,7 @@ func (d *decoding) listFiles(src plan.Source, at string) (names []string, reason
 	}
 	switch directory := path.Base(at) == glob.Recursive; {
 	case directory && errors.Is(err, stage.ErrNoMatch):
-		reason = given + " has no files that could show it"
+		reason = given + " has no files from which to detect it"
 		emptyExport, err = sourcefiles.IsEmptyExport(ctx, store, at)
 	case directory && slices.ContainsFunc(names, sourcefiles.IsArchive):
 		names = slices.DeleteFunc(names, sourcefiles.IsArchive)

@@ -134,7 +134,7 @@ func checkCursor(top *section, cursor *plan.Cursor, database bool) {
 		top.problem("cursor", "is required; name a column that increases with every new row, such as id or created_at")
 	}
 	if top.values["lag"] == nil {
-		top.problem("lag", "is required; set it above the duration of the longest write transaction, such as 5m")
+		top.problem("lag", "is required with a cursor, so that rows which commit late are not missed; set it above the duration of the longest write transaction, such as 5m")
 	}
 	if _, err := time.LoadLocation(cursor.Zone); err != nil || cursor.Zone == "Local" {
 		top.problem("cursor_zone", "unknown time zone %q; use an IANA name such as Europe/Berlin or UTC", cursor.Zone)

@@ -89,12 +89,12 @@ func (d *decoding) warnAboutDirectory(s *sink, name string) {
 	const text = "%s will be a directory; add a trailing slash if that is intended"
 	switch implied := textinput.FormatOf(ext); {
 	case s.name != "", textinput.TabSeparated(ext):
-		d.warn(s.at("to"), text+", or remove it and write a single file with layout: file (--layout file)", s.written)
+		d.warn(s.at("to"), text+", or delete any such directory and write a single file with layout: file (--layout file)", s.written)
 	case implied != ext && implied != textinput.Workbook:
-		d.warn(s.at("to"), text+", or remove it and write a single file with layout: file and format: %s (--layout file --format %[2]s)", s.written, implied)
+		d.warn(s.at("to"), text+", or delete any such directory and write a single file with layout: file and format: %s (--layout file --format %[2]s)", s.written, implied)
 	case implied == textinput.Workbook:
 		d.warn(s.at("to"), "%s will be a directory, because workbooks cannot be written; for a file that a spreadsheet opens, end the name in .csv", s.written)
 	case name != "":
-		d.warn(s.at("to"), "%s will be a directory, because .%s is not an output format; for a single file, remove it and use layout: file and format: %s (--layout file --format %[3]s)", s.written, ext, name)
+		d.warn(s.at("to"), "%s will be a directory, because .%s is not an output format; for a single file, delete any such directory and use layout: file and format: %s (--layout file --format %[3]s)", s.written, ext, name)
 	}
 }

@@ -324,7 +324,7 @@ func (d *decoding) apart(written *plan.Plan) {
 		}
 		for j, o := range p.Sinks[:i] {
 			if here, there := s.Place().To, o.Place().To; here == there || hiddenInside(here, there) || hiddenInside(there, here) {
-				d.problem(at, "is the same destination as %s: %s", sinkPath(j), s.To)
+				d.problem(at, "is the same destination as %s: %s; give each destination its own directory or table", sinkPath(j), s.To)
 			}
 			if inFolders(s.To, o) || inFolders(o.To, s) {
 				d.problem(at, "overlaps %s, and one of them is partitioned; use separate directories", sinkPath(j))

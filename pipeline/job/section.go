@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/manual"
 	"github.com/clinkctl/clinkctl/setting"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // maxWhole bounds whole numbers that have no bound of their own.
@@ -139,6 +140,9 @@ const maxListed = 10
 func (s *section) alternatives(name string, known []string) string {
 	if flag := strings.ReplaceAll(name, "_", "-"); s.path == "" && slices.Contains(onlyFlags, flag) {
 		return "; it is only a flag, so pass --" + flag + " on the command line"
+	}
+	if s.path == "" && slices.ContainsFunc(s.d.env.Backends, func(b stage.Backend) bool { return b.Name == name }) {
+		return "; a connector's options belong to a sink or the source, as in sinks.0." + name + ".OPTION"
 	}
 	if len(known) > maxListed {
 		return cmp.Or(decode.DidYouMean(name, known), "; for the settings, see "+manual.JobFile)

@@ -68,7 +68,7 @@ func newInput(name string, table plan.Plan) plan.Input {
 // needsDuckDB returns the problem that the query runs in DuckDB, which does not suit for the given reason.
 func (b *binder) needsDuckDB(reason string) Problem {
 	return Problem{Place: b.place(b.query.departure.Pos), Flag: true,
-		Text: "this query cannot run in the pipeline (" + b.query.departure.Text + "), so it needs DuckDB, which " + reason}
+		Text: "the built-in SQL engine cannot run this query (" + b.query.departure.Text + "), so it needs DuckDB, which " + reason}
 }
 
 // checkSQL completes the checks of a SQL job, and words all problems in terms of its tables.

@@ -166,11 +166,27 @@ func (p Plan) Differences(o Plan) []string {
 	}
 	a, b := flat(p.withoutTuning().withoutConnections()), flat(o.withoutTuning().withoutConnections())
 	for _, k := range sortedKeys(a, b) {
-		if a[k] != b[k] {
-			diff = append(diff, fmt.Sprintf("%s: %s now, %s before", strings.Replace(k, ".shape.", ".", 1), orNone(a[k]), orNone(b[k])))
+		if a[k] != b[k] && !followsFromExtension(k, a, b) {
+			name := strings.Replace(k, ".shape.", ".", 1)
+			if sink, ok := strings.CutSuffix(name, ".ext"); ok {
+				name = sink + ".format"
+			}
+			diff = append(diff, fmt.Sprintf("%s: %s now, %s before", name, orNone(a[k]), orNone(b[k])))
 		}
 	}
 	return diff
+}
+
+// followsFromExtension reports whether a field of two flattened plans differs as a consequence of another
+// output format. The extension names that best, since a CSV file that is copied has the format lines.
+func followsFromExtension(field string, a, b map[string]string) bool {
+	extension := "sinks.0.ext"
+	if sink, ok := strings.CutSuffix(field, ".format"); ok {
+		extension = sink + ".ext"
+	} else if field != "infer" {
+		return false
+	}
+	return a[extension] != b[extension]
 }
 
 func orNone(s string) string {

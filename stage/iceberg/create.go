@@ -51,7 +51,8 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 			location, _ = c.unusedLocation(ctx, parent+"/"+name[len(name)-1], m) // vended credentials cannot look yet
 			created = c.createAt(ctx, m, location)
 		} else {
-			created = fmt.Errorf("%w; if the catalog needs a location, give the namespace one or set iceberg.location", created)
+			created = advice.Errorf("%w; if the catalog needs a location, give the namespace one or set %s",
+				created, advice.ConnectorKey("iceberg", "location"))
 		}
 	}
 	if c.location == "" && overlaps(created) {

@@ -17,6 +17,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -34,9 +35,11 @@ func (c *client) notesDir(m table.Metadata) (string, error) {
 	base := cmp.Or(strings.TrimRight(c.metadataTo, "/"), parent+"/_clinkctl")
 	switch {
 	case !isRecorded && c.metadataTo == "" && strings.HasSuffix(parent, ":/"):
-		return "", stage.Refuse(fmt.Errorf("table %s fills its bucket; set iceberg.metadata_to to a directory elsewhere", c.table))
+		return "", stage.Refuse(advice.Errorf("table %s fills its bucket; set %s to a directory elsewhere",
+			c.table, advice.ConnectorKey("iceberg", "metadata_to")))
 	case !isRecorded && c.tableBucket() && bucketOf(base) != "" && bucketOf(base) == bucketOf(location):
-		return "", stage.Refuse(fmt.Errorf("%s is in a table bucket, which takes only Iceberg's own files; set iceberg.metadata_to to a directory in an ordinary bucket", base))
+		return "", stage.Refuse(advice.Errorf("%s is in a table bucket, which takes only Iceberg's own files; set %s to a directory in an ordinary bucket",
+			base, advice.ConnectorKey("iceberg", "metadata_to")))
 	case !isRecorded:
 		recorded = base
 	case c.metadataTo == "", c.storage.under != "": // a table set may include tables that other jobs have loaded
@@ -52,13 +55,16 @@ func (c *client) notesDir(m table.Metadata) (string, error) {
 	}
 	// The library would percent-encode the names of metadata files, but readers do not decode them.
 	if u, err := url.Parse(metadataDir(m)); err != nil || strings.Contains(u.String(), "%") {
-		return "", stage.Refuse(fmt.Errorf("location %s has spaces or special characters, which are not supported; for a new table, set iceberg.location to a plain ASCII path", location))
+		return "", stage.Refuse(advice.Errorf("location %s has spaces or special characters, which are not supported; for a new table, set %s to a plain ASCII path",
+			location, advice.ConnectorKey("iceberg", "location")))
 	}
 	if resolved[0] != resolved[1] {
-		return "", stage.Refuse(fmt.Errorf("table %s already keeps its commit records in %s; set iceberg.metadata_to to that or, without vended credentials, remove it", c.table, recorded))
+		return "", stage.Refuse(advice.Errorf("table %s already keeps its commit records in %s; set %s to that or, without vended credentials, remove it",
+			c.table, recorded, advice.ConnectorKey("iceberg", "metadata_to")))
 	}
 	if strings.HasPrefix(resolved[0], resolved[2]) {
-		return "", stage.Refuse(fmt.Errorf("%s is inside table %s, where orphan cleanup would delete the commit records; set iceberg.metadata_to to a directory outside it", base, c.table))
+		return "", stage.Refuse(advice.Errorf("%s is inside table %s, where orphan cleanup would delete the commit records; set %s to a directory outside it",
+			base, c.table, advice.ConnectorKey("iceberg", "metadata_to")))
 	}
 	return recorded + suffix, nil
 }
@@ -77,7 +83,8 @@ func (s *sink) openNotes(ctx context.Context, t *table.Table, run runstate.Token
 		return cause.MissingTable.Mark(err)
 	}
 	if err != nil && !recorded && s.metadataTo == "" && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w; the commit records go beside the table, so if the credentials cover only the table itself, set iceberg.metadata_to", err)
+		return advice.Errorf("%w; the commit records go beside the table, so if the credentials cover only the table itself, set %s",
+			err, advice.ConnectorKey("iceberg", "metadata_to"))
 	}
 	if err != nil || recorded || !create || run == "" {
 		return err

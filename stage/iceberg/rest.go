@@ -21,6 +21,7 @@ import (
 	"golang.org/x/net/http/httpguts"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -124,9 +125,10 @@ func explain(what string, err error) error {
 	err = fmt.Errorf("%s: %w", what, err)
 	switch _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); {
 	case untrusted:
-		return stage.Refuse(fmt.Errorf("%w; check the host name, or set iceberg.ca_file", err))
+		return stage.Refuse(advice.Errorf("%w; check the host name, or set %s", err, advice.ConnectorKey("iceberg", "ca_file")))
 	case errors.Is(err, rest.ErrOAuthError) && strings.Contains(err.Error(), "invalid_scope"):
-		return stage.Refuse(cause.Authentication.Mark(fmt.Errorf("%w; set iceberg.scope to a scope that the catalog accepts, which for Polaris is PRINCIPAL_ROLE:ALL", err)))
+		return stage.Refuse(cause.Authentication.Mark(advice.Errorf("%w; set %s to a scope that the catalog accepts, which for Polaris is PRINCIPAL_ROLE:ALL",
+			err, advice.ConnectorKey("iceberg", "scope"))))
 	case isAny(err, rest.ErrUnauthorized, rest.ErrAuthorizationExpired, rest.ErrOAuthError):
 		return stage.Refuse(cause.Authentication.Mark(fmt.Errorf("%w; check ICEBERG_TOKEN, ICEBERG_CREDENTIAL or the authentication options", err)))
 	case errors.Is(err, rest.ErrForbidden):

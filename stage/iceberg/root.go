@@ -71,7 +71,8 @@ func (r *root) namespaceDir(ctx context.Context, create bool) (string, error) {
 		}
 	}
 	if err == nil && location == "" {
-		err = stage.Refuse(fmt.Errorf("namespace %s has no location to hold the commit records; set iceberg.metadata_to to a directory outside the tables", text))
+		err = stage.Refuse(advice.Errorf("namespace %s has no location to hold the commit records; set %s to a directory outside the tables",
+			text, advice.ConnectorKey("iceberg", "metadata_to")))
 	}
 	return location, err
 }

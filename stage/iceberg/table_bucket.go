@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -93,9 +94,9 @@ func (s *storage) suspectTableBucket(location string, err error) error {
 	switch {
 	case !errors.Is(err, fs.ErrPermission) || !s3Location.MatchString(location):
 	case s.tableBucket && !s.inTable(location):
-		return fmt.Errorf("%w; iceberg.metadata_to must be outside the table bucket", err)
+		return advice.Errorf("%w; %s must be outside the table bucket", err, advice.ConnectorKey("iceberg", "metadata_to"))
 	case !s.tableBucket:
-		return fmt.Errorf("%w; if this is a table bucket, set iceberg.sigv4 to s3tables", err)
+		return advice.Errorf("%w; if this is a table bucket, set %s to s3tables", err, advice.ConnectorKey("iceberg", "sigv4"))
 	}
 	return err
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/apache/iceberg-go"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
@@ -35,7 +36,8 @@ func (c connector) Root(at stage.Place, template string) (stage.Place, error) {
 	case s.location != "":
 		err = options.Errorf(backendName, "location", "would put all tables in one directory; remove it, and set warehouse or the namespace's location")
 	case s.metadataTo == "" && s.warehouseDir() == "" && len(s.fixedNamespace()) == 0:
-		err = fmt.Errorf("tables %s have no common namespace to hold their commit records; set iceberg.metadata_to to a directory outside the tables", template)
+		err = advice.Errorf("tables %s have no common namespace to hold their commit records; set %s to a directory outside the tables",
+			template, advice.ConnectorKey("iceberg", "metadata_to"))
 	}
 	return root, err
 }

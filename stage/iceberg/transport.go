@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -82,7 +83,8 @@ func (t *restTransport) wait(r *http.Request) error {
 	until := time.UnixMilli(t.notBefore.Load())
 	delay := time.Until(until)
 	if deadline, ok := r.Context().Deadline(); ok && until.After(deadline) {
-		return fmt.Errorf("the catalog has asked for a pause of %v; try again later, or increase iceberg.timeout", delay.Round(time.Second))
+		return advice.Errorf("the catalog has asked for a pause of %v; try again later, or increase %s",
+			delay.Round(time.Second), advice.ConnectorKey("iceberg", "timeout"))
 	} else if delay > 0 {
 		return retry.Sleep(r.Context(), delay)
 	}

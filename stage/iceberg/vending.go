@@ -15,6 +15,7 @@ import (
 
 	"github.com/apache/iceberg-go/catalog/rest"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/vended"
 )
@@ -143,7 +144,8 @@ func (p provider) Credentials(ctx context.Context) (vended.Credentials, error) {
 	}
 	c, _ := g.credentialsAt(p.location)
 	if c == (vended.Credentials{}) {
-		return c, stage.Refuse(fmt.Errorf("the catalog has sent no key or token for %s; enable credential vending there, or remove iceberg.vended_credentials", p.location))
+		return c, stage.Refuse(advice.Errorf("the catalog has sent no key or token for %s; enable credential vending there, or remove %s",
+			p.location, advice.ConnectorKey("iceberg", "vended_credentials")))
 	}
 	return c, nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/stage"
@@ -138,7 +139,8 @@ func (s *store) whileAltering(ctx context.Context, attempt func(*sql.Conn) error
 
 	err = alter.LockPolicy(ctx, s.lockTimeout).Do(ctx, func() error { return attempt(conn) })
 	if errors.Is(err, stage.ErrBusy) {
-		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise mysql.lock_timeout", s.name, err)
+		err = advice.Errorf("alter table %s: %w; retry when the other transaction has ended, or wait longer, for example with %s",
+			s.name, err, longerLockTimeout())
 	}
 	return err
 }

@@ -26,7 +26,8 @@ func storesOf(tables []stage.Sink) (stores []*store, _ error) {
 		s := features.Of(table).Sink.(interface{ tableStore() *store }).tableStore()
 		stores = append(stores, s)
 		if s.timeZone != stores[0].timeZone {
-			return nil, stage.Refuse(fmt.Errorf("%s and %s have different values of mysql.time_zone; set one for all tables", stores[0].name, s.name))
+			return nil, stage.Refuse(advice.Errorf("%s and %s have different values of %s; set one for all tables",
+				stores[0].name, s.name, advice.ConnectorKey("mysql", "time_zone")))
 		}
 	}
 	return stores, nil

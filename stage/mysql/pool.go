@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -148,7 +149,8 @@ func openPool(ctx context.Context, key poolKey) (*pool, error) {
 
 	err = p.describeServer(ctx)
 	if errorNumber(err) == unknownTimeZone {
-		err = stage.Refuse(fmt.Errorf("%w; load the server's time zone tables, or set mysql.time_zone to an offset such as +09:00", err))
+		err = stage.Refuse(advice.Errorf("%w; load the server's time zone tables, or set %s to an offset such as +09:00",
+			err, advice.ConnectorKey("mysql", "time_zone")))
 	}
 	if err != nil {
 		return nil, errors.Join(dbconn.Refuse(err), p.db.Close())

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -139,10 +139,10 @@ func (t *table) ExactKeys() bool {
 func (t *table) Apply(ctx context.Context, b upsert.Batch) error {
 	err := upsert.Apply(ctx, t, b)
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%w; if the table is slow to write, lower mysql.batch_rows", err)
+		return advice.Errorf("%w; if the table is slow to write, lower %s", err, advice.ConnectorKey("mysql", "batch_rows"))
 	}
 	if errors.As(err, new(*upsert.TooLargeError)) {
-		return fmt.Errorf("%w, or lower mysql.batch_rows", err)
+		return advice.Errorf("%w, or lower %s", err, advice.ConnectorKey("mysql", "batch_rows"))
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/stage"
@@ -86,8 +87,8 @@ func (b tables) alterTable(
 
 	_, statements, err = c.applyPlan(ctx, dryRun, addresses, plan)
 	if errors.Is(err, stage.ErrBusy) {
-		err = fmt.Errorf("alter table %s: %w%s; retry when the other transaction has ended, or raise postgres.lock_timeout",
-			r.name, err, c.lockHolders(ctx, r, ""))
+		err = advice.Errorf("alter table %s: %w%s; retry when the other transaction has ended, or wait longer, for example with %s",
+			r.name, err, c.lockHolders(ctx, r, ""), longerLockTimeout())
 	}
 
 	if err = errors.Join(dbconn.Refuse(err), c.close()); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -126,7 +127,8 @@ func (c *client) request(ctx context.Context, f func(context.Context, *pgconn.Pg
 func (c *client) noteLockTimeout(ctx context.Context, err error) error {
 	if sqlState(err) == lockNotAvailable {
 		yield.TimedOut(ctx, c.lockTimeout,
-			fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise postgres.lock_timeout", stage.ErrBusy, err))
+			advice.Errorf("%w: %w; retry when the other transaction has ended, or wait longer, for example with %s",
+				stage.ErrBusy, err, longerLockTimeout()))
 	}
 	return err
 }

@@ -88,11 +88,16 @@ func (s *sink) explain(ctx context.Context, err error, before int64) error {
 	case !ok:
 		return err
 	case e.Code == lockNotAvailable || e.Code == deadlock:
-		err = fmt.Errorf("%w: %s%s; retry when the other transaction has ended, or raise postgres.lock_timeout",
-			stage.ErrBusy, e.Message, s.blockers(ctx))
+		err = advice.Errorf("%w: %s%s; retry when the other transaction has ended, or wait longer, for example with %s",
+			stage.ErrBusy, e.Message, s.blockers(ctx), longerLockTimeout())
 		yield.TimedOut(ctx, s.lockTimeout, err)
 	case isRowError(e):
-		return s.rowError(e, before)
+		rejected := s.rowError(e, before)
+		if e.Code == uniqueViolation {
+			fix := advice.Textf("correct the source or, if it is meant to update existing rows, use %s", advice.Flags("--mode upsert"))
+			rejected.Err.Advice = advice.Attach(rejected.Err, fix)
+		}
+		return rejected
 	case dbconn.Permanent(err):
 		return permanent{fmt.Errorf("load %s: %w", s.name, err)}
 	}
@@ -160,4 +165,9 @@ func (c *client) lockHolders(ctx context.Context, r relation, except string) str
 	}
 
 	return "; " + r.name + " is in use by " + strings.Join(rows.Values(), ", ")
+}
+
+// longerLockTimeout is the setting to suggest after a wait for a lock has timed out.
+func longerLockTimeout() advice.Setting {
+	return advice.ConnectorValue("postgres", "lock_timeout", "10m")
 }

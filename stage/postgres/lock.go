@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
@@ -77,8 +78,8 @@ func (l *load) lockScope(ctx context.Context, f filter) error {
 			return err
 		}
 		if time.Since(start) > timeout {
-			err := fmt.Errorf("%w: another transaction is replacing rows that may match %s%s; retry when it has ended, or raise postgres.lock_timeout",
-				stage.ErrBusy, f.Scope, l.blockers(ctx))
+			err := advice.Errorf("%w: another transaction is replacing rows that may match %s%s; retry when it has ended, or wait longer, for example with %s",
+				stage.ErrBusy, f.Scope, l.blockers(ctx), longerLockTimeout())
 			yield.TimedOut(ctx, l.lockTimeout, err)
 			return err
 		}

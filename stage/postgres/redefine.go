@@ -3,13 +3,13 @@ package postgres
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tabledef"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -43,8 +43,8 @@ func (b tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 
 	edited, statements, err := c.applyPlan(ctx, dryRun, addresses, plan)
 	if errors.Is(err, stage.ErrBusy) {
-		err = fmt.Errorf("alter table %s: %w; retry when the other transaction has ended, or raise postgres.lock_timeout",
-			strings.Join(edited, ", "), err)
+		err = advice.Errorf("alter table %s: %w; retry when the other transaction has ended, or wait longer, for example with %s",
+			strings.Join(edited, ", "), err, longerLockTimeout())
 	}
 
 	return statements, errors.Join(dbconn.Refuse(err), c.close())

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -273,7 +274,7 @@ func (t *keyedTable) Apply(ctx context.Context, b upsert.Batch) error {
 	case sqlState(err) == lockNotAvailable:
 		return fmt.Errorf("%w%s", err, t.blockers(ctx))
 	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("%w; if the table is slow to write, lower postgres.batch_rows", err)
+		return advice.Errorf("%w; if the table is slow to write, lower %s", err, advice.ConnectorKey("postgres", "batch_rows"))
 	default:
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
@@ -205,9 +206,10 @@ func (w *writer) prepare(ctx context.Context) error {
 	// The cause is formatted with %v and not wrapped, so that fail does not classify it again.
 	switch sqlState(err) {
 	case outOfMemory:
-		return fmt.Errorf("%w: %v; raise max_prepared_transactions, or use --set sinks.0.postgres.two_phase=off", stage.ErrBusy, err)
+		return advice.Errorf("%w: %v; raise max_prepared_transactions, or use %s",
+			stage.ErrBusy, err, advice.ConnectorValue("postgres", "two_phase", "off"))
 	case notSupported:
-		return permanent{fmt.Errorf("%v; use --set sinks.0.postgres.two_phase=off", err)}
+		return permanent{advice.Errorf("%v; use %s", err, advice.ConnectorValue("postgres", "two_phase", "off"))}
 	}
 	return err
 }

@@ -132,6 +132,8 @@ func advise(err error) advice.Text {
 		return advice.Plain(fix)
 	case isCode(err, expired...):
 		return advice.Plain("the credentials have expired; renew them and retry")
+	case isCode(err, "InvalidAccessKeyId", "SignatureDoesNotMatch"):
+		return advice.Plain("the server rejected the credentials; check the access key ID and the secret access key")
 	case isLate(err):
 		return advice.Plain("the request timed out; check the endpoint or increase the timeout option")
 	case isCode(err, "RequestTimeTooSkewed"):

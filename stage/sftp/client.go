@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
@@ -129,7 +129,7 @@ func (c *client) lookup(ctx context.Context, name string) (*namenode.Info, error
 		return nil, nil
 	}
 	if isReply(err) {
-		err = permanent(fmt.Errorf("%w (%w); check the path and the permissions, %s", errNoStat, err, adviceDirect))
+		err = permanent(advice.Errorf("%w (%w); check the path and the permissions, %s", errNoStat, err, adviceDirect()))
 	}
 	return &info, err
 }

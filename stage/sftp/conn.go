@@ -12,6 +12,8 @@ import (
 
 	"github.com/pkg/sftp"
 	"golang.org/x/crypto/ssh"
+
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 const (
@@ -171,7 +173,7 @@ func (c *conn) watch(ctx context.Context, done <-chan struct{}) {
 			return
 		}
 	}
-	_ = c.fail(fmt.Errorf("no reply for %s (sftp.timeout)", c.timeout))
+	_ = c.fail(advice.Errorf("no reply for %s (%s)", c.timeout, advice.ConnectorKey("sftp", "timeout")))
 }
 
 // isReply reports whether err is the server's answer to a request.

@@ -10,11 +10,15 @@ import (
 	"os"
 	"path"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
 )
 
-const adviceDirect = "or upload under the final name, with a weaker guarantee, by setting sftp.upload=direct"
+// adviceDirect is the alternative for a server on which a file cannot be renamed into place.
+func adviceDirect() advice.Text {
+	return advice.Textf("or upload under the final name, with a weaker guarantee, by using %s", advice.ConnectorValue("sftp", "upload", "direct"))
+}
 
 // direct spools a file below metadata_to, and uploads it under its final name after the commit
 // decision. A note precedes the upload, so a file without one has certainly not been sent.

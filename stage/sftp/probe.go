@@ -233,7 +233,8 @@ func (s *sink) removeScratch(ctx context.Context, names []string) bool {
 func (s *sink) try(ctx context.Context, found *abilities, one, two, free string) (err error) {
 	write := func(name string) (err error) {
 		if found.Syncs, err = s.writeFile(ctx, name, nil); isReply(err) {
-			return permanent(fmt.Errorf("%v; check that the user may write there, and that the server accepts the name (sftp.temp_name)", err))
+			return permanent(advice.Errorf("%v; check that the user may write there, and that the server accepts the name (%s)",
+				err, advice.ConnectorKey("sftp", "temp_name")))
 		}
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/stage"
@@ -167,7 +168,8 @@ func (c connector) hasRecords(ctx context.Context, destination stage.Place) (boo
 // prepareInbox creates the destination, unless it has commit records that metadata_to would hide.
 func (s *sink) prepareInbox(ctx context.Context) error {
 	if _, err := s.Stat(ctx, path.Join(s.at.path, stage.IDNote)); err == nil {
-		return stage.Refuse(fmt.Errorf("it has commit records of its own, in %s, so with sftp.metadata_to its keys and rows would be delivered again; remove that option, or delete that directory to start anew", stage.Hidden))
+		return stage.Refuse(advice.Errorf("it has commit records of its own, in %s, so with %s its keys and rows would be delivered again; remove that option, or delete that directory to start anew",
+			stage.Hidden, advice.ConnectorKey("sftp", "metadata_to")))
 	} else if !isReply(err) {
 		return err
 	}

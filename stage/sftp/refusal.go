@@ -8,6 +8,7 @@ import (
 	"path"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -67,9 +68,10 @@ func (s *sink) renameLeftover(ctx context.Context, name string) error {
 }
 
 func errNoRename(reply error) error {
-	return misconfigured("the server forbids renaming (%v); ask its owner to allow that, %s", reply, adviceDirect)
+	return misconfigured("the server forbids renaming (%v); ask its owner to allow that, %s", reply, adviceDirect())
 }
 
 func errTaken(temp string) error {
-	return fmt.Errorf("%w: the temporary file %s disappeared after its upload; set sftp.temp_name to a name that the receiver ignores, %s", stage.ErrUnpublishable, path.Base(temp), adviceDirect)
+	return advice.Errorf("%w: the temporary file %s disappeared after its upload; set %s to a name that the receiver ignores, %s",
+		stage.ErrUnpublishable, path.Base(temp), advice.ConnectorKey("sftp", "temp_name"), adviceDirect())
 }

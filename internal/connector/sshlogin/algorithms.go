@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // algorithms returns what a login offers, in order of preference. Three SHA-1 algorithms need no
@@ -25,11 +27,12 @@ func (l Login) algorithms() ssh.Algorithms {
 
 // incompatible names the legacy option only if it would help.
 func (l Login) incompatible(e *ssh.AlgorithmNegotiationError) error {
-	fix := "ask its owner to enable one of " + strings.Join(e.SupportedAlgorithms, ", ")
+	fix := advice.Plain("ask its owner to enable one of " + strings.Join(e.SupportedAlgorithms, ", "))
 	weak := ssh.InsecureAlgorithms()
 	for _, name := range slices.Concat(weak.KeyExchanges, weak.Ciphers, weak.MACs, weak.HostKeys) {
 		if l.Prefix == SFTP && slices.Contains(e.RequestedAlgorithms, name) {
-			fix = "ask its owner for a secure one, or accept weak algorithms with the option sftp.legacy_algorithms=true"
+			fix = advice.Textf("ask its owner for a secure one, or accept weak algorithms with %s",
+				advice.ConnectorValue("sftp", "legacy_algorithms", "true"))
 		}
 	}
 	return refuse("no common algorithm for the %s: %s offers only %s; %s", e.What, l.Host, strings.Join(e.RequestedAlgorithms, ", "), fix)

@@ -91,11 +91,19 @@ func (l Login) Dial(ctx context.Context) (*ssh.Client, error) {
 }
 
 func (l Login) rejected(tried string, err error) error {
-	options := l.Prefix + "key_file"
+	options := advice.Textf("%s", l.option("key_file"))
 	if l.Prefix == SFTP {
-		options += " or sftp.password"
+		options = advice.Textf("%s or %s", options, l.option("password"))
 	}
-	return cause.Authentication.Mark(fmt.Errorf("the server rejected the login of %s with %s; check the user, and set %s: %v", l.User, tried, options, err))
+	return cause.Authentication.Mark(advice.Errorf("the server rejected the login of %s with %s; check the user, and set %s: %v", l.User, tried, options, err))
+}
+
+// option names an option in a message. Those of a bastion are parameters of the database's URL.
+func (l Login) option(name string) advice.Setting {
+	if l.Prefix == SFTP {
+		return advice.ConnectorKey("sftp", name)
+	}
+	return advice.Verbatim(l.Prefix + name)
 }
 
 func (l Login) handshake(ctx context.Context, cfg *ssh.ClientConfig) (*ssh.Client, error) {
@@ -157,11 +165,17 @@ func (l Login) untrusted(key ssh.PublicKey, known bool) error {
 	if known {
 		problem = "is not the trusted one, so the key has changed or the connection is being intercepted"
 	}
-	option := l.Prefix + "host_key=" + ssh.FingerprintSHA256(key)
-	if l.KnownHosts != "" { // a job cannot have both
-		option += " in place of " + l.Prefix + "known_hosts"
+
+	fingerprint := ssh.FingerprintSHA256(key)
+	option := advice.Textf("the option %shost_key=%s", l.Prefix, fingerprint)
+	if l.Prefix == SFTP {
+		option = advice.Textf("%s", advice.ConnectorValue("sftp", "host_key", fingerprint))
 	}
-	return refuse("the %s host key of %s %s. Only if the server's owner confirms its fingerprint, trust it with the option %s",
+	if l.KnownHosts != "" { // a job cannot have both
+		option = advice.Textf("%s in place of %s", option, l.option("known_hosts"))
+	}
+
+	return refuse("the %s host key of %s %s. Only if the server's owner confirms its fingerprint, trust it with %s",
 		key.Type(), l.Host, problem, option)
 }
 

@@ -76,6 +76,17 @@ func Lookup(ctx context.Context, message string) Text {
 	return Plain(message)
 }
 
+// IsOffered reports whether a message has a text in ctx, as that of Warn has.
+func IsOffered(ctx context.Context, message string) bool {
+	texts, ok := ctx.Value(textsKey{}).(*sync.Map)
+	if !ok {
+		return false
+	}
+
+	_, ok = texts.Load(message)
+	return ok
+}
+
 // Warn logs a warning. A handler finds its text with Lookup.
 func Warn(log *slog.Logger, text Text, attrs ...any) {
 	ctx := Collect(context.Background())

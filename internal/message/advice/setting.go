@@ -52,6 +52,18 @@ func SetOption(owner, name, value string) Setting {
 	return s
 }
 
+// ConnectorKey names an option of a connector: iceberg.metadata_to. The command line gives its full
+// path in the job, such as sinks.0.iceberg.metadata_to.
+func ConnectorKey(owner, name string) Setting {
+	return Setting{Owner: owner, Name: name, text: owner + "." + name}
+}
+
+// ConnectorValue names an option of a connector with a value: sftp.upload=direct. The command line gives
+// a --set flag to paste.
+func ConnectorValue(owner, name, value string) Setting {
+	return Setting{Owner: owner, Name: name, Value: value, text: owner + "." + name + "=" + value}
+}
+
 // Flags names settings whose default spelling is flags: --mode upsert --delete-missing.
 func Flags(flags ...string) Setting { return Setting{Flags: flags, text: strings.Join(flags, " ")} }
 

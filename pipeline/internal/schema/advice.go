@@ -263,7 +263,7 @@ func successor(t *table, name string, to columnar.Type) string {
 // warnAboutMisfits logs the columns that keep their types at the cost of rejected rows.
 func (r *resolution) warnAboutMisfits(misfits []Difference) {
 	for _, d := range misfits {
-		r.Log.Warn(fmt.Sprintf("column %s keeps its type, so the rows with values that do not fit it are rejected", d.Column), "type", d.From)
+		advice.Warn(r.Log, advice.Textf("column %s keeps its type, so the rows with values that do not fit it are rejected", d.Column), "type", d.From)
 	}
 }
 

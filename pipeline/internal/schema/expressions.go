@@ -3,7 +3,6 @@ package schema
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
@@ -88,7 +88,7 @@ func (r *resolution) findFallbacks(now []columnar.Column) {
 			compared[x.Column] = true
 			if (x.Literal || sampled[x.Column]) && !warned[x.Column] {
 				warned[x.Column] = true
-				r.Log.Warn(x.Warning)
+				advice.Warn(r.Log, advice.Plain(x.Warning))
 			}
 		}
 	}
@@ -99,7 +99,7 @@ func (r *resolution) findFallbacks(now []columnar.Column) {
 func (r *resolution) warnAboutJSONLengths() {
 	if program, _ := r.Plan.Program(); program != nil { // validation reports the error
 		for _, e := range program.JSONLengths {
-			r.Log.Warn(fmt.Sprintf("%s counts characters, because %s is JSON, not a list; "+
+			advice.Warn(r.Log, advice.Textf("%s counts characters, because %s is JSON, not a list; "+
 				"write json_array_length(%[2]s)::BIGINT for an array's elements, or len(%[2]s::VARCHAR) for characters", e, e.Args[0]))
 		}
 	}

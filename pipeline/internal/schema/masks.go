@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
@@ -119,7 +120,7 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 		return outcome.Failf(outcome.Usage, "", "the masked column %s is missing where %s appears, so it may have been renamed. %s", missing, appeared, fix).
 			Because("a masked column may have been renamed")
 	}
-	r.Log.Warn("a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there",
+	advice.Warn(r.Log, advice.Plain("a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there"),
 		"missing", missing, "new", appeared)
 	return nil
 }

@@ -116,7 +116,9 @@ func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges 
 		return now, nil, err
 	}
 	if now.Size > was.Size {
-		warnings = append(warnings, fmt.Sprintf("%s has grown from %d to %d bytes; this run exports only the first %d bytes", f.Path, was.Size, now.Size, f.Size))
+		if _, isReported := s.grown.LoadOrStore(f.Path, true); !isReported {
+			warnings = append(warnings, fmt.Sprintf("%s has grown from %d to %d bytes; this run exports only the first %d bytes", f.Path, was.Size, now.Size, f.Size))
+		}
 	}
 	return now, warnings, s.compare(ctx, f, ranges)
 }

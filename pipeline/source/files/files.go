@@ -76,6 +76,7 @@ type fileSource struct {
 	fileRows   func() map[string]int64 // of each file in splits; for tables
 	versions   sync.Map                // of files that are read, by path: what they have now, and was compared with what was read of them before
 	touched    sync.Map                // the paths of the files whose metadata has changed since the run began
+	grown      sync.Map                // the paths of the files whose growth has been reported
 	cache      *cache                  // shared by the sources of one export
 	exporting  atomic.Bool             // a subtask has begun to read
 	buffers    buffers

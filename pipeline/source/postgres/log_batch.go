@@ -259,7 +259,7 @@ func (b *batch) diagnoseSetup(p *publicationInfo, setup string) {
 	case p.isExternal() && l.options.Create: // any role that reads the log can create a slot
 	case setup != "" && l.options.Create:
 		b.window.Diagnosis.Warn("slot",
-			"the next run sets up the server, for which its role must own the tables and may create publications",
+			"the next run sets up the server, for which its role must own the tables and be allowed to create publications",
 			"otherwise "+manual)
 	case setup != "":
 		b.window.Diagnosis.Fail("slot", "the server is not set up for these tables", "add --create-slot, or "+manual)

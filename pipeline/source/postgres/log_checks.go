@@ -143,6 +143,10 @@ func (t *followed) needsFull(leaf relationInfo) string {
 	switch {
 	case leaf.Full:
 		return ""
+	case leaf.Nothing && leaf.isPublished():
+		return leaf.Name + " has REPLICA IDENTITY NOTHING, so the publication makes its updates and deletes fail"
+	case leaf.Nothing:
+		return leaf.Name + " has REPLICA IDENTITY NOTHING, so publishing it would make the application's updates and deletes fail"
 	case leaf.Identity == nil && leaf.Member != "":
 		return leaf.Name + " has lost its key, so the publication now makes its updates and deletes fail"
 	case leaf.Identity == nil && leaf.isPublished():

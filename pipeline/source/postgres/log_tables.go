@@ -67,6 +67,7 @@ type relationInfo struct {
 	Heap            bool     // it has the standard access method
 	Owned           bool     // the role has its owner's privileges
 	Full            bool     // it has REPLICA IDENTITY FULL
+	Nothing         bool     // it has REPLICA IDENTITY NOTHING
 	Identity        []string // without Full, the replica identity's columns; nil if updates could not be published
 	Keyed           bool     // it has a primary key
 	Key             []string // the columns of that key, or else of its replica identity index
@@ -109,6 +110,7 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 		'file', relfilenode, 'member', m.oid, 'highest', relnatts, 'unlogged', relpersistence = 'u', 'full', relreplident = 'f', 'toasts', reltoastrelid <> 0,
 		'attached', (SELECT string_agg(i.xmin::text, ' ' ORDER BY inhrelid, inhseqno) FROM pg_catalog.pg_inherits i
 			WHERE inhrelid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_catalog.pg_partition_ancestors(c.oid)))),
+		'nothing', relreplident = 'n',
 		'levels', ` + partitionLevels + `,
 		'filtered', coalesce(to_jsonb(m) ->> 'prqual', to_jsonb(m) ->> 'prattrs') IS NOT NULL,
 		'keyed', EXISTS (SELECT FROM pg_catalog.pg_index WHERE indrelid = c.oid AND indisprimary),

@@ -153,8 +153,8 @@ func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error 
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
 		return tablename.Attribute(advice.Errorf("%v%.0w", err, stage.ErrUnpublishable), err)
 	case m.sink.store.(MirrorStore).IsBusy(err):
-		return fmt.Errorf("%w: %w; retry when the other transaction has ended, or raise %s.lock_timeout",
-			stage.ErrBusy, err, m.sink.cfg.Backend)
+		return advice.Errorf("%w: %w; retry when the other transaction has ended, or wait longer, for example with %s",
+			stage.ErrBusy, err, advice.ConnectorValue(m.sink.cfg.Backend, "lock_timeout", "10m"))
 	default:
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -39,6 +40,7 @@ type console struct {
 	next       string        // suggested command, printed last
 	stateFlags string        // select the command's state in a hint
 	redo       string        // how to replace the output of a run that has committed with warnings
+	remedy     string        // for the last error, if its text has none
 	verdict    health.Verdict
 	jobName    string // if it is known
 	repairs    bool   // the command corrects a job, and succeeds even if findings remain
@@ -86,6 +88,7 @@ func (c *console) fail(cmd *cobra.Command, err error) {
 		text = tableErrorsOf(err).rewrite(text, c.spell, c.detailed())
 	}
 	c.printError(text, pipeline.Result{Code: code})
+	c.remedy = remedyFor(err)
 }
 
 // exitCode returns the exit code for an error.
@@ -130,6 +133,10 @@ func (c *console) printError(text string, r pipeline.Result) {
 	text = advice.RenderCause(text, r.Err(), c.spell)
 	text = tableErrorsOf(r.Err()).rewrite(text, c.spell, c.detailed())
 	text = canceled.ReplaceAllString(text, "interrupted")
+	// A driver that tries a server with and without TLS reports the same failure for each.
+	text = strings.Join(slices.Compact(strings.Split(text, "\n")), "\n")
+	c.remedy = remedyFor(r.Err())
+
 	if r.Job != "" {
 		text = displayName(r) + ": " + text
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -20,10 +21,13 @@ import (
 //	set the sink's csv: {nul: keep}    use --set sinks.0.csv.nul=keep
 //	on_empty: write                    --on-empty write
 //	max_folders                        --max-folders
+//	sftp.upload=direct                 --set sinks.0.sftp.upload=direct
 func (c *console) spell(s advice.Setting) string {
 	words, verb := "", ""
 	switch {
 	case c.jsonLog || c.flags == nil:
+	case s.Owner != "" && s.Name != "":
+		words = c.asConnectorPath(s)
 	case c.flagsOnly:
 		words, verb = c.asFlags(s), "use "
 	case c.jobFile:
@@ -36,6 +40,21 @@ func (c *console) spell(s advice.Setting) string {
 		return verb + words
 	}
 	return words
+}
+
+// asConnectorPath returns the path of a connector's option in the job or, if it has a value, the flag that
+// sets it. It returns "" unless the job uses that connector exactly once.
+func (c *console) asConnectorPath(s advice.Setting) string {
+	section := c.connectorSection(s.Owner)
+	if section == "" {
+		return ""
+	}
+
+	path := section + "." + s.Name
+	if s.Value == "" {
+		return path
+	}
+	return "--set " + ui.ShellQuote(path+"="+s.Value)
 }
 
 // asFlags returns the flags for a setting, or "" if it has none or is spelled as flags already.

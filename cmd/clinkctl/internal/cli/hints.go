@@ -1,21 +1,23 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // printHint ends the output with the next command or a hint for the exit code. Errors with codes 5
@@ -27,9 +29,11 @@ func (c *console) printHint(cmd *cobra.Command, err error) {
 	switch {
 	case c.next != "" || c.jsonLog || cmd.Name() == "status":
 	case c.code == pipeline.Unavailable && cmd.Name() == "run" && !c.exported:
-		hint = "No data was written. Fix the error and retry.\n"
+		hint = "No data was written. " + cmp.Or(c.remedy, "Fix the error and retry.\n")
+	case c.code == pipeline.Unavailable:
+		hint = c.remedy
 	case c.code == pipeline.Usage:
-		hint = usageHint(cmd, err)
+		hint = cmp.Or(usageHint(cmd, err), c.remedy)
 	case c.code == pipeline.NeedsIntervention && (cmd.Name() == "verify" || cmd.Name() == "doctor"):
 		hint = fmt.Sprintf("see: %s --help\n", cmd.CommandPath())
 	case c.code == pipeline.Incomplete || c.code == pipeline.NeedsIntervention:
@@ -39,25 +43,37 @@ func (c *console) printHint(cmd *cobra.Command, err error) {
 	c.printNext(c.next)
 }
 
-// jobFileArg returns the job file's path as it appears on the command line.
-func jobFileArg(cmd *cobra.Command, base string) string {
-	for _, arg := range cmd.Flags().Args() {
-		if path.Base(arg) == base {
-			return arg
-		}
+// remedyFor says what to do about a common error whose text comes from a server or the system, and so has
+// no advice. It returns "" for any other.
+func remedyFor(err error) string {
+	reply, _ := errors.AsType[cause.Reply](err)
+
+	switch {
+	case reply.Cause == cause.Authentication:
+		return "Check the database user and its password.\n"
+	case reply.Cause == cause.MissingDatabase:
+		return "Check the name of the database or schema.\n"
+	case reply.Cause == cause.Privilege:
+		return "Have an administrator grant the missing privilege to the job's database user.\n"
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return "Check that the server is running at that host and port.\n"
+	case errors.Is(err, stage.ErrNoMatch):
+		return "Check the source's path, or retry when its files have arrived.\n"
 	}
-	return base
+	return ""
 }
 
-// usageHint points to plan for an invalid job file and to --help for an invalid command line.
+// usageHint says what to do about an invalid job file or command line. For a job file, it names no other
+// command, because the job may be valid only with this one's --key, --var and other flags.
 func usageHint(cmd *cobra.Command, err error) string {
-	if problems, ok := errors.AsType[*job.Problems](err); ok {
-		for _, p := range problems.List {
-			if config.IsJobFile(p.Place.Name) && !p.Flag {
-				return fmt.Sprintf("Fix the job file, then check it with: clinkctl plan %s\n", ui.ShellQuote(jobFileArg(cmd, p.Place.Name)))
-			}
+	isInJobFile := func(p job.Problem) bool { return config.IsJobFile(p.Place.Name) && !p.Flag }
+	if problems, ok := errors.AsType[*job.Problems](err); ok && slices.ContainsFunc(problems.List, isInJobFile) {
+		if cmd.Name() == "run" {
+			return "Fix the job file and repeat the command. To check it without exporting, add --dry-run.\n"
 		}
+		return "Fix the job file and repeat the command.\n"
 	}
+
 	if _, ok := errors.AsType[config.UsageError](err); ok {
 		return fmt.Sprintf("see: %s --help\n", cmd.CommandPath())
 	}

@@ -3,7 +3,9 @@ package cli
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/spf13/pflag"
@@ -11,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -66,6 +69,50 @@ func TestHintsForFlags(t *testing.T) {
 	}
 }
 
+func TestConnectorOptionsHaveTheirPath(t *testing.T) {
+	for want, s := range map[string]advice.Setting{
+		"sinks.0.s3.retries":         advice.ConnectorKey("s3", "retries"),
+		"--set source.gcs.retries=2": advice.ConnectorValue("gcs", "retries", "2"),
+		"--set 'sinks.0.s3.acl=a b'": advice.ConnectorValue("s3", "acl", "a b"),
+		"sftp.upload=direct":         advice.ConnectorValue("sftp", "upload", "direct"), // not in the job
+	} {
+		for _, flagsOnly := range []bool{true, false} {
+			if got := hintConsole(t, flagsOnly).spell(s); got != want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		}
+	}
+}
+
+func TestServerErrorsHaveARemedy(t *testing.T) {
+	reply := func(why cause.Cause) error { return cause.Reply{Err: io.EOF, Cause: why} }
+	for want, err := range map[string]error{
+		"password":          reply(cause.Authentication),
+		"name of the":       reply(cause.MissingDatabase),
+		"grant":             reply(cause.Privilege),
+		"server is running": syscall.ECONNREFUSED,
+	} {
+		if got := remedyFor(fmt.Errorf("read orders: %w", err)); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %q in it", got, want)
+		}
+	}
+}
+
+func TestGuaranteeConditionsAreExplained(t *testing.T) {
+	for label, want := range map[string]string{
+		"exactly_once from this state directory":      "with --key",
+		"exactly_once while the local spool survives": "--staging",
+	} {
+		for _, explains := range []bool{true, false} {
+			var text strings.Builder
+			summarize(&text, pipeline.Result{Run: "r", Outcome: runstate.Done, Label: label}, false, explains)
+			if strings.Contains(text.String(), want) != explains {
+				t.Errorf("explains %v: %s", explains, &text)
+			}
+		}
+	}
+}
+
 func TestHintsForJobFiles(t *testing.T) {
 	for want, s := range map[string]advice.Setting{
 		"on_schema_change: add":     advice.Flags("--on-schema-change add"),
@@ -116,7 +163,7 @@ func TestWorkerWarningsNameTheJob(t *testing.T) {
 
 func TestCommittedExportDoesNotExpire(t *testing.T) {
 	var text strings.Builder
-	summarize(&text, pipeline.Result{Run: "r", Outcome: runstate.Done, Label: "exactly_once until 2026-12-01T01:30:00Z"}, false)
+	summarize(&text, pipeline.Result{Run: "r", Outcome: runstate.Done, Label: "exactly_once until 2026-12-01T01:30:00Z"}, false, true)
 	if !strings.HasSuffix(text.String(), "guarantee: exactly_once\n") {
 		t.Error(text.String())
 	}

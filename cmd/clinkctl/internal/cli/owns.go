@@ -11,7 +11,7 @@ import (
 const ownsFlag = "owns"
 
 func addOwns(cmd *cobra.Command) {
-	cmd.Flags().StringArray(ownsFlag, nil, "Allow deleting the export with this run ID, or the exports of this job name, given as `RUN|JOB`; repeat it for several")
+	cmd.Flags().StringArray(ownsFlag, nil, "Treat another job's exports as this job's, so that --overwrite or forget may delete them; `RUN|JOB` is one run ID or a job name. Repeat it for several")
 }
 
 func parseOwns(cmd *cobra.Command) ([]string, error) {

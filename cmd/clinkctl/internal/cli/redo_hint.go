@@ -17,7 +17,7 @@ import (
 // A warning often advises another setting, but its run commits all the same. Repeating the command
 // with that setting would add a second copy, so the output ends with the way to replace the first.
 
-// warningWatch is a log handler that notes whether a warning has passed through it.
+// warningWatch is a log handler that notes whether a warning about the output has passed through it.
 type warningWatch struct {
 	slog.Handler
 	warned *atomic.Bool
@@ -26,17 +26,45 @@ type warningWatch struct {
 // progressAttrs mark the warnings about a run's progress or recovery, which say nothing about its rows.
 var progressAttrs = []string{"run", "checkpoint", "artifact", "reason", "error", "for", "max_run"}
 
-// Handle implements slog.Handler. A warning that is about --overwrite itself does not count.
-func (w warningWatch) Handle(ctx context.Context, r slog.Record) error {
-	isAdvice := r.Level == slog.LevelWarn && !strings.Contains(r.Message, "--overwrite")
-	for attr := range r.Attrs {
-		isAdvice = isAdvice && !slices.Contains(progressAttrs, attr.Key)
-	}
+// operatingSettings affect how or when a job runs, but not what it has written.
+var operatingSettings = []string{"commit", "lag", "max_run", "on_empty", "postpone_after", "staging", "step_bytes", "yield_after"}
 
-	if isAdvice {
+// Handle implements slog.Handler.
+func (w warningWatch) Handle(ctx context.Context, r slog.Record) error {
+	if advisesOtherOutput(ctx, r) {
 		w.warned.Store(true)
 	}
 	return w.Handler.Handle(ctx, r)
+}
+
+// advisesOtherOutput reports whether a record is a warning whose advice would change the run's output.
+// Advice is logged with advice.Warn. A warning that is about --overwrite itself does not count.
+func advisesOtherOutput(ctx context.Context, r slog.Record) bool {
+	if r.Level != slog.LevelWarn || !advice.IsOffered(ctx, r.Message) || strings.Contains(r.Message, "--overwrite") {
+		return false
+	}
+	for attr := range r.Attrs {
+		if slices.Contains(progressAttrs, attr.Key) {
+			return false
+		}
+	}
+
+	isOperating := false
+	advice.Lookup(ctx, r.Message).In(func(s advice.Setting) string {
+		isOperating = isOperating || slices.Contains(operatingSettings, keyOf(s))
+		return s.String()
+	})
+	return !isOperating
+}
+
+// keyOf returns the job key that a setting names, or the one that its first flag stands for.
+func keyOf(s advice.Setting) string {
+	if len(s.Flags) == 0 {
+		return s.Name
+	}
+
+	name, _, _ := strings.Cut(strings.TrimPrefix(s.Flags[0], "--"), " ")
+	return strings.ReplaceAll(name, "-", "_")
 }
 
 // WithAttrs implements slog.Handler.

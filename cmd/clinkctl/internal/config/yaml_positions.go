@@ -98,7 +98,7 @@ func (l *positionReader) syntax(err error, data []byte) {
 			line, text = n, after
 		}
 	}
-	l.problem(line, "", "invalid YAML: %s", text)
+	l.problem(line, "", "invalid YAML: %s; check the indentation and quotes near this line", text)
 }
 
 func (l *positionReader) walk(path string, n *yaml.Node) {

@@ -209,8 +209,8 @@ func runProblems(runs []Run) (problems []Problem) {
 		if r.awaitsWorker {
 			text += ": no worker has taken over workflow " + r.Workflow.ID + "; check the workers, or if it was canceled or Temporal is gone"
 		}
-		if r.Next != "" {
-			text += ": " + r.Next
+		if next := cmp.Or(r.Next, r.choice); next != "" {
+			text += ": " + next
 		}
 		problems = append(problems, Problem{r.Code, text, r.Next})
 	}

@@ -74,6 +74,7 @@ type Run struct {
 
 	members []string        // the destinations of its tables
 	flags   string          // appended to suggested commands
+	choice  string          // takes the place of Next if the operator must choose between commands
 	plan    json.RawMessage // as journaled
 	yielded bool            // aborted only because another run committed its slot
 }
@@ -198,6 +199,10 @@ func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
 				if !strings.Contains(p.Next, " --state ") {
 					s.Next += e.Flags
 				}
+			}
+			if cause.Cause(p.Cause).WithoutPlace() == cause.InDoubt { // the wrong command would lose or repeat a delivery
+				s.Next = ""
+				s.choice = ui.OneLine(p.Error[strings.LastIndex(p.Error, "\n")+1:])
 			}
 		} else if !s.Live && s.Workflow != nil && e.SubmissionPending(s.Workflow.Submission) {
 			s.awaitWorker(r.LastRecord(), now)

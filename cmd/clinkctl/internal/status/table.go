@@ -144,6 +144,9 @@ func (s Run) nextText() string {
 	if s.State == stateSubmitted {
 		return "(" + cmp.Or(s.reasonText(), "waiting for a Temporal worker to begin a run") + ")"
 	}
+	if s.choice != "" {
+		return s.choice
+	}
 	if s.Next == "" && s.awaitsWorker && !s.Finished() {
 		return "(waiting for a Temporal worker to take over)"
 	}

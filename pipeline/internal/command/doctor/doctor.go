@@ -178,7 +178,12 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	if err == nil && p.Infer {
 		_, err = src.Infer(ctx)
 	}
-	if !x.Try("read", p.Mask(err), "check the source's address, credentials and format") {
+
+	readFix := "check the source's address, credentials and format"
+	if errors.Is(err, stage.ErrNoMatch) {
+		readFix = "check the source's path"
+	}
+	if !x.Try("read", p.Mask(err), readFix) {
 		return x
 	}
 	var head []byte

@@ -135,14 +135,15 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 		unrepeatable = cmp.Or(unrepeatable, ar.whyNotRebuilt(h))
 	}
 
-	// A file in doubt may or may not have been delivered, which only its receiver can tell.
+	// A file in doubt may or may not have been delivered, which only its receiver can tell. Status
+	// repeats the last line of this message.
 	if slices.ContainsFunc(u.Problems, publish.Problem.InDoubt) {
 		otherwise := runner.Command("resume %s --rebuild", run)
 		if unrepeatable != nil && !slices.ContainsFunc(u.Problems, ar.canResend) {
 			otherwise = ar.skipCommand()
 		}
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nNothing is sent again until you decide. If the receiver has the files, run `%s`. If not, run `%s`",
-			err, runner.Command("resolve %s --all --as published --reason '...'", run), otherwise).Because(cause.LostFiles)
+			err, runner.Command("resolve %s --all --as published --reason '...'", run), otherwise).Because(cause.InDoubt)
 	}
 
 	if unrepeatable != nil {

@@ -228,7 +228,7 @@ func (c *Tracker) divergenceError(j *position.Job, d *changes.Diverged) error {
 		effect = position.ResyncEffect
 	}
 	return outcome.Failf(outcome.NeedsIntervention, next,
-		"%w\nNothing was exported, because the log no longer leads to the source's rows. %s%s",
+		"%w\nNothing was exported, because the changes in the log are not enough to bring the destination up to date. %s%s",
 		d, effect, gapAdvice(j.Plan, d)).Because(cause.NeedsCopy)
 }
 

@@ -211,7 +211,7 @@ func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start
 			return j.join(ctx, t)
 		case at.Cursor != column.Column:
 			return outcome.Failf(outcome.Usage, "",
-				"it is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
+				"it is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`",
 				at.Cursor, column.Column, t.MoveCommand(t.Name, "VALUE")).
 				Because("the job's position belongs to another cursor or mode")
 		}

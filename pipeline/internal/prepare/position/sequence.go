@@ -195,7 +195,7 @@ func (s *search) compareSettings(last *runstate.Begun) error {
 	}
 	if column := cursorOf(p); last.Position.Cursor != column {
 		return outcome.Failf(outcome.Usage, "",
-			"this source is exported by cursor %q, which cannot change to %q; restore it, or set a value of the new one with `%s`",
+			"this source is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`",
 			last.Position.Cursor, column, s.moveCommand("VALUE")).Because("the job's position belongs to another cursor or mode")
 	}
 	if differs := s.OtherDatabase(last); differs != "" {

@@ -121,7 +121,8 @@ func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
 		keyList := shell.Quote(strings.Join(all[i].Keys, ","))
 		all[i].Remedy = strings.Replace(all[i].Remedy, "--keys="+health.KeyList, "--keys="+keyList, 1)
 		if ids[i] != nil {
-			all[i].Remedy += fmt.Sprintf(". To accept this, run `%s`", l.Store.Command("abandon %s", strings.Join(ids[i], " ")))
+			all[i].Remedy += fmt.Sprintf(". To accept this, run `%s`, which only dismisses this warning",
+				l.Store.Command("abandon %s", strings.Join(ids[i], " ")))
 		}
 	}
 

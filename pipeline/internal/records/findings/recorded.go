@@ -91,7 +91,7 @@ func ofStaleTable(r plan.TableRecord, t outcome.StaleTable) health.Finding {
 		f.Cause = health.PostponedPrefix + t.Reason
 		repair = RepairPostponed(t.Reason)
 	} else if r.RenamedTo != "" {
-		repair = "That is exported as a new table. Rename it back"
+		repair = "The job treats " + r.RenamedTo + " as a separate, new table. To update the old data again, rename the table back"
 	}
 
 	f.Remedy = fmt.Sprintf("Its exported data stays, and has been stale since %s. %s, or give it up for good by adding %s to --exclude-tables (source.exclude_tables)",

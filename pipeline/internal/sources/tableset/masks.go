@@ -109,7 +109,8 @@ func checkMasked(t Table, was, now masking.Record, masks []string) error {
 
 	if lost := lostColumns(was, now, masks); len(lost) > 0 {
 		return fmt.Errorf("the masked column %s is missing, and would be published if it has another name now. "+
-			"If it was renamed, add the new name to EXCLUDE or REPLACE. If the table still stops, or the column was dropped, %s",
+			"If it was renamed, put the new name in EXCLUDE or REPLACE, and keep the old name only if another table has it. "+
+			"If the table still stops, or the column was dropped, %s",
 			strings.Join(lost, ", "), ownList)
 	}
 

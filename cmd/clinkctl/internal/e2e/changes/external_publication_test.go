@@ -94,6 +94,24 @@ func TestPublicationOfSchema(t *testing.T) {
 	j.expectCopied("p", "t", "u")
 }
 
+func TestTableMovesToUnpublishedSchema(t *testing.T) {
+	j := newExternalJob(t, "FOR TABLES IN SCHEMA public")
+	if !j.source.hasVersion("15") {
+		return
+	}
+	j.write(`tables: "*.*"`, "mirror: true", `publication: DBA's, \ "feed"`)
+	j.run().Exits(0, "")
+
+	j.source.exec("CREATE SCHEMA other; ALTER TABLE u SET SCHEMA other")
+	r := j.run().Exits(4, "").Says("table other.u: it is not published")
+	if strings.Contains(r.Err, "is exported as") {
+		t.Errorf("a postponed table is called exported: %s", r.Err)
+	}
+
+	j.source.exec("ALTER TABLE other.u SET SCHEMA public")
+	j.run().Exits(0, "")
+}
+
 func TestPublicationOfListedTables(t *testing.T) {
 	j := newExternalJob(t, "FOR TABLE t, u")
 	refusal := j.run().Exits(4, "").Says("exclude").Err

@@ -156,3 +156,12 @@ func TestReplicaIdentityNeverBreaksUpdates(t *testing.T) {
 	j.run().Exits(64, "").Says("removed a table from the publication")
 	j.source.exec("UPDATE v SET n = 1")
 }
+
+func TestIdentityNothingIsNotAMissingKey(t *testing.T) {
+	j := newJob(t, plain, toMirror)
+	j.source.exec("ALTER TABLE t REPLICA IDENTITY NOTHING")
+
+	refusal := j.run().Exits(64, "").Says("public.t has REPLICA IDENTITY NOTHING").Err
+	j.source.execSuggested(refusal)
+	j.sync()
+}

@@ -157,7 +157,7 @@ func TestDestinationIsLocked(t *testing.T) {
 			other.run(test.lock)
 			flags := c.flags
 			c.flags += " --set sinks.0.postgres.lock_timeout=1s"
-			c.run().Exits(5, "").Says("raise postgres.lock_timeout")
+			c.run().Exits(5, "").Says("--set sinks.0.postgres.lock_timeout=10m")
 			c.flags = flags
 			c.migrateWhileBlocked(func() { other.run("COMMIT") })
 		})

@@ -118,7 +118,7 @@ func testRefusedBatch(t *testing.T, host string) {
 			"--mode", "upsert", "--primary-key", "id", "--create-table", "--set", "sinks.0.mysql.batch_rows="+batchRows)
 	}
 
-	upsert("250").Says("stopped after 250 rows").Says("lower mysql.batch_rows")
+	upsert("250").Says("stopped after 250 rows").Says("lower ", "mysql.batch_rows")
 	upsert("50").Exits(0, "")
 	j.compareSnapshots()
 }

@@ -216,9 +216,15 @@ func TestFileInDoubtIsNeverResent(t *testing.T) {
 				return errDropped
 			}), "run", p.job, "--key", "k")
 			run := p.Token()
+			choices := []string{"resolve " + run + " --all --as published", "resume " + run + " --rebuild"}
+			p.call("status").Exits(0, "").Prints(choices...)
+			if check := p.call("status", "--check").Exits(4, "").Prints(choices...); strings.Contains(check.Err, "next:") {
+				t.Errorf("status has chosen for the operator: %s", check.Err)
+			}
+
 			p.LoseState()
 			for _, r := range []harness.Result{r, p.run("k")} {
-				r.Exits(4, "").Says("resolve "+run+" --all --as published", "resume "+run+" --rebuild")
+				r.Exits(4, "").Says(choices...)
 				if len(p.Files("")) > 0 {
 					t.Fatalf("exit %d, files %q: %s", r.Code, p.leftovers(), r.Err)
 				}

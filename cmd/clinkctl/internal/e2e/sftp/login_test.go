@@ -39,7 +39,7 @@ func TestHostKeys(t *testing.T) {
 	t.Parallel()
 	p := newPartner(t, "OPENSSH", "", false)
 	key := "key_file=" + p.KeyFile
-	suggested := regexp.MustCompile(`sftp\.(host_key=\S+)`).FindStringSubmatch(p.login("1", key).Exits(64, "").Says("is unknown", p.HostKey).Err)
+	suggested := regexp.MustCompile(`--set sinks\.0\.sftp\.(host_key=\S+)`).FindStringSubmatch(p.login("1", key).Exits(64, "").Says("is unknown", p.HostKey).Err)
 	p.login("1", key, suggested[1]).Exits(0, "")
 
 	data, err := os.ReadFile(p.KeyFile + ".pub")

@@ -123,8 +123,9 @@ spaces. In JSON, these options apply to string values.
 
     --type "at:timestamptz zone=Europe/Berlin"
 
-A value with an offset keeps it, and a date is local midnight. See [Time zones](expressions.md#time-zones)
-for the repeated and the skipped hour. For Parquet and database sources, use 'AT TIME ZONE'.
+A value that has its own offset, such as '+05:00', is read with that offset. A date without a time is
+midnight in the zone. See [Time zones](expressions.md#time-zones) for the hours that daylight saving time
+repeats or skips. For Parquet and database sources, use 'AT TIME ZONE'.
 `
 
 const parquetIntro = `
@@ -135,12 +136,16 @@ A Parquet column is read as the type below. To get another type, declare it and 
 INTERVAL and decimals of more than 38 digits are not supported; to skip such a column, declare only
 the others.
 
-Nanoseconds are kept. A nanosecond column is read as microseconds if you declare it so, if the
-previous run of the job did so, or if a destination sets 'parquet: {compat: true}' and the type is inferred.
-Finer values are then rejected unless you set 'cast: lossy'. To keep the nanoseconds of INT96, declare
-it as 'timestamp_ns'. A PostgreSQL destination rejects values that are finer than its column.
+A time or timestamp column in nanoseconds keeps that precision, except in three cases: you declare a
+type in microseconds, such as 'timestamp'; the job's previous run read the column in microseconds; or
+the type is inferred and a destination sets 'parquet: {compat: true}'. A value such as
+'01:02:03.123456789' is then rejected, unless you set 'cast: lossy' on the column to truncate it.
 
-These annotations are dropped, with a warning unless you declare the column: GEOMETRY, GEOGRAPHY,
+The legacy timestamp type INT96 is read in microseconds. To keep its nanoseconds, declare the column as
+'timestamp_ns'. A PostgreSQL destination rejects a value that is more precise than the table's column.
+
+Some Parquet annotations have no matching type, so the column is read as its underlying type, and the
+output lacks the annotation. This causes a warning unless you declare the column. It applies to GEOMETRY, GEOGRAPHY,
 GeoParquet metadata, ENUM, BSON, FLOAT16, the UTC flag of TIME, and Arrow durations, time zones and
 extension types. A MAP with optional keys or no values becomes a list of structs, also with a warning.
 

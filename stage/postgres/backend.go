@@ -54,7 +54,7 @@ var defaults = settings{
 
 // ownOptions are the options that this backend adds to those of all SQL destinations.
 var ownOptions = []options.Option[settings]{
-	{Name: "two_phase", Help: "use prepared transactions; auto falls back to an ordinary transaction and a spool file if the server has them disabled",
+	{Name: "two_phase", Help: "load through a prepared transaction (PREPARE TRANSACTION); off keeps the rows in a local spool file and loads them in an ordinary transaction at the commit, as auto does if the server has prepared transactions disabled",
 		Read: options.Choice(func(s *settings) *string { return &s.twoPhase }, "auto", "on", "off")},
 	{Name: "lock_timeout", Help: "maximum time to wait for a lock that another transaction holds",
 		Read: options.Duration(func(s *settings) *time.Duration { return &s.lockTimeout })},

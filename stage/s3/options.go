@@ -74,7 +74,7 @@ func knownOptions() []options.Option[settings] {
 		{Name: "timeout", Help: "Time limit per request, including retries", Read: options.Duration(func(s *settings) *time.Duration { return &s.timeout })},
 		{Name: "ca", Resource: setting.File, Help: "PEM file of CA certificates; default: AWS_CA_BUNDLE or the system's certificates", Read: options.Text(func(s *settings) *string { return &s.ca }, nil)},
 		{Name: "proxy", Resource: setting.URL, Help: "Proxy URL, such as http://host:port; use HTTPS_PROXY if it needs a password", Read: options.Text(func(s *settings) *string { return &s.proxy }, options.CheckURL)},
-		{Name: "holds", Help: "How long the server keeps incomplete uploads; default: read from the bucket's lifecycle rules", Read: options.Duration(func(s *settings) *time.Duration { return &s.holds })},
+		{Name: "holds", Help: "How long the server keeps incomplete multipart uploads, which limits how long an interrupted run can be resumed; default: read from the bucket's lifecycle rules", Read: options.Duration(func(s *settings) *time.Duration { return &s.holds })},
 		{Name: "requester_pays", Help: "Accept the charges of a Requester Pays bucket", Read: options.Truth(func(s *settings) *bool { return &s.requester })},
 		{Name: "bucket_owner", Help: "12-digit ID of the AWS account that must own the bucket", Read: options.Text(func(s *settings) *string { return &s.owner }, checkAccount)},
 		{Name: "storage_class", Help: "Storage class of output files, such as STANDARD_IA", Shape: true, Read: options.Text(func(s *settings) *string { return &s.class }, nil)},

@@ -81,7 +81,7 @@ func knownOptions() []options.Option[settings] {
 			Read: options.Text(func(s *settings) *string { return &s.metadataTo }, checkRecords)},
 		{Name: "temp_name", Help: "Name of a file during its upload, in which * stands for a unique part",
 			Read: options.Text(func(s *settings) *string { return &s.tempName }, checkTempName)},
-		{Name: "upload", Help: "How a file gets its name; direct needs no rename, but the receiver can see a partial file",
+		{Name: "upload", Help: "rename uploads under a temporary name and then renames the file; direct uploads under the final name, for servers that forbid renaming, so the receiver can see a partial file",
 			Read: options.Choice(func(s *settings) *string { return &s.upload }, uploadRename, uploadDirect)},
 	}
 }

@@ -41,7 +41,7 @@ func commonOptions[S any](of func(*S) *Settings) []options.Option[S] {
 			Read: options.Text(func(s *S) *string { return &of(s).CA }, nil)},
 		{Name: "proxy", Resource: setting.URL, Help: "Proxy URL, such as http://host:port; use HTTPS_PROXY if it needs a password",
 			Read: options.Text(func(s *S) *string { return &of(s).Proxy }, options.CheckURL)},
-		{Name: "holds", Help: "How long lifecycle rules keep staged files, if clinkctl cannot read the rules",
+		{Name: "holds", Help: "How long the bucket's lifecycle rules keep unpublished files; set it if clinkctl may not read the rules",
 			Read: options.Duration(func(s *S) *time.Duration { return &of(s).Holds })},
 		{Name: "content_type", Help: "Content-Type of output files; default: chosen by file extension", Shape: true,
 			Read: options.Text(func(s *S) *string { return &of(s).ContentType }, CheckHeader)},

@@ -62,7 +62,7 @@ func SQLOptions[S any](of func(*S) *Settings, modes ...string) []options.Option[
 
 // BatchOption returns batch_rows, which a backend lists among its own options.
 func BatchOption[S any](of func(*S) *Settings) options.Option[S] {
-	return options.Option[S]{Name: "batch_rows", Help: "maximum number of source rows that are applied together",
+	return options.Option[S]{Name: "batch_rows", Help: "maximum number of source rows in one batch of writes",
 		Read: options.Whole(func(s *S) *int { return &of(s).BatchRows }, 1, maxBatchRows)}
 }
 

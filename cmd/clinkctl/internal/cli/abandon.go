@@ -22,13 +22,16 @@ func newAbandonCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "abandon JOB.yaml|JOB|RUN...",
 		Short: "Abort an uncommitted run, or quarantine a damaged one",
-		Long: "Abort a run that has not started to commit, or each such run of a job. Its staged files are deleted and its " +
-			"idempotency key can be used again. Given the ID of a failed attempt or a finding, accept it, so that it is no longer reported.\n\n" +
-			"With --damaged, quarantine a run whose journal is unreadable or older than its " +
-			"destination. Files it has published are listed and left in place.\n\n" +
-			"With --from-sink, delete the staged files of a run whose state is lost. Make sure the run " +
-			"has stopped; clinkctl cannot check this. If it had started to commit and had no key, " +
-			"--reason is required and its published files stay.",
+		Long: "Discard an interrupted run that has not started to commit, or every such run of a job. The files that the run " +
+			"has staged (written, but not yet published) are deleted, and its key can be used again.\n\n" +
+			"Some warnings report missing or stale data on every run, and suggest abandon with an ID. That command deletes " +
+			"nothing: it records that you accept the problem, which is then no longer reported. The ID of a failed attempt " +
+			"works in the same way.\n\n" +
+			"With --damaged, set aside (quarantine) a run whose journal cannot be read, or is older than the destination, as " +
+			"after a restore of the state directory. Files that the run has published are listed and left in place.\n\n" +
+			"With --from-sink, delete the staged files of a run whose state directory is lost. Make sure the run has stopped; " +
+			"clinkctl cannot check this. If the run had started to commit and had no key, --reason is required and its " +
+			"published files stay.",
 		Example: "  clinkctl abandon invoices\n  clinkctl abandon 20261130t013000z7f3a9c1e\n" +
 			"  clinkctl abandon --damaged 20261130t013000z7f3a9c1e --reason 'disk error'",
 		Args: usageArgs(cobra.MinimumNArgs(1)),
@@ -37,7 +40,7 @@ func newAbandonCommand(a *app) *cobra.Command {
 	addFlags(cmd.Flags(), recoveryOptions()...)
 	cmd.Flags().BoolVar(&opts.damaged, "damaged", false, "Quarantine a run whose journal is damaged or out of date")
 	cmd.Flags().StringVar(&opts.reason, "reason", "", "Reason to record in the journal")
-	addFromSink(cmd, "Clean up a run with lost state at this destination (path, URL or job file)")
+	addFromSink(cmd, "After losing the state directory, delete the run's unpublished files at this destination (path, URL or job file)")
 	addJSON(cmd)
 	return cmd
 }

@@ -22,10 +22,11 @@ func newDoctorCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor [JOB.yaml]",
 		Short: "Check that a job can run and keep its guarantee",
-		Long: "Test the source, the state and every destination, and report each problem with its fix. It takes " +
-			"the same arguments as run. Test files are hidden and removed again. With --temporal, the workers try to open the job too.\n\n" +
-			"For each destination it shows the guarantee, and whether staged data lasts longer than " +
-			"run time + downtime + recovery. The exit code is 0 if there are at most warnings, and 4 otherwise.",
+		Long: "Test the source, the state and every destination, and report each problem with its fix. It takes the same " +
+			"arguments as run. Test files are hidden and removed again. With --temporal, the workers try to open the job too.\n\n" +
+			"For each destination, doctor shows the delivery guarantee. It also checks that nothing there, such as a bucket's " +
+			"lifecycle rule, deletes unpublished files before an interrupted run can be resumed (max_run plus max_downtime " +
+			"plus one hour). The exit code is 0 if there are at most warnings, and 4 otherwise.",
 		Example: "  clinkctl doctor orders.yaml --key '{date-1}'\n  clinkctl doctor --from 'orders-*.csv' --to out/",
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runDoctor(a, cmd, args) },

@@ -33,16 +33,17 @@ func newForgetCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "forget JOB.yaml|JOB",
 		Short: "Delete a job's old exports",
-		Long: "Delete the files that old runs of a job published. An export is kept if any --keep rule " +
-			"matches it. Without --yes, this is a dry run.\n\n" +
-			"A backfilled day counts as new, unless you add --by-key-date. For a job without a file, pass the " +
-			"name that you gave it with --name, or that `clinkctl status` shows.\n\n" +
-			"An export is the job's if it has the same name, source and variable values; claim others with " +
-			"--owns. Only files that are listed in its manifests and have not changed are deleted. The " +
-			"manifest is deleted first, so a partly deleted export never looks complete. If the command" +
-			" is interrupted, run it again.\n\n" +
-			"A key stays committed after its files are deleted. Use `clinkctl run --overwrite` to export " +
-			"it again. If the job also writes tables or topics, they keep their rows.",
+		Long: "Apply a retention policy: delete the files that old runs of a job published. An export is kept if any --keep " +
+			"rule matches it. Without --yes, this is a dry run.\n\n" +
+			"The rules go by when an export ran, so an old day that you backfilled today counts as new. Add --by-key-date to " +
+			"go by the date in its key instead. For a job without a job file, pass the name that you gave it with --name, or " +
+			"that `clinkctl status` shows.\n\n" +
+			"Only the job's own exports are deleted: those with the same job name, source and variable values. To include " +
+			"others, such as those made under an earlier name, add --owns. A file is deleted only if the export's manifest " +
+			"(its list of files) names it and it has not changed. The manifest is deleted first, so a partly deleted export " +
+			"never looks complete. If the command is interrupted, run it again.\n\n" +
+			"A key still counts as exported after its files are deleted. Use `clinkctl run --overwrite` to export it again. " +
+			"If the job also writes tables or topics, they keep their rows.",
 		Example: "  clinkctl forget orders --keep-within 30d --by-key-date --yes\n" +
 			"  clinkctl forget orders.yaml --key 2026-11-30\n" +
 			"  clinkctl forget orders.yaml --keep-last 7 --keep-within 30d",

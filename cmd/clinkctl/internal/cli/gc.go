@@ -21,12 +21,13 @@ func newGCCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "gc JOB.yaml|JOB|DESTINATION",
 		Short: "Remove what finished runs have left behind",
-		Long: "List leftover staged files, uploads, probes, spool files and a job's old journals. Without " +
-			"--yes, this is a dry run.\n\n" +
-			"It is safe while the job runs. It never removes published data or anything " +
-			"that an incomplete run may need, and commit records only with --prune. To delete old exports, use `clinkctl forget`.\n\n" +
-			"With --maintain, it also compacts Iceberg tables, expires their old snapshots and deletes the " +
-			"files that only those use. That changes no row, but ends time travel to those snapshots.",
+		Long: "Remove what runs have left behind: files and uploads that were never published, test files, spool files (rows " +
+			"that were waiting to be loaded) and a job's old journals. Without --yes, this is a dry run that only lists them.\n\n" +
+			"It is safe while the job runs. It never removes published data or anything that an incomplete run may need. It " +
+			"removes commit records, which show what has been exported, only with --prune. To delete old exports, use " +
+			"`clinkctl forget`.\n\n" +
+			"With --maintain, it also compacts Iceberg tables, expires their old snapshots and deletes the files that only " +
+			"those snapshots use. That changes no row, but ends time travel to those snapshots.",
 		Example: "  clinkctl gc out/\n  clinkctl gc orders.yaml --keep-journals 7d --yes",
 		Args:    usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -41,7 +42,7 @@ func newGCCommand(a *app) *cobra.Command {
 	addScopeFlags(cmd)
 	cmd.Flags().BoolVar(&opts.Remove, "yes", false, "Remove the leftovers (default: dry run)")
 	cmd.Flags().StringVar(&keep, "keep-journals", "30d", "Keep the journals of runs that ended within this `duration`")
-	cmd.Flags().BoolVar(&opts.Prune, "prune", false, "Also remove superseded position lists, a mirror's commit records, and journals in an object store, once they are older than --keep-journals")
+	cmd.Flags().BoolVar(&opts.Prune, "prune", false, "Also remove bookkeeping that is older than --keep-journals: outdated lists of an incremental job's files, the records of a mirror's earlier runs, and journals in an object store")
 	cmd.Flags().BoolVar(&opts.Maintain, "maintain", false, "Also compact Iceberg tables, expire their old snapshots and delete the files that only those use")
 	return cmd
 }

@@ -26,7 +26,7 @@ var commonFlags = []struct{ name, value, summary string }{
 	{"overwrite", "", "Redo an export and delete its previous files"},
 	{"cursor", "COLUMN", "Export only new rows, by this column; needs --lag"},
 	{"incremental", "KIND", "Only new data: files, cursor, changes or bookmark"},
-	{"mirror", "", "Keep a copy of a whole database current"},
+	{"mirror", "", "Replicate a whole database (CDC)"},
 	{"set", "PATH=VALUE", "Any job setting, such as notify.failure=env:HOOK"},
 	{"quiet", "", "Print only warnings and errors"},
 	{"rows", "N", "Number of rows to print"},

@@ -20,7 +20,7 @@ func TestBriefAndFullHelp(t *testing.T) {
 		shown += brief
 		for _, args := range [][]string{{cmd.Name(), "--help"}, {"help", cmd.Name()}} {
 			_, full, _ := call(args...)
-			if lines := strings.Count(full, "\n"); lines > 155 {
+			if lines := strings.Count(full, "\n"); lines > 170 {
 				t.Errorf("%s has %d lines", args, lines)
 			}
 			for _, topic := range regexp.MustCompile(`(?m)^  (\w+)  .* flags$`).FindAllStringSubmatch(full, -1) {

@@ -15,9 +15,11 @@ func newHistoryCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history JOB.yaml|JOB|DESTINATION",
 		Short: "List a job's exports, failures and missing dates",
-		Long: "List the exports that the destinations record, with the state's unfinished runs and failed attempts, oldest first. " +
-			"If keys are hours, days or months, also list the gaps between the first and the last. This changes nothing.\n\n" +
-			"If a destination or the state cannot be read, the rest is listed, without gaps, and the command fails.",
+		Long: "List a job's exports, oldest first. Finished exports are read from the destinations, and unfinished runs and " +
+			"failed attempts from the state directory. If the keys are hours, days or months, the keys that are missing " +
+			"between the first and the last are listed too. This changes nothing.\n\n" +
+			"If a destination or the state cannot be read, the command lists what it can read, leaves out the missing keys, " +
+			"and fails.",
 		Example: "  clinkctl history orders.yaml\n  clinkctl history out/ --json",
 		Args:    usageArgs(cobra.ExactArgs(1)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runHistory(a, cmd, args[0]) },

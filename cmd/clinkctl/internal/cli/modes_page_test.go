@@ -15,8 +15,11 @@ const modesIntro = `# Modes and sinks
 
 ` + generatedNote + `
 
-An empty cell is exit code 64, and the message names an alternative. An ignored option causes a warning.
-The first three rows give the [guarantee](../concepts.md) of a run with a key; ` + "`clinkctl backends`" + ` adds its conditions.
+This table shows which ways of writing each kind of destination (sink) supports. If a cell is empty, a job that asks for that combination exits with
+code 64, and the message names an alternative. If a cell says "ignored", the option has no effect there, and the run warns.
+
+The first three rows give the [delivery guarantee](../concepts.md) of a run that has an idempotency key (--key). Some guarantees have conditions,
+which ` + "`clinkctl backends`" + ` lists.
 
 `
 

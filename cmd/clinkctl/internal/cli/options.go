@@ -18,7 +18,7 @@ func keyOption() config.Option {
 }
 
 func againOption() config.Option {
-	return config.CommandOption("again", "Export a committed key again, as extra copy number `N`")
+	return config.CommandOption("again", "Export a key again and keep its earlier output, which duplicates the rows; each number `N` is exported once, so use 1, then 2")
 }
 
 func waitOption() config.Option {

@@ -100,6 +100,15 @@ Any setting can be given by its path, with lists indexed from 0: ` + "`--set sin
 Sizes are in bytes, KiB, MiB, GiB or TiB. Durations need a unit: 500ms, 30s, 1h30m.
 
 A YAML job file can have 8 MiB, 64 levels of nesting, 500,000 values and 1,000 keys per mapping, with aliases expanded.
+
+The descriptions use these terms, which [Concepts](../concepts.md) explains further:
+
+- A *sink* is a destination. A *run* is one export of the job, and its *key* (--key) names the batch, such as a date; each key is exported once.
+- A run first *stages* its output where readers cannot see it. It then *commits*, which decides that the export counts, and *publishes* the output.
+- The *state* is the directory that holds each run's *journal*, the log from which an interrupted run resumes.
+- A *subtask* is one of a run's parallel writers.
+- A *change data capture (CDC)* job reads inserts, updates and deletes from PostgreSQL's write-ahead log (WAL) or MySQL's binlog. A *mirror* is such a
+  job that applies them to copies of the tables.
 `
 
 // jobFilePage renders the job file reference.
@@ -110,6 +119,7 @@ func jobFilePage(w wiring.Wiring) string {
 	for _, section := range []struct{ at, title string }{
 		{"", "Top level"}, {"checkpoint", "`checkpoint`"}, {"source", "`source`"}, {"source.columns.0", "`source.columns[]`"},
 		{"source.pgp", "`source.pgp`"}, {"sinks.0", "`sinks[]`"}, {"sinks.0.pgp", "`sinks[].pgp`"},
+		{"tables.0", "`tables[]`"}, {"notify", "`notify`"},
 	} {
 		fmt.Fprintf(&page, "\n## %s\n\n| Setting | Flag and variable | Type | Default | Description |\n|---|---|---|---|---|\n", section.title)
 		for _, o := range config.JobKeys() {

@@ -31,9 +31,13 @@ func newPositionCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "position [JOB.yaml|JOB.sql|JOB]",
 		Short: "Show or change how far an incremental job has come",
-		Long: "Show the position of an incremental job, as its destinations record it. Describe the job as for run: with a job file, flags, or both. A job name shows only what the state knows.\n\n" +
-			"--move-to, --skip-file and --redo-file change the position in one commit, which is safe beside a running job. " +
-			"Without --yes, this is a dry run. Moving a position deletes nothing, so moving it back exports rows again.",
+		Long: "Show the position of an incremental job: the last cursor value, the exported files, or the place in the " +
+			"database's log from which its next run continues. The position is read from the destinations, so describe the " +
+			"job as for run: with a job file, flags, or both. Given only a job name, the command shows what the state " +
+			"directory knows.\n\n" +
+			"--move-to, --skip-file and --redo-file change the position atomically, which is safe while the job runs. Without " +
+			"--yes, this is a dry run. --move-to deletes nothing, so after you move a position back, the next run exports " +
+			"those rows a second time.",
 		Example: "  clinkctl position orders.yaml\n" +
 			"  clinkctl position orders.yaml --move-to beginning --yes\n" +
 			"  clinkctl position shop.yaml --for-table orders --move-to 1200 --yes\n" +
@@ -46,12 +50,12 @@ func newPositionCommand(a *app) *cobra.Command {
 		f.Hidden = !slices.Contains([]string{"state", "json", config.VarFlag, ownsFlag}, f.Name)
 	})
 	addQuiet(cmd)
-	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Continue after this `position`: a run ID, beginning, a cursor value or bookmark, current to accept known losses or, for files, now or a time")
+	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Make the next run continue after this `position`: beginning, a run ID, a cursor value, a bookmark or, for files, now or a time. current accepts the rows that the job has reported as missed")
 	cmd.Flags().StringArrayVar(&opts.tables, forTableFlag, nil, "With --move-to and --from-tables, move only the tables that match this `pattern`; repeat it for several")
-	cmd.Flags().StringVar(&opts.records, "records", "", "A former `destination` of the job: with --move-to RUN, the one that has the run's commit record; alone, a path under the same metadata_to whose position, keys and part numbers to carry over")
+	cmd.Flags().StringVar(&opts.records, "records", "", "The job's former `destination`, after you have changed it. With --move-to RUN, read that run's position there. Alone, carry its position, keys and part numbers over to the new path, which must have the same metadata_to")
 	cmd.Flags().StringArrayVar(&opts.skip, "skip-file", nil, "Treat this source `file` as exported; repeat it for several")
 	cmd.Flags().StringArrayVar(&opts.redo, "redo-file", nil, "Export this source `file` again and delete its earlier rows; repeat it for several")
-	cmd.Flags().BoolVar(&opts.dropSlot, "drop-slot", false, "Remove a change capture job's replication slot and publication from its source")
+	cmd.Flags().BoolVar(&opts.dropSlot, "drop-slot", false, "Retire a change data capture (CDC) job: remove its replication slot and publication from PostgreSQL")
 	cmd.Flags().BoolVar(&opts.yes, "yes", false, "Change the position (default: dry run)")
 	return cmd
 }

@@ -37,8 +37,8 @@ func addRunFlags(cmd *cobra.Command) {
 	addFlags(cmd.Flags(), runOptions()...)
 	cmd.Flags().StringArray(config.VarFlag, nil, "Define a template variable as `name=value`: day=2026-11-30 sets {day} in paths and column values")
 	cmd.Flags().StringArray("set", nil, "Set any job file setting as `path=value`, such as sinks.1.format=csv")
-	cmd.Flags().Bool("overwrite", false, "Export a committed key or source again, then delete its previous files")
-	cmd.Flags().StringArray(resyncFlag, nil, "With --incremental changes, copy the tables that match this `pattern` again; '*' also replaces a lost slot")
+	cmd.Flags().Bool("overwrite", false, "Redo an export that is already committed, then delete its previous files")
+	cmd.Flags().StringArray(resyncFlag, nil, "In a change data capture (CDC) job, copy the tables that match this `pattern` again; '*' also replaces a lost replication slot")
 	addOwns(cmd)
 	addJSON(cmd)
 }

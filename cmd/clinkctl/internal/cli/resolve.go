@@ -21,10 +21,12 @@ func newResolveCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resolve RUN {FILE | --all}",
 		Short: "Manually mark an output file as published or lost",
-		Long: "Record the outcome of a file that is missing, in conflict or unverifiable, then finish the" +
-			" run's commit. The journal records the override, and the manifest lists lost files.\n\n" +
-			"--as lost first discards the staged file, so that it cannot appear later. If the source " +
-			"is unchanged, `clinkctl resume --rebuild` can recreate missing files instead.",
+		Long: "Finish a run that has stopped with exit code 4 because an output file is missing, another file has its name, or " +
+			"it cannot be checked. You decide what happened: --as published if the file was delivered, for example because a " +
+			"consumer has already taken it, or --as lost if its rows are gone. The run's journal records your decision, and " +
+			"its manifest lists the lost files.\n\n" +
+			"--as lost first discards any unpublished copy of the file, so that it cannot appear later. If the source is " +
+			"unchanged, `clinkctl resume --rebuild` can recreate missing files instead.",
 		Example: "  clinkctl resolve 20261130t013000z7f3a9c1e sub0-20261130t013000z7f3a9c1e-000002.csv --as lost --reason 'deleted by hand'",
 		Args:    usageArgs(cobra.RangeArgs(1, 2)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runResolve(a, cmd, opts, args) },

@@ -22,9 +22,9 @@ func newResumeCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, args []string) error { return runResume(a, cmd, opts, args) },
 	}
 	addFlags(cmd.Flags(), resumeOptions()...)
-	cmd.Flags().BoolVar(&opts.CommitOnly, "commit-only", false, "Only finish commits; do not read the source or continue uncommitted runs")
+	cmd.Flags().BoolVar(&opts.CommitOnly, "commit-only", false, "Finish only the runs that had begun to commit, which needs no access to the source")
 	cmd.Flags().BoolVar(&opts.Rebuild, "rebuild", false, "Recreate missing files from the source; this duplicates rows if they were already published and consumed")
-	addFromSink(cmd, "List the staged files of runs with lost state at this destination (path, URL or job file)")
+	addFromSink(cmd, "After losing the state directory, list the unpublished files that runs left at this destination (path, URL or job file)")
 	addJSON(cmd)
 	addQuiet(cmd)
 	return cmd

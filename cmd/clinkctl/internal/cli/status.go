@@ -28,12 +28,15 @@ func newStatusCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status [JOB.yaml|JOB|RUN ...]",
 		Short: "Show runs and how to finish them",
-		Long: "List runs, the most urgent last. This takes no locks and changes nothing. A run is shown " +
-			"as running if it has reported progress recently. With a job file, this also lists the exports that only its destinations know.\n\n" +
-			"For monitoring, --check prints one line and exits with the code of the worst problem: 1 if" +
-			" a job's latest attempt failed, or it has no runs or exceeds --max-age; 3 if a run is " +
-			"interrupted, or stalled and past max_run; 4 if a run needs manual intervention or a job has lost rows, or is incomplete and has on_incomplete: fail. " +
-			"The line also names the keys that failed and were never committed.",
+		Long: "List runs, the most urgent last, with the command that finishes each interrupted one. This takes no locks and " +
+			"changes nothing. A run is shown as running if it has reported progress recently. Given a job file, status also " +
+			"reads the destinations, and so lists exports that the state directory does not know.\n\n" +
+			"For monitoring, --check prints one line, which also names the keys that failed and were never exported. It exits " +
+			"with the code of the worst problem:\n\n" +
+			"Exit code 1: a job's latest attempt failed, the job has no runs, or its last success is older than --max-age.\n\n" +
+			"Exit code 3: a run is interrupted, or makes no progress and has taken longer than max_run.\n\n" +
+			"Exit code 4: a run needs manual intervention, a job has lost rows, or a job with on_incomplete: fail has missing " +
+			"or stale data.",
 		Example: "  clinkctl status\n  clinkctl status orders --json\n  clinkctl status --watch\n  clinkctl status --check --quiet --max-age 26h orders",
 		RunE:    func(cmd *cobra.Command, args []string) error { return runStatus(a, cmd, opts, args) },
 	}

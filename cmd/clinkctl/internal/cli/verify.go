@@ -21,13 +21,16 @@ func newVerifyCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify JOB.yaml|JOB|DESTINATION",
 		Short: "Check that exports are complete and unchanged",
-		Long: "Compare a destination with its manifests and commit records, and report missing, altered, " +
-			"duplicated and unlisted files and gaps between commits. This changes nothing and needs no state.\n\n" +
-			"By default it checks existence, sizes and receipts. The exit code is 0 if everything matches, " +
-			"and 4 if something differs or a requested check is impossible. It also reports what it has skipped, and what the job knows to be missing or stale.\n\n" +
-			"For a mirror or a cursor upsert, --source compares whole tables with the live database, and prints the command that repairs them. " +
-			"Describe that job as for run: with its file, its flags, or both.\n\n" +
-			"To repair an export of files, restore them or repeat it with `clinkctl run --overwrite`.",
+		Long: "Compare a destination with the records that each run left there of what it wrote. Report files that are missing, " +
+			"altered, duplicated or in no run's manifest, and gaps between commits. This changes nothing " +
+			"and needs no state directory.\n\n" +
+			"By default, verify checks that each file exists and has the right size, and that a table has the receipt (the " +
+			"record) of each load. The exit code is 0 if everything matches, and 4 if something differs or a requested check " +
+			"is impossible. It also reports the checks that it has skipped, and data that the job knows to be missing or " +
+			"stale.\n\n" +
+			"For a mirror, or a job that upserts by a cursor, --source compares whole tables with the live database, and " +
+			"prints the command that repairs them. Describe that job as for run: with its file, its flags, or both.\n\n" +
+			"To repair an export of files, restore the files, or repeat the export with `clinkctl run --overwrite`.",
 		Example: "  clinkctl verify out/ --deep\n  clinkctl verify orders.yaml --key '{date-1}' --source",
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -34,9 +34,9 @@ func allowOption() config.Option {
 
 func workerOptions() []config.Option {
 	return append(temporalOptions(), allowOption(),
-		config.CommandOption("max-tasks", "Run up to `N` staging tasks at once (default: half the cores, at least 2)"),
+		config.CommandOption("max-tasks", "Run up to `N` tasks that read and write rows at once (default: half the cores, at least 2)"),
 		config.CommandOption("max-exports", "Coordinate up to `N` exports at once (default: 4)"),
-		config.CommandOption("grace", "Drain for up to this `duration` after SIGTERM or SIGINT (default: 25s)"),
+		config.CommandOption("grace", "Time allowed to finish the current checkpoints after SIGTERM or SIGINT, as a `duration` (default: 25s)"),
 		logFormatOption())
 }
 
@@ -45,10 +45,11 @@ func newWorkerCommand(a *app) *cobra.Command {
 		Use:     "worker",
 		GroupID: "export",
 		Short:   "Run exports for a Temporal cluster",
-		Long: "Poll a Temporal task queue and work on the exports that `clinkctl run --temporal` submits. " +
-			"Journals are kept in the shared state. A worker's own state directory holds only the spools of jobs without staging.\n\n" +
-			"A worker uses its own credentials. Without --allow, anyone who can submit a job can make it send them, " +
-			"or any of its files and environment variables, to any server.\n\n" +
+		Long: "Poll a Temporal task queue and work on the exports that `clinkctl run --temporal` submits. Each run's journal is " +
+			"kept in the state that its job names, which all workers share. A worker's own state directory holds only rows " +
+			"that wait to be loaded into a table or topic, for jobs that do not set staging.\n\n" +
+			"A worker uses its own credentials. Without --allow, anyone who can submit a job can make the worker send those " +
+			"credentials, or any of its files and environment variables, to any server.\n\n" +
 			"On SIGTERM it takes no new work, finishes its current checkpoints and exits. Other workers continue from there.",
 		Example: "  clinkctl worker --temporal temporal.example.com:7233 --allow s3://lake,env:DATABASE_URL",
 		Args:    usageArgs(cobra.NoArgs),

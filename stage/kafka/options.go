@@ -52,7 +52,7 @@ func knownOptions() []options.Option[settings] {
 			Read: options.Text(func(s *settings) *string { return &s.key }, nil)},
 		{Name: "headers", Shape: true, Help: "Columns to send as record headers of the same name",
 			Read: options.Texts(func(s *settings) *[]string { return &s.headers }, nil)},
-		{Name: "tombstones", Shape: true, Help: "In a change data capture (CDC) job, send each delete as a record with a null value; needs key",
+		{Name: "tombstones", Shape: true, Help: "If the source's rows have a __row_kind column, send each delete as a record with a null value; needs key",
 			Read: options.Truth(func(s *settings) *bool { return &s.tombstones })},
 		{Name: "nonfinite", Shape: true, Help: "How to write NaN and infinities, which JSON lacks",
 			Read: options.Choice(func(s *settings) *string { return &s.nonFinite }, "fail", "null", "string")},

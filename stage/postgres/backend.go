@@ -54,7 +54,7 @@ var defaults = settings{
 
 // ownOptions are the options that this backend adds to those of all SQL destinations.
 var ownOptions = []options.Option[settings]{
-	{Name: "two_phase", Help: "load through a prepared transaction (PREPARE TRANSACTION); off keeps the rows in a local spool file and loads them in an ordinary transaction at the commit, as auto does if the server has prepared transactions disabled",
+	{Name: "two_phase", Help: "load through a prepared transaction (PREPARE TRANSACTION); off uses an ordinary transaction and keeps the rows in a spool file for a retry, as auto does if the server has prepared transactions disabled",
 		Read: options.Choice(func(s *settings) *string { return &s.twoPhase }, "auto", "on", "off")},
 	{Name: "lock_timeout", Help: "maximum time to wait for a lock that another transaction holds",
 		Read: options.Duration(func(s *settings) *time.Duration { return &s.lockTimeout })},

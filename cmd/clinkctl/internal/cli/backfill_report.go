@@ -94,7 +94,7 @@ func (b *backfill) printKey(results []pipeline.Result) {
 		a.printNext(a.next)
 		a.next = ""
 		if r.Outcome == runstate.Done && r.Code == pipeline.Done && !r.Already && (!a.quiet || r.Rejected > 0) {
-			summarize(&text, r, a.detailed(), false)
+			summarize(&text, r, a.detailed())
 		}
 	}
 	if !wantsJSON(b.cmd) {

@@ -98,21 +98,6 @@ func TestServerErrorsHaveARemedy(t *testing.T) {
 	}
 }
 
-func TestGuaranteeConditionsAreExplained(t *testing.T) {
-	for label, want := range map[string]string{
-		"exactly_once from this state directory":      "with --key",
-		"exactly_once while the local spool survives": "--staging",
-	} {
-		for _, explains := range []bool{true, false} {
-			var text strings.Builder
-			summarize(&text, pipeline.Result{Run: "r", Outcome: runstate.Done, Label: label}, false, explains)
-			if strings.Contains(text.String(), want) != explains {
-				t.Errorf("explains %v: %s", explains, &text)
-			}
-		}
-	}
-}
-
 func TestHintsForJobFiles(t *testing.T) {
 	for want, s := range map[string]advice.Setting{
 		"on_schema_change: add":     advice.Flags("--on-schema-change add"),
@@ -163,7 +148,7 @@ func TestWorkerWarningsNameTheJob(t *testing.T) {
 
 func TestCommittedExportDoesNotExpire(t *testing.T) {
 	var text strings.Builder
-	summarize(&text, pipeline.Result{Run: "r", Outcome: runstate.Done, Label: "exactly_once until 2026-12-01T01:30:00Z"}, false, true)
+	summarize(&text, pipeline.Result{Run: "r", Outcome: runstate.Done, Label: "exactly_once until 2026-12-01T01:30:00Z"}, false)
 	if !strings.HasSuffix(text.String(), "guarantee: exactly_once\n") {
 		t.Error(text.String())
 	}

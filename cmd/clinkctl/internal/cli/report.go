@@ -69,13 +69,12 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 		summarizeQuarantine(&text, aside)
 		results = nil // a quarantined run has no outcome
 	}
-	_, isTerminal := ui.ScreenOf(a.streams.Out, a.wiring.Getenv)
 	for _, r := range results {
 		if a.quiet && a.verdict.State == health.OK && len(r.Warnings) == 0 && r.Rejected == 0 {
 			continue
 		}
 		if r.Error == "" || r.Outcome != "" || r.Handles > 0 {
-			summarize(&text, r, a.detailed(), isTerminal)
+			summarize(&text, r, a.detailed())
 		}
 	}
 	return a.logWriteError(ui.WriteAll(a.streams.Out, text.String()+a.verdictText()))
@@ -140,9 +139,8 @@ func (c *console) logWarnings(r pipeline.Result) {
 // displayName identifies a run by its job and key.
 func displayName(r pipeline.Result) string { return strings.TrimSuffix(r.Job+" "+r.Key, " ") }
 
-// summarize writes the summary of one run. With detailed, it lists all tables. With explains, it says what
-// the guarantee's condition means, which a scheduler's log need not repeat on every run.
-func summarize(text *strings.Builder, r pipeline.Result, detailed, explains bool) {
+// summarize writes the summary of one run. With detailed, it lists all tables.
+func summarize(text *strings.Builder, r pipeline.Result, detailed bool) {
 	name := displayName(r)
 	if r.Held != nil && r.Held.Rows > 0 {
 		fmt.Fprintf(text, "%s: %s held back for a later run\n", name, ui.Plural(r.Held.Rows, "row", "rows"))
@@ -198,9 +196,6 @@ func summarize(text *strings.Builder, r pipeline.Result, detailed, explains bool
 		if strings.Contains(label, "per invocation") {
 			text.WriteString("  without --key, repeating the command exports every row again\n")
 		}
-		if explains {
-			text.WriteString(explainCondition(label))
-		}
 	}
 	if r.Filtered > 0 {
 		fmt.Fprintf(text, "  %s filtered out\n", ui.Plural(r.Filtered, "row", "rows"))
@@ -212,17 +207,6 @@ func summarize(text *strings.Builder, r pipeline.Result, detailed, explains bool
 		}
 		fmt.Fprintf(text, "  %s rejected, %s to %s\n", ui.Plural(r.Rejected, "row", "rows"), verb, ui.EscapeLine(r.Rejects))
 	}
-}
-
-// explainCondition returns a line that explains the condition in a guarantee, or "".
-func explainCondition(label string) string {
-	switch {
-	case strings.Contains(label, "from this state directory"):
-		return "  only the state directory remembers this export; with --key, the destination does\n"
-	case strings.Contains(label, "while the local spool survives"):
-		return "  rows wait in a local file (the spool) until they are loaded; --staging puts it on durable storage\n"
-	}
-	return ""
 }
 
 func summarizeQuarantine(text *strings.Builder, aside *pipeline.Aside) {

@@ -32,3 +32,5 @@ INSERT INTO orders (user_id, item, price, paid, created_at, updated_at)
 SELECT i % 20 + 1, 'item-' || i % 7, (199 + i * 791 % 9000) / 100.0, i % 5 > 0, at, at
 FROM generate_series(0, 119) i, LATERAL (SELECT timestamptz '2026-11-28 00:00Z' + i * interval '36 minutes' AS at) t;
 CREATE INDEX ON orders (updated_at);
+
+ANALYZE users, items, orders;

@@ -16,6 +16,7 @@ var needsPostgres = regexp.MustCompile(`\b(SHOP|REPORTS)\b`)
 
 // exampleDatabases gives the role etl two empty databases, in place of those of the previous page.
 const exampleDatabases = `
+	SELECT pg_terminate_backend(active_pid, 60000) FROM pg_replication_slots WHERE database = 'shop' AND active;
 	SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = 'shop';
 	DROP DATABASE IF EXISTS shop WITH (FORCE);
 	DROP DATABASE IF EXISTS reports WITH (FORCE);

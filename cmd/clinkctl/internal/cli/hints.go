@@ -53,7 +53,7 @@ func remedyFor(err error) string {
 		return "Check the database user and its password.\n"
 	case reply.Cause == cause.MissingDatabase:
 		return "Check the name of the database or schema.\n"
-	case reply.Cause == cause.Privilege:
+	case reply.Cause == cause.Privilege && !strings.Contains(err.Error(), "GRANT "): // some errors end with the statement
 		return "Have an administrator grant the missing privilege to the job's database user.\n"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "Check that the server is running at that host and port.\n"

@@ -2,6 +2,7 @@ package publish
 
 import (
 	"encoding/json"
+	"io/fs"
 
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -9,7 +10,8 @@ import (
 // ReadSlot decodes a mark note. It returns a commit, or the run that a tombstone keeps from ever
 // committing, or neither. A mark that refers to a base needs ReadSlotWith.
 func ReadSlot(name string, data []byte) (mark *Mark, fenced runstate.Token, err error) {
-	return ReadSlotWith(name, data, runstate.NoBases)
+	noBases := func(runstate.BaseID) ([]byte, error) { return nil, fs.ErrNotExist }
+	return ReadSlotWith(name, data, noBases)
 }
 
 // ReadSlotWith is ReadSlot with access to the bases that are stored beside the note.

@@ -58,11 +58,9 @@ func SyncJournal(fsys vfs.FS, dir string) error {
 // ParseLines replays lines that were copied from a journal. A torn end is damage here. Lines that
 // refer to a base need ParseLinesWith.
 func ParseLines(name string, lines []byte) (*State, error) {
-	return ParseLinesWith(name, lines, NoBases)
+	noBases := func(BaseID) ([]byte, error) { return nil, fs.ErrNotExist }
+	return ParseLinesWith(name, lines, noBases)
 }
-
-// NoBases is the BaseReader that has none.
-func NoBases(BaseID) ([]byte, error) { return nil, fs.ErrNotExist }
 
 // ParseLinesWith is ParseLines with access to bases. A caller that does not need Begun.Plan and Begun.Base
 // passes nil, and must not use those fields.

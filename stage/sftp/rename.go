@@ -123,7 +123,7 @@ func (s renaming) observe(ctx context.Context, d delivery) (e stage.Evidence, er
 // compare identifies a file of the right size by its content or, if that is unreadable, its time.
 func (s renaming) compare(ctx context.Context, d delivery, final namenode.Info) (stage.Evidence, error) {
 	name := s.path(d.Final())
-	digest, err := s.digest(ctx, name, 0, final.Size)
+	digest, err := s.digest(ctx, name, final.Size)
 	switch unreadable := errors.Is(err, fs.ErrPermission); {
 	case err != nil && !unreadable:
 		return stage.Evidence{}, err

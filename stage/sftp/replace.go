@@ -115,7 +115,7 @@ func (s *sink) content(ctx context.Context, name string, f *namenode.Info) (stag
 	if known, ok := s.contents.Load(*f); ok {
 		return known.(stage.Recorded), nil
 	}
-	digest, err := s.digest(ctx, s.path(name), 0, f.Size)
+	digest, err := s.digest(ctx, s.path(name), f.Size)
 	if err != nil {
 		return stage.Recorded{}, unlessDenied(err)
 	}

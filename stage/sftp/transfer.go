@@ -72,9 +72,9 @@ func (c *client) Read(ctx context.Context, name string, offset, length int64) (i
 	}{bufio.NewReaderSize(io.NewSectionReader(f, offset, length), int(min(length, readAhead))), f}, nil
 }
 
-// digest returns the digest of a range of a file.
-func (c *client) digest(ctx context.Context, name string, offset, length int64) (string, error) {
-	r, err := c.Read(ctx, name, offset, length)
+// digest returns the digest of the first length bytes of a file.
+func (c *client) digest(ctx context.Context, name string, length int64) (string, error) {
+	r, err := c.Read(ctx, name, 0, length)
 	if err != nil {
 		return "", err
 	}

@@ -90,12 +90,9 @@ func (m *maintainer) retained(meta table.Metadata) (map[int64]bool, error) {
 	if err := errors.Join(ageErr, countErr); err != nil {
 		return nil, fmt.Errorf("table %s: %w", m.table, err)
 	}
-	byID := map[int64]table.Snapshot{}
+	byID := snapshotsByID(meta)
 	keep := map[int64]bool{}
 	onBranch := map[int64]bool{}
-	for _, s := range meta.Snapshots() {
-		byID[s.SnapshotID] = s
-	}
 	age := func(id int64) int64 { return m.Now.UnixMilli() - byID[id].TimestampMs }
 	for _, ref := range meta.Refs() {
 		keep[ref.SnapshotID] = true

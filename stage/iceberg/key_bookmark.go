@@ -56,10 +56,7 @@ func resumeScan(t *table.Table, key []iceberg.NestedField, stored []byte) keyBoo
 		return start
 	}
 
-	byID := map[int64]table.Snapshot{}
-	for _, s := range t.Metadata().Snapshots() {
-		byID[s.SnapshotID] = s
-	}
+	byID := snapshotsByID(t.Metadata())
 	if _, exists := byID[at.Snapshot]; !exists {
 		at.Snapshot = current
 	}

@@ -76,12 +76,9 @@ func leftMainBranch(m table.Metadata, run runstate.Token) bool {
 			sequence = n
 		}
 	}
-	byID := map[int64]table.Snapshot{}
+	byID := snapshotsByID(m)
 	ancestors := map[int64]bool{}
 	own := ""
-	for _, snapshot := range m.Snapshots() {
-		byID[snapshot.SnapshotID] = snapshot
-	}
 	for _, snapshot := range byID {
 		if summary(snapshot, summaryRun) == string(run) {
 			own, sequence = strconv.FormatInt(snapshot.SnapshotID, 10), snapshot.SequenceNumber-1
@@ -106,6 +103,14 @@ func leftMainBranch(m table.Metadata, run runstate.Token) bool {
 		}
 	}
 	return false
+}
+
+func snapshotsByID(m table.Metadata) map[int64]table.Snapshot {
+	byID := map[int64]table.Snapshot{}
+	for _, s := range m.Snapshots() {
+		byID[s.SnapshotID] = s
+	}
+	return byID
 }
 
 // lineage returns a snapshot's ID and those of its ancestors, up to the first that has expired.

@@ -1,7 +1,6 @@
 package spool
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -24,12 +23,7 @@ func (d Dir) OpenIntermittently(ctx context.Context, h runstate.Handle, maxBuffe
 	}
 
 	file := &intermittentFile{openAt: openAt, size: h.Bytes}
-	return &Reader{
-		file:     io.NopCloser(file),
-		in:       bufio.NewReaderSize(file, int(min(h.Bytes, int64(maxBuffer)))),
-		record:   make([]byte, prefixBytes),
-		progress: newProgress(ctx, h),
-	}, nil
+	return newReader(ctx, h, io.NopCloser(file), int(min(h.Bytes, int64(maxBuffer)))), nil
 }
 
 // opener opens a verified file at an offset. It fails if the file has been replaced.

@@ -1,7 +1,6 @@
 package spool
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -186,12 +185,7 @@ func (s *shared) open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{
-		file:     file,
-		in:       bufio.NewReaderSize(file, bufferFor(h)),
-		record:   make([]byte, prefixBytes),
-		progress: newProgress(ctx, h),
-	}, nil
+	return newReader(ctx, h, file, bufferFor(h)), nil
 }
 
 // remove deletes a handle's file. A missing directory is not an error.

@@ -111,7 +111,9 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 
 	if err == io.EOF {
 		if digest.Digest() == h.Digest {
-			return &Reader{file: f, in: bufio.NewReaderSize(f, len(buf)), record: buf, progress: newProgress(ctx, h)}, nil
+			r := newReader(ctx, h, f, len(buf))
+			r.record = buf
+			return r, nil
 		}
 		err = fmt.Errorf("%w: %s does not match the journaled digest", ErrLost, f.Name())
 	}
@@ -130,6 +132,16 @@ type Reader struct {
 	record []byte // holds a record that was not wholly in the buffer of in
 
 	progress progress
+}
+
+// newReader returns a Reader that reads a handle's file through a buffer of size bytes.
+func newReader(ctx context.Context, h runstate.Handle, file io.ReadCloser, size int) *Reader {
+	return &Reader{
+		file:     file,
+		in:       bufio.NewReaderSize(file, size),
+		record:   make([]byte, prefixBytes),
+		progress: newProgress(ctx, h),
+	}
 }
 
 // Next returns the next record, which is valid until the next call, or io.EOF after the last.

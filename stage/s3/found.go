@@ -59,11 +59,7 @@ func (s *sink) Manifests(ctx context.Context) ([]string, error) {
 	}
 	defer leave()
 
-	if s.place.Under != "" && s.id == "" && s.Dir.IsUnused(ctx) {
-		return nil, nil
-	}
-
-	return blob.Manifests(ctx, s.Dir, "")
+	return blob.Manifests(ctx, s.Dir, s.place, s.id, "")
 }
 
 // Marks gives the names of the key marks that are there.

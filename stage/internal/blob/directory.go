@@ -54,8 +54,13 @@ func (d Directory) entries(ctx context.Context, folder, prefix, after string) (n
 }
 
 // Manifests returns a destination's manifests and forget notes. Outside the hidden directory, it lists
-// only the names that start with prefix.
-func Manifests(ctx context.Context, d Directory, prefix string) ([]string, error) {
+// only the names that start with prefix. id is "" if the destination has none.
+func Manifests(ctx context.Context, d Directory, at stage.Place, id, prefix string) ([]string, error) {
+	mayBeNewMember := at.Under != "" && id == ""
+	if mayBeNewMember && d.IsUnused(ctx) {
+		return nil, nil
+	}
+
 	var names, hidden []string
 	err := concurrent.Do(
 		func() (err error) {

@@ -102,11 +102,7 @@ func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, er
 
 func (s *sink) Manifests(ctx context.Context) ([]string, error) {
 	return query(ctx, s.Destination, nil, func() ([]string, error) {
-		if s.place.Under != "" && s.id == "" && s.Dir.IsUnused(ctx) {
-			return nil, nil
-		}
-
-		return Manifests(ctx, s.Dir, "_") // skips the data files
+		return Manifests(ctx, s.Dir, s.place, s.id, "_") // skips the data files
 	})
 }
 

@@ -12,6 +12,9 @@ import (
 // the lease of remote state, so that a run which rides out an outage is not taken over.
 const Outage = 40 * time.Second
 
+// OutageHelp ends the help of a backend's retries option.
+const OutageHelp = "unless it is set, an outage in mid-run is retried for 40 seconds"
+
 // Servers remembers which of a backend's servers have answered. The zero value is ready, and safe for
 // concurrent use.
 type Servers struct{ byAddress sync.Map }

@@ -14,6 +14,7 @@ import (
 	colinmarc "github.com/colinmarc/hdfs/v2"
 	"github.com/colinmarc/hdfs/v2/hadoopconf"
 
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/kerberos"
@@ -60,7 +61,7 @@ func knownOptions() []options.Option[settings] {
 		{Name: "conf", Resource: setting.File, Help: "Directory with core-site.xml and hdfs-site.xml; default: HADOOP_CONF_DIR, then HADOOP_HOME/conf", Read: options.Text(func(s *settings) *string { return &s.conf }, nil)},
 		{Name: "user", Help: "User name for simple authentication; default: HADOOP_USER_NAME, then your login name", Read: options.Text(func(s *settings) *string { return &s.user }, nil)},
 		{Name: "checksum", Help: "Verify each upload against its HDFS checksum; length and fileId are always verified", Read: options.Truth(func(s *settings) *bool { return &s.checksum })},
-		{Name: "retries", Help: "Maximum attempts per request; unless it is set, an outage in mid-run is retried for 40 seconds", Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
+		{Name: "retries", Help: "Maximum attempts per request; " + retry.OutageHelp, Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
 		{Name: "timeout", Help: "Maximum wait for a response or for a stalled transfer", Read: options.Duration(func(s *settings) *time.Duration { return &s.timeout })},
 		{Name: "block_size", Help: "HDFS block size of output files", Shape: true, Read: options.Size(func(s *settings) *int64 { return &s.block }, namenode.ParseBlock)},
 		{Name: "replication", Help: "Replication factor of output files; default: the server's", Shape: true, Read: options.Whole(func(s *settings) *int { return &s.replication }, 1, 512)},

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -70,7 +71,7 @@ func knownOptions() []options.Option[settings] {
 		{Name: "checksum", Help: "Checksum that the server verifies on upload; auto is crc64nvme on AWS and, with an endpoint, CRC32 if the server verifies it or else md5", Read: options.Choice(func(s *settings) *string { return &s.checksum }, "auto", "none", "md5", "crc32c", "crc64nvme", "sha256")},
 		{Name: "part_size", Help: "Initial size of upload parts, 5MiB to 5GiB; parts grow after the first 5,000, and large checkpoints raise the default", Read: options.Size(func(s *settings) *int64 { return &s.partSize }, parsePartSize)},
 		{Name: "parallel", Help: "Number of parts to upload concurrently", Read: options.Whole(func(s *settings) *int { return &s.parallel }, 1, 64)},
-		{Name: "retries", Help: "Maximum attempts per request, including the first; unless it is set, an outage in mid-run is retried for 40 seconds", Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
+		{Name: "retries", Help: "Maximum attempts per request, including the first; " + retry.OutageHelp, Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
 		{Name: "timeout", Help: "Time limit per request, including retries", Read: options.Duration(func(s *settings) *time.Duration { return &s.timeout })},
 		{Name: "ca", Resource: setting.File, Help: "PEM file of CA certificates; default: AWS_CA_BUNDLE or the system's certificates", Read: options.Text(func(s *settings) *string { return &s.ca }, nil)},
 		{Name: "proxy", Resource: setting.URL, Help: "Proxy URL, such as http://host:port; use HTTPS_PROXY if it needs a password", Read: options.Text(func(s *settings) *string { return &s.proxy }, options.CheckURL)},

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/kerberos"
@@ -64,7 +65,7 @@ func knownOptions() []options.Option[settings] {
 		{Name: "delegation_token", Resource: setting.Secret, Help: "Delegation token, as env:NAME or file:/path", Read: options.Text(func(s *settings) *string { return &s.delegationToken }, options.CheckReference)},
 		{Name: "host_map", Resource: setting.Host, Help: "Address overrides for DataNodes, such as [dn1.internal=10.0.0.5, dn2:9864=localhost:19864]", Read: options.Pairs(func(s *settings) *map[string]string { return &s.hosts }, "[dn1.internal=10.0.0.5, dn2:9864=localhost:19864]")},
 		{Name: "checksum", Help: "Verify each upload against its HDFS checksum; set to false for encryption zones and erasure coding. Length and fileId are always verified", Read: options.Truth(func(s *settings) *bool { return &s.checksum })},
-		{Name: "retries", Help: "Maximum attempts per request; unless it is set, an outage in mid-run is retried for 40 seconds", Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
+		{Name: "retries", Help: "Maximum attempts per request; " + retry.OutageHelp, Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
 		{Name: "timeout", Help: "Maximum wait for a response or for a stalled transfer", Read: options.Duration(func(s *settings) *time.Duration { return &s.timeout })},
 		{Name: "block_size", Help: "HDFS block size of output files", Shape: true, Read: options.Size(func(s *settings) *int64 { return &s.block }, namenode.ParseBlock)},
 		{Name: "replication", Help: "Replication factor of output files; default: the server's", Shape: true, Read: options.As(setting.Whole, func(s *settings, v any) error {

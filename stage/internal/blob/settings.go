@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
@@ -33,7 +34,7 @@ func commonOptions[S any](of func(*S) *Settings) []options.Option[S] {
 			Read: options.Size(func(s *S) *int64 { return &of(s).PartSize }, parsePartSize)},
 		{Name: "parallel", Help: "Number of parts to upload concurrently",
 			Read: options.Whole(func(s *S) *int { return &of(s).Parallel }, 1, 64)},
-		{Name: "retries", Help: "Maximum attempts per request, including the first; unless it is set, an outage in mid-run is retried for 40 seconds",
+		{Name: "retries", Help: "Maximum attempts per request, including the first; " + retry.OutageHelp,
 			Read: options.Whole(func(s *S) *int { return &of(s).Retries }, 1, 100)},
 		{Name: "timeout", Help: "Time limit per attempt, and for a stalled download",
 			Read: options.Duration(func(s *S) *time.Duration { return &of(s).Timeout })},

@@ -28,7 +28,8 @@ func (s *Settler) all(ctx context.Context, handles []runstate.Handle, do func(co
 	for i, h := range handles {
 		found.at[h.ID()] = i
 	}
-	if len(s.state().Begun.Streams) > 0 && s.areIndependent(handles) {
+	members := len(s.state().Begun.Streams) > 0
+	if members && s.areIndependent(handles) {
 		return allTogether(ctx, handles, found, do, stopped)
 	}
 
@@ -37,7 +38,7 @@ func (s *Settler) all(ctx context.Context, handles []runstate.Handle, do func(co
 	for i, sink := range s.Sinks {
 		turns[i] = make(chan struct{}, features.Of(sink).WideFor(len(handles)))
 	}
-	halted, members := false, len(s.state().Begun.Streams) > 0
+	halted := false
 	if members {
 		group.SetLimit(max(batch.Width, cap(turns[0])))
 	}

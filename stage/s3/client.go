@@ -36,8 +36,7 @@ import (
 // Time limits of what is not a request to the store itself.
 const (
 	imdsTimeout   = 2 * time.Second // of the machine's own credentials: where there are none, nobody answers
-	dialTimeout   = 10 * time.Second
-	defaultRegion = "us-east-1" // of stores that have none
+	defaultRegion = "us-east-1"     // of stores that have none
 )
 
 // client is a client of the store with the settings that it was made with.

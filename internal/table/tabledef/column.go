@@ -36,7 +36,8 @@ type Column struct {
 	Collation Name `json:"collation,omitzero"`
 }
 
-// Source is a source's column, with what another database needs to have one like it.
+// Source is a source's column, with what another database needs to have one like it. PostgreSQL's
+// connectors write and read it as JSON in SQL, so a field can be in use although no Go code names it.
 type Source struct {
 	Column
 	Kind        Kind     `json:"kind,omitempty"`

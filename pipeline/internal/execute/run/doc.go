@@ -5,9 +5,9 @@
 // locked, and an [Executor] decides where its rows are staged. Start reading at twoPhaseCommit in
 // coordinator.go; most other files hold one of its steps, or the recovery from one kind of failure.
 //
-// Three failures can follow the decision. violation.go suspends or retracts a run whose row a table has
-// rejected, lost_changes.go settles a mirror's run that has lost its spool, and refused_commit.go one
-// whose commit the server refuses as too large.
+// Four failures can follow the decision. violation.go suspends or retracts a run whose row a table has
+// rejected. lost_upserts.go settles a cursor's run that has lost its spool, lost_changes.go a mirror's,
+// and refused_commit.go a run whose commit the server refuses as too large.
 //
 // The code uses these terms:
 //

@@ -12,7 +12,7 @@ import (
 // sweepStaleSpools deletes the local spool files that earlier runs have left for the mirrors of a new
 // step. Without it, each run that is killed and loses its journal would keep a step's worth of a staging
 // directory. A step begins only after the last commit has been applied, so none of those files is needed.
-// If a stalled process does commit its run first, settleLostChanges recovers from that.
+// If a stalled process does commit its run first, settleUnapplied recovers from that.
 func sweepStaleSpools(ctx context.Context, ar *Active) {
 	if !ar.Fresh || !ar.Plan.CapturesChanges() || !ar.Plan.Incremental.Changes.CopyInSteps {
 		return

@@ -72,7 +72,7 @@ type Survey struct {
 	memberSinks  map[recordedMember]*plan.Sink      // the cached results of memberSink
 	belowRoots   []plan.Sink                        // found directories, to be added unless they are members
 
-	// These cache the results of sinksByName, Site.Expected and viewsOf.
+	// These cache the results of sinksByName, expectedAt and viewsOf.
 	sinkIndexes memo[*runstate.Begun, map[string][]int]
 	expected    memo[*runstate.State, func(sink int) *publish.Manifest]
 	views       memo[*runstate.State, []*runstate.State]

@@ -34,7 +34,7 @@ func (d *slotDecoder) decode(ctx context.Context, name string, text []byte) stor
 	}
 
 	mark, fenced, err := publish.ReadSlotWith(name, text, readBase)
-	slot := storedSlot{Name: name, Bytes: int64(len(text)), Fenced: fenced, Damage: err}
+	slot := storedSlot{Name: name, Fenced: fenced, Damage: err}
 	if mark != nil {
 		slot.Commit = mark.State()
 	}

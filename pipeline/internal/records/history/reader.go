@@ -105,7 +105,6 @@ func decodeManifest(name string, text []byte) StoredManifest {
 // with several sinks.
 type storedSlot struct {
 	Name   string
-	Bytes  int64
 	Commit *runstate.State // nil unless it is a commit record
 	Fenced runstate.Token  // the run that a tombstone keeps from committing
 	Damage error           // why the content could not be decoded

@@ -32,8 +32,8 @@ const (
 	heartbeatLifetime = 3 * heartbeatInterval
 )
 
-// PendingKeys is the part of an Attempt that describes a command with --keys.
-type PendingKeys struct {
+// pendingKeys is the part of an Attempt that describes a command with --keys.
+type pendingKeys struct {
 	Keys    []string `json:"keys"`
 	Command string   `json:"command"` // it lacks --state, and may have health.KeyList for the keys
 	Host    string   `json:"host"`
@@ -41,7 +41,7 @@ type PendingKeys struct {
 }
 
 // Announce records that this process is about to export keys. first is the request for any of them,
-// and command is as in PendingKeys. The caller calls done when it starts no further key. Errors are only
+// and command is as in pendingKeys. The caller calls done when it starts no further key. Errors are only
 // logged, because no export depends on the record.
 func (l Log) Announce(first Request, keys []string, command string) (done func()) {
 	d, a, err := l.announce(first, keys, command)
@@ -85,7 +85,7 @@ func (l Log) announce(first Request, keys []string, command string) (_ *director
 	a := describe(first, outcome.Result{})
 	a.Began = l.Store.Retry.Now().UTC()
 	a.Ended = a.Began
-	a.Pending = &PendingKeys{Keys: keys, Command: command, Host: l.Store.Process.Host, Process: l.Store.Process.PID}
+	a.Pending = &pendingKeys{Keys: keys, Command: command, Host: l.Store.Process.Host, Process: l.Store.Process.PID}
 	a.ID, err = runstate.NewToken(a.Began, l.Store.Random)
 	if err != nil {
 		return nil, nil, err

@@ -40,7 +40,7 @@ type Attempt struct {
 	Error     string               `json:"error,omitempty"`
 	Cause     string               `json:"cause,omitempty"` // as in alerts
 
-	Pending *PendingKeys `json:"pending,omitempty"` // Key and To are then those of any of its keys
+	Pending *pendingKeys `json:"pending,omitempty"` // Key and To are then those of any of its keys
 
 	// Stale marks a record of findings. Such a record is neither a failure nor an export, and the
 	// same holds for a record with Losses.

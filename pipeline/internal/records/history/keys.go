@@ -33,7 +33,7 @@ func (l *Ledger) OfKey(ctx context.Context, key publish.Key, last *publish.Mark)
 		if err != nil {
 			return p, err
 		}
-		losses, err := l.TableLosses(ctx, TableSinks(then), rowIdentities(view.Begun), last.Run)
+		losses, err := l.tableLosses(ctx, TableSinks(then), rowIdentities(view.Begun), last.Run)
 		if err != nil {
 			return p, err
 		}

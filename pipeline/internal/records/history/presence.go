@@ -225,9 +225,9 @@ func (l *Ledger) LostAfter(ctx context.Context, key publish.Key, last *publish.M
 	return nil, nil
 }
 
-// TableLosses looks for a run's rows at the sinks of one of many tables, which it opens and closes.
+// tableLosses looks for a run's rows at the sinks of one of many tables, which it opens and closes.
 // written has the identities of the sinks that the run wrote to.
-func (l *Ledger) TableLosses(ctx context.Context, rows []plan.Sink, written []string, run runstate.Token) (Losses, error) {
+func (l *Ledger) tableLosses(ctx context.Context, rows []plan.Sink, written []string, run runstate.Token) (Losses, error) {
 	table, err := l.OpenLedger(ctx, rows, l.ReadOnly)
 	defer table.Release()
 	if err != nil {

@@ -138,7 +138,7 @@ func (ar *Active) openSinks(ctx context.Context) error {
 			if sink.Records != nil && gone {
 				return outcome.Failf(outcome.Incomplete, ar.runner.Command("abandon --damaged %s --reason recreated", ar.ID()),
 					"destination %s: %w. If the URL reaches the right server, the run cannot continue: abandon it, and run the job again", id.To, errors.Join(err, sinks.CloseAll(opened))).
-					Because("a destination of the run cannot be opened")
+					Because(whyNotOpened)
 			}
 
 			if sink.Records != nil && ar.runner.Sinks.Localize(sink.Place()).URL == "" {
@@ -147,7 +147,7 @@ func (ar *Active) openSinks(ctx context.Context) error {
 			err = errors.Join(err, sinks.CloseAll(opened))
 			return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
 				"destination %s: %w%s", id.To, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err)).
-				Because("a destination of the run cannot be opened")
+				Because(whyNotOpened)
 		}
 	}
 
@@ -247,7 +247,7 @@ func (ar *Active) openManifestSinks(ctx context.Context) ([]*features.Sink, erro
 	if err != nil {
 		return nil, outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
 			"%w%s", errors.Join(err, sinks.CloseAll(manifestSinks)), ar.runner.Sinks.MissingSinkHint(ar.ID(), err)).
-			Because("a destination of the run cannot be opened")
+			Because(whyNotOpened)
 	}
 	return manifestSinks, nil
 }

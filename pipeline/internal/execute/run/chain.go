@@ -80,8 +80,7 @@ func (runner *Runner) ContinueExport(ctx context.Context, r outcome.Result, opts
 		tail, err := runner.tailOf(ctx, b)
 		if err != nil {
 			r.Outcome = ""
-			r.Failed(cmp.Or[error](outcome.KeyFailure(err), outcome.Fail(outcome.Incomplete, "", err).
-				Because("the next checkpoint's run cannot be started")))
+			r.Failed(cmp.Or[error](outcome.KeyFailure(err), outcome.Fail(outcome.Incomplete, "", err).Because(whyNoNextLink)))
 			return r
 		}
 
@@ -164,7 +163,7 @@ func (runner *Runner) nextLink(ctx context.Context, tail publish.Tail) (*Active,
 	}
 
 	if err != nil {
-		return nil, outcome.Fail(outcome.Incomplete, "", err).Because("the next checkpoint's run cannot be started")
+		return nil, outcome.Fail(outcome.Incomplete, "", err).Because(whyNoNextLink)
 	}
 	return ar, nil
 }

@@ -20,6 +20,14 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// These are the causes that several failures share.
+const (
+	whyAborted       = "the run was aborted before its commit"
+	whyNoNextLink    = "the next checkpoint's run cannot be started"
+	whyNotOpened     = "a destination of the run cannot be opened"
+	whyStateReplaced = "the state directory was removed or replaced during the run"
+)
+
 // classify assigns an exit code and a suggested command to an error of this run.
 func (ar *Active) classify(err error) error {
 	if errors.Is(err, vfs.ErrFenced) { // takes precedence over any other error
@@ -63,8 +71,7 @@ func (ar *Active) classify(err error) error {
 	case ended && errors.Is(err, keyranges.ErrRedefined):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w; run the export again", run, err).Because(cause.Redefined)
 	case ended && errors.Is(err, publish.ErrSlotLost), ended && outdated:
-		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err).
-			Because("the run was aborted before its commit")
+		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err).Because(whyAborted)
 	}
 
 	// A source that cannot be read again, such as a pipe, was read only in part. Such a run is
@@ -104,7 +111,7 @@ func (ar *Active) classify(err error) error {
 		}
 		return outcome.Fail(outcome.Incomplete, runner.FinishCommand(ar.State()), outcome.SourceFailure(err)).Because(cause.Unreadable)
 	case errors.Is(err, runstate.ErrReplaced): // the state directory was replaced, so resume cannot help
-		return outcome.Fail(outcome.Incomplete, "", err).Because("the state directory was removed or replaced during the run")
+		return outcome.Fail(outcome.Incomplete, "", err).Because(whyStateReplaced)
 	}
 
 	return outcome.Fail(outcome.Incomplete, runner.FinishCommand(ar.State()), err).Because("the run could not stage or publish its files")

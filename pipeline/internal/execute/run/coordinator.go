@@ -143,7 +143,7 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		return ar.retractLost(ctx, settler, table, err)
 	}
 	if hasLostChanges(ar, err) {
-		err = settleUnapplied(ctx, ar, settler, "an interrupted run has lost its staged rows")
+		err = settleUnapplied(ctx, ar, settler, whySpoolLost)
 	} else if refusals := commitRefusals(settler, err); refusals != nil {
 		err = settleRefusedCommit(ctx, ar, settler, refusals)
 	}
@@ -250,10 +250,10 @@ func (ar *Active) withdraw(ctx context.Context, err error) error {
 
 	if ar.State().Begun.Continues() {
 		return outcome.Failf(outcome.Incomplete, "", "%w; earlier checkpoints are published, and only a run with the same --key can continue from them", err).
-			Because("the state directory was removed or replaced during the run")
+			Because(whyStateReplaced)
 	}
 	return outcome.Failf(outcome.Unavailable, "", "%w; no data was written, so run the export again", err).
-		Because("the state directory was removed or replaced during the run")
+		Because(whyStateReplaced)
 }
 
 // retryOnReserve repeats the protocol on the journal's reserved space after the disk has filled up.

@@ -50,7 +50,7 @@ func settleUnapplied(ctx context.Context, ar *Active, settler *publish.Settler, 
 	}
 
 	if retractable && !mustKeepCommit(ar) {
-		ar.runner.Log.Warn(why+", so the job returns to its previous position and reads them again", "run", ar.ID())
+		ar.warnRetraction(why)
 		return publish.RetractUnapplied(ctx, settler)
 	}
 

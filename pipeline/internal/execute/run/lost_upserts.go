@@ -16,7 +16,7 @@ import (
 // cursor's run that has lost its spool is retracted (its commit is taken back), and the next run
 // reads its range again.
 
-const retractionWarning = "an interrupted run has lost its staged rows, so the job returns to its previous position and reads them again"
+const whySpoolLost = "an interrupted run has lost its staged rows"
 
 // lostUpserts returns a table whose spool err shows to be lost, if the run can safely be repeated.
 func (ar *Active) lostUpserts(settler *publish.Settler, err error) (_ publish.Table, found bool) {
@@ -87,8 +87,13 @@ func (ar *Active) retractLost(ctx context.Context, settler *publish.Settler, tab
 		return lost
 	}
 
-	ar.runner.Log.Warn(retractionWarning, "run", ar.ID())
+	ar.warnRetraction(whySpoolLost)
 	return settler.Retract(ctx, table)
+}
+
+// warnRetraction logs that the run's commit is being taken back, for the reason why.
+func (ar *Active) warnRetraction(why string) {
+	ar.runner.Log.Warn(why+", so the job returns to its previous position and reads them again", "run", ar.ID())
 }
 
 // appliedElsewhere returns the failure for a run whose spool turns out to be with another process.

@@ -123,7 +123,7 @@ func (ar *Active) openSinks(ctx context.Context) error {
 
 		// In a run of many tables, the root (the database or directory that holds them) has opened
 		// by now. A placeholder stands in for a table that is gone, so that the run can still end.
-		if id.Stream > 0 && sinks.Deleted(err) {
+		if isDeletedTable(id, err) {
 			ar.runner.Log.Warn("a table's destination was deleted or replaced, so it lacks the rows of an unfinished run", "run", ar.ID(), "destination", id.To)
 			ar.deleted = append(ar.deleted, id.To)
 			committed := func() bool { return ar.State().Decision == runstate.Commit }
@@ -174,8 +174,7 @@ func reopenSinks(ctx context.Context, opener *sinks.Opener, p plan.Plan, b *runs
 
 		id := b.Sinks[i]
 		opened[i], errs[i] = opener.Reopen(ctx, p.Sinks[i].Place().Of(b.Run), id)
-		isDeletedTable := id.Stream > 0 && sinks.Deleted(errs[i])
-		if errs[i] != nil && !isDeletedTable {
+		if errs[i] != nil && !isDeletedTable(id, errs[i]) {
 			failed.Store(true)
 		}
 	}
@@ -183,6 +182,9 @@ func reopenSinks(ctx context.Context, opener *sinks.Opener, p plan.Plan, b *runs
 	eachSink(ctx, b, reopen)
 	return opened, errs
 }
+
+// isDeletedTable reports whether the error of opening a sink shows that one of many tables is gone.
+func isDeletedTable(id runstate.SinkID, err error) bool { return id.Stream > 0 && sinks.Deleted(err) }
 
 // eachSink calls do for a run's own sinks in order, and then for those of its many tables together.
 func eachSink(ctx context.Context, b *runstate.Begun, do func(ctx context.Context, sink int)) {

@@ -32,23 +32,23 @@ func (ar *Active) noteGaps(ctx context.Context) error {
 	}
 
 	return ar.checkTables(ctx, func(ctx context.Context, sink int) error {
-		err := ar.noteGap(ctx, sink, records[streams.TableOf(b, sink)])
-		if ar.Sinks[sink].IsDropped() && errors.Is(err, stage.ErrElsewhere) { // the place for its notes is gone too
-			return nil
-		}
-		return err
+		return ar.noteGap(ctx, sink, records[streams.TableOf(b, sink)])
 	})
 }
 
 // checkTables calls check concurrently with the index of each sink that is a table. It skips file
-// sinks, and the root that stands for the whole database in a job of many tables.
+// sinks, and the root that stands for the whole database in a job of many tables. It ignores the
+// failure of a table that was dropped along with the place for its notes.
 func (ar *Active) checkTables(ctx context.Context, check func(ctx context.Context, sink int) error) error {
 	return batch.UntilError(ctx, len(ar.Plan.Sinks), batch.Width, func(ctx context.Context, i int) error {
 		s := &ar.Plan.Sinks[i]
 		if s.Records == nil || s.Tables != "" {
 			return nil
 		}
-		if err := check(ctx, i); err != nil {
+
+		err := check(ctx, i)
+		isGone := ar.Sinks[i].IsDropped() && errors.Is(err, stage.ErrElsewhere)
+		if err != nil && !isGone {
 			return fmt.Errorf("check the rows of %s: %w", s.To, err)
 		}
 		return nil
@@ -116,11 +116,7 @@ func (ar *Active) noteEmptyTables(ctx context.Context) error {
 			return nil
 		}
 
-		err := history.NoteLeftEmpty(ctx, table, ar.ID())
-		if table.IsDropped() && errors.Is(err, stage.ErrElsewhere) { // the place for its notes is gone too
-			return nil
-		}
-		return err
+		return history.NoteLeftEmpty(ctx, table, ar.ID())
 	})
 }
 

@@ -69,12 +69,10 @@ func stageKeyRanges(ctx context.Context, ar *Active, settler *publish.Settler, o
 func (r *rangeStaging) streams(ctx context.Context) ([]*streams.Stream, error) {
 	state := r.run.State()
 	all := r.run.streams()
-	isStaged := state.Tiled() == nil && len(lackingEmptyFile(r.run.Plan, state, all)) == 0
-	if r.db == nil && isStaged {
-		return nil, nil
-	}
-
 	if r.db == nil {
+		if r.run.isFullyStaged(all) {
+			return nil, nil
+		}
 		if err := r.open(ctx, all[0].Plan); err != nil {
 			return nil, err
 		}

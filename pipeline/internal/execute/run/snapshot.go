@@ -33,8 +33,7 @@ func (ar *Active) stageSnapshot(ctx context.Context, settler *publish.Settler, o
 			return errCommitOnly
 		}
 
-		fullyStaged := ar.State().Tiled() == nil && len(lackingEmptyFile(ar.Plan, ar.State(), all)) == 0
-		if fullyStaged {
+		if ar.isFullyStaged(all) {
 			return cmp.Or(ar.Plan.CheckRejects(ar.State().Rejected(), nil), ar.checkRowCount())
 		}
 		failed = fmt.Errorf("run %s was interrupted before all rows were staged", ar.ID())

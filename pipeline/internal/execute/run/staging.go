@@ -96,6 +96,11 @@ func (ar *Active) stageResumable(ctx context.Context, settler *publish.Settler, 
 	}
 }
 
+// isFullyStaged reports whether the journaled units cover the source, and no stream lacks its empty file.
+func (ar *Active) isFullyStaged(all []*streams.Stream) bool {
+	return ar.State().Tiled() == nil && len(lackingEmptyFile(ar.Plan, ar.State(), all)) == 0
+}
+
 // startAttempt journals a new attempt, which is one process's turn at staging the run, and cleans up
 // after the earlier attempts.
 func (ar *Active) startAttempt(ctx context.Context, all []*streams.Stream, opts ResumeOptions) error {

@@ -118,8 +118,7 @@ func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
 	// Complete each remedy with the merged keys, and with the command that accepts the finding.
 	for i := range all {
 		slices.Sort(all[i].Keys)
-		keyList := shell.Quote(strings.Join(all[i].Keys, ","))
-		all[i].Remedy = strings.Replace(all[i].Remedy, "--keys="+health.KeyList, "--keys="+keyList, 1)
+		all[i].Remedy = withKeys(all[i].Remedy, strings.Join(all[i].Keys, ","))
 		if ids[i] != nil {
 			all[i].Remedy += fmt.Sprintf(". To accept this, run `%s`, which only dismisses this warning",
 				l.Store.Command("abandon %s", strings.Join(ids[i], " ")))
@@ -127,6 +126,11 @@ func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
 	}
 
 	return all
+}
+
+// withKeys puts a list of keys in the place of a command's health.KeyList.
+func withKeys(command, list string) string {
+	return strings.Replace(command, "--keys="+health.KeyList, "--keys="+shell.Quote(list), 1)
 }
 
 func differOnlyInKeys(a, b health.Finding) bool {

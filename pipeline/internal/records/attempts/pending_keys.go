@@ -10,12 +10,10 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/subprocess"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -116,11 +114,7 @@ func (a *Attempt) pendingName() string {
 // uncommittedKeys returns the pending keys of a record that no known commit has exported. A key can be
 // committed and yet not struck, as after a crash or by a released version.
 func (l Log) uncommittedKeys(a *Attempt, q Query) ([]string, error) {
-	var names []string
-	for _, key := range a.Pending.Keys {
-		names = append(names, runstore.ExportName(key, ""))
-	}
-	commits, err := l.commitsFor(q, names)
+	commits, err := l.commitsFor(q, a.Pending.Keys)
 	if err != nil {
 		return nil, err
 	}
@@ -227,7 +221,7 @@ func (l Log) interruptedKeys(d *directory, q Query) (found []Attempt, _ error) {
 			continue
 		}
 
-		command := strings.Replace(a.Pending.Command, "--keys="+health.KeyList, "--keys="+shell.Quote(datekey.FormatList(keys)), 1)
+		command := withKeys(a.Pending.Command, datekey.FormatList(keys))
 		f := health.Finding{
 			Kind:   health.MissingKey,
 			Job:    a.Job,

@@ -129,7 +129,7 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 	var keys []string
 	for _, a := range found {
 		if a.Key != "" {
-			keys = append(keys, runstore.ExportName(a.Key, ""))
+			keys = append(keys, a.Key)
 		}
 	}
 	commits, err := l.commitsFor(q, keys)
@@ -171,10 +171,13 @@ func (l Log) unresolved(q Query, found []Attempt) (remaining []Attempt, _ error)
 	return remaining, nil
 }
 
-// commitsFor returns the known commits of a query's job, including those of keys, which are given as by
-// runstore.ExportName.
+// commitsFor returns the known commits of a query's job, including those of keys.
 func (l Log) commitsFor(q Query, keys []string) ([]commit, error) {
-	runs, err := l.Store.WorkingSet(q.Job, keys...)
+	var names []string
+	for _, key := range keys {
+		names = append(names, runstore.ExportName(key, ""))
+	}
+	runs, err := l.Store.WorkingSet(q.Job, names...)
 	if err != nil {
 		return nil, err
 	}

@@ -24,7 +24,6 @@ type Unplanned struct {
 // last run instead. It does nothing for a job without runs, so that a mistyped command leaves
 // nothing behind.
 func (l Log) RecordUnplanned(u Unplanned) error {
-	job := u.Result.Job
 	now := l.Store.Retry.Now()
 
 	p, found, err := l.planFor(u)
@@ -33,15 +32,10 @@ func (l Log) RecordUnplanned(u Unplanned) error {
 	}
 
 	// A key that is already committed has not failed.
-	var names []string
-	for _, key := range u.Keys {
-		names = append(names, runstore.ExportName(key, ""))
-	}
-	runs, err := l.Store.WorkingSet(job, names...)
+	commits, err := l.commitsFor(Query{Job: u.Result.Job}, u.Keys)
 	if err != nil {
 		return err
 	}
-	commits := commitsOf(runs, nil)
 	keys := slices.DeleteFunc(slices.Clone(u.Keys), func(key string) bool {
 		a := describe(Request{Plan: p, Key: key}, u.Result)
 		return slices.ContainsFunc(commits, func(c commit) bool { return c.Key == key && a.sameValues(c) })

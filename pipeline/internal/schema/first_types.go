@@ -8,7 +8,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // A type that a run has only just inferred binds nothing, so a later row that contradicts it is no reason
@@ -31,8 +30,7 @@ func MayFitOtherTypes(p plan.Plan, bad *format.DataError) bool {
 	}
 
 	// Provisional types may still change, except in the columns whose type the job declares.
-	hasType := slices.ContainsFunc(p.Types, func(c runstate.Column) bool { return c.Name == bad.Column })
-	isDeclared := !p.Infers(bad.Column) || hasType
+	isDeclared := !p.Infers(bad.Column) || slices.ContainsFunc(p.Types, named(bad.Column))
 	isAboutColumn := bad.Column != "" || bad.Reason == cause.UndeclaredKey
 	return p.Resolved.Provisional && isAboutColumn && !isDeclared
 }

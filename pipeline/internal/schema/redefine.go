@@ -7,11 +7,9 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -69,10 +67,8 @@ func (resolver *Resolver) redefine(ctx context.Context, group []Change, choose f
 	if err != nil && !several && group[first].sink.Under != "" && tablename.Errors(err) == nil {
 		err = &tablename.Error{Table: to, Err: err}
 	}
-	if errors.Is(err, stage.ErrBusy) {
-		return outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err).Because(cause.DestinationLocked)
-	} else if err != nil {
-		return outcome.DestinationFailure(to, err)
+	if err != nil {
+		return alterFailure(to, err)
 	}
 	for _, statement := range statements {
 		resolver.Log.Warn("altered the table: " + statement)

@@ -141,7 +141,7 @@ func inputFor(policy Policy, l load, c change) Input {
 	return in
 }
 
-func letter(a Action) byte { return "KACPR"[a] }
+func letter(a Action) byte { return "KACPRUW"[a] }
 
 func TestEveryPolicyLoadAndChange(t *testing.T) {
 	for _, c := range changes {

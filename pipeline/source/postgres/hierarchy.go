@@ -87,13 +87,12 @@ func assign(all []*relation) {
 	}
 }
 
-// oids returns the OIDs of the relations whose rows r exports, as the text of a SQL array.
-func (r *relation) oids() string {
-	var oids []string
+// oids returns the OIDs of the relations whose rows r exports.
+func (r *relation) oids() (oids []string) {
 	for _, s := range r.stores {
 		oids = append(oids, s.oid)
 	}
-	return arrayOf(oids)
+	return oids
 }
 
 // scope returns the table and filter that select the rows which r exports. The filter also leaves
@@ -104,7 +103,7 @@ func (r *relation) scope() sqldb.Relation {
 	if scope.Only || !r.granted {
 		return scope
 	}
-	return scope.Where("tableoid = ANY ('" + r.oids() + "')")
+	return scope.Where(inLeaves(r.oids()))
 }
 
 // separable reports whether scope can leave out the descendants that r does not export.

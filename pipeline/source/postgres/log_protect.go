@@ -103,9 +103,7 @@ func (l *changeLog) exports(ctx context.Context, p plan.Plan, leaf relationInfo)
 	}
 
 	tables, _ := l.control.exported(ctx, selector) // the run reports any error
-	return slices.ContainsFunc(tables, func(t *relation) bool {
-		return slices.ContainsFunc(t.stores, func(s *relation) bool { return s.oid == leaf.OID })
-	})
+	return slices.ContainsFunc(tables, func(t *relation) bool { return slices.Contains(t.oids(), leaf.OID) })
 }
 
 // unpublishTrigger returns the statements that create an event trigger, which unpublishes a table

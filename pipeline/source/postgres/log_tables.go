@@ -174,9 +174,7 @@ func (t *followed) keepsDropped() bool { return t.Plan.Incremental.Changes.KeepD
 func (b *batch) inspectTables(ctx context.Context, db *database) error {
 	var oids []string
 	for _, t := range b.tables {
-		for _, s := range b.listed[t.Table.Name].stores {
-			oids = append(oids, s.oid)
-		}
+		oids = append(oids, b.listed[t.Table.Name].oids()...)
 	}
 
 	routes, err := b.readRoutes(ctx, db, oids)

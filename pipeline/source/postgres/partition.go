@@ -105,7 +105,7 @@ func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqld
 	for i := range parts {
 		// Name the partitions, because a partition that is attached later would otherwise be
 		// visible only to the parts that start later.
-		where := "tableoid = ANY ('" + arrayOf(oids) + "')"
+		where := inLeaves(oids)
 		if i > 0 {
 			where += fmt.Sprintf(" AND ctid >= '(%d,0)'", cuts[i-1])
 		}

@@ -120,7 +120,7 @@ func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relati
 		statements = toSavepoint + "; " + lock
 	}
 
-	verify := fmt.Sprintf(unchanged, literal(r.Table), t.relation.oid, t.relation.oids())
+	verify := fmt.Sprintf(unchanged, literal(r.Table), t.relation.oid, arrayOf(t.relation.oids()))
 	same, err := dbconn.QueryLast(ctx, conn, statements+t.settings+"; "+verify)
 	if code := errorCode(err); code == undefinedTable || code == undefinedSchema {
 		return sqldb.Vanished(err)

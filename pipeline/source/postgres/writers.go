@@ -59,12 +59,9 @@ func (t *table) WatchWriters(context.Context) (func(context.Context) ([]sqldb.Wr
 
 // underlyingTables returns the OIDs of the tables that reading t involves. It is called outside a
 // snapshot. Only the locks of a separate snapshot show the tables behind a view or a policy.
-func (t *table) underlyingTables(ctx context.Context) (oids []string, _ error) {
+func (t *table) underlyingTables(ctx context.Context) ([]string, error) {
 	if t.relation.kind != plainView && !t.relation.secured {
-		for _, s := range t.relation.stores {
-			oids = append(oids, s.oid)
-		}
-		return oids, nil
+		return t.relation.oids(), nil
 	}
 
 	if _, err := t.attached.Begin(ctx, t.relation.scope()); err != nil {

@@ -363,7 +363,7 @@ func (b *batch) lockTables(ctx context.Context, members []*sqldb.Member, slot *s
 		}
 		defer exporter.close() // the connection must stay open and idle until the snapshot has been imported
 
-		b.beforeSnapshot, err = b.log.readClock(ctx)
+		b.beforeSnapshot, err = b.log.control.Clock(ctx)
 		if err != nil {
 			return err
 		}

@@ -1,20 +1,6 @@
 package postgres
 
-import (
-	"context"
-	"time"
-
-	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-)
-
-// readClock returns the server's time.
-func (l *changeLog) readClock(ctx context.Context) (time.Time, error) {
-	micros, err := l.control.Query(ctx, "SELECT (extract(epoch FROM now()) * 1e6)::int8")
-	if err != nil {
-		return time.Time{}, err
-	}
-	return time.UnixMicro(dbconn.Integer(micros.Value())), nil
-}
+import "time"
 
 // completeUntil returns changes.Window.CompleteUntil for a window that has been read up to a position.
 // reachedEnd means that this is the snapshot or marker at which the window was meant to end.

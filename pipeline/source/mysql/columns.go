@@ -40,6 +40,14 @@ type shownColumn struct {
 	Extra, Privileges             string `db:",optional"`
 }
 
+// shownAs returns the definition of a table's column, or the zero value and false if db.shown lacks it.
+func (db *database) shownAs(name string) (shownColumn, bool) {
+	if at := slices.IndexFunc(db.shown, func(c shownColumn) bool { return c.Name == name }); at >= 0 {
+		return db.shown[at], true
+	}
+	return shownColumn{}, false
+}
+
 // groupColumns groups the columns in a reply to SHOW FULL COLUMNS. It also stores their definitions in
 // db.shown.
 func (db *database) groupColumns(r reply) (c tableColumns, err error) {

@@ -44,12 +44,12 @@ func (db *database) defineBy(r sqldb.Relation, keys reply) (sqldb.Definition, er
 	for _, part := range parts {
 		// Without the index's order, finding each boundary would sort the table.
 		isOrdered := part.Prefix == "" && part.Direction != "" && part.Direction == parts[0].Direction
-		at := slices.IndexFunc(db.shown, func(c shownColumn) bool { return c.Name == part.Column })
-		if !isOrdered || at < 0 {
+		shown, exists := db.shownAs(part.Column)
+		if !isOrdered || !exists {
 			break
 		}
 
-		column, usable := db.keyColumn(db.shown[at])
+		column, usable := db.keyColumn(shown)
 		if !usable || db.local[part.Column] { // local time repeats an hour each year
 			break
 		}

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
@@ -35,11 +34,8 @@ func (s slicer) db() *database { return s.DB.(*database) }
 
 // column returns the definition of a column, or the zero value if it was just dropped.
 func (s slicer) column(name string) shownColumn {
-	shown := s.db().shown
-	if at := slices.IndexFunc(shown, func(c shownColumn) bool { return c.Name == name }); at >= 0 {
-		return shown[at]
-	}
-	return shownColumn{}
+	shown, _ := s.db().shownAs(name)
+	return shown
 }
 
 // whyIndivisible returns why the primary key cannot bound a slice, or "". usable has those of its leading

@@ -97,12 +97,10 @@ func (t *followed) updateState() (isConsistent bool) {
 	t.filled = nil
 	t.key = nil
 	for _, f := range t.Fields {
-		i := slices.IndexFunc(db.shown, func(shown shownColumn) bool { return shown.Name == f.Name })
-		if i < 0 || !slices.Contains(t.Table.Columns, f.Name) {
+		shown, exists := db.shownAs(f.Name)
+		if !exists || !slices.Contains(t.Table.Columns, f.Name) {
 			return false
 		}
-
-		shown := db.shown[i]
 		if shown.Nullable && slices.Contains(t.Table.NotNull, f.Name) { // the run defines its mirrors by the listing
 			return false
 		}

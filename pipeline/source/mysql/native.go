@@ -3,7 +3,6 @@ package mysql
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -41,9 +40,7 @@ func (db *database) NativeTypes(_ context.Context, _ sqldb.Relation, fields []sq
 		// Except for dates and times, prefer the table's declaration to the result's type. KEY marks
 		// a string in a primary or unique key, where the collation decides which values are
 		// duplicates.
-		i := slices.IndexFunc(db.shown, func(c shownColumn) bool { return c.Name == f.Name })
-		if i >= 0 && t.Family == "" {
-			shown := db.shown[i]
+		if shown, exists := db.shownAs(f.Name); exists && t.Family == "" {
 			t.Type = shown.Type
 			t.Definition = tabledef.Encode(shown.describe())
 			if shown.Collation != "" {

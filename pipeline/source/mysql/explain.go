@@ -9,6 +9,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
+const explainPrefix = "EXPLAIN FORMAT=TRADITIONAL "
+
 // planStep is a row of EXPLAIN. Its fields are optional, because MySQL-compatible servers have other
 // columns.
 type planStep struct {
@@ -19,14 +21,14 @@ type planStep struct {
 // Sorts implements sqldb.Explainer. It reports whether the query's plan sorts rows, and returns
 // false for a view that the user may not explain.
 func (db *database) Sorts(ctx context.Context, query string, args ...string) (bool, error) {
-	steps, err := dbconn.CollectSubset[planStep](db.Query(ctx, "EXPLAIN FORMAT=TRADITIONAL "+query, args...))
+	steps, err := dbconn.CollectSubset[planStep](db.Query(ctx, explainPrefix+query, args...))
 	if errorNumber(err) == errViewNoExplain {
 		return false, nil
 	}
 	return slices.ContainsFunc(steps, func(step planStep) bool { return strings.Contains(step.Extra, "Using filesort") }), err
 }
 
-func explainRead(r sqldb.Relation) string { return "EXPLAIN FORMAT=TRADITIONAL " + r.Select("1") }
+func explainRead(r sqldb.Relation) string { return explainPrefix + r.Select("1") }
 
 // plannedRows returns the estimated number of rows in the reply to explainRead.
 func plannedRows(plan dbconn.Result, err error) (int64, error) {

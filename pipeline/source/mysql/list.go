@@ -193,7 +193,7 @@ func (c *catalog) inspect(ctx context.Context, schema string, tables map[string]
 		// The table seems unreadable, but only a query can confirm that. Its error also says what is
 		// wrong with a view or a damaged table.
 		quoted := sqldb.MySQL.Quote(schema) + "." + sqldb.MySQL.Quote(name)
-		_, err := c.Unprepared(ctx, "SELECT 1 FROM "+quoted+" LIMIT 0")
+		_, err := c.Unprepared(ctx, selectNothing(quoted))
 		switch errorNumber(err) {
 		case 0: // success, or an error that is not from the server
 			if err != nil {

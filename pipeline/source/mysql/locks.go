@@ -124,6 +124,9 @@ func (db *database) awaitLock(ctx context.Context, r sqldb.Relation) (table stri
 	return table, db.End(ctx) // the server may have autocommit off
 }
 
+// selectNothing returns a query that opens a quoted table, and so takes its metadata lock.
+func selectNothing(table string) string { return "SELECT 1 FROM " + table + " LIMIT 0" }
+
 // lockTable waits for the metadata lock of a quoted table. It does nothing if table is "". Server
 // errors other than contention are ignored, because the next use of the table reports them.
 func (db *database) lockTable(ctx context.Context, table string) error {
@@ -137,7 +140,7 @@ func (db *database) lockTable(ctx context.Context, table string) error {
 		}
 	}
 
-	_, err := db.Unprepared(ctx, "SELECT 1 FROM "+table+" LIMIT 0")
+	_, err := db.Unprepared(ctx, selectNothing(table))
 	if errorNumber(err) != 0 && !isContention(err) {
 		return nil
 	}

@@ -34,7 +34,7 @@ func (d *decoding) hasChildren(ctx context.Context, key changerows.ForeignKey, p
 		operand := "?"
 		isBinary[i] = strings.HasSuffix(baseType(d.showCreate[key.Child], column), "binary")
 		if isBinary[i] {
-			operand = "UNHEX(?)"
+			operand = fromHex
 		}
 		comparisons = append(comparisons, sqldb.MySQL.Quote(column)+" = "+operand)
 	}

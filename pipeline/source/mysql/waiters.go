@@ -148,7 +148,7 @@ func (l *snapshotLocks) probe(ctx context.Context, relations []sqldb.Relation, h
 
 	var statements []string
 	for _, r := range relations {
-		statements = append(statements, "SELECT 1 FROM "+r.Table+" LIMIT 0")
+		statements = append(statements, selectNothing(r.Table))
 	}
 	return runScript(ctx, l.monitor, statements, handle)
 }

@@ -79,7 +79,7 @@ func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 // may share a connection.
 type database struct {
 	*sqldb.Conn
-	locks   *snapshotLocks  // the connection's locks; nil if this value takes no snapshot
+	locks   *snapshotLocks  // the connection's locks
 	shown   []shownColumn   // the columns, if the relation is a table or view
 	zone    string          // the session's time zone; "" is UTC
 	local   map[string]bool // the columns in local time: TIMESTAMPs, if there is a zone

@@ -65,19 +65,13 @@ func (db *database) Close() error {
 	return db.Conn.Close()
 }
 
-// end tells package yield that the locks are no longer held. l may be nil.
-func (l *snapshotLocks) end() {
-	if l != nil {
-		l.held.End()
-	}
-}
+// end tells package yield that the locks are no longer held.
+func (l *snapshotLocks) end() { l.held.End() }
 
-// close ends the watch and closes the monitoring connection. l may be nil.
+// close ends the watch and closes the monitoring connection.
 func (l *snapshotLocks) close() {
-	if l != nil {
-		l.end()
-		l.closeMonitor()
-	}
+	l.end()
+	l.closeMonitor()
 }
 
 func (l *snapshotLocks) closeMonitor() {

@@ -29,6 +29,14 @@ const (
 	absent = 'a' // only in the spool: the job does not read the column, or the change precedes it
 )
 
+// cellOf returns the cell for a text, which is nil for NULL.
+func cellOf(text []byte) Cell {
+	if text == nil {
+		return Cell{Kind: Null}
+	}
+	return Cell{Kind: Present, Text: text}
+}
+
 // Layout maps the cells of a table's logged changes to the table's present fields. The two can
 // differ, because a change has the columns that the table had when it was made.
 type Layout struct {

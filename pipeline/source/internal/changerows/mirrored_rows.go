@@ -256,10 +256,7 @@ func (m *mirroredRows) forget(rows []Values) {
 func (m *mirroredRows) cells(row Values, others byte) []Cell {
 	cells := slices.Repeat([]Cell{{Kind: others}}, len(m.table.Fields))
 	for i, text := range row.Texts {
-		cells[m.fields[i]] = Cell{Kind: Present, Text: text}
-		if text == nil {
-			cells[m.fields[i]].Kind = Null
-		}
+		cells[m.fields[i]] = cellOf(text)
 	}
 	return cells
 }

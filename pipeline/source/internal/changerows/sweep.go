@@ -82,10 +82,7 @@ func (b *Builder) sweepKeys(ctx context.Context, c *Copy, scan features.KeyScan)
 func (b *Builder) addRepair(l *Layout, k kind, texts [][]byte) {
 	row := make([]Cell, len(texts))
 	for i, text := range texts {
-		row[i] = Cell{Kind: Present, Text: text}
-		if text == nil {
-			row[i].Kind = Null
-		}
+		row[i] = cellOf(text)
 	}
 
 	repairs := &l.table.repairs

@@ -31,7 +31,8 @@ type publicationInfo struct {
 	AllTables      bool
 	HasSchemas     bool
 	OmitsGenerated bool // it lacks stored generated columns, although the server could send them
-	IsChosen       bool // the job's setting publication names it
+
+	isChosen bool // the job's setting publication names it
 }
 
 // isExternal reports whether the publication, which may be nil, is an administrator's. The job neither
@@ -42,7 +43,7 @@ func (p *publicationInfo) isExternal() bool {
 	}
 
 	wasMadeForJob := strings.HasPrefix(p.Comment, ownerPrefix)
-	return p.IsChosen || p.AllTables || p.HasSchemas && !wasMadeForJob
+	return p.isChosen || p.AllTables || p.HasSchemas && !wasMadeForJob
 }
 
 // publicationName returns the name of the publication that the job reads.
@@ -69,7 +70,7 @@ func (l *changeLog) publication(ctx context.Context, name string) (*publicationI
 	}
 
 	p := &found[0]
-	p.IsChosen = name == l.options.Publication
+	p.isChosen = name == l.options.Publication
 	return p, nil
 }
 

@@ -74,7 +74,7 @@ func (c *Cascades) Constrain(copies []*Copy) {
 		addAncestors(ancestors, name, byChild)
 		isInCycle := ancestors[name]
 		delete(ancestors, name)
-		planned.Rank = len(ancestors)
+		planned.rank = len(ancestors)
 
 		var why string
 		switch {

@@ -20,7 +20,6 @@ type Copy struct {
 	Stored  *Progress // from the position, if an earlier window has begun the copy
 	Bytes   int64     // an estimate of its size, unless it has begun
 	Partial bool      // only new partitions are copied, and the rest of the table is followed
-	Rank    int       // large tables of a lower rank are copied first
 
 	Slicer      Slicer
 	Indivisible string // why the table cannot be read in slices, or ""
@@ -29,10 +28,12 @@ type Copy struct {
 	// tables once the measured ones exceed a step.
 	Unmeasured bool
 
-	mirrored    *mirroredRows // set by Cascades.Constrain if foreign keys act on the table
-	overwritten bool          // and if they can change its values, instead of only deleting rows
+	// Cascades.Constrain sets these.
+	rank        int           // large tables of a lower rank are copied first
+	mirrored    *mirroredRows // nil unless foreign keys act on the table
+	overwritten bool          // those keys can change its values, instead of only deleting rows
 
-	// Copier.Schedule sets these.
+	// Schedule sets these.
 	divided bool  // it is copied in slices
 	inPlace bool  // its mirrors have earlier rows, which stay until a sweep or slice reaches them
 	chosen  bool  // this window works on it

@@ -172,7 +172,7 @@ func fillStep(queue []*Copy, step int64, begun map[string]int) {
 	isLast := len(small)+len(large) == 0
 	for _, c := range repeated {
 		// The actions of foreign keys that pass through a waiting table would restart a copy behind it.
-		precedesNext := next != nil && next.Stored == nil && 0 < c.Rank && c.Rank < next.Rank
+		precedesNext := next != nil && next.Stored == nil && 0 < c.rank && c.rank < next.rank
 		if isLast || precedesNext || 2*(left-c.Bytes) >= step {
 			c.choose(0)
 			left -= c.Bytes
@@ -203,7 +203,7 @@ func byUrgency(a, b *Copy) int {
 		}
 		return 1
 	}
-	return cmp.Or(cmp.Compare(a.Rank, b.Rank), cmp.Compare(order(a), order(b)))
+	return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(order(a), order(b)))
 }
 
 // choose makes the window work on a copy. budget applies only to a divided one.

@@ -20,8 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Change capture reads the binary log as a client that the server stores nothing about. Each run
-// reads a window, which is the part of the log between the job's stored position and a new position.
+// Change capture reads the binary log as a client that the server stores nothing about.
 
 // position is where a job continues in the log, with all that it must remember between runs. It is
 // stored as JSON in changes.Window.Position.

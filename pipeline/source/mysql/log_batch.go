@@ -17,9 +17,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// batch is the sqldb.Catalog of one window: the part of the binary log from the job's stored
-// position to a new position. A window that copies rows ends at their snapshot. If its changes fill
-// the step before there, it ends early and copies nothing.
+// batch is the sqldb.Catalog of one window. A window that copies rows ends at their snapshot. If its
+// changes fill the step before there, it ends early and copies nothing.
 //
 // The tables' definitions are read after the window's end is known, so they are never older than its
 // changes. They may be newer: a later window then finds the statement that has altered them.

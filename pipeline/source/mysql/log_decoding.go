@@ -19,9 +19,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 )
 
-// decoding reads the events of a window, which is a range of the binary log, and reports their row
-// changes to a builder. If the log does not show what has happened to a table, decoding marks the
-// table as diverged, which means that it must be copied again.
+// decoding reads the events of a window, and reports their row changes to a builder. If the log does
+// not show what has happened to a table, decoding marks the table as diverged.
 type decoding struct {
 	*batch
 	rows        *changerows.Builder

@@ -15,9 +15,8 @@ import (
 )
 
 // A job's stored position has each table's definition as it was at exactly that place in the log.
-// The next window (the part of the log that the next run reads) uses it to judge whether an ALTER
-// TABLE has kept the rows. Without a definition, as in the positions of release 0.4.0, such a
-// statement makes the table need a copy.
+// The next window uses it to judge whether an ALTER TABLE has kept the rows. Without a definition, as
+// in the positions of release 0.4.0, such a statement makes the table need a copy.
 
 // definition has the properties of a table other than the types of its columns.
 type definition struct {

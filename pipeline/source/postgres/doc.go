@@ -21,8 +21,10 @@
 //   - A marker is a message that a run writes to the log, to know where to stop reading.
 //   - A witness is the last commit that a run has seen. The next run must receive it again, which
 //     proves that the server was not restored to an earlier time.
-//   - A leaf is a table or partition that stores rows. A run either follows its changes in the log,
-//     or copies its rows from a snapshot.
+//   - A leaf stores rows of a table: it is the table itself, a partition, or a table that inherits
+//     from it. A run follows its changes in the log, or copies its rows from a snapshot. A large
+//     table can be copied in slices, one per window, and is followed from the first of them; see
+//     log_copies.go.
 //   - A table has diverged if it has changed in a way that the log does not show. It then needs a
 //     new copy.
 //

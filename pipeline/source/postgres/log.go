@@ -24,8 +24,7 @@ import (
 )
 
 // Change capture reads a logical replication slot with the pgoutput plugin. The slot makes the
-// server keep its log, and a publication, by default of the same name, has the tables. Each run exports a
-// window, which is the part of the log between two positions.
+// server keep its log, and a publication, by default of the same name, has the tables.
 //
 // https://www.postgresql.org/docs/current/protocol-logicalrep-message-formats.html
 

@@ -26,8 +26,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// batch is the sqldb.Catalog of one window, which is the part of the log that one run exports. Each
-// leaf, a table or partition that stores rows, is either followed in the log or copied in full.
+// batch is the sqldb.Catalog of one window.
 //
 // A window that copies tables takes them from the snapshot of a new replication slot, which is
 // temporary unless it is the job's own, and ends exactly where that snapshot was taken. All tables

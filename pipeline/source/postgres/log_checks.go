@@ -14,9 +14,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// A leaf is a table or partition that stores rows. Its replica identity is the set of columns whose
-// previous values the log has for an update or delete: by default the primary key, and with REPLICA
-// IDENTITY FULL all columns.
+// A leaf's replica identity is the set of columns whose previous values the log has for an update or
+// delete: by default the primary key, and with REPLICA IDENTITY FULL all columns.
 
 // check returns the reasons why the table's changes cannot be captured without harming the source
 // or losing values, or nil. secured means that a row-level security policy applies to the role.

@@ -14,11 +14,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 )
 
-// decoding turns pgoutput's messages into the change rows of one window, the part of the log
-// between the positions from and to. It parses inserts, updates and deletes itself, because the
-// library allocates for every value.
-//
-// The log reports changes by leaf, which is a table or partition that stores rows.
+// decoding turns pgoutput's messages into the change rows of one window. It parses inserts,
+// updates and deletes itself, because the library allocates for every value.
 type decoding struct {
 	batch          *batch
 	rows           *changerows.Builder

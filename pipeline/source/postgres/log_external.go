@@ -14,8 +14,8 @@ import (
 )
 
 // An external publication is one that an administrator maintains, and that the job never alters. It may
-// include a leaf (a table or partition that stores rows) without listing it: as one of all tables, by its
-// schema, or through a partitioned ancestor. Each such way is a route.
+// include a leaf without listing it: as one of all tables, by its schema, or through a partitioned
+// ancestor. Each such way is a route.
 //
 // The log does not show that a leaf was outside the publication for a while. A route therefore consists
 // of catalog values that change whenever it is interrupted, and the position stores it.

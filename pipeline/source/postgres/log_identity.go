@@ -12,9 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// A leaf is a table or partition that stores rows. With REPLICA IDENTITY FULL, the log has all
-// previous values of its updated and deleted rows, instead of only their key.
-
 const (
 	// exclusiveWait limits the wait of ALTER TABLE for its lock. It is short, because the
 	// application's statements queue behind an ALTER TABLE that waits.

@@ -14,8 +14,7 @@ import (
 
 // The server rejects the updates and deletes of a published table that has no replica identity, or
 // whose identity has a virtual column. A migration can leave a table unwritable like that at any
-// time, so this file protects the application from the job's publication. It works on leaves, which
-// are the tables and partitions that store rows.
+// time, so this file protects the application from the job's publication.
 
 // unwritableMembers returns a query for the OIDs of the unwritable tables in a publication, whose
 // name must need no escaping.

@@ -17,8 +17,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// The job's publication tells the server which changes to send. It lists each leaf, that is, each
-// table or partition that stores rows. log_external.go has the rules for an administrator's publication.
+// The job's publication tells the server which changes to send. It lists each leaf.
+// log_external.go has the rules for an administrator's publication.
 
 // publicationInfo is a row of pg_publication.
 type publicationInfo struct {

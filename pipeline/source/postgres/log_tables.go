@@ -15,9 +15,6 @@ import (
 
 // The log omits whatever DDL does to rows. Each run therefore compares the catalog with the state
 // that the previous run has stored in its position.
-//
-// A leaf is a relation that stores rows of a table: the table itself, a partition, or a table that
-// inherits from it.
 
 // tableState is what a position stores about a table.
 type tableState struct {
@@ -131,7 +128,7 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 	FROM pg_catalog.pg_class c LEFT JOIN pg_catalog.pg_publication_rel m ON prrelid = c.oid AND prpubid = (SELECT oid FROM pg_catalog.pg_publication WHERE pubname = $2)
 	WHERE c.oid = ANY ($1::oid[])`
 
-// followed is a table of a change capture run. Each leaf is either followed in the log or copied.
+// followed is a table of a change capture run.
 type followed struct {
 	*changerows.Captured
 	root   relationInfo // the table itself

@@ -94,11 +94,8 @@ func (l *Layout) needsBefore(before, after []Cell) bool {
 // Uses reports whether the builder needs the cell at index i of a change.
 func (l *Layout) Uses(i int) bool { return slices.Contains(l.sources, i) || slices.Contains(l.key, i) }
 
-// Builder collects the changes of one window, the part of the log that a run exports. It stores them
-// in a spool (a temporary file) until the run reads them. It copies the cells that it is given.
-//
-// A table has diverged if its logged changes do not lead to its present rows. It then needs a copy,
-// which reads the whole table again.
+// Builder collects the changes of one window. It stores them in a spool until the run reads them. It
+// copies the cells that it is given.
 type Builder struct {
 	request  changes.Request
 	spool    spool

@@ -14,12 +14,12 @@ import (
 
 // Some servers apply the actions of foreign keys, such as ON DELETE CASCADE, without logging them.
 // Cascades repeats those actions in log order, and adds their effects as ordinary deletes and
-// updates to the window, the part of the log that a run exports.
+// updates to the window.
 //
 // A parent is a row that a foreign key refers to, and its children are the rows that refer to it.
-// Cascades finds the children in the table's mirror (its replica at the destination), combined with
-// the window's changes so far. If it cannot tell which rows an action affects, the table diverges:
-// it must be copied again, as must the tables that the action may reach through it.
+// Cascades finds the children in the table's mirror, combined with the window's changes so far. If it
+// cannot tell which rows an action affects, the table diverges, as do the tables that the action may
+// reach through it.
 
 // Action is what a foreign key does to the rows that refer to a deleted or updated one.
 type Action string

@@ -8,10 +8,9 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// correction makes the copy of a table agree with the end of the window (the part of the log that a
-// run exports) when the copy's snapshot has only some of the window's last transactions. The copy
-// leaves out the rows whose keys those transactions change, and adds the last logged version of each
-// instead.
+// correction makes the copy of a table agree with the end of the window when the copy's snapshot has
+// only some of the window's last transactions. The copy leaves out the rows whose keys those
+// transactions change, and adds the last logged version of each instead.
 type correction struct {
 	key  []string          // the names of the key's columns
 	last map[string][]Cell // the last version of each changed row, by encoded key; nil if it was deleted

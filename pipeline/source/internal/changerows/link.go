@@ -21,9 +21,8 @@ type Collation struct {
 }
 
 // link finds the children of a foreign key, which are the rows that refer to given parent rows. It
-// looks in the child table's mirror (its replica at the destination) and among the changes of the
-// window (the part of the log that this run has read). Where it cannot be sure of the result, it
-// returns a doubt, an error that makes the table need a new copy.
+// looks in the child table's mirror and among the window's changes. Where it cannot be sure of the
+// result, it returns a doubt.
 //
 // Two kinds of strings serve as map keys. An identity encodes the columns that identify a row. A
 // match encodes a row's values of the foreign key, and is the same for a parent and its children.

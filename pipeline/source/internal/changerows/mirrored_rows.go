@@ -16,13 +16,11 @@ import (
 const maxKeptBytes = 256 << 20
 
 // mirroredRows tracks the key columns of a table's rows at the current point in the log, so that the
-// actions of foreign keys can be repeated on them. Those rows are the ones in the table's mirror
-// (its replica at the destination), overlaid with the changes of the window (the part of the log
-// that this run has read).
+// actions of foreign keys can be repeated on them. Those rows are the ones in the table's mirror,
+// overlaid with the window's changes so far.
 //
 // It reads the changes back from the spool, where the builder stores them, and only once a foreign
-// key acts on the table. Where the rows cannot be known, its methods return a doubt, an error that
-// makes the table need a new copy.
+// key acts on the table. Where the rows cannot be known, its methods return a doubt.
 type mirroredRows struct {
 	builder *Builder
 	table   *Captured

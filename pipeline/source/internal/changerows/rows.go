@@ -95,8 +95,8 @@ func (out *output) cellIn(tuple []Cell) Cell {
 }
 
 // changeRows implements sqldb.Rows for a captured table. It returns, in this order: a truncate if
-// the copy replaces earlier rows, the changes in the spool (the temporary storage of the log's
-// rows), the repairs of a copy in slices, the corrected rows of the copy, and the copy's other rows.
+// the copy replaces earlier rows, the changes in the spool, the repairs of a copy in slices, the
+// corrected rows of the copy, and the copy's other rows.
 type changeRows struct {
 	*database
 	outputs   []output

@@ -12,8 +12,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// windowCatalog is a connector's catalog for one window, the part of the log that a run exports. Its
-// Share reads the log, and gives each table its rows through Builder.Serve.
+// windowCatalog is a connector's catalog for one window. Its Share reads the log, and gives each
+// table its rows through Builder.Serve.
 type windowCatalog interface {
 	sqldb.Catalog
 	Window() changes.Window

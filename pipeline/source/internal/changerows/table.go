@@ -15,8 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// Captured is a table whose changes are captured in a window, the part of the log that a run
-// exports. The table may also get a copy, which reads its rows from a snapshot.
+// Captured is a table whose changes are captured in a window. It may also get a copy.
 type Captured struct {
 	*sqldb.Member
 	Needs     changes.Needs // what the job requires of the table's changes

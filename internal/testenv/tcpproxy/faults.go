@@ -19,6 +19,13 @@ type plannedFault struct {
 	isDue func(Counts) bool
 }
 
+// Fail injects a fault now.
+func (p *Proxy) Fail(fault Fault) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.inject(fault)
+}
+
 // FailWhen injects a fault as soon as the traffic meets a condition.
 func (p *Proxy) FailWhen(fault Fault, isDue func(Counts) bool) {
 	p.mu.Lock()
@@ -50,11 +57,16 @@ func (p *Proxy) count(requests int, data []byte) {
 		return
 	}
 
-	for l := range p.open {
-		l.fail(p.pending.fault)
-	}
-	p.refuses = p.pending.fault == Outage
+	p.inject(p.pending.fault)
 	p.pending = nil
+}
+
+// inject fails the open connections. The caller holds p.mu.
+func (p *Proxy) inject(fault Fault) {
+	for l := range p.open {
+		l.fail(fault)
+	}
+	p.refuses = fault == Outage
 }
 
 func (l *link) fail(fault Fault) {

@@ -21,6 +21,7 @@ func (c *Tracker) Expect(ctx context.Context, j *position.Job, from position.Sta
 	}
 
 	exceptions := j.Exceptions
+	exceptions.Waiting.Disabled = true // the wait would keep the job's runs from taking the log's lock
 	attempt := 0
 	for {
 		tables := j.Stay(from).Tables

@@ -18,6 +18,7 @@ type Waiting struct {
 	Since     time.Time     // zero if the command has not waited
 	Pause     time.Duration // before the next attempt; 0 if the last one has met no lock to wait for
 	LogAtRisk bool          // see tablechange.LockWait
+	Disabled  bool          // the command commits nothing, so leaving a table out costs no copy
 }
 
 // isLockFailure reports whether a table has failed because of another transaction, at either end. Its
@@ -30,7 +31,7 @@ func isLockFailure(err error) bool {
 // lockWait collects the facts about waiting for a table. t is nil if it failed before it was listed.
 func (ts *Tables) lockWait(t *Table) tablechange.LockWait {
 	req := ts.Root
-	if t == nil || !req.Plan.CapturesChanges() {
+	if t == nil || !req.Plan.CapturesChanges() || req.Exceptions.Waiting.Disabled {
 		return tablechange.LockWait{}
 	}
 

@@ -47,18 +47,13 @@ func (f *freshness) stateOf(t *request.Table, state features.MirrorState) tableS
 	return tableState{ref: t.Listed.Ref, sinks: t.Plan.RowSinks(), claims: f.claims[t], state: state}
 }
 
-// isPartlyCopied reports whether the current run leaves a table in the middle of a copy in steps.
-func isPartlyCopied(t *request.Table) bool {
-	return t.Copy.Phase == plan.CopySweeping || t.Copy.Phase == plan.CopyReading
-}
-
 // withdrawCopies withdraws the times of the tables that the run leaves partly copied, or whose mirrors
 // may not have the rows that the stored time refers to. Any other copy keeps those until it commits.
 func (f *freshness) withdrawCopies(ctx context.Context) error {
 	var copied []*request.Table
 	for _, t := range f.tables {
 		startsOver := t.Joins || t.Resynced && t.Copied
-		if startsOver || isPartlyCopied(t) {
+		if startsOver || isUnderWay(t.Copy) {
 			copied = append(copied, t)
 		}
 	}
@@ -93,7 +88,7 @@ func (f *freshness) publish(ctx context.Context, w changes.Window, absent []plan
 		switch {
 		case t.Copy.Phase == plan.CopyWaiting:
 			s.state = features.MirrorWaiting
-		case isPartlyCopied(t):
+		case isUnderWay(t.Copy):
 			s.state = features.MirrorIncomplete
 		case w.More:
 			s.state = features.MirrorCatchingUp

@@ -50,7 +50,7 @@ func (s *steps) resume(r *changes.Request, tables *request.Tables, unfinished []
 	for _, t := range tables.All {
 		ref := t.Listed.Ref
 		stored := copies[ref]
-		hasBegun := stored.Phase == plan.CopySweeping || stored.Phase == plan.CopyReading
+		hasBegun := isUnderWay(stored)
 		if hasBegun && resynced[t] {
 			t.Log.Warn("--resync starts an unfinished copy over; a run without it continues a copy")
 		}
@@ -147,6 +147,11 @@ func (s *steps) warnIfStopped(req *request.Request) {
 		advice.Warn(req.Log, advice.Textf("the command was stopped within its first step; if that recurs, allow more time or lower %s",
 			advice.Key("step_bytes")))
 	}
+}
+
+// isUnderWay reports whether a copy in steps has begun, and is not complete.
+func isUnderWay(c plan.TableCopy) bool {
+	return c.Phase == plan.CopySweeping || c.Phase == plan.CopyReading
 }
 
 // byTable indexes copies by Ref.

@@ -26,11 +26,8 @@ import (
 // Copied has the names of the tables that a command has read in full, in any of its runs.
 type Copied map[string]bool
 
-// Add notes those of a run's tables, which may be nil.
+// Add notes those of a run's tables.
 func (copied Copied) Add(tables *request.Tables) {
-	if tables == nil {
-		return
-	}
 	for _, t := range tables.All {
 		if t.Plan.Incremental == nil || t.Joins || t.Copied || t.Copy.Phase == plan.CopyComplete {
 			copied[t.Name] = true

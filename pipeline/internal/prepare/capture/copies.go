@@ -161,7 +161,7 @@ func (c *Tracker) resyncedTables(j *position.Job) (map[*request.Table]bool, erro
 		}
 		if !matched && len(j.Exceptions.Postponed) == 0 { // the pattern might match a postponed table
 			return nil, outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern).
-				Because("a pattern matches none of the job's tables")
+				Because(request.CauseUnmatchedPattern)
 		}
 	}
 	return resynced, nil

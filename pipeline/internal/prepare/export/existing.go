@@ -264,7 +264,7 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 		return nil, outcome.Failf(outcome.Usage, "",
 			"interrupted run %s exported the same source files to the same destination with a different job configuration; "+
 				"no new export was started, because it would duplicate their rows. To export them anyway, use --again %d",
-			r.Run, req.Again+1).Because("the export was started or committed with other settings")
+			r.Run, req.Again+1).Because(causeOtherSettings)
 	}
 	return nil, nil
 }
@@ -371,7 +371,7 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 			verb = "resume"
 		}
 		err = outcome.Fail(outcome.Usage, c.Command("%s %s", verb, b.Export()), err).
-			Because("the export was started or committed with other settings")
+			Because(causeOtherSettings)
 	}
 	if err != nil {
 		return nil, errors.Join(err, ar.Close())

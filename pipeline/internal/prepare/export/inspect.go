@@ -207,7 +207,7 @@ func (d draft) checkKeyFree(ctx context.Context, t *table) error {
 		}
 		if taken != nil {
 			return outcome.Failf(outcome.Usage, "", "key %q at %s belongs to run %s of another job, so the rows would be duplicated; use another key, or leave the table out with --exclude-tables",
-				t.Key, s.To, taken.Run).Because("the key or its output belongs to another export")
+				t.Key, s.To, taken.Run).Because(request.CauseForeignExport)
 		}
 	}
 	return nil

@@ -218,13 +218,13 @@ func (o *opened) checkLifecycle(t *openTable, s plan.Sink, l stage.Limits) error
 	switch {
 	case l.Expiry > 0 && s.Numbered():
 		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so {part} could start again at 1; %s",
-			s.To, days(l.Expiry), l.ExpiryBy, sinks.KeepRecords).Because("a lifecycle rule would delete the job's commit records")
+			s.To, days(l.Expiry), l.ExpiryBy, sinks.KeepRecords).Because(causeLifecycle)
 	case l.Expiry == 0 || t.Plan.Incremental == nil:
 		return nil
 	case l.Expiry < position.MinExpiry:
 		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so an incremental job would lose its position; allow at least %s, %s",
 			s.To, days(l.Expiry), l.ExpiryBy, days(position.MinExpiry), sinks.KeepRecords).
-			Because("a lifecycle rule would delete the job's commit records")
+			Because(causeLifecycle)
 	case previous == nil || !strings.Contains(previous.Begun.Guarantee, sinks.RetriesWithin):
 		t.Log.Warn("commit records expire, so the job must run at least every "+days(l.Expiry/2)+" to renew its position; otherwise "+sinks.KeepRecords,
 			"destination", s.To, "after", days(l.Expiry), "by", l.ExpiryBy)
@@ -271,7 +271,7 @@ func checkDistinctSinks(b *runstate.Begun) error {
 		if conflicts {
 			return outcome.Failf(outcome.Usage, "",
 				"%s and %s resolve to the same destination; choose another path, or exclude the table",
-				b.Sinks[other].To, id.To).Because("two destinations are the same")
+				b.Sinks[other].To, id.To).Because(causeSameDestination)
 		}
 		byIdentity[id.Identity] = i
 	}

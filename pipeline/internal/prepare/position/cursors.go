@@ -161,7 +161,7 @@ func (c *cursor) advance(ctx context.Context) error {
 	windowed, ok := c.Source.(source.Windowed)
 	if !ok {
 		return outcome.Failf(outcome.Usage, "", "%s needs a database source", advice.Value("incremental", "cursor")).
-			Because("the source does not support the job's mode")
+			Because(request.CauseUnsupportedMode)
 	}
 
 	low := at.High
@@ -213,7 +213,7 @@ func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start
 			return outcome.Failf(outcome.Usage, "",
 				"it is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`",
 				at.Cursor, column.Column, t.MoveCommand(t.Name, "VALUE")).
-				Because("the job's position belongs to another cursor or mode")
+				Because(request.CauseOtherCursor)
 		}
 
 		if j.Exceptions.Copies[t.Name] {

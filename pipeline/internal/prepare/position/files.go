@@ -290,7 +290,7 @@ func (j *Job) filesBefore(ctx context.Context, start string) (history.Position, 
 	if err != nil && start != plan.StartNow {
 		return at, outcome.Failf(outcome.Usage, "",
 			"invalid position %q: use a run ID, beginning, now, a date or a time such as 2026-12-24T00:00:00Z", start).
-			Because("the requested position is invalid")
+			Because(causeInvalidPosition)
 	}
 
 	listed, err := j.list(ctx)

@@ -112,7 +112,7 @@ func (j *Job) moveMember(ctx context.Context, t *request.Table, earlier map[stri
 		if from.Cursor != at.Cursor {
 			return outcome.Failf(outcome.Usage, "",
 				"that position is a value of cursor %q, not of %q; set a value of the new one with `%s`",
-				from.Cursor, at.Cursor, t.MoveCommand(t.Name, "VALUE")).Because("the job's position belongs to another cursor or mode")
+				from.Cursor, at.Cursor, t.MoveCommand(t.Name, "VALUE")).Because(request.CauseOtherCursor)
 		}
 		rows, err := j.checkMember(ctx, t, from)
 		if err != nil {

@@ -130,7 +130,7 @@ func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *ru
 	src, ok := req.Source.(tableset.Source)
 	if !ok {
 		return outcome.Failf(outcome.Usage, "", "the %s source cannot export many tables; use --from-table", req.Plan.Source.Connector).
-			Because("the source does not support the job's mode")
+			Because(CauseUnsupportedMode)
 	}
 
 	done := stall.Wait(ctx, "list the tables of source", req.Plan.Source.Path)

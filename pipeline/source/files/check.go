@@ -62,7 +62,12 @@ func (s *fileSource) lookAt(ctx context.Context, files []int, ranges map[string]
 		}
 
 		err := inOrder(s, batch, look, func(n int, l looked) error {
-			warnings = append(warnings, l.warnings...)
+			// Growth counts as reported only here, because inOrder may discard a result and look again.
+			if len(l.warnings) > 0 {
+				if _, isReported := s.grown.LoadOrStore(batch[n].Path, true); !isReported {
+					warnings = append(warnings, l.warnings...)
+				}
+			}
 			if !same(l.now, s.base(numbers[n])) {
 				changed[numbers[n]] = l.now
 			}
@@ -116,9 +121,7 @@ func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges 
 		return now, nil, err
 	}
 	if now.Size > was.Size {
-		if _, isReported := s.grown.LoadOrStore(f.Path, true); !isReported {
-			warnings = append(warnings, fmt.Sprintf("%s has grown from %d to %d bytes; this run exports only the first %d bytes", f.Path, was.Size, now.Size, f.Size))
-		}
+		warnings = append(warnings, fmt.Sprintf("%s has grown from %d to %d bytes; this run exports only the first %d bytes", f.Path, was.Size, now.Size, f.Size))
 	}
 	return now, warnings, s.compare(ctx, f, ranges)
 }

@@ -223,13 +223,7 @@ func (s *fileSource) begin(ctx context.Context, splits []runstate.Split) (source
 			uncertain = append(uncertain, i)
 		}
 	}
-
-	s.splits, s.changed = splits, map[int]stage.Object{}
-	warnings, err := s.lookAt(ctx, uncertain, nil, s.changed)
-	if err != nil {
-		return nil, warnings, err
-	}
-	return s, warnings, nil
+	return s.adopt(ctx, splits, uncertain, nil)
 }
 
 // unversioned reports whether it takes more than a file's version to identify its content.
@@ -237,12 +231,17 @@ func unversioned(f file) bool { return f.Version == "" || f.First != "" }
 
 // resume compares the files with the print, and the kept ranges of those that differ.
 func (s *fileSource) resume(ctx context.Context, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error) {
-	s.splits, s.changed = splits, map[int]stage.Object{}
 	all := make([]int, len(s.print.Files))
 	for i := range all {
 		all[i] = i
 	}
-	warnings, err := s.lookAt(ctx, all, s.byFile(kept), s.changed)
+	return s.adopt(ctx, splits, all, kept)
+}
+
+// adopt makes s the source of a run's splits, after looking at the files with the given numbers.
+func (s *fileSource) adopt(ctx context.Context, splits []runstate.Split, files []int, kept []runstate.Range) (source.Source, []string, error) {
+	s.splits, s.changed = splits, map[int]stage.Object{}
+	warnings, err := s.lookAt(ctx, files, s.byFile(kept), s.changed)
 	if err != nil {
 		return nil, warnings, err
 	}

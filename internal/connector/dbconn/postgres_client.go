@@ -39,23 +39,14 @@ func QueryLast(ctx context.Context, conn *pgconn.PgConn, sql string) (Result, er
 }
 
 func lastResult(reader *pgconn.MultiResultReader) (Result, error) {
-	results, err := ReadResults(reader)
-	if len(results) == 0 {
+	results, err := ReadUntilError(reader)
+	if err != nil || len(results) == 0 {
 		return Result{}, err
 	}
 	return results[len(results)-1], nil
 }
 
-// ReadResults returns the result of each statement, and closes the reader.
-func ReadResults(reader *pgconn.MultiResultReader) ([]Result, error) {
-	results, err := ReadUntilError(reader)
-	if err != nil {
-		return nil, err
-	}
-	return results, nil
-}
-
-// ReadUntilError is ReadResults, but also returns the results that precede an error.
+// ReadUntilError returns the result of each statement before the first that fails, and closes the reader.
 func ReadUntilError(reader *pgconn.MultiResultReader) ([]Result, error) {
 	var results []Result
 	for reader.NextResult() {

@@ -108,10 +108,9 @@ func (c catalog) inspect(ctx context.Context, name tablename.Name, kind string) 
 	}
 
 	if kind == "table" {
-		const typicalCellBytes = 16
 		parts, _ := c.Partition(ctx, sqldb.Relation{Table: sqldb.SQLite.Quote(name.Table)}, 1) // fails only if ctx has ended
 		t.Rows = parts[0].Rows
-		t.Bytes = t.Rows * int64(len(rows)) * typicalCellBytes
+		t.Bytes = t.Rows * int64(len(rows)) * sqldb.TypicalCellBytes
 	}
 	return t
 }

@@ -134,7 +134,7 @@ func (t *keyedTable) gap(r runstate.Range) (span, error) {
 func (t *keyedTable) Size(r runstate.Range) int64 {
 	splitRows := t.layout.Rows / int64(len(t.layout.Cuts)+1)
 	rows := min(r.To, splitRows) - r.From
-	return max(1, rows*typicalCellBytes*int64(len(t.plan.Columns)))
+	return max(1, rows*TypicalCellBytes*int64(len(t.plan.Columns)))
 }
 
 // Check implements source.Source. Staged rows may change, so it only returns the new warnings.

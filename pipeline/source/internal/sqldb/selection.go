@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -44,7 +45,7 @@ const (
 func (c Choice) Selected() bool { return c >= Matched }
 
 // bookkeeping lists the tables that clinkctl's sinks create for themselves.
-var bookkeeping = []string{"clinkctl_metadata", "clinkctl_commits", "clinkctl_freshness"}
+var bookkeeping = []string{"clinkctl_metadata", "clinkctl_commits", features.FreshnessTable}
 
 // Selector applies a job's patterns, and remembers which of them have matched.
 type Selector struct {

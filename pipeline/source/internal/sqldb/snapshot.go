@@ -221,8 +221,8 @@ func (s *snapshot) partName(i int) string {
 	return fmt.Sprintf("%s (part %d of %d)", s.name(), i+1, len(s.parts))
 }
 
-// typicalCellBytes is the assumed size of a value if the server has no estimate.
-const typicalCellBytes = 16
+// TypicalCellBytes is the assumed size of a value if the server has no estimate.
+const TypicalCellBytes = 16
 
 // Size implements source.Source. It estimates the bytes of a range of rows from the server's
 // estimates for the part. It returns 0 if the part's number of rows is unknown.
@@ -232,7 +232,7 @@ func (s *snapshot) Size(r runstate.Range) int64 {
 		r.To = runstate.Endless
 	}
 
-	rowBytes := cmp.Or(part.RowBytes, typicalCellBytes*int64(max(1, len(s.selected))))
+	rowBytes := cmp.Or(part.RowBytes, TypicalCellBytes*int64(max(1, len(s.selected))))
 	return max(0, min(r.To, part.Rows)-r.From) * rowBytes
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -39,7 +40,7 @@ func (s *snapshot) unfitValues(f Field) unfitValues {
 		typeFlag: format.TypeFlag(f.Name, text),
 		nullZero: s.plan.Source.NullZeroDates,
 		verbatim: s.formatsLocally(f),
-		isDate:   slices.Contains([]columnar.Kind{columnar.Date, columnar.Timestamp, columnar.TimestampTZ}, f.Type.Kind),
+		isDate:   tableset.IsDate(f.Type),
 	}
 
 	// If the job renames the column, the suggested flag must rename it too.

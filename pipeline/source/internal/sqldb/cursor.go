@@ -46,7 +46,7 @@ func newCursor(c Cursor, t columnar.Type, cfg *plan.Cursor) (*cursor, error) {
 	case columnar.Int8 <= k && k <= columnar.Uint64, k == columnar.Decimal && t.Scale == 0:
 		t.Kind = columnar.Int64
 	case k == columnar.TimestampTZ:
-	// The values are instants, so the job need not name a zone.
+		// The values are instants, so the job need not name a zone.
 	case k != columnar.Date && k != columnar.Timestamp:
 		return nil, Refusef("cursor column %s has type %s; use an integer, date or timestamp column", cfg.Column, t)
 	case cfg.Zone == "":

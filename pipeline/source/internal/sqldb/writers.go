@@ -50,7 +50,7 @@ func (g writerGuard) bound(ctx context.Context, b bounds) (_ *columnar.Int128, h
 	for _, w := range writers {
 		switch {
 		case w.Start.After(b.at):
-		// The transaction began after the bound was chosen, so its values are higher.
+			// The transaction began after the bound was chosen, so its values are higher.
 		case w.Start.IsZero() || g.cursor.kind == columnar.Int64:
 			awaited = append(awaited, w)
 		default:

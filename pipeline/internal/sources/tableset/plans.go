@@ -117,11 +117,11 @@ func (p Planner) exportedFirst(tables []Table) (ordered []Table) {
 // SinksOf returns the destinations of a table that the source no longer has, or nil if the job's
 // present rules give it none.
 func (p Planner) SinksOf(t Table) []plan.Sink {
-	rules, err := parseRules(p.Plan.Rules)
+	rule, err := RuleOf(p.Plan, t.Name)
 	if err != nil {
 		return nil
 	}
-	own, _ := p.planTable(t, Replace.apply(p.Plan.Rules[rules.choose(t.Name)]), 0) // which needs no key; it is not exported
+	own, _ := p.planTable(t, Replace.apply(rule), 0) // which needs no key; it is not exported
 	return own.RowSinks()
 }
 

@@ -15,10 +15,8 @@ const physicalDigits = 9
 
 // shaper makes the nodes of a file's schema from columns, and notes the leaves that it comes by, in the file's order.
 type shaper struct {
-	compat    bool
-	revision1 bool
-	iceberg   bool // see icebergType
-	leaves    []*leaf
+	shapeOptions
+	leaves []*leaf
 
 	// Of the node at hand: its names and steps from the column on, and the most levels.
 	names    []string

@@ -20,7 +20,11 @@ type fileShape struct {
 }
 
 // shapeOptions are the settings of a shaper.
-type shapeOptions struct{ compat, revision1, iceberg bool }
+type shapeOptions struct {
+	compat    bool
+	revision1 bool
+	iceberg   bool // see icebergType
+}
 
 // shapeCache keeps the latest fileShape, which thousands of small files would otherwise each derive.
 type shapeCache struct{ last atomic.Pointer[fileShape] }
@@ -31,7 +35,7 @@ func (c *shapeCache) of(options shapeOptions, columns []columnar.Column) (*fileS
 		return last, nil
 	}
 
-	s := shaper{compat: options.compat, revision1: options.revision1, iceberg: options.iceberg}
+	s := shaper{shapeOptions: options}
 	schema, err := s.schema(columns)
 	if err != nil {
 		return nil, err

@@ -56,6 +56,11 @@ const (
 	Unexportable      Cause = "the table cannot be read or loaded as the job asks"
 	NoWorkflow        Cause = "the workflow cannot be started on Temporal"
 	Unreadable        Cause = "it cannot be read"
+	Yielded           Cause = "the job had to give way to the source's application, or wait for a lock"
+	Guarantee         Cause = "the required guarantee cannot be met"
+	Unshared          Cause = "the job depends on something that workers cannot share"
+	WrongJobKind      Cause = "the command does not apply to this kind of job"
+	Undeletable       Cause = "files cannot be deleted"
 	NoWorker          Cause = "no worker can use the state; check that it exists, and their credentials, endpoint and --allow"
 )
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/internal/yield"
@@ -33,7 +34,7 @@ func GuardedOnce(ctx context.Context, env *Env, p plan.Plan, work func(context.C
 	err := work(ctx)
 	if err != nil && guard.Err() != nil {
 		return outcome.Failf(outcome.Locked, "", "the output is incomplete, because %w; run the command again later", guard.Err()).
-			Because("the job had to give way to the source's application, or wait for a lock")
+			Because(cause.Yielded)
 	}
 	return err
 }
@@ -54,8 +55,7 @@ func (env *Env) StartOver(ctx context.Context, guard *yield.Guard, failure error
 		err = tablename.Attribute(err, failure)
 	}
 	if err != nil {
-		return outcome.Fail(outcome.Locked, "", err).
-			Because("the job had to give way to the source's application, or wait for a lock")
+		return outcome.Fail(outcome.Locked, "", err).Because(cause.Yielded)
 	}
 	env.Log.Warn("released the source's tables, and starting over", "reason", reason, "in", pause.Round(100*time.Millisecond))
 	for end := env.Retry.Now().Add(pause); ctx.Err() == nil && !env.Stopped(); {
@@ -67,5 +67,5 @@ func (env *Env) StartOver(ctx context.Context, guard *yield.Guard, failure error
 		_ = env.Retry.Sleep(ctx, min(left, LockPoll)) // the loop checks the context
 	}
 	return outcome.Failf(outcome.Locked, "", "stopped before the next attempt: %w", reason).
-		Because("the job had to give way to the source's application, or wait for a lock")
+		Because(cause.Yielded)
 }

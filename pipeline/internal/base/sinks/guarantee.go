@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -50,7 +51,7 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	if p.Source.Connector == plan.ConnectorPipe && p.ExpectRows == nil {
 		if p.ExactlyOnce {
 			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a failed producer looks like the end of a pipe; use --from-command, or set %s", advice.Key("expect_rows")).
-				Because("the required guarantee cannot be met")
+				Because(cause.Guarantee)
 		}
 		text += " of the bytes received"
 	}
@@ -78,7 +79,7 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 		}
 		if b.Barring != "" && p.ExactlyOnce {
 			return "", outcome.Failf(outcome.Usage, "", "destination %s provides %s barring %s, but the job requires guarantee: %s; use %s for this destination instead", s.To, LabelKeyed, b.Barring, LabelKeyed, b.Instead).
-				Because("the required guarantee cannot be met")
+				Because(cause.Guarantee)
 		}
 		if b.Barring != "" && !slices.Contains(barring, b.Barring) {
 			barring = append(barring, b.Barring)
@@ -90,7 +91,7 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	if weakest != stage.ExactlyOnce {
 		if p.ExactlyOnce {
 			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a destination is %s; ask for that instead", weakest).
-				Because("the required guarantee cannot be met")
+				Because(cause.Guarantee)
 		}
 		// The weaker levels hold even if the export is repeated.
 		text = strings.NewReplacer(LabelUnkeyed, weakest.String(), LabelKeyed, weakest.String(), " per invocation", "").Replace(text)
@@ -106,7 +107,7 @@ func CheckCondition(p plan.Plan, s plan.Sink, condition string) error {
 		return nil
 	}
 	return outcome.Failf(outcome.Usage, "", "destination %s provides %s %s, but the job requires guarantee: %[2]s; remove that setting, or see clinkctl doctor for the cause", s.To, LabelKeyed, condition).
-		Because("the required guarantee cannot be met")
+		Because(cause.Guarantee)
 }
 
 // qualify adds the conditions of a table or topic to a guarantee.
@@ -118,7 +119,7 @@ func qualify(label string, p plan.Plan, s plan.Sink) (string, error) {
 	if s.Records.Spools && s.Staging == "" && !p.Source.Traits().Rereadable {
 		if p.ExactlyOnce {
 			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because the spool for %s may hold the only copy of rows that cannot be read again; set staging to a durable directory", s.To).
-				Because("the required guarantee cannot be met")
+				Because(cause.Guarantee)
 		}
 		conditions = append(conditions, "while the local spool survives")
 	}

@@ -66,7 +66,7 @@ func (c connection) encode() (server, error) {
 	case parsed.HasSecret:
 		return server{}, outcome.Failf(outcome.Usage, "", "the URL of %s contains a password, which is never sent to workers; "+
 			"use env:NAME and set that variable on the workers too", c.shown).
-			Because("the job depends on something that workers cannot share")
+			Because(cause.Unshared)
 	}
 	return server{URL: *c.url}, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -103,7 +104,7 @@ func (c *coordination) Split(ctx context.Context, s *streams.Stream, bytes int64
 			if !plan.IsShared(location) {
 				return nil, outcome.Failf(outcome.Usage, "",
 					"%s keeps files in %s, a local path that workers cannot share; use a table in shared storage",
-					s.Plan.Sinks[i].To, location).Because("the job depends on something that workers cannot share")
+					s.Plan.Sinks[i].To, location).Because(cause.Unshared)
 			}
 		}
 	}

@@ -88,7 +88,7 @@ func (node *Node) encodeSubmission(s Submission) (storedSubmission, error) {
 		}
 	}
 	if err != nil {
-		return stored, outcome.Fail(outcome.Usage, "", err).Because("the job depends on something that workers cannot share")
+		return stored, outcome.Fail(outcome.Usage, "", err).Because(cause.Unshared)
 	}
 
 	return stored, nil

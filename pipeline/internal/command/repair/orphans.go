@@ -98,7 +98,7 @@ func (operator *Operator) withFinder(ctx context.Context, at stage.Place, f func
 	finder := sink.Finder
 	if finder == nil {
 		return errors.Join(outcome.Failf(outcome.Usage, "", "destination %s cannot list its staged files", at.To).
-			Because("the command does not apply to this kind of job"), sink.Close())
+			Because(cause.WrongJobKind), sink.Close())
 	}
 	err = f(finder, sink)
 	if err = errors.Join(err, sink.Close()); err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/clockskew"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
@@ -91,7 +92,7 @@ func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *pla
 	f.warnUnclaimed()
 	for i := range f.exports {
 		if err := f.exports[i].keepIfLinked(ctx, f.Log); err != nil {
-			return nil, outcome.Fail(outcome.Unavailable, "", err).Because("files cannot be deleted")
+			return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Undeletable)
 		}
 	}
 	if len(f.tables) > 0 && slices.ContainsFunc(f.exports, func(s Export) bool { return s.Kept == "" }) {
@@ -101,7 +102,7 @@ func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *pla
 		if s := &f.exports[i]; do && s.Kept == "" {
 			if err := f.forget(ctx, s); err != nil {
 				return f.exports, outcome.Failf(outcome.Unavailable, "", "delete the files of run %s: %w; repeat the command to delete the rest", s.Run, err).
-					Because("files cannot be deleted")
+					Because(cause.Undeletable)
 			}
 		}
 	}

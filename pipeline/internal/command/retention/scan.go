@@ -74,7 +74,7 @@ func (f *retention) findSinks() error {
 	if countRowSinks(f.sinks) == 0 {
 		return outcome.Failf(outcome.Usage, "", "job %s has no destination that supports deletion; forget deletes files, not the rows of a table or topic; "+
 			"delete those on the server, or correct a key with --replace-where where the table supports it", f.Job).
-			Because("the command does not apply to this kind of job")
+			Because(cause.WrongJobKind)
 	}
 	return nil
 }

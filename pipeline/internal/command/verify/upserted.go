@@ -51,7 +51,7 @@ type tableVerifier struct {
 func CompareTables(ctx context.Context, exporter *export.Exporter, spec plan.Plan, again int, activity *history.Activity) (Verification, error) {
 	if !spec.FollowsDatabase() {
 		return Verification{}, outcome.Failf(outcome.Usage, "", "only a mirror or a cursor upsert can be compared with a database, or be described with flags; pass a job file, a job name or a destination").
-			Because("the command does not apply to this kind of job")
+			Because(cause.WrongJobKind)
 	}
 	env := *exporter.Env
 	exporter.Log = slog.New(slog.DiscardHandler) // its warnings are about what a run does

@@ -39,6 +39,9 @@ import (
 // Examiner checks jobs.
 type Examiner struct{ *export.Exporter }
 
+// fixAsNamed is the fix of a check whose error has to speak for itself.
+const fixAsNamed = "correct the problem that the error names"
+
 // Examined is Doctor's result for the source, the state or one destination.
 type Examined struct {
 	stage.Diagnosis
@@ -228,7 +231,7 @@ func (d *doctor) reviewSource(ctx context.Context, x *Examined, p plan.Plan, src
 		diagnoser.Diagnose(ctx, &x.Diagnosis)
 	}
 	if err := d.examiner.CheckRowSecurity(ctx, p, src); err != nil {
-		x.Fail("deletes", err.Error(), "correct the problem that the error names")
+		x.Fail("deletes", err.Error(), fixAsNamed)
 	}
 }
 
@@ -355,7 +358,7 @@ func (d *doctor) checkSink(ctx context.Context, s plan.Sink) Examined {
 		return x
 	}
 	if err := outcome.IgnoreAbsent(d.checkContents(ctx, &x, s)); err != nil {
-		x.Fail("open", err.Error(), "correct the problem that the error names")
+		x.Fail("open", err.Error(), fixAsNamed)
 	}
 	if x.Limits.Hold > 0 || !x.Failed() { // a failure may have hidden a limit
 		d.checkTiming(ctx, &x, s)

@@ -69,21 +69,20 @@ func (x *Examined) attribute(tables ...string) {
 
 // tryAll is Try for an error that may list several problems. Each is a check of its own.
 func tryAll(ctx context.Context, x *Examined, name string, err error) {
-	const fix = "correct the problem that the error names"
 	problems, list := tablename.SplitErrors(err)
 	if combined, ok := errors.AsType[outcome.Problems](err); ok {
 		list = combined
 		problems = combined.Unwrap()
 	}
 	if problems == nil {
-		x.Try(name, err, fix)
+		x.Try(name, err, fixAsNamed)
 		return
 	}
 
 	// Beside the list and its heading, the error may have a problem of the whole server.
 	rest := strings.TrimSpace(strings.Replace(err.Error(), list.Error(), "", 1))
 	if rest != "" && !strings.HasSuffix(rest, ":") {
-		x.Fail(name, rest, fix)
+		x.Fail(name, rest, fixAsNamed)
 	}
 
 	for _, problem := range problems {
@@ -92,7 +91,7 @@ func tryAll(ctx context.Context, x *Examined, name string, err error) {
 			text = advice.Textf("%s: `%s`", text, next)
 		}
 
-		x.Fail(name, advice.Offer(ctx, text), fix)
+		x.Fail(name, advice.Offer(ctx, text), fixAsNamed)
 		if e, ok := errors.AsType[*tablename.Error](problem); ok {
 			x.attribute(e.Table)
 		}
@@ -112,7 +111,7 @@ func (d *doctor) checkRoot(ctx context.Context, sink int, root plan.Sink) Examin
 		whole.Plan = alone
 		x = whole.checkSink(ctx, root)
 		x.At = root.Written()
-	} else if err := outcome.IgnoreAbsent(d.checkContents(ctx, &x, root)); x.Try("connection", err, "correct the problem that the error names") {
+	} else if err := outcome.IgnoreAbsent(d.checkContents(ctx, &x, root)); x.Try("connection", err, fixAsNamed) {
 		x.Guarantee, _ = d.examiner.Sinks.Guarantee(alone, d.Key) // the tables report the error
 	}
 	if x.Failed() { // every table would repeat it
@@ -166,7 +165,7 @@ func (d *doctor) checkMember(ctx context.Context, t *export.InspectedTable, sink
 	}
 
 	if err := outcome.IgnoreAbsent(own.checkContents(ctx, &member, s)); err != nil {
-		member.Fail("open", err.Error(), "correct the problem that the error names")
+		member.Fail("open", err.Error(), fixAsNamed)
 	}
 	return member
 }

@@ -14,12 +14,9 @@ type Group []Finding
 
 // Groups groups findings by their causes. With detailed, each finding is a group of its own.
 func Groups(findings []Finding, detailed bool) (groups []Group) {
-	lists := bycause.Singly(findings)
-	if !detailed {
-		lists = bycause.Group(findings, func(f Finding) bycause.Key {
-			return bycause.Key{Table: f.Table, Kind: fmt.Sprintln(f.Kind, f.Job, f.Variables), Text: f.generalCause()}
-		})
-	}
+	lists := bycause.GroupUnless(detailed, findings, func(f Finding) bycause.Key {
+		return bycause.Key{Table: f.Table, Kind: fmt.Sprintln(f.Kind, f.Job, f.Variables), Text: f.generalCause()}
+	})
 
 	for _, list := range lists {
 		groups = append(groups, list)

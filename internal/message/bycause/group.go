@@ -37,7 +37,7 @@ func Group[T any](items []T, keyOf func(T) Key) (groups [][]T) {
 
 	delete(tables, "")
 	if len(tables) <= Few {
-		return Singly(items)
+		return singly(items)
 	}
 
 	rare := rareCauses(keys)
@@ -61,8 +61,15 @@ func Group[T any](items []T, keyOf func(T) Key) (groups [][]T) {
 	return groups
 }
 
-// Singly returns a group for each item.
-func Singly[T any](items []T) [][]T { return slices.Collect(slices.Chunk(items, 1)) }
+// GroupUnless is Group, except that with detailed each item is a group of its own.
+func GroupUnless[T any](detailed bool, items []T, keyOf func(T) Key) [][]T {
+	if detailed {
+		return singly(items)
+	}
+	return Group(items, keyOf)
+}
+
+func singly[T any](items []T) [][]T { return slices.Collect(slices.Chunk(items, 1)) }
 
 func (k Key) withoutTable() Key { return Key{Kind: k.Kind, Text: k.Text} }
 
@@ -147,6 +154,11 @@ func Tables[T any](items []T, tableOf func(T) string) string {
 	default:
 		return fmt.Sprintf("%d tables (%s and %d more)", n, strings.Join(names[:shown], ", "), n-shown)
 	}
+}
+
+// TableNames is Tables for a list of names.
+func TableNames(names []string) string {
+	return Tables(names, func(name string) string { return name })
 }
 
 // distinct removes the repetitions from a list, in place.

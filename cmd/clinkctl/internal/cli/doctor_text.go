@@ -81,7 +81,7 @@ func (w checkWriter) summarize(group []doctorCheck) doctorCheck {
 	}
 
 	sum := group[0]
-	sum.Detail = bycause.Tables(tables, func(name string) string { return name }) + ", which --verbose lists; for example, " + w.spell(sum.Detail)
+	sum.Detail = bycause.TableNames(tables) + ", which --verbose lists; for example, " + w.spell(sum.Detail)
 	if fix := w.remedyOf(group...).Advice(w.style); fix != "" {
 		sum.Fix = "for all of them, " + fix
 	} else if slices.ContainsFunc(group, func(c doctorCheck) bool { return c.Fix != sum.Fix }) {

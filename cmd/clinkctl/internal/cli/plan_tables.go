@@ -66,7 +66,7 @@ func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o reques
 // missingWarnings returns a warning for each table that the source no longer has, or one for many.
 func missingWarnings(tables []string, detailed bool) (warnings []string) {
 	if len(tables) > bycause.Few && !detailed {
-		all := bycause.Tables(tables, func(name string) string { return name })
+		all := bycause.TableNames(tables)
 		return []string{"the source no longer has " + all + ", or the role cannot see them; their exported data stays"}
 	}
 
@@ -138,11 +138,7 @@ func (t plannedTable) findings() (lines []bycause.Key) {
 
 // findingRows returns the tables and the text of each cause among findings or, with detailed, of each finding.
 func findingRows(findings []bycause.Key, detailed bool) (rows [][]string) {
-	groups := bycause.Singly(findings)
-	if !detailed {
-		groups = bycause.Group(findings, func(k bycause.Key) bycause.Key { return k })
-	}
-
+	groups := bycause.GroupUnless(detailed, findings, func(k bycause.Key) bycause.Key { return k })
 	for _, group := range groups {
 		tables, text := group[0].Table, group[0].Text
 		if len(group) > 1 {

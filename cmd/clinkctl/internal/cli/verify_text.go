@@ -13,12 +13,9 @@ import (
 // writeProblems appends a line for each cause among a verification's problems or, with detailed, for
 // each problem.
 func writeProblems(text *strings.Builder, problems []pipeline.Finding, detailed bool) {
-	groups := bycause.Singly(problems)
-	if !detailed {
-		groups = bycause.Group(problems, func(f pipeline.Finding) bycause.Key {
-			return bycause.Key{Table: f.Table, Kind: f.Kind, Text: f.Detail}
-		})
-	}
+	groups := bycause.GroupUnless(detailed, problems, func(f pipeline.Finding) bycause.Key {
+		return bycause.Key{Table: f.Table, Kind: f.Kind, Text: f.Detail}
+	})
 
 	for _, group := range groups {
 		f := group[0]

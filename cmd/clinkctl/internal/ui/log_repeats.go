@@ -57,7 +57,7 @@ func (r *Repeats) Flush() {
 			c.logFirst("")
 			continue
 		}
-		tables := bycause.Tables(c.omitted, func(name string) string { return name })
+		tables := bycause.TableNames(c.omitted)
 		c.logFirst("likewise for " + tables + ", which --verbose logs singly; for example: ")
 	}
 	r.byCause, r.patterns, r.withheld = nil, nil, nil

@@ -12,8 +12,6 @@ const identifier = `[a-zA-Z_]\w*`
 
 // Regular expressions without groups, for lexers that must keep a variable in one token.
 const (
-	// Pattern matches a variable.
-	Pattern = `\{` + identifier + `(?::[^{}]*)?\}`
 	// CodePattern matches a variable in SQL or in a command. Braces have other uses there, as in the
 	// struct {key: 1}, so only dates take an argument, and a key's must start with a directive.
 	CodePattern = `\{(?:` + identifier + `|date:[^{}]*|key:%-?[a-zA-Z][^{}]*)\}`
@@ -22,7 +20,7 @@ const (
 )
 
 var (
-	variable     = regexp.MustCompile(Pattern)
+	variable     = regexp.MustCompile(`\{` + identifier + `(?::[^{}]*)?\}`)
 	codeVariable = regexp.MustCompile(CodePattern)
 	sqlVariable  = regexp.MustCompile(`\{` + CodePattern + `\}|` + CodePattern)
 )

@@ -101,7 +101,7 @@ func (r *Result) Fill(s *runstate.State) {
 		}
 		r.Sinks = append(r.Sinks, sink.To)
 	}
-	r.Rejected, r.Filtered, r.Tables = total.Rejected, total.Filtered, TablesOf(s)
+	r.Rejected, r.Filtered, r.Tables = total.Rejected, total.Filtered, tablesOf(s)
 	if n := s.Nulled(); n > 0 && s.Decision != runstate.Abort {
 		r.Warnings = append(r.Warnings, Count(n, "NaN or infinite value was", "NaN or infinite values were")+" written as null (option nonfinite)")
 	}

@@ -22,8 +22,8 @@ type TableResult struct {
 	Sinks    []string `json:"sinks"`
 }
 
-// TablesOf returns what a run has staged of each of its tables, or nil if it is not a run of many.
-func TablesOf(s *runstate.State) (tables []TableResult) {
+// tablesOf returns what a run has staged of each of its tables, or nil if it is not a run of many.
+func tablesOf(s *runstate.State) (tables []TableResult) {
 	recopied := plan.RecopiedTables(s.Begun)
 	for i, view := range s.ByStream() {
 		total := view.Totals()
@@ -94,17 +94,17 @@ func Combine(errs []error) error {
 // Problems is the cause of a failure that combines several.
 type Problems struct {
 	errs  []error
-	Lines []advice.Text // as the failure lists them
+	lines []advice.Text // as the failure lists them
 }
 
 // Error starts each problem on a new line.
 func (p Problems) Error() string {
 	var list strings.Builder
-	for _, line := range p.Lines {
+	for _, line := range p.lines {
 		list.WriteString("\n  " + line.String())
 	}
 	return list.String()
 }
 
-// Unwrap returns all problems, including those that Lines omits.
+// Unwrap returns all problems, including those that Error omits.
 func (p Problems) Unwrap() []error { return p.errs }

@@ -86,8 +86,10 @@ func (w warningWatch) redoHint(results []pipeline.Result) string {
 		return ""
 	}
 
+	p, _ := plan.Decode(r.State().Begun.Plan) // the run has just used it
+
 	// A job that follows its source's definitions warns of routine events, and copies tables by itself.
-	if p, _ := plan.Decode(r.State().Begun.Plan); p.CapturesChanges() && p.Follow && r.Rejected == 0 {
+	if p.CapturesChanges() && p.Follow && r.Rejected == 0 {
 		return ""
 	}
 
@@ -95,14 +97,13 @@ func (w warningWatch) redoHint(results []pipeline.Result) string {
 	if r.Key != "" { // the command may have exported other keys too
 		subject = fmt.Sprintf("Key %q", r.Key)
 	}
-	return subject + " is committed. " + howToRedo(r.State().Begun)
+	return subject + " is committed. " + howToRedo(r.State().Begun, p)
 }
 
 // howToRedo names the flags that replace a run's output, even if the job's settings, and with them
 // its generated name, have changed.
-func howToRedo(b *runstate.Begun) string {
+func howToRedo(b *runstate.Begun, p plan.Plan) string {
 	const redo = "To redo it with other settings or corrected data, "
-	p, _ := plan.Decode(b.Plan) // the run has just used it
 	_, hasTables := p.Records()
 	_, overwrite := advice.Overwriting(p.CommitCheckpoints)
 	if b.Again > 0 {

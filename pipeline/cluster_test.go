@@ -144,6 +144,18 @@ func TestClusterExportsAndRebuildsEveryShape(t *testing.T) {
 	}
 }
 
+func TestClusterNamesTheManifestsOfAPartialRun(t *testing.T) {
+	c := newCluster(t, newWorld(t, 1, clusterRows), "k", nil)
+	run := c.drainAt(isDecision)
+	c.loseStaged(t, run, 1)
+	want := c.worker().ResolveAll(t.Context(), run, "", runstate.AsLost, "test").Manifests
+
+	r := c.finish(pipeline.NeedsIntervention)
+	if r.Outcome != runstate.Partial || len(want) == 0 || !slices.Equal(r.Manifests, want) {
+		t.Errorf("the run is %s with the manifests %q, want %q", r.Outcome, r.Manifests, want)
+	}
+}
+
 // A coordinator stalls at each request in turn, while its successor completes the export.
 func TestClusterFencesStalledCoordinator(t *testing.T) {
 	for _, key := range keys {

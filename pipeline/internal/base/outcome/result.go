@@ -111,7 +111,11 @@ func (r *Result) Fill(s *runstate.State) {
 	if s.Ended != nil && s.Undone() {
 		r.Outcome = runstate.Aborted
 	}
+	r.FillManifests(b)
+}
 
+// FillManifests sets Manifests as the result's Outcome requires. b is the first record of its run.
+func (r *Result) FillManifests(b *runstate.Begun) {
 	r.Manifests = nil
 	if r.Outcome == runstate.Done || r.Outcome == runstate.Partial {
 		r.Manifests = ManifestsOf(b)

@@ -244,8 +244,8 @@ func (node *Node) SubmissionResults(id runstate.Token, name string) (results []o
 		if s.Code != outcome.Done && s.Reason == "" {
 			s.Reason = "a worker of an earlier version did not report the cause"
 		}
-		if state != nil && s.Outcome == runstate.Done {
-			s.Manifests = outcome.ManifestsOf(state.Begun)
+		if state != nil {
+			s.FillManifests(state.Begun)
 		}
 		s.SetState(state, s.Abandoned)
 		results = append(results, s.Result)

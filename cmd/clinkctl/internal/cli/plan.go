@@ -70,8 +70,7 @@ type planReport struct {
 	Unencrypted []string                `json:"unencrypted,omitempty"` // where a job with OpenPGP may still put plain rows
 	Execution   string                  `json:"execution,omitempty"`   // with --temporal
 
-	missing    []string // the tables that the source no longer has
-	unverified bool     // a destination could not be checked for an earlier export
+	unverified bool // a destination could not be checked for an earlier export
 }
 
 // sinkMemory is the peak buffer memory of a sink.
@@ -109,7 +108,6 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		p.Mirror[d.Path] = d.Value
 	}
 	p.Job = displayedPlan(p.Job)
-	p.Warnings = append(missingWarnings(p.missing, a.detailed()), p.Warnings...)
 	if wantsJSON(cmd) {
 		return a.printJSON(p)
 	}
@@ -232,7 +230,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 	e := a.engine(o.session.state)
 	var err error
 	if plan.ManyTables() {
-		err = p.addTables(ctx, e, o)
+		err = p.addTables(ctx, e, o, a.detailed())
 	} else {
 		err = p.addColumns(ctx, e, source)
 	}

@@ -40,7 +40,7 @@ type plannedSink struct {
 }
 
 // addTables is addColumns for a job of many tables.
-func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o request) error {
+func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o request, detailed bool) error {
 	found, err := e.InspectTables(ctx, o.job.Plan, o.key, o.again)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o reques
 		}
 		p.Tables = append(p.Tables, table)
 	}
-	p.missing = found.Missing
+	p.Warnings = append(missingWarnings(found.Missing, detailed), p.Warnings...)
 	return nil
 }
 

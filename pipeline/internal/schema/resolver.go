@@ -17,6 +17,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
@@ -236,7 +237,7 @@ func (r *resolution) infer(ctx context.Context) error {
 			Because("the source is empty, so its columns cannot be inferred")
 	}
 	if err := p.CheckPartitions(); err != nil {
-		return outcome.Fail(outcome.Usage, "", err).Because("partition_by is invalid for the source's columns")
+		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidPartitions)
 	}
 	if p.MayCopy(now) {
 		if p.Copied, err = r.Source.Copies(ctx); err != nil {

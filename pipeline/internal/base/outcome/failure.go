@@ -21,7 +21,7 @@ func KeyFailure(err error) error {
 		return Fail(NeedsIntervention, "", err).Because(cause.Damaged)
 	}
 	if Misconfigured(err) {
-		return Fail(Usage, "", err).Because("the destination cannot publish this export")
+		return Fail(Usage, "", err).Because(cause.Unpublishable)
 	}
 	return nil
 }

@@ -60,7 +60,7 @@ func (c connection) encode() (server, error) {
 	parsed, err := c.parseURL(*c.url)
 	switch {
 	case err != nil:
-		return server{}, outcome.Failf(outcome.Usage, "", "%s: %w", c.shown, err).Because("a URL is missing or invalid")
+		return server{}, outcome.Failf(outcome.Usage, "", "%s: %w", c.shown, err).Because(cause.InvalidURL)
 	case *c.env != "":
 		return server{Env: *c.env, Address: parsed.Address}, nil
 	case parsed.HasSecret:

@@ -28,7 +28,7 @@ type Operator struct {
 func (operator *Operator) Resume(ctx context.Context, names []string, opts run.ResumeOptions) []outcome.Result {
 	if err := runstate.CheckHome(operator.Store.FS, operator.Store.Dir); err != nil {
 		return []outcome.Result{outcome.FailedResult(outcome.Fail(outcome.Usage, "", err).
-			Because("the state directory cannot be locked reliably"))}
+			Because(cause.UnreliableLock))}
 	}
 	entries, err := operator.Store.Named(names)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -102,7 +103,7 @@ func (f *retention) checkKey(key string) error {
 	}
 	if related != nil {
 		return outcome.Failf(outcome.Usage, "", "cannot delete key %q: its export, run %s, %s; %s", key, related.Run, related.verdict.Why, f.remedy(related)).
-			Because("the key or its output belongs to another export")
+			Because(cause.ForeignExport)
 	}
 	f.Log.Warn("the job has no published export with this key, so there is nothing to delete", "key", key)
 	return nil

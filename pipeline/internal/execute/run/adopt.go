@@ -183,5 +183,5 @@ type Location struct {
 // not in the job's copy.
 func (at Location) Unfinished() error {
 	return outcome.Failf(outcome.NeedsIntervention, "", "run %s is unfinished or has no manifest in %s, which is a copy of %s. Finish it in the original and copy that again, or delete the copy's %s directory to give it its own ID",
-		at.Begun.Export(), at.Copy.To, at.Original, stage.Hidden).Because("the destination is a copy of another")
+		at.Begun.Export(), at.Copy.To, at.Original, stage.Hidden).Because(cause.CopiedDestination)
 }

@@ -22,7 +22,6 @@ import (
 
 // These are the causes that several failures share.
 const (
-	whyAborted       = "the run was aborted before its commit"
 	whyNoNextLink    = "the next checkpoint's run cannot be started"
 	whyNotOpened     = "a destination of the run cannot be opened"
 	whyStateReplaced = "the state directory was removed or replaced during the run"
@@ -67,11 +66,11 @@ func (ar *Active) classify(err error) error {
 	case ended && errors.Is(err, stage.ErrBusy):
 		return outcome.Fail(outcome.Locked, "", err).Because(cause.DestinationLocked)
 	case ended && outcome.Misconfigured(err):
-		return outcome.Fail(outcome.Usage, "", err).Because("the destination cannot publish this export")
+		return outcome.Fail(outcome.Usage, "", err).Because(cause.Unpublishable)
 	case ended && errors.Is(err, keyranges.ErrRedefined):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w; run the export again", run, err).Because(cause.Redefined)
 	case ended && errors.Is(err, publish.ErrSlotLost), ended && outdated:
-		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err).Because(whyAborted)
+		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err).Because(cause.Aborted)
 	}
 
 	// A source that cannot be read again, such as a pipe, was read only in part. Such a run is

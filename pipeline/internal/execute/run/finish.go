@@ -129,7 +129,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	case r.Outcome == runstate.Aborted && ar.next == nil && ar.State().Begun.Continues():
 		r.Failed(publish.ErrSlotLost) // the destination shows what became of the chain
 	case r.Outcome == runstate.Aborted && !opts.Abandon && ar.next == nil:
-		r.Failed(outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %s", r.Run, ar.State().Why).Because(whyAborted))
+		r.Failed(outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %s", r.Run, ar.State().Why).Because(cause.Aborted))
 	}
 	return r
 }

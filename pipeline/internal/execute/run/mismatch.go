@@ -66,7 +66,7 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 		diff = []string{"defaults differ between clinkctl versions"}
 	}
 	return outcome.Failf(outcome.Usage, "", "run %s %s with a different job configuration (%s). %s",
-		b.Export(), has, strings.Join(diff, "; "), remedy).Because("the export was started or committed with other settings")
+		b.Export(), has, strings.Join(diff, "; "), remedy).Because(cause.OtherSettings)
 }
 
 // These message fragments are the has and ways arguments of PlanMismatch.

@@ -196,7 +196,7 @@ func (c *Tracker) open(j *position.Job, from position.Start) error {
 	c.closeBatch()
 	if !c.useLog(j.Source) {
 		return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor")).
-			Because(request.CauseUnsupportedMode)
+			Because(cause.UnsupportedMode)
 	}
 	source.Close(j.Source) // the source's own snapshot would hold locks
 

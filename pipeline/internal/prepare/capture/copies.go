@@ -161,7 +161,7 @@ func (c *Tracker) resyncedTables(j *position.Job) (map[*request.Table]bool, erro
 		}
 		if !matched && len(j.Exceptions.Postponed) == 0 { // the pattern might match a postponed table
 			return nil, outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern).
-				Because(request.CauseUnmatchedPattern)
+				Because(cause.UnmatchedPattern)
 		}
 	}
 	return resynced, nil

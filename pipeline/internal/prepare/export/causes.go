@@ -4,7 +4,6 @@ import "github.com/clinkctl/clinkctl/internal/message/cause"
 
 // The causes that several checks of this package report.
 const (
-	causeOtherSettings   cause.Cause = "the export was started or committed with other settings"
 	causeSameDestination cause.Cause = "two destinations are the same"
 	causeLifecycle       cause.Cause = "a lifecycle rule would delete the job's commit records"
 )

@@ -127,7 +127,7 @@ func checkDatabase(req *request.Request, b *runstate.Begun) error {
 	if differs := req.OtherDatabase(b); differs != "" {
 		return outcome.Failf(outcome.Usage, "",
 			"key %q is already used: %s. Name each database in its URL, and give each its own key or destination",
-			req.Key, differs).Because(request.CauseOtherDatabase)
+			req.Key, differs).Because(cause.OtherDatabase)
 	}
 	return req.CheckUser(b)
 }

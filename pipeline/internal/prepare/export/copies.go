@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
@@ -117,7 +118,7 @@ func (pl *placer) locateMark(ctx context.Context, mark *publish.Mark) (run.Locat
 	known := pl.Store.Entry(at.Begun.Job, mark.Run)
 	if pl.req.Plan.Overwrite && !errors.Is(known.Err, runstate.ErrNoRun) {
 		return at, outcome.Failf(outcome.Usage, "", "cannot overwrite run %s, which this state knows in %s: %s",
-			mark.Run, at.Original, copyAdvice(at)).Because("the destination is a copy of another")
+			mark.Run, at.Original, copyAdvice(at)).Because(cause.CopiedDestination)
 	}
 
 	if !pl.copyWarned {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -264,7 +265,7 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 		return nil, outcome.Failf(outcome.Usage, "",
 			"interrupted run %s exported the same source files to the same destination with a different job configuration; "+
 				"no new export was started, because it would duplicate their rows. To export them anyway, use --again %d",
-			r.Run, req.Again+1).Because(causeOtherSettings)
+			r.Run, req.Again+1).Because(cause.OtherSettings)
 	}
 	return nil, nil
 }
@@ -280,7 +281,7 @@ func (c *command) reportOther(r outcome.Result, why string) {
 		c.leaveToStatus(r, "its source has changed")
 	case abortedOnPurpose:
 		r.Failed(outcome.Failf(outcome.Unavailable, "", "the run was interrupted, and then aborted (%s)", why).
-			Because("the run was aborted before its commit"))
+			Because(cause.Aborted))
 		c.leaveToStatus(r, why)
 	case r.Code != outcome.Done || completedNow:
 		c.others = append(c.others, r)
@@ -371,7 +372,7 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 			verb = "resume"
 		}
 		err = outcome.Fail(outcome.Usage, c.Command("%s %s", verb, b.Export()), err).
-			Because(causeOtherSettings)
+			Because(cause.OtherSettings)
 	}
 	if err != nil {
 		return nil, errors.Join(err, ar.Close())

@@ -64,7 +64,7 @@ func (exporter *Exporter) CompareTables(ctx context.Context, spec plan.Plan, aga
 	if errors.Is(err, errNothingExported) {
 		err = outcome.Failf(outcome.NeedsIntervention, "",
 			"job %s has no position at its destinations; check its settings, or run it first",
-			spec.Name).Because(request.CauseLacksPosition)
+			spec.Name).Because(cause.LacksPosition)
 	}
 	return result, err
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
@@ -82,7 +83,7 @@ func checkBookmarkKept(req *request.Request, runs []runstore.Entry) error {
 	for _, r := range runs {
 		if b := r.Begun(); r.Committed() && b.Position != nil && req.SharesSink(b) {
 			return outcome.Failf(outcome.Usage, "", "this job has a bookmark, so without it the command would repeat the rows of run %s; add %s, or use another name",
-				b.Run, advice.Value("incremental", "bookmark")).Because(request.CauseOtherCursor)
+				b.Run, advice.Value("incremental", "bookmark")).Because(cause.OtherCursor)
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -44,7 +45,7 @@ func (exporter *Exporter) ReportPosition(ctx context.Context, spec plan.Plan, ag
 	if spec.Incremental == nil {
 		return report, outcome.Failf(outcome.Usage, exporter.Command("history %s", exporter.Job()),
 			"job %s is not incremental, so it has no position",
-			spec.Name).Because("the command does not apply to this kind of job")
+			spec.Name).Because(cause.WrongJobKind)
 	}
 
 	err := exporter.withDraft(ctx, spec, "", again, func(pl *placer) error {
@@ -207,7 +208,7 @@ func (d draft) checkKeyFree(ctx context.Context, t *table) error {
 		}
 		if taken != nil {
 			return outcome.Failf(outcome.Usage, "", "key %q at %s belongs to run %s of another job, so the rows would be duplicated; use another key, or leave the table out with --exclude-tables",
-				t.Key, s.To, taken.Run).Because(request.CauseForeignExport)
+				t.Key, s.To, taken.Run).Because(cause.ForeignExport)
 		}
 	}
 	return nil

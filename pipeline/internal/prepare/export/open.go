@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -75,7 +76,7 @@ func (o *opened) openSinksOf(ctx context.Context, t *openTable) (err error) {
 
 		folders, err := p.PartitionPattern(s)
 		if err != nil {
-			return outcome.Fail(outcome.Usage, "", err).Because("partition_by is invalid for the source's columns")
+			return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidPartitions)
 		}
 		t.ids = append(t.ids, runstate.SinkID{To: s.To, Identity: sink.Identity(), Rejects: s.Rejects, Folders: folders})
 	}

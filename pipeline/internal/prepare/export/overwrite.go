@@ -14,7 +14,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
-	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -187,7 +186,7 @@ func (pl *placer) planOverwrite(ctx context.Context) error {
 	if len(pl.Supersedes) == 0 && !slices.Contains(req.Plan.Owns, string(taken.Run)) {
 		return outcome.Failf(outcome.Usage, "", "key %q belongs to run %s, which may still commit at a destination that has been removed or recreated since. "+
 			"Restore that destination or, if it is gone for good, run `%s --owns %s`", req.Key, taken.Run, overwriteCommand(req), taken.Run).
-			Because(request.CauseForeignExport)
+			Because(cause.ForeignExport)
 	}
 	pl.Follows = cmp.Or(pl.Follows, taken.Run) // the new run inherits that run's claims on the key
 	return nil
@@ -220,7 +219,7 @@ func foreignExport(key string, why advice.Text, runs ...runstate.Token) error {
 	}
 	return outcome.Failf(outcome.Usage, "",
 		"cannot overwrite key %q: its export, run %s, %s. Use a different key to keep both; to delete and replace that export, add%s",
-		key, runs[0], why, flags).Because(request.CauseForeignExport)
+		key, runs[0], why, flags).Because(cause.ForeignExport)
 }
 
 // supersede adds to pl.Supersedes the runs of one sequence whose output may not have been deleted
@@ -273,11 +272,11 @@ func checkScopes(ctx context.Context, ledger *history.Ledger, old *runstate.Stat
 			return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: run %s wrote the rows of %s where %s, and %s (%s) would leave some of them. "+
 				"Use the earlier condition or, to move the key, first overwrite it with that condition, a source without rows and --on-empty write",
 				old.Begun.Key, old.Begun.Export(), now.To, was.Records.Scope, advice.Key("replace_where"), now.Records.Scope).
-				Because(request.CauseIrreplaceable)
+				Because(cause.Irreplaceable)
 		case has:
 			return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: run %s replaced all of %s, and %s (%s) would leave some of its rows. To replace only that part, use a new key",
 				old.Begun.Key, old.Begun.Export(), now.To, advice.Key("replace_where"), now.Records.Scope).
-				Because(request.CauseIrreplaceable)
+				Because(cause.Irreplaceable)
 		}
 	}
 	return nil
@@ -291,7 +290,7 @@ func (o *opened) checkLinks(ctx context.Context) error {
 			err := sinks.CheckLinks(ctx, sink, old.Files[sink.Identity()])
 			if errors.Is(err, stage.ErrLinked) {
 				return outcome.Failf(outcome.Usage, "", "cannot overwrite run %s: %w", old.Run, err).
-					Because(request.CauseIrreplaceable)
+					Because(cause.Irreplaceable)
 			}
 			if err != nil {
 				return outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)

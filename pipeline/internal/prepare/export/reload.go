@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -32,7 +33,7 @@ func holdings(ctx context.Context, req *request.Request, ledger *history.Ledger,
 		case whole == nil && part && s.Appends():
 			return nil, false, outcome.Failf(outcome.Usage, "",
 				"%s has only some checkpoints of key %q, which --overwrite cannot delete. %s",
-				s.To, req.Key, req.Plan.OverwriteRefusal()).Because(request.CauseIrreplaceable)
+				s.To, req.Key, req.Plan.OverwriteRefusal()).Because(cause.Irreplaceable)
 		case whole == nil:
 			lacking = true
 		case s.Appends():
@@ -71,7 +72,7 @@ func (pl *placer) leaveOutFullSinks(ctx context.Context) error {
 	reloads := len(runs) > 0 && lacking
 	if !reloads && !p.OnlyScopedTables() {
 		return outcome.Failf(outcome.Usage, "", "%s", p.OverwriteRefusal()).
-			Because(request.CauseIrreplaceable)
+			Because(cause.Irreplaceable)
 	}
 
 	for _, to := range full {
@@ -127,7 +128,7 @@ func (d draft) leaveOutFullMembers(ctx context.Context, at placement) error {
 
 	if !reloads.Load() || len(tables.All) == 0 {
 		return outcome.Failf(outcome.Usage, "", "%s", tables.Left[0].Plan.OverwriteRefusal()).
-			Because(request.CauseIrreplaceable)
+			Because(cause.Irreplaceable)
 	}
 	d.Log.Warn("the appended tables that still have this key's rows are left as they are, so they and the others come from different snapshots",
 		"tables", len(tables.Left))

@@ -115,7 +115,7 @@ func (a *amendment) move(ctx context.Context) (at history.Position, err error) {
 	if a.Plan.CapturesChanges() && !wholeRun {
 		return at, outcome.Failf(outcome.Usage, "",
 			"a position in a log can only be taken over from a run, for all tables; to export rows again, run `%s`",
-			ResyncCommand(a.Env)).Because("the command does not apply to this kind of job")
+			ResyncCommand(a.Env)).Because(cause.WrongJobKind)
 	}
 
 	// "current" keeps the value of a cursor, but lowers it if the source has fallen behind it.

@@ -161,7 +161,7 @@ func (c *cursor) advance(ctx context.Context) error {
 	windowed, ok := c.Source.(source.Windowed)
 	if !ok {
 		return outcome.Failf(outcome.Usage, "", "%s needs a database source", advice.Value("incremental", "cursor")).
-			Because(request.CauseUnsupportedMode)
+			Because(cause.UnsupportedMode)
 	}
 
 	low := at.High
@@ -213,7 +213,7 @@ func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start
 			return outcome.Failf(outcome.Usage, "",
 				"it is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`",
 				at.Cursor, column.Column, t.MoveCommand(t.Name, "VALUE")).
-				Because(request.CauseOtherCursor)
+				Because(cause.OtherCursor)
 		}
 
 		if j.Exceptions.Copies[t.Name] {

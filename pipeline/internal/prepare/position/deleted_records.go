@@ -9,7 +9,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -73,7 +72,7 @@ func (j *Job) deletedRecordsError(ctx context.Context, at history.Position) erro
 func (s *search) remainingFiles(ctx context.Context) (history.Position, error) {
 	if !s.own.holdsPosition() {
 		return history.Position{}, outcome.Failf(outcome.Usage, "", "this job has no current position; use a run ID, %s, %s or a time",
-			plan.StartBeginning, plan.StartNow).Because(request.CauseLacksPosition)
+			plan.StartBeginning, plan.StartNow).Because(cause.LacksPosition)
 	}
 
 	at, err := s.Ledger.PositionAt(ctx, s.own.Key, s.own.Mark.State())

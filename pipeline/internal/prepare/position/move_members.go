@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -112,7 +113,7 @@ func (j *Job) moveMember(ctx context.Context, t *request.Table, earlier map[stri
 		if from.Cursor != at.Cursor {
 			return outcome.Failf(outcome.Usage, "",
 				"that position is a value of cursor %q, not of %q; set a value of the new one with `%s`",
-				from.Cursor, at.Cursor, t.MoveCommand(t.Name, "VALUE")).Because(request.CauseOtherCursor)
+				from.Cursor, at.Cursor, t.MoveCommand(t.Name, "VALUE")).Because(cause.OtherCursor)
 		}
 		rows, err := j.checkMember(ctx, t, from)
 		if err != nil {

@@ -112,7 +112,7 @@ func (l *load) open(ctx context.Context, j *Job, step *Step, from Start) error {
 	if !ok {
 		source.Close(src)
 		return outcome.Failf(outcome.Usage, "", "the %s source cannot be read in ranges; use %s",
-			p.Source.Connector, advice.Value("commit", "run")).Because(request.CauseUnsupportedMode)
+			p.Source.Connector, advice.Value("commit", "run")).Because(cause.UnsupportedMode)
 	}
 
 	step.Source = src

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
-	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -126,7 +126,7 @@ func (a *amendment) replace(s *runstate.State) error {
 	if tables := history.TableSinks(p); len(tables) > 0 {
 		return outcome.Failf(outcome.Usage, "",
 			"cannot replace the rows of run %s, because the rows in %s do not record their file. Delete the file's rows yourself, and run the job once with --on-changed-file export",
-			b.Export(), tables[0].To).Because(request.CauseIrreplaceable)
+			b.Export(), tables[0].To).Because(cause.Irreplaceable)
 	}
 	if verdict := run.Ownership(p, b); !verdict.Replaceable() && !a.Compare(b).SameFilter {
 		flags := fmt.Sprintf("--owns %s --redo-file", b.Export())
@@ -136,7 +136,7 @@ func (a *amendment) replace(s *runstate.State) error {
 		return outcome.Failf(outcome.Usage, "",
 			"run %s has rows of these files, but %s and has another filter. To delete its output, run `%s`",
 			b.Export(), verdict.Why, a.AmendCommand(flags, p.Amendment.Redo...)).
-			Because(request.CauseForeignExport)
+			Because(cause.ForeignExport)
 	}
 
 	a.step.Supersedes = append(a.step.Supersedes, history.FilesOf(s))

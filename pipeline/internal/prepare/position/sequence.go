@@ -191,17 +191,17 @@ func (s *search) compareSettings(last *runstate.Begun) error {
 	if p.CapturesChanges() && last.Position.Cursor != runstate.LogCursor {
 		return outcome.Failf(outcome.Usage, "",
 			"this source is exported by a cursor, whose position does not apply to its log; restore that, or start again with `%s`. %s",
-			ResyncCommand(s.Env), ResyncEffect).Because(request.CauseOtherCursor)
+			ResyncCommand(s.Env), ResyncEffect).Because(cause.OtherCursor)
 	}
 	if column := cursorOf(p); last.Position.Cursor != column {
 		return outcome.Failf(outcome.Usage, "",
 			"this source is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`",
-			last.Position.Cursor, column, s.moveCommand("VALUE")).Because(request.CauseOtherCursor)
+			last.Position.Cursor, column, s.moveCommand("VALUE")).Because(cause.OtherCursor)
 	}
 	if differs := s.OtherDatabase(last); differs != "" {
 		return outcome.Failf(outcome.Usage, "",
 			"%s, so its position does not apply. Name each database in its URL or, if it has only moved, run `%s`",
-			differs, s.moveCommand(string(last.Export()))).Because(request.CauseOtherDatabase)
+			differs, s.moveCommand(string(last.Export()))).Because(cause.OtherDatabase)
 	}
 	if changed := p.ChangedEnv(similar.Plan); changed != nil {
 		return outcome.Failf(outcome.Usage, "",

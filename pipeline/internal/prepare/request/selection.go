@@ -113,7 +113,7 @@ func (ts *Tables) Choose(texts []string, among string) error {
 		}
 		if !matched {
 			return outcome.Failf(outcome.Usage, "", "--for-table %s matches none of %s: %s", text, among, outcome.Abbreviate(names)).
-				Because(CauseUnmatchedPattern)
+				Because(cause.UnmatchedPattern)
 		}
 	}
 

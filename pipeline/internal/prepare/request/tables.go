@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
@@ -130,7 +131,7 @@ func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *ru
 	src, ok := req.Source.(tableset.Source)
 	if !ok {
 		return outcome.Failf(outcome.Usage, "", "the %s source cannot export many tables; use --from-table", req.Plan.Source.Connector).
-			Because(CauseUnsupportedMode)
+			Because(cause.UnsupportedMode)
 	}
 
 	done := stall.Wait(ctx, "list the tables of source", req.Plan.Source.Path)

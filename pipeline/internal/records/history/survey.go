@@ -147,7 +147,7 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 		v.addUnjournaled(ctx)
 	case slices.ContainsFunc(v.Plan.Sinks, func(s plan.Sink) bool { return s.To == "" }):
 		return nil, outcome.Failf(outcome.Usage, "", "a destination's URL is missing or invalid; check the job with clinkctl plan").
-			Because("a URL is missing or invalid")
+			Because(cause.InvalidURL)
 	default:
 		v.addPlanned(ctx)
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// ManifestsOf returns the path or URL of a completed run's manifest for each destination of files.
+// manifestsOf returns the path or URL of a completed run's manifest for each destination of files.
 // Tables and topics keep theirs among their own records, which have no such address.
-func ManifestsOf(b *runstate.Begun) (addresses []string) {
+func manifestsOf(b *runstate.Begun) (addresses []string) {
 	p, _ := outline.Plan(b) // the run could not have ended with an unreadable plan
 	for _, s := range p.RowSinks() {
 		if s.Records != nil {

@@ -118,7 +118,7 @@ func (r *Result) Fill(s *runstate.State) {
 func (r *Result) FillManifests(b *runstate.Begun) {
 	r.Manifests = nil
 	if r.Outcome == runstate.Done || r.Outcome == runstate.Partial {
-		r.Manifests = ManifestsOf(b)
+		r.Manifests = manifestsOf(b)
 	}
 }
 

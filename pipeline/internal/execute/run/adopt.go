@@ -70,10 +70,11 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 		r.Failed(outcome.Fail(outcome.Incomplete, runner.Command("resume %s", mark.Run), err).Because(cause.Records))
 	case recorded == runstate.Done:
 		r.Outcome, r.Pending = recorded, 0
-		r.Manifests = outcome.ManifestsOf(b)
+		r.FillManifests(b)
 		runner.Log.Debug("key already committed", "run", mark.Run)
 	case recorded == runstate.Partial:
 		r.Outcome, r.Pending = recorded, 0
+		r.FillManifests(b)
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, "", outcome.PartialElsewhere, r.Run, outcome.RedoHint(b)).Because(cause.Partial))
 	case forgotten:
 		r.Outcome, r.Pending = runstate.Done, 0

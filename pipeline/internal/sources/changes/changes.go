@@ -151,7 +151,7 @@ type Window struct {
 // The errors of Begin, beside *Diverged.
 var (
 	ErrDryRun = errors.New("dry run")
-	ErrRetry  = errors.New("a table was altered while the run started")
+	ErrRetry  = errors.New("a table was altered while the run started; run the job again once the migrations have ended")
 	// ErrInUse is not stage.ErrBusy, because each further attempt would hold up the application.
 	ErrInUse = errors.New("another transaction is using it")
 )

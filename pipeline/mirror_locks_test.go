@@ -184,3 +184,20 @@ func TestLockKeepsAnUnfinishedCopy(t *testing.T) {
 		}
 	})
 }
+
+func TestComparisonDoesNotWaitForALockedTable(t *testing.T) {
+	w := newShop(t, byLog)
+	w.job["on_table_error"] = "postpone"
+	w.job["postpone_after"] = "10m"
+	w.sync()
+	w.source.SetFault("orders", logtest.Locked)
+
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+		_, err := e.CompareTables(ctx, p, 0, &pipeline.Activity{})
+		if ctx.Err() != nil {
+			t.Errorf("the comparison has kept trying the locked table: %v", err)
+		}
+	})
+}

@@ -124,7 +124,7 @@ func listNames(tables []string) string {
 	if len(tables) <= bycause.Few {
 		return strings.Join(tables, ", ")
 	}
-	return bycause.Tables(tables, func(name string) string { return name })
+	return bycause.TableNames(tables)
 }
 
 // notice describes the tables that begin to use a fallback, or is empty.

@@ -78,6 +78,7 @@ func common(s *settings) *upsert.Settings { return &s.Settings }
 
 // Backend returns the backend for postgres:// URLs.
 func Backend(env Env) stage.Backend {
+	env.Random = stage.Locked(env.Random)
 	env.Heartbeat = cmp.Or(env.Heartbeat, time.Second)
 	b := &backend{env: env, pools: pools{byURL: map[string]*pool{}}}
 

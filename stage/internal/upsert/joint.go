@@ -35,18 +35,6 @@ type Member interface {
 	features.NoteReplacer
 }
 
-// Load is one table's part of a joint load. Its store must accept a nil Swap.Old in a transaction.
-type Load struct {
-	Sink    *Sink
-	Handles []runstate.Handle
-}
-
-// Committed reports whether the table has the run's receipt.
-func (l Load) Committed(ctx context.Context) (bool, error) {
-	r, err := l.Sink.receiptOf(ctx, l.Handles[0])
-	return r.stored != nil, err
-}
-
 // JointTx is the transaction of a joint load.
 type JointTx interface {
 	opentx.Tx
@@ -76,28 +64,25 @@ func (s *Sink) blame(err error) error {
 	return &TableError{s.cfg.Table, tablename.Blame(s.cfg.Place.To, err)}
 }
 
-// jointTable is a Load and its uncommitted receipt.
+// jointTable is one table's part of a joint load, with its uncommitted receipt. Its store must accept
+// a nil Swap.Old in a transaction.
 type jointTable struct {
-	Load
+	sink    *Sink
+	handles []runstate.Handle
 	receipt
 }
 
-// loadJointly writes tables that are not Committed, given parents first, and leaves the transaction
+// loadJointly writes tables that have no receipt, given parents first, and leaves the transaction
 // open. After ErrConflict, the caller rolls back and starts over.
 //
 // decided says whether the run has already decided to commit. Before the decision, a newer replace
 // of a table causes stage.ErrSuperseded. After it, that table keeps the newer rows.
-func loadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) error {
-	var tables []*jointTable
-	for _, load := range loads {
-		tables = append(tables, &jointTable{Load: load})
-	}
-
+func loadJointly(ctx context.Context, tx JointTx, tables []*jointTable, decided bool) error {
 	// Runs lock their tables in one order, so they cannot deadlock.
 	byIdentity := slices.SortedFunc(slices.Values(tables), func(a, b *jointTable) int {
-		return cmp.Compare(a.Sink.Identity(), b.Sink.Identity())
+		return cmp.Compare(a.sink.Identity(), b.sink.Identity())
 	})
-	lock := func(t *jointTable) error { return t.lock(ctx, tx.Records(t.Sink.store), decided) }
+	lock := func(t *jointTable) error { return t.lock(ctx, tx.Records(t.sink.store), decided) }
 	if err := eachTable(byIdentity, lock); err != nil {
 		return err
 	}
@@ -109,20 +94,20 @@ func loadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) er
 	var replaced []*jointTable
 	var stores []Store
 	for _, t := range slices.Backward(tables) {
-		if t.Sink.replaces() {
+		if t.sink.replaces() {
 			replaced = append(replaced, t)
-			stores = append(stores, t.Sink.store)
+			stores = append(stores, t.sink.store)
 		}
 	}
 	if err := tx.CheckDeletes(ctx, stores); err != nil {
 		return err
 	}
-	if err := eachTable(replaced, func(t *jointTable) error { return t.clear(ctx, tx.Records(t.Sink.store)) }); err != nil {
+	if err := eachTable(replaced, func(t *jointTable) error { return t.clear(ctx, tx.Records(t.sink.store)) }); err != nil {
 		return err
 	}
 
 	return eachTable(tables, func(t *jointTable) error {
-		return t.Sink.guarded(ctx, func() error { return t.load(ctx, tx) })
+		return t.sink.guarded(ctx, func() error { return t.load(ctx, tx) })
 	})
 }
 
@@ -131,7 +116,7 @@ func loadJointly(ctx context.Context, tx JointTx, loads []Load, decided bool) er
 func eachTable(tables []*jointTable, do func(*jointTable) error) error {
 	for _, t := range tables {
 		if err := do(t); err != nil {
-			return t.Sink.blame(err)
+			return t.sink.blame(err)
 		}
 	}
 	return nil
@@ -140,14 +125,14 @@ func eachTable(tables []*jointTable, do func(*jointTable) error) error {
 // lock inserts the table's receipt, which makes other processes that load the same run wait, and its
 // list of files. For a replace, it also locks out other runs.
 func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) {
-	if t.run, _, err = t.Sink.decode(t.Handles[0]); err != nil {
+	if t.run, _, err = t.sink.decode(t.handles[0]); err != nil {
 		return err
 	}
-	for _, h := range t.Handles {
+	for _, h := range t.handles {
 		t.files = append(t.files, fileOf(h))
 	}
 
-	t.Base = t.Sink.cfg.Now().UnixMicro()
+	t.Base = t.sink.cfg.Now().UnixMicro()
 	if err := tx.Swap(ctx, t.advance()); err != nil {
 		return err
 	}
@@ -158,7 +143,7 @@ func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) 
 	if errors.Is(err, ErrConflict) {
 		return fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receiptRecord(t.run))
 	}
-	if err != nil || !t.Sink.replaces() {
+	if err != nil || !t.sink.replaces() {
 		return err
 	}
 
@@ -170,7 +155,7 @@ func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) 
 // newer replace covers its rows, takeTurn completes the receipt, so that the table is not loaded.
 func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
 	var c claim
-	old, err := t.Sink.load(ctx, ClaimRecord, &c)
+	old, err := t.sink.load(ctx, ClaimRecord, &c)
 	if err != nil {
 		return err
 	}
@@ -186,9 +171,9 @@ func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
 	}
 
 	if !decided {
-		return t.Sink.checkReplace(ctx, t.run)
+		return t.sink.checkReplace(ctx, t.run)
 	}
-	if dropped, err := t.Sink.yieldToNewer(ctx, &t.receipt, 0); !dropped {
+	if dropped, err := t.sink.yieldToNewer(ctx, &t.receipt, 0); !dropped {
 		return err
 	}
 	return tx.Swap(ctx, t.advance())
@@ -196,7 +181,7 @@ func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
 
 // clear deletes the rows that the run replaces, and notes their number in the receipt.
 func (t *jointTable) clear(ctx context.Context, tx Tx) (err error) {
-	t.Replaced = &replaced{Scope: t.Sink.cfg.ReplaceWhere}
+	t.Replaced = &replaced{Scope: t.sink.cfg.ReplaceWhere}
 	t.Replaced.Removed, err = tx.(Clearer).Clear(ctx)
 	return err
 }
@@ -205,18 +190,18 @@ func (t *jointTable) clear(ctx context.Context, tx Tx) (err error) {
 func (t *jointTable) load(ctx context.Context, joint JointTx) error {
 	t.Upserts = totalRows(t.files)
 	if t.Upserts > 0 {
-		opened, err := t.Sink.table(ctx, t.Handles)
+		opened, err := t.sink.table(ctx, t.handles)
 		if err != nil {
 			return err
 		}
 		defer release(opened)
 
 		table := opened.(SQLTable)
-		if err := t.Sink.insertAll(ctx, table, joint.Rows(table), t.Handles); err != nil {
+		if err := t.sink.insertAll(ctx, table, joint.Rows(table), t.handles); err != nil {
 			return err
 		}
 	}
 
 	t.File = len(t.files)
-	return joint.Records(t.Sink.store).Swap(ctx, t.advance())
+	return joint.Records(t.sink.store).Swap(ctx, t.advance())
 }

@@ -41,7 +41,7 @@ func (j JointLoader) load(ctx context.Context, tables []features.TableLoad, deci
 			return nil, err
 		}
 
-		tx, err := j.Begin(ctx, pending[0].Sink.store)
+		tx, err := j.Begin(ctx, pending[0].sink.store)
 		if err != nil {
 			return nil, err
 		}
@@ -59,22 +59,22 @@ func (j JointLoader) load(ctx context.Context, tables []features.TableLoad, deci
 }
 
 // uncommitted returns the tables that have staged files but no receipt, parents first.
-func (j JointLoader) uncommitted(ctx context.Context, tables []features.TableLoad) ([]Load, error) {
+func (j JointLoader) uncommitted(ctx context.Context, tables []features.TableLoad) ([]*jointTable, error) {
 	var sinks []stage.Sink
-	var pending []Load
+	var pending []*jointTable
 	for _, table := range tables {
 		if len(table.Handles) == 0 {
 			continue
 		}
 
-		load := Load{Sink: j.SinkOf(table.Table), Handles: table.Handles}
-		committed, err := load.Committed(ctx)
+		s := j.SinkOf(table.Table)
+		r, err := s.receiptOf(ctx, table.Handles[0])
 		if err != nil {
 			return nil, err
 		}
-		if !committed {
+		if r.stored == nil {
 			sinks = append(sinks, table.Table)
-			pending = append(pending, load)
+			pending = append(pending, &jointTable{sink: s, handles: table.Handles})
 		}
 	}
 
@@ -83,7 +83,7 @@ func (j JointLoader) uncommitted(ctx context.Context, tables []features.TableLoa
 		return nil, err
 	}
 
-	var sorted []Load
+	var sorted []*jointTable
 	for _, i := range order {
 		sorted = append(sorted, pending[i])
 	}

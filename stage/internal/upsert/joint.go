@@ -137,11 +137,9 @@ func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) 
 		return err
 	}
 
-	// The list of files commits with the receipt, so it exists alone only if the receipt was
-	// removed.
 	err = tx.Swap(ctx, Swap{Name: filesRecord(t.run), New: marshal(t.files)})
 	if errors.Is(err, ErrConflict) {
-		return fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receiptRecord(t.run))
+		return missingReceipt(t.run)
 	}
 	if err != nil || !t.sink.replaces() {
 		return err

@@ -395,10 +395,9 @@ func (x *mirrorTx) insertReceipts(ctx context.Context) error {
 		return x.tables[failed].blame(err)
 	}
 
-	// The list of files commits with the receipt, so it exists alone only if the receipt was removed.
 	failed, err := x.shared.Insert(ctx, lists)
 	if errors.Is(err, ErrConflict) {
-		err = fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receipts[failed].Name)
+		err = missingReceipt(x.tables[failed].receipt.run)
 	}
 	if err != nil {
 		return x.tables[failed].blame(err)

@@ -11,7 +11,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/loading"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -67,13 +66,8 @@ func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, unti
 			return cmp.Or(p.applying.Wait(), err)
 		})
 	})
-
-	// A run that has decided to commit can no longer be refused: it waits for an operator.
-	if errors.Is(err, stage.ErrRefused) {
-		err = advice.Errorf("%w: %v", stage.ErrRejected, err)
-	}
 	if err != nil || !complete {
-		return err
+		return afterDecision(err)
 	}
 	return s.Release(ctx, run)
 }

@@ -144,6 +144,12 @@ func (s *Sink) earlierChanges(ctx context.Context, c claim, run runstate.Token) 
 
 var errUnclaimed = fmt.Errorf("%w: it has neither the run's claim nor its receipt, as after a restore from a backup; resolve the run as lost and export again", stage.ErrRejected)
 
+// missingReceipt returns the error for a transaction that has inserted a run's receipt, but finds its
+// list of files already there. The two commit together, so the earlier receipt must have been removed.
+func missingReceipt(run runstate.Token) error {
+	return fmt.Errorf("%w: the metadata record %s is missing; restore it", stage.ErrRejected, receiptRecord(run))
+}
+
 // keyed reports whether rows are upserted by a primary key.
 func (s *Sink) keyed() bool { return len(s.cfg.PrimaryKey) > 0 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 const (
@@ -139,8 +140,7 @@ func (s *store) whileAltering(ctx context.Context, attempt func(*sql.Conn) error
 
 	err = alter.LockPolicy(ctx, s.lockTimeout).Do(ctx, func() error { return attempt(conn) })
 	if errors.Is(err, stage.ErrBusy) {
-		err = advice.Errorf("alter table %s: %w; retry when the other transaction has ended, or wait longer, for example with %s",
-			s.name, err, longerLockTimeout())
+		err = advice.Errorf("alter table %s: %w; %s", s.name, err, upsert.LockAdvice(backendName))
 	}
 	return err
 }

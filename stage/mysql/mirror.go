@@ -80,8 +80,7 @@ func (s *store) explainBusy(err error) error {
 	if !s.IsBusy(err) {
 		return err
 	}
-	return advice.Errorf("%w: %w; retry when the other transaction has ended, or wait longer, for example with %s",
-		stage.ErrBusy, err, longerLockTimeout())
+	return advice.Errorf("%w: %w; %s", stage.ErrBusy, err, upsert.LockAdvice(backendName))
 }
 
 // BeginShared begins the transaction in which a run applies its changes to all its mirrors.
@@ -186,6 +185,3 @@ func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stam
 	}
 	return stamp, err
 }
-
-// longerLockTimeout is the setting to suggest after a wait for a lock has timed out.
-func longerLockTimeout() advice.Setting { return advice.ConnectorValue("mysql", "lock_timeout", "10m") }

@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // maxVarchar is the highest length that a varchar can declare.
@@ -87,8 +88,7 @@ func (b tables) alterTable(
 
 	_, statements, err = c.applyPlan(ctx, dryRun, addresses, plan)
 	if errors.Is(err, stage.ErrBusy) {
-		err = advice.Errorf("alter table %s: %w%s; retry when the other transaction has ended, or wait longer, for example with %s",
-			r.name, err, c.lockHolders(ctx, r, ""), longerLockTimeout())
+		err = advice.Errorf("alter table %s: %w%s; %s", r.name, err, c.lockHolders(ctx, r, ""), upsert.LockAdvice(backendName))
 	}
 
 	if err = errors.Join(dbconn.Refuse(err), c.close()); err != nil {

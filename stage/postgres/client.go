@@ -126,9 +126,7 @@ func (c *client) request(ctx context.Context, f func(context.Context, *pgconn.Pg
 // locks.
 func (c *client) noteLockTimeout(ctx context.Context, err error) error {
 	if sqlState(err) == lockNotAvailable {
-		yield.TimedOut(ctx, c.lockTimeout,
-			advice.Errorf("%w: %w; retry when the other transaction has ended, or wait longer, for example with %s",
-				stage.ErrBusy, err, longerLockTimeout()))
+		yield.TimedOut(ctx, c.lockTimeout, advice.Errorf("%w: %w; %s", stage.ErrBusy, err, upsert.LockAdvice(backendName)))
 	}
 	return err
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // SQLSTATE codes.
@@ -88,8 +89,7 @@ func (s *sink) explain(ctx context.Context, err error, before int64) error {
 	case !ok:
 		return err
 	case e.Code == lockNotAvailable || e.Code == deadlock:
-		err = advice.Errorf("%w: %s%s; retry when the other transaction has ended, or wait longer, for example with %s",
-			stage.ErrBusy, e.Message, s.blockers(ctx), longerLockTimeout())
+		err = advice.Errorf("%w: %s%s; %s", stage.ErrBusy, e.Message, s.blockers(ctx), upsert.LockAdvice(backendName))
 		yield.TimedOut(ctx, s.lockTimeout, err)
 	case isRowError(e):
 		rejected := s.rowError(e, before)
@@ -165,9 +165,4 @@ func (c *client) lockHolders(ctx context.Context, r relation, except string) str
 	}
 
 	return "; " + r.name + " is in use by " + strings.Join(rows.Values(), ", ")
-}
-
-// longerLockTimeout is the setting to suggest after a wait for a lock has timed out.
-func longerLockTimeout() advice.Setting {
-	return advice.ConnectorValue("postgres", "lock_timeout", "10m")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // A scoped replace deletes only the rows that match replace_where, its scope. It announces that
@@ -79,7 +80,7 @@ func (l *load) lockScope(ctx context.Context, f filter) error {
 		}
 		if time.Since(start) > timeout {
 			err := advice.Errorf("%w: another transaction is replacing rows that may match %s%s; retry when it has ended, or wait longer, for example with %s",
-				stage.ErrBusy, f.Scope, l.blockers(ctx), longerLockTimeout())
+				stage.ErrBusy, f.Scope, l.blockers(ctx), upsert.LongerLockTimeout(backendName))
 			yield.TimedOut(ctx, l.lockTimeout, err)
 			return err
 		}

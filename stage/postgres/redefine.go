@@ -43,8 +43,7 @@ func (b tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 
 	edited, statements, err := c.applyPlan(ctx, dryRun, addresses, plan)
 	if errors.Is(err, stage.ErrBusy) {
-		err = advice.Errorf("alter table %s: %w; retry when the other transaction has ended, or wait longer, for example with %s",
-			strings.Join(edited, ", "), err, longerLockTimeout())
+		err = advice.Errorf("alter table %s: %w; %s", strings.Join(edited, ", "), err, upsert.LockAdvice(backendName))
 	}
 
 	return statements, errors.Join(dbconn.Refuse(err), c.close())

@@ -153,8 +153,7 @@ func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error 
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
 		return tablename.Attribute(advice.Errorf("%v%.0w", err, stage.ErrUnpublishable), err)
 	case m.sink.store.(MirrorStore).IsBusy(err):
-		return advice.Errorf("%w: %w; retry when the other transaction has ended, or wait longer, for example with %s",
-			stage.ErrBusy, err, advice.ConnectorValue(m.sink.cfg.Backend, "lock_timeout", "10m"))
+		return advice.Errorf("%w: %w; %s", stage.ErrBusy, err, LockAdvice(m.sink.cfg.Backend))
 	default:
 		return err
 	}

@@ -100,7 +100,7 @@ func (x sharedTx) Insert(ctx context.Context, records []upsert.NewRecord) (int, 
 		}
 		if err != nil {
 			tx := keyedTx{keyedTable: &keyedTable{store: x.store}}
-			return schema.indexes[0], tx.classify(tx.noteLockTimeout(ctx, err))
+			return schema.indexes[0], tx.outcome(ctx, err)
 		}
 	}
 	return 0, nil
@@ -111,19 +111,16 @@ type mirrorTx struct{ keyedTx }
 
 // Lock implements upsert.MirrorTx.
 func (x mirrorTx) Lock(ctx context.Context) error {
-	return x.run(ctx, func(ctx context.Context) error { return x.lockForInsert(ctx, x.conn) })
+	return x.outcome(ctx, x.lockForInsert(ctx, x.conn))
 }
 
 // Check checks the deferred constraints. That covers all tables of the transaction, so the error
 // names the tables of the violated constraint if it can.
 func (x mirrorTx) Check(ctx context.Context) error {
-	var tables []string
-	err := x.run(ctx, func(ctx context.Context) error {
-		err := dbconn.Exec(ctx, x.conn, checkConstraints)
-		tables = x.constraintTables(ctx, err)
-		return err
-	})
+	err := dbconn.Exec(ctx, x.conn, checkConstraints)
+	tables := x.constraintTables(ctx, err)
 
+	err = x.outcome(ctx, err)
 	if len(tables) == 0 {
 		return err
 	}

@@ -46,10 +46,8 @@ func (x mirrorTx) InsertBulk(ctx context.Context, ops []upsert.Op, types []strin
 	for _, c := range x.written {
 		names = append(names, c.name)
 	}
-	return x.run(ctx, func(ctx context.Context) error {
-		_, err := copyFrom(ctx, x.conn, x.name, names, isBinary, bytes.NewReader(x.input))
-		return err
-	})
+	_, err := copyFrom(ctx, x.conn, x.name, names, isBinary, bytes.NewReader(x.input))
+	return x.outcome(ctx, err)
 }
 
 // KeepIdenticalRows implements upsert.BulkInserter. Without it, a repeated copy would leave a dead

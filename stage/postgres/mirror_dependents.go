@@ -12,8 +12,7 @@ import (
 var _ upsert.DependentFinder = mirrorTx{}
 
 // FindDependents visits the keys of the rows that refer, through a chain of foreign keys, to the
-// rows that q selects. Without q.Child, it visits at most one row, with an empty key. It has no
-// deadline, because a row can have any number of dependents.
+// rows that q selects. Without q.Child, it visits at most one row, with an empty key.
 func (x mirrorTx) FindDependents(ctx context.Context, q upsert.Dependents, visit func(upsert.Tuple) error) error {
 	selected, limit := "", " LIMIT 1"
 	if child, ok := q.Child.(*keyedTable); ok {
@@ -33,7 +32,7 @@ func (x mirrorTx) FindDependents(ctx context.Context, q upsert.Dependents, visit
 		key = key[:0].Append(row...)
 		return visit(key)
 	})
-	return x.classify(x.noteLockTimeout(ctx, err))
+	return x.outcome(ctx, err)
 }
 
 // joinParents returns the JOIN that limits the referenced table, whose alias is t, to the rows of

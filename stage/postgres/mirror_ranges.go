@@ -52,8 +52,6 @@ func (x mirrorTx) DeleteRange(ctx context.Context, r migration.Range) error {
 		})
 	})
 
-	return x.run(ctx, func(ctx context.Context) error {
-		_, err := dbconn.Query(ctx, x.conn, "DELETE FROM "+x.name+" WHERE "+condition, args...)
-		return err
-	})
+	_, err = dbconn.Query(ctx, x.conn, "DELETE FROM "+x.name+" WHERE "+condition, args...)
+	return x.outcome(ctx, err)
 }

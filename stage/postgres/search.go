@@ -180,7 +180,7 @@ const searchSettings = `SELECT set_config('lock_timeout', $1, true), set_config(
 	set_config('jit', 'off', true), set_config('enable_seqscan', 'off', true)`
 
 // runSearch runs a statement in one round trip, and visits its rows. Parameters and results are in
-// binary format. It has no deadline, which a large table would exceed.
+// binary format.
 func (c *client) runSearch(ctx context.Context, sql string, params [][]byte, oids []uint32, visit func([][]byte) error) error {
 	conn, err := c.acquire(ctx)
 	if err != nil {

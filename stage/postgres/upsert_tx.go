@@ -52,9 +52,9 @@ func (x keyedTx) Rollback() { x.release(x.conn) }
 
 const notNullViolation = "23502"
 
-// run calls f, and classifies its error.
-func (x keyedTx) run(ctx context.Context, f func(context.Context) error) error {
-	return x.classify(x.noteLockTimeout(ctx, f(ctx)))
+// outcome classifies the error of a statement, which may be nil, and notes if it is a lock timeout.
+func (x keyedTx) outcome(ctx context.Context, err error) error {
+	return x.classify(x.noteLockTimeout(ctx, err))
 }
 
 // classify turns a server's error that a retry cannot fix into stage.ErrRejected, and wraps that in
@@ -81,7 +81,7 @@ func (x keyedTx) classify(err error) error {
 
 // query runs a statement on ops, visits its rows unless visit is nil, and classifies its error.
 func (x keyedTx) query(ctx context.Context, sql string, ops []upsert.Op, width int, visit func(row [][]byte) error) error {
-	return x.run(ctx, func(ctx context.Context) error { return x.execute(ctx, x.conn, sql, ops, width, visit) })
+	return x.outcome(ctx, x.execute(ctx, x.conn, sql, ops, width, visit))
 }
 
 // selects runs a statement that yields positions in ops, or NULLs. It reports for each operation
@@ -110,7 +110,7 @@ func (x keyedTx) update(ctx context.Context, sql string, ops []upsert.Op, width 
 
 // Exec runs a statement without parameters, such as a savepoint command.
 func (x keyedTx) Exec(ctx context.Context, sql string) error {
-	return x.run(ctx, func(ctx context.Context) error { return dbconn.Exec(ctx, x.conn, sql) })
+	return x.outcome(ctx, dbconn.Exec(ctx, x.conn, sql))
 }
 
 // Check checks the deferred constraints, and stops deferring them.
@@ -120,7 +120,7 @@ func (x keyedTx) Check(ctx context.Context) error {
 
 // Swap compares and swaps a metadata record, atomically with the transaction's rows.
 func (x keyedTx) Swap(ctx context.Context, swap upsert.Swap) error {
-	return x.run(ctx, func(ctx context.Context) error { return x.swap(ctx, x.conn, swap) })
+	return x.outcome(ctx, x.swap(ctx, x.conn, swap))
 }
 
 // Upsert inserts or updates the rows of ops. Depending on form and the table, it first updates the
@@ -140,13 +140,9 @@ func (x keyedTx) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) 
 }
 
 // Delete deletes the rows with the keys of ops, and returns how many there were.
-func (x keyedTx) Delete(ctx context.Context, ops []upsert.Op) (deleted int64, err error) {
-	err = x.run(ctx, func(ctx context.Context) error {
-		tag, err := x.start(ctx, x.conn, x.deleteSQL(), ops, len(x.key)).Close()
-		deleted = tag.RowsAffected()
-		return dbconn.Classify(err)
-	})
-	return deleted, err
+func (x keyedTx) Delete(ctx context.Context, ops []upsert.Op) (int64, error) {
+	tag, err := x.start(ctx, x.conn, x.deleteSQL(), ops, len(x.key)).Close()
+	return tag.RowsAffected(), x.outcome(ctx, dbconn.Classify(err))
 }
 
 // Move gives the row with each operation's old key, Op.From, its new key and values. It returns the
@@ -239,14 +235,14 @@ func (t *keyedTable) canonicalKey(key upsert.Tuple) (id upsert.Tuple, certain bo
 // Commit records the spool files that the transaction completes, checks the deferred constraints
 // and commits.
 func (x keyedTx) Commit(ctx context.Context, completed []upsert.File) error {
-	err := x.run(ctx, func(ctx context.Context) error { return insertReceipts(ctx, x.conn, x.applied(completed)) })
+	err := x.outcome(ctx, insertReceipts(ctx, x.conn, x.applied(completed)))
 	if err != nil {
 		return err
 	}
 	if err := x.Check(ctx); err != nil {
 		return err
 	}
-	return x.run(ctx, func(ctx context.Context) error { return finish(ctx, x.conn, "COMMIT", "") })
+	return x.outcome(ctx, finish(ctx, x.conn, "COMMIT", ""))
 }
 
 // appliedFile is a spool file whose rows are all in a table.

@@ -81,7 +81,7 @@ func verbatimArray[T any, E string | []byte](kind columnar.Kind, items []T, elem
 	return a
 }
 
-// binaryFormat is the protocol's code for parameters in binary format.
+// binaryFormat is the protocol's code for parameters and results in binary format.
 const binaryFormat = 1
 
 // parameters returns the values and type OIDs with which arrays are sent.

@@ -18,6 +18,9 @@ func (r relation) bookkeepingDDL() []string {
 	}
 }
 
+// selectRole is the query for the quoted role that a GRANT in some advice must name.
+const selectRole = "SELECT quote_ident(current_user)"
+
 // setupSQL returns the statements that an administrator runs for a role that may not create the
 // bookkeeping tables.
 func (r relation) setupSQL(role string) string {

@@ -181,7 +181,7 @@ func finish(ctx context.Context, conn *pgconn.PgConn, command, gid string) error
 
 	sql := command
 	if gid != "" {
-		sql += " E'" + strings.NewReplacer(`\`, `\\`, "'", "''").Replace(gid) + "'"
+		sql += " " + stringLiteral(gid)
 	}
 
 	results, err := conn.Exec(ctx, sql).ReadAll()

@@ -210,7 +210,7 @@ func (s *sink) diagnoseTables(ctx context.Context, d *stage.Diagnosis) (err erro
 		hasSchema := require("SCHEMA", "to_regnamespace", s.schema, "CREATE")
 		willCreateSchema := !hasSchema && s.createsSchema() && mayCreateSchema(ctx, s.lookup)
 		if !hasSchema && !willCreateSchema {
-			role, failed := s.lookup(ctx, "SELECT quote_ident(current_user)")
+			role, failed := s.lookup(ctx, selectRole)
 			if failed != nil {
 				return errors.Join(err, failed)
 			}

@@ -29,6 +29,7 @@ const (
 	uniqueViolation       = "23505"
 	duplicateSchema       = "42P06"
 	insufficientPrivilege = "42501"
+	undefinedTable        = "42P01"
 	undefinedObject       = "42704"
 	outOfMemory           = "53200" // also: too many prepared transactions or locks
 	wrongState            = "55000" // also: another session is finishing the prepared transaction

@@ -30,7 +30,6 @@ func (b tables) WriteFreshness(ctx context.Context, at stage.Place, rows []featu
 	}
 	t := freshnessTable{client: c, beside: beside, name: beside.schema + "." + features.FreshnessTable}
 
-	const undefinedTable = "42P01"
 	err = t.write(ctx, rows)
 	if sqlState(err) == undefinedTable {
 		err = t.create(ctx)
@@ -63,7 +62,7 @@ func (t freshnessTable) ddl() string {
 
 // setupSQL returns the statements with which an administrator provides the table.
 func (t freshnessTable) setupSQL(ctx context.Context) string {
-	role, err := t.client.lookup(ctx, "SELECT quote_ident(current_user)")
+	role, err := t.client.lookup(ctx, selectRole)
 	if err != nil { // the next run then asks for the grant
 		return t.ddl()
 	}

@@ -64,8 +64,6 @@ func (t *keyedTable) joinParents(q upsert.Dependents) (clause string, width int)
 // IdentityOf returns the identity that another table has as a sink, or "" if it has none. It uses
 // another connection, since an error would end the transaction.
 func (x mirrorTx) IdentityOf(ctx context.Context, table upsert.TableName) (string, error) {
-	const undefinedTable = "42P01"
-
 	ids, err := x.list(ctx, selectNote(table.Schema+".clinkctl_metadata"), table.Bare, stage.IDNote)
 
 	// Without a readable metadata table in that schema, the job cannot be writing to the table.

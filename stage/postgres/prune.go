@@ -59,7 +59,7 @@ func (s *sink) deleteNotes(ctx context.Context, notes []prunedNote) error {
 				DELETE FROM `+s.metadata+` m USING json_to_recordset($1) old (target text, name text)
 				WHERE m.target = old.target AND m.name = old.name RETURNING m.target, m.name)
 			DELETE FROM `+s.commits+` c USING deleted d
-			WHERE starts_with(d.name, 'receipt/') AND c.target = d.target AND c.run = split_part(d.name, '/', 2)`, string(list))
+			WHERE starts_with(d.name, '`+features.ReceiptPrefix+`') AND c.target = d.target AND c.run = split_part(d.name, '/', 2)`, string(list))
 		if sqlState(err) == insufficientPrivilege {
 			return s.adviseDeleteGrant(ctx, err)
 		}
@@ -72,7 +72,7 @@ func (s *sink) deleteNotes(ctx context.Context, notes []prunedNote) error {
 
 // adviseDeleteGrant adds the remedy for a role that may not delete from the bookkeeping tables.
 func (s *sink) adviseDeleteGrant(ctx context.Context, denied error) error {
-	role, err := s.query(ctx, "SELECT quote_ident(current_user)")
+	role, err := s.query(ctx, selectRole)
 	if err != nil {
 		return denied
 	}

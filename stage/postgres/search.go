@@ -146,8 +146,6 @@ func (s *search) AddIndex(ctx context.Context) error {
 // Find visits at least the rows in which each searched column has one of its wanted values. values
 // has a list for each column of s.by.
 func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byte) error) error {
-	var params [][]byte
-	var oids []uint32
 	for i, wanted := range values {
 		if s.by[i].Loose {
 			wanted = append(slices.Clip(wanted), []byte(notPlain))
@@ -166,10 +164,9 @@ func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byt
 			}
 			a.add(value)
 		}
-		params = append(params, a.data)
-		oids = append(oids, arrayTypes[a.kind].array)
 	}
 
+	params, oids := parameters(s.arrays)
 	return s.table.runSearch(ctx, s.sql, params, oids, visit)
 }
 
@@ -190,7 +187,7 @@ func (c *client) runSearch(ctx context.Context, sql string, params [][]byte, oid
 
 	var batch pgconn.Batch
 	batch.ExecParams(searchSettings, [][]byte{fmt.Append(nil, milliseconds(yield.LockTimeout(ctx, c.lockTimeout)))}, nil, nil, nil)
-	batch.ExecParams(sql, params, oids, []int16{1}, []int16{1})
+	batch.ExecParams(sql, params, oids, []int16{binaryFormat}, []int16{binaryFormat})
 
 	results := conn.ExecBatch(ctx, &batch)
 	for isSettings := true; err == nil && results.NextResult(); isSettings = false {

@@ -89,7 +89,7 @@ func (s *sifter) attempt(ctx context.Context, check string, f func() error) (ref
 		err = f()
 	}
 	if err == nil {
-		err = dbconn.Exec(ctx, s.conn, check+"RELEASE sift; SET CONSTRAINTS ALL DEFERRED")
+		err = dbconn.Exec(ctx, s.conn, check+"RELEASE sift; "+deferConstraints)
 	}
 
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && isRowError(e) {

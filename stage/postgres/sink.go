@@ -122,7 +122,7 @@ func (s *sink) attach(ctx context.Context, create bool) (err error) {
 		return stage.Refuse(advice.Errorf("two_phase is on, but the server has prepared transactions disabled; set max_prepared_transactions above 0 and restart it, or use %s",
 			advice.Value("two_phase", "auto")))
 	case server.HasMetadata:
-		s.id, err = s.readID(ctx, s.lookup)
+		s.id, err = s.readID(ctx)
 		if sqlState(err) == insufficientPrivilege {
 			return s.explainDenied(err, server.Role)
 		}
@@ -157,7 +157,7 @@ func (s *sink) attach(ctx context.Context, create bool) (err error) {
 	if err != nil && !hasLost {
 		return err
 	}
-	s.id, err = s.readID(ctx, s.lookup)
+	s.id, err = s.readID(ctx)
 	if err == nil && s.id == "" {
 		return stage.ErrElsewhere
 	}
@@ -179,9 +179,9 @@ func idIn(found dbconn.Result) string {
 }
 
 // readID returns the table's stored ID, or "".
-func (s *sink) readID(ctx context.Context, run lookupFunc) (string, error) {
+func (s *sink) readID(ctx context.Context) (string, error) {
 	id := s.lookupOfID()
-	found, err := run(ctx, id.sql, id.args...)
+	found, err := s.lookup(ctx, id.sql, id.args...)
 	return idIn(found), err
 }
 
@@ -195,11 +195,12 @@ func (s *sink) compareID(found dbconn.Result) error {
 
 // checkID verifies that a connection leads to the database that was opened.
 func (s *sink) checkID(ctx context.Context, conn *pgconn.PgConn) error {
-	id, err := s.readID(ctx, lookupOn(conn))
-	if err == nil && id != s.id {
-		return stage.ErrElsewhere
+	id := s.lookupOfID()
+	found, err := lookupOn(conn)(ctx, id.sql, id.args...)
+	if err != nil {
+		return err
 	}
-	return err
+	return s.compareID(found)
 }
 
 // query runs a statement in a transaction of its own, after checking the table's ID.

@@ -115,7 +115,7 @@ func (x keyedTx) Exec(ctx context.Context, sql string) error {
 
 // Check checks the deferred constraints, and stops deferring them.
 func (x keyedTx) Check(ctx context.Context) error {
-	return x.Exec(ctx, "SET CONSTRAINTS ALL IMMEDIATE")
+	return x.Exec(ctx, checkConstraints)
 }
 
 // Swap compares and swaps a metadata record, atomically with the transaction's rows.

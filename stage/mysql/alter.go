@@ -186,7 +186,7 @@ func (s *store) execAlter(ctx context.Context, conn *sql.Conn, statements []stri
 	err := execSingle(ctx, conn, statements[0])
 
 	switch number := errorNumber(err); {
-	case number == lockWaitTimeout || number == deadlock:
+	case s.IsBusy(err):
 		return stage.ErrBusy
 	case slices.Contains(foreignKeyErrors, number):
 		return alter.InUse(s.name, err, statements)

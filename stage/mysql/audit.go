@@ -18,6 +18,12 @@ func (s status) HasRows(ctx context.Context) (bool, error) { return s.store.HasR
 // firstRow returns a query that has one row unless the table is empty.
 func (s *store) firstRow() string { return "SELECT 1 FROM " + s.name + " LIMIT 1" }
 
+// checkReadable has the server check that the table exists and that the user may read it.
+func (s *store) checkReadable(ctx context.Context) error {
+	_, err := s.ask(ctx, step{sql: prepareOnly(s.firstRow()), reads: s})
+	return dbconn.Refuse(err)
+}
+
 // denied reports whether err means that the user lacks a privilege on a table or column.
 func denied(err error) bool {
 	return errorNumber(err) == tableDenied || errorNumber(err) == columnDenied
@@ -27,8 +33,7 @@ func denied(err error) bool {
 // find out, because information_schema also omits a table on which the user has no privileges. If
 // both statements are denied, the table counts as present.
 func (s *store) absent(ctx context.Context) (bool, error) {
-	_, err := s.ask(ctx, step{sql: prepareOnly(s.firstRow()), reads: s})
-	err = dbconn.Refuse(err)
+	err := s.checkReadable(ctx)
 	if denied(err) {
 		err = s.check(ctx, "INSERT INTO "+s.name+" () VALUES ()")
 	}

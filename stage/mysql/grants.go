@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 )
@@ -45,9 +44,9 @@ func (s *store) checkHidden(ctx context.Context) error {
 		return nil
 	}
 
-	_, err := s.ask(ctx, step{sql: prepareOnly(s.firstRow()), reads: s})
+	err := s.checkReadable(ctx)
 	if !denied(err) {
 		return nil
 	}
-	return s.adviseGrant(ctx, dbconn.Refuse(err))
+	return s.adviseGrant(ctx, err)
 }

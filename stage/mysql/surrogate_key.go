@@ -27,10 +27,12 @@ type keyPolicy struct {
 	generated bool // CREATE TABLE adds a surrogate by itself
 }
 
+// variable is a row of SHOW VARIABLES.
+type variable struct{ VariableName, Value string }
+
 // readKeyPolicy asks the server for its keyPolicy.
 func readKeyPolicy(ctx context.Context, s *store) (keyPolicy, error) {
 	// A SELECT would fail, since no server has all of these variables.
-	type variable struct{ VariableName, Value string }
 	rows, err := dbconn.Collect[variable](s.ask(ctx, step{sql: `SHOW VARIABLES WHERE Variable_name IN
 		('sql_require_primary_key', 'sql_generate_invisible_primary_key', 'innodb_force_primary_key', 'group_replication_group_name')`}))
 
@@ -74,18 +76,11 @@ func replaceableSurrogate(ctx context.Context, s *store, all []*column) (*column
 		return nil, err
 	}
 
-	width := map[string]int{}   // the number of each index's columns
-	covered := map[string]int{} // how many of them are key columns
-	for _, part := range parts {
-		width[part.IndexName]++
-		isKey := slices.ContainsFunc(key, func(name string) bool { return strings.EqualFold(name, part.ColumnName) })
-		if isKey && part.SubPart == "" {
-			covered[part.IndexName]++
-		}
+	isOutsideKey := func(column string) bool {
+		return !slices.ContainsFunc(key, func(name string) bool { return strings.EqualFold(name, column) })
 	}
-
-	for index := range width {
-		if width[index] == len(key) && covered[index] == len(key) {
+	for _, columns := range wholeColumns(parts) {
+		if len(columns) == len(key) && !slices.ContainsFunc(columns, isOutsideKey) {
 			return nil, nil
 		}
 	}

@@ -17,7 +17,6 @@ func (t tables) TxLimit(ctx context.Context, at stage.Place) (name string, bytes
 	defer s.Close()
 
 	// A SELECT would fail, since the variables of group replication exist only with its plugin.
-	type variable struct{ VariableName, Value string }
 	rows, err := dbconn.Collect[variable](s.read(ctx, `SHOW GLOBAL VARIABLES WHERE Variable_name IN
 		('log_bin', 'max_binlog_cache_size', 'group_replication_group_name', 'group_replication_transaction_size_limit')`))
 	if err != nil {

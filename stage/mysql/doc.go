@@ -20,8 +20,8 @@
 // The tables of a job combine their small requests; see package batch. Metadata records (recordTable)
 // and definitions (catalogQuery) take one statement for all tables. Statements that must name their
 // table, such as checks of privileges, are the steps of one script. Since every connection accepts
-// scripts, a statement with any text but quoted names and hexadecimal literals must be prepared, or
-// be run by execSingle.
+// scripts, a statement with any text but quoted names, hexadecimal literals and the escaped results
+// of constant must be prepared, or be run by execSingle.
 //
 // Start reading at [Backend] and open, then follow store.Layout and transaction.Upsert.
 package mysql

@@ -108,7 +108,7 @@ func (s *Sink) Claim(ctx context.Context, run, export runstate.Token, owner []by
 		case c.Holder.Run != "":
 			return false, stage.ErrBusy
 		case s.replaces() && r.Suspended:
-		// The run has already decided to commit. Sink.replace compares it with the newer runs.
+			// The run has already decided to commit. Sink.replace compares it with the newer runs.
 		case s.replaces():
 			if err := s.checkReplace(ctx, run); err != nil {
 				return false, err

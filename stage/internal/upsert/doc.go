@@ -11,9 +11,6 @@
 // A [SQLTable] can also be replaced in one transaction (replace.go), loaded together with other
 // tables ([JointLoader]), or kept up to date from a database's log ([Mirror]).
 //
-// mirror_actions.go checks that a mirror's own foreign keys change only rows that the source has changed
-// too.
-//
 // # Terms
 //
 //   - A spool file holds the encoded rows of one artifact until they are applied.
@@ -30,5 +27,6 @@
 // upsert.go and sql.go have the contracts of a connector. A row passes through write.go and part.go
 // into a spool file, and through publish.go and, for SQL, apply.go into the table. receipt.go and
 // claim.go coordinate processes, and retract.go handles a row that is rejected after the decision.
-// compare.go, comparison.go and scanned.go compare a table with its source.
+// compare.go, comparison.go and scanned.go compare a table with its source. mirror_actions.go checks
+// that a mirror's own foreign keys change only rows that the source has changed too.
 package upsert

@@ -11,7 +11,8 @@ type SQLTable interface {
 	Traits() Traits
 
 	// Begin starts a transaction in which constraints are deferred if they can be. With trial, the
-	// transaction only tries rows while the source is read, and may be idle for any length of time.
+	// transaction only tries rows while the source is read, and may be idle for any length of time
+	// unless it is an ExpiringTx.
 	Begin(ctx context.Context, trial bool) (Tx, error)
 
 	// ScanReferences visits each pair of the table's rows that a chain of foreign keys connects,
@@ -25,7 +26,7 @@ type Identifier interface {
 	Identify(ctx context.Context, ops []Op) ([][]byte, error)
 }
 
-// Tx is a transaction. Each call has its own deadline, and ops are not empty and have distinct keys.
+// Tx is a transaction. The ops of a call are not empty and have distinct keys.
 // Errors are those of Table.Apply, but a stage.Violation need not have a Seq. After a violation, the
 // caller rolls back to a savepoint.
 type Tx interface {

@@ -19,7 +19,8 @@ type Swap struct {
 }
 
 // Metadata is the durable, linearizable storage of the small records that this package keeps for one
-// table, such as the receipts of its runs. Records are never deleted.
+// table, such as the receipts of its runs. This package never deletes a record, but a connector
+// that is a features.NotePruner can delete those of old runs.
 type Metadata interface {
 	// Get returns a record, or nil if it does not exist.
 	Get(ctx context.Context, name string) ([]byte, error)

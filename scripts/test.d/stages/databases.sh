@@ -50,5 +50,5 @@ long:kill-key-ranges() {
   serve postgres
   serve mariadb
   serve versitygw
-  integration_long -run 'KeyRanges$/^Kills$' $databases_e2e -kills "${kills:-100}"
+  integration_long -run '^Test(Postgres|MySQL)KeyRanges$/^Kills$' $databases_e2e -kills "${kills:-100}"
 }

@@ -3,13 +3,16 @@
 package changes_test
 
 import (
+	"bytes"
 	"fmt"
+	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
-	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 )
 
 // retyping is a migration of one column: its types, a value that only the old one has, and one that only
@@ -332,13 +335,25 @@ func TestTextIsCastToANumberOnPurpose(t *testing.T) {
 	j.to.expect("TABLE users", "1 1067")
 }
 
+// The server overestimates the cost of a destination's catalog queries, and would spend seconds compiling them.
 func TestCatalogQueryIsNotCompiled(t *testing.T) {
-	conn := newSide(t, onPostgres).pg.connect()
-	during, err := dbconn.QueryCatalog(t.Context(), conn, "SELECT current_setting($1)", "jit")
-	must(t, err)
-	after, err := dbconn.Query(t.Context(), conn, "SHOW jit")
-	must(t, err)
-	if during.Value() != "off" || after.Value() != "on" {
-		t.Errorf("jit is %s in the query and %s after it", during.Value(), after.Value())
+	t.Parallel()
+	j := newManyTables(t, onPostgres, 1)
+	catalogQuery := regexp.MustCompile(`WITH RECURSIVE (c|below) `) // for a table's columns and its foreign keys
+
+	var queries, compiled atomic.Int32
+	j.proxy("COPY").Intercept(func(request []byte) tcpproxy.Action {
+		if at := catalogQuery.FindIndex(request); at != nil {
+			queries.Add(1)
+			if !bytes.Contains(request[:at[0]], []byte("set_config('jit', 'off', true)")) {
+				compiled.Add(1)
+			}
+		}
+		return tcpproxy.Forward
+	})
+
+	j.run(asMirror).Exits(0, "")
+	if queries.Load() == 0 || compiled.Load() > 0 {
+		t.Errorf("%d of %d requests with a catalog query leave JIT on", compiled.Load(), queries.Load())
 	}
 }

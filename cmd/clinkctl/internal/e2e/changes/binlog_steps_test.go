@@ -174,7 +174,7 @@ func TestBinlogStepsWithInvalidDates(t *testing.T) {
 		INSERT INTO t SELECT n, if(n % 5 < 2, '0000-00-00', '2026-01-01'), body FROM skip_n WHERE n <= 26`, toMySQL)
 	check := func(want string, flags ...string) {
 		j.assertSliced(j.run(flags...).Exits(0, ""))
-		side{t: t, mysql: j.mysql}.expect("SELECT count(*), sum(id) FROM t", want)
+		j.mysqlMirror().expect("SELECT count(*), sum(id) FROM t", want)
 	}
 
 	check("26 351")

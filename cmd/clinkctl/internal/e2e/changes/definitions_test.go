@@ -49,9 +49,7 @@ func (j *job) answersAlike(queries ...string) {
 func (j *job) runWithout(texts ...string) harness.Result {
 	j.T.Helper()
 	r := j.run().Exits(0, "")
-	if slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(r.Err, text) }) {
-		j.T.Fatalf("want none of %q: %s", texts, r.Err)
-	}
+	assertSilentOn(j.T, r, texts...)
 	return r
 }
 

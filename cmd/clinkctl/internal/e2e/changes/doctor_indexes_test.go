@@ -18,7 +18,7 @@ func TestBinlogDoctorChecksIndexPrivilege(t *testing.T) {
 
 	suggestions := func(want int, flags ...string) []string {
 		t.Helper()
-		out := j.doctor(flags...).Exits(0, "").Out
+		out := j.call("doctor", flags...).Exits(0, "").Out
 		grants := regexp.MustCompile("GRANT INDEX .*;").FindAllString(out, -1)
 		if len(grants) != want {
 			t.Fatalf("want %d grants in:\n%s", want, out)
@@ -48,7 +48,7 @@ func TestBinlogDoctorChecksAlterPrivilege(t *testing.T) {
 	j.to.query(fmt.Sprintf("REVOKE ALTER ON %[1]s.* FROM %[1]s", user))
 	j.run(asMirror).Exits(0, "")
 
-	grant := regexp.MustCompile("GRANT ALTER .*;").FindString(j.doctor().Exits(0, "").Out)
+	grant := regexp.MustCompile("GRANT ALTER .*;").FindString(j.call("doctor").Exits(0, "").Out)
 	if grant == "" {
 		t.Fatal("doctor does not suggest the privilege")
 	}

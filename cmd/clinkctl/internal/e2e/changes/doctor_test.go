@@ -7,8 +7,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
 // restrictDestination gives the job a user who may create and fill tables, and returns its name.
@@ -21,10 +19,6 @@ func (j *remoteJob) restrictDestination() string {
 	return user
 }
 
-func (j *remoteJob) doctor(flags ...string) harness.Result {
-	return j.Wait(j.Start("clinkctl", append([]string{"doctor", j.Path("shop.yaml")}, flags...)...))
-}
-
 func TestDoctorChecksConnectionLimit(t *testing.T)       { doctorChecksConnectionLimit(t, onPostgres) }
 func TestBinlogDoctorChecksConnectionLimit(t *testing.T) { doctorChecksConnectionLimit(t, onMariaDB) }
 
@@ -35,11 +29,11 @@ func doctorChecksConnectionLimit(t *testing.T, kind string) {
 
 	// A busy server may still count a closed connection, and then reports the limit itself.
 	j.to.query(setLimit + "1")
-	out := j.doctor().Exits(4, "").Out
+	out := j.call("doctor").Exits(4, "").Out
 	if !regexp.MustCompile("only one connection|too many connections|max_user_connections").MatchString(out) {
 		t.Errorf("the limit is not reported:\n%s", out)
 	}
 
 	j.to.query(setLimit + "6")
-	j.doctor().Exits(0, "")
+	j.call("doctor").Exits(0, "")
 }

@@ -91,6 +91,11 @@ func newManyTables(t *testing.T, kind string, tables int) *remoteJob {
 	return j
 }
 
+// call runs a command on the job file of newManyTables.
+func (j *remoteJob) call(command string, flags ...string) harness.Result {
+	return j.Wait(j.Start("clinkctl", append([]string{command, j.Path("shop.yaml")}, flags...)...))
+}
+
 // forTables repeats statements with each table of newManyTables in place of TABLE_NAME.
 func forTables(tables int, statements string) string {
 	var all []string
@@ -144,10 +149,7 @@ func TestBinlogCombinedRequestsKeepTablesApart(t *testing.T) {
 	const tables = 5
 	j := newManyTables(t, onMariaDB, tables)
 	j.WriteFile("shop.yaml", "mirror: true\nsource: {path: \"env:SOURCE\"}\nsinks: [{to: \"env:COPY\", mysql: {lock_timeout: 4s}}]\n")
-	command := func(name string, flags ...string) harness.Result {
-		return j.Wait(j.Start("clinkctl", append([]string{name, j.Path("shop.yaml")}, flags...)...))
-	}
-	command("run").Exits(0, "")
+	j.call("run").Exits(0, "")
 
 	// The new user lacks all privileges on t1, t2 has a trigger, and t3 is locked.
 	user := j.to.query("SELECT DATABASE()")[0]
@@ -161,17 +163,17 @@ func TestBinlogCombinedRequestsKeepTablesApart(t *testing.T) {
 	analyst.run("LOCK TABLES t3 WRITE")
 
 	j.from.query(forTables(tables, "UPDATE TABLE_NAME SET n = 2"))
-	r := command("run").Exits(4, "")
+	r := j.call("run").Exits(4, "")
 	j.to.expect("SELECT t0.n, t1.n, t2.n, t4.n FROM t0, t1, t2, t4", "2 1 1 2")
 	analyst.run("UNLOCK TABLES")
-	if check := command("status", "--check", "--state", t.TempDir()).Prints("postponed"); check.Code != 4 {
+	if check := j.call("status", "--check", "--state", t.TempDir()).Prints("postponed"); check.Code != 4 {
 		t.Errorf("status without the state exits %d", check.Code)
 	}
-	command("doctor").Prints("GRANT SELECT")
+	j.call("doctor").Prints("GRANT SELECT")
 
 	for _, match := range regexp.MustCompile(`have an administrator run: ([^;]+);`).FindAllStringSubmatch(r.Err, -1) {
 		j.to.query(match[1])
 	}
-	command("run").Exits(0, "")
+	j.call("run").Exits(0, "")
 	j.to.expect("SELECT t1.n, t2.n, t3.n FROM t1, t2, t3", "2 2 2")
 }

@@ -54,13 +54,6 @@ func followEvents(t *testing.T, from, to, flags string, events map[string]event)
 	return c
 }
 
-func toBothFamilies(t *testing.T, test func(t *testing.T, to string)) {
-	t.Parallel()
-	for _, to := range []string{onPostgres, onMariaDB} {
-		t.Run(to, func(t *testing.T) { test(t, to) })
-	}
-}
-
 const smallTable = "CREATE TABLE T_ (id int PRIMARY KEY, a int, b int); INSERT INTO T_ VALUES (1, 1, 10), (2, 2, 20), (3, 3, 30)"
 
 // altering returns an event with changes of smallTable before and after some statements.
@@ -108,7 +101,7 @@ func TestColumnMigrationsWithoutACopy(t *testing.T) {
 		"time DEFAULT '10:30'", "uuid DEFAULT 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11'", `jsonb DEFAULT '{"b": [1, "\"é"], "a": null}'`,
 		`json DEFAULT '{"a":  1}'`, "text[] DEFAULT '{}'", "mood DEFAULT 'ok'", "interval DEFAULT '-1 day 2 hours'", "inet DEFAULT '10.0.0.1'"))
 
-	toBothFamilies(t, func(t *testing.T, to string) { followEvents(t, onPostgres, to, "", events).assertFollowed() })
+	eachServer(t, func(t *testing.T, to string) { followEvents(t, onPostgres, to, "", events).assertFollowed() })
 }
 
 func TestBinlogColumnMigrationsWithoutACopy(t *testing.T) {
@@ -125,7 +118,7 @@ func TestBinlogColumnMigrationsWithoutACopy(t *testing.T) {
 		"varchar(9) CHARACTER SET latin1 DEFAULT 'it''s' COMMENT 'x'", "char(3) DEFAULT 'a'", "text DEFAULT ('x') NOT NULL", "json DEFAULT ('{}')",
 		"enum('2', '1') DEFAULT '1'", "date DEFAULT '2020-02-29'", "datetime(3) DEFAULT '2020-01-01 10:00:00.5'"))
 
-	toBothFamilies(t, func(t *testing.T, to string) { followEvents(t, onMariaDB, to, "", events).assertFollowed() })
+	eachServer(t, func(t *testing.T, to string) { followEvents(t, onMariaDB, to, "", events).assertFollowed() })
 }
 
 // byBounds returns the statements that create a PostgreSQL table with the partitions T__0, T__1 and
@@ -167,7 +160,7 @@ func TestPartitionsLeaveWithoutACopy(t *testing.T) {
 		"instants": {byBounds("timestamptz", "RANGE", "'2020-01-31 18:29:59.999999Z', '2020-01-31 18:30Z'",
 			"FROM ('2020-01-01') TO ('2020-02-01 00:00+05:30')", "DEFAULT"), "DROP TABLE T__0", false},
 	}
-	toBothFamilies(t, func(t *testing.T, to string) { followEvents(t, onPostgres, to, "", events).assertFollowed() })
+	eachServer(t, func(t *testing.T, to string) { followEvents(t, onPostgres, to, "", events).assertFollowed() })
 }
 
 // byLimits returns the statements that create a MySQL table with the partitions p0, p1 and so on, and rows
@@ -189,7 +182,7 @@ func TestBinlogPartitionsLeaveWithoutACopy(t *testing.T) {
 	)
 	numbers := byLimits("int", "(k)", "(-6), (-5), (9), (10), (20), (30)", "-5", "10", "20")
 
-	toBothFamilies(t, func(t *testing.T, to string) {
+	eachServer(t, func(t *testing.T, to string) {
 		dates := times
 		if to != onPostgres {
 			dates += ", ('0000-00-00'), ('2020-00-00'), ('2020-05-00')"

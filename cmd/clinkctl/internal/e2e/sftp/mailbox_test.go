@@ -4,7 +4,6 @@ package sftp_test
 
 import (
 	"archive/zip"
-	"encoding/binary"
 	"fmt"
 	"io/fs"
 	"os"
@@ -33,13 +32,12 @@ func newMailbox(t *testing.T, pattern string) *mailbox {
 }
 
 func (m *mailbox) direct(args ...string) harness.Result {
-	const openPacket, closePacket, readPacket = 3, 4, 5
 	var mu sync.Mutex
 	open, requests := "", 0
 	return m.Call(intercepting(func(r sftptest.Request, send func() error) error {
 		mu.Lock()
 		defer mu.Unlock()
-		if open != "" && (r[4] == readPacket || r[4] == closePacket) {
+		if open != "" && (r[4] == fxpRead || r[4] == fxpClose) {
 			requests++
 			if requests == m.dropAt {
 				open = ""
@@ -47,9 +45,9 @@ func (m *mailbox) direct(args ...string) harness.Result {
 			}
 		}
 		switch {
-		case r[4] == openPacket:
-			open = path.Base(string(r[13:][:binary.BigEndian.Uint32(r[9:])]))
-		case r[4] == closePacket && open != "":
+		case r[4] == fxpOpen:
+			open = path.Base(string(requestedPath(r)))
+		case r[4] == fxpClose && open != "":
 			_ = os.Remove(filepath.Join(m.Local, open)) // it may be gone
 			open = ""
 		}

@@ -19,10 +19,12 @@ import (
 
 // The types of SFTP requests.
 const (
-	fxpInit    = 1
-	fxpOpen    = 3
-	fxpClose   = 4
-	fxpOpenDir = 11
+	fxpInit     = 1
+	fxpOpen     = 3
+	fxpClose    = 4
+	fxpRead     = 5
+	fxpOpenDir  = 11
+	fxpRealPath = 16 // the client's keepalive
 )
 
 // newOutbox returns a partner with files of one row, and all rows.

@@ -13,14 +13,13 @@ import (
 // assertDeliveryCost exports a key, which must take one login and at most so many requests.
 func (p *partner) assertDeliveryCost(maxRequests int64, flags ...string) {
 	p.T.Helper()
-	const packetInit, packetKeepAlive = 1, 16
 
 	var logins, requests atomic.Int64
 	counting := intercepting(func(r sftptest.Request, send func() error) error {
 		switch r[4] {
-		case packetInit:
+		case fxpInit:
 			logins.Add(1)
-		case packetKeepAlive:
+		case fxpRealPath:
 		default:
 			requests.Add(1)
 		}

@@ -130,7 +130,7 @@ func (key poolKey) timeouts() string {
 // openPool connects to a server. Every connection gets the same session settings, whatever the
 // server's defaults are.
 func openPool(ctx context.Context, key poolKey) (*pool, error) {
-	connector, err := dbconn.MySQLMultiStatement(key.url)
+	connector, err := dbconn.MySQL(key.url)
 	if err != nil {
 		return nil, stage.Refuse(err)
 	}

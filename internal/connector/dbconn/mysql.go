@@ -34,13 +34,10 @@ func RedactMySQL(url string) (string, error) { return redact(url, mysqlParams) }
 
 // MySQL returns a connector for a URL. The password defaults to MYSQL_PWD. Sessions use utf8mb4,
 // whatever the URL's charset, and UTC, in which TIMESTAMP values are unambiguous.
-func MySQL(url string) (driver.Connector, error) { return newMySQLConnector(url, false) }
-
-// MySQLMultiStatement is MySQL, but a request that is not prepared may have several statements. Such
-// a request must never include SQL that a user has written.
-func MySQLMultiStatement(url string) (driver.Connector, error) { return newMySQLConnector(url, true) }
-
-func newMySQLConnector(url string, multiStatements bool) (driver.Connector, error) {
+//
+// A request that is not prepared may have several statements, so it must never include SQL that a
+// user has written.
+func MySQL(url string) (driver.Connector, error) {
 	a, err := parse(url, mysqlParams)
 	if err != nil {
 		return nil, err
@@ -50,7 +47,7 @@ func newMySQLConnector(url string, multiStatements bool) (driver.Connector, erro
 		return nil, err
 	}
 
-	cfg.MultiStatements = multiStatements
+	cfg.MultiStatements = true
 	return mysqlConnector{cfg, a.route}.watched(), nil
 }
 

@@ -19,12 +19,6 @@ func Query(ctx context.Context, conn *pgconn.PgConn, sql string, args ...any) (R
 	return readResult(conn.ExecParams(ctx, sql, textParams(args), nil, nil, nil))
 }
 
-// QueryCatalog is Query for a statement whose cost the server overestimates, and would spend seconds
-// compiling. JIT stays off until the end of the transaction, if there is one.
-func QueryCatalog(ctx context.Context, conn *pgconn.PgConn, sql string, args ...any) (Result, error) {
-	return QueryWith(ctx, conn, "SELECT set_config('jit', 'off', true)", sql, args...)
-}
-
 // QueryWith is Query after a statement that makes local settings, in the same transaction and round trip.
 func QueryWith(ctx context.Context, conn *pgconn.PgConn, settings, sql string, args ...any) (Result, error) {
 	var batch pgconn.Batch

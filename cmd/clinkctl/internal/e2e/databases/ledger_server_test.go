@@ -124,7 +124,7 @@ func postgresTotals(db *database) func() (totals, error) {
 }
 
 func mysqlTotals(db *database) func() (totals, error) {
-	connector, err := dbconn.MySQLMultiStatement(db.url)
+	connector, err := dbconn.MySQL(db.url)
 	check(db.T, err)
 	pool := sql.OpenDB(connector)
 	db.T.Cleanup(func() { check(db.T, pool.Close()) })

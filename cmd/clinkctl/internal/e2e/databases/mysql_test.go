@@ -16,7 +16,7 @@ import (
 func newMySQL(t *testing.T) *database {
 	db := &database{Workspace: harness.NewWorkspace(t), connector: mysql.Connector(), name: uniqueName(), timestamp: "datetime"}
 	db.connect = func(location string) session {
-		connector, err := dbconn.MySQLMultiStatement(location)
+		connector, err := dbconn.MySQL(location)
 		check(t, err)
 		return sqlSession(t, sql.OpenDB(connector))
 	}

@@ -53,7 +53,7 @@ func (d *database) connect() func(string) ([][]string, error) {
 			return result.Rows, err
 		}
 	}
-	connector, err := dbconn.MySQLMultiStatement(d.to)
+	connector, err := dbconn.MySQL(d.to)
 	assertEqual(d.T, nil, err)
 	db := sql.OpenDB(connector)
 	db.SetMaxOpenConns(1)

@@ -12,7 +12,7 @@ import (
 )
 
 // release is the version of the changelog's first entry.
-const release = "v0.5.0"
+const release = "v0.6.0"
 
 // versionOf returns the version for the one that Go has recorded. Where no tag precedes the commit, that
 // starts with v0.0.0, and its time and commit become build metadata.

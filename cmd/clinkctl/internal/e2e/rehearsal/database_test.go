@@ -25,6 +25,7 @@ type dialect struct {
 	readCommitted  string
 	reader, writer []string // create the job's role at the source, and at the mirror
 	retype         string   // has verbs for a table, a NOT NULL column and its new type
+	needsCopy      string   // a migration of events whose effect is not in the log
 }
 
 var postgres = dialect{
@@ -36,6 +37,7 @@ var postgres = dialect{
 	payload:       "repeat(encode(sha512(id::text::bytea) || sha512((-id)::text::bytea), 'hex'), 2)",
 	readCommitted: "SET default_transaction_isolation = 'read committed'",
 	retype:        "ALTER TABLE %s ALTER %s TYPE %s",
+	needsCopy:     "ALTER TABLE events ALTER account TYPE bigint",
 	reader: []string{
 		"CREATE ROLE NAME LOGIN PASSWORD 'etl-secret'",
 		"GRANT SELECT ON ALL TABLES IN SCHEMA public TO NAME",
@@ -58,6 +60,7 @@ var mysql = dialect{
 	payload:       "REPEAT(CONCAT(SHA2(id, 512), SHA2(-id, 512)), 2)",
 	readCommitted: "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED",
 	retype:        "ALTER TABLE %s MODIFY %s %s NOT NULL",
+	needsCopy:     "ALTER TABLE events ADD created timestamp NULL DEFAULT CURRENT_TIMESTAMP",
 	reader: []string{
 		"CREATE USER NAME IDENTIFIED BY 'etl-secret'",
 		"GRANT SELECT ON NAME.* TO NAME",
@@ -135,7 +138,7 @@ func createSmallTable(name string) []string {
 
 // expand replaces NAME and PAYLOAD in a statement.
 func (db *database) expand(statement string) string {
-	return strings.NewReplacer("RENAME", "RENAME", "NAME", db.name, "PAYLOAD", db.payload).Replace(statement)
+	return strings.NewReplacer("NAME", db.name, "PAYLOAD", db.payload).Replace(statement)
 }
 
 func (db *database) exec(statements ...string) {

@@ -61,8 +61,8 @@ func rehearseMirror(t *testing.T, source *database, settings string) {
 	c.awaitSuccess()
 	assertResumed(t, toSource.Counts().Bytes)
 
-	// A migration rewrites the large table, so that it needs a repeated copy.
-	app.deploy([]string{fmt.Sprintf(source.retype, "events", "account", "bigint")})
+	// The large table needs a repeated copy, which loses its host too.
+	app.deploy([]string{source.needsCopy})
 	c.loseHostAfter(toMirror, largeBytes(random, 30, 60))
 	c.awaitSuccess()
 

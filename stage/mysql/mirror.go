@@ -83,20 +83,28 @@ func (s *store) explainBusy(err error) error {
 	return advice.Errorf("%w: %w; %s", stage.ErrBusy, err, upsert.LockAdvice(backendName))
 }
 
+// parallelSettings keep the transactions of a parallel load from waiting for each other. The default
+// isolation level locks the gaps between keys. At any level, InnoDB may lock a gap when an upsert meets an
+// existing key. Waiting cannot help then, because no transaction ends before the others have written their
+// rows, so the load gives up soon, and is repeated on one connection with the full lock_timeout.
+var parallelSettings = []string{"SET innodb_lock_wait_timeout = 2", "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"}
+
 // BeginShared begins the transaction in which a run applies its changes to all its mirrors.
 func (s *store) BeginShared(ctx context.Context, parallel bool) (upsert.SharedTx, error) {
-	// The default level also locks the gaps between keys.
 	var settings []string
 	if parallel {
-		settings = append(settings, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
+		settings = parallelSettings
 	}
 
 	x, err := s.startTransaction(ctx, settings...)
-	return sharedTx{x}, err
+	return sharedTx{tx: x, parallel: parallel}, err
 }
 
 // sharedTx implements upsert.SharedTx.
-type sharedTx struct{ tx *jointTx }
+type sharedTx struct {
+	tx       *jointTx
+	parallel bool // its session has parallelSettings
+}
 
 // On returns a view of the transaction that writes one table.
 func (x sharedTx) On(table upsert.SQLTable) upsert.MirrorTx { return x.tx.Rows(table).(transaction) }
@@ -123,10 +131,16 @@ func (x sharedTx) Ping(ctx context.Context) error {
 
 // End commits or rolls back, and releases the connection.
 func (x sharedTx) End(ctx context.Context, commit bool) error {
+	statement := "ROLLBACK"
 	if commit {
-		return x.tx.end(ctx, "COMMIT")
+		statement = "COMMIT"
 	}
-	return x.tx.end(ctx, "ROLLBACK")
+
+	// The connection returns to the pool, so it needs its usual timeouts.
+	if x.parallel {
+		statement = "SET " + x.tx.pool.key.timeouts() + "; " + statement
+	}
+	return x.tx.end(ctx, statement)
 }
 
 // Lock implements upsert.MirrorTx, by taking the table's metadata lock.

@@ -163,3 +163,26 @@ func TestWidenedMirrorKeyKeepsSpaces(t *testing.T) {
 	m.must(s.exec(ctx, "ALTER TABLE t MODIFY k "+definition))
 	m.apply("a=1,a =2", "insert,a,1", "insert,a ,2")
 }
+
+func TestParallelLoadWaitsBrieflyForRows(t *testing.T) {
+	m := newMirror(t, "varchar(9)")
+	pool := m.sink.store.pool
+	pool.db.SetMaxOpenConns(1)
+
+	lockWait := func(on session) (seconds int) {
+		m.must(on.QueryRowContext(t.Context(), "SELECT @@innodb_lock_wait_timeout").Scan(&seconds))
+		return seconds
+	}
+	usual := lockWait(pool.db)
+
+	for _, commit := range []bool{false, true} {
+		shared, err := m.sink.store.BeginShared(t.Context(), true)
+		m.must(err)
+		during := lockWait(shared.(sharedTx).tx.conn)
+		m.must(shared.End(t.Context(), commit))
+
+		if after := lockWait(pool.db); during != 2 || after != usual || usual <= 2 {
+			t.Errorf("the wait is %d s before a parallel load, %d s during it and %d s after it", usual, during, after)
+		}
+	}
+}

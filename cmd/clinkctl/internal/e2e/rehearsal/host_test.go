@@ -25,10 +25,14 @@ type host struct {
 func newHost(t *testing.T, name string) *host {
 	h := &host{t: t, disk: t.TempDir()}
 
-	const boot = `hostname "$1" && mount -t tmpfs -o size="$2" disk "$3" && mkdir "$3/tmp" && echo ready && exec sleep infinity`
+	// If the test is killed, the first process sees the end of its input, and kills its process group.
+	const boot = `hostname "$1" && mount -t tmpfs -o size="$2" disk "$3" && mkdir "$3/tmp" && echo ready && read -r _; kill -KILL 0`
 	h.first = exec.Command("unshare", "--map-root-user", "--mount", "--uts", "sh", "-c", boot, "boot", name, strconv.Itoa(scaled(diskBytes)), h.disk)
 	h.first.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	h.first.Stderr = os.Stderr
+
+	_, err := h.first.StdinPipe() // h.first keeps it open
+	must(t, err)
 	output, err := h.first.StdoutPipe()
 	must(t, err)
 	must(t, h.first.Start())

@@ -125,7 +125,8 @@ func eachTable(tables []*jointTable, do func(*jointTable) error) error {
 // lock inserts the table's receipt, which makes other processes that load the same run wait, and its
 // list of files. For a replace, it also locks out other runs.
 func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) {
-	if t.run, _, err = t.sink.decode(t.handles[0]); err != nil {
+	t.run, _, err = t.sink.decode(t.handles[0])
+	if err != nil {
 		return err
 	}
 	for _, h := range t.handles {

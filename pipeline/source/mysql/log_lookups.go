@@ -16,9 +16,16 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// valuesPerLookup keeps a query within the memory of the server's range optimizer, beyond which it
-// would scan the table. MariaDB also turns a list of 1,000 values into a join.
-const valuesPerLookup = 500
+const (
+	// valuesPerSelect keeps a SELECT within the memory of the server's range optimizer, beyond which it
+	// would scan the table. MariaDB also turns a list of 1,000 values into a join.
+	valuesPerSelect = 500
+
+	// A query combines several SELECTs with UNION ALL to save round trips. It takes no further one after
+	// keyBytesPerQuery, so that long keys stay within max_allowed_packet.
+	selectsPerQuery  = 10
+	keyBytesPerQuery = 256 << 10
+)
 
 // A mirror's keys have their instants in UTC, and may have dates that the session's mode rejects.
 const (
@@ -53,14 +60,24 @@ func (s slicer) Reread(ctx context.Context, key []sqldb.Field, keys [][][]byte, 
 		return err
 	}
 
+	// A UNION changes some types, such as ENUM, but none that a key can have.
+	selects := selectsPerQuery
+	for _, f := range fields {
+		if _, isKeyType := l.db.keyColumn(s.column(f.Name)); !isKeyType {
+			selects = 1
+		}
+	}
+
 	// An error ends the window, and with it the session.
 	if err := l.db.Exec(ctx, beginLookups); err != nil {
 		return err
 	}
-	for some := range slices.Chunk(keys, valuesPerLookup/len(key)) {
-		if err := l.read(ctx, some, fields, visit); err != nil {
+	for len(keys) > 0 {
+		n := l.keysInQuery(keys, selects)
+		if err := l.read(ctx, keys[:n], fields, visit); err != nil {
 			return err
 		}
+		keys = keys[n:]
 	}
 	return l.db.Exec(ctx, endLookups)
 }
@@ -97,7 +114,26 @@ func (s slicer) newLookup(key []sqldb.Field) (*lookup, error) {
 	return l, nil
 }
 
-// read visits some fields of the rows with the given keys.
+func (l *lookup) keysPerSelect() int { return valuesPerSelect / len(l.key) }
+
+// keysInQuery returns how many of the first keys fit into a query of at most so many SELECTs.
+func (l *lookup) keysInQuery(keys [][][]byte, selects int) int {
+	keys = keys[:min(len(keys), selects*l.keysPerSelect())]
+
+	size := 0
+	for i, key := range keys {
+		startsSelect := i%l.keysPerSelect() == 0
+		if startsSelect && size >= keyBytesPerQuery {
+			return i
+		}
+		for _, text := range key {
+			size += len(text)
+		}
+	}
+	return len(keys)
+}
+
+// read visits some fields of the rows with the given keys, in one query.
 func (l *lookup) read(ctx context.Context, keys [][][]byte, fields []sqldb.Field, visit func([][]byte)) error {
 	args, err := l.arguments(keys)
 	if err != nil {
@@ -108,7 +144,12 @@ func (l *lookup) read(ctx context.Context, keys [][][]byte, fields []sqldb.Field
 		list = append(list, l.db.expression(f))
 	}
 
-	result, err := l.db.Start(ctx, l.table.Where(l.condition(len(keys))).Select(list...), args...)
+	var selects []string
+	for some := range slices.Chunk(keys, l.keysPerSelect()) {
+		selects = append(selects, l.table.Where(l.condition(len(some))).Select(list...))
+	}
+
+	result, err := l.db.Start(ctx, strings.Join(selects, " UNION ALL "), args...)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -143,6 +144,48 @@ func TestBinlogStepsByKindOfKey(t *testing.T) {
 		})
 	}
 }
+
+// The sweep must delete exactly the rows that the source has lost, and use few queries to find them.
+func TestBinlogStepsSweepManyKeysPerQuery(t *testing.T) {
+	for name, k := range map[string]struct {
+		columns, key, values string
+		queries              int
+	}{
+		"unsigned": {"k bigint unsigned", "k", "18446744073709540000 + i", 1},
+		"long":     {"k varchar(300) COLLATE latin1_german2_ci", "k", "concat('é', lpad(i, 290, 'x'))", 2},
+		"composite": {
+			"k decimal(20, 2), b binary(2), at timestamp(3) NOT NULL, u " + forServer("char(36)", "uuid"), "k, b, at, u",
+			"i / 100, char(i), '2026-01-01' + INTERVAL i / 2 SECOND, uuid()", 2,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			j := newSlicedJob(t, fmt.Sprintf(`CREATE TABLE t (%s, i int, body text, PRIMARY KEY (%s));
+				INSERT INTO t SELECT %s, i, repeat('x', 400) FROM (SELECT a.n * 100 + b.n AS i FROM skip_n a, skip_n b WHERE a.n <= 20) s;
+				ANALYZE TABLE t`, k.columns, k.key, k.values), toMirror)
+			j.writeAll(following, "step_bytes: 500000", "commit: checkpoint")
+			j.run().Exits(0, "")
+			j.change("SET sql_log_bin = 0; DELETE FROM t WHERE i % 100 = 0")
+
+			queries, fewestRows := 0, 2000
+			j.assertSliced(j.runWatching(func(request []byte) {
+				if preparesLookup.Match(request) {
+					queries++
+				}
+				if bytes.Contains(request, []byte(listsTables)) {
+					fewestRows = min(fewestRows, j.mirrored("t"))
+				}
+			}, "--resync", "t").Exits(0, ""))
+
+			j.compareSnapshots()
+			if queries != k.queries || fewestRows != 1980 {
+				t.Errorf("the sweep has left %d rows after %d queries, want 1980 after %d", fewestRows, queries, k.queries)
+			}
+		})
+	}
+}
+
+// preparesLookup matches the packet that prepares a query for a list of keys.
+var preparesLookup = regexp.MustCompile("\x00\x16SELECT [^?]* WHERE \\(`k` (IN|=) ")
 
 func TestBinlogStepsSweepOtherSpellings(t *testing.T) {
 	j := newSlicedJob(t, `CREATE TABLE t (k varchar(9) COLLATE latin1_swedish_ci PRIMARY KEY, body text);

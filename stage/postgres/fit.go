@@ -208,6 +208,9 @@ func (c column) retype(to builtIn) string {
 		return clause + " USING " + name + "::text::" + to.String()
 	case to.base == "timestamptz" && !own.isText() && !own.array && own.base != to.base:
 		return clause + " USING " + name + "::timestamp AT TIME ZONE 'UTC'"
+	case to.base == "timestamptz" && own.array && (own.base == "timestamp" || own.base == "date"):
+		// USING allows no subquery over the elements, so each time in the array's text gets an offset.
+		return clause + " USING regexp_replace(" + name + `::timestamp[]::text, ' [0-9]+:[0-9:.]+', E'\\&+00', 'g')::` + to.String()
 	case to.isText() || own.base != to.base:
 		return clause + " USING " + name + "::" + to.String()
 	}

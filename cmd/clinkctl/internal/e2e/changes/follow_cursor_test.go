@@ -28,6 +28,19 @@ func TestCursorIsReadAgainAfterAMigration(t *testing.T) {
 	j.to.expect("SELECT zip FROM t WHERE id < 3 ORDER BY id", "010115", "20095")
 }
 
+// The source has deleted the first row, so only the destination can convert it.
+func TestWidenedTimesAreTakenAsUTC(t *testing.T) {
+	j := newCopier(t, onPostgres, onPostgres, byCursor, `CREATE TABLE t (id int PRIMARY KEY, version int NOT NULL, one timestamp, many timestamp[], days date[]);
+		INSERT INTO t VALUES (1, 1, '2026-01-02 03:04', '[2:5]={2026-01-02 03:04:05.5,NULL,infinity,0044-03-15 12:00 BC}', '{{2026-01-02}}'), (2, 2, NULL, NULL, NULL)`)
+	j.to.query(`DO $$ BEGIN EXECUTE format('ALTER DATABASE %1$I SET timezone = "Asia/Tokyo"; ALTER DATABASE %1$I SET datestyle = Postgres, DMY', current_database()); END $$`)
+	j.run().Exits(0, "")
+
+	j.from.query("DELETE FROM t WHERE id = 1; ALTER TABLE t ALTER one TYPE timestamptz, ALTER many TYPE timestamptz[], ALTER days TYPE timestamptz[]")
+	j.run().Exits(0, "")
+	j.to.expect(`SELECT one = '2026-01-02 03:04Z', many::timestamptz[] = '[2:5]={2026-01-02 03:04:05.5Z,NULL,infinity,0044-03-15 12:00Z BC}',
+		days::timestamptz[] = '{{2026-01-02 00:00Z}}' FROM t WHERE id = 1`, "t t t")
+}
+
 func TestChangedKeyStopsACursor(t *testing.T) {
 	j := newCopier(t, onPostgres, onPostgres, byCursor, versioned)
 	j.run().Exits(0, "")

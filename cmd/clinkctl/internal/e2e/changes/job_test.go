@@ -193,7 +193,7 @@ func (j *job) sync(flags ...string) harness.Result {
 	// run, so CI leaves it to the tests of verify.
 	canVerify := j.synced && j.hasMirror() && len(flags) == 0
 	if canVerify && !harness.Brief() {
-		j.verify().Exits(0, "")
+		assertNoDifference(j.T, j.verify())
 	}
 
 	r := j.run(flags...).Exits(0, "")

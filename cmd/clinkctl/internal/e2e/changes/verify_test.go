@@ -17,6 +17,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
+	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -36,6 +37,24 @@ func verification(t *testing.T, r harness.Result) (v pipeline.Verification) {
 		t.Fatalf("no tables were compared: %s%s", r.Out, r.Err)
 	}
 	return v
+}
+
+// assertNoDifference checks a comparison before a run. It may skip the tables that the run is going to
+// alter or copy, which makes it exit 4 if the job has on_incomplete: fail.
+func assertNoDifference(t *testing.T, r harness.Result) {
+	t.Helper()
+	if r.Code == 0 {
+		return
+	}
+
+	var report struct{ Verdict health.Verdict }
+	must(t, json.Unmarshal([]byte(r.Exits(4, "").Out), &report))
+
+	findings := report.Verdict.Findings
+	isProblem := func(f health.Finding) bool { return f.Kind != health.Unverified }
+	if len(findings) == 0 || slices.ContainsFunc(findings, isProblem) {
+		t.Fatalf("verify has found more than skipped tables: %s%s", r.Out, r.Err)
+	}
 }
 
 // assertSettled checks that a comparison right after a run has left nothing out.

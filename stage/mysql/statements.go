@@ -25,16 +25,19 @@ const (
 	updateValues                  // updates the values, and keeps the key's stored spelling
 	moveRows                      // updates the values, and changes the key from Op.From to Op.Key
 	deleteRows                    // deletes by key
+	readRows                      // returns the row of each existing key
 	lookUpRows                    // returns the position of each existing key, and its row
 	probeRows                     // returns the position of each existing key, and whether its row is newer
 	lockRows                      // returns the same as probeRows, and locks the rows
 	identifyRows                  // returns, for each key, bytes that are the same for all its spellings
 )
 
-// maxRows limits the rows of a statement. With many more keys, the optimizer may scan the table, and
-// the cost of an update grows with the square of its rows.
-var maxRows = [...]int{upsertRows: 1024, insertRows: 1024, updateRows: 64, updateValues: 64, moveRows: 64, deleteRows: 256,
-	lookUpRows: 32, probeRows: 64, lockRows: 64, identifyRows: 256}
+// keysPerCondition limits the keys of a WHERE clause. With many more, the optimizer may scan the table.
+const keysPerCondition = 256
+
+// maxRows limits the rows of a statement. The cost of an update grows with the square of its rows.
+var maxRows = [...]int{upsertRows: 1024, insertRows: 1024, updateRows: 64, updateValues: 64, moveRows: 64, deleteRows: keysPerCondition,
+	readRows: 8 * keysPerCondition, lookUpRows: 32, probeRows: 64, lockRows: 64, identifyRows: 256}
 
 // maxParameters is the protocol's limit on the placeholders of a prepared statement.
 const maxParameters = 65535
@@ -75,11 +78,13 @@ func (t *table) statement(op operation, rows int) string {
 	all := slices.Concat(t.key, t.values)
 	sameKey := upsert.Join(t.key, " AND ", func(_ int, c *column) string { return quoteName(c.name) + " = " + c.operand() })
 
-	// anyKey selects all the rows. A key of one column uses IN, unless it is a TIME: MySQL compares a
-	// TIME with a list as text, and casting the parameters misses some values too.
-	anyKey := repeat(sameKey, " OR ", rows)
-	if len(t.key) == 1 && t.key[0].kind != columnar.Time {
-		anyKey = columnList(t.key) + " IN (" + repeat(t.key[0].operand(), ",", rows) + ")"
+	// anyKey selects the rows of n keys. A key of one column uses IN, unless it is a TIME: MySQL compares
+	// a TIME with a list as text, and casting the parameters misses some values too.
+	anyKey := func(n int) string {
+		if len(t.key) == 1 && t.key[0].kind != columnar.Time {
+			return columnList(t.key) + " IN (" + repeat(t.key[0].operand(), ",", n) + ")"
+		}
+		return repeat(sameKey, " OR ", n)
 	}
 
 	// each joins one SELECT per row. The first verb of format receives the row's position, so that a
@@ -91,6 +96,12 @@ func (t *table) statement(op operation, rows int) string {
 	}
 
 	switch op {
+	case readRows:
+		var selects []string
+		for left := rows; left > 0; left -= keysPerCondition {
+			selects = append(selects, "SELECT "+outputList(all)+" FROM "+t.name+" WHERE "+anyKey(min(left, keysPerCondition)))
+		}
+		return strings.Join(selects, " UNION ALL ")
 	case lookUpRows:
 		return each("SELECT %d, %s FROM %s WHERE %s", outputList(all), t.name, sameKey)
 	case probeRows, lockRows:
@@ -109,7 +120,7 @@ func (t *table) statement(op operation, rows int) string {
 	case identifyRows:
 		return "SELECT " + repeat(upsert.Join(t.key, ", ", func(_ int, c *column) string { return c.identity() }), ", ", rows)
 	case deleteRows:
-		return "DELETE FROM " + t.name + " WHERE " + anyKey
+		return "DELETE FROM " + t.name + " WHERE " + anyKey(rows)
 	case updateRows, updateValues, moveRows:
 		assignments := upsert.Join(t.assigned(op), ", ", func(_ int, c *column) string {
 			if rows == 1 {
@@ -117,7 +128,7 @@ func (t *table) statement(op operation, rows int) string {
 			}
 			return quoteName(c.name) + " = CASE " + repeat("WHEN "+sameKey+" THEN ?", " ", rows) + " END"
 		})
-		return "UPDATE " + t.name + " SET " + assignments + " WHERE " + anyKey
+		return "UPDATE " + t.name + " SET " + assignments + " WHERE " + anyKey(rows)
 	}
 
 	// The remaining operations are insertRows and upsertRows.

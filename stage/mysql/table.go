@@ -155,22 +155,6 @@ func (t *table) storedKey(row [][]byte) (key upsert.Tuple) {
 	return key
 }
 
-// Lookup calls found for each of ops whose key exists. It passes the operation's index, the key as
-// it is stored, and whether the row has the operation's values.
-func (t *table) Lookup(ctx context.Context, ops []upsert.Op, found func(int, upsert.Tuple, bool)) error {
-	return t.send(ctx, nil, lookUpRows, ops, func(first int, row [][]byte) {
-		position, stored := row[0], row[1:]
-		key, values := stored[:len(t.key)], stored[len(t.key):]
-		i := first + integer(string(position))
-
-		same := true
-		for j, value := range ops[i].Values.All() {
-			same = same && t.values[j].same(values[j], value)
-		}
-		found(i, t.storedKey(key), same)
-	})
-}
-
 // Scan visits the key of every row. It skips keys with a NULL, which a unique index allows.
 func (t *table) Scan(ctx context.Context, visit func(upsert.Tuple) error) error {
 	notNull := upsert.Join(t.key, " AND ", func(_ int, c *column) string { return quoteName(c.name) + " IS NOT NULL" })

@@ -23,6 +23,10 @@ var objectURL = regexp.MustCompile(`^(s3|gs|az)://[^/]+`)
 // is ready, and safe for concurrent use.
 type Buckets struct {
 	rehearsals sync.Map // a *sharedRehearsal for each of those
+
+	// directories lets one rehearsal run at a time outside object stores. Each creates its missing parent
+	// directories and removes them afterwards, when another one might need them.
+	directories sync.Mutex
 }
 
 type sharedRehearsal struct {
@@ -33,12 +37,19 @@ type sharedRehearsal struct {
 // Files returns the result of the function Files. If another directory of the bucket has passed, it
 // tests only what can differ by prefix: the permissions and the expiry rules.
 func (b *Buckets) Files(ctx context.Context, backend stage.Backend, at stage.Place, random io.Reader) stage.Diagnosis {
+	ctx = batch.Alone(ctx) // other tables may wait for this one
 	inFull := func() (d stage.Diagnosis) {
 		Files(ctx, &d, backend, at, random)
 		return d
 	}
+
 	bucket := objectURL.FindString(at.To)
-	if bucket == "" || at.Set {
+	if bucket == "" {
+		b.directories.Lock()
+		defer b.directories.Unlock()
+		return inFull()
+	}
+	if at.Set {
 		return inFull()
 	}
 
@@ -46,7 +57,6 @@ func (b *Buckets) Files(ctx context.Context, backend stage.Backend, at stage.Pla
 	entry, _ := b.rehearsals.LoadOrStore(key, &sharedRehearsal{})
 	shared := entry.(*sharedRehearsal)
 	isFirst := false
-	ctx = batch.Alone(ctx) // other tables wait for the first
 	shared.once.Do(func() {
 		isFirst = true
 		shared.result = inFull()

@@ -122,7 +122,7 @@ func TestBinlogStepsByKindOfKey(t *testing.T) {
 		"binary":      {"k varbinary(2)", "k", "char(n * 11)", ""},
 		"composite":   {"k char(4) COLLATE utf16_unicode_ci, at datetime(3)", "k, at", "elt(1 + n % 3, '', 'É', 'f'), '2026-01-01' + INTERVAL n / 2 SECOND", ""},
 		"partitioned": {"k int, day date", "k, day", "n - 9, '2026-01-01'", "PARTITION BY HASH (k) PARTITIONS 3"},
-		"uuid":        {"k " + forServer("char(36)", "uuid"), "k", "insert(insert(md5(n), 13, 1, 1 + n % 3 * 3), 17, 1, 'a')", ""},
+		"uuid":        {"k " + forServer("char(36)", "uuid"), "k", "insert(insert(left(sha2(n, 256), 32), 13, 1, 1 + n % 3 * 3), 17, 1, 'a')", ""},
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(kinds)) {

@@ -49,7 +49,9 @@ func newSteppedJob(a *archive) *steppedJob {
 // copyTwice disturbs a first copy, and then a repeated one.
 func (j *steppedJob) copyTwice() {
 	rewrite := func() { j.migrate(j.maintenance[0]) }
-	j.copyBesideWriter(10, nil, j.kill, rewrite, j.evict)
+
+	// The copy takes ten steps or more, but the last one of each of its three commands may not be counted.
+	j.copyBesideWriter(7, nil, j.kill, rewrite, j.evict)
 
 	j.migrate(j.migrations[0])
 	j.copyBesideWriter(6, nil, j.evict, rewrite)

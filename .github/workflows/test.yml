@@ -19,7 +19,7 @@ jobs:
       options: --init --shm-size 1g
       volumes:
         - /tmp:/tmp # atomic directories need the host's file system, not the container's overlay
-    timeout-minutes: 90 # scripts/test stops itself after 80, and names the slow stage
+    timeout-minutes: 90 # scripts/test stops itself after 87, and names the slow stage
     steps:
       - uses: actions/checkout@v5
         with:

@@ -156,6 +156,34 @@ func TestClusterNamesTheManifestsOfAPartialRun(t *testing.T) {
 	}
 }
 
+// Clients of 0.2.0 and 0.3.0 reject a result that has a reason, and their workers store only that file.
+func TestClusterReportsAFailureToEveryRelease(t *testing.T) {
+	c := newCluster(t, newWorld(t, 1, clusterRows), "k", func(p *plan.Plan) { p.MinRows = clusterRows + 1 })
+	name, err := c.coordinate(c.worker())
+	must(t, err)
+
+	current, err := c.worker().SubmissionResults(c.id, name)
+	must(t, err)
+	c.expect(t, current, pipeline.BadData)
+
+	for _, object := range c.store.Names() {
+		if strings.HasPrefix(path.Base(object), "full-") {
+			must(t, c.store.Delete(t.Context(), object))
+		}
+	}
+	older, err := c.worker().SubmissionResults(c.id, name)
+	must(t, err)
+	c.expect(t, older, pipeline.BadData)
+
+	const unknown = "did not report the cause"
+	if strings.Contains(current[0].Reason, unknown) || !strings.Contains(older[0].Reason, unknown) {
+		t.Errorf("the full result has the reason %q, and the one for older clients %q", current[0].Reason, older[0].Reason)
+	}
+	if older[0].Error != current[0].Error {
+		t.Errorf("older clients get the error %q, want %q", older[0].Error, current[0].Error)
+	}
+}
+
 // A coordinator stalls at each request in turn, while its successor completes the export.
 func TestClusterFencesStalledCoordinator(t *testing.T) {
 	for _, key := range keys {

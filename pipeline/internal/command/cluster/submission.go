@@ -28,11 +28,9 @@ import (
 //	.submissions/<id>/run-<n>      the runs that were begun or resumed for it
 //	.submissions/<id>/status       progress for clients; advisory
 //	.submissions/<id>/stop         written by abandon
-//	.submissions/<id>/result-<id>  the results of one execution of the coordinator
+//	.submissions/<id>/full-<id>    the results of one execution of the coordinator
+//	.submissions/<id>/result-<id>  the same for clients before 0.6.0; it ends the submission
 const SubmissionsDir = ".submissions"
-
-// resultPrefix starts the name of a file with the results of one execution of the coordinator.
-const resultPrefix = "result-"
 
 // clusterState is a state location that several hosts can use.
 type clusterState interface {
@@ -172,40 +170,6 @@ func decodeStrict(text []byte, v any) error {
 	return nil
 }
 
-// storedResult is a Result with what is needed to restore its unexported fields.
-type storedResult struct {
-	outcome.Result
-	Journal   string `json:"journal,omitempty"` // <job>/<run>
-	Abandoned bool   `json:"abandoned,omitempty"`
-}
-
-// storeResults logs the results of a submission, and stores them for the client. It returns the
-// name of their file, which is unique to this execution of the coordinator.
-func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (string, error) {
-	var stored []storedResult
-	for _, r := range results {
-		r.Manifests = nil // older clients reject the field, and newer ones derive it from the journal
-
-		// The log must not show values of rows. They can be removed from the error only here,
-		// because a stored result has just the error's text.
-		node.Log.Info("export ended",
-			"job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
-
-		s := storedResult{Result: r, Abandoned: r.Abandoned()}
-		if r.State() != nil {
-			s.Journal = path.Join(r.State().Begun.Job, string(r.State().Begun.Run))
-		}
-		stored = append(stored, s)
-	}
-
-	execution, err := runstate.NewToken(node.Retry.Now(), node.Random)
-	if err != nil {
-		return "", err
-	}
-	name := resultPrefix + string(execution)
-	return name, node.putJSON(path.Join(node.SubmissionDir(id), name), stored)
-}
-
 // SubmissionPending reports whether a submission is known to have neither ended nor been abandoned.
 func (node *Node) SubmissionPending(id runstate.Token) bool {
 	names, err := node.Store.List(node.SubmissionDir(id))
@@ -223,34 +187,6 @@ func (node *Node) stopSubmission(id runstate.Token) error {
 // endsSubmission reports whether a submission with a file of that name needs no coordinator.
 func endsSubmission(name string) bool {
 	return name == stopFile || strings.HasPrefix(name, resultPrefix)
-}
-
-// SubmissionResults reads the results that Coordinate stored under name.
-func (node *Node) SubmissionResults(id runstate.Token, name string) (results []outcome.Result, err error) {
-	var stored []storedResult
-	if err := node.getJSON(path.Join(node.SubmissionDir(id), name), &stored); err != nil {
-		return nil, err
-	}
-
-	for _, s := range stored {
-		// An unreadable journal is ignored, because only the wording of the summary depends on it.
-		var state *runstate.State
-		if s.Journal != "" {
-			if view, err := runstate.Read(node.Store.FS, path.Join(node.Store.Dir, s.Journal), runstate.Format); err == nil {
-				state = view.State
-			}
-		}
-
-		if s.Code != outcome.Done && s.Reason == "" {
-			s.Reason = "a worker of an earlier version did not report the cause"
-		}
-		if state != nil {
-			s.FillManifests(state.Begun)
-		}
-		s.SetState(state, s.Abandoned)
-		results = append(results, s.Result)
-	}
-	return results, nil
 }
 
 // clusterState returns the node's state location. It fails if other hosts cannot share it.

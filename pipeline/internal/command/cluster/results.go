@@ -1,0 +1,125 @@
+package cluster
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/runstate/vfs"
+)
+
+// Each execution of the coordinator stores its results in two files, whose names have these prefixes.
+// Clients before 0.6.0 read only the second, and fail if it has a field that they do not know. Later
+// clients read the first, and ignore such fields.
+const (
+	fullResultPrefix = "full-"
+	resultPrefix     = "result-"
+)
+
+// storedResult is a Result with what is needed to restore its unexported fields.
+type storedResult struct {
+	outcome.Result
+	Journal   string `json:"journal,omitempty"` // <job>/<run>
+	Abandoned bool   `json:"abandoned,omitempty"`
+}
+
+// forOlderClients returns s without the optional fields that some clients before 0.6.0 reject.
+func (s storedResult) forOlderClients() storedResult {
+	s.Manifests = nil
+
+	// Clients of 0.4.0 and 0.5.0 replace a missing reason with the meaning of the exit code. They need
+	// it only to recognize a run that has completed without some tables.
+	if !s.Completed() {
+		s.Reason = ""
+	}
+
+	s.Losses = slices.Clone(s.Losses)
+	for i := range s.Losses {
+		s.Losses[i].To = ""
+	}
+	return s
+}
+
+// storeResults logs the results of a submission, and stores them for the client. It returns the
+// name to pass to SubmissionResults, which is unique to this execution of the coordinator.
+func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (string, error) {
+	var full, reduced []storedResult
+	for _, r := range results {
+		// The log must not show values of rows. They can be removed from the error only here,
+		// because a stored result has just the error's text.
+		node.Log.Info("export ended",
+			"job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
+
+		s := storedResult{Result: r, Abandoned: r.Abandoned()}
+		if r.State() != nil {
+			s.Journal = path.Join(r.State().Begun.Job, string(r.State().Begun.Run))
+		}
+		full = append(full, s)
+		reduced = append(reduced, s.forOlderClients())
+	}
+
+	execution, err := runstate.NewToken(node.Retry.Now(), node.Random)
+	if err != nil {
+		return "", err
+	}
+
+	// The reduced file ends the submission, so it is written last.
+	dir := node.SubmissionDir(id)
+	if err := node.putJSON(path.Join(dir, fullResultPrefix+string(execution)), full); err != nil {
+		return "", err
+	}
+	name := resultPrefix + string(execution)
+	return name, node.putJSON(path.Join(dir, name), reduced)
+}
+
+// SubmissionResults reads the results that Coordinate stored under name.
+func (node *Node) SubmissionResults(id runstate.Token, name string) (results []outcome.Result, err error) {
+	stored, err := node.readResults(id, name)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, s := range stored {
+		// An unreadable journal is ignored, because only the wording of the summary depends on it.
+		var state *runstate.State
+		if s.Journal != "" {
+			if view, err := runstate.Read(node.Store.FS, path.Join(node.Store.Dir, s.Journal), runstate.Format); err == nil {
+				state = view.State
+			}
+		}
+
+		// Workers before 0.6.0 name no manifests, and not every cause.
+		if s.Code != outcome.Done && s.Reason == "" {
+			s.Reason = "a worker of an earlier version did not report the cause"
+		}
+		if state != nil {
+			s.FillManifests(state.Begun)
+		}
+
+		s.SetState(state, s.Abandoned)
+		results = append(results, s.Result)
+	}
+	return results, nil
+}
+
+// readResults decodes the full results, or the only file that a worker before 0.6.0 has stored.
+func (node *Node) readResults(id runstate.Token, name string) (stored []storedResult, err error) {
+	dir := node.SubmissionDir(id)
+	execution := strings.TrimPrefix(name, resultPrefix)
+
+	text, err := vfs.ReadFile(node.Store.FS, path.Join(dir, fullResultPrefix+execution))
+	if errors.Is(err, fs.ErrNotExist) {
+		text, err = vfs.ReadFile(node.Store.FS, path.Join(dir, name))
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	err = json.Unmarshal(text, &stored)
+	return stored, err
+}

@@ -122,7 +122,7 @@ func TestPlanNamesTablesThatAreCopiedWhole(t *testing.T) {
 	const linked = `CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child (id int PRIMARY KEY REFERENCES parent);`
 	j := newJobInSteps(t, linked+`INSERT INTO parent SELECT generate_series(1, 3000); INSERT INTO child VALUES (3000);
 		CREATE TABLE keyless AS TABLE parent; ALTER TABLE keyless REPLICA IDENTITY FULL;
-		CREATE TABLE big AS SELECT id, id AS n FROM parent; ALTER TABLE big ADD PRIMARY KEY (id)`, toMirror)
+		CREATE TABLE big (id int PRIMARY KEY, n int); INSERT INTO big SELECT id, id FROM parent`, toMirror)
 	j.mirror.exec(linked)
 
 	planned := j.call("plan", "--summary").Exits(0, "").Out

@@ -220,10 +220,18 @@ func testRangesOfManyTables(t *testing.T, db *database) {
 		db.call(0, "verify", args[2])
 	}
 
-	// A dropped table is a changed definition too.
-	db.killAt(1, db.rangeCommand("--from-tables", "*", "--key", "k")...)
+	// A dropped table is a changed definition too. A second subtask could finish the table before the kill.
+	db.killAt(1, db.rangeCommand("--from-tables", "*", "--key", "k", "--subtasks", "1")...)
 	db.exec("DROP TABLE small")
 	db.call(0, "resume").Says("starting the export again", "without a usable primary key")
+	equal(t, db.glob(db.out()+"small/*.ndjson"), "")
+
+	// A table that was read completely stays in the export.
+	db.exec("CREATE TABLE small (id int PRIMARY KEY)", "INSERT INTO small VALUES (1), (2)")
+	db.killAt(3, db.rangeCommand("--from-tables", "*", "--key", "k", "--subtasks", "1")...)
+	db.exec("DROP TABLE small")
+	db.call(0, "resume")
+	equal(t, len(versionsIn(t, db.glob(db.out()+"small/*.ndjson"))), 2)
 }
 
 func testBackToSnapshot(t *testing.T, db *database) {

@@ -40,14 +40,19 @@ func logRequests(w *harness.Workspace) *requestLog {
 // expect checks that some requests match a regular expression, and at most limit.
 func (l *requestLog) expect(t *testing.T, pattern string, limit int) {
 	t.Helper()
+	found := l.matching(pattern)
+	if len(found) == 0 || len(found) > limit {
+		t.Errorf("%d requests match %s, want 1 to %d:\n%s", len(found), pattern, limit, strings.Join(found, "\n"))
+	}
+}
+
+// matching returns the requests that match a regular expression.
+func (l *requestLog) matching(pattern string) []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
 	wanted := regexp.MustCompile(pattern)
-	found := slices.DeleteFunc(slices.Clone(l.lines), func(line string) bool { return !wanted.MatchString(line) })
-	if len(found) == 0 || len(found) > limit {
-		t.Errorf("%d requests match %s, want 1 to %d:\n%s", len(found), pattern, limit, strings.Join(found, "\n"))
-	}
+	return slices.DeleteFunc(slices.Clone(l.lines), func(line string) bool { return !wanted.MatchString(line) })
 }
 
 // thirdNight runs a job with its state in the bucket twice, and returns the arguments of its next run.
@@ -69,7 +74,10 @@ func TestServerRequestsOfOneFile(t *testing.T) {
 	log := logRequests(s.Workspace)
 	s.Exec(0, run...)
 
-	log.expect(t, `out/`, 39)
+	// The probe sends its part a second time to a server that does not verify a CRC32, such as Ceph.
+	const probePart = `probe-.*partNumber=1`
+	log.expect(t, probePart, 2)
+	log.expect(t, `out/`, 38+len(log.matching(probePart)))
 	log.expect(t, `^GET .*state/`, 25) // the number of heartbeats, which are writes, depends on the time
 	log.expect(t, `state/job/index/latest`, 3)
 }

@@ -63,12 +63,29 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-func agreesWithLibrary(t *testing.T, data []byte) {
-	var want []byte
-	r, wantErr := gzip.NewReader(bytes.NewReader(data))
-	if wantErr == nil {
-		want, wantErr = io.ReadAll(r)
+// readWithLibrary reads one member at a time, because the library rejects zero padding after the last.
+func readWithLibrary(data []byte) ([]byte, error) {
+	var plain bytes.Buffer
+	rest := bytes.NewBuffer(data)
+	for {
+		member, err := gzip.NewReader(rest)
+		if err != nil {
+			return plain.Bytes(), err
+		}
+
+		member.Multistream(false)
+		if _, err := plain.ReadFrom(member); err != nil {
+			return plain.Bytes(), err
+		}
+
+		if len(bytes.TrimLeft(rest.Bytes(), "\x00")) == 0 {
+			return plain.Bytes(), nil
+		}
 	}
+}
+
+func agreesWithLibrary(t *testing.T, data []byte) {
+	want, wantErr := readWithLibrary(data)
 	got, err := readAll(bytes.NewReader(data))
 	if err == ErrNoEndMarker { // which the library does not check
 		err = nil
@@ -130,6 +147,7 @@ func FuzzReader(f *testing.F) {
 	for seed := range uint64(10) {
 		_, data := sample(f, rand.New(rand.NewPCG(seed, 2)), 2<<seed)
 		f.Add(data)
+		f.Add(append(data, make([]byte, 1+seed)...)) // with padding
 	}
 	f.Fuzz(agreesWithLibrary)
 }

@@ -26,9 +26,11 @@ var accounts = map[string]int{"a": 105_000, "b": 35_000, "c": 35_000, "small": 1
 // its tables before each write of a worker to S3, so no two tasks would take the same snapshot.
 type bank struct {
 	*cluster
-	mu      sync.Mutex
-	conn    *pgconn.PgConn
-	readers atomic.Int64 // the most sessions that were in a snapshot at once
+	mu   sync.Mutex // guards conn
+	conn *pgconn.PgConn
+
+	readersMu sync.Mutex
+	readers   int64 // see mostReaders
 }
 
 func newBank(t *testing.T) *bank {
@@ -65,9 +67,25 @@ func (b *bank) sql(statements string) (n int64) {
 	return n
 }
 
-// sessions selects those in a snapshot, without the one that looks for waiting migrations.
+// sessions selects the export's sessions that hold a lock on a table of the bank. A backend_xmin does
+// not identify them, because the session that looks for waiting migrations has one during each query.
 func (b *bank) sessions() string {
-	return " FROM pg_stat_activity WHERE backend_xmin IS NOT NULL AND query NOT LIKE '%pg_blocking_pids%' AND application_name = '" + b.bucket + "'"
+	return fmt.Sprintf(` FROM pg_stat_activity WHERE application_name = '%s' AND pid IN (
+		SELECT pid FROM pg_locks JOIN pg_class c ON c.oid = relation WHERE relnamespace = '%[1]s'::regnamespace)`, b.bucket)
+}
+
+// noteReaders records that n sessions are in a snapshot.
+func (b *bank) noteReaders(n int64) {
+	b.readersMu.Lock()
+	defer b.readersMu.Unlock()
+	b.readers = max(b.readers, n)
+}
+
+// mostReaders returns the most sessions that were in a snapshot at once.
+func (b *bank) mostReaders() int64 {
+	b.readersMu.Lock()
+	defer b.readersMu.Unlock()
+	return b.readers
 }
 
 // transact starts the transfers, and holds the first request that matches.
@@ -79,9 +97,7 @@ func (b *bank) transact(match func(*http.Request) bool) (reached func() int, rel
 			for _, table := range []string{"a", "b", "c", "small"} { // a migration's order, or the two could deadlock
 				statements += fmt.Sprintf("; UPDATE %s SET balance = balance + %d WHERE id = %d", table, amounts[table], 1+rand.N(accounts[table]))
 			}
-			if n := b.sql(statements); n > b.readers.Load() {
-				b.readers.Store(n)
-			}
+			b.noteReaders(b.sql(statements))
 		}
 		return match(r)
 	})
@@ -184,7 +200,7 @@ func TestSnapshotFansOut(t *testing.T) {
 	b.transact(never)
 	b.assertFannedOut(b.wait(b.startAll("--subtasks=2")).Exits(0, ""))
 	b.assertBalanced(b.csvRows)
-	if n := b.readers.Load(); n != 2 {
+	if n := b.mostReaders(); n != 2 {
 		t.Errorf("%d connections read at once, want 2", n)
 	}
 	b.clinkctl("verify", b.url("out/a/")).Exits(0, "")

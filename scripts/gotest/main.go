@@ -8,11 +8,16 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 )
 
 const slowSeconds = 5
+
+// firstMessage matches the first line that a test has logged. The list of failures repeats it,
+// because long output, such as a server's log, can push it out of an excerpt.
+var firstMessage = regexp.MustCompile(`\n +\S+\.go:\d+: .{0,300}`)
 
 func main() {
 	if err := summarize(os.Stdout, os.Stdin, slices.Contains(os.Args, "-v")); err != nil {
@@ -40,7 +45,7 @@ func summarize(w io.Writer, r io.Reader, verbose bool) error {
 		case e.Action == "output":
 			output[name] = append(output[name], e.Output...)
 		case e.Action == "fail", e.Action == "skip" && e.Test != "":
-			problems = append(problems, fmt.Errorf("%s: %s", strings.ToUpper(e.Action), name))
+			problems = append(problems, fmt.Errorf("%s: %s%s", strings.ToUpper(e.Action), name, firstMessage.Find(output[name])))
 			// A timeout fails the package, but its stack trace is the output of an unfinished test.
 			for other, text := range output {
 				if other == name || e.Test == "" && strings.HasPrefix(other, name) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"strings"
 	"testing"
 )
@@ -26,5 +27,19 @@ func TestSummarize(t *testing.T) {
 		if (err == nil) != c.ok || !strings.Contains(out.String(), c.prints) {
 			t.Errorf("%s: error %v, output %q", c.name, err, &out)
 		}
+	}
+}
+
+func TestFailureRepeatsItsFirstMessage(t *testing.T) {
+	const events = `
+		{"Action":"output","Package":"p","Test":"A","Output":"=== RUN   A\n"}
+		{"Action":"output","Package":"p","Test":"A","Output":"    a_test.go:7: got 3, want 2\n"}
+		{"Action":"output","Package":"p","Test":"A","Output":"    server_test.go:9: the server's log\n"}
+		{"Action":"fail","Package":"p","Test":"A"}`
+	const want = "FAIL: p A\n    a_test.go:7: got 3, want 2"
+
+	err := summarize(io.Discard, strings.NewReader(events), false)
+	if err == nil || err.Error() != want {
+		t.Errorf("got the error %q, want %q", err, want)
 	}
 }

@@ -139,17 +139,11 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 	if err == nil {
 		err = ar.publishAll(ctx, settler, opts)
 	}
-	if table, found := ar.lostUpserts(settler, err); found {
-		return ar.retractLost(ctx, settler, table, err)
-	}
-	if hasLostChanges(ar, err) {
-		err = settleUnapplied(ctx, ar, settler, whySpoolLost)
-	} else if refusals := commitRefusals(settler, err); refusals != nil {
-		err = settleRefusedCommit(ctx, ar, settler, refusals)
+	if err != nil {
+		err = recoverFrom(ctx, ar, settler, err)
 	}
 	if err != nil {
-		failure := ar.suspendAfter(ctx, settler, err)
-		return ar.adviseSkipping(err, failure)
+		return err
 	}
 
 	ar.dropReserve()

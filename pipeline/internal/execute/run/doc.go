@@ -5,9 +5,8 @@
 // locked, and an [Executor] decides where its rows are staged. Start reading at twoPhaseCommit in
 // coordinator.go; most other files hold one of its steps, or the recovery from one kind of failure.
 //
-// Four failures can follow the decision. violation.go suspends or retracts a run whose row a table has
-// rejected. lost_upserts.go settles a cursor's run that has lost its spool, lost_changes.go a mirror's,
-// and refused_commit.go a run whose commit the server refuses as too large.
+// If a run cannot simply be finished after its decision, package recovery chooses what to do, and
+// recover.go carries that out.
 //
 // The code uses these terms:
 //

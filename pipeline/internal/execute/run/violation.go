@@ -7,10 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/task"
 	"github.com/clinkctl/clinkctl/publish"
@@ -87,119 +84,12 @@ func (ar *Active) continueAt(ctx context.Context, settler *publish.Settler, t pu
 	return t.Continue(ctx, ar.ID())
 }
 
-// suspendAfter handles an error from publishing. If err shows that the run cannot go on by itself,
-// suspendAfter suspends or retracts the run, which frees its tables for other jobs, and returns a
-// failure that explains how to continue. It returns other errors unchanged.
-func (ar *Active) suspendAfter(ctx context.Context, settler *publish.Settler, err error) error {
-	resume := ar.runner.Command("resume %s", ar.Export())
-	t, rejection := rejectedAt(settler, err)
-	otherRows := errors.Is(rejection, features.ErrOtherRows)
-	failure, _ := errors.AsType[*outcome.Failure](ar.classify(err))
-	stuckAgain := ar.wasSuspended && ar.State().Ended == nil && failure.Code == outcome.NeedsIntervention
-	if rejection == nil && !stuckAgain {
-		return err
-	}
-
-	if failed := settler.Suspend(ctx); failed != nil {
-		return errors.Join(err, failed)
-	}
-
-	// otherRows means that the run would repeat what a retracted run has done. Here and below, the
-	// verb %.0w wraps ErrSuspended without printing it.
-	if otherRows {
-		return outcome.Failf(outcome.NeedsIntervention, "", "%w, and run `%s --rebuild`%.0w", rejection, resume, ErrSuspended).Because(cause.Rejected)
-	}
-	if rejection == nil {
-		return outcome.Failf(failure.Code, failure.Next, "%w%.0w", failure.Err, ErrSuspended).Because(outcome.ReasonOf(failure))
-	}
-
-	standing, failed := t.Standing(ctx, ar.ID())
-	if failed != nil || !standing.Suspended {
-		return errors.Join(err, failed)
-	}
-	retractable, failed := settler.Retractable(ctx)
-	if failed != nil {
-		return errors.Join(err, failed)
-	}
-	located, intact := ar.locate(ctx, t, rejection)
-
-	// A run that has written nothing is taken back at once.
-	sourceUnchanged := ar.Fresh || intact
-	if retractable && sourceUnchanged && ar.wroteNothing(ctx, settler) {
-		if failed := settler.Retract(ctx, t); !errors.Is(failed, publish.ErrRetracted) {
-			return errors.Join(located, failed)
-		}
-		if errors.Is(located, stage.ErrSuperseded) {
-			return outcome.Failf(outcome.NeedsIntervention, "", "%w\nNothing was written. Run the job again only if its rows should replace the newer ones", located).Because(cause.Overtaken)
-		}
-
-		code := outcome.Usage
-		if _, data := errors.AsType[*format.DataError](located); data {
-			code = outcome.BadData
-		}
-		return outcome.Failf(code, "", "%w\nThis run wrote nothing. Correct the source or the table, and run the same command again", located).
-			Because(cause.Rejected)
-	}
-
-	// The run stays suspended. Tell the operator how far it came, and how to go on.
-	fix := "Correct the source or the table, and run the same command again"
-	if !retractable {
-		fix = "Correct the table, and run the same command again"
-	}
-	done := outcome.Count(ar.earlierRows()+standing.Rows, "row", "rows")
-	if standing.Missing > 0 {
-		done += " and the deletion of " + outcome.Count(standing.Missing, "missing key", "missing keys")
-	}
-	state, rest := "Leave those rows in place; other jobs can write to the table", "the rest"
-	if ar.Plan.ManyTables() {
-		state = "Other upserted tables may have changed too, and nothing else has been written"
-		rest = "the rest of every upserted table and write everything else"
-	}
-	return outcome.Failf(outcome.NeedsIntervention, resume, "%w\nThe export stopped after %s at %s. %s. %s. To skip %s, run `%s`%.0w",
-		located, done, ar.Plan.Sinks[t.Sink].To, state, fix, rest, ar.skipCommand(), ErrSuspended).Because(cause.Rejected)
-}
-
 // earlierRows returns the number of rows that earlier checkpoints of the export have committed.
 func (ar *Active) earlierRows() int64 {
 	if chain := ar.State().Begun.Chain; chain != nil {
 		return chain.Rows
 	}
 	return 0
-}
-
-// rejectedAt returns a table whose server has rejected the run according to err, and the server's
-// error. That error is nil if there is no such table. A table that was only held back by another
-// table's rejection does not count.
-func rejectedAt(settler *publish.Settler, err error) (publish.Table, error) {
-	if u, ok := errors.AsType[*publish.Unfinished](err); ok {
-		rejections := slices.DeleteFunc(slices.Clone(u.Problems), func(p publish.Problem) bool {
-			return !errors.Is(p.Err, stage.ErrRejected) || errors.Is(p.Err, publish.ErrHeldBack)
-		})
-		for _, t := range settler.Tables() {
-			for _, p := range rejections {
-				if p.Handle.Sink == t.Sink {
-					return t, p.Err
-				}
-			}
-		}
-	}
-	return publish.Table{}, nil
-}
-
-// wroteNothing reports whether the export has certainly changed no table. Only a server with
-// transactions undoes a rejected batch.
-func (ar *Active) wroteNothing(ctx context.Context, settler *publish.Settler) bool {
-	if ar.State().Begun.Continues() {
-		return false
-	}
-
-	for _, t := range settler.Tables() {
-		standing, err := t.Standing(ctx, ar.ID())
-		if err != nil || standing.Rows+standing.Missing > 0 || !standing.Atomic {
-			return false
-		}
-	}
-	return true
 }
 
 // locate turns a table's rejection into the error to show. A violation by a row becomes a data

@@ -1,0 +1,122 @@
+// Package recovery chooses what happens to a run that has decided to commit, but cannot simply be
+// finished. It does no I/O: package run collects the [Facts], calls [Next] and takes the step.
+//
+// What a table has of a run is final only once the run is fenced there, so that no process can apply
+// more of it. Next therefore first asks for a fence, and is called again with the [Evidence] that was
+// read after it. No other step is followed by another.
+//
+// The recoveries are:
+//
+//   - A table has rejected a row. The run is suspended: nothing more of it is applied, and it releases
+//     its claims on tables. If it has written nothing, it is retracted, which takes back its commit.
+//   - A cursor's run has lost its spool, the file of its staged rows. Upserts can be applied twice, so
+//     the run is retracted, and the next one reads its range again.
+//   - A mirror's run has lost its spool. The source's log is acknowledged only after a run has ended,
+//     so the run is retracted. If that is impossible, its tables are copied again.
+//   - A server refuses to commit a transaction because of its size. No replay can succeed, so a
+//     mirror's run is retracted.
+package recovery
+
+// Facts describes a decided run whose publication has failed.
+type Facts struct {
+	// What has gone wrong. Several can hold at once.
+	LostUpserts  bool // a table that is written in steps has lost a spool
+	LostChanges  bool // a spool is lost, and every unfinished table is a mirror that still exists
+	RefusedByAll bool // every table has refused to commit the run's transaction
+	Rejected     bool // a table has rejected the run
+	OtherRows    bool // that is because the run would repeat what a retracted one has done
+	StuckAgain   bool // the run was suspended before, and needs an operator again
+
+	// What the job allows.
+	Converges   bool // reading again from the previous position gives every destination the right rows
+	OnlyMirrors bool // the source's log still has the changes, and no destination would show them twice
+	Resyncs     bool // the run has --resync, of which its commit is the only record
+
+	Evidence *Evidence // nil until the run is fenced
+}
+
+// Evidence is what the destinations show after a fence.
+type Evidence struct {
+	Fenced       bool // the fence holds
+	Elsewhere    bool // another process is applying the run, or has applied what was thought lost
+	Retractable  bool // the commit record can be replaced, and no destination rules that out
+	Untouched    bool // no table has any of the export's writes
+	SourceIntact bool // the source is still as the run read it
+}
+
+// Step is what to do with the run.
+type Step string
+
+// The first three steps yield Evidence.
+const (
+	FenceTable    Step = "stop the run at the table that has lost its spool"
+	FenceMirrors  Step = "stop the run at its mirrors"
+	SuspendTables Step = "suspend the run at all its tables"
+
+	Finish          Step = "finish the run"
+	AwaitOwner      Step = "leave the run to the process that has its spool"
+	RetractLost     Step = "take the run back, so that its range is read again"
+	RetractMirrors  Step = "take the run back, so that its changes are read again"
+	RetractRejected Step = "take the run back, and report the rejected row"
+	DeclareLost     Step = "give up the run's remaining rows, so that its tables are copied"
+	StaySuspended   Step = "report how to continue the suspended run"
+	Report          Step = "report the failure"
+)
+
+// Next chooses the next step. It is a pure function.
+//
+// The order of the cases matters. A lost spool comes before a rejection, because repairing the table
+// would not let the run continue.
+func Next(f Facts) Step {
+	switch {
+	case f.LostUpserts && f.Converges:
+		return afterLostUpserts(f.Evidence)
+	case f.LostChanges && f.OnlyMirrors:
+		return afterUnappliedChanges(f)
+	case f.RefusedByAll && f.OnlyMirrors && !f.Resyncs:
+		return afterUnappliedChanges(f)
+	case f.Rejected || f.StuckAgain:
+		return afterRejection(f)
+	}
+	return Report
+}
+
+func afterLostUpserts(e *Evidence) Step {
+	switch {
+	case e == nil:
+		return FenceTable
+	case e.Elsewhere:
+		return AwaitOwner
+	case e.Fenced && e.Retractable:
+		return RetractLost
+	}
+	return Report
+}
+
+// afterUnappliedChanges keeps the commit of a run with --resync. That run may have replaced the
+// replication slot, so that the log no longer leads on from the previous position.
+func afterUnappliedChanges(f Facts) Step {
+	switch e := f.Evidence; {
+	case e == nil:
+		return FenceMirrors
+	case e.Elsewhere:
+		return Finish
+	case e.Retractable && !f.Resyncs:
+		return RetractMirrors
+	}
+	return DeclareLost
+}
+
+func afterRejection(f Facts) Step {
+	switch e := f.Evidence; {
+	case e == nil:
+		return SuspendTables
+	case f.OtherRows || !f.Rejected:
+		return StaySuspended
+	case !e.Fenced:
+		return Report
+	case e.Retractable && e.Untouched && e.SourceIntact:
+		return RetractRejected
+	}
+	return StaySuspended
+}

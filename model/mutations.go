@@ -27,6 +27,7 @@ func mutationsOf(model string) []Mutation {
 	add("tables", tablesMutations())
 	add("capture", captureMutations())
 	add("copy", copyMutations())
+	add("withdraw", withdrawMutations())
 	return mutations
 }
 

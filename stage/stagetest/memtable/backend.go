@@ -66,11 +66,11 @@ var modes = []string{"append", "replace", "upsert"}
 func allOptions() []options.Option[settings] {
 	common := func(s *settings) *upsert.Settings { return &s.Settings }
 	notNull := options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)
-	return append(upsert.SQLOptions(common, modes...), options.Option[settings]{Name: notNullOption, Read: notNull})
+	return append(upsert.SQLOptions(common, modes...), upsert.BatchOption(common), options.Option[settings]{Name: notNullOption, Read: notNull})
 }
 
 func defaults() settings {
-	return settings{Settings: upsert.Settings{Mode: "append", BatchRows: 1000, AtomicAppend: true}}
+	return settings{Settings: upsert.Settings{Mode: "append", BatchRows: 1000}}
 }
 
 // Backend returns the backend for URL. It supports the modes append, replace and upsert, mirrors, and
@@ -141,6 +141,7 @@ func (c *client) open(ctx context.Context, at stage.Place, create bool) (stage.S
 	if create && absent && !hadRuns && !s.CreateTable {
 		return nil, missing(s.name)
 	}
+	s.AtomicAppend = s.Mode == "append"
 	cfg := upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: "db:memtable:", Atomic: true,
 		Random: c.Random, Now: c.Now, Watch: claimWatch}
 	core, err := upsert.Open(ctx, cfg, s, create)

@@ -49,6 +49,7 @@ type (
 	PositionSummary = position.Summary
 	Carried         = export.Carried
 	Standing        = export.Standing
+	InterruptedRun  = export.InterruptedRun
 	LookupError     = export.LookupError
 
 	Attempt      = attempts.Attempt
@@ -95,6 +96,9 @@ const (
 	LabelKeyed   = sinks.LabelKeyed
 	LabelUnkeyed = sinks.LabelUnkeyed
 )
+
+// TakeBackRun is the action for an InterruptedRun that is taken back unless it has changed a table.
+const TakeBackRun = export.TakeBack
 
 // ErrInterrupted means that a coordinator was stopped or superseded and should be executed again.
 var ErrInterrupted = cluster.ErrInterrupted

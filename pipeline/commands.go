@@ -25,7 +25,7 @@ import (
 )
 
 // Run exports a plan under an idempotency key, which may be empty. The job's interrupted runs are
-// finished first. The last result is that of the requested export.
+// finished first, if the plan still describes them. The last result is that of the requested export.
 func (e *Engine) Run(ctx context.Context, spec plan.Plan, key string, again int) []Result {
 	ctx = outcome.CountLoads(ctx, e.Progress)
 	return e.attempts().Run(attempts.Request{Plan: spec, Key: key, Again: again}, func() []Result { return e.parts().Run(ctx, spec, key, again) })
@@ -39,6 +39,19 @@ func (e *Engine) WithSourceKey(ctx context.Context, p plan.Plan) (plan.Plan, err
 // Standing returns the run that Run would resume or find committed, or nil. It modifies nothing.
 func (e *Engine) Standing(ctx context.Context, p plan.Plan, key string, again int, found *source.Fingerprint) (*Standing, error) {
 	return e.parts().Standing(ctx, p, key, again, found)
+}
+
+// Interrupted returns what Run would do with each incomplete run that concerns it. It modifies nothing.
+func (e *Engine) Interrupted(ctx context.Context, p plan.Plan, key string, again int, found *source.Fingerprint) ([]InterruptedRun, error) {
+	return e.parts().Interrupted(ctx, p, key, again, found)
+}
+
+// LeftFor names the settings because of which a command has left an incomplete run, if one has.
+func (e *Engine) LeftFor(s *runstate.State) []string {
+	if left, _ := e.parts().Store.Left(s); left != nil { // only a report depends on it
+		return left.Differences
+	}
+	return nil
 }
 
 // CheckSets fails if the target of `layout: dir` exists and is not the requested export's own.
@@ -223,13 +236,15 @@ func (e *Engine) RecordFailure(u Unplanned) error { return e.attempts().RecordUn
 // Find returns the run with the given ID.
 func (e *Engine) Find(id runstate.Token) (Entry, error) { return e.parts().Store.Find(id) }
 
-// Resume finishes the named jobs and runs, or all incomplete runs if names is empty.
+// Resume finishes the named jobs and runs, or all incomplete runs if names is empty. A run that a
+// command has left is finished only if it is named.
 func (e *Engine) Resume(ctx context.Context, names []string, opts ResumeOptions) []Result {
 	ctx = outcome.CountLoads(ctx, e.Progress)
 	return e.attempts().Resumed(e.operator().Resume(ctx, names, opts))
 }
 
-// Abandon aborts an undecided run. If the run turns out to have a commit record, it is finished instead.
+// Abandon aborts an undecided run, or takes back a decision that has changed no table. Any other run that
+// turns out to have a commit record is finished instead.
 // It also dismisses the failed attempt with that ID, or stops the submission if it has no run yet.
 func (e *Engine) Abandon(ctx context.Context, id runstate.Token, why string) Result {
 	job, err := e.node().StopWaiting(id)

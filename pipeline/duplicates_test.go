@@ -62,8 +62,16 @@ func TestKeylessRetryFinishesOnlyTheInterruptedRun(t *testing.T) {
 		grown.run(t, w.plan(), "", pipeline.Done)
 		grown.checkWhole(t, sourceRows(sweepRows))
 
-		w.run(t, w.toSinks("abc"), "", pipeline.Usage)
-		w.checkWhole(t, sourceRows(sweepRows))
+		// With another destination, a decided run is finished, and must then not be repeated.
+		if w.view(t).State.Decision == runstate.Commit {
+			w.run(t, w.toSinks("abc"), "", pipeline.Usage)
+			w.checkWhole(t, sourceRows(sweepRows))
+			continue
+		}
+		w.run(t, w.toSinks("abc"), "", pipeline.Done)
+		for _, dir := range []string{outA, outB, "/out/c"} {
+			must(t, w.whole(dir, sourceRows(sweepRows)))
+		}
 	}
 }
 

@@ -33,6 +33,7 @@ type Engine struct {
 	Random    io.Reader // must be cryptographic in production, so that run IDs never repeat
 	Log       *slog.Logger
 	Stop      <-chan struct{} // closed to request a graceful shutdown
+	Interrupt <-chan struct{} // optional; closed before Stop if a person asks for that, as with Ctrl-C
 	Workers   int             // encoding goroutines shared by the subtasks; never affects the output
 	Wait      time.Duration   // how long to wait for a run that another process owns
 	Process   Process
@@ -53,8 +54,8 @@ type Engine struct {
 // parts returns the services for one call of a method. They share only the engine's caches, so a
 // cluster's coordinator can reconfigure its own.
 func (e *Engine) parts() *export.Exporter {
-	env := &process.Env{Catalog: e.Catalog, Retry: e.Patience, Random: e.Random, Log: e.Log, Stop: e.Stop, Workers: e.Workers,
-		Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Getenv: e.Getenv, AllowEnv: e.AllowEnv, AllowKeys: e.AllowKeys}
+	env := &process.Env{Catalog: e.Catalog, Retry: e.Patience, Random: e.Random, Log: e.Log, Stop: e.Stop, Interrupt: e.Interrupt,
+		Workers: e.Workers, Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Getenv: e.Getenv, AllowEnv: e.AllowEnv, AllowKeys: e.AllowKeys}
 	store := &runstore.Store{Env: env, FS: e.FS, Dir: e.State, Home: e.Home, OnRecord: e.OnRecord, Ended: &e.ended}
 	opener := &sinks.Opener{Env: env, Store: store, Spool: e.Spool, Connections: &e.connections}
 	scanner := &history.Scanner{Env: env, Store: store, Sinks: opener}

@@ -66,24 +66,29 @@ func (w *world) marked(t *testing.T) bool {
 }
 
 // TestOtherPlan: one key, two plans: 64, naming the difference, and the mark is untouched. So it is for another state
-// directory, before and after the first run has ended, and for a key whose run is undecided.
+// directory, before and after the first run has ended. A run that is undecided makes way for the new plan.
 func TestOtherPlan(t *testing.T) {
 	w, p := small(t, *seed)
 	other := p
 	other.Source.Path = "/src/1.csv"
 	for _, at := range worlds(t, w, p, "k") {
 		marked := at.marked(t)
+		if !marked {
+			at.run(t, other, "k", pipeline.Done)
+			at.checkWhole(t, sourceRows(smallRows)[:smallRows/2])
+			continue
+		}
+
 		journal, before := at.journal(t)
+		isDecided := at.view(t).State.Decision == runstate.Commit
 		r := at.run(t, other, "k", pipeline.Usage)
 		if !strings.Contains(r[0].Error, "source.path: /src/1.csv now") {
 			t.Fatal(show(r))
 		}
-		if marked {
-			at.expect(t, at.other().Run(t.Context(), other, "k", 0), pipeline.Usage)
-		}
+		at.expect(t, at.other().Run(t.Context(), other, "k", 0), pipeline.Usage)
 		after, err := vfs.ReadFile(at.mem.Outside(), journal)
 		must(t, err)
-		if !bytes.Equal(before, after) {
+		if isDecided && !bytes.Equal(before, after) {
 			t.Fatal("the journal was changed")
 		}
 		at.resume(t, pipeline.Done)

@@ -14,6 +14,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/format/csv"
+	"github.com/clinkctl/clinkctl/format/lines"
 	"github.com/clinkctl/clinkctl/format/parquet"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
@@ -57,6 +59,7 @@ type mirrorWorld struct {
 	job, from, to settings
 	alsoTo        settings // a second sink, or nil
 	keyed         bool     // its key is the source's position
+	fixedKey      string   // its key otherwise
 	// stale has the tables that the checks leave out, because the test expects them to be behind.
 	stale map[string]bool
 	log   string // of the latest command
@@ -122,6 +125,7 @@ func (w *mirrorWorld) fork() *mirrorWorld {
 		}
 	}
 	f.alsoTo = maps.Clone(w.alsoTo)
+	f.fixedKey = w.fixedKey
 	f.migrate = w.migrate
 	f.world = w.world.fork()
 	f.source = w.source.Clone()
@@ -208,7 +212,7 @@ func (w *mirrorWorld) decode(c tableCatalog) pipeline.Plan {
 		Stat:       fsys.Stat,
 		Now:        w.clock.Now,
 		Key:        w.key(),
-		Kinds:      []format.Kind{parquet.Kind()},
+		Kinds:      []format.Kind{parquet.Kind(), csv.Kind(), lines.Kind()},
 		Backends:   []stage.Backend{files, c.backend},
 		Connectors: []source.Connector{c.connector},
 	})
@@ -218,7 +222,7 @@ func (w *mirrorWorld) decode(c tableCatalog) pipeline.Plan {
 
 func (w *mirrorWorld) key() string {
 	if !w.keyed {
-		return ""
+		return w.fixedKey
 	}
 	return fmt.Sprint(w.source.Position())
 }

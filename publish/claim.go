@@ -152,22 +152,9 @@ func (s *Settler) fenceSlot(ctx context.Context) error {
 	if b.MarkKey() == "" || !s.state().EverCommittable() {
 		return nil
 	}
-	var claimed []stage.Sink
-	if len(k.Sinks) > 1 && b.Follows == "" { // see claimKey
-		claimed = k.Sinks
-	}
-	if b.Key != "" {
-		claimed = slices.Concat(claimed, s.Sinks[len(b.OwnSinks()):])
-	}
-	claims := map[int]int{} // slot of our claim, by sink
-	for i, sink := range claimed {
-		last, err := k.at(sink).last(ctx)
-		if err != nil {
-			return err
-		}
-		if s.isOurs(last.claim()) {
-			claims[i] = last.number
-		}
+	claims, err := s.ownClaims(ctx)
+	if err != nil {
+		return err
 	}
 	if late := features.Of(k.own().home).Late != nil; len(claims) == 0 && !s.Shared && (s.Fresh || !late) {
 		return nil
@@ -182,12 +169,41 @@ func (s *Settler) fenceSlot(ctx context.Context) error {
 	if err != nil || own.mark != nil { // the claims now protect that run's commit
 		return err
 	}
-	for i, number := range claims {
-		if _, err := k.at(claimed[i]).putFence(ctx, number+1, fence{Run: b.Run}); err != nil {
+	for _, c := range claims {
+		if _, err := k.at(c.sink).putFence(ctx, c.slot+1, fence{Run: b.Run}); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// heldClaim locates a claim in the sequence of a single sink.
+type heldClaim struct {
+	sink stage.Sink
+	slot int
+}
+
+// ownClaims returns the claims that name the run's slot and have not been passed.
+func (s *Settler) ownClaims(ctx context.Context) (claims []heldClaim, _ error) {
+	k, b := s.key(), s.state().Begun
+	var claimed []stage.Sink
+	if len(k.Sinks) > 1 && b.Follows == "" { // see claimKey
+		claimed = k.Sinks
+	}
+	if b.Key != "" {
+		claimed = slices.Concat(claimed, s.Sinks[len(b.OwnSinks()):])
+	}
+
+	for _, sink := range claimed {
+		last, err := k.at(sink).last(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if s.isOurs(last.claim()) {
+			claims = append(claims, heldClaim{sink, last.number})
+		}
+	}
+	return claims, nil
 }
 
 func rowDestinations(b *runstate.Begun) (to []string) {

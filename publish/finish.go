@@ -45,12 +45,12 @@ func (s *Settler) publishAll(ctx context.Context) error {
 			s.commitJoint(ctx, outstanding, groups)
 		}
 		batches := s.batches(outstanding)
-		failed := s.each(ctx, outstanding, func(ctx context.Context, h runstate.Handle) error {
+		failed := s.all(ctx, outstanding, func(ctx context.Context, h runstate.Handle) error {
 			if err := groups[h.Sink]; err != nil {
 				return s.groupProblem(ctx, h, err)
 			}
 			return s.publishWith(ctx, batches[h.ID()], h)
-		})
+		}, s.stopsBefore(outstanding))
 		if failed == nil && len(held) > 0 {
 			continue // another process has applied them
 		}
@@ -62,6 +62,16 @@ func (s *Settler) publishAll(ctx context.Context) error {
 			return cmp.Or(err, failed)
 		}
 	}
+}
+
+// stopsBefore returns the function that tells when to stop publishing some handles. A shutdown does
+// not keep this process from committing its own transactions, whose locks would outlast it.
+func (s *Settler) stopsBefore(handles []runstate.Handle) func() bool {
+	locks := func(h runstate.Handle) bool { return holdsLocks(s.Sinks[h.Sink]) }
+	if s.Fresh && slices.ContainsFunc(handles, locks) {
+		return neverStop
+	}
+	return s.stopped
 }
 
 func (s *Settler) publishOne(ctx context.Context, h runstate.Handle) error {

@@ -101,6 +101,10 @@ func (s *Settler) Retractable(ctx context.Context) (bool, error) {
 // there. It returns ErrRetracted.
 func (s *Settler) Retract(ctx context.Context, first Table) error {
 	b := s.state().Begun
+	isIncomplete := func(standing features.Standing) bool { return !standing.Complete }
+	if err := first.Finalize(ctx, b.Run, isIncomplete); err != nil {
+		return err
+	}
 	if err := first.Retract(ctx, b.Run, series(b)); err != nil {
 		return err
 	}

@@ -42,8 +42,8 @@ func FenceMirrors(ctx context.Context, s *Settler) (unapplied []runstate.Handle,
 	return slices.DeleteFunc(handles, func(h runstate.Handle) bool { return seen[h.ID()].State != stage.Gone }), nil
 }
 
-// CanRetractUnapplied reports whether the result of FenceMirrors covers the whole run, no process has
-// ended the run, and its mark can be replaced.
+// CanRetractUnapplied reports whether the unapplied artifacts, such as the result of FenceMirrors, are
+// the whole run, no process has ended the run, and its mark can be replaced.
 func CanRetractUnapplied(ctx context.Context, s *Settler, unapplied []runstate.Handle) (bool, error) {
 	all := slices.Collect(s.state().Kept())
 	if len(unapplied) < len(all) || features.Of(s.key().Home()).NoteReplacer == nil {

@@ -26,7 +26,7 @@ type Settler struct {
 	Here     func() error // fails if this process no longer owns the run
 	Patience RetryPolicy
 	Log      *slog.Logger
-	Stop     <-chan struct{} // when closed, no further publish or abort starts
+	Stop     <-chan struct{} // when closed, no decision is made, and no further publish or abort starts
 	Fresh    bool            // this process began the run, so no other has published any of it
 	Shared   bool            // ownership is a lease, so an earlier owner may still be running
 	Repeat   bool            // apply the rows of a retracted run again instead of skipping them
@@ -362,6 +362,9 @@ func (s *Settler) Decide(ctx context.Context) error {
 	}
 	if err := s.Here(); err != nil {
 		return err
+	}
+	if s.stopped() { // the command may have been stopped for being wrong
+		return ErrStopped
 	}
 	if err := ctx.Err(); err != nil {
 		return err

@@ -17,17 +17,25 @@ import (
 // the order of sinks and inferred columns. Digests are stored, so the result for a given plan must
 // never change.
 func (p Plan) Digest() (string, error) {
-	if p.Infer {
-		p.Columns, p.Copied = nil, false
-	}
-	p = p.withoutRunSettings().withoutTables().withoutConnections().withoutDetection().withoutOwnership()
-	slices.SortFunc(p.Sinks, func(a, b Sink) int { return cmp.Compare(a.To, b.To) })
-	text, err := json.Marshal(p)
+	text, err := json.Marshal(p.digested())
 	if err != nil {
 		return "", fmt.Errorf("encode the plan: %w", err)
 	}
 	return runstate.DigestOf(text), nil
 }
+
+// digested returns what Digest hashes of p.
+func (p Plan) digested() Plan {
+	if p.Infer {
+		p.Columns, p.Copied = nil, false
+	}
+	p = p.withoutRunSettings().withoutTables().withoutConnections().withoutDetection().withoutOwnership()
+	slices.SortFunc(p.Sinks, func(a, b Sink) int { return cmp.Compare(a.To, b.To) })
+	return p
+}
+
+// Settings returns the values that ExportDigest hashes, by their dotted paths in the plan's JSON.
+func (p Plan) Settings() map[string]string { return flat(p.withoutTuning().digested()) }
 
 // withoutRunSettings returns a copy of p without the limits, checks and policies that do not identify an export.
 func (p Plan) withoutRunSettings() Plan {

@@ -93,6 +93,7 @@ func (p Plan) withoutOwnership() Plan {
 	p.Source.Reached = ""
 	p.Rerun = ""
 	p.CatchUp, p.PastKey = false, false
+	p.IgnoredRuns = nil
 	p.Source.RowSecurity = ""
 	p.Source.AcceptRowSecurity = false
 	p.Source.Repeatable = false

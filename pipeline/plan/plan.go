@@ -115,6 +115,9 @@ type Plan struct {
 	// PastKey is set with CatchUp on all keys but the last. The job may have committed them before it was
 	// edited. The last key still reveals another job with the same name.
 	PastKey bool `json:"past_key,omitempty"`
+	// IgnoredRuns are interrupted runs that another key of the same command sets aside. They are not
+	// journaled and do not affect digests.
+	IgnoredRuns []runstate.Token `json:"ignored_runs,omitempty"`
 
 	Overwrite          bool `json:"-"` // replace the key's earlier exports
 	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed

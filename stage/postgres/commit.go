@@ -59,6 +59,8 @@ func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 		return stage.Evidence{}, err
 	case receipt == p.Receipt:
 		e = stage.Evidence{State: stage.Published, Detail: "receipt in " + s.commits}
+	case receipt == revoked:
+		e = stage.Evidence{State: stage.Gone, Detail: "it was revoked by an attempt to take the run back"}
 	case receipt != "":
 		e = stage.Evidence{State: stage.Foreign, Detail: s.commits + " has a receipt for different rows under this name"}
 	}

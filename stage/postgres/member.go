@@ -22,6 +22,7 @@ type memberFeatures interface {
 	stage.Warner
 	stage.Replacer
 	features.Replaceable
+	features.Revoker
 	stage.Reviewer
 	stage.Droppable
 	stage.Populated

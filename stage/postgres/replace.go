@@ -126,7 +126,7 @@ type modeCommit struct{ Run, Mode string }
 // concurrent append.
 func (l *load) checkNewerRuns(ctx context.Context) error {
 	newer, err := dbconn.Collect[modeCommit](dbconn.Query(ctx, l.conn, "SELECT min(run) AS run, mode FROM "+l.commits+
-		" WHERE target = $1 AND run > $2 GROUP BY mode", l.bareName, l.artifact.Run))
+		" WHERE target = $1 AND run > $2 AND "+notRevoked+" GROUP BY mode", l.bareName, l.artifact.Run))
 
 	for _, commit := range newer {
 		other, replaces := replacedScope(commit.Mode)

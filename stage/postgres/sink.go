@@ -56,6 +56,7 @@ var _ interface {
 	stage.Warner
 	stage.Replacer
 	features.Replaceable
+	features.Revoker
 	stage.Reviewer
 	stage.Announcer
 } = (*sink)(nil)
@@ -253,6 +254,6 @@ func (s *sink) Close() error {
 
 // Visible lists the artifacts that a run has committed to the table.
 func (s *sink) Visible(ctx context.Context, run runstate.Token, _ string) ([]string, error) {
-	return s.list(ctx, "SELECT artifact FROM "+s.commits+` WHERE target = arg1 AND run = arg2 ORDER BY artifact COLLATE "C"`,
+	return s.list(ctx, "SELECT artifact FROM "+s.commits+` WHERE target = arg1 AND run = arg2 AND `+notRevoked+` ORDER BY artifact COLLATE "C"`,
 		s.bareName, string(run))
 }

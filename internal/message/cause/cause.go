@@ -30,7 +30,7 @@ const (
 	NeedsCopy         Cause = "the changes in the source's log are not enough, so tables need a new copy"
 	Overtaken         Cause = "a newer run has written to the same table"
 	Rejected          Cause = "a table has rejected a row"
-	Retracted         Cause = "a table rejected the run or its staged rows were lost, so its commit was retracted"
+	Retracted         Cause = "its commit was retracted after an abandon, a correction, a rejected row or a lost spool"
 	Occupied          Cause = "a destination has files that are in the way"
 	Damaged           Cause = "a journal or commit record is damaged, outdated or too new"
 	Returned          Cause = "a table is back in the source, and may have other rows"

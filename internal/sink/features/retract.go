@@ -18,6 +18,9 @@ type Retractor interface {
 	Suspend(ctx context.Context, handles []runstate.Handle) error
 	// Continue ends the suspension of a run, after Claim has succeeded.
 	Continue(ctx context.Context, run runstate.Token) error
+	// Finalize makes a suspension final, if allowed accepts the run's standing at that very moment.
+	// Otherwise it returns stage.ErrBusy, unless the suspension is final already.
+	Finalize(ctx context.Context, run runstate.Token, allowed func(Standing) bool) error
 	// Retract makes a suspension final. It returns stage.ErrBusy if the run has been continued. The rows
 	// that were applied are recorded under series, which names the export that will be repeated.
 	Retract(ctx context.Context, run runstate.Token, series string) error

@@ -33,6 +33,7 @@ type Member interface {
 	stage.ManifestLister
 	features.Screener
 	features.NoteReplacer
+	features.Revoker
 }
 
 // JointTx is the transaction of a joint load.

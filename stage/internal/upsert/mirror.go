@@ -118,6 +118,7 @@ type Mirror struct {
 
 var _ interface {
 	features.Mirror
+	features.Revoker
 	stage.Sweeper
 } = (*Mirror)(nil)
 
@@ -268,21 +269,16 @@ func (m *Mirror) Referrers(ctx context.Context) (table string, referrers []strin
 // Fence implements features.Mirror. It keeps every process from applying an uncommitted run, by
 // storing a receipt that declares the file lost. The run's transaction then cannot insert its own.
 func (m *Mirror) Fence(ctx context.Context, h runstate.Handle) error {
-	r, err := m.sink.receiptOf(ctx, h)
-	if err != nil {
+	if err := m.sink.Revoke(ctx, h); err != nil {
 		return err
-	}
-
-	if r.stored == nil {
-		r.Fenced = []string{h.Name}
-		if err := ignoreConflict(m.sink.swap(ctx, r.advance())); err != nil {
-			return err
-		}
 	}
 
 	// An earlier call may have been interrupted after storing the receipt.
 	return fenceLoaders(ctx, m.sink)
 }
+
+// Revoke implements features.Revoker.
+func (m *Mirror) Revoke(ctx context.Context, h runstate.Handle) error { return m.Fence(ctx, h) }
 
 // Sweep implements stage.Sweeper. It also rolls back the run's open transaction, if there is one.
 func (m *Mirror) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {

@@ -289,6 +289,18 @@ func (s *Sink) Fence(ctx context.Context, h runstate.Handle) error {
 	})
 }
 
+// Revoke implements features.Revoker for a table whose transaction inserts its receipt, as in a joint
+// load. It stores a receipt that declares the file lost, so that the transaction cannot insert its own.
+func (s *Sink) Revoke(ctx context.Context, h runstate.Handle) error {
+	r, err := s.receiptOf(ctx, h)
+	if err != nil || r.stored != nil {
+		return err
+	}
+
+	r.Fenced = []string{h.Name}
+	return ignoreConflict(s.swap(ctx, r.advance()))
+}
+
 // Changes implements stage.Claimer. It returns the counts in the run's receipt.
 func (s *Sink) Changes(ctx context.Context, run runstate.Token) (stage.Changes, error) {
 	r, err := s.receipt(ctx, run)

@@ -24,6 +24,10 @@ func (r *receipt) rows() int64 { return totalRows(r.files[:r.File]) + r.Row }
 // Standing implements features.Retractor. It reports the progress in the run's receipt.
 func (s *Sink) Standing(ctx context.Context, run runstate.Token) (features.Standing, error) {
 	r, err := s.receipt(ctx, run)
+	return s.standingOf(r), err
+}
+
+func (s *Sink) standingOf(r receipt) features.Standing {
 	return features.Standing{
 		Rows:         r.rows(),
 		Missing:      r.Missing,
@@ -32,7 +36,7 @@ func (s *Sink) Standing(ctx context.Context, run runstate.Token) (features.Stand
 		WasSuspended: r.Applied.Run != "",
 		Suspended:    r.Suspended,
 		Retracted:    r.Retracted,
-	}, err
+	}
 }
 
 // Suspend implements features.Retractor. It stops the run, describes the applied rows in its
@@ -90,6 +94,23 @@ func (s *Sink) Continue(ctx context.Context, run runstate.Token) error {
 		}
 
 		r.Suspended = false
+		return s.swap(ctx, r.advance())
+	})
+}
+
+// Finalize implements features.Retractor. Another process may have continued the run, and suspended it
+// again, since the caller read its standing.
+func (s *Sink) Finalize(ctx context.Context, run runstate.Token, allowed func(features.Standing) bool) error {
+	return untilSwapped(func() error {
+		r, err := s.receipt(ctx, run)
+		if err != nil || r.Retracted {
+			return err
+		}
+		if !r.Suspended || !allowed(s.standingOf(r)) {
+			return fmt.Errorf("%w: another process is applying run %s", stage.ErrBusy, run)
+		}
+
+		r.Retracted = true
 		return s.swap(ctx, r.advance())
 	})
 }

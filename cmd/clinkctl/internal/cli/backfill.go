@@ -40,6 +40,7 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 		return err
 	}
 	if opts.dryRun {
+		b.assignUnwanted()
 		return b.printPlans()
 	}
 	if b.first.temporal == nil {
@@ -51,6 +52,7 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 	defer signal.Stop(b.signals)
 	b.bar = ui.NewKeysBar(a.err, b.first.session.progress, b.first.job.Plan.Name, len(b.keys), a.wiring.Now)
 
+	b.assignUnwanted()
 	done := b.announce()
 	b.runKeys()
 	done()

@@ -141,6 +141,8 @@ type keyPlan struct {
 	Warnings []string      `json:"warnings,omitempty"`
 	Code     pipeline.Code `json:"code"`
 	Error    string        `json:"error,omitempty"`
+
+	Interrupted []pipeline.InterruptedRun `json:"interrupted,omitempty"` // each is listed under the first key that acts on it
 }
 
 // printPlans is --dry-run: it says what each key would do.
@@ -151,6 +153,7 @@ func (b *backfill) printPlans() error {
 	}
 	var plans []keyPlan
 	var warned []string
+	listed := map[runstate.Token]bool{}
 	for _, o := range b.keys {
 		var p planReport
 		ctx := advice.Collect(context.Background())
@@ -167,7 +170,13 @@ func (b *backfill) printPlans() error {
 		if _, toTables := p.Job.Records(); p.Job.CatchUp && p.Standing == nil && (toTables || p.Job.Sinks[0].File) {
 			p.Does += ", unless that would overwrite a later key"
 		}
-		plans = append(plans, keyPlan{Key: o.key, Does: p.Does, Warnings: p.Warnings})
+		p.Interrupted = slices.DeleteFunc(p.Interrupted, func(r pipeline.InterruptedRun) bool { return listed[r.Run] })
+		text := ""
+		for _, r := range p.Interrupted {
+			listed[r.Run] = true
+			text += fmt.Sprintf("%s: would %s\n", o.job.Plan.Name, ui.EscapeLine(describeInterrupted(r)))
+		}
+		plans = append(plans, keyPlan{Key: o.key, Does: p.Does, Warnings: p.Warnings, Interrupted: p.Interrupted})
 		for _, w := range p.Warnings {
 			if !slices.Contains(warned, w) {
 				a.log.WarnContext(ctx, w, "key", o.key)
@@ -177,7 +186,7 @@ func (b *backfill) printPlans() error {
 		if wantsJSON(b.cmd) {
 			continue
 		}
-		if err := ui.WriteAll(a.streams.Out, fmt.Sprintf("%s %s: %s\n", o.job.Plan.Name, o.key, p.Does)); err != nil {
+		if err := ui.WriteAll(a.streams.Out, text+fmt.Sprintf("%s %s: %s\n", o.job.Plan.Name, o.key, p.Does)); err != nil {
 			return err
 		}
 	}

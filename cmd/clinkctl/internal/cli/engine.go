@@ -97,6 +97,7 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	ctx, stopper, finish := a.stopOnSignals(ctx, w)
 	defer finish()
 	e.Stop, e.Catalog = stopper.stopping.Done(), a.wiring.StopSourcesWith(stopper.stopping)
+	e.Interrupt = stopper.sigint
 	watch := ui.StartProgress(e, a.err, w.progress, monitor)
 	defer watch.Close()
 	e.OnLeft = func(r pipeline.Result) { watch.EndRun(r.WithoutValues()) }

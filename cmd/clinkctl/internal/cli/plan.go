@@ -47,28 +47,29 @@ func newPlanCommand(a *app) *cobra.Command {
 
 // planReport is the output of plan.
 type planReport struct {
-	Does        string                  `json:"does"`               // what `run` would do
-	Standing    *pipeline.Standing      `json:"standing,omitempty"` // existing run that would be skipped or resumed
-	Job         plan.Plan               `json:"job"`
-	Mirror      map[string]any          `json:"mirror,omitempty"` // the settings that --mirror has supplied, by path
-	State       string                  `json:"state"`
-	Grace       string                  `json:"grace"`
-	Guarantee   string                  `json:"guarantee"`
-	Columns     string                  `json:"columns,omitempty"` // flag that pins the inferred columns
-	Schema      []pipeline.SchemaChange `json:"schema_changes,omitempty"`
-	Tables      []plannedTable          `json:"tables,omitempty"` // of a job that has many
-	Copies      []plannedCopy           `json:"copies,omitempty"`
-	Key         string                  `json:"key,omitempty"`
-	Again       int                     `json:"again,omitempty"`
-	DefaultKey  string                  `json:"default_key,omitempty"` // digest of plan and source, if no key was given
-	PlanDigest  string                  `json:"plan_digest"`
-	Fingerprint string                  `json:"fingerprint"` // of the source
-	Files       []plannedFile           `json:"files"`
-	Bytes       int64                   `json:"bytes"`            // of all files
-	Memory      []sinkMemory            `json:"memory,omitempty"` // of the sinks' buffers
-	Warnings    []string                `json:"warnings,omitempty"`
-	Unencrypted []string                `json:"unencrypted,omitempty"` // where a job with OpenPGP may still put plain rows
-	Execution   string                  `json:"execution,omitempty"`   // with --temporal
+	Does        string                    `json:"does"`               // what `run` would do
+	Standing    *pipeline.Standing        `json:"standing,omitempty"` // existing run that would be skipped or resumed
+	Interrupted []pipeline.InterruptedRun `json:"interrupted,omitempty"`
+	Job         plan.Plan                 `json:"job"`
+	Mirror      map[string]any            `json:"mirror,omitempty"` // the settings that --mirror has supplied, by path
+	State       string                    `json:"state"`
+	Grace       string                    `json:"grace"`
+	Guarantee   string                    `json:"guarantee"`
+	Columns     string                    `json:"columns,omitempty"` // flag that pins the inferred columns
+	Schema      []pipeline.SchemaChange   `json:"schema_changes,omitempty"`
+	Tables      []plannedTable            `json:"tables,omitempty"` // of a job that has many
+	Copies      []plannedCopy             `json:"copies,omitempty"`
+	Key         string                    `json:"key,omitempty"`
+	Again       int                       `json:"again,omitempty"`
+	DefaultKey  string                    `json:"default_key,omitempty"` // digest of plan and source, if no key was given
+	PlanDigest  string                    `json:"plan_digest"`
+	Fingerprint string                    `json:"fingerprint"` // of the source
+	Files       []plannedFile             `json:"files"`
+	Bytes       int64                     `json:"bytes"`            // of all files
+	Memory      []sinkMemory              `json:"memory,omitempty"` // of the sinks' buffers
+	Warnings    []string                  `json:"warnings,omitempty"`
+	Unencrypted []string                  `json:"unencrypted,omitempty"` // where a job with OpenPGP may still put plain rows
+	Execution   string                    `json:"execution,omitempty"`   // with --temporal
 
 	unverified bool // a destination could not be checked for an earlier export
 }
@@ -180,6 +181,9 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	if missing == nil {
 		defer source.Close(src)
 		fingerprint = &found
+	}
+	if p.Interrupted, err = e.Interrupted(ctx, o.job.Plan, o.key, o.again, fingerprint); err != nil {
+		return p, err
 	}
 	p.Standing, err = e.Standing(ctx, o.job.Plan, o.key, o.again, fingerprint)
 	p.Does = plannedAction(p.Standing)

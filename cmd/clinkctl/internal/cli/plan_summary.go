@@ -67,6 +67,11 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 	line("State", p.State)
 	line("Execution", p.Execution)
 	line("Guarantee", p.Guarantee)
+	for _, r := range p.Interrupted {
+		if p.Standing == nil || r.Run != p.Standing.Run {
+			line("Interrupted", describeInterrupted(r))
+		}
+	}
 	switch run := p.Standing; {
 	case p.unverified:
 		line("Action", "start a new run, unless this was already exported")

@@ -128,7 +128,8 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 	if err == nil {
 		results, err = e.SubmissionResults(w.Submission, name)
 	} else if ctx.Err() != nil {
-		err = errors.New("stopped by a signal or --timeout; the workflow continues on Temporal")
+		err = fmt.Errorf("stopped by a signal or --timeout; the workflow continues on Temporal. If the command was wrong, stop it with `clinkctl abandon %s%s`",
+			o.job.Plan.Name, e.Flags)
 	}
 	if err != nil {
 		r := unfinished(e, o, err)

@@ -65,6 +65,7 @@ type signalHandler struct {
 	stop     context.CancelCauseFunc
 	run      atomic.Pointer[string] // current run ID; nil before a run starts
 	monitor  *stall.Monitor         // nil in a worker, which has no timeout or metrics
+	sigint   chan struct{}          // closed at SIGINT, which a person sends
 	timedOut chan struct{}
 	done     chan struct{}
 	ended    chan struct{}
@@ -73,6 +74,7 @@ type signalHandler struct {
 // stopOnSignals handles signals until finish is called.
 func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Context, s *signalHandler, finish func()) {
 	s = &signalHandler{app: a, session: w, began: a.wiring.Now(), monitor: stall.From(parent), timedOut: make(chan struct{}, 1), done: make(chan struct{}), ended: make(chan struct{})}
+	s.sigint = make(chan struct{})
 	s.stopping, s.stop = context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, stopSignals()...)
@@ -131,6 +133,9 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 			if sig != syscall.SIGHUP {
 				if signalled {
 					s.exitNow()
+				}
+				if sig == os.Interrupt {
+					close(s.sigint)
 				}
 				signalled = true
 			}

@@ -47,6 +47,8 @@ type Run struct {
 	Error     string         `json:"error,omitempty"`
 	Next      string         `json:"next,omitempty"` // suggested command
 
+	LeftFor []string `json:"left_for,omitempty"` // the changed settings because of which a command has left the run
+
 	Workflow *runstate.Workflow `json:"workflow,omitempty"` // if the run is on Temporal
 
 	Link     runstate.Token `json:"link,omitempty"`      // current run of an export that commits per checkpoint
@@ -206,6 +208,11 @@ func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
 			}
 		} else if !s.Live && s.Workflow != nil && e.SubmissionPending(s.Workflow.Submission) {
 			s.awaitWorker(r.LastRecord(), now)
+		}
+		if s.LeftFor = e.LeftFor(r.View.State); s.LeftFor != nil && !s.Live {
+			s.Next, s.Code, s.awaitsWorker = "", pipeline.Worst(s.Code, pipeline.Incomplete), false
+			s.choice = fmt.Sprintf("The job has changed since this run began (%s). To publish the run, use `clinkctl resume %s%s`; to discard it, use `clinkctl abandon %[2]s%[3]s`",
+				strings.Join(s.LeftFor, ", "), id, e.Flags)
 		}
 	}
 	return s

@@ -27,6 +27,7 @@ type Env struct {
 	Random    io.Reader
 	Log       *slog.Logger
 	Stop      <-chan struct{}
+	Interrupt <-chan struct{}
 	Workers   int
 	Wait      time.Duration
 	Process   Identity

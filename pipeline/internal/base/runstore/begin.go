@@ -74,7 +74,7 @@ func (store *Store) Begin(b runstate.Begun, exportDigest string, runs []Entry, b
 	return l, nil
 }
 
-// claim reserves a run's key in shared state, skipping claims of ended or quarantined runs.
+// claim reserves a run's key in shared state, skipping claims of ended, left or quarantined runs.
 func (store *Store) claim(b runstate.Begun, name string, line []byte, runs []Entry) error {
 	home, ok := store.FS.(runstate.Claimer)
 	if !ok || b.Continues() { // links compete for their slot instead
@@ -94,6 +94,10 @@ func (store *Store) claim(b runstate.Begun, name string, line []byte, runs []Ent
 		ended := slices.ContainsFunc(runs, func(r Entry) bool { return r.Run == s.Begun.Run && !r.Open() })
 		if ended {
 			return true, nil
+		}
+
+		if left, err := store.Left(s); left != nil || err != nil {
+			return err == nil, err
 		}
 
 		asides, err := store.Asides(b.Job)

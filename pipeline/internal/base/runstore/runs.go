@@ -131,7 +131,7 @@ func (store *Store) LogRecovered(entries []Entry) {
 // The state directory:
 //
 //	<state>/<job>/lock               held while a run is chosen
-//	<state>/<job>/<run>/             lock, journal, reserve, progress.json
+//	<state>/<job>/<run>/             lock, journal, reserve, progress.json; see also stopped.go
 //	<state>/<job>/aside-<run>/       a run quarantined by abandon --damaged, with aside.json
 //	<state>/<job>/bases/             plans that journals refer to; see runstate.Base
 //	<state>/<job>/index/             of a job with many runs; see package runindex
@@ -169,7 +169,7 @@ func (store *Store) Jobs() ([]string, error) {
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
 		info, err := store.FS.Stat(path.Join(store.Dir, name))
-		return err != nil || !info.Dir || name == SpoolDir
+		return err != nil || !info.Dir || name == SpoolDir || name == interruptedDir
 	}), nil
 }
 

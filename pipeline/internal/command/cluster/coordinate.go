@@ -222,7 +222,12 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 	// The bound run's result is final, unless the run loaded only one of several ranges of a
 	// cursor, or was aborted by an interruption or a race.
 	if last.Run != "" {
-		r := node.Runner.Resume(ctx, node.Store.Entry(s.Plan.Name, last.Run), run.OptionsFor(s.Plan))
+		bound := node.Store.Entry(s.Plan.Name, last.Run)
+		if failure, err := c.checkNotLeft(bound); failure != nil || err != nil {
+			return []outcome.Result{s.failure(cmp.Or(failure, err))}, err
+		}
+
+		r := node.Runner.Resume(ctx, bound, run.OptionsFor(s.Plan))
 		needsNewRun := run.UnfinishedLoad(r) || (r.Outcome == runstate.Aborted && outcome.StartsOverAfter(r.State().Why))
 		if !needsNewRun {
 			return []outcome.Result{r}, nil
@@ -239,6 +244,18 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 			Because(cause.Variable))}, nil
 	}
 	return c.runRestarting(ctx, s), nil
+}
+
+// checkNotLeft returns the failure of a submission whose run a later, corrected command has left.
+func (c *coordination) checkNotLeft(r runstore.Entry) (failure, _ error) {
+	if r.Err != nil {
+		return nil, nil // resuming the run reports it
+	}
+	left, err := c.node.Store.Left(r.View.State)
+	if left == nil {
+		return nil, err
+	}
+	return outcome.Failf(outcome.Incomplete, "", "%s", c.node.Runner.LeftWarning(r.View.State, left.Differences)).Because(cause.OtherSettings), nil
 }
 
 // nextBinding returns the path of the binding that follows those counted in c.bound.

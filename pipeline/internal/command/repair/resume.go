@@ -24,7 +24,7 @@ type Operator struct {
 }
 
 // Resume finishes the named jobs and runs, or all incomplete runs if names is empty. Runs owned by
-// a live process, and named runs that have ended, are only reported.
+// a live process, named runs that have ended, and left runs that are not named, are only reported.
 func (operator *Operator) Resume(ctx context.Context, names []string, opts run.ResumeOptions) []outcome.Result {
 	if err := runstate.CheckHome(operator.Store.FS, operator.Store.Dir); err != nil {
 		return []outcome.Result{outcome.FailedResult(outcome.Fail(outcome.Usage, "", err).
@@ -44,6 +44,11 @@ func (operator *Operator) Resume(ctx context.Context, names []string, opts run.R
 		if !r.Open() && (finished || len(names) == 0) {
 			continue
 		}
+		isNamed := slices.Contains(names, string(r.Run)) || slices.Contains(names, string(r.Export()))
+		if !isNamed && operator.reportLeft(r) {
+			continue
+		}
+
 		result := operator.Runner.Resume(ctx, r, opts)
 		if r.Open() && result.Outcome == runstate.Done && !result.Already {
 			operator.review(ctx, &result)
@@ -51,6 +56,22 @@ func (operator *Operator) Resume(ctx context.Context, names []string, opts run.R
 		results = append(results, operator.Continue(ctx, result)...)
 	}
 	return results
+}
+
+// reportLeft reports whether a command has left a run because it did not describe it, and warns if so.
+func (operator *Operator) reportLeft(r runstore.Entry) bool {
+	if r.Err != nil {
+		return false
+	}
+
+	left, err := operator.Store.Left(r.View.State)
+	switch {
+	case err != nil:
+		operator.Log.Warn("cannot determine whether a run is still wanted, so it was skipped; resume it by its ID", "run", r.Export(), "error", err)
+	case left != nil:
+		operator.Log.Warn(operator.Runner.LeftWarning(r.View.State, left.Differences), "job", r.Job)
+	}
+	return left != nil || err != nil
 }
 
 // review adds the findings of a run that has just completed.
@@ -63,7 +84,8 @@ func (operator *Operator) review(ctx context.Context, r *outcome.Result) {
 	}
 }
 
-// Abandon aborts an undecided run. If the run turns out to have a mark, it is finished instead.
+// Abandon aborts an undecided run, or takes back a decision that has changed no table. Any other run
+// that turns out to have a mark is finished instead.
 func (operator *Operator) Abandon(ctx context.Context, runID runstate.Token, why string) outcome.Result {
 	r, err := operator.Store.Find(runID)
 	if err == nil {
@@ -72,7 +94,7 @@ func (operator *Operator) Abandon(ctx context.Context, runID runstate.Token, why
 	if err != nil {
 		return outcome.FailedResult(err)
 	}
-	if r.Err == nil && r.View.State.Ended != nil && r.View.State.Ended.Outcome != runstate.Aborted {
+	if r.Err == nil && r.View.State.Ended != nil && r.View.State.Ended.Outcome != runstate.Aborted && !r.View.State.Undone() {
 		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "run %s has already ended (%s) and cannot be abandoned", runID, r.View.State.Ended.Outcome).
 			Because(cause.WrongRunState))
 	}

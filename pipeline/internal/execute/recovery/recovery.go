@@ -1,4 +1,4 @@
-// Package recovery chooses what happens to a run that has decided to commit, but cannot simply be
+// Package recovery chooses what happens to a run that has decided to commit, but is not simply
 // finished. It does no I/O: package run collects the [Facts], calls [Next] and takes the step.
 //
 // What a table has of a run is final only once the run is fenced there, so that no process can apply
@@ -15,10 +15,17 @@
 //     so the run is retracted. If that is impossible, its tables are copied again.
 //   - A server refuses to commit a transaction because of its size. No replay can succeed, so a
 //     mirror's run is retracted.
+//   - The run is unwanted, because it was abandoned or its command was corrected. It is retracted if its
+//     tables prove that they have none of its writes.
 package recovery
 
-// Facts describes a decided run whose publication has failed.
+// Facts describes a decided run that is unwanted, or whose publication has failed.
 type Facts struct {
+	Unwanted   bool
+	Unprovable bool // a destination cannot prove that it has none of an unwanted run's writes
+	Written    bool // a table showed such writes before any fence
+	OnlyCopy   bool // its staged rows exist nowhere else, and no operator has given them up
+
 	// What has gone wrong. Several can hold at once.
 	LostUpserts  bool // a table that is written in steps has lost a spool
 	LostChanges  bool // a spool is lost, and every unfinished table is a mirror that still exists
@@ -47,12 +54,16 @@ type Evidence struct {
 // Step is what to do with the run.
 type Step string
 
-// The first three steps yield Evidence.
+// The first four steps yield Evidence.
 const (
 	FenceTable    Step = "stop the run at the table that has lost its spool"
 	FenceMirrors  Step = "stop the run at its mirrors"
 	SuspendTables Step = "suspend the run at all its tables"
+	FenceAll      Step = "stop the unwanted run at all its tables"
 
+	Keep            Step = "let the unwanted run's decision stand"
+	AskOperator     Step = "let the operator choose between the unwanted run and its rows"
+	RetractUnwanted Step = "take the unwanted run back"
 	Finish          Step = "finish the run"
 	AwaitOwner      Step = "leave the run to the process that has its spool"
 	RetractLost     Step = "take the run back, so that its range is read again"
@@ -69,6 +80,8 @@ const (
 // would not let the run continue.
 func Next(f Facts) Step {
 	switch {
+	case f.Unwanted:
+		return forUnwanted(f)
 	case f.LostUpserts && f.Converges:
 		return afterLostUpserts(f.Evidence)
 	case f.LostChanges && f.OnlyMirrors:
@@ -79,6 +92,21 @@ func Next(f Facts) Step {
 		return afterRejection(f)
 	}
 	return Report
+}
+
+// forUnwanted fences only a run that can be expected to be taken back, because a fence may be final.
+func forUnwanted(f Facts) Step {
+	switch e := f.Evidence; {
+	case f.Unprovable || f.Written || f.Resyncs:
+		return Keep
+	case f.OnlyCopy:
+		return AskOperator
+	case e == nil:
+		return FenceAll
+	case e.Fenced && e.Retractable && e.Untouched:
+		return RetractUnwanted
+	}
+	return Keep
 }
 
 func afterLostUpserts(e *Evidence) Step {

@@ -8,6 +8,7 @@ func TestNext(t *testing.T) {
 	lostResync := Facts{LostChanges: true, OnlyMirrors: true, Resyncs: true}
 	refused := Facts{RefusedByAll: true, OnlyMirrors: true}
 	rejected := Facts{Rejected: true}
+	unwanted := Facts{Unwanted: true}
 	clean := &Evidence{Fenced: true, Retractable: true, Untouched: true, SourceIntact: true}
 
 	for _, tt := range []struct {
@@ -17,6 +18,16 @@ func TestNext(t *testing.T) {
 		want     Step
 	}{
 		{"any other failure", Facts{Converges: true, OnlyMirrors: true}, nil, Report},
+
+		{"unwanted", unwanted, nil, FenceAll},
+		{"unwanted and untouched", unwanted, clean, RetractUnwanted},
+		{"unwanted, and written just before the fence", unwanted, &Evidence{Fenced: true, Retractable: true}, Keep},
+		{"unwanted without a fence", unwanted, &Evidence{Retractable: true, Untouched: true}, Keep},
+		{"unwanted files", Facts{Unwanted: true, Unprovable: true}, nil, Keep},
+		{"unwanted, partly applied", Facts{Unwanted: true, Written: true}, nil, Keep},
+		{"unwanted --resync", Facts{Unwanted: true, Resyncs: true}, nil, Keep},
+		{"unwanted rows of a pipe", Facts{Unwanted: true, OnlyCopy: true}, nil, AskOperator},
+		{"unwanted rows of a pipe, partly applied", Facts{Unwanted: true, OnlyCopy: true, Written: true}, nil, Keep},
 
 		{"lost upserts", lostUpserts, nil, FenceTable},
 		{"lost upserts, partly applied", lostUpserts, &Evidence{Fenced: true, Retractable: true}, RetractLost},
@@ -68,10 +79,11 @@ func everyCombination(flags []*bool, visit func()) {
 func TestNoCommitChangesBeforeItsFence(t *testing.T) {
 	var f Facts
 	var e Evidence
-	facts := []*bool{&f.LostUpserts, &f.LostChanges, &f.RefusedByAll, &f.Rejected, &f.OtherRows, &f.StuckAgain, &f.Converges, &f.OnlyMirrors, &f.Resyncs}
+	facts := []*bool{&f.Unwanted, &f.Unprovable, &f.Written, &f.OnlyCopy,
+		&f.LostUpserts, &f.LostChanges, &f.RefusedByAll, &f.Rejected, &f.OtherRows, &f.StuckAgain, &f.Converges, &f.OnlyMirrors, &f.Resyncs}
 	evidence := []*bool{&e.Fenced, &e.Elsewhere, &e.Retractable, &e.Untouched, &e.SourceIntact}
-	fences := map[Step]bool{FenceTable: true, FenceMirrors: true, SuspendTables: true}
-	retracts := map[Step]bool{RetractLost: true, RetractMirrors: true, RetractRejected: true}
+	fences := map[Step]bool{FenceTable: true, FenceMirrors: true, SuspendTables: true, FenceAll: true}
+	retracts := map[Step]bool{RetractLost: true, RetractMirrors: true, RetractRejected: true, RetractUnwanted: true}
 
 	everyCombination(facts, func() {
 		f.Evidence = nil

@@ -14,7 +14,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -34,7 +33,9 @@ type Active struct {
 	Fresh         bool         // this process began the run
 	wasSuspended  bool         // a table has rejected the run before
 	damaged       map[int]bool // the sinks at which resolveStuck has met features.ErrDamaged
-	deleted       []string     // the destinations of the run's tables that no longer exist
+	abandoning    bool         // an operator has asked to abandon this run
+	deleted       []string     // the run's destinations that no longer exist
+	lostFolder    error        // why one of its own could not be opened; the run can only be aborted
 	tablesChecked bool         // checkEmptied has passed in this process
 
 	// The remaining fields are for a link of a chain: one of the consecutive runs that make up an
@@ -117,7 +118,7 @@ func (ar *Active) openSinks(ctx context.Context) error {
 		return nil
 	}
 
-	opened, errs := reopenSinks(ctx, ar.runner.Sinks, ar.Plan, ar.State().Begun)
+	opened, errs := reopenSinks(ctx, ar)
 	for i, id := range ar.State().Begun.Sinks {
 		err := errs[i]
 
@@ -131,28 +132,17 @@ func (ar *Active) openSinks(ctx context.Context) error {
 			err = nil
 		}
 
+		if err != nil && opened[i] == nil {
+			return ar.notOpened(i, errors.Join(err, sinks.CloseAll(opened)))
+		}
 		if err != nil {
-			sink := ar.Plan.Sinks[i]
-			why, _ := errors.AsType[cause.Cause](err)
-			gone := why == cause.MissingTable || errors.Is(err, stage.ErrElsewhere)
-			if sink.Records != nil && gone {
-				return outcome.Failf(outcome.Incomplete, ar.runner.Command("abandon --damaged %s --reason recreated", ar.ID()),
-					"destination %s: %w. If the URL reaches the right server, the run cannot continue: abandon it, and run the job again", id.To, errors.Join(err, sinks.CloseAll(opened))).
-					Because(whyNotOpened)
-			}
-
-			if sink.Records != nil && ar.runner.Sinks.Localize(sink.Place()).URL == "" {
-				err = fmt.Errorf("%w; this is the stored URL, so if it had a password or has changed, repeat the job's own command", err)
-			}
-			err = errors.Join(err, sinks.CloseAll(opened))
-			return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
-				"destination %s: %w%s", id.To, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err)).
-				Because(whyNotOpened)
+			ar.deleted = append(ar.deleted, id.To)
+			ar.lostFolder = ar.notOpened(i, err)
 		}
 	}
 
 	manifestSinks, err := ar.openManifestSinks(ctx)
-	if err != nil {
+	if err != nil && ar.lostFolder == nil { // they may have been deleted too
 		return errors.Join(err, sinks.CloseAll(opened))
 	}
 
@@ -161,9 +151,30 @@ func (ar *Active) openSinks(ctx context.Context) error {
 	return nil
 }
 
-// reopenSinks returns each sink of a run, or its error. The sinks of many tables are opened together.
+// notOpened returns the failure for a sink that could not be opened.
+func (ar *Active) notOpened(i int, err error) error {
+	sink, to := ar.Plan.Sinks[i], ar.State().Begun.Sinks[i].To
+	why, _ := errors.AsType[cause.Cause](err)
+	gone := why == cause.MissingTable || errors.Is(err, stage.ErrElsewhere)
+	if sink.Records != nil && gone {
+		return outcome.Failf(outcome.Incomplete, ar.runner.Command("abandon --damaged %s --reason recreated", ar.ID()),
+			"destination %s: %w. If the URL reaches the right server, the run cannot continue: abandon it, and run the job again", to, err).
+			Because(whyNotOpened)
+	}
+
+	if sink.Records != nil && ar.runner.Sinks.Localize(sink.Place()).URL == "" {
+		err = fmt.Errorf("%w; this is the stored URL, so if it had a password or has changed, repeat the job's own command", err)
+	}
+	return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
+		"destination %s: %w%s", to, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err)).
+		Because(whyNotOpened)
+}
+
+// reopenSinks returns each sink of a run, or its error. A deleted directory without which the run can
+// be aborted has both: a placeholder, and the error. The sinks of many tables are opened together.
 // After an error that stops the run, the other sinks may have neither.
-func reopenSinks(ctx context.Context, opener *sinks.Opener, p plan.Plan, b *runstate.Begun) ([]*features.Sink, []error) {
+func reopenSinks(ctx context.Context, ar *Active) ([]*features.Sink, []error) {
+	b := ar.State().Begun
 	opened := make([]*features.Sink, len(b.Sinks))
 	errs := make([]error, len(b.Sinks))
 	var failed atomic.Bool
@@ -173,8 +184,12 @@ func reopenSinks(ctx context.Context, opener *sinks.Opener, p plan.Plan, b *runs
 		}
 
 		id := b.Sinks[i]
-		opened[i], errs[i] = opener.Reopen(ctx, p.Sinks[i].Place().Of(b.Run), id)
-		if errs[i] != nil && !isDeletedTable(id, errs[i]) {
+		opened[i], errs[i] = ar.runner.Sinks.Reopen(ctx, ar.Plan.Sinks[i].Place().Of(b.Run), id)
+		switch {
+		case errs[i] == nil || isDeletedTable(id, errs[i]):
+		case canAbortWithout(ctx, ar, i, errs[i]):
+			opened[i] = sinks.DeletedFolder(id)
+		default:
 			failed.Store(true)
 		}
 	}

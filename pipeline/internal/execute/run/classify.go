@@ -69,6 +69,8 @@ func (ar *Active) classify(err error) error {
 		return outcome.Fail(outcome.Usage, "", err).Because(cause.Unpublishable)
 	case ended && errors.Is(err, keyranges.ErrRedefined):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w; run the export again", run, err).Because(cause.Redefined)
+	case errors.Is(err, ErrDeleted), ended && errors.Is(err, ErrFilesGone):
+		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted, because %w; run the export again", run, err).Because(cause.Aborted)
 	case ended && errors.Is(err, publish.ErrSlotLost), ended && outdated:
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err).Because(cause.Aborted)
 	}

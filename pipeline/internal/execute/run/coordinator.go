@@ -37,7 +37,7 @@ type ResumeOptions struct {
 	Subtasks   int    // 0 uses the plan's number of subtasks
 	MaxRejects *int64 // nil keeps the current limit
 	CommitOnly bool   // finish only decided runs and never read the source
-	Abandon    bool   // abort an undecided run
+	Abandon    bool   // abort an undecided run; the abandon command also takes back a decision
 	Why        string // the reason to record for Abandon
 	Rebuild    bool   // also rebuild lost files that may have been published and consumed
 
@@ -63,7 +63,10 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 	allowParallelLoads(ar)
 	settler := ar.settler()
 
-	// A destination may have been restored or emptied while the run was interrupted.
+	// A destination may have been deleted, restored or emptied while the run was interrupted.
+	if err := abortIfDeleted(ctx, ar, settler); err != nil {
+		return err
+	}
 	if err := ar.checkRestored(ctx, settler); err != nil {
 		return err
 	}
@@ -90,11 +93,8 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		sweepStaleSpools(ctx, ar)
 		err := ar.stageAll(ctx, settler, opts)
 		err = ar.explainConflict(ctx, settler, err)
-		if ar.canRestartOnChange(ctx, opts, err) {
-			if failed := ar.abort(ctx, settler, outcome.WithoutValues(err)); failed != nil {
-				return failed
-			}
-			return err
+		if why := whyRestart(ctx, ar, opts, err); why != nil {
+			return cmp.Or(ar.abort(ctx, settler, outcome.WithoutValues(why)), why)
 		}
 		if err != nil {
 			return ar.abortIfPermanent(ctx, settler, err)
@@ -106,6 +106,9 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 	// is the commit point.
 	if ar.State().Decision == runstate.Undecided {
 		defer process.WaitOnSinks(ctx, "record the commit at", ar.Plan)()
+		if ar.runner.Stopped() { // the command may have been stopped for being wrong
+			return publish.ErrStopped
+		}
 		if err := ar.noteGaps(ctx); err != nil {
 			return err
 		}
@@ -151,14 +154,23 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 }
 
 // abandon aborts the run at the operator's request. If earlier checkpoints of its export are
-// published, it first closes their chain at the destination, so that no process continues it.
+// published, it first closes their chain at the destination, so that no process continues it. The
+// abandon command also takes back a decision, if it can.
 func (ar *Active) abandon(ctx context.Context, settler *publish.Settler, reason string) error {
 	if b := ar.State().Begun; b.Continues() && ar.State().Decision == runstate.Undecided {
 		if err := publish.KeyOf(b, features.Sinks(ar.Sinks)).Close(ctx, b.Export()); err != nil {
 			return err
 		}
 	}
-	return ar.abort(ctx, settler, reason)
+
+	err := ar.abort(ctx, settler, reason)
+	if !ar.abandoning || !errors.Is(err, publish.ErrDecided) {
+		return err
+	}
+	if failed := publish.FindDecision(ctx, settler); failed != nil || ar.State().Decision != runstate.Commit {
+		return cmp.Or(failed, err)
+	}
+	return takeBack(ctx, ar, settler, false)
 }
 
 // abort decides to abort the run and deletes its staged data.
@@ -181,6 +193,8 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		ar.runner.OnRun(ar.Dir)
 	}
 
+	ar.abandoning = opts.Abandon && opts.named
+	wasUndecided := ar.State().Decision == runstate.Undecided
 	err := ar.twoPhaseCommit(ctx, opts)
 	if err != nil {
 		// If another process has taken the run over, that explains the error.
@@ -199,11 +213,20 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		err = ar.twoPhaseCommit(ctx, opts)
 	}
 
+	endedUnpublished := errors.Is(err, publish.ErrRetracted) || errors.Is(err, publish.ErrUndone) || errors.Is(err, ErrDeleted)
+	if opts.Abandon && endedUnpublished {
+		ar.dropReserve()
+		return nil
+	}
+
 	tooLateToAbandon := opts.Abandon && errors.Is(err, publish.ErrDecided)
-	if tooLateToAbandon && (ar.State().Decision == runstate.Undecided || !ar.State().Final()) {
+	if tooLateToAbandon && (wasUndecided || !ar.State().Final()) {
 		warning := "the run already has a commit record, so it is being finished instead of abandoned"
 		if ar.State().Begun.Chain != nil {
 			warning = "this checkpoint already has a commit record, so it is being finished; only later ones can be abandoned"
+		}
+		if kept, ok := errors.AsType[*KeptError](err); ok {
+			warning += "; it cannot be taken back, because " + kept.Why
 		}
 		ar.runner.Log.Warn(warning, "run", ar.ID())
 		err = ar.twoPhaseCommit(ctx, ResumeOptions{})
@@ -226,7 +249,7 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 	}
 
 	if err != nil {
-		return ar.classify(err)
+		return ar.classify(releaseReplaces(ctx, ar, err))
 	}
 	return nil
 }

@@ -80,7 +80,12 @@ func (runner *Runner) FinishCommand(s *runstate.State) string {
 // result is that run's.
 func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOptions) outcome.Result {
 	var r outcome.Result
+	if !ar.Fresh && !opts.Abandon {
+		runner.Store.ForgetLeft(ctx, ar.State().Begun)
+	}
+	stopWatching := watchInterrupt(ctx, ar)
 	err := ar.drive(ctx, opts)
+	stopWatching()
 
 	r.Fill(ar.State())
 	r.Changes = ar.changes(ctx)

@@ -72,7 +72,7 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 // These message fragments are the has and ways arguments of PlanMismatch.
 const (
 	OpenKey      = "is incomplete and uses this key"
-	OpenWays     = "Restore the previous configuration, use a new key, or abandon that run"
+	OpenWays     = "Restore the previous configuration, or end that run first"
 	CommittedKey = "already committed this key"
 	ExportedWays = "Restore the previous configuration, use --overwrite to replace exported files, or use a new key"
 )

@@ -21,7 +21,7 @@ const (
 )
 
 // recoverer takes the steps that package recovery chooses for a decided run. This file collects the
-// facts, and recover_steps.go has the steps.
+// facts of a failure. recover_steps.go has the steps, and take_back.go those for an unwanted run.
 type recoverer struct {
 	run     *Active
 	settler *publish.Settler
@@ -30,6 +30,7 @@ type recoverer struct {
 	// What the failed publication has shown.
 	err       error         // as publishing has returned it
 	failure   error         // what to report if nothing can be done
+	hasLosses bool          // an artifact is neither staged nor published
 	lost      publish.Table // a table that has lost its spool
 	rejecting publish.Table // a table that has rejected the run
 	rejection error         // that table's error, with the row's location once the run is suspended
@@ -47,6 +48,18 @@ func recoverFrom(ctx context.Context, ar *Active, settler *publish.Settler, err 
 	r.noteJob()
 	r.noteProblems()
 
+	// Artifacts also look lost if another process is taking the run back.
+	if r.hasLosses {
+		if err := continueTakingBack(ctx, ar, settler); err != nil {
+			return err
+		}
+	}
+	return r.loop(ctx)
+}
+
+// loop takes the steps that the facts call for, until one is final.
+func (r *recoverer) loop(ctx context.Context) error {
+	ar := r.run
 	for {
 		var err error
 		switch recovery.Next(r.facts) {
@@ -56,6 +69,14 @@ func recoverFrom(ctx context.Context, ar *Active, settler *publish.Settler, err 
 			r.facts.Evidence, err = r.fenceMirrors(ctx)
 		case recovery.SuspendTables:
 			r.facts.Evidence, err = r.suspendTables(ctx)
+		case recovery.FenceAll:
+			r.facts.Evidence, err = r.fenceAll(ctx)
+		case recovery.Keep:
+			return &KeptError{r.whyKept()}
+		case recovery.AskOperator:
+			return ErrOnlyCopy
+		case recovery.RetractUnwanted:
+			return r.retractUnwanted(ctx)
 		case recovery.Finish:
 			return r.finish(ctx)
 		case recovery.AwaitOwner:
@@ -63,7 +84,7 @@ func recoverFrom(ctx context.Context, ar *Active, settler *publish.Settler, err 
 				Because(cause.JobLocked)
 		case recovery.RetractLost:
 			r.warnRetraction()
-			return settler.Retract(ctx, r.lost)
+			return r.settler.Retract(ctx, r.lost)
 		case recovery.RetractMirrors:
 			return r.retractMirrors(ctx)
 		case recovery.RetractRejected:
@@ -146,7 +167,8 @@ func (r *recoverer) noteLosses(problems []publish.Problem) {
 		table := r.run.Sinks[h.Sink]
 		return table.Mirror == nil || table.IsDropped()
 	}
-	r.facts.LostChanges = len(lostAt) > 0 && !slices.ContainsFunc(r.run.State().Outstanding(), cannotFence)
+	r.hasLosses = len(lostAt) > 0
+	r.facts.LostChanges = r.hasLosses && !slices.ContainsFunc(r.run.State().Outstanding(), cannotFence)
 }
 
 // noteRejection finds a table whose server has rejected the run. A table that was only held back by

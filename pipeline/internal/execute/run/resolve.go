@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/publish"
@@ -53,7 +54,16 @@ func (v Verdict) Check(s *runstate.State) error {
 
 // resolve journals a verdict. A verdict on all files never discards one that is intact or can be
 // rebuilt safely, nor one whose destination is merely unreachable.
+//
+// The exception is a verdict of lost on a run that has yet to delete rows from a table. It never
+// performs that deletion: the table's files are given up too, or else the run is left for resume.
 func (ar *Active) resolve(ctx context.Context, settler *publish.Settler, v Verdict) error {
+	if v.As == runstate.AsLost {
+		if err := skipDeletions(ctx, ar, settler, v); err != nil || v.Artifact != "" {
+			return err
+		}
+	}
+
 	// Some sinks are tried only once others are settled, so repeat a verdict on all files until it
 	// resolves nothing more.
 	for {
@@ -91,6 +101,58 @@ func (ar *Active) resolveStuck(ctx context.Context, settler *publish.Settler, v 
 		})
 	}
 
+	return record(ctx, ar, settler, v, handles)
+}
+
+// skipDeletions declares lost the file that a verdict names or, if it names none, those of the files it
+// covers whose publication would delete rows. It fails if another table would still lose rows.
+func skipDeletions(ctx context.Context, ar *Active, settler *publish.Settler, v Verdict) error {
+	deleting, err := pendingDeletions(ctx, ar)
+	if err != nil {
+		return err
+	}
+
+	lost := slices.Clone(deleting)
+	if v.Artifact != "" {
+		lost = ar.State().Outstanding()
+	}
+	if err := record(ctx, ar, settler, v, lost); err != nil {
+		return err
+	}
+
+	// A table that lacks a part of the export deletes nothing for it.
+	for _, h := range deleting {
+		if !slices.ContainsFunc(ar.State().Lost(), func(lost runstate.Handle) bool { return lost.Sink == h.Sink }) {
+			return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
+				"run %s has yet to delete rows from %s, which resolve never does. Resume the run to do that, or skip it with `%s`",
+				ar.Export(), ar.Plan.Sinks[h.Sink].To, ar.skipCommand()).Because(cause.LostFiles)
+		}
+	}
+	return nil
+}
+
+// pendingDeletions returns the unpublished files of the tables that the run replaces, or from which it
+// deletes missing keys.
+func pendingDeletions(ctx context.Context, ar *Active) (pending []runstate.Handle, _ error) {
+	for _, h := range ar.State().Outstanding() {
+		table := ar.Plan.Sinks[h.Sink].Records
+		if table == nil || !table.Replaces && !table.DeleteMissing {
+			continue
+		}
+
+		e, err := ar.Sinks[h.Sink].Inspect(ctx, h)
+		if err != nil {
+			return nil, fmt.Errorf("inspect %s in %s: %w", h.Name, h.Place, err)
+		}
+		if e.State != stage.Published {
+			pending = append(pending, h)
+		}
+	}
+	return pending, nil
+}
+
+// record journals a verdict for those of the handles that it is about.
+func record(ctx context.Context, ar *Active, settler *publish.Settler, v Verdict, handles []runstate.Handle) error {
 	for _, h := range v.filter(ar.State(), handles) {
 		// Keep every process from applying the rest of a file that is declared lost.
 		if fencer := ar.Sinks[h.Sink].Fencer; fencer != nil && v.As == runstate.AsLost {

@@ -31,6 +31,10 @@ func (ar *Active) prepareTables(ctx context.Context, settler *publish.Settler, o
 		return nil
 	}
 
+	if err := continueTakingBack(ctx, ar, settler); err != nil {
+		return err
+	}
+
 	tables := settler.Tables()
 	slices.SortFunc(tables, func(a, b publish.Table) int { return ar.claimOrder(a.Sink, b.Sink) })
 	var suspended []publish.Table

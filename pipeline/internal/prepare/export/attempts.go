@@ -25,7 +25,10 @@ func (c *command) finishInterrupted(ctx context.Context) ending {
 		return c.endingOf(nil, err)
 	}
 
-	result, err := c.finishExisting(ctx, nil)
+	result, err := c.setAsideVariants(ctx)
+	if result == nil && err == nil {
+		result, err = c.finishExisting(ctx, nil)
+	}
 	end := c.endAttempt(ctx, result, err)
 	end.mayRetract = c.missing == nil // replacing a retracted run needs the source
 	return end

@@ -138,12 +138,13 @@ func (o *opened) begun() (_ *runstate.Begun, err error) {
 	return b, nil
 }
 
-// encodePlan returns a plan as a new run's journal stores it. The catch-up flags concern only the
-// current command, and are left out.
+// encodePlan returns a plan as a new run's journal stores it. What concerns only the current
+// command is left out.
 func encodePlan(p plan.Plan) (json.RawMessage, error) {
 	p.Revision = plan.LatestRevision
 	p.Regroup = slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool { return len(s.PartitionBy) > 0 })
 	p.CatchUp, p.PastKey = false, false
+	p.IgnoredRuns = nil
 
 	text, err := json.Marshal(p)
 	if err != nil {

@@ -22,6 +22,7 @@
 //     member, with its own plan and sinks.
 //
 // Start reading at Exporter.Run and command.loop. Then read existing.go for the runs that exist
-// already, and draft.go for a new one. The command resume enters the loop through Exporter.Continue
+// already, unwanted.go for those that the job no longer describes, and draft.go for a new one.
+// The command resume enters the loop through Exporter.Continue
 // when a run has to be replaced.
 package export

@@ -54,9 +54,10 @@ func (e ending) isAborted() bool { return e.result != nil && e.result.Outcome ==
 // isSuspended reports whether a run is stuck because a table rejected a row after the decision.
 func (e ending) isSuspended() bool { return errors.Is(e.failure(), run.ErrSuspended) }
 
-// isRedefined reports whether a run was aborted because a table changed between two of its key ranges.
-func (e ending) isRedefined() bool {
-	return e.isAborted() && errors.Is(e.failure(), keyranges.ErrRedefined)
+// isOutdated reports whether a run was aborted because a table changed between two of its key ranges,
+// or a file disappeared before it was read.
+func (e ending) isOutdated() bool {
+	return e.isAborted() && (errors.Is(e.failure(), keyranges.ErrRedefined) || errors.Is(e.failure(), run.ErrFilesGone))
 }
 
 // needsRestart reports whether the request needs a new run because another run has come first.

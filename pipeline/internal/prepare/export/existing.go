@@ -3,7 +3,9 @@ package export
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
@@ -24,7 +26,7 @@ import (
 // This file deals with the runs that the job's state already has. The request's "own" run is the
 // one that its policy accepts as the requested export, even if an earlier command began it. All
 // the rest are "other" runs. A run that is incomplete, and that no process has locked, is
-// interrupted.
+// interrupted. Either kind may be unwanted, because the request does not describe it; see unwanted.go.
 
 // beginFunc creates and locks a new run. It is called under the job lock, with the job's runs.
 type beginFunc func(runs []runstore.Entry) (*run.Active, error)
@@ -45,6 +47,8 @@ func (c *command) finishExisting(ctx context.Context, begin beginFunc) (*outcome
 
 		var r *outcome.Result
 		switch {
+		case next.unwanted != nil:
+			r, err = c.setAside(ctx, next.unwanted, next.differences)
 		case next.other != nil:
 			r, err = c.finishOther(ctx, next.other)
 		case next.own != nil:
@@ -68,8 +72,11 @@ func (c *command) finishExisting(ctx context.Context, begin beginFunc) (*outcome
 	}
 }
 
-// acquisition is the next run to work on. At most one field is set.
+// acquisition is the next run to work on. It has at most one.
 type acquisition struct {
+	unwanted    *run.Active // an interrupted run that the request does not describe
+	differences []string    // why
+
 	other *run.Active     // an interrupted run of another export
 	own   *run.Active     // the requested run
 	ended *runstore.Entry // the requested run, already committed
@@ -92,9 +99,14 @@ func (c *command) acquire(ctx context.Context, begin beginFunc) (next acquisitio
 		return next, err
 	}
 	for _, r := range runs {
-		if other := c.lockOther(r); other != nil {
-			return acquisition{other: other}, nil
+		other := c.lockOther(r)
+		if other == nil {
+			continue
 		}
+		if differences := c.differences(other.State()); len(differences) > 0 {
+			return acquisition{unwanted: other, differences: differences}, nil
+		}
+		return acquisition{other: other}, nil
 	}
 
 	own, err := c.ownRun(runs)
@@ -133,10 +145,14 @@ func (c *command) lockOther(r runstore.Entry) *run.Active {
 	if policyOf(c.req).resumes(r.Begun()) {
 		return nil // it is the request's own run
 	}
+	if slices.Contains(c.req.Plan.IgnoredRuns, r.Export()) {
+		return nil
+	}
 
 	l, err := c.Store.Lock(r)
-	if errors.Is(err, vfs.ErrLocked) {
-		return nil // another process is working on it
+	if errors.Is(err, vfs.ErrLocked) { // another process is working on it
+		c.warnOfWorkflow(r.View.State)
+		return nil
 	}
 	if err != nil {
 		r.Err = err
@@ -144,6 +160,20 @@ func (c *command) lockOther(r runstore.Entry) *run.Active {
 		return nil
 	}
 	return c.Runner.Attach(l)
+}
+
+// warnOfWorkflow warns of an unwanted run that a cluster is still working on. Stopping its command has
+// only stopped the waiting for it.
+func (c *command) warnOfWorkflow(s *runstate.State) {
+	if s.Workflow() == nil || s.Decision != runstate.Undecided {
+		return
+	}
+	differences := c.differences(s)
+	warning := fmt.Sprintf("%s is still running on Temporal, although the job has changed since (%s). Unless it is wanted, stop it with `%s`",
+		run.Describe(s.Begun), strings.Join(differences, ", "), c.Command("abandon %s", s.Begun.Export()))
+	if len(differences) > 0 && !slices.Contains(c.warnings, warning) {
+		c.warnings = append(c.warnings, warning)
+	}
 }
 
 // lockOwn locks the request's incomplete run, or returns it as busy if another process has the
@@ -158,9 +188,13 @@ func (c *command) lockOwn(r runstore.Entry) (acquisition, error) {
 		return acquisition{}, c.Store.Unreadable(r)
 	}
 
+	s := l.State()
+	if differences := c.differences(s); len(differences) > 0 {
+		return acquisition{unwanted: c.Runner.Attach(l), differences: differences}, nil
+	}
+
 	// Tell a cluster's coordinator, if there is one, that this run carries out its export. That does
 	// not hold for a run that will be refused, aborted or followed by a new one.
-	s := l.State()
 	isRequested := policyOf(c.req).commits().once && c.req.SamePlan(s.Begun)
 	if isRequested && s.Decision != runstate.Abort && whyAbort(c.req, s) == "" {
 		if err := c.Runner.BindRun(r.Run, nil); err != nil {
@@ -279,6 +313,8 @@ func (c *command) reportOther(r outcome.Result, why string) {
 	switch {
 	case errors.Is(r.Err(), source.ErrChanged):
 		c.leaveToStatus(r, "its source has changed")
+	case errors.Is(r.Err(), run.ErrDeleted):
+		c.leaveToStatus(r, run.ErrDeleted.Error())
 	case abortedOnPurpose:
 		r.Failed(outcome.Failf(outcome.Unavailable, "", "the run was interrupted, and then aborted (%s)", why).
 			Because(cause.Aborted))
@@ -384,14 +420,11 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 	}
 
 	wasAborting := s.Decision == runstate.Abort
-	if !opts.Abandon && !wasAborting && editedExpressions(req, b) {
-		c.Log.Warn("an interrupted run has begun to publish, so it is finished with its own filter and select list", "run", b.Export())
-	}
 	r := c.Runner.Finish(ctx, ar, opts)
 
 	// An abandoned run has a result for the request only if abandoning it has failed.
 	if opts.Abandon {
-		if r.Code == outcome.Done || errors.Is(r.Err(), publish.ErrUndone) {
+		if r.Code == outcome.Done {
 			return nil, nil
 		}
 		return &r, nil
@@ -401,8 +434,8 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 	if !c.needsReplacement(r, resumed, wasAborting) {
 		return &r, nil
 	}
-	if resumed && errors.Is(r.Err(), source.ErrChanged) {
-		c.logChangedSource(r)
+	if resumed {
+		c.logReplacement(r)
 	}
 	return nil, nil
 }
@@ -425,20 +458,24 @@ func (c *command) needsReplacement(r outcome.Result, resumed, wasAborting bool) 
 
 	// A new run reads the source as it is now. Copying or postponing a failed table (replanning)
 	// also needs a run that this command has prepared.
-	cannotResume := errors.Is(r.Err(), outcome.ErrPartialRead) || errors.Is(r.Err(), source.ErrChanged)
+	cannotResume := errors.Is(r.Err(), outcome.ErrPartialRead) || errors.Is(r.Err(), source.ErrChanged) || errors.Is(r.Err(), run.ErrDeleted)
 	return cannotResume || c.req.MayReplan(r.Err())
 }
 
-// logChangedSource reports that an interrupted run was aborted because its source has changed.
-// An incremental job of files gets a warning, since the file's new version may be another
-// delivery.
-func (c *command) logChangedSource(r outcome.Result) {
-	if c.req.SelectsFiles() {
+// logReplacement reports that an interrupted run was aborted because of a change to its source or
+// destination. An incremental job of files gets a warning about a new version of a file, which may
+// be another delivery.
+func (c *command) logReplacement(r outcome.Result) {
+	switch err := r.Err(); {
+	case errors.Is(err, run.ErrFilesGone) || errors.Is(err, run.ErrDeleted):
+		c.Log.Warn("starting the export again", "reason", r.State().Why, "run", r.Run)
+	case !errors.Is(err, source.ErrChanged):
+	case c.req.SelectsFiles():
 		c.Log.Warn("a source file was replaced before its interrupted run had published it, so only the new version is exported",
-			"run", r.Run, "error", r.Err())
-		return
+			"run", r.Run, "error", err)
+	default:
+		c.Log.Info("starting again, because the source of the interrupted run has changed", "run", r.Run)
 	}
-	c.Log.Info("starting again, because the source of the interrupted run has changed", "run", r.Run)
 }
 
 // whyOtherKeys is the reason to abort a run whose files are not encrypted as the job now requires.

@@ -38,8 +38,8 @@ func (exporter *Exporter) NewRequest(ctx context.Context, spec plan.Plan, key st
 }
 
 // Run exports a plan under an idempotency key. Without a key, the plan and the source's fingerprint
-// identify the export. The job's interrupted runs are finished first. The last result is that of
-// the requested export.
+// identify the export. The job's interrupted runs are finished first, or set aside if the plan no
+// longer describes them. The last result is that of the requested export.
 func (exporter *Exporter) Run(ctx context.Context, spec plan.Plan, key string, again int) []outcome.Result {
 	c := exporter.newCommand(spec)
 	return c.run(ctx, key, again, c.finishInterrupted)
@@ -125,6 +125,7 @@ type command struct {
 
 	// What the command reports besides the result of its last attempt.
 	others    []outcome.Result // the job's other runs that it has worked on
+	warnings  []string         // about the runs that it has left unfinished
 	total     *outcome.Result  // the sum of the earlier parts, if the export takes several commits
 	compared  []schema.Change  // schema changes that the latest preparation has found
 	findings  []health.Finding // missing or stale data that the latest preparation has found

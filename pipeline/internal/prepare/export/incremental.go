@@ -28,24 +28,6 @@ func (req incremental) resumes(b *runstate.Begun) bool {
 	return similar.SameSource && b.Again == req.Again && similar.Related()
 }
 
-// takeOver resumes an interrupted run. If the job's filter or select list has been edited since, it
-// abandons the run instead, unless some of the export's rows may already be published.
-func (req incremental) takeOver(s *runstate.State) (run.ResumeOptions, error) {
-	unpublished := s.Decision == runstate.Undecided && !s.Begun.Continues()
-	if editedExpressions(req.Request, s.Begun) && unpublished && len(s.Attempts) > 0 {
-		return run.ResumeOptions{Abandon: true, Why: "its filter or select list has been edited"}, nil
-	}
-	return takeOverSamePlan(req.Request, s)
-}
-
-// editedExpressions reports whether b is an incremental run of the request's job that had another
-// filter or select list, or other values of the environment variables that those read.
-func editedExpressions(req *request.Request, b *runstate.Begun) bool {
-	similar := req.Compare(b)
-	edited := similar.Plan.Where != req.Plan.Where || similar.Plan.Select != req.Plan.Select || req.Plan.ChangedEnv(similar.Plan) != nil
-	return b.Position != nil && similar.SameJob && edited
-}
-
 // satisfiedBy accepts only the run that this request has begun, since new data may have arrived
 // after an earlier one. It also asks for another run while a file is only partly exported.
 func (req incremental) satisfiedBy(s *runstate.State) bool {

@@ -52,7 +52,7 @@ const (
 	startOver  step = "wait for the application, and take a new snapshot"
 	redoEmpty  step = "export an empty key again"
 	inferAll   step = "infer the types from the whole source"
-	readAgain  step = "read the tables with their new definitions"
+	readAgain  step = "read the source as it is now"
 	replan     step = "copy or postpone single tables"
 	restart    step = "try again after another run"
 	giveUp     step = "fail because other runs have come first"
@@ -83,7 +83,7 @@ func nextStep(last ending) step {
 		return redoEmpty
 	case last.sampleFailed:
 		return inferAll
-	case last.isRedefined() && last.mayRestart:
+	case last.isOutdated() && last.mayRestart:
 		return readAgain
 	case last.mayReplan:
 		return replan

@@ -84,6 +84,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	}
 
 	reportBackfill(req.Plan, r)
+	r.Warnings = append(r.Warnings, c.warnings...)
 	return append(c.others, *r)
 }
 

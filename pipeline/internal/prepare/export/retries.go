@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -111,9 +112,13 @@ func (c *command) inferAll(ctx context.Context) ending {
 	return c.renew(ctx)
 }
 
-// readAgain repeats an export in key ranges, one of whose tables has changed its definition.
+// readAgain repeats an export after a table has changed its definition, or a file has disappeared.
 func (c *command) readAgain(ctx context.Context, last ending) ending {
-	c.Log.Warn("starting the export again", "reason", last.result.Reason, "run", last.result.Run)
+	reason := last.result.Reason
+	if errors.Is(last.failure(), run.ErrFilesGone) {
+		reason = last.result.State().Why // it names them
+	}
+	c.Log.Warn("starting the export again", "reason", reason, "run", last.result.Run)
 	c.restarts++
 	c.log.attempt++
 	return c.renew(ctx)

@@ -85,7 +85,8 @@ func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string,
 // standing does the work of Standing for a request in a mode that commits once. runs must come from
 // runsFor.
 func (exporter *Exporter) standing(ctx context.Context, req *request.Request, runs []runstore.Entry) (*Standing, error) {
-	c := &command{Exporter: exporter, req: req, readOnly: true, tried: map[runstate.Token]error{}}
+	c := exporter.readOnlyCommand(req)
+	c.locateOpen(ctx, req, runs)
 	for {
 		own, err := c.ownRun(runs)
 		switch {
@@ -96,6 +97,17 @@ func (exporter *Exporter) standing(ctx context.Context, req *request.Request, ru
 		case own == nil:
 			return nil, nil
 		case own.Open():
+			action, differences := c.foresee(ctx, own.View.State)
+			if action == Refuse {
+				return nil, c.refusal(own.View.State, differences)
+			}
+			if action == TakeBack { // its commit record would be found next
+				return nil, nil
+			}
+			if action != Finish && len(differences) > 0 {
+				c.tried[own.Run] = nil
+				continue
+			}
 			if _, err := policyOf(c.req).takeOver(own.View.State); err != nil {
 				return nil, err
 			}

@@ -132,7 +132,7 @@ func (req *Request) renamedOrMoved(b *runstate.Begun) bool {
 	if !slices.Equal(then.Source.Paths(), now.Source.Paths()) {
 		sameName := then.Name == now.Name
 		renamed := !sameName && !bothGenerated(then, now)
-		if renamed || similar.OtherValue || !now.Source.Traits().Files || !req.sameFiles(b, sameName) {
+		if renamed || similar.OtherValue || !now.Source.Traits().Files || !req.SameFiles(b, sameName) {
 			return false
 		}
 		then.Source.Path, then.Source.MorePaths = now.Source.Path, now.Source.MorePaths
@@ -142,9 +142,9 @@ func (req *Request) renamedOrMoved(b *runstate.Begun) bool {
 	return now.SameExport(then)
 }
 
-// sameFiles reports whether the source's files have the same base names, sizes, and first and last
+// SameFiles reports whether the source's files have the same base names, sizes, and first and last
 // blocks as the files that a run read. It returns ifMissing if the source does not exist.
-func (req *Request) sameFiles(b *runstate.Begun, ifMissing bool) bool {
+func (req *Request) SameFiles(b *runstate.Begun, ifMissing bool) bool {
 	if req.Found == nil {
 		return ifMissing
 	}
@@ -157,7 +157,7 @@ func (req *Request) sameFiles(b *runstate.Begun, ifMissing bool) bool {
 // a run exported. An object gets a new version when it is uploaded again, and a run accepts a
 // replacement of the same size that it has not read yet.
 func (req *Request) OnlyVersionsDiffer(b *runstate.Begun) bool {
-	if len(req.Files()) == 0 || !req.sameFiles(b, false) {
+	if len(req.Files()) == 0 || !req.SameFiles(b, false) {
 		return false
 	}
 

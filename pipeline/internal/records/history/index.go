@@ -126,6 +126,12 @@ func (x index) Since(ctx context.Context, note IndexNote, commit *runstate.Begun
 	return runs, false, outcome.IgnoreAbsent(err)
 }
 
+// IsIndexed reports whether a directory has the index note with a number, and that announces a keyed run.
+func IsIndexed(ctx context.Context, root stage.Notes, b *runstate.Begun, number int) (bool, error) {
+	note, err := index{root, b.Job}.Read(ctx, number)
+	return slices.ContainsFunc(note.Runs, func(r IndexedRun) bool { return r.Run == b.Run }), outcome.IgnoreAbsent(err)
+}
+
 const (
 	// maxIndexed limits the unfinished runs and the positions that an index note carries over.
 	maxIndexed = 8

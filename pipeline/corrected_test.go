@@ -1,0 +1,220 @@
+package pipeline_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
+)
+
+type rowCounts = map[runstate.Token]int
+
+// with returns the command after an edit.
+func (c commandLine) with(edit func(*commandLine)) commandLine {
+	edit(&c)
+	return c
+}
+
+var (
+	keyless    = commandLine{name: "job", from: "/src/1.csv", to: outA}
+	keyedToDir = keyless.with(func(c *commandLine) { c.key = "1" })
+	unnamed    = keyless.with(func(c *commandLine) { c.name = "" })
+	byFiles    = keyless.with(func(c *commandLine) { c.incremental = true })
+
+	toOtherDir = func(c *commandLine) { c.to = outB }
+	fromOther  = func(c *commandLine) { c.from = "/src/2.csv" }
+	masking    = func(c *commandLine) { c.masked = true }
+	filtering  = func(c *commandLine) { c.where = "id <> 99" }
+	nextKey    = func(c *commandLine) { c.key = "2" }
+)
+
+// foreseen returns what plan says about an interrupted run.
+func (w *mirrorWorld) foreseen(id runstate.Token) (action string) {
+	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+		_, found, err := e.Catalog.Sources().Find(w.t.Context(), p)
+		must(w.t, err)
+		runs, err := e.Interrupted(w.t.Context(), p, w.key(), 0, &found)
+		must(w.t, err)
+		if i := slices.IndexFunc(runs, func(r pipeline.InterruptedRun) bool { return r.Run == id }); i >= 0 {
+			action = string(runs[i].Action)
+		}
+	})
+	return action
+}
+
+// eachState runs a test with a local state, and with one in an object store.
+func eachState(t *testing.T, name string, test func(w *mirrorWorld)) {
+	t.Run(name, func(t *testing.T) {
+		t.Parallel()
+		test(newDesk(t, *seed))
+
+		shared := newDesk(t, *seed)
+		shared.bucket = objectstest.New()
+		test(shared)
+	})
+}
+
+func TestCorrectedCommand(t *testing.T) {
+	for _, tt := range []struct {
+		name      string
+		first     commandLine
+		ctrlC     bool
+		corrected commandLine
+		want      string // the action, or "" for none
+	}{
+		{"same command", keyedToDir, true, keyedToDir, "finish"},
+		{"key to another directory", keyedToDir, false, keyedToDir.with(toOtherDir), "leave"},
+		{"key with a mask", keyedToDir, false, keyedToDir.with(masking), "discard"},
+		{"key from another file", keyedToDir, false, keyedToDir.with(fromOther), "discard"},
+		{"next key from another file", keyedToDir, true, keyedToDir.with(nextKey).with(fromOther).with(filtering), "finish"},
+		{"next key with a mask", keyedToDir, false, keyedToDir.with(nextKey).with(masking), "leave"},
+		{"key added", keyless, false, keyedToDir, "leave"},
+		{"no key with a filter", keyless, false, keyless.with(filtering), "leave"},
+		{"loop over files", keyless, false, keyless.with(fromOther), "finish"},
+		{"wrong file", keyless, true, keyless.with(fromOther), "leave"},
+		{"position with a mask", byFiles, false, byFiles.with(masking), "discard"},
+		{"position to another directory", byFiles, false, byFiles.with(toOtherDir), "leave"},
+		{"unnamed to another directory", unnamed, true, unnamed.with(toOtherDir), "leave"},
+		{"unnamed from another file", unnamed, true, unnamed.with(fromOther), "leave"},
+		{"unnamed and unrelated", unnamed, true, unnamed.with(fromOther).with(toOtherDir), ""},
+		{"unnamed after SIGTERM", unnamed, false, unnamed.with(fromOther), ""},
+	} {
+		eachState(t, tt.name, func(w *mirrorWorld) {
+			id := tt.first.stoppedAt(w, aCheckpoint, tt.ctrlC)
+			if got := tt.corrected.enter(w).foreseen(id); got != tt.want {
+				w.t.Errorf("plan says %q, want %q", got, tt.want)
+			}
+
+			r := tt.corrected.run(w, pipeline.Done)
+			want := rowCounts{r.Run: personRows}
+			if tt.want == "finish" {
+				want[id] = personRows
+			}
+			check := func() {
+				w.t.Helper()
+				if got := w.rowsByRun(outA, outB); len(got) != len(want) || got[id] != want[id] || got[r.Run] != personRows {
+					w.t.Fatalf("the rows are %v, want %v:\n%s", got, want, w.log)
+				}
+			}
+			check()
+
+			warns := strings.Contains(strings.Join(r.Warnings, " "), "clinkctl abandon "+string(id))
+			if warns != (tt.want == "leave") || slices.Contains(w.incomplete(), id) != (tt.want == "leave" || tt.want == "") {
+				w.t.Fatalf("warnings %q, incomplete runs %v", r.Warnings, w.incomplete())
+			}
+			if tt.want != "leave" {
+				return
+			}
+
+			// Only its ID finishes the run now.
+			for _, names := range [][]string{nil, {r.Job}} {
+				if results := w.resume(names...); len(results) > 0 {
+					w.t.Fatalf("resume %v: %s", names, show(results))
+				}
+			}
+			check()
+			w.expect(w.resume(string(id)), pipeline.Done)
+			want[id] = personRows
+			check()
+		})
+	}
+}
+
+func TestLeftRunWaitsForACommandThatDescribesIt(t *testing.T) {
+	w := newDesk(t, *seed)
+	wrong := keyedToDir.with(filtering)
+	id := wrong.stoppedAt(w, aCheckpoint, false)
+	keyedToDir.with(toOtherDir).run(w, pipeline.Done, "left unfinished", "destination, filter")
+
+	// The filter would not count under another key, had it not been corrected.
+	keyedToDir.with(nextKey).run(w, pipeline.Done, "left unfinished")
+	if rows := w.rowsByRun(outA)[id]; rows != 0 {
+		t.Fatalf("%d rows are published", rows)
+	}
+
+	wrong.with(func(c *commandLine) { c.key = "3" }).run(w, pipeline.Done)
+	if rows := w.rowsByRun(outA)[id]; rows != personRows || w.incomplete() != nil {
+		t.Fatalf("%d rows are published, and %v are incomplete", rows, w.incomplete())
+	}
+}
+
+func TestLeftRunIsAbandonedWithoutItsDirectory(t *testing.T) {
+	w := newDesk(t, *seed)
+	id := keyedToDir.stoppedAt(w, aCheckpoint, true)
+	keyedToDir.with(toOtherDir).run(w, pipeline.Done)
+
+	removeAll(t, w.mem.Outside(), outA)
+	keyedToDir.with(toOtherDir).run(w, pipeline.Done, "clinkctl abandon "+string(id))
+	w.expect(w.abandon(id), pipeline.Done)
+	if open := w.incomplete(); open != nil {
+		t.Errorf("%v are incomplete", open)
+	}
+}
+
+func TestLastCopyIsNotDiscarded(t *testing.T) {
+	w := newDesk(t, *seed)
+	id := keyedToDir.stoppedAt(w, aCheckpoint, true)
+	must(t, w.mem.Outside().Remove("/src/1.csv"))
+
+	corrected := keyedToDir.with(fromOther)
+	corrected.run(w, pipeline.Usage, "only copy", "clinkctl abandon "+string(id))
+	corrected.with(func(c *commandLine) { c.key = "next" }).run(w, pipeline.Done, "left unfinished")
+	w.expect(w.abandon(id), pipeline.Done)
+	corrected.run(w, pipeline.Done)
+}
+
+func TestCorrectedCommandAfterPublishedCheckpoints(t *testing.T) {
+	secondLink := func(r runstate.Record) bool { return r.Ended != nil }
+	inSteps := func(c *commandLine) { c.chain = true }
+	plainRows := func(w *mirrorWorld) int {
+		return len(slices.DeleteFunc(w.published(outA), func(line string) bool { return strings.Contains(line, "hidden") }))
+	}
+
+	t.Run("a key is refused", func(t *testing.T) {
+		w := newDesk(t, *seed)
+		first := keyedToDir.with(inSteps)
+		id := first.stoppedAt(w, secondLink, true)
+		first.with(masking).run(w, pipeline.Usage, "has published 3 rows")
+		w.checkRuns(outA, rowCounts{id: 3})
+
+		first.run(w, pipeline.Done)
+		w.checkRuns(outA, rowCounts{id: personRows})
+	})
+
+	for name, at := range map[string]func(runstate.Record) bool{"between two": secondLink, "at a decision": theDecision} {
+		t.Run("a position continues "+name, func(t *testing.T) {
+			w := newDesk(t, *seed)
+			first := byFiles.with(inSteps)
+			first.stoppedAt(w, at, true)
+			first.with(masking).run(w, pipeline.Done)
+			if all := len(w.published(outA)); all != personRows || plainRows(w) != 3 || w.incomplete() != nil {
+				t.Fatalf("the rows are %q, and %v are incomplete", w.published(outA), w.incomplete())
+			}
+		})
+	}
+}
+
+func TestStoppedCommandDecidesNothing(t *testing.T) {
+	w := newShop(t, byReplace)
+	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+		stop := listenForStop(e, true)
+		e.OnRecord = func(s *runstate.State, r runstate.Record) {
+			if r.Prepared != nil && s.Tiled() == nil {
+				stop()
+			}
+		}
+		if r := w.expect(e.Run(t.Context(), p, "", 0), pipeline.Incomplete); r.State().Decision != runstate.Undecided {
+			t.Errorf("the decision is %q", r.State().Decision)
+		}
+	})
+
+	// The job no longer has one of its tables.
+	w.from["exclude_tables"] = []any{"orders"}
+	w.run(pipeline.Done, "left unfinished", "(tables)")
+	if rows := w.published("orders"); rows != nil {
+		t.Errorf("orders has %q", rows)
+	}
+}

@@ -1,0 +1,223 @@
+package pipeline_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/runstate/vfs"
+)
+
+var personDestinations = []string{outA, outB, "north", "south"}
+
+// person types commands, stops and kills them, edits them, and sometimes resumes or abandons a run.
+type person struct {
+	w      *mirrorWorld
+	random *rand.Rand
+	cmd    commandLine
+	story  []string
+
+	begunBy     map[runstate.Token]commandLine
+	interrupted map[runstate.Token]bool // Ctrl-C has stopped it at some time
+	left        map[runstate.Token]bool // a command that does not describe it has run to its end since
+}
+
+// TestPerson checks that no destination ever gets rows that neither the current command, an earlier
+// decision nor an explicit resume has asked for.
+func TestPerson(t *testing.T) {
+	t.Parallel()
+	people := 40
+	if *long {
+		people = 3000
+	}
+
+	left := 0
+	for i := range uint64(people) {
+		p := &person{w: newDesk(t, *seed+i), random: rand.New(rand.NewPCG(*seed, i)),
+			begunBy: map[runstate.Token]commandLine{}, interrupted: map[runstate.Token]bool{}, left: map[runstate.Token]bool{}}
+		p.cmd = commandLine{name: pick(p.random, "job", "job", ""), key: pick(p.random, "", "1"), from: "/src/1.csv",
+			to: pick(p.random, personDestinations...), mode: pick(p.random, "append", "replace", "upsert")}
+		p.cmd.incremental = p.cmd.key == "" && p.random.IntN(3) == 0
+
+		for range 8 {
+			p.act()
+		}
+		left += len(p.left)
+		p.tidyUp()
+	}
+	if left == 0 {
+		t.Error("no run was ever left")
+	}
+}
+
+func pick[T any](random *rand.Rand, from ...T) T { return from[random.IntN(len(from))] }
+
+func (p *person) tell(format string, args ...any) {
+	p.story = append(p.story, fmt.Sprintf(format, args...))
+}
+
+func (p *person) fail(format string, args ...any) {
+	p.w.t.Helper()
+	p.w.t.Fatalf("with -seed %d: %s\n%s\n%s", *seed, fmt.Sprintf(format, args...), strings.Join(p.story, "\n"), p.w.log)
+}
+
+// act takes one action, and checks the rows that appear.
+func (p *person) act() {
+	p.cmd.enter(p.w)
+	before := p.w.rowsByRun(personDestinations...)
+	open := p.w.incomplete()
+	decided := p.decided(open)
+
+	var asked func(runstate.Token) bool
+	switch n := p.random.IntN(10); {
+	case n < 7 || len(open) == 0:
+		p.edit()
+		asked = p.run(open)
+	case n == 7:
+		p.tell("resume")
+		p.w.resume()
+		asked = func(id runstate.Token) bool { return !p.left[id] }
+	case n == 8:
+		named := pick(p.random, open...)
+		p.tell("resume %s", named)
+		p.w.resume(string(named))
+		delete(p.left, named)
+		asked = func(id runstate.Token) bool { return id == named }
+	default:
+		named := pick(p.random, open...)
+		p.tell("abandon %s", named)
+		p.w.abandon(named)
+		asked = func(runstate.Token) bool { return false }
+	}
+
+	for id, rows := range p.w.rowsByRun(personDestinations...) {
+		if rows > before[id] && !asked(id) && !decided[id] {
+			p.fail("nobody has asked for the rows of run %s, begun by %+v", id, p.begunBy[id])
+		}
+	}
+}
+
+// decided returns those runs that have a decision to commit, even if their journals lack it.
+func (p *person) decided(open []runstate.Token) map[runstate.Token]bool {
+	decided := map[runstate.Token]bool{}
+	for _, id := range open {
+		p.w.fork().command(func(e *pipeline.Engine, _ pipeline.Plan) {
+			r := e.Resume(p.w.t.Context(), []string{string(id)}, pipeline.ResumeOptions{CommitOnly: true})[0]
+			decided[id] = r.Run == id && r.State().Decision == runstate.Commit
+		})
+	}
+	return decided
+}
+
+// edit changes at most one setting.
+func (p *person) edit() {
+	switch c := &p.cmd; p.random.IntN(9) {
+	case 0:
+		c.from = pick(p.random, "/src/1.csv", "/src/2.csv")
+	case 1, 2:
+		c.to = pick(p.random, personDestinations...)
+	case 3:
+		c.mode = pick(p.random, "append", "replace", "upsert")
+	case 4:
+		c.masked = !c.masked
+	case 5:
+		c.where = pick(p.random, "", "id <> 3", "id <> 12")
+	case 6:
+		if !c.incremental {
+			c.key = pick(p.random, "", "1", "2", "3")
+		}
+	}
+}
+
+// run runs the command, which may be stopped or killed. It returns what the command has asked for.
+func (p *person) run(open []runstate.Token) (asked func(runstate.Token) bool) {
+	ending, at := pick(p.random, "ends", "ends", "Ctrl-C", "Ctrl-C", "SIGTERM", "kill", "kill"), 10+p.random.IntN(50)
+	wasInterrupted := func(id runstate.Token) bool { return p.interrupted[id] && slices.Contains(open, id) }
+	described := map[runstate.Token]bool{}
+	for _, id := range open {
+		described[id] = p.cmd.describes(p.begunBy[id], wasInterrupted(id))
+	}
+
+	var killed *mirrorWorld
+	var results []pipeline.Result
+	stopped := false
+	p.cmd.enter(p.w).command(func(e *pipeline.Engine, plan pipeline.Plan) {
+		stop := listenForStop(e, ending == "Ctrl-C")
+		e.OnRecord = func(s *runstate.State, r runstate.Record) {
+			if _, known := p.begunBy[s.Begun.Export()]; !known {
+				p.begunBy[s.Begun.Export()] = p.cmd
+				described[s.Begun.Export()] = true
+			}
+		}
+		p.w.mem.OnOp(func(op vfs.Op) vfs.Fault {
+			if op.Modifies() || modifiesDatabase(op) {
+				at--
+			}
+			if at == 0 && !stopped && ending != "ends" {
+				stopped = true
+				if ending == "kill" {
+					killed = p.w.fork()
+				}
+				stop()
+			}
+			return vfs.Fault{}
+		})
+		results = e.Run(p.w.t.Context(), plan, p.cmd.key, 0)
+		p.w.mem.OnOp(nil)
+	})
+	own := results[len(results)-1]
+	p.tell("run %+v: %s (%v), run %s, exit %d %s", p.cmd, ending, stopped, own.Run, own.Code, own.Error)
+	if killed != nil {
+		killed.log = p.w.log
+		p.w = killed
+	}
+
+	for _, id := range p.w.incomplete() {
+		if _, known := p.begunBy[id]; !known { // it was killed while its journal was being created
+			p.begunBy[id] = p.cmd
+		}
+		switch {
+		case described[id]:
+			delete(p.left, id)
+			p.interrupted[id] = stopped && ending == "Ctrl-C" && id == own.Run
+		case !stopped && own.Code == pipeline.Done && p.cmd.name != "" && slices.Contains(open, id):
+			p.left[id] = true
+		}
+	}
+	return func(id runstate.Token) bool { return described[id] }
+}
+
+// describes reports whether a command may finish the undecided run of an earlier one.
+func (c commandLine) describes(earlier commandLine, interrupted bool) bool {
+	if !c.toTable() {
+		c.mode = earlier.mode
+	}
+
+	switch {
+	case earlier.key != "" && earlier.key != c.key:
+		return c.to == earlier.to && c.mode == earlier.mode && c.masked == earlier.masked
+	case earlier.key == "" && !interrupted:
+		c.from = earlier.from
+	}
+	return c == earlier
+}
+
+// tidyUp checks that the commands which the warnings suggest end every run.
+func (p *person) tidyUp() {
+	for _, id := range p.w.incomplete() {
+		if pipeline.WorstOf(p.w.abandon(id)) != pipeline.Done {
+			p.w.resume(string(id))
+		}
+	}
+
+	// A table may reject the rows of a run that was begun in another mode.
+	for _, id := range p.w.incomplete() {
+		if r := p.w.resume(string(id))[0]; r.Code != pipeline.NeedsIntervention {
+			p.fail("run %s does not end: %s", id, r.Error)
+		}
+	}
+}

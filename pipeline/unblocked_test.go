@@ -1,0 +1,120 @@
+package pipeline_test
+
+import (
+	"testing"
+
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+var daily = keyedToDir.with(func(c *commandLine) { c.to = outA + "/dt={key}" })
+
+func TestDeletedFolderDoesNotBlockItsJob(t *testing.T) {
+	fullyStaged := func() func(runstate.Record) bool {
+		rows := int64(0)
+		return func(r runstate.Record) bool {
+			if r.Prepared != nil {
+				rows += r.Prepared.Handles[0].Rows
+			}
+			return rows == personRows
+		}
+	}
+
+	for name, next := range map[string]func(w *mirrorWorld, id runstate.Token){
+		"run": func(w *mirrorWorld, _ runstate.Token) {},
+		"next key": func(w *mirrorWorld, _ runstate.Token) {
+			daily.with(nextKey).run(w, pipeline.Done, "destination was deleted")
+		},
+		"resume": func(w *mirrorWorld, _ runstate.Token) {
+			w.expect(w.resume(), pipeline.Unavailable, "run the export again")
+		},
+		"abandon": func(w *mirrorWorld, id runstate.Token) { w.expect(w.abandon(id), pipeline.Done) },
+	} {
+		eachState(t, name, func(w *mirrorWorld) {
+			id := daily.stoppedAt(w, fullyStaged(), false)
+			removeAll(w.t, w.mem.Outside(), outA+"/dt=1")
+			next(w, id)
+
+			r := daily.run(w, pipeline.Done)
+			w.checkRuns(outA+"/dt=1", rowCounts{r.Run: personRows})
+			if open := w.incomplete(); open != nil {
+				w.t.Errorf("%v are incomplete", open)
+			}
+		})
+	}
+}
+
+func TestUnmountedDestinationStopsItsJob(t *testing.T) {
+	for name, c := range map[string]commandLine{"a folder per key": daily, "one folder": keyedToDir} {
+		t.Run(name, func(t *testing.T) {
+			w := newDesk(t, *seed)
+			id := c.stoppedAt(w, aCheckpoint, false)
+			must(t, w.mem.Outside().Rename(outA, "/out/away"))
+			must(t, mkdirAll(w.mem.Outside(), outA))
+
+			// The next key leaves an index on the bare mount point.
+			c.with(nextKey).run(w, pipeline.Incomplete, "volume is mounted")
+			c.run(w, pipeline.Incomplete, "volume is mounted")
+
+			removeAll(t, w.mem.Outside(), outA)
+			must(t, w.mem.Outside().Rename("/out/away", outA))
+			c.run(w, pipeline.Done)
+			w.checkRuns(outA, rowCounts{id: personRows})
+		})
+	}
+}
+
+func TestVanishedSourceFile(t *testing.T) {
+	inbox := byFiles.with(func(c *commandLine) { c.from = "/src/*.csv" })
+
+	for _, tt := range []struct {
+		name, file, renamedTo string
+		code                  pipeline.Code
+		rows                  int
+	}{
+		{"unread and deleted", "/src/2.csv", "", pipeline.Done, personRows},
+		{"unread and renamed", "/src/2.csv", "/src/3.csv", pipeline.Done, 2 * personRows},
+		{"read and renamed", "/src/1.csv", "/src/3.csv", pipeline.Done, 2 * personRows},
+		{"read and deleted", "/src/1.csv", "", pipeline.NeedsIntervention, 0},
+	} {
+		vanish := func(w *mirrorWorld) {
+			if tt.renamedTo == "" {
+				must(w.t, w.mem.Outside().Remove(tt.file))
+			} else {
+				must(w.t, w.mem.Outside().Rename(tt.file, tt.renamedTo))
+			}
+		}
+		check := func(w *mirrorWorld, results []pipeline.Result) {
+			w.t.Helper()
+			w.expect(results, tt.code, tt.file)
+			w.run(tt.code)
+			if rows := len(w.published(outA)); rows != tt.rows {
+				w.t.Errorf("%d rows, want %d", rows, tt.rows)
+			}
+		}
+
+		t.Run(tt.name+" before the next command", func(t *testing.T) {
+			w := newDesk(t, *seed)
+			inbox.stoppedAt(w, aCheckpoint, false)
+			vanish(w)
+			check(w, w.try())
+		})
+
+		t.Run(tt.name+" during the run", func(t *testing.T) {
+			w := inbox.enter(newDesk(t, *seed))
+			var results []pipeline.Result
+			w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+				vanished := false
+				e.OnRecord = func(_ *runstate.State, r runstate.Record) {
+					isTime := r.Prepared != nil || r.Attempt != nil && tt.file == "/src/2.csv"
+					if isTime && !vanished {
+						vanished = true
+						vanish(w)
+					}
+				}
+				results = e.Run(t.Context(), p, "", 0)
+			})
+			check(w, results)
+		})
+	}
+}

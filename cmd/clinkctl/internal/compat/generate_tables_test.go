@@ -38,6 +38,38 @@ func recordCursorTables(until phase) recorder {
 	}
 }
 
+// packedRecorders builds the fixtures of packed_test.go.
+func packedRecorders() map[string]recorder {
+	onS3 := strings.Replace(cursorTables, "out/", "s3://"+bucket+"/out/", 1)
+	return map[string]recorder{
+		"base-committed":         recordBasePlan(cursorTables, "state", committed),
+		"base-undecided":         recordBasePlan(cursorTables, "state", undecided),
+		"base-half-published":    recordBasePlan(cursorTables, "state", halfPublished),
+		"s3-base-half-published": recordBasePlan(onS3, s3State, halfPublished),
+		"packed-half-published":  recordPackedTables,
+	}
+}
+
+func recordBasePlan(job, state string, until phase) recorder {
+	return func(w *workspace) bool {
+		args := "run orders.yaml --state " + state
+		w.write("orders.yaml", job)
+		w.insertIntoTables(1, 2)
+		w.addEmptyTables(tablesForBase)
+		w.ok(args)
+
+		w.insertIntoTables(3, 8)
+		return w.runUntil(args, until)
+	}
+}
+
+func recordPackedTables(w *workspace) bool {
+	w.write("orders.yaml", tablesSource+"sinks: [{to: 'out/{table}/', format: csv}]\n")
+	w.insertIntoTables(1, 8)
+	w.addEmptyTables(tablesForPacking)
+	return w.runUntil(keyedArgs, halfPublished)
+}
+
 // runUntil takes a run of at least four files to a phase, and reports whether the kill hit it.
 func (w *workspace) runUntil(args string, until phase) bool {
 	prepared := w.journaled("prepared")

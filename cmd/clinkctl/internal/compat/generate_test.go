@@ -47,6 +47,9 @@ func recorders() map[string]recorder {
 		all["findings"] = recordFindings
 		all["encrypted-half-published"] = recordEncrypted
 	}
+	if offers(sixth) {
+		maps.Copy(all, packedRecorders())
+	}
 	return all
 }
 

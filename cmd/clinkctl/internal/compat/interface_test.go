@@ -215,6 +215,9 @@ func TestInterfaceSettings(t *testing.T) {
 			"from=in.json json-records=result.items", "from=in.xlsx sheet=Orders", "on-schema-change=follow",
 			"from=sqlite://shop.db from-table=orders cursor=id lag=0s", "to=one.dat layout=file")
 	}
+	if offers(sixth) {
+		cases = append(cases, "to=out/{key:%Y}/{key:%m%d}/ key=2026-11-30")
+	}
 	for _, settings := range cases {
 		args, env := "", []string{}
 		for setting := range strings.FieldsSeq(settings) {
@@ -296,6 +299,10 @@ func TestInterfacePlanDigests(t *testing.T) {
 		jobs = append(jobs,
 			"source: {path: in.csv}, sinks: [{to: out/, pgp: {encrypt_to: test.key}}]",
 			"source: {path: in.csv}, sinks: [{to: out/}], on_incomplete: fail")
+	}
+	if offers(sixth) {
+		jobs = append(jobs,
+			"source: {path: in.csv}, sinks: [{to: out/, csv: {line_ending: crlf, quoting: all, encoding: windows-1252}}]")
 	}
 	for _, job := range jobs {
 		w.write("orders.yaml", "{"+job+"}")

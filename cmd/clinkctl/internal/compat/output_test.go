@@ -239,6 +239,12 @@ func TestInterfaceOutput(t *testing.T) {
 			observe(4, "status --check")
 		})
 	}
+	if offers(sixth) {
+		t.Run("base plan", func(t *testing.T) {
+			w = restore(t, sixth, "base-committed")
+			observe(0, "journal show "+strings.Split(w.glob("state/orders/*/journal")[0], "/")[2])
+		})
+	}
 	if !t.Failed() {
 		f.require(t, "output")
 	}

@@ -34,6 +34,7 @@ const (
 	third  = "b5b4660e"
 	fourth = "f522b220"
 	fifth  = "828b0d27"
+	sixth  = "e24d2568"
 )
 
 // offers reports whether the binary under test has the features of a release.

@@ -6,10 +6,12 @@ import (
 	"bytes"
 	"encoding/hex"
 	"encoding/json"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/compat"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 )
@@ -19,7 +21,7 @@ func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	harness.EachReleaseSince(t, harness.Version030, harness.Slim, func(t *testing.T, release harness.Release) {
 		const commit = "Q\x00\x00\x00\x0bCOMMIT"
-		mark := hex.EncodeToString([]byte(`"journal"`))
+		mark := commitRecordText(release)
 
 		t.Run("committed", func(t *testing.T) { // only the commit record has the position
 			j := newReleasedJob(t, release)
@@ -87,6 +89,16 @@ func newReleasedJob(t *testing.T, release harness.Release) *releasedJob {
 func (j *releasedJob) startRelease(flags ...string) (p *harness.Process) {
 	j.Using(j.release, func() { p = j.Start("clinkctl", append([]string{"run", j.file, "--create-slot"}, flags...)...) })
 	return p
+}
+
+// commitRecordText returns a part of the request with which a release stores a commit record.
+// Releases before 0.6.0 send the record in hexadecimal.
+func commitRecordText(release harness.Release) string {
+	const text = `"journal"`
+	if slices.Contains(compat.Since(harness.Version060), release.Commit) {
+		return text
+	}
+	return hex.EncodeToString([]byte(text))
 }
 
 // killReleaseAt kills a run at the last of a sequence of requests, which the mirror does not receive.
@@ -244,7 +256,7 @@ func TestUpgradeDuringACopy(t *testing.T) {
 		const commit = "Q\x00\x00\x00\x0bCOMMIT"
 		j := newReleasedJob(t, release)
 		j.source.exec("CREATE TABLE v (id int PRIMARY KEY, at timestamptz, price numeric(5, 2)); INSERT INTO v VALUES (1, now(), 1.5)")
-		j.killReleaseAt(hex.EncodeToString([]byte(`"journal"`)), commit, commit)
+		j.killReleaseAt(commitRecordText(release), commit, commit)
 
 		j.requireUnfinished(2)
 		j.shell("grep -rq bulk_types "+j.Path("state")).Exits(0, "")

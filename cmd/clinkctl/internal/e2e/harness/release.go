@@ -27,6 +27,7 @@ const (
 	Version030 = "b5b4660e"
 	Version040 = "f522b220"
 	Version050 = "828b0d27"
+	Version060 = "e24d2568"
 )
 
 // EachRelease runs a test for each release that can export to servers. The binaries are built from

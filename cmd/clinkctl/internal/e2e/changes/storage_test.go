@@ -89,6 +89,31 @@ func TestPruneAdvisesAGrant(t *testing.T) {
 	})
 }
 
+// Without the state, the position is only in the release's base plan and the delta against it. The
+// rows of its freshness table must go on advancing.
+func TestUpgradeWithBasePlanAndFreshness(t *testing.T) {
+	eachServer(t, func(t *testing.T, kind string) {
+		harness.EachReleaseSince(t, harness.Version060, harness.Slim, func(t *testing.T, release harness.Release) {
+			c := newCopier(t, onPostgres, kind, mirroring, schemaWithBase())
+			c.Using(release, func() {
+				c.Wait(c.Start("clinkctl", c.arguments("run")...)).Exits(0, "")
+				c.from.query("UPDATE t SET version = version + 1")
+				c.Wait(c.Start("clinkctl", c.arguments("run")...)).Exits(0, "")
+			})
+			c.to.expect("SELECT count(*) FROM clinkctl_metadata WHERE name LIKE '%base-%'", "1")
+			c.to.expect("SELECT state, count(*) FROM clinkctl_freshness GROUP BY state", "following 16")
+
+			c.LoseState()
+			c.from.query("DELETE FROM t WHERE id = 1")
+			upgraded := c.from.query("SELECT now() AT TIME ZONE 'UTC'")[0]
+			c.run().Exits(0, "").Prints(" 1 row")
+
+			assertSettled(t, c.verify().Exits(0, ""))
+			c.to.expect("SELECT state, count(*) FROM clinkctl_freshness WHERE complete_until >= '"+upgraded+"' GROUP BY state", "following 16")
+		})
+	})
+}
+
 func TestReleaseRefusesPackedRecords(t *testing.T) {
 	t.Parallel()
 	harness.OnlyRelease(t, harness.Version050, harness.Slim, func(t *testing.T, release harness.Release) {

@@ -17,6 +17,9 @@ import (
 func TestUpgradeToSteps(t *testing.T)       { testUpgradeToSteps(t, newJob) }
 func TestBinlogUpgradeToSteps(t *testing.T) { testUpgradeToSteps(t, newBinlogJob) }
 
+func TestUpgradeDuringSteps(t *testing.T)       { testUpgradeDuringSteps(t, newJob) }
+func TestBinlogUpgradeDuringSteps(t *testing.T) { testUpgradeDuringSteps(t, newBinlogJob) }
+
 func TestDowngradeDuringSteps(t *testing.T)       { testDowngradeDuringSteps(t, newJob) }
 func TestBinlogDowngradeDuringSteps(t *testing.T) { testDowngradeDuringSteps(t, newBinlogJob) }
 
@@ -37,6 +40,32 @@ func testUpgradeToSteps(t *testing.T, create jobConstructor) {
 	})
 }
 
+// testUpgradeDuringSteps continues a release's copy from the slice or the swept key at which it stopped.
+// The copy of the second table has not begun.
+func testUpgradeDuringSteps(t *testing.T, create jobConstructor) {
+	t.Parallel()
+	harness.EachReleaseSince(t, harness.Version060, harness.Slim, func(t *testing.T, release harness.Release) {
+		for phase, state := range map[string]string{"reading": "kept", "sweeping": "lost"} {
+			t.Run(phase+"-"+state, func(t *testing.T) {
+				j := newTwoVersionJob(t, create, release, "t", "u")
+				j.interruptCopy(release, phase, 2) // a sweep compares no keys in its first step
+				if state == "lost" {
+					j.LoseState()
+				}
+
+				j.mirror.exec("INSERT INTO t (id) VALUES (-1)") // a copy that starts over would delete this row
+				j.execSource("UPDATE t SET id = id + 1000 WHERE id IN (2, 399)")
+				j.run(smallCopySteps...).Exits(0, "")
+
+				if kept := j.mirror.exec("DELETE FROM t WHERE id = -1 RETURNING id"); len(kept) != 1 {
+					t.Error("the copy started over")
+				}
+				j.assertEqual()
+			})
+		}
+	})
+}
+
 // testDowngradeDuringSteps checks that 0.5.0, which knows no copies in steps, never takes a partial
 // table for complete. Of two tables, the second waits for the copy of the first.
 func testDowngradeDuringSteps(t *testing.T, create jobConstructor) {
@@ -47,7 +76,7 @@ func testDowngradeDuringSteps(t *testing.T, create jobConstructor) {
 				for _, state := range []string{"kept", "lost"} {
 					t.Run(layout+"-"+phase+"-"+state, func(t *testing.T) {
 						j := newTwoVersionJob(t, create, release, tables...)
-						j.interruptCopy(phase)
+						j.interruptCopy(harness.Release{}, phase, 1)
 						if state == "lost" {
 							j.LoseState()
 						} else { // these two judge only the runs in the state
@@ -121,8 +150,9 @@ func (j *twoVersionJob) callRelease(arguments ...string) (r harness.Result) {
 	return r
 }
 
-// interruptCopy commits one step of a copy, which leaves it in the given phase and every mirror inexact.
-func (j *twoVersionJob) interruptCopy(phase string) {
+// interruptCopy commits one or two steps of a copy, which leave it in the given phase and every mirror
+// inexact. The zero Release stands for this build.
+func (j *twoVersionJob) interruptCopy(by harness.Release, phase string, steps int32) {
 	arguments := slices.Concat([]string{"run", j.file}, smallCopySteps)
 	if phase == "sweeping" {
 		// A repeated copy skips these deletes, so only its sweep or another copy removes the rows.
@@ -133,17 +163,18 @@ func (j *twoVersionJob) interruptCopy(phase string) {
 		arguments = append(arguments, "--resync", "*")
 	}
 
-	// Kill the command when it is about to write its second commit record.
+	// Kill the command when it is about to write the next commit record.
 	var marks atomic.Int32
 	victim := make(chan *harness.Process, 1)
 	j.proxy.Intercept(func(request []byte) tcpproxy.Action {
-		if !bytes.Contains(request, []byte(`"journal"`)) || marks.Add(1) != 2 {
+		if !bytes.Contains(request, []byte(`"journal"`)) || marks.Add(1) != steps+1 {
 			return tcpproxy.Forward
 		}
 		_ = (<-victim).Cmd.Process.Kill() // the exit code shows a failure
 		return tcpproxy.DropRequest
 	})
-	p := j.Start("clinkctl", arguments...)
+	var p *harness.Process
+	j.Using(by, func() { p = j.Start("clinkctl", arguments...) })
 	victim <- p
 	j.Wait(p).Exits(-1, "").Says("committed a step")
 	j.call("status").Prints("% complete")

@@ -10,13 +10,13 @@ import (
 )
 
 func main() {
-	model := flag.String("model", "all", "run, key, slot, takeover, rebuild, chain, move, tables, capture, copy, withdraw or all")
+	model := flag.String("model", "all", "run, key, slot, takeover, rebuild, chain, move, tables, capture, copy, revoke or all")
 	size := flag.String("size", "quick", "quick or long")
 	mutations := flag.Bool("mutations", false, "leave one rule out at a time, at small bounds")
 	verbose := flag.Bool("v", false, "print a shortest trace of each finding")
 	states := flag.Int("states", 100_000_000, "give up beyond this number of states")
 	flag.Parse()
-	if flag.NArg() > 0 || !oneOf(*model, "run", "key", "slot", "takeover", "rebuild", "chain", "move", "tables", "capture", "copy", "withdraw", "all") || !oneOf(*size, "quick", "long") {
+	if flag.NArg() > 0 || !oneOf(*model, "run", "key", "slot", "takeover", "rebuild", "chain", "move", "tables", "capture", "copy", "revoke", "all") || !oneOf(*size, "quick", "long") {
 		flag.Usage()
 		os.Exit(64)
 	}

@@ -27,7 +27,7 @@ func mutationsOf(model string) []Mutation {
 	add("tables", tablesMutations())
 	add("capture", captureMutations())
 	add("copy", copyMutations())
-	add("withdraw", withdrawMutations())
+	add("revoke", revokeMutations())
 	return mutations
 }
 

@@ -64,11 +64,11 @@ func QuickSizes() []Size {
 		copyModel{writes: 2, losses: 2}.size(),
 		copyModel{stale: true, writes: 2, losses: 2}.size(),
 		copyModel{unique: true, writes: 3}.size(),
-		withdrawModel{procs: 2, atomic: 3}.size(),
-		withdrawModel{procs: 3, atomic: 2}.size(),
-		withdrawModel{procs: 3, stepped: 1, atomic: 1}.size(),
-		withdrawModel{procs: 2, stepped: 2, atomic: 1}.size(),
-		withdrawModel{procs: 2, stepped: 2, atomic: 1, inOrder: true}.size(),
+		revokeModel{procs: 2, atomic: 3}.size(),
+		revokeModel{procs: 3, atomic: 2}.size(),
+		revokeModel{procs: 3, stepped: 1, atomic: 1}.size(),
+		revokeModel{procs: 2, stepped: 2, atomic: 1}.size(),
+		revokeModel{procs: 2, stepped: 2, atomic: 1, inOrder: true}.size(),
 	}
 }
 
@@ -112,10 +112,10 @@ func LongSizes() []Size {
 		captureModel{procs: 1, jobs: []captureJob{onlyA, withB}, writes: 2, marks: 2, fault: sourceRestored}.size(),
 		copyModel{writes: 3, losses: 1}.size(),
 		copyModel{stale: true, writes: 3, losses: 1}.size(),
-		withdrawModel{procs: 3, atomic: 3}.size(),
-		withdrawModel{procs: 3, stepped: 2, atomic: 1}.size(),
-		withdrawModel{procs: 3, stepped: 2, atomic: 1, inOrder: true}.size(),
-		withdrawModel{procs: 2, stepped: 3, atomic: 1}.size(),
+		revokeModel{procs: 3, atomic: 3}.size(),
+		revokeModel{procs: 3, stepped: 2, atomic: 1}.size(),
+		revokeModel{procs: 3, stepped: 2, atomic: 1, inOrder: true}.size(),
+		revokeModel{procs: 2, stepped: 3, atomic: 1}.size(),
 	}
 }
 

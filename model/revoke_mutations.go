@@ -1,14 +1,14 @@
 package main
 
-type withdrawRule uint16
+type revokeRule uint16
 
 const (
-	readBeforeStopping withdrawRule = 1 << iota
+	readBeforeStopping revokeRule = 1 << iota
 
 	noteBeforeFence
 	writesOverrideNote
 	artifactsFenced
-	withdrawnReceiptInserted
+	revokedReceiptInserted
 	rollbackRepeated
 	readAfterFence
 	allFencedIsNoLoss
@@ -22,11 +22,11 @@ const (
 	stagedDataDeleted
 )
 
-func withdrawMutations() []Mutation {
-	atomic := func(rule withdrawRule) Size { return withdrawModel{procs: 2, atomic: 2, without: rule}.size() }
-	stepped := func(rule withdrawRule) Size { return withdrawModel{procs: 2, stepped: 2, without: rule}.size() }
-	mixed := func(procs int, rule withdrawRule) Size {
-		return withdrawModel{procs: procs, stepped: 1, atomic: 1, without: rule}.size()
+func revokeMutations() []Mutation {
+	atomic := func(rule revokeRule) Size { return revokeModel{procs: 2, atomic: 2, without: rule}.size() }
+	stepped := func(rule revokeRule) Size { return revokeModel{procs: 2, stepped: 2, without: rule}.size() }
+	mixed := func(procs int, rule revokeRule) Size {
+		return revokeModel{procs: procs, stepped: 1, atomic: 1, without: rule}.size()
 	}
 
 	return []Mutation{
@@ -34,10 +34,10 @@ func withdrawMutations() []Mutation {
 		violates(FencedWithoutRace, atomic(noteBeforeFence), "The note precedes the first fence"),
 		violates(CannotFinish, atomic(writesOverrideNote), "A process that finds writes publishes despite the note"),
 		violates(WriteAfterTombstone, atomic(artifactsFenced), "Every artifact is fenced before the tombstone"),
-		violates(WriteAfterTombstone, atomic(withdrawnReceiptInserted), "A fence inserts a withdrawn receipt after its rollback"),
+		violates(WriteAfterTombstone, atomic(revokedReceiptInserted), "A fence inserts a revoked receipt after its rollback"),
 		violates(CannotFinish, atomic(rollbackRepeated), "A fence whose insert is blocked repeats its rollback"),
 		violates(WritesLoseMark, atomic(readAfterFence), "The artifacts are read again after the fence"),
-		violates(WrongOutcome, atomic(allFencedIsNoLoss), "A publisher that finds every artifact withdrawn takes the run back"),
+		violates(WrongOutcome, atomic(allFencedIsNoLoss), "A publisher that finds every artifact revoked takes the run back"),
 
 		violates(WritesLoseMark, mixed(2, steppedTablesFirst), "Stepped tables are completed before any atomic table is written"),
 		guardedBy("the read after the suspension", stepped(readBeforeStopping), "Every table is read before anything is suspended"),

@@ -2,7 +2,7 @@ package main
 
 import "fmt"
 
-// The invariants of withdrawModel.
+// The invariants of revokeModel.
 const (
 	WritesLoseMark      = "a run that has writes loses its mark"
 	WriteAfterTombstone = "a table gets a write after the tombstone"
@@ -12,29 +12,29 @@ const (
 )
 
 const (
-	withdrawTables  = 3 // the most tables of each kind
-	withdrawBatches = 2 // of each stepped table, so that one can be partly applied
+	revokeTables  = 3 // the most tables of each kind
+	revokeBatches = 2 // of each stepped table, so that one can be partly applied
 )
 
-// withdrawModel is one decided run whose destinations are all SQL tables. Any process can publish it or
+// revokeModel is one decided run whose destinations are all SQL tables. Any process can publish it or
 // take the decision back. Tables are numbered with the stepped ones first.
 //
 // A compare-and-swap loop on a receipt is one step, because receipts are versioned and a failed swap
 // changes nothing.
-type withdrawModel struct {
+type revokeModel struct {
 	procs   int
 	stepped uint8
 	atomic  uint8 // each has one artifact
 	inOrder bool  // publishers complete the stepped tables one after another, so no prefix is allowed
-	without withdrawRule
+	without revokeRule
 }
 
-type withdrawSlot uint8
+type revokeSlot uint8
 
 const (
-	withdrawUndecided withdrawSlot = iota
-	withdrawMarked
-	withdrawTombstoned
+	revokeUndecided revokeSlot = iota
+	revokeMarked
+	revokeTombstoned
 )
 
 type receiptStatus uint8
@@ -58,58 +58,58 @@ const (
 	artifactPrepared  artifactStatus = iota // its transaction holds the receipt's primary key
 	artifactGone                            // it has neither a transaction nor a receipt
 	artifactCommitted                       // final
-	artifactWithdrawn                       // final
+	artifactRevoked                         // final
 )
 
 func (a artifactStatus) String() string {
-	return [...]string{"prepared", "gone", "committed", "withdrawn"}[a]
+	return [...]string{"prepared", "gone", "committed", "revoked"}[a]
 }
 
-func (a artifactStatus) hasReceipt() bool { return a == artifactCommitted || a == artifactWithdrawn }
+func (a artifactStatus) hasReceipt() bool { return a == artifactCommitted || a == artifactRevoked }
 
-type withdrawPC uint8
+type revokePC uint8
 
 const (
-	withdrawIdle withdrawPC = iota
+	revokeIdle revokePC = iota
 
 	// Publishing.
-	withdrawReadNote
-	withdrawReadReceipt
-	withdrawLift
-	withdrawApply
-	withdrawCommit
+	revokeReadNote
+	revokeReadReceipt
+	revokeLift
+	revokeApply
+	revokeCommit
 
 	// Taking back any run.
-	withdrawFirstRead
-	withdrawTombstone
+	revokeFirstRead
+	revokeTombstone
 
 	// Taking back a run that has stepped tables.
-	withdrawSuspend
-	withdrawSecondRead
-	withdrawRetractFirst
-	withdrawSuspendRest
-	withdrawRetractRest
-	withdrawDeleteStaged
+	revokeSuspend
+	revokeSecondRead
+	revokeRetractFirst
+	revokeSuspendRest
+	revokeRetractRest
+	revokeDeleteStaged
 
 	// Taking back a run that has only atomic tables.
-	withdrawPutNote
-	withdrawRollBack
-	withdrawInsert
-	withdrawReadOutcome
+	revokePutNote
+	revokeRollBack
+	revokeInsert
+	revokeReadOutcome
 )
 
-type withdrawProcess struct {
-	pc    withdrawPC
+type revokeProcess struct {
+	pc    revokePC
 	table uint8 // the table that a loop has reached
 	seen  uint8 // one bit per table that the loop found suspended, or committed
 }
 
-type withdrawState struct {
-	slot      withdrawSlot
+type revokeState struct {
+	slot      revokeSlot
 	note      bool
-	receipts  [withdrawTables]steppedReceipt
-	artifacts [withdrawTables]artifactStatus
-	procs     [3]withdrawProcess
+	receipts  [revokeTables]steppedReceipt
+	artifacts [revokeTables]artifactStatus
+	procs     [3]revokeProcess
 
 	// Only the invariants read these.
 	raced            bool // one process was publishing while another was taking the run back
@@ -118,93 +118,93 @@ type withdrawState struct {
 	reportedLost     bool
 }
 
-func (m withdrawModel) keeps(rule withdrawRule) bool { return m.without&rule == 0 }
-func (m withdrawModel) processes() int               { return m.procs }
-func (m withdrawModel) inBounds(*withdrawState) bool { return true }
-func (m withdrawModel) size() Size                   { return systemSize[withdrawState]("withdraw", m) }
+func (m revokeModel) keeps(rule revokeRule) bool { return m.without&rule == 0 }
+func (m revokeModel) processes() int             { return m.procs }
+func (m revokeModel) inBounds(*revokeState) bool { return true }
+func (m revokeModel) size() Size                 { return systemSize[revokeState]("revoke", m) }
 
 // finished reports whether process i is not running. Without a crash, a process stops only by ending
 // the run, so obstruction freedom implies that any process can end it.
-func (m withdrawModel) finished(s *withdrawState, i int) bool { return s.procs[i].pc == withdrawIdle }
+func (m revokeModel) finished(s *revokeState, i int) bool { return s.procs[i].pc == revokeIdle }
 
 // jump continues at the start of another phase.
-func (p *withdrawProcess) jump(pc withdrawPC) { *p = withdrawProcess{pc: pc} }
+func (p *revokeProcess) jump(pc revokePC) { *p = revokeProcess{pc: pc} }
 
 // nextTable advances a loop over count tables, and jumps to then after the last one.
-func (p *withdrawProcess) nextTable(count uint8, then withdrawPC) {
+func (p *revokeProcess) nextTable(count uint8, then revokePC) {
 	p.table++
 	if p.table == count {
 		p.jump(then)
 	}
 }
 
-func (m withdrawModel) step(s *withdrawState, i int) Label {
+func (m revokeModel) step(s *revokeState, i int) Label {
 	label := m.execute(s, &s.procs[i], uint8(i))
 	m.recordRace(s)
 	return label
 }
 
-func (m withdrawModel) execute(s *withdrawState, p *withdrawProcess, id uint8) Label {
+func (m revokeModel) execute(s *revokeState, p *revokeProcess, id uint8) Label {
 	switch p.pc {
-	case withdrawReadNote:
+	case revokeReadNote:
 		return m.readNote(s, p, id)
-	case withdrawReadReceipt:
+	case revokeReadReceipt:
 		return m.readReceipt(s, p, id)
-	case withdrawLift:
+	case revokeLift:
 		return m.lift(s, p, id)
-	case withdrawApply:
+	case revokeApply:
 		return m.applyNext(s, p, id)
-	case withdrawCommit:
+	case revokeCommit:
 		return m.commitNext(s, p, id)
-	case withdrawFirstRead, withdrawSecondRead:
+	case revokeFirstRead, revokeSecondRead:
 		return m.readWrites(s, p, id)
-	case withdrawSuspend, withdrawSuspendRest:
+	case revokeSuspend, revokeSuspendRest:
 		return m.suspend(s, p, id)
-	case withdrawRetractFirst:
+	case revokeRetractFirst:
 		return m.retractFirst(s, p, id)
-	case withdrawRetractRest:
+	case revokeRetractRest:
 		return m.retractRest(s, p, id)
-	case withdrawDeleteStaged:
+	case revokeDeleteStaged:
 		return m.deleteStaged(s, p, id)
-	case withdrawPutNote:
+	case revokePutNote:
 		return m.putNote(s, p, id)
-	case withdrawRollBack:
+	case revokeRollBack:
 		return m.rollBack(s, p, id)
-	case withdrawInsert:
-		return m.insertWithdrawn(s, p, id)
-	case withdrawReadOutcome:
+	case revokeInsert:
+		return m.insertRevoked(s, p, id)
+	case revokeReadOutcome:
 		return m.readOutcome(s, p, id)
 	}
 
-	s.slot = withdrawTombstoned
-	p.jump(withdrawIdle)
+	s.slot = revokeTombstoned
+	p.jump(revokeIdle)
 	return say("P%d replaces the mark by a tombstone", id)
 }
 
 // faults adds what no process can count on: commands, crashes, lost transactions, and a publisher
 // that writes its tables in another order.
-func (m withdrawModel) faults(s withdrawState, add func(withdrawState, Label)) {
-	jump := func(id uint8, pc withdrawPC, format string) {
+func (m revokeModel) faults(s revokeState, add func(revokeState, Label)) {
+	jump := func(id uint8, pc revokePC, format string) {
 		next := s
 		next.procs[id].jump(pc)
 		m.recordRace(&next)
 		add(next, say(format, id))
 	}
 
-	if s.slot == withdrawUndecided {
-		s.slot = withdrawMarked
+	if s.slot == revokeUndecided {
+		s.slot = revokeMarked
 		jump(0, m.publishing(), "P%d writes the mark")
 		return
 	}
 
 	// A command does not read the slot, since its journal may already say that the run is decided.
 	for id := range uint8(m.procs) {
-		if s.procs[id].pc == withdrawIdle {
+		if s.procs[id].pc == revokeIdle {
 			jump(id, m.resuming(), "P%d resumes the run")
 			jump(id, m.abandoning(), "P%d abandons the run")
 			continue
 		}
-		jump(id, withdrawIdle, "P%d crashes")
+		jump(id, revokeIdle, "P%d crashes")
 		m.writeOutOfOrder(s, id, add)
 	}
 
@@ -218,7 +218,7 @@ func (m withdrawModel) faults(s withdrawState, add func(withdrawState, Label)) {
 }
 
 // recordRace notes whether a process can commit artifacts while another is on its way to fence them.
-func (m withdrawModel) recordRace(s *withdrawState) {
+func (m revokeModel) recordRace(s *revokeState) {
 	if m.stepped > 0 {
 		return
 	}
@@ -226,11 +226,11 @@ func (m withdrawModel) recordRace(s *withdrawState) {
 	var publishing, fencing bool
 	for _, p := range s.procs {
 		switch p.pc {
-		case withdrawCommit:
+		case revokeCommit:
 			publishing = true
-		case withdrawFirstRead:
+		case revokeFirstRead:
 			fencing = fencing || p.table > 0
-		case withdrawPutNote, withdrawRollBack, withdrawInsert:
+		case revokePutNote, revokeRollBack, revokeInsert:
 			fencing = true
 		}
 	}
@@ -240,8 +240,8 @@ func (m withdrawModel) recordRace(s *withdrawState) {
 	}
 }
 
-func (m withdrawModel) violations(s *withdrawState) []string {
-	var artifacts [artifactWithdrawn + 1]uint8 // the number with each status
+func (m revokeModel) violations(s *revokeState) []string {
+	var artifacts [artifactRevoked + 1]uint8 // the number with each status
 	for _, status := range s.artifacts[:m.atomic] {
 		artifacts[status]++
 	}
@@ -254,13 +254,13 @@ func (m withdrawModel) violations(s *withdrawState) []string {
 		if r.batches > 0 && !isPrefix {
 			hasWrites = true
 		}
-		if r.batches < withdrawBatches {
+		if r.batches < revokeBatches {
 			complete = false
 		}
 	}
 
-	takenBack := s.slot == withdrawTombstoned
-	partlyFenced := artifacts[artifactCommitted] > 0 && artifacts[artifactWithdrawn] > 0
+	takenBack := s.slot == revokeTombstoned
+	partlyFenced := artifacts[artifactCommitted] > 0 && artifacts[artifactRevoked] > 0
 	falselyFinished := s.reportedFinished && (!complete || takenBack)
 	falselyLost := s.reportedLost && !partlyFenced
 
@@ -271,11 +271,11 @@ func (m withdrawModel) violations(s *withdrawState) []string {
 	return appendIf(names, takenBack && artifacts[artifactPrepared] > 0, TransactionLeft)
 }
 
-func (m withdrawModel) Show(s withdrawState) string {
+func (m revokeModel) Show(s revokeState) string {
 	text := [...]string{"no mark", "mark", "tombstone"}[s.slot]
 	for t, r := range s.receipts[:m.stepped] {
 		status := [...]string{"open", "suspended", "retracted"}[r.status]
-		text += fmt.Sprintf(", table %d %s with %d of %d batches", t, status, r.batches, withdrawBatches)
+		text += fmt.Sprintf(", table %d %s with %d of %d batches", t, status, r.batches, revokeBatches)
 	}
 	for a := range m.atomic {
 		text += fmt.Sprintf(", table %d %v", m.stepped+a, s.artifacts[a])
@@ -283,7 +283,7 @@ func (m withdrawModel) Show(s withdrawState) string {
 	return text
 }
 
-func (m withdrawModel) String() string {
+func (m revokeModel) String() string {
 	text := fmt.Sprintf("processes %d, stepped %d, atomic %d", m.procs, m.stepped, m.atomic)
 	if m.inOrder {
 		text += ", in order"

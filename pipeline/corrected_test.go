@@ -218,3 +218,30 @@ func TestStoppedCommandDecidesNothing(t *testing.T) {
 		t.Errorf("orders has %q", rows)
 	}
 }
+
+// The scheduler executes a submission's coordinator again, however its job has changed since.
+func TestClusterLeavesTheRunOfAWrongSubmission(t *testing.T) {
+	var corrected pipeline.Plan
+	c := newCluster(t, newWorld(t, 1, clusterRows), "k", func(p *pipeline.Plan) {
+		corrected = *p
+		corrected.Sinks = p.Sinks[1:]
+		p.Sinks = p.Sinks[:1]
+	})
+	wrong, run := c.id, c.drainAt(isPrepared)
+
+	var err error
+	c.id, err = c.worker().Submit(pipeline.Submission{Plan: corrected, Key: "k"})
+	must(t, err)
+	if r := c.finish(pipeline.Done); !strings.Contains(strings.Join(r.Warnings, " "), "clinkctl resume "+string(run)) {
+		t.Errorf("the warnings are %q", r.Warnings)
+	}
+	must(t, c.whole(outB, sourceRows(clusterRows)))
+
+	c.id = wrong
+	c.finish(pipeline.Incomplete)
+	if names, _ := c.visible(outA); len(names) != 1 { // only .clinkctl
+		t.Errorf("the wrong destination has %q", names)
+	}
+	c.expect(t, c.worker().Resume(t.Context(), []string{string(run)}, pipeline.ResumeOptions{}), pipeline.Done)
+	must(t, c.whole(outA, sourceRows(clusterRows)))
+}

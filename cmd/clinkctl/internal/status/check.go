@@ -212,7 +212,12 @@ func runProblems(runs []Run) (problems []Problem) {
 		if next := cmp.Or(r.Next, r.choice); next != "" {
 			text += ": " + next
 		}
-		problems = append(problems, Problem{r.Code, text, r.Next})
+
+		next := r.Next
+		if r.LeftFor != nil && next == "" { // neither choice is safe to suggest alone
+			next = "clinkctl status " + string(r.Run) + r.flags
+		}
+		problems = append(problems, Problem{r.Code, text, next})
 	}
 	return problems
 }

@@ -36,6 +36,7 @@ func Run(t *testing.T, newTarget func(t *testing.T) Target) {
 		"SameRowsInTwoRuns":   sameRowsInTwoRuns,
 		"EmptyArtifact":       emptyArtifact,
 		"Abort":               abort,
+		"Revoke":              revoke,
 		"Sweep":               sweep,
 		"Rebuild":             rebuild,
 		"Notes":               notes,

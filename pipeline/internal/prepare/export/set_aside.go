@@ -196,7 +196,7 @@ func (u unwanted) finish(ctx context.Context, why string) (*outcome.Result, erro
 		c.warnings = append(c.warnings, fmt.Sprintf("%s. Finish it with `%s`", text, c.Command("resume %s", ar.Export())))
 		return nil, ar.Close()
 	}
-	c.Log.Warn(text)
+	c.Log.Warn(text + ". It is finished with its own settings")
 
 	isOwn := policyOf(c.req).resumes(s.Begun)
 	switch {

@@ -3,6 +3,7 @@
 package temporal_test
 
 import (
+	"os"
 	"path"
 	"strings"
 	"testing"
@@ -59,4 +60,27 @@ func (c *cluster) assertAbandoned(abandon, client *harness.Process) {
 	c.wait(abandon).Exits(0, "").Prints("was aborted")
 	c.wait(client).Exits(1, "").Says("abandon")
 	c.assertNothingWritten()
+}
+
+// Stopping a client leaves its workflow running, so the corrected command says how to stop that.
+func TestCorrectedCommandNamesTheRunningWorkflow(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	reached, release := c.hold(nthPut(1, "/unit-1"))
+	client := c.startRun("k", "--lease=18s")
+	reached()
+	wrong := c.runID()
+	must(t, client.Cmd.Process.Signal(os.Interrupt))
+	c.wait(client).Says("clinkctl abandon orders")
+
+	c.run("k", "--to", c.url("right/")).Exits(0, "").Says("still running on Temporal", "clinkctl abandon "+wrong)
+	abandon := c.Start("clinkctl", "abandon", "orders")
+	c.awaitLog(abandon, "stopping the run's workflow")
+	c.await("the request to stop", func() bool { return len(c.list("state/.submissions/", "/stop")) > 0 })
+	release()
+
+	c.wait(abandon).Exits(0, "").Prints("was aborted")
+	if files := c.list("out/", ".csv"); len(files) > 0 {
+		t.Errorf("the wrong destination has %v", files)
+	}
 }

@@ -22,6 +22,7 @@ const (
 	SelectList  = "select list"
 	Filter      = "filter"
 	RowChecks   = "expected rows"
+	Format      = "format"
 	Mode        = "mode"
 	Destination = "destination"
 )
@@ -45,7 +46,7 @@ var settingNames = []struct {
 	{regexp.MustCompile(`^(expect_rows|min_rows)$`), RowChecks},
 	{regexp.MustCompile(`^(tables\.)?sinks\.shape\.(mode|delete_missing)$`), Mode},
 	{regexp.MustCompile(`^sinks\.(to|tables)$`), Destination},
-	{regexp.MustCompile(`^(tables\.)?sinks\.(format|ext|options\..*)$`), "format"},
+	{regexp.MustCompile(`^(tables\.)?sinks\.(format|ext|options\..*)$`), Format},
 }
 
 var index = regexp.MustCompile(`\.\d+\b`)
@@ -59,6 +60,9 @@ func nameOf(path string) string {
 	}
 	return strings.NewReplacer("sinks.shape.", "", "sinks.", "").Replace(path)
 }
+
+// passthrough is the format of a sink that gets the source's records unparsed.
+const passthrough = "lines"
 
 // change is a setting that has another value now.
 type change struct{ name, before, now string }
@@ -89,6 +93,11 @@ func changesOf(c Command, r Run) (all changes) {
 		if name != "" && before[path] != after[path] {
 			all = append(all, change{name, before[path], after[path]})
 		}
+	}
+
+	// These settings end text passthrough, which the plan has as a format of its own.
+	if len(all.named(Columns, SelectList, Filter)) > 0 {
+		all = slices.DeleteFunc(all, func(c change) bool { return c.name == Format && (c.before == passthrough || c.now == passthrough) })
 	}
 
 	for _, name := range now.ChangedEnv(then) {

@@ -64,6 +64,7 @@ func tuned(c *command) {
 
 func declared(c *command) { c.Types = []runstate.Column{{Name: "zip", Type: "string"}} }
 func asCSV(c *command)    { c.Sinks[0].Format, c.Sinks[0].Ext = "csv", "csv" }
+func unparsed(c *command) { c.Sinks[0].Format = passthrough }
 func byFiles(c *command)  { c.Incremental = &plan.Incremental{} }
 func alsoTo(c *command)   { c.Sinks = append(c.Sinks, plan.Sink{To: "/archive", Format: "csv"}) }
 
@@ -86,7 +87,8 @@ func TestFind(t *testing.T) {
 		{name: "a date", both: edits{key("k")}, before: edits{where("day = '2026-11-29'")}, now: edits{where("day = '2026-11-30'")}, want: []string{Filter}},
 		{name: "a type", both: edits{key("k")}, now: edits{declared}, want: []string{Columns}},
 		{name: "a guard", both: edits{key("k")}, now: edits{expects(5)}, want: []string{RowChecks}},
-		{name: "a format", both: edits{key("k")}, now: edits{asCSV}, want: []string{"format"}},
+		{name: "a format", both: edits{key("k")}, now: edits{asCSV}, want: []string{Format}},
+		{name: "the end of passthrough", both: edits{key("k"), asCSV}, before: edits{unparsed}, now: edits{where("ok")}, want: []string{Filter}},
 		{name: "a scope", both: edits{key("k")}, now: edits{shape("replace_where", "id = 1")}, want: []string{"replace_where"}},
 		{name: "--again", both: edits{key("k")}, before: edits{func(c *command) { c.again = 1 }}, want: []string{"--again"}},
 		{name: "a database user", both: edits{key("k")}, before: edits{to("postgres://a@db/x?table=t")}, now: edits{to("postgres://b@db/x?table=t")}},

@@ -23,7 +23,8 @@ func newAbandonCommand(a *app) *cobra.Command {
 		Use:   "abandon JOB.yaml|JOB|RUN...",
 		Short: "Abort an uncommitted run, or quarantine a damaged one",
 		Long: "Discard an interrupted run that has not started to commit, or every such run of a job. The files that the run " +
-			"has staged (written, but not yet published) are deleted, and its key can be used again.\n\n" +
+			"has staged (written, but not yet published) are deleted, and its key can be used again. A run that has started " +
+			"to commit is taken back if it writes only to PostgreSQL or MySQL tables, and has changed none of them.\n\n" +
 			"Some warnings report missing or stale data on every run, and suggest abandon with an ID. That command deletes " +
 			"nothing: it records that you accept the problem, which is then no longer reported. The ID of a failed attempt " +
 			"works in the same way.\n\n" +

@@ -33,9 +33,9 @@ func newPlanCommand(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan [JOB.yaml]",
 		Short: "Validate a job and show what run would do",
-		Long: "Validate a job and show what run would do, without writing anything. A terminal shows a " +
-			"summary; piped output is the full plan as YAML. Limits that only the server knows, such as " +
-			"how long it keeps staged files, are checked by run.",
+		Long: "Validate a job and show what run would do, without writing anything. That includes the " +
+			"interrupted runs that it would finish, discard or leave. A terminal shows a summary; piped output is the full " +
+			"plan as YAML. Limits that only the server knows, such as how long it keeps staged files, are checked by run.",
 		Example: "  clinkctl plan orders.yaml --key '{date-1}'",
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runPlan(a, cmd, args) },

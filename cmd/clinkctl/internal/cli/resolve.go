@@ -25,8 +25,9 @@ func newResolveCommand(a *app) *cobra.Command {
 			"it cannot be checked. You decide what happened: --as published if the file was delivered, for example because a " +
 			"consumer has already taken it, or --as lost if its rows are gone. The run's journal records your decision, and " +
 			"its manifest lists the lost files.\n\n" +
-			"--as lost first discards any unpublished copy of the file, so that it cannot appear later. If the source is " +
-			"unchanged, `clinkctl resume --rebuild` can recreate missing files instead.",
+			"--as lost first discards any unpublished copy of the file, so that it cannot appear later. It never replaces a " +
+			"table or deletes its missing keys. If the source is unchanged, `clinkctl resume --rebuild` can recreate " +
+			"missing files instead.",
 		Example: "  clinkctl resolve 20261130t013000z7f3a9c1e sub0-20261130t013000z7f3a9c1e-000002.csv --as lost --reason 'deleted by hand'",
 		Args:    usageArgs(cobra.RangeArgs(1, 2)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runResolve(a, cmd, opts, args) },

@@ -17,7 +17,9 @@ func newResumeCommand(a *app) *cobra.Command {
 		Short: "Finish interrupted runs",
 		Long: "Finish the interrupted runs of the given jobs, the given runs, or by default every run in " +
 			"the state directory. Runs that are locked by another process are skipped, with exit code " +
-			"5.",
+			"5.\n\n" +
+			"A run is finished with the settings that it began with. One that a corrected command has left is only listed, " +
+			"unless you give its ID.",
 		Example: "  clinkctl resume\n  clinkctl resume orders.yaml\n  clinkctl resume 20261130t013000z7f3a9c1e --commit-only",
 		RunE:    func(cmd *cobra.Command, args []string) error { return runResume(a, cmd, opts, args) },
 	}

@@ -124,7 +124,7 @@ func JobKeys() []Option {
 		{"start_from", "", "Where an incremental job's first run starts: beginning; the last cursor value or bookmark that is already exported; or, for files, now or a modification time"},
 		{"min_age", "", "With incremental files, leave a file for a later run if it was modified more recently than this, because it may still be being written"},
 		{"on_changed_file", "", "Action for a source file that has changed since an incremental job exported it: fail exits with code 4, skip only warns, and export exports the whole file again and keeps its earlier rows"},
-		{"on_pending", "", "Action for the job's interrupted runs that have not begun to commit: resume finishes them before the new run; abort discards them"},
+		{"on_pending", "", "Action for the job's interrupted runs that have not begun to commit: resume first finishes those that the command still describes; abort discards them"},
 		{"on_source_change", "", "Action if you repeat a key that is already exported and its source has changed since. Nothing is exported in either case; fail exits with code 4"},
 		{"on_incomplete", FileOnly, "Action on every run while the job knows that exported data is missing or stale, as after a failed day or with a postponed table; fail exits with code 4"},
 		{"on_empty", "", "Action if the source has no rows: skip writes no file, write writes an empty output, and both mark the key as exported; fail leaves the key unused. With mode replace, only write empties the table; set skip to confirm that the old rows should stay"},

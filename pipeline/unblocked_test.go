@@ -64,6 +64,34 @@ func TestUnmountedDestinationStopsItsJob(t *testing.T) {
 	}
 }
 
+func TestCorrectedCommandAfterItsOnlyFolderIsDeleted(t *testing.T) {
+	w := newDesk(t, *seed)
+	id := keyedToDir.stoppedAt(w, aCheckpoint, true)
+	removeAll(t, w.mem.Outside(), outA)
+
+	corrected := keyedToDir.with(masking)
+	if r := corrected.run(w, pipeline.Incomplete, "volume is mounted"); r.Next != "clinkctl abandon "+string(id) {
+		t.Fatalf("the next command is %q", r.Next)
+	}
+	if results := w.resume(); results != nil {
+		t.Fatalf("resume: %s", show(results))
+	}
+
+	w.expect(w.abandon(id), pipeline.Done)
+	r := corrected.run(w, pipeline.Done)
+	w.checkRuns(outA, rowCounts{r.Run: personRows})
+}
+
+func TestAbandonAfterCtrlCNeedsNoFolder(t *testing.T) {
+	w := newDesk(t, *seed)
+	id := keyedToDir.stoppedAt(w, aCheckpoint, true)
+	removeAll(t, w.mem.Outside(), outA)
+
+	w.expect(w.abandon(id), pipeline.Done)
+	r := keyedToDir.run(w, pipeline.Done)
+	w.checkRuns(outA, rowCounts{r.Run: personRows})
+}
+
 func TestVanishedSourceFile(t *testing.T) {
 	inbox := byFiles.with(func(c *commandLine) { c.from = "/src/*.csv" })
 

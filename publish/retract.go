@@ -101,9 +101,11 @@ func (s *Settler) Retractable(ctx context.Context) (bool, error) {
 // there. It returns ErrRetracted.
 func (s *Settler) Retract(ctx context.Context, first Table) error {
 	b := s.state().Begun
-	isIncomplete := func(standing features.Standing) bool { return !standing.Complete }
-	if err := first.Finalize(ctx, b.Run, isIncomplete); err != nil {
-		return err
+	if table := features.Of(s.Sinks[first.Sink]).Finalizer; table != nil {
+		isIncomplete := func(standing features.Standing) bool { return !standing.Complete }
+		if err := table.Finalize(ctx, b.Run, isIncomplete); err != nil {
+			return err
+		}
 	}
 	if err := first.Retract(ctx, b.Run, series(b)); err != nil {
 		return err
@@ -163,9 +165,28 @@ func (s *Settler) removeMark(ctx context.Context, tombstone fence) error {
 	return s.fenceSlot(ctx)
 }
 
+// untilInterrupt returns a context that ends when Interrupt is closed. A person who stops a run that
+// waits for a lock does not want it to write once the lock is free.
+func (s *Settler) untilInterrupt(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	if s.Interrupt != nil {
+		go func() {
+			select {
+			case <-s.Interrupt:
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
+	}
+	return ctx, cancel
+}
+
 // publishTables applies the run at its tables. If one fails, it returns that table's handles and
 // errors, and the other sinks must wait.
 func (s *Settler) publishTables(ctx context.Context, outstanding []runstate.Handle) (held []runstate.Handle, failed map[int]error) {
+	ctx, cancel := s.untilInterrupt(ctx)
+	defer cancel()
+
 	tables := slices.DeleteFunc(slices.Clone(outstanding), func(h runstate.Handle) bool { return !s.atTable(h) })
 	if len(s.state().Begun.Streams) > 0 {
 		return s.publishMembers(ctx, tables)

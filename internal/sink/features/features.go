@@ -52,6 +52,7 @@ type Sink struct {
 	Claimer        stage.Claimer
 	Rewinder       stage.Rewinder
 	Retractor      Retractor
+	Finalizer      Finalizer
 	Revoker        Revoker
 	NoteReplacer   NoteReplacer
 	Replacer       stage.Replacer
@@ -165,6 +166,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Claimer)
 	resolve(sink, &s.Rewinder)
 	resolve(sink, &s.Retractor)
+	resolve(sink, &s.Finalizer)
 	resolve(sink, &s.Revoker)
 	resolve(sink, &s.NoteReplacer)
 	resolve(sink, &s.Replacer)

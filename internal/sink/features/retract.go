@@ -18,15 +18,19 @@ type Retractor interface {
 	Suspend(ctx context.Context, handles []runstate.Handle) error
 	// Continue ends the suspension of a run, after Claim has succeeded.
 	Continue(ctx context.Context, run runstate.Token) error
-	// Finalize makes a suspension final, if allowed accepts the run's standing at that very moment.
-	// Otherwise it returns stage.ErrBusy, unless the suspension is final already.
-	Finalize(ctx context.Context, run runstate.Token, allowed func(Standing) bool) error
 	// Retract makes a suspension final. It returns stage.ErrBusy if the run has been continued. The rows
 	// that were applied are recorded under series, which names the export that will be repeated.
 	Retract(ctx context.Context, run runstate.Token, series string) error
 	// Inherit lets a decided run skip those of its first rows that a retracted run of the series has
 	// applied. It returns ErrOtherRows if applying the others again is unsafe. With repeat it skips none.
 	Inherit(ctx context.Context, handles []runstate.Handle, series string, repeat bool) (skipped int64, err error)
+}
+
+// Finalizer is a Retractor that can check a run's standing atomically with retracting it.
+type Finalizer interface {
+	// Finalize makes a suspension final, if allowed accepts the run's standing at that very moment.
+	// Otherwise it returns stage.ErrBusy, unless the suspension is final already.
+	Finalize(ctx context.Context, run runstate.Token, allowed func(Standing) bool) error
 }
 
 // Standing is the progress of a decided run at a Retractor.

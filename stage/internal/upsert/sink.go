@@ -71,6 +71,7 @@ var _ interface {
 	stage.Claimer
 	stage.Rewinder
 	features.Retractor
+	features.Finalizer
 	features.NoteReplacer
 	stage.Replacer
 	stage.Sweeper

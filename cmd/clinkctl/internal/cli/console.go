@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -136,6 +137,9 @@ func (c *console) printError(text string, r pipeline.Result) {
 	// A driver that tries a server with and without TLS reports the same failure for each.
 	text = strings.Join(slices.Compact(strings.Split(text, "\n")), "\n")
 	c.remedy = remedyFor(r.Err())
+	if strings.HasPrefix(r.Reason, string(cause.Stopped)) {
+		c.remedy = "Repeat the command, or correct it.\n"
+	}
 
 	if r.Job != "" {
 		text = displayName(r) + ": " + text

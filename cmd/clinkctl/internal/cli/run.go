@@ -32,7 +32,8 @@ func newRunCommand(a *app) *cobra.Command {
 		Long: "Export a source to one or more destinations. Describe the job with flags, a job file, or " +
 			"both.\n\n" +
 			"An interrupted run of the job is finished first, but only if this command still describes it. If you stop a " +
-			"wrong command and correct it, the wrong run is discarded or left unpublished.\n\n" +
+			"wrong command and correct it, the wrong run is discarded or left unpublished. A command with another key, " +
+			"--var or --name is no correction, so abandon the wrong run first.\n\n" +
 			"Use --key to make retries safe: a key that is already committed is skipped, with exit code" +
 			" 0. A different key exports the source again. --keys exports many keys in order, and continues after a failure.\n\n" +
 			"Flags take precedence over environment variables (CLINKCTL_KEY for --key, and so on), " +

@@ -18,6 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // stopSignals returns the signals that request a clean stop. Handling SIGHUP would undo nohup, so it
@@ -93,14 +94,32 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 	}
 }
 
-// explain adds what has stopped the command to the cause of each result that it has stopped.
+// explain adds what has stopped the command to the cause of each result that it has stopped. After
+// Ctrl-C, it also says how to discard the run.
 func (s *signalHandler) explain(results []pipeline.Result) {
 	why := context.Cause(s.stopping)
 	for i, r := range results {
 		if why != nil && strings.HasSuffix(r.Reason, string(cause.Stopped)) {
 			results[i].Reason += ": " + why.Error()
 		}
+		if s.interrupted() && r.Outcome == "" && r.State() != nil && r.State().Decision == runstate.Undecided {
+			results[i].Warnings = append(r.Warnings, s.discardAdvice(string(r.Run)))
+		}
 	}
+}
+
+// interrupted reports whether SIGINT has arrived.
+func (s *signalHandler) interrupted() bool {
+	select {
+	case <-s.sigint:
+		return true
+	default:
+		return false
+	}
+}
+
+func (s *signalHandler) discardAdvice(run string) string {
+	return "if the command was wrong, discard its run with `clinkctl abandon " + run + s.session.state.flags + "`"
 }
 
 func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, cancel func()) {
@@ -134,12 +153,12 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 				if signalled {
 					s.exitNow()
 				}
-				if sig == os.Interrupt {
-					close(s.sigint)
-				}
 				signalled = true
 			}
 			stop("interrupted by a signal", "signal", sig.String())
+			if sig == os.Interrupt {
+				close(s.sigint)
+			}
 		case <-s.timedOut:
 			s.app.log.Warn("--timeout expired while waiting to " + s.monitor.WaitingTo())
 			stop("--timeout expired")
@@ -161,6 +180,10 @@ const cancelTimeout = 2 * time.Second
 
 // exitNow exits without cleanup. resume recovers from the journal.
 func (s *signalHandler) exitNow() {
+	if run := s.run.Load(); run != nil && s.interrupted() {
+		s.app.log.Warn(s.discardAdvice(*run))
+	}
+
 	s.app.err.End()
 	if b := s.session.backfill; b != nil {
 		s.app.printNext(b.retryCommand())

@@ -3,11 +3,18 @@ package sinks
 import (
 	"context"
 	"io/fs"
+	"strings"
 	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 )
+
+// InObjectStore reports whether an address is a prefix in a bucket, which has no directories to mount or list.
+func InObjectStore(address string) bool {
+	scheme, _, _ := strings.Cut(address, "://")
+	return scheme == "s3" || scheme == "gs" || scheme == "az"
+}
 
 // DeletedFolder returns the sink with which a run is aborted after one of its own directories was
 // deleted. No process can commit the run there any more, so its tombstone need not be stored.

@@ -33,6 +33,7 @@ type Active struct {
 	Fresh         bool         // this process began the run
 	wasSuspended  bool         // a table has rejected the run before
 	damaged       map[int]bool // the sinks at which resolveStuck has met features.ErrDamaged
+	unwanted      bool         // the run is to be aborted, at anyone's request
 	abandoning    bool         // an operator has asked to abandon this run
 	deleted       []string     // the run's destinations that no longer exist
 	lostFolder    error        // why one of its own could not be opened; the run can only be aborted
@@ -165,8 +166,12 @@ func (ar *Active) notOpened(i int, err error) error {
 	if sink.Records != nil && ar.runner.Sinks.Localize(sink.Place()).URL == "" {
 		err = fmt.Errorf("%w; this is the stored URL, so if it had a password or has changed, repeat the job's own command", err)
 	}
-	return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
-		"destination %s: %w%s", to, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err)).
+
+	next := ar.runner.Command("resume %s", ar.Export())
+	if ar.unwanted {
+		next = ar.runner.Command("abandon %s", ar.Export())
+	}
+	return outcome.Failf(outcome.Incomplete, next, "destination %s: %w%s", to, err, ar.runner.Sinks.MissingSinkHint(ar.ID(), err)).
 		Because(whyNotOpened)
 }
 
@@ -225,6 +230,7 @@ func (ar *Active) settler() *publish.Settler {
 		Patience:        retry,
 		Log:             runner.Log,
 		Stop:            runner.Stop,
+		Interrupt:       runner.Interrupt,
 		Fresh:           ar.Fresh,
 		Shared:          runner.Store.SharedState(),
 		BeforeMark:      ar.reserveParts,

@@ -27,14 +27,17 @@ func whyRestart(ctx context.Context, ar *Active, opts ResumeOptions, err error) 
 	}
 
 	files, failed := ar.runner.listFiles(ctx, ar.Plan, s.Begun)
-	switch {
-	case failed != nil || files.hasLastCopy(ctx, s):
+	if failed != nil || files.hasLastCopy(ctx, s) {
 		return nil
-	case len(files.missing) > 0 && (!opts.named || s.Begun.Position != nil):
-		// The resume command leaves a key to its operator, who may want to put the files back.
+	}
+
+	// The first command fails, because a file may still be in the making or be put back, and the resume
+	// command starts no new run. Only an incremental job can export a missing file later.
+	isRepeated := !ar.Fresh && !opts.named
+	switch {
+	case len(files.missing) > 0 && (isRepeated || s.Begun.Position != nil):
 		return fmt.Errorf("%w: %s%.0w", ErrFilesGone, outcome.Abbreviate(files.missing), source.ErrChanged)
-	case errors.Is(err, source.ErrChanged) && !ar.Fresh && !opts.named:
-		// A modified file may still be in the making, and the resume command starts no new run.
+	case errors.Is(err, source.ErrChanged) && isRepeated:
 		return err
 	}
 	return nil

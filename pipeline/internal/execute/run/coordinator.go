@@ -193,6 +193,7 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		ar.runner.OnRun(ar.Dir)
 	}
 
+	ar.unwanted = opts.Abandon
 	ar.abandoning = opts.Abandon && opts.named
 	wasUndecided := ar.State().Decision == runstate.Undecided
 	err := ar.twoPhaseCommit(ctx, opts)

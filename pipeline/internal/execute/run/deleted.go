@@ -31,14 +31,19 @@ func canAbortWithout(ctx context.Context, ar *Active, sink int, err error) bool 
 		return false
 	}
 
-	// A wrong destination is often deleted before its run is abandoned. Whatever has become of it, a
-	// run that was never fully staged has no commit record there.
-	if ar.abandoning && !ar.State().EverCommittable() {
-		if left, _ := ar.runner.Store.Left(ar.State()); left != nil { // in doubt, the volume decides
-			return true
-		}
+	// Whatever has become of its directory, a run that was never fully staged has no commit record there.
+	// A prefix cannot be unmounted, and a wrong destination is often deleted before its run is abandoned.
+	isGone := sinks.InObjectStore(ar.Plan.Sinks[sink].To) || ar.abandoning && wasMistake(ar)
+	if isGone && !ar.State().EverCommittable() {
+		return true
 	}
 	return isMounted(ctx, ar, sink)
+}
+
+// wasMistake reports whether a person has stopped a run, or a corrected command has left it.
+func wasMistake(ar *Active) bool {
+	left, _ := ar.runner.Store.Left(ar.State()) // in doubt, the volume decides
+	return left != nil || ar.runner.Store.WasInterrupted(ar.State().Begun)
 }
 
 // isMounted reports whether the volume of a missing directory is there, so that the directory must have

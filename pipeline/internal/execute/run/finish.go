@@ -82,10 +82,14 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	var r outcome.Result
 	if !ar.Fresh && !opts.Abandon {
 		runner.Store.ForgetLeft(ctx, ar.State().Begun)
+		runner.Store.ForgetInterrupt(ctx, ar.State().Begun)
 	}
 	stopWatching := watchInterrupt(ctx, ar)
 	err := ar.drive(ctx, opts)
 	stopWatching()
+	if opts.Abandon && ar.State().Ended != nil {
+		runner.Store.ForgetInterrupt(ctx, ar.State().Begun)
+	}
 
 	r.Fill(ar.State())
 	r.Changes = ar.changes(ctx)

@@ -88,7 +88,9 @@ func homeOf(ar *Active) *features.Sink {
 func onlySQLTables(ar *Active) bool {
 	for i, s := range ar.Plan.Sinks {
 		receivesRows := !s.Rejects && s.Tables == ""
-		if receivesRows && ar.Sinks[i].Revoker == nil {
+		sink := ar.Sinks[i]
+		canFence := sink.Revoker != nil && (sink.Retractor == nil || sink.Finalizer != nil)
+		if receivesRows && !canFence {
 			return false
 		}
 	}
@@ -200,7 +202,7 @@ func (r *recoverer) retractUnwanted(ctx context.Context) error {
 		return publish.RetractUnapplied(ctx, r.settler)
 	}
 
-	if err := tables[0].Finalize(ctx, r.run.ID(), isUntouched); err != nil {
+	if err := r.run.Sinks[tables[0].Sink].Finalizer.Finalize(ctx, r.run.ID(), isUntouched); err != nil {
 		return err
 	}
 	return r.settler.Retract(ctx, tables[0])

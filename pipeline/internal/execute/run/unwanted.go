@@ -143,9 +143,6 @@ func Destinations(b *runstate.Begun) (to []string) {
 // second SIGINT ends the process. Call done when that work has ended.
 func watchInterrupt(ctx context.Context, ar *Active) (done func()) {
 	runner, b := ar.runner, ar.State().Begun
-	if !ar.Fresh {
-		runner.Store.ForgetInterrupt(ctx, b)
-	}
 	if runner.Interrupt == nil {
 		return func() {}
 	}

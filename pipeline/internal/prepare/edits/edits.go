@@ -8,7 +8,7 @@
 //   - No key: dates do not count either. If only the source's path differs, the command may be the next
 //     turn of a loop over files, so that counts only if SIGINT has stopped the run.
 //   - Another key: only the columns, select list, mode and destination count, without their digits.
-//     The key and the name of the source file may have changed in them too.
+//     The key, the name of the source file and those of months and weekdays may have changed in them too.
 //
 // Once a command has left a run because of a setting, that setting counts under any key.
 package edits
@@ -28,6 +28,8 @@ type Command struct {
 	Digest string    // of Plan
 	Key    string
 	Again  int
+
+	SameFiles bool // it reads the unchanged files of the run, wherever they are now
 }
 
 // Run is an interrupted run.
@@ -48,16 +50,25 @@ func Find(c Command, r Run) []string {
 	case "":
 		return withoutKey(c, r, changes, values)
 	case c.Key:
-		return names(append(changes.except(noMask, values), flagChanges(c, r)...))
+		return withSameKey(c, r, changes, values)
 	}
 	return withOtherKey(c, r, changes, values)
+}
+
+func withSameKey(c Command, r Run, all changes, values []pair) []string {
+	found := append(all.except(noMask, values), flagChanges(c, r)...)
+
+	// The same files in another directory are the same export of a key.
+	return names(slices.DeleteFunc(found, func(ch change) bool { return ch.name == Source && c.SameFiles }))
 }
 
 func withoutKey(c Command, r Run, all changes, values []pair) []string {
 	found := append(all.except(dateMask, values), flagChanges(c, r)...)
 
-	// The rows after a position are exported once, so no date in their filter is a routine one.
-	if r.Begun.Position != nil {
+	// The rows after a position are exported once, so no date in their filter is a routine one. Nor is it
+	// if a person has stopped the run, and now exports the same files to the same place.
+	isRepeated := r.Interrupted && c.SameFiles && len(all.named(Destination)) == 0
+	if r.Begun.Position != nil || isRepeated {
 		found = append(found, all.named(Filter, SelectList).except(noMask, values)...)
 	}
 

@@ -75,6 +75,7 @@ func TestFind(t *testing.T) {
 		both        edits
 		before, now edits
 		interrupted bool
+		sameFiles   bool
 		leftFor     []string
 		want        []string
 	}{
@@ -83,6 +84,7 @@ func TestFind(t *testing.T) {
 		{name: "a variable", both: edits{key("k")}, before: edits{region("eu")}, now: edits{region("us")}},
 		{name: "a destination", both: edits{key("k")}, now: edits{to("/lake/sales")}, want: []string{Destination}},
 		{name: "a second destination", both: edits{key("k")}, now: edits{alsoTo}, want: []string{Destination}},
+		{name: "moved files", both: edits{key("k")}, now: edits{source("/done/orders.csv")}, sameFiles: true},
 		{name: "a source", both: edits{key("k")}, now: edits{source("/in/sales.csv")}, want: []string{Source}},
 		{name: "a date", both: edits{key("k")}, before: edits{where("day = '2026-11-29'")}, now: edits{where("day = '2026-11-30'")}, want: []string{Filter}},
 		{name: "a type", both: edits{key("k")}, now: edits{declared}, want: []string{Columns}},
@@ -97,6 +99,10 @@ func TestFind(t *testing.T) {
 		{name: "tonight's dates",
 			before: edits{source("/in/20261129.csv"), to("/lake/year=2026/month=11/day=29"), where("at < '2026-11-30 01:00:07'")},
 			now:    edits{source("/in/20261130.csv"), to("/lake/year=2026/month=11/day=30"), where("at < '2026-12-01 01:00:02'")}, interrupted: true},
+		{name: "names in dates", before: edits{to("/lake/2026-Nov-30/Mon")}, now: edits{to("/lake/2026-Dec-01/Tue")}},
+		{name: "a date for the same files", before: edits{where("day > '2026-11-02'")}, now: edits{where("day > '2026-11-20'")}, sameFiles: true},
+		{name: "a wrong date for the same files", before: edits{where("day > '2026-11-02'")}, now: edits{where("day > '2026-11-20'")},
+			sameFiles: true, interrupted: true, want: []string{Filter}},
 		{name: "Unix time", before: edits{to("/lake/1795914000")}, now: edits{to("/lake/1796000400")}},
 		{name: "a number", before: edits{where("id > 2000")}, now: edits{where("id > 2001")}, want: []string{Filter}},
 		{name: "a numbered table", before: edits{to("/lake/t1")}, now: edits{to("/lake/t2")}, want: []string{Destination}},
@@ -112,6 +118,10 @@ func TestFind(t *testing.T) {
 			before: edits{key("1"), source("/in/a.csv"), to("/lake/9"), where("kind = 'a'"), selects("*, 'a.csv' AS file")},
 			now:    edits{key("2"), source("/in/b.csv"), to("/lake/10"), where("kind = 'b'"), selects("*, 'b.csv' AS file"), asCSV}, interrupted: true},
 		{name: "the key in a path", before: edits{key("e"), to("/lake/orders/e")}, now: edits{key("w"), to("/lake/orders/w")}},
+		{name: "names in tonight's line",
+			before: edits{key("1"), to("/lake/30Nov2026_Monday"), selects("*, 'Mon' AS day")},
+			now:    edits{key("2"), to("/lake/01Dec2026_Tuesday"), selects("*, 'Tue' AS day")}},
+		{name: "names that only begin alike", before: edits{key("1"), to("/lake/Marx")}, now: edits{key("2"), to("/lake/Decx")}, want: []string{Destination}},
 		{name: "no key now", before: edits{key("1")}},
 		{name: "a mask", before: edits{key("1")}, now: edits{key("2"), selects("* EXCLUDE (email)")}, want: []string{SelectList}},
 		{name: "a query's columns", before: edits{key("1"), query("SELECT id, email FROM t")}, now: edits{key("2"), query("SELECT id FROM t")}, want: []string{SelectList}},
@@ -128,7 +138,7 @@ func TestFind(t *testing.T) {
 		}
 		before.Columns = []runstate.Column{{Name: "id", Type: "int64"}} // as inferred
 
-		c := Command{Plan: now.Plan, Digest: digest(t, now.Plan), Key: now.key, Again: now.again}
+		c := Command{Plan: now.Plan, Digest: digest(t, now.Plan), Key: now.key, Again: now.again, SameFiles: tt.sameFiles}
 		got := Find(c, Run{Begun: b, Plan: before.Plan, Interrupted: tt.interrupted, LeftFor: tt.leftFor})
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("%s: %q, want %q", tt.name, got, tt.want)

@@ -11,9 +11,20 @@ type mask func(string) string
 
 func noMask(text string) string { return text }
 
+// The English names of months and weekdays, as date(1) prints them.
+const (
+	monthName = `(?:Jan(?:uary)?|Feb(?:ruary)?|Mar(?:ch)?|Apr(?:il)?|May|June?|July?|Aug(?:ust)?|Sep(?:tember)?|Oct(?:ober)?|Nov(?:ember)?|Dec(?:ember)?)`
+	dayName   = `(?:(?:Mon|Fri|Sun)(?:day)?|Tue(?:sday)?|Wed(?:nesday)?|Thu(?:rsday)?|Sat(?:urday)?)`
+)
+
+// calendarName matches such a name, unless it is the start of another word.
+var calendarName = regexp.MustCompile(`(?:` + monthName + `|` + dayName + `)([^A-Za-z]|$)`)
+
 var digits = regexp.MustCompile(`\d+`)
 
-func digitMask(text string) string { return digits.ReplaceAllString(text, "0") }
+func digitMask(text string) string {
+	return digits.ReplaceAllString(calendarName.ReplaceAllString(text, "0$1"), "0")
+}
 
 // The parts of a date, as date(1) prints them.
 const (
@@ -29,6 +40,9 @@ var dates = regexp.MustCompile(strings.Join([]string{
 	year + separator + month + separator + day + clock,
 	year + month + day + clock,
 	`(?:` + day + separator + month + `|` + month + separator + day + `)` + separator + year + clock,
+	year + `[-/._ ]?` + monthName + `[-/._ ]?` + day + clock,
+	day + `[-/._ ]?` + monthName + `[-/._ ]?` + year + clock,
+	`\b` + dayName + `\b`,
 	year + separator + `(?:W[0-5]\d|` + month + `)`,
 	`\b[12]\d{9}(?:\d{3})?\b`,
 }, "|"))

@@ -83,6 +83,13 @@ func (u unwanted) discard(ctx context.Context) (*outcome.Result, error) {
 	c, name := u.c, u.describe()
 	r := c.Runner.Finish(ctx, u.run, run.ResumeOptions{Abandon: true, Why: u.why()})
 
+	// If it could not be aborted, nothing may finish it unasked.
+	if r.Outcome == "" && u.run.State().Decision == runstate.Undecided {
+		if err := u.markLeft(); err != nil {
+			return nil, err
+		}
+	}
+
 	switch {
 	case r.Outcome == runstate.Aborted || r.Outcome == runstate.Partial && r.Code == outcome.Done:
 		c.Log.Warn(fmt.Sprintf("discarded the staged rows of %s, because %s", name, u.why()))
@@ -146,9 +153,11 @@ func (u unwanted) refuse() error {
 // refusal explains the choice that a run leaves, for which the action is Refuse.
 func (c *command) refusal(s *runstate.State, differences []string) error {
 	id := s.Begun.Export()
-	obstacle := "Its staged rows may be their only copy"
+	obstacle, publish := "Its staged rows may be their only copy", "run"
 	if s.Begun.Continues() && s.Begun.Position == nil {
 		obstacle = "It has published " + outcome.Count(s.Begun.Chain.Rows, "row", "rows") + " already, which only --overwrite replaces"
+	} else if s.Tiled() != nil {
+		publish = "restore its source files and run"
 	}
 
 	// A key that is in use with other settings has always been a usage error.
@@ -157,8 +166,8 @@ func (c *command) refusal(s *runstate.State, differences []string) error {
 		code = outcome.Usage
 	}
 	return outcome.Failf(code, "", "%s is incomplete, and has a different job configuration (%s). %s, so nothing was exported.\n"+
-		"To publish it as it was begun, run `%s`. To discard what it has staged, run `%s` and repeat this command",
-		run.Describe(s.Begun), strings.Join(differences, ", "), obstacle, c.Command("resume %s", id), c.Command("abandon %s", id)).
+		"To publish it as it was begun, %s `%s`. To discard what it has staged, run `%s` and repeat this command",
+		run.Describe(s.Begun), strings.Join(differences, ", "), obstacle, publish, c.Command("resume %s", id), c.Command("abandon %s", id)).
 		Because(cause.OtherSettings)
 }
 

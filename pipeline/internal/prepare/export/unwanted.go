@@ -128,16 +128,16 @@ func (c *command) differences(s *runstate.State) []string {
 	if left != nil {
 		r.LeftFor = left.Differences
 	}
-	found := edits.Find(edits.Command{Plan: req.Plan, Digest: req.Digest, Key: req.Key, Again: req.Again}, r)
+	found := edits.Find(edits.Command{Plan: req.Plan, Digest: req.Digest, Key: req.Key, Again: req.Again, SameFiles: c.hasMovedFiles(b)}, r)
 
-	// The same files in another directory are the same export of a key.
-	if b.Key != "" && b.Key == req.Key && c.hasMovedFiles(b) {
-		found = slices.DeleteFunc(found, func(name string) bool { return name == edits.Source })
+	// Another job's run is never finished, even if the settings that name it differ only in a date.
+	switch {
+	case len(found) > 0 || b.Job == req.Plan.Name:
+		return found
+	case b.Origin != req.Plan.Origin || then.Source.Path != req.Plan.Source.Path:
+		return []string{edits.Source}
 	}
-	if len(found) == 0 && b.Job != req.Plan.Name {
-		return []string{"name"}
-	}
-	return found
+	return []string{edits.Destination}
 }
 
 // stoppedVariants returns the runs of other jobs that the request may be a correction of. A job without

@@ -3,7 +3,6 @@ package history
 import (
 	"context"
 	"path"
-	"strings"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
@@ -73,9 +72,7 @@ const listedPerMember = 200
 // listManifestsBelow adds to found the addresses of the manifests below a root in an object store. It
 // gives up after limit objects. Other storage would need a request for each directory.
 func (s *Site) listManifestsBelow(ctx context.Context, limit int, found map[string]bool) {
-	scheme, _, _ := strings.Cut(s.At.To, "://")
-	isObjectStore := scheme == "s3" || scheme == "gs" || scheme == "az"
-	if !isObjectStore || len(s.Sets) == 0 || s.ManifestTo != nil || s.Data == nil || s.Data.Tree == nil {
+	if !sinks.InObjectStore(s.At.To) || len(s.Sets) == 0 || s.ManifestTo != nil || s.Data == nil || s.Data.Tree == nil {
 		return
 	}
 

@@ -63,6 +63,7 @@ func TestServerScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"put-object":    func(ts *testscript.TestScript, _ bool, args []string) { cmdPutObject(ts, client, args) },
 			"objects":       func(ts *testscript.TestScript, _ bool, args []string) { cmdObjects(ts, client, args) },
+			"delete-prefix": func(ts *testscript.TestScript, _ bool, args []string) { cmdDeletePrefix(ts, client, args) },
 			"abort-uploads": func(ts *testscript.TestScript, _ bool, args []string) { cmdAbortUploads(ts, client, args) },
 		},
 	})
@@ -85,6 +86,18 @@ func cmdObjects(ts *testscript.TestScript, client *awss3.Client, args []string) 
 	ts.Check(err)
 	for _, u := range uploads {
 		_, _ = fmt.Fprintf(ts.Stdout(), "upload of %s\n", aws.ToString(u.Key))
+	}
+}
+
+// cmdDeletePrefix deletes the objects below a prefix: delete-prefix PREFIX.
+func cmdDeletePrefix(ts *testscript.TestScript, client *awss3.Client, args []string) {
+	bucket := aws.String(ts.Getenv("BUCKET"))
+	out, err := client.ListObjectsV2(context.Background(), &awss3.ListObjectsV2Input{Bucket: bucket, Prefix: aws.String(args[0])})
+	ts.Check(err)
+
+	for _, o := range out.Contents {
+		_, err := client.DeleteObject(context.Background(), &awss3.DeleteObjectInput{Bucket: bucket, Key: o.Key})
+		ts.Check(err)
 	}
 }
 

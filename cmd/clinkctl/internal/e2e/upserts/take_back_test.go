@@ -4,6 +4,7 @@ package upserts
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -40,6 +41,25 @@ func takeBackSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.exits(0, "resolve", string(d.StateOf(d.openRun()).Begun.Run), "--all", "--as", "lost", "--reason", "test")
 		d.assert("SELECT * FROM prod", "1|kept")
 	})
+
+	// Within the grace period, the run would otherwise write as soon as a lock is released.
+	for _, mode := range []string{"upsert", "delete-missing"} {
+		t.Run("CtrlC/"+mode, func(t *testing.T) {
+			d := newDatabase(t, server, `CREATE TABLE prod (id int PRIMARY KEY, v varchar(20)); INSERT INTO prod VALUES (1, 'kept')`)
+			d.to = d.url(d.proxy.Addr)
+			wrong := d.job("prod", "id", "id,v\n2,first-row\n", "--grace=1h", fmt.Sprint("--delete-missing=", mode != "upsert"))
+
+			p, action := d.pause("first-row", wrong...)
+			if err := p.Cmd.Process.Signal(os.Interrupt); err != nil {
+				t.Fatal(err)
+			}
+			d.ends(3, p).Says("stopped")
+			action <- tcpproxy.Forward
+
+			d.exits(0, "abandon", "job").Prints("nothing was published")
+			d.assert("SELECT * FROM prod", "1|kept")
+		})
+	}
 
 	// These tables are loaded before the decision, so the kill follows the commit record.
 	t.Run("JointTransaction", func(t *testing.T) {

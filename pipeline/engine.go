@@ -33,7 +33,7 @@ type Engine struct {
 	Random    io.Reader // must be cryptographic in production, so that run IDs never repeat
 	Log       *slog.Logger
 	Stop      <-chan struct{} // closed to request a graceful shutdown
-	Interrupt <-chan struct{} // optional; closed before Stop if a person asks for that, as with Ctrl-C
+	Interrupt <-chan struct{} // optional; closed before Stop if a user asks for that, as with Ctrl-C
 	Workers   int             // encoding goroutines shared by the subtasks; never affects the output
 	Wait      time.Duration   // how long to wait for a run that another process owns
 	Process   Process

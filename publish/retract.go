@@ -165,19 +165,19 @@ func (s *Settler) removeMark(ctx context.Context, tombstone fence) error {
 	return s.fenceSlot(ctx)
 }
 
-// untilInterrupt returns a context that ends when Interrupt is closed. A person who stops a run that
-// waits for a lock does not want it to write once the lock is free.
+// untilInterrupt returns a context that ends once Interrupt and Stop are closed. A user who stops a run
+// that waits for a lock does not want it to write once the lock is free.
 func (s *Settler) untilInterrupt(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	if s.Interrupt != nil {
-		go func() {
+	go func() {
+		for _, closed := range []<-chan struct{}{s.Interrupt, s.Stop} {
 			select {
-			case <-s.Interrupt:
-				cancel()
+			case <-closed:
 			case <-ctx.Done():
 			}
-		}()
-	}
+		}
+		cancel()
+	}()
 	return ctx, cancel
 }
 

@@ -30,7 +30,7 @@ type Settler struct {
 	Fresh    bool            // this process began the run, so no other has published any of it
 	Shared   bool            // ownership is a lease, so an earlier owner may still be running
 	Repeat   bool            // apply the rows of a retracted run again instead of skipping them
-	// Interrupt, when closed after Stop, also cancels the writes to tables that follow the decision.
+	// Interrupt, if it is closed before Stop, makes that cancel the writes to tables that follow the decision.
 	Interrupt <-chan struct{}
 	// BeforeMark, if set, is the last step before the mark is created. An error prevents the commit.
 	BeforeMark func(context.Context) error

@@ -182,7 +182,8 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 		defer source.Close(src)
 		fingerprint = &found
 	}
-	if p.Interrupted, err = e.Interrupted(ctx, o.job.Plan, o.key, o.again, fingerprint); err != nil {
+	p.Interrupted, err = e.Interrupted(ctx, o.job.Plan, o.key, o.again, fingerprint)
+	if err != nil {
 		return p, err
 	}
 	p.Standing, err = e.Standing(ctx, o.job.Plan, o.key, o.again, fingerprint)

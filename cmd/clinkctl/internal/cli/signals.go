@@ -66,7 +66,7 @@ type signalHandler struct {
 	stop     context.CancelCauseFunc
 	run      atomic.Pointer[string] // current run ID; nil before a run starts
 	monitor  *stall.Monitor         // nil in a worker, which has no timeout or metrics
-	sigint   chan struct{}          // closed at SIGINT, which a person sends
+	sigint   chan struct{}          // closed at SIGINT, which Ctrl-C sends
 	timedOut chan struct{}
 	done     chan struct{}
 	ended    chan struct{}
@@ -153,12 +153,12 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 				if signalled {
 					s.exitNow()
 				}
+				if sig == os.Interrupt {
+					close(s.sigint)
+				}
 				signalled = true
 			}
 			stop("interrupted by a signal", "signal", sig.String())
-			if sig == os.Interrupt {
-				close(s.sigint)
-			}
 		case <-s.timedOut:
 			s.app.log.Warn("--timeout expired while waiting to " + s.monitor.WaitingTo())
 			stop("--timeout expired")

@@ -209,7 +209,9 @@ func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
 		} else if !s.Live && s.Workflow != nil && e.SubmissionPending(s.Workflow.Submission) {
 			s.awaitWorker(r.LastRecord(), now)
 		}
-		if s.LeftFor = e.LeftFor(r.View.State); s.LeftFor != nil && !s.Live {
+
+		s.LeftFor = e.LeftFor(r.View.State)
+		if s.LeftFor != nil && !s.Live {
 			s.Next, s.Code, s.awaitsWorker = "", pipeline.Worst(s.Code, pipeline.Incomplete), false
 			s.choice = fmt.Sprintf("The job has changed since this run began (%s). To publish the run, use `clinkctl resume %s%s`; to discard it, use `clinkctl abandon %[2]s%[3]s`",
 				strings.Join(s.LeftFor, ", "), id, e.Flags)

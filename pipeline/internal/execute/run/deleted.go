@@ -40,7 +40,7 @@ func canAbortWithout(ctx context.Context, ar *Active, sink int, err error) bool 
 	return isMounted(ctx, ar, sink)
 }
 
-// wasMistake reports whether a person has stopped a run, or a corrected command has left it.
+// wasMistake reports whether a user has stopped a run, or a corrected command has left it.
 func wasMistake(ar *Active) bool {
 	left, _ := ar.runner.Store.Left(ar.State()) // in doubt, the volume decides
 	return left != nil || ar.runner.Store.WasInterrupted(ar.State().Begun)

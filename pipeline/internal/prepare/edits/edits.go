@@ -1,6 +1,6 @@
 // Package edits tells whether a command still describes an interrupted run of its job. It does no I/O.
 //
-// A person who stops a wrong command and corrects it must not get the mistake published. But tonight's
+// A user who stops a wrong command and corrects it must not get the mistake published. But tonight's
 // cron line must finish last night's run, although a shell may have put other dates and file names
 // into it. How strictly the two are compared therefore depends on the run's key:
 //
@@ -66,7 +66,7 @@ func withoutKey(c Command, r Run, all changes, values []pair) []string {
 	found := append(all.except(dateMask, values), flagChanges(c, r)...)
 
 	// The rows after a position are exported once, so no date in their filter is a routine one. Nor is it
-	// if a person has stopped the run, and now exports the same files to the same place.
+	// if a user has stopped the run, and now exports the same files to the same place.
 	isRepeated := r.Interrupted && c.SameFiles && len(all.named(Destination)) == 0
 	if r.Begun.Position != nil || isRepeated {
 		found = append(found, all.named(Filter, SelectList).except(noMask, values)...)

@@ -120,9 +120,21 @@ func skipDeletions(ctx context.Context, ar *Active, settler *publish.Settler, v 
 		return err
 	}
 
-	// A table that lacks a part of the export deletes nothing for it.
+	// A table must not be replaced by the rest of its rows.
+	lacksRows := func(sink int) bool {
+		return slices.ContainsFunc(ar.State().Lost(), func(lost runstate.Handle) bool { return lost.Sink == sink })
+	}
+	rest := slices.DeleteFunc(slices.Clone(deleting), func(h runstate.Handle) bool {
+		_, resolved := ar.State().Resolved[h.ID()]
+		return resolved || !replaces(ar.Plan.Sinks[h.Sink]) || !lacksRows(h.Sink)
+	})
+	if err := record(ctx, ar, settler, Verdict{As: v.As, Reason: v.Reason}, rest); err != nil {
+		return err
+	}
+
+	// An upsert that lacks a part of the export deletes no missing keys.
 	for _, h := range deleting {
-		if !slices.ContainsFunc(ar.State().Lost(), func(lost runstate.Handle) bool { return lost.Sink == h.Sink }) {
+		if !lacksRows(h.Sink) {
 			return outcome.Failf(outcome.Incomplete, ar.runner.Command("resume %s", ar.Export()),
 				"run %s has yet to delete rows from %s, which resolve never does. Resume the run to do that, or skip it with `%s`",
 				ar.Export(), ar.Plan.Sinks[h.Sink].To, ar.skipCommand()).Because(cause.LostFiles)

@@ -5,6 +5,7 @@ package iceberg
 import (
 	"net/http"
 	"os"
+	"slices"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
@@ -145,6 +146,23 @@ func TestOldReplace(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestReplaceWithALostFileKeepsTheTable(t *testing.T) {
+	f := newFixture(t, "rest")
+	f.run(0, f.other(7)...)
+	f.interrupt("--mode", "replace")
+
+	dirs := f.RunDirs()
+	i := slices.IndexFunc(dirs, func(dir string) bool { return f.StateOf(dir).Ended == nil })
+	pending := f.StateOf(dirs[i]).Outstanding()
+	if len(pending) < 2 {
+		t.Fatalf("the run has %d files", len(pending))
+	}
+
+	f.call(0, "resolve", f.Token(), pending[0].Name, "--as", "lost", "--reason", "test")
+	f.call(0, "resume")
+	f.expect(ids, "[7]")
 }
 
 func TestOverlappingReplacesInOrder(t *testing.T) {

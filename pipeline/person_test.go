@@ -23,7 +23,7 @@ type person struct {
 
 	begunBy     map[runstate.Token]commandLine
 	interrupted map[runstate.Token]bool // Ctrl-C has stopped it at some time
-	left        map[runstate.Token]bool // a command that does not describe it has run to its end since
+	left        map[runstate.Token]bool // a command that does not describe it has completed since
 }
 
 // TestPerson checks that no destination ever gets rows that neither the current command, an earlier

@@ -72,7 +72,7 @@ func (c commandLine) enter(w *mirrorWorld) *mirrorWorld {
 	return w
 }
 
-// run runs the command to its end.
+// run runs the command without interruption.
 func (c commandLine) run(w *mirrorWorld, code pipeline.Code, phrases ...string) pipeline.Result {
 	w.t.Helper()
 	return c.enter(w).run(code, phrases...)

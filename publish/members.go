@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -52,7 +51,7 @@ func (e *memberTakenError) Unwrap() error { return stage.ErrUnpublishable }
 type memberClaims struct {
 	key   Key
 	begun *runstate.Begun
-	mu    sync.Mutex
+	mu    batch.Mutex
 	slots map[int]slot // the occupied slots of key that claims have named; their marks are large
 }
 
@@ -105,9 +104,7 @@ func (c *memberClaims) inherits(other *claim) bool {
 
 // committed reports whether a slot of the run's own sequence holds a mark.
 func (c *memberClaims) committed(ctx context.Context, number int, owner runstate.Token, tombstone bool) (_ bool, err error) {
-	ctx = batch.Alone(ctx) // the other members wait for the mutex
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.mu.Lock(ctx)()
 	s := c.slots[number]
 	switch {
 	case !s.free():

@@ -8,8 +8,9 @@
 // Nothing is cached. A request is sent after it was made, so its answer is as current as that of a
 // request that travels alone.
 //
-// A table that waits in Do must hold nothing that the other tables need, such as a shared mutex or a
-// connection. Code that holds such a thing makes its requests with the context that [Alone] returns.
+// A table that waits in Do must hold nothing that the other tables need. Shared state therefore uses
+// [Mutex] and [Memo] in place of the types of package sync. Code that holds a connection, or much
+// memory, makes its requests with the context that [Alone] returns.
 //
 // Each connector sends a batch in its own way:
 //
@@ -69,6 +70,9 @@ func Each(ctx context.Context, n, width int, do func(ctx context.Context, i int)
 		do(ctx, 0)
 		return
 	}
+	if limit, isLimited := ctx.Value(widthKey{}).(int); isLimited {
+		width = min(width, limit)
+	}
 
 	for first := 0; first < n; first += MaxSize {
 		size := min(MaxSize, n-first)
@@ -84,6 +88,15 @@ func Each(ctx context.Context, n, width int, do func(ctx context.Context, i int)
 		}
 		calls.Wait()
 	}
+}
+
+// widthKey is the context key of the limit that LimitWidth sets.
+type widthKey struct{}
+
+// LimitWidth returns a context under which no Each is wider than limit. At a width of 1, a test needs
+// only two tables to hang on a lock that is held in Do.
+func LimitWidth(ctx context.Context, limit int) context.Context {
+	return context.WithValue(ctx, widthKey{}, limit)
 }
 
 // UntilError is Each for a function that can fail. It returns the first error, after which it starts

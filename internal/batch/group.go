@@ -74,12 +74,15 @@ type call struct {
 
 	// idle is locked while the call has no slot: during a request, and after it has finished.
 	idle sync.Mutex
+
+	// locks counts the Mutexes and Memo entries that the call holds.
+	locks atomic.Int32
 }
 
-// pause gives up the call's slot. It reports false if the call has none, because it has finished or
-// another of its goroutines is in Do.
+// pause gives up the call's slot. It reports false if other calls may be waiting for this one, or if it
+// has no slot, because it has finished or another of its goroutines is in Do.
 func (c *call) pause() bool {
-	if !c.idle.TryLock() {
+	if c.locks.Load() > 0 || !c.idle.TryLock() {
 		return false
 	}
 	<-c.group.slots

@@ -23,7 +23,7 @@ const day = 24 * time.Hour
 
 // Limits finds the lifecycle rules that delete staging objects and marks.
 func (b *bucket) Limits(ctx context.Context, at blob.Address, now time.Time) (l stage.Limits, _ error) {
-	attrs, err := b.rules.Get(func() (bucketRules, error) { return b.readRules(ctx) })
+	attrs, err := b.rules.Get(ctx, func() (bucketRules, error) { return b.readRules(ctx) })
 	if attrs.denied && b.Holds == 0 {
 		return features.AssumedLimits(stage.UnreadRules{Backend: "gcs", Permission: "storage.buckets.get"}), nil
 	}

@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -115,7 +114,7 @@ func (t tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 
 	// Each attempt builds the statements again, because another run may have altered the table.
 	err = s.whileAltering(ctx, func(conn *sql.Conn) (err error) {
-		statements, err = s.alter(batch.Alone(ctx), conn, changes)
+		statements, err = s.alter(ctx, conn, changes)
 		return err
 	})
 	return statements, err
@@ -123,10 +122,9 @@ func (t tables) Alter(ctx context.Context, at stage.Place, changes []stage.Colum
 
 // whileAltering repeats attempt for as long as it returns stage.ErrBusy, up to lock_timeout. The
 // connection that it passes waits only briefly for locks, because readers queue behind a waiting
-// ALTER TABLE. Other tables wait for their turn, so attempt must not join a batch.
+// ALTER TABLE. Other tables wait for their turn.
 func (s *store) whileAltering(ctx context.Context, attempt func(*sql.Conn) error) error {
-	s.altering.Lock()
-	defer s.altering.Unlock()
+	defer s.altering.Lock(ctx)()
 
 	conn, err := s.db.Conn(ctx)
 	if err != nil {

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -94,14 +94,13 @@ func (p *pool) readKeyRules(ctx context.Context, database string) ([]keyRules, e
 
 // catalog caches the foreign keys for a table set, because reading them opens every table of the server.
 type catalog struct {
-	mu       sync.Mutex
+	mu       batch.Mutex
 	byParent map[string]map[string][]foreignKey // by the parent's database, and then its catalog name
 }
 
 // forget empties the cache, so that the next lookup sees the current foreign keys.
-func (c *catalog) forget() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (c *catalog) forget(ctx context.Context) {
+	defer c.mu.Lock(ctx)()
 	c.byParent = nil
 }
 
@@ -109,8 +108,7 @@ func (c *catalog) forget() {
 // The result belongs to the cache, and must not be modified.
 func (p *pool) referencesTo(ctx context.Context, database, name string) ([]foreignKey, error) {
 	c := &p.catalog
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.mu.Lock(ctx)()
 
 	if c.byParent == nil {
 		c.byParent = map[string]map[string][]foreignKey{}

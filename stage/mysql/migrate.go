@@ -44,7 +44,7 @@ func (t tables) Migrate(ctx context.Context, at stage.Place, m features.Migratio
 		return statements, nil
 	}
 
-	defer s.catalog.forget()
+	defer s.catalog.forget(ctx)
 	for _, statement := range statements {
 		err := s.whileAltering(ctx, func(conn *sql.Conn) error { return s.execAlter(ctx, conn, []string{statement}) })
 		if err != nil {

@@ -47,7 +47,7 @@ func (r *root) Order(ctx context.Context, tables []stage.Sink) ([]int, error) {
 	var replaced []*store
 	numbers := map[string]int{}
 	for i, s := range stores {
-		s.catalog.forget() // the foreign keys may have changed since they were cached
+		s.catalog.forget(ctx) // the foreign keys may have changed since they were cached
 		if other, taken := numbers[s.catalogName()]; taken {
 			problems = append(problems, fmt.Errorf("%s and %s are one table on this server; exclude one of their source tables", stores[other].name, s.name))
 		}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/yield"
@@ -39,7 +40,7 @@ type pool struct {
 	key      poolKey
 	requests chan struct{}     // a semaphore with maxRequests places
 	probe    yield.Probe[bool] // asks isWaiting on behalf of slow statements
-	altering sync.Mutex        // held while a table is altered
+	altering batch.Mutex       // held while a table is altered
 	catalog  catalog           // cached foreign keys
 
 	defaultDatabase string // the URL's database, or ""
@@ -80,7 +81,7 @@ func (shared *pools) acquire(ctx context.Context, key poolKey) (*pool, error) {
 	} else if p.users == 0 {
 		// The pool was about to expire. Foreign keys may have changed since its last use.
 		p.expiry.Stop()
-		p.catalog.forget()
+		p.catalog.forget(ctx)
 	}
 
 	p.users++

@@ -66,7 +66,7 @@ func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 		return nil, err
 	}
 	tables = parentsFirst(tables)
-	defer tables[0].catalog.forget()
+	defer tables[0].catalog.forget(ctx)
 
 	// Drop the obstructing foreign keys of all tables before editing any table.
 	steps := []func(*editedTable, context.Context, bool) ([]string, error){

@@ -60,7 +60,7 @@ func (s *sink) Diagnose(ctx context.Context, run runstate.Token, d *stage.Diagno
 
 // enforcesAbsence reports whether the server refuses to complete an upload over an existing object.
 func (s *sink) enforcesAbsence(ctx context.Context, run runstate.Token) (bool, error) {
-	return s.client.enforcesAbsence.Get(func() (bool, error) {
+	return s.client.enforcesAbsence.Get(ctx, func() (bool, error) {
 		reply, err := s.completeOverID(ctx, run, "")
 		switch {
 		case err != nil || reply == nil || isUnconditional(reply):

@@ -60,7 +60,7 @@ type bucketRules struct {
 
 // sharedLifecycle is lifecycle with one request for all sinks of a client.
 func (s *sink) sharedLifecycle(ctx context.Context) ([]types.LifecycleRule, string, error) {
-	r, err := s.client.rules.Get(func() (r bucketRules, err error) {
+	r, err := s.client.rules.Get(ctx, func() (r bucketRules, err error) {
 		if r.rules, r.server, err = s.lifecycle(ctx); isDenied(err) {
 			r.denied, err = err, nil
 		}

@@ -22,13 +22,13 @@ import (
 // other directory must accept a write. Opening it has tested a read.
 func (s *sink) probeMember(ctx context.Context, run runstate.Token) error {
 	if !s.place.DataOnly {
-		_, err := s.client.probedCondition.Do(string(run), func() error { return s.probeCondition(ctx, run) })
+		_, err := s.client.probedCondition.Do(ctx, string(run), func() error { return s.probeCondition(ctx, run) })
 		if err != nil {
 			return err
 		}
 	}
 
-	ran, err := s.client.probedUploads.Do(string(run), func() error {
+	ran, err := s.client.probedUploads.Do(ctx, string(run), func() error {
 		return concurrent.Do(
 			func() error { return s.probeMetadata(ctx, run) },
 			func() error { return s.probeAbsence(ctx, run) },

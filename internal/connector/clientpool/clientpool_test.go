@@ -77,9 +77,9 @@ func TestFailuresAreNotKept(t *testing.T) {
 	c.get(t, member, "", 1)
 
 	var m Memo[int]
-	_, _ = m.Get(func() (int, error) { return 0, failure })
-	_, _ = m.Get(func() (int, error) { return 1, nil })
-	if got, err := m.Get(func() (int, error) { return 2, nil }); got != 1 || err != nil {
+	_, _ = m.Get(t.Context(), func() (int, error) { return 0, failure })
+	_, _ = m.Get(t.Context(), func() (int, error) { return 1, nil })
+	if got, err := m.Get(t.Context(), func() (int, error) { return 2, nil }); got != 1 || err != nil {
 		t.Errorf("got %d, %v", got, err)
 	}
 }

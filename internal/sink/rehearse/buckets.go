@@ -7,7 +7,6 @@ import (
 	"io"
 	"regexp"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
@@ -22,22 +21,16 @@ var objectURL = regexp.MustCompile(`^(s3|gs|az)://[^/]+`)
 // Buckets tests many directories with one rehearsal for each bucket and set of options. The zero value
 // is ready, and safe for concurrent use.
 type Buckets struct {
-	rehearsals sync.Map // a *sharedRehearsal for each of those
+	rehearsals batch.Memo[string, stage.Diagnosis]
 
 	// directories lets one rehearsal run at a time outside object stores. Each creates its missing parent
 	// directories and removes them afterwards, when another one might need them.
-	directories sync.Mutex
-}
-
-type sharedRehearsal struct {
-	once   sync.Once
-	result stage.Diagnosis
+	directories batch.Mutex
 }
 
 // Files returns the result of the function Files. If another directory of the bucket has passed, it
 // tests only what can differ by prefix: the permissions and the expiry rules.
 func (b *Buckets) Files(ctx context.Context, backend stage.Backend, at stage.Place, random io.Reader) stage.Diagnosis {
-	ctx = batch.Alone(ctx) // other tables may wait for this one
 	inFull := func() (d stage.Diagnosis) {
 		Files(ctx, &d, backend, at, random)
 		return d
@@ -45,8 +38,7 @@ func (b *Buckets) Files(ctx context.Context, backend stage.Backend, at stage.Pla
 
 	bucket := objectURL.FindString(at.To)
 	if bucket == "" {
-		b.directories.Lock()
-		defer b.directories.Unlock()
+		defer b.directories.Lock(ctx)()
 		return inFull()
 	}
 	if at.Set {
@@ -54,15 +46,12 @@ func (b *Buckets) Files(ctx context.Context, backend stage.Backend, at stage.Pla
 	}
 
 	key := fmt.Sprint(bucket, at.Reach, at.Shape, at.DataOnly, at.Named, at.File != "")
-	entry, _ := b.rehearsals.LoadOrStore(key, &sharedRehearsal{})
-	shared := entry.(*sharedRehearsal)
 	isFirst := false
-	shared.once.Do(func() {
+	d := b.rehearsals.Get(ctx, key, func() stage.Diagnosis {
 		isFirst = true
-		shared.result = inFull()
+		return inFull()
 	})
 
-	d := shared.result
 	d.Checks = slices.Clone(d.Checks)
 	if isFirst {
 		return d

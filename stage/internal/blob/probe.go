@@ -37,7 +37,7 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 // probeMember tests the server once for all tables of a set. Permissions can differ by prefix, so each
 // other directory must accept a write, which its precondition keeps from changing anything.
 func (s *sink) probeMember(ctx context.Context, run runstate.Token) error {
-	ran, err := s.probed.Do(string(run), func() error { return s.probe(ctx, run) })
+	ran, err := s.probed.Do(ctx, string(run), func() error { return s.probe(ctx, run) })
 	if ran || s.History.CreatedID() {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -36,8 +37,17 @@ type client struct {
 	db *Database
 }
 
-// call sends a request, unless its context has ended.
+// call sends a request outside a transaction. As with the SQL connectors, it first waits for the
+// requests of the other tables.
 func (c *client) call(ctx context.Context, call Call, send func() error) error {
+	if err := batch.Once(ctx, c, func(context.Context) error { return nil }); err != nil {
+		return err
+	}
+	return c.callAlone(ctx, call, send)
+}
+
+// callAlone sends a request at once, unless its context has ended.
+func (c *client) callAlone(ctx context.Context, call Call, send func() error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func (x *transaction) request(ctx context.Context, call Call, send func() error)
 	}
 
 	var reply error
-	err := x.client.call(ctx, call, func() error {
+	err := x.client.callAlone(ctx, call, func() error {
 		reply = send()
 		return reply
 	})

@@ -3,9 +3,9 @@ package export
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -26,8 +26,8 @@ type opened struct {
 	root    *openTable   // resolved.job with its sinks
 	members []*openTable // empty for a job of one table
 
-	started    bool       // the run owns the sinks now
-	fileProbes sync.Mutex // serializes the probes of single-file destinations
+	started    bool        // the run owns the sinks now
+	fileProbes batch.Mutex // serializes the probes of single-file destinations
 }
 
 // openTable is a table with its sinks.

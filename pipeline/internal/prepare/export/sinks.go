@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -34,9 +33,7 @@ func (o *opened) prepareSinks(ctx context.Context, t *openTable) error {
 // of many), the probe of its root covers the manifest location and an ordinary directory.
 func (o *opened) probe(ctx context.Context, t *openTable) error {
 	if t.Plan.File() { // the probes of one directory use the same names
-		ctx = batch.Alone(ctx)
-		o.fileProbes.Lock()
-		defer o.fileProbes.Unlock()
+		defer o.fileProbes.Lock(ctx)()
 	}
 
 	for i, s := range t.plans {

@@ -14,7 +14,7 @@ import (
 // slotDecoder decodes the slots of one sink. It reads each of their base plans once.
 type slotDecoder struct {
 	sink  *features.Sink
-	bases memo[string, noteResult]
+	bases batch.Memo[string, noteResult]
 }
 
 type noteResult struct {
@@ -26,8 +26,8 @@ type noteResult struct {
 func (d *slotDecoder) decode(ctx context.Context, name string, text []byte) storedSlot {
 	readBase := func(id runstate.BaseID) ([]byte, error) {
 		note := slotname.BaseNote(name, id)
-		result := d.bases.get(note, func() noteResult {
-			data, err := d.sink.Note(batch.Alone(ctx), note)
+		result := d.bases.Get(ctx, note, func() noteResult {
+			data, err := d.sink.Note(ctx, note)
 			return noteResult{data, err}
 		})
 		return result.data, result.err

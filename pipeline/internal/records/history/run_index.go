@@ -14,23 +14,17 @@ import (
 // This file indexes a survey's runs by their sites, which are directories, tables or topics. A run
 // may have thousands of sinks, so work that is done for each site must not loop over all of them.
 
-// memo caches a function's results. It is safe for concurrent use.
+// memo caches the results of a function that makes no request. It is safe for concurrent use.
 type memo[K comparable, V any] struct{ results sync.Map }
 
 // get returns the result for a key. Only the first call for that key runs compute, and concurrent
-// calls wait for it, so compute must make any request with batch.Alone.
+// calls wait for it.
 func (m *memo[K, V]) get(key K, compute func() V) V {
 	result, known := m.results.Load(key)
 	if !known {
 		result, _ = m.results.LoadOrStore(key, sync.OnceValue(compute))
 	}
 	return result.(func() V)()
-}
-
-// has reports whether get has been called for a key.
-func (m *memo[K, V]) has(key K) bool {
-	_, known := m.results.Load(key)
-	return known
 }
 
 // sinksByName returns the indexes of a run's sinks by the ID and by the address of their directories.

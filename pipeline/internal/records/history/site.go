@@ -46,7 +46,7 @@ type Site struct {
 	copies map[string]bool         // journaled addresses that have the site's ID but other contents
 
 	memberOf map[runstate.Token]membership // the runs of many tables that have a table here
-	notes    memo[noteIn, bool]            // the cached results of hasNote
+	notes    batch.Memo[noteIn, bool]      // the cached results of hasNote
 
 	findReloads sync.Once // fills reloads
 	reloads     Reloads
@@ -170,8 +170,7 @@ func (s *Site) indexManifests() {
 // manifestsIn opens and reads a manifest_to directory. Sites can share such a directory, so it is
 // read only once, and stays open until the survey is closed.
 func (v *Survey) manifestsIn(ctx context.Context, location *plan.Location, passive bool) manifestDir {
-	ctx = batch.Alone(ctx) // other sites may be waiting for the result
-	read, _ := v.manifestDirs.LoadOrStore(location.To, sync.OnceValue(func() (dir manifestDir) {
+	return v.manifestDirs.Get(ctx, location.To, func() (dir manifestDir) {
 		at := location.Place()
 		at.Passive = passive
 		dir.sink, dir.err = v.Sinks.Open(ctx, at, false)
@@ -185,8 +184,7 @@ func (v *Survey) manifestsIn(ctx context.Context, location *plan.Location, passi
 		dir.stored = list.stored
 		dir.err = cmp.Or(err, list.err())
 		return dir
-	}))
-	return read.(func() manifestDir)()
+	})
 }
 
 func (s *Site) close() {
@@ -314,7 +312,7 @@ func (s *Site) hasNote(ctx context.Context, at *features.Sink, name string) bool
 	if at == nil {
 		return false
 	}
-	read := func(ctx context.Context) bool {
+	read := func() bool {
 		found, _ := hasNote(ctx, at, name)
 		return found
 	}
@@ -322,11 +320,11 @@ func (s *Site) hasNote(ctx context.Context, at *features.Sink, name string) bool
 	// Many tables wait for one note of their root, so it is read alone. A member's own note joins the
 	// requests of the other members, and so must be read before anyone can wait for it.
 	key := noteIn{at, name}
-	if len(s.memberOf) == 0 || s.notes.has(key) {
-		return s.notes.get(key, func() bool { return read(batch.Alone(ctx)) })
+	if len(s.memberOf) == 0 || s.notes.Has(key) {
+		return s.notes.Get(ctx, key, read)
 	}
-	found := read(ctx)
-	return s.notes.get(key, func() bool { return found })
+	found := read()
+	return s.notes.Get(ctx, key, func() bool { return found })
 }
 
 // Done reports whether a run has certainly written all its manifests, which may be gone by now.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"path"
 	"slices"
-	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -62,7 +62,7 @@ type Survey struct {
 
 	byAddress    map[string]*Site                   // keyed by addressOf
 	byID         map[string][]*Site                 // copies of a directory share an ID
-	manifestDirs sync.Map                           // a func() manifestDir for each manifest_to address
+	manifestDirs batch.Memo[string, manifestDir]    // by manifest_to address
 	foreign      map[runstate.Token]bool            // the cached results of isForeign
 	moves        map[runstate.Token]map[string]bool // the tables whose positions each run has moved
 	sequences    map[string][]*runstate.Begun       // the runs of Commits, by the key of their commit records
@@ -468,7 +468,7 @@ func (v *Survey) Close() {
 	for _, s := range v.Sites {
 		s.close()
 	}
-	for _, dir := range v.manifestDirs.Range {
-		_ = sinks.CloseAll([]*features.Sink{dir.(func() manifestDir)().sink}) // nothing is buffered
+	for dir := range v.manifestDirs.Values() {
+		_ = sinks.CloseAll([]*features.Sink{dir.sink}) // nothing is buffered
 	}
 }

@@ -3,15 +3,15 @@ package sourcefiles
 import (
 	"context"
 	"reflect"
-	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
 type sharedStoreKey struct{}
 
 type sharedStore struct {
-	mu    sync.Mutex
+	mu    batch.Mutex
 	at    stage.Place
 	store *Archives
 }
@@ -29,8 +29,7 @@ func OpenStore(ctx context.Context, at stage.Place, open func() (*Archives, erro
 		return open()
 	}
 
-	shared.mu.Lock()
-	defer shared.mu.Unlock()
+	defer shared.mu.Lock(ctx)()
 	if shared.store == nil || !reflect.DeepEqual(shared.at, at) {
 		store, err := open()
 		if err != nil {

@@ -1,6 +1,6 @@
 //go:build linux
 
-package clinkctl_test
+package repocheck
 
 import (
 	"os"

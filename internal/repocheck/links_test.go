@@ -1,4 +1,4 @@
-package clinkctl_test
+package repocheck
 
 import (
 	"errors"

@@ -11,6 +11,28 @@ permissions:
 
 jobs:
   test:
+    name: ${{ matrix.group }}
+    strategy:
+      fail-fast: false
+      matrix:
+        # Together, these are the stages of `scripts/test all conda`. A test checks that.
+        include:
+          - group: lint
+            stages: lint lint-scripts lint-workflows licenses api
+          - group: core
+            stages: build quick unit race model file chains cli compat formats pgp xlsx sqlite
+          - group: postgres
+            stages: changes postgres postgres-sink upsert-postgres bookmarks sql verdicts
+          - group: mysql
+            stages: binlog-mysql binlog-mariadb mariadb upsert-mysql upsert-mariadb bastion
+          - group: storage
+            stages: s3 cloud sftp hdfs webhdfs
+          - group: iceberg
+            stages: iceberg table-bucket
+          - group: kafka-and-key-value
+            stages: kafka redis cassandra
+          - group: temporal
+            stages: temporal
     runs-on: ubuntu-24.04
     # The stages install their servers from Debian 12's packages. The init process reaps the servers
     # that tests kill.
@@ -43,8 +65,8 @@ jobs:
             ~/.cache/clinkctl-test
             ~/.cache/staticcheck
             /var/cache/clinkctl-test
-          key: tools-${{ hashFiles('go.mod', 'scripts/services/**', 'scripts/**/*requirements.txt', '**/releases.txt') }}
-      - run: scripts/test all conda
+          key: tools-${{ matrix.group }}-${{ hashFiles('go.mod', 'scripts/services/**', 'scripts/**/*requirements.txt', '**/releases.txt') }}
+      - run: scripts/test ${{ matrix.stages }}
 
   vulnerabilities:
     runs-on: ubuntu-24.04

@@ -11,7 +11,7 @@ from server import ServerRound
 
 SERVICE = os.path.join(server.ROOT, "scripts/services/versitygw")
 BUCKET = "kill"
-BEAT = "200ms"  # of a state at the store
+LEASE = "1200ms"  # of a state at the store
 PART = 5 << 20
 
 
@@ -27,7 +27,7 @@ class Store:
         os.makedirs(os.path.join(self.dir, "data", BUCKET), exist_ok=True)
         os.environ.pop("AWS_CA_BUNDLE", None)
         os.environ.update(AWS_ENDPOINT_URL=said["CLINKCTL_TEST_S3"], AWS_ACCESS_KEY_ID=said["CLINKCTL_TEST_S3_ACCESS_KEY"],
-                          AWS_SECRET_ACCESS_KEY=said["CLINKCTL_TEST_S3_SECRET_KEY"], AWS_EC2_METADATA_DISABLED="true", CLINKCTL_TEST_BEAT=BEAT)
+                          AWS_SECRET_ACCESS_KEY=said["CLINKCTL_TEST_S3_SECRET_KEY"], AWS_EC2_METADATA_DISABLED="true")
         self.kills = self.undone = self.probes = 0
 
     def folder(self, prefix):
@@ -79,7 +79,7 @@ class StoreRound(ServerRound):
     def more(self):
         if self.state_there:
             self.state = "sink"
-        return "state: sink\n" * self.state_there + "commit_wait: 5s\n"
+        return f"state: sink\nlease: {LEASE}\n" * self.state_there + "commit_wait: 5s\n"
 
     def resume_args(self, rng):
         if self.state_there:

@@ -191,11 +191,19 @@ func (w *workspace) command(args string, env ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, name, strings.Fields(args)...)
 	cmd.Dir = w.dir
 	cmd.Env = append([]string{
-		"HOME=" + w.dir, "PATH=/usr/bin:/bin", "CLINKCTL_STATE=state", "CLINKCTL_TEST_BEAT=100ms",
+		"HOME=" + w.dir, "PATH=/usr/bin:/bin", "CLINKCTL_STATE=state", shortLease(),
 		"AWS_ENDPOINT_URL=" + w.store.url, "AWS_REGION=us-east-1", "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_ACCESS_KEY_ID=test-access-key", "AWS_SECRET_ACCESS_KEY=test-secret-key",
 	}, env...)
 	return cmd
+}
+
+// shortLease returns the variable that lets a run be taken over within a second.
+func shortLease() string {
+	if *recording == first { // which has no such setting
+		return "CLINKCTL_TEST_BEAT=100ms"
+	}
+	return "CLINKCTL_LEASE=1s"
 }
 
 // run runs the binary and requires the given exit code.

@@ -260,10 +260,9 @@ func (t *table) addRowArguments(op operation, row upsert.Op) {
 	}
 }
 
-// bind returns the prepared statement for the first n of ops, and puts their arguments in t.args.
-// It caches the statements, so the caller must not close them.
-func (t *table) bind(ctx context.Context, op operation, ops []upsert.Op) (statement *sql.Stmt, n int, err error) {
-	n = t.statementRows(op, ops)
+// bindArguments puts the arguments of the next statement in t.args, and returns how many of ops it takes.
+func (t *table) bindArguments(op operation, ops []upsert.Op) int {
+	n := t.statementRows(op, ops)
 	t.args = t.args[:0]
 	if op == updateRows || op == updateValues || op == moveRows {
 		t.addUpdateArguments(op, ops[:n])
@@ -272,7 +271,13 @@ func (t *table) bind(ctx context.Context, op operation, ops []upsert.Op) (statem
 			t.addRowArguments(op, row)
 		}
 	}
+	return n
+}
 
+// bind returns the prepared statement for the first n of ops, and puts their arguments in t.args.
+// It caches the statements, so the caller must not close them.
+func (t *table) bind(ctx context.Context, op operation, ops []upsert.Op) (statement *sql.Stmt, n int, err error) {
+	n = t.bindArguments(op, ops)
 	statement, err = t.prepared.get(ctx, t, shape{op, n})
 	return statement, n, err
 }

@@ -191,41 +191,49 @@ func (b *batch) inspectTables(ctx context.Context, db *database) error {
 
 	for _, t := range b.tables {
 		listed := b.listed[t.Table.Name]
-		t.root = byOID[listed.oid]
-		t.leaves = nil
-		t.Omitted = nil
-		t.Needs = changes.NeedsOf(t.Plan)
-		t.state = tableState{OID: listed.oid, Shape: t.Needs.Shape(), Leaves: map[string]leafState{}, Highest: t.root.Highest}
-		if key := t.UniqueKey(); key != nil {
-			t.state.Index = key.ID
-		}
-
+		var leaves []relationInfo
 		for _, s := range listed.stores {
 			if s.kind != partitionedTable {
-				leaf := byOID[s.oid]
-				if t.root.Kind == partitionedTable && t.Needs.Mirrored() {
-					leaf.Range = rangeOf(leaf.Levels)
-				}
-				t.leaves = append(t.leaves, leaf)
-				t.state.Leaves[s.oid] = leaf.leafState
+				leaves = append(leaves, byOID[s.oid])
 			}
 		}
-
-		for _, column := range t.root.Columns {
-			// Each leaf has its own record of a default for older rows.
-			column.Default = slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool {
-				return slices.ContainsFunc(leaf.Columns, func(c columnInfo) bool { return c.Name == column.Name && c.Default })
-			})
-			column.Omitted = column.Unlogged && mayOmit(t.Captured, column.Name)
-			if column.Omitted {
-				t.Omitted = append(t.Omitted, column.Name)
-			}
-			t.state.Columns = append(t.state.Columns, column.columnState)
-		}
-		t.Needs = t.Needs.Without(t.Omitted)
+		t.describe(byOID[listed.oid], leaves)
 	}
 
 	return err
+}
+
+// describe sets the table's root, leaves, state and omitted columns from their entries in the catalog.
+func (t *followed) describe(root relationInfo, leaves []relationInfo) {
+	t.root = root
+	t.leaves = nil
+	t.Omitted = nil
+	t.Needs = changes.NeedsOf(t.Plan)
+	t.state = tableState{OID: root.OID, Shape: t.Needs.Shape(), Leaves: map[string]leafState{}, Highest: root.Highest}
+	if key := t.UniqueKey(); key != nil {
+		t.state.Index = key.ID
+	}
+
+	for _, leaf := range leaves {
+		if root.Kind == partitionedTable && t.Needs.Mirrored() {
+			leaf.Range = rangeOf(leaf.Levels)
+		}
+		t.leaves = append(t.leaves, leaf)
+		t.state.Leaves[leaf.OID] = leaf.leafState
+	}
+
+	for _, column := range root.Columns {
+		// Each leaf has its own record of a default for older rows.
+		column.Default = slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool {
+			return slices.ContainsFunc(leaf.Columns, func(c columnInfo) bool { return c.Name == column.Name && c.Default })
+		})
+		column.Omitted = column.Unlogged && mayOmit(t.Captured, column.Name)
+		if column.Omitted {
+			t.Omitted = append(t.Omitted, column.Name)
+		}
+		t.state.Columns = append(t.state.Columns, column.columnState)
+	}
+	t.Needs = t.Needs.Without(t.Omitted)
 }
 
 // compare returns the reason why the logged changes are not enough to get from an earlier state to

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +20,7 @@ import (
 // Faults makes backends and stores misbehave on purpose, as a text says:
 //
 //	rules  = rule *( "," rule )
-//	rule   = call [ "[" to "]" ] [ "@" n [ "+" ] ] "=" action
+//	rule   = call [ "[" to "]" ] [ "/sub" subtask [ "-" checkpoint ] ] [ "@" n [ "+" ] ] "=" action
 //	call   = open | create | write | prepare | discard | inspect | publish | abort | put-note | note | visible | sweep |
 //	         probe | close | ready | appear | vanish | remove | store-list | store-stat | store-fingerprint | store-open | store-read
 //	action = deny             fails with EACCES, and nothing happens
@@ -35,7 +36,10 @@ import (
 // "@2" is the second such call that the rule sees, "@2+" that and all later ones; without it every one is meant. "[to]" is
 // for destinations, or paths of a store, that contain this text. Of several rules for one call the first decides.
 //
-//	abort=deny,publish[audit]@2=lost-reply
+//	abort=deny,publish[audit]@2=lost-reply,prepare[orders]/sub1-2=kill
+//
+// "/sub1" is for the artifacts of subtask 1, and "/sub1-2" for those of its checkpoint 2. Workers call in any order, so a
+// rule that must fire at a known point names a destination and an artifact, and counts only the calls of one worker.
 //
 // Calls are counted over everything that one Faults has wrapped. A fault that never fired is in Unused, so that a test
 // can notice.
@@ -48,7 +52,8 @@ type Faults struct {
 type rule struct {
 	text       string
 	call, to   string
-	n          int // 0: every call
+	artifact   string // such as sub1 or sub1-2; "" matches every call
+	n          int    // 0: every call
 	andLater   bool
 	action     string
 	path       string        // of hang
@@ -60,6 +65,8 @@ var (
 	faultyCalls = []string{"open", "create", "write", "prepare", "discard", "inspect", "publish", "abort", "put-note", "note",
 		"visible", "sweep", "probe", "close", "ready", "appear", "vanish", "remove", "store-list", "store-stat", "store-fingerprint", "store-open", "store-read"}
 	faultyActions = []string{"deny", "full", "fail", "lost-reply", "delay", "hang", "kill", "kill-after"}
+
+	artifactSuffix = regexp.MustCompile(`/sub\d+(-\d+)?$`)
 )
 
 // ErrFault is what calls fail with that a rule has made fail.
@@ -93,6 +100,10 @@ func parseRule(text string) (r *rule, err error) {
 		if r.n, err = strconv.Atoi(n); err != nil || r.n < 1 {
 			return nil, fmt.Errorf("%q is no number of a call", n)
 		}
+	}
+	if found := artifactSuffix.FindString(left); found != "" {
+		left = strings.TrimSuffix(left, found)
+		r.artifact = found[1:]
 	}
 	r.call = left
 	if name, to, ok := strings.Cut(left, "["); ok {
@@ -136,12 +147,13 @@ func (f *Faults) Unused() []string {
 func (f *Faults) Release() { close(f.released) }
 
 // match finds the rule for a call that is being made.
-func (f *Faults) match(call, to string) *rule {
+func (f *Faults) match(call, to, artifact string) *rule {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var found *rule
 	for _, r := range f.rules {
-		if r.call != call || !strings.Contains(to, r.to) {
+		isArtifact := r.artifact == "" || strings.HasPrefix(artifact+"-", r.artifact+"-")
+		if r.call != call || !strings.Contains(to, r.to) || !isArtifact {
 			continue
 		}
 		r.seen++
@@ -155,7 +167,12 @@ func (f *Faults) match(call, to string) *rule {
 
 // do makes a call, or what a rule makes of it.
 func (f *Faults) do(ctx context.Context, call, to string, happen func() error) error {
-	r := f.match(call, to)
+	return f.doFor(ctx, call, to, "", happen)
+}
+
+// doFor is do for a call that may concern an artifact, which is given as in a rule.
+func (f *Faults) doFor(ctx context.Context, call, to, artifact string, happen func() error) error {
+	r := f.match(call, to, artifact)
 	if r == nil {
 		return happen()
 	}

@@ -3,6 +3,7 @@ package stagetest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -36,14 +37,23 @@ type faultySink struct {
 	stage.Sink
 	faults *Faults
 	to     string
+	// artifact is set in the copies that forArtifact returns.
+	artifact string
+}
+
+// forArtifact returns a copy whose calls match the rules for an artifact.
+func (s *faultySink) forArtifact(subtask, checkpoint int) *faultySink {
+	scoped := *s
+	scoped.artifact = fmt.Sprintf("sub%d-%d", subtask, checkpoint)
+	return &scoped
 }
 
 func (s *faultySink) do(ctx context.Context, call string, happen func() error) error {
-	return s.faults.do(ctx, call, s.to, happen)
+	return s.faults.doFor(ctx, call, s.to, s.artifact, happen)
 }
 
 func (s *faultySink) Inspect(ctx context.Context, h runstate.Handle) (e stage.Evidence, err error) {
-	err = s.do(ctx, "inspect", func() (err error) {
+	err = s.forArtifact(h.Subtask, h.Checkpoint).do(ctx, "inspect", func() (err error) {
 		e, err = s.Sink.Inspect(ctx, h)
 		return err
 	})
@@ -54,11 +64,11 @@ func (s *faultySink) Inspect(ctx context.Context, h runstate.Handle) (e stage.Ev
 }
 
 func (s *faultySink) Publish(ctx context.Context, h runstate.Handle) error {
-	return s.do(ctx, "publish", func() error { return s.Sink.Publish(ctx, h) })
+	return s.forArtifact(h.Subtask, h.Checkpoint).do(ctx, "publish", func() error { return s.Sink.Publish(ctx, h) })
 }
 
 func (s *faultySink) Abort(ctx context.Context, h runstate.Handle) error {
-	return s.do(ctx, "abort", func() error { return s.Sink.Abort(ctx, h) })
+	return s.forArtifact(h.Subtask, h.Checkpoint).do(ctx, "abort", func() error { return s.Sink.Abort(ctx, h) })
 }
 
 func (s *faultySink) PutNote(ctx context.Context, name string, data []byte) error {
@@ -229,14 +239,15 @@ type faultyBytes struct {
 }
 
 func (s *faultyBytes) Create(ctx context.Context, a runstate.Artifact) (w stage.ByteWriter, err error) {
-	err = s.do(ctx, "create", func() (err error) {
+	scoped := s.forArtifact(a.Subtask, a.Checkpoint)
+	err = scoped.do(ctx, "create", func() (err error) {
 		w, err = s.bytes.Create(ctx, a)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &faultyByteWriter{w, &s.faultySink}, nil
+	return &faultyByteWriter{w, scoped}, nil
 }
 
 // Restage counts as a create call.
@@ -245,14 +256,15 @@ func (s *faultyBytes) Restage(ctx context.Context, a runstate.Artifact, lost run
 	if !ok {
 		return s.Create(ctx, a)
 	}
-	err = s.do(ctx, "create", func() (err error) {
+	scoped := s.forArtifact(a.Subtask, a.Checkpoint)
+	err = scoped.do(ctx, "create", func() (err error) {
 		w, err = r.Restage(ctx, a, lost)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &faultyByteWriter{w, &s.faultySink}, nil
+	return &faultyByteWriter{w, scoped}, nil
 }
 
 type faultyByteWriter struct {
@@ -302,14 +314,15 @@ type faultyStager struct {
 }
 
 func (s *faultyStager) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (w stage.Writer, err error) {
-	err = s.do(ctx, "create", func() (err error) {
+	scoped := s.forArtifact(a.Subtask, a.Checkpoint)
+	err = scoped.do(ctx, "create", func() (err error) {
 		w, err = s.stager.Open(ctx, a, schema)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &faultyWriter{w, &s.faultySink}, nil
+	return &faultyWriter{w, scoped}, nil
 }
 
 type faultyWriter struct {

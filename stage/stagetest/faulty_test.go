@@ -84,6 +84,16 @@ func TestFaultsFire(t *testing.T) {
 	}
 }
 
+func TestFaultsNameAnArtifact(t *testing.T) {
+	_, k, s := faulty(t, NewWorld(), "mem://audit", "publish[audit]/sub1-2=fail,publish/sub2=fail,publish[other]/sub0=fail")
+	for at, fails := range map[[2]int]bool{{0, 2}: false, {1, 1}: false, {1, 2}: true, {1, 20}: false, {2, 7}: true, {20, 1}: false} {
+		a := artifact(runA, at[0], at[1])
+		if err := s.Publish(t.Context(), k.stage(s, a, dataOf(a))); errors.Is(err, ErrFault) != fails {
+			t.Errorf("publish %s: %v", a.Name(), err)
+		}
+	}
+}
+
 func TestFaultsHang(t *testing.T) {
 	gate := filepath.Join(t.TempDir(), "gate")
 	faults, k, s := faulty(t, NewWorld(), "mem://a", "publish@1=hang,publish@2=hang:"+gate+",publish@3=delay:1ms")

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -44,6 +45,9 @@ func Main(args []string, w wiring.Wiring, s Streams) int {
 		a.formats = append(a.formats, k.Name)
 	}
 	root := newRootCommand(a)
+	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
+		addCompletions(a, root) // only on request, because cobra then keeps the commands for good
+	}
 	root.SetArgs(args)
 	cmd, err := checkCommandLine(root, args)
 	if err == nil {
@@ -104,7 +108,6 @@ func newRootCommand(a *app) *cobra.Command {
 	root.AddCommand(newInitCommand(a), newGuessCommand(a), newPreviewCommand(a), newBackendsCommand(a), newCompletionCommand(a), newManCommand(a))
 	root.AddCommand(newWorkerCommand(a), newHistoryCommand(a), newPositionCommand(a))
 	root.AddCommand(newDoctorCommand(a), newVerifyCommand(a), newGCCommand(a))
-	addCompletions(a, root)
 	addHelpTopics(a, root)
 	for _, cmd := range root.Commands() {
 		hideIdleFlags(cmd)

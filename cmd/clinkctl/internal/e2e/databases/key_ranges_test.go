@@ -45,10 +45,21 @@ func (db *database) rangeCommand(args ...string) []string {
 	return command
 }
 
-// killAt kills a command while it completes its nth checkpoint, which is then not journaled.
+// killAt kills a command while it completes the nth checkpoint of its only table, which is then not journaled.
 func (db *database) killAt(n int, args ...string) {
 	db.T.Helper()
-	db.Env["FAULTS"] = fmt.Sprintf("prepare@%d=kill", n)
+	db.killBy(fmt.Sprintf("prepare/sub0@%d=kill", n), args)
+}
+
+// killInTable is killAt for one table of many.
+func (db *database) killInTable(table string, n int, args ...string) {
+	db.T.Helper()
+	db.killBy(fmt.Sprintf("prepare[%s]@%d=kill", db.out()+table, n), args)
+}
+
+func (db *database) killBy(fault string, args []string) {
+	db.T.Helper()
+	db.Env["FAULTS"] = fault
 	if r := db.Wait(db.Start("clinkctl-faulty", args...)); r.Code != -1 {
 		db.T.Fatalf("the command was not killed, but exited with %d: %s", r.Code, r.Err)
 	}
@@ -162,7 +173,7 @@ func testRedefinedTable(t *testing.T, db *database) {
 // No lock outlasts a range, so a migration need not wait for the export.
 func testMigrationBetweenRanges(t *testing.T, db *database) {
 	db.fill(50)
-	p := db.startUntil("prepare@2", db.rangeCommand("--from-table", "t", "--key", "k")...)
+	p := db.startUntil("prepare/sub0-2", db.rangeCommand("--from-table", "t", "--key", "k")...)
 
 	db.exec("ALTER TABLE t DROP COLUMN name")
 	db.WriteFile("go", "")
@@ -174,7 +185,7 @@ func testMigrationBetweenRanges(t *testing.T, db *database) {
 // A range that gives way to a migration costs only its own checkpoint.
 func testRangeGivesWay(t *testing.T, db *database) {
 	db.fill(50)
-	p := db.startUntil("create@3", db.rangeCommand("--from-table", "t", "--key", "k", "--workers", "1", "--set", "yield_after=100ms")...)
+	p := db.startUntil("create/sub0-3", db.rangeCommand("--from-table", "t", "--key", "k", "--workers", "1", "--set", "yield_after=100ms")...)
 
 	db.exec("UPDATE t SET version = 1", "ALTER TABLE t ALTER version SET DEFAULT 7")
 	db.WriteFile("go", "")
@@ -210,8 +221,8 @@ func testRangesOfManyTables(t *testing.T, db *database) {
 
 	for _, subtasks := range []string{"1", "4"} {
 		args := db.rangeCommand("--from-tables", "*", "--key", "k", "--subtasks", subtasks)
-		db.killAt(3, args...)
-		db.killAt(4, "resume")
+		db.killInTable("t", 2, args...)
+		db.killInTable("t", 3, "resume")
 		db.call(0, args...)
 
 		for table, rows := range map[string]int{"t": 50, "keyless": 50, "small": 2, "nothing": 0} {
@@ -220,15 +231,15 @@ func testRangesOfManyTables(t *testing.T, db *database) {
 		db.call(0, "verify", args[2])
 	}
 
-	// A dropped table is a changed definition too. A second subtask could finish the table before the kill.
-	db.killAt(1, db.rangeCommand("--from-tables", "*", "--key", "k", "--subtasks", "1")...)
+	// A dropped table is a changed definition too.
+	db.killInTable("small", 1, db.rangeCommand("--from-tables", "*", "--key", "k")...)
 	db.exec("DROP TABLE small")
 	db.call(0, "resume").Says("starting the export again", "without a usable primary key")
 	equal(t, db.glob(db.out()+"small/*.ndjson"), "")
 
 	// A table that was read completely stays in the export.
 	db.exec("CREATE TABLE small (id int PRIMARY KEY)", "INSERT INTO small VALUES (1), (2)")
-	db.killAt(3, db.rangeCommand("--from-tables", "*", "--key", "k", "--subtasks", "1")...)
+	db.killInTable("t", 1, db.rangeCommand("--from-tables", "*", "--key", "k", "--subtasks", "1")...)
 	db.exec("DROP TABLE small")
 	db.call(0, "resume")
 	equal(t, len(versionsIn(t, db.glob(db.out()+"small/*.ndjson"))), 2)
@@ -279,7 +290,7 @@ func TestPostgresKeyRangesReadTheLargestTableLast(t *testing.T) {
 	db.Env["SOURCE"] = db.url
 	db.fill(50)
 	db.exec("CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1); ANALYZE t, u")
-	db.killAt(4, db.rangeCommand("--from-tables", "*", "--key", "k", "--subtasks", "1")...)
+	db.killInTable("t", 3, db.rangeCommand("--from-tables", "*", "--key", "k", "--subtasks", "1")...)
 
 	db.exec("ALTER TABLE u ADD more int")
 	db.call(0, "resume").Prints("51 rows")
@@ -292,7 +303,7 @@ func TestPostgresKeyRangesFollowPartitions(t *testing.T) {
 	db.Env["SOURCE"] = db.url
 	db.exec("CREATE TABLE t (id bigint PRIMARY KEY, version bigint, name text) PARTITION BY RANGE (id)", "CREATE TABLE rest PARTITION OF t DEFAULT")
 	db.fill(50)
-	db.killAt(3, db.rangeCommand("--from-tables", "*", "--key", "k")...)
+	db.killInTable("t", 3, db.rangeCommand("--from-tables", "*", "--key", "k")...)
 
 	db.exec(`CREATE TABLE high (LIKE t); INSERT INTO high SELECT * FROM t WHERE id >= 40; DELETE FROM t WHERE id >= 40;
 		ALTER TABLE t ATTACH PARTITION high FOR VALUES FROM (40) TO (99)`)

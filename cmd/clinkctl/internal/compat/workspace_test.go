@@ -192,6 +192,7 @@ func (w *workspace) command(args string, env ...string) *exec.Cmd {
 	cmd.Dir = w.dir
 	cmd.Env = append([]string{
 		"HOME=" + w.dir, "PATH=/usr/bin:/bin", "CLINKCTL_STATE=state", shortLease(),
+		"GOGC=400", // or the full build collects garbage throughout its start
 		"AWS_ENDPOINT_URL=" + w.store.url, "AWS_REGION=us-east-1", "AWS_EC2_METADATA_DISABLED=true",
 		"AWS_ACCESS_KEY_ID=test-access-key", "AWS_SECRET_ACCESS_KEY=test-secret-key",
 	}, env...)

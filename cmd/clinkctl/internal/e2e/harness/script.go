@@ -31,6 +31,10 @@ func RunScripts(t *testing.T, p testscript.Params) {
 		"tree": cmdTree, "rows": cmdRows, "sqlite": cmdSQLite, "offer": cmdOffer,
 	}
 	maps.Copy(cmds, p.Cmds)
+	// On some file systems, creating a file is slow after many deletions. So the scripts' directories
+	// are removed together.
+	p.WorkdirRoot = t.TempDir()
+
 	setup := p.Setup
 	p.Cmds, p.RequireExplicitExec, p.RequireUniqueNames = cmds, true, true
 	p.Setup = func(env *testscript.Env) error {
@@ -39,12 +43,28 @@ func RunScripts(t *testing.T, p testscript.Params) {
 		env.Setenv("GORACE", os.Getenv("GORACE")+" atexit_sleep_ms=0") // or the race detector delays every exit by a second
 		env.Setenv("GOGC", "400")                                      // as the real binary sets it for its start
 		env.Values[processKey{}] = map[string]*Process{}
-		if setup == nil {
-			return nil
+		if setup != nil {
+			if err := setup(env); err != nil {
+				return err
+			}
 		}
-		return setup(env)
+
+		script, err := os.ReadFile(scriptFile(p, env))
+		env.Values[residentKey{}] = newResident(script, env.Vars)
+		return err
 	}
 	testscript.Run(t, p)
+}
+
+// scriptFile returns the path of the script that is being set up.
+func scriptFile(p testscript.Params, env *testscript.Env) string {
+	name := strings.TrimPrefix(filepath.Base(env.WorkDir), "script-") + ".txtar"
+	for _, file := range p.Files {
+		if filepath.Base(file) == name {
+			return file
+		}
+	}
+	return filepath.Join(p.Dir, name)
 }
 
 // Timeout bounds every wait for an expected event. It only ends a test that hangs, so it is far
@@ -52,20 +72,36 @@ func RunScripts(t *testing.T, p testscript.Params) {
 const Timeout = 3 * time.Minute
 
 // cmdExits runs a command and checks its exit code, or "kill" for SIGKILL: exits 64 clinkctl
-// run.
+// run. Unlike exec, it need not start a process for clinkctl; see resident.go.
 func cmdExits(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) < 2 {
 		ts.Fatalf("usage: exits CODE COMMAND ...")
 	}
-	CheckExit(ts, ts.Exec(args[1], args[2:]...), args[0])
-	told := ts.ReadFile("stderr")
-	ts.Check(CheckSuggestions(ts.ReadFile("stdout") + told))
+	printed, told := runExpecting(ts, args[0], args[1], args[2:])
+	ts.Check(CheckSuggestions(printed + told))
 	if (args[0] == "3" || args[0] == "4") && !strings.Contains(told, "next: clinkctl ") && !strings.Contains(told, "see: clinkctl ") && !strings.Contains(told, `"command":"clinkctl `) {
 		ts.Fatalf("exit code %s without a suggested command", args[0])
 	}
 	if args[0] != "0" && args[0] != "kill" && told == "" {
 		ts.Fatalf("exit code %s without an error message", args[0])
 	}
+}
+
+// runExpecting runs a program, checks its exit code as CheckExit does, and returns its output.
+func runExpecting(ts *testscript.TestScript, want, program string, args []string) (stdout, stderr string) {
+	r := residentFor(ts, program)
+	if r == nil || want == "kill" {
+		CheckExit(ts, ts.Exec(program, args...), want)
+		return ts.ReadFile("stdout"), ts.ReadFile("stderr")
+	}
+
+	result := r.run(ts, args)
+	_, _ = ts.Stdout().Write(result.Stdout) // a buffer
+	_, _ = ts.Stderr().Write(result.Stderr)
+	if got := strconv.Itoa(result.Code); got != want {
+		ts.Fatalf("exit code %s, want %s", got, want)
+	}
+	return string(result.Stdout), string(result.Stderr)
 }
 
 // cmdOffer stores the command that follows a text on a line of stderr in a variable, for sh -c:

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/cli"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -20,6 +21,12 @@ import (
 
 // Header is the first line of a workspace's source.
 const Header = "id,name\n"
+
+// The variables that every workspace sets.
+const (
+	stateVariable    = "CLINKCTL_STATE"
+	metadataVariable = "AWS_EC2_METADATA_DISABLED"
+)
 
 // Workspace is one test's directory, with a source (orders.csv), a state directory and a private
 // environment. It changes nothing in the process, so tests can run in parallel.
@@ -38,7 +45,7 @@ type Workspace struct {
 func NewWorkspace(t *testing.T) *Workspace {
 	t.Helper()
 	w := &Workspace{T: t, Dir: t.TempDir()}
-	w.Env = map[string]string{"CLINKCTL_STATE": w.Path("state"), "AWS_EC2_METADATA_DISABLED": "true"}
+	w.Env = map[string]string{stateVariable: w.Path("state"), metadataVariable: "true"}
 	w.WriteSource(6, 3, 8)
 	return w
 }
@@ -62,6 +69,21 @@ func (w *Workspace) Call(with wiring.Wiring, args ...string) Result {
 	with.Environ = w.Environ
 	code := cli.Main(args, with, cli.Streams{Out: &out, Err: &err})
 	return w.result(args, code, out.String(), err.String())
+}
+
+// Run runs a command to completion. It starts a process only for a release (see Using), or for a variable
+// of Env that a connector may read from the process's own environment.
+func (w *Workspace) Run(args ...string) Result {
+	w.T.Helper()
+	needsProcess := w.release != ""
+	for name := range w.Env {
+		needsProcess = needsProcess || name != stateVariable && name != metadataVariable
+	}
+
+	if needsProcess {
+		return w.Wait(w.Start("clinkctl", args...))
+	}
+	return w.Call(production.Wiring(), args...)
 }
 
 // result checks the commands that a finished command has suggested, unless a release ran it.

@@ -120,12 +120,16 @@ func (f *fixture) batchRows(n int) string {
 
 func (f *fixture) exits(code int, args ...string) harness.Result {
 	f.T.Helper()
-	return f.ends(code, f.Start("clinkctl", args...))
+	return f.expect(code, f.Run(args...))
 }
 
 func (f *fixture) ends(code int, p *harness.Process) harness.Result {
 	f.T.Helper()
-	r := f.Wait(p)
+	return f.expect(code, f.Wait(p))
+}
+
+func (f *fixture) expect(code int, r harness.Result) harness.Result {
+	f.T.Helper()
 	if r.Code != code || strings.Contains(r.Out+r.Err, password) {
 		f.T.Fatalf("%v: exit %d, want %d and no password\n%s%s", r.Args, r.Code, code, r.Out, r.Err)
 	}

@@ -34,9 +34,9 @@ var (
 // foreseen returns what plan says about an interrupted run.
 func (w *mirrorWorld) foreseen(id runstate.Token) (action string) {
 	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
-		_, found, err := e.Catalog.Sources().Find(w.t.Context(), p)
+		_, found, err := e.Catalog.Sources().Find(w.context(), p)
 		must(w.t, err)
-		runs, err := e.Interrupted(w.t.Context(), p, w.key(), 0, &found)
+		runs, err := e.Interrupted(w.context(), p, w.key(), 0, &found)
 		must(w.t, err)
 		if i := slices.IndexFunc(runs, func(r pipeline.InterruptedRun) bool { return r.Run == id }); i >= 0 {
 			action = string(runs[i].Action)
@@ -206,7 +206,7 @@ func TestStoppedCommandDecidesNothing(t *testing.T) {
 				stop()
 			}
 		}
-		if r := w.expect(e.Run(t.Context(), p, "", 0), pipeline.Incomplete); r.State().Decision != runstate.Undecided {
+		if r := w.expect(e.Run(w.context(), p, "", 0), pipeline.Incomplete); r.State().Decision != runstate.Undecided {
 			t.Errorf("the decision is %q", r.State().Decision)
 		}
 	})

@@ -33,7 +33,7 @@ func TestLaterStepsOfABacklogCostNoMore(t *testing.T) {
 	var steps []cost
 	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
 		e.OnRun = func(string) { steps = append(steps, cost{int(operations.Swap(0)), pipeline.CachedRuns(e)}) }
-		w.expect(e.Run(t.Context(), p, "", 0), pipeline.Done)
+		w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
 	})
 	w.checkEqual()
 

@@ -59,7 +59,7 @@ func (w *mirrorWorld) killedAfter(is func(runstate.Record) bool) (killed *mirror
 				killed = w.fork()
 			}
 		}
-		e.Run(w.t.Context(), p, w.key(), 0)
+		e.Run(w.context(), p, w.key(), 0)
 	})
 	if killed == nil {
 		w.t.Fatalf("the run has not journaled such a record:\n%s", w.log)
@@ -71,7 +71,7 @@ func (w *mirrorWorld) killedAfter(is func(runstate.Record) bool) (killed *mirror
 func (w *mirrorWorld) declareLost(stopped pipeline.Result) {
 	w.t.Helper()
 	w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
-		if r := e.ResolveAll(w.t.Context(), stopped.Run, "", runstate.AsLost, "test"); r.Pending > 0 {
+		if r := e.ResolveAll(w.context(), stopped.Run, "", runstate.AsLost, "test"); r.Pending > 0 {
 			w.t.Fatalf("resolve has left %d artifacts pending: %s", r.Pending, r.Error)
 		}
 	})
@@ -85,7 +85,7 @@ func (w *mirrorWorld) moveTo(position string) {
 	w.t.Helper()
 	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
 		p.Amendment = &plan.Amendment{MoveTo: position}
-		w.expect(e.Run(w.t.Context(), p, "", 0), pipeline.Done)
+		w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
 	})
 }
 

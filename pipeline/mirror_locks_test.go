@@ -147,14 +147,14 @@ func TestStoppedWaitForALockKeepsTheChanges(t *testing.T) {
 
 		var results []pipeline.Result
 		w.command(func(e *pipeline.Engine, p pipeline.Plan) {
-			stopped, stop := context.WithCancel(w.t.Context())
+			stopped, stop := context.WithCancel(w.context())
 			defer stop()
 			e.Stop = stopped.Done()
 			e.Patience.Sleep = func(ctx context.Context, d time.Duration) error {
 				stop()
 				return w.clock.Sleep(ctx, d)
 			}
-			results = e.Run(w.t.Context(), p, "", 0)
+			results = e.Run(w.context(), p, "", 0)
 		})
 		w.expect(results, pipeline.Unavailable, "stopped while waiting for a lock")
 		w.expectFreshness("orders", features.MirrorFollowing, exported)

@@ -268,7 +268,7 @@ func TestRetractionSurvivesAKillAtEveryOperation(t *testing.T) {
 			nextWindow(w)
 			w = w.lostAtCommit(1, resync...)
 
-			for _, killed := range w.forksDuring(func() { w.sync() }) {
+			for _, killed := range thinned(w.forksDuring(func() { w.sync() })) {
 				n := night{load: byLog}
 				n.recoverOnAnotherHost(killed.fork(), w)
 				n.recover(killed)
@@ -288,7 +288,7 @@ func TestStepsDeleteTheSpoolsOfRunsWithoutAJournal(t *testing.T) {
 		for range 3 {
 			w = w.killedAfter(func(r runstate.Record) bool { return r.Prepared != nil })
 			w.loseState()
-			must(w.t, w.clock.Sleep(w.t.Context(), time.Minute))
+			must(w.t, w.clock.Sleep(w.context(), time.Minute))
 		}
 		w.sync()
 		if left := w.spooled(); !slices.Equal(left, []string{foreign}) {

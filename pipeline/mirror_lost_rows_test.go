@@ -54,7 +54,7 @@ func TestEmptiedMirrorIsCopied(t *testing.T) {
 					w.editMirror("orders", truncate)
 				}
 			}
-			w.expect(e.Run(w.t.Context(), p, "", 0), pipeline.Done)
+			w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
 		})
 		w.sync("it was emptied or recreated")
 	})
@@ -157,7 +157,7 @@ func TestRowsDeclaredLostStayAFinding(t *testing.T) {
 		stopped := w.run(pipeline.NeedsIntervention, "--as lost")
 		run := runstate.Token(strings.Fields(stopped.Next)[2])
 		w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
-			e.ResolveAll(w.t.Context(), run, "", runstate.AsLost, "test")
+			e.ResolveAll(w.context(), run, "", runstate.AsLost, "test")
 		})
 
 		w.loseHost()

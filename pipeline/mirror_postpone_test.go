@@ -47,7 +47,7 @@ func TestPostponedTableReturnsByItself(t *testing.T) {
 		w.setFault("orders", f)
 		first := w.runPostponing("has been stale since")
 		for _, changes := range []func(*mirrorWorld){trade, func(*mirrorWorld) {}} {
-			_ = w.clock.Sleep(w.t.Context(), time.Hour)
+			_ = w.clock.Sleep(w.context(), time.Hour)
 			changes(w)
 			if again := w.runPostponing(); !again.Since.Equal(first.Since) {
 				w.t.Fatalf("it was stale since %v, and now is since %v", first.Since, again.Since)
@@ -140,7 +140,7 @@ func TestExpensiveFailureBacksOff(t *testing.T) {
 	w.setFault("orders", rejectedRows)
 	w.mem.OnOp(func(op vfs.Op) vfs.Fault {
 		if readsDatabase(op) && strings.Contains(op.Path, "source scan orders") {
-			_ = w.clock.Sleep(w.t.Context(), 10*time.Minute)
+			_ = w.clock.Sleep(w.context(), 10*time.Minute)
 		}
 		return vfs.Fault{}
 	})
@@ -154,7 +154,7 @@ func TestExpensiveFailureBacksOff(t *testing.T) {
 	atOnce.job["on_table_error"] = "fail"
 	atOnce.sync()
 
-	_ = w.clock.Sleep(w.t.Context(), 2*time.Hour)
+	_ = w.clock.Sleep(w.context(), 2*time.Hour)
 	w.sync()
 }
 

@@ -14,9 +14,9 @@ import (
 
 // tryPrune lets two hours pass, and runs gc --prune --yes --keep-journals 0.
 func (w *mirrorWorld) tryPrune() (found []pipeline.Leftover, err error) {
-	must(w.t, w.clock.Sleep(w.t.Context(), 2*time.Hour))
+	must(w.t, w.clock.Sleep(w.context(), 2*time.Hour))
 	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
-		found, err = e.GC(w.t.Context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.GCOptions{Remove: true, Prune: true}, &pipeline.Activity{})
+		found, err = e.GC(w.context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.GCOptions{Remove: true, Prune: true}, &pipeline.Activity{})
 	})
 	return found, err
 }
@@ -37,7 +37,7 @@ func (w *mirrorWorld) prune() {
 	}
 
 	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
-		v, err := e.Verify(w.t.Context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.VerifyOptions{}, &pipeline.Activity{})
+		v, err := e.Verify(w.context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.VerifyOptions{}, &pipeline.Activity{})
 		if err != nil || len(v.Problems) > 0 {
 			w.t.Errorf("verify: %+v, %v", v.Problems, err)
 		}
@@ -123,10 +123,16 @@ func TestPruneSurvivesAKillAtEveryOperation(t *testing.T) {
 
 // forksDuring returns the worlds that a kill before each modifying operation of a command leaves.
 func (w *mirrorWorld) forksDuring(command func()) (killed []*mirrorWorld) {
+	var previous vfs.Op
 	w.mem.OnOp(func(op vfs.Op) vfs.Fault {
-		if op.Modifies() || modifiesDatabase(op) {
+		if !op.Modifies() && !modifiesDatabase(op) {
+			return vfs.Fault{}
+		}
+
+		if !leavesSameState(previous) {
 			killed = append(killed, w.fork())
 		}
+		previous = op
 		return vfs.Fault{}
 	})
 	command()

@@ -46,7 +46,7 @@ func (w *mirrorWorld) killAfterAltering() {
 	var altered *mirrorWorld
 	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
 		e.OnRun = func(string) { altered = w.fork() }
-		w.expect(e.Run(w.t.Context(), p, "", 0), pipeline.Done)
+		w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
 	})
 	if !strings.Contains(w.log, "altered the table") {
 		w.t.Fatalf("no table was altered:\n%s", w.log)

@@ -57,7 +57,7 @@ func (w *mirrorWorld) trySteps(after func(step int), resync ...string) (results 
 			w.checkCompleteTables(s.Begun)
 			after(steps)
 		}
-		results = e.Run(w.t.Context(), p, "", 0)
+		results = e.Run(w.context(), p, "", 0)
 	})
 	return results, steps
 }

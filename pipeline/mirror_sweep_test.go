@@ -1,6 +1,7 @@
 package pipeline_test
 
 import (
+	"iter"
 	"os"
 	"strings"
 	"testing"
@@ -186,12 +187,32 @@ func (n night) checkConsistent(w *mirrorWorld) {
 }
 
 // sampleOperations returns the first operation to try, from 1, and the distance to the next. With -long, that is
-// all of them. Otherwise -seed selects the sample.
+// all of them. Otherwise -seed selects the sample, which -short thins out.
 func sampleOperations(distance int) (first, step int) {
 	if *long {
 		return 1, 1
 	}
+	if testing.Short() {
+		distance *= 5
+	}
 	return 1 + int(*seed)%distance, distance
+}
+
+// thinned returns the indexes and items of a sweep: all of them, or with -short a sample.
+func thinned[T any](items []T) iter.Seq2[int, T] {
+	return func(yield func(int, T) bool) {
+		first, step := sampleOperations(1)
+		for i := first - 1; i < len(items); i += step {
+			if !yield(i, items[i]) {
+				return
+			}
+		}
+	}
+}
+
+// leavesSameState reports whether a kill after an operation is the same as one before it.
+func leavesSameState(op vfs.Op) bool {
+	return op.Name == vfs.OpSync || op.Name == vfs.OpSyncDir || op.Name == vfs.OpWriteBack
 }
 
 // checkAt runs a check, and names the operation if it fails.
@@ -207,7 +228,8 @@ func checkAt(t *testing.T, what string, op vfs.Op, check func()) {
 
 // TestMirrorSurvivesAKillAtEveryOperation kills a run before each operation that modifies a file or a
 // database. That is also right after the one before, whose reply it thus never acts on. A sample of the
-// kills also deletes the spools, or those and the state, or is a power loss.
+// kills also deletes the spools, or those and the state, or is a power loss. With -short, only a sample
+// of the operations on files gets a kill.
 func TestMirrorSurvivesAKillAtEveryOperation(t *testing.T) {
 	t.Parallel()
 	eachNight(t, func(w *mirrorWorld, n night) {
@@ -226,7 +248,7 @@ func TestMirrorSurvivesAKillAtEveryOperation(t *testing.T) {
 		first, step := sampleOperations(4)
 		for i, f := range killed {
 			isSampled := (i+first)%step == 0
-			if isSampled || modifiesDatabase(ops[i]) {
+			if isSampled || modifiesDatabase(ops[i]) && !testing.Short() {
 				checkAt(w.t, "a kill that deletes the spools", ops[i], func() { n.recoverWithoutSpools(f.fork()) })
 				if n.load.name == byLog.name {
 					checkAt(w.t, "a lost host", ops[i], func() { n.recoverOnAnotherHost(f.fork(), w) })
@@ -235,7 +257,12 @@ func TestMirrorSurvivesAKillAtEveryOperation(t *testing.T) {
 			if isSampled {
 				checkAt(w.t, "a power loss", ops[i], func() { n.recover(f.fork().afterPowerLoss(*seed + uint64(i))) })
 			}
-			checkAt(w.t, "a kill", ops[i], func() { n.recover(f) })
+
+			isRepeated := i > 0 && leavesSameState(ops[i-1])
+			isLeftOut := testing.Short() && !isSampled && !modifiesDatabase(ops[i])
+			if !isRepeated && !isLeftOut {
+				checkAt(w.t, "a kill", ops[i], func() { n.recover(f) })
+			}
 		}
 		w.t.Logf("%d operations", len(ops))
 	})

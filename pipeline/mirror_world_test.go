@@ -2,7 +2,9 @@ package pipeline_test
 
 import (
 	"bytes"
+	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io/fs"
 	"log/slog"
@@ -17,6 +19,7 @@ import (
 	"github.com/clinkctl/clinkctl/format/csv"
 	"github.com/clinkctl/clinkctl/format/lines"
 	"github.com/clinkctl/clinkctl/format/parquet"
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -25,6 +28,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
+
+var width = flag.Int("width", batch.Width, "how many tables of a mirror's test work at once")
 
 // settings are the keys of a job file.
 type settings = map[string]any
@@ -80,6 +85,10 @@ func newMirrorWorld(t *testing.T, l load) *mirrorWorld {
 	w.stale = map[string]bool{}
 	return w
 }
+
+// context returns the context of a command. With -width 1, a lock that two tables share hangs the test
+// unless it is one of package batch.
+func (w *mirrorWorld) context() context.Context { return batch.LimitWidth(w.t.Context(), *width) }
 
 // newShop returns a world with two tables, whose job has not run yet.
 func newShop(t *testing.T, l load) *mirrorWorld {
@@ -234,7 +243,7 @@ func (w *mirrorWorld) try(resync ...string) (results []pipeline.Result) {
 		if resync != nil {
 			p.Incremental.Changes.Resync = resync
 		}
-		results = e.Run(w.t.Context(), p, w.key(), 0)
+		results = e.Run(w.context(), p, w.key(), 0)
 	})
 	return results
 }

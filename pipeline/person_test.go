@@ -106,7 +106,7 @@ func (p *person) decided(open []runstate.Token) map[runstate.Token]bool {
 	decided := map[runstate.Token]bool{}
 	for _, id := range open {
 		p.w.fork().command(func(e *pipeline.Engine, _ pipeline.Plan) {
-			r := e.Resume(p.w.t.Context(), []string{string(id)}, pipeline.ResumeOptions{CommitOnly: true})[0]
+			r := e.Resume(p.w.context(), []string{string(id)}, pipeline.ResumeOptions{CommitOnly: true})[0]
 			decided[id] = r.Run == id && r.State().Decision == runstate.Commit
 		})
 	}
@@ -166,7 +166,7 @@ func (p *person) run(open []runstate.Token) (asked func(runstate.Token) bool) {
 			}
 			return vfs.Fault{}
 		})
-		results = e.Run(p.w.t.Context(), plan, p.cmd.key, 0)
+		results = e.Run(p.w.context(), plan, p.cmd.key, 0)
 		p.w.mem.OnOp(nil)
 	})
 	own := results[len(results)-1]

@@ -90,7 +90,7 @@ func (c commandLine) stoppedAt(w *mirrorWorld, is func(runstate.Record) bool, ct
 				stop()
 			}
 		}
-		w.expect(e.Run(w.t.Context(), p, w.key(), 0), pipeline.Incomplete)
+		w.expect(e.Run(w.context(), p, w.key(), 0), pipeline.Incomplete)
 	})
 	return id
 }
@@ -167,14 +167,14 @@ func (w *mirrorWorld) incomplete() (open []runstate.Token) {
 
 func (w *mirrorWorld) resume(names ...string) (results []pipeline.Result) {
 	w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
-		results = e.Resume(w.t.Context(), names, pipeline.ResumeOptions{})
+		results = e.Resume(w.context(), names, pipeline.ResumeOptions{})
 	})
 	return results
 }
 
 func (w *mirrorWorld) abandon(id runstate.Token) (results []pipeline.Result) {
 	w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
-		results = []pipeline.Result{e.Abandon(w.t.Context(), id, "test")}
+		results = []pipeline.Result{e.Abandon(w.context(), id, "test")}
 	})
 	return results
 }

@@ -53,7 +53,7 @@ func watchOverall(w *mirrorWorld, steps int) (seen []pipeline.Overall) {
 			}
 		}
 
-		for _, r := range e.Run(w.t.Context(), p, "", 0) {
+		for _, r := range e.Run(w.context(), p, "", 0) {
 			w.t.Log(r.Code, r.Error)
 		}
 		sample()

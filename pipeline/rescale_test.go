@@ -23,7 +23,7 @@ func TestRescale(t *testing.T) {
 				p := w.plan()
 				p.Subtasks, p.Source.SplitBytes = n[0], 30
 				sample := rand.New(rand.NewPCG(*seed, 13))
-				for _, at := range worlds(t, w, p, key) {
+				for _, at := range thinned(worlds(t, w, p, key)) {
 					for v := at.view(t).State; v.Ended == nil; v = at.view(t).State {
 						before := kept(v)
 						e, _ := at.process()

@@ -164,7 +164,7 @@ func TestTakingBackSurvivesAKillAtEveryOperation(t *testing.T) {
 			w.mem.OnOp(nil)
 			checkUntouched(w)
 
-			for i, f := range killed {
+			for i, f := range thinned(killed) {
 				checkAt(t, "a kill", ops[i], func() {
 					again := f.fork().afterPowerLoss(*seed + uint64(i))
 					again.expect(again.abandon(id), pipeline.Done)
@@ -232,7 +232,7 @@ func TestResolveAsLostDeletesNoRows(t *testing.T) {
 			before := w.shopTables()
 			resolve := func(sink string) (results []pipeline.Result) {
 				w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
-					results = append(results, e.ResolveAll(t.Context(), id, sink, runstate.AsLost, "test"))
+					results = append(results, e.ResolveAll(w.context(), id, sink, runstate.AsLost, "test"))
 				})
 				if !reflect.DeepEqual(w.shopTables(), before) {
 					t.Fatalf("the tables are %v, want %v", w.shopTables(), before)

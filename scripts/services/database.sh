@@ -39,6 +39,16 @@ certificates() {
     -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE
 }
 
+# has_replica reports whether a server gets a replica, which repeats all of its work.
+has_replica() { [ "${REPLICA:-yes}" = yes ]; }
+
+# write_password FILE stores the password test-secret as a SCRAM verifier with one iteration, instead
+# of the 4,096 that each of the tests' logins would otherwise compute.
+write_password() {
+  # shellcheck disable=SC2016 # the dollar signs are separators
+  run tee "$1" <<<'SCRAM-SHA-256$1:Y2xpbmtjdGwtdGVzdGluZw==$J9Z2CuW3umKSWRZr4RBgr0xabjC1y5M3+6l4Cuv3LJE=:CwywxRA7Cc3f7F8kP7NAOC1U9EdHZGkRo/X3LUbmTC8='
+}
+
 # start_mysql SERVER CLIENT REPLICATE OPTION... starts a primary from $data/primary and a replica
 # from a copy of it. REPLICATE is the statement that connects them, up to the port number.
 # With MYSQL_BINLOG=full, the log has all that change capture needs.
@@ -49,8 +59,8 @@ start_mysql() {
   read -ra ports < <("$services/ports" 2)
   certificates
   rm -f "$data/primary/auto.cnf"
-  run cp -a primary replica
-  for i in 0 1; do
+  if has_replica; then run cp -a primary replica; else names=(primary); fi
+  for i in "${!names[@]}"; do
     spawn "$1" --no-defaults --datadir="$data/${names[i]}" --socket="$data/${names[i]}.sock" \
       --tmpdir="$data" --bind-address=127.0.0.1 --port="${ports[i]}" --server-id=$((i + 1)) --read-only="$i" \
       --log-bin=binlog --binlog-format=ROW --sync-binlog=0 "${log_options[@]}" \
@@ -60,8 +70,11 @@ start_mysql() {
     "${client[@]}" -S "$data/${names[i]}.sock" -e "SET sql_log_bin = 0; CREATE DATABASE replicated;
       CREATE USER clink IDENTIFIED BY 'test-secret'; GRANT ALL ON *.* TO clink WITH GRANT OPTION"
   done
-  "${client[@]}" -S "$data/replica.sock" -e "$3${ports[0]}; START REPLICA"
-  echo "export CLINKCTL_TEST_MYSQL=127.0.0.1:${ports[0]} CLINKCTL_TEST_MYSQL_REPLICA=127.0.0.1:${ports[1]}"
+  if has_replica; then
+    "${client[@]}" -S "$data/replica.sock" -e "$3${ports[0]}; START REPLICA"
+    echo "export CLINKCTL_TEST_MYSQL_REPLICA=127.0.0.1:${ports[1]}"
+  fi
+  echo "export CLINKCTL_TEST_MYSQL=127.0.0.1:${ports[0]}"
   printf 'export CLINKCTL_TEST_MYSQL_DIR=%q CLINKCTL_TEST_MYSQL_CLIENT=%q\n' "$data" "$(command -v "$2")"
 }
 

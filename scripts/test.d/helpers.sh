@@ -27,14 +27,21 @@ integration() {
     skip=$2${skip:+|$skip}
     shift 2
   fi
-  gotest -count=1 -tags "integration,$build_tag" -skip "$skip" "$@"
+  TMPDIR=${files:-${TMPDIR:-/tmp}} gotest -count=1 -tags "integration,$build_tag" -skip "$skip" "$@"
 }
 
 # integration_long ARG... adds the tests tagged long, and prints the results that they log.
 integration_long() { gotest -count=1 -tags "integration,long,$build_tag" -timeout 3h -v "$@"; }
 
+# files_in_memory makes the rest of a stage keep its tests' files beside the data of its servers. A stage
+# that tests destinations of files must not, because clinkctl treats one in memory differently.
+files_in_memory() {
+  [ -n "${CLINKCTL_TEST_DATA:-}" ] || return 0
+  files=$(mktemp -d "$CLINKCTL_TEST_DATA/clinkctl-files-XXXXXX")
+  ln -s "$files" "${work:?}/files"
+}
+
 # keep_databases_in_memory moves the data of database servers to /dev/shm, if that has 8 GiB free.
-# The tests' own files stay on disk, because clinkctl treats a destination in memory differently.
 keep_databases_in_memory() {
   local free_kib
   free_kib=$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $4 }') || return 0
@@ -42,8 +49,10 @@ keep_databases_in_memory() {
 }
 
 # serve NAME starts scripts/services/NAME and exports its variables. The server stops with the stage.
+# A database gets its replica only with REPLICA=yes.
 serve() {
   local dir
+  local -x REPLICA=${REPLICA:-no}
   dir=$(mktemp -d "${work:?}/server-XXXXXX")
   echo "$1" >"$dir.name"
   need curl
@@ -57,7 +66,7 @@ serve() {
 # serve_postgres starts a PostgreSQL server that allows change capture.
 serve_postgres() { POSTGRES_WAL_LEVEL=logical serve postgres; }
 
-# stop_servers DIR stops the servers that were started directly below DIR.
+# stop_servers DIR stops the servers that were started directly below DIR, and frees its files in memory.
 stop_servers() {
   local file
   for file in "$1"/server-*.name; do
@@ -65,6 +74,7 @@ stop_servers() {
     "scripts/services/$(cat "$file")" stop "${file%.name}" || true
     rm -f "$file"
   done
+  if [ -L "$1/files" ]; then rm -rf "$(readlink "$1/files")" "$1/files"; fi
 }
 
 # with_binary SCRIPT ARG... runs a script that checks clinkctl with independent Python readers.

@@ -3,6 +3,7 @@
 changes_e2e=./cmd/clinkctl/internal/e2e/changes
 
 default:changes() {
+  files_in_memory
   serve_postgres
   serve pgbouncer
   serve mariadb
@@ -10,6 +11,7 @@ default:changes() {
 }
 
 binlog_suite() {
+  files_in_memory
   serve_postgres
   MYSQL_BINLOG=full serve "$1"
   integration -parallel 4 -run '^TestBinlog' $changes_e2e

@@ -3,6 +3,7 @@
 cloud_e2e=./cmd/clinkctl/internal/e2e/cloud
 
 default:cloud() {
+  files_in_memory
   full_build
   serve fake-gcs
   serve azurite

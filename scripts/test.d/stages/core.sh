@@ -36,6 +36,10 @@ default:race() {
   # The other tests repeat these code paths at each fault point; --long race runs them all.
   gotest -race -short -run 'Workers|EveryFormat|Two|Concurrent|Stalled|TakenOver|Stop|Progress|Wait' ./pipeline
   gotest -race -run InParallel ./format/parquet
+
+  local tested # the other packages would only be compiled
+  mapfile -t tested < <(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./internal/...)
+  gotest -race -short "${tested[@]}"
 }
 
 # The tests on servers kill most of the processes that they start, so an exit code cannot report a race. Files do.
@@ -45,7 +49,15 @@ log_races() {
 }
 
 # The coordinator's rules get wider sweeps than those of the stage quick. --long unit widens all.
-default:unit() { gotest ./pipeline/... ./publish; }
+default:unit() {
+  gotest ./pipeline/... ./publish
+  gotest -short -timeout 10m -run "$(mirror_tests)" -skip AtEveryOperation ./pipeline -width 1
+}
+
+# mirror_tests prints a pattern for the tests on the doubles of tables and logs.
+mirror_tests() {
+  echo "^($(grep -hoP '^func \KTest\w+' pipeline/{mirror_*,take_back}_test.go | paste -sd'|'))\$"
+}
 
 default:model() { go test -C model -json ./... | go run ./scripts/gotest; }
 
@@ -68,7 +80,7 @@ long:race() {
 long:race-postgres() {
   local status=0 e2e=./cmd/clinkctl/internal/e2e
   log_races
-  serve_postgres
+  REPLICA=yes serve_postgres
   serve pgbouncer
   serve mariadb # the second mirror of change capture
   integration -skip '^TestUpgrade|^TestBinlog' -race -timeout 1h -parallel 4 $e2e/changes || status=1
@@ -85,7 +97,7 @@ long:race-mysql() {
   local status=0 e2e=./cmd/clinkctl/internal/e2e
   log_races
   serve_postgres
-  MYSQL_BINLOG=full MYSQL_VERSION=8.4 serve mysql
+  REPLICA=yes MYSQL_BINLOG=full MYSQL_VERSION=8.4 serve mysql
   integration -race -timeout 1h -parallel 4 -run '^TestBinlog' $e2e/changes || status=1
   integration -race -timeout 1h -parallel 4 -run '^Test(MySQL|Postgres)' $e2e/upserts || status=1
   if cat "$work"/race.* 2>/dev/null; then status=1; fi

@@ -4,21 +4,21 @@ databases_e2e=./cmd/clinkctl/internal/e2e/databases
 database_sources=./pipeline/source/internal/sqldb
 
 default:postgres() {
-  serve_postgres
+  REPLICA=yes serve_postgres
   serve pgbouncer
   serve versitygw
   integration -run '^TestPostgres' $databases_e2e $database_sources
 }
 
 mysql_suite() {
-  serve "$1"
+  REPLICA=yes serve "$1"
   serve versitygw
   integration -run '^TestMySQL' $databases_e2e $database_sources
 }
 
 default:mariadb() {
   serve_postgres # the source of one test
-  serve mariadb
+  REPLICA=yes serve mariadb
   serve versitygw
   integration -run '^TestMySQL|FromPostgresToMySQL$' $databases_e2e $database_sources
 }

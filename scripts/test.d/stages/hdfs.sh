@@ -4,11 +4,13 @@ hdfs_e2e=./cmd/clinkctl/internal/e2e/hdfs
 webhdfs_e2e=./cmd/clinkctl/internal/e2e/webhdfs
 
 default:hdfs() {
+  files_in_memory
   [ -n "${CLINKCTL_TEST_HDFS:-}" ] || serve hdfs
   integration -parallel 8 ./stage/hdfs $hdfs_e2e
 }
 
 default:webhdfs() {
+  files_in_memory
   [ -n "${CLINKCTL_TEST_WEBHDFS:-}" ] || serve hdfs
   integration -parallel 8 ./stage/webhdfs/... $webhdfs_e2e
 }

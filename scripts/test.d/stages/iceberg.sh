@@ -10,6 +10,7 @@ serve_iceberg() {
 }
 
 default:iceberg() {
+  files_in_memory
   serve_iceberg
   integration -skip '^Test(KilledMaintenance|Bucket)$' ./stage/iceberg $iceberg_e2e
   serve_postgres

@@ -3,6 +3,7 @@
 pgsink_e2e=./cmd/clinkctl/internal/e2e/pgsink
 
 default:postgres-sink() {
+  files_in_memory
   serve postgres-sink
   serve pgbouncer
   integration $pgsink_e2e

@@ -3,6 +3,7 @@
 s3_e2e=./cmd/clinkctl/internal/e2e/s3
 
 default:s3() {
+  files_in_memory
   [ -n "${CLINKCTL_TEST_S3:-}" ] || serve versitygw
   integration ./stage/s3/... ./runstate/objects/... $s3_e2e
 }

@@ -3,6 +3,7 @@
 sftp_e2e=./cmd/clinkctl/internal/e2e/sftp
 
 default:sftp() {
+  files_in_memory
   need gpg gnupg
   serve sftp
   integration -skip '^TestConformance$/^(rclone|ProFTPD)$|^TestKillFixedName$' -parallel 8 ./stage/sftp $sftp_e2e

@@ -3,6 +3,7 @@
 temporal_e2e=./cmd/clinkctl/internal/e2e/temporal
 
 conda:temporal() {
+  files_in_memory
   full_build
   serve temporal
   serve versitygw

@@ -2,6 +2,7 @@
 
 default:redis() { upsert_suite redis TestRedis; }
 default:cassandra() {
+  files_in_memory
   serve cassandra
   integration -parallel 6 -run ^TestCassandra ./cmd/clinkctl/internal/e2e/upserts
   integration ./stage/cassandra

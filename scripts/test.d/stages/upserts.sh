@@ -2,6 +2,7 @@
 
 # upsert_suite SERVICE TEST runs a connector's tests. They mostly wait, so many run at once.
 upsert_suite() {
+  files_in_memory
   serve "$1"
   integration -parallel 6 -run "^$2" ./cmd/clinkctl/internal/e2e/upserts
 }
@@ -14,12 +15,12 @@ upsert_kills() {
 
 default:upsert-postgres() { upsert_suite postgres TestPostgres; }
 default:upsert-mariadb() {
-  upsert_suite mariadb 'Test(MySQL|MariaDB)'
+  REPLICA=yes upsert_suite mariadb 'Test(MySQL|MariaDB)'
   integration ./stage/mysql
 }
 
 upsert_mysql() {
-  upsert_suite mysql TestMySQL
+  REPLICA=yes upsert_suite mysql TestMySQL
   integration ./stage/mysql
 }
 

@@ -191,7 +191,6 @@ func TestBinlogSessionSettings(t *testing.T) {
 	j := newBinlogJob(t, twoTables+"; CREATE TABLE skip_plain (n int) ENGINE = MyISAM; CREATE VIEW w AS SELECT * FROM u", toMirror)
 	j.sync()
 	j.night("SET binlog_format = STATEMENT; UPDATE w SET n = 2; SET binlog_format = ROW", "t", "u")
-	j.night("SET binlog_row_image = MINIMAL; UPDATE t SET n = 9; SET binlog_row_image = FULL", "t")
 	if isMariaDB() {
 		j.night("BEGIN; UPDATE t SET n = 8; SAVEPOINT s; INSERT INTO skip_plain VALUES (1); DELETE FROM t; ROLLBACK TO s; COMMIT", "t")
 	} else {

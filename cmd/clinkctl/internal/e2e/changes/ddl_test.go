@@ -14,13 +14,12 @@ const partitioned = `CREATE TABLE p (id int PRIMARY KEY, n int) PARTITION BY RAN
 	INSERT INTO p VALUES (1, 1), (11, 11);`
 
 // A mirror is copied again by itself. Other sinks wait for an operator. The reason does not depend on the
-// sink, so only one case has a mirror.
+// sink, so only one case has a mirror. The connector's own tests have the reasons that need no other fact
+// from the catalog.
 func TestDDLThatChangesRows(t *testing.T) {
 	for reason, statements := range map[string]string{
 		"column n was altered":             "ALTER TABLE t ALTER n TYPE int USING n * 100",
 		"may have values":                  "ALTER TABLE t ADD c int DEFAULT 7",
-		"taken the name of a dropped one":  "ALTER TABLE t DROP n; ALTER TABLE t ADD n int",
-		"dropped and created again":        "DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (9, 9)",
 		"removed from the publication":     "ALTER PUBLICATION shop DROP TABLE t; INSERT INTO t VALUES (9, 9); ALTER PUBLICATION shop ADD TABLE t",
 		"its partitions was truncated":     "TRUNCATE p1",
 		"partition was dropped or detache": "DROP TABLE p2",

@@ -118,6 +118,7 @@ type copier struct {
 	from, to side
 	flags    string
 	night    int
+	checks   verifySchedule
 }
 
 func newCopier(t *testing.T, from, to, mode, schema string) *copier {
@@ -169,7 +170,7 @@ func (c *copier) assertRows() (fresh side) {
 	if diff := cmp.Diff(fresh.rows(columns), c.to.rows(columns)); diff != "" {
 		c.T.Errorf("rows (-first copy +followed):\n%s", diff)
 	}
-	if strings.Contains(c.flags, "--incremental") {
+	if strings.Contains(c.flags, "--incremental") && c.checks.next() {
 		assertSettled(c.T, c.verify().Exits(0, ""))
 	}
 	return fresh

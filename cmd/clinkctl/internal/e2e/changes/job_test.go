@@ -86,10 +86,9 @@ func newDatabase(t *testing.T, host string) database {
 	d := database{t, host, fmt.Sprintf("d%d_%d", os.Getpid(), databases.Add(1))}
 	// The default strategy would write the template to the log, which every other test's slot must read.
 	create := "CREATE DATABASE " + d.name
-	if server.hasVersion("15") {
-		create += " STRATEGY file_copy"
+	if _, err := server.try(create + " STRATEGY file_copy"); err != nil { // before version 15, it is the only one
+		server.exec(create)
 	}
-	server.exec(create)
 	t.Cleanup(func() { // a slot may still be in use for a moment
 		for range 50 {
 			_, _ = server.try("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE database = '" + d.name + "'")
@@ -117,8 +116,9 @@ type job struct {
 	binlog         side // the source instead, if it has a URL
 	file           string
 	sinks          []string
-	reading        []string                  // flags that make a snapshot read the source as the job does
-	synced         bool                      // the mirrors are as the job has left them
+	reading        []string // flags that make a snapshot read the source as the job does
+	synced         bool     // the mirrors are as the job has left them
+	checks         verifySchedule
 	readChanges    func(table string) string // returns as NDJSON the changes at a sink other than files
 }
 
@@ -327,15 +327,32 @@ func (j *job) apply(table string, changes []row) (current []string) {
 func (j *job) assertEqual(flags ...string) {
 	j.T.Helper()
 	j.compareSnapshots()
-	if j.hasMirror() {
+	if j.hasMirror() && j.checks.next() {
 		assertSettled(j.T, j.verify(flags...).Exits(0, ""))
 	}
+}
+
+// verifySchedule counts the checks of a job's rows. Adding verify --source to one costs as much as a run,
+// so CI adds it only to the second, which follows the first changes, and then to every fourth.
+type verifySchedule int
+
+// next reports whether the next check includes verify.
+func (checks *verifySchedule) next() bool {
+	*checks++
+	return !harness.Brief() || *checks%4 == 2
 }
 
 // compareSnapshots is the part of assertEqual that does not rely on verify.
 func (j *job) compareSnapshots() {
 	j.T.Helper()
-	want := j.snapshot(cmp.Or(j.binlog.url, j.source.url("clink")), j.reading...)
+	source := cmp.Or(j.binlog.url, j.source.url("clink"))
+	mirrors := j.mirrorsWithOtherText(source)
+	hasLake := strings.Contains(fmt.Sprint(j.sinks), "LAKE")
+	if mirrors == nil && j.readChanges == nil && !hasLake {
+		return
+	}
+
+	want := j.snapshot(source, j.reading...)
 	compare := func(sink string, got func(table string) []string) {
 		j.T.Helper()
 		for table, rows := range want {
@@ -344,16 +361,14 @@ func (j *job) compareSnapshots() {
 			}
 		}
 	}
-	for _, name := range []string{"MIRROR", "MYSQL"} {
-		if url := j.Env[name]; url != "" {
-			tables := j.snapshot(url)
-			compare(name, func(table string) []string { return tables[table] })
-		}
+	for _, name := range mirrors {
+		tables := j.snapshot(j.Env[name])
+		compare(name, func(table string) []string { return tables[table] })
 	}
 	if j.readChanges != nil {
 		compare(j.sinks[0], func(table string) []string { return j.apply(table, j.parseRows(j.readChanges(table))) })
 	}
-	if strings.Contains(fmt.Sprint(j.sinks), "LAKE") {
+	if hasLake {
 		compare("the lake", j.replay)
 	}
 }

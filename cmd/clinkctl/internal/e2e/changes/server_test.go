@@ -92,7 +92,9 @@ func TestSourceIsRestoredOrDropsTheSlot(t *testing.T) {
 		j.repair(4, "the source was restored")
 	}
 
-	s.sh(stop, "touch data/standby.signal", start, "pg_ctl -D data promote")
+	s.sh(stop, "touch data/standby.signal", start)
+	j.run().Exits(64, "").Says("connect to the primary")
+	s.sh("pg_ctl -D data promote")
 	j.source.exec("UPDATE t SET n = 7")
 	j.sync()
 

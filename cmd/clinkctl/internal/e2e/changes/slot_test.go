@@ -177,8 +177,6 @@ func TestInvalidJobs(t *testing.T) {
 	} {
 		j.run(flags...).Exits(64, "").Says(problem)
 	}
-	j.Env["SOURCE"] = strings.Replace(j.Env["SOURCE"], j.source.host, os.Getenv("CLINKCTL_TEST_POSTGRES_REPLICA"), 1)
-	j.run().Exits(64, "").Says("connect to the primary")
 }
 
 func TestJobsDivideTheTablesOfOneDestination(t *testing.T) {

@@ -3,6 +3,7 @@
 package iceberg
 
 import (
+	"errors"
 	"net/http"
 	"os"
 	"slices"
@@ -91,7 +92,8 @@ func TestOrphanCleanupBeforeCommit(t *testing.T) {
 	for _, deleted := range []string{"data", "data/id=1", "data/.clinkctl", "metadata/.clinkctl"} {
 		f := newFixture(t, "rest")
 		f.interrupt("--partition-by", "id")
-		check(t, os.Rename(f.localPath(deleted), f.Path("deleted")))
+		_, err := os.Stat(f.localPath(deleted))
+		check(t, errors.Join(err, os.RemoveAll(f.localPath(deleted))))
 		f.call(0, "resume", f.Token())
 		f.expect(ids+", check_files(t)", allIDs+" 6")
 	}

@@ -39,6 +39,10 @@ certificates() {
     -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE
 }
 
+# spawn_postgres PROGRAM ARG... is spawn with huge pages for the heap. PostgreSQL forks for each
+# connection, and spends much of a short one on page faults.
+spawn_postgres() { spawn env GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=0x400000 "$@"; }
+
 # has_replica reports whether a server gets a replica, which repeats all of its work.
 has_replica() { [ "${REPLICA:-yes}" = yes ]; }
 

@@ -31,7 +31,8 @@ default:quick() {
 
 default:race() {
   need gcc build-essential
-  export CGO_ENABLED=1
+  # No other stage shares these packages, and the detector's reports need no debug information.
+  export CGO_ENABLED=1 GOFLAGS="$GOFLAGS -gcflags=all=-dwarf=false"
   gotest -race -short -skip 'EveryByte|PlainEncoding' ./publish ./runstate ./runstate/objects
   # The other tests repeat these code paths at each fault point; --long race runs them all.
   gotest -race -short -run 'Workers|EveryFormat|Two|Concurrent|Stalled|TakenOver|Stop|Progress|Wait' ./pipeline

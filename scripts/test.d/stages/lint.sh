@@ -11,7 +11,7 @@ default:lint() {
   go vet -tags slim ./cmd/...
   go vet -tags purego ./format/bytemask
   go_tool $staticcheck -tags purego ./format/bytemask
-  for os in darwin windows; do GOOS=$os go vet ./runstate/vfs; done
+  for os in darwin windows; do GOOS=$os go vet -gcflags='all=-N -l -dwarf=false' ./runstate/vfs; done
 }
 
 # Scripts that release a6e695e already had are exempt.

@@ -26,7 +26,8 @@
 //     table can be copied in slices, one per window, and is followed from the first of them; see
 //     log_copies.go.
 //   - A table has diverged if it has changed in a way that the log does not show. It then needs a
-//     new copy.
+//     new copy. log_tables.go finds that by comparing two catalogs. log_columns.go and log_labels.go
+//     check each logged row against the present catalog, which finds what was changed and changed back.
 //
 // With an administrator's publication, log_external.go proves that a table has stayed in it.
 package postgres

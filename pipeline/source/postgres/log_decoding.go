@@ -34,6 +34,7 @@ type decoding struct {
 	done       bool // the window's end has been reached
 
 	// The current transaction.
+	xid      uint32
 	skipping bool              // the transaction is outside the window
 	old, new []changerows.Cell // buffers for a row before and after a change
 }
@@ -44,6 +45,8 @@ type layout struct {
 	table *followed
 	rows  *changerows.Layout // nil until bind is called for the first change
 	whole []bool             // for each column, whether the job needs its value in every update
+
+	labels map[int]labelCheck // by index, for the columns that the job reads and that contain enums
 }
 
 // newDecoding returns the decoding of a batch's window. It ignores the changes of leaves that are
@@ -93,6 +96,7 @@ func (d *decoding) message(ctx context.Context, data []byte) error {
 	parsed, err := pglogrepl.Parse(data)
 	switch m := parsed.(type) {
 	case *pglogrepl.BeginMessage:
+		d.xid = m.Xid
 		return d.begin(witness{LSN: m.FinalLSN, Micros: m.CommitTime.UnixMicro()})
 	case *pglogrepl.CommitMessage:
 		if d.endsAfter(m.TransactionEndLSN) {
@@ -179,44 +183,56 @@ func (d *decoding) truncatePartitions(t *followed, oids []string) {
 	}
 }
 
-// bind matches the columns of a layout with the table's present columns, and sets l.rows and
-// l.whole. If changes in this layout cannot be exported correctly, it marks the table as diverged,
-// so that it needs a new copy.
+// bind matches the columns of a layout with the table's present columns, and completes the layout. If
+// changes in this layout cannot be exported correctly, it marks the table as diverged, so that it needs a
+// new copy.
 func (d *decoding) bind(l *layout) {
 	t := l.table
-	var names []string
+	var logged []string
 	for _, c := range l.Columns {
-		name := t.Migration.PresentName(c.Name)
-		at := t.state.column(name)
-		isRead := at >= 0 && t.Needs.Reads(name)
-		needsValue := isRead && (t.Needs.Value(name) || t.Needs.Previous(name))
-		inIdentity := c.Flags&1 != 0
-		names = append(names, name)
-		l.whole = append(l.whole, needsValue)
+		logged = append(logged, c.Name)
+	}
+	names, doubt := t.matchColumns(strconv.FormatUint(uint64(l.RelationID), 10), logged)
+	if doubt != "" {
+		d.rows.Diverge(t.Captured, "%s", doubt)
+	}
 
+	l.rows = changerows.NewLayout(t.Captured, names)
+	l.whole = make([]bool, len(names))
+	l.labels = map[int]labelCheck{}
+	for i, name := range names {
+		at := t.state.column(name)
+		if at < 0 || !t.Needs.Reads(name) {
+			continue
+		}
+
+		presentType := t.state.Columns[at].Type
+		l.whole[i] = t.Needs.Value(name) || t.Needs.Previous(name)
+		if check := t.types.labelCheck(presentType); check != nil {
+			l.labels[i] = check
+		}
+
+		inIdentity := l.Columns[i].Flags&1 != 0
 		switch {
-		case at < 0 && !t.state.knows(name) && l.isRoot():
-			d.rows.Diverge(t.Captured, "its column %s was added and then renamed or dropped", name)
-		case !isRead:
-		case !sameValues(c.DataType, t.state.Columns[at].Type):
+		case !sameValues(l.Columns[i].DataType, presentType):
 			d.rows.Diverge(t.Captured, "column %s had another type for a while", name)
 		case !inIdentity && t.Needs.Previous(name):
 			d.rows.Diverge(t.Captured,
 				"the log lacks the previous values of column %s, because the replica identity did not include it", name)
 		}
 	}
-
-	if name := t.misnamedColumn(names); name != "" {
-		d.rows.Diverge(t.Captured, "column %s may have had another name for a while", name)
-	}
-	l.rows = changerows.NewLayout(t.Captured, names)
 }
 
-// isRoot reports whether the leaf is the table itself or one of its partitions, and so has only the
-// table's columns. A leaf that merely inherits from the table may have more.
-func (l *layout) isRoot() bool {
-	t := l.table
-	return t.root.Kind == partitionedTable || t.root.OID == strconv.FormatUint(uint64(l.RelationID), 10)
+// checkLabels marks a table as diverged if a logged row has an enum value whose label may have changed since.
+func (d *decoding) checkLabels(l *layout, row []changerows.Cell) {
+	for i, check := range l.labels {
+		if row[i].Kind != changerows.Present {
+			continue
+		}
+		if label, isStale := check(row[i].Text, d.xid); isStale {
+			d.rows.Diverge(l.table.Captured, "the enum value %q of column %s may have been renamed after it was logged", label, l.Columns[i].Name)
+		}
+	}
 }
 
 // change adds an insert ('I'), update ('U') or delete ('D') to the window's rows. data may start
@@ -231,15 +247,18 @@ func (d *decoding) change(l *layout, kind byte, data []byte) {
 	if data[0] != 'N' {
 		d.old, data = changerows.ParseTuple(d.old, data[1:])
 		old = d.old
+		d.checkLabels(l, old)
 	}
 	if kind == 'D' {
 		d.rows.Delete(l.rows, old)
 		return
 	}
 
+	d.new, _ = changerows.ParseTuple(d.new, data[1:])
+	d.checkLabels(l, d.new)
+
 	// The new tuple omits the large values that an update has kept. Take them from the old tuple
 	// where possible.
-	d.new, _ = changerows.ParseTuple(d.new, data[1:])
 	for i, c := range d.new {
 		switch {
 		case c.Kind != changerows.Unchanged:

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"errors"
+	"strconv"
 	"testing"
 
 	"github.com/jackc/pglogrepl"
@@ -82,6 +83,45 @@ func TestMigrationsWithoutACopy(t *testing.T) {
 			s.delete("1", "a", "b")
 			s.rename("id", "code")
 		}, "delete 1|NULL|NULL"},
+		{"another name for a while", func(s *script) {
+			s.rename("note", "spare")
+			s.insert("1", "a", "b")
+			s.rename("spare", "remark")
+		}, "insert 1|a|b"},
+		{"rename that is rolled back and repeated", func(s *script) {
+			s.rename("note", "remark")
+			s.run()
+			s.rename("remark", "note")
+			s.insert("1", "a", "b")
+			s.rename("note", "remark")
+		}, "insert 1|a|b"},
+		{"names swapped for a while", func(s *script) {
+			for i := range 2 {
+				s.rename("note", "spare")
+				s.rename("body", "note")
+				s.rename("spare", "body")
+				s.insert(strconv.Itoa(i), "a", "b")
+			}
+		}, "insert 0|a|b; insert 1|a|b"},
+		{"new column under a former name", func(s *script) {
+			s.drop("note")
+			s.run()
+			s.add("note")
+			s.insert("1", "b", "c")
+			s.rename("note", "tag")
+		}, "insert 1|b|c"},
+		{"column replaced and then renamed", func(s *script) {
+			s.insert("1", "a", "b")
+			s.drop("note")
+			s.add("note")
+			s.update(nil, "1", "b", "backfill")
+			s.rename("note", "remark")
+		}, "insert 1|b|NULL; update_after 1|b|backfill"},
+		{"temporary column", func(s *script) {
+			s.add("spare")
+			s.insert("1", "a", "b", "c")
+			s.drop("spare")
+		}, "insert 1|a|b"},
 		{"text to varchar", func(s *script) {
 			s.insert("1", "a", "b")
 			s.alter("note").Type = pgtype.VarcharOID
@@ -117,30 +157,24 @@ func TestMigrationsThatNeedACopy(t *testing.T) {
 			s.insert("1", `\x61`, "b")
 			s.alter("note").Type = pgtype.TextOID
 		}, "copy: column note had another type"},
-		{"another name for a while", func(s *script) {
-			s.rename("note", "spare")
+		{"last column replaced and then renamed", func(s *script) {
+			s.drop("body")
+			s.add("body")
+			s.update(nil, "1", "a", "backfill")
+			s.rename("body", "text")
+		}, "copy: which one the log calls body"},
+		{"name of a dropped column for a while", func(s *script) {
+			s.rename("body", "tag")
 			s.insert("1", "a", "b")
-			s.rename("spare", "remark")
-		}, "copy: spare"},
-		{"new column that was renamed", func(s *script) {
-			s.add("spare")
-			s.insert("1", "a", "b", "c")
-			s.rename("spare", "tag")
-		}, "copy: spare"},
+			s.drop("tag")
+			s.add("tag")
+		}, "copy: which one the log calls tag"},
+		{"column that the catalog cannot explain", func(s *script) {
+			s.table.Columns[1].Name = "other"
+			s.insert("1", "a", "b")
+			s.table.Columns[1].Name = "note"
+		}, "copy: match no state of the table"},
 	})
-}
-
-func TestEnumLabels(t *testing.T) {
-	s := newScript(t, "id", "state")
-	s.alter("state").Labels = []string{"1 new"}
-	s.run()
-
-	s.table.Columns[1].Labels = []string{"1 new", "2 open"}
-	s.insert("1", "open")
-	capturetest.Expect(t, s.run(), "insert 1|open")
-
-	s.table.Columns[1].Labels = []string{"1 new", "2 active"}
-	capturetest.Expect(t, s.run(), "copy: a value of the enum of column state was renamed")
 }
 
 func TestWindowEndsAfterTheMarker(t *testing.T) {

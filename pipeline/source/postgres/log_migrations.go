@@ -25,16 +25,15 @@ func (t *followed) findMigration(old tableState) {
 	}
 
 	for _, c := range t.state.Columns {
-		at := slices.IndexFunc(old.Columns, func(o columnState) bool { return o.Number == c.Number })
-		if at < 0 {
+		was, existed := old.numbered(c.Number)
+		if !existed {
 			if value, ok := t.constantDefault(old, c); ok {
 				t.Migration.Add(c.Name, value)
 			}
 			continue
 		}
 
-		// The log identifies columns only by name. A copy does not need the log.
-		was := old.Columns[at]
+		// The mirror may still have another column of the new name. A copy replaces that one's values.
 		isAmbiguous := old.knows(c.Name) && !t.Truncates
 		isExported := !was.Omitted && !c.Omitted
 		if was.Name != c.Name && isExported && !isAmbiguous && t.CanRename(was.Name, c.Name) {
@@ -74,31 +73,6 @@ func (t *followed) newMigration() migration.Columns {
 	return t.Migration
 }
 
-// misnamedColumn takes the present names of a logged change's columns, in their order. It returns a
-// column of the migration that may have had yet another name then, or "".
-func (t *followed) misnamedColumn(names []string) string {
-	for _, name := range t.Migration.Renamed {
-		at := slices.Index(names, name)
-		if at < 0 || slices.Contains(names[at+1:], name) {
-			return name
-		}
-	}
-
-	// New columns come last, so a change from before one was added ends with an older column.
-	for name := range t.Migration.Defaults {
-		if slices.Contains(names, name) {
-			continue
-		}
-		if len(names) == 0 {
-			return name
-		}
-		if last := t.state.column(names[len(names)-1]); last < 0 || last > t.state.column(name) {
-			return name
-		}
-	}
-	return ""
-}
-
 // checkMigrations completes the migrations of a window that has been read, and returns the tables that
 // need a copy as Builder.Check does.
 func (b *batch) checkMigrations(ctx context.Context, reachedEnd bool) error {
@@ -108,6 +82,7 @@ func (b *batch) checkMigrations(ctx context.Context, reachedEnd bool) error {
 		}
 		if !reachedEnd && !t.Truncates {
 			t.state.Migration = t.Migration
+			t.state.History = t.history
 		}
 	}
 	return b.rows.Check()

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	scriptedOID = 16400
+	scriptedOID  = 16400
+	scriptedEnum = 16500
 
 	// These values of a script stand for NULL, and for a large value that an update has kept.
 	null = "NULL"
@@ -31,8 +32,9 @@ const (
 type script struct {
 	t        *testing.T
 	table    relationInfo
-	full     bool // the replica identity is FULL
-	xid      int  // of the latest DDL statement
+	types    userTypes
+	full     bool   // the replica identity is FULL
+	xid      uint32 // of the latest transaction
 	lsn      pglogrepl.LSN
 	messages [][]byte // since the last run
 	stored   position
@@ -40,7 +42,7 @@ type script struct {
 
 // newScript returns a table of text columns, which a first run has copied.
 func newScript(t *testing.T, columns ...string) *script {
-	s := &script{t: t}
+	s := &script{t: t, types: userTypes{}}
 	s.table = relationInfo{OID: strconv.Itoa(scriptedOID), Kind: "r", leafState: leafState{File: "1", Member: "1"}}
 	for _, name := range columns {
 		s.add(name)
@@ -53,7 +55,7 @@ func newScript(t *testing.T, columns ...string) *script {
 func (s *script) alter(name string) *columnInfo {
 	c := &s.table.Columns[slices.IndexFunc(s.table.Columns, func(c columnInfo) bool { return c.Name == name })]
 	s.xid++
-	c.Version = strconv.Itoa(s.xid)
+	c.Version = strconv.Itoa(int(s.xid))
 	return c
 }
 
@@ -76,6 +78,17 @@ func (s *script) drop(name string) {
 }
 
 func (s *script) rename(name, to string) { s.alter(name).Name = to }
+
+// label adds or renames the label with the given index in the enum scriptedEnum.
+func (s *script) label(index int, text string) {
+	s.xid++
+	enum := userType{OID: scriptedEnum, Kind: enumKind, Labels: s.types[scriptedEnum].Labels}
+	if index == len(enum.Labels) {
+		enum.Labels = append(enum.Labels, enumLabel{})
+	}
+	enum.Labels[index] = enumLabel{OID: strconv.Itoa(index), Text: text, Version: s.xid}
+	s.types[scriptedEnum] = enum
+}
 
 // rewrite gives the table a new file, as VACUUM FULL and most changes of a type do.
 func (s *script) rewrite() { s.table.File += "0" }
@@ -140,13 +153,14 @@ func (s *script) relation() []byte {
 	return data
 }
 
-// commit logs a transaction. Its commit time and ID are zero.
+// commit logs a transaction. Its commit time is zero.
 func (s *script) commit(messages ...[]byte) {
 	s.lsn += 10
+	s.xid++
 	at := binary.BigEndian.AppendUint64(nil, uint64(s.lsn))
 	end := binary.BigEndian.AppendUint64(nil, uint64(s.lsn+1))
 
-	s.messages = append(s.messages, slices.Concat([]byte{'B'}, at, make([]byte, 12)))
+	s.messages = append(s.messages, slices.Concat([]byte{'B'}, at, make([]byte, 8), binary.BigEndian.AppendUint32(nil, s.xid)))
 	s.messages = append(s.messages, messages...)
 	s.messages = append(s.messages, slices.Concat([]byte{'C', 0}, at, end, make([]byte, 8)))
 }
@@ -194,7 +208,7 @@ func (s *script) newBatch(copies bool) *batch {
 	}
 
 	t := &followed{Captured: captured}
-	t.describe(s.table, []relationInfo{s.table})
+	t.describe(s.table, []relationInfo{s.table}, s.types)
 	return &batch{from: s.stored, tables: []*followed{t}, rows: rows}
 }
 

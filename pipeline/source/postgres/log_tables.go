@@ -28,8 +28,9 @@ type tableState struct {
 
 	Copy *changerows.Progress `json:"copy,omitempty"` // nil once the table is complete
 
-	// Migration is set while the log after the position may have changes that precede it.
+	// Migration and History are set while the log after the position may have changes that precede them.
 	Migration migration.Columns `json:"migration,omitzero"`
+	History   columnHistory     `json:"history,omitzero"`
 }
 
 // leafState is what a position stores about a leaf.
@@ -51,7 +52,8 @@ type columnState struct {
 	Type    uint32   `json:"type"`
 	Version string   `json:"version"`           // xmin of its catalog row
 	Default bool     `json:"default,omitempty"` // older rows have a value that only the catalog stores
-	Labels  []string `json:"labels,omitempty"`  // the values of an enum, each as "OID label"
+	Labels  []string `json:"labels,omitempty"`  // the values of the enums inside its type, each as "OID label"
+	Digest  string   `json:"digest,omitempty"`  // see userTypes.digest; older positions lack it
 	Omitted bool     `json:"omitted,omitempty"` // the log lacks it, so it is not exported
 }
 
@@ -84,6 +86,7 @@ type columnInfo struct {
 	Virtual        bool   // it is generated when it is read
 	Unlogged       bool   // the log lacks its values
 	Large          bool   // it can be stored out of line
+	Local          bool   // the relation defines it itself, and does not merely inherit it
 	DefaultVersion string // xmin of its row in pg_attrdef, or ""
 	Missing        string // with Default, that value
 }
@@ -122,9 +125,8 @@ const relationsQuery = `SELECT json_build_object('oid', c.oid, 'name', c.relname
 		'columns', (SELECT json_agg(json_build_object('number', attnum, 'name', attname, 'type', atttypid::int8, 'version', a.xmin, 'default', atthasmissing,
 				'virtual', attgenerated = 'v', 'unlogged', ` + unloggedColumn + `, 'large', attlen = -1 AND attstorage <> 'p',
 				'typename', format_type(atttypid, -1), 'notnull', attnotnull, 'missing', array_to_string(attmissingval, ''),
-				'defaultversion', (SELECT d.xmin FROM pg_catalog.pg_attrdef d WHERE adrelid = c.oid AND adnum = attnum),
-				'labels', (SELECT json_agg(e.oid || ' ' || enumlabel ORDER BY e.oid) FROM pg_catalog.pg_enum e WHERE enumtypid IN (t.oid, t.typelem, t.typbasetype))) ORDER BY attnum)
-			FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = atttypid WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped))
+				'defaultversion', (SELECT d.xmin FROM pg_catalog.pg_attrdef d WHERE adrelid = c.oid AND adnum = attnum), 'local', attislocal) ORDER BY attnum)
+			FROM pg_catalog.pg_attribute a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped))
 	FROM pg_catalog.pg_class c LEFT JOIN pg_catalog.pg_publication_rel m ON prrelid = c.oid AND prpubid = (SELECT oid FROM pg_catalog.pg_publication WHERE pubname = $2)
 	WHERE c.oid = ANY ($1::oid[])`
 
@@ -133,7 +135,10 @@ type followed struct {
 	*changerows.Captured
 	root   relationInfo // the table itself
 	leaves []relationInfo
+	types  userTypes  // includes those of its columns
 	state  tableState // the table's current state, for the next position
+
+	history columnHistory // since the window's start
 
 	dropped []string // the OIDs of former leaves whose rows the destinations keep
 	copied  []string // the OIDs of the leaves to copy instead of following them
@@ -180,9 +185,18 @@ func (b *batch) inspectTables(ctx context.Context, db *database) error {
 	}
 
 	found, err := queryJSON[relationInfo](ctx, db, relationsQuery, arrayOf(oids), b.publicationName())
-	if err == nil && len(found) != len(oids) {
-		err = changes.ErrRetry
+	if err != nil {
+		return err
 	}
+	if len(found) != len(oids) {
+		return changes.ErrRetry
+	}
+
+	types, err := readUserTypes(ctx, db, found)
+	if err != nil {
+		return err
+	}
+
 	byOID := map[string]relationInfo{}
 	for _, r := range found {
 		r.Routes = routes[r.OID]
@@ -197,15 +211,16 @@ func (b *batch) inspectTables(ctx context.Context, db *database) error {
 				leaves = append(leaves, byOID[s.oid])
 			}
 		}
-		t.describe(byOID[listed.oid], leaves)
+		t.describe(byOID[listed.oid], leaves, types)
 	}
 
-	return err
+	return nil
 }
 
 // describe sets the table's root, leaves, state and omitted columns from their entries in the catalog.
-func (t *followed) describe(root relationInfo, leaves []relationInfo) {
+func (t *followed) describe(root relationInfo, leaves []relationInfo, types userTypes) {
 	t.root = root
+	t.types = types
 	t.leaves = nil
 	t.Omitted = nil
 	t.Needs = changes.NeedsOf(t.Plan)
@@ -227,6 +242,8 @@ func (t *followed) describe(root relationInfo, leaves []relationInfo) {
 		column.Default = slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool {
 			return slices.ContainsFunc(leaf.Columns, func(c columnInfo) bool { return c.Name == column.Name && c.Default })
 		})
+		column.Labels = types.labels(column.Type)
+		column.Digest = types.digest(column.Type, column.Labels)
 		column.Omitted = column.Unlogged && mayOmit(t.Captured, column.Name)
 		if column.Omitted {
 			t.Omitted = append(t.Omitted, column.Name)
@@ -280,28 +297,22 @@ func (t *followed) compareColumns(old tableState, rewritten bool) string {
 	now := t.state
 	repeated := t.newMigration()
 
-	// Column numbers are never reused, so a gap among the new numbers is a dropped column.
-	added := slices.DeleteFunc(slices.Clone(now.Columns), func(c columnState) bool { return c.Number <= old.Highest })
-	someAddedAndDropped := len(added) < now.Highest-old.Highest
-
 	// A doubt is reported only if no column is known to have changed.
 	var doubt string
 	for i, c := range now.Columns {
-		at := slices.IndexFunc(old.Columns, func(o columnState) bool { return o.Number == c.Number })
-		isNew := at < 0
-		var was columnState
-		if !isNew {
-			was = old.Columns[at]
-		}
+		was, existed := old.numbered(c.Number)
+		isNew := !existed
 		mayBeConverted := rewritten && !t.root.Columns[i].keptValues(was.Version)
 		hasUnknownDefault := c.Default && !repeated.HasDefault(c.Name)
 
 		switch {
 		case !t.Needs.Reads(c.Name): // the column does not matter to the job
-		case isNew && (hasUnknownDefault || rewritten):
+		case isNew && (hasUnknownDefault || rewritten || t.isDefinedByChild(c.Name)):
 			return fmt.Sprintf("the new column %s may have values in the existing rows, which the log does not show", c.Name)
-		case isNew && (old.knows(c.Name) || someAddedAndDropped):
+		case isNew && old.knows(c.Name):
 			return fmt.Sprintf("the new column %s may have taken the name of a dropped one", c.Name)
+		case isNew && t.types.contains(c.Type, compositeKind):
+			return fmt.Sprintf("the composite type of the new column %s may have changed since its values were logged", c.Name)
 		case isNew: // the existing rows have NULL or a known default
 		case repeated.PresentName(was.Name) != c.Name:
 			return fmt.Sprintf("column %s was renamed to %s", was.Name, c.Name)
@@ -313,10 +324,21 @@ func (t *followed) compareColumns(old tableState, rewritten bool) string {
 			doubt = fmt.Sprintf("it was rewritten, and the catalog does not show whether column %s was altered or only copied, as by VACUUM FULL", c.Name)
 		case slices.ContainsFunc(was.Labels, func(label string) bool { return !slices.Contains(c.Labels, label) }):
 			return fmt.Sprintf("a value of the enum of column %s was renamed", c.Name)
+		case was.Digest != "" && was.Digest != t.types.digest(c.Type, was.Labels):
+			return fmt.Sprintf("a type inside column %s was altered, which can change its values without an entry in the log", c.Name)
 		}
 	}
 
 	return doubt
+}
+
+// isDefinedByChild reports whether a table that inherits a column also defines it. It may then have
+// had the column, with values, before its parent did.
+func (t *followed) isDefinedByChild(name string) bool {
+	isOwn := func(c columnInfo) bool { return c.Name == name && c.Local }
+	return t.root.Kind != partitionedTable && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool {
+		return leaf.OID != t.root.OID && slices.ContainsFunc(leaf.Columns, isOwn)
+	})
 }
 
 // hasLostColumn reports whether a column that the job exported in an earlier state is gone.
@@ -354,7 +376,7 @@ func (s tableState) knows(name string) bool {
 }
 
 // follow continues the table from an earlier state, which is empty for a new table. It carries over
-// the names of dropped columns, and finds its migration and the leaves that have come and gone.
+// the names of dropped columns, and finds its history, its migration and the leaves that have come and gone.
 func (t *followed) follow(old tableState) {
 	t.state.Former = slices.Clone(old.Former)
 	for _, c := range old.Columns {
@@ -363,6 +385,7 @@ func (t *followed) follow(old tableState) {
 		}
 	}
 
+	t.history = t.state.historySince(old)
 	t.findMigration(old)
 
 	var gone []string

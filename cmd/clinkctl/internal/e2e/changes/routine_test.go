@@ -93,6 +93,7 @@ func columnEvents() map[string]event {
 func TestColumnMigrationsWithoutACopy(t *testing.T) {
 	events := columnEvents()
 	events["volatile"] = altering(true, adding("float8 DEFAULT random()"))
+	events["renamed_twice"] = event{smallTable, events["renamed_twice"].migrate, false} // the columns' order identifies it
 	events["money"] = altering(true, adding("money DEFAULT 1.5"))
 	events["constants"] = altering(false, "CREATE TYPE mood AS ENUM ('sad', 'ok')", adding(
 		"bool NOT NULL DEFAULT false", "bool DEFAULT true", "int8 DEFAULT -9007199254740993", "numeric(9,3) DEFAULT 1.5", "numeric DEFAULT 2.50",

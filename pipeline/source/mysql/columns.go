@@ -40,6 +40,8 @@ type shownColumn struct {
 	Extra, Privileges             string `db:",optional"`
 }
 
+func (c shownColumn) isInvisible() bool { return strings.Contains(c.Extra, "INVISIBLE") }
+
 // shownAs returns the definition of a table's column, or the zero value and false if db.shown lacks it.
 func (db *database) shownAs(name string) (shownColumn, bool) {
 	if at := slices.IndexFunc(db.shown, func(c shownColumn) bool { return c.Name == name }); at >= 0 {
@@ -60,13 +62,13 @@ func (db *database) groupColumns(r reply) (c tableColumns, err error) {
 	unknown := slices.Clone(db.wanted.Names)
 	for _, shown := range db.shown {
 		hasName := func(name string) bool { return strings.EqualFold(name, shown.Name) }
-		invisible := strings.Contains(shown.Extra, "INVISIBLE")
+		invisible := shown.isInvisible()
 		isNamed := slices.ContainsFunc(db.wanted.Names, hasName)
 		isNeededKey := db.wanted.Key && shown.Key == "PRI"
 		name := sqldb.MySQL.Quote(shown.Name)
 
 		switch {
-		case invisible && (isNamed || isNeededKey):
+		case invisible && (db.wanted.Invisible || isNamed || isNeededKey):
 			c.invisible = append(c.invisible, name)
 		case invisible:
 			c.omitted = append(c.omitted, name)

@@ -73,8 +73,9 @@ func (b *batch) Share(ctx context.Context, members []*sqldb.Member) (err error) 
 	for _, m := range members {
 		b.postpones = m.Plan.PostponeTables
 		t := &followed{Captured: changerows.Capture(m, b.request)}
-		_, known := b.from.Tables[m.Table.Ref]
+		stored, known := b.from.Tables[m.Table.Ref]
 		t.follows = known && !t.Truncates
+		t.keepColumns(stored)
 		b.tables = append(b.tables, t)
 		b.byName[b.log.server.fold(t.Table.Name)] = t
 	}
@@ -105,6 +106,7 @@ func (b *batch) read(ctx context.Context) error {
 	if err := b.inspect(ctx); err != nil {
 		return err
 	}
+	b.warnOfOmittedColumns()
 	if b.request.DryRun || !b.continues() {
 		if err := b.review(ctx); err != nil {
 			return err
@@ -230,9 +232,6 @@ func (b *batch) review(ctx context.Context) error {
 		if doubtful.HasDiverged(t.Captured) {
 			children = append(children, t.Table.Ref)
 		}
-		for _, check := range t.DB.(*database).Review() {
-			w.Warnings = append(w.Warnings, "table "+t.Table.Ref+": "+check.Detail)
-		}
 	}
 	if len(children) > 0 {
 		w.Warnings = append(w.Warnings,
@@ -245,6 +244,15 @@ func (b *batch) review(ctx context.Context) error {
 		w.Warnings = append(w.Warnings, warning)
 	}
 	return err
+}
+
+// warnOfOmittedColumns adds a warning for each table that has invisible columns which are not exported.
+func (b *batch) warnOfOmittedColumns() {
+	for _, t := range b.tables {
+		for _, check := range t.DB.(*database).Review() {
+			b.window.Warnings = append(b.window.Warnings, "table "+t.Table.Ref+": "+check.Detail+"; "+check.Fix)
+		}
+	}
 }
 
 // describeWindow fills in b.window for a window that ends at the position to, and makes each table

@@ -22,6 +22,7 @@ type columnDefault struct {
 
 // parseDefault reports false unless a column's definition leaves one constant in the existing rows.
 func parseDefault(definition tokens, on server) (d columnDefault, ok bool) {
+	definition = slices.DeleteFunc(slices.Clone(definition), func(t token) bool { return t.is("INVISIBLE") })
 	column := parseColumn(definition, "", on)
 	if column.base == "" || column.autoIncrement || definition.containsAny("UNIQUE", "REFERENCES") {
 		return d, false

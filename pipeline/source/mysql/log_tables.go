@@ -26,6 +26,9 @@ type tableState struct {
 	Columns []columnState `json:"columns"`
 	Former  []string      `json:"former,omitempty"` // names of dropped columns
 
+	// Invisible means that Columns has all invisible columns, so that one which it lacks is new.
+	Invisible bool `json:"invisible,omitempty"`
+
 	Definition *definition          `json:"definition,omitempty"` // nil if it is not known
 	Partitions partitions           `json:"partitions,omitempty"`
 	Copy       *changerows.Progress `json:"copy,omitempty"` // nil unless its copy is unfinished
@@ -89,11 +92,20 @@ func membersOf(tables []*followed) (members []*sqldb.Member) {
 	return members
 }
 
+// keepColumns makes the table export the columns of its stored state even if they have become invisible.
+// They would otherwise be taken for dropped.
+func (t *followed) keepColumns(stored tableState) {
+	wanted := &t.DB.(*database).wanted
+	for _, c := range stored.Columns {
+		wanted.Names = append(wanted.Names, c.Name)
+	}
+}
+
 // updateState takes the present columns and key from a table that has just been opened. It reports
 // false if the columns show that the table was altered meanwhile.
 func (t *followed) updateState() (isConsistent bool) {
 	db := t.DB.(*database)
-	t.state = tableState{Shape: t.Needs.Shape()}
+	t.state = tableState{Shape: t.Needs.Shape(), Invisible: db.wanted.Invisible}
 	t.filled = nil
 	t.key = nil
 	for _, f := range t.Fields {
@@ -273,6 +285,9 @@ func (t *followed) compare(old tableState) string {
 	for _, name := range added {
 		if slices.ContainsFunc(old.Former, func(former string) bool { return strings.EqualFold(former, name) }) {
 			return fmt.Sprintf("the new column %s has taken the name of a dropped one", name)
+		}
+		if shown, _ := t.DB.(*database).shownAs(name); shown.isInvisible() && !old.Invisible {
+			return fmt.Sprintf("its invisible column %s has not been exported so far", name)
 		}
 	}
 	for _, name := range t.filled {

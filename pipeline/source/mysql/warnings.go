@@ -55,9 +55,13 @@ func (db *database) Review() []stage.Check {
 	if !db.wanted.All || len(db.omitted) == 0 {
 		return nil
 	}
-	return []stage.Check{sqldb.Warning("invisible columns",
-		"the table's invisible columns are not exported: "+strings.Join(db.omitted, ", "),
-		"list the columns that you want with --columns")}
+
+	fix := "list the columns that you want with --columns"
+	if db.wanted.Key {
+		fix += "; a mirror gets all of them with --on-schema-change add"
+	}
+	detail := "the table's invisible columns are not exported: " + strings.Join(db.omitted, ", ")
+	return []stage.Check{sqldb.Warning("invisible columns", detail, fix)}
 }
 
 // Query runs a query with a small result. Unlike Conn.Query, it fails if the server warns that the

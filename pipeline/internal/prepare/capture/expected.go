@@ -76,6 +76,9 @@ func (c *Tracker) tryExpect(
 		ref := t.Listed.Ref
 		all = append(all, &position.Expected{Table: t, Skipped: skipped[ref], Pending: w.Changed[ref]})
 	}
+	if len(all) > 0 {
+		all[0].Warnings = w.Warnings // each names its own table
+	}
 	return all, err
 }
 

@@ -40,6 +40,8 @@ type Expected struct {
 	Pending   bool   // the next run has rows to export for the table
 	KeepsRows bool   // its destinations keep rows that the source no longer has
 
+	Warnings []string // from the source, as of columns that are not exported and so not compared
+
 	// ReadPending switches the source to the rows that the next run will export, whose keys the
 	// comparison must skip. It may be nil.
 	ReadPending func(context.Context) error

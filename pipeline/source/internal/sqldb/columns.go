@@ -28,6 +28,10 @@ type Wanted struct {
 	// log has whole rows.
 	Key bool
 
+	// Invisible is set if All includes the columns that SELECT * leaves out. That is so for a mirror
+	// that can gain columns.
+	Invisible bool
+
 	Names []string // the columns that the job mentions, whose case may differ from the server's
 }
 
@@ -61,6 +65,8 @@ func WantedBy(p plan.Plan) (w Wanted) {
 	if c := p.Source.Cursor; c != nil {
 		w.Names = append(w.Names, c.Column)
 	}
+
+	w.Invisible = w.All && w.Key && p.AddColumns && slices.ContainsFunc(p.Sinks, plan.Sink.Mirrors)
 	return w
 }
 

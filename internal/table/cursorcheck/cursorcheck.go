@@ -56,7 +56,7 @@ const (
 
 	Emptied        Kind = "emptied"         // an upserted table was emptied or recreated
 	DeclaredLost   Kind = "declared_lost"   // an operator has given up the staged rows of a committed run
-	ReplacedSource Kind = "replaced_source" // another table has taken the source's name
+	ReplacedSource Kind = "replaced_source" // the source table was replaced or reloaded
 )
 
 // Loss is a range After < cursor <= Through of which a job has missed rows, or may have.

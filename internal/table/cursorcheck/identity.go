@@ -9,12 +9,16 @@ type Identifier interface {
 	TableID(ctx context.Context) (TableID, error)
 	// Sample describes the rows that have one value of the cursor.
 	Sample(ctx context.Context, value string) (Sample, error)
+	// IsStoredSince reports whether those rows may have been written anew since the table had an earlier
+	// TableID.Storage. They have not if only other partitions are new.
+	IsStoredSince(ctx context.Context, value, storage string) (bool, error)
 }
 
 // TableID changes when a table is created again.
 type TableID struct {
 	Value         string
 	SurvivesAlter bool
+	Storage       string // changes when the table or a partition is truncated or rebuilt; "" if unknown
 }
 
 // Sample has short checksums of a few rows, in the columns that the job exports unchanged.
@@ -25,7 +29,8 @@ type Sample struct {
 
 // Identity describes the table that a position belongs to. Commits store it.
 type Identity struct {
-	Table string `json:"table"` // as in TableID
-	At    string `json:"at"`    // the cursor's value in the sample
+	Table   string `json:"table"` // as in TableID
+	Storage string `json:"storage,omitempty"`
+	At      string `json:"at"` // the cursor's value in the sample
 	Sample
 }

@@ -48,7 +48,7 @@ func (l Loss) String() string {
 	case DeclaredLost:
 		return "a destination lacks some or all of the rows " + l.span()
 	case ReplacedSource:
-		return "the table has a new ID and its last exported row differs, so the rows up to " + l.Through + " may be new ones. If it was only altered or rebuilt, nothing is missing"
+		return "the table was replaced or rewritten, and its last exported row differs, so the rows up to " + l.Through + " may be new ones. If it was only altered or rebuilt, nothing is missing"
 	case AheadOfClock:
 		return fmt.Sprintf("the position %s was ahead of the server's clock, so new rows up to it are not exported; check the clock and the cursor's time zone", l.Through)
 	}
@@ -80,7 +80,7 @@ func (l Loss) Cause() string {
 	case DeclaredLost:
 		return "rows that the job has passed were declared lost"
 	case ReplacedSource:
-		return "the source table seems to have been replaced, so its first rows are skipped"
+		return "the source table seems to have been replaced or reloaded, so its first rows are skipped"
 	case AheadOfClock:
 		return "the position was ahead of the server's clock, so new rows are skipped"
 	}

@@ -13,6 +13,8 @@ import (
 type catalog struct {
 	*database
 	engines map[tablename.Name]string // the storage engine of each selected table; "" for a view
+
+	innodbTables innodbTables
 }
 
 // Attach implements sqldb.Catalog. It gives a selected table its own database value on the shared
@@ -21,6 +23,7 @@ func (c *catalog) Attach(m *sqldb.Member) {
 	m.DB = &database{
 		Conn:          c.Conn,
 		locks:         c.locks,
+		innodb:        &c.innodbTables,
 		zone:          c.zone,
 		wanted:        sqldb.WantedBy(m.Plan),
 		packs:         c.packs,

@@ -37,6 +37,7 @@ func (db *database) defineBy(r sqldb.Relation, keys reply) (sqldb.Definition, er
 	parts = slices.DeleteFunc(parts, func(p keyPart) bool { return p.Index != "PRIMARY" })
 
 	defined := sqldb.Definition{Scope: r, Facts: fmt.Sprintf("%q", parts)}
+	defined.Storage = func(ctx context.Context) ([]string, error) { return db.storage(ctx, r) }
 	for _, c := range db.shown {
 		defined.Facts += fmt.Sprintf(" %q %q %q", c.Name, c.Type, c.Collation)
 	}

@@ -86,6 +86,7 @@ type database struct {
 	wanted  sqldb.Wanted    // the columns that the job needs
 	omitted []string        // the invisible columns that the job does not name
 	pending pending         // warnings for the user
+	innodb  *innodbTables   // shared by the tables of a catalog; otherwise nil
 
 	// packs enables the binary cells of appendPacked. It is false in change capture, where the keys
 	// of a copy are compared with the log's text.

@@ -12,7 +12,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -33,9 +32,9 @@ type catalog struct {
 	// primary key.
 	captures bool
 
-	fields  []sqldb.Field           // the columns of all tables, one table after another
-	natives []columnar.Native       // the server's types of fields; nil until a table asks for them
-	origins map[string]origin.Table // the catalog entries of fields, by OID; nil until a table asks for them
+	fields  []sqldb.Field          // the columns of all tables, one table after another
+	natives []columnar.Native      // the server's types of fields; nil until a table asks for them
+	origins map[string]tableOrigin // the catalog entries of fields, by OID; nil until a table asks for them
 }
 
 const (

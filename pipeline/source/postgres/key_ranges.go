@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -11,14 +12,16 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
-// definitionQuery describes the table $1 in the form of tableDefinition. A key column is usable if
-// the role can read it, and its type or domain is a built-in one whose text is exact and means the
-// same in every session.
+// definitionQuery describes the table $1 in the form of tableDefinition. $2 means that its descendants
+// are not read. A key column is usable if the role can read it, and its type or domain is a built-in
+// one whose text is exact and means the same in every session.
 const definitionQuery = `WITH RECURSIVE descendants(oid) AS (
 		SELECT inhrelid FROM pg_catalog.pg_inherits WHERE inhparent = $1::regclass
 		UNION SELECT inhrelid FROM pg_catalog.pg_inherits JOIN descendants ON inhparent = descendants.oid)
 	SELECT json_build_object('oid', c.oid, 'user', current_user, 'partitioned', relkind = 'p',
 		'descendants', (SELECT array_agg(oid ORDER BY oid)::text FROM descendants),
+		'files', (SELECT json_agg(relfilenode) FROM pg_catalog.pg_class
+			WHERE relkind = 'r' AND oid = ANY (c.oid || ARRAY(SELECT oid FROM descendants WHERE NOT $2::bool))),
 		'columns', (SELECT array_agg((attnum, attname, atttypid, atttypmod, attcollation) ORDER BY attnum)::text
 			FROM pg_catalog.pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped),
 		'key', (SELECT json_agg(json_build_object('name', attname, 'type', base.typname, 'usable',
@@ -40,11 +43,12 @@ type tableDefinition struct {
 		Name, Type string
 		Usable     bool
 	}
+	Files []string `json:",omitempty"` // the relfilenode of each relation that stores its rows
 }
 
 // Define implements sqldb.Keyed.
 func (db *database) Define(ctx context.Context, r sqldb.Relation) (sqldb.Definition, error) {
-	found, err := queryJSON[tableDefinition](ctx, db, definitionQuery, r.Table)
+	found, err := queryJSON[tableDefinition](ctx, db, definitionQuery, r.Table, strconv.FormatBool(r.Only))
 	if err != nil {
 		return sqldb.Definition{}, err
 	}
@@ -52,7 +56,9 @@ func (db *database) Define(ctx context.Context, r sqldb.Relation) (sqldb.Definit
 		return sqldb.Definition{}, fmt.Errorf("the snapshot does not have table %s; run the job again", r.Table)
 	}
 	t := found[0]
-	defined := sqldb.Definition{Scope: r}
+	files := t.Files
+	t.Files = nil // they are not among the facts, because new ones may appear
+	defined := sqldb.Definition{Scope: r, Storage: func(context.Context) ([]string, error) { return files, nil }}
 
 	// A parent's key does not bind the tables that inherit from it, which may even have NULLs there.
 	hasInheritedRows := t.Descendants != "" && !t.Partitioned && !r.Only

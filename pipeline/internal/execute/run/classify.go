@@ -67,7 +67,7 @@ func (ar *Active) classify(err error) error {
 		return outcome.Fail(outcome.Locked, "", err).Because(cause.DestinationLocked)
 	case ended && outcome.Misconfigured(err):
 		return outcome.Fail(outcome.Usage, "", err).Because(cause.Unpublishable)
-	case ended && errors.Is(err, keyranges.ErrRedefined):
+	case ended && keyranges.EndsRun(err):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w; run the export again", run, err).Because(cause.Redefined)
 	case errors.Is(err, ErrDeleted), ended && errors.Is(err, ErrFilesGone):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted, because %w; run the export again", run, err).Because(cause.Aborted)

@@ -54,6 +54,13 @@ type Database interface {
 // run must start again. Journals store its text, and later commands search for it.
 var ErrRedefined = errors.New("the table was altered, replaced or dropped during the export")
 
+// ErrEmptied means that a table has lost all its rows during the run, and has not been loaded again. The
+// run is aborted, and does not start again by itself, because it would publish the table as empty.
+var ErrEmptied = errors.New("the table was emptied during the export, and has no rows yet")
+
+// EndsRun reports whether an error makes a run's checkpoints useless.
+func EndsRun(err error) bool { return errors.Is(err, ErrRedefined) || errors.Is(err, ErrEmptied) }
+
 // ReadError is any other failure to read a range. The run keeps its checkpoints.
 type ReadError struct{ Err error }
 

@@ -15,6 +15,14 @@ var (
 	_ cursorcheck.Identifier = (*table)(nil)
 )
 
+// StorageMarker is a Database that shows when a table gets new storage, as by TRUNCATE.
+type StorageMarker interface {
+	// StorageMark returns a text that changes when the table or a partition does so, or "" if it is unknown.
+	StorageMark(ctx context.Context, r Relation, fields []Field) (string, error)
+	// IsStoredSince reports whether some rows of a table may be in storage that is newer than a mark.
+	IsStoredSince(ctx context.Context, rows Relation, mark string) (bool, error)
+}
+
 // maxSampleRows bounds the sample of a cursor whose values are not unique.
 const maxSampleRows = 100
 
@@ -31,7 +39,22 @@ func (s *snapshot) TableID(ctx context.Context) (cursorcheck.TableID, error) {
 	}
 
 	// A server that identifies a table's storage separately keeps the table's ID when it rewrites the rows.
-	return cursorcheck.TableID{Value: tables[0].ID, SurvivesAlter: tables[0].Storage != ""}, nil
+	id := cursorcheck.TableID{Value: tables[0].ID, SurvivesAlter: tables[0].Storage != ""}
+	if db, ok := s.db.(StorageMarker); ok {
+		id.Storage, err = db.StorageMark(ctx, s.relation, s.fields)
+	}
+	return id, s.failed(err)
+}
+
+// IsStoredSince implements cursorcheck.Identifier.
+func (s *snapshot) IsStoredSince(ctx context.Context, value, storage string) (bool, error) {
+	at, err := s.cursor.parse(value)
+	if err != nil {
+		return false, err
+	}
+
+	isNewer, err := s.db.(StorageMarker).IsStoredSince(ctx, s.relation.Where(s.cursor.compare("=", at)), storage)
+	return isNewer, s.failed(err)
 }
 
 // Sample implements cursorcheck.Identifier. It returns checksums of the rows that have the given
@@ -88,4 +111,9 @@ func (t *table) TableID(ctx context.Context) (cursorcheck.TableID, error) {
 // Sample calls snapshot.Sample once no other table of the shared snapshot uses the server.
 func (t *table) Sample(ctx context.Context, value string) (cursorcheck.Sample, error) {
 	return alone(ctx, t.set, func(ctx context.Context) (cursorcheck.Sample, error) { return t.s.Sample(ctx, value) })
+}
+
+// IsStoredSince calls snapshot.IsStoredSince once no other table of the shared snapshot uses the server.
+func (t *table) IsStoredSince(ctx context.Context, value, storage string) (bool, error) {
+	return alone(ctx, t.set, func(ctx context.Context) (bool, error) { return t.s.IsStoredSince(ctx, value, storage) })
 }

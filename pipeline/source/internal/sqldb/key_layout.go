@@ -28,6 +28,9 @@ type Definition struct {
 	Key []KeyColumn
 	// Facts changes with anything that changes the order of the keys or the form of the rows.
 	Facts string
+	// Storage returns an ID for each part that stores the table's rows. A part that is truncated,
+	// swapped or rebuilt loses its ID, as far as the server shows that. It needs the snapshot's lock.
+	Storage func(context.Context) ([]string, error)
 	// Scope selects the table's rows in later snapshots too.
 	Scope Relation
 }
@@ -39,6 +42,8 @@ type layout struct {
 	Filter     string `json:"filter,omitempty"`
 	Definition string `json:"definition"` // the digest of its Facts
 	KeyColumns int    `json:"key_columns,omitempty"`
+
+	Storage []string `json:"storage,omitempty"` // as in its Definition
 
 	Cuts []Bound `json:"cuts,omitempty"` // between its splits
 	Rows int64   `json:"rows,omitempty"` // an estimate
@@ -79,6 +84,10 @@ func (s *snapshot) Divide(ctx context.Context) (d keyranges.Division, _ error) {
 		Definition: runstate.DigestOf([]byte(defined.Facts)),
 		KeyColumns: len(defined.Key),
 		Rows:       s.parts[0].Rows,
+	}
+	l.Storage, err = defined.Storage(ctx)
+	if err != nil {
+		return d, s.failed(err)
 	}
 	l.Cuts, err = s.sampleCuts(ctx, defined.Key, l.Rows)
 	if err != nil {

@@ -33,7 +33,8 @@ var errLostBoundary = errors.New("the server has not found the row at the end of
 type keyReader struct {
 	table    *keyedTable
 	db       Keyed
-	snapshot *snapshot // on db; its fields are nil between ranges
+	snapshot *snapshot  // on db; its fields are nil between ranges
+	defined  Definition // in that snapshot
 	key      Key
 
 	rest     span           // the keys that no completed range has covered
@@ -107,6 +108,7 @@ func (r *keyReader) takeSnapshot(ctx context.Context) error {
 		return keyranges.ErrRedefined
 	}
 
+	r.defined = defined
 	r.key = defined.Key[:journaled.KeyColumns]
 	return nil
 }
@@ -196,12 +198,20 @@ func (r *keyReader) endRange(ctx context.Context) (source.Block, error) {
 
 	warnings, _ := r.snapshot.Check(ctx, nil) // it cannot fail
 	r.table.warn(warnings)
-	if err := r.snapshot.end(ctx); err != nil {
+
+	rows := ended.rows.at - r.open.From
+	isReloaded, err := r.isReloaded(ctx, ended, rows)
+	if err == nil {
+		err = r.snapshot.end(ctx)
+	}
+	if err != nil {
 		return nil, r.fail(r.snapshot.failed(err))
+	}
+	if isReloaded {
+		return nil, r.fail(r.awaitLoad(ctx))
 	}
 
 	// One row proves that the new boundary is above the previous one, so that no two ranges overlap.
-	rows := ended.rows.at - r.open.From
 	if rows == 0 && !ended.last {
 		return nil, r.fail(r.snapshot.failed(errLostBoundary))
 	}
@@ -227,7 +237,7 @@ func (r *keyReader) endRange(ctx context.Context) (source.Block, error) {
 // fail notes that the session is unusable, and marks err as an error of the source.
 func (r *keyReader) fail(err error) error {
 	r.broken = true
-	if _, isBadRow := errors.AsType[*format.DataError](err); isBadRow || errors.Is(err, keyranges.ErrRedefined) {
+	if _, isBadRow := errors.AsType[*format.DataError](err); isBadRow || keyranges.EndsRun(err) {
 		return err
 	}
 	return keyranges.ReadError{Err: err}

@@ -24,6 +24,8 @@ func keyRangeSuite(t *testing.T, create func(*testing.T) *database) {
 		"Redefined": testRedefinedTable, "Connection": testRangesNeedTheirDatabase, "ManyTables": testRangesOfManyTables,
 		"BackToSnapshot": testBackToSnapshot, "Refusals": testRangeRefusals, "KeyTypes": testKeyTypes,
 		"Migration": testMigrationBetweenRanges, "Yield": testRangeGivesWay, "Kills": testRangeKills,
+		"Reloaded": testReloadedTable, "ReloadedPartition": testReloadedPartition, "SmallReloaded": testSmallTableMayBeReloaded,
+		"ReloadedCursor": testReloadedUnderACursor,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -138,7 +138,8 @@ func examineJobs(a *app, groups []runGroup, opts statusFlags, exports groupExpor
 	onlyHealth := opts.check && !opts.all && !opts.json // the JSON report lists every run
 	for i, g := range groups {
 		e := a.engine(g.session.state)
-		listed, err := status.List(e, status.Query{Names: g.names, Plans: g.plans, All: opts.all || opts.check, Health: onlyHealth, Exports: exports[i]})
+		query := status.Query{Names: g.names, Plans: g.plans, All: opts.all || opts.check, Health: onlyHealth, Gaps: opts.failedKeys, Exports: exports[i]}
+		listed, err := status.List(e, query)
 		if err != nil {
 			return nil, status.Health{}, err
 		}
@@ -194,7 +195,8 @@ func checkStatus(a *app, groups []runGroup, opts statusFlags) error {
 	if len(h.Problems) > 0 {
 		a.next = h.Problems[0].Next
 	}
-	report := status.Report{State: groups[0].session.state.name, Runs: runs, Verdict: h.Verdict, Code: &a.code, FailedKeys: status.FailedKeys(runs)}
+	report := status.Report{State: groups[0].session.state.name, Runs: runs, Verdict: h.Verdict, Code: &a.code}
+	report.FailedKeys = append(status.FailedKeys(runs), h.Unrecorded...)
 	for _, p := range h.Problems {
 		a.code = pipeline.Worst(a.code, p.Code)
 		report.Problems = append(report.Problems, p.Text)

@@ -25,6 +25,8 @@ type Problem struct {
 type Health struct {
 	Verdict  health.Verdict
 	Problems []Problem // the worst first
+
+	Unrecorded []FailedKey // as in Listing
 }
 
 // Scope is a state location and the jobs and runs in it that are checked. No names means all jobs.
@@ -54,6 +56,7 @@ func Check(scopes []Scope, limits Limits) (Health, error) {
 	for _, s := range scopes {
 		all.Runs = append(all.Runs, s.Runs...)
 		all.Open = append(all.Open, s.Open...)
+		all.Unrecorded = append(all.Unrecorded, s.Unrecorded...)
 	}
 	if len(scopes[0].Names) == 0 {
 		all.Runs = withoutFalseStarts(all.Runs)
@@ -69,12 +72,13 @@ func Check(scopes []Scope, limits Limits) (Health, error) {
 	}
 	for _, s := range scopes {
 		problems = append(problems, s.findingProblems(limits.Detailed)...)
+		problems = append(problems, s.unrecordedProblems()...)
 	}
 	if i := slices.IndexFunc(all.Runs, func(r Run) bool { return r.FailedKey }); i >= 0 && limits.FailedKeys {
 		problems = append(problems, Problem{pipeline.Unavailable, failedKeysText(FailedKeys(all.Runs)), all.Runs[i].historyCommand()})
 	}
 	slices.SortStableFunc(problems, worstFirst)
-	return Health{health.Of(found...), problems}, nil
+	return Health{health.Of(found...), problems, all.Unrecorded}, nil
 }
 
 // failures returns the problems that make the verdict failed.

@@ -21,6 +21,7 @@ type Query struct {
 	Names  []string // jobs and run IDs; none selects every job
 	All    bool     // include every finished run, not only the latest of each job
 	Health bool     // read only the runs that determine a job's health
+	Gaps   bool     // Exports has whole histories, whose gaps may be failed keys
 	// Plans has the jobs that were given as files. Other jobs with their names are omitted.
 	Plans []plan.Plan
 	// Since allows All to omit the finished runs with a lower ID.
@@ -40,6 +41,8 @@ type Listing struct {
 	Runs    []Run         // oldest first within each job
 	Open    []health.Open // for each job
 	Unknown []string      // the names that match nothing
+
+	Unrecorded []FailedKey // with Query.Gaps, the keys that seem to have failed before the state was created
 }
 
 // Findings returns the open findings of all jobs.
@@ -98,6 +101,13 @@ func List(e *pipeline.Engine, q Query) (l Listing, _ error) {
 		if len(q.Names) == 0 || slices.Contains(q.Names, job) {
 			earlier := slices.DeleteFunc(attempts, func(a pipeline.Attempt) bool { return a.Latest }) // that is the job's failure
 			l.Open = append(l.Open, e.OpenFindings(query, earlier))
+		}
+		if q.Gaps {
+			unrecorded, err := findUnrecordedKeys(e, job, all, q.Exports[job])
+			if err != nil {
+				return Listing{}, err
+			}
+			l.Unrecorded = append(l.Unrecorded, unrecorded...)
 		}
 	}
 	l.Unknown = slices.DeleteFunc(slices.Clone(q.Names), func(name string) bool { return found[name] })

@@ -100,6 +100,9 @@ func (d draft) prepare(ctx context.Context, req *request.Request, tracker positi
 		return p, err
 	}
 	p.findings = append(p.findings, o.droppedKeys(ctx)...)
+	if len(o.members) > 0 {
+		o.updateLackingKeys(ctx)
+	}
 
 	p.record, err = o.announce(ctx)
 	if err != nil || at.Continues { // the first range of a load has logged the warnings

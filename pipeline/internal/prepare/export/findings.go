@@ -35,6 +35,7 @@ func (c *command) addFindings(ctx context.Context, r *outcome.Result) {
 	r.Missing = req.Missing
 	r.Losses = findings.Losses(req.Plan, h)
 	r.Findings = append(r.Findings, findings.Recorded(c.Env, req.Plan, h)...)
+	r.Findings = append(r.Findings, lackingKeys(req, h.Tables)...)
 
 	// A replace without rows may have kept the old ones. If a later run has followed, only the
 	// findings about specific keys still apply.

@@ -37,11 +37,12 @@ func (r *resolved) checkRowSecurity(ctx context.Context, t *table, ledger *histo
 	case plan.RowSecurityAccepted:
 		t.Record.Unrestricted = ""
 	case plan.RowSecurityActive:
-		if !losesHiddenRows(*p) && len(r.Supersedes) == 0 {
+		// A key is used up like a position: repeating it later would not export the hidden rows.
+		if !losesHiddenRows(*p) && len(r.Supersedes) == 0 && t.Key == "" {
 			return nil
 		}
 		if t.Name == "" { // only the tables of a job of many have a stored Record
-			return checkEarlierPolicy(ctx, *p, ledger)
+			return checkEarlierPolicy(ctx, *p, ledger, r.Previous)
 		}
 		return newPolicyError(*p, t.Record.Unrestricted)
 	}
@@ -57,7 +58,7 @@ func (exporter *Exporter) CheckRowSecurity(ctx context.Context, p plan.Plan, src
 
 	ledger, _ := exporter.OpenLedger(ctx, p.RowSinks(), true) // the checks of the sinks report the error
 	defer ledger.Release()
-	return checkEarlierPolicy(ctx, p, ledger)
+	return checkEarlierPolicy(ctx, p, ledger, nil)
 }
 
 // losesHiddenRows reports whether a run deletes the rows that it cannot see, or moves a cursor past them.
@@ -84,12 +85,17 @@ func rowSecurityOf(p plan.Plan, src source.Source) plan.RowSecurity {
 }
 
 // checkEarlierPolicy fails if the job has committed an export without a row-level security policy,
-// and has not accepted a policy since.
-func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger) error {
+// and has not accepted a policy since. previous is the job's latest commit, which may be at another key's
+// destinations, or nil.
+func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger, previous *runstate.State) error {
 	all, err := ledger.Commits(ctx)
 	if err != nil {
 		return outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
 	}
+	if previous != nil {
+		all[previous.Begun.Run] = previous
+	}
+
 	runs, err := ledger.Store.Runs(p.Name) // a file without a key has no commit record
 	if err != nil {
 		return err
@@ -125,9 +131,11 @@ func newPolicyError(p plan.Plan, before runstate.Token) error {
 		return nil
 	}
 
-	verb := "delete"
+	verb := "leave out"
 	if p.Source.Cursor != nil {
 		verb = "permanently skip"
+	} else if p.DeletesAbsentRows() || p.Overwrite {
+		verb = "delete"
 	}
 	return outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
 		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", before, verb).Because(cause.RowSecurity)

@@ -125,6 +125,8 @@ func (v *review) hasRechecked(f health.Finding) bool {
 	switch {
 	case !r.Completed() || r.LaterKey != "":
 		return false
+	case f.Kind == health.MissingTable: // only the latest commit lists the keys that lack a table
+		return r.Reviewed
 	case len(f.Keys) > 0:
 		// A retry that warns of something else may not have been able to check.
 		retryWarned := r.Already && len(r.Warnings) > 0

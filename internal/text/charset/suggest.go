@@ -44,6 +44,12 @@ func NewSample(text []byte) Sample {
 
 func isNotASCII(r rune) bool { return r >= utf8.RuneSelf }
 
+// IsASCII reports whether the text has nothing that tells encodings apart.
+func (s Sample) IsASCII() bool { return s.valid+s.invalid == 0 }
+
+// IsUTF8 reports whether the text has characters outside ASCII, and all are valid UTF-8.
+func (s Sample) IsUTF8() bool { return s.valid > 0 && s.invalid == 0 }
+
 // IsMostlyUTF8 reports whether any other encoding would garble at least as many lines as it repairs.
 func (s Sample) IsMostlyUTF8() bool { return s.valid > 0 && s.valid >= s.invalid }
 

@@ -94,8 +94,10 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 			return nil, false, err
 		}
 	}
+	f.warnings = nil
 	if encoding := cmp.Or(textinput.EncodingOf(start), src.Encoding, textinput.UTF8); encoding != textinput.UTF8 {
 		f.Encoding = encoding
+		f.warnings = t.misreadWarnings(ctx, *f, start, whole)
 		if start, whole, err = t.start(ctx, *f, size); err != nil {
 			return nil, false, err
 		}
@@ -104,7 +106,7 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	if f.Records != "" {
 		return t.start(ctx, *f, size)
 	}
-	f.warnings = t.wrapperWarnings(ctx, *f, start, whole)
+	f.warnings = append(f.warnings, t.wrapperWarnings(ctx, *f, start, whole)...)
 	ext := format.Extension(t.plainName(*f))
 	if src.Detected.Off {
 		if hasDialect && textinput.TabSeparated(ext) && src.Options["delimiter"] == nil && !t.passthrough() {
@@ -132,7 +134,7 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	dialect := detector.Detect(sample)
 	f.Dialect = dialect.Options
 	f.LooseQuotes = dialect.LooseQuotes
-	f.warnings = dialect.Advice
+	f.warnings = append(f.warnings, dialect.Advice...)
 	if err == nil && f.Dialect[textinput.MixedLineEnds] != "" {
 		return t.start(ctx, *f, size)
 	}

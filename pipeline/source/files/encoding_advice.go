@@ -51,6 +51,29 @@ func (t text) suggestEncodings(ctx context.Context, f file, e *format.DataError,
 	e.Advice = advice.Attach(e, fix)
 }
 
+// misreadWarnings warns if a file that is about to be read in the job's encoding seems to be UTF-8. start
+// is the beginning of its undecoded text, or all of it if whole is set. If that is ASCII, the first file is
+// read further.
+func (t text) misreadWarnings(ctx context.Context, f file, start []byte, whole bool) []advice.Text {
+	if textinput.EncodingOf(start) != "" {
+		return nil
+	}
+
+	if !whole {
+		start = start[:bytes.LastIndexByte(start, '\n')+1]
+	}
+	sample := charset.NewSample(start)
+	if sample.IsASCII() && !whole && t.piped == nil && f.Path == t.print.Files[0].Path {
+		sample = charset.NewSample(t.undecodedAround(ctx, f, 0))
+	}
+	if !sample.IsUTF8() {
+		return nil
+	}
+
+	return []advice.Text{advice.Textf("the text is valid UTF-8, but is read as %s, which garbles its characters outside ASCII; use %s",
+		f.Encoding, advice.Flags("--encoding utf-8"))}
+}
+
 // listEncodings offers each encoding on a line of its own, with its reading of example, if there is one.
 func listEncodings(encodings []string, example string) advice.Text {
 	list := advice.Plain("choose the file's encoding, such as one of these, which decode a sample of it:")

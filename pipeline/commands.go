@@ -151,8 +151,11 @@ func (e *Engine) Guarantee(p plan.Plan, key string) (string, error) {
 	return e.parts().Sinks.Guarantee(p, key)
 }
 
-// Warnings describes the columns of a plan that common readers of its output formats reject.
-func (e *Engine) Warnings(p plan.Plan) []string { return e.parts().Sinks.Warnings(p) }
+// Warnings describes the columns of a plan that common readers of its output formats reject, and the other
+// tables that its deletes change.
+func (e *Engine) Warnings(p plan.Plan) []string {
+	return append(e.parts().Sinks.Warnings(p), p.CascadeWarnings()...)
+}
 
 // UseCredentials makes later calls use a plan's passwords and connection options for its tables and topics.
 func (e *Engine) UseCredentials(p plan.Plan) { e.parts().Sinks.UseCredentials(p) }

@@ -78,7 +78,7 @@ func (s *section) mirror(backend *stage.Backend, options map[string]any) {
 		return
 	}
 	options["changes"] = true
-	s.forbid([]string{"version_column", "queue"}, advice.Textf("has no use with %s, which applies the source's order; remove it", advice.Value("incremental", "changes")))
+	s.forbid([]string{"version_column", "queue", plan.OnCascade}, advice.Textf("has no use with %s, which applies the source's order; remove it", advice.Value("incremental", "changes")))
 }
 
 // checkCapture rejects the settings that would lose changes, and adds the columns that describe them.

@@ -19,7 +19,7 @@ import (
 // Tables and topics as sinks. Their URLs may hold passwords, so no problem quotes them.
 
 // tableKeys are the sink keys that a record backend receives among its options.
-var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete_missing", "version_column", "queue", "replace_where"}
+var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete_missing", "version_column", "queue", "replace_where", plan.OnCascade}
 
 // fileKeys are the sink keys that apply only to files.
 var fileKeys = []string{"format", "compression", "pgp", "layout", "marker", "file_name", "first_part", "manifest_to", metadataTo, metadataOptions, "partition_by", "max_folders", "max_file_bytes", "replace"}
@@ -29,7 +29,8 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	out := &plan.Sink{Records: &stage.Capabilities{}}
 	table := s.text("table", "")
 	options := map[string]any{"table": d.fillName(s.at("table"), table), "mode": s.choice("mode", "append", "replace", "upsert"), "create_table": s.truth("create_table"),
-		"version_column": s.text("version_column", ""), "queue": s.truth("queue"), "replace_where": s.text("replace_where", "")}
+		"version_column": s.text("version_column", ""), "queue": s.truth("queue"), "replace_where": s.text("replace_where", ""),
+		plan.OnCascade: s.choice(plan.OnCascade, "warn", plan.CascadeFail, plan.CascadeAllow)}
 	maps.DeleteFunc(options, func(name string, _ any) bool { return s.values[name] == nil })
 	filled, _ := options["table"].(string)
 	if d.many {

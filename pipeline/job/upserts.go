@@ -15,7 +15,7 @@ import (
 )
 
 // upsertKeys are the sink keys that need mode: upsert. The first also applies to a new SQL table.
-var upsertKeys = []string{"primary_key", "delete_missing", "version_column", "queue"}
+var upsertKeys = []string{"primary_key", "delete_missing", "version_column", "queue", plan.OnCascade}
 
 // checkMode validates a sink's mode and adds the upsert settings to the backend's options. The
 // capabilities that it returns let the job be checked even if the URL is invalid.
@@ -68,6 +68,10 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	}
 	c := backend.InMode(mode)
 	c.PrimaryKey, c.DeleteMissing = key, deleteMissing
+	if options[plan.OnCascade] != nil && !isSQL {
+		s.problem(plan.OnCascade, "the %s backend has no foreign keys; remove it", backend.Name)
+		delete(options, plan.OnCascade)
+	}
 	if options["version_column"] != nil && !comparesVersions(*backend) {
 		s.problem("version_column", "the %s backend cannot compare versions; remove it and sort the source so that a key's newest row comes last, or write to %s",
 			backend.Name, s.d.schemesThat(comparesVersions))

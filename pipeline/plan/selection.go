@@ -52,6 +52,8 @@ type Resolved struct {
 	// Tighten has the edits to make once the rows of a table are replaced, by its Sink.To.
 	Tighten map[string]features.Edits `json:"tighten,omitempty"`
 	Written *origin.Written           `json:"written,omitempty"` // a member's is in its TableRecord
+
+	Cascades []Cascade `json:"-"` // of each SQL table with delete_missing; not journaled
 }
 
 // SampleLimit returns the most records that inference reads. To widen a column for any value,

@@ -21,6 +21,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/alter"
 )
 
 // createdForProperty is "upsert" on a table that an upsert job has created.
@@ -71,6 +72,24 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 		c.warnIfShared(ctx, t)
 	}
 	return t, nil
+}
+
+// checkNoSimilarTable refuses a missing table if another one in its namespace differs from it only in case.
+func (c *client) checkNoSimilarTable(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(c.storage.attach(ctx), c.timeout)
+	defer cancel()
+
+	name := c.identifier()
+	own := name[len(name)-1]
+	for listed, err := range c.catalog.ListTables(ctx, name[:len(name)-1]) {
+		if err != nil {
+			return nil // the namespace may be new, or the role may not list it
+		}
+		if other := listed[len(listed)-1]; other != own && strings.EqualFold(other, own) {
+			return alter.SimilarTable(c.table, strings.Join(listed, "."), false)
+		}
+	}
+	return nil
 }
 
 func (c *client) createAt(ctx context.Context, m table.Metadata, location string) error {

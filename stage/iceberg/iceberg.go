@@ -129,7 +129,10 @@ func (c connector) open(ctx context.Context, at stage.Place, create bool) (stage
 	t, err := s.load(ctx)
 	if errors.Is(err, fs.ErrNotExist) && create && s.create && at.Schema != nil {
 		var schema *columnar.Schema
-		if schema, err = at.Schema(ctx); err == nil {
+		if schema, err = at.Schema(ctx); err == nil && !s.member {
+			err = s.checkNoSimilarTable(ctx)
+		}
+		if err == nil {
 			t, err = s.createTable(ctx, schema.Columns)
 		}
 	}

@@ -155,10 +155,14 @@ func (n nativeType) holdingValues(wanted nativeType) (both nativeType, longer bo
 		if t, ok := widen.Number(own, other); ok && t.Precision <= maxPrecision && t.Scale <= maxScale {
 			// number returns the same kind for MEDIUMINT and INT, although INT is wider.
 			outgrowsMediumint := n.base == "mediumint" && other.Kind == own.Kind
-			if t.Equal(own) && !outgrowsMediumint {
+
+			// It also ignores UNSIGNED on a DECIMAL, FLOAT or DOUBLE, which is only a limit.
+			isUnsigned := func(t nativeType) bool { return strings.Contains(t.attributes, "unsigned") }
+			gainsSign := t.Equal(own) && isUnsigned(n) && !isUnsigned(wanted) && integerBits[n.base] == 0
+			if t.Equal(own) && !outgrowsMediumint && !gainsSign {
 				return n, false
 			}
-			return parseType(sqlType(t)), false
+			return parseType(sqlType(t)), gainsSign
 		}
 	case n.base == wanted.base && n.hasLabels():
 		if hasAllLabels(n, wanted) {

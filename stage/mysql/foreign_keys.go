@@ -7,6 +7,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -187,19 +189,33 @@ func (t *table) databaseKeys(ctx context.Context) ([]foreignKey, error) {
 }
 
 // descendantKeys returns the foreign keys that lead to the table, directly or not.
-func (t *table) descendantKeys(ctx context.Context) ([]foreignKey, error) {
-	keys, err := t.referencesTo(ctx, t.database, t.catalogName())
+func (s *store) descendantKeys(ctx context.Context) ([]foreignKey, error) {
+	keys, err := s.referencesTo(ctx, s.database, s.catalogName())
 	keys = slices.Clone(keys)
 
 	// Search breadth first, with keys as the queue.
-	seen := map[string]bool{t.catalogName(): true}
+	seen := map[string]bool{s.catalogName(): true}
 	for i := 0; i < len(keys) && err == nil; i++ {
 		if fk := keys[i]; !seen[fk.Child] {
 			var more []foreignKey
-			more, err = t.referencesTo(ctx, fk.database, fk.Child)
+			more, err = s.referencesTo(ctx, fk.database, fk.Child)
 			keys = append(keys, more...)
 			seen[fk.Child] = true
 		}
 	}
 	return keys, err
+}
+
+var _ features.CascadeFinder = tables{}
+
+// FindCascades implements features.CascadeFinder. It finds only the keys of tables that the user can see.
+func (t tables) FindCascades(ctx context.Context, at stage.Place) (name string, reached []string, _ error) {
+	s, err := connect(ctx, t.shared, at)
+	if err != nil {
+		return "", nil, err
+	}
+	defer s.Close()
+
+	keys, err := s.descendantKeys(ctx)
+	return s.catalogName(), upsert.CascadesOf(s.catalogName(), definitions(keys)), err
 }

@@ -266,13 +266,21 @@ func planForeignKeys(ctx context.Context, tables []*editedTable) error {
 		var earlier map[string]string
 		if t.stored != nil && json.Unmarshal(t.stored, &earlier) == nil {
 			for name, definition := range earlier {
-				if !strings.Contains(t.created, definition) {
+				if !strings.Contains(t.created, definition) && t.changesColumnOf(definition) {
 					t.save(name, definition)
 				}
 			}
 		}
 	}
 	return nil
+}
+
+// changesColumnOf reports whether a column of a saved foreign key has yet to get its new type. If not,
+// the interrupted statement was completed, and a key that is missing now has been dropped on purpose.
+func (t *editedTable) changesColumnOf(definition string) bool {
+	_, columns, _ := strings.Cut(definition, " FOREIGN KEY ")
+	columns, _, _ = strings.Cut(columns, " REFERENCES ")
+	return slices.ContainsFunc(t.changed, func(name string) bool { return strings.Contains(columns, name) })
 }
 
 // parentsFirst sorts each table after the tables that its saved foreign keys refer to, so that the

@@ -170,6 +170,10 @@ func (s *store) columnType(c columnar.Column, key []string) nativeType {
 // createTable builds the CREATE TABLE statement for a source and passes it to run, which either
 // executes it or only checks it.
 func (s *store) createTable(ctx context.Context, source upsert.Source, run func(context.Context, string) error) error {
+	if err := s.checkNoSimilarTable(ctx); err != nil {
+		return err
+	}
+
 	key := s.CreatedKey()
 	types := make([]nativeType, len(source.Columns))
 	for i, c := range source.Columns {

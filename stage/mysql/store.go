@@ -247,7 +247,7 @@ func (s *store) setUp(ctx context.Context) error {
 		// can be read.
 		if columns == nil {
 			if id, _ := s.Get(ctx, stage.IDNote); id == nil {
-				return s.missing()
+				return cmp.Or(s.checkNoSimilarTable(ctx), s.missing())
 			}
 		}
 	}

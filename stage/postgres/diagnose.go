@@ -29,6 +29,7 @@ func (b *backend) diagnoseMode(ctx context.Context, at stage.Place, schema *colu
 	source, err := c.Source(schema)
 	if err == nil && unreachable == nil && s.exists { // diagnose has reported the other cases
 		_, err = store{s}.Layout(ctx, source, false)
+		s.diagnoseDeletePolicy(ctx, &d)
 	}
 	if err != nil || s.exists {
 		d.Try("columns and key", err, "change the table or the job as described")

@@ -35,6 +35,10 @@ func (b *backend) diagnose(ctx context.Context, at stage.Place, schema *columnar
 		diagnoseTransactions(ctx, s.lookup, &d), s.diagnoseTables(ctx, &d))
 	if err != nil {
 		d.Fail("catalog", err.Error(), "check the table's name, and that its schema exists and grants USAGE")
+	} else if !s.exists && !s.member {
+		if err := s.checkNoSimilarTable(ctx, false); err != nil {
+			d.Fail("table", err.Error(), "correct the table's name")
+		}
 	} else if s.exists && schema != nil {
 		if err = s.CheckSchema(ctx, schema); err == nil {
 			err = s.diagnoseColumnGrants(ctx, schema, &d)

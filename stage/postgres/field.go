@@ -14,6 +14,7 @@ import (
 type field struct {
 	column                    // the table's column
 	index      int            // the position of the source's column
+	source     string         // its name
 	zone       *time.Location // the zone in which instants are written; usually nil
 	from       columnar.Type  // the type of the source's column
 	native     string         // the source's type in PostgreSQL, or ""
@@ -37,7 +38,7 @@ func newFields(source []columnar.Column, matched []column) (fields []field) {
 		}
 
 		from := source[i]
-		f := field{column: to, index: i, from: from.Type, native: nativeType(from.Native), kind: kinds[to.base],
+		f := field{column: to, index: i, source: from.Name, from: from.Type, native: nativeType(from.Native), kind: kinds[to.base],
 			exact: sourceExactness(to, from), localize: localizer(to, from)}
 		if from.Native.Binary {
 			f.binaryType = parseBuiltIn(f.native).base

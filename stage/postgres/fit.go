@@ -139,7 +139,7 @@ func (t builtIn) widenedNumber(own, other columnar.Type) builtIn {
 // returns the built-in type of its values, and custom is true.
 func (c column) builtInType() (t builtIn, custom bool) {
 	t = parseBuiltIn(c.declared)
-	declaresBase := t.base == c.base || c.base == "json"
+	declaresBase := t.base == parseBuiltIn(c.base).base
 	hasUnderlyingType := c.family == "text" || c.domain
 	if declaresBase || !hasUnderlyingType {
 		return t, false

@@ -152,7 +152,12 @@ func (x keyedTx) Clear(ctx context.Context) (int64, error) {
 	if err = x.classify(err); err != nil {
 		return 0, fmt.Errorf("delete all rows: %w", err)
 	}
-	return removed, nil
+
+	// A replace is documented to remove only the rows that the role may delete.
+	if x.Changes {
+		err = x.checkRowsGone(ctx, "true")
+	}
+	return removed, err
 }
 
 var _ upsert.Digester = (*keyedTable)(nil)

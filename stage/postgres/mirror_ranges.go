@@ -53,5 +53,8 @@ func (x mirrorTx) DeleteRange(ctx context.Context, r migration.Range) error {
 	})
 
 	_, err = dbconn.Query(ctx, x.conn, "DELETE FROM "+x.name+" WHERE "+condition, args...)
-	return x.outcome(ctx, err)
+	if err != nil {
+		return x.outcome(ctx, err)
+	}
+	return x.checkRowsGone(ctx, condition, args...)
 }

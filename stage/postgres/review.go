@@ -11,9 +11,10 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Review implements stage.Reviewer. After a commit, it warns about rows that a trigger has skipped,
-// and about sequences that are behind the values in the written columns.
+// Review implements stage.Reviewer. After a commit, it warns about dates whose order the server has
+// guessed, rows that a trigger has skipped, and sequences that are behind the values in the written columns.
 func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []string) (warnings []string, err error) {
+	warnings = s.dateWarnings()
 	for _, h := range handles {
 		a, _, err := s.decode(h)
 		if err != nil {
@@ -35,9 +36,10 @@ func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []
 	return append(warnings, behind...), err
 }
 
-// Review implements stage.Reviewer. For upserts, it only checks the sequences.
+// Review implements stage.Reviewer. For upserts, it only checks the dates and the sequences.
 func (s upsertFeatures) Review(ctx context.Context, _ []runstate.Handle, written []string) ([]string, error) {
-	return s.table.checkSequences(ctx, written)
+	behind, err := s.table.checkSequences(ctx, written)
+	return append(s.table.dateWarnings(), behind...), err
 }
 
 // checkSequences warns about the written columns whose sequence has yet to reach a value in the table.

@@ -43,6 +43,8 @@ type sink struct {
 	staged     map[string]*load          // open transactions that await the decision, by transaction ID
 	heartbeats map[runstate.Token]func() // the function that stops each run's heartbeat
 	warnings   []string
+
+	unorderedDates map[string]string // the warnings of watchDates, by column
 }
 
 var _ interface {
@@ -133,9 +135,13 @@ func (s *sink) attach(ctx context.Context, create bool) (err error) {
 	}
 
 	// The table has no ID yet.
-	switch {
-	case !create:
+	if !create {
 		return fmt.Errorf("nothing has been loaded into %s: %w", s.name, fs.ErrNotExist)
+	}
+	if err := s.checkNoSimilarTable(ctx, server.HasMetadata); err != nil {
+		return err
+	}
+	switch {
 	case !s.exists && !s.CreateTable && !s.root:
 		return s.missing()
 	case !server.HasMetadata:

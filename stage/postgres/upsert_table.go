@@ -30,6 +30,7 @@ type keyedTable struct {
 	input           []byte   // the reused buffer of InsertBulk
 	traits          upsert.Traits
 	avoidsConflicts bool // update first, since ON CONFLICT would fail or use up a sequence value
+	rowSecurity     bool // row-level security applies to this role
 	keepsIdentical  bool // do not update a row that already has the values; see KeepIdenticalRows
 }
 

@@ -12,7 +12,7 @@ import (
 // Traits says how the table's rows depend on each other, which limits how a batch may be reordered.
 func (t *keyedTable) Traits() upsert.Traits { return t.traits }
 
-// examine reads the table's defaults and foreign keys, and sets t.avoidsConflicts and t.traits.
+// examine reads the table's defaults, row-level security and foreign keys, which decide how t writes.
 func (t *keyedTable) examine(ctx context.Context) error {
 	// An INSERT evaluates defaults and checks NOT NULL before it finds a conflict. Find the columns
 	// for which that could fail or use up a sequence value. If the upsert omits one of them,
@@ -30,7 +30,13 @@ func (t *keyedTable) examine(ctx context.Context) error {
 		return !slices.ContainsFunc(t.written, func(c column) bool { return c.name == name })
 	})
 
-	keys, err := t.foreignKeys(ctx)
+	secured, err := t.lookup(ctx, "SELECT 1 WHERE row_security_active(arg1)", t.name)
+	if err != nil {
+		return err
+	}
+	t.rowSecurity = !secured.Empty()
+
+	keys, err := t.foreignKeys(ctx, t.lookup)
 	if err != nil {
 		return err
 	}
@@ -65,14 +71,14 @@ func (t *keyedTable) examine(ctx context.Context) error {
 // If the table has several unique indexes, a delete may free a value that another row needs. A
 // deferrable NO ACTION key must not hold back such a delete, so the query gives it the action "t",
 // for upsert.Tolerate.
-func (t *keyedTable) foreignKeys(ctx context.Context) (keys []upsert.ForeignKey, err error) {
+func (r relation) foreignKeys(ctx context.Context, lookup lookupFunc) (keys []upsert.ForeignKey, err error) {
 	type columnPair struct {
 		OID, Child, Parent, ChildColumn, ParentColumn string
 		OnUpdate, OnDelete                            string
 		Name, Root, RootSchema, RootName              string
 		IsDeferrable, IsKeptOnDelete, IsInherited     bool
 	}
-	rows, err := dbconn.Collect[columnPair](t.lookup(ctx, `WITH RECURSIVE below (id) AS (
+	rows, err := dbconn.Collect[columnPair](lookup(ctx, `WITH RECURSIVE below (id) AS (
 			SELECT arg1::regclass::oid UNION SELECT conrelid FROM pg_constraint JOIN below ON confrelid = id),
 		named AS (SELECT id, format('%I.%I', nspname, relname) name FROM below JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace)
 		SELECT k.oid, child.name AS child, parent.name AS parent, a.attname AS child_column, r.attname AS parent_column,
@@ -86,7 +92,7 @@ func (t *keyedTable) foreignKeys(ctx context.Context) (keys []upsert.ForeignKey,
 			JOIN pg_class root ON root.oid = coalesce(pg_partition_root(conrelid), conrelid)
 			CROSS JOIN unnest(conkey, confkey) u (own, referenced)
 			JOIN pg_attribute a ON a.attrelid = conrelid AND a.attnum = own JOIN pg_attribute r ON r.attrelid = confrelid AND r.attnum = referenced
-		ORDER BY 1`, t.name))
+		ORDER BY 1`, r.name))
 
 	// NO ACTION and RESTRICT map to the zero value, upsert.Restrict.
 	actions := map[string]upsert.Action{"t": upsert.Tolerate, "c": upsert.Cascade, "n": upsert.Overwrite, "d": upsert.Overwrite}

@@ -142,13 +142,25 @@ func (x keyedTx) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) 
 // Delete deletes the rows with the keys of ops, and returns how many there were.
 func (x keyedTx) Delete(ctx context.Context, ops []upsert.Op) (int64, error) {
 	tag, err := x.start(ctx, x.conn, x.deleteSQL(), ops, len(x.key)).Close()
+	if err == nil && tag.RowsAffected() < int64(len(ops)) {
+		return tag.RowsAffected(), x.checkKeysGone(ctx, ops)
+	}
 	return tag.RowsAffected(), x.outcome(ctx, dbconn.Classify(err))
 }
 
 // Move gives the row with each operation's old key, Op.From, its new key and values. It returns the
 // operations that found no row.
 func (x keyedTx) Move(ctx context.Context, ops []upsert.Op) ([]upsert.Op, error) {
-	return x.update(ctx, x.moveSQL(), ops, len(x.arrays))
+	absent, err := x.update(ctx, x.moveSQL(), ops, len(x.arrays))
+	if err != nil {
+		return nil, err
+	}
+
+	var oldKeys []upsert.Op
+	for _, op := range absent {
+		oldKeys = append(oldKeys, upsert.Op{Delete: true, Key: op.From})
+	}
+	return absent, x.checkKeysGone(ctx, oldKeys)
 }
 
 // Outdated reports for each operation whether the stored row has a higher version. With lock, all

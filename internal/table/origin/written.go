@@ -11,6 +11,9 @@ type Written struct {
 	Retyped []string          `json:"retyped,omitempty"` // output columns whose new type a table has not taken
 	Origins []Table           `json:"origins,omitempty"` // of the source columns of a cursor upsert
 
+	// Revision counts the commits that have changed which columns are written.
+	Revision int `json:"revision,omitempty"`
+
 	Mirrors map[string]Stamp `json:"mirrors,omitempty"` // by the identity of each sink that is one
 	// Populated has the identities of the upserted tables that had rows, to which the run adds. They keep
 	// their identities when they are recreated.

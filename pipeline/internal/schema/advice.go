@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -134,8 +135,9 @@ func (k evolution) mergedFields(now, was columnar.Type) columnar.Type {
 	return was
 }
 
-// lacksColumns returns the error for a table that lacks some of the source's columns.
-func lacksColumns(t *table, added []Difference, related bool) error {
+// lacksColumns returns the error for a table that lacks some of the source's columns. renames is the result
+// of renameFlags.
+func lacksColumns(t *table, added []Difference, related bool, renames []string) error {
 	var own, lacked []string
 	for _, c := range t.columns {
 		own = append(own, c.Name)
@@ -144,11 +146,54 @@ func lacksColumns(t *table, added []Difference, related bool) error {
 		lacked = append(lacked, fmt.Sprintf("%q%s", d.Column, decode.DidYouMean(d.Column, own)))
 	}
 	text := fmt.Sprintf("the table has no column %s (it has %s); ", strings.Join(lacked, " or "), outcome.Abbreviate(own))
+	if len(renames) > 0 {
+		return stage.Refuse(cause.Columns.Mark(advice.Errorf("%sload the table's own columns, unless these are new ones, which %s adds%s%s",
+			text, advice.Flags("--on-schema-change add"), acceptLine, advice.Verbatim(strings.Join(renames, " ")))))
+	}
 	if !related {
 		return stage.Refuse(cause.Columns.Mark(advice.Errorf("%scheck the source and its header, or rename its columns with %s", text, advice.Key("source.columns"))))
 	}
 	return stage.Refuse(cause.Columns.Mark(advice.Errorf("%sselect and rename columns with %s, or let the run alter the table%s%s",
 		text, advice.Key("source.columns"), acceptLine, advice.Flags("--on-schema-change add"))))
+}
+
+// renameFlags returns the flags that load each new column into a column of the table that has a similar
+// name and would get no values.
+func (f *fitting) renameFlags() (flags []string) {
+	if f.r.Plan.Select != "" { // --type names the source's columns, and the new ones may be others
+		return nil
+	}
+
+	unwritten := slices.Clone(f.table.columns)
+	for _, c := range f.input.Source {
+		unwritten = slices.DeleteFunc(unwritten, func(own stage.TableColumn) bool { return strings.EqualFold(own.Name, c.Name) })
+	}
+
+	for _, d := range f.change.Added {
+		at := slices.IndexFunc(unwritten, func(own stage.TableColumn) bool { return isRespelled(d.Column, own.Name) })
+		if at < 0 {
+			continue
+		}
+
+		t := d.source.Type
+		if own := unwritten[at].Type; own.Kind != 0 && f.r.rules.text {
+			t = own
+		}
+		flags = append(flags, f.r.Plan.TypeAdvice(format.TypeFlag(unwritten[at].Name, t, "from="+f.r.sourceName(d.Column))))
+		unwritten = slices.Delete(unwritten, at, at+1)
+	}
+	return flags
+}
+
+// isRespelled reports whether two names have the same letters and digits, as First Name and first_name do.
+func isRespelled(a, b string) bool {
+	essential := func(r rune) rune {
+		if unicode.IsLetter(r) || unicode.IsDigit(r) {
+			return unicode.ToLower(r)
+		}
+		return -1
+	}
+	return strings.Map(essential, a) == strings.Map(essential, b)
 }
 
 // cannotWiden returns the error for columns whose new values need a type that the table, or the job's

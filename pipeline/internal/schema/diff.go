@@ -46,6 +46,7 @@ type Change struct {
 
 	sink  plan.Sink
 	alter []stage.ColumnChange
+	notes []string // see WriteNotes
 
 	migrator  features.Migrator // nil unless the table repeats its source's migration
 	migration features.Migration

@@ -42,6 +42,7 @@ func (r *resolution) fitTables(ctx context.Context, columns []columnar.Column) e
 	if len(columns) == 0 {
 		return nil
 	}
+	r.distinguishTwins(columns)
 	for _, t := range r.tables {
 		f := r.newFitting(t, columns)
 		if err := f.run(ctx); err != nil {
@@ -126,6 +127,11 @@ func (f *fitting) run(ctx context.Context) error {
 	if err := f.findViews(ctx); err != nil {
 		return err
 	}
+	if err := f.reclaimColumns(ctx); err != nil {
+		return err
+	}
+	f.noteAddedColumns()
+
 	v := tablechange.Plan(f.input)
 	if err := unmatchedKey(v.Refusal); err != nil {
 		return err

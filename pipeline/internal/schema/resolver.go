@@ -104,6 +104,7 @@ type resolution struct {
 
 	written      origin.Written // Written, or zero
 	sourceDigest string
+	hasReclaimed bool // see reclaimColumns
 }
 
 // Resolve is Explain without the changes.
@@ -160,6 +161,9 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 	}
 	if err == nil {
 		err = r.recordWritten(ctx)
+	}
+	if err == nil {
+		err = r.findCascades(ctx)
 	}
 	if err == nil {
 		r.warnAboutSelectedCodes()
@@ -229,6 +233,7 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	r.respellKeys()
 	if err := checkChangelog(ctx, *p, r.Source, found); err != nil {
 		return err
 	}

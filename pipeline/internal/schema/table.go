@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -57,7 +58,9 @@ func (r *resolution) describeTables(ctx context.Context) error {
 		if err != nil && (p.AddColumns || p.Infer && r.rules.text && p.Select == "") {
 			return outcome.DestinationFailure(s.To, err)
 		}
-		t.exact = exactNames(t.definition, r.written)
+		if p.Source.Format == "" { // for files, see distinguishTwins
+			t.exact = exactNames(t.definition, r.written)
+		}
 		if t.definition.Key != nil {
 			r.createdKey = t.definition.Key
 		}
@@ -76,6 +79,28 @@ func exactNames(d features.Definition, w origin.Written) []string {
 		return nil
 	}
 	return slices.AppendSeq(slices.Clone(w.Former), maps.Keys(w.Types))
+}
+
+// distinguishTwins sets the exact names of the tables for a source of files. The spelling of a header may
+// change from one file to the next, so case matters only for names of which the source has several spellings.
+func (r *resolution) distinguishTwins(columns []columnar.Column) {
+	if r.Plan.Source.Format == "" {
+		return
+	}
+
+	spellings := map[string][]string{}
+	for _, c := range columns {
+		folded := strings.ToLower(c.Name)
+		spellings[folded] = append(spellings[folded], c.Name)
+	}
+	for _, t := range r.tables {
+		t.exact = nil
+		for _, names := range spellings {
+			if len(names) > 1 && t.definition.CaseSensitive {
+				t.exact = append(t.exact, names...)
+			}
+		}
+	}
 }
 
 func (r *resolution) inTable(name string) bool {

@@ -114,7 +114,7 @@ func (f *fitting) refuse(ctx context.Context, v tablechange.Verdict) error {
 	if related && c.redefiner != nil {
 		c.unadded = statements
 	}
-	return lacksColumns(t, c.Added, related)
+	return lacksColumns(t, c.Added, related, f.renameFlags())
 }
 
 // unmatchedKey returns the error for a refusal that is about the table's key, or else nil.
@@ -185,5 +185,7 @@ func (r *resolution) recordShape(s plan.Sink) {
 	if r.Plan.Resolved.Shapes == nil {
 		r.Plan.Resolved.Shapes = map[string]map[string]any{}
 	}
-	r.Plan.Resolved.Shapes[s.To] = s.Shape
+	if _, isRecorded := r.Plan.Resolved.Shapes[s.To]; !isRecorded {
+		r.Plan.Resolved.Shapes[s.To] = s.Shape
+	}
 }

@@ -34,6 +34,7 @@ func (r *resolution) recordWritten(ctx context.Context) (err error) {
 		now.Former = append(now.Former, t.former...)
 		now.Retyped = append(now.Retyped, t.retyped...)
 	}
+	now.Revision = r.nextRevision(now.Types)
 	now.KeepsTypes = keepsTypes(r)
 	p.Resolved.Written = now
 	evidence := job.ChangedValues(p.Sinks, r.written, columns)

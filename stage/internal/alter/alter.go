@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
@@ -247,6 +248,17 @@ func InUse(table string, err error, statements []string) error {
 func Misfit(table string, err error, statements []string) error {
 	return stage.Refuse(fmt.Errorf("alter table %s: %w; an index or check constraint does not suit a column's new type, so drop it, run the job again, "+
 		"and create one that does. The statement was: %s;", table, err, strings.Join(statements, "; ")))
+}
+
+// SimilarTable refuses a missing table because the table other differs from it only in case. Both names are
+// quoted as --table takes them. isMember means that the job has many tables.
+func SimilarTable(name, other string, isMember bool) error {
+	fix := "use --table " + shell.Quote(other)
+	if isMember {
+		fix = "rename it, or name it in an entry under tables"
+	}
+	return stage.Refuse(fmt.Errorf("table %s does not exist, but %s does, which differs only in case; to load that one, %s. To have both, create the new one yourself",
+		name, other, fix))
 }
 
 // Overlap reports whether two lists have a column in common.

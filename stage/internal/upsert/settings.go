@@ -55,6 +55,7 @@ func SQLOptions[S any](of func(*S) *Settings, modes ...string) []options.Option[
 	return append(Options(of, modes...),
 		options.Option[S]{Name: "version_column", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).VersionColumn }, nil)},
 		options.Option[S]{Name: "on_constraint", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).OnConstraint }, nil)},
+		options.Option[S]{Name: "on_cascade", Read: options.Text(func(*S) *string { return new(string) }, nil)}, // the pipeline acts on it
 		options.Option[S]{Name: "changes", Shape: true, Read: options.Truth(func(s *S) *bool { return &of(s).Changes })},
 		options.Option[S]{Name: "new_primary_key", Read: options.Texts(func(s *S) *[]string { return &of(s).newKey }, nil)},
 		options.Option[S]{Name: "replace_where", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).ReplaceWhere }, nil)})

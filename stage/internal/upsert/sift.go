@@ -86,6 +86,7 @@ func (w *writer) beginTrial(ctx context.Context) error {
 
 	tx, err := table.Begin(ctx, true)
 	if err != nil {
+		release(table)
 		return err
 	}
 
@@ -137,6 +138,7 @@ func (t *trial) end() {
 		t.stopPings()
 		t.tx.Rollback()
 		t.pairs.waiting.close()
+		release(t.table)
 	}
 }
 

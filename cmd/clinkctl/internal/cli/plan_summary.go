@@ -47,6 +47,9 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 		if sink.Records != nil && sink.Records.Replaces {
 			line("Replaces", replacedRows(sink.Records.Scope))
 		}
+		if sink.Records != nil && sink.Records.DeleteMissing {
+			line("Deletes", "every row whose primary key the export lacks")
+		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(p.Mirror)) {
 		line("Mirror", fmt.Sprintf("%s: %v", path, p.Mirror[path]))

@@ -210,10 +210,17 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 		x.Warn("columns", w, "ignore this if those readers are not used")
 	}
 	checkCursor(&x.Diagnosis, p)
+	checkCascades(&x.Diagnosis, p)
 	if err == nil {
 		d.reviewSource(ctx, &x, p, src)
 	}
 	return x
+}
+
+func checkCascades(d *stage.Diagnosis, p plan.Plan) {
+	for _, problem := range p.CascadeProblems() {
+		d.Warn("deletes", problem, plan.CascadeFix)
+	}
 }
 
 func checkCursor(d *stage.Diagnosis, p plan.Plan) {

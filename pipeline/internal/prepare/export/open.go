@@ -159,6 +159,9 @@ func (o *opened) check(ctx context.Context) error {
 	}
 	reportLosses(o.req, o.tables)
 
+	if err := each(ctx, o.root, o.members, noteAddedColumns); err != nil {
+		return err
+	}
 	if err := o.migrateMirrors(ctx); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
+	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -108,6 +109,16 @@ func (o *opened) alter(ctx context.Context, t *openTable) error {
 		t.Open[i] = sink
 		if sink.Identity() != t.ids[i].Identity {
 			return outcome.DestinationFailure(s.To, stage.ErrElsewhere)
+		}
+	}
+	return nil
+}
+
+// noteAddedColumns records at the table's destinations which columns the run is about to add.
+func noteAddedColumns(ctx context.Context, t *openTable) error {
+	for i, s := range t.plans {
+		if err := schema.WriteNotes(ctx, t.compared, s.To, t.Open[i]); err != nil {
+			return err
 		}
 	}
 	return nil

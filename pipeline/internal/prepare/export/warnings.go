@@ -22,6 +22,9 @@ func (o *opened) warn(ctx context.Context) error {
 	req.Warn(req.Plan.Warnings())
 	own := sinkWarnings(slices.Concat(o.root.Open, o.root.manifests))
 	req.Warn(own)
+	for _, t := range o.tables {
+		req.Warn(t.Plan.CascadeWarnings())
+	}
 	o.warnOfSpoolSpace()
 
 	// In a job of many tables, log each table's warnings once, unless the job's own sinks had them.

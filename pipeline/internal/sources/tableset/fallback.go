@@ -96,7 +96,7 @@ func (f Fallback) apply(rule plan.TableRule) plan.TableRule {
 		if key := s.Shape["primary_key"]; key != nil && s.Reach["create_table"] == true {
 			s.Reach["new_primary_key"] = key
 		}
-		for _, option := range []string{"primary_key", "delete_missing", "version_column", "queue"} {
+		for _, option := range []string{"primary_key", "delete_missing", "version_column", "queue", plan.OnCascade} {
 			delete(s.Shape, option)
 			delete(s.Reach, option)
 		}

@@ -131,13 +131,18 @@ var scenarios = []scenario{
 		accept: wayOut{"Delete the file or the partial download", func(j *job) { must(j.T, os.Remove(j.remedy[strings.LastIndexByte(j.remedy, ' ')+1:])) }},
 	},
 	{
-		kind: health.MissingTable, meaning: "A table has [left the source](many-tables.md#renamed-and-dropped-tables), or the role cannot see it", subject: "public.b", isFoundAgain: true,
+		kind: health.MissingTable, meaning: "A table has [left the source](many-tables.md#renamed-and-dropped-tables), or the role cannot see it. Or it has returned, and the keys of that time lack it", subject: "public.b", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
 			j.keyed, j.settings = true, "source: {path: env:SOURCE, tables: ['*']}\nsinks: [{to: 'DIR/out/{table}/'}]"
 		},
-		cause:  inSource("CREATE SCHEMA old; ALTER TABLE b SET SCHEMA old"),
-		repair: wayOut{"Restore the table, or the role's grant", inSource("ALTER TABLE old.b SET SCHEMA public")}, accept: wayOut{byAbandon + ", or exclude the table", pasting(0)},
+		cause: inSource("CREATE SCHEMA old; ALTER TABLE b SET SCHEMA old"),
+		repair: wayOut{"Restore the table, or the role's grant, and run those keys with `--overwrite`", func(j *job) {
+			j.exec("SOURCE", "ALTER TABLE old.b SET SCHEMA public")
+			j.remedy = verdictIn(j.T, j.night("--json").Out).Findings[0].Remedy
+			j.paste(0, 0)
+		}},
+		accept: wayOut{byAbandon + ", or exclude the table", pasting(0)},
 	},
 	{
 		kind: health.MissingKey, meaning: "A key has failed, was [skipped](runs.md#relative-ranges) or was [never reached](runs.md#ranges-of-keys), and later keys do not make up for it", subject: "k0",

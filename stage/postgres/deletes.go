@@ -1,0 +1,79 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+)
+
+// A delete can do more than it says, through foreign keys, and less, under row-level security.
+
+var _ features.CascadeFinder = tables{}
+
+// FindCascades implements features.CascadeFinder.
+func (b tables) FindCascades(ctx context.Context, at stage.Place) (name string, reached []string, _ error) {
+	c, err := b.newClient(at)
+	if err != nil {
+		return "", nil, err
+	}
+	defer c.close()
+
+	r, err := c.resolve(ctx, c.lookup)
+	if err != nil || !r.exists {
+		return r.name, nil, dbconn.Refuse(err)
+	}
+	keys, err := r.foreignKeys(ctx, c.lookup)
+	return r.name, upsert.CascadesOf(r.name, keys), dbconn.Refuse(err)
+}
+
+// checkKeysGone fails if the role still sees a row with one of the keys of ops, which a statement
+// should have removed. The server skips a row that a policy protects, without an error.
+func (x keyedTx) checkKeysGone(ctx context.Context, ops []upsert.Op) error {
+	if !x.rowSecurity || len(ops) == 0 {
+		return nil
+	}
+
+	survivors := "SELECT FROM " + x.name + " t JOIN " + x.batch(len(x.key), false) + " ON " + x.sameKey() + " LIMIT 1"
+	hasSurvivor := false
+	err := x.query(ctx, survivors, ops, len(x.key), func([][]byte) error {
+		hasSurvivor = true
+		return nil
+	})
+	if err != nil || !hasSurvivor {
+		return err
+	}
+	return &stage.Violation{Err: x.protectedRow()}
+}
+
+// checkRowsGone is checkKeysGone for the rows that meet a condition.
+func (x keyedTx) checkRowsGone(ctx context.Context, condition string, args ...any) error {
+	if !x.rowSecurity {
+		return nil
+	}
+
+	survivors, err := dbconn.Query(ctx, x.conn, "SELECT FROM "+x.name+" WHERE "+condition+" LIMIT 1", args...)
+	if err != nil || survivors.Empty() {
+		return x.outcome(ctx, err)
+	}
+	return &stage.Violation{Err: x.protectedRow()}
+}
+
+func (r relation) protectedRow() error {
+	return fmt.Errorf("%w: row-level security keeps the role from removing a row of %s; give it policies for DELETE and UPDATE that cover the row",
+		stage.ErrRejected, r.name)
+}
+
+// diagnoseDeletePolicy warns if row-level security lets the role delete no row of an existing table.
+func (s *sink) diagnoseDeletePolicy(ctx context.Context, d *stage.Diagnosis) {
+	forbidden, err := s.lookup(ctx, `SELECT 1 WHERE row_security_active(arg1) AND NOT EXISTS (
+		SELECT FROM pg_policy, unnest(polroles) role WHERE polrelid = arg1::regclass AND polpermissive AND polcmd IN ('d', '*')
+			AND CASE role WHEN 0 THEN true ELSE pg_has_role(role, 'USAGE') END)`, s.name)
+	if err == nil && !forbidden.Empty() { // the other checks report an unreadable catalog
+		d.Warn("DELETE policy", s.name+" has row-level security, and no policy lets this role delete, so a run that deletes a row fails",
+			"create such a policy if the job has deletes")
+	}
+}

@@ -80,6 +80,7 @@ type followed struct {
 	state      tableState  // its present state, for the next position
 	definition *definition // its definition when it was last inspected
 	filled     []string    // the columns that get a value in every row when they are added
+	invisible  []string    // its invisible columns
 	key        []string    // its primary key, or the unique key that the server takes for it
 
 	unconfirmed []string // the new names whose statements have yet to be read; see expectMigration
@@ -107,6 +108,7 @@ func (t *followed) updateState() (isConsistent bool) {
 	db := t.DB.(*database)
 	t.state = tableState{Shape: t.Needs.Shape(), Invisible: db.wanted.Invisible}
 	t.filled = nil
+	t.invisible = nil
 	t.key = nil
 	for _, f := range t.Fields {
 		shown, exists := db.shownAs(f.Name)
@@ -122,6 +124,9 @@ func (t *followed) updateState() (isConsistent bool) {
 			t.filled = append(t.filled, f.Name)
 		}
 		t.Generates = t.Generates || strings.Contains(shown.Extra, " GENERATED") // the space excludes DEFAULT_GENERATED
+		if shown.isInvisible() {
+			t.invisible = append(t.invisible, f.Name)
+		}
 		if shown.Key == "PRI" {
 			t.key = append(t.key, f.Name)
 		}
@@ -286,7 +291,7 @@ func (t *followed) compare(old tableState) string {
 		if slices.ContainsFunc(old.Former, func(former string) bool { return strings.EqualFold(former, name) }) {
 			return fmt.Sprintf("the new column %s has taken the name of a dropped one", name)
 		}
-		if shown, _ := t.DB.(*database).shownAs(name); shown.isInvisible() && !old.Invisible {
+		if slices.Contains(t.invisible, name) && !old.Invisible {
 			return fmt.Sprintf("its invisible column %s has not been exported so far", name)
 		}
 	}

@@ -140,10 +140,8 @@ const commitDurably = "SELECT set_config('synchronous_commit', 'on', true) WHERE
 // begin starts a transaction, overriding the defaults that would weaken or interrupt it, or that
 // would misread values. It also runs the statements of setUp.
 func (c *client) begin(ctx context.Context, conn *pgconn.PgConn, setUp ...string) error {
-	sql := fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED;
-		SET LOCAL lock_timeout = %d; SET LOCAL statement_timeout = 0; SET LOCAL idle_in_transaction_session_timeout = 0;
-		SELECT set_config('transaction_timeout', '0', true) WHERE current_setting('transaction_timeout', true) <> '0';`,
-		milliseconds(yield.LockTimeout(ctx, c.lockTimeout)))
+	sql := fmt.Sprintf("BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = %d; SET LOCAL statement_timeout = 0; SELECT %s;",
+		milliseconds(yield.LockTimeout(ctx, c.lockTimeout)), dbconn.LiftTransactionTimeout)
 	return dbconn.Exec(ctx, conn, sql+standardInput+";"+commitDurably+dbconn.LocalLimits(conn)+";"+strings.Join(setUp, ";"))
 }
 

@@ -117,8 +117,8 @@ func isStatementError(err error) bool {
 // pipeline runs scripts in one round trip, up to the first that fails. It returns the results of
 // those that have committed.
 func (c *client) pipeline(ctx context.Context, scripts []script, lockTimeout time.Duration) (committed []scriptResult, _ error) {
-	settings := fmt.Sprintf("SELECT set_config('lock_timeout', '%d', true), set_config('statement_timeout', '0', true), set_config('jit', 'off', true)",
-		milliseconds(yield.LockTimeout(ctx, lockTimeout)))
+	settings := fmt.Sprintf("SELECT set_config('lock_timeout', '%d', true), set_config('statement_timeout', '0', true), set_config('jit', 'off', true), %s",
+		milliseconds(yield.LockTimeout(ctx, lockTimeout)), dbconn.LiftTransactionTimeout)
 
 	var all []statement
 	var writes int

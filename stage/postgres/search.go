@@ -174,7 +174,7 @@ func (s *search) Find(ctx context.Context, values [][][]byte, visit func([][]byt
 // sequential scans, because without statistics the planner may prefer to read the whole table.
 const searchSettings = `SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', '0', true),
 	set_config('datestyle', 'ISO', true), set_config('extra_float_digits', '3', true),
-	set_config('jit', 'off', true), set_config('enable_seqscan', 'off', true)`
+	set_config('jit', 'off', true), set_config('enable_seqscan', 'off', true), ` + dbconn.LiftTransactionTimeout
 
 // runSearch runs a statement in one round trip, and visits its rows. Parameters and results are in
 // binary format.

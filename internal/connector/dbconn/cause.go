@@ -37,6 +37,10 @@ func Classify(err error) error {
 		return err
 	}
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		const idleTooLong = "25P03"
+		if e.Code == idleTooLong {
+			err = fmt.Errorf("%w; the job was suspended or cut off for longer than the server waits, which the URL's %s sets", err, networkTimeout)
+		}
 		return cause.Reply{Err: err, Cause: postgresCauses[e.Code], Code: "SQLSTATE " + e.Code}
 	}
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {

@@ -13,7 +13,7 @@ import (
 // A lost host or a stuck tunnel closes no socket, so each end of a connection has to notice that the
 // other is gone. One duration, the URL's network_timeout, governs both:
 //
-//   - The server ends a session whose client is unreachable for that long, which frees its locks. A
+//   - The server ends a session whose client is unreachable or suspended for that long, which frees its locks. A
 //     client that is only slow shows that it is alive once per Link.Heartbeat.
 //   - The client closes a connection on which it has waited that long, unless a second connection
 //     shows that the session is working. Statements therefore need no deadline of their own.

@@ -28,8 +28,9 @@ func (c *PostgresConfig) Copy() *PostgresConfig {
 func ConnectPostgres(ctx context.Context, shared *PostgresConfig) (*pgconn.PgConn, error) {
 	link := &Link{timeout: shared.route.timeout()}
 	cfg := shared.Copy()
+	var stream *postgresStream
 	cfg.BuildFrontend = func(from io.Reader, to io.Writer) *pgproto3.Frontend {
-		stream := postgresStream{link: link, from: from, to: to, isReplication: cfg.RuntimeParams["replication"] != ""}
+		stream = &postgresStream{link: link, from: from, to: to, isReplication: cfg.RuntimeParams["replication"] != ""}
 		return shared.BuildFrontend(stream, stream)
 	}
 	conn, err := cfg.logIn(ctx)
@@ -45,6 +46,7 @@ func ConnectPostgres(ctx context.Context, shared *PostgresConfig) (*pgconn.PgCon
 	}
 
 	go link.watch(session, conn.Conn().RemoteAddr(), conn.CleanupDone())
+	go stream.keepAlive(conn.CleanupDone())
 	return conn, nil
 }
 

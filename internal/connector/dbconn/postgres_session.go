@@ -3,7 +3,6 @@ package dbconn
 import (
 	"context"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -41,7 +40,7 @@ func PostgresLink(conn *pgconn.PgConn) *Link { return sessionOf(conn).link }
 func IsDirect(conn *pgconn.PgConn) bool { return sessionOf(conn).selector != "" }
 
 // LocalLimits returns the statements, each after a semicolon, that make the server end the current
-// transaction if its client is lost. A direct connection has these limits already, and gets "".
+// transaction if its client is lost or suspended. A direct connection has these limits already, and gets "".
 func LocalLimits(conn *pgconn.PgConn) string { return sessionOf(conn).localLimits }
 
 // postgresLimit is a server setting that bounds the life of a session without a client.
@@ -70,11 +69,25 @@ func (s *postgresSession) limits() (limits []postgresLimit) {
 	add(12, "tcp_user_timeout", timeout.Milliseconds())
 	add(14, checkInterval, timeout.Milliseconds()/9)
 
+	// A live client keeps its transactions from looking idle; see postgresStream. A replication connection
+	// cannot, but locks no table.
+	idleLimit := timeout.Milliseconds()
+	if s.config.RuntimeParams["replication"] != "" {
+		idleLimit = 0
+	}
+	if version >= 10 {
+		limits = append(limits, postgresLimit{"idle_in_transaction_session_timeout", idleLimit})
+	}
+
 	if s.config.MayIdle && version >= 14 {
 		limits = append(limits, postgresLimit{"idle_session_timeout", 0})
 	}
 	return limits
 }
+
+// LiftTransactionTimeout is an expression that turns off transaction_timeout for the current transaction, on
+// the servers that have that setting.
+const LiftTransactionTimeout = `CASE WHEN current_setting('transaction_timeout', true) <> '0' THEN set_config('transaction_timeout', '0', true) END`
 
 // checkInterval is a setting that servers reject on some platforms.
 const checkInterval = "client_connection_check_interval"
@@ -170,22 +183,4 @@ func (s *postgresSession) queryBeside(ctx context.Context, query string) (Result
 
 	// A user who acts as a group role by default could not see their own sessions.
 	return QueryLast(ctx, conn, "SET LOCAL ROLE NONE; "+query)
-}
-
-// postgresStream passes a connection's messages through its Link.
-type postgresStream struct {
-	link          *Link
-	from          io.Reader
-	to            io.Writer
-	isReplication bool
-}
-
-func (s postgresStream) Read(data []byte) (int, error) { return s.link.read(s.from, data) }
-
-// Write notes a COPY in progress, during which the driver always has a read pending. Replication
-// uses the same type of message for its status updates.
-func (s postgresStream) Write(messages []byte) (int, error) {
-	const copyData = 'd'
-	s.link.uploading.Store(!s.isReplication && len(messages) > 0 && messages[0] == copyData)
-	return s.link.write(s.to, messages)
 }

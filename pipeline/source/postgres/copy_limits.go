@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 )
@@ -22,9 +23,9 @@ func (l *changeLog) LogLimit(ctx context.Context) (name string, bytes int64, _ e
 	return setting, dbconn.Integer(result.Value()), nil
 }
 
-// liftTimeLimits returns the statements, each after a semicolon, that let a transaction last as long as
-// a copy takes. They leave alone a limit that the URL or PGOPTIONS sets.
-func (db *database) liftTimeLimits() (statements string) {
+// timeLimits returns the settings that change capture turns off, so that its work can last as long as it
+// takes. It omits a limit that the URL or PGOPTIONS sets.
+func (db *database) timeLimits() []string {
 	var version int
 	_, _ = fmt.Sscanf(db.leader.ParameterStatus("server_version"), "%d", &version) // an unknown one counts as old
 
@@ -32,11 +33,13 @@ func (db *database) liftTimeLimits() (statements string) {
 	if version >= 17 {
 		settings = append(settings, "transaction_timeout")
 	}
+	return slices.DeleteFunc(settings, db.setByUser)
+}
 
-	for _, setting := range settings {
-		if !db.setByUser(setting) {
-			statements += "; SET LOCAL " + setting + " = 0"
-		}
+// liftTimeLimits returns the statements, each after a semicolon, that turn off timeLimits for a transaction.
+func (db *database) liftTimeLimits() (statements string) {
+	for _, setting := range db.timeLimits() {
+		statements += "; SET LOCAL " + setting + " = 0"
 	}
 	return statements
 }

@@ -133,7 +133,7 @@ func (disconnected) Is(target error) bool { return target == remote.ErrDisconnec
 func markDisconnected(err error) error {
 	_, network := errors.AsType[*net.OpError](err)
 	closed := errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, pgconn.ErrConnClosed)
-	if network || errorCode(err) == adminShutdown || closed {
+	if network || errorCode(err) == adminShutdown || errorCode(err) == idleTooLong || closed {
 		return disconnected{err}
 	}
 	return err

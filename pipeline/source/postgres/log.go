@@ -102,6 +102,9 @@ func (l *changeLog) connect(ctx context.Context) error {
 		return err
 	}
 	l.control = db
+	for _, limit := range db.timeLimits() {
+		db.settings += ", set_config('" + limit + "', '0', true)"
+	}
 
 	version, err := dbconn.QueryLast(ctx, db.leader, "SHOW server_version_num")
 	if err == nil {
@@ -299,7 +302,7 @@ func (l *changeLog) exec(ctx context.Context, statements string) error {
 
 // beginWrite returns the statements that start a writing transaction on the control connection.
 func (l *changeLog) beginWrite() string {
-	return "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE" + dbconn.LocalLimits(l.control.leader) + "; " + controlSettings
+	return "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE" + dbconn.LocalLimits(l.control.leader) + "; " + l.control.settings
 }
 
 // transact runs statements on the control connection, in a transaction that may write. If check is

@@ -125,6 +125,9 @@ func (b *batch) check(ctx context.Context) (stream *replication, slot *slotInfo,
 	}
 
 	slot, err = b.log.slot(ctx, b.from.Slot)
+	if err == nil && slot.isBeingCreated() && !b.request.DryRun {
+		slot, err = b.log.awaitCreation(ctx, slot)
+	}
 	if err == nil && b.continues() {
 		err = stream.checkPosition(ctx, b.from, slot)
 	}

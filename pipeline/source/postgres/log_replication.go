@@ -58,7 +58,7 @@ func (l *changeLog) replicate(ctx context.Context) (r *replication, err error) {
 		}
 
 		// The lock timeout limits the wait of a new slot for open transactions.
-		l.settings = settings + "; SET lock_timeout = '2min'; SET statement_timeout = 0; SET client_min_messages = warning"
+		l.settings = settings + db.liftTimeLimits() + "; SET lock_timeout = '2min'; SET statement_timeout = 0; SET client_min_messages = warning"
 	}
 
 	r = &replication{}
@@ -207,6 +207,29 @@ func (l *changeLog) createSlot(ctx context.Context, r *replication, name string,
 	return created.SnapshotName, at, err
 }
 
+// isBeingCreated reports whether a slot, which may be nil, still waits for open transactions to end.
+func (s *slotInfo) isBeingCreated() bool { return s != nil && s.Confirmed == "" && !s.Lost }
+
+// awaitCreation waits for a slot whose creation an earlier process began before it was killed. The server
+// either completes the slot or removes it, and the result is then nil.
+func (l *changeLog) awaitCreation(ctx context.Context, slot *slotInfo) (_ *slotInfo, err error) {
+	name := slot.Slot
+	defer stall.Wait(ctx, "wait for open transactions to end, which delay the replication slot", name)()
+
+	// The other session's lock timeout ends its attempt after two minutes.
+	const interval, attempts = 250 * time.Millisecond, 500
+	for range attempts {
+		if err := retry.Sleep(ctx, interval); err != nil {
+			return nil, err
+		}
+		slot, err = l.slot(ctx, name)
+		if !slot.isBeingCreated() {
+			return slot, err
+		}
+	}
+	return nil, fmt.Errorf("wait for the replication slot %s: %w", name, errOpenTransaction)
+}
+
 // retryWhileSlotInUse repeats f for a few seconds while it fails because the slot is in use, as a
 // slot is until the server notices that its connection has ended. If the slot stays in use, the
 // error matches stage.ErrBusy.
@@ -313,7 +336,8 @@ func (l *changeLog) freeLog(ctx context.Context, at position) error {
 	}
 
 	defer stall.Wait(ctx, "advance the replication slot", at.Slot)()
-	advance := fmt.Sprintf("SET LOCAL statement_timeout = 0; SELECT pg_replication_slot_advance(%s, '%s')", literal(at.Slot), at.retained())
+	advance := fmt.Sprintf("SET LOCAL statement_timeout = 0%s; SELECT pg_replication_slot_advance(%s, '%s')",
+		l.control.liftTimeLimits(), literal(at.Slot), at.retained())
 	return retryWhileSlotInUse(ctx, func() error { return l.exec(ctx, advance) })
 }
 

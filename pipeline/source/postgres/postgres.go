@@ -133,6 +133,7 @@ func withHint(err error) error {
 const (
 	featureNotSupported   = "0A000"
 	divisionByZero        = "22012"
+	idleTooLong           = "25P03"
 	transactionTimeout    = "25P04"
 	undefinedSchema       = "3F000"
 	serializationFailure  = "40001"

@@ -65,7 +65,7 @@ func (db *database) withLimitHint(err error) error {
 
 // howToLift returns advice on lifting a time limit, which needs no privilege.
 func (db *database) howToLift(setting string) string {
-	addOption := "add options=-c%20" + setting + "=0 to the parameters of the source's URL"
+	addOption := "add options=-c%20" + setting + "%3D0 to the parameters of the source's URL"
 	if db.leader == nil || dbconn.IsDirect(db.leader) {
 		return "to lift the limit, " + addOption
 	}

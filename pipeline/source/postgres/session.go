@@ -19,7 +19,7 @@ import (
 func (db *database) beginStatements() string {
 	sql := `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY;
 		SET LOCAL DateStyle = ISO; SET LOCAL extra_float_digits = 3;
-		SET LOCAL standard_conforming_strings = on; SET LOCAL idle_in_transaction_session_timeout = 0`
+		SET LOCAL standard_conforming_strings = on`
 
 	// The user's own formats are kept, except for the SQL standard's interval style, whose signs
 	// other sessions read differently.

@@ -5,8 +5,10 @@ package changes_test
 import (
 	"fmt"
 	"net/url"
+	"os"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -34,6 +36,8 @@ func networkLaws(t *testing.T, kind string) {
 		run("silence/"+name, func(j *remoteJob) { faultLeavesNothing(j, use, tcpproxy.Silence) })
 	}
 	run("lost host/large result", lostHostEndsALargeResult)
+	run("suspended", suspendedJobReleasesItsLocks)
+	run("idle snapshot", idleSnapshotIsKept)
 	run("stalled sink", stalledSinkKeepsTheSnapshot)
 	run("stalled source", stalledSourceKeepsTheLoad)
 	run("long query", longQueryIsNotSilence)
@@ -173,6 +177,39 @@ func lostHostEndsALargeResult(j *remoteJob) {
 	harness.Eventually(j.T, func() (bool, string) { return proxy.HasFailed(), "no fault: " + p.Err.String() })
 	must(j.T, p.Cmd.Process.Kill())
 	j.from.awaitNoJobSession()
+}
+
+// startUntilStaging starts an export of the table wide, and returns once its snapshot waits for the destination.
+// The export continues when the file go exists.
+func (j *remoteJob) startUntilStaging(flags ...string) *harness.Process {
+	j.fill(100)
+	j.from.query("CREATE TABLE wider (id int); INSERT INTO wider VALUES (1)")
+	j.Env["FAULTS"] = "create@1=hang:" + j.Path("go")
+	args := []string{"run", "--from", "env:SOURCE", "--from-tables", "wide*", "--to", j.Path("out") + "/{table}/", "--workers", "1"}
+	p := j.Start("clinkctl-faulty", append(args, flags...)...)
+
+	harness.Eventually(j.T, func() (bool, string) {
+		_, err := os.Stat(j.Path("go.entered"))
+		return err == nil, p.Err.String()
+	})
+	return p
+}
+
+func suspendedJobReleasesItsLocks(j *remoteJob) {
+	p := j.startUntilStaging("--subtasks", "1")
+	must(j.T, p.Cmd.Process.Signal(syscall.SIGSTOP))
+
+	j.from.query("ALTER TABLE wide ADD w int; ALTER TABLE wider ADD w int")
+	j.WriteFile("go", "")
+	must(j.T, p.Cmd.Process.Signal(syscall.SIGCONT))
+	j.Wait(p).Exits(1, "").Says("network_timeout")
+}
+
+func idleSnapshotIsKept(j *remoteJob) {
+	p := j.startUntilStaging("--subtasks", "1")
+	time.Sleep(longPause)
+	j.WriteFile("go", "")
+	j.Wait(p).Exits(0, "").Prints("101 rows")
 }
 
 func stalledSinkKeepsTheSnapshot(j *remoteJob) {

@@ -228,6 +228,7 @@ func (c *column) hasType(n nativeType) bool {
 	// definitionOf substitutes an exact utf8mb4 collation for a NO PAD collation that the server
 	// lacks.
 	substituted := n.isNoPadKey() && c.exact()
+	mayMergeKeys := c.mayMergeKeys(n)
 
 	n = n.canonical()
 	if n.base == "json" { // on MariaDB, JSON is declared as a LONGTEXT with a constraint
@@ -235,13 +236,15 @@ func (c *column) hasType(n nativeType) bool {
 	}
 
 	sameCharacters := n.collation == "" || own.charset() == n.charset() || substituted
-	return c.kind != columnar.JSON && own.String() == n.String() && sameCharacters && !c.mayMergeKeys(n)
+	return c.kind != columnar.JSON && own.String() == n.String() && sameCharacters && !mayMergeKeys
 }
 
 // mayMergeKeys reports whether the column is in the primary key, and its collation may treat two
 // values as equal that are different in the type n. Two source rows could then become one.
 func (c *column) mayMergeKeys(n nativeType) bool {
-	return c.primary && n.collation != "" && c.collation != "" && c.collation != n.collation && !strings.HasSuffix(c.collation, "_bin")
+	// Most binary collations ignore trailing spaces, which a NO PAD collation does not.
+	isStricter := c.exact() || strings.HasSuffix(c.collation, "_bin") && !n.isNoPadKey()
+	return c.primary && n.collation != "" && c.collation != "" && c.collation != n.collation && !isStricter
 }
 
 // holding returns a type that holds the column's values and those of wanted, and that keeps

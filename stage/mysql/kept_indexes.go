@@ -68,6 +68,9 @@ func indexStatements(ctx context.Context, s *store, request features.Indexing) (
 		wanted = append(wanted, equivalentIndex(index, request.Server, columns))
 	}
 	create, drop := tabledef.PlanIndexes(s.name, present, wanted)
+	if request.OnlyDrops {
+		create = nil
+	}
 
 	if request.Copied || len(create) > 0 {
 		statements = append(statements, "ANALYZE TABLE "+s.name)

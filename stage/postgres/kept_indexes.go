@@ -100,6 +100,11 @@ func (t indexedTable) statementsFor(request features.Indexing) (statements []str
 	create, drop := tabledef.PlanIndexes(t.OID, t.Indexes, wanted)
 
 	needsStatistics := request.Copied || t.NeverAnalyzed || len(create) > 0
+	if request.OnlyDrops {
+		create = nil
+		needsStatistics = false
+	}
+
 	if needsStatistics && t.IsOwned {
 		statements = append(statements, "ANALYZE "+t.Name)
 	}

@@ -44,5 +44,9 @@ type Indexing struct {
 	Server  string           // the name of the source's connector
 	Indexes []tabledef.Index // with the names of the output columns
 	Copied  bool             // the table has just been copied, so it is analyzed even without a new index
-	Stopped func() bool      // reports that no further index should be begun
+
+	// OnlyDrops means that the table is about to be loaded, and gets no new indexes or statistics yet.
+	OnlyDrops bool
+
+	Stopped func() bool // reports that no further index should be begun
 }

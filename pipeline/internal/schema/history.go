@@ -307,7 +307,10 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 	for _, d := range c.diff.Missing {
 		at := slices.IndexFunc(c.next, named(d.Column))
 		masked := sqlparse.Lookup(lineage.Masks(p.Select), d.Column) >= 0
-		droppedOnBothSides := r.rules.follows && !r.inTable(d.Column)
+
+		// A table that ignores case still finds a column by the name that it had before a change of case.
+		wasRenamed := strings.EqualFold(r.Renamed[d.Column], d.Column)
+		droppedOnBothSides := r.rules.follows && (wasRenamed || !r.inTable(d.Column))
 		if afresh && !unrelated && !masked || droppedOnBothSides && !(p.Follow && masked) {
 			c.next = slices.Delete(c.next, at, at+1)
 		} else if d.known.Required = unrelated || c.next[at].Required; d.known.Required || !mayBeAbsent(d.Column) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/indexes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -31,4 +32,13 @@ func (r *resolved) migrateMirrors(ctx context.Context) error {
 		return refused
 	}
 	return err
+}
+
+// dropObsoleteIndexes keeps an index that the source has dropped from rejecting the run's rows.
+func (r *resolved) dropObsoleteIndexes(ctx context.Context) {
+	builder := indexes.Builder{Env: r.Env, Sinks: r.Sinks}
+	_ = request.Each(ctx, r.tables, func(ctx context.Context, t *table) error {
+		builder.DropObsolete(ctx, *t.Table)
+		return nil
+	})
 }

@@ -165,6 +165,7 @@ func (o *opened) check(ctx context.Context) error {
 	if err := o.migrateMirrors(ctx); err != nil {
 		return err
 	}
+	o.dropObsoleteIndexes(ctx)
 	if err := o.Schema.Loosen(ctx, append(o.compared(), o.unloadedTables()...)); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 // Package indexes gives the tables of a job with keep_definitions their source's indexes. Every command
 // ends by comparing those of its complete tables. Nothing records that work, so whatever interrupts
-// it, the next command continues. Start reading at [Builder.Build].
+// it, the next command continues. Obsolete indexes are also dropped before each load, because they
+// could reject its rows. Start reading at [Builder.Build].
 package indexes
 
 import (
@@ -63,7 +64,7 @@ func (b Builder) Build(ctx context.Context, r *outcome.Result) {
 	var total atomic.Int64
 	failures := make([]error, len(tables))
 	batch.Each(ctx, len(tables), batch.Width, func(ctx context.Context, i int) {
-		created, err := b.indexTable(ctx, tables[i])
+		created, err := b.indexTable(ctx, tables[i], features.Indexing{Copied: b.Copied[tables[i].Name]})
 		total.Add(int64(created))
 		failures[i] = err
 		stall.From(ctx).Advance()
@@ -126,13 +127,29 @@ func (b Builder) listAgain(ctx context.Context) ([]*request.Table, error) {
 	return tables.All, err
 }
 
-// indexTable indexes a table at the job's SQL destination, and returns the number of new indexes.
-func (b Builder) indexTable(ctx context.Context, t *request.Table) (int, error) {
+// DropObsolete drops from a table that is about to be loaded the job's indexes that its source no longer has.
+// It ignores failures, because the load may not be affected, and Build tries again and reports them.
+func (b Builder) DropObsolete(ctx context.Context, t request.Table) {
+	if !t.Plan.KeepDefinitions || t.Plan.Amendment != nil {
+		return
+	}
+	if t.Listed.Ref == "" {
+		t.Listed, _ = tableset.LookUp(ctx, t.Expanded(), b.Catalog.Sources())
+	}
+	if t.Listed.Ref != "" {
+		_, _ = b.indexTable(ctx, &t, features.Indexing{OnlyDrops: true})
+	}
+}
+
+// indexTable completes a request with the source's indexes, and passes it to the job's SQL destination. It
+// returns the number of new indexes.
+func (b Builder) indexTable(ctx context.Context, t *request.Table, indexing features.Indexing) (int, error) {
 	exported := func(part tabledef.IndexPart) (tabledef.IndexPart, bool) {
 		part.Column = t.Plan.ExportedName(part.Column)
 		return part, part.Column != ""
 	}
-	indexing := features.Indexing{Server: t.Plan.Source.Connector, Copied: b.Copied[t.Name], Stopped: b.Stopped}
+	indexing.Server = t.Plan.Source.Connector
+	indexing.Stopped = b.Stopped
 	for _, index := range t.Listed.Indexes {
 		indexing.Indexes = append(indexing.Indexes, index.Leading(exported))
 	}

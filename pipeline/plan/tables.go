@@ -143,6 +143,10 @@ type TableRecord struct {
 	LackingKeys []string `json:"lacking_keys,omitempty"`
 	// RenamedTo is the Table that had its ID then, if any.
 	RenamedTo string `json:"renamed_to,omitempty"`
+	// Partitions has the IDs of its partitions, by which a later run recognizes one that was detached.
+	Partitions []string `json:"partitions,omitempty"`
+	// PartitionOf is the Table of which it is or once was a partition. It is then expected to go missing.
+	PartitionOf string `json:"partition_of,omitempty"`
 	// Postponed is set if the run has left the table out, because it had failed.
 	Postponed *Postponement `json:"postponed,omitempty"`
 	// NotNull has the source's NOT NULL columns when it was last exported to a table.

@@ -229,6 +229,9 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 		for _, s := range r.stores {
 			t.Bytes += s.bytes
 			t.Rows += s.rows
+			if s != r && s.partition {
+				t.Partitions = append(t.Partitions, s.oid)
+			}
 		}
 		l.Tables = append(l.Tables, t)
 		l.Warnings = append(l.Warnings, r.warnings()...)

@@ -16,7 +16,8 @@ const mirrorTemplate = `# Keeps a copy of a PostgreSQL, MySQL or MariaDB databas
 mirror: true
 source:
   path: env:SOURCE_URL       # this variable has postgres://USER:PASSWORD@HOST/DATABASE, or mysql://...
-  # exclude_tables: ["tmp_*"]
+  # These are the temporary tables of gh-ost and pt-online-schema-change. Add any others to leave out.
+  exclude_tables: ["_*_gho", "_*_ghc", "_*_del", "_*_new", "_*_old"]
 sinks:
   - to: env:MIRROR_URL       # another database, in the same form
 

@@ -26,6 +26,8 @@ func StaleTableOf(r plan.TableRecord) (_ StaleTable, stale bool) {
 	switch {
 	case r.Postponed != nil:
 		return StaleTable{r.Table, Postponed, r.Postponed.Since, cmp.Or(r.Postponed.Reason, "an earlier version did not record the cause")}, true
+	case r.PartitionOf != "": // it was attached, or detached and then dropped
+		return StaleTable{}, false
 	case r.RenamedTo != "":
 		return StaleTable{r.Table, Frozen, r.Missing.Began(), "it was renamed to " + r.RenamedTo}, true
 	case r.Missing != "":

@@ -125,7 +125,7 @@ func (f *freshness) absentStates(absent []plan.TableRecord) (states []tableState
 			s.state = features.MirrorIncomplete
 		case r.Postponed != nil:
 			s.state = features.MirrorPostponed
-		case selects(r):
+		case selects(r) && r.PartitionOf == "":
 			s.state = features.MirrorMissing
 		default:
 			s.state = features.MirrorExcluded

@@ -25,7 +25,13 @@ func (o *opened) updateLackingKeys(ctx context.Context) {
 	}
 
 	members := o.Tables.Members()
-	missingSince := func(t *request.Table) runstate.Token { return o.Tables.Known[t.Name].Missing }
+	missingSince := func(t *request.Table) runstate.Token {
+		record := o.Tables.Known[t.Name]
+		if record.PartitionOf != "" { // those keys have its rows in the parent
+			return ""
+		}
+		return record.Missing
+	}
 	var exports []history.Export
 	if slices.ContainsFunc(members, func(t *request.Table) bool { return missingSince(t) != "" }) {
 		var err error

@@ -107,7 +107,8 @@ type Tables struct {
 	// copy would fail too. It is nil unless the job reads a log of changes.
 	SourceHolds func(*Table, *format.DataError) bool
 
-	masks tableset.Masks
+	masks   tableset.Masks
+	parents map[string]string // see partitionParents
 }
 
 // TablesOf returns the tables of a new run, which are not listed yet. Their Root is a copy of req,
@@ -191,10 +192,8 @@ func (ts *Tables) plan(listing tableset.Listing, last *runstate.State) error {
 	for _, t := range listing.Tables {
 		delete(exported, t.Ref)
 	}
-	ts.Absent = append(req.markAbsent(exported, listing), postponed...)
-	for _, ref := range req.Missing {
-		ts.Dropped = append(ts.Dropped, planner.SinksOf(tableset.Table{Name: exported[ref].TableName(), Ref: ref})...)
-	}
+	ts.parents = partitionParents(ts.Known, listing)
+	ts.Absent = append(ts.markAbsent(planner, exported, listing), postponed...)
 
 	return nil
 }
@@ -265,6 +264,7 @@ func (ts *Tables) Records() []plan.TableRecord {
 	}
 	for i, r := range records {
 		records[i].Masked = ts.masks.Records[r.Table]
+		records[i].PartitionOf = ts.parents[r.ID]
 	}
 
 	slices.SortFunc(records, byTable)

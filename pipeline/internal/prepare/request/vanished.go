@@ -1,6 +1,7 @@
 package request
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -19,7 +20,28 @@ func identify(record plan.TableRecord, t tableset.Table) plan.TableRecord {
 	record.Schema = t.Schema
 	record.Name = t.Table
 	record.ID = t.ID
+	record.Partitions = t.Partitions
 	return record
+}
+
+// partitionParents returns, by ID, the table of which each relation is a partition or has been one.
+func partitionParents(records map[string]plan.TableRecord, listing tableset.Listing) map[string]string {
+	parents := map[string]string{}
+	for _, r := range slices.SortedFunc(maps.Values(records), byTable) {
+		if r.PartitionOf != "" {
+			parents[r.ID] = r.PartitionOf
+		}
+		for _, id := range r.Partitions {
+			parents[id] = r.Table
+		}
+	}
+
+	for _, t := range listing.Tables {
+		for _, id := range t.Partitions {
+			parents[id] = t.Ref
+		}
+	}
+	return parents
 }
 
 // transferRecords moves the records of vanished tables to the new tables that have their
@@ -73,20 +95,31 @@ func (req *Request) transferRecords(
 
 // markAbsent takes the records of the tables that the listing lacks, and returns them sorted and
 // updated for the next commit. It marks the tables that have just disappeared from the source as
-// missing, and lists them in req.Missing. A table that the job does not select has not disappeared:
+// missing, and adds their sinks to Dropped. A table that the job does not select has not disappeared:
 // it was excluded, or belongs to a job with other patterns.
-func (req *Request) markAbsent(records map[string]plan.TableRecord, listing tableset.Listing) []plan.TableRecord {
+func (ts *Tables) markAbsent(planner tableset.Planner, records map[string]plan.TableRecord, listing tableset.Listing) []plan.TableRecord {
+	req := ts.Root
 	selects := req.Plan.TableSelector()
 	absent := slices.SortedFunc(maps.Values(records), byTable)
 
 	req.Missing = nil
 	for i, r := range absent {
+		parent := ts.parents[r.ID]
+		absent[i].PartitionOf = parent
 		absent[i].Postponed = nil
 		if r.Missing != "" || !selects(r) {
 			continue
 		}
 
 		absent[i].Missing = req.Run
+		ts.Dropped = append(ts.Dropped, planner.SinksOf(tableset.Table{Name: r.TableName(), Ref: r.Table})...)
+
+		// Attaching a table, and dropping a partition that was detached, are routine maintenance.
+		if parent != "" {
+			req.Log.Info(fmt.Sprintf("%s is or was a partition of %s, and is no longer a table of its own; what was exported under its name stays as it is",
+				r.Table, parent))
+			continue
+		}
 		req.Missing = append(req.Missing, r.Table)
 
 		// A listed table with the same ID is this table under a new name.

@@ -37,6 +37,7 @@ type Table struct {
 	Unreadable error // why the role cannot read it, and the fix; nil if it can
 
 	Indexes       []tabledef.Index // listed only for keep_definitions
+	Partitions    []string         // the IDs of those that could be listed as tables if they were detached
 	OmitsChildren bool             // a query of it also returns the rows of inheriting tables, but its export does not
 }
 

@@ -109,6 +109,7 @@ func (c *client) configure(o *s3.Options, transport http.RoundTripper, wrap func
 	if o.Region == "" {
 		o.Region = defaultRegion
 	}
+	followRegion(o, c.region != "")
 	o.UsePathStyle = c.pathStyle == "true" || c.pathStyle == "auto" && c.custom
 	if wrap != nil {
 		transport = wrap(transport)

@@ -140,9 +140,9 @@ func advise(err error) advice.Text {
 		return advice.Plain("the local clock differs from the server's; synchronize the clocks")
 	case isArchived(err):
 		return advice.Plain("the object is archived; restore it first")
-	case status(err) == http.StatusMovedPermanently || isCode(err, "PermanentRedirect", "AuthorizationHeaderMalformed", "IllegalLocationConstraintException"):
+	case isElsewhere(err):
 		if region := bucketRegion(err); region != "" {
-			return advice.Textf("the bucket is in another region; set the region option or AWS_REGION to %q", region)
+			return advice.Textf("the bucket is in another region; set the region option to %q", region)
 		}
 		return advice.Plain("the bucket is in another region; set the region option or AWS_REGION")
 	case isUnexplained(err) && bucketRegion(err) != "":

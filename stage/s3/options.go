@@ -58,7 +58,7 @@ type settings struct {
 func knownOptions() []options.Option[settings] {
 	return []options.Option[settings]{
 		{Name: "endpoint", Resource: setting.URL, Help: "URL of an S3-compatible server, such as https://host:port; default: AWS_ENDPOINT_URL", Read: options.Text(func(s *settings) *string { return &s.endpoint }, options.CheckURL)},
-		{Name: "region", Help: "Region of the bucket; default: AWS_REGION, the profile's region, or us-east-1", Read: options.Text(func(s *settings) *string { return &s.region }, nil)},
+		{Name: "region", Help: "Region of the bucket; default: the one that the server names, after a first request to AWS_REGION, the profile's region or us-east-1", Read: options.Text(func(s *settings) *string { return &s.region }, nil)},
 		{Name: "profile", Resource: setting.Profile, Help: "Profile in the AWS configuration files; default: AWS_PROFILE", Read: options.Text(func(s *settings) *string { return &s.profile }, nil)},
 		{Name: "path_style", Help: "Put the bucket in the URL path instead of the host name; default: true with an endpoint", Read: options.As(setting.Truth, func(s *settings, v any) error {
 			b, err := strconv.ParseBool(fmt.Sprint(v))
@@ -85,7 +85,7 @@ func knownOptions() []options.Option[settings] {
 		{Name: "cache_control", Help: "Cache-Control of output files", Shape: true, Read: options.Text(func(s *settings) *string { return &s.cacheControl }, nil)},
 		{Name: "sse", Help: "Server-side encryption", Shape: true, Read: options.Choice(func(s *settings) *string { return &s.sse }, "AES256", "aws:kms", "aws:kms:dsse")},
 		{Name: "kms_key", Help: "KMS key ID, ARN or alias; requires sse: aws:kms", Shape: true, Read: options.Text(func(s *settings) *string { return &s.kmsKey }, nil)},
-		{Name: "customer_key", Resource: setting.Secret, Help: "SSE-C key (32 bytes, raw or base64), given as env:NAME or file:/path", Shape: true, Read: options.Text(func(s *settings) *string { return &s.customerKey }, options.CheckReference)},
+		{Name: "customer_key", Resource: setting.Secret, Help: "SSE-C key (32 bytes, raw or base64), given as env:NAME or file:/path. Amazon blocks SSE-C on buckets created since April 2026, until their encryption settings allow it", Shape: true, Read: options.Text(func(s *settings) *string { return &s.customerKey }, options.CheckReference)},
 		{Name: "tags", Help: "Up to 10 tags for output files, such as [CostCenter=42, Team=data]", Shape: true, Read: options.Pairs(func(s *settings) *map[string]string { return &s.tags }, "[CostCenter=42, Team=data]")},
 		{Name: "metadata", Help: "User metadata for output files, such as [CostCenter=42, Team=data]", Shape: true, Read: options.Pairs(func(s *settings) *map[string]string { return &s.metadata }, "[CostCenter=42, Team=data]")},
 	}

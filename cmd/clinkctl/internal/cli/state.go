@@ -123,7 +123,7 @@ func (h stateLocation) probe(silent pipeline.Code) error {
 		return nil
 	}
 	code := silent
-	if errors.Is(err, objects.ErrRefused) {
+	if errors.Is(err, objects.ErrRefused) || errors.Is(err, stage.ErrRefused) {
 		code = pipeline.Usage
 	}
 	failure := &pipeline.Failure{Code: code, Err: fmt.Errorf("state %s: %w%.0w", h.name, err, errStateUnusable)}

@@ -144,8 +144,28 @@ func TestWrongRegionIsNamed(t *testing.T) {
 	t.Parallel()
 	w := newS3World(t)
 	w.set(s3test.Redirect, s3test.On{Status: http.StatusMovedPermanently, Region: "eu-north-1"})
-	w.run().Exits(1, "").Says("eu-north-1")
-	w.download("in.csv").Exits(1, "").Says("eu-north-1")
+	w.run().Exits(64, "").Says("eu-north-1")
+	w.download("in.csv").Exits(64, "").Says("eu-north-1")
+}
+
+// Without an endpoint, the region also decides the host. The transport sends every host's requests to the store.
+func TestRegionOfTheReplyChoosesTheHost(t *testing.T) {
+	t.Parallel()
+	w := newS3World(t)
+	delete(w.Options, "endpoint")
+	w.around = harness.Observe(func(r *http.Request) {
+		r.Host = r.URL.Host
+		r.URL.Scheme = "http"
+		r.URL.Host = strings.TrimPrefix(w.server.URL, "http://")
+	})
+	w.set(s3test.Redirect, s3test.On{Status: http.StatusMovedPermanently, Region: "eu-north-1", Times: 1})
+
+	w.run().Exits(0, "")
+	w.exactlyOnce()
+	requests := w.store.Requests()
+	if host := requests[len(requests)-1].Host; !strings.HasPrefix(host, bucket+".s3.eu-north-1.") {
+		t.Errorf("the last request went to %s", host)
+	}
 }
 
 // AWS lists control characters as character references, which are not valid in XML 1.0.

@@ -103,7 +103,7 @@ func TestRedirectIsNotFollowed(t *testing.T) {
 				w.around = harness.RequireTLS(t)
 				w.set(s3test.Redirect, s3test.On{Verb: verb, Status: status, Location: elsewhere.URL + "/lake", Region: "eu-north-1"})
 				e := w.run()
-				if e.Code != 1 && e.Code != 3 {
+				if e.Code != 1 && e.Code != 3 && e.Code != 64 {
 					t.Errorf("exit %d: %s", e.Code, e.Err)
 				}
 				if n := strayed.Load(); n != 0 {

@@ -34,7 +34,7 @@ func (t tableCheck) run(ctx context.Context, root *history.Ledger) (gap string, 
 	// A job's only table, whose name is "", uses the job's sinks. One of many has its own.
 	ledger := root
 	if t.Name != "" {
-		ledger, err = root.OpenLedger(ctx, t.Plan.RowSinks(), root.ReadOnly)
+		ledger, err = root.OpenMember(ctx, t.Plan.RowSinks())
 		defer ledger.Release()
 		if err != nil {
 			return "", err

@@ -27,7 +27,7 @@ func (j *Job) checkMember(ctx context.Context, t *request.Table, at *plan.TableP
 		return memberRows{}, nil
 	}
 
-	ledger, err := j.Ledger.OpenLedger(ctx, t.Plan.RowSinks(), j.Ledger.ReadOnly)
+	ledger, err := j.Ledger.OpenMember(ctx, t.Plan.RowSinks())
 	defer ledger.Release()
 	if err != nil {
 		return memberRows{}, err

@@ -228,7 +228,7 @@ func (l *Ledger) LostAfter(ctx context.Context, key publish.Key, last *publish.M
 // tableLosses looks for a run's rows at the sinks of one of many tables, which it opens and closes.
 // written has the identities of the sinks that the run wrote to.
 func (l *Ledger) tableLosses(ctx context.Context, rows []plan.Sink, written []string, run runstate.Token) (Losses, error) {
-	table, err := l.OpenLedger(ctx, rows, l.ReadOnly)
+	table, err := l.OpenMember(ctx, rows)
 	defer table.Release()
 	if err != nil {
 		return nil, err
@@ -238,16 +238,28 @@ func (l *Ledger) tableLosses(ctx context.Context, rows []plan.Sink, written []st
 }
 
 // MemberLosses looks for a run's rows at the ledger's sinks, which must be those of one of many
-// tables. A sink counts as Replaced if it is absent or its identity is not in written. Unless
-// columns is nil, mirrors are also compared with the columns that their last commit has written.
+// tables. A sink counts as Replaced if it is absent or its identity is not in written, unless a cleanup
+// by age explains that. Unless columns is nil, mirrors are also compared with the columns that their last commit has written.
 func (l *Ledger) MemberLosses(ctx context.Context, written []string, run runstate.Token, columns *MirrorColumns) (losses Losses, err error) {
 	for _, s := range l.Absent {
-		losses = append(losses, l.lossAt(s, Replaced))
+		isCleaned, err := l.wasCleanedUp(ctx, s, run)
+		if err != nil {
+			return nil, outcome.DestinationFailure(s.To, err)
+		}
+
+		if !isCleaned {
+			losses = append(losses, l.lossAt(s, Replaced))
+		}
 	}
 
 	for i, sink := range l.Open {
+		isSame := slices.Contains(written, sink.Identity())
+		if !isSame {
+			isSame, err = l.wasCleanedUp(ctx, l.Plans[i], run)
+		}
+
 		state := Replaced
-		if slices.Contains(written, sink.Identity()) {
+		if isSame && err == nil {
 			state, err = tableState(ctx, sink, run)
 		}
 		if err == nil {

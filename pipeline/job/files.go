@@ -170,6 +170,7 @@ func (d *decoding) kindOf(name string) string {
 // formatOf derives the format from the paths' extensions or, for a directory or a glob without
 // one, from those of its files. tabs reports that some are TSV files.
 func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs bool) {
+	isInbox := top.values["incremental"] == byFiles
 	found := map[string]bool{}
 	for _, at := range src.Paths() {
 		plain := src.PlainName(at)
@@ -186,8 +187,8 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 			return "", false
 		}
 		if at = plan.ExpandRun(at, d.next); d.kindOf(names[0]) == "" && (d.isDirectory(at) || strings.HasSuffix(plain, "*") || sourcefiles.IsArchive(at)) {
-			var emptyExport bool
-			if names, reason, emptyExport = d.listFiles(src, at); emptyExport {
+			var isEmpty bool
+			if names, reason, isEmpty = d.listFiles(src, at, isInbox); isEmpty {
 				continue
 			}
 		}
@@ -220,6 +221,10 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		}
 		maps.Copy(found, kinds)
 	}
+	d.hasEmptyInbox = len(found) == 0 && isInbox
+	if d.hasEmptyInbox && d.env.InboxFormat != "" {
+		return d.env.InboxFormat, false
+	}
 	if len(found) == 0 {
 		return d.formatWithoutFiles(top, s), false
 	}
@@ -241,7 +246,7 @@ func (s *section) impliedFormat() string {
 	return ""
 }
 
-// formatWithoutFiles returns a format for an empty export, whose manifest names none: one that the
+// formatWithoutFiles returns a format for an empty inbox or export, whose manifest names none: one that the
 // job's other settings apply to. It refuses to guess the format of a file that would be written.
 func (d *decoding) formatWithoutFiles(top, s *section) string {
 	configured := []map[string]any{s.values}
@@ -261,15 +266,16 @@ func (d *decoding) formatWithoutFiles(top, s *section) string {
 			return d.env.Kinds[i].Name
 		}
 	}
-	if top.values["on_empty"] == "write" && len(configured) > 1 && !d.env.Loose {
+	if top.values["on_empty"] == "write" && len(configured) > 1 && !d.env.Loose && !d.hasEmptyInbox {
 		s.problem("format", "is missing, and %s needs it because the source is an empty export; use one of %s", advice.Value("on_empty", "write"), d.formatsThat(isRead))
 	}
 	return "csv"
 }
 
 // listFiles returns the files of a directory, glob or archive that may show its format, and the
-// reason to give if none does.
-func (d *decoding) listFiles(src plan.Source, at string) (names []string, reason string, emptyExport bool) {
+// reason to give if none does. isEmpty means that having no files is normal there: it is an empty
+// export, or the inbox of an incremental job.
+func (d *decoding) listFiles(src plan.Source, at string, isInbox bool) (names []string, reason string, isEmpty bool) {
 	if src.DownloadTo != "" {
 		return nil, "the server's files cannot show it once they are downloaded", false
 	}
@@ -289,9 +295,11 @@ func (d *decoding) listFiles(src plan.Source, at string) (names []string, reason
 		names, err = store.List(ctx, at)
 	}
 	switch directory := path.Base(at) == glob.Recursive; {
+	case isInbox && errors.Is(err, stage.ErrNoMatch):
+		return nil, reason, true
 	case directory && errors.Is(err, stage.ErrNoMatch):
 		reason = given + " has no files from which to detect it"
-		emptyExport, err = sourcefiles.IsEmptyExport(ctx, store, at)
+		isEmpty, err = sourcefiles.IsEmptyExport(ctx, store, at)
 	case directory && slices.ContainsFunc(names, sourcefiles.IsArchive):
 		names = slices.DeleteFunc(names, sourcefiles.IsArchive)
 		reason += " (zip archives are read only through a glob, such as " + shell.Quote(at+"/*.zip") + ")"
@@ -306,7 +314,7 @@ func (d *decoding) listFiles(src plan.Source, at string) (names []string, reason
 	if slices.ContainsFunc(names, func(name string) bool { return d.kindOf(name) == "parquet" }) {
 		names = slices.DeleteFunc(names, sourcefiles.IsTableMetadata) // reading the source explains what it is
 	}
-	return names, reason, emptyExport
+	return names, reason, isEmpty
 }
 
 // storeIndex returns the index of the backend that reads a location, or -1.

@@ -27,6 +27,9 @@ type Job struct {
 	Lease time.Duration
 	// Mirror has the settings that mirror: true has supplied. They are not part of the plan.
 	Mirror []Default
+	// HasEmptyInbox means that the job is incremental, and has no source files that could show their format.
+	// It then has Env.InboxFormat, or else any format that fits its settings.
+	HasEmptyInbox bool
 }
 
 // Env is what a job is read in.
@@ -45,6 +48,8 @@ type Env struct {
 	Connectors []source.Connector       // selected by the scheme of source.path
 	Getenv     func(name string) string // resolves env:NAME and getenv; may be nil
 	Warn       func(message string)     // receives warnings about valid settings; may be nil
+
+	InboxFormat string // see Job.HasEmptyInbox
 }
 
 // Place is where a setting was given: a line of a file, or a flag. The zero Place is unknown.
@@ -90,6 +95,7 @@ func Decode(settings map[string]any, where func(path string) Place, env Env) (*J
 	}
 	job := d.anyJob(d.withAzureURLs(settings))
 	job.Mirror = d.defaults
+	job.HasEmptyInbox = d.hasEmptyInbox
 	d.readEnv(&job.Plan)
 	if job.Plan.Source.ByRanges && len(d.problems) == 0 && !env.Loose {
 		if why := keyranges.Unsupported(job.Plan); why != "" {
@@ -121,6 +127,8 @@ type decoding struct {
 	problems []Problem
 	keys     []setting.Key // that were asked for
 	failed   error         // of the machine
+
+	hasEmptyInbox bool // see Job
 }
 
 // anyJob decodes a job of one table or of many.

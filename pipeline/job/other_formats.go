@@ -40,7 +40,7 @@ func (d *decoding) offerConversion(s *section, src plan.Source, names []string) 
 	var files []string
 	for _, pattern := range src.Paths() {
 		if !scheme.MatchString(pattern) {
-			listed, _, _ := d.listFiles(src, plan.ExpandRun(pattern, d.next))
+			listed, _, _ := d.listFiles(src, plan.ExpandRun(pattern, d.next), false)
 			files = append(files, slices.DeleteFunc(listed, func(name string) bool { return converterOf(name) != c })...)
 		}
 	}

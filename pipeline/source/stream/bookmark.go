@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -76,6 +77,12 @@ func (s *snapshot) Start(ctx context.Context, bookmark string) (hasRecords bool,
 	defer stall.Wait(ctx, "read source", s.plan.Source.Path)()
 	s.bookmarks.last = bookmark
 	n, err := s.in.spool.ReadAt(make([]byte, lookAhead), 0)
+
+	// Parquet must be retained whole anyway, and its schema alone can be large.
+	if err == nil && s.plan.Source.Format == "parquet" {
+		_, err = s.in.spool.Size()
+		err = cmp.Or(err, io.EOF)
+	}
 	if err != io.EOF {
 		return true, err
 	}
@@ -84,7 +91,7 @@ func (s *snapshot) Start(ctx context.Context, bookmark string) (hasRecords bool,
 	return n > 0 && (mayPassRow || !s.lacksRecords(ctx)), nil
 }
 
-// lacksRecords reports whether an output that is wholly retained has no more than a header, or an empty array.
+// lacksRecords reports whether an output that is wholly retained has no more than a header, a schema or an empty array.
 // A run reports any error.
 func (s *snapshot) lacksRecords(ctx context.Context) bool {
 	p := s.plan
@@ -93,11 +100,17 @@ func (s *snapshot) lacksRecords(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	if _, err := src.Head(ctx); err != nil {
-		return false
-	}
 	splits, err := src.Split(ctx)
 	if err != nil || len(splits) != 1 {
+		return false
+	}
+
+	// A Parquet file states its number of rows.
+	if splits[0].From == splits[0].To {
+		return true
+	}
+
+	if _, err := src.Head(ctx); err != nil {
 		return false
 	}
 	whole := runstate.Range{From: splits[0].From, To: splits[0].To, End: true}

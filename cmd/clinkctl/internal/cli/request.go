@@ -58,6 +58,20 @@ func (a *app) decodeRequest(cmd *cobra.Command, s *config.Settings, w session) (
 	if err != nil {
 		return o, err
 	}
+
+	o, err = a.locateRequest(cmd, s, o)
+	if err != nil || !o.job.HasEmptyInbox {
+		return o, err
+	}
+
+	earlier := a.withEarlierFormat(s, o)
+	if earlier == nil {
+		return o, nil
+	}
+	o.job = earlier
+	if err := a.applyModes(cmd, s, &o); err != nil {
+		return o, err
+	}
 	return a.locateRequest(cmd, s, o)
 }
 

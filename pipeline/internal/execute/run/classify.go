@@ -58,6 +58,10 @@ func (ar *Active) classify(err error) error {
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
 			"and run the same command again. To leave the export partial, run `%s`", data, outcome.Count(ar.State().Begun.Chain.Rows, "row", "rows"), fix, runner.Command("abandon %s", run)).
 			Because(cause.InvalidData)
+	case ar.awaitsCorrection(err):
+		return outcome.Failf(outcome.BadData, "", "%w\nThe run keeps its checkpoints, which have %s. Correct the row and repeat the command to continue "+
+			"from them, or discard them with `%s`", tablename.Attribute(data, err), outcome.Count(ar.State().Totals().Rows, "row", "rows"), runner.Command("abandon %s", run)).
+			Because(cause.InvalidData)
 	case ended && sampleFailed:
 		data.Advice = "the run's types came from a sample; run the job again, which widens them if it can"
 		return outcome.Fail(outcome.BadData, "", data).Because(cause.InvalidData)

@@ -40,6 +40,8 @@ type ResumeOptions struct {
 	Abandon    bool   // abort an undecided run; the abandon command also takes back a decision
 	Why        string // the reason to record for Abandon
 	Rebuild    bool   // also rebuild lost files that may have been published and consumed
+	// Unasked means that the command exports something else, so a bad row aborts even a run in key ranges.
+	Unasked bool
 
 	Resolve   *Verdict   // an operator's verdict to record first
 	requested *plan.Plan // the plan of the run command, which can add a rejects sink to a chain
@@ -95,6 +97,9 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		err = ar.explainConflict(ctx, settler, err)
 		if why := whyRestart(ctx, ar, opts, err); why != nil {
 			return cmp.Or(ar.abort(ctx, settler, outcome.WithoutValues(why)), why)
+		}
+		if !opts.Unasked && ar.awaitsCorrection(err) {
+			return err
 		}
 		if err != nil {
 			return ar.abortIfPermanent(ctx, settler, err)

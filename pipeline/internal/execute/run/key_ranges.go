@@ -64,6 +64,21 @@ func stageKeyRanges(ctx context.Context, ar *Active, settler *publish.Settler, o
 	return err
 }
 
+// awaitsCorrection reports whether err is a bad value after which a run in key ranges keeps its
+// checkpoints. Once the value is corrected at the source, the run can continue from them.
+func (ar *Active) awaitsCorrection(err error) bool {
+	data, isBadRow := errors.AsType[*format.DataError](err)
+	if !isBadRow || data.Column == "" || !ar.Plan.Source.ByRanges {
+		return false
+	}
+
+	// No correction takes back the rejects that checkpoints have, and a job that follows its source
+	// answers a bad value with a new run.
+	needsNewRun := ar.Plan.Rejects() || ar.Plan.Follow
+	s := ar.State()
+	return !needsNewRun && s.Workflow() == nil && s.Decision == runstate.Undecided && s.Totals().Rows > 0
+}
+
 // streams returns the run's streams, with sources for the gaps between its current checkpoints. It
 // returns none for a run that is already fully staged, which commits without its database.
 func (r *rangeStaging) streams(ctx context.Context) ([]*streams.Stream, error) {

@@ -264,7 +264,7 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 	c.Log.Debug("resuming an interrupted run", "run", ar.ID(), "handles", len(ar.State().Outstanding()))
 
 	why := whyAbort(req, ar.State())
-	r := c.Runner.Finish(ctx, ar, run.ResumeOptions{Abandon: why != "", Why: why})
+	r := c.Runner.Finish(ctx, ar, run.ResumeOptions{Abandon: why != "", Why: why, Unasked: true})
 	if r.State() != nil {
 		c.tried[r.State().Begun.Run] = nil // with commit: checkpoint, this may be a later run
 	}
@@ -315,6 +315,8 @@ func (c *command) reportOther(r outcome.Result, why string) {
 		c.leaveToStatus(r, "its source has changed")
 	case errors.Is(r.Err(), run.ErrDeleted):
 		c.leaveToStatus(r, run.ErrDeleted.Error())
+	case r.Code == outcome.BadData && r.Outcome == runstate.Aborted && c.req.Compare(r.State().Begun).Plan.Source.ByRanges:
+		c.leaveToStatus(r, "its source still has a bad row")
 	case abortedOnPurpose:
 		r.Failed(outcome.Failf(outcome.Unavailable, "", "the run was interrupted, and then aborted (%s)", why).
 			Because(cause.Aborted))

@@ -25,7 +25,7 @@ func keyRangeSuite(t *testing.T, create func(*testing.T) *database) {
 		"BackToSnapshot": testBackToSnapshot, "Refusals": testRangeRefusals, "KeyTypes": testKeyTypes,
 		"Migration": testMigrationBetweenRanges, "Yield": testRangeGivesWay, "Kills": testRangeKills,
 		"Reloaded": testReloadedTable, "ReloadedPartition": testReloadedPartition, "SmallReloaded": testSmallTableMayBeReloaded,
-		"ReloadedCursor": testReloadedUnderACursor,
+		"ReloadedCursor": testReloadedUnderACursor, "BadRow": testBadRowKeepsCheckpoints,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -113,6 +113,35 @@ func testRangesResume(t *testing.T, db *database) {
 	db.assertVersions(20, 51)
 	contains(t, db.glob(db.out()+"_manifest*"), "exactly_once for each primary key (not one snapshot)")
 	db.call(0, "verify", "job1")
+}
+
+func testBadRowKeepsCheckpoints(t *testing.T, db *database) {
+	db.fill(50)
+	args := db.rangeCommand("--from-table", "t", "--subtasks", "1", "--select", "id, version, CAST(name AS bigint) AS name")
+	export := func(code int, key string, flags ...string) harness.Result {
+		return db.call(code, slices.Concat(args, []string{"--key", key}, flags)...)
+	}
+	const spoil = "UPDATE t SET version = 0, name = CASE id WHEN 45 THEN 'x' ELSE '1' END"
+
+	db.exec(spoil)
+	export(65, "a").Says("keeps its checkpoints, which have 40 rows")
+	export(65, "a")
+	equal(t, db.published(), "")
+	db.exec("UPDATE t SET version = 1, name = '1'")
+	export(0, "a")
+	db.assertVersions(40, 50)
+
+	// A corrected job starts again, whether with the same key or with the next.
+	db.exec(spoil)
+	export(65, "b")
+	export(0, "b", "--where", "id <> 45").Prints("49 rows")
+	export(65, "c")
+	export(0, "d", "--where", "id <> 45").Says("still has a bad row")
+
+	_, advice, _ := strings.Cut(export(65, "e").Err, "discard them with `clinkctl ")
+	advice, _, _ = strings.Cut(advice, "`")
+	db.call(0, strings.Fields(advice)...)
+	db.call(0, "resume").Says("runs=0")
 }
 
 // Repeating the command continues its run, however the export is identified.

@@ -21,6 +21,8 @@ func RedoHint(b *runstate.Begun) string {
 		return "the next run copies the affected tables again, or says how to"
 	case p.OnlyUpserts() && b.Position == nil:
 		return fmt.Sprintf("to apply all rows again, use --again %d", b.Again+1)
+	case records && b.Position == nil && !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return !s.ReplacesAll() }):
+		return fmt.Sprintf("to replace all of the table's rows with this key's, use --again %d", b.Again+1)
 	case records && b.Position == nil && (b.Key == "" || !p.OnlyScopedTables()):
 	case b.Key != "" && b.Chain != nil:
 		return "to replace it with a complete export, use --overwrite without per-checkpoint commits"

@@ -187,12 +187,13 @@ func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool)
 	}
 
 	if lacksRows {
-		remedy := outcome.RedoHint(r.State().Begun)
-		if strings.HasPrefix(remedy, "use --overwrite to replace") {
-			remedy = "run `" + overwriteCommand(req.Request) + "`"
+		hint := outcome.RedoHint(r.State().Begun)
+		remedy := strings.ToUpper(hint[:1]) + hint[1:]
+		if strings.HasPrefix(hint, "use --overwrite to replace") {
+			remedy = "To export them, run `" + overwriteCommand(req.Request) + "`"
 		}
 		r.Findings = append(r.Findings, health.Finding{Kind: health.ChangedSource, Keys: []string{req.Key}, Count: 1, Cause: changed,
-			Remedy: "To export them, " + remedy, Evidence: req.Found.Digest})
+			Remedy: remedy, Evidence: req.Found.Digest})
 	}
 
 	if req.Plan.OnlyScopedTables() {

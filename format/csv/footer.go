@@ -112,6 +112,10 @@ func standsOut(text string, values []string, extraWords int) bool {
 // explains a failure, where the records are not available.
 func (d *dialect) notes(text []byte) (lines int) {
 	start, _ := textinput.FooterStart(text, maxFooter)
+	if len(text)-start > maxHead { // a grid takes many times the memory of its text
+		return 0
+	}
+
 	e := ending{grid: parseGrid(*d, lineEnded(text[start:]))}
 	for _, r := range slices.Backward(e.rows) {
 		isPhrase := r.filled() == 1 && e.text[r.start] != d.quote && phrase.MatchString(r.cells[r.firstFilled()]) && !slices.ContainsFunc(r.cells, isValue)

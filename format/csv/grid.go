@@ -33,7 +33,7 @@ func parseGrid(d dialect, text []byte) grid {
 	d.prepare()
 	g, all := grid{dialect: &d, text: text}, string(text)
 	for i := d.skipBlank(text, 0); i < len(text) && len(g.rows) < gridRows; i = d.skipBlank(text, i) {
-		r := gridRow{start: i, empty: d.emptyRow(text, i) > 0, cells: make([]string, 0, g.width())}
+		r := gridRow{start: i, empty: d.emptyRow(text, i) > 0, cells: make([]string, 0, min(g.width(), len(text)-i))}
 		for how := delimited; how == delimited; {
 			var f field
 			if f, i, how = d.scan(text, i); how == cutOff {

@@ -108,7 +108,7 @@ func (d *dialect) explainWidth(e *format.DataError, chunk []byte, width int) {
 		return
 	}
 	end, _ := skipLines(chunk, int(e.Start), maxTitleRows)
-	g := parseGrid(*d, chunk[e.Start:end])
+	g := parseGrid(*d, chunk[e.Start:min(end, int(e.Start)+maxHead)])
 	if r, ok := widerHeader(g.rows, width); ok {
 		advise(e, advice.Textf("%s; otherwise quote fields that contain a delimiter", g.adviseHeader(r, d.head.lines+above)))
 	}

@@ -25,6 +25,9 @@ type Decoder struct {
 	words   bool   // of eight bytes can be loaded at every spot
 
 	original []byte // during Salvage, the text before any change, up to the end of the record
+
+	elements int64 // the values in the current record's lists and maps
+	overflow fault // the latest error about that number
 }
 
 // NewDecoder makes a decoder of values of some columns. Where there are none, objects are only checked.
@@ -42,6 +45,7 @@ func (d *Decoder) Lines(out *columnar.Batch) {
 // Record appends the object at the spot, which has the columns as keys, as a row, but for counting it in the batch's Rows. The
 // columns have as many rows as each other, and keep them if there is a fault.
 func (d *Decoder) Record() *format.DataError {
+	d.elements = 0
 	err := d.members(&d.root, d.out.Columns, 1)
 	d.objects = d.objects || err == nil
 	return err
@@ -104,6 +108,7 @@ type member struct {
 	plainForm
 	column *columnar.Column
 	fields members // of a struct; of a list, the one of its elements
+	width  int64   // see widthOf
 }
 
 // members are the columns, or the fields of a struct.
@@ -124,7 +129,7 @@ func newMembers(columns []columnar.Column) members {
 	last := start
 	for i := range columns {
 		c := &columns[i]
-		m.members[i] = member{index: i, plainForm: newPlainForm(c.Type), column: c}
+		m.members[i] = member{index: i, plainForm: newPlainForm(c.Type), column: c, width: widthOf(c.Type)}
 		if c.Type.Kind.Nested() {
 			m.members[i].fields = newMembers(c.Type.Fields)
 		}

@@ -70,6 +70,8 @@ type Policy struct {
 	InvalidUTF8 string
 	// Binary is how bytes are written; "" is base64.
 	Binary format.BinaryText
+	// MaxElements limits the values in all lists and maps of one record; 0 is no limit.
+	MaxElements int64
 
 	// Closed says that the schema is.
 	Closed bool

@@ -45,7 +45,7 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 		err.Reason, err.Advice = "is a string, but "+column.Type.String()+" was inferred from numbers", advice.Attach(err, advice.Sampling(format.AdviceKept))
 		return err
 	case kind == Object && column.Type.Map:
-		err = d.mapObject(m.fields.members[0].fields.members, column.Type, v, depth)
+		err = d.mapObject(&m.fields.members[0], column.Type, v, depth)
 	case !takes(column.Type.Kind, kind):
 		if !column.Lenient || column.Type.Kind != columnar.String {
 			return d.wrongKind(column, kind, depth)
@@ -104,6 +104,9 @@ func (d *Decoder) inColumn(err fault, column *columnar.Column, nested bool) faul
 	if err != nil && (nested || err.Column == "") {
 		err.Column = join(column.Name, err.Column)
 	}
+	if err != nil && err == d.overflow && d.isTopLevel(column) {
+		d.adviseOnOverflow(column)
+	}
 	return err
 }
 
@@ -112,7 +115,9 @@ func (d *Decoder) list(element *member, v *columnar.Vector, depth int) fault {
 	empty, err := d.open(depth, ']')
 	n := 0
 	for more := !empty; more && err == nil; n++ {
-		if err = d.value(element, &v.Kids[0], depth+1); err == nil {
+		if !d.hasRoomFor(element) {
+			err = d.tooManyElements()
+		} else if err = d.value(element, &v.Kids[0], depth+1); err == nil {
 			more, err = d.more(']')
 		}
 	}
@@ -124,13 +129,15 @@ func (d *Decoder) list(element *member, v *columnar.Vector, depth int) fault {
 	return nil
 }
 
-// mapObject appends an object's members as the entries of a map. entry is its key and value.
-func (d *Decoder) mapObject(entry []member, t columnar.Type, v *columnar.Vector, depth int) fault {
+// mapObject appends an object's members as the entries of a map. entry has its key and value.
+func (d *Decoder) mapObject(entry *member, t columnar.Type, v *columnar.Vector, depth int) fault {
 	entries := &v.Kids[0]
 	before := entries.Rows()
 	empty, err := d.open(depth, '}')
 	for more := !empty; more && err == nil; {
-		if err = d.mapEntry(entry, entries, depth); err == nil {
+		if !d.hasRoomFor(entry) {
+			err = d.tooManyElements()
+		} else if err = d.mapEntry(entry.fields.members, entries, depth); err == nil {
 			more, err = d.more('}')
 		}
 	}

@@ -40,6 +40,9 @@ type Format struct {
 	recordsPath string // the source applies it before decoding
 }
 
+// defaultMaxElements keeps the export of one record within about 1 GiB of memory.
+const defaultMaxElements = 16_000_000
+
 // New makes the format from its options.
 func New(options map[string]any) (Format, error) {
 	o := format.ReadOptions("ndjson", options)
@@ -55,6 +58,8 @@ func read(o *format.Options) Format {
 		policy:      jsontext.ReadPolicy("ndjson", o),
 		limit:       int(o.Size("max_record", "maximum size of a line; a longer line fails the run, even with on_bad_row: reject", format.MaxRecord, 1, format.MaxRecord)),
 	}
+	f.policy.MaxElements = o.Whole("max_elements", "maximum number of values in the arrays of one record, where an object counts each of its fields",
+		defaultMaxElements, 1, 1<<40)
 	f.keepStrings = o.Choice("strings", "inferred type of strings that hold dates or times; keep leaves them as they are written", "infer", "keep") == "keep"
 	f.recordsPath = o.String(textinput.RecordsOption, "path of the array of records in each JSON document of a source, such as data or result.items", "")
 	f.parsed = f.policy.Duplicates != jsontext.DuplicatesFail || f.policy.Surrogates == jsontext.TextReplace || f.policy.InvalidUTF8 == jsontext.TextReplace

@@ -33,7 +33,7 @@ func WrapperOf(start []byte, ext string) Wrapper {
 		return Wrapper{}
 	}
 	sizes, ended := w.object("")
-	w.Cut = !ended
+	w.Cut = !ended && w.elements < maxExamined
 	hasColumns := len(sizes) > 1 && sizes[0] > 1 && slices.Min(sizes) == slices.Max(sizes)
 	w.Tabular = w.Tabular || hasColumns
 	isUnusual := func(a Array) bool { return !usualWrapper.MatchString(a.Path) }
@@ -60,7 +60,12 @@ type wrapperReader struct {
 	Wrapper
 	text  []byte
 	hasID bool
+
+	elements int // of all arrays so far
 }
+
+// maxExamined is the number of array elements after which an object counts as cut off for good.
+const maxExamined = 1 << 20
 
 // object also returns the number of entries of each member, which is 0 for a scalar.
 func (w *wrapperReader) object(prefix string) (sizes []int, ended bool) {
@@ -90,7 +95,8 @@ func (w *wrapperReader) object(prefix string) (sizes []int, ended bool) {
 func (w *wrapperReader) array(path string) (length int, ended bool) {
 	elements := bytes.TrimLeft(w.text[w.InputOffset():], jsonSpace)
 	for ended = true; ended && w.More(); length++ {
-		ended = w.Decode(new(json.RawMessage)) == nil
+		w.elements++
+		ended = w.elements < maxExamined && w.Decode(new(json.RawMessage)) == nil
 	}
 	if bytes.HasPrefix(elements, []byte("{")) || length == 0 && usualWrapper.MatchString(path) {
 		w.Arrays = append(w.Arrays, Array{path, length})

@@ -14,16 +14,12 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
+	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/setting"
 )
 
-// Neither the decompressed parts that are read nor a sheet's text may exceed maxBytes, or maxRatio
-// times the file's size plus slackBytes.
-const (
-	maxBytes   = 1 << 30
-	maxRatio   = 100
-	slackBytes = 16 << 20
-)
+// Neither the decompressed parts that are read nor a sheet's text may exceed maxBytes, or spill.MaxExpanded.
+const maxBytes = 1 << 30
 
 // compoundMagic starts a Compound File, the container of .xls files and of encrypted workbooks.
 const compoundMagic = "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"
@@ -46,7 +42,7 @@ func openContainer(data []byte) (*container, error) {
 	if err != nil {
 		return nil, refuse("the file is not an XLSX workbook, or is incomplete", "copy it again or, if it is text, use %s", advice.Flags("--from-format csv"))
 	}
-	limit := min(maxBytes, maxRatio*int64(len(data))+slackBytes)
+	limit := min(maxBytes, spill.MaxExpanded(int64(len(data))))
 	c := &container{parts: map[string]*zip.File{}, limit: limit, left: limit}
 	for _, part := range archive.File {
 		if part.Name == "content.xml" || part.Name == "xl/workbook.bin" {

@@ -8,7 +8,11 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/spill"
 )
+
+// slackBytes is what even the smallest file may expand to.
+var slackBytes = int(spill.MaxExpanded(0))
 
 const dateRow = `<row><c s="1"><v>61</v></c></row>`
 

@@ -126,7 +126,7 @@ func (s *fileSource) orDamage(ctx context.Context, f file, refused error) error 
 	defer stored.Close() // it is only read
 	r, err := s.decrypt(io.LimitReader(stored, f.Size))
 	if err == nil {
-		_, err = io.CopyN(io.Discard, cancelable{ctx, r}, maxExpansion*f.Size)
+		_, err = io.CopyN(io.Discard, cancelable{ctx, r}, spill.MaxExpanded(f.Size))
 	}
 	if _, isDamage := errors.AsType[*format.DataError](err); isDamage {
 		return err

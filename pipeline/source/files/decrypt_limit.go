@@ -9,25 +9,19 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/pgp"
+	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/setting"
-)
-
-// A message may be compressed, so a small one could fill the disk. Its temporary copy may not exceed
-// maxExpansion times its size plus expansionSlack, which is also the rule for the parts of a workbook.
-const (
-	maxExpansion   = 100
-	expansionSlack = 16 << 20
 )
 
 // maxUnrecognized is the limit for content that does not start as its format does. Up to that size, the
 // format's own reader gets to say what the file is instead.
 const maxUnrecognized = 1 << 20
 
-// spillPlaintext is pgp.Spill within those limits.
+// spillPlaintext is pgp.Spill with a limit. A message may be compressed, so a small one could fill the disk.
 func (s *fileSource) spillPlaintext(ctx context.Context, f file, plaintext io.Reader) (*os.File, int64, error) {
 	buffered := bufio.NewReader(cancelable{ctx, plaintext})
-	limit := maxExpansion*f.Size + expansionSlack
+	limit := spill.MaxExpanded(f.Size)
 	bounded := &boundedReader{Reader: buffered, left: limit, exceeded: &format.DataError{
 		Offset: format.Unplaced,
 		Reason: fmt.Sprintf("the message expands to more than %s, the limit for a file of its size", setting.Bytes(limit>>20<<20)),

@@ -15,6 +15,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/spill"
+	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -40,6 +41,7 @@ func (a *Archives) Open(ctx context.Context, name, version string, offset int64)
 		return nil, err
 	}
 	r := &entryReader{name: name, tempDir: a.TempDir, stored: stored, left: int64(f.UncompressedSize64), want: f.CRC32}
+	r.maxExtracted = spill.MaxExpanded(int64(min(f.CompressedSize64, uint64(x.object.Size))))
 	r.data = io.LimitReader(stall.From(ctx).Reader(stored), int64(f.CompressedSize64))
 	if f.Method == zip.Deflate {
 		r.data = flate.NewReader(bufio.NewReaderSize(r.data, 64<<10))
@@ -60,9 +62,10 @@ type entryReader struct {
 	left      int64
 	sum, want uint32
 
-	extract sync.Once
-	file    *os.File // the extracted entry, once ReadAt is called
-	err     error    // of extracting it
+	maxExtracted int64
+	extract      sync.Once
+	file         *os.File // the extracted entry, once ReadAt is called
+	err          error    // of extracting it
 }
 
 func (r *entryReader) Read(p []byte) (int, error) {
@@ -81,6 +84,12 @@ func (r *entryReader) Read(p []byte) (int, error) {
 // ReadAt reads from a temporary copy, since compressed data has no random access.
 func (r *entryReader) ReadAt(p []byte, offset int64) (int, error) {
 	r.extract.Do(func() {
+		if r.left > r.maxExtracted { // Read returns no more than the entry declares
+			reason := fmt.Sprintf("the zip entry expands to more than %s, the limit for an entry of its size", setting.Bytes(r.maxExtracted>>20<<20))
+			r.err = invalid(r.name, reason, "if you trust the archive, extract the file and export that")
+			return
+		}
+
 		r.file, r.err = spill.Create(r.tempDir, "clinkctl-zip-")
 		if r.err == nil {
 			_, r.err = io.Copy(r.file, r)

@@ -18,14 +18,14 @@ import (
 // OpenMember opens the row sinks of one of many tables, like OpenLedger. l has the job's own sinks.
 func (l *Ledger) OpenMember(ctx context.Context, rows []plan.Sink) (*Ledger, error) {
 	member, err := l.OpenLedger(ctx, rows, l.ReadOnly)
-	member.root = l
+	member.roots = l.Plans
 	return member, err
 }
 
 // wasCleanedUp reports whether a cleanup by age explains why a table's directory lacks the ID that it
 // had when a run last wrote to it.
 func (l *Ledger) wasCleanedUp(ctx context.Context, s plan.Sink, run runstate.Token) (isCleaned bool, _ error) {
-	if l.root == nil || s.Records != nil || run == "" {
+	if len(l.roots) == 0 || s.Records != nil || run == "" {
 		return false, nil
 	}
 	manifest := runstate.ManifestName(run)
@@ -44,14 +44,18 @@ func (l *Ledger) wasCleanedUp(ctx context.Context, s plan.Sink, run runstate.Tok
 	}
 
 	// Otherwise the root must have lost its records of the run too, which are of the same age.
-	at := slices.IndexFunc(l.root.Plans, func(root plan.Sink) bool { return root.To == s.Under })
+	at := slices.IndexFunc(l.roots, func(root plan.Sink) bool { return root.To == s.Under })
 	if at < 0 {
 		return false, nil
 	}
-	for _, name := range []string{stage.DoneNote(run), manifest} {
-		if found, err := hasNote(ctx, l.root.Open[at], name); found || err != nil {
-			return false, err
+
+	isKnown := false
+	err = l.Sinks.Peek(ctx, l.roots[at].Place(), func(root *features.Sink) (err error) {
+		isKnown, err = hasNote(ctx, root, stage.DoneNote(run))
+		if !isKnown && err == nil {
+			isKnown, err = hasNote(ctx, root, manifest)
 		}
-	}
-	return true, nil
+		return err
+	})
+	return !isKnown && err == nil, err
 }

@@ -29,7 +29,7 @@ type Ledger struct {
 	Absent []plan.Sink      // the destinations for rows that do not exist
 
 	former []*features.Sink // destinations that the job no longer has
-	root   *Ledger          // of the job's own sinks, if this is the ledger of one of many tables
+	roots  []plan.Sink      // the job's own sinks, if this is the ledger of one of many tables
 }
 
 // OpenLedger opens row sinks without creating any. The caller releases the result even after an error.

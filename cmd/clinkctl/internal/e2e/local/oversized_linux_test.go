@@ -22,7 +22,7 @@ func runCapped(w *harness.Workspace, from string, flags ...string) harness.Resul
 func TestRecordOfTooManyFields(t *testing.T) {
 	t.Parallel()
 	w := harness.NewWorkspace(t)
-	w.WriteFile("a.csv", "id,v\n1,"+strings.Repeat(",", 30<<20)+"\n")
+	w.WriteFile("a.csv", "id,v\n1,"+strings.Repeat(",", 12<<20)+"\n")
 
 	runCapped(w, "a.csv").Exits(65, "").Says("a.csv:2", "but the header has 2")
 	runCapped(w, "a.csv", "--set", "source.csv.long_rows=ignore").Exits(0, "").Prints("1 row")
@@ -31,7 +31,7 @@ func TestRecordOfTooManyFields(t *testing.T) {
 func TestRecordOfTooManyElements(t *testing.T) {
 	t.Parallel()
 	w := harness.NewWorkspace(t)
-	w.WriteFile("a.ndjson", `{"a":[`+strings.Repeat("1,", 30<<20)+"1]}\n")
+	w.WriteFile("a.ndjson", `{"a":[`+strings.Repeat("1,", 20<<20)+"1]}\n")
 
 	runCapped(w, "a.ndjson").Exits(65, "").Says("a.ndjson:1", "--type a:json")
 	runCapped(w, "a.ndjson", "--type", "a:json").Exits(0, "").Prints("1 row")

@@ -3,7 +3,10 @@ package dbconn
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"io"
+	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -44,6 +47,9 @@ type postgresStream struct {
 	inTransaction atomic.Bool
 	unanswered    atomic.Int32 // heartbeats
 
+	lastTick     atomic.Pointer[time.Time] // of keepAlive
+	wasSuspended atomic.Bool               // two ticks were further apart than the timeout
+
 	// These describe the message that is being received. Only Read uses them.
 	header     []byte // as much of it as has arrived
 	left       int    // bytes of its body that have not
@@ -59,9 +65,24 @@ func (s *postgresStream) Read(data []byte) (int, error) {
 			return received, err
 		}
 		if kept := s.filter(data[:received]); kept > 0 || received == 0 || err != nil {
-			return kept, err
+			return kept, s.explain(err)
 		}
 	}
+}
+
+// explain adds the likely cause to a network error that follows a suspension. A server that was sending
+// rows resets the connection without giving a reason.
+func (s *postgresStream) explain(err error) error {
+	if _, isNetwork := errors.AsType[*net.OpError](err); !isNetwork || !s.wasSuspended.Load() && !s.isOverdue() {
+		return err
+	}
+	return fmt.Errorf("%w; the job was suspended for longer than the URL's %s", err, networkTimeout)
+}
+
+// isOverdue reports whether keepAlive has not run for longer than the timeout.
+func (s *postgresStream) isOverdue() bool {
+	last := s.lastTick.Load()
+	return last != nil && time.Since(*last) > s.link.timeout
 }
 
 // filter follows the messages in some received bytes, removes the hidden ones in place, and returns the
@@ -138,6 +159,11 @@ func (s *postgresStream) keepAlive(closed <-chan struct{}) {
 	defer ticker.Stop()
 
 	for {
+		if s.isOverdue() {
+			s.wasSuspended.Store(true)
+		}
+		s.lastTick.Store(new(time.Now()))
+
 		select {
 		case <-closed:
 			return

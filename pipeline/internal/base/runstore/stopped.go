@@ -12,15 +12,17 @@ import (
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
-// Two facts about an incomplete run are kept beside its journal, where older releases ignore them:
+// Three facts about an incomplete run are kept beside its journal, where older releases ignore them:
 //
 //	<state>/.interrupted/runs/<run>.<job>   SIGINT has stopped it; the file is empty
 //	<state>/<job>/<run>/left.json           a command that did not describe it has left it
+//	<state>/<job>/<run>/bad-row             a bad row has stopped it; the file is empty
 //
 // The first is not in the job's directory, because a corrected command may be another job.
 const (
 	interruptedDir = ".interrupted"
 	leftFile       = "left.json"
+	badRowFile     = "bad-row"
 )
 
 func (store *Store) interruptsDir() string { return path.Join(store.Dir, interruptedDir, "runs") }
@@ -103,6 +105,21 @@ func (store *Store) Left(s *runstate.State) (*Left, error) {
 // ForgetLeft undoes Leave, if it can.
 func (store *Store) ForgetLeft(ctx context.Context, b *runstate.Begun) {
 	store.discard(ctx, store.leftFile(b))
+}
+
+func (store *Store) badRowFile(b *runstate.Begun) string {
+	return path.Join(store.Dir, b.Job, string(b.Run), badRowFile)
+}
+
+// NoteBadRow records that a bad row has stopped a locked run, which keeps its checkpoints.
+func (store *Store) NoteBadRow(b *runstate.Begun) error {
+	return store.create(store.badRowFile(b), nil)
+}
+
+// HadBadRow reports whether a bad row has ever stopped a run. It reports false if that cannot be read.
+func (store *Store) HadBadRow(b *runstate.Begun) bool {
+	_, err := store.FS.Stat(store.badRowFile(b))
+	return err == nil
 }
 
 // create durably creates a file unless it exists.

@@ -60,7 +60,7 @@ func (ar *Active) classify(err error) error {
 			Because(cause.InvalidData)
 	case ar.awaitsCorrection(err):
 		return outcome.Failf(outcome.BadData, "", "%w\nThe run keeps its checkpoints, which have %s. Correct the row and repeat the command to continue "+
-			"from them, or discard them with `%s`", tablename.Attribute(data, err), outcome.Count(ar.State().Totals().Rows, "row", "rows"), runner.Command("abandon %s", run)).
+			"from them. If you reload the table instead, first discard them with `%s`", tablename.Attribute(data, err), outcome.Count(ar.State().Totals().Rows, "row", "rows"), runner.Command("abandon %s", run)).
 			Because(cause.InvalidData)
 	case ended && sampleFailed:
 		data.Advice = "the run's types came from a sample; run the job again, which widens them if it can"
@@ -71,6 +71,9 @@ func (ar *Active) classify(err error) error {
 		return outcome.Fail(outcome.Locked, "", err).Because(cause.DestinationLocked)
 	case ended && outcome.Misconfigured(err):
 		return outcome.Fail(outcome.Usage, "", err).Because(cause.Unpublishable)
+	case ended && errors.Is(err, keyranges.ErrEmptied):
+		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w; run the export again once the table is loaded, "+
+			"or it exports the empty table. To refuse that, set %s", run, err, advice.Value("on_empty", "fail")).Because(cause.Redefined)
 	case ended && keyranges.EndsRun(err):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w; run the export again", run, err).Because(cause.Redefined)
 	case errors.Is(err, ErrDeleted), ended && errors.Is(err, ErrFilesGone):

@@ -99,6 +99,7 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 			return cmp.Or(ar.abort(ctx, settler, outcome.WithoutValues(why)), why)
 		}
 		if !opts.Unasked && ar.awaitsCorrection(err) {
+			_ = ar.runner.Store.NoteBadRow(ar.State().Begun) // without it, a corrected job only leaves the run
 			return err
 		}
 		if err != nil {

@@ -138,7 +138,7 @@ func newPolicyError(p plan.Plan, before runstate.Token) error {
 		verb = "delete"
 	}
 	return outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
-		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s them", before, verb).Because(cause.RowSecurity)
+		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s those rows", before, verb).Because(cause.RowSecurity)
 }
 
 // mayBeSameJob reports whether the run b, whose plan is then, may belong to the job of p. A

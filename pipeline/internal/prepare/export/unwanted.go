@@ -35,6 +35,7 @@ type situation struct {
 	decided     bool
 	onlyTables  bool // no destination is a directory
 	hopeless    bool // it is partly staged, and its source cannot be resumed
+	hadBadRow   bool // it has stopped at a bad row, which the changed job is taken to answer
 	otherKey    bool // it belongs to a key that the command does not export
 	replaced    bool // the command exports the same key or position to the same destinations
 	partialKey  bool // earlier checkpoints have published a part of its key
@@ -51,7 +52,7 @@ func chooseAction(s situation) Action {
 		return Finish
 	case s.hopeless && s.otherKey:
 		return Finish // which aborts it, and reports that its key has failed
-	case s.hopeless:
+	case s.hopeless, s.hadBadRow:
 		return Discard
 	case !s.replaced:
 		return Leave
@@ -68,6 +69,7 @@ func (c *command) situationOf(ctx context.Context, s *runstate.State, p plan.Pla
 		decided:     s.Decision == runstate.Commit,
 		onlyTables:  run.MayTakeBack(p),
 		hopeless:    !p.Source.Traits().Resumable && s.Tiled() != nil,
+		hadBadRow:   p.Source.ByRanges && c.Store.HadBadRow(b),
 		otherKey:    b.Key != "" && b.Key != c.req.Key,
 		replaced:    c.takesPlaceOf(b),
 		partialKey:  b.Continues() && b.Position == nil,

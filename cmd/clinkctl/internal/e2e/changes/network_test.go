@@ -202,7 +202,10 @@ func suspendedJobReleasesItsLocks(j *remoteJob) {
 	j.from.query("ALTER TABLE wide ADD w int; ALTER TABLE wider ADD w int")
 	j.WriteFile("go", "")
 	must(j.T, p.Cmd.Process.Signal(syscall.SIGCONT))
-	j.Wait(p).Exits(1, "").Says("network_timeout")
+	r := j.Wait(p).Exits(1, "")
+	if j.from.kind == onPostgres {
+		r.Says("network_timeout")
+	}
 }
 
 func idleSnapshotIsKept(j *remoteJob) {

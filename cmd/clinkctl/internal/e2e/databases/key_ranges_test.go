@@ -117,7 +117,8 @@ func testRangesResume(t *testing.T, db *database) {
 
 func testBadRowKeepsCheckpoints(t *testing.T, db *database) {
 	db.fill(50)
-	args := db.rangeCommand("--from-table", "t", "--subtasks", "1", "--select", "id, version, CAST(name AS bigint) AS name")
+	const strict = "id, version, CAST(name AS bigint) AS name"
+	args := db.rangeCommand("--from-table", "t", "--subtasks", "1", "--select", strict)
 	export := func(code int, key string, flags ...string) harness.Result {
 		return db.call(code, slices.Concat(args, []string{"--key", key}, flags)...)
 	}
@@ -137,6 +138,10 @@ func testBadRowKeepsCheckpoints(t *testing.T, db *database) {
 	export(0, "b", "--where", "id <> 45").Prints("49 rows")
 	export(65, "c")
 	export(0, "d", "--where", "id <> 45").Says("still has a bad row")
+	export(65, "f")
+	args[slices.Index(args, "--select")+1] = "id, version, TRY_CAST(name AS bigint) AS name"
+	export(0, "g").Says("discarded the staged rows")
+	args[slices.Index(args, "--select")+1] = strict
 
 	_, advice, _ := strings.Cut(export(65, "e").Err, "discard them with `clinkctl ")
 	advice, _, _ = strings.Cut(advice, "`")

@@ -4,13 +4,14 @@ package changes_test
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
 // server is a database server that a test may stop, crash and restore.
@@ -20,7 +21,7 @@ type server struct {
 	owner          *syscall.Credential // nil for the test's own user
 }
 
-// serverBeside returns an empty directory and a free port for a server like that of a variable.
+// serverBeside returns an empty directory and a reserved port for a server like that of a variable.
 func serverBeside(t *testing.T, variable string) *server {
 	shared := os.Getenv(variable + "_DIR")
 	if shared == "" {
@@ -28,10 +29,7 @@ func serverBeside(t *testing.T, variable string) *server {
 	}
 	info, err := os.Stat(shared + "/primary")
 	must(t, err)
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	s := &server{t: t, dir: shared, host: listener.Addr().String(), bin: filepath.Dir(os.Getenv(variable + "_CLIENT"))}
-	must(t, listener.Close())
+	s := &server{t: t, dir: shared, host: harness.ReserveAddress(t), bin: filepath.Dir(os.Getenv(variable + "_CLIENT"))}
 	if stat := info.Sys().(*syscall.Stat_t); int(stat.Uid) != os.Getuid() {
 		s.owner = &syscall.Credential{Uid: stat.Uid, Gid: stat.Gid}
 	}
@@ -49,7 +47,7 @@ func newServer(t *testing.T, settings ...string) *server {
 }
 
 const (
-	start = "pg_ctl -D data -l log start"
+	start = "{ pg_ctl -D data -l log start || { tail log; false; }; }"
 	stop  = "pg_ctl -D data stop"
 )
 

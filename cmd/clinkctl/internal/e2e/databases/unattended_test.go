@@ -4,12 +4,12 @@ package databases
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 )
 
@@ -248,10 +248,7 @@ func testReasons(t *testing.T, db *database) {
 	db.rotate("REFERENCES")
 	fails(64, "t", "a privilege is missing")
 
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	check(t, closed.Close())
-	db.Env["DB"] = db.connector.Name + "://u:hush@" + closed.Addr().String() + "/d"
+	db.Env["DB"] = db.connector.Name + "://u:hush@" + harness.ReserveAddress(t) + "/d"
 	fails(1, "t", "connection refused")
 }
 

@@ -92,7 +92,9 @@ func (r *resolution) holdingBoth(d Difference) columnar.Type {
 		need := needed(d.source.Sample.Extent, was)
 		widened := d
 		widened.known.Type, _ = widen.Number(was, need)
-		if onlyNumbers(d.source) || r.Plan.RejectsBadRows() && !widened.hasChanged() {
+
+		rejectsOthers := r.Plan.RejectsBadRows() && !widened.hasChanged()
+		if onlyNumbers(d.source) || rejectsOthers {
 			now = need
 		}
 	}
@@ -299,7 +301,11 @@ func (r *resolution) sourceName(column string) string {
 func successor(t *table, name string, to columnar.Type) string {
 	for n := 2; ; n++ {
 		next := fmt.Sprintf("%s_%d", name, n)
-		if at := t.find(next); at < 0 || t.columns[at].Type.Equal(to) && t.columns[at].Length == 0 {
+		at := t.find(next)
+		if at < 0 {
+			return next
+		}
+		if own := t.columns[at]; own.Type.Equal(to) && own.Length == 0 {
 			return next
 		}
 	}
@@ -316,7 +322,12 @@ func (r *resolution) warnAboutMisfits(misfits []Difference) {
 func (r *resolution) warnAboutFirstValues(c *comparison, now []columnar.Column) {
 	for _, then := range c.columns {
 		at := indexOf(now, then.Name)
-		if !then.Unseen || then.Guessed() || at < 0 || now[at].Declared || !slices.ContainsFunc(c.next, func(c runstate.Column) bool { return c.Name == then.Name && c.Type == then.Type }) {
+		if !then.Unseen || then.Guessed() || at < 0 || now[at].Declared {
+			continue
+		}
+
+		isUnchanged := func(next runstate.Column) bool { return next.Name == then.Name && next.Type == then.Type }
+		if !slices.ContainsFunc(c.next, isUnchanged) {
 			continue
 		}
 		if t := now[at].Type; t.Kind != 0 && t.Kind != columnar.String {

@@ -37,7 +37,8 @@ func (r *resolution) findCascades(ctx context.Context) error {
 		p.Resolved.Cascades = append(p.Resolved.Cascades, c)
 	}
 
-	if isMember := len(p.Sinks) > 0 && p.Sinks[0].Under != ""; isMember {
+	isOneOfMany := len(p.Sinks) > 0 && p.Sinks[0].Under != ""
+	if isOneOfMany {
 		return nil
 	}
 	return CheckCascades(p)

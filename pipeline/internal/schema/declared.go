@@ -25,13 +25,14 @@ func (r *resolution) wantedColumns(found []columnar.Column) (wanted []columnar.C
 		}
 	}
 	if len(p.Selected) == 0 {
-		wanted, err = found, r.checkRareColumns(p, found)
-		if err != nil {
+		wanted = found
+		if err := r.checkRareColumns(p, found); err != nil {
 			return nil, err
 		}
 	}
 	for _, d := range slices.Concat(p.Selected, p.Types) {
-		c, at := columnar.Column{Name: d.Name}, r.find(found, cmp.Or(d.From, d.Name))
+		c := columnar.Column{Name: d.Name}
+		at := r.find(found, cmp.Or(d.From, d.Name))
 		if d.Type != "" {
 			if c, err = plan.ParseColumn(d); err != nil {
 				return nil, err
@@ -44,12 +45,19 @@ func (r *resolution) wantedColumns(found []columnar.Column) (wanted []columnar.C
 			c = found[at]
 			c.Name = d.Name
 		}
-		switch selected := len(p.Selected) > 0; {
-		case !selected && at >= 0:
-			wanted[at] = c
-		case selected && (at >= 0 || c.Declared || len(found) == 0), !selected && r.mayHide(found):
+		if len(p.Selected) == 0 {
+			if at >= 0 {
+				wanted[at] = c
+			} else if r.mayHide(found) {
+				wanted = append(wanted, c)
+			}
+			continue
+		}
+
+		switch {
+		case at >= 0, c.Declared, len(found) == 0:
 			wanted = append(wanted, c)
-		case selected && !p.AddColumns && !r.missingIsNull():
+		case !p.AddColumns && !r.missingIsNull():
 			return nil, notFound(d.Name, found)
 		}
 	}
@@ -63,7 +71,13 @@ func (r *resolution) mayHide(found []columnar.Column) bool {
 
 func (r *resolution) checkRenames(wanted []columnar.Column) error {
 	for _, d := range r.Plan.Types {
-		if i := indexOf(wanted, d.Name); d.From != "" && i >= 0 && (!wanted[i].Declared || indexOf(wanted[i+1:], d.Name) >= 0) {
+		i := indexOf(wanted, d.Name)
+		if d.From == "" || i < 0 {
+			continue
+		}
+
+		isTaken := !wanted[i].Declared || indexOf(wanted[i+1:], d.Name) >= 0
+		if isTaken {
 			return outcome.Failf(outcome.Usage, "", "cannot rename column %s to %s, which the source also has; choose another name", d.From, d.Name).
 				Because("a column is renamed to the name of another")
 		}
@@ -74,7 +88,8 @@ func (r *resolution) checkRenames(wanted []columnar.Column) error {
 // find returns the index of the source column that a declared name stands for, or -1.
 func (r *resolution) find(found []columnar.Column, name string) int {
 	at := indexOf(found, name)
-	if at < 0 && (r.rules.untyped || r.Plan.Source.Options["case"] == "ignore") {
+	ignoresCase := r.rules.untyped || r.Plan.Source.Options["case"] == "ignore"
+	if at < 0 && ignoresCase {
 		at = slices.IndexFunc(found, func(c columnar.Column) bool { return format.Folded(strings.TrimSpace(c.Name)) == format.Folded(name) })
 	}
 	return at

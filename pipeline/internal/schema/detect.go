@@ -27,13 +27,15 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 	s := &spec.Source
 	unusual := len(found.Dialect) > 0 || found.Framing != ""
 	found.Off = s.Detected.Off
-	if s.Detect == nil && (unusual || len(found.Partitions) > 0 || spec.Infer) {
+	dependsOnDetection := unusual || len(found.Partitions) > 0 || spec.Infer
+	if s.Detect == nil && dependsOnDetection {
 		if found.Off, err = previous.withoutDetection(ctx); err != nil {
 			return spec, src, err
 		}
 		if found.Off && unusual {
 			warnings = []string{fmt.Sprintf("the source looks like {%s}, but the job keeps the dialect of its earlier exports; use --set source.detect=true to switch, or false to confirm", describeDialect(found))}
-			found.Dialect, found.Framing = nil, ""
+			found.Dialect = nil
+			found.Framing = ""
 		}
 	}
 	// A declared column that is not in the files can only mean the directory.

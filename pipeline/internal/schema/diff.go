@@ -164,7 +164,8 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 	if grown, added := k.growth(now).Merge(c.Name, known.Type, now.Type); added != nil {
 		grown, fits := k.column(now, grown)
 		if k.fields.add {
-			kept, ok = grown, fits
+			kept = grown
+			ok = fits
 		}
 		if fits {
 			difference.NewFields = added
@@ -189,11 +190,14 @@ func (k evolution) compareTable(now []columnar.Column, table []stage.TableColumn
 		at := tablechange.FindColumn(table, c.Name, exact...)
 		if at < 0 {
 			t := k.typeOf(c)
-			if sampled := k.text && !c.Declared; c.Inferred || sampled && features.HasSpellings(t) {
+			isSampled := k.text && !c.Declared
+			mayLoseSpelling := isSampled && features.HasSpellings(t)
+			if c.Inferred || mayLoseSpelling {
 				c.Native = features.InferredOrigin
 			}
 			if !isRowKind(c) { // the sink says what to do with a changelog
-				d.Added = append(d.Added, Difference{Column: c.Name, To: t.String(), source: c, change: stage.ColumnChange{Name: c.Name, Type: t, New: len(exact) > 0, Native: c.Native}})
+				change := stage.ColumnChange{Name: c.Name, Type: t, New: len(exact) > 0, Native: c.Native}
+				d.Added = append(d.Added, Difference{Column: c.Name, To: t.String(), source: c, change: change})
 			}
 			continue
 		}
@@ -205,7 +209,8 @@ func (k evolution) compareTable(now []columnar.Column, table []stage.TableColumn
 			need = needed(c.Sample.Extent, own.Type)
 		}
 		if t, ok := widen.Number(own.Type, need); ok && !t.Equal(own.Type) {
-			wider.To, wider.change.Type = t.String(), t
+			wider.To = t.String()
+			wider.change.Type = t
 		} else if length := lengthOf(c); own.Length > 0 && length > own.Length {
 			wider.To = fmt.Sprintf("%d characters", length)
 			wider.change.Type = own.Type

@@ -35,8 +35,12 @@ func (resolver *Resolver) evolution(p plan.Plan) (k evolution, err error) {
 	for _, s := range p.Sinks {
 		if s.Records != nil { // as for Parquet, leave room in the types of a table that may be created
 			backend, err := resolver.Catalog.Backend(s.To)
-			k.fixedSchema = k.fixedSchema || err == nil && (backend.Columns != nil || backend.Tables != nil)
-			k.jsonAsText = k.jsonAsText || k.text && backend.TypedColumns && len(p.RowSinks()) == 1 && !k.transforms
+			if err == nil && (backend.Columns != nil || backend.Tables != nil) {
+				k.fixedSchema = true
+			}
+			if k.text && backend.TypedColumns && len(p.RowSinks()) == 1 && !k.transforms {
+				k.jsonAsText = true
+			}
 			continue
 		}
 		w, err := resolver.Sinks.Writer(s)
@@ -44,7 +48,8 @@ func (resolver *Resolver) evolution(p plan.Plan) (k evolution, err error) {
 			return k, err
 		}
 		if _, text := w.(format.Text); !text {
-			k.fixedSchema, k.frozen = true, true
+			k.fixedSchema = true
+			k.frozen = true
 		}
 	}
 	return k, nil
@@ -90,7 +95,11 @@ func (k evolution) fresh(now ...columnar.Column) []runstate.Column {
 // and whether that holds all of them. A number column is widened for its numbers even if others are text.
 func (k evolution) column(now columnar.Column, was columnar.Type) (columnar.Type, bool) {
 	kept, ok := k.kept(k.restated(now, was), was)
-	if _, exact := fixed(was); !exact || !k.text || now.Sample == nil || ok && !kept.Equal(was) {
+
+	_, isExact := fixed(was)
+	hasSampledDigits := isExact && k.text && now.Sample != nil
+	isWidened := ok && !kept.Equal(was)
+	if !hasSampledDigits || isWidened {
 		if !ok {
 			kept = was
 		}
@@ -108,7 +117,8 @@ func (k evolution) column(now columnar.Column, was columnar.Type) (columnar.Type
 
 // kept returns the previous type if it can hold the new values, or a wider numeric type.
 func (k evolution) kept(now, then columnar.Type) (columnar.Type, bool) {
-	if now.Kind == 0 || format.Unseen(now) && now.Kind == then.Kind {
+	isUnknown := now.Kind == 0 || format.Unseen(now) && now.Kind == then.Kind
+	if isUnknown {
 		return then, true
 	}
 	if now.Kind == then.Kind && now.Kind.Nested() {
@@ -133,14 +143,17 @@ func (k evolution) keptFields(now, then columnar.Type) (columnar.Type, bool) {
 		}
 		if i < 0 && k.defersField(f.Type) {
 			continue
-		} else if i < 0 {
+		}
+		if i < 0 {
 			return then, false
 		}
+
 		t, ok := k.kept(k.restated(f, then.Fields[i].Type), then.Fields[i].Type)
 		if !ok {
 			return then, false
 		}
-		kept.Fields[i].Type, kept.Fields[i].Required = t, f.Required && then.Fields[i].Required
+		kept.Fields[i].Type = t
+		kept.Fields[i].Required = f.Required && then.Fields[i].Required
 	}
 	lacksRequired := func(f columnar.Column) bool { return f.Required && indexOf(now.Fields, f.Name) < 0 }
 	return kept, now.Kind != columnar.Struct || !slices.ContainsFunc(then.Fields, lacksRequired)
@@ -184,7 +197,8 @@ func (k evolution) wider(now, then columnar.Type) (columnar.Type, bool) {
 	if now.Kind != columnar.Decimal && then.Kind != columnar.Decimal {
 		return now, casts(then, now)
 	}
-	scale, whole := max(a.Scale, b.Scale), a.Precision-a.Scale
+	scale := max(a.Scale, b.Scale)
+	whole := a.Precision - a.Scale
 	if whole+scale > columnar.MaxPrecision {
 		return then, false
 	}

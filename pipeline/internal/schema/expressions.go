@@ -47,10 +47,12 @@ func (r *resolution) checkDateComparisons(now []columnar.Column) error {
 		if i < 0 || now[i].Declared || now[i].Sample == nil || now[i].Sample.Date == "" || !dateLiteral.MatchString(x.Literal) {
 			continue
 		}
-		c, example := now[i], now[i].Sample.Date
-		sameForm := digits.ReplaceAllString(dateLiteral.FindString(example), "0") == digits.ReplaceAllString(dateLiteral.FindString(x.Literal), "0") &&
-			yearFirst(example) == yearFirst(x.Literal)
-		if sameForm && (!x.Ordered || yearFirst(example)) {
+
+		c := now[i]
+		example := c.Sample.Date
+		sameForm := dateShape(example) == dateShape(x.Literal) && yearFirst(example) == yearFirst(x.Literal)
+		sortsAsText := yearFirst(example)
+		if sameForm && (!x.Ordered || sortsAsText) {
 			continue
 		}
 		var flags []string
@@ -67,19 +69,26 @@ func (r *resolution) checkDateComparisons(now []columnar.Column) error {
 	return nil
 }
 
+// dateShape returns the date that starts a text with 0 in place of each number, such as 0-0-0.
+func dateShape(text string) string {
+	return digits.ReplaceAllString(dateLiteral.FindString(text), "0")
+}
+
 func yearFirst(date string) bool { return len(digits.FindString(date)) == 4 }
 
 // findFallbacks gives the trait Fallback to the inferred columns that an expression orders as text, and
 // warns about them. It does not matter whether the sample, the history or a table has made them text.
 func (r *resolution) findFallbacks(now []columnar.Column) {
 	p := &r.Plan
-	traits, sampled := p.Resolved.Traits, map[string]bool{}
+	traits := p.Resolved.Traits
+	sampled := map[string]bool{}
 	for _, c := range p.Columns {
 		at := indexOf(now, cmp.Or(c.From, c.Name))
 		fromText := r.rules.text || slices.Contains(p.Source.Detected.Partitions, c.Name)
 		inferred := at >= 0 && !r.declares(c.Name)
 		if fromText && inferred && traits[c.Name] == "" && transform.MayBeFallback(now[at]) {
-			traits[c.Name], sampled[c.Name] = transform.Fallback, transform.SampledScalars(now[at])
+			traits[c.Name] = transform.Fallback
+			sampled[c.Name] = transform.SampledScalars(now[at])
 		}
 	}
 	compared, warned := map[string]bool{}, map[string]bool{}
@@ -108,7 +117,8 @@ func (r *resolution) warnAboutJSONLengths() {
 // orderCaveat returns a line to follow the advice to declare a column as text, if an expression orders that
 // column. The order of a declared column is not checked.
 func (r *resolution) orderCaveat(columns []runstate.Column, name string) string {
-	p, at := r.Plan, slices.IndexFunc(columns, named(name))
+	p := r.Plan
+	at := slices.IndexFunc(columns, named(name))
 	if at < 0 {
 		return ""
 	}

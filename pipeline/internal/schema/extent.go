@@ -15,7 +15,8 @@ func needed(e columnar.Extent, own columnar.Type) columnar.Type {
 	}
 	whole, scale := 0, 0
 	for n := e.Numbers; n != nil; n = n.Next {
-		whole, scale = max(whole, n.Whole), max(scale, n.Scale)
+		whole = max(whole, n.Whole)
+		scale = max(scale, n.Scale)
 	}
 	if scale > 0 || e.Wide || own.Kind == columnar.Decimal {
 		return columnar.Type{Kind: columnar.Decimal, Precision: whole + scale, Scale: scale}
@@ -59,11 +60,15 @@ const fewMisfits = 10
 // hasChanged reports whether most sampled values do not fit a column's known type. Then the column has
 // changed, and rejecting them would commit an export that lacks most of its rows.
 func (d Difference) hasChanged() bool {
-	e, known := d.source.Sample.Extent, d.known.Type
-	mixed := d.source.Type.Kind == columnar.String || d.source.Type.Kind == columnar.JSON
+	e := d.source.Sample.Extent
+	known := d.known.Type
+	isString := d.source.Type.Kind == columnar.String
+	mixed := isString || d.source.Type.Kind == columnar.JSON
+	areQuotedNumbers := isString && countNumbers(e, math.MaxInt, math.MaxInt) == e.Values && d.change.Name == ""
+
 	fits := 0
 	switch t, exact := fixed(known); {
-	case d.source.Type.Kind == columnar.String && countNumbers(e, math.MaxInt, math.MaxInt) == e.Values && d.change.Name == "": // JSON strings
+	case areQuotedNumbers: // JSON strings, none of which fits
 	case exact:
 		fits = countNumbers(e, t.Precision-t.Scale, t.Scale)
 	case spelling.IsNumber(known.Kind):

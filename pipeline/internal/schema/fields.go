@@ -71,7 +71,8 @@ func (r *resolution) grownColumns(t *table, columns []columnar.Column) (grown []
 		if at < 0 || !hasStruct(t.columns[at].Type) {
 			continue
 		}
-		own, rules := t.columns[at], r.rules.growth(c)
+		own := t.columns[at]
+		rules := r.rules.growth(c)
 		if r.Plan.Evolve && !r.rules.frozen {
 			rules.Widen = promotion(r.rules.text && !c.Declared)
 		}

@@ -45,7 +45,8 @@ func (r *resolution) resolveFirstTypes(ctx context.Context) error {
 	}
 	trial, log := r.trial()
 	err := trial.resolve(ctx)
-	provisional := err == nil && trial.rows >= p.SampleLimit() && (trial.first || len(trial.added) > 0 || trial.altersTables())
+	hasNewTypes := err == nil && (trial.first || len(trial.added) > 0 || trial.altersTables())
+	provisional := hasNewTypes && trial.rows >= p.SampleLimit()
 	mayStartOver := r.Sampling == TrySample && !trial.altersTables()
 	if !provisional || mayStartOver {
 		log.release()

@@ -174,7 +174,8 @@ func (f *fitting) tryEdits(ctx context.Context, v tablechange.Verdict) (err erro
 	r, c := f.r, &f.change
 	c.DDL, err = r.tryRedefine(ctx, *c, c.loosen)
 	if errors.Is(err, stage.ErrRefused) {
-		f.input.Refused.Before, f.beforeRefusal = true, err
+		f.input.Refused.Before = true
+		f.beforeRefusal = err
 	} else if err != nil {
 		return err
 	}

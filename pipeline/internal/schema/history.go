@@ -41,9 +41,13 @@ type comparison struct {
 
 // historyColumns sets the plan's columns from the job's history and, where that has none, from the sample.
 func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) (err error) {
+	// The columns of a changelog in text vary from run to run, because deletes have only keys.
+	columnsVary := r.rules.text && r.Plan.Select == "" && r.Plan.OnlyChangelogs()
+
 	var c *comparison
-	if !r.rules.text || r.Plan.Select != "" || !r.Plan.OnlyChangelogs() { // the columns of a changelog vary: deletes have only keys
-		if c, err = r.compareWithState(now, false); c == nil && err == nil {
+	if !columnsVary {
+		c, err = r.compareWithState(now, false)
+		if c == nil && err == nil {
 			c, err = r.compareWithManifest(now, r.previous.closest(ctx))
 		}
 	}
@@ -72,7 +76,8 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 		}
 	}
 	mayBeAbsent := r.mayBeAbsent(r.Plan.Resolved.Added)
-	r.allowAbsent(func(name string) bool { return mayBeAbsent(name) || c == nil && r.Plan.AddColumns }) // any of the first files may add one
+	isFirstRun := c == nil // any of its files may add a column
+	r.allowAbsent(func(name string) bool { return mayBeAbsent(name) || isFirstRun && r.Plan.AddColumns })
 	return nil
 }
 
@@ -150,7 +155,8 @@ func (r *resolution) compareWithState(now []columnar.Column, fullHistory bool) (
 		then, err := r.comparablePlan(e)
 		if err != nil {
 			return nil, err
-		} else if then == nil {
+		}
+		if then == nil {
 			continue
 		}
 		if wroteNothing(e.View.State, *then) {
@@ -203,9 +209,11 @@ func wroteNothing(s *runstate.State, p plan.Plan) bool {
 	if !p.Infer || s.Decision != runstate.Commit || totals.Rows > 0 || p.OnEmpty == plan.EmptyWrite {
 		return false
 	}
-	return totals.Rejected+totals.Filtered > 0 || !slices.ContainsFunc(p.Columns, func(c runstate.Column) bool {
+
+	hasInferredType := slices.ContainsFunc(p.Columns, func(c runstate.Column) bool {
 		return !c.Unseen && p.Infers(c.Name) && !slices.ContainsFunc(p.Types, named(c.Name))
 	})
+	return totals.Rejected+totals.Filtered > 0 || !hasInferredType
 }
 
 // Role names the committed runs that compareWithState treats alike, so that the state's working
@@ -224,11 +232,18 @@ func (r *resolution) baselineOf(e runstore.Entry, then plan.Plan) baseline {
 	totals := e.View.State.Totals()
 	b := baseline{run: e.Run, plan: &then, columns: then.Columns, added: then.Resolved.Added,
 		beyond: !then.Infer || totals.Rows+totals.Rejected+totals.Filtered > then.SampleLimit()}
+	if !r.rules.text || len(r.Plan.Selected) > 0 {
+		return b
+	}
+
+	// An earlier declaration still applies, because inference could not confirm a type such as uuid.
+	// Plain numbers go on widening instead.
 	for _, d := range then.Types {
-		// Inference could not confirm a type such as uuid. Plain numbers go on widening instead.
 		c, err := plan.ParseColumn(d)
-		if _, exact := fixed(c.Type); err == nil && r.rules.text && len(r.Plan.Selected) == 0 && d.From == "" &&
-			(!exact || d.Decimal+d.Thousands != "") && !slices.ContainsFunc(r.Plan.Types, named(d.Name)) {
+		_, exact := fixed(c.Type)
+		isPlainNumber := exact && d.Decimal+d.Thousands == ""
+		isRedeclared := slices.ContainsFunc(r.Plan.Types, named(d.Name))
+		if err == nil && d.From == "" && !isPlainNumber && !isRedeclared {
 			b.types = append(b.types, d)
 		}
 	}
@@ -239,14 +254,20 @@ func (r *resolution) baselineOf(e runstore.Entry, then plan.Plan) baseline {
 // is binding. Another job's matters only in a format with a schema. It is an error if it evidently
 // describes the same table, and is adopted only if that job may be this one.
 func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previous) (*comparison, error) {
-	if x == nil || len(x.Manifest.Columns) == 0 || x.Relevance != history.Own && (!r.rules.fixedSchema || len(now) == 0 || r.Plan.Select != "") {
+	if x == nil || len(x.Manifest.Columns) == 0 {
 		return nil, nil
 	}
+	otherJobsMatter := r.rules.fixedSchema && len(now) > 0 && r.Plan.Select == ""
+	if x.Relevance != history.Own && !otherJobsMatter {
+		return nil, nil
+	}
+
 	m := x.Manifest
 	recorded := m.Columns
 	if m.QueryResult && !r.Plan.InDuckDB() && r.Plan.Select != "" {
 		return nil, nil
-	} else if m.SourceColumns != nil && (m.QueryResult || !r.Plan.InDuckDB()) {
+	}
+	if m.SourceColumns != nil && (m.QueryResult || !r.Plan.InDuckDB()) {
 		recorded = m.SourceColumns
 	}
 	b := baseline{run: m.Run, added: m.AddedColumns, beyond: m.Rows+m.Rejected > r.Plan.SampleLimit()}
@@ -261,7 +282,8 @@ func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previ
 		c.refused.Incompatible = c.diff.Incompatible // its types are not adopted, so no row would be rejected
 	}
 	sameTable := len(c.diff.Added) == 0 || len(c.diff.Missing) == 0
-	switch fits := c.refused.isEmpty() && (sameTable || x.Relevance == history.SameSource); {
+	fits := c.refused.isEmpty() && (sameTable || x.Relevance == history.SameSource)
+	switch {
 	case fits && x.Relevance > history.Unrelated, !fits && sameTable:
 		return c, nil
 	case !fits:
@@ -275,7 +297,9 @@ func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previ
 
 // compareWith compares the source with a baseline, and applies the job's policies to the result.
 func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *comparison, err error) {
-	p, c := r.Plan, &comparison{baseline: then}
+	p := r.Plan
+	c := &comparison{baseline: then}
+
 	now = slices.Clone(now)
 	for i := range now {
 		if !now[i].Declared && slices.Contains(p.Source.Detected.Partitions, now[i].Name) &&
@@ -285,7 +309,8 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 	}
 	spellings := r.respell(now, then.columns)
 	then.columns = withoutSpellings(then.columns)
-	rules, afresh := r.rules, r.startsAfresh()
+	rules := r.rules
+	afresh := r.startsAfresh()
 	rules.follows = rules.follows || afresh
 	c.next, c.diff, err = rules.compare(now, then)
 	if err != nil {
@@ -300,23 +325,7 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 	if p.AddColumns && len(c.diff.Missing) > 0 {
 		c.added = slices.Concat(c.added, r.addedEarlier(c.diff.Missing, c.added))
 	}
-	mayBeAbsent, unrelated := r.mayBeAbsent(c.added), len(c.diff.Missing) == len(then.columns)
-	if p.Follow && !r.rules.text && sharesNameIgnoringCase(now, then.columns) {
-		unrelated = false
-	}
-	for _, d := range c.diff.Missing {
-		at := slices.IndexFunc(c.next, named(d.Column))
-		masked := sqlparse.Lookup(lineage.Masks(p.Select), d.Column) >= 0
-
-		// A table that ignores case still finds a column by the name that it had before a change of case.
-		wasRenamed := strings.EqualFold(r.Renamed[d.Column], d.Column)
-		droppedOnBothSides := r.rules.follows && (wasRenamed || !r.inTable(d.Column))
-		if afresh && !unrelated && !masked || droppedOnBothSides && !(p.Follow && masked) {
-			c.next = slices.Delete(c.next, at, at+1)
-		} else if d.known.Required = unrelated || c.next[at].Required; d.known.Required || !mayBeAbsent(d.Column) {
-			c.refused.Missing = append(c.refused.Missing, d)
-		}
-	}
+	r.judgeMissing(c, now, afresh)
 	for _, d := range c.diff.Incompatible {
 		if !p.RejectsBadRows() || !r.canReject(d) {
 			c.refused.Incompatible = append(c.refused.Incompatible, d)
@@ -324,6 +333,39 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 	}
 	r.readCastsAsText(c)
 	return c, nil
+}
+
+// judgeMissing decides for each column that the source has lost whether it is dropped, kept as NULL or
+// refused. afresh is the result of startsAfresh.
+func (r *resolution) judgeMissing(c *comparison, now []columnar.Column, afresh bool) {
+	p := r.Plan
+	mayBeAbsent := r.mayBeAbsent(c.added)
+
+	// A source that has none of the earlier columns is probably the wrong one.
+	unrelated := len(c.diff.Missing) == len(c.columns)
+	if p.Follow && !r.rules.text && sharesNameIgnoringCase(now, c.columns) {
+		unrelated = false
+	}
+
+	for _, d := range c.diff.Missing {
+		at := slices.IndexFunc(c.next, named(d.Column))
+		masked := sqlparse.Lookup(lineage.Masks(p.Select), d.Column) >= 0
+
+		// A table that ignores case still finds a column by the name that it had before a change of case.
+		wasRenamed := strings.EqualFold(r.Renamed[d.Column], d.Column)
+		droppedOnBothSides := r.rules.follows && (wasRenamed || !r.inTable(d.Column))
+		followsDrop := droppedOnBothSides && !(p.Follow && masked)
+		startsWithout := afresh && !unrelated && !masked
+		if startsWithout || followsDrop {
+			c.next = slices.Delete(c.next, at, at+1)
+			continue
+		}
+
+		d.known.Required = unrelated || c.next[at].Required
+		if d.known.Required || !mayBeAbsent(d.Column) {
+			c.refused.Missing = append(c.refused.Missing, d)
+		}
+	}
 }
 
 // sharesNameIgnoringCase recognizes a table after a migration that has changed the case of all its columns.
@@ -370,7 +412,8 @@ func (r *resolution) firstColumns(now []columnar.Column) {
 // adopt sets the plan's columns to those of an accepted comparison.
 func (r *resolution) adopt(c *comparison) {
 	p := &r.Plan
-	p.Columns, p.Types = c.next, slices.Concat(p.Types, c.types)
+	p.Columns = c.next
+	p.Types = slices.Concat(p.Types, c.types)
 	r.earlierPlan = c.plan
 	if !r.rules.untyped {
 		p.Resolved.Lenient = append(p.Resolved.Lenient, c.asText...)
@@ -384,7 +427,9 @@ func (r *resolution) adopt(c *comparison) {
 		return false
 	})
 	r.deferColumns(deferred)
-	r.added, r.earlier = columnsOf(c.diff.Added), c.columns
+
+	r.added = columnsOf(c.diff.Added)
+	r.earlier = c.columns
 	p.Resolved.Added = slices.Concat(c.added, columnsOf(c.diff.Added))
 	null := slices.DeleteFunc(columnsOf(c.diff.Missing), func(name string) bool { return !slices.ContainsFunc(p.Columns, named(name)) })
 	if p.Source.Format == "" { // a database
@@ -427,11 +472,16 @@ func (r *resolution) reportAbsent(columns []string, previous *plan.Plan) {
 // type. The sample must be the whole source.
 func (r *resolution) canDefer(c columnar.Column) bool {
 	p := r.Plan
-	return c.Type.Kind == 0 && r.rules.text && r.rules.fixedSchema && r.rows < p.SampleLimit() && !isRowKind(c) &&
-		!p.Transforms() && len(p.Selected) == 0 && !slices.Contains(p.Source.Detected.Partitions, c.Name) &&
-		!slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool {
-			return slices.Contains(s.PartitionBy, c.Name) || s.Upserts() && slices.Contains(s.Records.PrimaryKey, c.Name)
-		})
+	if c.Type.Kind != 0 || !r.rules.text || !r.rules.fixedSchema {
+		return false
+	}
+
+	sampledAll := r.rows < p.SampleLimit()
+	mayBeReferenced := p.Transforms() || len(p.Selected) > 0 || slices.Contains(p.Source.Detected.Partitions, c.Name)
+	sinkNeedsIt := isRowKind(c) || slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool {
+		return slices.Contains(s.PartitionBy, c.Name) || s.Upserts() && slices.Contains(s.Records.PrimaryKey, c.Name)
+	})
+	return sampledAll && !mayBeReferenced && !sinkNeedsIt
 }
 
 // deferColumns leaves columns out of the export.

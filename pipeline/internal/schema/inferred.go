@@ -112,7 +112,8 @@ func (r *resolution) keepInferredTypes(ctx context.Context, now []columnar.Colum
 		c := x.source
 		kept := inferredType(*c, x.own)
 		if c.Type.Kind == 0 {
-			c.Type, c.Sample = kept, nil
+			c.Type = kept
+			c.Sample = nil
 		}
 		if c.Declared || c.Sample == nil {
 			continue
@@ -121,7 +122,8 @@ func (r *resolution) keepInferredTypes(ctx context.Context, now []columnar.Colum
 		d := Difference{Column: c.Name, From: x.own.Declared, source: *c, known: columnar.Column{Type: kept}}
 		rejectsRows := r.Plan.RejectsBadRows() && r.canReject(d)
 		if isText(c.Type) && !rejectsRows && r.job().TakesDefinition(x.table.sink) { // convertInferred does the rest
-			c.Type, c.Declared = columnar.Type{Kind: columnar.String}, true
+			c.Type = columnar.Type{Kind: columnar.String}
+			c.Declared = true
 			r.Plan.Types = append(slices.Clip(r.Plan.Types), runstate.Column{Name: c.Name, Type: c.Type.String()})
 			continue
 		}
@@ -133,7 +135,8 @@ func (r *resolution) keepInferredTypes(ctx context.Context, now []columnar.Colum
 		}
 		unconfirmed := isText(c.Type) || c.Sample.Integral && spelling.IsInteger(kept.Kind)
 		if unconfirmed && r.Plan.Select != "" { // otherwise parseTypes chooses the type
-			c.Type, c.Sample = kept, nil
+			c.Type = kept
+			c.Sample = nil
 		}
 	}
 	return nil

@@ -45,7 +45,8 @@ func (r *resolution) fixKeyTypes(ctx context.Context, now []columnar.Column) (le
 
 // keyType returns the type of a key given its inferred and its recorded type, or Kind 0 for the inferred one.
 func (r *resolution) keyType(now, was columnar.Type) columnar.Type {
-	text, inferred := columnar.Type{Kind: columnar.String}, columnar.Type{}
+	text := columnar.Type{Kind: columnar.String}
+	inferred := columnar.Type{}
 	reinferred := r.Plan.OnlyUpserts() // no earlier output binds the type
 	switch {
 	case was.Kind == 0, was.Kind == columnar.Int64 && reinferred:
@@ -70,7 +71,8 @@ func hasFraction(t columnar.Type) bool {
 // decides. An expression would change its meaning with the type.
 func (r *resolution) inferredKeys(now []columnar.Column) (keys []*columnar.Column) {
 	p := r.Plan
-	if !r.rules.text || p.Select != "" || r.rules.fixedSchema && p.Source.EffectiveOptions()["decimal"] == "," {
+	hasDecimalCommas := r.rules.fixedSchema && p.Source.EffectiveOptions()["decimal"] == ","
+	if !r.rules.text || p.Select != "" || hasDecimalCommas {
 		return nil
 	}
 	var names []string
@@ -103,9 +105,11 @@ func (r *resolution) recordedColumns(ctx context.Context) (columns []runstate.Co
 		return nil, err
 	}
 	for _, e := range slices.Backward(r.Store.WithCommit(runs, r.Latest)) {
-		if then, err := r.comparablePlan(e); err != nil {
+		then, err := r.comparablePlan(e)
+		if err != nil {
 			return nil, err
-		} else if then != nil && !wroteNothing(e.View.State, *then) {
+		}
+		if then != nil && !wroteNothing(e.View.State, *then) {
 			return then.Columns, nil
 		}
 	}

@@ -29,13 +29,20 @@ func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, sr
 		if s.Records != nil {
 			continue
 		}
+
 		x := previous.at(ctx, s)
-		if x == nil || x.Relevance == history.Unrelated || spec.Overwrite && x.Manifest.Key == spec.Vars[plan.VarKey] {
+		if x == nil || x.Relevance == history.Unrelated {
 			continue
 		}
+		isReplaced := spec.Overwrite && x.Manifest.Key == spec.Vars[plan.VarKey]
+		if isReplaced {
+			continue
+		}
+
 		resolver.comparePartitions(ctx, spec, s, x)
 		resolver.compareTypes(ctx, spec, s, x)
-		if len(spec.Columns)+len(x.Manifest.Columns) == 0 && spec.Source.Traits().Files && !strings.HasSuffix(x.Manifest.Artifacts[0].Name, pgp.Extension) {
+		isPassthrough := len(spec.Columns)+len(x.Manifest.Columns) == 0 && spec.Source.Traits().Files
+		if isPassthrough && !strings.HasSuffix(x.Manifest.Artifacts[0].Name, pgp.Extension) {
 			resolver.compareHeaders(ctx, spec, src, x)
 		}
 	}
@@ -96,11 +103,12 @@ func partitionNames(dir string) string {
 func (resolver *Resolver) compareHeaders(ctx context.Context, spec plan.Plan, src source.Source, x *history.Previous) {
 	options := spec.Source.EffectiveOptions()
 	f, _ := resolver.Catalog.Format(spec.Source.Format, options) // the source has reported an invalid one
-	if dialect, ok := f.(format.Imitated); ok {
-		f, _ = resolver.Catalog.Format(spec.Source.Format, dialect.Likewise(options))
-	} else {
+	dialect, ok := f.(format.Imitated)
+	if !ok {
 		return // the format has no header
 	}
+	f, _ = resolver.Catalog.Format(spec.Source.Format, dialect.Likewise(options))
+
 	text, ok := f.(format.Text)
 	head, err := src.Head(ctx) // the run reports the error
 	if !ok || err != nil || len(head) == 0 {

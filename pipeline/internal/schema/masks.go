@@ -26,9 +26,11 @@ func namesOf(columns []runstate.Column) (names []string) {
 // respell gives the columns of now that are only spelled differently their earlier names, in place. It
 // does that for masks, and under evolve for files. It returns the source's names by the earlier ones.
 func (r *resolution) respell(now []columnar.Column, earlier []runstate.Column) map[string]string {
-	p, masks := r.Plan, lineage.Masks(r.Plan.Select)
+	p := r.Plan
+	masks := lineage.Masks(p.Select)
 	all := p.Evolve && p.Source.Traits().Files
-	if !all && masks == nil || len(p.Selected) > 0 {
+	applies := all || masks != nil
+	if !applies || len(p.Selected) > 0 {
 		return nil
 	}
 	present, known := map[string]int{}, map[string][]string{}
@@ -45,7 +47,8 @@ func (r *resolution) respell(now []columnar.Column, earlier []runstate.Column) m
 		masked := slices.ContainsFunc(masks, func(mask string) bool { return sqlparse.Loose(mask) == loose })
 		unambiguous := present[loose] == 1 && len(names) == 1 && names[0] != c.Name
 		if (all || masked) && unambiguous && !c.Declared && !slices.ContainsFunc(p.Types, named(names[0])) {
-			now[i].Name, from[names[0]] = names[0], c.Name
+			now[i].Name = names[0]
+			from[names[0]] = c.Name
 		}
 	}
 	return from
@@ -65,7 +68,8 @@ func withoutSpellings(columns []runstate.Column) []runstate.Column {
 // extendMasks makes each mask cover the other spellings of its name, except those that are evidently
 // other columns. It reports a masked column that may have been renamed.
 func (r *resolution) extendMasks(now []columnar.Column) error {
-	p, masks := &r.Plan, lineage.Masks(r.Plan.Select)
+	p := &r.Plan
+	masks := lineage.Masks(p.Select)
 	names := namesOf(p.Columns)
 	p.Resolved.Covered = nil
 	var covered []string
@@ -82,7 +86,8 @@ func (r *resolution) extendMasks(now []columnar.Column) error {
 			}
 		}
 		covered = append(covered, spellings...)
-		if len(spellings) > 1 || len(spellings) == 1 && own < 0 {
+		hasOtherSpellings := len(spellings) > 1 || len(spellings) == 1 && own < 0
+		if hasOtherSpellings {
 			if p.Resolved.Covered == nil {
 				p.Resolved.Covered = map[string][]string{}
 			}
@@ -102,7 +107,8 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 		for _, other := range p.Columns {
 			isCandidate := slices.Contains(covered, masked.Name) && !slices.Contains(covered, other.Name) && r.isNew(now, masked, other)
 			if isCandidate && !r.sideBySide(now, masked, other) {
-				gone, added = append(gone, masked.Name), append(added, other.Name)
+				gone = append(gone, masked.Name)
+				added = append(added, other.Name)
 			}
 		}
 	}
@@ -113,7 +119,8 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 	missing, appeared := outcome.Abbreviate(slices.Compact(gone)), outcome.Abbreviate(slices.Compact(added))
 	if p.Follow {
 		fix := "If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there"
-		if isOneOfMany := len(p.Sinks) > 0 && p.Sinks[0].Under != ""; isOneOfMany {
+		isOneOfMany := len(p.Sinks) > 0 && p.Sinks[0].Under != ""
+		if isOneOfMany {
 			fix = "If so, add the new name to EXCLUDE or REPLACE; if not, give the table its own select list in an entry of tables. " +
 				"Keep the old name only where it masks other tables"
 		}

@@ -34,7 +34,7 @@ type nativeColumn struct {
 func (r *resolution) fitNative(ctx context.Context) error {
 	p := &r.Plan
 	sinks := p.RowSinks()
-	own := slices.DeleteFunc(slices.Clone(sinks), func(s plan.Sink) bool {
+	sameConnector := slices.DeleteFunc(slices.Clone(sinks), func(s plan.Sink) bool {
 		backend, err := r.Catalog.Backend(s.To)
 		return err != nil || backend.Name != p.Source.Connector
 	})
@@ -50,7 +50,7 @@ func (r *resolution) fitNative(ctx context.Context) error {
 	if startsFiles {
 		r.mentionNumbers(columns)
 	}
-	if len(own) > 0 {
+	if len(sameConnector) > 0 {
 		p.Resolved.Native = outputTypes(columns)
 	} else if toTables { // other servers only need to know which strings they must not round
 		isOther := func(c nativeColumn) bool { return !features.IsDecimalText(c.Column) }
@@ -59,8 +59,12 @@ func (r *resolution) fitNative(ctx context.Context) error {
 	if err := matchDefinitions(ctx, r, columns); err != nil {
 		return err
 	}
-	if err := r.fitOutput(ctx); err != nil || len(own) < len(sinks) { // it compares the exported types
+	if err := r.fitOutput(ctx); err != nil { // it compares the exported types, so it precedes Verbatim
 		return err
+	}
+
+	if len(sameConnector) < len(sinks) {
+		return nil
 	}
 	for _, c := range columns {
 		if c.used || !isNarrower(c.Type) || !r.tablesHold(c) {
@@ -88,7 +92,7 @@ func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn,
 	if err != nil {
 		return nil, err
 	}
-	alone := p.Forwarded(all.Columns)
+	untouched := p.Forwarded(all.Columns)
 	p.Where = ""
 	outputs := p.Forwarded(all.Columns)
 	for i, c := range all.Columns {
@@ -96,8 +100,10 @@ func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn,
 		if !p.Infers(c.Name) || slices.ContainsFunc(p.Types, named(c.Name)) {
 			continue
 		}
+
 		readAgain := slices.ContainsFunc(p.Columns, func(o runstate.Column) bool { return o.From == c.Name })
-		columns = append(columns, nativeColumn{c, outputs[i], len(alone[i]) == 0 || readAgain || slices.ContainsFunc(outputs[i], r.inScope)})
+		used := len(untouched[i]) == 0 || readAgain || slices.ContainsFunc(outputs[i], r.inScope)
+		columns = append(columns, nativeColumn{Column: c, outputs: outputs[i], used: used})
 	}
 	return columns, nil
 }

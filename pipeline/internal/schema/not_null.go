@@ -77,7 +77,9 @@ func (r *resolution) staleNotNull(t *table) (stale []Difference) {
 		if i, ok := written[name]; ok {
 			hasValue = unchanged == "" || output.Columns[i].Required
 		}
-		if !c.Nullable && !hasValue && !c.Key && !(t.sink.Upserts() && slices.Contains(t.sink.Records.PrimaryKey, name)) {
+
+		isKey := c.Key || t.sink.Upserts() && slices.Contains(t.sink.Records.PrimaryKey, name)
+		if !c.Nullable && !hasValue && !isKey {
 			stale = append(stale, Difference{Column: c.Name, From: c.Declared + " NOT NULL", To: c.Declared, change: stage.ColumnChange{Name: c.Name, Nullable: true}})
 		}
 	}

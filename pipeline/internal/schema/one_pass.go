@@ -86,15 +86,19 @@ func (r *resolution) checksValues(c columnar.Column, read columnar.Type) bool {
 	case sampled.Kind == columnar.Int64 && read.Kind == columnar.Decimal:
 		return true
 	}
-	return sampled.Kind == read.Kind || read.Kind == columnar.String && r.rules.untyped && len(r.tables) == 0
+
+	acceptsAnyText := read.Kind == columnar.String && r.rules.untyped && len(r.tables) == 0
+	return sampled.Kind == read.Kind || acceptsAnyText
 }
 
 // withLog returns a copy that logs elsewhere.
 func (resolver *Resolver) withLog(log *slog.Logger) *Resolver {
-	c, env := *resolver, *resolver.Env
+	env := *resolver.Env
 	env.Log = log
-	c.Scanner = &history.Scanner{Env: &env, Store: resolver.Store, Sinks: resolver.Sinks}
-	return &c
+
+	copied := *resolver
+	copied.Scanner = &history.Scanner{Env: &env, Store: resolver.Store, Sinks: resolver.Sinks}
+	return &copied
 }
 
 // heldLog is a slog.Handler that passes its records on only when it is released.

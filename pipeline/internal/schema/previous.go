@@ -73,7 +73,8 @@ func (p *previousExport) at(ctx context.Context, s plan.Sink) *history.Previous 
 		}
 		then, _ := plan.Decode(r.Begun().Plan) // an unreadable plan has no sinks
 		for i, was := range then.Sinks {
-			if was.Place().To != s.Place().To && (s.Template == "" || was.Template != s.Template) {
+			sharesTemplate := s.Template != "" && was.Template == s.Template
+			if was.Place().To != s.Place().To && !sharesTemplate {
 				continue
 			}
 			if m, err := publish.ExpectedManifest(r.View.State, i); err == nil && history.HasFilesFor(m, s) {

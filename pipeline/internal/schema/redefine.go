@@ -174,10 +174,10 @@ func (resolver *Resolver) tightenings(ctx context.Context, run runstate.Token, p
 		c := Change{sink: s, columns: schema.Columns}
 		c.redefiner, _ = backend.Tables.(features.Redefiner)
 		edits, wanted := p.Resolved.Tighten[s.To]
-		if !replaced(s) && s.Mirrors() { // it may have had no changes; the other edits rely on new rows
+		if !replaced(s) {
+			// A mirror may simply have had no changes. It still drops columns, but the other edits rely on new rows.
 			edits = features.Edits{Drop: edits.Drop}
-		} else if !replaced(s) {
-			wanted = false
+			wanted = wanted && s.Mirrors()
 		}
 		if wanted && !edits.IsEmpty() {
 			manifests, err := (&history.Ledger{Scanner: resolver.Scanner}).Manifests(ctx, s)

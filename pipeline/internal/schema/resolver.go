@@ -150,27 +150,31 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 	} else {
 		err = r.checkDeclared(ctx)
 	}
-	if err == nil {
-		err = r.convertInferred(ctx)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = r.relaxTables(ctx)
+
+	if err := r.convertInferred(ctx); err != nil {
+		return err
 	}
-	if _, invalid := r.Plan.BindScope(); err == nil && invalid != nil {
-		err = outcome.Fail(outcome.Usage, "", invalid).Because("replace_where is invalid for the source's columns")
+	if err := r.relaxTables(ctx); err != nil {
+		return err
 	}
-	if err == nil {
-		err = r.recordWritten(ctx)
+	if _, err := r.Plan.BindScope(); err != nil {
+		return outcome.Fail(outcome.Usage, "", err).Because("replace_where is invalid for the source's columns")
 	}
-	if err == nil {
-		err = r.findCascades(ctx)
+
+	if err := r.recordWritten(ctx); err != nil {
+		return err
 	}
-	if err == nil {
-		r.warnAboutSelectedCodes()
-		r.warnAboutJSONLengths()
-		r.warnAboutReaders(ctx)
+	if err := r.findCascades(ctx); err != nil {
+		return err
 	}
-	return err
+
+	r.warnAboutSelectedCodes()
+	r.warnAboutJSONLengths()
+	r.warnAboutReaders(ctx)
+	return nil
 }
 
 // checkDeclared resolves a plan that declares all of its columns, or copies records without any.
@@ -206,7 +210,8 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
-	r.found, r.sourceDigest = found, DigestOfColumns(found)
+	r.found = found
+	r.sourceDigest = DigestOfColumns(found)
 	for _, c := range found {
 		if c.Sample != nil {
 			r.rows = max(r.rows, c.Sample.Rows)

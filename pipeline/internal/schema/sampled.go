@@ -47,7 +47,13 @@ func (resolver *Resolver) checkRareColumns(spec plan.Plan, found []columnar.Colu
 func (r *resolution) warnAboutTypes(now []columnar.Column, all bool) {
 	var doubtful []columnar.Column
 	for _, c := range now {
-		if c.Sample == nil || c.Sample.Warning == "" || c.Declared || r.Plan.Copied && !c.Sample.EvenIfCopied || slices.ContainsFunc(r.Plan.Types, named(c.Name)) {
+		if c.Sample == nil || c.Sample.Warning == "" {
+			continue
+		}
+
+		isDeclared := c.Declared || slices.ContainsFunc(r.Plan.Types, named(c.Name))
+		isHarmless := r.Plan.Copied && !c.Sample.EvenIfCopied
+		if isDeclared || isHarmless {
 			continue
 		}
 		if at := slices.IndexFunc(r.Plan.Columns, named(c.Name)); at >= 0 && !all && r.rules.text {

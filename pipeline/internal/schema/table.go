@@ -55,7 +55,8 @@ func (r *resolution) describeTables(ctx context.Context) error {
 		err = t.describe(ctx, r.Sinks.Localize(s.Place()))
 		done()
 		// A plan that can do without the table is still shown. Its run reports the error.
-		if err != nil && (p.AddColumns || p.Infer && r.rules.text && p.Select == "") {
+		needsTable := p.AddColumns || p.Infer && r.rules.text && p.Select == ""
+		if err != nil && needsTable {
 			return outcome.DestinationFailure(s.To, err)
 		}
 		if p.Source.Format == "" { // for files, see distinguishTwins
@@ -138,12 +139,13 @@ func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (b
 		columns, err := r.parseTypes(ctx, s, backend, now)
 		if err != nil {
 			return false, outcome.DestinationFailure(s.To, err)
-		} else if len(columns) == 0 {
+		}
+		if len(columns) == 0 {
 			continue
 		}
 		p.Columns = evolution{}.fresh(columns...)
 		for _, c := range columns {
-			if kind := c.Type.Kind.Micros(); (kind == columnar.String || hasStruct(c.Type)) && !r.rules.untyped || kind == columnar.JSON && r.rules.untyped || backend.TypedColumns && (kind == columnar.Timestamp || kind == columnar.TimestampTZ) {
+			if r.readsLeniently(c.Type, backend) {
 				p.Resolved.Lenient = append(p.Resolved.Lenient, c.Name)
 			}
 		}
@@ -155,6 +157,18 @@ func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (b
 		return true, nil
 	}
 	return false, nil
+}
+
+// readsLeniently reports whether a column that has a table's type belongs in Resolved.Lenient.
+func (r *resolution) readsLeniently(t columnar.Type, backend stage.Backend) bool {
+	switch kind := t.Kind.Micros(); {
+	case kind == columnar.String, hasStruct(t):
+		return !r.rules.untyped
+	case kind == columnar.JSON:
+		return r.rules.untyped
+	default:
+		return backend.TypedColumns && isTimestamp(kind)
+	}
 }
 
 // nullWouldReplace reports whether writing NULL to a column differs from leaving it out, as a run
@@ -197,7 +211,8 @@ func (r *resolution) keepSelectedText(now []columnar.Column) {
 			})
 		}
 		if c := &now[i]; len(outputs) > 0 && !c.Declared && !slices.ContainsFunc(r.tables, isOther) {
-			c.Type, c.Declared = columnar.Type{Kind: columnar.String}, true
+			c.Type = columnar.Type{Kind: columnar.String}
+			c.Declared = true
 			if !r.rules.untyped {
 				p.Resolved.Lenient = append(p.Resolved.Lenient, c.Name)
 			}
@@ -217,7 +232,8 @@ func (r *resolution) keepNestedJSON(now []columnar.Column) {
 		}
 		isNew := c.Type.Kind.Nested() && !c.Declared && !r.inTable(c.Name)
 		if isNew && len(sinks) > 0 && !slices.ContainsFunc(sinks, needsType) && !r.Plan.Mentions(c.Name) {
-			now[i].Type, now[i].Declared = columnar.Type{Kind: columnar.JSON}, true
+			now[i].Type = columnar.Type{Kind: columnar.JSON}
+			now[i].Declared = true
 		}
 	}
 }
@@ -226,9 +242,12 @@ func (r *resolution) keepNestedJSON(now []columnar.Column) {
 // Reading them must not replace a default or an existing value with NULL.
 func (r *resolution) unsampledKeys(now []columnar.Column) (keys []columnar.Column) {
 	p := r.Plan
-	if len(r.tables) != 1 || len(p.RowSinks()) != 1 || p.OnlyUpserts() || len(p.Selected) > 0 || !r.mayHide(now) || p.Source.Options["missing"] == "fail" {
+	hasOneTable := len(r.tables) == 1 && len(p.RowSinks()) == 1
+	mayHaveMoreKeys := len(p.Selected) == 0 && r.mayHide(now) && p.Source.Options["missing"] != "fail"
+	if !hasOneTable || p.OnlyUpserts() || !mayHaveMoreKeys {
 		return nil
 	}
+
 	t := r.tables[0]
 	read := make([]bool, len(t.columns)+1)
 	for _, c := range now {
@@ -264,7 +283,8 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 		columns = slices.Clone(now)
 		for i, c := range now {
 			if isStored(c) {
-				columns[i], stored = stored[0], stored[1:]
+				columns[i] = stored[0]
+				stored = stored[1:]
 			}
 		}
 	}
@@ -310,9 +330,14 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 // keepsDigits reports whether column i can be passed as text to a numeric that has no scale, which
 // stores 1.5 and 1.50 as written. A filter or another sink needs a number, and so one scale for all.
 func (r *resolution) keepsDigits(t *table, columns []columnar.Column, i int) bool {
-	p, at := r.Plan, t.find(columns[i].Name)
-	return at >= 0 && t.columns[at].Declared == "numeric" && len(p.RowSinks()) == 1 &&
-		p.Source.EffectiveOptions()["decimal"] != "," && len(p.Forwarded(columns)[i]) > 0
+	p := r.Plan
+	at := t.find(columns[i].Name)
+	if at < 0 || t.columns[at].Declared != "numeric" {
+		return false
+	}
+
+	hasDecimalCommas := p.Source.EffectiveOptions()["decimal"] == ","
+	return len(p.RowSinks()) == 1 && !hasDecimalCommas && len(p.Forwarded(columns)[i]) > 0
 }
 
 // storedTypes gives columns the types in which a table's present definition has their text parsed.
@@ -324,7 +349,8 @@ func (r *resolution) storedTypes(ctx context.Context, s plan.Sink, backend stage
 	versioned := s.Upserts() && s.Records.VersionColumn != "" // a delete may lack its version; the sink checks the other rows
 	for i, c := range columns {
 		if at := t.find(c.Name); at >= 0 && t.columns[at].Type.Kind != 0 { // the sink reports the others
-			columns[i].Type, columns[i].Required = t.columns[at].Type, !t.columns[at].Nullable && !versioned
+			columns[i].Type = t.columns[at].Type
+			columns[i].Required = !t.columns[at].Nullable && !versioned
 		}
 	}
 	return columns, nil

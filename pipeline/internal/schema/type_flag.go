@@ -37,7 +37,8 @@ func AddTypeFlag(p plan.Plan, err error) {
 	// Declared columns may have absorbed the aliases of a select list, which --type does not know.
 	column := p.Columns[at]
 	if !p.Infer {
-		column.Name, column.From = bad.Column, ""
+		column.Name = bad.Column
+		column.From = ""
 	}
 
 	var flags []string

@@ -23,7 +23,8 @@ import (
 // noteVerdict keeps the first verdict that finds the table's earlier rows stale.
 func (r *resolution) noteVerdict(v tablechange.Verdict) {
 	if r.Stale == "" {
-		r.Stale, r.NeedsCopy = v.Stale, v.Action == tablechange.Copy
+		r.Stale = v.Stale
+		r.NeedsCopy = v.Action == tablechange.Copy
 	}
 }
 
@@ -137,7 +138,8 @@ func (r *resolution) adoptDefinition(t *table, c *Change, newKey bool) error {
 	s := &p.Sinks[slices.IndexFunc(p.Sinks, func(s plan.Sink) bool { return s.To == t.sink.To })]
 	if atomic, ok := t.redefiner.(features.CommitRedefiner); ok {
 		edits := c.tighten
-		edits.Relax, edits.DropKey = c.loosen.Relax, c.loosen.DropKey
+		edits.Relax = c.loosen.Relax
+		edits.DropKey = c.loosen.DropKey
 		for _, name := range c.loosen.Widen {
 			if !slices.Contains(edits.Convert, name) {
 				edits.Convert = append(edits.Convert, name)
@@ -147,7 +149,8 @@ func (r *resolution) adoptDefinition(t *table, c *Change, newKey bool) error {
 			r.recordShape(t.sink)
 			s.Shape = atomic.InCommit(s.Place(), edits).Shape
 		}
-		c.loosen, c.tighten = features.Edits{}, features.Edits{Convert: edits.Convert}
+		c.loosen = features.Edits{}
+		c.tighten = features.Edits{Convert: edits.Convert}
 		return nil
 	}
 	r.tightenAfterLoad(*s, c.tighten)

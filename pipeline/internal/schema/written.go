@@ -16,7 +16,8 @@ import (
 
 // recordWritten sets what the run hands on to the next, and compares it with what the previous one has.
 func (r *resolution) recordWritten(ctx context.Context) (err error) {
-	p, job := &r.Plan, r.job()
+	p := &r.Plan
+	job := r.job()
 	if _, toTables := p.Records(); !toTables || r.rules.text || len(p.Columns) == 0 {
 		return nil
 	}

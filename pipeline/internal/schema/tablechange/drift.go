@@ -105,7 +105,8 @@ func (f *driftFinder) addUnwritten(own stage.TableColumn) {
 
 // compareKey leaves alone a key that the user has added: on a column of theirs, or where the source had none.
 func (f *driftFinder) compareKey(present []bool) {
-	own, usersKey := map[string]bool{}, false
+	own := map[string]bool{}
+	usersKey := false
 	for i, c := range f.Table.Columns {
 		if c.Key {
 			own[c.Name] = true
@@ -120,7 +121,9 @@ func (f *driftFinder) compareKey(present []bool) {
 		f.strict = slices.DeleteFunc(f.strict, func(name string) bool { return own[name] })
 		return
 	}
-	f.dropKey, f.addKey = len(own) > 0, wanted
+
+	f.dropKey = len(own) > 0
+	f.addKey = wanted
 }
 
 // namesIn returns a set of columns as the table spells them.

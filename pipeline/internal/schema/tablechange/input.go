@@ -102,7 +102,13 @@ type Job struct {
 
 // JobOf describes the plan of one table.
 func JobOf(p plan.Plan, copies bool) Job {
-	j := Job{Copies: copies, postpones: p.PostponeTables, fromTable: p.Source.Table != "", onlyMirrors: p.OnlyMirrors(), onlyUpserts: p.OnlyUpserts()}
+	j := Job{
+		Copies:      copies,
+		postpones:   p.PostponeTables,
+		fromTable:   p.Source.Table != "",
+		onlyMirrors: p.OnlyMirrors(),
+		onlyUpserts: p.OnlyUpserts(),
+	}
 	j.shortcuts = ShortcutsOf(p)
 	switch {
 	case p.Follow:

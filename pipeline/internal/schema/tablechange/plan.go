@@ -69,7 +69,8 @@ func (p *planner) repairRows(reason string) {
 	case p.Job.MayCopy():
 		p.Action = Copy
 	case p.Job.Position == Log: // its changes would be applied to the wrong rows
-		p.Action, p.Refusal = Refuse, Refusal{Cause: NeedsCopy}
+		p.Action = Refuse
+		p.Refusal = Refusal{Cause: NeedsCopy}
 	}
 }
 
@@ -133,7 +134,8 @@ func (p *planner) loadWhatFits(d drift) Refusal {
 		return lacksKeyColumn(lacked)
 	}
 	if p.Job.Policy == Evolve {
-		p.Before.Widen, p.BeforeIsOptional = slices.Concat(d.longer, p.typedWhileEmpty(d)), true
+		p.Before.Widen = slices.Concat(d.longer, p.typedWhileEmpty(d))
+		p.BeforeIsOptional = true
 		p.Redefined = p.Before.Widen
 	}
 	p.Pending = features.Edits{Widen: without(d.unfit, p.Before.Widen), DropKey: d.dropKey}
@@ -214,14 +216,16 @@ func (p *planner) holdOldAndNewRows(d drift) Refusal {
 		}
 	}
 	if d.dropKey || d.addKey != nil {
-		p.Before.DropKey, p.Pending = false, features.Edits{DropKey: d.dropKey, AddKey: d.addKey}
+		p.Before.DropKey = false
+		p.Pending = features.Edits{DropKey: d.dropKey, AddKey: d.addKey}
 		p.Before.Relax = slices.DeleteFunc(p.Before.Relax, p.Table.isKey)
 		if sink.Mirrors() {
 			p.Stale = cmp.Or(p.Stale, "its key differs from its destination's")
 		}
 	}
 	if p.Job.setsAside(sink) {
-		p.Before.Widen, p.Before.SetAside = without(p.Before.Widen, d.fixed), d.fixed
+		p.Before.Widen = without(p.Before.Widen, d.fixed)
+		p.Before.SetAside = d.fixed
 	}
 	if sink.Mirrors() && p.Table.created() {
 		p.dropFromMirror(d)
@@ -293,7 +297,9 @@ func (p *planner) addColumns() Refusal {
 // judges those that stay value by value, unless the sample already shows that the run would fail.
 func (p *planner) widenColumns() (refusal Refusal) {
 	p.Widths = map[string]Width{}
-	evolves, edited := p.Job.Policy >= Evolve, p.Edited()
+	evolves := p.Job.Policy >= Evolve
+	edited := p.Edited()
+
 	for _, c := range p.Narrow {
 		refused := slices.Contains(p.Refused.Widen, c.Name)
 		switch {

@@ -63,10 +63,12 @@ func (f *fitting) reclaimColumns(ctx context.Context) error {
 		return nil
 	}
 
+	// The indexes are shifted by one, because find returns -1 for a column that the table lacks.
 	isWritten := make([]bool, len(f.table.columns)+1)
 	for _, c := range f.change.columns {
 		isWritten[f.table.find(c.Name)+1] = true
 	}
+
 	var unknown []string
 	for i, c := range f.table.columns {
 		_, wasWritten := f.r.written.Types[c.Name]

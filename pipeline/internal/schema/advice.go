@@ -39,6 +39,7 @@ func (r *resolution) refuse(c *comparison) error {
 	if slices.ContainsFunc(d.Missing, func(d Difference) bool { return d.known.Required }) {
 		return outcome.Failf(outcome.Usage, "", "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text).Because(cause.Columns)
 	}
+
 	var policy, types []string
 	if len(d.Missing) > 0 {
 		policy = []string{"--on-schema-change evolve"}
@@ -46,6 +47,7 @@ func (r *resolution) refuse(c *comparison) error {
 		policy = []string{"--on-schema-change add"}
 	}
 	caveats := r.maskCaveat(d)
+
 	for _, d := range d.Incompatible {
 		if d.NewFields != nil { // the policy accepts it
 			continue
@@ -56,6 +58,7 @@ func (r *resolution) refuse(c *comparison) error {
 			caveats += r.orderCaveat(c.next, d.Column)
 		}
 	}
+
 	if len(types) > 0 && r.Plan.InDuckDB() {
 		return outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text).Because(cause.Columns)
 	}
@@ -88,6 +91,7 @@ func (r *resolution) holdingBoth(d Difference) columnar.Type {
 	k := r.rules
 	now := d.source.Type
 	was := d.known.Type
+
 	if _, exact := fixed(was); exact && k.text && d.source.Sample != nil {
 		need := needed(d.source.Sample.Extent, was)
 		widened := d
@@ -98,12 +102,14 @@ func (r *resolution) holdingBoth(d Difference) columnar.Type {
 			now = need
 		}
 	}
+
 	if t, ok := widen.Number(was, now); ok && t.Precision <= columnar.MaxPrecision {
 		if k.text {
 			t = format.Spacious(t)
 		}
 		return t
 	}
+
 	text := columnar.Type{Kind: columnar.String}
 	switch nested := now.Kind.Nested() || was.Kind.Nested(); {
 	case now.Equal(was), now.Kind.IsNanos() && now.Kind.Micros() == was.Kind:
@@ -202,6 +208,7 @@ func isRespelled(a, b string) bool {
 // Parquet files, cannot take.
 func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Difference, why string) error {
 	_, err := r.tryAlter(ctx, t, refused)
+
 	var inPlace, beside []string
 	for _, d := range refused {
 		to := d.change.Type
@@ -216,6 +223,7 @@ func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Differ
 	if !r.Plan.RejectsBadRows() && r.canRejectAll(refused) && !slices.ContainsFunc(refused, func(d Difference) bool { return d.change.Length > 0 }) {
 		text = advice.Textf("%s%s%s", why, rejectLine, advice.Flags(rejectFlags...))
 	}
+
 	needsValue := func(d Difference) bool {
 		return r.nullWouldReplace(d.Column) || !t.columns[t.find(d.Column)].Nullable
 	}
@@ -242,17 +250,20 @@ func (resolver *Resolver) AdviseField(ctx context.Context, p plan.Plan, bad *for
 	if err != nil || advised == nil || p.Source.Format != "ndjson" {
 		return
 	}
+
 	r := &resolution{Resolver: resolver, Resolution: Resolution{Plan: p}}
 	field, err := columnar.ParseType(advised[1])
 	if err != nil {
 		field = columnar.Type{Kind: columnar.JSON}
 	}
+
 	for _, c := range source.Columns {
 		from := r.sourceName(c.Name)
 		to := withField(c.Type, from, bad.Column, format.Spacious(field))
 		if from == bad.Column || to.Equal(c.Type) || r.declares(c.Name) {
 			continue
 		}
+
 		bad.Advice = "fix the source, or use " + r.redeclare(c.Name, to)
 		_ = r.describeTables(ctx) // without them, that advice stands
 		for _, t := range r.tables {
@@ -297,7 +308,8 @@ func (r *resolution) sourceName(column string) string {
 	return column
 }
 
-// successor returns the first of name_2, name_3 and so on that the table lacks, or has with that type.
+// successor returns the first of name_2, name_3 and so on that the table lacks, or already has with the
+// given type.
 func successor(t *table, name string, to columnar.Type) string {
 	for n := 2; ; n++ {
 		next := fmt.Sprintf("%s_%d", name, n)

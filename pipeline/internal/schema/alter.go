@@ -7,27 +7,31 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Alter makes the changes that were resolved for a destination, and reports whether there are any.
-// A sink that is open must then be opened again. Like a new table, they survive an aborted run.
+// Alter makes the changes that were resolved for a destination, and reports whether there are any. If
+// so, an open sink must be opened again. Like a new table, the changes survive an aborted run.
 func (resolver *Resolver) Alter(ctx context.Context, changes []Change, to string) (altered bool, _ error) {
 	for _, c := range changes {
 		if c.Table != to {
 			continue
 		}
+
 		altered = altered || c.DDL != nil
 		if len(c.alter) == 0 { // Loosen has made the rest
 			continue
 		}
+
 		backend, err := resolver.Catalog.Backend(to)
 		if err != nil {
 			return false, err
 		}
+
 		done := stall.Wait(ctx, "alter the table of destination", to)
 		statements, err := backend.Tables.Alter(ctx, resolver.Sinks.Localize(c.sink.Place()), c.alter, false)
 		done()
 		if err != nil {
 			return false, alterFailure(to, err)
 		}
+
 		for _, statement := range statements {
 			resolver.Log.Warn("altered the table: "+statement, "destination", to)
 		}

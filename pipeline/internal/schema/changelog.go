@@ -70,16 +70,19 @@ func checkChangelog(ctx context.Context, p plan.Plan, src source.Source, inferre
 	if !slices.ContainsFunc(p.Sinks, plan.Sink.Upserts) {
 		return nil
 	}
+
 	schema, err := p.Schema()
 	if err != nil || len(schema.Columns) == 0 {
 		return nil // an invalid select list is reported elsewhere
 	}
+
 	var problems []error
 	for _, s := range p.Sinks {
 		if s.Upserts() {
 			problems = append(problems, stage.CheckChangelog(schema.Columns, s.Records.PrimaryKey)...)
 		}
 	}
+
 	dropped := p.Select != "" || !p.ReadsRowKind()
 	if dropped && !slices.ContainsFunc(schema.Columns, isRowKind) && !p.Mentions(stage.RowKind) {
 		if inferred == nil {
@@ -89,6 +92,7 @@ func checkChangelog(ctx context.Context, p plan.Plan, src source.Source, inferre
 			problems = append(problems, errors.New("the source's "+stage.RowKind+" is not exported, so its deletes would become upserts; add it to the columns, as a string"))
 		}
 	}
+
 	if len(problems) > 0 {
 		return outcome.Fail(outcome.Usage, "", errors.Join(problems...)).
 			Because("the changelog's columns do not suit its destinations")

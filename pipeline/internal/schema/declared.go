@@ -24,12 +24,14 @@ func (r *resolution) wantedColumns(found []columnar.Column) (wanted []columnar.C
 			found[i] = c.Transform(func(c *columnar.Column) { c.Type.Kind = c.Type.Kind.Micros() })
 		}
 	}
+
 	if len(p.Selected) == 0 {
 		wanted = found
 		if err := r.checkRareColumns(p, found); err != nil {
 			return nil, err
 		}
 	}
+
 	for _, d := range slices.Concat(p.Selected, p.Types) {
 		c := columnar.Column{Name: d.Name}
 		at := r.find(found, cmp.Or(d.From, d.Name))
@@ -45,6 +47,7 @@ func (r *resolution) wantedColumns(found []columnar.Column) (wanted []columnar.C
 			c = found[at]
 			c.Name = d.Name
 		}
+
 		if len(p.Selected) == 0 {
 			if at >= 0 {
 				wanted[at] = c
@@ -61,6 +64,7 @@ func (r *resolution) wantedColumns(found []columnar.Column) (wanted []columnar.C
 			return nil, notFound(d.Name, found)
 		}
 	}
+
 	return wanted, r.checkRenames(wanted)
 }
 
@@ -69,6 +73,7 @@ func (r *resolution) mayHide(found []columnar.Column) bool {
 	return len(found) > 0 && r.rules.text && !r.rules.untyped && r.rows >= r.Plan.SampleLimit()
 }
 
+// checkRenames fails if a column is renamed to the name of another column of the source.
 func (r *resolution) checkRenames(wanted []columnar.Column) error {
 	for _, d := range r.Plan.Types {
 		i := indexOf(wanted, d.Name)
@@ -110,6 +115,7 @@ func (r *resolution) applyDeclarations(found []columnar.Column) error {
 	if len(p.Columns) == 0 {
 		return nil
 	}
+
 	var selected []runstate.Column
 	for _, d := range slices.Concat(p.Selected, p.Types) {
 		at := slices.IndexFunc(p.Columns, named(d.Name))
@@ -123,6 +129,7 @@ func (r *resolution) applyDeclarations(found []columnar.Column) error {
 		}
 		selected = append(selected, p.Columns[at])
 	}
+
 	if len(p.Selected) > 0 {
 		p.Columns = selected
 	}

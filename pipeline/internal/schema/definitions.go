@@ -30,8 +30,8 @@ func keeperOf(r *resolution, s plan.Sink) features.DefinitionKeeper {
 	return keeper
 }
 
-// keepsTypes reports whether a table follows its source's special types. Once it has them, it goes on
-// without the setting, because a type that fell behind could reject rows or merge keys.
+// keepsTypes reports whether a table follows its source's special types. A table that has them keeps
+// following even without keep_definitions, because an outdated type could reject rows or merge keys.
 func keepsTypes(r *resolution) bool {
 	databases := 0
 	for _, s := range r.Plan.RowSinks() {
@@ -124,7 +124,7 @@ func forgetPresentColumns(lost tabledef.Losses, t *table) {
 	maps.DeleteFunc(lost, func(_ string, names []string) bool { return len(names) == 0 })
 }
 
-// addUnconverted adds to the losses the columns that are older than the setting.
+// addUnconverted adds to the losses the columns that were created before keep_definitions was set.
 func addUnconverted(r *resolution, match features.TypeMatch, t *table, columns []columnar.Column) {
 	why := "the column exists already"
 	if r.Plan.CapturesChanges() {

@@ -24,6 +24,7 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 	if err != nil {
 		return spec, src, outcome.SourceFailure(err)
 	}
+
 	s := &spec.Source
 	unusual := len(found.Dialect) > 0 || found.Framing != ""
 	found.Off = s.Detected.Off
@@ -38,6 +39,7 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 			found.Framing = ""
 		}
 	}
+
 	// A declared column that is not in the files can only mean the directory.
 	if found.Off && s.Hive == nil && len(found.Partitions) > 0 && len(spec.Columns)+len(spec.Selected) == 0 {
 		text := advice.Textf("the job keeps its columns, so these partition columns are dropped: %s; "+
@@ -46,6 +48,7 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 		warnings = append(warnings, advice.Offer(offers, text))
 		found.Partitions = nil
 	}
+
 	if dialect := describeDialect(found); dialect != "" {
 		resolver.Log.Info("detected " + dialect)
 	}
@@ -55,6 +58,7 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 	for _, warning := range warnings {
 		advice.Warn(resolver.Log, advice.Lookup(offers, warning))
 	}
+
 	changed := found.Off != s.Detected.Off || len(found.Partitions) > 0
 	s.Detected = found
 	if changed {

@@ -74,6 +74,7 @@ func (d Diff) Lines() (lines []string) {
 			lines = append(lines, fmt.Sprintf("%s is now %s, but was %s", c.Column, c.To, c.From))
 		}
 	}
+
 	for _, c := range d.Declared {
 		lines = append(lines, fmt.Sprintf("%s is declared as %s, but was %s", c.Column, c.To, c.From))
 	}
@@ -85,6 +86,7 @@ func (d Diff) Lines() (lines []string) {
 	for _, c := range d.Redefined {
 		lines = append(lines, fmt.Sprintf("%s changes from %s to %s", c.Column, c.From, c.To))
 	}
+
 	for _, name := range slices.Concat(columnsOf(d.Added), newFieldsOf(d.Incompatible), newFieldsOf(d.Widened)) {
 		lines = append(lines, name+" is new")
 	}
@@ -105,12 +107,13 @@ func columnsOf(differences []Difference) (names []string) {
 	return names
 }
 
-// compare returns the columns that continue an earlier export, and how the source differs from it.
-// They are its columns, widened where the rules allow, and then the new ones.
+// compare returns the columns that continue an earlier export, and how the source differs from it. The
+// earlier columns come first, widened where the rules allow, and the new ones follow.
 func (k evolution) compare(now []columnar.Column, then baseline) (columns []runstate.Column, d Diff, err error) {
 	if len(now) == 0 {
 		return slices.Clone(then.columns), d, nil
 	}
+
 	numbers := columnar.Numbers(now)
 	for _, c := range then.columns {
 		known, err := plan.ParseColumn(c)
@@ -126,6 +129,8 @@ func (k evolution) compare(now []columnar.Column, then baseline) (columns []runs
 		}
 		columns = append(columns, c)
 	}
+
+	// Only the new columns are left in numbers.
 	for _, c := range now {
 		if _, isNew := numbers[c.Name]; isNew {
 			c.Required = false // earlier files lack it
@@ -142,6 +147,7 @@ func (k evolution) compare(now []columnar.Column, then baseline) (columns []runs
 func (k evolution) continued(now columnar.Column, c runstate.Column, known columnar.Column, then baseline, d *Diff) runstate.Column {
 	next := k.fresh(now)[0]
 	difference := Difference{Column: c.Name, From: c.Type, To: next.Type, source: now, known: known}
+
 	switch {
 	case now.Declared:
 		if next.Type != c.Type {
@@ -160,6 +166,7 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 		d.Incompatible = append(d.Incompatible, difference)
 		return c
 	}
+
 	kept, ok := k.column(now, known.Type)
 	if grown, added := k.growth(now).Merge(c.Name, known.Type, now.Type); added != nil {
 		grown, fits := k.column(now, grown)
@@ -171,6 +178,7 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 			difference.NewFields = added
 		}
 	}
+
 	if !ok {
 		d.Incompatible = append(d.Incompatible, difference)
 	}
@@ -178,6 +186,7 @@ func (k evolution) continued(now columnar.Column, c runstate.Column, known colum
 	if !kept.Equal(known.Type) {
 		d.Widened = append(d.Widened, difference)
 	}
+
 	// A filter has compared a column without values with any type, and must go on doing so.
 	return runstate.Column{Name: c.Name, Type: kept.String(), Required: c.Required && now.Required, Unseen: c.Unseen && k.transforms}
 }
@@ -201,9 +210,11 @@ func (k evolution) compareTable(now []columnar.Column, table []stage.TableColumn
 			}
 			continue
 		}
+
 		written[at] = true
 		own := table[at]
 		wider := Difference{Column: c.Name, From: own.Declared, source: c, known: columnar.Column{Type: own.Type}, change: stage.ColumnChange{Name: c.Name}}
+
 		need := c.Type
 		if c.Sample != nil && !c.Declared {
 			need = needed(c.Sample.Extent, own.Type)
@@ -220,6 +231,7 @@ func (k evolution) compareTable(now []columnar.Column, table []stage.TableColumn
 		}
 		d.Widened = append(d.Widened, wider)
 	}
+
 	for i, c := range table {
 		if !written[i] && !c.Default {
 			d.Missing = append(d.Missing, Difference{Column: c.Name, From: c.Declared})

@@ -22,6 +22,7 @@ type evolution struct {
 	fields      fieldRules
 }
 
+// evolution returns the rules that apply to a plan's source and sinks.
 func (resolver *Resolver) evolution(p plan.Plan) (k evolution, err error) {
 	var src format.Format // nil for a database
 	if p.Source.Format != "" {
@@ -29,9 +30,11 @@ func (resolver *Resolver) evolution(p plan.Plan) (k evolution, err error) {
 			return k, err
 		}
 	}
+
 	_, k.text = src.(format.Inferrer)
 	_, k.untyped = src.(format.Untyped)
 	k.transforms = p.Transforms()
+
 	for _, s := range p.Sinks {
 		if s.Records != nil { // as for Parquet, leave room in the types of a table that may be created
 			backend, err := resolver.Catalog.Backend(s.To)
@@ -43,6 +46,7 @@ func (resolver *Resolver) evolution(p plan.Plan) (k evolution, err error) {
 			}
 			continue
 		}
+
 		w, err := resolver.Sinks.Writer(s)
 		if err != nil {
 			return k, err
@@ -105,6 +109,7 @@ func (k evolution) column(now columnar.Column, was columnar.Type) (columnar.Type
 		}
 		return kept, ok
 	}
+
 	need := needed(now.Sample.Extent, was)
 	if t, _ := widen.Number(was, need); t.Equal(was) {
 		return was, ok || onlyNumbers(now)
@@ -121,6 +126,7 @@ func (k evolution) kept(now, then columnar.Type) (columnar.Type, bool) {
 	if isUnknown {
 		return then, true
 	}
+
 	if now.Kind == then.Kind && now.Kind.Nested() {
 		kept, ok := k.keptFields(now, then)
 		// A struct that lacks fields also fits if it can be cast.
@@ -128,12 +134,14 @@ func (k evolution) kept(now, then columnar.Type) (columnar.Type, bool) {
 			return kept, ok
 		}
 	}
+
 	if k.holds(now, then) {
 		return then, true
 	}
 	return k.wider(now, then)
 }
 
+// keptFields applies kept to each field of a nested type. The fields of structs are matched by name.
 func (k evolution) keptFields(now, then columnar.Type) (columnar.Type, bool) {
 	kept := then
 	kept.Fields = slices.Clone(then.Fields)
@@ -155,6 +163,7 @@ func (k evolution) keptFields(now, then columnar.Type) (columnar.Type, bool) {
 		kept.Fields[i].Type = t
 		kept.Fields[i].Required = f.Required && then.Fields[i].Required
 	}
+
 	lacksRequired := func(f columnar.Column) bool { return f.Required && indexOf(now.Fields, f.Name) < 0 }
 	return kept, now.Kind != columnar.Struct || !slices.ContainsFunc(then.Fields, lacksRequired)
 }
@@ -189,6 +198,7 @@ func (k evolution) wider(now, then columnar.Type) (columnar.Type, bool) {
 	if then.Kind == columnar.Float32 && now.Kind == columnar.Float64 && !k.frozen {
 		return now, true
 	}
+
 	a, okNow := fixed(now)
 	b, okThen := fixed(then)
 	if !okNow || !okThen || k.frozen {
@@ -197,11 +207,13 @@ func (k evolution) wider(now, then columnar.Type) (columnar.Type, bool) {
 	if now.Kind != columnar.Decimal && then.Kind != columnar.Decimal {
 		return now, casts(then, now)
 	}
+
 	scale := max(a.Scale, b.Scale)
 	whole := a.Precision - a.Scale
 	if whole+scale > columnar.MaxPrecision {
 		return then, false
 	}
+
 	precision := min(max(whole, b.Precision-b.Scale)+scale, columnar.MaxPrecision)
 	if k.text && precision <= columnar.Narrow {
 		precision = columnar.Narrow

@@ -25,6 +25,7 @@ func (r *resolution) requireExact(c columnar.Column, stored columnar.Type) {
 	if !spelling.IsNumber(stored.Kind) && !wasOtherType {
 		return
 	}
+
 	resolved := &r.Plan.Resolved
 	if resolved.Exact == nil {
 		resolved.Exact = map[string]columnar.Kind{}
@@ -32,6 +33,7 @@ func (r *resolution) requireExact(c columnar.Column, stored columnar.Type) {
 	if resolved.ExactScale == nil {
 		resolved.ExactScale = map[string]int{}
 	}
+
 	resolved.Exact[c.Name] = stored.Kind
 	if stored.Precision > 0 {
 		resolved.ExactScale[c.Name] = max(0, stored.Scale)

@@ -17,6 +17,7 @@ func (resolver *Resolver) ExplainDrift(ctx context.Context, changes []Change, fa
 	if code != outcome.BadData && code != outcome.Usage {
 		return failure
 	}
+
 	var lines, refusals []string
 	canFollow := false
 	for _, c := range changes {
@@ -30,6 +31,7 @@ func (resolver *Resolver) ExplainDrift(ctx context.Context, changes []Change, fa
 		}
 		canFollow = canFollow || !c.follows
 	}
+
 	if lines == nil && refusals == nil {
 		return failure
 	}

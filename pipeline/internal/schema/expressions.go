@@ -55,6 +55,7 @@ func (r *resolution) checkDateComparisons(now []columnar.Column) error {
 		if sameForm && (!x.Ordered || sortsAsText) {
 			continue
 		}
+
 		var flags []string
 		for _, form := range spelling.DateFormats(example) {
 			kind := columnar.Date
@@ -63,6 +64,7 @@ func (r *resolution) checkDateComparisons(now []columnar.Column) error {
 			}
 			flags = append(flags, format.TypeFlag(c.Name, columnar.Type{Kind: kind}, "format="+form))
 		}
+
 		return outcome.Failf(outcome.Usage, "", "column %s holds dates that are read as text, so comparing it with '%s' would select the wrong rows; use %s, and write the date as in '2026-01-31'",
 			c.Name, x.Literal, strings.Join(flags, " or ")).Because("the filter compares dates that are read as text")
 	}
@@ -91,6 +93,7 @@ func (r *resolution) findFallbacks(now []columnar.Column) {
 			sampled[c.Name] = transform.SampledScalars(now[at])
 		}
 	}
+
 	compared, warned := map[string]bool{}, map[string]bool{}
 	if program, _ := p.Program(); program != nil { // validation reports the error
 		for _, x := range program.TextComparisons {
@@ -101,6 +104,7 @@ func (r *resolution) findFallbacks(now []columnar.Column) {
 			}
 		}
 	}
+
 	maps.DeleteFunc(traits, func(name, trait string) bool { return trait == transform.Fallback && !compared[name] })
 }
 
@@ -122,6 +126,7 @@ func (r *resolution) orderCaveat(columns []runstate.Column, name string) string 
 	if at < 0 {
 		return ""
 	}
+
 	p.Columns = slices.Clone(columns)
 	p.Columns[at] = runstate.Column{Name: name, Type: columnar.String.String()}
 	p.Resolved.Traits = map[string]string{name: transform.Fallback}
@@ -141,12 +146,14 @@ func (r *resolution) findTraits(ctx context.Context) (err error) {
 			return outcome.SourceFailure(err)
 		}
 	}
+
 	p.Resolved.Traits = map[string]string{}
 	for _, c := range p.Columns {
 		trait := transform.TraitOf(native[cmp.Or(c.From, c.Name)])
 		if c.Type != columnar.String.String() || c.Value != "" {
 			trait = ""
 		}
+
 		switch {
 		case !p.Infer || !p.Infers(c.Name) || slices.ContainsFunc(p.Types, named(c.Name)):
 			if trait == transform.Padded {

@@ -13,11 +13,13 @@ func needed(e columnar.Extent, own columnar.Type) columnar.Type {
 	if _, exact := fixed(own); !exact || e.Numbers == nil {
 		return own
 	}
+
 	whole, scale := 0, 0
 	for n := e.Numbers; n != nil; n = n.Next {
 		whole = max(whole, n.Whole)
 		scale = max(scale, n.Scale)
 	}
+
 	if scale > 0 || e.Wide || own.Kind == columnar.Decimal {
 		return columnar.Type{Kind: columnar.Decimal, Precision: whole + scale, Scale: scale}
 	}
@@ -78,5 +80,6 @@ func (d Difference) hasChanged() bool {
 	case mixed:
 		fits = e.Others
 	}
+
 	return e.Values-fits > max(fewMisfits, fits)
 }

@@ -66,16 +66,19 @@ func (r *resolution) grownColumns(t *table, columns []columnar.Column) (grown []
 	if !r.rules.text && r.job().TakesDefinition(t.sink) { // they take the source's types instead
 		return nil
 	}
+
 	for _, c := range columns {
 		at := t.find(c.Name)
 		if at < 0 || !hasStruct(t.columns[at].Type) {
 			continue
 		}
+
 		own := t.columns[at]
 		rules := r.rules.growth(c)
 		if r.Plan.Evolve && !r.rules.frozen {
 			rules.Widen = promotion(r.rules.text && !c.Declared)
 		}
+
 		switch to, added := rules.Merge(c.Name, own.Type, c.Type); {
 		case to.Equal(own.Type):
 		case r.Plan.AddColumns:

@@ -10,8 +10,9 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// A type that a run has only just inferred binds nothing, so a later row that contradicts it is no reason
-// to stop. The run starts over or, if it could not take back what it has done, reads all rows beforehand.
+// A type that a run has only just inferred is not stored anywhere yet, so a later row that contradicts
+// it is no reason to stop. The run starts over or, if it could not undo what it has done, reads all
+// rows beforehand.
 
 // Sampling says what the caller does about a row that contradicts the sample.
 type Sampling int
@@ -43,6 +44,7 @@ func (r *resolution) resolveFirstTypes(ctx context.Context) error {
 	if r.Sampling == KeepSample || !stopsAtLateRow || limitsSample {
 		return r.resolve(ctx)
 	}
+
 	trial, log := r.trial()
 	err := trial.resolve(ctx)
 	hasNewTypes := err == nil && (trial.first || len(trial.added) > 0 || trial.altersTables())
@@ -54,6 +56,7 @@ func (r *resolution) resolveFirstTypes(ctx context.Context) error {
 		r.Plan.Resolved.Provisional = provisional
 		return err
 	}
+
 	r.Plan.Resolved.InferredFromAll = true
 	r.Source, err = r.Bind(ctx, r.Plan, r.Source)
 	if err != nil {

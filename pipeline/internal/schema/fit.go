@@ -100,6 +100,7 @@ func (f *fitting) describeColumns(columns []columnar.Column) {
 	in.Unrelated = !slices.ContainsFunc(columns, func(c columnar.Column) bool {
 		return tablechange.FindColumn(f.table.columns, c.Name) >= 0 || tablechange.FindColumn(f.table.columns, r.sourceName(c.Name)) >= 0
 	})
+
 	for _, d := range f.narrow {
 		in.Narrow = append(in.Narrow, tablechange.Narrow{Name: d.Column, Text: d.change.Length > 0, Sampled: d.isSampled(),
 			CanReject: r.Plan.RejectsBadRows() && r.canReject(d)})
@@ -145,24 +146,29 @@ func (f *fitting) run(ctx context.Context) error {
 	if err := f.tryMigration(ctx, v); err != nil {
 		return err
 	}
+
 	v = tablechange.Plan(f.input)
 	if v.Action == tablechange.Refuse {
 		return f.refuse(ctx, v)
 	}
+
 	defer func() { r.Compared = append(r.Compared, *c) }()
 	f.adoptWidths(v)
 	f.adoptBlocked(v)
 	r.noteVerdict(v)
+
 	altered := slices.Concat(c.addedAsNull(), c.Widened)
 	statements, err := r.tryAlter(ctx, f.table, altered)
 	if err != nil {
 		return err
 	}
+
 	f.table.changes = changesOf(altered)
 	if statements != nil {
 		c.alter = f.table.changes
 	}
 	c.DDL = append(c.DDL, statements...)
+
 	if !c.isEmpty() || c.DDL != nil {
 		r.Changes = append(r.Changes, *c)
 	}
@@ -179,6 +185,7 @@ func (f *fitting) tryEdits(ctx context.Context, v tablechange.Verdict) (err erro
 	} else if err != nil {
 		return err
 	}
+
 	for _, d := range f.narrow {
 		if v.Widths[d.Column] == 0 {
 			continue
@@ -187,6 +194,7 @@ func (f *fitting) tryEdits(ctx context.Context, v tablechange.Verdict) (err erro
 		if err == nil && d.isSampled() && r.rules.frozen && d.change.Length == 0 {
 			err = stage.Refuse(fmt.Errorf("column %q cannot be widened to %s, because the job also writes Parquet files, which must keep their types", d.Column, d.To))
 		}
+
 		if errors.Is(err, stage.ErrRefused) {
 			f.input.Refused.Widen = append(f.input.Refused.Widen, d.Column)
 			f.widenRefusals[d.Column] = err

@@ -54,6 +54,7 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 	if dropped := r.droppedColumns(now); c == nil && err == nil && dropped != nil {
 		c, err = r.compareWith(now, baseline{columns: slices.Concat(r.rules.fresh(now...), dropped), added: r.written.Added})
 	}
+
 	switch {
 	case err != nil:
 		return err
@@ -70,11 +71,13 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 		r.adopt(c)
 		r.warnAboutFirstValues(c, now)
 	}
+
 	for _, c := range r.Plan.Columns {
 		if r.rules.jsonAsText && c.Type == columnar.String.String() {
 			r.Plan.Resolved.Lenient = append(r.Plan.Resolved.Lenient, c.Name)
 		}
 	}
+
 	mayBeAbsent := r.mayBeAbsent(r.Plan.Resolved.Added)
 	isFirstRun := c == nil // any of its files may add a column
 	r.allowAbsent(func(name string) bool { return mayBeAbsent(name) || isFirstRun && r.Plan.AddColumns })
@@ -88,6 +91,7 @@ func (r *resolution) droppedColumns(now []columnar.Column) (dropped []runstate.C
 	if r.rules.text || p.Select != "" || len(p.Selected) > 0 { // its columns need not be the source's
 		return nil
 	}
+
 	for _, t := range r.tables {
 		for _, c := range t.columns {
 			_, written := r.written.Types[c.Name]
@@ -101,7 +105,7 @@ func (r *resolution) droppedColumns(now []columnar.Column) (dropped []runstate.C
 	return dropped
 }
 
-// typeName takes a table's type that has no counterpart for a string.
+// typeName returns the name of a table column's type, or "string" if that type has no counterpart.
 func typeName(t columnar.Type) string {
 	if t.Kind == 0 {
 		t.Kind = columnar.String
@@ -128,6 +132,7 @@ func (r *resolution) resyncsFiles() bool {
 	return p.CapturesChanges() && r.Copies && hasFiles && (r.Resynced || len(p.Incremental.Changes.Resync) > 0)
 }
 
+// exportsAllRows reports whether every destination gets all rows of a typed source in this run.
 func (r *resolution) exportsAllRows() bool {
 	p, job := r.Plan, r.job()
 	if r.rules.text {
@@ -150,6 +155,7 @@ func (r *resolution) compareWithState(now []columnar.Column, fullHistory bool) (
 	if err != nil {
 		return nil, err
 	}
+
 	skipped := false
 	for _, e := range slices.Backward(r.Store.WithCommit(runs, r.Latest)) {
 		then, err := r.comparablePlan(e)
@@ -163,6 +169,7 @@ func (r *resolution) compareWithState(now []columnar.Column, fullHistory bool) (
 			skipped = true
 			continue
 		}
+
 		c, err := r.compareWith(now, r.baselineOf(e, *then))
 		if err != nil || then.Infer || c.refused.isEmpty() {
 			return c, err
@@ -172,6 +179,7 @@ func (r *resolution) compareWithState(now []columnar.Column, fullHistory bool) (
 			break
 		}
 	}
+
 	if skipped && !fullHistory {
 		return r.compareWithState(now, true)
 	}
@@ -188,9 +196,11 @@ func (r *resolution) comparablePlan(e runstore.Entry) (*plan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if was, err := r.evolution(then); err != nil || was.fixedSchema != r.rules.fixedSchema || len(then.Columns) == 0 {
 		return nil, nil
 	}
+
 	switch was, now := then.InDuckDB(), r.Plan.InDuckDB(); {
 	case was && !now && r.Plan.Select != "": // it does not describe the query's input
 		return nil, nil
@@ -228,6 +238,7 @@ func (resolver *Resolver) Role(s *runstate.State) string {
 	return role
 }
 
+// baselineOf returns the baseline for a run in the state and its plan.
 func (r *resolution) baselineOf(e runstore.Entry, then plan.Plan) baseline {
 	totals := e.View.State.Totals()
 	b := baseline{run: e.Run, plan: &then, columns: then.Columns, added: then.Resolved.Added,
@@ -270,6 +281,7 @@ func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previ
 	if m.SourceColumns != nil && (m.QueryResult || !r.Plan.InDuckDB()) {
 		recorded = m.SourceColumns
 	}
+
 	b := baseline{run: m.Run, added: m.AddedColumns, beyond: m.Rows+m.Rejected > r.Plan.SampleLimit()}
 	for _, c := range recorded {
 		b.columns = append(b.columns, runstate.Column{Name: c.Name, Type: c.Type, Unseen: c.Unseen})
@@ -278,9 +290,11 @@ func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previ
 	if err != nil || x.Relevance == history.Own {
 		return c, err
 	}
+
 	if x.Relevance == history.Unrelated {
 		c.refused.Incompatible = c.diff.Incompatible // its types are not adopted, so no row would be rejected
 	}
+
 	sameTable := len(c.diff.Added) == 0 || len(c.diff.Missing) == 0
 	fits := c.refused.isEmpty() && (sameTable || x.Relevance == history.SameSource)
 	switch {
@@ -307,6 +321,7 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 			now[i].Type = columnar.Type{Kind: columnar.String} // month=10 after month=09
 		}
 	}
+
 	spellings := r.respell(now, then.columns)
 	then.columns = withoutSpellings(then.columns)
 	rules := r.rules
@@ -319,6 +334,7 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 	for i, column := range c.next {
 		c.next[i].From = cmp.Or(spellings[column.Name], column.From)
 	}
+
 	if !p.AddColumns && !rules.follows {
 		c.refused.Added = c.diff.Added
 	}
@@ -326,11 +342,13 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 		c.added = slices.Concat(c.added, r.addedEarlier(c.diff.Missing, c.added))
 	}
 	r.judgeMissing(c, now, afresh)
+
 	for _, d := range c.diff.Incompatible {
 		if !p.RejectsBadRows() || !r.canReject(d) {
 			c.refused.Incompatible = append(c.refused.Incompatible, d)
 		}
 	}
+
 	r.readCastsAsText(c)
 	return c, nil
 }
@@ -387,6 +405,7 @@ func (r *resolution) addedEarlier(missing []Difference, recorded []string) (adde
 	if len(names) == 0 || r.Plan.Evolve {
 		return nil
 	}
+
 	runs, _ := r.runs(r.Plan, true) // without them, the columns count as missing
 	for _, e := range runs {
 		if then, _ := r.comparablePlan(e); then != nil && !wroteNothing(e.View.State, *then) {
@@ -403,6 +422,7 @@ func (r *resolution) firstColumns(now []columnar.Column) {
 	if r.createsTableFromNothing() && slices.ContainsFunc(now, func(c columnar.Column) bool { return c.Type.Kind == 0 }) {
 		return
 	}
+
 	p.Columns = r.rules.fresh(now...)
 	if slices.ContainsFunc(now, func(c columnar.Column) bool { return c.Type.Kind != 0 }) {
 		r.deferColumns(slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool { return !p.Evolve || !r.canDefer(c) }))
@@ -418,6 +438,7 @@ func (r *resolution) adopt(c *comparison) {
 	if !r.rules.untyped {
 		p.Resolved.Lenient = append(p.Resolved.Lenient, c.asText...)
 	}
+
 	var deferred []columnar.Column
 	c.diff.Added = slices.DeleteFunc(c.diff.Added, func(d Difference) bool {
 		if (p.Evolve || r.rows == 0) && r.canDefer(d.source) {
@@ -431,11 +452,13 @@ func (r *resolution) adopt(c *comparison) {
 	r.added = columnsOf(c.diff.Added)
 	r.earlier = c.columns
 	p.Resolved.Added = slices.Concat(c.added, columnsOf(c.diff.Added))
+
 	null := slices.DeleteFunc(columnsOf(c.diff.Missing), func(name string) bool { return !slices.ContainsFunc(p.Columns, named(name)) })
 	if p.Source.Format == "" { // a database
 		p.Resolved.Optional = null
 	}
 	r.reportAbsent(null, c.plan)
+
 	if r.rules.follows { // the tables are compared instead
 		return
 	}
@@ -453,14 +476,17 @@ func (r *resolution) reportAbsent(columns []string, previous *plan.Plan) {
 	if len(columns) == 0 {
 		return
 	}
+
 	reported := slices.Concat(r.Absent, r.written.Former)
 	if previous != nil && r.Plan.Source.Format == "" {
 		reported = append(reported, previous.Resolved.Optional...)
 	}
+
 	level := slog.LevelInfo
 	if r.Plan.Source.Format != "" || slices.ContainsFunc(columns, func(name string) bool { return !slices.Contains(reported, name) }) {
 		level = slog.LevelWarn
 	}
+
 	effect := "so they are NULL in new and changed rows; other rows keep their values"
 	if r.job().DropsAtOnce() {
 		effect = "so a mirror that the job has created loses them too, unless a view needs them"

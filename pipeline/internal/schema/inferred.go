@@ -21,8 +21,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A table records which of its types were inferred. Such a type is no declaration that 007 means 7, so
-// text is never left for the sink to parse: the decoder reads it, by the rules of inference.
+// A table records which of its types were inferred. Unlike a declared type, an inferred one does not
+// say that 007 means 7. So the sink never parses text for such a column: the decoder reads it, by the
+// rules of inference.
 
 // describe reads the table's columns, and which of them were inferred.
 func (t *table) describe(ctx context.Context, at stage.Place) (err error) {
@@ -118,6 +119,7 @@ func (r *resolution) keepInferredTypes(ctx context.Context, now []columnar.Colum
 		if c.Declared || c.Sample == nil {
 			continue
 		}
+
 		c.Type = typeFor(*c, kept)
 		d := Difference{Column: c.Name, From: x.own.Declared, source: *c, known: columnar.Column{Type: kept}}
 		rejectsRows := r.Plan.RejectsBadRows() && r.canReject(d)
@@ -127,12 +129,14 @@ func (r *resolution) keepInferredTypes(ctx context.Context, now []columnar.Colum
 			r.Plan.Types = append(slices.Clip(r.Plan.Types), runstate.Column{Name: c.Name, Type: c.Type.String()})
 			continue
 		}
+
 		if isText(c.Type) && r.Plan.RejectsBadRows() {
 			if !rejectsRows {
 				return r.refuseText(ctx, x)
 			}
 			r.warnAboutMisfits([]Difference{d})
 		}
+
 		unconfirmed := isText(c.Type) || c.Sample.Integral && spelling.IsInteger(kept.Kind)
 		if unconfirmed && r.Plan.Select != "" { // otherwise parseTypes chooses the type
 			c.Type = kept
@@ -149,16 +153,19 @@ func (r *resolution) convertInferred(ctx context.Context) error {
 	if err != nil || !r.rules.text || !slices.ContainsFunc(source.Columns, func(c columnar.Column) bool { return isText(c.Type) }) {
 		return nil // an invalid column is reported elsewhere
 	}
+
 	if !r.Plan.Infer && !r.Plan.AddColumns { // nothing else has needed them
 		if err := r.describeTables(ctx); err != nil {
 			return err
 		}
 	}
+
 	for _, x := range r.inferredTargets(source.Columns) {
 		generated := r.Plan.Columns[indexOf(source.Columns, x.source.Name)].Value != ""
 		if !isText(x.source.Type) || generated {
 			continue
 		}
+
 		change := x.toText()
 		_, inCommit := x.table.redefiner.(features.CommitRedefiner)
 		followsInCommit := inCommit && r.job().TakesDefinition(x.table.sink)
@@ -170,6 +177,7 @@ func (r *resolution) convertInferred(ctx context.Context) error {
 			}
 			continue
 		}
+
 		statements, err := r.tryAlter(ctx, x.table, change)
 		if err != nil || !r.Plan.Evolve || !r.declares(x.source.Name) {
 			return r.refuseText(ctx, x)
@@ -179,6 +187,7 @@ func (r *resolution) convertInferred(ctx context.Context) error {
 	return nil
 }
 
+// declares reports whether the job declares a column's type, instead of leaving it to inference.
 func (r *resolution) declares(name string) bool {
 	return !r.Plan.Infer || !r.Plan.Infers(name) || slices.ContainsFunc(r.Plan.Types, named(name))
 }
@@ -209,6 +218,7 @@ func (resolver *Resolver) AdviseText(ctx context.Context, p plan.Plan, bad *form
 	if err != nil || bad.Advice != format.AdviceKept || p.ManyTables() {
 		return
 	}
+
 	r := &resolution{Resolver: resolver, Resolution: Resolution{Plan: p}, rules: evolution{text: true}}
 	_ = r.describeTables(ctx) // without them, the general advice stands
 	for _, x := range r.inferredTargets(source.Columns) {

@@ -18,10 +18,12 @@ func (r *resolution) fixKeyTypes(ctx context.Context, now []columnar.Column) (le
 	if len(keys) == 0 {
 		return nil, nil
 	}
+
 	recorded, err := r.recordedColumns(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	for _, c := range keys {
 		var was columnar.Column
 		if at := slices.IndexFunc(recorded, named(c.Name)); at >= 0 && !recorded[at].Unseen {
@@ -29,10 +31,12 @@ func (r *resolution) fixKeyTypes(ctx context.Context, now []columnar.Column) (le
 				return nil, err
 			}
 		}
+
 		t := r.keyType(c.Type, was.Type)
 		if t.Kind == 0 {
 			continue
 		}
+
 		c.Type = t
 		c.Declared = true
 		c.Sample = nil
@@ -48,6 +52,7 @@ func (r *resolution) keyType(now, was columnar.Type) columnar.Type {
 	text := columnar.Type{Kind: columnar.String}
 	inferred := columnar.Type{}
 	reinferred := r.Plan.OnlyUpserts() // no earlier output binds the type
+
 	switch {
 	case was.Kind == 0, was.Kind == columnar.Int64 && reinferred:
 		// An integer has only one spelling, so it can stay a number.
@@ -75,12 +80,14 @@ func (r *resolution) inferredKeys(now []columnar.Column) (keys []*columnar.Colum
 	if !r.rules.text || p.Select != "" || hasDecimalCommas {
 		return nil
 	}
+
 	var names []string
 	for _, s := range p.RowSinks() {
 		if backend, err := r.Catalog.Backend(s.To); err == nil && backend.Capabilities != nil {
 			names = append(names, backend.Capabilities(s.Place()).Identifiers...)
 		}
 	}
+
 	for i, c := range now {
 		typedByTable := slices.ContainsFunc(r.tables, func(t *table) bool {
 			at := t.find(c.Name)
@@ -104,6 +111,7 @@ func (r *resolution) recordedColumns(ctx context.Context) (columns []runstate.Co
 	if err != nil {
 		return nil, err
 	}
+
 	for _, e := range slices.Backward(r.Store.WithCommit(runs, r.Latest)) {
 		then, err := r.comparablePlan(e)
 		if err != nil {
@@ -113,6 +121,7 @@ func (r *resolution) recordedColumns(ctx context.Context) (columns []runstate.Co
 			return then.Columns, nil
 		}
 	}
+
 	if x := r.previous.closest(ctx); x != nil && (x.Relevance == history.Own || r.rules.frozen) {
 		for _, c := range x.Manifest.Columns {
 			columns = append(columns, runstate.Column{Name: c.Name, Type: c.Type, Unseen: c.Unseen})

@@ -56,11 +56,13 @@ func (resolver *Resolver) compareTypes(ctx context.Context, spec plan.Plan, s pl
 	for _, c := range x.Manifest.Columns {
 		was[c.Name] = c.Type
 	}
+
 	for _, c := range spec.OutputColumns() {
 		if was[c.Name] != "" && was[c.Name] != c.Type && !onlyAddsFields(was[c.Name], c.Type) {
 			d.Incompatible = append(d.Incompatible, Difference{Column: c.Name, From: was[c.Name], To: c.Type})
 		}
 	}
+
 	w, err := resolver.Sinks.Writer(s)
 	if _, text := w.(format.Text); err == nil && !text && !s.File && !d.isEmpty() && resolver.stillExists(ctx, x) {
 		advice.Warn(resolver.Log, advice.Plain(strings.Join(d.Lines(), "; ")+": "+mixedTypes), "previous_run", x.Manifest.Run, "destination", x.At.To)
@@ -99,7 +101,7 @@ func partitionNames(dir string) string {
 }
 
 // compareHeaders compares the header of a passthrough export with the start of an earlier file. It
-// does not log that, which may be a row.
+// never logs the earlier file's text, which may be a row.
 func (resolver *Resolver) compareHeaders(ctx context.Context, spec plan.Plan, src source.Source, x *history.Previous) {
 	options := spec.Source.EffectiveOptions()
 	f, _ := resolver.Catalog.Format(spec.Source.Format, options) // the source has reported an invalid one
@@ -114,6 +116,7 @@ func (resolver *Resolver) compareHeaders(ctx context.Context, spec plan.Plan, sr
 	if !ok || err != nil || len(head) == 0 {
 		return
 	}
+
 	file, start, err := resolver.startOf(ctx, x, 2*int64(len(head))+64) // allows for other quoting
 	if err != nil || len(start) == 0 || bytes.HasPrefix(start, head) {
 		return
@@ -130,6 +133,7 @@ func headerDifference(f format.Format, options map[string]any, now, before []byt
 	if len(is) > 1 && len(was) <= 1 && bytes.ContainsAny(before, ",;|\t") {
 		return fmt.Sprintf("the delimiter is now %q", cmp.Or(options["delimiter"], ","))
 	}
+
 	var parts []string
 	added := slices.DeleteFunc(slices.Clone(is), func(name string) bool { return slices.Contains(was, name) })
 	if len(added) > 0 {
@@ -169,16 +173,19 @@ func (resolver *Resolver) startOf(ctx context.Context, x *history.Previous, size
 	if err != nil {
 		return file, nil, err
 	}
+
 	raw, err := store.Open(ctx, file, "", 0)
 	if err != nil {
 		return file, nil, err
 	}
 	defer raw.Close() // read-only
+
 	plain, err := format.ByName.Of(x.Manifest.Artifacts[0].Name).NewReader(raw)
 	if err != nil {
 		return file, nil, err
 	}
 	defer plain.Close()
+
 	start, err = io.ReadAll(io.LimitReader(plain, size))
 	return file, start, err
 }

@@ -33,6 +33,7 @@ func (r *resolution) respell(now []columnar.Column, earlier []runstate.Column) m
 	if !applies || len(p.Selected) > 0 {
 		return nil
 	}
+
 	present, known := map[string]int{}, map[string][]string{}
 	for _, c := range now {
 		present[sqlparse.Loose(c.Name)]++
@@ -40,6 +41,7 @@ func (r *resolution) respell(now []columnar.Column, earlier []runstate.Column) m
 	for _, c := range earlier {
 		known[sqlparse.Loose(c.Name)] = append(known[sqlparse.Loose(c.Name)], c.Name)
 	}
+
 	from := map[string]string{}
 	for i, c := range now {
 		loose := sqlparse.Loose(c.Name)
@@ -72,6 +74,7 @@ func (r *resolution) extendMasks(now []columnar.Column) error {
 	masks := lineage.Masks(p.Select)
 	names := namesOf(p.Columns)
 	p.Resolved.Covered = nil
+
 	var covered []string
 	for _, mask := range masks {
 		own := sqlparse.Lookup(names, mask)
@@ -85,6 +88,7 @@ func (r *resolution) extendMasks(now []columnar.Column) error {
 				spellings = append(spellings, c.Name)
 			}
 		}
+
 		covered = append(covered, spellings...)
 		hasOtherSpellings := len(spellings) > 1 || len(spellings) == 1 && own < 0
 		if hasOtherSpellings {
@@ -95,11 +99,12 @@ func (r *resolution) extendMasks(now []columnar.Column) error {
 			r.Log.Warn("a name in EXCLUDE or REPLACE also applies to its other spellings", "name", mask, "columns", outcome.Abbreviate(spellings))
 		}
 	}
+
 	return r.checkMaskedRenames(now, covered)
 }
 
-// checkMaskedRenames logs the masked columns in whose place a new column may stand. A job that follows
-// its source has nobody to read that, and stops.
+// checkMaskedRenames warns about masked columns that may have been renamed to a new, unmasked column.
+// Under follow it fails instead, because such a job is meant to run unattended.
 func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string) error {
 	p := r.Plan
 	var gone, added []string
@@ -112,10 +117,12 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 			}
 		}
 	}
+
 	slices.Sort(added)
 	if _, invalid := p.Program(); gone == nil || invalid != nil {
 		return nil
 	}
+
 	missing, appeared := outcome.Abbreviate(slices.Compact(gone)), outcome.Abbreviate(slices.Compact(added))
 	if p.Follow {
 		fix := "If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there"
@@ -160,9 +167,12 @@ func (r *resolution) sideBySide(now []columnar.Column, a, b runstate.Column) boo
 	if i < 0 || j < 0 {
 		return false
 	}
+
+	// If the two columns have more values than the sample has rows, some row has both.
 	if now[i].Sample != nil && now[j].Sample != nil && r.rules.text && int64(now[i].Sample.Values+now[j].Sample.Values) > r.rows {
 		return true
 	}
+
 	if r.rules.text && !r.rules.untyped { // each record has its own keys
 		return false
 	}

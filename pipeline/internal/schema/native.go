@@ -43,6 +43,7 @@ func (r *resolution) fitNative(ctx context.Context) error {
 	if !toTables && !startsFiles {
 		return r.fitOutput(ctx)
 	}
+
 	columns, err := r.nativeColumns(ctx)
 	if err != nil {
 		return err
@@ -50,12 +51,14 @@ func (r *resolution) fitNative(ctx context.Context) error {
 	if startsFiles {
 		r.mentionNumbers(columns)
 	}
+
 	if len(sameConnector) > 0 {
 		p.Resolved.Native = outputTypes(columns)
 	} else if toTables { // other servers only need to know which strings they must not round
 		isOther := func(c nativeColumn) bool { return !features.IsDecimalText(c.Column) }
 		p.Resolved.Native = outputTypes(slices.DeleteFunc(slices.Clone(columns), isOther))
 	}
+
 	if err := matchDefinitions(ctx, r, columns); err != nil {
 		return err
 	}
@@ -78,6 +81,8 @@ func (r *resolution) fitNative(ctx context.Context) error {
 	return nil
 }
 
+// nativeColumns returns the undeclared columns with their database types, or nil if the source has
+// none.
 func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn, _ error) {
 	src, ok := r.Source.(nativeSource)
 	if !ok {
@@ -87,6 +92,7 @@ func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn,
 	if err != nil {
 		return nil, outcome.SourceFailure(err)
 	}
+
 	p := r.Plan
 	all, err := p.Scope()
 	if err != nil {
@@ -95,6 +101,7 @@ func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn,
 	untouched := p.Forwarded(all.Columns)
 	p.Where = ""
 	outputs := p.Forwarded(all.Columns)
+
 	for i, c := range all.Columns {
 		c.Native = types[c.Name]
 		if !p.Infers(c.Name) || slices.ContainsFunc(p.Types, named(c.Name)) {

@@ -38,10 +38,12 @@ func (r *resolution) relaxTable(ctx context.Context, t *table) error {
 	if v.Action == tablechange.Keep {
 		return nil
 	}
+
 	statements, err := r.tryAlter(ctx, t, stale)
 	if err != nil || statements == nil {
 		return err
 	}
+
 	text := fmt.Sprintf("the table requires a value in %s, but the source no longer does; have the table's owner run: %s;", outcome.Abbreviate(columnsOf(stale)), strings.Join(statements, "; "))
 	switch v.Refusal.Cause {
 	case tablechange.NotNull:
@@ -59,10 +61,12 @@ func (r *resolution) staleNotNull(t *table) (stale []Difference) {
 	if len(names) == 0 {
 		return nil
 	}
+
 	output, err := r.Plan.Schema()
 	if err != nil {
 		return nil // an invalid select list is reported elsewhere
 	}
+
 	written := columnar.Numbers(output.Columns)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
@@ -72,6 +76,7 @@ func (r *resolution) staleNotNull(t *table) (stale []Difference) {
 		if at < 0 {
 			continue
 		}
+
 		c := t.columns[at]
 		hasValue := c.Default
 		if i, ok := written[name]; ok {

@@ -23,6 +23,7 @@ func (r *resolution) trySample(ctx context.Context) *resolution {
 	if r.Sampling != TrySample || !readsAll || !stopsAtBadRow || p.CommitCheckpoints {
 		return nil
 	}
+
 	trial, log := r.trial()
 	trial.Plan.Resolved.Sampled = true
 	var err error
@@ -30,10 +31,12 @@ func (r *resolution) trySample(ctx context.Context) *resolution {
 	if err != nil || trial.resolve(ctx) != nil { // inference from the whole source decides
 		return nil
 	}
+
 	sawAll := trial.rows < trial.Plan.SampleLimit()
 	if !sawAll && !trial.canStartOver() {
 		return nil
 	}
+
 	trial.Plan.Resolved.Sampled = !sawAll
 	log.release()
 	return trial
@@ -57,6 +60,7 @@ func (r *resolution) canStartOver() bool {
 	if slices.ContainsFunc(r.tables, (*table).limitsText) {
 		return false
 	}
+
 	for _, c := range p.Columns {
 		if c.Value != "" || r.declares(c.Name) {
 			continue

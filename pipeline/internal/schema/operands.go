@@ -10,8 +10,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// widenProducts gives 38 digits to the products of inferred decimals, whose spare decimal places would
-// leave few of 18 for the whole part. A job that has exported narrower products keeps them.
+// widenProducts gives 38 digits to the products of inferred decimals. With 18, their spare scale would
+// leave too few digits before the point. A job that has exported narrower products keeps them.
 func (r *resolution) widenProducts(ctx context.Context) {
 	wide := r.Plan
 	wide.Resolved.WideFactors = nil
@@ -24,15 +24,18 @@ func (r *resolution) widenProducts(ctx context.Context) {
 	if wide.Resolved.WideFactors == nil {
 		return
 	}
+
 	if _, err := wide.Program(); err != nil { // a remainder may need more digits than are left
 		return
 	}
+
 	widened := wide.OutputColumns()
 	for _, c := range r.Plan.OutputColumns() {
 		if !slices.Contains(widened, c) && r.exportedNarrow(ctx, c) {
 			return
 		}
 	}
+
 	r.Plan = wide
 }
 
@@ -40,12 +43,14 @@ func (r *resolution) widenProducts(ctx context.Context) {
 // digits. Without one, it reports whether a table has just that column's type.
 func (r *resolution) exportedNarrow(ctx context.Context, c runstate.Column) bool {
 	isNarrow := func(t string) bool { return strings.HasPrefix(t, "decimal(") && !strings.HasPrefix(t, "decimal(38,") }
+
 	var exported []runstate.Column
 	if r.earlierPlan != nil {
 		exported = r.earlierPlan.OutputColumns()
 	} else if x := r.previous.closest(ctx); x != nil {
 		exported = x.Manifest.Columns
 	}
+
 	if at := slices.IndexFunc(exported, named(c.Name)); at >= 0 {
 		return isNarrow(exported[at].Type)
 	}
@@ -64,6 +69,7 @@ func (r *resolution) readCastsAsText(c *comparison) {
 			c.asText = append(c.asText, d.Column)
 		}
 	}
+
 	accepted := func(d Difference) bool { return slices.Contains(c.asText, d.Column) }
 	c.refused.Incompatible = slices.DeleteFunc(c.refused.Incompatible, accepted)
 	c.diff.Incompatible = slices.DeleteFunc(c.diff.Incompatible, accepted)

@@ -30,6 +30,7 @@ func (p *previousExport) withoutDetection(ctx context.Context) (bool, error) {
 			return !publish.ReadingOf(b).Detect, nil
 		}
 	}
+
 	x := p.closest(ctx)
 	return x != nil && x.Relevance == history.Own && !x.Manifest.Detect, nil
 }
@@ -53,10 +54,12 @@ func (p *previousExport) published(ctx context.Context, s plan.Sink) *history.Pr
 	if searched || s.Records != nil { // a table checks columns itself
 		return x
 	}
+
 	x, err := p.resolver.Previous(ctx, p.plan, s)
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) && ctx.Err() == nil {
 		p.resolver.Log.Warn("cannot read the destination's manifests, so the columns were not compared with earlier exports", "destination", s.To, "error", err)
 	}
+
 	if p.found == nil {
 		p.found = map[string]*history.Previous{}
 	}
@@ -71,6 +74,7 @@ func (p *previousExport) at(ctx context.Context, s plan.Sink) *history.Previous 
 		if !r.Committed() {
 			continue
 		}
+
 		then, _ := plan.Decode(r.Begun().Plan) // an unreadable plan has no sinks
 		for i, was := range then.Sinks {
 			sharesTemplate := s.Template != "" && was.Template == s.Template
@@ -83,5 +87,6 @@ func (p *previousExport) at(ctx context.Context, s plan.Sink) *history.Previous 
 			}
 		}
 	}
+
 	return p.published(ctx, s)
 }

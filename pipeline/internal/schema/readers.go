@@ -10,7 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// warnAboutReaders logs the columns that a run would create although they lock a reader out of a table.
+// warnAboutReaders logs the new columns whose types would make a table unreadable for some engine.
 func (r *resolution) warnAboutReaders(ctx context.Context) {
 	for _, s := range r.Plan.RowSinks() {
 		backend, _ := r.Catalog.Backend(s.To) // opening the sink reports the error
@@ -18,10 +18,12 @@ func (r *resolution) warnAboutReaders(ctx context.Context) {
 		if !ok {
 			continue
 		}
+
 		schema, err := r.Plan.Schema()
 		if err != nil {
 			return // an invalid select list is reported elsewhere
 		}
+
 		at := r.Sinks.Localize(s.Place())
 		for _, c := range schema.Columns {
 			reader, instead := advisor.Unreadable(ctx, at, c, r.Plan.AddColumns)
@@ -45,6 +47,7 @@ func (r *resolution) retypeAdvice(s plan.Sink, output string, to columnar.Type) 
 		}
 		name = source.Columns[at].Name
 	}
+
 	if s.Under != "" { // the flag would apply to every table
 		return fmt.Sprintf("declare %s as %s in the types of the table's entry", name, to)
 	}

@@ -57,11 +57,13 @@ func (resolver *Resolver) redefine(ctx context.Context, group []Change, choose f
 	if first < 0 {
 		return nil
 	}
+
 	to := group[first].sink.To
 	several := slices.ContainsFunc(tables[first+1:], func(t features.Redefinition) bool { return !t.IsEmpty() })
 	if several {
 		to = group[first].sink.Under // the error names the table
 	}
+
 	defer stall.Wait(ctx, "alter the table of destination", to)()
 	statements, err := group[0].redefiner.Redefine(ctx, tables, false)
 	if err != nil && !several && group[first].sink.Under != "" && tablename.Errors(err) == nil {
@@ -70,6 +72,7 @@ func (resolver *Resolver) redefine(ctx context.Context, group []Change, choose f
 	if err != nil {
 		return alterFailure(to, err)
 	}
+
 	for _, statement := range statements {
 		resolver.Log.Warn("altered the table: " + statement)
 	}
@@ -82,6 +85,7 @@ func (resolver *Resolver) redefineIfPossible(ctx context.Context, group []Change
 	if err := resolver.redefine(ctx, group, choose); !errors.Is(err, stage.ErrRefused) {
 		return err
 	}
+
 	for _, only := range group {
 		err := resolver.redefine(ctx, group, func(c Change) features.Edits {
 			if c.sink.To != only.sink.To {
@@ -98,8 +102,8 @@ func (resolver *Resolver) redefineIfPossible(ctx context.Context, group []Change
 	return nil
 }
 
-// Unloaded returns changes with which Loosen knows some tables as the job's, although the run does not
-// load them. dropped means that the source has lost them.
+// Unloaded returns changes that tell Loosen which other tables belong to the job, although the run does
+// not load them. dropped means that the source has lost those tables.
 func (resolver *Resolver) Unloaded(sinks []plan.Sink, dropped bool) (changes []Change) {
 	for _, s := range sinks {
 		backend, _ := resolver.Catalog.Backend(s.To) // opening their root has reported the error
@@ -133,6 +137,7 @@ func (resolver *Resolver) Tighten(ctx context.Context, run runstate.Token, plans
 	if !slices.ContainsFunc(plans, func(p plan.Plan) bool { return p.Resolved.Tighten != nil }) {
 		return nil
 	}
+
 	var changes []Change
 	for _, p := range plans {
 		own, err := resolver.tightenings(ctx, run, p, replaced)
@@ -141,6 +146,7 @@ func (resolver *Resolver) Tighten(ctx context.Context, run runstate.Token, plans
 		}
 		changes = append(changes, own...)
 	}
+
 	for _, group := range byRoot(changes) {
 		err := resolver.redefineIfPossible(ctx, group, "the rows are loaded, but the table lacks its new definition", func(c Change) features.Edits {
 			c.tighten.Drop = nil // a view of such a column must not keep the table from its key
@@ -149,6 +155,7 @@ func (resolver *Resolver) Tighten(ctx context.Context, run runstate.Token, plans
 		if err != nil {
 			return err
 		}
+
 		err = resolver.redefineIfPossible(ctx, group, "the table keeps a column that its source has lost", func(c Change) features.Edits {
 			return features.Edits{Drop: c.tighten.Drop}
 		})
@@ -166,11 +173,13 @@ func (resolver *Resolver) tightenings(ctx context.Context, run runstate.Token, p
 	if err != nil {
 		return nil, err
 	}
+
 	for _, s := range p.RowSinks() {
 		backend, err := resolver.Catalog.Backend(s.To)
 		if err != nil {
 			return nil, err
 		}
+
 		c := Change{sink: s, columns: schema.Columns}
 		c.redefiner, _ = backend.Tables.(features.Redefiner)
 		edits, wanted := p.Resolved.Tighten[s.To]
@@ -179,6 +188,7 @@ func (resolver *Resolver) tightenings(ctx context.Context, run runstate.Token, p
 			edits = features.Edits{Drop: edits.Drop}
 			wanted = wanted && s.Mirrors()
 		}
+
 		if wanted && !edits.IsEmpty() {
 			manifests, err := (&history.Ledger{Scanner: resolver.Scanner}).Manifests(ctx, s)
 			if err != nil {
@@ -189,6 +199,7 @@ func (resolver *Resolver) tightenings(ctx context.Context, run runstate.Token, p
 				c.tighten = edits
 			}
 		}
+
 		changes = append(changes, c)
 	}
 	return changes, nil

@@ -129,12 +129,14 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 	if err != nil {
 		return r.Resolution, outcome.SourceFailure(err)
 	}
+
 	if r.rules, err = resolver.evolution(r.Plan); err != nil {
 		return r.Resolution, err
 	}
 	if resolver.Written != nil {
 		r.written = *resolver.Written
 	}
+
 	r.warnAboutPolicy()
 	if sampled := r.trySample(ctx); sampled != nil {
 		return sampled.Resolution, nil
@@ -183,6 +185,7 @@ func (r *resolution) checkDeclared(ctx context.Context) (err error) {
 	if err := checkChangelog(ctx, *p, r.Source, nil); err != nil {
 		return err
 	}
+
 	if p.AddColumns {
 		if err := r.describeTables(ctx); err != nil {
 			return err
@@ -191,6 +194,7 @@ func (r *resolution) checkDeclared(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
 	if p.Evolve && p.Source.Format != "ndjson" { // whose keys are optional anyway
 		r.allowAbsent(func(string) bool { return true })
 	}
@@ -217,17 +221,20 @@ func (r *resolution) infer(ctx context.Context) error {
 			r.rows = max(r.rows, c.Sample.Rows)
 		}
 	}
+
 	r.rules.fields = r.fieldRules()
 	now, err := r.wantedColumns(slices.Clone(found))
 	if err != nil {
 		return err
 	}
+
 	if err := r.describeTables(ctx); err != nil {
 		return err
 	}
 	if err := r.keepInferredTypes(ctx, now); err != nil {
 		return err
 	}
+
 	fromTable, err := r.chooseColumns(ctx, now, found)
 	if !fromTable {
 		unparsed := slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool {
@@ -238,6 +245,7 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	r.respellKeys()
 	if err := checkChangelog(ctx, *p, r.Source, found); err != nil {
 		return err
@@ -249,6 +257,7 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err := p.CheckPartitions(); err != nil {
 		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidPartitions)
 	}
+
 	if p.MayCopy(now) {
 		if p.Copied, err = r.Source.Copies(ctx); err != nil {
 			return outcome.SourceFailure(err)
@@ -264,6 +273,7 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 	if r.Plan.Resolved.Lenient, err = r.fixKeyTypes(ctx, now); err != nil {
 		return false, err
 	}
+
 	if r.rules.text && r.Plan.Select == "" {
 		r.keepNestedJSON(now)
 		if fromTable, err = r.tableColumns(ctx, now); err != nil {
@@ -276,6 +286,7 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 	if err := r.checkDateComparisons(now); err != nil {
 		return false, err
 	}
+
 	if !fromTable {
 		err = r.historyColumns(ctx, now)
 	}
@@ -290,6 +301,7 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 		r.findFallbacks(now)
 		r.widenProducts(ctx)
 	}
+
 	r.Plan.AddRowKind()
 	if err == nil && !fromTable {
 		err = r.fitNative(ctx)
@@ -312,10 +324,12 @@ func (resolver *Resolver) GuessColumns(ctx context.Context, spec plan.Plan, src 
 	if err != nil {
 		return nil, err
 	}
+
 	columns, err := src.Infer(ctx)
 	if err != nil {
 		return nil, outcome.SourceFailure(err)
 	}
+
 	k, err := resolver.evolution(spec)
 	logSampleWarnings(resolver.Log, spec, columns)
 	for i, c := range columns {

@@ -27,6 +27,7 @@ func (resolver *Resolver) checkRareColumns(spec plan.Plan, found []columnar.Colu
 	if len(rare) <= maxRareColumns || spec.Source.Detected.Off {
 		return nil
 	}
+
 	runs, err := resolver.runs(spec, false)
 	if err != nil {
 		return err
@@ -56,11 +57,13 @@ func (r *resolution) warnAboutTypes(now []columnar.Column, all bool) {
 		if isDeclared || isHarmless {
 			continue
 		}
+
 		if at := slices.IndexFunc(r.Plan.Columns, named(c.Name)); at >= 0 && !all && r.rules.text {
 			if chosen, err := plan.ParseColumn(r.Plan.Columns[at]); err == nil && chosen.Type.Kind != c.Type.Kind {
 				continue
 			}
 		}
+
 		unused := !lineage.Parse("", r.Plan.Select).Publishes(c.Name) && !r.Plan.Mentions(c.Name)
 		if all || !unused || c.Sample.EvenIfCopied { // the last is about whole records
 			doubtful = append(doubtful, c)
@@ -75,6 +78,7 @@ func (k evolution) restated(column columnar.Column, then columnar.Type) columnar
 	now := typeFor(column, then)
 	_, nowFixed := fixed(now)
 	_, thenFixed := fixed(then)
+
 	switch {
 	case now.Kind.IsNanos() && !then.Kind.IsNanos() && (!k.text || then.Kind == columnar.String):
 		now.Kind = now.Kind.Micros()

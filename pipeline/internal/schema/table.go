@@ -50,15 +50,18 @@ func (r *resolution) describeTables(ctx context.Context) error {
 		if err != nil || backend.Tables == nil {
 			continue // opening the sink reports the error
 		}
+
 		done := stall.Wait(ctx, "read the columns of destination", s.To)
 		t := &table{sink: s, tables: backend.Tables}
 		err = t.describe(ctx, r.Sinks.Localize(s.Place()))
 		done()
+
 		// A plan that can do without the table is still shown. Its run reports the error.
 		needsTable := p.AddColumns || p.Infer && r.rules.text && p.Select == ""
 		if err != nil && needsTable {
 			return outcome.DestinationFailure(s.To, err)
 		}
+
 		if p.Source.Format == "" { // for files, see distinguishTwins
 			t.exact = exactNames(t.definition, r.written)
 		}
@@ -69,6 +72,7 @@ func (r *resolution) describeTables(ctx context.Context) error {
 			r.tables = append(r.tables, t)
 		}
 	}
+
 	r.rules.follows = !r.rules.text && len(r.tables) > 0 && len(r.tables) == len(p.RowSinks())
 	assumeRenames(r)
 	return nil
@@ -126,11 +130,13 @@ func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (b
 		}
 		return false
 	})
+
 	if err := r.fitTables(ctx, now); err != nil {
 		return false, err
 	}
 	unsampled := r.unsampledKeys(now)
 	now = append(now, unsampled...)
+
 	for _, s := range p.RowSinks() {
 		backend, err := r.Catalog.Backend(s.To)
 		if err != nil {
@@ -143,12 +149,14 @@ func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (b
 		if len(columns) == 0 {
 			continue
 		}
+
 		p.Columns = evolution{}.fresh(columns...)
 		for _, c := range columns {
 			if r.readsLeniently(c.Type, backend) {
 				p.Resolved.Lenient = append(p.Resolved.Lenient, c.Name)
 			}
 		}
+
 		r.deferColumns(deferred)
 		r.warnAboutAbsent(ctx, now)
 		r.allowAbsent(func(name string) bool {
@@ -185,6 +193,7 @@ func (r *resolution) warnAboutAbsent(ctx context.Context, now []columnar.Column)
 	if !r.rules.untyped || r.rows == 0 || r.Plan.OnlyUpserts() {
 		return
 	}
+
 	recorded, _ := r.recordedColumns(ctx) // only a warning depends on them
 	var absent []string
 	for _, c := range recorded {
@@ -203,6 +212,7 @@ func (r *resolution) keepSelectedText(now []columnar.Column) {
 	if len(r.tables) < len(p.RowSinks()) {
 		return
 	}
+
 	for i, outputs := range p.Forwarded(now) {
 		isOther := func(t *table) bool {
 			return slices.ContainsFunc(outputs, func(name string) bool {
@@ -249,10 +259,13 @@ func (r *resolution) unsampledKeys(now []columnar.Column) (keys []columnar.Colum
 	}
 
 	t := r.tables[0]
+
+	// The indexes are shifted by one, because find returns -1 for a column that the table lacks.
 	read := make([]bool, len(t.columns)+1)
 	for _, c := range now {
 		read[t.find(c.Name)+1] = true
 	}
+
 	for i, c := range t.columns {
 		renamed := slices.ContainsFunc(p.Types, func(d runstate.Column) bool { return d.From == c.Name })
 		if !read[i+1] && !renamed && c.Nullable && !c.Default && c.Type.Kind != 0 {
@@ -271,6 +284,7 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 	} else if backend.Tables != nil || backend.Columns == nil {
 		return nil, nil
 	}
+
 	isStored := func(c columnar.Column) bool {
 		return !(s.Upserts() && isRowKind(c)) && (t.find(c.Name) >= 0 || t.change(c.Name) == nil)
 	}
@@ -278,6 +292,7 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 	if err != nil || stored == nil {
 		return nil, err
 	}
+
 	columns := stored // an empty source has the table's columns, since it can still replace its rows
 	if len(now) > 0 {
 		columns = slices.Clone(now)
@@ -288,6 +303,7 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 			}
 		}
 	}
+
 	// A table that is the only sink parses the text itself, so it accepts all that its server does.
 	p := r.Plan
 	byServer := len(p.Sinks) == 1 && p.Where == "" && p.Source.EffectiveOptions()["decimal"] != "," && !backend.TypedColumns
@@ -296,12 +312,14 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 		if len(now) > 0 {
 			sampled = now[i]
 		}
+
 		own, _ := t.inferredColumn(c.Name)
 		inferred := !backend.TypedColumns && t.infers(c.Name)
 		byServer := byServer && !inferred
 		if byServer {
 			r.warnAboutCodes(t, sampled, func(to columnar.Type) string { return "use " + p.TypeAdvice(format.TypeFlag(c.Name, to)) })
 		}
+
 		switch change := t.change(c.Name); {
 		case s.Upserts() && isRowKind(c):
 		case inferred && change == nil:
@@ -346,6 +364,7 @@ func (r *resolution) storedTypes(ctx context.Context, s plan.Sink, backend stage
 		defer stall.Wait(ctx, "read the columns of destination", s.To)()
 		return backend.Columns(ctx, r.Sinks.Localize(s.Place()), columns)
 	}
+
 	versioned := s.Upserts() && s.Records.VersionColumn != "" // a delete may lack its version; the sink checks the other rows
 	for i, c := range columns {
 		if at := t.find(c.Name); at >= 0 && t.columns[at].Type.Kind != 0 { // the sink reports the others

@@ -28,11 +28,12 @@ func (r *resolution) noteVerdict(v tablechange.Verdict) {
 	}
 }
 
-// adoptEdits takes over what a verdict says about the table's definition.
+// adoptEdits applies a verdict's edits of the table's definition to the change and the plan.
 func (f *fitting) adoptEdits(v tablechange.Verdict) error {
 	r := f.r
 	t := f.table
 	c := &f.change
+
 	c.loosen = v.Before
 	c.tighten = v.After
 	c.pending = v.Pending
@@ -41,6 +42,7 @@ func (f *fitting) adoptEdits(v tablechange.Verdict) error {
 	t.edited = v.Edited()
 	t.former = v.Former
 	t.retyped = append(t.retyped, v.Retyped...)
+
 	for _, name := range v.Misfits {
 		changed := v.Types[name]
 		now := changed.Source.Type
@@ -52,6 +54,7 @@ func (f *fitting) adoptEdits(v tablechange.Verdict) error {
 			r.requireExact(changed.Source, storedType(changed.From, changed.Stored))
 		}
 	}
+
 	if v.Replaces {
 		return r.adoptDefinition(t, c, v.NewKey)
 	}
@@ -59,11 +62,13 @@ func (f *fitting) adoptEdits(v tablechange.Verdict) error {
 	return nil
 }
 
-// adoptWidths takes over what a verdict says about narrow and nested columns.
+// adoptWidths records a verdict's outcome for the narrow and nested columns, and warns about the
+// columns that stay too narrow.
 func (f *fitting) adoptWidths(v tablechange.Verdict) {
 	r := f.r
 	c := &f.change
 	to := f.table.sink.To
+
 	var possible []string
 	for _, d := range f.narrow {
 		switch v.Widths[d.Column] {
@@ -85,6 +90,7 @@ func (f *fitting) adoptWidths(v tablechange.Verdict) {
 		advice.Warn(r.Log, advice.Textf("some values do not fit the table; %s widens its columns", advice.Flags("--on-schema-change evolve")),
 			"columns", outcome.Abbreviate(possible), "destination", to)
 	}
+
 	c.Widened = append(c.Widened, slices.DeleteFunc(f.grown, func(d Difference) bool { return slices.Contains(f.table.edited, d.Column) })...)
 }
 
@@ -93,17 +99,20 @@ func (f *fitting) refuse(ctx context.Context, v tablechange.Verdict) error {
 	r := f.r
 	t := f.table
 	c := &f.change
+
 	switch v.Refusal.Cause {
 	case tablechange.ServerRefuses:
 		return f.beforeRefusal
 	case tablechange.FixedType:
 		return r.cannotWiden(ctx, t, f.differences(v, v.Refusal.Columns), f.beforeRefusal.Error())
 	}
+
 	defer func() { r.Compared = append(r.Compared, *c) }() // for ExplainDrift
 	statements, err := r.tryAlter(ctx, t, c.Added)
 	if err != nil {
 		return err
 	}
+
 	if v.Refusal.Cause == tablechange.TooNarrow {
 		var reasons []string
 		for _, name := range v.Refusal.Columns {
@@ -111,6 +120,7 @@ func (f *fitting) refuse(ctx context.Context, v tablechange.Verdict) error {
 		}
 		return r.cannotWiden(ctx, t, f.narrowColumns(v.Refusal.Columns...), strings.Join(reasons, "; "))
 	}
+
 	related := v.Refusal.Cause == tablechange.NewColumns
 	if related && c.redefiner != nil {
 		c.unadded = statements
@@ -136,6 +146,7 @@ func (r *resolution) adoptDefinition(t *table, c *Change, newKey bool) error {
 	p := &r.Plan
 	p.Sinks = slices.Clone(p.Sinks)
 	s := &p.Sinks[slices.IndexFunc(p.Sinks, func(s plan.Sink) bool { return s.To == t.sink.To })]
+
 	if atomic, ok := t.redefiner.(features.CommitRedefiner); ok {
 		edits := c.tighten
 		edits.Relax = c.loosen.Relax
@@ -153,15 +164,18 @@ func (r *resolution) adoptDefinition(t *table, c *Change, newKey bool) error {
 		c.tighten = features.Edits{Convert: edits.Convert}
 		return nil
 	}
+
 	r.tightenAfterLoad(*s, c.tighten)
 	if !newKey || !s.Upserts() {
 		return nil
 	}
+
 	// Until the old rows are gone, the table may not be able to have the key that an upsert needs.
 	backend, err := r.Catalog.Backend(s.To)
 	if err != nil {
 		return err
 	}
+
 	r.recordShape(t.sink)
 	s.Shape = maps.Clone(s.Shape)
 	delete(s.Shape, "primary_key")

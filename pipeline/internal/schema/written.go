@@ -14,13 +14,15 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// recordWritten sets what the run hands on to the next, and compares it with what the previous one has.
+// recordWritten records in the plan what this run writes, for the next run to compare with. It also
+// checks whether a difference from the previous run makes the exported rows stale.
 func (r *resolution) recordWritten(ctx context.Context) (err error) {
 	p := &r.Plan
 	job := r.job()
 	if _, toTables := p.Records(); !toTables || r.rules.text || len(p.Columns) == 0 {
 		return nil
 	}
+
 	columns := slices.DeleteFunc(slices.Clone(p.OutputColumns()), func(c runstate.Column) bool { return slices.Contains(r.absent(), c.Name) })
 	now := &origin.Written{Source: r.sourceDigest, Key: r.createdKey, Types: map[string]string{}}
 	for _, c := range columns {
@@ -31,6 +33,7 @@ func (r *resolution) recordWritten(ctx context.Context) (err error) {
 			now.Added = append(now.Added, c.Name)
 		}
 	}
+
 	for _, t := range r.tables {
 		now.Former = append(now.Former, t.former...)
 		now.Retyped = append(now.Retyped, t.retyped...)
@@ -38,6 +41,7 @@ func (r *resolution) recordWritten(ctx context.Context) (err error) {
 	now.Revision = r.nextRevision(now.Types)
 	now.KeepsTypes = keepsTypes(r)
 	p.Resolved.Written = now
+
 	evidence := job.ChangedValues(p.Sinks, r.written, columns)
 	if src, ok := r.Source.(origin.Source); ok && job.Position == tablechange.Cursor && slices.ContainsFunc(p.Sinks, plan.Sink.Upserts) {
 		now.Origins, err = src.Origins(ctx)
@@ -46,6 +50,7 @@ func (r *resolution) recordWritten(ctx context.Context) (err error) {
 		}
 		evidence = cmp.Or(evidence, job.Migration(r.written, now.Origins))
 	}
+
 	r.noteVerdict(tablechange.Plan(tablechange.Input{Job: job, Evidence: evidence}))
 	return nil
 }
@@ -73,10 +78,12 @@ func WrittenBy(commit *runstate.State) *origin.Written {
 	if commit == nil {
 		return nil
 	}
+
 	p, _ := plan.Decode(commit.Begun.Plan) // an unreadable plan has no columns
 	if p.Resolved.Written != nil || len(p.Columns) == 0 {
 		return p.Resolved.Written
 	}
+
 	w := &origin.Written{Types: map[string]string{}}
 	for _, c := range p.OutputColumns() {
 		if p.Source.Format == "" && slices.Contains(p.Resolved.Optional, c.Name) {

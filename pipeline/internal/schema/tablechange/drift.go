@@ -34,6 +34,7 @@ type driftFinder struct {
 func findDrift(in Input) drift {
 	f := &driftFinder{Input: in, drift: drift{types: map[string]TypeChange{}}}
 	t := in.Table
+
 	present := make([]bool, len(t.Columns))
 	for _, c := range in.Source {
 		if c.Name == stage.RowKind && !t.Sink.Appends() {
@@ -46,11 +47,13 @@ func findDrift(in Input) drift {
 		}
 		f.compareNullability(at, c)
 	}
+
 	for i, own := range t.Columns {
 		if !present[i] {
 			f.addUnwritten(own)
 		}
 	}
+
 	f.compareKey(present)
 	return f.drift
 }
@@ -62,6 +65,7 @@ func (f *driftFinder) compareType(at int, c columnar.Column) {
 	if fit.Wanted == "" || slices.Contains(f.Grown, c.Name) || usersChoice || f.isBlocked(c) {
 		return
 	}
+
 	own := f.Table.Columns[at]
 	f.other = append(f.other, c.Name)
 	f.types[c.Name] = TypeChange{From: own.Declared, To: fit.Wanted, Stored: own.Type, Source: c}
@@ -82,6 +86,7 @@ func (f *driftFinder) compareNullability(at int, c columnar.Column) {
 	if !t.created() || !f.Job.fromTable || t.Sink.Appends() {
 		return
 	}
+
 	required := c.Required || slices.Contains(t.NotNull, c.Name) || slices.Contains(t.Key, c.Name)
 	switch nullable := at < 0 || t.Columns[at].Nullable; {
 	case required && nullable:
@@ -114,6 +119,7 @@ func (f *driftFinder) compareKey(present []bool) {
 			usersKey = usersKey || usersColumn
 		}
 	}
+
 	is := func(key []string) bool { return maps.Equal(own, f.namesIn(key)) }
 	wanted := f.Table.Key
 	addedToKeyless := len(wanted) == 0 && !is(f.Written.Key)

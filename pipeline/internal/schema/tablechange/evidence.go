@@ -19,11 +19,13 @@ func (j Job) ChangedValues(sinks []plan.Sink, before origin.Written, columns []r
 	if j.Position != Cursor || before.Types == nil || !slices.ContainsFunc(sinks, plan.Sink.Upserts) {
 		return ""
 	}
+
 	for _, c := range columns {
 		was, known := before.Types[c.Name]
 		if !known {
 			return "column " + c.Name + " is new"
 		}
+
 		from, _ := columnar.ParseType(was) // an invalid type is not a number
 		to, _ := columnar.ParseType(c.Type)
 		// An interrupted run may have set the column aside, after which the table shows no difference.

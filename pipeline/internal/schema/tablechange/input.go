@@ -110,6 +110,7 @@ func JobOf(p plan.Plan, copies bool) Job {
 		onlyUpserts: p.OnlyUpserts(),
 	}
 	j.shortcuts = ShortcutsOf(p)
+
 	switch {
 	case p.Follow:
 		j.Policy = Follow
@@ -118,6 +119,7 @@ func JobOf(p plan.Plan, copies bool) Job {
 	case p.AddColumns:
 		j.Policy = Add
 	}
+
 	switch {
 	case p.CapturesChanges():
 		j.Position = Log

@@ -33,6 +33,7 @@ import (
 func Plan(in Input) Verdict {
 	p := &planner{Input: in}
 	p.deferWidenings()
+
 	rules := []func() Refusal{p.continueColumns, p.renameColumns, p.redefine, p.addColumns, p.fillColumns, p.widenColumns, p.relaxColumns}
 	for _, rule := range rules {
 		p.Refusal = rule()
@@ -41,6 +42,7 @@ func Plan(in Input) Verdict {
 			return p.Verdict
 		}
 	}
+
 	if p.altersTable() {
 		p.Action = Alter
 	}
@@ -64,6 +66,7 @@ func (p *planner) repairRows(reason string) {
 	if reason == "" || p.Job.Position == NoPosition || replacesRows {
 		return
 	}
+
 	p.Stale = reason
 	switch {
 	case p.Job.MayCopy():
@@ -105,10 +108,12 @@ func (p *planner) redefine() (refusal Refusal) {
 	if p.Table.Fit == nil || p.Source == nil {
 		return refusal
 	}
+
 	d := findDrift(p.Input)
 	p.Types = d.types
 	p.Former = d.former
 	p.NewKey = d.addKey != nil
+
 	switch {
 	case p.Job.Policy != Follow:
 		refusal = p.loadWhatFits(d)
@@ -117,6 +122,7 @@ func (p *planner) redefine() (refusal Refusal) {
 	default:
 		refusal = p.holdOldAndNewRows(d)
 	}
+
 	if refusal.Cause != None || !p.Refused.Before || p.BeforeIsOptional {
 		return refusal
 	}
@@ -133,17 +139,20 @@ func (p *planner) loadWhatFits(d drift) Refusal {
 	if lacked != "" && p.Table.Sink.Upserts() {
 		return lacksKeyColumn(lacked)
 	}
+
 	if p.Job.Policy == Evolve {
 		p.Before.Widen = slices.Concat(d.longer, p.typedWhileEmpty(d))
 		p.BeforeIsOptional = true
 		p.Redefined = p.Before.Widen
 	}
+
 	p.Pending = features.Edits{Widen: without(d.unfit, p.Before.Widen), DropKey: d.dropKey}
 	if lacked == "" {
 		p.Pending.AddKey = d.addKey
 	} else { // the table's rows have no value for that key
 		p.Pending.Relax = d.strict
 	}
+
 	p.Misfits = p.Pending.Widen
 	for _, name := range d.unfit {
 		if IsRetyped(p.Written, d.types[name].Source) {
@@ -187,6 +196,7 @@ func (p *planner) loosen(d drift) features.Edits {
 func (p *planner) takeDefinition(d drift) {
 	convert := slices.Concat(d.other, d.addKey) // a key may need another type than other columns
 	slices.Sort(convert)
+
 	p.Before = p.loosen(d)
 	p.Redefined = d.other
 	p.Replaces = true
@@ -205,6 +215,7 @@ func (p *planner) holdOldAndNewRows(d drift) Refusal {
 			return refusal
 		}
 	}
+
 	p.Before = p.loosen(d)
 	p.Redefined = p.Before.Widen
 	for _, name := range without(d.unfit, d.longer) {
@@ -215,6 +226,7 @@ func (p *planner) holdOldAndNewRows(d drift) Refusal {
 			p.Stale = cmp.Or(p.Stale, fmt.Sprintf("column %s is now %s, but its destination has %s", name, t.To, t.From))
 		}
 	}
+
 	if d.dropKey || d.addKey != nil {
 		p.Before.DropKey = false
 		p.Pending = features.Edits{DropKey: d.dropKey, AddKey: d.addKey}
@@ -223,6 +235,7 @@ func (p *planner) holdOldAndNewRows(d drift) Refusal {
 			p.Stale = cmp.Or(p.Stale, "its key differs from its destination's")
 		}
 	}
+
 	if p.Job.setsAside(sink) {
 		p.Before.Widen = without(p.Before.Widen, d.fixed)
 		p.Before.SetAside = d.fixed
@@ -240,8 +253,9 @@ func (p *planner) holdOldAndNewRows(d drift) Refusal {
 	return Refusal{}
 }
 
-// dropFromMirror removes the columns that the source has lost, whose values may be the reason for that. If
-// other destinations keep them as NULL, the mirror would go on receiving them, so all start over.
+// dropFromMirror removes the columns that the source has lost, since the source may have dropped them
+// to get rid of their values. If other destinations keep them as NULL, the mirror would go on receiving
+// them, so all destinations are copied again.
 func (p *planner) dropFromMirror(d drift) {
 	switch {
 	case p.Job.DropsAtOnce():
@@ -267,6 +281,7 @@ func (p *planner) checkKey(d drift) Refusal {
 			return Refusal{Cause: UnmatchedKey, Detail: fmt.Sprintf("the key column %s is now %s, but the table has %s", name, t.To, t.From)}
 		}
 	}
+
 	if d.dropKey && records.WholeRows { // unlike a SQL table, it would accept any key
 		return Refusal{Cause: OtherIdentifiers}
 	}

@@ -33,7 +33,9 @@ func (c *compiler) arithmetic(e *sqlparse.Expr, op sqlparse.Op, a, b value) valu
 	if HasDate(a.Type) || HasDate(b.Type) {
 		return c.dateArithmetic(e, a, b)
 	}
-	if a, b = c.numbers(e, a, b); anyInvalid(a, b) {
+
+	a, b = c.numbers(e, a, b)
+	if anyInvalid(a, b) {
 		return value{}
 	}
 	if op == "//" && (!isInteger(a.Type) || !isInteger(b.Type)) {
@@ -47,13 +49,16 @@ func (c *compiler) arithmetic(e *sqlparse.Expr, op sqlparse.Op, a, b value) valu
 		operate := floatOperations[op]
 		return c.strict(e, t, []value{c.toFloat(e, a, t), c.toFloat(e, b, t)}, rowwise(func(r *row) { r.putFloat(operate(r.float(0), r.float(1))) }))
 	}
-	t, operate := exactType(op, a.Type, b.Type), exactOperations[op]
+
+	t := exactType(op, a.Type, b.Type)
 	if op == "*" && t.Kind == columnar.Decimal && c.hasWideFactor(e) {
 		t.Precision = columnar.MaxPrecision
 	}
-	if t.Scale > t.Precision || op == "%" && max(wholeDigits(a.Type), wholeDigits(b.Type))+t.Scale > columnar.MaxPrecision {
+	remainderOverflows := op == "%" && max(wholeDigits(a.Type), wholeDigits(b.Type))+t.Scale > columnar.MaxPrecision
+	if t.Scale > t.Precision || remainderOverflows {
 		return c.fail(e, "%.80s needs more than %d digits; round an operand, or CAST it to DOUBLE", e, columnar.MaxPrecision)
 	}
+	operate := exactOperations[op]
 	if op != "*" {
 		operate = atScale(a.Type.Scale, b.Type.Scale, operate)
 	}
@@ -96,7 +101,8 @@ func dividing(operate operation) operation {
 
 // exactType returns the type of an operation on integers and decimals.
 func exactType(op sqlparse.Op, a, b columnar.Type) columnar.Type {
-	whole, scale := max(wholeDigits(a), wholeDigits(b)), max(a.Scale, b.Scale)
+	whole := max(wholeDigits(a), wholeDigits(b))
+	scale := max(a.Scale, b.Scale)
 	switch {
 	case isInteger(a) && isInteger(b):
 		t := integerType(a, b)
@@ -152,14 +158,15 @@ var unknownNumber = decimalType(columnar.MaxPrecision, 9)
 
 // number checks that the argument arg of e is a number. other is the other operand, if there is one.
 func (c *compiler) number(e, arg *sqlparse.Expr, v, other value) value {
+	isKnownNull := v.isNull() && !v.unbound
 	switch {
 	case v.invalid() || isNumber(v.Type):
 		return v
 	case !v.untyped:
 		return c.wrongType(e, arg, v, "a number")
-	case v.isNull() && !v.unbound && isNumber(other.Type), isFloat(other.Type):
+	case isKnownNull && isNumber(other.Type), isFloat(other.Type):
 		return c.parse(e, v, other.Type)
-	case v.constant != nil && (isInteger(other.Type) || v.isNull() && !v.unbound):
+	case isKnownNull, v.constant != nil && isInteger(other.Type):
 		return c.parse(e, v, bigintType)
 	}
 	c.differs(arg, "DuckDB reads %.80s as a DOUBLE", arg)
@@ -179,10 +186,13 @@ func (c *compiler) wrongType(e, arg *sqlparse.Expr, v value, want string) value 
 }
 
 func (c *compiler) negative(e *sqlparse.Expr, v value) value {
-	if v = c.number(e, e.Args[0], v, value{}); isFloat(v.Type) {
-		return c.strict(e, v.Type, []value{v}, rowwise(func(r *row) { r.putFloat(-r.float(0)) }))
-	} else if v.invalid() {
+	v = c.number(e, e.Args[0], v, value{})
+	if v.invalid() {
 		return v
+	}
+
+	if isFloat(v.Type) {
+		return c.strict(e, v.Type, []value{v}, rowwise(func(r *row) { r.putFloat(-r.float(0)) }))
 	}
 	return c.mapExact(e, v.Type, v, func(x int128) (int128, bool) { return x.Neg(), true })
 }
@@ -207,15 +217,21 @@ func (c *compiler) quotientOr(e *sqlparse.Expr, t columnar.Type, try bool) (_ va
 
 // roundedQuotientOr is quotientOr for round(a / b, digits).
 func (c *compiler) roundedQuotientOr(e *sqlparse.Expr, t columnar.Type) value {
-	if e.Op == sqlparse.Call && e.Text == "round" && len(e.Args) == 2 && e.Args[0].Op == "/" && t.Kind == columnar.Decimal {
-		trial := newCompiler(c.Scope)
-		if digits, ok := trial.constantInteger(e.Args[1], trial.operand(e.Args[1])); ok && 0 <= digits && digits <= columnar.MaxPrecision {
-			v, exact := c.quotientOr(e.Args[0], decimalType(columnar.MaxPrecision, int(digits)), false)
-			if !exact && !v.invalid() {
-				v = round(c, e, []value{v, c.integer(e, e.Args[1], c.operand(e.Args[1]))})
-			}
-			return v
-		}
+	roundsQuotient := e.Op == sqlparse.Call && e.Text == "round" && len(e.Args) == 2 && e.Args[0].Op == "/"
+	if !roundsQuotient || t.Kind != columnar.Decimal {
+		return c.value(e)
 	}
-	return c.value(e)
+
+	// A separate compiler keeps an invalid argument from being reported twice.
+	trial := newCompiler(c.Scope)
+	digits, ok := trial.constantInteger(e.Args[1], trial.operand(e.Args[1]))
+	if !ok || digits < 0 || digits > columnar.MaxPrecision {
+		return c.value(e)
+	}
+
+	v, exact := c.quotientOr(e.Args[0], decimalType(columnar.MaxPrecision, int(digits)), false)
+	if !exact && !v.invalid() {
+		v = round(c, e, []value{v, c.integer(e, e.Args[1], c.operand(e.Args[1]))})
+	}
+	return v
 }

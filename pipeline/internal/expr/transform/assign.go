@@ -114,7 +114,8 @@ func refuseInexact(r *row) {
 	digits := 15
 	bits := 64
 	if r.types[0].Kind == columnar.Float32 {
-		digits, bits = 6, 32
+		digits = 6
+		bits = 32
 	}
 	var buf [32]byte
 	text := strconv.AppendFloat(buf[:0], math.Abs(x), 'e', -1, bits)

@@ -101,11 +101,14 @@ func (c *boundsCompiler) comparison(outcome [3]byte, left, right *sqlparse.Expr)
 	}
 	column := c.plainColumn(left)
 	operand := c.listElement(right, column)
-	if c.mayFail || operand.constant == nil || operand.unbound || operand.isNull() || !operand.Type.Equal(column.Type) {
+	isComparable := operand.isKnownConstant() && operand.Type.Equal(column.Type)
+	if c.mayFail || !isComparable {
 		c.mayFail = true
 		return either
 	}
-	order, at := ordering(column.Type), sqlparse.Lookup(c.names, left.Text)
+
+	order := ordering(column.Type)
+	at := sqlparse.Lookup(c.names, left.Text)
 	return func(bounds *columnar.Batch) (p possible) {
 		v := &bounds.Columns[at]
 		if v.Nulls > 0 {

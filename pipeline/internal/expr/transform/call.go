@@ -72,7 +72,8 @@ func (c *compiler) integer(e, arg *sqlparse.Expr, v value) value {
 
 // constantInteger returns an argument that decides the type of the result.
 func (c *compiler) constantInteger(arg *sqlparse.Expr, v value) (int64, bool) {
-	if v = c.integer(arg, arg, v); !c.isFixed(arg, v) {
+	v = c.integer(arg, arg, v)
+	if !c.isFixed(arg, v) {
 		return 0, false
 	}
 	return v.constant.Columns[0].I64[0], true
@@ -80,11 +81,15 @@ func (c *compiler) constantInteger(arg *sqlparse.Expr, v value) (int64, bool) {
 
 // isFixed checks that an argument is a constant that is the same in every run.
 func (c *compiler) isFixed(arg *sqlparse.Expr, v value) bool {
-	if !v.invalid() && (v.constant == nil || v.isNull() || len(sqlparse.Variables(arg.String())) > 0) {
+	if v.invalid() {
+		return false
+	}
+
+	if v.constant == nil || v.isNull() || len(sqlparse.Variables(arg.String())) > 0 {
 		c.fail(arg, "%.80s must be a literal without variables", arg)
 		return false
 	}
-	return !v.invalid()
+	return true
 }
 
 func (f *function) signature() string {

@@ -69,7 +69,9 @@ func (c *compiler) cast(e *sqlparse.Expr, v value, to columnar.Column, try bool)
 	if v.isNull() && v.untyped {
 		v = null(to.Type)
 	}
-	if from := v.Type; HasDate(from) && HasDate(to.Type) && from.Kind.IsNanos() != to.Type.Kind.IsNanos() && (from.Kind == columnar.Date || to.Type.Kind == columnar.Date) {
+	from := v.Type
+	changesNanos := HasDate(from) && HasDate(to.Type) && from.Kind.IsNanos() != to.Type.Kind.IsNanos()
+	if changesNanos && (from.Kind == columnar.Date || to.Type.Kind == columnar.Date) {
 		micros := columnar.Column{Type: columnar.Type{Kind: columnar.Timestamp}, Cast: to.Cast} // there is no direct cast
 		return c.cast(e, c.cast(e, v, micros, try), to, try)
 	}

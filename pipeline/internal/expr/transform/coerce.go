@@ -64,7 +64,7 @@ func commonType(a, b columnar.Type) columnar.Type {
 // retype parses a string literal as t or, failing that, as a related type, so that '2026-01-01' can
 // stand for a timestamp. It returns other values unchanged.
 func (c *compiler) retype(e *sqlparse.Expr, v value, t columnar.Type) value {
-	if !v.untyped || v.constant == nil || v.unbound || v.isNull() {
+	if !v.untyped || !v.isKnownConstant() {
 		return v
 	}
 	candidates := []columnar.Type{t}
@@ -91,13 +91,17 @@ func (c *compiler) adapt(e *sqlparse.Expr, v, other value) value {
 	if other.untyped || other.invalid() || isText(t) && isText(v.Type) {
 		return v
 	}
-	if v = c.retype(e, v, t); v.untyped {
+
+	v = c.retype(e, v, t)
+	if v.untyped {
 		if v.constant == nil && isExact(t) { // the column may hold numbers that t does not
 			t = columnar.Type{Kind: columnar.Decimal, Precision: columnar.MaxPrecision, Scale: columnar.Narrow}
 		}
 		return c.parse(e, v, t)
 	}
-	if v.constant != nil && (isExact(v.Type) && isNumber(t) || HasDate(v.Type) && HasDate(t)) {
+
+	mayFit := isExact(v.Type) && isNumber(t) || HasDate(v.Type) && HasDate(t)
+	if v.constant != nil && mayFit {
 		if fitted := tryConvert(v, t); !fitted.invalid() {
 			return fitted
 		}
@@ -117,7 +121,8 @@ func (c *compiler) widenRange(e *sqlparse.Expr, v, other value) value {
 // unify converts the operands of a comparison to one type.
 func (c *compiler) unify(e *sqlparse.Expr, a, b value) (_, _ value, ok bool) {
 	b = c.adapt(e, b, a)
-	if a = c.adapt(e, a, b); a.invalid() || b.invalid() {
+	a = c.adapt(e, a, b)
+	if a.invalid() || b.invalid() {
 		return a, b, false
 	}
 	a, b = c.widenRange(e, a, b), c.widenRange(e, b, a)

@@ -21,9 +21,17 @@ func (c *compiler) column(e *sqlparse.Expr) value {
 	case i < 0:
 		return c.fail(e, "unknown column %.80q; the columns are %.300s%s", e.Text, strings.Join(c.names, ", "), decode.DidYouMean(e.Text, c.names))
 	}
-	e.Text, c.reads = c.names[i], append(c.reads, i)
+
+	e.Text = c.names[i]
+	c.reads = append(c.reads, i)
+
 	trait := c.Traits[e.Text]
-	v := value{Column: c.Columns[i], untyped: c.Untyped[e.Text] || trait == Numeral, trait: trait, eval: func(f *frame) *columnar.Vector { return &f.Columns[i] }}
+	v := value{
+		Column:  c.Columns[i],
+		untyped: c.Untyped[e.Text] || trait == Numeral,
+		trait:   trait,
+		eval:    func(f *frame) *columnar.Vector { return &f.Columns[i] },
+	}
 	if trait == Fallback {
 		v.fallback = fallbackOf(e.Text, e, v.Type)
 	}
@@ -75,7 +83,8 @@ func (c *compiler) field(e *sqlparse.Expr) value {
 				at++
 			}
 		}
-		out.Valid, out.Nulls = valid, out.Nulls+structs.Nulls
+		out.Valid = valid
+		out.Nulls += structs.Nulls
 		return &out
 	}}
 }

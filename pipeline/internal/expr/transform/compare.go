@@ -57,7 +57,8 @@ func ordering(t columnar.Type) func(x, y cell) int {
 
 func (c *compiler) compare(e *sqlparse.Expr, op sqlparse.Op, a, b value) predicate {
 	given := []value{c.asNumeral(e, a, b), c.asNumeral(e, b, a)}
-	ordered, outcome := op != "=" && op != "<>", outcomes[op]
+	ordered := op != "=" && op != "<>"
+	outcome := outcomes[op]
 	if ordered && (c.refuseTextOrder(e, given[0], given[1]) || c.refuseTextOrder(e, given[1], given[0])) {
 		return nil
 	}
@@ -101,7 +102,9 @@ func (c *compiler) refuseTextOrder(e *sqlparse.Expr, v, other value) bool {
 	if !isText(v.Type) || v.untyped || !isScalar {
 		return false
 	}
-	t, otherForms := other.Type, ""
+
+	t := other.Type
+	otherForms := ""
 	if isExact(t) {
 		t = unknownNumber
 	} else if HasDate(t) {

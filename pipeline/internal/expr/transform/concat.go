@@ -30,7 +30,8 @@ func (c *compiler) joinPresent(e *sqlparse.Expr, args []value) value {
 	parts := make([]cell, len(args)-1)
 	var separator *columnar.Vector
 	first := args[0]
-	first.constant, first.eval = nil, func(f *frame) *columnar.Vector {
+	first.constant = nil
+	first.eval = func(f *frame) *columnar.Vector {
 		separator = args[0].eval(f)
 		for i, arg := range args[1:] {
 			parts[i] = cell{arg.eval(f), f.Batch, 0}
@@ -40,14 +41,16 @@ func (c *compiler) joinPresent(e *sqlparse.Expr, args []value) value {
 	return c.fold(e, c.strict(e, stringType, []value{first}, func(r *row) {
 		r.at = 0
 		for row, wanted := range separator.Valid {
-			data, joined := r.Data, false
+			data := r.Data
+			joined := false
 			for i := range parts {
 				part := &parts[i]
 				if wanted&part.Valid[row] != 0 {
 					if joined {
 						data = append(data, r.text(0)...)
 					}
-					data, joined = append(data, part.bytes()...), true
+					data = append(data, part.bytes()...)
+					joined = true
 				}
 				part.at += int(part.Valid[row])
 			}
@@ -106,7 +109,8 @@ func appendDuckDBText(dst, text []byte, t columnar.Type) []byte {
 }
 
 func appendFloat(dst []byte, x float64, t columnar.Type) []byte {
-	bits, size := 64, math.Abs(x)
+	bits := 64
+	size := math.Abs(x)
 	small, large := 1e-4, 1e16
 	if t.Kind == columnar.Float32 {
 		bits = 32

@@ -30,7 +30,8 @@ func (c *compiler) choose(e *sqlparse.Expr, branches, order []value, decide choo
 		if result.untyped && v.trait == Numeral {
 			result.trait = Numeral
 		}
-		if branches[i] = c.coerce(e, v, t); branches[i].invalid() {
+		branches[i] = c.coerce(e, v, t)
+		if branches[i].invalid() {
 			return value{}
 		}
 	}
@@ -39,7 +40,8 @@ func (c *compiler) choose(e *sqlparse.Expr, branches, order []value, decide choo
 	var indexes []int32
 	vectors := make([]*columnar.Vector, len(branches))
 	result.eval = func(f *frame) *columnar.Vector {
-		chosen, indexes = repeat(chosen, []int{undecided}, f.Rows), resize(indexes, f.Rows)
+		chosen = repeat(chosen, []int{undecided}, f.Rows)
+		indexes = resize(indexes, f.Rows)
 		decide(f, branches, vectors, chosen)
 		all.Reset(t)
 		out.Valid = repeat(out.Valid, []byte{0}, f.Rows)
@@ -48,7 +50,8 @@ func (c *compiler) choose(e *sqlparse.Expr, branches, order []value, decide choo
 			appendValues(&all, v)
 			for row, valid := range v.Valid {
 				if chosen[row] == i {
-					out.Valid[row], indexes[row] = valid, at
+					out.Valid[row] = valid
+					indexes[row] = at
 				}
 				at += int32(valid)
 			}
@@ -66,8 +69,10 @@ func (c *compiler) choose(e *sqlparse.Expr, branches, order []value, decide choo
 }
 
 func appendValues(dst, src *columnar.Vector) {
-	dst.Bool, dst.Str = append(dst.Bool, src.Bool...), append(dst.Str, src.Str...)
-	dst.F32, dst.F64 = append(dst.F32, src.F32...), append(dst.F64, src.F64...)
+	dst.Bool = append(dst.Bool, src.Bool...)
+	dst.Str = append(dst.Str, src.Str...)
+	dst.F32 = append(dst.F32, src.F32...)
+	dst.F64 = append(dst.F64, src.F64...)
 	dst.I32 = append(dst.I32, src.I32...)
 	dst.I64 = append(dst.I64, src.I64...)
 	dst.I128 = append(dst.I128, src.I128...)
@@ -75,16 +80,16 @@ func appendValues(dst, src *columnar.Vector) {
 
 // resultType returns the type that holds all values, or reports that there is none.
 func (c *compiler) resultType(e *sqlparse.Expr, values []value) columnar.Type {
-	so := values[0]
+	combined := values[0]
 	for _, v := range values[1:] {
-		a, b := fitInteger(so, v).Type, fitInteger(v, so).Type
+		a, b := fitInteger(combined, v).Type, fitInteger(v, combined).Type
 		t := commonType(a, b)
 		switch {
-		case so.untyped || v.untyped:
-			if so.untyped {
-				so = v
+		case combined.untyped || v.untyped:
+			if combined.untyped {
+				combined = v
 			}
-			so.flexible = false
+			combined.flexible = false
 			continue
 		case isInteger(a) && isInteger(b):
 			t = integerType(a, b)
@@ -94,16 +99,16 @@ func (c *compiler) resultType(e *sqlparse.Expr, values []value) columnar.Type {
 			c.fail(e, "cannot mix %.80s and %.80s; add a CAST", sqlparse.TypeName(a), sqlparse.TypeName(b))
 			return t
 		}
-		so = value{Column: columnar.Column{Type: t}}
+		combined = value{Column: columnar.Column{Type: t}}
 	}
 	switch {
-	case so.Type.Kind.Nested():
+	case combined.Type.Kind.Nested():
 		c.fail(e, "cannot choose between lists or structs; select their fields")
 		return columnar.Type{}
-	case isExact(so.Type) && slices.ContainsFunc(values, func(v value) bool { return v.untyped && v.constant == nil }):
+	case isExact(combined.Type) && slices.ContainsFunc(values, func(v value) bool { return v.untyped && v.constant == nil }):
 		return unknownNumber
 	}
-	return so.Type
+	return combined.Type
 }
 
 // coerce converts a branch to the type of the result.
@@ -121,17 +126,20 @@ func (c *compiler) coerce(e *sqlparse.Expr, v value, t columnar.Type) value {
 }
 
 func (c *compiler) caseOf(e *sqlparse.Expr) value {
-	args, scoped := e.Args, func(p predicate) predicate { return p }
+	args := e.Args
+	scoped := func(p predicate) predicate { return p }
 	condition := c.predicate
 	if e.Op == sqlparse.SimpleCase {
 		var v value
 		v, scoped = share(c.value(args[0]))
-		args, condition = args[1:], func(arg *sqlparse.Expr) predicate { return c.compare(arg, "=", v, c.value(arg)) }
+		args = args[1:]
+		condition = func(arg *sqlparse.Expr) predicate { return c.compare(arg, "=", v, c.value(arg)) }
 	}
 	var conditions []predicate
 	var branches []value
 	for ; len(args) > 1; args = args[2:] {
-		conditions, branches = append(conditions, condition(args[0])), append(branches, c.operand(args[1]))
+		conditions = append(conditions, condition(args[0]))
+		branches = append(branches, c.operand(args[1]))
 	}
 	conditions[0] = scoped(conditions[0])
 	return c.branch(e, conditions, branches, c.operand(args[0]))
@@ -205,7 +213,8 @@ func extreme(sign int) implementation {
 				x := cell{vectors[i], f.Batch, 0}
 				for row, valid := range x.Valid {
 					if valid != 0 && (chosen[row] == undecided || beats(f, row, x)) {
-						chosen[row], best[row] = i, x
+						chosen[row] = i
+						best[row] = x
 					}
 					x.at += int(valid)
 				}

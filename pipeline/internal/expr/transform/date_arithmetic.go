@@ -61,7 +61,8 @@ func (c *compiler) addInterval(e, when, interval *sqlparse.Expr) value {
 		x := r.integer(0)
 		shift, ok := u.shift(floorDiv(x, perMicro), columnar.Int128Of(r.integer(1)))
 		shift, fits := multiply(shift, columnar.Int128Of(perMicro))
-		if sum, _ := add(shift, columnar.Int128Of(x)); ok && fits && sum == columnar.Int128Of(int64(sum.Lo)) {
+		sum, _ := add(shift, columnar.Int128Of(x))
+		if ok && fits && sum == columnar.Int128Of(int64(sum.Lo)) {
 			r.putInteger(int64(sum.Lo))
 		} else {
 			r.overflow()
@@ -108,17 +109,21 @@ func (c *compiler) interval(e *sqlparse.Expr) (times value, u unit) {
 	if e.Args[0].Op == sqlparse.String {
 		words = strings.Fields(amount.text())
 	}
-	for valid := len(words) > 0 && len(words)%2 == 0; valid; words = words[2:] {
-		if len(words) == 0 {
-			return once, u
-		}
+
+	valid := len(words) > 0 && len(words)%2 == 0
+	for ; valid && len(words) > 0; words = words[2:] {
 		n, err := strconv.ParseInt(words[0], 10, 32)
 		name, ok := byName(c, e, words[1], units)
 		if !ok {
 			return value{}, u
 		}
-		valid = err == nil && math.Abs(float64(n)*float64(units[name].micros)+float64(u.micros)) < 1<<62
+
+		fits := math.Abs(float64(n)*float64(units[name].micros)+float64(u.micros)) < 1<<62
+		valid = err == nil && fits
 		u = unit{u.months + n*units[name].months, u.micros + n*units[name].micros}
+	}
+	if valid {
+		return once, u
 	}
 	return c.fail(e, "an INTERVAL needs whole numbers and units, as in INTERVAL 1 DAY or INTERVAL '1 hour 30 minutes'"), u
 }

@@ -105,9 +105,11 @@ func toDate(c *compiler, e *sqlparse.Expr, args []value) value {
 // part returns the function for a part of its last argument.
 func part(name string) implementation {
 	return func(c *compiler, e *sqlparse.Expr, args []value) value {
-		last, of := len(args)-1, parts[name]
+		last := len(args) - 1
+		of := parts[name] // nil for epoch
 		v := c.micros(e, args[last])
-		if name != "hour" && name != "minute" && name != "second" && of != nil {
+		acceptsTime := name == "hour" || name == "minute" || name == "second" || of == nil
+		if !acceptsTime {
 			v = c.timestamp(e, e.Args[last], v)
 		}
 		if of == nil {
@@ -165,7 +167,8 @@ func timeBucket(c *compiler, e *sqlparse.Expr, args []value) value {
 		return value{}
 	}
 	length := float64(n) * float64(u.months*31*microsPerDay+u.micros)
-	if length <= 0 || length > columnar.MaxTimestamp || u.months != 0 && u.micros != 0 {
+	isMixed := u.months != 0 && u.micros != 0
+	if length <= 0 || length > columnar.MaxTimestamp || isMixed {
 		return c.fail(e.Args[0], "the width of a bucket must be positive, and either months or a shorter unit")
 	}
 	const originMonths, originMicros = 2000 * 12, 10959 * microsPerDay

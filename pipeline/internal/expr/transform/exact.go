@@ -127,11 +127,16 @@ func (c *compiler) toFloat(e *sqlparse.Expr, v value, t columnar.Type) value {
 	if v.Type.Scale == 0 || v.invalid() {
 		return c.convert(e, v, t)
 	}
-	narrow, exact := func(x float64) float64 { return x }, uint64(1)<<53
+
+	narrow := func(x float64) float64 { return x }
+	exact := uint64(1) << 53 // the float holds every integer up to this
 	if t.Kind == columnar.Float32 {
-		narrow, exact = func(x float64) float64 { return float64(float32(x)) }, 1<<24
+		narrow = func(x float64) float64 { return float64(float32(x)) }
+		exact = 1 << 24
 	}
-	power, divisor := powersOfTen()[v.Type.Scale], narrow(math.Pow10(v.Type.Scale))
+
+	power := powersOfTen()[v.Type.Scale]
+	divisor := narrow(math.Pow10(v.Type.Scale))
 	var buffer []int128
 	return c.strict(e, t, []value{v}, func(r *row) {
 		for _, x := range unscaled(&buffer, r.args[0], v.Type) {

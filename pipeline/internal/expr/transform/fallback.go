@@ -49,7 +49,8 @@ func castAdvice(text string, t columnar.Type) string {
 
 // advice says how to compare values that look like the example.
 func (b *fallback) advice(example []byte) string {
-	typed, s := b.varchar, parseScalar(example)
+	typed := b.varchar
+	s := parseScalar(example)
 	switch {
 	case s.reordered:
 		return "declare the column as a date with its format, or as a string to compare text"
@@ -84,12 +85,18 @@ func (c *compiler) checkedOrder(t columnar.Type, values ...value) (_ rowOrder, c
 		if v.constant == nil || v.isNull() || !isText(v.Type) {
 			continue
 		}
-		if example = []byte(v.text()); parseScalar(example).kind == 0 {
+		example = []byte(v.text())
+		if parseScalar(example).kind == 0 {
 			return unchecked, false
 		}
 	}
-	comparison := TextComparison{Column: from.column, Literal: example != nil && !values[at].untyped, Advice: from.advice(example),
-		Warning: fmt.Sprintf("column %s is read as text, so an expression orders it as text, and the run fails if a number or time gets the wrong result; %s", from.name, from.advice(example))}
+
+	comparison := TextComparison{
+		Column:  from.column,
+		Literal: example != nil && !values[at].untyped,
+		Advice:  from.advice(example),
+		Warning: fmt.Sprintf("column %s is read as text, so an expression orders it as text, and the run fails if a number or time gets the wrong result; %s", from.name, from.advice(example)),
+	}
 	c.comparisons = append(c.comparisons, comparison)
 	var left, right scalarCache
 	return func(f *frame, row int, x, y cell) (int, bool) {
@@ -130,7 +137,8 @@ type doubt struct {
 // settleDoubts calls evaluate with the order of numbers and times, and halts at the first row with a doubt
 // for which same is false. earlier is the number of failures before the first evaluation.
 func (f *frame) settleDoubts(earlier int, evaluate func(), same func(row int) bool) {
-	f.typed, f.failed = true, f.failed[:earlier]
+	f.typed = true
+	f.failed = f.failed[:earlier]
 	evaluate()
 	slices.SortStableFunc(f.doubts, func(a, b doubt) int { return cmp.Compare(a.row, b.row) })
 	matters := func(d doubt) bool { return (f.verdicts == nil || f.verdicts[d.row] == isTrue) && !same(d.row) }
@@ -139,7 +147,9 @@ func (f *frame) settleDoubts(earlier int, evaluate func(), same func(row int) bo
 		f.halt = &format.DataError{Offset: format.Unplaced, Row: int64(d.row) + 1, Column: d.from.name, Value: string(d.value),
 			Reason: "gets the wrong result, because the column is read and ordered as text", Advice: d.from.advice(d.example)}
 	}
-	f.typed, f.doubts = false, nil
+
+	f.typed = false
+	f.doubts = nil
 }
 
 // checkedFilter halts if the order of texts decides whether p keeps a row.
@@ -157,7 +167,8 @@ func checkedFilter(p predicate) predicate {
 
 // checkedItem halts if the order of texts changes a row's value.
 func checkedItem(v value) value {
-	eval, order := v.eval, ordering(v.Type)
+	eval := v.eval
+	order := ordering(v.Type)
 	v.eval = func(f *frame) *columnar.Vector {
 		earlier := len(f.failed)
 		out := eval(f)
@@ -169,7 +180,8 @@ func checkedItem(v value) value {
 		var done, x, y int // rows that were passed, and the values in them
 		f.settleDoubts(earlier, func() { out = eval(f) }, func(row int) bool {
 			for ; done < row; done++ {
-				x, y = x+int(asText.Valid[done]), y+int(out.Valid[done])
+				x += int(asText.Valid[done])
+				y += int(out.Valid[done])
 			}
 			if asText.Valid[row]&out.Valid[row] == 0 {
 				return asText.Valid[row] == out.Valid[row]

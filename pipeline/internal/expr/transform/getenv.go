@@ -44,7 +44,8 @@ func discreetly[T any](e *sqlparse.Expr, eval func(*frame) T) func(*frame) T {
 		return eval
 	}
 	return func(f *frame) T {
-		earlier, halted := len(f.failed), f.halt != nil
+		earlier := len(f.failed)
+		halted := f.halt != nil
 		result := eval(f)
 		for _, failure := range f.failed[earlier:] {
 			HideValue(failure)
@@ -59,6 +60,7 @@ func discreetly[T any](e *sqlparse.Expr, eval func(*frame) T) func(*frame) T {
 // HideValue removes from an error a value that may derive from getenv.
 func HideValue(e *format.DataError) {
 	if e.Value != "" {
-		e.Value, e.Reason = "", "a value that is not shown because of getenv "+e.Reason
+		e.Value = ""
+		e.Reason = "a value that is not shown because of getenv " + e.Reason
 	}
 }

@@ -27,7 +27,7 @@ func inZone(c *compiler, e *sqlparse.Expr, args []value) value {
 	switch {
 	case v.untyped, v.Type.Kind.IsNanos(), !HasDate(v.Type): // the type decides the direction, so it is not guessed
 		return c.wrongType(e, e.Args[1], v, "a DATE, TIMESTAMP or TIMESTAMPTZ")
-	case name.constant != nil && !name.unbound && !name.isNull() && timezone.Load(name.text()) == nil:
+	case name.isKnownConstant() && timezone.Load(name.text()) == nil:
 		return c.fail(e.Args[0], "%.80q %s", name.text(), timezone.Unknown)
 	}
 	t := instantType

@@ -41,7 +41,8 @@ func (c *compiler) jsonPath(arg *sqlparse.Expr, v value) (steps []pathStep, ok b
 			return nil, false
 		}
 		index, _ := strconv.ParseInt(strings.TrimPrefix(m[3], "#"), 10, 64) // 0 for a key
-		steps, rest = append(steps, pathStep{m[1] + m[2], index}), rest[len(m[0]):]
+		steps = append(steps, pathStep{key: m[1] + m[2], index: index})
+		rest = rest[len(m[0]):]
 	}
 	return steps, true
 }
@@ -149,7 +150,8 @@ func jsonToken(text []byte) (token, rest []byte) {
 		}
 		end++
 	case strings.IndexByte("{}[]:,", text[0]) < 0:
-		if end = bytes.IndexAny(text, "}],"+spaces); end < 0 {
+		end = bytes.IndexAny(text, "}],"+spaces)
+		if end < 0 {
 			end = len(text)
 		}
 	}

@@ -89,7 +89,8 @@ func matches(text, pattern []byte) bool {
 	for len(text) > 0 {
 		switch {
 		case len(pattern) > 0 && pattern[0] == anyText:
-			if pattern = pattern[1:]; len(pattern) == 0 {
+			pattern = pattern[1:]
+			if len(pattern) == 0 {
 				return true
 			}
 			retryText, retryPattern = text, pattern

@@ -42,10 +42,12 @@ func listExtract(c *compiler, e *sqlparse.Expr, args []value) value {
 		if r.n == 0 {
 			return
 		}
-		elements, start := &r.args[0].Kids[0], int64(0)
+		elements := &r.args[0].Kids[0]
+		start := int64(0)
 		wanted = repeat(wanted, []byte{isFalse}, elements.Rows())
 		for r.at = 0; r.at < r.n; r.at++ {
-			size, i := int64(r.args[0].Len[r.at]), r.count(1)-1
+			size := int64(r.args[0].Len[r.at])
+			i := r.count(1) - 1
 			if i < -1 {
 				i += size + 1
 			}
@@ -60,7 +62,8 @@ func listExtract(c *compiler, e *sqlparse.Expr, args []value) value {
 		values.Reset(element.Type)
 		chosen.copy(&values, elements, element)
 		result := values
-		result.Valid, result.Nulls = r.out.Valid, r.out.Nulls
+		result.Valid = r.out.Valid
+		result.Nulls = r.out.Nulls
 		*r.out = result
 	})
 	v.untyped = args[0].untyped
@@ -78,7 +81,8 @@ func listContains(c *compiler, e *sqlparse.Expr, args []value) value {
 	contains := c.strict(e, boolType, []value{c.cast(e, args[0], to, false), sought}, func(r *row) {
 		next, at := 0, 0 // among all elements, and among those that are not NULL
 		for i, size := range r.args[0].Len {
-			elements, found := &r.args[0].Kids[0], false
+			elements := &r.args[0].Kids[0]
+			found := false
 			for _, valid := range elements.Valid[next:][:size] {
 				if valid != 0 {
 					found = found || order(cell{elements, r.Batch, at}, cell{r.args[1], r.Batch, i}) == 0
@@ -89,7 +93,9 @@ func listContains(c *compiler, e *sqlparse.Expr, args []value) value {
 			r.putBool(found)
 		}
 	})
-	if contains.invalid() || sought.constant != nil && !sought.isNull() {
+
+	isNeverNull := sought.constant != nil && !sought.isNull()
+	if contains.invalid() || isNeverNull {
 		return contains
 	}
 	falseIfEmpty := c.strict(e, boolType, args[:1], rowwise(func(r *row) {
@@ -108,7 +114,8 @@ func stringSplit(c *compiler, e *sqlparse.Expr, args []value) value {
 	separator := coalesce(c, e, []value{args[1], literal("\xff")}) // NULL does not split, and UTF-8 lacks this byte
 	return c.strict(e, columnar.ListOf(stringType), []value{whole, separator}, rowwise(func(r *row) {
 		parts := &r.out.Kids[0]
-		before, offset := parts.Rows(), r.args[0].Str[r.at].Off
+		before := parts.Rows()
+		offset := r.args[0].Str[r.at].Off
 		for part := range bytes.SplitSeq(r.text(0), r.text(1)) {
 			parts.AddSpan(columnar.Span{Off: offset, Len: uint32(len(part))})
 			offset += uint32(len(part) + len(r.text(1)))
@@ -118,7 +125,9 @@ func stringSplit(c *compiler, e *sqlparse.Expr, args []value) value {
 }
 
 func joinList(c *compiler, e *sqlparse.Expr, args []value) value {
-	if element := args[0].Type.Fields[0].Type; !hasPlainText(element) || element.Kind.Nested() || element.Kind == columnar.Binary || element.Kind == columnar.Decimal {
+	element := args[0].Type.Fields[0].Type
+	isJoinable := hasPlainText(element) && !element.Kind.Nested() && element.Kind != columnar.Binary && element.Kind != columnar.Decimal
+	if !isJoinable {
 		return c.fail(e.Args[0], "%s needs a list of text, integers or dates, but %.80s is %.80s; use to_json", e.Text, e.Args[0], sqlparse.TypeName(args[0].Type))
 	}
 	texts := c.cast(e, args[0], columnar.Column{Type: columnar.ListOf(stringType), Cast: columnar.CastLossy}, false)

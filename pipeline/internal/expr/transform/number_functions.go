@@ -45,15 +45,18 @@ func whole(ofFloat func(float64) float64, away rounding) implementation {
 }
 
 func round(c *compiler, e *sqlparse.Expr, args []value) value {
-	v, digits := args[0], 0
+	v := args[0]
+	digits := 0
 	if len(args) > 1 {
 		n, ok := c.constantInteger(e.Args[1], args[1])
-		digits = int(max(-400, min(n, 400)))
 		if !ok {
 			return value{}
 		}
+		digits = int(max(-400, min(n, 400)))
 	}
-	if t := v.Type; t.Kind == columnar.Decimal && digits > t.Scale && c.sampledScale(e.Args[0]) != "" { // the result must not depend on other rows
+
+	// A sampled scale depends on the other rows, but the scale of the result must not.
+	if t := v.Type; t.Kind == columnar.Decimal && digits > t.Scale && c.sampledScale(e.Args[0]) != "" {
 		precision := min(t.Precision+digits-t.Scale, columnar.MaxPrecision)
 		v = c.convert(e, v, decimalType(precision, t.Scale+precision-t.Precision))
 	}
@@ -80,7 +83,9 @@ func (c *compiler) rescale(e *sqlparse.Expr, v value, t columnar.Type, digits in
 	if dropped > columnar.MaxPrecision {
 		return c.mapExact(e, t, v, func(int128) (int128, bool) { return int128{}, true })
 	}
-	divisor, factor := powersOfTen()[dropped], powersOfTen()[t.Scale-digits]
+
+	divisor := powersOfTen()[dropped]
+	factor := powersOfTen()[t.Scale-digits]
 	return c.mapExact(e, t, v, func(x int128) (int128, bool) { return multiply(divideRounded(x, divisor, away), factor) })
 }
 

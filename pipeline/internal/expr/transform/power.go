@@ -22,7 +22,8 @@ func power(x, y float64) float64 {
 	}
 	for fraction > 0 {
 		base = base.sqrt()
-		if fraction *= 2; fraction >= 1 {
+		fraction *= 2
+		if fraction >= 1 {
 			result = result.times(base)
 			fraction--
 		}
@@ -40,7 +41,8 @@ func logarithm(x float64) float64 {
 	}
 	m, exponent := math.Frexp(x)
 	if m < math.Sqrt2/2 {
-		m, exponent = 2*m, exponent-1
+		m *= 2
+		exponent--
 	}
 	// ln m = 2 (s + s³/3 + s⁵/5 + ...), where s = (m - 1) / (m + 1).
 	s := doubleDouble{hi: m - 1}.times(exactSum(1, m).reciprocal())

@@ -194,7 +194,8 @@ func testPairs(a, b value, kernel func(f *frame, row int, x, y cell) byte) predi
 			if x.Valid[row]&y.Valid[row] != 0 {
 				out[row] = kernel(f, row, x, y)
 			}
-			x.at, y.at = x.at+int(x.Valid[row]), y.at+int(y.Valid[row])
+			x.at += int(x.Valid[row])
+			y.at += int(y.Valid[row])
 		}
 		return out
 	}
@@ -208,7 +209,8 @@ func boolValue(p predicate) value {
 			if t == isUnknown {
 				v.Null()
 			} else {
-				v.Valid, v.Bool = append(v.Valid, 1), append(v.Bool, t == isTrue)
+				v.Valid = append(v.Valid, 1)
+				v.Bool = append(v.Bool, t == isTrue)
 			}
 		}
 		return &v

@@ -35,9 +35,11 @@ func (c *compiler) newPattern(e *sqlparse.Expr, args []value, optionsAt int, kno
 		if strings.Contains(options, "s") {
 			p.flags += "(?s)"
 		}
-		p.literal, p.global = strings.Contains(options, "l"), strings.Contains(options, "g")
+		p.literal = strings.Contains(options, "l")
+		p.global = strings.Contains(options, "g")
 	}
-	if v := args[1]; v.constant != nil && !v.isNull() && !v.unbound {
+
+	if v := args[1]; v.isKnownConstant() {
 		if err := p.use([]byte(v.text())); err != nil {
 			c.fail(e.Args[1], "%v", err)
 			return nil, false
@@ -106,7 +108,8 @@ func regexpReplace(c *compiler, e *sqlparse.Expr, args []value) value {
 	if !ok {
 		return value{}
 	}
-	if v := args[2]; p.Regexp != nil && v.constant != nil && !v.isNull() && !v.unbound {
+
+	if v := args[2]; p.Regexp != nil && v.isKnownConstant() {
 		if _, err := p.expand(nil, []byte(v.text()), nil, nil); err != nil {
 			return c.fail(e.Args[2], "the replacement %v", err)
 		}
@@ -121,7 +124,9 @@ func regexpReplace(c *compiler, e *sqlparse.Expr, args []value) value {
 		done := 0
 		for _, match := range p.FindAllSubmatchIndex(text, limit) {
 			var err error
-			if data, err = p.expand(append(data, text[done:match[0]]...), r.text(2), text, match); err != nil {
+			data = append(data, text[done:match[0]]...)
+			data, err = p.expand(data, r.text(2), text, match)
+			if err != nil {
 				r.fail("has a replacement that " + err.Error())
 				return
 			}

@@ -40,14 +40,20 @@ func (c *compiler) roundHalfAway(e *sqlparse.Expr, v value, t columnar.Type) val
 func tieDigit(number []byte, scale int) int {
 	if e := bytes.IndexAny(number, "eE"); e >= 0 {
 		exponent, _ := strconv.ParseInt(string(number[e+1:]), 10, 16) // the cast reports a bad one
-		number, scale = number[:e], scale+int(exponent)
+		number = number[:e]
+		scale += int(exponent)
 	}
 	whole, _, _ := bytes.Cut(number, []byte("."))
 	at := len(whole) + scale
 	if scale >= 0 {
 		at++ // the point
 	}
-	if at < 0 || at >= len(number) || string(bytes.TrimRight(number[at:], "0.")) != "5" || len(bytes.TrimLeft(number, "+-.0123456789")) > 0 {
+
+	if at < 0 || at >= len(number) {
+		return -1
+	}
+	endsInFive := string(bytes.TrimRight(number[at:], "0.")) == "5"
+	if !endsInFive || len(bytes.TrimLeft(number, "+-.0123456789")) > 0 {
 		return -1
 	}
 	return at

@@ -99,7 +99,8 @@ type scalarCache struct {
 
 func (c *scalarCache) parse(text []byte) scalar {
 	if !bytes.Equal(text, c.text) {
-		c.text, c.last = append(c.text[:0], text...), parseScalar(text)
+		c.text = append(c.text[:0], text...)
+		c.last = parseScalar(text)
 	}
 	return c.last
 }

@@ -21,12 +21,15 @@ func (s *selection) all(n int) []byte {
 
 // set selects the rows that are true, and returns their indexes.
 func (s *selection) set(truth []byte) []int32 {
-	rows, n := resize(s.rows, len(truth)), 0
+	rows := resize(s.rows, len(truth))
+	n := 0
 	for row, t := range truth {
 		rows[n] = int32(row)
 		n += int(t / isTrue)
 	}
-	s.truth, s.rows = truth, rows[:n]
+
+	s.truth = truth
+	s.rows = rows[:n]
 	return s.rows
 }
 
@@ -42,18 +45,23 @@ func (s *selection) copy(dst, src *columnar.Vector, c columnar.Column) {
 		n, at := 0, int32(0)
 		for row, valid := range src.Valid {
 			s.values[n] = at
-			n, at = n+int(s.truth[row]/isTrue&valid), at+int32(valid)
+			n += int(s.truth[row] / isTrue & valid)
+			at += int32(valid)
 		}
 		values = s.values[:n]
 	}
-	dst.Valid, dst.Nulls = gather(dst.Valid, src.Valid, s.rows), len(s.rows)-len(values)
+
+	dst.Valid = gather(dst.Valid, src.Valid, s.rows)
+	dst.Nulls = len(s.rows) - len(values)
 	gatherValues(dst, src, values)
 }
 
 // gatherValues is gather for the values of a type that is not nested.
 func gatherValues(dst, src *columnar.Vector, values []int32) {
-	dst.Bool, dst.Str = gather(dst.Bool, src.Bool, values), gather(dst.Str, src.Str, values)
-	dst.F32, dst.F64 = gather(dst.F32, src.F32, values), gather(dst.F64, src.F64, values)
+	dst.Bool = gather(dst.Bool, src.Bool, values)
+	dst.Str = gather(dst.Str, src.Str, values)
+	dst.F32 = gather(dst.F32, src.F32, values)
+	dst.F64 = gather(dst.F64, src.F64, values)
 	dst.I32 = gather(dst.I32, src.I32, values)
 	dst.I64 = gather(dst.I64, src.I64, values)
 	dst.I128 = gather(dst.I128, src.I128, values)

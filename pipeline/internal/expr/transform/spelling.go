@@ -108,26 +108,48 @@ var momentPattern = sync.OnceValue(func() *regexp.Regexp {
 // respellMoment writes a date, time or timestamp with the parts that kind has.
 func respellMoment(text []byte, kind columnar.Kind, cut bool) string {
 	m := momentPattern().FindStringSubmatch(string(text))
-	if m == nil || m[2] != m[4] || m[1] == "" && kind != columnar.Time || m[6] == "" && kind == columnar.Time {
+	if m == nil || m[2] != m[4] { // a date's two separators must be the same
 		return ""
 	}
+
+	hasDate := m[1] != ""
+	hasClock := m[6] != ""
+	if kind == columnar.Time && !hasClock {
+		return ""
+	}
+	if kind != columnar.Time && !hasDate {
+		return ""
+	}
+
 	n := func(group int) int {
 		value, _ := strconv.Atoi(m[group]) // 0 if it is absent
 		return value
 	}
-	date, clock := fmt.Sprintf("%s-%02d-%02d", m[1], n(3), n(5)), fmt.Sprintf("%02d:%02d:%02d%s", n(6), n(7), n(8), m[9])
+	date := fmt.Sprintf("%s-%02d-%02d", m[1], n(3), n(5))
+	clock := fmt.Sprintf("%02d:%02d:%02d%s", n(6), n(7), n(8), m[9])
 	if day, err := time.Parse(time.DateOnly, date); err == nil && strings.TrimRight(clock, ".:0") == "24" && kind != columnar.Date {
-		date, clock = day.AddDate(0, 0, 1).Format(time.DateOnly), "00:00:00"
+		date = day.AddDate(0, 0, 1).Format(time.DateOnly)
+		clock = "00:00:00"
 	}
+
 	offset, ok := zoneOffset(m[10], date+" "+clock)
-	switch lost := offset != "Z" && kind != columnar.TimestampTZ || kind == columnar.Date && strings.Trim(clock, ".:0") != ""; {
-	case !ok, lost && !cut, n(6) > 24 || n(7) > 59 || n(8) > 59, kind == columnar.Time && m[1] != "" && !cut:
+	if !ok || n(6) > 24 || n(7) > 59 || n(8) > 59 {
 		return ""
-	case kind == columnar.Date:
+	}
+
+	losesZone := offset != "Z" && kind != columnar.TimestampTZ
+	losesClock := kind == columnar.Date && strings.Trim(clock, ".:0") != ""
+	losesDate := kind == columnar.Time && hasDate
+	if !cut && (losesZone || losesClock || losesDate) {
+		return ""
+	}
+
+	switch kind {
+	case columnar.Date:
 		return date
-	case kind == columnar.Time:
+	case columnar.Time:
 		return clock
-	case kind == columnar.Timestamp:
+	case columnar.Timestamp:
 		return date + " " + clock
 	}
 	return date + " " + clock + offset
@@ -138,7 +160,8 @@ func zoneOffset(zone, local string) (_ string, ok bool) {
 	name, named := strings.CutPrefix(zone, " ")
 	if strings.Trim(zone, "Z+-:0") == "" || strings.EqualFold(name, "UTC") {
 		return "Z", true
-	} else if !named {
+	}
+	if !named {
 		return zone, true
 	}
 	location := timezone.Load(name)

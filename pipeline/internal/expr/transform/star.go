@@ -14,7 +14,9 @@ func ExpandStars(items []sqlparse.Item, columns []columnar.Column) []sqlparse.It
 	if items == nil {
 		items = []sqlparse.Item{{Expr: &sqlparse.Expr{Op: sqlparse.Star}}}
 	}
-	all, seen := make([]sqlparse.Item, 0, len(items)), map[string]bool{}
+
+	all := make([]sqlparse.Item, 0, len(items))
+	seen := map[string]bool{}
 	for _, item := range items {
 		if qualifier := strings.ToLower(item.Expr.Text); item.Expr.Op == sqlparse.Star && !seen[qualifier] {
 			seen[qualifier] = true
@@ -44,11 +46,14 @@ func expandStar(star *sqlparse.Expr, columns []columnar.Column) ([]sqlparse.Item
 		}
 		columns = columns[i].Type.Fields
 	}
-	names, items := Names(columns), make([]sqlparse.Item, len(columns))
+
+	names := Names(columns)
+	items := make([]sqlparse.Item, len(columns))
 	for i, name := range names {
 		items[i].Expr = &sqlparse.Expr{Pos: star.Pos, Op: sqlparse.Column, Text: name}
 		if star.Text != "" {
-			items[i].Expr.Op, items[i].Expr.Args = sqlparse.Field, []*sqlparse.Expr{{Pos: star.Pos, Op: sqlparse.Column, Text: star.Text}}
+			items[i].Expr.Op = sqlparse.Field
+			items[i].Expr.Args = []*sqlparse.Expr{{Pos: star.Pos, Op: sqlparse.Column, Text: star.Text}}
 		}
 	}
 	changed := make([]bool, len(names))
@@ -59,7 +64,8 @@ func expandStar(star *sqlparse.Expr, columns []columnar.Column) ([]sqlparse.Item
 		case changed[i]:
 			return sqlparse.Errorf(at, "column %s is excluded or replaced twice; remove one", names[i])
 		default:
-			items[i], changed[i] = sqlparse.Item{Expr: to, Name: names[i]}, true
+			items[i] = sqlparse.Item{Expr: to, Name: names[i]}
+			changed[i] = true
 			return nil
 		}
 	}
@@ -73,7 +79,9 @@ func expandStar(star *sqlparse.Expr, columns []columnar.Column) ([]sqlparse.Item
 			return nil, err
 		}
 	}
-	if items = slices.DeleteFunc(items, func(item sqlparse.Item) bool { return item.Expr == nil }); len(items) == 0 && len(names) > 0 {
+
+	items = slices.DeleteFunc(items, func(item sqlparse.Item) bool { return item.Expr == nil })
+	if len(items) == 0 && len(names) > 0 {
 		return nil, sqlparse.Errorf(star.Pos, "EXCLUDE leaves no column; remove this *")
 	}
 	return items, nil

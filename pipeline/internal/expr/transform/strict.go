@@ -85,7 +85,8 @@ func (c *compiler) strict(e *sqlparse.Expr, t columnar.Type, args []value, run k
 
 // intersect returns which rows have a value in every vector, and how many do not.
 func intersect(dst []byte, vectors []*columnar.Vector) (valid []byte, nulls int) {
-	valid, nulls = append(dst[:0], vectors[0].Valid...), vectors[0].Nulls
+	valid = append(dst[:0], vectors[0].Valid...)
+	nulls = vectors[0].Nulls
 	for _, v := range vectors[1:] {
 		for i := 0; v.Nulls > 0 && i < len(valid); i++ {
 			nulls += int(valid[i] &^ v.Valid[i])
@@ -126,7 +127,8 @@ func (c *compiler) fold(e *sqlparse.Expr, v value, args ...value) value {
 	case slices.ContainsFunc(args, func(arg value) bool { return arg.constant == nil }):
 		return v
 	case slices.ContainsFunc(args, func(arg value) bool { return arg.unbound }):
-		v.constant, v.unbound = null(v.Type).constant, true
+		v.constant = null(v.Type).constant
+		v.unbound = true
 		return v
 	}
 	f := &frame{Batch: &columnar.Batch{Rows: 1}}

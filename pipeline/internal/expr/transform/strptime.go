@@ -72,10 +72,12 @@ func parseTimestamp(c *compiler, e *sqlparse.Expr, args []value) value {
 		}
 		steps = append(steps, step)
 	}
-	t, reason := microsType, "is not a valid time in the format "+sqlparse.QuoteString(args[1].text())
+
+	t := microsType
 	if seen[offsetField] {
 		t = instantType
 	}
+	reason := "is not a valid time in the format " + sqlparse.QuoteString(args[1].text())
 	return c.strict(e, t, args[:1], rowwise(func(r *row) {
 		if micros, ok := readTimestamp(steps, r.text(0)); ok {
 			r.putTimestamp(micros)
@@ -95,7 +97,8 @@ func readTimestamp(steps []specifier, text []byte) (micros int64, ok bool) {
 		if size == 0 {
 			return 0, false
 		}
-		f[step.field], text = value, text[size:]
+		f[step.field] = value
+		text = text[size:]
 	}
 	if f[halfField] != 0 {
 		if f[hourField] > 12 {

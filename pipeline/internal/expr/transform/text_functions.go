@@ -40,7 +40,8 @@ func appendCase(dst, text []byte, first byte, mapping func(rune) rune) []byte {
 			b ^= 'a' - 'A'
 		} else if b >= utf8.RuneSelf {
 			var c rune
-			if c, size = utf8.DecodeRune(text); size > 1 {
+			c, size = utf8.DecodeRune(text)
+			if size > 1 {
 				dst = utf8.AppendRune(dst, mapping(c))
 			}
 		}
@@ -133,7 +134,8 @@ func right(r *row) {
 func pad(before bool) implementation {
 	return perRow(stringType, func(r *row) {
 		text, fill := r.text(0), r.text(2)
-		missing, each := r.count(1)-int64(utf8.RuneCount(text)), int64(utf8.RuneCount(fill))
+		missing := r.count(1) - int64(utf8.RuneCount(text))
+		each := int64(utf8.RuneCount(fill))
 		switch {
 		case missing <= 0:
 			r.putPart(characters(text, 0, r.count(1)))
@@ -194,7 +196,9 @@ func replace(r *row) {
 		data := r.Data
 		for range n {
 			at := bytes.Index(text, old)
-			data, text = append(append(data, text[:at]...), with...), text[at+len(old):]
+			data = append(data, text[:at]...)
+			data = append(data, with...)
+			text = text[at+len(old):]
 		}
 		r.putText(append(data, text...))
 	}

@@ -50,7 +50,8 @@ type frame struct {
 
 // excuse drops the failures after the first n whose rows, from 0, do not need the value.
 func (f *frame) excuse(n int, unneeded func(row int64) bool) {
-	f.failed = f.failed[:n+len(slices.DeleteFunc(f.failed[n:], func(e *format.DataError) bool { return unneeded(e.Row - 1) }))]
+	kept := slices.DeleteFunc(f.failed[n:], func(e *format.DataError) bool { return unneeded(e.Row - 1) })
+	f.failed = f.failed[:n+len(kept)]
 }
 
 // Compile checks and compiles a filter and a select list, either of which may be nil. It also
@@ -61,7 +62,8 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 	p := &Program{input: scope.Columns, used: make([]bool, len(scope.Columns))}
 	seen := map[string]bool{}
 	for _, item := range ExpandStars(items, scope.Columns) {
-		warned, compared := len(c.warnings), len(c.comparisons)
+		warned := len(c.warnings)
+		compared := len(c.comparisons)
 		v := c.value(item.Expr)
 		if len(c.comparisons) > compared {
 			v = checkedItem(v)
@@ -148,7 +150,9 @@ func (p *Program) Apply(in, out *columnar.Batch) []*format.DataError {
 			f.halt.Row = p.InputRow(f.halt.Row)
 		}
 	}
-	out.Rows, out.Data = f.Rows, f.Data
+
+	out.Rows = f.Rows
+	out.Data = f.Data
 	slices.SortStableFunc(f.failed, func(a, b *format.DataError) int { return cmp.Compare(a.Row, b.Row) })
 	return slices.CompactFunc(f.failed, func(a, b *format.DataError) bool { return a.Row == b.Row })
 }
@@ -189,7 +193,8 @@ func (p *Program) Evaluate(in, out *columnar.Batch) (verdicts []Verdict, filterF
 	for _, item := range p.items {
 		out.Columns = append(out.Columns, *item.eval(f))
 	}
-	out.Rows, out.Data = f.Rows, f.Data
+	out.Rows = f.Rows
+	out.Data = f.Data
 	return verdicts, filterFailed, f.failed
 }
 
@@ -214,11 +219,13 @@ func (p *Program) PartialVerdicts(in *columnar.Batch) []Verdict {
 
 // keep returns the rows of in whose truth value is true. It omits the columns that no item reads.
 func (p *Program) keep(in *columnar.Batch, truth []byte) *columnar.Batch {
-	if p.rows = p.selected.set(truth); len(p.rows) == in.Rows {
+	p.rows = p.selected.set(truth)
+	if len(p.rows) == in.Rows {
 		return in
 	}
 	p.kept.Reset(p.input)
-	p.kept.Rows, p.kept.Data = len(p.rows), in.Data
+	p.kept.Rows = len(p.rows)
+	p.kept.Data = in.Data
 	for i, used := range p.used {
 		if used && len(p.rows) > 0 {
 			p.selected.copy(&p.kept.Columns[i], &in.Columns[i], p.input[i])

@@ -57,6 +57,9 @@ func (v value) invalid() bool { return v.Type.Kind == 0 }
 
 func (v value) isNull() bool { return v.constant != nil && v.constant.Columns[0].Nulls > 0 }
 
+// isKnownConstant reports whether v is a constant that is not NULL and needs no unknown variable.
+func (v value) isKnownConstant() bool { return v.constant != nil && !v.unbound && !v.isNull() }
+
 // text returns a constant string that is not NULL.
 func (v value) text() string { return string(v.constant.Bytes(v.constant.Columns[0].Str[0])) }
 
@@ -187,14 +190,16 @@ func constant(t columnar.Type, one columnar.Vector, data []byte) value {
 	b := &columnar.Batch{Rows: 1, Columns: []columnar.Vector{one}, Data: data}
 	v := &columnar.Vector{Kids: one.Kids}
 	return value{Column: columnar.Column{Type: t}, constant: b, eval: func(f *frame) *columnar.Vector {
-		one, n := &b.Columns[0], f.Rows
+		one := &b.Columns[0]
+		n := f.Rows
 		v.Valid = repeat(v.Valid, one.Valid, n)
 		v.Nulls = one.Nulls * n
 		v.Bool = repeat(v.Bool, one.Bool, n)
 		v.I32 = repeat(v.I32, one.I32, n)
 		v.I64 = repeat(v.I64, one.I64, n)
 		v.I128 = repeat(v.I128, one.I128, n)
-		v.F32, v.F64 = repeat(v.F32, one.F32, n), repeat(v.F64, one.F64, n)
+		v.F32 = repeat(v.F32, one.F32, n)
+		v.F64 = repeat(v.F64, one.F64, n)
 		for _, span := range one.Str {
 			v.Str = repeat(v.Str, []columnar.Span{{Off: uint32(len(f.Data)), Len: span.Len}}, n)
 			f.Data = append(f.Data, b.Bytes(span)...)

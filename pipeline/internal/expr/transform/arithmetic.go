@@ -29,6 +29,8 @@ func looksLikeDate(e *sqlparse.Expr) bool {
 	return left.Op == "-" && isNumber(left.Args[0], 4) && isNumber(left.Args[1], 2) && isNumber(e.Args[1], 2)
 }
 
+// arithmetic compiles an operator for operands that are already compiled. Division and any operation
+// with a float yield a float. All others are exact.
 func (c *compiler) arithmetic(e *sqlparse.Expr, op sqlparse.Op, a, b value) value {
 	if HasDate(a.Type) || HasDate(b.Type) {
 		return c.dateArithmetic(e, a, b)
@@ -41,6 +43,7 @@ func (c *compiler) arithmetic(e *sqlparse.Expr, op sqlparse.Op, a, b value) valu
 	if op == "//" && (!isInteger(a.Type) || !isInteger(b.Type)) {
 		return c.fail(e, "// divides integers, but this is %s and %s; use trunc(a / b)", sqlparse.TypeName(a.Type), sqlparse.TypeName(b.Type))
 	}
+
 	if op == "/" || isFloat(a.Type) || isFloat(b.Type) {
 		t := doubleType
 		if isFloat(a.Type) || isFloat(b.Type) {
@@ -58,6 +61,7 @@ func (c *compiler) arithmetic(e *sqlparse.Expr, op sqlparse.Op, a, b value) valu
 	if t.Scale > t.Precision || remainderOverflows {
 		return c.fail(e, "%.80s needs more than %d digits; round an operand, or CAST it to DOUBLE", e, columnar.MaxPrecision)
 	}
+
 	operate := exactOperations[op]
 	if op != "*" {
 		operate = atScale(a.Type.Scale, b.Type.Scale, operate)
@@ -90,6 +94,7 @@ var exactOperations = map[sqlparse.Op]operation{
 	}),
 }
 
+// dividing wraps an operation so that it fails for a divisor of zero.
 func dividing(operate operation) operation {
 	return func(a, b int128) (int128, bool) {
 		if b == (int128{}) {
@@ -115,6 +120,7 @@ func exactType(op sqlparse.Op, a, b columnar.Type) columnar.Type {
 	case op != "*":
 		return decimalType(whole+scale+1, scale)
 	}
+
 	t := decimalType(precisionOf(a)+precisionOf(b), a.Scale+b.Scale)
 	if max(precisionOf(a), precisionOf(b)) <= columnar.Narrow && t.Scale < columnar.Narrow {
 		t.Precision = min(t.Precision, columnar.Narrow)
@@ -169,6 +175,7 @@ func (c *compiler) number(e, arg *sqlparse.Expr, v, other value) value {
 	case isKnownNull, v.constant != nil && isInteger(other.Type):
 		return c.parse(e, v, bigintType)
 	}
+
 	c.differs(arg, "DuckDB reads %.80s as a DOUBLE", arg)
 	return c.parse(e, v, unknownNumber)
 }
@@ -203,10 +210,12 @@ func (c *compiler) quotientOr(e *sqlparse.Expr, t columnar.Type, try bool) (_ va
 	if e.Op != "/" || t.Kind != columnar.Decimal {
 		return c.value(e), false
 	}
+
 	a, b := c.numbers(e, c.operand(e.Args[0]), c.operand(e.Args[1]))
 	if !isExact(a.Type) || !isExact(b.Type) {
 		return c.arithmetic(e, e.Op, a, b), false
 	}
+
 	shift := t.Scale + b.Type.Scale - a.Type.Scale
 	run := exactKernel(t, dividing(func(a, b int128) (int128, bool) { return scaledQuotient(a, b, shift) }), true)
 	return c.strict(e, t, []value{a, b}, func(r *row) {

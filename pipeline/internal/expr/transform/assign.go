@@ -18,6 +18,7 @@ func Assign(e *sqlparse.Expr, to columnar.Column, scope Scope) (*sqlparse.Expr, 
 	if v.invalid() || to.Type.Kind == 0 {
 		return e, c.errs
 	}
+
 	_, unsafe := columnar.NewCaster(v.Column, columnar.Column{Type: to.Type})
 	switch {
 	case to.Required && v.isNull() && !v.unbound:
@@ -32,8 +33,8 @@ func Assign(e *sqlparse.Expr, to columnar.Column, scope Scope) (*sqlparse.Expr, 
 	return &sqlparse.Expr{Pos: e.Pos, Op: sqlparse.Cast, Args: []*sqlparse.Expr{e}, Type: to.Type}, c.errs
 }
 
-// AssignChecked is Assign for a computed value, whose type is wider than most of its values. It leaves it
-// to each row whether the conversion loses data.
+// AssignChecked is Assign for a computed value, whose type is wider than most of its values. Whether
+// the conversion loses data is checked for each row.
 func AssignChecked(e *sqlparse.Expr, to columnar.Column, scope Scope) (*sqlparse.Expr, []*sqlparse.Error) {
 	c := newCompiler(scope)
 	switch v := c.value(e); {
@@ -43,6 +44,7 @@ func AssignChecked(e *sqlparse.Expr, to columnar.Column, scope Scope) (*sqlparse
 		c.fail(e, "column %s is %s, but %.80s %s", to.Name, sqlparse.TypeName(to.Type), e, ThroughFloat)
 		return e, c.errs
 	}
+
 	checked := Checked(e, to.Type)
 	c.value(checked)
 	return checked, c.errs
@@ -56,14 +58,15 @@ func Checked(e *sqlparse.Expr, t columnar.Type) *sqlparse.Expr {
 // ThroughFloat explains why a float is not assigned to an integer or decimal.
 const ThroughFloat = "is DOUBLE, so it would pass through a float and may lose digits; round it with round(x, digits) or a CAST, or declare the column DOUBLE"
 
-// checkedCast converts the values that do not change by it, and fails the rows of the others. Only the
-// digits beyond a decimal's scale or a float's precision are rounded.
+// checkedCast converts the values that the conversion does not change, and fails the rows of the
+// others. Only the digits beyond a decimal's scale or a float's precision are rounded.
 func (c *compiler) checkedCast(e *sqlparse.Expr) value {
 	t := e.Type
 	v := c.roundedQuotientOr(e.Args[0], t)
 	if v.invalid() || t.Kind == 0 {
 		return value{}
 	}
+
 	to := columnar.Column{Type: t, Cast: columnar.CastExact}
 	rounds := func() {
 		to.Cast = columnar.CastLossy
@@ -71,6 +74,7 @@ func (c *compiler) checkedCast(e *sqlparse.Expr) value {
 			c.warnings = append(c.warnings, fmt.Sprintf("is %s, so its %s values are rounded; add a CAST to accept that", sqlparse.TypeName(t), sqlparse.TypeName(v.Type)))
 		}
 	}
+
 	switch from := v.Type; {
 	case v.untyped && v.isNull(), from.Equal(t):
 	case t.Kind == columnar.String && !from.Kind.Nested() && from.Kind != columnar.Binary:
@@ -92,6 +96,7 @@ func (c *compiler) checkedCast(e *sqlparse.Expr) value {
 	case from.Kind.Nested(), from.Kind == columnar.Binary, t.Kind == columnar.Binary:
 		c.differs(e, "a conversion from %s to %s has its own rules in DuckDB", sqlparse.TypeName(from), sqlparse.TypeName(t))
 	}
+
 	if to.Cast == columnar.CastLossy {
 		v = c.roundHalfAway(e, v, t)
 	}
@@ -117,6 +122,7 @@ func refuseInexact(r *row) {
 		digits = 6
 		bits = 32
 	}
+
 	var buf [32]byte
 	text := strconv.AppendFloat(buf[:0], math.Abs(x), 'e', -1, bits)
 	if bytes.IndexByte(text, 'e')-len(".") > digits || math.Abs(x) >= math.Pow10(digits) {

@@ -19,11 +19,13 @@ func Exclusion(where *sqlparse.Expr, scope Scope) func(bounds *columnar.Batch) b
 	return func(bounds *columnar.Batch) bool { return !test(bounds).mayHold }
 }
 
-// possible is what a condition can be within bounds. It can always be NULL.
+// possible says which truth values a condition can have for the rows within some bounds. NULL is always
+// possible.
 type possible struct{ mayHold, mayNotHold bool }
 
 type boundsTest func(bounds *columnar.Batch) possible
 
+// either is the test for a condition about which the bounds say nothing.
 func either(*columnar.Batch) possible { return possible{true, true} }
 
 func (t boundsTest) negated(bounds *columnar.Batch) possible {
@@ -48,6 +50,8 @@ type boundsCompiler struct {
 	mayFail bool
 }
 
+// test compiles a condition into a test of bounds. It sets mayFail if evaluating the condition could
+// fail for some row.
 func (c *boundsCompiler) test(e *sqlparse.Expr) boundsTest {
 	var terms []boundsTest
 	switch e.Op {
@@ -114,6 +118,8 @@ func (c *boundsCompiler) comparison(outcome [3]byte, left, right *sqlparse.Expr)
 		if v.Nulls > 0 {
 			return either(bounds)
 		}
+
+		// Every outcome between those of the lower and the upper bound is possible.
 		low, high := cell{v, bounds, 0}, cell{v, bounds, 1}
 		for _, truth := range outcome[order(low, operand.cell())+1 : order(high, operand.cell())+2] {
 			p = possible{p.mayHold || truth == isTrue, p.mayNotHold || truth == isFalse}

@@ -100,6 +100,7 @@ func (f *function) signature() string {
 	return strings.Fields(f.names)[0] + "(" + strings.Join(names, ", ") + ")"
 }
 
+// takes reports whether the function accepts that many arguments.
 func (f *function) takes(arguments int) bool {
 	required := slices.IndexFunc(f.parameters, func(p parameter) bool { return p.name[0] == '[' })
 	if required < 0 {
@@ -163,6 +164,7 @@ func (c *compiler) call(e *sqlparse.Expr) value {
 	if f == nil {
 		return value{}
 	}
+
 	args := make([]value, len(e.Args))
 	for i, arg := range e.Args {
 		args[i] = null(stringType)
@@ -173,6 +175,8 @@ func (c *compiler) call(e *sqlparse.Expr) value {
 	if anyInvalid(args...) {
 		return value{}
 	}
+
+	// Trimmed text may still stand for a number or time, so it keeps the origin of its argument.
 	from := args[0].fallback
 	v := f.compile(c, e, args)
 	if strings.HasSuffix(e.Text, "trim") {

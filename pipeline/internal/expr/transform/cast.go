@@ -17,6 +17,7 @@ func (c *compiler) explicitCast(e *sqlparse.Expr) value {
 	if exact || v.invalid() || t.Kind == 0 {
 		return v
 	}
+
 	v = c.respell(e, c.retype(e, v, t), t, true)
 	switch from := v.Type; {
 	case v.isNull() || from.Equal(t):
@@ -33,6 +34,7 @@ func (c *compiler) explicitCast(e *sqlparse.Expr) value {
 	case castDiffers(from, t):
 		c.differs(e, "a CAST from %s to %s has its own rules in DuckDB", sqlparse.TypeName(from), sqlparse.TypeName(t))
 	}
+
 	return c.cast(e, c.roundHalfAway(e, v, t), columnar.Column{Type: t, Cast: columnar.CastLossy}, try)
 }
 
@@ -69,16 +71,19 @@ func (c *compiler) cast(e *sqlparse.Expr, v value, to columnar.Column, try bool)
 	if v.isNull() && v.untyped {
 		v = null(to.Type)
 	}
+
 	from := v.Type
 	changesNanos := HasDate(from) && HasDate(to.Type) && from.Kind.IsNanos() != to.Type.Kind.IsNanos()
 	if changesNanos && (from.Kind == columnar.Date || to.Type.Kind == columnar.Date) {
 		micros := columnar.Column{Type: columnar.Type{Kind: columnar.Timestamp}, Cast: to.Cast} // there is no direct cast
 		return c.cast(e, c.cast(e, v, micros, try), to, try)
 	}
+
 	caster, err := columnar.NewCaster(v.Column, to)
 	if err != nil {
 		return c.fail(e, "cannot cast %s to %s", sqlparse.TypeName(v.Type), sqlparse.TypeName(to.Type))
 	}
+
 	to.Name = cmp.Or(to.Name, v.Name)
 	if v.unbound || caster.Copies() {
 		if v.unbound {
@@ -91,6 +96,7 @@ func (c *compiler) cast(e *sqlparse.Expr, v value, to columnar.Column, try bool)
 		v.fallback = nil
 		return v
 	}
+
 	var out columnar.Vector
 	eval := func(f *frame) *columnar.Vector {
 		out.Reset(to.Type)

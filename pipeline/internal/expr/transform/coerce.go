@@ -67,12 +67,14 @@ func (c *compiler) retype(e *sqlparse.Expr, v value, t columnar.Type) value {
 	if !v.untyped || !v.isKnownConstant() {
 		return v
 	}
+
 	candidates := []columnar.Type{t}
 	if HasDate(t) {
 		candidates = append(candidates, dateTypes...)
 	} else if isExact(t) {
 		candidates = append(candidates, numberType(v.text()))
 	}
+
 	for i, candidate := range candidates {
 		if typed := new(compiler).parse(e, v, candidate); !typed.invalid() {
 			if i > 0 {
@@ -125,12 +127,14 @@ func (c *compiler) unify(e *sqlparse.Expr, a, b value) (_, _ value, ok bool) {
 	if a.invalid() || b.invalid() {
 		return a, b, false
 	}
+
 	a, b = c.widenRange(e, a, b), c.widenRange(e, b, a)
 	t := commonType(a.Type, b.Type)
 	if t.Kind == 0 {
 		c.fail(e, "cannot compare %s with %s; add a CAST or declare the column's type, or quote the value to compare text", sqlparse.TypeName(a.Type), sqlparse.TypeName(b.Type))
 		return a, b, false
 	}
+
 	a, b = c.convert(e, a, t), c.convert(e, b, t)
 	return a, b, !a.invalid() && !b.invalid()
 }

@@ -38,10 +38,12 @@ func (c *compiler) column(e *sqlparse.Expr) value {
 	return v
 }
 
+// field compiles the access to a field of a struct.
 func (c *compiler) field(e *sqlparse.Expr) value {
 	if arg := e.Args[0]; arg.Op == sqlparse.Column && sqlparse.Lookup(c.names, arg.Text) < 0 {
 		return c.fail(e, "unknown table or struct column %.80s; put a column name that contains a dot in double quotes", arg)
 	}
+
 	parent := c.value(e.Args[0])
 	names := Names(parent.Type.Fields)
 	i := sqlparse.Lookup(names, e.Text)
@@ -58,12 +60,14 @@ func (c *compiler) field(e *sqlparse.Expr) value {
 		return c.fail(e, "unknown field %.80q; %.80s has %.300s", e.Text, e.Args[0], strings.Join(names, ", "))
 	}
 	e.Text = names[i]
+
 	var out columnar.Vector
 	var valid []byte
 	var from *fallback
 	if parent.fallback != nil {
 		from = fallbackOf(parent.fallback.column, e, parent.Type.Fields[i].Type)
 	}
+
 	return value{Column: columnar.Column{Name: e.String(), Type: parent.Type.Fields[i].Type}, fallback: from, eval: func(f *frame) *columnar.Vector {
 		structs := parent.eval(f)
 		if f.Rows == 0 {
@@ -71,10 +75,12 @@ func (c *compiler) field(e *sqlparse.Expr) value {
 			out.Reset(parent.Type.Fields[i].Type)
 			return &out
 		}
+
 		out = structs.Kids[i]
 		if structs.Nulls == 0 {
 			return &out
 		}
+
 		valid = append(valid[:0], structs.Valid...) // the field has a row for each struct that is not NULL
 		at := 0
 		for row, present := range valid {

@@ -55,6 +55,7 @@ func ordering(t columnar.Type) func(x, y cell) int {
 	return func(x, y cell) int { return x.I128[x.at].Compare(y.I128[y.at]) }
 }
 
+// compare compiles a comparison. It returns nil after reporting an error.
 func (c *compiler) compare(e *sqlparse.Expr, op sqlparse.Op, a, b value) predicate {
 	given := []value{c.asNumeral(e, a, b), c.asNumeral(e, b, a)}
 	ordered := op != "=" && op != "<>"
@@ -62,10 +63,12 @@ func (c *compiler) compare(e *sqlparse.Expr, op sqlparse.Op, a, b value) predica
 	if ordered && (c.refuseTextOrder(e, given[0], given[1]) || c.refuseTextOrder(e, given[1], given[0])) {
 		return nil
 	}
+
 	a, b, ok := c.unify(e, given[0], given[1])
 	if !ok {
 		return nil
 	}
+
 	if ordered {
 		if order, checked := c.checkedOrder(a.Type, given...); checked {
 			return testPairs(a, b, func(f *frame, row int, x, y cell) byte {
@@ -76,10 +79,13 @@ func (c *compiler) compare(e *sqlparse.Expr, op sqlparse.Op, a, b value) predica
 			})
 		}
 	}
+
 	order := orderOf(a.Type, ordered, given...)
 	if b.constant == nil || b.isNull() {
 		return testPairs(a, b, func(_ *frame, _ int, x, y cell) byte { return outcome[order(x, y)+1] })
 	}
+
+	// Comparisons with a constant have faster loops.
 	bound := b.cell()
 	return test(a, func(f *frame, v *columnar.Vector, out []byte) {
 		switch t := a.Type; {
@@ -144,6 +150,7 @@ func (c *compiler) in(e *sqlparse.Expr) predicate {
 			terms = append(terms, c.compare(arg, "=", v, element))
 		}
 	}
+
 	if len(set) > 0 {
 		order := orderOf(v.Type, false, v)
 		slices.SortFunc(set, order)

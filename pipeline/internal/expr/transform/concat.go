@@ -27,6 +27,9 @@ func (c *compiler) joinPresent(e *sqlparse.Expr, args []value) value {
 	if anyInvalid(args...) {
 		return value{}
 	}
+
+	// Only the separator is passed to strict, because a NULL part must not make the result NULL.
+	// Evaluating the separator also evaluates the parts.
 	parts := make([]cell, len(args)-1)
 	var separator *columnar.Vector
 	first := args[0]
@@ -38,6 +41,7 @@ func (c *compiler) joinPresent(e *sqlparse.Expr, args []value) value {
 		}
 		return separator
 	}
+
 	return c.fold(e, c.strict(e, stringType, []value{first}, func(r *row) {
 		r.at = 0
 		for row, wanted := range separator.Valid {
@@ -54,6 +58,7 @@ func (c *compiler) joinPresent(e *sqlparse.Expr, args []value) value {
 				}
 				part.at += int(part.Valid[row])
 			}
+
 			if wanted != 0 {
 				r.putText(data)
 				r.at++
@@ -62,6 +67,7 @@ func (c *compiler) joinPresent(e *sqlparse.Expr, args []value) value {
 	}), args...)
 }
 
+// texts converts the arguments of a call to text, in place.
 func (c *compiler) texts(e *sqlparse.Expr, args []value) []value {
 	for i, v := range args {
 		if v.Type.Kind.Nested() || v.Type.Kind == columnar.Binary {
@@ -98,6 +104,7 @@ func appendDuckDBText(dst, text []byte, t columnar.Type) []byte {
 	} else {
 		fraction = bytes.TrimRight(fraction, "0")
 	}
+
 	dst = append(dst, whole...)
 	if len(fraction) > 0 {
 		dst = append(append(dst, '.'), fraction...)
@@ -108,6 +115,7 @@ func appendDuckDBText(dst, text []byte, t columnar.Type) []byte {
 	return dst
 }
 
+// appendFloat appends the text that DuckDB gives a float of type t.
 func appendFloat(dst []byte, x float64, t columnar.Type) []byte {
 	bits := 64
 	size := math.Abs(x)
@@ -117,6 +125,7 @@ func appendFloat(dst []byte, x float64, t columnar.Type) []byte {
 		small = float64(float32(small))
 		large = float64(float32(large))
 	}
+
 	switch {
 	case math.IsNaN(x):
 		return append(dst, "nan"...)

@@ -24,6 +24,7 @@ func (c *compiler) choose(e *sqlparse.Expr, branches, order []value, decide choo
 	if t.Kind == 0 {
 		return value{}
 	}
+
 	result := value{Column: columnar.Column{Type: t}, untyped: typeUnknown(branches)}
 	for i, v := range branches {
 		result.fallback = cmp.Or(result.fallback, v.fallback)
@@ -35,6 +36,7 @@ func (c *compiler) choose(e *sqlparse.Expr, branches, order []value, decide choo
 			return value{}
 		}
 	}
+
 	var out, all columnar.Vector
 	var chosen []int
 	var indexes []int32
@@ -43,6 +45,8 @@ func (c *compiler) choose(e *sqlparse.Expr, branches, order []value, decide choo
 		chosen = repeat(chosen, []int{undecided}, f.Rows)
 		indexes = resize(indexes, f.Rows)
 		decide(f, branches, vectors, chosen)
+
+		// Concatenate the values of all branches, and find each row's value among them.
 		all.Reset(t)
 		out.Valid = repeat(out.Valid, []byte{0}, f.Rows)
 		at := int32(0)
@@ -56,6 +60,8 @@ func (c *compiler) choose(e *sqlparse.Expr, branches, order []value, decide choo
 				at += int32(valid)
 			}
 		}
+
+		// A vector stores no value for NULL, so keep only the indexes of the other rows.
 		n := 0
 		for row, valid := range out.Valid {
 			indexes[n] = indexes[row]
@@ -101,6 +107,7 @@ func (c *compiler) resultType(e *sqlparse.Expr, values []value) columnar.Type {
 		}
 		combined = value{Column: columnar.Column{Type: t}}
 	}
+
 	switch {
 	case combined.Type.Kind.Nested():
 		c.fail(e, "cannot choose between lists or structs; select their fields")
@@ -125,6 +132,8 @@ func (c *compiler) coerce(e *sqlparse.Expr, v value, t columnar.Type) value {
 	return c.convert(e, v, t)
 }
 
+// caseOf compiles CASE. Its arguments are the operand of a simple CASE, then pairs of WHEN and THEN,
+// and last the ELSE value.
 func (c *compiler) caseOf(e *sqlparse.Expr) value {
 	args := e.Args
 	scoped := func(p predicate) predicate { return p }
@@ -135,12 +144,14 @@ func (c *compiler) caseOf(e *sqlparse.Expr) value {
 		args = args[1:]
 		condition = func(arg *sqlparse.Expr) predicate { return c.compare(arg, "=", v, c.value(arg)) }
 	}
+
 	var conditions []predicate
 	var branches []value
 	for ; len(args) > 1; args = args[2:] {
 		conditions = append(conditions, condition(args[0]))
 		branches = append(branches, c.operand(args[1]))
 	}
+
 	conditions[0] = scoped(conditions[0])
 	return c.branch(e, conditions, branches, c.operand(args[0]))
 }
@@ -157,11 +168,13 @@ func (c *compiler) branch(e *sqlparse.Expr, conditions []predicate, branches []v
 				truth = conditions[i](f)
 				f.excuse(n, func(row int64) bool { return chosen[row] != undecided })
 			}
+
 			for row, taken := range chosen {
 				if taken == undecided && (i == len(conditions) || truth[row] == isTrue) {
 					chosen[row] = i
 				}
 			}
+
 			n := len(f.failed)
 			vectors[i] = branch.eval(f)
 			f.excuse(n, func(row int64) bool { return chosen[row] != i })
@@ -206,6 +219,7 @@ func extreme(sign int) implementation {
 			}
 			return n*sign > 0
 		}
+
 		result := c.choose(e, args, args, func(f *frame, branches []value, vectors []*columnar.Vector, chosen []int) {
 			best = resize(best, f.Rows)
 			for i, branch := range branches {
@@ -220,6 +234,7 @@ func extreme(sign int) implementation {
 				}
 			}
 		})
+
 		order, _ = c.checkedOrder(result.Type, given...)
 		return result
 	}

@@ -14,6 +14,7 @@ func (c *compiler) dateArithmetic(e *sqlparse.Expr, a, b value) value {
 	if e.Op == "+" && !HasDate(a.Type) {
 		a, b = b, a
 	}
+
 	if e.Op == "-" && a.untyped {
 		a = c.parse(e, a, dateType)
 	}
@@ -22,6 +23,7 @@ func (c *compiler) dateArithmetic(e *sqlparse.Expr, a, b value) value {
 	} else if b.untyped {
 		b = c.parse(e, b, dateType)
 	}
+
 	switch {
 	case anyInvalid(a, b):
 		return value{}
@@ -46,6 +48,7 @@ func (c *compiler) addInterval(e, when, interval *sqlparse.Expr) value {
 	if !v.Type.Kind.IsNanos() || !HasDate(v.Type) {
 		v = c.timestamp(e, when, v)
 	}
+
 	times, u := c.interval(interval)
 	if e.Op == "-" {
 		u = unit{-u.months, -u.micros}
@@ -53,6 +56,7 @@ func (c *compiler) addInterval(e, when, interval *sqlparse.Expr) value {
 	if u.months != 0 && u.micros != 0 && v.Type.Kind.Micros() == columnar.TimestampTZ {
 		c.differs(interval, "DuckDB adds the parts of this INTERVAL to a TIMESTAMPTZ in another order")
 	}
+
 	perMicro := int64(1)
 	if v.Type.Kind.IsNanos() {
 		perMicro = 1000
@@ -80,10 +84,12 @@ func (u unit) shift(micros int64, n int128) (int128, bool) {
 	if u.months == 0 {
 		return shift, true
 	}
+
 	more, _ := multiply(n, columnar.Int128Of(u.months))
 	if magnitude(more).Compare(columnar.Int128Of(maxMonths)) > 0 {
 		return shift, false
 	}
+
 	months, day := monthsOf(micros)
 	months += int64(more.Lo)
 	days := min(firstDayOf(months)+int64(day), firstDayOf(months+1)) - 1 - floorDiv(micros, microsPerDay)
@@ -101,10 +107,13 @@ func (c *compiler) interval(e *sqlparse.Expr) (times value, u unit) {
 		}
 		return c.integer(e, e.Args[0], amount), units[name]
 	}
+
 	once := c.convert(e, literal("1"), bigintType)
 	if amount.unbound || amount.invalid() {
 		return c.convert(e, amount, bigintType), u
 	}
+
+	// Otherwise the amount is a text of numbers and units, such as '1 hour 30 minutes'.
 	var words []string
 	if e.Args[0].Op == sqlparse.String {
 		words = strings.Fields(amount.text())

@@ -112,6 +112,7 @@ func part(name string) implementation {
 		if !acceptsTime {
 			v = c.timestamp(e, e.Args[last], v)
 		}
+
 		if of == nil {
 			return c.strict(e, doubleType, []value{v}, rowwise(func(r *row) { r.putFloat(float64(r.integer(0)) / microsPerSecond) }))
 		}
@@ -145,6 +146,9 @@ func dateTrunc(c *compiler, e *sqlparse.Expr, args []value) value {
 	if !ok {
 		return value{}
 	}
+
+	// The first Monday after the epoch is 1970-01-05. Shorter units divide a day, so it aligns them
+	// too.
 	const monday = 4 * microsPerDay
 	return c.strict(e, v.Type, []value{v}, rowwise(func(r *row) {
 		x := r.integer(0)
@@ -166,11 +170,14 @@ func timeBucket(c *compiler, e *sqlparse.Expr, args []value) value {
 	if !ok {
 		return value{}
 	}
+
 	length := float64(n) * float64(u.months*31*microsPerDay+u.micros)
 	isMixed := u.months != 0 && u.micros != 0
 	if length <= 0 || length > columnar.MaxTimestamp || isMixed {
 		return c.fail(e.Args[0], "the width of a bucket must be positive, and either months or a shorter unit")
 	}
+
+	// Months count from 2000-01-01, and shorter units from 2000-01-03, which is a Monday.
 	const originMonths, originMicros = 2000 * 12, 10959 * microsPerDay
 	v := c.timestamp(e, e.Args[1], args[1])
 	start := c.strict(e, v.Type, []value{v}, rowwise(func(r *row) {
@@ -182,6 +189,7 @@ func timeBucket(c *compiler, e *sqlparse.Expr, args []value) value {
 			r.putTimestamp(firstDayOf(months-floorMod(months-originMonths, n*u.months)) * microsPerDay)
 		}
 	}))
+
 	if args[1].Type.Kind == columnar.Date {
 		return toDate(c, e, []value{start})
 	}
@@ -221,10 +229,12 @@ func formatMoment(c *compiler, e *sqlparse.Expr, args []value) value {
 	if !c.isFixed(e.Args[1], args[1]) {
 		return value{}
 	}
+
 	layout := args[1].text()
 	if _, rest, unknown := strings.Cut(knownSpecifier.ReplaceAllString(layout, ""), "%"); unknown {
 		return c.fail(e.Args[1], "unsupported specifier %%%.1s; use %%Y %%y %%m %%d %%j %%G %%V %%H %%I %%M %%S %%f %%p %%a %%A %%b or %%B", rest)
 	}
+
 	return c.strict(e, stringType, []value{c.timestamp(e, e.Args[0], args[0])}, rowwise(func(r *row) {
 		r.putText(strftime.AppendFormat(r.Data, layout, r.time(0)))
 	}))

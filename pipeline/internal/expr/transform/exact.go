@@ -42,6 +42,7 @@ func unscaled(dst *[]int128, v *columnar.Vector, t columnar.Type) []int128 {
 	if t.Width() == 16 {
 		return v.I128
 	}
+
 	values := resize(*dst, len(v.Valid)-v.Nulls)
 	switch {
 	case t.Kind == columnar.Uint32:
@@ -61,6 +62,7 @@ func unscaled(dst *[]int128, v *columnar.Vector, t columnar.Type) []int128 {
 			values[i] = columnar.Int128Of(x)
 		}
 	}
+
 	*dst = values
 	return values
 }
@@ -74,12 +76,14 @@ func exactKernel(t columnar.Type, operate operation, divides bool) kernel {
 	least, greatest := boundsOf(t)
 	width := t.Width()
 	var first, second []int128
+
 	return func(r *row) {
 		a := unscaled(&first, r.args[0], r.types[0])
 		b := a
 		if len(r.args) > 1 {
 			b = unscaled(&second, r.args[1], r.types[1])
 		}
+
 		for i := range a {
 			x, ok := operate(a[i], b[i])
 			r.at = i

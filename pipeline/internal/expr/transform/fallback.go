@@ -59,6 +59,7 @@ func (b *fallback) advice(example []byte) string {
 	case s.kind == columnar.Decimal && bytes.ContainsRune(example, ','):
 		typed = "replace(replace(" + typed + ", '.', ''), ',', '.')"
 	}
+
 	t := unknownNumber
 	if s.kind.Temporal() {
 		t = columnar.Type{Kind: s.kind}
@@ -79,6 +80,8 @@ func (c *compiler) checkedOrder(t columnar.Type, values ...value) (_ rowOrder, c
 	if at < 0 || !isText(t) {
 		return unchecked, false
 	}
+
+	// A constant that is not a number or time shows that the job means to compare text.
 	from := values[at].fallback
 	var example []byte
 	for _, v := range values {
@@ -98,6 +101,7 @@ func (c *compiler) checkedOrder(t columnar.Type, values ...value) (_ rowOrder, c
 		Warning: fmt.Sprintf("column %s is read as text, so an expression orders it as text, and the run fails if a number or time gets the wrong result; %s", from.name, from.advice(example)),
 	}
 	c.comparisons = append(c.comparisons, comparison)
+
 	var left, right scalarCache
 	return func(f *frame, row int, x, y cell) (int, bool) {
 		asText := order(x, y)
@@ -105,6 +109,7 @@ func (c *compiler) checkedOrder(t columnar.Type, values ...value) (_ rowOrder, c
 		asTyped, ok := a.compare(b)
 		xNull, yNull := a.isNullWord(x.bytes()), b.isNullWord(y.bytes())
 		hasNull := example != nil && (xNull || yNull)
+
 		switch {
 		case hasNull && f.typed:
 			return cmp.Compare(truthOf(yNull), truthOf(xNull)), false
@@ -113,6 +118,8 @@ func (c *compiler) checkedOrder(t columnar.Type, values ...value) (_ rowOrder, c
 		case f.typed:
 			return asTyped, true
 		}
+
+		// The two orders disagree. Record the value, so that settleDoubts can check whether it matters.
 		d := doubt{row: row, from: from, value: x.bytes(), example: example}
 		if yNull || at > 0 && !xNull {
 			d.value = y.bytes()
@@ -134,12 +141,14 @@ type doubt struct {
 	example []byte
 }
 
-// settleDoubts calls evaluate with the order of numbers and times, and halts at the first row with a doubt
-// for which same is false. earlier is the number of failures before the first evaluation.
+// settleDoubts calls evaluate with texts ordered as numbers and times. It halts the program at the
+// first row that has a doubt and whose result changes, as reported by same. earlier is the number of
+// failures before the first evaluation.
 func (f *frame) settleDoubts(earlier int, evaluate func(), same func(row int) bool) {
 	f.typed = true
 	f.failed = f.failed[:earlier]
 	evaluate()
+
 	slices.SortStableFunc(f.doubts, func(a, b doubt) int { return cmp.Compare(a.row, b.row) })
 	matters := func(d doubt) bool { return (f.verdicts == nil || f.verdicts[d.row] == isTrue) && !same(d.row) }
 	if i := slices.IndexFunc(f.doubts, matters); i >= 0 && f.halt == nil {
@@ -175,6 +184,7 @@ func checkedItem(v value) value {
 		if len(f.doubts) == 0 {
 			return out
 		}
+
 		asText := &columnar.Vector{Valid: slices.Clone(out.Valid)}
 		appendValues(asText, out)
 		var done, x, y int // rows that were passed, and the values in them

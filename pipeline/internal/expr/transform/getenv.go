@@ -36,13 +36,14 @@ func exposesEnv(e *sqlparse.Expr) bool {
 
 func isGetenv(e *sqlparse.Expr) bool { return e.Op == sqlparse.Call && e.Text == sqlparse.Getenv }
 
-// discreetly returns eval, whose errors quote no value if e calls getenv.
+// discreetly wraps eval so that its errors quote no value if e calls getenv.
 func discreetly[T any](e *sqlparse.Expr, eval func(*frame) T) func(*frame) T {
 	calls := false
 	e.Walk(func(e *sqlparse.Expr) { calls = calls || isGetenv(e) })
 	if !calls {
 		return eval
 	}
+
 	return func(f *frame) T {
 		earlier := len(f.failed)
 		halted := f.halt != nil

@@ -30,6 +30,7 @@ func inZone(c *compiler, e *sqlparse.Expr, args []value) value {
 	case name.isKnownConstant() && timezone.Load(name.text()) == nil:
 		return c.fail(e.Args[0], "%.80q %s", name.text(), timezone.Unknown)
 	}
+
 	t := instantType
 	offset := timezone.LocalOffset
 	sign := int64(-1)
@@ -38,6 +39,7 @@ func inZone(c *compiler, e *sqlparse.Expr, args []value) value {
 		offset = timezone.Offset
 		sign = 1
 	}
+
 	var zone *time.Location
 	return c.strict(e, t, []value{name, c.micros(e, v)}, rowwise(func(r *row) {
 		if zone == nil || zone.String() != string(r.text(0)) {
@@ -47,6 +49,7 @@ func inZone(c *compiler, e *sqlparse.Expr, args []value) value {
 			r.refuse(r.text(0), timezone.Unknown)
 			return
 		}
+
 		micros := r.integer(1)
 		r.putTimestamp(micros + sign*offset(zone, floorDiv(micros, microsPerSecond))*microsPerSecond)
 	}))
@@ -69,6 +72,7 @@ func epochMillis(c *compiler, e *sqlparse.Expr, args []value) value {
 			r.putTimestamp(max(-limit, min(r.integer(0), limit)) * 1000)
 		}))
 	}
+
 	if args[0].Type.Kind.IsNanos() {
 		return c.wrongType(e, e.Args[0], args[0], "a TIMESTAMP")
 	}
@@ -104,6 +108,7 @@ func makeTimestamp(r *row) {
 		r.fail("is not a valid date and time in the years 1 to 9999")
 		return
 	}
+
 	whole, fraction := math.Modf(seconds)
 	r.putTimestamp(days*microsPerDay + (hour*3600+minute*60+int64(whole))*microsPerSecond + int64(math.Round(fraction*microsPerSecond)))
 }

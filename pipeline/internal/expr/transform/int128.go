@@ -35,11 +35,13 @@ func multiply(a, b int128) (int128, bool) {
 		hi, lo := bits.Mul64(a.Lo, b.Lo)
 		return int128{Hi: int64(hi), Lo: lo}, int64(hi) >= 0
 	}
+
 	negative := a.Hi^b.Hi < 0
 	a, b = magnitude(a), magnitude(b)
 	if b.Hi != 0 {
 		a, b = b, a
 	}
+
 	hi, lo := bits.Mul64(a.Lo, b.Lo)
 	over, middle := bits.Mul64(uint64(a.Hi), b.Lo)
 	hi, carry := bits.Add64(hi, middle, 0)
@@ -65,6 +67,7 @@ func divide(a, b int128) (quotient, remainder int128) {
 		q, r := new(big.Int).QuoRem(toBig(a), toBig(b), new(big.Int))
 		return fromBig(q), fromBig(r)
 	}
+
 	quotient, remainder = int128{Lo: x.Lo / y.Lo}, int128{Lo: x.Lo % y.Lo}
 	if a.Hi^b.Hi < 0 {
 		quotient = quotient.Neg()
@@ -108,6 +111,7 @@ func scaledQuotient(a, b int128, shift int) (int128, bool) {
 			return divideRounded(scaled, b, halfAway), true
 		}
 	}
+
 	x, y := toBig(a), toBig(b)
 	power := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(max(shift, -shift))), nil)
 	if shift > 0 {
@@ -115,6 +119,7 @@ func scaledQuotient(a, b int128, shift int) (int128, bool) {
 	} else {
 		y.Mul(y, power)
 	}
+
 	q, r := new(big.Int).QuoRem(x, y, new(big.Int))
 	if r.Lsh(r, 1).CmpAbs(y) >= 0 {
 		q.Add(q, big.NewInt(int64(x.Sign()*y.Sign())))

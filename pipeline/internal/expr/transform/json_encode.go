@@ -23,6 +23,7 @@ func toJSON(c *compiler, e *sqlparse.Expr, args []value) value {
 	if !hasJSON(t) {
 		return c.wrongType(e, e.Args[0], args[0], "a value without maps, blobs or nanoseconds")
 	}
+
 	return c.strict(e, columnar.Type{Kind: columnar.JSON}, args, func(r *row) {
 		if r.n == 0 {
 			return

@@ -30,10 +30,12 @@ func (c *compiler) jsonPath(arg *sqlparse.Expr, v value) (steps []pathStep, ok b
 	if !c.isFixed(arg, v) {
 		return nil, false
 	}
+
 	rest, isPath := strings.CutPrefix(v.text(), "$")
 	if !isPath && !strings.HasPrefix(rest, "/") { // which starts a JSON pointer
 		rest = `."` + strings.ReplaceAll(rest, `"`, `\"`) + `"`
 	}
+
 	for rest != "" {
 		m := pathPiece.FindStringSubmatch(rest)
 		if m == nil {
@@ -56,10 +58,12 @@ func (c *compiler) atJSONPath(e *sqlparse.Expr, t columnar.Type, args []value, p
 			return value{}
 		}
 	}
+
 	document := args[0]
 	if document.Type.Kind.Nested() {
 		document = toJSON(c, e, args[:1])
 	}
+
 	return c.strict(e, t, []value{c.text(e, e.Args[0], document)}, rowwise(func(r *row) {
 		found := r.text(0)
 		if !validJSON(found) {
@@ -138,6 +142,7 @@ func jsonToken(text []byte) (token, rest []byte) {
 	for len(text) > 0 && text[0] <= ' ' {
 		text = text[1:]
 	}
+
 	end := 1
 	switch {
 	case len(text) == 0:

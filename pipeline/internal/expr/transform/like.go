@@ -17,6 +17,7 @@ const (
 
 const danglingEscape = "ends with the escape character"
 
+// like compiles LIKE and ILIKE.
 func (c *compiler) like(e *sqlparse.Expr) predicate {
 	v := c.value(e.Args[0])
 	pattern := c.value(e.Args[1])
@@ -29,6 +30,7 @@ func (c *compiler) like(e *sqlparse.Expr) predicate {
 	if len(escape) > 1 {
 		c.fail(e, "ESCAPE must be one ASCII character")
 	}
+
 	var compiled, written []byte
 	var ok bool
 	compile := func(pattern []byte, escape string) {
@@ -38,9 +40,12 @@ func (c *compiler) like(e *sqlparse.Expr) predicate {
 			compiled = appendLower(compiled[:0], written)
 		}
 	}
+
 	if e.Op == sqlparse.ILike {
 		v = textFunction(appendLower)(c, e, []value{v})
 	}
+
+	// A pattern that is not a literal is compiled for each row.
 	if e.Args[1].Op != sqlparse.String {
 		return testPairs(v, pattern, func(f *frame, row int, x, y cell) byte {
 			compile(y.bytes(), escape)
@@ -51,11 +56,13 @@ func (c *compiler) like(e *sqlparse.Expr) predicate {
 			return truthOf(matches(x.bytes(), compiled))
 		})
 	}
+
 	text, escape := sqlparse.ExpandPattern(e.Args[1].Text, escape, func(name string) string { return c.Vars[name] })
 	compile([]byte(text), escape)
 	if !ok {
 		c.fail(e.Args[1], "the pattern %s; double it to match it", danglingEscape)
 	}
+
 	return test(v, func(f *frame, v *columnar.Vector, out []byte) {
 		for i, span := range v.Str {
 			out[i] = truthOf(matches(f.Bytes(span), compiled))
@@ -63,6 +70,8 @@ func (c *compiler) like(e *sqlparse.Expr) predicate {
 	})
 }
 
+// compilePattern appends a LIKE pattern to dst with its wildcards marked and its escapes removed. ok is
+// false if the pattern ends with the escape character.
 func compilePattern(dst, pattern []byte, escape string) (_ []byte, ok bool) {
 	escaped := false
 	for _, b := range pattern {
@@ -112,6 +121,8 @@ func matches(text, pattern []byte) bool {
 			text, pattern = retryText, retryPattern
 		}
 	}
+
+	// The text is used up, so only % may remain of the pattern.
 	return bytes.Count(pattern, []byte{anyText}) == len(pattern)
 }
 

@@ -42,6 +42,8 @@ func listExtract(c *compiler, e *sqlparse.Expr, args []value) value {
 		if r.n == 0 {
 			return
 		}
+
+		// Mark the chosen element of each list, then copy the marked ones.
 		elements := &r.args[0].Kids[0]
 		start := int64(0)
 		wanted = repeat(wanted, []byte{isFalse}, elements.Rows())
@@ -58,6 +60,7 @@ func listExtract(c *compiler, e *sqlparse.Expr, args []value) value {
 			}
 			start += size
 		}
+
 		chosen.set(wanted)
 		values.Reset(element.Type)
 		chosen.copy(&values, elements, element)
@@ -66,6 +69,7 @@ func listExtract(c *compiler, e *sqlparse.Expr, args []value) value {
 		result.Nulls = r.out.Nulls
 		*r.out = result
 	})
+
 	v.untyped = args[0].untyped
 	return v
 }
@@ -76,6 +80,7 @@ func listContains(c *compiler, e *sqlparse.Expr, args []value) value {
 	if !ok {
 		return value{}
 	}
+
 	to := columnar.Column{Type: columnar.ListOf(sought.Type), Cast: columnar.CastLossy}
 	order := ordering(sought.Type)
 	contains := c.strict(e, boolType, []value{c.cast(e, args[0], to, false), sought}, func(r *row) {
@@ -98,6 +103,8 @@ func listContains(c *compiler, e *sqlparse.Expr, args []value) value {
 	if contains.invalid() || isNeverNull {
 		return contains
 	}
+
+	// An empty list gives false even if the sought value is NULL.
 	falseIfEmpty := c.strict(e, boolType, args[:1], rowwise(func(r *row) {
 		if r.args[0].Len[r.at] == 0 {
 			r.putBool(false)
@@ -130,6 +137,7 @@ func joinList(c *compiler, e *sqlparse.Expr, args []value) value {
 	if !isJoinable {
 		return c.fail(e.Args[0], "%s needs a list of text, integers or dates, but %.80s is %.80s; use to_json", e.Text, e.Args[0], sqlparse.TypeName(args[0].Type))
 	}
+
 	texts := c.cast(e, args[0], columnar.Column{Type: columnar.ListOf(stringType), Cast: columnar.CastLossy}, false)
 	return c.strict(e, stringType, []value{texts, args[1]}, func(r *row) {
 		elements := &r.args[0].Kids[0]
@@ -149,6 +157,7 @@ func joinList(c *compiler, e *sqlparse.Expr, args []value) value {
 				at++
 			}
 			next += size
+
 			if size > 0 && at == first {
 				r.putNull()
 			} else {

@@ -60,6 +60,7 @@ func round(c *compiler, e *sqlparse.Expr, args []value) value {
 		precision := min(t.Precision+digits-t.Scale, columnar.MaxPrecision)
 		v = c.convert(e, v, decimalType(precision, t.Scale+precision-t.Precision))
 	}
+
 	t := v.Type
 	switch {
 	case isFloat(t):
@@ -98,10 +99,12 @@ func roundFloat(x float64, digits int) float64 {
 		}
 		return 0
 	}
+
 	scaled := float64(x * power)
 	if !(math.Abs(scaled) < 1<<52) {
 		return x
 	}
+
 	rounded := math.Round(scaled)
 	if math.Abs(rounded-scaled) == 0.5 && math.FMA(x, power, -scaled)*scaled < 0 { // only the product is a tie
 		rounded = math.Trunc(scaled)

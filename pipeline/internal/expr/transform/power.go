@@ -12,6 +12,8 @@ func power(x, y float64) float64 {
 	if !ordinary(estimate) || !ordinary(x) || math.Abs(x) == 1 {
 		return estimate
 	}
+
+	// Raise to the whole part of the exponent by repeated squaring.
 	base, result := doubleDouble{hi: math.Abs(x)}, doubleDouble{hi: 1}
 	whole, fraction := math.Modf(math.Abs(y))
 	for n, square := uint64(whole), base; n > 0; n /= 2 {
@@ -20,6 +22,8 @@ func power(x, y float64) float64 {
 		}
 		square = square.times(square)
 	}
+
+	// Each binary digit of the exponent's fraction stands for one more square root.
 	for fraction > 0 {
 		base = base.sqrt()
 		fraction *= 2
@@ -28,6 +32,7 @@ func power(x, y float64) float64 {
 			fraction--
 		}
 	}
+
 	if y < 0 {
 		return math.Copysign(result.inverse(), estimate)
 	}
@@ -39,17 +44,20 @@ func logarithm(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 0) {
 		return math.Log(x)
 	}
+
 	m, exponent := math.Frexp(x)
 	if m < math.Sqrt2/2 {
 		m *= 2
 		exponent--
 	}
+
 	// ln m = 2 (s + s³/3 + s⁵/5 + ...), where s = (m - 1) / (m + 1).
 	s := doubleDouble{hi: m - 1}.times(exactSum(1, m).reciprocal())
 	square, series := s.times(s), doubleDouble{}
 	for n := 29.0; n > 0; n -= 2 {
 		series = series.times(square).plus(doubleDouble{hi: n / 2}.reciprocal())
 	}
+
 	ln2 := doubleDouble{math.Ln2, 2.3190468138462996e-17}
 	return ln2.times(doubleDouble{hi: float64(exponent)}).plus(series.times(s)).hi
 }

@@ -34,6 +34,8 @@ func (c *compiler) predicate(e *sqlparse.Expr) predicate {
 	case sqlparse.Not:
 		return negate(c.predicate(e.Args[0]))
 	}
+
+	// In a partial row, a NULL may stand for any value, so a condition that reads one is unknown.
 	first := len(c.reads)
 	p := c.condition(e)
 	reads := c.reads[first:]

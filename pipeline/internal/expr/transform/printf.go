@@ -17,6 +17,7 @@ func printf(c *compiler, e *sqlparse.Expr, args []value) value {
 	if !c.isFixed(e.Args[0], args[0]) {
 		return value{}
 	}
+
 	var steps []func(dst []byte, r *row) []byte
 	next := 1
 	for _, piece := range printfPiece.FindAllString(args[0].text(), -1) {
@@ -32,6 +33,7 @@ func printf(c *compiler, e *sqlparse.Expr, args []value) value {
 			next++
 		}
 	}
+
 	return c.strict(e, stringType, args, rowwise(func(r *row) {
 		data := r.Data
 		for _, step := range steps {
@@ -54,6 +56,7 @@ func (c *compiler) conversion(e *sqlparse.Expr, args []value, i int, verb string
 		args[i] = c.integer(e, e.Args[i], args[i])
 		return func(dst []byte, r *row) []byte { return fmt.Appendf(dst, verb, uint64(r.integer(i))) }
 	}
+
 	args[i] = double("").accept(c, e, e.Args[i], args[i])
 	return func(dst []byte, r *row) []byte {
 		x := r.float(i)

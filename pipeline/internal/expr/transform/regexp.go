@@ -29,6 +29,8 @@ func (c *compiler) newPattern(e *sqlparse.Expr, args []value, optionsAt int, kno
 			c.fail(e.Args[optionsAt], "unknown option in %.20q; %s has the options %s", options, e.Text, strings.Join(strings.Split(known, ""), ", "))
 			return nil, false
 		}
+
+		// Of the options i (ignore case) and c (match case), the last one wins.
 		if strings.LastIndex(options, "i") > strings.LastIndex(options, "c") {
 			p.flags += "(?i)"
 		}
@@ -48,6 +50,7 @@ func (c *compiler) newPattern(e *sqlparse.Expr, args []value, optionsAt int, kno
 	return p, true
 }
 
+// use compiles text, unless it is the current pattern.
 func (p *pattern) use(text []byte) (err error) {
 	if p.Regexp != nil && p.text == string(text) {
 		return nil
@@ -114,10 +117,12 @@ func regexpReplace(c *compiler, e *sqlparse.Expr, args []value) value {
 			return c.fail(e.Args[2], "the replacement %v", err)
 		}
 	}
+
 	limit := 1
 	if p.global {
 		limit = -1
 	}
+
 	return c.strict(e, stringType, args, p.each(func(r *row) {
 		text := r.text(0)
 		data := r.Data
@@ -135,6 +140,7 @@ func regexpReplace(c *compiler, e *sqlparse.Expr, args []value) value {
 				return
 			}
 		}
+
 		if len(data) == len(r.Data) {
 			r.putPart(text[done:])
 		} else {

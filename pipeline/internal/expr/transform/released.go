@@ -27,6 +27,7 @@ func FormerlyExternal(s *sqlparse.Select, columns []columnar.Column) (call *sqlp
 		if call != nil || e.Op != sqlparse.Call {
 			return
 		}
+
 		isLength := functionsByName()[e.Text] == functionsByName()["length"] && len(e.Args) == 1 && len(columns) > 0
 		ofList := isLength && isList(newCompiler(Scope{Columns: columns}).value(e.Args[0]).Type)
 		hasISOWeek := e.Text == "strftime" && len(e.Args) == 2 && isoWeek.MatchString(strings.ReplaceAll(e.Args[1].Text, "%%", ""))
@@ -34,6 +35,7 @@ func FormerlyExternal(s *sqlparse.Select, columns []columnar.Column) (call *sqlp
 			call = e
 		}
 	}
+
 	for _, item := range s.Items {
 		item.Expr.Walk(visit)
 	}

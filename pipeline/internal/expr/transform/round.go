@@ -16,6 +16,7 @@ func (c *compiler) roundHalfAway(e *sqlparse.Expr, v value, t columnar.Type) val
 	if !rounds || !isExact(t) || v.isNull() {
 		return v
 	}
+
 	v = c.convert(e, v, stringType)
 	var out columnar.Vector
 	eval := v.eval
@@ -43,6 +44,7 @@ func tieDigit(number []byte, scale int) int {
 		number = number[:e]
 		scale += int(exponent)
 	}
+
 	whole, _, _ := bytes.Cut(number, []byte("."))
 	at := len(whole) + scale
 	if scale >= 0 {

@@ -32,6 +32,7 @@ func parseScalar(text []byte) scalar {
 	if unsigned := bytes.TrimLeft(text, "+-."); len(unsigned) == 0 || !isDigit(unsigned[0]) {
 		return scalar{}
 	}
+
 	number := string(text)
 	switch {
 	case !strings.Contains(number, ","):
@@ -43,6 +44,7 @@ func parseScalar(text []byte) scalar {
 	if _, err := strconv.ParseFloat(number, 64); err == nil {
 		return scalar{kind: columnar.Decimal, number: number}
 	}
+
 	s := parseMoment(text)
 	for _, form := range []string{"$3-$1-$2", "$3-$2-$1"} {
 		if s.kind == 0 && yearLast.Match(text) {
@@ -59,12 +61,14 @@ func parseMoment(text []byte) scalar {
 			return scalar{kind: columnar.TimestampTZ, moment: t}
 		}
 	}
+
 	full := respellMoment(text, columnar.TimestampTZ, false)
 	for _, zone := range []string{"Z07:00", "Z0700", "Z07"} {
 		if t, err := time.Parse(time.DateTime+zone, full); err == nil {
 			return scalar{kind: columnar.TimestampTZ, moment: t}
 		}
 	}
+
 	if t, err := time.Parse(time.TimeOnly, respellMoment(text, columnar.Time, false)); err == nil {
 		return scalar{kind: columnar.Time, moment: t}
 	}

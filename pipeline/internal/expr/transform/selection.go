@@ -39,6 +39,8 @@ func (s *selection) copy(dst, src *columnar.Vector, c columnar.Column) {
 		s.copyNested(dst, src, c)
 		return
 	}
+
+	// A vector stores no value for NULL, so with NULLs the indexes of values differ from those of rows.
 	values := s.rows
 	if src.Nulls > 0 {
 		s.values = resize(s.values, len(s.truth))
@@ -72,6 +74,7 @@ func (s *selection) copyNested(dst, src *columnar.Vector, c columnar.Column) {
 	for row, t := range s.truth {
 		s.values[row] = int32(t / isTrue)
 	}
+
 	columns := []columnar.Column{c}
 	in := columnar.Batch{Columns: []columnar.Vector{*src}}
 	kept := columnar.Batch{Columns: []columnar.Vector{*dst}}

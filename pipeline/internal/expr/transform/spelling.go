@@ -47,6 +47,7 @@ func (c *compiler) respell(e *sqlparse.Expr, v value, t columnar.Type, cut bool)
 	default:
 		return v
 	}
+
 	return c.strict(e, v.Type, []value{v}, rowwise(func(r *row) {
 		if text := rewrite(r.text(0)); text == "" {
 			r.putPart(r.text(0))
@@ -70,9 +71,11 @@ func respellNumber(text []byte, integer bool) string {
 			return n.String()
 		}
 	}
+
 	if len(trimmed) == len(text) && bytes.IndexByte(text, '_') < 0 {
 		return ""
 	}
+
 	var plain strings.Builder
 	for i, b := range trimmed {
 		if b != '_' || i == 0 || i == len(trimmed)-1 || !isDigit(trimmed[i-1]) || !isDigit(trimmed[i+1]) {
@@ -127,6 +130,8 @@ func respellMoment(text []byte, kind columnar.Kind, cut bool) string {
 	}
 	date := fmt.Sprintf("%s-%02d-%02d", m[1], n(3), n(5))
 	clock := fmt.Sprintf("%02d:%02d:%02d%s", n(6), n(7), n(8), m[9])
+
+	// 24:00 is the start of the next day.
 	if day, err := time.Parse(time.DateOnly, date); err == nil && strings.TrimRight(clock, ".:0") == "24" && kind != columnar.Date {
 		date = day.AddDate(0, 0, 1).Format(time.DateOnly)
 		clock = "00:00:00"
@@ -164,6 +169,7 @@ func zoneOffset(zone, local string) (_ string, ok bool) {
 	if !named {
 		return zone, true
 	}
+
 	location := timezone.Load(name)
 	if location == nil {
 		return "", false

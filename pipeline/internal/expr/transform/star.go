@@ -38,6 +38,7 @@ func (c *compiler) invalidStar(e *sqlparse.Expr) value {
 	return c.fail(e, "* can appear only once")
 }
 
+// expandStar returns the items that one * stands for, after its EXCLUDE and REPLACE.
 func expandStar(star *sqlparse.Expr, columns []columnar.Column) ([]sqlparse.Item, *sqlparse.Error) {
 	if star.Text != "" {
 		i := sqlparse.Lookup(Names(columns), star.Text)
@@ -56,6 +57,7 @@ func expandStar(star *sqlparse.Expr, columns []columnar.Column) ([]sqlparse.Item
 			items[i].Expr.Args = []*sqlparse.Expr{{Pos: star.Pos, Op: sqlparse.Column, Text: star.Text}}
 		}
 	}
+
 	changed := make([]bool, len(names))
 	change := func(at sqlparse.Pos, name string, to *sqlparse.Expr) *sqlparse.Error {
 		switch i := sqlparse.Lookup(names, name); {
@@ -69,6 +71,7 @@ func expandStar(star *sqlparse.Expr, columns []columnar.Column) ([]sqlparse.Item
 			return nil
 		}
 	}
+
 	for _, name := range star.Exclude {
 		if err := change(name.Pos, name.Text, nil); err != nil {
 			return nil, err

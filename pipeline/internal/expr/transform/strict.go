@@ -47,10 +47,12 @@ func (c *compiler) strict(e *sqlparse.Expr, t columnar.Type, args []value, run k
 	if anyInvalid(args...) {
 		return value{}
 	}
+
 	r := &row{args: make([]*columnar.Vector, len(args)), out: &columnar.Vector{}, result: t, expr: e, column: args[0].Name}
 	for _, arg := range args {
 		r.types = append(r.types, arg.Type)
 	}
+
 	var present selection
 	var truth []byte
 	aligned := make([]columnar.Vector, len(args))
@@ -60,6 +62,9 @@ func (c *compiler) strict(e *sqlparse.Expr, t columnar.Type, args []value, run k
 		}
 		r.out.Reset(t)
 		r.out.Valid, r.out.Nulls = intersect(r.out.Valid, r.args)
+
+		// The kernel reads all arguments at one index, so remove the values in rows where another
+		// argument is NULL.
 		if slices.ContainsFunc(r.args, func(v *columnar.Vector) bool { return v.Nulls != r.out.Nulls }) {
 			truth = resize(truth, f.Rows)
 			for i, valid := range r.out.Valid {
@@ -72,6 +77,7 @@ func (c *compiler) strict(e *sqlparse.Expr, t columnar.Type, args []value, run k
 				r.args[i] = &aligned[i]
 			}
 		}
+
 		r.frame = f
 		r.n = f.Rows - r.out.Nulls
 		r.failures = r.failures[:0]
@@ -80,6 +86,7 @@ func (c *compiler) strict(e *sqlparse.Expr, t columnar.Type, args []value, run k
 		r.placeNulls()
 		return r.out
 	}
+
 	return c.fold(e, value{Column: columnar.Column{Name: r.column, Type: t}, eval: eval}, args...)
 }
 
@@ -116,6 +123,7 @@ func (r *row) placeNulls() {
 		}
 		index++
 	}
+
 	if !r.try {
 		r.failed = append(r.failed, r.failures...)
 	}
@@ -131,6 +139,7 @@ func (c *compiler) fold(e *sqlparse.Expr, v value, args ...value) value {
 		v.unbound = true
 		return v
 	}
+
 	f := &frame{Batch: &columnar.Batch{Rows: 1}}
 	one := v.eval(f)
 	if len(f.failed) > 0 {
@@ -190,7 +199,7 @@ func (r *row) putFloat(x float64) {
 	}
 }
 
-// putText yields what data, which extends the batch's Data, has beyond it.
+// putText adds a text to the result. data must be the batch's Data with that text appended.
 func (r *row) putText(data []byte) {
 	if r.fits(len(data) - len(r.Data)) {
 		r.out.Str = append(r.out.Str, columnar.Span{Off: uint32(len(r.Data)), Len: uint32(len(data) - len(r.Data))})

@@ -56,6 +56,7 @@ func parseTimestamp(c *compiler, e *sqlparse.Expr, args []value) value {
 	if !c.isFixed(e.Args[1], args[1]) {
 		return value{}
 	}
+
 	var steps []specifier
 	var seen [timeFields]bool
 	for _, piece := range formatPiece.FindAllString(args[1].text(), -1) {
@@ -77,6 +78,7 @@ func parseTimestamp(c *compiler, e *sqlparse.Expr, args []value) value {
 	if seen[offsetField] {
 		t = instantType
 	}
+
 	reason := "is not a valid time in the format " + sqlparse.QuoteString(args[1].text())
 	return c.strict(e, t, args[:1], rowwise(func(r *row) {
 		if micros, ok := readTimestamp(steps, r.text(0)); ok {
@@ -100,12 +102,14 @@ func readTimestamp(steps []specifier, text []byte) (micros int64, ok bool) {
 		f[step.field] = value
 		text = text[size:]
 	}
+
 	if f[halfField] != 0 {
 		if f[hourField] > 12 {
 			return 0, false
 		}
 		f[hourField] = f[hourField]%12 + 12*(f[halfField]-1)
 	}
+
 	days, ok := civilDays(f[yearField], f[monthField], f[dayField])
 	seconds := f[hourField]*3600 + f[minuteField]*60 + f[secondField] - f[offsetField]
 	return days*microsPerDay + seconds*microsPerSecond + f[microsField], ok && len(bytes.TrimLeft(text, spaces)) == 0
@@ -135,6 +139,7 @@ func readDigits(width int, least, most int64) fieldReader {
 	}
 }
 
+// readShortYear reads two digits as a year from 1969 to 2068.
 func readShortYear(text []byte) (int64, int) {
 	year, size := leadingDigits(text, 2)
 	return 1969 + (year+31)%100, size

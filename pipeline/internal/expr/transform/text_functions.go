@@ -136,6 +136,7 @@ func pad(before bool) implementation {
 		text, fill := r.text(0), r.text(2)
 		missing := r.count(1) - int64(utf8.RuneCount(text))
 		each := int64(utf8.RuneCount(fill))
+
 		switch {
 		case missing <= 0:
 			r.putPart(characters(text, 0, r.count(1)))
@@ -165,10 +166,12 @@ func splitPart(r *row) {
 	} else if n < 0 {
 		n += int64(parts) + 1
 	}
+
 	if len(separator) == 0 {
 		r.putPart(characters(text, n-1, n))
 		return
 	}
+
 	for found := true; n > 1 && found; n-- {
 		_, text, found = bytes.Cut(text, separator)
 	}

@@ -89,6 +89,8 @@ func compareNumberTexts(s, t string) int {
 	if order := cmp.Compare(-b, -a); errA == nil && errB == nil && (order != 0 || s == t) {
 		return order
 	}
+
+	// Different numbers can round to the same float, so compare their exact values.
 	if exactA, ok := new(big.Rat).SetString(s); ok && errA == nil && errB == nil {
 		if exactB, ok := new(big.Rat).SetString(t); ok {
 			return exactA.Cmp(exactB)

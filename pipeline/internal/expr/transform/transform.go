@@ -48,7 +48,8 @@ type frame struct {
 	verdicts []Verdict // of the filter, if the rows that it drops are still there
 }
 
-// excuse drops the failures after the first n whose rows, from 0, do not need the value.
+// excuse drops the failures of rows that do not need the failed value. It keeps the first n failures.
+// unneeded takes a row that counts from 0.
 func (f *frame) excuse(n int, unneeded func(row int64) bool) {
 	kept := slices.DeleteFunc(f.failed[n:], func(e *format.DataError) bool { return unneeded(e.Row - 1) })
 	f.failed = f.failed[:n+len(kept)]
@@ -60,6 +61,7 @@ func (f *frame) excuse(n int, unneeded func(row int64) bool) {
 func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program, []*sqlparse.Error) {
 	c := newCompiler(scope)
 	p := &Program{input: scope.Columns, used: make([]bool, len(scope.Columns))}
+
 	seen := map[string]bool{}
 	for _, item := range ExpandStars(items, scope.Columns) {
 		warned := len(c.warnings)
@@ -68,6 +70,7 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 		if len(c.comparisons) > compared {
 			v = checkedItem(v)
 		}
+
 		name := cmp.Or(item.Name, DefaultName(item.Expr))
 		for _, text := range c.warnings[warned:] {
 			p.Warnings = append(p.Warnings, "column "+name+" "+text)
@@ -80,6 +83,7 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 			c.fail(item.Expr, "column %s is selected twice; rename one with AS", name)
 		}
 		seen[name] = true
+
 		if item.Required && !v.Required {
 			v = c.cast(item.Expr, v, columnar.Column{Name: name, Type: v.Type, Required: true}, false)
 		}
@@ -87,16 +91,21 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 		if exposesEnv(item.Expr) {
 			p.exposed = append(p.exposed, name)
 		}
+
 		p.items = append(p.items, v)
 		p.Output = append(p.Output, columnar.Column{Name: name, Type: v.Type, Required: v.Required})
 	}
+
+	// The filter is compiled afterwards, so these are only the columns that the items read.
 	for _, i := range c.reads {
 		p.used[i] = true
 	}
+
 	if where != nil {
 		c.inFilter = true
 		p.filter = discreetly(where, checkedFilter(c.predicate(where)))
 	}
+
 	p.Differences = c.differences
 	p.TextComparisons = c.comparisons
 	p.JSONLengths = c.jsonLengths
@@ -132,17 +141,20 @@ func (p *Program) Apply(in, out *columnar.Batch) []*format.DataError {
 	if p.filter != nil {
 		truth = p.filter(f)
 	}
+
 	// Failures in the select list are rare, so it is simply evaluated again without their rows.
 	for handled := -1; handled < len(f.failed) && f.halt == nil; {
 		for _, e := range f.failed {
 			truth[e.Row-1] = isFalse
 		}
 		handled = len(f.failed)
+
 		f.Batch = p.keep(in, truth)
 		out.Columns = out.Columns[:0]
 		for _, item := range p.items {
 			out.Columns = append(out.Columns, *item.eval(f))
 		}
+
 		for _, e := range f.failed[handled:] {
 			e.Row = p.InputRow(e.Row)
 		}
@@ -186,6 +198,7 @@ func (p *Program) Evaluate(in, out *columnar.Batch) (verdicts []Verdict, filterF
 	if p.filter != nil {
 		verdicts = p.filter(f)
 	}
+
 	filterFailed = f.failed
 	f.failed = nil
 	f.verdicts = verdicts
@@ -223,6 +236,7 @@ func (p *Program) keep(in *columnar.Batch, truth []byte) *columnar.Batch {
 	if len(p.rows) == in.Rows {
 		return in
 	}
+
 	p.kept.Reset(p.input)
 	p.kept.Rows = len(p.rows)
 	p.kept.Data = in.Data

@@ -146,6 +146,7 @@ func (c *compiler) operand(e *sqlparse.Expr) value {
 	if e.Op != sqlparse.Number || v.invalid() {
 		return v
 	}
+
 	if t := v.Type; t.Kind == columnar.Decimal {
 		t.Precision = min(len(strings.TrimPrefix(e.Text, "-"))-strings.Count(e.Text, "."), columnar.MaxPrecision)
 		v = c.convert(e, v, t)
@@ -161,6 +162,7 @@ func numberType(text string) columnar.Type {
 	} else if err == nil {
 		return columnar.Type{Kind: columnar.Int64}
 	}
+
 	whole, fraction, _ := strings.Cut(strings.TrimLeft(text, "+-0"), ".")
 	if digits := len(whole) + len(fraction); digits <= columnar.MaxPrecision && !strings.ContainsAny(text, "eE") {
 		return columnar.Type{Kind: columnar.Decimal, Precision: max(digits, 1), Scale: len(fraction)}

@@ -12,7 +12,8 @@ import (
 // forbidTableKeys reports the keys of a table or topic in a sink of files, each with an alternative.
 func (s *sink) forbidTableKeys() {
 	for _, name := range tableKeys {
-		if s.values[name] == nil || name == "mode" && s.replacesFile() {
+		appliesToFile := name == "mode" && s.replacesFile()
+		if s.values[name] == nil || appliesToFile {
 			continue
 		}
 		var advice string

@@ -38,7 +38,8 @@ func (s *sink) applyCompression(formatName string) string {
 	}
 	codec := decode.Get(s.mapping(), setting.Key{Path: "compression", Choices: all}, "", decode.Choice(all...))
 	given, isMapping := s.values[formatName].(map[string]any)
-	if codec == "" || supported == nil || !isMapping && s.values[formatName] != nil { // the format's own errors are reported later
+	malformed := !isMapping && s.values[formatName] != nil
+	if codec == "" || supported == nil || malformed { // the format's own errors are reported later
 		return ""
 	}
 	if !slices.Contains(supported, codec) {

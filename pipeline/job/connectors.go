@@ -35,8 +35,10 @@ const databaseOutput = "parquet"
 // connector decodes a source that is not a set of files. It reports whether at is such a source,
 // even an invalid one, and whether it is a database.
 func (d *decoding) connector(s *section, p *plan.Plan, at string) (handled, database bool) {
-	p.Source.Table, p.Source.Query = s.text("table", ""), s.text("query", "")
-	p.Source.Tables, p.Source.ExcludeTables = s.tablePatterns("tables"), s.tablePatterns("exclude_tables")
+	p.Source.Table = s.text("table", "")
+	p.Source.Query = s.text("query", "")
+	p.Source.Tables = s.tablePatterns("tables")
+	p.Source.ExcludeTables = s.tablePatterns("exclude_tables")
 	if !d.many {
 		s.forbid([]string{"exclude_tables"}, advice.Textf("requires %s", advice.Key("source.tables")))
 	}
@@ -97,7 +99,8 @@ func (d *decoding) databaseSchemes() (names []string) {
 }
 
 func (d *decoding) database(s *section, p *plan.Plan, at string) {
-	src, subject := &p.Source, "is"
+	src := &p.Source
+	subject := "is"
 	if m := envlocation.Reference.FindStringSubmatch(at); m != nil {
 		at = ""
 		if d.env.Getenv != nil {
@@ -109,10 +112,12 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 			}
 			return
 		}
-		src.URLEnv, subject = m[1], "the value of "+m[1]+" is"
+		src.URLEnv = m[1]
+		subject = "the value of " + m[1] + " is"
 	}
 	c := d.env.connectorFor(at)
-	if c == nil && src.URLEnv != "" && !d.oneTable && !d.many && src.Query == "" {
+	selectsRows := d.oneTable || d.many || src.Query != ""
+	if c == nil && src.URLEnv != "" && !selectsRows {
 		s.problem("path", "%s not %s", subject, envLocations)
 		return
 	}
@@ -120,18 +125,12 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 		s.problem("path", "%s not a supported database URL; it must start with one of %s", subject, strings.Join(d.databaseSchemes(), ", "))
 		return
 	}
-	switch table, query := s.values["table"] != nil, s.values["query"] != nil; {
-	case d.many && (table || query):
-		s.problem("tables", "cannot be combined with %s or %s; choose one", advice.Key("source.table"), advice.Key("source.query"))
-	case d.many:
-	case table && query:
-		s.problem("query", "cannot be combined with %s; choose one", advice.Key("source.table"))
-	case !table && !query:
-		s.problem("path", "is a database; select the rows with %s, %s or %s", advice.Key("source.table"), advice.Key("source.tables"), advice.Key("source.query"))
-	}
-	src.Connector, src.URL = c.Name, d.fillName(s.at("path"), at)
+	d.checkRowSelection(s)
+	src.Connector = c.Name
+	src.URL = d.fillName(s.at("path"), at)
 	var err error
-	if src.Path, err = c.Resolve(src.URL, d.cwd); err != nil && !d.env.Loose {
+	src.Path, err = c.Resolve(src.URL, d.cwd)
+	if err != nil && !d.env.Loose {
 		s.problem("path", "%v", err)
 	}
 	d.describeURL(s.at("path"), src.URL, c.ParseURL)
@@ -148,6 +147,22 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	d.queryParams(src)
 	d.warnUnexpanded(s.at("table"), table, template.InName)
 	d.warnUnexpanded(s.at("query"), src.Query, template.InValue)
+}
+
+// checkRowSelection requires exactly one of table, tables and query in the source of a database.
+func (d *decoding) checkRowSelection(s *section) {
+	hasTable := s.values["table"] != nil
+	hasQuery := s.values["query"] != nil
+
+	switch {
+	case d.many && (hasTable || hasQuery):
+		s.problem("tables", "cannot be combined with %s or %s; choose one", advice.Key("source.table"), advice.Key("source.query"))
+	case d.many:
+	case hasTable && hasQuery:
+		s.problem("query", "cannot be combined with %s; choose one", advice.Key("source.table"))
+	case !hasTable && !hasQuery:
+		s.problem("path", "is a database; select the rows with %s, %s or %s", advice.Key("source.table"), advice.Key("source.tables"), advice.Key("source.query"))
+	}
 }
 
 // describeURL applies a connector's parser, which may be nil, and passes on its warnings.
@@ -193,7 +208,8 @@ func (d *decoding) fillName(at, text string) string {
 	})
 }
 
-func (d *decoding) command(s *section, p *plan.Plan) {
+// commandArguments reads source.command, which is a list of arguments or a script for bash.
+func (d *decoding) commandArguments(s *section) []string {
 	var argv []string
 	switch v := s.values["command"].(type) {
 	case []any:
@@ -201,7 +217,8 @@ func (d *decoding) command(s *section, p *plan.Plan) {
 			at := fmt.Sprintf("command.%d", i)
 			arg, ok := x.(string)
 			if !ok {
-				if arg = d.where(s.at(at)).Text; arg == "" {
+				arg = d.where(s.at(at)).Text
+				if arg == "" {
 					s.problem(at, "must be a string; put it in quotes")
 				}
 			}
@@ -219,7 +236,11 @@ func (d *decoding) command(s *section, p *plan.Plan) {
 		}
 		argv = []string{"bash", "-o", "pipefail", "-c", script}
 	}
-	text := strings.Join(argv, "\x00")
+	return argv
+}
+
+// checkCommandVariables reports the job's variables in a command's text, where they are not expanded.
+func (d *decoding) checkCommandVariables(s *section, text string) {
 	withoutShellVariables := strings.ReplaceAll(text, "${", "")
 	d.warnUnexpanded(s.at("command"), withoutShellVariables, template.InCommand)
 	for _, name := range plan.VariablesOf(withoutShellVariables) {
@@ -229,11 +250,19 @@ func (d *decoding) command(s *section, p *plan.Plan) {
 		if strings.HasPrefix(name, plan.VarDate+":%") {
 			name = plan.VarDate
 		}
-		if d.own[name] != "" || slices.Contains([]string{plan.VarKey, plan.VarJob, plan.VarRun, plan.VarDate}, name) {
+		if d.own[name] != "" || slices.Contains(runVariables, name) {
 			s.problem("command", `{%s} is not expanded in a command; use the environment variable "$CLINKCTL_VAR_%s", or write { %[1]s } if the braces are meant for the program`,
 				name, strings.ToUpper(name))
 		}
 	}
+}
+
+// command decodes a source that is the output of a program.
+func (d *decoding) command(s *section, p *plan.Plan) {
+	argv := d.commandArguments(s)
+	text := strings.Join(argv, "\x00")
+	d.checkCommandVariables(s, text)
+
 	sum := sha256.Sum256([]byte(text))
 	p.Source.Connector = plan.ConnectorCommand
 	p.Source.Command = argv
@@ -274,7 +303,8 @@ func (d *decoding) namedPipe(src *plan.Source) {
 
 // identify sets the plan's origin and the stem of its default name.
 func (d *decoding) identify(p *plan.Plan, stem string, parts ...string) {
-	d.stem, p.Origin = stem, originOf(parts...)
+	d.stem = stem
+	p.Origin = originOf(parts...)
 }
 
 func originOf(parts ...string) string { return runstate.DigestOf(fmt.Appendf(nil, "%q", parts)) }

@@ -49,7 +49,8 @@ func (d *decoding) naming(s *sink, out *plan.Sink) {
 	}
 	d.checkExtension(s, *out)
 	if out.Numbered() {
-		n.Series, n.FirstPart = d.series(s.fileName), firstPart
+		n.Series = d.series(s.fileName)
+		n.FirstPart = firstPart
 	} else if s.values["first_part"] != nil {
 		s.problem("first_part", "requires {part} in file_name")
 	}
@@ -154,7 +155,8 @@ func (d *decoding) series(written string) string {
 
 // trigger turns a marker with variables into the trigger file of each delivery.
 func (d *decoding) trigger(s *sink, out *plan.Sink) {
-	n, variables := &out.Naming, plan.VariablesOf(out.Marker)
+	n := &out.Naming
+	variables := plan.VariablesOf(out.Marker)
 	n.Trigger = d.nameTemplate(s, "marker", out.Marker, *out)
 	n.SharedTrigger = !n.Trigger.Numbered() && !slices.Contains(variables, plan.VarKey) && !slices.Contains(variables, plan.VarRun)
 	out.Marker = ""

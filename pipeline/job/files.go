@@ -45,9 +45,11 @@ func (d *decoding) sourcePaths(s *section) []string {
 	for i, at := range paths {
 		paths[i] = location.Local(at)
 	}
-	if len(paths) > 1 && slices.ContainsFunc(paths, func(at string) bool {
-		return at == "-" || descriptor.MatchString(at) || d.env.IsDatabase(at) || d.misspelledURL(at) || storeOf(at) != storeOf(paths[0])
-	}) {
+	cannotCombine := func(at string) bool {
+		isPipe := at == "-" || descriptor.MatchString(at)
+		return isPipe || d.env.IsDatabase(at) || d.misspelledURL(at) || storeOf(at) != storeOf(paths[0])
+	}
+	if len(paths) > 1 && slices.ContainsFunc(paths, cannotCombine) {
 		s.problem("path", "several paths must all be local files, or files in one bucket or cluster; export the others separately")
 		return []string{""}
 	}
@@ -70,14 +72,16 @@ func (d *decoding) files(s *section, p *plan.Plan, paths []string) {
 		at := d.fill(s.at("path"), written, true)
 		// Sources are only read, so a file or glob with an odd name needs no leading ./ unless it
 		// resembles a URL.
-		if at == "" || strings.Contains(at, ":/") && !d.wellFormed(s.at("path"), at) {
+		resemblesURL := strings.Contains(at, ":/")
+		if at == "" || resemblesURL && !d.wellFormed(s.at("path"), at) {
 			return
 		}
 		d.warnUnexpanded(s.at("path"), written, template.InValue)
 		pattern := d.pattern(s.at("path"), at, &p.Source)
 		d.remember(pattern, written)
 		if i == 0 {
-			p.Source.Path, p.Source.Reach = pattern, d.store(s, at)
+			p.Source.Path = pattern
+			p.Source.Reach = d.store(s, at)
 		} else {
 			p.Source.MorePaths = append(p.Source.MorePaths, pattern)
 		}
@@ -98,11 +102,13 @@ func (d *decoding) files(s *section, p *plan.Plan, paths []string) {
 // readingOptions reads the settings that are common to text formats. compression is shorthand for the
 // format's own option.
 func (d *decoding) readingOptions(s *section, src *plan.Source, formatName string) {
-	src.Detect, src.Hive = s.optionalBool("detect"), s.optionalBool("hive_partitioning")
+	src.Detect = s.optionalBool("detect")
+	src.Hive = s.optionalBool("hive_partitioning")
 	src.Detected.Off = src.Detect != nil && !*src.Detect
 	if label := s.text("encoding", ""); label != "" {
 		var err error
-		if src.Encoding, err = textinput.Encoding(label); err != nil {
+		src.Encoding, err = textinput.Encoding(label)
+		if err != nil {
 			s.problem("encoding", "%v", err)
 		}
 	}
@@ -114,7 +120,12 @@ func (d *decoding) readingOptions(s *section, src *plan.Source, formatName strin
 		if compression != "auto" {
 			s.problem("compression", "applies only to text sources; to compress the output, use --output-compression")
 		}
-	} else if given, ok := s.values[formatName].(map[string]any); compression != "auto" && formatName != "" && (ok || s.values[formatName] == nil) {
+		return
+	}
+
+	given, isMapping := s.values[formatName].(map[string]any)
+	malformed := !isMapping && s.values[formatName] != nil
+	if compression != "auto" && formatName != "" && !malformed {
 		options := map[string]any{}
 		maps.Copy(options, given)
 		options["compression"] = compression
@@ -160,7 +171,8 @@ func (d *decoding) kindOf(name string) string {
 		return ""
 	}
 	for _, k := range d.env.Kinds {
-		if slices.Contains(k.Exts, ext) || ext != k.Name && textinput.FormatOf(ext) == k.Name {
+		isAlias := ext != k.Name && textinput.FormatOf(ext) == k.Name
+		if slices.Contains(k.Exts, ext) || isAlias {
 			return k.Name
 		}
 	}
@@ -174,7 +186,8 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 	found := map[string]bool{}
 	for _, at := range src.Paths() {
 		plain := src.PlainName(at)
-		names, reason := []string{strings.TrimSuffix(plain, "/")}, "the path has no extension"
+		names := []string{strings.TrimSuffix(plain, "/")}
+		reason := "the path has no extension"
 		if ext := path.Ext(plain); ext != "" {
 			reason = "the extension ." + cmp.Or(format.Extension(plain), ext[1:]) + " is not recognized"
 		}
@@ -182,13 +195,17 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 			found[textinput.Workbook] = true
 			continue
 		}
-		if slices.Contains([]string{"xls", "xlsb", "ods"}, format.Extension(plain)) && s.values["csv"] == nil && !d.env.Loose {
+		isOtherSpreadsheet := slices.Contains([]string{"xls", "xlsb", "ods"}, format.Extension(plain))
+		if isOtherSpreadsheet && s.values["csv"] == nil && !d.env.Loose {
 			s.problem("path", "is a spreadsheet in a format that cannot be read; save it as .xlsx or CSV")
 			return "", false
 		}
-		if at = plan.ExpandRun(at, d.next); d.kindOf(names[0]) == "" && (d.isDirectory(at) || strings.HasSuffix(plain, "*") || sourcefiles.IsArchive(at)) {
+		at = plan.ExpandRun(at, d.next)
+		needsListing := d.kindOf(names[0]) == "" && (d.isDirectory(at) || strings.HasSuffix(plain, "*") || sourcefiles.IsArchive(at))
+		if needsListing {
 			var isEmpty bool
-			if names, reason, isEmpty = d.listFiles(src, at, isInbox); isEmpty {
+			names, reason, isEmpty = d.listFiles(src, at, isInbox)
+			if isEmpty {
 				continue
 			}
 		}
@@ -214,8 +231,8 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 			return "", false
 		}
 		if len(kinds) == 0 {
-			if !d.env.Loose && d.failed == nil && !s.offerDecryption(src, names) && !d.offerConversion(s, src, names) && !d.offerSQLite(s, src, at) { // recovery has the format in its journal
-				s.problem("format", "is missing and %s; use one of %s", reason, d.formatsThat(isRead))
+			if !d.env.Loose && d.failed == nil { // recovery has the format in its journal
+				d.reportUnknownFormat(s, src, at, names, reason)
 			}
 			return "", false
 		}
@@ -233,6 +250,22 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		s.problem("format", "is missing and the source has %s files; choose one format, or narrow the path", strings.Join(names, " and "))
 	}
 	return names[0], tabs
+}
+
+// reportUnknownFormat reports that none of names, the files at one source path, shows a format. It gives
+// specific advice if it recognizes them, and otherwise the reason.
+func (d *decoding) reportUnknownFormat(s *section, src plan.Source, at string, names []string, reason string) {
+	if s.offerDecryption(src, names) {
+		return
+	}
+	if d.offerConversion(s, src, names) {
+		return
+	}
+	if d.offerSQLite(s, src, at) {
+		return
+	}
+
+	s.problem("format", "is missing and %s; use one of %s", reason, d.formatsThat(isRead))
 }
 
 // impliedFormat returns the format that a source's options imply, as --delimiter and --json-records do, or "".
@@ -253,7 +286,9 @@ func (d *decoding) formatWithoutFiles(top, s *section) string {
 	sinks, _ := top.values["sinks"].([]any)
 	for _, sink := range sinks {
 		values, _ := sink.(map[string]any)
-		if to, _ := values["to"].(string); values["format"] != nil || d.kindOf(to) != "" || d.env.IsDatabase(to) {
+		to, _ := values["to"].(string)
+		hasOwnFormat := values["format"] != nil || d.kindOf(to) != "" || d.env.IsDatabase(to)
+		if hasOwnFormat {
 			continue
 		}
 		configured = append(configured, values)
@@ -266,7 +301,8 @@ func (d *decoding) formatWithoutFiles(top, s *section) string {
 			return d.env.Kinds[i].Name
 		}
 	}
-	if top.values["on_empty"] == "write" && len(configured) > 1 && !d.env.Loose && !d.hasEmptyInbox {
+	writesSourceFormat := top.values["on_empty"] == "write" && len(configured) > 1
+	if writesSourceFormat && !d.env.Loose && !d.hasEmptyInbox {
 		s.problem("format", "is missing, and %s needs it because the source is an empty export; use one of %s", advice.Value("on_empty", "write"), d.formatsThat(isRead))
 	}
 	return "csv"
@@ -326,7 +362,8 @@ func (e Env) storeIndex(at string) int {
 
 // archiveEntries replaces the archives among files with the entries of the first that has any.
 func archiveEntries(ctx context.Context, store stage.Store, files []string) (names []string, err error) {
-	archives, opened := &sourcefiles.Archives{Store: store}, false
+	archives := &sourcefiles.Archives{Store: store}
+	opened := false
 	for _, name := range files {
 		if !sourcefiles.IsArchive(name) {
 			names = append(names, name)
@@ -336,7 +373,8 @@ func archiveEntries(ctx context.Context, store stage.Store, files []string) (nam
 			if gone := archives.CheckWithdrawn(ctx, name, files, nil); gone != nil {
 				return nil, gone
 			}
-			names, opened = append(names, entries...), len(entries) > 0
+			names = append(names, entries...)
+			opened = len(entries) > 0
 		}
 	}
 	if _, invalid := errors.AsType[*format.DataError](err); invalid {

@@ -33,7 +33,8 @@ func (d *decoding) readEnv(p *plan.Plan) {
 				return
 			}
 			p.Env = merged(p.Env, map[string]string{name: value})
-			p.EnvDigests = merged(p.EnvDigests, map[string]string{name: slowdigest.Of(value, fmt.Sprintf("%q %q %q", name, p.Name, p.Origin))})
+			digest := slowdigest.Of(value, fmt.Sprintf("%q %q %q", name, p.Name, p.Origin))
+			p.EnvDigests = merged(p.EnvDigests, map[string]string{name: digest})
 		}
 	}
 }

@@ -50,10 +50,14 @@ func (e *expansions) written(texts []string) string {
 // addPath is add for a path that has been made absolute. It keeps the resolved segments that
 // precede the first variable.
 func (e *expansions) addPath(resolved, written string) {
-	head, tail := strings.Split(strings.TrimRight(resolved, "/"), "/"), strings.Split(strings.TrimRight(written, "/"), "/")
-	first := slices.IndexFunc(tail, func(s string) bool { return len(plan.VariablesOf(s)) > 0 })
+	resolvedSegments := strings.Split(strings.TrimRight(resolved, "/"), "/")
+	writtenSegments := strings.Split(strings.TrimRight(written, "/"), "/")
+
+	first := slices.IndexFunc(writtenSegments, func(s string) bool { return len(plan.VariablesOf(s)) > 0 })
 	if first >= 0 {
-		e.add(resolved, strings.Join(append(head[:max(len(head)-len(tail[first:]), 0)], tail[first:]...), "/"))
+		tail := writtenSegments[first:]
+		head := resolvedSegments[:max(len(resolvedSegments)-len(tail), 0)]
+		e.add(resolved, strings.Join(append(head, tail...), "/"))
 	}
 }
 
@@ -108,7 +112,8 @@ func (d *decoding) identity(top *section, p *plan.Plan) {
 	}
 	if owns := top.value("owns", setting.Texts, setting.Text); owns != nil {
 		var err error
-		if p.Owns, err = decode.Strings(owns); err == nil {
+		p.Owns, err = decode.Strings(owns)
+		if err == nil {
 			err = CheckOwns(p.Owns)
 		}
 		if err != nil {
@@ -132,7 +137,8 @@ func CheckOwns(owns []string) error {
 // template returns a resolved destination with {key} and {key:FORMAT} where they were written. It returns
 // "" if there is none, or a symbolic link has replaced one of those places.
 func (d *decoding) template(resolved, written string) string {
-	segments, tail := strings.Split(resolved, "/"), strings.Split(path.Clean(written), "/")
+	segments := strings.Split(resolved, "/")
+	tail := strings.Split(path.Clean(written), "/")
 	for i, text := range tail {
 		if !template.UsesKey(text) {
 			continue

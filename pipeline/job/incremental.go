@@ -24,26 +24,18 @@ const (
 // incremental decodes the settings of an incremental job. Plan.CheckModes checks them against the
 // key and the sinks.
 func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
-	modes := []string{byFiles, byCursor, byChanges, byBookmark}
-	mode := decode.Get(top.mapping(), setting.Key{Path: "incremental", Choices: modes}, "", func(v any) (string, error) {
-		mode, err := decode.Choice(modes...)(v)
-		if err != nil && database {
-			err = fmt.Errorf("%w (to follow a column, name it with --cursor instead)", err)
-		}
-		return mode, err
-	})
-	cursor := &plan.Cursor{Column: top.text("cursor", ""), Lag: plan.Duration(top.duration("lag", 0)), Zone: top.text("cursor_zone", "")}
+	mode := incrementalMode(top, database)
+	cursor := &plan.Cursor{
+		Column: top.text("cursor", ""),
+		Lag:    plan.Duration(top.duration("lag", 0)),
+		Zone:   top.text("cursor_zone", ""),
+	}
 	inc := &plan.Incremental{
 		Start:     top.text("start_from", ""),
 		MinAge:    plan.Duration(top.duration("min_age", 0)),
 		OnChanged: plan.OnChanged(top.choice("on_changed_file", string(plan.ChangedFail), string(plan.ChangedSkip), string(plan.ChangedExport))),
 	}
-	setIdentity, allIdentities := replicaIdentity(top)
-	changes := &plan.Changes{Slot: top.text("slot", ""), Create: top.truth("create_slot"), StepBytes: top.size("step_bytes", defaultStep, 1),
-		SetReplicaIdentity: setIdentity, FullIdentities: allIdentities, KeepDroppedPartitions: top.truth("keep_dropped_partitions")}
-	changes.PostponeAfter = postponeAfter(top, d.many)
-	changes.Publication = top.text("publication", "")
-	changes.CopyOnLogGap = top.choice("on_log_gap", "fail", "copy") == "copy"
+	changes := d.changeSettings(top)
 	if mode == "" && top.values["incremental"] != nil {
 		return // already reported
 	}
@@ -69,16 +61,47 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	}
 	switch mode {
 	case byFiles:
-		p.Incremental, inc.Start = inc, startTime(top, inc.Start)
+		inc.Start = startTime(top, inc.Start)
+		p.Incremental = inc
 	case byCursor:
-		p.Incremental, p.Source.Cursor = inc, cursor
+		p.Incremental = inc
+		p.Source.Cursor = cursor
 		checkCursor(top, cursor, database)
 	case byChanges:
-		p.Incremental, d.captures = &plan.Incremental{Changes: changes}, true
+		p.Incremental = &plan.Incremental{Changes: changes}
+		d.captures = true
 		d.checkCapturedSource(top, p)
 	case byBookmark:
 		p.Incremental = &plan.Incremental{Start: inc.Start, Bookmark: true}
 		d.bookmarkedCommand(top, p)
+	}
+}
+
+// incrementalMode reads the setting incremental. It returns "" if that is not set or invalid.
+func incrementalMode(top *section, database bool) string {
+	modes := []string{byFiles, byCursor, byChanges, byBookmark}
+	return decode.Get(top.mapping(), setting.Key{Path: "incremental", Choices: modes}, "", func(v any) (string, error) {
+		mode, err := decode.Choice(modes...)(v)
+		if err != nil && database {
+			err = fmt.Errorf("%w (to follow a column, name it with --cursor instead)", err)
+		}
+		return mode, err
+	})
+}
+
+// changeSettings reads the settings of incremental: changes.
+func (d *decoding) changeSettings(top *section) *plan.Changes {
+	setIdentity, allIdentities := replicaIdentity(top)
+	return &plan.Changes{
+		SetReplicaIdentity:    setIdentity,
+		FullIdentities:        allIdentities,
+		Slot:                  top.text("slot", ""),
+		Create:                top.truth("create_slot"),
+		StepBytes:             top.size("step_bytes", defaultStep, 1),
+		KeepDroppedPartitions: top.truth("keep_dropped_partitions"),
+		PostponeAfter:         postponeAfter(top, d.many),
+		Publication:           top.text("publication", ""),
+		CopyOnLogGap:          top.choice("on_log_gap", "fail", "copy") == "copy",
 	}
 }
 
@@ -146,7 +169,8 @@ func startTime(top *section, start string) string {
 	if day, err := time.Parse(time.DateOnly, start); err == nil {
 		return day.Format(time.RFC3339)
 	}
-	if _, err := time.Parse(time.RFC3339, start); err != nil && start != "" && start != plan.StartBeginning && start != plan.StartNow {
+	isKeyword := start == "" || start == plan.StartBeginning || start == plan.StartNow
+	if _, err := time.Parse(time.RFC3339, start); err != nil && !isKeyword {
 		top.problem("start_from", "must be beginning, now, a date or a time such as 2026-12-24T06:00:00Z, got %q", start)
 	}
 	return start

@@ -82,7 +82,10 @@ var likeFile = regexp.MustCompile(`[^/]\.(\pL[\pL\pN]*)$`)
 func (d *decoding) warnAboutDirectory(s *sink, name string) {
 	at := strings.TrimPrefix(s.filled, storeOf(s.filled))
 	m := likeFile.FindStringSubmatch(at)
-	if m == nil || s.isFile() || d.many || d.env.Existing || !likeFile.MatchString(s.written) || d.isDirectory(d.absolute(s.filled)) {
+	if m == nil || !likeFile.MatchString(s.written) {
+		return
+	}
+	if s.isFile() || d.many || d.env.Existing || d.isDirectory(d.absolute(s.filled)) {
 		return
 	}
 	ext := cmp.Or(format.Extension(at), m[1])

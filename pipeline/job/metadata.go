@@ -36,7 +36,8 @@ func (d *decoding) delegateMetadata(s *section, to string) {
 // metadata reads where a file sink keeps what is not output: its temporary files and commit records.
 func (d *decoding) metadata(s *sink, out *plan.Sink) {
 	out.Staging = d.fileStaging(s.section)
-	to, options := s.text(metadataTo, ""), s.section.section(metadataOptions)
+	to := s.text(metadataTo, "")
+	options := s.section.section(metadataOptions)
 	switch {
 	case to == "":
 		s.forbid([]string{metadataOptions}, "requires metadata_to, and a destination other than SFTP")

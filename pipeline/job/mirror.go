@@ -160,7 +160,8 @@ func (d *decoding) mirrorSinks(top, from *section, server databaseAddress) (repl
 		values, _ := x.(map[string]any)
 		url, fromEnv := d.urlOf(values["to"])
 		backend := d.recordBackend(url)
-		if values["to"] == nil || fromEnv && backend == nil { // decoding reports it
+		isUnknown := values["to"] == nil || fromEnv && backend == nil
+		if isUnknown { // decoding reports it
 			continue
 		}
 		if backend == nil || !features.CanMirror(*backend) {

@@ -31,7 +31,8 @@ func (d *decoding) checkExtension(s *sink, out plan.Sink) {
 	encrypted := slices.Contains(encryptedExtensions, ext)
 	mayBeArmored := s.name == copied || d.kindOf("x."+out.Ext) == copied
 	alternative := advice.Textf("To encrypt with OpenPGP, set %s in a job file", advice.Key(s.at("pgp.encrypt_to")))
-	switch isDirectory := !s.isFile() && !out.Named(); {
+	isDirectory := !s.isFile() && !out.Named()
+	switch {
 	case isDirectory && encrypted && !d.isDirectory(plan.ExpandRun(d.absolute(s.filled), d.next)):
 		s.problem(setting, "%s would be a directory of plain files, because a name does not turn encryption on. %s. If a directory is intended, add a trailing slash",
 			s.written, alternative)

@@ -44,9 +44,11 @@ func (d *decoding) offerConversion(s *section, src plan.Source, names []string) 
 			files = append(files, slices.DeleteFunc(listed, func(name string) bool { return converterOf(name) != c })...)
 		}
 	}
-	command, note := c.command, ""
+	command := c.command
+	note := ""
 	if len(files) == 0 || len(files) > maxConverted {
-		files, note = []string{"FILES"}, ", where FILES is a glob of local files"
+		files = []string{"FILES"}
+		note = ", where FILES is a glob of local files"
 	}
 	for _, name := range files {
 		command += " " + shell.Quote(name)

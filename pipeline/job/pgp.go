@@ -14,7 +14,8 @@ import (
 // sourcePGP reads source.pgp. The source's path and connector are known.
 func (d *decoding) sourcePGP(parent *section, src plan.Source, database bool) *pgp.Settings {
 	s := parent.section("pgp")
-	settings := s.pgpSettings(pgp.Settings{DecryptWith: s.keyReferences("decrypt_with"), SignedBy: s.keyReferences("signed_by")}, "decrypt_with")
+	keys := pgp.Settings{DecryptWith: s.keyReferences("decrypt_with"), SignedBy: s.keyReferences("signed_by")}
+	settings := s.pgpSettings(keys, "decrypt_with")
 	if settings != nil && (database || !src.Traits().Files) {
 		parent.problem("pgp", "applies only to a source of files; remove it, or save the input to a file first")
 		return nil
@@ -91,8 +92,10 @@ func (s *section) offerDecryption(src plan.Source, names []string) bool {
 		mayBeText := strings.HasSuffix(strings.ToLower(name), ".asc") && s.d.kindOf(plain) == ""
 		return encrypted && !mayBeText
 	})
-	if i >= 0 && src.PGP == nil {
-		s.problem("path", "%s is named like an OpenPGP message; to read it, %s with your private key", names[i], advice.Value("source.pgp.decrypt_with", "KEY_FILE").Set())
+	if i < 0 || src.PGP != nil {
+		return false
 	}
-	return i >= 0 && src.PGP == nil
+
+	s.problem("path", "%s is named like an OpenPGP message; to read it, %s with your private key", names[i], advice.Value("source.pgp.decrypt_with", "KEY_FILE").Set())
+	return true
 }

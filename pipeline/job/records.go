@@ -28,20 +28,29 @@ var fileKeys = []string{"format", "compression", "pgp", "layout", "marker", "fil
 func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	out := &plan.Sink{Records: &stage.Capabilities{}}
 	table := s.text("table", "")
-	options := map[string]any{"table": d.fillName(s.at("table"), table), "mode": s.choice("mode", "append", "replace", "upsert"), "create_table": s.truth("create_table"),
-		"version_column": s.text("version_column", ""), "queue": s.truth("queue"), "replace_where": s.text("replace_where", ""),
-		plan.OnCascade: s.choice(plan.OnCascade, "warn", plan.CascadeFail, plan.CascadeAllow)}
+	options := map[string]any{
+		"table":          d.fillName(s.at("table"), table),
+		"mode":           s.choice("mode", "append", "replace", "upsert"),
+		"create_table":   s.truth("create_table"),
+		"version_column": s.text("version_column", ""),
+		"queue":          s.truth("queue"),
+		"replace_where":  s.text("replace_where", ""),
+		plan.OnCascade:   s.choice(plan.OnCascade, "warn", plan.CascadeFail, plan.CascadeAllow),
+	}
 	maps.DeleteFunc(options, func(name string, _ any) bool { return s.values[name] == nil })
 	filled, _ := options["table"].(string)
 	if d.many {
-		filled, options["table"] = cmp.Or(filled, "{"+plan.VarTable+"}"), anyTable
+		filled = cmp.Or(filled, "{"+plan.VarTable+"}")
+		options["table"] = anyTable
 		d.warnUnexpanded(s.at("table"), filled, template.InPath)
 	} else {
 		d.warnUnexpanded(s.at("table"), filled, template.InName)
 	}
-	key, deleteMissing := s.columnNames("primary_key"), s.truth("delete_missing")
+	key := s.columnNames("primary_key")
+	deleteMissing := s.truth("delete_missing")
 	if m := envlocation.Reference.FindStringSubmatch(to); m != nil && d.env.Getenv != nil {
-		out.URLEnv, to = m[1], strings.TrimSpace(d.env.Getenv(m[1]))
+		out.URLEnv = m[1]
+		to = strings.TrimSpace(d.env.Getenv(m[1]))
 	}
 	d.delegateMetadata(s, to)
 	backend := d.recordBackend(to)
@@ -101,7 +110,8 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		d.expanded.add(filled, table)
 		d.checkTableSet(s, backend, out, filled)
 	}
-	if d.many || out.URL != to || table != "" && options["table"] != table { // the default job name is the same for every key
+	hasVariables := d.many || out.URL != to || table != "" && options["table"] != table
+	if hasVariables { // the default job name is the same for every key
 		d.written[out.To] = redact.Stable(withoutRoute(to, out)) + " " + table
 	}
 	return out

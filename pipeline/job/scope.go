@@ -35,7 +35,8 @@ func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[st
 				parsed[i].Value = day.Format(time.DateOnly)
 			}
 		}
-		options["replace_where"], options["mode"] = parsed.String(), "replace"
+		options["replace_where"] = parsed.String()
+		options["mode"] = "replace"
 	}
 }
 

@@ -31,8 +31,14 @@ func FromSQL(text string, env Env) (map[string]any, map[string]Place, error) {
 }
 
 func newBinder(text string, env Env) *binder {
-	return &binder{text: text, env: env, keys: Keys(env.Kinds, env.Backends), settings: map[string]any{}, labels: map[string]string{},
-		places: map[string]Place{"": {Name: env.File, Line: 1, Column: 1}}}
+	return &binder{
+		text:     text,
+		env:      env,
+		keys:     Keys(env.Kinds, env.Backends),
+		settings: map[string]any{},
+		labels:   map[string]string{},
+		places:   map[string]Place{"": {Name: env.File, Line: 1, Column: 1}},
+	}
 }
 
 // bind fills in the settings, and reports whether the syntax is valid.
@@ -108,8 +114,8 @@ func (b *binder) report(errs ...*sqlparse.Error) {
 func (b *binder) unknown(what string, name sqlparse.Name, known []string) {
 	if len(b.problems) < maxSQLProblems {
 		known = slices.Compact(slices.Sorted(slices.Values(known)))
-		b.fail(name.Pos, "unknown %s %.80q%s", what, name.Text,
-			cmp.Or(decode.DidYouMean(name.Text, known), fmt.Sprintf("; available: %.1000s", cmp.Or(strings.Join(known, ", "), "none"))))
+		available := fmt.Sprintf("; available: %.1000s", cmp.Or(strings.Join(known, ", "), "none"))
+		b.fail(name.Pos, "unknown %s %.80q%s", what, name.Text, cmp.Or(decode.DidYouMean(name.Text, known), available))
 	}
 }
 
@@ -134,7 +140,9 @@ func (b *binder) set(o sqlparse.Option) {
 		return
 	}
 	for _, k := range b.keys {
-		if first, _, _ := strings.Cut(k.Path, "."); isSection(k) || slices.Contains([]string{"source", "sinks", "where", "select"}, first) {
+		first, _, _ := strings.Cut(k.Path, ".")
+		setByStatements := slices.Contains([]string{"source", "sinks", "where", "select"}, first)
+		if isSection(k) || setByStatements {
 			continue
 		}
 		known = append(known, k.Path)
@@ -178,16 +186,19 @@ func (b *binder) declare(table *sqlparse.Table) {
 		}
 		return
 	}
-	t, seen := &sqlTable{Table: table}, map[string]bool{}
+	t := &sqlTable{Table: table}
+	seen := map[string]bool{}
 	for i, c := range t.Columns {
 		if seen[strings.ToLower(c.Name)] {
 			b.fail(t.Positions[i], "column %s is declared twice; remove one", c.Name)
 		}
-		t.columns, seen[strings.ToLower(c.Name)] = append(t.columns, c.Name), true
+		seen[strings.ToLower(c.Name)] = true
+		t.columns = append(t.columns, c.Name)
 	}
 	t.Options = b.distinct(t.Options)
 	b.primaryKey(t)
-	b.tables, b.names = append(b.tables, t), append(b.names, t.Text)
+	b.tables = append(b.tables, t)
+	b.names = append(b.names, t.Text)
 }
 
 // primaryKey combines a table's PRIMARY KEY clause with its primary_key option.
@@ -202,7 +213,8 @@ func (b *binder) primaryKey(t *sqlTable) {
 			listed = append(listed, sqlparse.Name{Pos: option.Pos, Text: name})
 		}
 	}
-	t.key, t.keyAt = b.columnsOf(t, listed), option.Pos
+	t.key = b.columnsOf(t, listed)
+	t.keyAt = option.Pos
 	if len(t.Keys) == 0 {
 		return
 	}
@@ -210,7 +222,8 @@ func (b *binder) primaryKey(t *sqlTable) {
 	if listed != nil && !slices.Equal(t.key, declared) {
 		b.fail(option.Pos, "primary_key='%s' differs from PRIMARY KEY (%s); remove one", option.Text, strings.Join(declared, ", "))
 	}
-	t.key, t.keyAt = declared, t.Keys[0][0].Pos
+	t.key = declared
+	t.keyAt = t.Keys[0][0].Pos
 }
 
 // columnsOf resolves a list of distinct columns, and omits the invalid entries.

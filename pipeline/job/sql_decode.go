@@ -16,13 +16,19 @@ import (
 // input decodes the job's source, which for a SQL job may be a query over several others.
 func (d *decoding) input(top *section, p *plan.Plan) sourceFormat {
 	b, _ := top.values[sqlKey].(*binder)
-	if b == nil || b.query == nil {
-		from := d.source(top, p)
-		if b != nil && b.moved != nil {
-			p.Former = b.moved.former(*p)
-		}
-		return from
+	if b != nil && b.query != nil {
+		return d.duckDBSource(top, p, b)
 	}
+
+	from := d.source(top, p)
+	if b != nil && b.moved != nil {
+		p.Former = b.moved.former(*p)
+	}
+	return from
+}
+
+// duckDBSource decodes a source that is the result of a query in DuckDB, and the tables that it reads.
+func (d *decoding) duckDBSource(top *section, p *plan.Plan, b *binder) sourceFormat {
 	names := slices.Sorted(maps.Keys(b.query.inputs))
 	var origins []string
 	repeatable := len(names) > 0 && !b.query.Volatile()
@@ -35,7 +41,8 @@ func (d *decoding) input(top *section, p *plan.Plan) sourceFormat {
 		if table.Source.DownloadTo != "" {
 			d.problem(inputPath(name)+".source", "a DuckDB query cannot use download_to, which needs an incremental job; export the files first, and query the result")
 		}
-		p.Inputs, origins = append(p.Inputs, newInput(name, table)), append(origins, table.Origin)
+		p.Inputs = append(p.Inputs, newInput(name, table))
+		origins = append(origins, table.Origin)
 		repeatable = repeatable && table.Source.Traits().Fingerprinted
 	}
 	p.Source = plan.Source{Connector: plan.ConnectorDuckDB, Path: "duckdb:" + strings.Join(names, ","), Query: b.query.String(), Repeatable: repeatable}
@@ -46,8 +53,8 @@ func (d *decoding) input(top *section, p *plan.Plan) sourceFormat {
 	d.bindVariables("source", p.Source.Query, &p.Source)
 	s := top.section("source")
 	p.Columns = d.columns(s)
-	s.forbid(slices.DeleteFunc(slices.Sorted(maps.Keys(s.values)), func(name string) bool { return name == "columns" }),
-		"cannot be set for a query that runs in DuckDB; use a variable in the table's options")
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.values)), func(name string) bool { return name == "columns" })
+	s.forbid(others, "cannot be set for a query that runs in DuckDB; use a variable in the table's options")
 	if top.values["incremental"] != nil || top.values["cursor"] != nil || p.CommitCheckpoints {
 		d.problems = append(d.problems, b.needsDuckDB("cannot be incremental or commit per checkpoint"))
 		b.muted = append(b.muted, "incremental", "commit", "cursor", "lag")
@@ -100,17 +107,23 @@ func (d *decoding) checkSQL(top *section, p *plan.Plan) {
 	if b.query != nil && !d.env.Loose {
 		d.checkQuery(b, *p)
 	}
+	d.problems = b.mergeProblems(d.problems)
+}
+
+// mergeProblems returns the binder's own problems and those from decoding its settings, without repeats.
+func (b *binder) mergeProblems(decoded []Problem) []Problem {
 	problems := slices.Clone(b.problems)
-	for _, problem := range d.problems {
+	for _, problem := range decoded {
 		if slices.ContainsFunc(b.muted, func(at string) bool { return strings.HasPrefix(problem.Path+".", at+".") }) {
 			continue
 		}
-		if problem = b.relabel(problem); !slices.Contains(problems, problem) {
+		problem = b.relabel(problem)
+		if !slices.Contains(problems, problem) {
 			problems = append(problems, problem)
 		}
 	}
 	slices.SortStableFunc(problems, func(a, b Problem) int { return cmp.Compare(a.Place.Column, b.Place.Column) })
-	d.problems = problems
+	return problems
 }
 
 // relabel replaces a path such as sinks.0.to with the table's and option's names.

@@ -25,7 +25,8 @@ func (b *binder) externalQuery(q sqlparse.Query, departure *sqlparse.Error, targ
 	b.query = &externalQuery{q, departure, map[string]map[string]any{}}
 	for _, t := range b.tables {
 		if !t.used && q.MayRead(t.Text) {
-			t.used, b.query.inputs[t.Text] = true, b.sourceSettings(t, inputPath(t.Text)+".source")
+			b.query.inputs[t.Text] = b.sourceSettings(t, inputPath(t.Text)+".source")
+			t.used = true
 		}
 	}
 	b.format = databaseOutput
@@ -93,7 +94,7 @@ func (d *decoding) chooseEngine(settings map[string]any) map[string]any {
 		return settings
 	}
 	where, _ := settings["where"].(string)
-	external, changed := newBinder(b.text, b.env), maps.Clone(settings)
+	external := newBinder(b.text, b.env)
 	switch {
 	case where != b.moved.where:
 		external.external = "--where"
@@ -105,6 +106,7 @@ func (d *decoding) chooseEngine(settings map[string]any) map[string]any {
 		return settings
 	}
 	external.bind() // the text has been parsed before
+	changed := maps.Clone(settings)
 	if where == b.moved.where {
 		delete(changed, "where")
 	}
@@ -112,7 +114,8 @@ func (d *decoding) chooseEngine(settings map[string]any) map[string]any {
 		changed["select"] = external.settings["select"]
 	}
 	copySourceFlags(external.settings["source"].(map[string]any), settings, b.moved.source)
-	changed[sqlKey], changed["source"] = external, external.settings["source"]
+	changed[sqlKey] = external
+	changed["source"] = external.settings["source"]
 	given := d.where
 	d.where = func(path string) Place { return cmp.Or(given(path), external.places[path]) }
 	return changed
@@ -124,12 +127,13 @@ func (d *decoding) moveToPipeline(b *binder, settings map[string]any) map[string
 	if settings["incremental"] == nil && settings["cursor"] == nil && settings["commit"] != "checkpoint" {
 		return settings
 	}
-	own, inner := newBinder(b.text, b.env), newBinder(b.text, b.env)
+	own := newBinder(b.text, b.env)
 	own.bind() // flags have changed the settings of b
 	if settings["where"] != nil || settings["select"] != own.settings["select"] {
 		b.query.departure.Text = "--where and --select apply to its result"
 		return settings
 	}
+	inner := newBinder(b.text, b.env)
 	inner.needsPipeline = true
 	inner.bind()
 	inner.moved = nil // no release has run this job

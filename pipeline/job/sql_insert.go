@@ -30,7 +30,7 @@ func (b *binder) inserts(inserts []*sqlparse.Insert) {
 		case len(b.sinks) == 1:
 			targets = columns
 		case targets == nil:
-		case slices.Equal(t.columns, b.sinks[0].columns) && slices.EqualFunc(targets, columns, func(a, b columnar.Column) bool { return a.Name == b.Name && a.Type.Equal(b.Type) }):
+		case slices.Equal(t.columns, b.sinks[0].columns) && slices.EqualFunc(targets, columns, sameNameAndType):
 			for i, c := range columns {
 				targets[i].Required = targets[i].Required || c.Required
 			}
@@ -55,6 +55,8 @@ func (b *binder) inserts(inserts []*sqlparse.Insert) {
 		b.muted = append(b.muted, "source")
 	}
 }
+
+func sameNameAndType(a, b columnar.Column) bool { return a.Name == b.Name && a.Type.Equal(b.Type) }
 
 // targets returns the columns that an INSERT fills, or nil if they are derived or its column list is invalid.
 func (b *binder) targets(t *sqlTable, insert *sqlparse.Insert) (targets []columnar.Column) {

@@ -40,7 +40,8 @@ type sqlConnector struct {
 
 // connectors derives the values of the connector option from the registry.
 func (b *binder) connectors() map[string]sqlConnector {
-	all, files := map[string]sqlConnector{}, sqlConnector{reads: true, writes: true}
+	all := map[string]sqlConnector{}
+	files := sqlConnector{reads: true, writes: true}
 	for _, backend := range b.env.Backends {
 		c := sqlConnector{backend: &backend, schemes: append([]string{backend.Scheme}, backend.Aliases...), reads: backend.Store != nil, writes: true}
 		all[backend.Name] = c
@@ -80,13 +81,15 @@ func (t *sqlTable) location() sqlparse.Name {
 
 // connector resolves a table's connector, and reports whether it exists for the role.
 func (b *binder) connector(t *sqlTable, as role) (sqlConnector, bool) {
-	all, name := b.connectors(), t.option("connector")
+	all := b.connectors()
+	name := t.option("connector")
 	c, ok := all[name.Text]
 	switch {
 	case name.Text == "":
 		b.fail(name.Pos, "table %s has no connector; add WITH (connector='file', path='...')", t.Text)
 	case !ok:
-		b.unknown("connector", name, slices.DeleteFunc(slices.Collect(maps.Keys(all)), func(n string) bool { return all[n].backend != nil && all[n].format != "" }))
+		hasFormatSuffix := func(n string) bool { return all[n].backend != nil && all[n].format != "" }
+		b.unknown("connector", name, slices.DeleteFunc(slices.Collect(maps.Keys(all)), hasFormatSuffix))
 	case as == asSource && !c.reads, as == asSink && !c.writes:
 		b.fail(name.Pos, "connector '%s' cannot be a %s; see clinkctl backends", name.Text, as)
 	default:
@@ -97,7 +100,8 @@ func (b *binder) connector(t *sqlTable, as role) (sqlConnector, bool) {
 
 // checkLocation reports whether a table's path suits its connector, and completes c from it.
 func (b *binder) checkLocation(t *sqlTable, c *sqlConnector) bool {
-	name, at := t.option("connector").Text, t.location()
+	name := t.option("connector").Text
+	at := t.location()
 	if name == plan.ConnectorCommand && t.option("command").Text == "" {
 		b.fail(t.Pos, "table %s has no command; add command='...'", t.Text)
 		return false
@@ -106,7 +110,8 @@ func (b *binder) checkLocation(t *sqlTable, c *sqlConnector) bool {
 		return true
 	}
 	if m := envlocation.Reference.FindStringSubmatch(at.Text); m != nil && b.env.Getenv != nil {
-		if at.Text = strings.TrimSpace(b.env.Getenv(m[1])); at.Text == "" {
+		at.Text = strings.TrimSpace(b.env.Getenv(m[1]))
+		if at.Text == "" {
 			return true // Decode reports it
 		}
 	}
@@ -136,13 +141,15 @@ func (b *binder) checkLocation(t *sqlTable, c *sqlConnector) bool {
 // formatOf returns the format that a table names, and the one that it will have.
 func (b *binder) formatOf(t *sqlTable, c sqlConnector, as role) (named, effective string) {
 	given := t.option("format")
-	if c.database || c.backend != nil && c.backend.Capabilities != nil {
+	holdsRecords := c.backend != nil && c.backend.Capabilities != nil
+	if c.database || holdsRecords {
 		return strings.TrimPrefix(given.Text, "json"), "" // records are JSON anyway, if they have a format
 	}
 	if given.Text == "json" && !slices.ContainsFunc(b.env.Kinds, func(k format.Kind) bool { return k.Name == "json" }) {
 		given.Text = "ndjson"
 	}
-	if named = cmp.Or(c.format, given.Text); given.Text != "" && given.Text != named {
+	named = cmp.Or(c.format, given.Text)
+	if given.Text != "" && given.Text != named {
 		b.fail(given.Pos, "format='%s' contradicts connector='%s'; remove it, or use connector='file'", given.Text, t.option("connector").Text)
 	}
 	if as != asSource {
@@ -168,10 +175,12 @@ func (b *binder) optionKeys(c sqlConnector, formatName string, as role) map[stri
 	keys := map[string]setting.Key{}
 	add := func(section string, options []setting.Key) {
 		for i, k := range setting.Below(section, options) {
-			keys[options[i].Path], keys[k.Path] = k, k
+			keys[options[i].Path] = k
+			keys[k.Path] = k
 		}
 	}
-	if c.backend != nil && !(c.database && as == asSource) {
+	readsDatabase := c.database && as == asSource
+	if c.backend != nil && !readsDatabase {
 		for _, storage := range b.env.Backends {
 			if slices.Contains(c.backend.SinkKeys, storage.Name) {
 				for _, k := range setting.Below(storage.Name, storage.Options) {
@@ -191,7 +200,9 @@ func (b *binder) optionKeys(c sqlConnector, formatName string, as role) map[stri
 			continue // in SQL, the name is the option of the format or backend itself
 		}
 		for prefix, excluded := range map[string]role{"source.": asSink, "sinks.0.": asSource} {
-			if name, ok := strings.CutPrefix(k.Path, prefix); ok && as != excluded && !isSection(k) && !strings.Contains(name, ".") {
+			name, inSection := strings.CutPrefix(k.Path, prefix)
+			isScalar := !isSection(k) && !strings.Contains(name, ".")
+			if inSection && isScalar && as != excluded {
 				k.Path = name
 				keys[name] = k
 			}
@@ -213,7 +224,8 @@ func (b *binder) optionKeys(c sqlConnector, formatName string, as role) map[stri
 // options translates a table's options into the section at a path.
 func (b *binder) options(t *sqlTable, at string, as role) (map[string]any, sqlConnector) {
 	values := map[string]any{}
-	b.places[at], b.labels[at] = b.place(t.Pos), t.Text
+	b.places[at] = b.place(t.Pos)
+	b.labels[at] = t.Text
 	c, ok := b.connector(t, as)
 	if !ok || !b.checkLocation(t, &c) {
 		b.muted = append(b.muted, at)
@@ -226,7 +238,8 @@ func (b *binder) options(t *sqlTable, at string, as role) (map[string]any, sqlCo
 		named = effective
 	}
 	if named != "" {
-		values["format"], b.places[at+".format"] = named, b.place(t.option("format").Pos)
+		values["format"] = named
+		b.places[at+".format"] = b.place(t.option("format").Pos)
 	}
 	if as == asSource {
 		b.format = cmp.Or(effective, databaseOutput)
@@ -234,9 +247,11 @@ func (b *binder) options(t *sqlTable, at string, as role) (map[string]any, sqlCo
 	keys := b.optionKeys(c, effective, as)
 	for _, o := range t.Options {
 		if k, ok := keys[o.Text]; !ok {
-			b.unknown(strings.TrimSpace(string(as)+" option"), o.Name, slices.DeleteFunc(slices.Collect(maps.Keys(keys)), func(name string) bool {
+			// Suggestions have a prefix, as in csv.header, only if the unknown option has one.
+			candidates := slices.DeleteFunc(slices.Collect(maps.Keys(keys)), func(name string) bool {
 				return strings.Contains(name, ".") != strings.Contains(o.Text, ".")
-			}))
+			})
+			b.unknown(strings.TrimSpace(string(as)+" option"), o.Name, candidates)
 		} else if k.Path != "" {
 			b.put(values, at+".", k, o)
 		}
@@ -254,14 +269,17 @@ func (b *binder) put(values map[string]any, prefix string, k setting.Key, o sqlp
 		inner, ok := values[section].(map[string]any)
 		if !ok {
 			inner = map[string]any{}
-			values[section], b.places[prefix+section] = inner, b.place(o.Pos)
+			values[section] = inner
+			b.places[prefix+section] = b.place(o.Pos)
 		}
-		values, name = inner, rest
+		values = inner
+		name = rest
 	}
 	if values[name] != nil {
 		b.fail(o.Pos, "%s is already set under another name; remove one", o.Text)
 	}
-	values[name], b.places[prefix+k.Path] = typedValue(k, o.Value), b.place(o.Pos)
+	values[name] = typedValue(k, o.Value)
+	b.places[prefix+k.Path] = b.place(o.Pos)
 }
 
 func typedValue(k setting.Key, value any) any {
@@ -273,7 +291,9 @@ func typedValue(k setting.Key, value any) any {
 	if n, err := strconv.Atoi(text); err == nil && (takes(setting.Whole) || takes(setting.Size)) {
 		return n
 	}
-	if takes(setting.Text) || !takes(setting.Texts) && !takes(setting.Pairs) || takes(setting.Truth) && !strings.Contains(text, ",") {
+	takesList := takes(setting.Texts) || takes(setting.Pairs)
+	mayBeBoolean := takes(setting.Truth) && !strings.Contains(text, ",")
+	if takes(setting.Text) || !takesList || mayBeBoolean {
 		return value
 	}
 	var list []any
@@ -306,7 +326,8 @@ func (b *binder) withColumns(values map[string]any, at string, columns []columna
 
 func (b *binder) sinkSettings(t *sqlTable, at string) map[string]any {
 	values, c := b.options(t, at, asSink)
-	mode, files := t.option("mode"), c.backend == nil || c.backend.Capabilities == nil
+	mode := t.option("mode")
+	files := c.backend == nil || c.backend.Capabilities == nil
 	if t.upserts() && len(t.key)+len(t.Keys) == 0 {
 		b.fail(mode.Pos, "mode='upsert' needs a primary key; add PRIMARY KEY to table %s", t.Text)
 	}
@@ -323,7 +344,8 @@ func (b *binder) sinkSettings(t *sqlTable, at string) map[string]any {
 		for _, name := range t.key {
 			key = append(key, name)
 		}
-		values["primary_key"], b.places[at+".primary_key"] = key, b.place(t.keyAt)
+		values["primary_key"] = key
+		b.places[at+".primary_key"] = b.place(t.keyAt)
 	}
 	b.checkGuarantee(t, c, at)
 	return values
@@ -337,13 +359,17 @@ var sqlGuarantees = map[string]stage.Guarantee{
 
 // checkGuarantee compares the guarantee that a sink asks for with its connector's.
 func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector, at string) {
-	option, name := t.option("delivery_guarantee"), t.option("connector").Text
+	option := t.option("delivery_guarantee")
+	name := t.option("connector").Text
 	asked, known := sqlGuarantees[option.Text]
 	exact := known && asked == stage.ExactlyOnce
-	provided, barring := stage.ExactlyOnce, ""
+	provided := stage.ExactlyOnce
+	barring := ""
 	if c.backend != nil {
 		barring = c.backend.Barring
-		if offered := c.backend.InMode(t.option("mode").Text); !exact || offered.ExactOption == "" {
+		offered := c.backend.InMode(t.option("mode").Text)
+		turnsOnExact := exact && offered.ExactOption != ""
+		if !turnsOnExact {
 			provided = offered.Guarantee
 		}
 	}

@@ -69,14 +69,15 @@ func (b *binder) pipelineQuery(q sqlparse.Query, s *sqlparse.Select, targets []c
 	errs := checkFilter(s.Where, t)
 	b.report(errs...)
 	if s.Where != nil && len(errs)+len(s.Errors) == 0 {
-		b.settings["where"], b.places["where"] = s.Where.String(), b.place(s.Where.Pos)
+		b.settings["where"] = s.Where.String()
+		b.places["where"] = b.place(s.Where.Pos)
 	}
 	items, errs := b.assign(s, t, targets)
 	b.report(errs...)
 	if targets != nil {
 		var projected []string
 		for _, item := range items {
-			if e := item.Expr; e.Op != sqlparse.Null && (!e.IsCast() || e.Args[0].Op != sqlparse.Null || e.Pos != e.Args[0].Pos) {
+			if !isBareNull(item.Expr) {
 				projected = append(projected, item.Name)
 			}
 		}
@@ -84,13 +85,24 @@ func (b *binder) pipelineQuery(q sqlparse.Query, s *sqlparse.Select, targets []c
 			b.checkKeyProjected(sink, projected, s.Items[0].Expr.Pos)
 		}
 	}
-	if len(b.problems) > before || targets == nil && (len(b.sinks) == 0 || !b.sinks[0].derived()) {
+	derivesColumns := len(b.sinks) > 0 && b.sinks[0].derived()
+	invalidTargets := targets == nil && !derivesColumns
+	if len(b.problems) > before || invalidTargets {
 		return nil
 	}
 	if s.Computes && targets != nil && !t.derived() {
 		b.moved = newMovedQuery(q, t, source, s.Where, b.inSinkOrder(items, targets))
 	}
 	return items
+}
+
+// isBareNull reports whether a select item was written as NULL. The cast that assign adds to it has
+// the position of its operand, unlike one that the query has.
+func isBareNull(e *sqlparse.Expr) bool {
+	if e.Op == sqlparse.Null {
+		return true
+	}
+	return e.IsCast() && e.Args[0].Op == sqlparse.Null && e.Pos == e.Args[0].Pos
 }
 
 // checkFilter checks as much of a filter, which may be nil, as the table's declaration allows.
@@ -104,7 +116,8 @@ func checkFilter(where *sqlparse.Expr, from *sqlTable) []*sqlparse.Error {
 
 // assign returns the select list with the names and types of the targets, or as it is if there are none.
 func (b *binder) assign(s *sqlparse.Select, from *sqlTable, targets []columnar.Column) (_ []sqlparse.Item, errs []*sqlparse.Error) {
-	scope, items := transform.Scope{Columns: from.Columns}, slices.Clone(s.Items)
+	scope := transform.Scope{Columns: from.Columns}
+	items := slices.Clone(s.Items)
 	convert := transform.Assign
 	switch {
 	case from.derived() && targets == nil:
@@ -113,7 +126,8 @@ func (b *binder) assign(s *sqlparse.Select, from *sqlTable, targets []columnar.C
 		}
 		return items, errs
 	case from.derived():
-		items, convert = starAsTargets(items, targets), func(e *sqlparse.Expr, to columnar.Column, _ transform.Scope) (*sqlparse.Expr, []*sqlparse.Error) {
+		items = starAsTargets(items, targets)
+		convert = func(e *sqlparse.Expr, to columnar.Column, _ transform.Scope) (*sqlparse.Expr, []*sqlparse.Error) {
 			return transform.Checked(e, to.Type), transform.CheckCalls(e)
 		}
 	case s.Computes:
@@ -132,9 +146,11 @@ func (b *binder) assign(s *sqlparse.Select, from *sqlTable, targets []columnar.C
 			to = targets[i]
 		}
 		e, invalid := convert(items[i].Expr, to, scope)
-		items[i].Expr, errs = e, append(errs, invalid...)
+		items[i].Expr = e
+		errs = append(errs, invalid...)
 		if targets != nil {
-			items[i].Name, items[i].Required = to.Name, to.Required
+			items[i].Name = to.Name
+			items[i].Required = to.Required
 		}
 	}
 	return items, errs

@@ -15,7 +15,15 @@ var cursorKeys = []string{"incremental", "cursor", "lag", "cursor_zone", "start_
 // its own, the job may hold the other cursor settings for the entries that have one.
 func withoutUnusedCursorKeys(settings map[string]any) map[string]any {
 	entries, _ := settings["tables"].([]any)
-	if settings["cursor"] != nil || settings["incremental"] == byChanges || !slices.ContainsFunc(entries, func(x any) bool { entry, _ := x.(map[string]any); return entry["cursor"] != nil }) {
+	if settings["cursor"] != nil || settings["incremental"] == byChanges {
+		return settings
+	}
+
+	hasCursor := func(x any) bool {
+		entry, _ := x.(map[string]any)
+		return entry["cursor"] != nil
+	}
+	if !slices.ContainsFunc(entries, hasCursor) {
 		return settings
 	}
 	return without(settings, cursorKeys...)
@@ -45,7 +53,14 @@ func (d *decoding) decodeEntry(settings map[string]any, entry *section, base *pl
 		}
 		return entry.at(strings.Join(segments, "."))
 	}
-	sub := &decoding{env: d.env, where: func(path string) Place { return d.where(own(path)) }, cwd: d.cwd, next: d.next, written: map[string]string{}, many: true}
+	sub := &decoding{
+		env:     d.env,
+		where:   func(path string) Place { return d.where(own(path)) },
+		cwd:     d.cwd,
+		next:    d.next,
+		written: map[string]string{},
+		many:    true,
+	}
 	sub.env.Warn = nil
 	job := sub.job(&section{d: sub, values: d.applyEntry(settings, entry, base), given: true})
 	for _, l := range sub.literals {
@@ -75,7 +90,8 @@ func (d *decoding) applyEntry(settings map[string]any, entry *section, base *pla
 	for i, x := range top["sinks"].([]any) {
 		sinks = append(sinks, d.applyToSink(x.(map[string]any), entry.values, base.Sinks[i]))
 	}
-	top["source"], top["sinks"] = source, sinks
+	top["source"] = source
+	top["sinks"] = sinks
 	if _, set := entry.values["columns"]; set {
 		delete(source, "types")
 	}
@@ -93,14 +109,16 @@ func (d *decoding) applyEntry(settings map[string]any, entry *section, base *pla
 	if top["incremental"] == byChanges {
 		return top
 	}
-	if replaces := entry.values["mode"] == "replace" || entry.values["replace_where"] != nil; replaces && entry.values["cursor"] == nil {
+	replaces := entry.values["mode"] == "replace" || entry.values["replace_where"] != nil
+	if replaces && entry.values["cursor"] == nil {
 		top["cursor"] = nil
 	}
 	if top["cursor"] != nil {
 		top["incremental"] = byCursor
 		return top
 	}
-	return without(top, slices.DeleteFunc(slices.Clone(cursorKeys), func(name string) bool { return entry.values[name] != nil })...)
+	inherited := slices.DeleteFunc(slices.Clone(cursorKeys), func(name string) bool { return entry.values[name] != nil })
+	return without(top, inherited...)
 }
 
 func (d *decoding) applyToSink(settings, entry map[string]any, s plan.Sink) map[string]any {

@@ -35,8 +35,9 @@ func (s *section) tablePatterns(name string) (texts []string) {
 	lists, err := decode.Strings(v)
 	for _, list := range lists {
 		for _, text := range tablename.Split(list) {
-			texts = append(texts, s.d.fillName(s.at(name), text))
-			s.d.expanded.add(texts[len(texts)-1], text)
+			filled := s.d.fillName(s.at(name), text)
+			s.d.expanded.add(filled, text)
+			texts = append(texts, filled)
 		}
 	}
 	if err == nil {
@@ -81,7 +82,8 @@ func (d *decoding) checkTableSet(s *section, backend *stage.Backend, out *plan.S
 		example, err = tableset.Member(*backend, example, template, stage.SourceTable{Schema: "s", Name: "t", PrimaryKey: []string{tableset.SourceKey}})
 	}
 	if err == nil {
-		out.Tables, out.Records = template, example.Records
+		out.Tables = template
+		out.Records = example.Records
 	} else if !d.env.Loose {
 		s.problem("table", "%v", err)
 	}
@@ -90,15 +92,18 @@ func (d *decoding) checkTableSet(s *section, backend *stage.Backend, out *plan.S
 // manyTables turns the plan of a single table into that of all, with the given rules before its own.
 func (d *decoding) manyTables(top *section, p *plan.Plan, rules []plan.Plan, matches [][]string) {
 	p.Subtasks = int(top.whole("subtasks", plan.DefaultTableSubtasks, 1, maxSubtasks))
-	rules, matches = append(rules, *p), append(matches, nil)
+	rules = append(rules, *p)
+	matches = append(matches, nil)
 	incremental := false
 	for i, one := range rules {
 		rule := plan.RuleOf(one)
-		rule.Match, incremental = matches[i], incremental || rule.Cursor != nil
+		rule.Match = matches[i]
+		incremental = incremental || rule.Cursor != nil
 		for j := range rule.Sinks {
 			mirrorManifests(&rule.Sinks[j])
 		}
-		p.Rules, p.Source.SampleRows = append(p.Rules, rule), max(p.Source.SampleRows, one.Source.SampleRows)
+		p.Rules = append(p.Rules, rule)
+		p.Source.SampleRows = max(p.Source.SampleRows, one.Source.SampleRows)
 		p.Source.Params = merged(p.Source.Params, one.Source.Params)
 		maps.Copy(p.Identity.Variables, one.Identity.Variables)
 	}
@@ -122,7 +127,8 @@ func (d *decoding) manyTables(top *section, p *plan.Plan, rules []plan.Plan, mat
 	p.Infer = false
 	p.Where = ""
 	p.Select = ""
-	p.Source.Cursor, p.Checkpoint = nil, plan.Checkpoint{}
+	p.Source.Cursor = nil
+	p.Checkpoint = plan.Checkpoint{}
 	if incremental {
 		p.Incremental = &plan.Incremental{}
 	} else if !p.CapturesChanges() {
@@ -178,7 +184,8 @@ func (d *decoding) root(at string, s plan.Sink) plan.Sink {
 	}
 	root := plan.Sink{Format: s.Format, Ext: s.Ext, Reach: s.Reach, Shape: s.Shape, ManifestTo: s.ManifestTo, Staging: s.Staging, PGP: s.PGP}
 	root.To, _ = cutTables(s.To)
-	if root.Template, root.Tables = cutTables(cmp.Or(s.Template, s.To)); root.Template == root.To {
+	root.Template, root.Tables = cutTables(cmp.Or(s.Template, s.To))
+	if root.Template == root.To {
 		root.Template = ""
 	}
 	switch names := plan.VariablesOf(root.Tables); {
@@ -189,7 +196,9 @@ func (d *decoding) root(at string, s plan.Sink) plan.Sink {
 		d.problem(at, "has a table variable in its bucket or host; all tables need one place for their commit record")
 	}
 	// A marker announces one export, so the root needs a directory of the export's own, or the tables' files.
-	if root.Template != "" || len(plan.VariablesOf(root.To)) > 0 || s.File && !strings.Contains(root.Tables, "/") {
+	hasOwnDirectory := root.Template != "" || len(plan.VariablesOf(root.To)) > 0
+	holdsFiles := s.File && !strings.Contains(root.Tables, "/")
+	if hasOwnDirectory || holdsFiles {
 		root.Marker = s.Marker
 	}
 	return root

@@ -52,10 +52,12 @@ func (d *decoding) transform(top *section, p *plan.Plan, from *sourceFormat) {
 				items[i].Name = program.Output[i].Name
 			}
 			// DuckDB received only the rows whose columns were all valid.
-			items = d.simplify(p, where, items, program.Output, p.Former != nil && top.values["rejects_to"] != nil)
+			keepAll := p.Former != nil && top.values["rejects_to"] != nil
+			items = d.simplify(p, where, items, program.Output, keepAll)
 		}
 	}
-	p.Where, p.Select = where.String(), sqlparse.FormatItems(items)
+	p.Where = where.String()
+	p.Select = sqlparse.FormatItems(items)
 	d.bindVariables("where", p.Where, &p.Source)
 	d.bindVariables("select", p.Select, &p.Source)
 }
@@ -88,9 +90,10 @@ func (d *decoding) bindVariables(path, text string, src *plan.Source) {
 // simplify drops the columns that nothing uses, unless keepAll is set. If the remaining ones can express the select list,
 // it merges the list into them and returns nil.
 func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse.Item, output []columnar.Column, keepAll bool) []sqlparse.Item {
-	used, columns := map[string]bool{}, map[string]runstate.Column{}
+	used := map[string]bool{}
+	isRowVariable := func(name string) bool { return slices.Contains(rowVariables, name) }
 	visit := func(e *sqlparse.Expr) {
-		if e.Op == sqlparse.String && slices.ContainsFunc(sqlparse.Variables(e.String()), func(name string) bool { return slices.Contains(rowVariables, name) }) {
+		if e.Op == sqlparse.String && slices.ContainsFunc(sqlparse.Variables(e.String()), isRowVariable) {
 			e.Op = sqlparse.Column // only the source knows these
 			if !used[e.Text] {
 				p.Columns = append(p.Columns, runstate.Column{Name: e.Text, Type: "string", Value: d.generatedValue(e.Text)})
@@ -104,16 +107,22 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 	for i := range items {
 		items[i].Expr.Walk(visit)
 	}
+	columns := map[string]runstate.Column{}
 	for _, c := range p.Columns {
 		columns[c.Name] = c
 	}
 	for i, item := range items {
-		items[i].Required = item.Required && !(item.Expr.Op == sqlparse.Column && columns[item.Expr.Text].Required)
+		requiredInSource := item.Required && item.Expr.Op == sqlparse.Column && columns[item.Expr.Text].Required
+		if requiredInSource {
+			items[i].Required = false
+		}
 	}
 	needed := slices.DeleteFunc(slices.Clone(p.Columns), func(c runstate.Column) bool { return !used[c.Name] && !c.Required })
 	header, err := decode.Bool(p.Source.Options["header"])
-	fixed := keepAll || err == nil && !header || p.Source.Options["extra"] == "fail" || p.InDuckDB() ||
-		!slices.ContainsFunc(needed, func(c runstate.Column) bool { return c.Value == "" })
+	matchedByPosition := err == nil && !header
+	failsOnExtra := p.Source.Options["extra"] == "fail"
+	readsSource := slices.ContainsFunc(needed, func(c runstate.Column) bool { return c.Value == "" })
+	fixed := keepAll || matchedByPosition || failsOnExtra || p.InDuckDB() || !readsSource
 	if !fixed {
 		p.Columns = needed
 	}
@@ -128,19 +137,25 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 			if c.Value == "" {
 				c.From = cmp.Or(c.From, c.Name)
 			}
-		} else if c.Value = d.literalValue(item.Expr, output[i].Type); c.Value == "" {
-			return items
+		} else {
+			c.Value = d.literalValue(item.Expr, output[i].Type)
+			if c.Value == "" {
+				return items
+			}
 		}
 		if item.Required && where != nil { // it applies only to the rows that pass
 			return items
 		}
-		c.Name, c.Required = item.Name, output[i].Required
+		c.Name = item.Name
+		c.Required = output[i].Required
 		if c.From == c.Name {
 			c.From = ""
 		}
 		merged = append(merged, c)
 	}
-	if len(renamed) < len(p.Columns) || fixed && !slices.Equal(merged, p.Columns) {
+	omitsColumns := len(renamed) < len(p.Columns)
+	changesFixed := fixed && !slices.Equal(merged, p.Columns)
+	if omitsColumns || changesFixed {
 		return items
 	}
 	where.Walk(func(e *sqlparse.Expr) {

@@ -71,7 +71,9 @@ func (d *decoding) typesOfText(s *section, text string) []runstate.Column {
 	options := map[string]string{}
 	for _, at := range slices.Backward(typeOption.FindAllStringSubmatchIndex(text, -1)) {
 		if at[2] >= 0 {
-			options[text[at[2]:at[3]]], text = text[at[1]:], text[:at[0]]
+			name := text[at[2]:at[3]]
+			options[name] = text[at[1]:]
+			text = text[:at[0]]
 		}
 	}
 	columns := d.columnsOfText(s.at("types"), strings.TrimSpace(text))

@@ -67,7 +67,8 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 		s.mirror(backend, options)
 	}
 	c := backend.InMode(mode)
-	c.PrimaryKey, c.DeleteMissing = key, deleteMissing
+	c.PrimaryKey = key
+	c.DeleteMissing = deleteMissing
 	if options[plan.OnCascade] != nil && !isSQL {
 		s.problem(plan.OnCascade, "the %s backend has no foreign keys; remove it", backend.Name)
 		delete(options, plan.OnCascade)
@@ -104,7 +105,8 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 	}
 	sql, _ := top.values[sqlKey].(*binder)
 	for i, s := range p.Sinks {
-		c, path := s.Records, fmt.Sprintf("sinks.%d", i)
+		c := s.Records
+		path := fmt.Sprintf("sinks.%d", i)
 		if c == nil {
 			continue
 		}
@@ -122,7 +124,8 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 			}
 			top.problem("guarantee", "%s cannot be met, because %s (%s) is %s; ask for that instead", required, what, path, c.Guarantee)
 		}
-		if schema, err := p.Schema(); err == nil && len(schema.Columns) > 0 && len(c.PrimaryKey) > 0 && c.PrimaryKey[0] != tableset.SourceKey {
+		namesKey := len(c.PrimaryKey) > 0 && c.PrimaryKey[0] != tableset.SourceKey
+		if schema, err := p.Schema(); err == nil && len(schema.Columns) > 0 && namesKey {
 			for _, err := range stage.CheckChangelog(schema.Columns, c.PrimaryKey) {
 				d.problem(path+".primary_key", "%v", err)
 			}

@@ -27,13 +27,15 @@ func (d *decoding) allowsWorkbook(s *section, src plan.Source, at string) bool {
 			return false
 		}
 	}
-	return len(given) == 0 || src.DownloadTo != "" || src.PGP != nil || !d.env.startsAsText(src, plan.ExpandRun(at, d.next))
+	cannotInspect := src.DownloadTo != "" || src.PGP != nil
+	return len(given) == 0 || cannotInspect || !d.env.startsAsText(src, plan.ExpandRun(at, d.next))
 }
 
 // startsAsText reports whether the first file at a location can be read, and is no container.
 func (e Env) startsAsText(src plan.Source, at string) bool {
 	start := e.firstBytes(src, at, 4)
-	return start != "" && start != "PK\x03\x04" && start != "\xd0\xcf\x11\xe0"
+	const zipSignature, oleSignature = "PK\x03\x04", "\xd0\xcf\x11\xe0"
+	return start != "" && start != zipSignature && start != oleSignature
 }
 
 // firstBytes returns the start of the first file at a location, or "" if that much cannot be read.

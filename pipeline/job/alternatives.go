@@ -16,6 +16,7 @@ func (s *sink) forbidTableKeys() {
 		if s.values[name] == nil || appliesToFile {
 			continue
 		}
+
 		var advice string
 		switch mode := s.values["mode"]; {
 		case name == "replace_where", name == "mode" && mode == "replace":
@@ -37,6 +38,7 @@ func (s *section) forbidFileKeys(backend stage.Backend) {
 		if s.values[name] == nil || slices.Contains(backend.SinkKeys, name) {
 			continue
 		}
+
 		fix := advice.Plain("remove it, or export to files")
 		if others := s.d.schemesThat(func(b stage.Backend) bool { return slices.Contains(b.SinkKeys, name) }); others != "" {
 			fix = advice.Textf("%s or %s", fix, others)
@@ -82,6 +84,7 @@ func (d *decoding) schemesThat(has func(stage.Backend) bool) string {
 			schemes = append(schemes, b.Scheme+"://")
 		}
 	}
+
 	if last := len(schemes) - 1; last > 0 {
 		return strings.Join(schemes[:last], ", ") + " or " + schemes[last]
 	}
@@ -90,5 +93,6 @@ func (d *decoding) schemesThat(has func(stage.Backend) bool) string {
 
 func hasMode(b stage.Backend, mode string) bool { return slices.Contains(b.Modes(), mode) }
 
-// comparesVersions reports whether a backend upserts into SQL tables, the only ones that sift.
+// comparesVersions reports whether a backend upserts into SQL tables, which version_column needs. Only
+// those can also try rows against constraints before the commit, which Sifts reports.
 func comparesVersions(b stage.Backend) bool { return b.InMode("upsert").Sifts }

@@ -16,6 +16,7 @@ func (d *decoding) withAzureURLs(settings map[string]any) map[string]any {
 	if source, ok := settings["source"].(map[string]any); ok {
 		settings["source"] = d.withAzureURL(source, "source", "path")
 	}
+
 	if sinks, ok := settings["sinks"].([]any); ok {
 		sinks = slices.Clone(sinks)
 		for i, sink := range sinks {
@@ -34,7 +35,10 @@ func (d *decoding) withAzureURL(values map[string]any, path, name string) map[st
 	if !isMapping && values["azure"] != nil {
 		return values // decoding reports it
 	}
+
 	options := maps.Collect(maps.All(given))
+
+	// The section has one set of options, so every URL must imply the same ones as the first.
 	var first map[string]any
 	translate := func(value any) any {
 		url, _ := value.(string)
@@ -49,6 +53,7 @@ func (d *decoding) withAzureURL(values map[string]any, path, name string) map[st
 		}
 		return to
 	}
+
 	values = maps.Clone(values)
 	if list, ok := values[name].([]any); ok {
 		list = slices.Clone(list)
@@ -62,6 +67,8 @@ func (d *decoding) withAzureURL(values map[string]any, path, name string) map[st
 	if first == nil {
 		return values
 	}
+
+	// The implied options are only defaults, but the account must not contradict the URL.
 	if account, ok := given["account"].(string); ok && account != first["account"] {
 		d.problem(path+".azure.account", "is %s, but the URL names the account %s; remove the option", account, first["account"])
 	}

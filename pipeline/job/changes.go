@@ -35,6 +35,7 @@ func replicaIdentity(top *section) (set, all bool) {
 	return set, all
 }
 
+// checkCapturedSource reports a source that has no log of changes, and settings that its log lacks.
 func (d *decoding) checkCapturedSource(top *section, p *plan.Plan) {
 	if c := p.Source.Connector; c != "postgres" && c != "mysql" && (c != "" || p.Source.Path != "" && !d.env.Loose) {
 		top.problem("incremental", "changes needs a PostgreSQL, MySQL or MariaDB source; use %s for another database, or %s", advice.Value("incremental", "cursor"), advice.Value("incremental", "files"))
@@ -86,6 +87,7 @@ func (d *decoding) checkCapture(top *section, p *plan.Plan) {
 	if !p.CapturesChanges() {
 		return
 	}
+
 	for i, s := range p.RowSinks() {
 		if s.Mirrors() && p.Rejects() {
 			d.problem(sinkPath(i), "is a mirror, which a rejected change would leave wrong; remove %s and %s", advice.Key("on_bad_row"), advice.Key("on_constraint"))
@@ -100,6 +102,7 @@ func (d *decoding) checkCapture(top *section, p *plan.Plan) {
 			d.problem(fmt.Sprintf("sinks.%d.kafka.tombstones", i), "cannot express a truncate, so it cannot be used with %s; remove it, and read %s", advice.Value("incremental", "changes"), stage.RowKind)
 		}
 	}
+
 	if p.OnEmpty == plan.EmptyFail {
 		top.problem("on_empty", "cannot be fail with %s; monitor the job with status --check --max-age", advice.Value("incremental", "changes"))
 	}

@@ -36,6 +36,7 @@ func (s *sink) applyCompression(formatName string) string {
 			}
 		}
 	}
+
 	codec := decode.Get(s.mapping(), setting.Key{Path: "compression", Choices: all}, "", decode.Choice(all...))
 	given, isMapping := s.values[formatName].(map[string]any)
 	malformed := !isMapping && s.values[formatName] != nil
@@ -46,6 +47,8 @@ func (s *sink) applyCompression(formatName string) string {
 		s.problem("compression", "%s output cannot be compressed with %s; use one of %s", formatName, codec, strings.Join(supported, ", "))
 		return ""
 	}
+
+	// The caller's settings must not change, so both maps are copied.
 	options := map[string]any{}
 	maps.Copy(options, given)
 	options["compression"] = codec

@@ -42,6 +42,7 @@ func (d *decoding) connector(s *section, p *plan.Plan, at string) (handled, data
 	if !d.many {
 		s.forbid([]string{"exclude_tables"}, advice.Textf("requires %s", advice.Key("source.tables")))
 	}
+
 	selects := s.values["table"] != nil || s.values["query"] != nil || d.many
 	switch {
 	case s.value("command", setting.Text, setting.Texts) != nil:
@@ -81,6 +82,7 @@ func (d *decoding) misspelledURL(at string) bool {
 		known := slices.ContainsFunc(d.env.Backends, func(b stage.Backend) bool { return b.Scheme == m[1] })
 		return !known && strings.ContainsAny(at, "@=")
 	}
+
 	if !location.NotPath(plan.ExpandRun(at, d.next)) || !strings.ContainsAny(at, "@=") || d.fileKind(at) != "" {
 		return false
 	}
@@ -98,6 +100,7 @@ func (d *decoding) databaseSchemes() (names []string) {
 	return names
 }
 
+// database decodes a source that is a database. at is its URL, or env:NAME.
 func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	src := &p.Source
 	subject := "is"
@@ -115,6 +118,7 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 		src.URLEnv = m[1]
 		subject = "the value of " + m[1] + " is"
 	}
+
 	c := d.env.connectorFor(at)
 	selectsRows := d.oneTable || d.many || src.Query != ""
 	if c == nil && src.URLEnv != "" && !selectsRows {
@@ -125,7 +129,9 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 		s.problem("path", "%s not a supported database URL; it must start with one of %s", subject, strings.Join(d.databaseSchemes(), ", "))
 		return
 	}
+
 	d.checkRowSelection(s)
+
 	src.Connector = c.Name
 	src.URL = d.fillName(s.at("path"), at)
 	var err error
@@ -134,16 +140,21 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 		s.problem("path", "%v", err)
 	}
 	d.describeURL(s.at("path"), src.URL, c.ParseURL)
+
+	// The job is identified by its source as written, with the variables in place, so that it is the same
+	// job for every key.
 	masked, _ := template.MaskKeyFormats(at)
 	written, _ := c.Resolve(masked, d.cwd) // fails if a variable is in the host name
 	d.identify(p, cmp.Or(src.Table, "query"), cmp.Or(written, src.Path), src.Table, src.Query)
 	if d.many {
 		d.identify(p, "tables", cmp.Or(written, src.Path), d.expanded.written(src.Tables), d.expanded.written(src.ExcludeTables))
 	}
+
 	table := d.fillName(s.at("table"), src.Table)
 	d.expanded.addURL(src.Path, at, d.own)
 	d.expanded.add(table, src.Table)
 	src.Table = table
+
 	d.queryParams(src)
 	d.warnUnexpanded(s.at("table"), table, template.InName)
 	d.warnUnexpanded(s.at("query"), src.Query, template.InValue)
@@ -174,11 +185,13 @@ func (d *decoding) describeURL(at, url string, parse func(string) (stage.Server,
 	if d.env.Warn == nil {
 		return server
 	}
+
 	if template.HasShellVariable(url) {
 		d.warn(at, "$ is not expanded in a URL; put the whole URL in a variable and use env:NAME, or write a literal $ as %%24")
 	} else {
 		d.warnUnexpanded(at, url, template.InValue)
 	}
+
 	for _, w := range server.Warnings {
 		d.env.Warn(at + ": " + w)
 	}
@@ -243,10 +256,12 @@ func (d *decoding) commandArguments(s *section) []string {
 func (d *decoding) checkCommandVariables(s *section, text string) {
 	withoutShellVariables := strings.ReplaceAll(text, "${", "")
 	d.warnUnexpanded(s.at("command"), withoutShellVariables, template.InCommand)
+
 	for _, name := range plan.VariablesOf(withoutShellVariables) {
 		if template.IsKeyFormatInCode(name) { // not an error, because it may be meant for the program
 			d.warn(s.at("command"), `{%s} is not expanded in a command; format the environment variable "$CLINKCTL_VAR_KEY" instead`, name)
 		}
+
 		if strings.HasPrefix(name, plan.VarDate+":%") {
 			name = plan.VarDate
 		}
@@ -281,9 +296,11 @@ func (d *decoding) inheritedPipe(p *plan.Plan, at string) bool {
 	case !descriptor.MatchString(at):
 		return false
 	}
+
 	if info, err := d.env.Stat(at); at != "-" && err == nil && info.Regular {
 		return false // redirected from a file, which can be resumed
 	}
+
 	p.Source.Connector = plan.ConnectorPipe
 	p.Source.Path = name
 	p.Source.URL = url
@@ -317,12 +334,14 @@ func (d *decoding) databaseColumns(s *section, p *plan.Plan, from sourceFormat) 
 	if p.Source.Connector == "" && p.Source.Table == "" && p.Source.Query == "" && !d.many {
 		return from // such as an unset env:NAME, which may stand for files
 	}
+
 	for _, name := range append(d.kindNames(), "format", "compression") {
 		s.redirectToOutput(name)
 	}
 	if s.value("encoding") != nil {
 		s.problem("encoding", "does not apply to a database; for text that is not valid UTF-8, declare the column as binary or convert it in a query")
 	}
+
 	if from.declared {
 		d.projection(s.at("columns"), p, from)
 	}

@@ -31,6 +31,7 @@ func incrementalDownloads(top *section, inc *plan.Incremental) {
 	if top.values["on_changed_file"] == nil { // a name that returns to a mailbox is a new delivery
 		inc.OnChanged = plan.ChangedExport
 	}
+
 	if inc.OnChanged == plan.ChangedSkip {
 		top.problem("on_changed_file", "skip cannot be used with %s, which takes the file from the server; use export or fail", setting)
 	}

@@ -48,12 +48,14 @@ func (d *decoding) naming(s *sink, out *plan.Sink) {
 		d.checkFileName(s, *out)
 	}
 	d.checkExtension(s, *out)
+
 	if out.Numbered() {
 		n.Series = d.series(s.fileName)
 		n.FirstPart = firstPart
 	} else if s.values["first_part"] != nil {
 		s.problem("first_part", "requires {part} in file_name")
 	}
+
 	if len(plan.VariablesOf(out.Marker)) > 0 {
 		d.trigger(s, out)
 	}
@@ -160,12 +162,14 @@ func (d *decoding) trigger(s *sink, out *plan.Sink) {
 	n.Trigger = d.nameTemplate(s, "marker", out.Marker, *out)
 	n.SharedTrigger = !n.Trigger.Numbered() && !slices.Contains(variables, plan.VarKey) && !slices.Contains(variables, plan.VarRun)
 	out.Marker = ""
+
 	data := filename.Template("x." + out.Ext)
 	if out.Named() {
 		data = n.File
 	} else if out.File {
 		data = filename.Template(out.Place().File)
 	}
+
 	switch name := d.sampleName(n.Trigger); {
 	case name == "":
 	case out.Replace == plan.ReplaceOurs && out.Reach["upload"] == "direct":
@@ -186,6 +190,7 @@ func (d *decoding) checkNamedSinks(p *plan.Plan, checkpoint *section) {
 				advice.Key("max_file_bytes"), advice.Value("commit", "checkpoint"))
 		}
 	}
+
 	if p.Subtasks > 1 {
 		d.problem("subtasks", "cannot be used with file_name, whose files are written in order; remove it")
 	}

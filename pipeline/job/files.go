@@ -36,15 +36,18 @@ func (d *decoding) sourcePaths(s *section) []string {
 	if !ok {
 		return []string{location.Local(s.text("path", ""))}
 	}
+
 	paths, err := decode.Strings(list)
 	if err != nil || len(paths) == 0 || slices.Contains(paths, "") {
 		s.problem("path", "must be a path or a list of paths")
 		return []string{""}
 	}
+
 	paths = slices.Clone(paths)
 	for i, at := range paths {
 		paths[i] = location.Local(at)
 	}
+
 	cannotCombine := func(at string) bool {
 		isPipe := at == "-" || descriptor.MatchString(at)
 		return isPipe || d.env.IsDatabase(at) || d.misspelledURL(at) || storeOf(at) != storeOf(paths[0])
@@ -77,6 +80,7 @@ func (d *decoding) files(s *section, p *plan.Plan, paths []string) {
 			return
 		}
 		d.warnUnexpanded(s.at("path"), written, template.InValue)
+
 		pattern := d.pattern(s.at("path"), at, &p.Source)
 		d.remember(pattern, written)
 		if i == 0 {
@@ -85,7 +89,10 @@ func (d *decoding) files(s *section, p *plan.Plan, paths []string) {
 		} else {
 			p.Source.MorePaths = append(p.Source.MorePaths, pattern)
 		}
+
+		// The origin identifies the job, so it has the paths as written, with their variables.
 		if !scheme.MatchString(written) {
+			// The working directory's own name=value segments must not become columns.
 			if cwd, err := d.env.Real(d.cwd); err == nil && !path.IsAbs(written) && strings.Contains(cwd, "=") {
 				p.Source.WorkDir = cwd
 			}
@@ -93,6 +100,7 @@ func (d *decoding) files(s *section, p *plan.Plan, paths []string) {
 		}
 		origins = append(origins, written)
 	}
+
 	p.Origin = runstate.DigestOf([]byte(strings.Join(origins, "\x00")))
 	if len(paths) == 1 {
 		d.namedPipe(&p.Source)
@@ -105,6 +113,7 @@ func (d *decoding) readingOptions(s *section, src *plan.Source, formatName strin
 	src.Detect = s.optionalBool("detect")
 	src.Hive = s.optionalBool("hive_partitioning")
 	src.Detected.Off = src.Detect != nil && !*src.Detect
+
 	if label := s.text("encoding", ""); label != "" {
 		var err error
 		src.Encoding, err = textinput.Encoding(label)
@@ -112,6 +121,7 @@ func (d *decoding) readingOptions(s *section, src *plan.Source, formatName strin
 			s.problem("encoding", "%v", err)
 		}
 	}
+
 	compression := s.choice("compression", "auto", "none", "gzip", "zstd", "bzip2", textinput.GzipNoEOF)
 	if formatName == "parquet" || formatName == textinput.Workbook {
 		if src.Encoding != "" {
@@ -166,10 +176,12 @@ func (d *decoding) kindOf(name string) string {
 	if sourcefiles.IsArchive(name) { // as in orders.csv.zip
 		name = strings.TrimSuffix(name, path.Ext(name))
 	}
+
 	ext := format.Extension(name)
 	if textinput.IsWorkbook(ext) { // among other files, it is often a report or a copy of them
 		return ""
 	}
+
 	for _, k := range d.env.Kinds {
 		isAlias := ext != k.Name && textinput.FormatOf(ext) == k.Name
 		if slices.Contains(k.Exts, ext) || isAlias {
@@ -184,6 +196,7 @@ func (d *decoding) kindOf(name string) string {
 func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs bool) {
 	isInbox := top.values["incremental"] == byFiles
 	found := map[string]bool{}
+
 	for _, at := range src.Paths() {
 		plain := src.PlainName(at)
 		names := []string{strings.TrimSuffix(plain, "/")}
@@ -191,6 +204,7 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		if ext := path.Ext(plain); ext != "" {
 			reason = "the extension ." + cmp.Or(format.Extension(plain), ext[1:]) + " is not recognized"
 		}
+
 		if textinput.IsWorkbook(format.Extension(plain)) && d.allowsWorkbook(s, src, at) {
 			found[textinput.Workbook] = true
 			continue
@@ -200,6 +214,7 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 			s.problem("path", "is a spreadsheet in a format that cannot be read; save it as .xlsx or CSV")
 			return "", false
 		}
+
 		at = plan.ExpandRun(at, d.next)
 		needsListing := d.kindOf(names[0]) == "" && (d.isDirectory(at) || strings.HasSuffix(plain, "*") || sourcefiles.IsArchive(at))
 		if needsListing {
@@ -209,6 +224,8 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 				continue
 			}
 		}
+
+		// Files with an unknown extension are ignored, and so is plain text among other formats.
 		isMissing := path.Ext(plain) == "" && d.isMissing(at)
 		kinds := map[string]bool{}
 		for _, name := range names {
@@ -226,6 +243,7 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		if implied := s.impliedFormat(); implied != "" && (len(kinds) == 0 || kinds[copied]) {
 			kinds = map[string]bool{implied: true}
 		}
+
 		if len(kinds) == 0 && isMissing && !d.env.Loose {
 			s.problem("path", "%s does not exist, so its format cannot be detected; correct the path", at)
 			return "", false
@@ -238,6 +256,8 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 		}
 		maps.Copy(found, kinds)
 	}
+
+	// No path has any file, or the paths must agree on one format.
 	d.hasEmptyInbox = len(found) == 0 && isInbox
 	if d.hasEmptyInbox && d.env.InboxFormat != "" {
 		return d.env.InboxFormat, false
@@ -245,6 +265,7 @@ func (d *decoding) formatOf(top, s *section, src plan.Source) (name string, tabs
 	if len(found) == 0 {
 		return d.formatWithoutFiles(top, s), false
 	}
+
 	names := slices.Sorted(maps.Keys(found))
 	if len(names) > 1 && !d.env.Loose {
 		s.problem("format", "is missing and the source has %s files; choose one format, or narrow the path", strings.Join(names, " and "))
@@ -291,16 +312,21 @@ func (d *decoding) formatWithoutFiles(top, s *section) string {
 		if hasOwnFormat {
 			continue
 		}
+
 		configured = append(configured, values)
+
+		// Only Parquet has these codecs.
 		if values["compression"] == "snappy" || values["compression"] == "lz4_raw" {
 			return "parquet"
 		}
 	}
+
 	for _, values := range configured {
 		if i := slices.IndexFunc(d.env.Kinds, func(k format.Kind) bool { return values[k.Name] != nil }); i >= 0 {
 			return d.env.Kinds[i].Name
 		}
 	}
+
 	writesSourceFormat := top.values["on_empty"] == "write" && len(configured) > 1
 	if writesSourceFormat && !d.env.Loose && !d.hasEmptyInbox {
 		s.problem("format", "is missing, and %s needs it because the source is an empty export; use one of %s", advice.Value("on_empty", "write"), d.formatsThat(isRead))
@@ -315,21 +341,25 @@ func (d *decoding) listFiles(src plan.Source, at string, isInbox bool) (names []
 	if src.DownloadTo != "" {
 		return nil, "the server's files cannot show it once they are downloaded", false
 	}
+
 	reason = "no file in " + at + " has a known extension"
 	i := d.env.storeIndex(at)
 	if i < 0 || len(d.problems) > 0 {
 		return nil, reason, false
 	}
+
 	given := at
 	if d.isDirectory(at) {
 		at = glob.Below(at)
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), listTimeout)
 	defer cancel()
 	store, err := d.env.Backends[i].Store(ctx, src.Place())
 	if err == nil {
 		names, err = store.List(ctx, at)
 	}
+
 	switch directory := path.Base(at) == glob.Recursive; {
 	case isInbox && errors.Is(err, stage.ErrNoMatch):
 		return nil, reason, true
@@ -347,6 +377,7 @@ func (d *decoding) listFiles(src plan.Source, at string, isInbox bool) (names []
 	if err != nil && !errors.Is(err, fs.ErrNotExist) && !d.env.Loose {
 		d.fail(err)
 	}
+
 	if slices.ContainsFunc(names, func(name string) bool { return d.kindOf(name) == "parquet" }) {
 		names = slices.DeleteFunc(names, sourcefiles.IsTableMetadata) // reading the source explains what it is
 	}
@@ -377,6 +408,7 @@ func archiveEntries(ctx context.Context, store stage.Store, files []string) (nam
 			opened = len(entries) > 0
 		}
 	}
+
 	if _, invalid := errors.AsType[*format.DataError](err); invalid {
 		err = &pipeline.Failure{Code: pipeline.BadData, Err: err}
 	}

@@ -13,6 +13,7 @@ func (d *decoding) readEnv(p *plan.Plan) {
 	if d.env.Loose || len(d.problems) > 0 {
 		return
 	}
+
 	texts := []string{p.Where, p.Select}
 	for _, rule := range p.Rules {
 		texts = append(texts, rule.Where, rule.Select)
@@ -20,6 +21,7 @@ func (d *decoding) readEnv(p *plan.Plan) {
 	if p.InDuckDB() {
 		texts = append(texts, p.Source.Query)
 	}
+
 	for _, text := range texts {
 		names, _ := sqlparse.EnvNames(text) // the calls have been checked
 		for _, name := range names {
@@ -32,6 +34,7 @@ func (d *decoding) readEnv(p *plan.Plan) {
 				d.problem("getenv", "a variable is unset or empty; set it, and write its name without a $, as in getenv('SALT')")
 				return
 			}
+
 			p.Env = merged(p.Env, map[string]string{name: value})
 			digest := slowdigest.Of(value, fmt.Sprintf("%q %q %q", name, p.Name, p.Origin))
 			p.EnvDigests = merged(p.EnvDigests, map[string]string{name: digest})

@@ -16,6 +16,7 @@ func nameFields(p *plan.Plan) {
 	if header, err := decode.Bool(p.Source.Options["header"]); err != nil || header {
 		return
 	}
+
 	var names []any
 	for _, c := range p.Selected {
 		if numberedColumn.MatchString(c.Name) || c.From != "" {
@@ -25,6 +26,7 @@ func nameFields(p *plan.Plan) {
 			names = append(names, c.Name)
 		}
 	}
+
 	if len(names) > 0 {
 		p.Source.Options = maps.Clone(p.Source.Options)
 		p.Source.Options["header"] = names

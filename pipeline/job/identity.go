@@ -28,6 +28,7 @@ func (e *expansions) add(text, template string) {
 		return
 	}
 	e.names = append(e.names, names...)
+
 	if e.templates == nil {
 		e.templates = map[string]string{}
 	}
@@ -101,6 +102,7 @@ func (d *decoding) identity(top *section, p *plan.Plan) {
 			}
 		}
 	}
+
 	p.Identity = &runstate.JobIdentity{Variables: variables, Filter: p.FilterDigest(), GeneratedName: d.named == ""}
 	for field, text := range p.Fields() {
 		if template := d.expanded.templates[text]; template != "" {
@@ -110,6 +112,7 @@ func (d *decoding) identity(top *section, p *plan.Plan) {
 			p.Templates[field] = template
 		}
 	}
+
 	if owns := top.value("owns", setting.Texts, setting.Text); owns != nil {
 		var err error
 		p.Owns, err = decode.Strings(owns)
@@ -143,6 +146,7 @@ func (d *decoding) template(resolved, written string) string {
 		if !template.UsesKey(text) {
 			continue
 		}
+
 		text = plan.Expand(text, func(name string) string {
 			if name == plan.VarJob {
 				name, _ = d.stands("", name)
@@ -150,12 +154,14 @@ func (d *decoding) template(resolved, written string) string {
 			}
 			return d.own[name]
 		})
+
 		at := len(segments) - len(tail) + i
 		if at < 0 || segments[at] != template.ExpandKey(text, d.env.Key) {
 			return ""
 		}
 		segments[at] = text
 	}
+
 	if template := strings.Join(segments, "/"); template != resolved {
 		return template
 	}

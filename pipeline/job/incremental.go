@@ -21,9 +21,10 @@ const (
 	byBookmark = "bookmark"
 )
 
-// incremental decodes the settings of an incremental job. Plan.CheckModes checks them against the
-// key and the sinks.
+// incremental decodes the settings of an incremental job. Plan.CheckModes checks them against the key and
+// the sinks.
 func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
+	// The settings of every mode are read, so that those of another mode are not reported as unknown.
 	mode := incrementalMode(top, database)
 	cursor := &plan.Cursor{
 		Column: top.text("cursor", ""),
@@ -39,6 +40,8 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	if mode == "" && top.values["incremental"] != nil {
 		return // already reported
 	}
+
+	// A cursor and download_to each imply their mode.
 	if mode == "" && top.values["cursor"] != nil {
 		mode = byCursor
 	}
@@ -46,6 +49,7 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 		mode = cmp.Or(mode, byFiles)
 		incrementalDownloads(top, inc)
 	}
+
 	onlyFor := func(wanted string, names ...string) {
 		for _, name := range names {
 			if mode != wanted && top.values[name] != nil {
@@ -59,6 +63,7 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	if mode != byFiles && mode != byCursor && mode != byBookmark {
 		onlyFor("files, cursor or bookmark", "start_from")
 	}
+
 	switch mode {
 	case byFiles:
 		inc.Start = startTime(top, inc.Start)
@@ -129,6 +134,7 @@ func (d *decoding) bookmarkedCommand(top *section, p *plan.Plan) {
 			top.problem("incremental", "bookmark sets the command's variable %s itself; rename yours", name)
 		}
 	}
+
 	switch {
 	case p.Source.Connector != plan.ConnectorCommand:
 		top.problem("incremental", "bookmark needs %s, which writes the bookmark", advice.Key("source.command"))
@@ -144,6 +150,7 @@ func (d *decoding) bookmarkedCommand(top *section, p *plan.Plan) {
 	}
 }
 
+// checkCursor reports a cursor that is incomplete, or whose source is not a database.
 func checkCursor(top *section, cursor *plan.Cursor, database bool) {
 	if !database {
 		at := "incremental"
@@ -153,6 +160,7 @@ func checkCursor(top *section, cursor *plan.Cursor, database bool) {
 		top.problem(at, "cursor needs a database source; for files, use %s", advice.Value("incremental", "files"))
 		return
 	}
+
 	if top.values["cursor"] == nil {
 		top.problem("cursor", "is required; name a column that increases with every new row, such as id or created_at")
 	}

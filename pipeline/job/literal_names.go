@@ -88,6 +88,7 @@ func (d *decoding) warnAboutDirectory(s *sink, name string) {
 	if s.isFile() || d.many || d.env.Existing || d.isDirectory(d.absolute(s.filled)) {
 		return
 	}
+
 	ext := cmp.Or(format.Extension(at), m[1])
 	const text = "%s will be a directory; add a trailing slash if that is intended"
 	switch implied := textinput.FormatOf(ext); {

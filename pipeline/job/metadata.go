@@ -24,8 +24,10 @@ func (d *decoding) delegateMetadata(s *section, to string) {
 	if b == nil || s.values[metadataTo] == nil {
 		return
 	}
+
 	given := s.section(b.Name)
 	given.forbid([]string{metadataTo}, "is also set beside `to`; remove one of them")
+
 	options := maps.Collect(maps.All(given.values))
 	options[metadataTo] = s.values[metadataTo]
 	s.values = maps.Clone(s.values)
@@ -64,10 +66,12 @@ func (d *decoding) metadataPlace(s *section, to string, options *section) stage.
 	if !ok || t.filled == "" || !d.usable(s.at(metadataTo), t.filled) {
 		return stage.Place{}
 	}
+
 	if b.Expand == nil {
 		s.forbid([]string{metadataOptions}, "does not apply to a local directory; remove it")
 		return stage.Place{To: d.local(s.at(metadataTo), t)}
 	}
+
 	if !options.given {
 		options = s.section(b.Name)
 	}

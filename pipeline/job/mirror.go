@@ -35,16 +35,19 @@ func (d *decoding) withMirrorDefaults(settings map[string]any) map[string]any {
 	if on, _ := decode.Bool(settings[mirrorKey]); !on { // decoding reports an invalid value
 		return settings
 	}
+
 	top := &section{d: d, values: maps.Clone(settings)}
 	from := top.editable("source")
 	server := d.mirrorSource(from)
 	replaces := d.mirrorSinks(top, from, server)
+
 	if top.values["cursor"] == nil && !replaces {
 		top.supply("incremental", byChanges)
 	}
 	if top.values["incremental"] == byChanges && server.connector == "postgres" {
 		top.supply("create_slot", true)
 	}
+
 	top.supply("on_schema_change", "follow")
 	if top.values["on_schema_change"] == "follow" && from.values["tables"] != nil {
 		top.supply("on_table_error", "postpone")
@@ -131,6 +134,7 @@ func (d *decoding) mirrorSource(from *section) databaseAddress {
 	server := addressOf(d.env.connectorFor(url), url)
 	isMissing := from.values["path"] == nil && from.values["command"] == nil
 	isUnknown := isMissing || fromEnv && server.connector == "" // which decoding reports
+
 	switch {
 	case server.connector != "postgres" && server.connector != "mysql" && !isUnknown:
 		d.refuseMirror("needs the URL of a PostgreSQL, MySQL or MariaDB database in %s", advice.Key("source.path"))
@@ -155,6 +159,7 @@ func (d *decoding) mirrorSinks(top, from *section, server databaseAddress) (repl
 	}
 	list = slices.Clone(list)
 	top.values["sinks"] = list
+
 	others := 0
 	for i, x := range list {
 		values, _ := x.(map[string]any)
@@ -168,6 +173,7 @@ func (d *decoding) mirrorSinks(top, from *section, server databaseAddress) (repl
 			others++
 			continue
 		}
+
 		s := &section{d: d, path: fmt.Sprintf("sinks.%d", i), values: maps.Clone(values)}
 		list[i] = s.values
 		d.mirrorTable(s, from, backend, url)
@@ -176,6 +182,7 @@ func (d *decoding) mirrorSinks(top, from *section, server databaseAddress) (repl
 		s.supply("create_table", true)
 		replaces = replaces || s.values["mode"] == "replace"
 	}
+
 	if others == len(list) {
 		d.refuseMirror("needs a destination that starts with %s; to export changes to files or a topic, use %s instead",
 			d.schemesThat(features.CanMirror), advice.Value("incremental", byChanges))
@@ -192,6 +199,7 @@ func (d *decoding) mirrorTable(s, from *section, backend *stage.Backend, url str
 	if s.values["table"] != nil || tableInURL.MatchString(url) {
 		return
 	}
+
 	schema, table := "{schema}", "{table}"
 	if name, ok := from.values["table"].(string); ok {
 		parts := plainTable.FindStringSubmatch(name)
@@ -201,9 +209,12 @@ func (d *decoding) mirrorTable(s, from *section, backend *stage.Backend, url str
 		}
 		schema, table = parts[1], parts[2]
 	}
+
 	if addressOf(d.env.connectorFor(url), url).needsDatabase() {
 		d.refuseMirror("needs a database in the destination's URL, as in mysql://HOST/reports; add one, or set %s", advice.Key(s.at("table")))
 	}
+
+	// In MySQL, a schema would name another database than the URL's.
 	if schema != "" && backend.Name != "mysql" {
 		table = schema + "." + table
 	}

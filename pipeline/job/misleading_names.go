@@ -23,14 +23,17 @@ func (d *decoding) checkExtension(s *sink, out plan.Sink) {
 	if d.env.Loose || d.env.Existing || s.values["compression"] == string(format.Uncompressed) {
 		return
 	}
+
 	setting, name := "to", strings.TrimPrefix(s.filled, storeOf(s.filled))
 	if out.Named() {
 		setting, name = "file_name", d.sampleName(out.Naming.File)
 	}
+
 	ext := format.Extension(s.plainName(name))
 	encrypted := slices.Contains(encryptedExtensions, ext)
 	mayBeArmored := s.name == copied || d.kindOf("x."+out.Ext) == copied
 	alternative := advice.Textf("To encrypt with OpenPGP, set %s in a job file", advice.Key(s.at("pgp.encrypt_to")))
+
 	isDirectory := !s.isFile() && !out.Named()
 	switch {
 	case isDirectory && encrypted && !d.isDirectory(plan.ExpandRun(d.absolute(s.filled), d.next)):

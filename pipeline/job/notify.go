@@ -13,6 +13,7 @@ func (d *decoding) notify(top *section) {
 		top.problem("notify", "must say when to call the URL; set notify.failure or notify.success")
 		return
 	}
+
 	s := d.sectionOf("notify", value)
 	for _, name := range []string{"failure", "success"} {
 		if _, err := webhook.Parse(s.value(name, setting.Text, setting.List)); err != nil {

@@ -37,6 +37,7 @@ func (d *decoding) offerConversion(s *section, src plan.Source, names []string) 
 		return false
 	}
 	c := converterOf(names[at])
+
 	var files []string
 	for _, pattern := range src.Paths() {
 		if !scheme.MatchString(pattern) {
@@ -44,6 +45,7 @@ func (d *decoding) offerConversion(s *section, src plan.Source, names []string) 
 			files = append(files, slices.DeleteFunc(listed, func(name string) bool { return converterOf(name) != c })...)
 		}
 	}
+
 	command := c.command
 	note := ""
 	if len(files) == 0 || len(files) > maxConverted {
@@ -53,6 +55,7 @@ func (d *decoding) offerConversion(s *section, src plan.Source, names []string) 
 	for _, name := range files {
 		command += " " + shell.Quote(name)
 	}
+
 	s.problem("path", "is in the %s format, which needs converting; install the Python package %s, and use this source instead%s: --from-format %s --from-command %s",
 		c.from, c.pythonPackage, note, c.to, shell.Quote(command))
 	return true

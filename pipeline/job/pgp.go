@@ -29,6 +29,7 @@ func (d *decoding) readPGP(k *sink) {
 	s := k.section.section("pgp")
 	keys := pgp.Settings{EncryptTo: s.keyReferences("encrypt_to"), SignWith: s.keyReferences("sign_with"), DecryptWith: s.keyReferences("decrypt_with")}
 	k.pgp = s.pgpSettings(keys, "encrypt_to")
+
 	if plain := k.plainName(k.filled); plain != k.filled && !d.isDirectory(plan.ExpandRun(d.absolute(k.filled), d.next)) {
 		k.kind = d.fileKind(plain)
 		if k.kind == "" && k.values["layout"] != layoutFile {
@@ -51,8 +52,10 @@ func (s *section) pgpSettings(settings pgp.Settings, required string) *pgp.Setti
 			s.problem("key_passphrase", "has no effect without a private key; remove it")
 		}
 	}
+
 	settings.Legacy = s.truth("legacy_algorithms")
 	s.close()
+
 	if !s.given {
 		return nil
 	}
@@ -68,11 +71,13 @@ func (s *section) keyReferences(name string) []string {
 	if v == nil {
 		return nil
 	}
+
 	all, err := decode.Strings(v)
 	if err != nil || len(all) == 0 || slices.Contains(all, "") {
 		s.problem(name, "must be the path of a key file or env:NAME, or a list of them")
 		return nil
 	}
+
 	for i, given := range all {
 		if secret.CheckPath(given) != nil {
 			s.problem(name, "looks like the key itself, which would be journaled; give the path of its file, or env:NAME without a $")

@@ -38,6 +38,8 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		plan.OnCascade:   s.choice(plan.OnCascade, "warn", plan.CascadeFail, plan.CascadeAllow),
 	}
 	maps.DeleteFunc(options, func(name string, _ any) bool { return s.values[name] == nil })
+
+	// With many tables, the table is a template. The backend checks a placeholder instead.
 	filled, _ := options["table"].(string)
 	if d.many {
 		filled = cmp.Or(filled, "{"+plan.VarTable+"}")
@@ -46,8 +48,10 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	} else {
 		d.warnUnexpanded(s.at("table"), filled, template.InName)
 	}
+
 	key := s.columnNames("primary_key")
 	deleteMissing := s.truth("delete_missing")
+
 	if m := envlocation.Reference.FindStringSubmatch(to); m != nil && d.env.Getenv != nil {
 		out.URLEnv = m[1]
 		to = strings.TrimSpace(d.env.Getenv(m[1]))
@@ -63,6 +67,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	if backend == nil {
 		return nil
 	}
+
 	out.Staging = d.staging(s)
 	for _, name := range backend.SinkKeys {
 		if v := s.value(name); v != nil {
@@ -72,6 +77,8 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	s.forbidFileKeys(*backend)
 	d.checkScope(s, backend, options)
 	*out.Records = s.checkMode(backend, options, key, deleteMissing)
+
+	// The backend's own section must not repeat the options that are derived from other settings.
 	own := s.section(backend.Name)
 	own.forbid([]string{"new_primary_key"}, "is not an option; set primary_key in the sink")
 	own.forbid([]string{"changes"}, "is not an option; set incremental: changes")
@@ -89,6 +96,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		s.problem("to", "cannot name a table or use {table} in a job of many tables; use %s, as in shop.{table}", advice.Key("sinks.0.table"))
 		return out
 	}
+
 	place, err := backend.Expand(out.URL, options, 0)
 	if err != nil && d.many && strings.Contains(filled, ".") { // the backend may require a namespace
 		options["table"] = anyTable + "." + anyTable
@@ -100,6 +108,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		}
 		return out
 	}
+
 	out.Route = d.describeURL(s.at("to"), out.URL, backend.ParseURL).Route
 	out.To = place.To
 	out.Reach = place.Reach
@@ -110,6 +119,7 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 		d.expanded.add(filled, table)
 		d.checkTableSet(s, backend, out, filled)
 	}
+
 	hasVariables := d.many || out.URL != to || table != "" && options["table"] != table
 	if hasVariables { // the default job name is the same for every key
 		d.written[out.To] = redact.Stable(withoutRoute(to, out)) + " " + table
@@ -169,12 +179,14 @@ func (d *decoding) serialSinks(p *plan.Plan, checkpoint *section, explicitCommit
 	if p.Named() {
 		d.checkNamedSinks(p, checkpoint)
 	}
+
 	if p.Serial() {
 		if p.Subtasks > 1 && !p.Named() {
 			d.warn("subtasks", "has no effect, because one connection loads the rows in order; remove it (workers still parse and encode in parallel)")
 		}
 		p.Subtasks = 1
 	}
+
 	if p.SingleUnit() {
 		if !explicitCommit && !p.Named() {
 			checkpoint.forbid([]string{"bytes", "rows", "interval"}, advice.Textf("has no effect, because the table is loaded in one transaction; remove it, or set %s", advice.Value("commit", "checkpoint")))
@@ -190,6 +202,7 @@ func withoutRoute(written string, s *plan.Sink) string {
 	if len(route) == 0 || at < 0 {
 		return written
 	}
+
 	kept := slices.DeleteFunc(strings.Split(written[at+1:], "&"), func(pair string) bool {
 		name, _, _ := strings.Cut(pair, "=")
 		return route.Has(name) && !strings.Contains(s.To, name+"=")

@@ -19,6 +19,7 @@ func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[st
 	if text == "" {
 		return
 	}
+
 	d.warnUnexpanded(s.at("replace_where"), text, template.InValue)
 	parsed, err := scope.Parse(text)
 	switch mode := options["mode"]; {

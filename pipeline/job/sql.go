@@ -48,18 +48,23 @@ func (b *binder) bind() bool {
 	if script == nil {
 		return false
 	}
+
 	for _, o := range b.distinct(script.Settings) {
 		b.set(o)
 	}
 	for _, t := range script.Tables {
 		b.declare(t)
 	}
+
 	b.inserts(script.Inserts)
+
+	// The options of a table that no statement uses are still checked.
 	for _, t := range b.tables {
 		if !t.used {
 			b.options(t, "unused."+t.Text, asUnused)
 		}
 	}
+
 	b.settings[sqlKey] = b
 	return true
 }
@@ -139,12 +144,14 @@ func (b *binder) set(o sqlparse.Option) {
 		b.put(b.settings, "", setting.Key{Path: o.Text}, o)
 		return
 	}
+
 	for _, k := range b.keys {
 		first, _, _ := strings.Cut(k.Path, ".")
 		setByStatements := slices.Contains([]string{"source", "sinks", "where", "select"}, first)
 		if isSection(k) || setByStatements {
 			continue
 		}
+
 		known = append(known, k.Path)
 		if k.Path == o.Text {
 			b.put(b.settings, "", k, o)
@@ -179,6 +186,7 @@ func (t *sqlTable) derived() bool { return len(t.Columns) == 0 }
 
 func (t *sqlTable) upserts() bool { return t.option("mode").Text == "upsert" }
 
+// declare applies a CREATE TABLE statement.
 func (b *binder) declare(table *sqlparse.Table) {
 	if i := sqlparse.Lookup(b.names, table.Text); i >= 0 {
 		if !table.IfNotExists {
@@ -186,6 +194,7 @@ func (b *binder) declare(table *sqlparse.Table) {
 		}
 		return
 	}
+
 	t := &sqlTable{Table: table}
 	seen := map[string]bool{}
 	for i, c := range t.Columns {
@@ -195,6 +204,7 @@ func (b *binder) declare(table *sqlparse.Table) {
 		seen[strings.ToLower(c.Name)] = true
 		t.columns = append(t.columns, c.Name)
 	}
+
 	t.Options = b.distinct(t.Options)
 	b.primaryKey(t)
 	b.tables = append(b.tables, t)
@@ -206,6 +216,7 @@ func (b *binder) primaryKey(t *sqlTable) {
 	if len(t.Keys) > 1 {
 		b.fail(t.Keys[1][0].Pos, "table %s has more than one primary key; for a composite key, write PRIMARY KEY (a, b)", t.Text)
 	}
+
 	option := t.option("primary_key")
 	var listed []sqlparse.Name
 	for name := range strings.SplitSeq(option.Text, ",") {
@@ -215,6 +226,7 @@ func (b *binder) primaryKey(t *sqlTable) {
 	}
 	t.key = b.columnsOf(t, listed)
 	t.keyAt = option.Pos
+
 	if len(t.Keys) == 0 {
 		return
 	}

@@ -41,20 +41,25 @@ func (d *decoding) duckDBSource(top *section, p *plan.Plan, b *binder) sourceFor
 		if table.Source.DownloadTo != "" {
 			d.problem(inputPath(name)+".source", "a DuckDB query cannot use download_to, which needs an incremental job; export the files first, and query the result")
 		}
+
 		p.Inputs = append(p.Inputs, newInput(name, table))
 		origins = append(origins, table.Origin)
 		repeatable = repeatable && table.Source.Traits().Fingerprinted
 	}
+
 	p.Source = plan.Source{Connector: plan.ConnectorDuckDB, Path: "duckdb:" + strings.Join(names, ","), Query: b.query.String(), Repeatable: repeatable}
 	if _, ok := sqlparse.EnvNames(p.Source.Query); !ok {
 		d.problems = append(d.problems, Problem{Place: b.place(b.query.Pos(0)), Text: sqlparse.GetenvUsage})
 	}
 	d.identify(p, "query", origins...)
 	d.bindVariables("source", p.Source.Query, &p.Source)
+
+	// The source section describes the query's result, which has only columns.
 	s := top.section("source")
 	p.Columns = d.columns(s)
 	others := slices.DeleteFunc(slices.Sorted(maps.Keys(s.values)), func(name string) bool { return name == "columns" })
 	s.forbid(others, "cannot be set for a query that runs in DuckDB; use a variable in the table's options")
+
 	if top.values["incremental"] != nil || top.values["cursor"] != nil || p.CommitCheckpoints {
 		d.problems = append(d.problems, b.needsDuckDB("cannot be incremental or commit per checkpoint"))
 		b.muted = append(b.muted, "incremental", "commit", "cursor", "lag")
@@ -85,6 +90,7 @@ func (d *decoding) checkSQL(top *section, p *plan.Plan) {
 		return
 	}
 	top.value(sqlKey)
+
 	if b.exactlyOnce.Line > 0 {
 		p.ExactlyOnce = p.ExactlyOnce || !b.weaker
 		if p.Source.Connector == plan.ConnectorPipe && p.ExpectRows == nil && !d.env.Loose {
@@ -92,6 +98,8 @@ func (d *decoding) checkSQL(top *section, p *plan.Plan) {
 				Text: "exactly_once cannot be met, because a failed producer looks like the end of a pipe; use connector='command', or set expect_rows"})
 		}
 	}
+
+	// No table that the query reads may match the job's own output.
 	for _, in := range p.Inputs {
 		one := *p
 		one.Source = in.Source
@@ -104,6 +112,7 @@ func (d *decoding) checkSQL(top *section, p *plan.Plan) {
 			}
 		}
 	}
+
 	if b.query != nil && !d.env.Loose {
 		d.checkQuery(b, *p)
 	}
@@ -131,6 +140,7 @@ func (b *binder) relabel(p Problem) Problem {
 	for at, table := range b.labels {
 		p.Text = strings.ReplaceAll(p.Text, at+".to", "table "+table)
 	}
+
 	for at, table := range b.labels {
 		if option, ok := strings.CutPrefix(p.Path+".", at+"."); ok && p.Place.Line > 0 {
 			if option == "to." {
@@ -153,16 +163,19 @@ func (d *decoding) checkQuery(b *binder, p plan.Plan) {
 	if slices.Contains(b.muted, "select") && len(p.Columns) == 0 { // the sinks are invalid
 		return
 	}
+
 	p.Name = d.named
 	p.Vars = p.RunVars(d.env.Key, d.next)
 	err := exec.ErrNotFound
 	if i := slices.IndexFunc(d.env.Connectors, func(c source.Connector) bool { return c.Name == plan.ConnectorDuckDB }); i >= 0 {
 		err = d.env.Connectors[i].Check(p)
 	}
+
 	if errors.Is(err, exec.ErrNotFound) {
 		d.problems = append(d.problems, b.needsDuckDB("is not on PATH; install it with `pip install duckdb-cli` or from https://duckdb.org/install"))
 		return
 	}
+
 	for _, err := range each(err) {
 		if e, ok := errors.AsType[*sqlparse.TokenError](err); ok {
 			d.problems = append(d.problems, Problem{Place: b.place(b.query.Pos(e.Token)), Text: e.Text})

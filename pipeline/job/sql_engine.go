@@ -29,10 +29,12 @@ func (b *binder) externalQuery(q sqlparse.Query, departure *sqlparse.Error, targ
 			t.used = true
 		}
 	}
+
 	b.format = databaseOutput
 	b.places["source"] = b.place(q.Pos(0))
 	b.labels["source"] = "select"
 	b.settings["source"] = b.withColumns(map[string]any{}, "source", targets)
+
 	for _, c := range targets {
 		items = append(items, sqlparse.Item{Expr: &sqlparse.Expr{Op: sqlparse.Column, Text: c.Name}})
 	}
@@ -41,9 +43,9 @@ func (b *binder) externalQuery(q sqlparse.Query, departure *sqlparse.Error, targ
 
 func inputPath(table string) string { return "inputs." + table }
 
-// departure returns why a query that computes values must run in DuckDB, or nil. It may use more of
-// DuckDB's dialect than the pipeline has. If all its columns are declared, earlier releases ran it there,
-// so its rows must not change.
+// departure returns why a query that computes values must run in DuckDB, or nil if the pipeline can run
+// it. The query may use more of DuckDB's dialect than the pipeline has. If all its columns are declared,
+// earlier releases ran it in DuckDB, so it stays there wherever the pipeline's rows would differ.
 func (b *binder) departure(s *sqlparse.Select, targets []columnar.Column) *sqlparse.Error {
 	i := sqlparse.Lookup(b.names, s.From.Text)
 	switch {
@@ -52,6 +54,7 @@ func (b *binder) departure(s *sqlparse.Select, targets []columnar.Column) *sqlpa
 	case i < 0:
 		return sqlparse.Errorf(s.From.Pos, "unknown table %.80q", s.From.Text)
 	}
+
 	from := b.tables[i]
 	s.Unqualify(from.columns)
 	items, errs := b.assign(s, from, targets)
@@ -63,6 +66,7 @@ func (b *binder) departure(s *sqlparse.Select, targets []columnar.Column) *sqlpa
 	if len(errs) > 0 || b.needsPipeline {
 		return cmp.Or(errs...)
 	}
+
 	if call := transform.FormerlyExternal(s, from.Columns); call != nil {
 		b.portable = true
 		return sqlparse.Errorf(call.Pos, "%s runs there only in --select, --where and incremental jobs", cmp.Or(call.Text, call.String()))
@@ -83,8 +87,9 @@ func newMovedQuery(q sqlparse.Query, from *sqlTable, source map[string]any, wher
 	return &movedQuery{q, from.Text, maps.Clone(source), where.String(), sqlparse.FormatItems(items)}
 }
 
-// chooseEngine returns the settings of a job. Those of a moved query are changed to run it in DuckDB if
-// any of them is about its result, which the pipeline does not have by itself.
+// chooseEngine returns a job's settings, changed if flags need another engine than the SQL file alone. A
+// movedQuery goes back to DuckDB if a setting applies to its result, because the pipeline applies such
+// settings to the rows of the source.
 func (d *decoding) chooseEngine(settings map[string]any) map[string]any {
 	b, _ := settings[sqlKey].(*binder)
 	if b != nil && b.portable {
@@ -93,6 +98,7 @@ func (d *decoding) chooseEngine(settings map[string]any) map[string]any {
 	if b == nil || b.moved == nil {
 		return settings
 	}
+
 	where, _ := settings["where"].(string)
 	external := newBinder(b.text, b.env)
 	switch {
@@ -105,7 +111,10 @@ func (d *decoding) chooseEngine(settings map[string]any) map[string]any {
 	default:
 		return settings
 	}
+
 	external.bind() // the text has been parsed before
+
+	// The file's own filter and select list are now part of the query. Those from flags remain.
 	changed := maps.Clone(settings)
 	if where == b.moved.where {
 		delete(changed, "where")
@@ -116,6 +125,7 @@ func (d *decoding) chooseEngine(settings map[string]any) map[string]any {
 	copySourceFlags(external.settings["source"].(map[string]any), settings, b.moved.source)
 	changed[sqlKey] = external
 	changed["source"] = external.settings["source"]
+
 	given := d.where
 	d.where = func(path string) Place { return cmp.Or(given(path), external.places[path]) }
 	return changed
@@ -127,12 +137,14 @@ func (d *decoding) moveToPipeline(b *binder, settings map[string]any) map[string
 	if settings["incremental"] == nil && settings["cursor"] == nil && settings["commit"] != "checkpoint" {
 		return settings
 	}
+
 	own := newBinder(b.text, b.env)
 	own.bind() // flags have changed the settings of b
 	if settings["where"] != nil || settings["select"] != own.settings["select"] {
 		b.query.departure.Text = "--where and --select apply to its result"
 		return settings
 	}
+
 	inner := newBinder(b.text, b.env)
 	inner.needsPipeline = true
 	inner.bind()
@@ -141,6 +153,7 @@ func (d *decoding) moveToPipeline(b *binder, settings map[string]any) map[string
 	if !ok {
 		return settings
 	}
+
 	copySourceFlags(table, settings, own.settings["source"].(map[string]any))
 	changed := maps.Clone(settings)
 	for _, name := range []string{sqlKey, "source", "where", "select"} {
@@ -149,6 +162,7 @@ func (d *decoding) moveToPipeline(b *binder, settings map[string]any) map[string
 			changed[name] = value
 		}
 	}
+
 	given := d.where
 	d.where = func(path string) Place {
 		place := given(path)

@@ -17,12 +17,16 @@ func (b *binder) inserts(inserts []*sqlparse.Insert) {
 		if !same {
 			b.fail(insert.Query.Pos(0), "this SELECT differs from the one on line %d, but all INSERTs of a job must use the same SELECT; move it to its own file", inserts[0].Query.Pos(0).Line)
 		}
+
 		t := b.use(insert.Table)
 		if t == nil {
 			continue
 		}
 		columns := b.targets(t, insert)
 		b.sinks = append(b.sinks, t)
+
+		// All sinks receive the same rows, so their columns must agree. A column is required if any sink
+		// requires it.
 		switch {
 		case t.derived() != b.sinks[0].derived():
 			b.fail(insert.Table.Pos, "%s and %s receive the same rows, so declare the same columns for both, or for neither", b.sinks[0].Text, t.Text)
@@ -38,16 +42,20 @@ func (b *binder) inserts(inserts []*sqlparse.Insert) {
 			b.fail(insert.Table.Pos, "%s and %s receive the same rows, so they need the same column names, types and order", b.sinks[0].Text, t.Text)
 		}
 	}
+
 	if len(inserts) == 0 {
 		b.fail(sqlparse.Pos{Line: 1, Column: 1}, "the job has no INSERT; add INSERT INTO sink SELECT ... FROM source")
 	} else {
 		b.bindQuery(inserts[0].Query, targets)
 	}
+
 	var sinks []any
 	for i, t := range b.sinks {
 		sinks = append(sinks, b.sinkSettings(t, fmt.Sprintf("sinks.%d", i)))
 	}
 	b.settings["sinks"] = sinks
+
+	// The binder has already reported why these sections are missing.
 	if sinks == nil {
 		b.muted = append(b.muted, "sinks")
 	}
@@ -67,6 +75,7 @@ func (b *binder) targets(t *sqlTable, insert *sqlparse.Insert) (targets []column
 		b.fail(insert.Columns[0].Pos, "table %s declares no columns, so they cannot be listed; name them with AS in the SELECT", t.Text)
 		return nil
 	}
+
 	listed := b.columnsOf(t, insert.Columns)
 	b.checkKeyProjected(t, listed, insert.Table.Pos)
 	missing := slices.DeleteFunc(slices.Clone(t.columns), func(name string) bool { return slices.Contains(listed, name) })
@@ -76,12 +85,14 @@ func (b *binder) targets(t *sqlTable, insert *sqlparse.Insert) (targets []column
 	if len(missing) > 0 || len(listed) < len(insert.Columns) {
 		return nil
 	}
+
 	for _, name := range listed {
 		targets = append(targets, t.Columns[slices.Index(t.columns, name)])
 	}
 	return targets
 }
 
+// checkKeyProjected reports each column of an upsert's primary key that the query does not fill.
 func (b *binder) checkKeyProjected(t *sqlTable, projected []string, at sqlparse.Pos) {
 	for _, name := range t.key {
 		if t.upserts() && sqlparse.Lookup(projected, name) < 0 {

@@ -54,11 +54,14 @@ func (b *binder) connectors() map[string]sqlConnector {
 			all[backend.Name+"_"+k.Name] = c
 		}
 	}
+
+	// These accept any backend of files, which the path then selects.
 	all["file"], all["filesystem"] = files, files
 	for _, k := range b.env.Kinds {
 		files.format = k.Name
 		all[k.Name] = files
 	}
+
 	for _, source := range b.env.Connectors {
 		if source.Name != plan.ConnectorDuckDB {
 			c := all[source.Name]
@@ -109,12 +112,14 @@ func (b *binder) checkLocation(t *sqlTable, c *sqlConnector) bool {
 	if c.schemes == nil {
 		return true
 	}
+
 	if m := envlocation.Reference.FindStringSubmatch(at.Text); m != nil && b.env.Getenv != nil {
 		at.Text = strings.TrimSpace(b.env.Getenv(m[1]))
 		if at.Text == "" {
 			return true // Decode reports it
 		}
 	}
+
 	url, _, _ := location.Azure(location.Local(at.Text))
 	given := strings.TrimSuffix(scheme.FindString(url), "://")
 	if b.env.IsDatabase(at.Text) {
@@ -125,6 +130,7 @@ func (b *binder) checkLocation(t *sqlTable, c *sqlConnector) bool {
 			c.backend = &backend
 		}
 	}
+
 	switch {
 	case at.Text == "":
 		b.fail(at.Pos, "table %s has no path; add path='%s...'", t.Text, strings.TrimPrefix(c.schemes[0]+"://", "://"))
@@ -145,6 +151,7 @@ func (b *binder) formatOf(t *sqlTable, c sqlConnector, as role) (named, effectiv
 	if c.database || holdsRecords {
 		return strings.TrimPrefix(given.Text, "json"), "" // records are JSON anyway, if they have a format
 	}
+
 	if given.Text == "json" && !slices.ContainsFunc(b.env.Kinds, func(k format.Kind) bool { return k.Name == "json" }) {
 		given.Text = "ndjson"
 	}
@@ -152,6 +159,8 @@ func (b *binder) formatOf(t *sqlTable, c sqlConnector, as role) (named, effectiv
 	if given.Text != "" && given.Text != named {
 		b.fail(given.Pos, "format='%s' contradicts connector='%s'; remove it, or use connector='file'", given.Text, t.option("connector").Text)
 	}
+
+	// Without a named format, the extension decides. Failing that, a sink has the source's format.
 	if as != asSource {
 		effective = b.format
 	}
@@ -179,6 +188,8 @@ func (b *binder) optionKeys(c sqlConnector, formatName string, as role) map[stri
 			keys[k.Path] = k
 		}
 	}
+
+	// Options of the backend and the format may be written with or without their section's name.
 	readsDatabase := c.database && as == asSource
 	if c.backend != nil && !readsDatabase {
 		for _, storage := range b.env.Backends {
@@ -195,6 +206,8 @@ func (b *binder) optionKeys(c sqlConnector, formatName string, as role) map[stri
 			add(k.Name, k.Options())
 		}
 	}
+
+	// A table also takes the plain settings of a source or a sink.
 	for _, k := range b.keys {
 		if k.Path == "sinks.0.compression" {
 			continue // in SQL, the name is the option of the format or backend itself
@@ -208,6 +221,7 @@ func (b *binder) optionKeys(c sqlConnector, formatName string, as role) map[stri
 			}
 		}
 	}
+
 	if as != asSource {
 		keys["path"] = keys["to"]
 		keys["delivery_guarantee"] = setting.Key{}
@@ -226,6 +240,7 @@ func (b *binder) options(t *sqlTable, at string, as role) (map[string]any, sqlCo
 	values := map[string]any{}
 	b.places[at] = b.place(t.Pos)
 	b.labels[at] = t.Text
+
 	c, ok := b.connector(t, as)
 	if !ok || !b.checkLocation(t, &c) {
 		b.muted = append(b.muted, at)
@@ -233,6 +248,7 @@ func (b *binder) options(t *sqlTable, at string, as role) (map[string]any, sqlCo
 	if !ok {
 		return values, c
 	}
+
 	named, effective := b.formatOf(t, c, as)
 	if named == "" && as == asSink && effective == databaseOutput && b.query == nil { // Decode would take the source's
 		named = effective
@@ -244,6 +260,7 @@ func (b *binder) options(t *sqlTable, at string, as role) (map[string]any, sqlCo
 	if as == asSource {
 		b.format = cmp.Or(effective, databaseOutput)
 	}
+
 	keys := b.optionKeys(c, effective, as)
 	for _, o := range t.Options {
 		if k, ok := keys[o.Text]; !ok {
@@ -256,6 +273,7 @@ func (b *binder) options(t *sqlTable, at string, as role) (map[string]any, sqlCo
 			b.put(values, at+".", k, o)
 		}
 	}
+
 	if c.database && values["table"] == nil && values["query"] == nil {
 		values["table"] = t.Text
 	}
@@ -275,6 +293,7 @@ func (b *binder) put(values map[string]any, prefix string, k setting.Key, o sqlp
 		values = inner
 		name = rest
 	}
+
 	if values[name] != nil {
 		b.fail(o.Pos, "%s is already set under another name; remove one", o.Text)
 	}
@@ -282,20 +301,24 @@ func (b *binder) put(values map[string]any, prefix string, k setting.Key, o sqlp
 	b.places[prefix+k.Path] = b.place(o.Pos)
 }
 
+// typedValue converts an option's text to the boolean, number or list that its setting takes.
 func typedValue(k setting.Key, value any) any {
 	text, ok := value.(string)
 	takes := func(kind setting.Kind) bool { return ok && slices.Contains(k.Takes, kind) }
+
 	if truth, err := decode.Bool(strings.ToLower(text)); err == nil && takes(setting.Truth) {
 		return truth
 	}
 	if n, err := strconv.Atoi(text); err == nil && (takes(setting.Whole) || takes(setting.Size)) {
 		return n
 	}
+
 	takesList := takes(setting.Texts) || takes(setting.Pairs)
 	mayBeBoolean := takes(setting.Truth) && !strings.Contains(text, ",")
 	if takes(setting.Text) || !takesList || mayBeBoolean {
 		return value
 	}
+
 	var list []any
 	for element := range strings.SplitSeq(text, ",") {
 		list = append(list, strings.TrimSpace(element))
@@ -303,6 +326,7 @@ func typedValue(k setting.Key, value any) any {
 	return list
 }
 
+// sourceSettings translates a table that the job reads into the section at a path.
 func (b *binder) sourceSettings(t *sqlTable, at string) map[string]any {
 	values, _ := b.options(t, at, asSource)
 	if t.option("connector").Text == plan.ConnectorPipe && values["path"] == nil {
@@ -324,6 +348,7 @@ func (b *binder) withColumns(values map[string]any, at string, columns []columna
 	return values
 }
 
+// sinkSettings translates a table that the job writes into the section at a path.
 func (b *binder) sinkSettings(t *sqlTable, at string) map[string]any {
 	values, c := b.options(t, at, asSink)
 	mode := t.option("mode")
@@ -331,6 +356,7 @@ func (b *binder) sinkSettings(t *sqlTable, at string) map[string]any {
 	if t.upserts() && len(t.key)+len(t.Keys) == 0 {
 		b.fail(mode.Pos, "mode='upsert' needs a primary key; add PRIMARY KEY to table %s", t.Text)
 	}
+
 	switch {
 	case files && (t.upserts() || mode.Text == "append"):
 		delete(values, "mode")
@@ -347,6 +373,7 @@ func (b *binder) sinkSettings(t *sqlTable, at string) map[string]any {
 		values["primary_key"] = key
 		b.places[at+".primary_key"] = b.place(t.keyAt)
 	}
+
 	b.checkGuarantee(t, c, at)
 	return values
 }
@@ -363,6 +390,7 @@ func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector, at string) {
 	name := t.option("connector").Text
 	asked, known := sqlGuarantees[option.Text]
 	exact := known && asked == stage.ExactlyOnce
+
 	provided := stage.ExactlyOnce
 	barring := ""
 	if c.backend != nil {
@@ -373,6 +401,7 @@ func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector, at string) {
 			provided = offered.Guarantee
 		}
 	}
+
 	switch {
 	case option.Pos == t.Pos:
 	case !known:
@@ -387,6 +416,7 @@ func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector, at string) {
 		b.exactlyOnce = b.place(option.Pos)
 		b.exactSinks = append(b.exactSinks, at)
 	}
+
 	b.weaker = b.weaker || barring != "" || !provided.Meets(stage.ExactlyOnce)
 	if group := t.option("commit_group"); group.Text != "" && !exact {
 		b.fail(group.Pos, "commit_group needs delivery_guarantee='exactly_once'; add that, or remove the option, since all sinks of a job commit together")

@@ -17,6 +17,7 @@ func (b *binder) bindQuery(q sqlparse.Query, targets []columnar.Column) {
 	if s != nil && s.Computes {
 		departure = b.departure(s, targets)
 	}
+
 	var items []sqlparse.Item
 	if departure == nil {
 		items = b.pipelineQuery(q, s, targets)
@@ -26,12 +27,14 @@ func (b *binder) bindQuery(q sqlparse.Query, targets []columnar.Column) {
 	if len(b.sinks) == 0 {
 		return
 	}
+
 	if !b.sinks[0].derived() {
 		items = b.inSinkOrder(items, targets)
 	}
 	if text := sqlparse.FormatItems(items); text != "" && text != "*" {
 		b.settings["select"] = text
 	}
+
 	if len(b.problems) > 0 {
 		b.muted = append(b.muted, "select")
 	}
@@ -59,6 +62,7 @@ func (b *binder) pipelineQuery(q sqlparse.Query, s *sqlparse.Select, targets []c
 	if t == nil {
 		return nil
 	}
+
 	source := b.sourceSettings(t, "source")
 	b.settings["source"] = source
 	if s.Computes {
@@ -66,12 +70,14 @@ func (b *binder) pipelineQuery(q sqlparse.Query, s *sqlparse.Select, targets []c
 	} else {
 		s.Unqualify(t.columns)
 	}
+
 	errs := checkFilter(s.Where, t)
 	b.report(errs...)
 	if s.Where != nil && len(errs)+len(s.Errors) == 0 {
 		b.settings["where"] = s.Where.String()
 		b.places["where"] = b.place(s.Where.Pos)
 	}
+
 	items, errs := b.assign(s, t, targets)
 	b.report(errs...)
 	if targets != nil {
@@ -85,11 +91,13 @@ func (b *binder) pipelineQuery(q sqlparse.Query, s *sqlparse.Select, targets []c
 			b.checkKeyProjected(sink, projected, s.Items[0].Expr.Pos)
 		}
 	}
+
 	derivesColumns := len(b.sinks) > 0 && b.sinks[0].derived()
 	invalidTargets := targets == nil && !derivesColumns
 	if len(b.problems) > before || invalidTargets {
 		return nil
 	}
+
 	if s.Computes && targets != nil && !t.derived() {
 		b.moved = newMovedQuery(q, t, source, s.Where, b.inSinkOrder(items, targets))
 	}
@@ -118,6 +126,7 @@ func checkFilter(where *sqlparse.Expr, from *sqlTable) []*sqlparse.Error {
 func (b *binder) assign(s *sqlparse.Select, from *sqlTable, targets []columnar.Column) (_ []sqlparse.Item, errs []*sqlparse.Error) {
 	scope := transform.Scope{Columns: from.Columns}
 	items := slices.Clone(s.Items)
+
 	convert := transform.Assign
 	switch {
 	case from.derived() && targets == nil:
@@ -136,15 +145,18 @@ func (b *binder) assign(s *sqlparse.Select, from *sqlTable, targets []columnar.C
 	default:
 		items = transform.ExpandStars(items, from.Columns)
 	}
+
 	if targets != nil && len(items) != len(targets) {
 		errs = append(errs, sqlparse.Errorf(s.Items[0].Expr.Pos, "column count mismatch: the SELECT has %d and %s has %d (%.300s)",
 			len(items), b.sinks[0].Text, len(targets), strings.Join(transform.Names(targets), ", ")))
 	}
+
 	for i := 0; i < len(items) && len(errs) < maxSQLProblems; i++ {
 		to := columnar.Column{Name: cmp.Or(items[i].Name, transform.DefaultName(items[i].Expr))}
 		if len(items) == len(targets) {
 			to = targets[i]
 		}
+
 		e, invalid := convert(items[i].Expr, to, scope)
 		items[i].Expr = e
 		errs = append(errs, invalid...)
@@ -163,6 +175,7 @@ func starAsTargets(items []sqlparse.Item, targets []columnar.Column) []sqlparse.
 	if at < 0 || len(items) > len(targets) {
 		return items
 	}
+
 	columns := slices.Clone(targets[at : at+len(targets)-len(items)+1])
 	for _, name := range items[at].Expr.Exclude {
 		if sqlparse.Lookup(transform.Names(columns), name.Text) < 0 {

@@ -18,10 +18,12 @@ func (d *decoding) staging(s *section) string {
 		return ""
 	}
 	d.warnUnexpanded(at, location, template.InName)
+
 	m := scheme.FindStringSubmatch(location)
 	if m == nil {
 		return d.localFolder(at, location)
 	}
+
 	for _, b := range d.env.Backends {
 		if b.Scheme == m[1] && b.Store != nil && b.Expand != nil {
 			place, err := b.Expand(location, nil, 0)

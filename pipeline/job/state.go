@@ -14,6 +14,7 @@ func (d *decoding) checkStateAtSink(s plan.Sink) {
 	if s.Records != nil || !scheme.MatchString(written) { // not templated, or it cannot hold state at all
 		return
 	}
+
 	segments := strings.Split(written, "/")
 	const bucket = 3 // segments of scheme://bucket
 	root := min(max(bucket, strings.Count(s.Root().To, "/")+1), len(segments))

@@ -53,6 +53,9 @@ func (d *decoding) decodeEntry(settings map[string]any, entry *section, base *pl
 		}
 		return entry.at(strings.Join(segments, "."))
 	}
+
+	// The job is decoded again with the entry's settings. Its warnings would repeat those of the first
+	// time, so only new ones about unexpanded text are passed on.
 	sub := &decoding{
 		env:     d.env,
 		where:   func(path string) Place { return d.where(own(path)) },
@@ -67,6 +70,7 @@ func (d *decoding) decodeEntry(settings map[string]any, entry *section, base *pl
 		l.at = own(l.at)
 		d.warnLiteral(l)
 	}
+
 	for _, problem := range sub.problems {
 		if at := own(problem.Path); at != problem.Path {
 			problem.Path = at
@@ -92,6 +96,7 @@ func (d *decoding) applyEntry(settings map[string]any, entry *section, base *pla
 	}
 	top["source"] = source
 	top["sinks"] = sinks
+
 	if _, set := entry.values["columns"]; set {
 		delete(source, "types")
 	}
@@ -106,6 +111,9 @@ func (d *decoding) applyEntry(settings map[string]any, entry *section, base *pla
 			entry.problem(k.name, "applies to none of the job's destinations")
 		}
 	}
+
+	// What remains is to decide whether the entry's tables have a cursor. Tables that are replaced do not
+	// inherit the job's.
 	if top["incremental"] == byChanges {
 		return top
 	}
@@ -113,14 +121,17 @@ func (d *decoding) applyEntry(settings map[string]any, entry *section, base *pla
 	if replaces && entry.values["cursor"] == nil {
 		top["cursor"] = nil
 	}
+
 	if top["cursor"] != nil {
 		top["incremental"] = byCursor
 		return top
 	}
+
 	inherited := slices.DeleteFunc(slices.Clone(cursorKeys), func(name string) bool { return entry.values[name] != nil })
 	return without(top, inherited...)
 }
 
+// applyToSink returns a sink's settings with those of an entry that the sink takes.
 func (d *decoding) applyToSink(settings, entry map[string]any, s plan.Sink) map[string]any {
 	settings = maps.Clone(settings)
 	if mode := entry["mode"]; mode != nil && mode != settings["mode"] {
@@ -129,6 +140,7 @@ func (d *decoding) applyToSink(settings, entry map[string]any, s plan.Sink) map[
 	if by, set := entry["partition_by"]; set && by == nil {
 		delete(settings, "max_folders")
 	}
+
 	for _, k := range tableSettings {
 		if v, set := entry[k.name]; set && k.in == "sinks" && d.takes(s, k.name) {
 			settings[k.name] = v

@@ -32,6 +32,7 @@ func (s *section) tablePatterns(name string) (texts []string) {
 	if v == nil {
 		return nil
 	}
+
 	lists, err := decode.Strings(v)
 	for _, list := range lists {
 		for _, text := range tablename.Split(list) {
@@ -40,6 +41,7 @@ func (s *section) tablePatterns(name string) (texts []string) {
 			texts = append(texts, filled)
 		}
 	}
+
 	if err == nil {
 		_, err = tablename.ParseAll(texts)
 	}
@@ -75,6 +77,8 @@ func (d *decoding) checkTableSet(s *section, backend *stage.Backend, out *plan.S
 			return
 		}
 	}
+
+	// The template is tried on an example table, which also shows the capabilities of every real one.
 	root, err := backend.TableSets.Root(out.Place(), template)
 	example := *out
 	example.Under = root.To
@@ -92,6 +96,8 @@ func (d *decoding) checkTableSet(s *section, backend *stage.Backend, out *plan.S
 // manyTables turns the plan of a single table into that of all, with the given rules before its own.
 func (d *decoding) manyTables(top *section, p *plan.Plan, rules []plan.Plan, matches [][]string) {
 	p.Subtasks = int(top.whole("subtasks", plan.DefaultTableSubtasks, 1, maxSubtasks))
+
+	// The job's own settings are the last rule, which applies to all remaining tables.
 	rules = append(rules, *p)
 	matches = append(matches, nil)
 	incremental := false
@@ -102,11 +108,14 @@ func (d *decoding) manyTables(top *section, p *plan.Plan, rules []plan.Plan, mat
 		for j := range rule.Sinks {
 			mirrorManifests(&rule.Sinks[j])
 		}
+
 		p.Rules = append(p.Rules, rule)
 		p.Source.SampleRows = max(p.Source.SampleRows, one.Source.SampleRows)
 		p.Source.Params = merged(p.Source.Params, one.Source.Params)
 		maps.Copy(p.Identity.Variables, one.Identity.Variables)
 	}
+
+	// The plan's own sinks become the roots, which hold the commit records.
 	p.Sinks = slices.Clone(p.Sinks)
 	for i, s := range p.RowSinks() {
 		p.Sinks[i] = d.root(sinkPath(i), s)
@@ -121,6 +130,8 @@ func (d *decoding) manyTables(top *section, p *plan.Plan, rules []plan.Plan, mat
 			}
 		}
 	}
+
+	// The settings of single tables are now in the rules.
 	p.Columns = nil
 	p.Selected = nil
 	p.Types = nil
@@ -134,6 +145,7 @@ func (d *decoding) manyTables(top *section, p *plan.Plan, rules []plan.Plan, mat
 	} else if !p.CapturesChanges() {
 		p.Incremental = nil
 	}
+
 	p.Identity.Filter = p.FilterDigest()
 	maps.DeleteFunc(p.Identity.Variables, func(name, _ string) bool { return plan.IsTableVariable(name) })
 	maps.DeleteFunc(p.Templates, func(field, _ string) bool { return strings.HasPrefix(field, "sinks.") })
@@ -182,12 +194,14 @@ func (d *decoding) root(at string, s plan.Sink) plan.Sink {
 		return plan.Sink{To: place.To, Reach: place.Reach, Shape: place.Shape, Records: &stage.Capabilities{}, Tables: s.Tables,
 			Staging: s.Staging, URL: s.URL, URLEnv: s.URLEnv, Route: s.Route}
 	}
+
 	root := plan.Sink{Format: s.Format, Ext: s.Ext, Reach: s.Reach, Shape: s.Shape, ManifestTo: s.ManifestTo, Staging: s.Staging, PGP: s.PGP}
 	root.To, _ = cutTables(s.To)
 	root.Template, root.Tables = cutTables(cmp.Or(s.Template, s.To))
 	if root.Template == root.To {
 		root.Template = ""
 	}
+
 	switch names := plan.VariablesOf(root.Tables); {
 	case s.To == "":
 	case !slices.Contains(names, plan.VarTable):
@@ -195,6 +209,7 @@ func (d *decoding) root(at string, s plan.Sink) plan.Sink {
 	case strings.HasSuffix(root.To, ":/"):
 		d.problem(at, "has a table variable in its bucket or host; all tables need one place for their commit record")
 	}
+
 	// A marker announces one export, so the root needs a directory of the export's own, or the tables' files.
 	hasOwnDirectory := root.Template != "" || len(plan.VariablesOf(root.To)) > 0
 	holdsFiles := s.File && !strings.Contains(root.Tables, "/")
@@ -233,6 +248,7 @@ func (d *decoding) tableEntries(top *section) (entries []*section, matches [][]s
 	case v != nil && !ok:
 		top.problem("tables", "%v; for example:\n  tables:\n    - {match: public.orders, partition_by: region}", decode.Mismatch("a list", v))
 	}
+
 	for i, x := range list {
 		s := d.sectionOf(fmt.Sprintf("tables.%d", i), x)
 		matches = append(matches, s.tablePatterns("match"))

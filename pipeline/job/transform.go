@@ -30,6 +30,7 @@ func (d *decoding) transform(top *section, p *plan.Plan, from *sourceFormat) {
 	if where == nil && items == nil {
 		return
 	}
+
 	if !from.declared { // a mistake should not wait for the source
 		d.expressionProblems("where", transform.CheckCalls(where)...)
 		for _, item := range items {
@@ -40,6 +41,7 @@ func (d *decoding) transform(top *section, p *plan.Plan, from *sourceFormat) {
 		d.problem("source.format", "lines has no columns for where or select; use one of %s", d.formatsThat(isTyped))
 		return
 	}
+
 	from.typed = true
 	if scope, err := p.Scope(); err == nil && from.declared && len(d.problems) == before {
 		items = transform.ExpandStars(items, scope.Columns)
@@ -56,6 +58,7 @@ func (d *decoding) transform(top *section, p *plan.Plan, from *sourceFormat) {
 			items = d.simplify(p, where, items, program.Output, keepAll)
 		}
 	}
+
 	p.Where = where.String()
 	p.Select = sqlparse.FormatItems(items)
 	d.bindVariables("where", p.Where, &p.Source)
@@ -107,6 +110,7 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 	for i := range items {
 		items[i].Expr.Walk(visit)
 	}
+
 	columns := map[string]runstate.Column{}
 	for _, c := range p.Columns {
 		columns[c.Name] = c
@@ -117,6 +121,8 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 			items[i].Required = false
 		}
 	}
+
+	// Unused columns stay if dropping them would change how the source is read.
 	needed := slices.DeleteFunc(slices.Clone(p.Columns), func(c runstate.Column) bool { return !used[c.Name] && !c.Required })
 	header, err := decode.Bool(p.Source.Options["header"])
 	matchedByPosition := err == nil && !header
@@ -127,6 +133,7 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 		p.Columns = needed
 	}
 
+	// A column can express an item that is a plain column or a literal, but nothing else.
 	var merged []runstate.Column
 	renamed := map[string]string{}
 	for i, item := range items {
@@ -143,6 +150,7 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 				return items
 			}
 		}
+
 		if item.Required && where != nil { // it applies only to the rows that pass
 			return items
 		}
@@ -153,11 +161,13 @@ func (d *decoding) simplify(p *plan.Plan, where *sqlparse.Expr, items []sqlparse
 		}
 		merged = append(merged, c)
 	}
+
 	omitsColumns := len(renamed) < len(p.Columns)
 	changesFixed := fixed && !slices.Equal(merged, p.Columns)
 	if omitsColumns || changesFixed {
 		return items
 	}
+
 	where.Walk(func(e *sqlparse.Expr) {
 		if e.Op == sqlparse.Column {
 			e.Text = renamed[e.Text]

@@ -26,6 +26,7 @@ func (d *decoding) types(s *section, p *plan.Plan) {
 	if value != nil && !isList {
 		list = []any{value}
 	}
+
 	for _, x := range list {
 		text, ok := x.(string)
 		if !ok {
@@ -69,6 +70,8 @@ func (d *decoding) types(s *section, p *plan.Plan) {
 // typesOfText decodes NAME:TYPE and the options that follow it, or several NAME:TYPE with commas.
 func (d *decoding) typesOfText(s *section, text string) []runstate.Column {
 	options := map[string]string{}
+
+	// Options are cut off from the end, so that each value ends where the next option begins.
 	for _, at := range slices.Backward(typeOption.FindAllStringSubmatchIndex(text, -1)) {
 		if at[2] >= 0 {
 			name := text[at[2]:at[3]]
@@ -76,6 +79,7 @@ func (d *decoding) typesOfText(s *section, text string) []runstate.Column {
 			text = text[:at[0]]
 		}
 	}
+
 	columns := d.columnsOfText(s.at("types"), strings.TrimSpace(text))
 	if len(options) == 0 || len(columns) == 0 {
 		return columns
@@ -83,6 +87,7 @@ func (d *decoding) typesOfText(s *section, text string) []runstate.Column {
 	if len(columns) > 1 {
 		s.problem("types", "options apply to one column; declare each column separately")
 	}
+
 	c := &columns[0]
 	c.Zone = options["zone"]
 	c.Format = options["format"]
@@ -91,6 +96,7 @@ func (d *decoding) typesOfText(s *section, text string) []runstate.Column {
 	if options["from"] != c.Name {
 		c.From = options["from"]
 	}
+
 	checkNotation(func(option, text string, args ...any) {
 		s.problem("types", "column %s: %s %s", c.Name, option, fmt.Sprintf(text, args...))
 	}, *c)

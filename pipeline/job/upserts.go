@@ -23,6 +23,7 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	mode, _ := options["mode"].(string)
 	isSQL := comparesVersions(*backend)
 	keyOption := "primary_key"
+
 	switch {
 	case mode != "upsert" && s.d.captures && !hasMode(*backend, "append"):
 		s.problem("to", "the %s backend cannot receive captured changes; write to %s, or to files", backend.Name, s.d.schemesThat(features.CanMirror))
@@ -49,6 +50,7 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	default:
 		s.problem("mode", "upsert needs a primary key; set %s", advice.Key("primary_key"))
 	}
+
 	var list []any
 	for i, name := range key {
 		list = append(list, name)
@@ -60,15 +62,18 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	if mode != "upsert" {
 		return backend.InMode(mode)
 	}
+
 	if deleteMissing {
 		options["delete_missing"] = true
 	}
 	if s.d.captures {
 		s.mirror(backend, options)
 	}
+
 	c := backend.InMode(mode)
 	c.PrimaryKey = key
 	c.DeleteMissing = deleteMissing
+
 	if options[plan.OnCascade] != nil && !isSQL {
 		s.problem(plan.OnCascade, "the %s backend has no foreign keys; remove it", backend.Name)
 		delete(options, plan.OnCascade)
@@ -85,6 +90,7 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 func (d *decoding) guarantee(top *section) stage.Guarantee {
 	choices := []string{string(stage.ExactlyOnce), string(stage.EffectivelyOnce), string(stage.AtLeastOnce)}
 	top.take(setting.Key{Path: "guarantee", Choices: choices})
+
 	asked := top.text("guarantee", "")
 	if slices.Contains(choices, asked) {
 		return stage.Guarantee(asked)
@@ -103,6 +109,7 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 	if !p.Infer {
 		p.AddRowKind()
 	}
+
 	sql, _ := top.values[sqlKey].(*binder)
 	for i, s := range p.Sinks {
 		c := s.Records
@@ -110,6 +117,7 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 		if c == nil {
 			continue
 		}
+
 		asksExact := p.ExactlyOnce || sql != nil && slices.Contains(sql.exactSinks, path)
 		if asksExact && c.ExactOption != "" {
 			// Reach is in no digest, so the job's committed keys and its position stay its own.
@@ -117,6 +125,7 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 			p.Sinks[i].Reach[c.ExactOption] = true
 			c.Guarantee = ""
 		}
+
 		if !c.Guarantee.Meets(required) {
 			var what any = "appending to this destination"
 			if c.Guarantee == stage.EffectivelyOnce {
@@ -124,12 +133,14 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 			}
 			top.problem("guarantee", "%s cannot be met, because %s (%s) is %s; ask for that instead", required, what, path, c.Guarantee)
 		}
+
 		namesKey := len(c.PrimaryKey) > 0 && c.PrimaryKey[0] != tableset.SourceKey
 		if schema, err := p.Schema(); err == nil && len(schema.Columns) > 0 && namesKey {
 			for _, err := range stage.CheckChangelog(schema.Columns, c.PrimaryKey) {
 				d.problem(path+".primary_key", "%v", err)
 			}
 		}
+
 		if c.TombstoneKey != "" && (p.Rejects() || p.Where != "") {
 			d.problem(path+".kafka.tombstones", "cannot be used with %s or where, which could drop a delete or half of an update; remove one of the two", advice.Value("on_bad_row", "reject"))
 		}

@@ -21,12 +21,14 @@ func (d *decoding) allowsWorkbook(s *section, src plan.Source, at string) bool {
 	if i < 0 {
 		return false
 	}
+
 	given, _ := s.values["csv"].(map[string]any)
 	for name := range given {
 		if !slices.ContainsFunc(d.env.Kinds[i].Options(), func(k setting.Key) bool { return k.Path == name }) {
 			return false
 		}
 	}
+
 	cannotInspect := src.DownloadTo != "" || src.PGP != nil
 	return len(given) == 0 || cannotInspect || !d.env.startsAsText(src, plan.ExpandRun(at, d.next))
 }
@@ -44,21 +46,27 @@ func (e Env) firstBytes(src plan.Source, at string, n int) string {
 	if i < 0 {
 		return ""
 	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), listTimeout)
 	defer cancel()
 	store, err := e.Backends[i].Store(ctx, src.Place())
 	if err != nil || store == nil {
 		return ""
 	}
+
 	names, _ := store.List(ctx, at) // reading the source reports the errors
+
+	// A name that starts with ~$ is the lock file of a workbook that is open in Excel.
 	if len(names) == 0 || strings.HasPrefix(path.Base(names[0]), "~$") {
 		return ""
 	}
+
 	file, err := store.Open(ctx, names[0], "", 0)
 	if err != nil {
 		return ""
 	}
 	defer file.Close()
+
 	start := make([]byte, n)
 	if _, err := io.ReadFull(file, start); err != nil {
 		return ""

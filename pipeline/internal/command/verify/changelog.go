@@ -27,20 +27,24 @@ func (v *verifier) compareChangelog(ctx context.Context, x *exportCheck) error {
 		}
 		_ = sinks.CloseAll([]*features.Sink{sink}) // it has only read
 	}()
-	return v.restage(ctx, x, func(r *replay, _ string) (*features.Sink, error) {
+
+	open := func(r *replay, _ string) (*features.Sink, error) {
 		columns, err := r.Plan.Schema()
 		if err != nil {
 			return nil, err
 		}
 		at := x.site.At
 		at.Shape = r.Plan.Sinks[0].Shape
-		if sink, err = v.Sinks.Open(ctx, at, false); err != nil {
+		sink, err = v.Sinks.Open(ctx, at, false)
+		if err != nil {
 			return nil, err
 		}
 		v.Activity.Begin("reading the rows of "+x.To, 0)
 		comparison, err = sink.TableComparer.CompareTable(ctx, columns, nil)
 		return &features.Sink{Stager: comparison, Screener: sink.Screener}, err
-	}, func(*replay, []runstate.Handle) error {
+	}
+
+	compare := func(*replay, []runstate.Handle) error {
 		found, err := comparison.Result(ctx)
 		if err != nil {
 			return err
@@ -56,5 +60,7 @@ func (v *verifier) compareChangelog(ctx context.Context, x *exportCheck) error {
 		example(found.Undeleted, "should have been deleted")
 		v.judgeRows(x, diff)
 		return nil
-	})
+	}
+
+	return v.restage(ctx, x, open, compare)
 }

@@ -43,7 +43,9 @@ func (f storedFile) read(ctx context.Context, how readback.File) (readback.Resul
 		return readback.Result{}, err
 	}
 	defer r.Close()
-	how.Reader, how.Size = r, f.size
+
+	how.Reader = r
+	how.Size = f.size
 	return how.Read(ctx)
 }
 
@@ -117,7 +119,6 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 	}
 	unlisted := maps.Clone(l.sizes)
 	bySize := map[int64][]original{}
-	nested := map[string]bool{}
 	for _, m := range s.Manifests {
 		for _, a := range m.Artifacts {
 			delete(unlisted, a.Final())
@@ -126,18 +127,17 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 			}
 		}
 	}
+
+	manifestDirs := map[string]bool{}
 	for name := range l.sizes {
 		if history.IsManifest(name) {
-			nested[path.Dir(name)] = true
+			manifestDirs[path.Dir(name)] = true
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(unlisted)) {
 		size := unlisted[name]
-		ignored := size == 0 // as success markers are
-		for at := name; at != "." && at != "/"; at = path.Dir(at) {
-			ignored = ignored || nested[at] || v.HasDirectory(l.dir+at) || strings.ContainsAny(path.Base(at)[:1], "._")
-		}
-		if ignored {
+		mayBeSuccessMarker := size == 0
+		if mayBeSuccessMarker || v.isHiddenOrNested(l, name, manifestDirs) {
 			continue
 		}
 		if candidates := bySize[size]; len(candidates) > 0 {
@@ -148,10 +148,36 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 			}
 		}
 		a, _ := runstate.ParseName(path.Base(name)) // other names have no run
-		if state, m := v.Commits[a.Run], s.Manifests[a.Run]; v.Key == "" || state != nil && state.Begun.Key == v.Key || m != nil && m.Key == v.Key {
+		if v.matchesKey(s, a.Run) {
 			v.report(foundUnlisted, s, a.Run, name, "no manifest lists this file of %s", outcome.Count(size, "byte", "bytes"))
 		}
 	}
+}
+
+// isHiddenOrNested reports whether a file, or a directory above it within the listing, is hidden from
+// readers by a leading "." or "_", or is another destination.
+func (v *verifier) isHiddenOrNested(l *listing, name string, manifestDirs map[string]bool) bool {
+	for at := name; at != "." && at != "/"; at = path.Dir(at) {
+		otherDestination := manifestDirs[at] || v.HasDirectory(l.dir+at)
+		hidden := strings.ContainsAny(path.Base(at)[:1], "._")
+		if otherDestination || hidden {
+			return true
+		}
+	}
+	return false
+}
+
+// matchesKey reports whether a run is known to have the key that is being verified. If no key was
+// given, every run matches.
+func (v *verifier) matchesKey(s *history.Site, run runstate.Token) bool {
+	if v.Key == "" {
+		return true
+	}
+	if state := v.Commits[run]; state != nil && state.Begun.Key == v.Key {
+		return true
+	}
+	m := s.Manifests[run]
+	return m != nil && m.Key == v.Key
 }
 
 // artifactContent is what was found of one artifact.
@@ -163,12 +189,12 @@ type artifactContent struct {
 
 // checkFiles verifies an export's files, as deeply as was asked.
 func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locateFunc) error {
-	var as format.Format
-	var rows *multiset.Diff
+	var fileFormat format.Format // nil if the rows are not decoded
 	x.Checked = append(x.Checked, "sizes")
 	if v.Deep {
 		v.Activity.Begin(fmt.Sprintf("reading run %s in %s", x.Run, x.To), x.Bytes)
-		x.Checked, as = append(x.Checked, "digests"), v.formatOf(x)
+		x.Checked = append(x.Checked, "digests")
+		fileFormat = v.formatOf(x)
 	} else {
 		v.note(notRead)
 	}
@@ -177,16 +203,18 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 		return err
 	}
 	if lacksKey {
-		as = nil
+		fileFormat = nil
 		v.note("the files in %s are encrypted, so their sizes and digests were checked, but not their rows; for that, set pgp.decrypt_with in the sink to the private key of a recipient", x.To)
-	} else if as != nil {
+	} else if fileFormat != nil {
 		x.Checked = append(x.Checked, "row counts")
 	} else if v.Deep && len(x.artifacts) > 0 {
 		v.note("rows in %s were not counted, because the format options are unknown; pass the job file", x.To)
 	}
-	if x.bySource && lacksKey {
+
+	var rows *multiset.Diff // nil unless the rows are compared with the source
+	if x.compareSource && lacksKey {
 		v.fail(foundUnverifiable, x, "", "cannot compare with the source without pgp.decrypt_with")
-	} else if x.bySource && !x.last().Rejects {
+	} else if x.compareSource && !x.last().Rejects {
 		rows = multiset.New()
 	}
 	contents := make([]artifactContent, len(x.artifacts))
@@ -194,16 +222,22 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 	group.SetLimit(max(v.Workers, 1))
 	for i, a := range x.artifacts {
 		group.Go(func() error {
-			how := readback.File{Name: a.Name, Format: as, Decrypter: decrypter, Progress: v.Activity.Advance, Row: rowsInto(rows, multiset.Actual, a.Name)}
+			how := readback.File{Name: a.Name, Format: fileFormat, Decrypter: decrypter, Progress: v.Activity.Advance, Row: rowsInto(rows, multiset.Actual, a.Name)}
 			contents[i].err = v.readArtifact(ctx, locate, a.Final(), how, &contents[i])
 			return nil
 		})
 	}
 	_ = group.Wait() // errors are stored in contents
-	expected, readable := readback.File{Format: as}, true
+
+	expected := readback.File{Format: fileFormat}
+	readable := true
 	for i, c := range contents {
-		v.judge(x, x.artifacts[i], c, as != nil)
-		readable = readable && outcome.IgnoreAbsent(c.err) == nil && c.Invalid == nil
+		v.judge(x, x.artifacts[i], c, fileFormat != nil)
+
+		// A missing file does not prevent the comparison with the source, which counts its rows as missing.
+		if outcome.IgnoreAbsent(c.err) != nil || c.Invalid != nil {
+			readable = false
+		}
 		if c.Columns != nil {
 			expected.Types = c.Columns
 		}
@@ -252,7 +286,7 @@ func (v *verifier) readArtifact(ctx context.Context, locate locateFunc, name str
 // judge reports the first difference between an artifact and its manifest entry.
 func (v *verifier) judge(x *exportCheck, a publish.ManifestArtifact, c artifactContent, counted bool) {
 	switch {
-	case errors.Is(c.err, stage.ErrUnverifiable) && !x.bySource:
+	case errors.Is(c.err, stage.ErrUnverifiable) && !x.compareSource:
 		x.Checked = slices.DeleteFunc(x.Checked, func(check string) bool { return check != "receipts" })
 		v.note("%s no longer refers to some exported files, so only their commit was checked", x.To)
 	case errors.Is(c.err, stage.ErrUnverifiable):
@@ -266,7 +300,7 @@ func (v *verifier) judge(x *exportCheck, a publish.ManifestArtifact, c artifactC
 	case !v.Deep:
 	case c.Digest != a.Digest:
 		v.fail(foundAltered, x, a.Final(), "its digest is %s, expected %s", c.Digest, a.Digest)
-	case pgp.IsForOthers(c.Invalid) && !x.bySource:
+	case pgp.IsForOthers(c.Invalid) && !x.compareSource:
 		x.Checked = slices.DeleteFunc(x.Checked, func(check string) bool { return check == "row counts" })
 		v.note("some files in %s are not encrypted to a key of pgp.decrypt_with, so their rows were not checked", x.To)
 	case c.Invalid != nil:
@@ -279,14 +313,22 @@ func (v *verifier) judge(x *exportCheck, a publish.ManifestArtifact, c artifactC
 // formatOf returns the format of an export's files, or nil. Without a plan, only a format that
 // describes itself can be read.
 func (v *verifier) formatOf(x *exportCheck) format.Format {
-	name, options := "parquet", map[string]any(nil) // that of a stage.FileLocator
-	if p, i := v.planFor(x); x.site.Records == nil && i >= 0 {
+	name := "parquet" // the format of every table that consists of files
+	var options map[string]any
+
+	p, i := v.planFor(x)
+	isDirectory := x.site.Records == nil
+	if isDirectory && i >= 0 {
 		name, options = p.Sinks[i].Format, p.Sinks[i].Options
-		if !p.Infer && len(p.Columns) == 0 && !p.Sinks[i].Rejects {
+		passthrough := !p.Infer && len(p.Columns) == 0 && !p.Sinks[i].Rejects
+		if passthrough {
 			name, options = p.Source.Format, v.copiedDialect(p.Source)
 		}
-	} else if x.site.Records == nil && (len(x.artifacts) == 0 || path.Ext(x.artifacts[0].Name) != "."+name) {
-		return nil
+	} else if isDirectory {
+		isParquet := len(x.artifacts) > 0 && path.Ext(x.artifacts[0].Name) == "."+name
+		if !isParquet {
+			return nil
+		}
 	}
 	f, _ := v.Catalog.Format(name, options) // the caller notes an unknown format
 	return f
@@ -300,7 +342,10 @@ func (v *verifier) copiedDialect(s plan.Source) (options map[string]any) {
 		if s.Options["blank_lines"] != nil {
 			options["blank_lines"] = s.Options["blank_lines"]
 		}
-		if d := options["delimiter"]; d == "\t" || d == `\t` || d == "tab" || s.Options["bare_quotes"] == "keep" {
+
+		d := options["delimiter"]
+		tabSeparated := d == "\t" || d == `\t` || d == "tab"
+		if tabSeparated || s.Options["bare_quotes"] == "keep" {
 			options["bare_quotes"] = "keep" // the source may have had quotes inside unquoted fields
 		}
 	}

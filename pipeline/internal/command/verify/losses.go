@@ -20,7 +20,7 @@ const (
 type losses map[runstate.Token]history.State
 
 func (l losses) of(x *exportCheck) (loss history.State) {
-	for _, m := range x.links {
+	for _, m := range x.manifests {
 		loss = cmp.Or(loss, l[m.Run])
 	}
 	return loss
@@ -29,35 +29,40 @@ func (l losses) of(x *exportCheck) (loss history.State) {
 // findLosses asks a table which runs it has lost, and removes the manifests of the exports whose
 // loss has been repaired.
 func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, error) {
-	found, repaired := losses{}, map[runstate.Token]bool{}
+	found := losses{}
+	settled := map[runstate.Token]bool{} // by export
 	for _, run := range slices.Sorted(maps.Keys(s.Manifests)) {
 		m := s.Manifests[run]
 		if !v.Selects(s, m) {
 			continue
 		}
 		loss, deleted, err := s.Loss(ctx, run)
+		if err != nil {
+			return nil, err
+		}
 		var reload runstate.Token
-		if err == nil && (loss != history.Present || len(m.Lost) > 0) {
+		if loss != history.Present || len(m.Lost) > 0 {
 			reload, err = s.ReloadedBy(ctx, run)
+			if err != nil {
+				return nil, err
+			}
 		}
 		switch export := cmp.Or(m.Export, run); {
-		case err != nil:
-			return nil, err
 		case deleted:
-			repaired[export] = true
+			settled[export] = true
 			v.note(skippedDeleted)
 		case loss != history.Present && s.Moved(run):
-			repaired[export] = true
+			settled[export] = true
 			v.noteMoved(s, export, loss.String())
-		case reload != "" && !repaired[export]:
-			repaired[export] = true
+		case reload != "" && !settled[export]:
+			settled[export] = true
 			v.Replaced = append(v.Replaced, ReplacedExport{Run: export, Key: m.Key, To: s.At.To, By: reload})
 			v.note(skippedReloaded, cmp.Or(s.Root(run), s).At.To)
 		}
 		found[run] = loss
 	}
 	for run, m := range s.Manifests {
-		if repaired[cmp.Or(m.Export, run)] {
+		if settled[cmp.Or(m.Export, run)] {
 			delete(s.Manifests, run)
 		}
 	}
@@ -71,7 +76,11 @@ func (v *verifier) noteMoved(s *history.Site, export runstate.Token, loss string
 // checkPopulated notes a table that is empty although it has exports with rows. That is not a
 // finding, because a consumer may have taken them.
 func (v *verifier) checkPopulated(ctx context.Context, s *history.Site, exports []*exportCheck, losses losses) {
-	if s.Data == nil || s.Data.Populated == nil || !slices.ContainsFunc(exports, func(x *exportCheck) bool { return x.Rows > 0 && losses.of(x) == history.Present }) {
+	if s.Data == nil || s.Data.Populated == nil {
+		return
+	}
+	shouldHaveRows := func(x *exportCheck) bool { return x.Rows > 0 && losses.of(x) == history.Present }
+	if !slices.ContainsFunc(exports, shouldHaveRows) {
 		return
 	}
 	if populated, err := s.Data.Populated.HasRows(ctx); err == nil && !populated { // otherwise the note on receipts applies

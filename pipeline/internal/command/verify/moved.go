@@ -14,13 +14,14 @@ import (
 // followMove points a replay at the job file's source, if that has all the export's files below
 // another directory. It reports whether it did.
 func (v *verifier) followMove(ctx context.Context, x *exportCheck, r *replay) bool {
-	m, inventory := x.last(), source.InventoryOf(v.Catalog.Sources())
+	m := x.last()
+	inventory := source.InventoryOf(v.Catalog.Sources())
 	if v.Plan == nil || inventory == nil || !v.Plan.Source.Traits().Files {
 		return false
 	}
 	read := slices.Clone(m.Sources)
-	for _, split := range r.Splits { // the first release listed them only in the commit record
-		if m.Sources == nil && m.Position == "" {
+	if m.Sources == nil && m.Position == "" {
+		for _, split := range r.Splits { // the first release listed them only in the commit record
 			read = append(read, split.Part)
 		}
 	}
@@ -64,7 +65,9 @@ func rebase(files []string, current []source.File) (moved []string, dir string) 
 	if len(files) == 0 {
 		return nil, ""
 	}
-	exists, from := map[string]bool{}, files[0]
+
+	exists := map[string]bool{}
+	from := files[0] // the old directory, once a file has matched
 	for _, f := range current {
 		exists[f.Path] = true
 		was, is := files[0], f.Path

@@ -33,12 +33,19 @@ func (v *verifier) replacements(ctx context.Context, s *history.Site) (all []rep
 	}
 	for _, run := range slices.Sorted(maps.Keys(s.Manifests)) {
 		m := s.Manifests[run]
-		if len(m.Artifacts) == 0 || m.ReplaceWhere == "" && !v.replacesAll(s, run) {
+		if len(m.Artifacts) == 0 {
 			continue
 		}
-		if loss, err := s.State(ctx, run); err != nil {
+		isReplace := m.ReplaceWhere != "" || v.replacesAll(s, run)
+		if !isReplace {
+			continue
+		}
+
+		state, err := s.State(ctx, run)
+		if err != nil {
 			return nil, err
-		} else if loss == history.Present {
+		}
+		if state == history.Present {
 			all = append(all, replacement{run, scopeOf(m)})
 		}
 	}

@@ -38,7 +38,8 @@ func (v *verifier) checkSnapshot(ctx context.Context, x *exportCheck) error {
 	v.Activity.Begin("checking the files of "+x.site.At.To, 0)
 	err := x.site.Data.FileTable.EachFile(ctx, func(f features.TableFile) {
 		_, covered := v.located.Load(f.Path)
-		relevant := f.Damage() != "" || v.Deep && !f.Index
+		needsReading := v.Deep && !f.Index
+		relevant := f.Damage() != "" || needsReading
 		if relevant && !covered {
 			files = append(files, f)
 			bytes += f.Size
@@ -87,7 +88,9 @@ func (v *verifier) judgeTableFile(ctx context.Context, f features.TableFile) (ki
 	if f.Own { // decoding checks its pages; other writers may use features that clinkctl cannot decode
 		how.Row = func([]byte) {}
 	}
-	switch content, err := (storedFile{f.Store, f.Path, f.Found}).read(ctx, how); {
+
+	content, err := storedFile{f.Store, f.Path, f.Found}.read(ctx, how)
+	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return foundMissing, "does not exist"
 	case err != nil:

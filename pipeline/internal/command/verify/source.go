@@ -49,12 +49,13 @@ func (v *verifier) planFor(x *exportCheck) (plan.Plan, int) {
 	}
 	if history.OfTables(m) { // only the format matters, since the source cannot be read again
 		sink, ok := cmp.Or(x.site.Root(m.Run), x.site).TableSink()
-		if !ok || len(x.artifacts) > 0 && !strings.HasSuffix(x.artifacts[0].Name, sink.Ext) {
+		if !ok || !x.hasExtension(sink.Ext) {
 			return plan.Plan{}, -1
 		}
 		return plan.Plan{Infer: true, Sinks: []plan.Sink{sink}}, 0
 	}
-	if v.Plan == nil || len(x.artifacts) > 0 && !strings.HasSuffix(x.artifacts[0].Name, x.site.Ext) {
+
+	if v.Plan == nil || !x.hasExtension(x.site.Ext) {
 		return plan.Plan{}, -1
 	}
 	p := v.Plan.Of(x.Run)
@@ -71,78 +72,122 @@ func (v *verifier) planFor(x *exportCheck) (plan.Plan, int) {
 	return p, 0
 }
 
+// hasExtension reports whether a sink with the given extension can have written the export's files.
+func (x *exportCheck) hasExtension(ext string) bool {
+	return len(x.artifacts) == 0 || strings.HasSuffix(x.artifacts[0].Name, ext)
+}
+
 // replay is an export's source, opened to be staged again at one sink.
 type replay struct {
 	task.Config
 	head []byte
 }
 
-func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, error) {
+// replayPlan returns the plan that reads an export's source again. Its first sink is the export's
+// site, and the only other one is for rejects.
+func (v *verifier) replayPlan(x *exportCheck) (plan.Plan, error) {
 	m := x.last()
 	p, i := v.planFor(x)
 	switch {
 	case i >= 0 && !p.Source.Traits().Rereadable:
-		return nil, source.ErrNotReplayable
+		return plan.Plan{}, source.ErrNotReplayable
 	case m.Export != "" && !m.Final:
-		return nil, errors.New("the export is incomplete")
+		return plan.Plan{}, errors.New("the export is incomplete")
 	case i >= 0 && v.Plan != nil:
-		p.Source.Reach, p.Source.PGP = v.Plan.Source.Reach, cmp.Or(v.Plan.Source.PGP, p.Source.PGP)
+		p.Source.Reach = v.Plan.Source.Reach
+		p.Source.PGP = cmp.Or(v.Plan.Source.PGP, p.Source.PGP)
 	}
 	// An address that only the destination supplies is never opened with our credentials.
 	_, journaled := v.Journaled[m.Run]
-	trusted := journaled || location.Server(p.Source.Path) == "" || v.Plan != nil && location.Server(v.Plan.Source.Path) == location.Server(p.Source.Path)
+	server := location.Server(p.Source.Path)
+	inJobFile := v.Plan != nil && location.Server(v.Plan.Source.Path) == server
+	trusted := journaled || server == "" || inJobFile
 	if i < 0 || !trusted {
-		return nil, errors.New("its settings are unknown; pass the job file")
+		return plan.Plan{}, errors.New("its settings are unknown; pass the job file")
 	}
 	sink := p.Sinks[i]
-	sink.File, sink.MaxFileBytes = false, 0
+	sink.File = false
+	sink.MaxFileBytes = 0
 	sink.Ext = strings.TrimSuffix(sink.Ext, pgp.Extension) // the expected files are plain
 	p.OtherSinks = p.RowSinks()
-	p.Sinks = append([]plan.Sink{sink}, slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return !s.Rejects })...)
+	rejects := slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return !s.Rejects })
+	p.Sinks = append([]plan.Sink{sink}, rejects...)
 	p.CommitCheckpoints = false
 	p.Checkpoint = plan.Checkpoint{Bytes: replayBytes}
 	p.MaxRejects = math.MaxInt64
 	p.Vars = p.RunVars(m.Key, x.Run)
-	p, err := v.WithEnv(p)
+	return v.WithEnv(p)
+}
+
+// openReplay opens an export's source: as the run recorded it if possible, or else as it is now.
+func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, error) {
+	p, err := v.replayPlan(x)
 	if err != nil {
 		return nil, err
 	}
 	r := &replay{Config: task.Config{Plan: p, Verifying: true, Attempt: 1, Workers: v.Workers, Now: v.Retry.Now, Warn: func([]string) {},
 		Progress: func(_ int, bytes, _ int64) { v.Activity.Advance(bytes) }}}
-	if r.Run, err = runstate.NewToken(v.Retry.Now(), v.Random); err != nil {
+	r.Run, err = runstate.NewToken(v.Retry.Now(), v.Random)
+	if err != nil {
 		return nil, err
 	}
-	if state := v.Commits[m.Run]; state != nil {
+
+	if state := v.Commits[x.last().Run]; state != nil {
 		r.Splits = state.Begun.Splits
 		var grown []string
-		if r.Source, grown, err = v.Catalog.Sources().Reopen(ctx, p, state.Begun.Source, r.Splits, state.Staged()); len(grown) > 0 && err == nil {
+		r.Source, grown, err = v.Catalog.Sources().Reopen(ctx, p, state.Begun.Source, r.Splits, state.Staged())
+		if err == nil && len(grown) > 0 {
 			v.note("the source of run %s has grown since; only the part that it read was compared", x.Run)
 		}
 	}
-	if r.Source == nil && (err == nil || errors.Is(err, source.ErrChanged)) { // the rows may still be the same
-		r.Plan.Source.Only = m.Sources // the first release did not list them, so the glob is matched again
-		if m.Position != "" && m.Sources == nil {
-			r.Plan.Source.Only = []string{}
-		}
-		changed := err
-		r.Source, _, err = v.Catalog.Sources().Find(ctx, r.Plan)
-		if (changed != nil || errors.Is(err, fs.ErrNotExist)) && v.followMove(ctx, x, r) {
-			r.Source, _, err = v.Catalog.Sources().Find(ctx, r.Plan)
-		} else if changed != nil {
-			v.note("%v", changed)
-		}
-		if err == nil && p.Infer && len(p.Columns) == 0 {
-			fresh := &schema.Resolver{Scanner: v.Scanner, Runs: []runstore.Entry{}} // later runs must not affect the columns
-			r.Plan, r.Source, err = fresh.Resolve(ctx, r.Plan, r.Source)
-		}
-		if err == nil {
-			r.Splits, err = r.Source.Split(ctx)
-		}
+
+	// A source whose files have changed may still have the same rows.
+	canFindAgain := err == nil || errors.Is(err, source.ErrChanged)
+	if r.Source == nil && canFindAgain {
+		err = v.findSource(ctx, x, r, err)
 	}
-	if err == nil && (r.Plan.Copied || len(r.Plan.Columns) == 0) {
+	if err != nil {
+		return nil, err
+	}
+
+	passthrough := r.Plan.Copied || len(r.Plan.Columns) == 0
+	if passthrough {
 		r.head, err = r.Source.Head(ctx)
 	}
 	return r, err
+}
+
+// findSource opens the current version of an export's source files for a replay. changed is the error
+// that says how they differ from the recorded ones, or nil if there is no record.
+func (v *verifier) findSource(ctx context.Context, x *exportCheck, r *replay, changed error) (err error) {
+	// The manifests of the first release list no files, so a nil list matches the glob again. An
+	// incremental run without a list has read no files.
+	m := x.last()
+	r.Plan.Source.Only = m.Sources // the first release did not list them, so the glob is matched again
+	if m.Position != "" && m.Sources == nil {
+		r.Plan.Source.Only = []string{}
+	}
+	r.Source, _, err = v.Catalog.Sources().Find(ctx, r.Plan)
+	mayHaveMoved := changed != nil || errors.Is(err, fs.ErrNotExist)
+	if mayHaveMoved && v.followMove(ctx, x, r) {
+		r.Source, _, err = v.Catalog.Sources().Find(ctx, r.Plan)
+	} else if changed != nil {
+		v.note("%v", changed)
+	}
+	if err != nil {
+		return err
+	}
+
+	if r.Plan.Infer && len(r.Plan.Columns) == 0 {
+		fresh := &schema.Resolver{Scanner: v.Scanner, Runs: []runstore.Entry{}} // later runs must not affect the columns
+		r.Plan, r.Source, err = fresh.Resolve(ctx, r.Plan, r.Source)
+		if err != nil {
+			return err
+		}
+	}
+
+	r.Splits, err = r.Source.Split(ctx)
+	return err
 }
 
 // restage passes an export's source through the data path again and compares the row counts. open
@@ -164,19 +209,26 @@ func (v *verifier) restage(ctx context.Context, x *exportCheck, open func(r *rep
 	n := len(r.Plan.Sinks)
 	r.Sinks = []*features.Sink{run.WithoutAbort(to), run.Discarding()}[:n] // rejects are dropped
 	var handles []runstate.Handle
-	var rows, rejected, wasRejected int64
+	var rows, rejected int64
 	r.Emit = func(u runstate.Unit) error {
-		rows, rejected = rows+u.Rows, rejected+u.Rejected
+		rows += u.Rows
+		rejected += u.Rejected
 		handles = append(handles, slices.DeleteFunc(u.Handles, func(h runstate.Handle) bool { return h.Name == "" })...)
 		return nil
 	}
 	if err := readAll(ctx, r.Config, v.Activity, "reading the source of run "+string(x.Run)); err != nil {
 		return fmt.Errorf("read the source: %w", err)
 	}
-	for _, m := range x.links {
+
+	var wasRejected int64
+	for _, m := range x.manifests {
 		wasRejected += m.Rejected
 	}
-	if refused := wasRejected - rejected; r.Plan.RejectsViolations() && refused > 0 && rows-refused == x.Rows {
+
+	// A replay does not try its rows against the table's constraints, so it keeps those that the
+	// table refused. Which ones they were is unknown, so only the counts can be compared.
+	refused := wasRejected - rejected
+	if r.Plan.RejectsViolations() && refused > 0 && rows-refused == x.Rows {
 		v.note("the table's constraints refused %s of run %s, which cannot be repeated; only the number of source records was compared, not the rows", outcome.Count(refused, "row", "rows"), x.Run)
 		x.Checked = append(x.Checked, "source row count")
 		return nil
@@ -204,7 +256,7 @@ func readAll(ctx context.Context, cfg task.Config, activity *history.Activity, s
 
 // compareFiles writes the source in the sink's format and reads it back as the published files were.
 func (v *verifier) compareFiles(ctx context.Context, x *exportCheck, how readback.File, rows *multiset.Diff) error {
-	return v.restage(ctx, x, func(r *replay, dir string) (*features.Sink, error) {
+	open := func(r *replay, dir string) (*features.Sink, error) {
 		w, _ := how.Format.(format.Writer)
 		if x.site.Records == nil {
 			w, _ = v.Sinks.Writer(r.Plan.Sinks[0]) // nil is reported below
@@ -216,12 +268,16 @@ func (v *verifier) compareFiles(ctx context.Context, x *exportCheck, how readbac
 			return nil, errors.New("this version of clinkctl cannot write the export's format")
 		}
 		return (&features.Sink{Bytes: expectedFiles{dir, how, rows}}).Formatted(w, r.head), nil
-	}, func(*replay, []runstate.Handle) error {
+	}
+
+	compare := func(*replay, []runstate.Handle) error {
 		var diff stage.RowDiff
 		diff.Missing, diff.Extra = rows.Result()
 		v.judgeRows(x, diff)
 		return nil
-	})
+	}
+
+	return v.restage(ctx, x, open, compare)
 }
 
 // expectedFiles is a stage.Bytes that adds each file's rows to a comparison and deletes the file.
@@ -233,7 +289,8 @@ type expectedFiles struct {
 
 func (e expectedFiles) Create(_ context.Context, a runstate.Artifact) (stage.ByteWriter, error) {
 	f, err := os.CreateTemp(e.dir, "")
-	e.how.Name, e.how.Row = a.Name(), rowsInto(e.rows, multiset.Expected, a.Name())
+	e.how.Name = a.Name()
+	e.how.Row = rowsInto(e.rows, multiset.Expected, a.Name())
 	return expectedFile{f, e.how}, err
 }
 
@@ -246,7 +303,9 @@ func (f expectedFile) Prepare(ctx context.Context, _ int64, _ string) (h runstat
 	if h.Bytes, err = f.Seek(0, io.SeekCurrent); err != nil {
 		return h, err
 	}
-	f.how.Reader, f.how.Size = io.NewSectionReader(f, 0, h.Bytes), h.Bytes
+
+	f.how.Reader = io.NewSectionReader(f, 0, h.Bytes)
+	f.how.Size = h.Bytes
 	r, err := f.how.Read(ctx)
 	if err = cmp.Or(err, r.Invalid); err != nil {
 		return h, err
@@ -263,9 +322,11 @@ func (f expectedFile) Discard(context.Context) error {
 func (v *verifier) compareRecords(ctx context.Context, x *exportCheck) error {
 	var sink *features.Sink
 	defer func() { _ = sinks.CloseAll([]*features.Sink{sink}) }() // it has staged only temporary files
-	return v.restage(ctx, x, func(r *replay, dir string) (*features.Sink, error) {
+
+	open := func(r *replay, dir string) (*features.Sink, error) {
 		at := x.site.At
-		at.Spool, at.Shape = dir, r.Plan.Sinks[0].Shape // the mode decides whether the sink can compare
+		at.Spool = dir
+		at.Shape = r.Plan.Sinks[0].Shape // the mode decides whether the sink can compare
 		opened, err := v.Sinks.Open(ctx, at, false)
 		if err != nil {
 			return nil, err
@@ -275,7 +336,9 @@ func (v *verifier) compareRecords(ctx context.Context, x *exportCheck) error {
 			return run.Discarding(), nil
 		}
 		return sink, nil
-	}, func(r *replay, expected []runstate.Handle) error {
+	}
+
+	compare := func(r *replay, expected []runstate.Handle) error {
 		comparer := sink.RowComparer
 		schema, err := r.Plan.Schema()
 		if comparer == nil || err != nil || r.Plan.Sinks[0].Records.Replaces { // its rows have no key
@@ -292,16 +355,21 @@ func (v *verifier) compareRecords(ctx context.Context, x *exportCheck) error {
 			v.judgeRows(x, diff)
 		}
 		return err
-	})
+	}
+
+	return v.restage(ctx, x, open, compare)
 }
 
 func (v *verifier) judgeRows(x *exportCheck, diff stage.RowDiff) {
 	var parts []string
-	for i, n := range []int64{diff.Missing, diff.Altered, diff.Extra} {
+	count := func(n int64, what string) {
 		if n > 0 {
-			parts = append(parts, fmt.Sprint(n, []string{" missing", " altered", " unexpected"}[i]))
+			parts = append(parts, fmt.Sprintf("%d %s", n, what))
 		}
 	}
+	count(diff.Missing, "missing")
+	count(diff.Altered, "altered")
+	count(diff.Extra, "unexpected")
 	if len(parts) > 0 && diff.Mutable && !x.latest {
 		v.note("rows of run %s differ from its source, but later runs may have changed them", x.Run)
 		return

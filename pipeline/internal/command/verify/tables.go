@@ -26,7 +26,8 @@ type fileAt struct {
 // compareMember is the part of compareCommits for a table's site that lacks a run's manifest. It reports
 // whether the site should have the run, which it leaves to the root to decide.
 func (v *verifier) compareMember(ctx context.Context, s, root *history.Site, want *publish.Manifest) bool {
-	run, name := want.Run, runstate.ManifestName(want.Run)
+	run := want.Run
+	name := runstate.ManifestName(run)
 	switch {
 	case root.Manifests[run] == nil || root.Forgetting[run] || s.Deleted(ctx, run):
 		return false
@@ -85,26 +86,35 @@ func (v *verifier) tableAt(s *history.Site, run runstate.Token, name string) str
 	return ""
 }
 
-// takeTables restricts an export of many tables to the single files that are still its own and in the
-// scope, and counts only what is at its site. It reports whether anything is left to check.
-func (v *verifier) takeTables(x *exportCheck, writers map[string]runstate.Token) bool {
-	m, wanted := x.last(), ""
+// restrictTables restricts an export of many tables to what is at its site, and recounts it. It also
+// leaves out the single files that a later run has replaced, or that were not asked for. It reports
+// whether anything is left to check.
+func (v *verifier) restrictTables(x *exportCheck, writers map[string]runstate.Token) bool {
+	wanted := "" // the only file to verify, if any
 	if d := v.Destination; d != nil && d.File {
 		wanted = d.Place().File
 	}
 	skipped := func(a publish.ManifestArtifact) bool {
-		return a.As != "" && (writers[a.As] != x.Run || wanted != "" && a.As != wanted)
+		if a.As == "" {
+			return false
+		}
+		replaced := writers[a.As] != x.Run
+		unwanted := wanted != "" && a.As != wanted
+		return replaced || unwanted
 	}
 	x.artifacts = slices.DeleteFunc(x.artifacts, skipped)
 	x.Rows = 0
 	x.Bytes = 0
 	for _, a := range x.artifacts {
-		x.Rows, x.Bytes = x.Rows+a.Rows, x.Bytes+a.Bytes
+		x.Rows += a.Rows
+		x.Bytes += a.Bytes
 	}
-	for _, t := range history.TablesOf(m) {
+
+	for _, t := range history.TablesOf(x.last()) {
 		if t.To != "." {
 			continue
-		} else if slices.ContainsFunc(t.Artifacts, skipped) {
+		}
+		if slices.ContainsFunc(t.Artifacts, skipped) {
 			if wanted == "" {
 				v.note("later runs have replaced files in %s, so their earlier exports cannot be checked", x.To)
 			}
@@ -140,7 +150,8 @@ func (v *verifier) record(x *exportCheck) {
 	at := exportAt{x.Run, x.To}
 	i, known := v.lines[at]
 	if !known {
-		v.lines[at], v.Exports = len(v.Exports), append(v.Exports, x.VerifiedExport)
+		v.lines[at] = len(v.Exports)
+		v.Exports = append(v.Exports, x.VerifiedExport)
 		return
 	}
 	line := &v.Exports[i]
@@ -152,11 +163,16 @@ func (v *verifier) record(x *exportCheck) {
 	line.Artifacts += x.Artifacts
 	line.Rows += x.Rows
 	line.Bytes += x.Bytes
-	line.OK, line.FailedTables = line.OK && x.OK, line.FailedTables+x.FailedTables
+	line.FailedTables += x.FailedTables
+	line.OK = line.OK && x.OK
 }
 
 // hasOwnDirectory reports whether the files in a site's directory should all be listed. The neighbours
 // of single files need not be, nor those of the tables under a root.
 func hasOwnDirectory(s *history.Site, exports []*exportCheck) bool {
-	return !s.File && (!s.IsRoot() || slices.ContainsFunc(exports, func(x *exportCheck) bool { return !history.OfTables(x.last()) }))
+	if s.File {
+		return false
+	}
+	isOrdinary := func(x *exportCheck) bool { return !history.OfTables(x.last()) }
+	return !s.IsRoot() || slices.ContainsFunc(exports, isOrdinary)
 }

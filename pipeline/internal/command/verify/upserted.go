@@ -44,7 +44,7 @@ type tableVerifier struct {
 	*export.Exporter
 	Verification
 	activity *history.Activity
-	snapshot *attempt
+	attempt  *attempt             // the current one
 	skipped  []*position.Expected // the tables that should have been compared
 }
 
@@ -100,11 +100,11 @@ func (v *tableVerifier) verifyAll(ctx context.Context, spec plan.Plan, again int
 
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		v.snapshot.cancels[t] = cancel
+		v.attempt.cancels[t] = cancel
 
 		changes, diffs, err := v.examine(ctx, t, resolve)
-		if v.snapshot.defers(t) {
-			v.snapshot.more = true
+		if v.attempt.defers(t) {
+			v.attempt.more = true
 			return false
 		}
 		differs[t.Name] = v.report(batch.Alone(ctx), t, changes, diffs, err)
@@ -112,12 +112,13 @@ func (v *tableVerifier) verifyAll(ctx context.Context, spec plan.Plan, again int
 	}
 
 	intact := yield.Watch(ctx)
-	for more := true; more && err == nil && intact(); more = v.snapshot.more {
-		v.snapshot = &attempt{cancels: map[*position.Expected]context.CancelFunc{}}
+	for more := true; more && err == nil && intact(); more = v.attempt.more {
+		v.attempt = &attempt{cancels: map[*position.Expected]context.CancelFunc{}}
 		v.activity.Begin("taking a snapshot of the source", 0)
 		var compared export.Compared
 		compared, err = v.CompareTables(ctx, spec, again, compare)
-		v.Next, v.Open = compared.Repair, health.Open{Findings: compared.Findings, Fails: spec.FailIncomplete}
+		v.Next = compared.Repair
+		v.Open = health.Open{Findings: compared.Findings, Fails: spec.FailIncomplete}
 	}
 
 	// The tables finish in any order.
@@ -142,7 +143,7 @@ func (v *tableVerifier) note(text string, args ...any) {
 // examine returns the schema changes that the next run would make to a table, and its differences by
 // destination. A table that cannot be compared has neither.
 func (v *tableVerifier) examine(ctx context.Context, t *position.Expected, resolve func() ([]schema.Change, error)) ([]schema.Change, map[string]features.TableDiff, error) {
-	if t.Skipped != "" || v.snapshot.defers(t) || !slices.ContainsFunc(t.Plan.Sinks, plan.Sink.Upserts) {
+	if t.Skipped != "" || v.attempt.defers(t) || !slices.ContainsFunc(t.Plan.Sinks, plan.Sink.Upserts) {
 		return nil, nil, nil
 	}
 
@@ -165,12 +166,15 @@ func (v *tableVerifier) report(ctx context.Context, t *position.Expected, change
 		differs = true
 		err = errors.New("a destination no longer has the table")
 	case alters && t.Pending:
-		t.Skipped, err = "the next run alters it", nil
+		t.Skipped = "the next run alters it"
+		err = nil
 	case alters: // its source has not changed
-		kind, differs = foundAltered, true
+		kind = foundAltered
+		differs = true
 	default:
 		if f := v.snapshotDamage(ctx, t); f != nil {
-			kind, differs = damageKind(*f), t.Plan.CapturesChanges() && !f.Index
+			kind = damageKind(*f)
+			differs = t.Plan.CapturesChanges() && !f.Index // only then can a new copy repair the table
 			err = fmt.Errorf("the current snapshot needs %s, which %s", f.Location, f.Damage())
 			if !differs {
 				err = fmt.Errorf("%w; %s", err, reloadAdvice)
@@ -201,12 +205,14 @@ func (v *tableVerifier) report(ctx context.Context, t *position.Expected, change
 
 // judge fills in a table's counts, and reports its differences.
 func (v *tableVerifier) judge(t *position.Expected, row *ComparedTable, diff features.TableDiff) {
-	row.Equal, row.SetAside = diff.Equal, diff.SetAside
+	row.Equal = diff.Equal
+	row.SetAside = diff.SetAside
 	row.Missing = diff.Missing
 	row.Altered = diff.Altered
 	row.Extra = diff.Unexpected
 	if t.KeepsRows {
-		row.Extra, row.Kept = diff.Undeleted, diff.Unexpected.Rows
+		row.Extra = diff.Undeleted
+		row.Kept = diff.Unexpected.Rows
 	}
 	if row.Kept > 0 {
 		v.note("%s: this job does not delete the rows that it no longer exports: %s", row.To, describe(diff.Unexpected, "kept"))

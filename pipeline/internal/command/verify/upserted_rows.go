@@ -40,14 +40,16 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 	}
 	cfg := task.Config{Plan: p, Source: t.Input, Run: t.Run, Verifying: true, Attempt: 1, Workers: v.Workers, Now: v.Retry.Now,
 		Warn: func([]string) {}, Progress: func(_ int, bytes, _ int64) { v.activity.Advance(bytes) }}
-	cfg.Plan.Sinks, cfg.Plan.OtherSinks = nil, p.RowSinks()
+	cfg.Plan.Sinks = nil
+	cfg.Plan.OtherSinks = p.RowSinks()
 	cfg.Plan.CommitCheckpoints = false
 	cfg.Plan.Checkpoint = plan.Checkpoint{}
 	cfg.Plan.MaxRejects = math.MaxInt64
 	comparisons := map[string]features.Comparison{}
 	for _, s := range p.Sinks {
 		if s.Rejects {
-			cfg.Plan.Sinks, cfg.Sinks = append(cfg.Plan.Sinks, s), append(cfg.Sinks, run.Discarding())
+			cfg.Plan.Sinks = append(cfg.Plan.Sinks, s)
+			cfg.Sinks = append(cfg.Sinks, run.Discarding())
 		}
 		if !s.Upserts() {
 			continue
@@ -116,8 +118,8 @@ func (v *tableVerifier) read(ctx context.Context, t *position.Expected, cfg task
 	}
 	to := cfg.Plan.Sinks[0].To
 	err = readAll(ctx, cfg, v.activity, "comparing the rows of "+to)
-	if err != nil && v.snapshot.failed == nil {
-		v.snapshot.fail(t)
+	if err != nil && v.attempt.failed == nil {
+		v.attempt.fail(t)
 	}
 	if rejected > 0 {
 		v.note("%s: the job rejects %s of the source, which may be absent or outdated here", to, outcome.Count(rejected, "row", "rows"))
@@ -141,7 +143,11 @@ func unrepeatable(p plan.Plan) (outputs []string, _ error) {
 	}
 	varies := func(e *sqlparse.Expr) (found bool) {
 		e.Walk(func(e *sqlparse.Expr) {
-			found = found || variesByRun(e.String()) || e.Op == sqlparse.Column && (changecolumn.Is(e.Text) || sqlparse.Lookup(inputs, e.Text) >= 0)
+			if found || variesByRun(e.String()) {
+				found = true
+			} else if e.Op == sqlparse.Column {
+				found = changecolumn.Is(e.Text) || sqlparse.Lookup(inputs, e.Text) >= 0
+			}
 		})
 		return found
 	}
@@ -153,7 +159,8 @@ func unrepeatable(p plan.Plan) (outputs []string, _ error) {
 		}
 	}
 	where, _ := sqlparse.ParseExpr(p.Where)
-	if varies(where) || slices.ContainsFunc(slices.Concat(p.UpsertKeys()...), func(name string) bool { return slices.Contains(outputs, name) }) {
+	isUnrepeatable := func(name string) bool { return slices.Contains(outputs, name) }
+	if varies(where) || slices.ContainsFunc(slices.Concat(p.UpsertKeys()...), isUnrepeatable) {
 		return nil, errors.New("its filter or primary key depends on the run, so the expected rows are unknown")
 	}
 	return outputs, nil

@@ -30,10 +30,10 @@ func (v *Verification) conclude(job string) {
 
 // skip notes a table that a later comparison can cover, unless another finding says why this one does not.
 func (v *Verification) skip(job, table, why string) {
-	isStale := func(f health.Finding) bool {
+	explainsSkip := func(f health.Finding) bool {
 		return f.Table == table && slices.Contains([]health.Kind{health.PostponedTable, health.MissingTable, health.UnfinishedCopy}, f.Kind)
 	}
-	if !slices.ContainsFunc(v.Open.Findings, isStale) {
+	if !slices.ContainsFunc(v.Open.Findings, explainsSkip) {
 		v.Open.Findings = append(v.Open.Findings, health.Finding{Kind: health.Unverified, Job: job, Table: table, Count: 1,
 			Cause: "it was not compared, because " + why, Remedy: "Run the job, and then verify it again"})
 	}
@@ -57,7 +57,10 @@ func (v *verifier) addRecorded(ctx context.Context) {
 				v.Open.Findings = append(v.Open.Findings, f)
 			}
 		}
-		v.Open.Fails = v.Open.Fails || p.FailIncomplete && v.Job != ""
+
+		if p.FailIncomplete && v.Job != "" {
+			v.Open.Fails = true
+		}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -111,15 +112,16 @@ type verifier struct {
 // exportCheck is one export at one site.
 type exportCheck struct {
 	VerifiedExport
-	site       *history.Site
-	links      []*publish.Manifest // one per commit, in order
-	artifacts  []publish.ManifestArtifact
-	latest     bool // no later run has committed at the site
-	bySource   bool // its rows are to be compared with the source
-	overlapped bool // a later replace may have removed some of its rows
+	site          *history.Site
+	manifests     []*publish.Manifest // one per commit, in order
+	artifacts     []publish.ManifestArtifact
+	latest        bool // no later run has committed at the site
+	compareSource bool // its rows are to be compared with the source
+	overlapped    bool // a later replace may have removed some of its rows
 }
 
-func (x *exportCheck) last() *publish.Manifest { return x.links[len(x.links)-1] }
+// last returns the manifest of the export's latest commit.
+func (x *exportCheck) last() *publish.Manifest { return x.manifests[len(x.manifests)-1] }
 
 // file returns the name of a single-file export, or "".
 func (x *exportCheck) file() string {
@@ -127,6 +129,18 @@ func (x *exportCheck) file() string {
 		return ""
 	}
 	return x.artifacts[0].As
+}
+
+// exportID returns the ID of the export that a manifest belongs to. An export that commits each
+// checkpoint has one run, and one manifest, per checkpoint. Any other has the ID of its only run.
+func exportID(m *publish.Manifest) runstate.Token { return cmp.Or(m.Export, m.Run) }
+
+// overwritesRows reports whether a run with the plan p replaces or upserts rows instead of
+// appending them, so that repeating it leaves no duplicates.
+func overwritesRows(m *publish.Manifest, p plan.Plan) bool {
+	records, _ := p.Records()
+	upserts := strings.HasPrefix(m.Guarantee, "effectively_once")
+	return records.Replaces || upserts
 }
 
 // Verify compares destinations with their manifests and commit records. It writes only temporary
@@ -138,8 +152,16 @@ func Verify(ctx context.Context, scanner *history.Scanner, scope history.Scope, 
 	}
 	defer found.Close()
 	opts.Deep = opts.Deep || opts.Source
-	v := &verifier{Survey: found, VerifyOptions: opts, Verification: newVerification(),
-		listed: map[string][]source.File{}, lines: map[exportAt]int{}, tableOfFile: map[fileAt]string{}, substituted: map[*publish.Manifest]bool{}, noted: map[string]bool{}}
+	v := &verifier{
+		Survey:        found,
+		VerifyOptions: opts,
+		Verification:  newVerification(),
+		listed:        map[string][]source.File{},
+		lines:         map[exportAt]int{},
+		tableOfFile:   map[fileAt]string{},
+		substituted:   map[*publish.Manifest]bool{},
+		noted:         map[string]bool{},
+	}
 	var places []string
 	for _, s := range v.Sites {
 		places = append(places, s.At.To)
@@ -168,7 +190,8 @@ func (v *verifier) reportTable(kind string, s *history.Site, run runstate.Token,
 		return
 	}
 	a, _ := runstate.ParseName(path.Base(name)) // in a chain, it names the checkpoint's run
-	if owner := cmp.Or(a.Run, run); kind == foundMissing && v.unfinished(owner) {
+	owner := cmp.Or(a.Run, run)
+	if kind == foundMissing && v.unfinished(owner) {
 		kind = foundIncomplete
 	}
 	v.Problems = append(v.Problems, Finding{kind, s.At.To, run, name, fmt.Sprintf(text, args...), table})
@@ -180,7 +203,8 @@ func (v *verifier) fail(kind string, x *exportCheck, name, text string, args ...
 
 func (v *verifier) note(text string, args ...any) {
 	if note := fmt.Sprintf(text, args...); !v.noted[note] {
-		v.Notes, v.noted[note] = append(v.Notes, note), true
+		v.Notes = append(v.Notes, note)
+		v.noted[note] = true
 	}
 }
 
@@ -205,16 +229,12 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	}
 	writers := v.compareCommits(ctx, s, losses)
 	exports := slices.DeleteFunc(v.exportsAt(s), func(x *exportCheck) bool {
-		if history.OfTables(x.last()) {
-			return !v.takeTables(x, writers) || v.skipReplaced(x, replacements)
-		}
-		replaced := x.file() != "" && writers[x.file()] != x.Run
-		if replaced {
-			v.note("later runs have replaced %s/%s, so its earlier exports cannot be checked", s.At.To, x.file())
-		}
-		return replaced || v.skipReplaced(x, replacements)
+		return v.skipSuperseded(x, writers, replacements)
 	})
-	if s.Searched && len(exports) == 0 && len(s.Manifests) > 0 { // another job's directory matches the template
+
+	// The job's destination template can also match another job's directory.
+	belongsToOtherJob := s.Searched && len(exports) == 0 && len(s.Manifests) > 0
+	if belongsToOtherJob {
 		return nil
 	}
 	v.checkRepeats(exports)
@@ -222,30 +242,15 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	v.checkPopulated(ctx, s, exports, losses)
 	var files *listing
 	if s.Records == nil {
-		if files, err = v.list(ctx, s, v.Since == "" && hasOwnDirectory(s, exports)); err != nil {
+		findUnlisted := v.Since == "" && hasOwnDirectory(s, exports)
+		files, err = v.list(ctx, s, findUnlisted)
+		if err != nil {
 			return err
 		}
 		v.checkUnlisted(ctx, s, files)
 	}
 	for _, x := range exports {
-		v.checkManifests(x)
-		v.checkOtherSinks(x)
-		v.checkRoot(ctx, x)
-		if x.bySource = v.Source && !history.OfTables(x.last()); v.Source && !x.bySource && s.Root(x.Run) == nil {
-			v.fail(foundUnverifiable, x, "", "cannot compare with the source: %v", source.ErrNotReplayable)
-		}
-		switch loss := losses.of(x); {
-		case x.Tables == 0 && history.OfTables(x.last()): // they are all at other sites
-			err = nil
-		case loss != history.Present:
-			err = nil
-			v.fail(foundMissing, x, "", "the table %s; run the job, with this key if it has one, for the command that loads the rows again", loss)
-		case files != nil:
-			err = v.checkFiles(ctx, x, files.locate)
-		default:
-			err = v.checkRecords(ctx, x)
-		}
-		if err != nil {
+		if err := v.checkExport(ctx, x, losses.of(x), files); err != nil {
 			v.fail(foundUnverifiable, x, "", "%v", err)
 		}
 	}
@@ -263,27 +268,76 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	return nil
 }
 
+// skipSuperseded reports whether later runs have replaced an export, and notes that if so. It
+// restricts an export of many tables to those that remain. writers is the result of compareCommits.
+func (v *verifier) skipSuperseded(x *exportCheck, writers map[string]runstate.Token, replacements []replacement) bool {
+	if history.OfTables(x.last()) {
+		if !v.restrictTables(x, writers) {
+			return true
+		}
+	} else if x.file() != "" && writers[x.file()] != x.Run {
+		v.note("later runs have replaced %s/%s, so its earlier exports cannot be checked", x.site.At.To, x.file())
+		return true
+	}
+
+	return v.skipReplaced(x, replacements)
+}
+
+// checkExport checks an export's manifests and then its data. files is nil for a table or topic. An
+// error means that the data could not be checked.
+func (v *verifier) checkExport(ctx context.Context, x *exportCheck, loss history.State, files *listing) error {
+	v.checkManifests(x)
+	v.checkOtherSinks(x)
+	v.checkRoot(ctx, x)
+
+	// The source of an export of many tables cannot be read again. That is reported for the export's
+	// root, not for each table under it.
+	manyTables := history.OfTables(x.last())
+	x.compareSource = v.Source && !manyTables
+	if v.Source && manyTables && x.site.Root(x.Run) == nil {
+		v.fail(foundUnverifiable, x, "", "cannot compare with the source: %v", source.ErrNotReplayable)
+	}
+
+	switch {
+	case manyTables && x.Tables == 0: // all of its tables are at other sites
+		return nil
+	case loss != history.Present:
+		v.fail(foundMissing, x, "", "the table %s; run the job, with this key if it has one, for the command that loads the rows again", loss)
+		return nil
+	case files != nil:
+		return v.checkFiles(ctx, x, files.locate)
+	default:
+		return v.checkRecords(ctx, x)
+	}
+}
+
 // compareCommits checks that every commit has its manifest, and substitutes the expected one where
 // it does not. It returns the last run to write each single file.
 func (v *verifier) compareCommits(ctx context.Context, s *history.Site, losses losses) map[string]runstate.Token {
-	writers, newest := map[string]runstate.Token{}, map[string]runstate.Token{}
+	writers := map[string]runstate.Token{}
 	wrote := func(m *publish.Manifest) {
 		for _, a := range m.Artifacts {
 			writers[a.As] = max(writers[a.As], m.Run)
 		}
 	}
+
+	newestOfKey := map[string]runstate.Token{}
 	for _, m := range s.Manifests {
-		newest[m.Key] = max(newest[m.Key], m.Run)
+		newestOfKey[m.Key] = max(newestOfKey[m.Key], m.Run)
 		wrote(m)
 	}
 	for _, run := range s.Runs() {
-		stored, root := s.Manifests[run], s.Root(run)
-		if _, checked := losses[run]; stored == nil && checked {
+		stored := s.Manifests[run]
+		root := s.Root(run)
+
+		// findLosses has removed the manifests of the runs whose loss is settled.
+		_, hadManifest := losses[run]
+		if stored == nil && hadManifest {
 			continue
 		}
 		if stored == nil && root == nil {
 			b := v.Commits[run].Begun
-			if _, same := s.IndexIn(b); !same && newest[b.Key] > run { // exported again after a deletion
+			if _, same := s.IndexIn(b); !same && newestOfKey[b.Key] > run {
 				continue
 			}
 		}
@@ -295,10 +349,18 @@ func (v *verifier) compareCommits(ctx context.Context, s *history.Site, losses l
 			continue
 		case stored != nil:
 			v.report(foundAltered, s, cmp.Or(want.Export, run), runstate.ManifestName(run), "it does not list the files that were committed")
-		case root != nil && !v.compareMember(ctx, s, root, want), root == nil && !v.compareCommit(ctx, s, v.Commits[run]):
-			continue
+		case root != nil:
+			if !v.compareMember(ctx, s, root, want) {
+				continue
+			}
+		default:
+			if !v.compareCommit(ctx, s, v.Commits[run]) {
+				continue
+			}
 		}
-		s.Manifests[run], v.substituted[want] = want, stored == nil
+
+		s.Manifests[run] = want
+		v.substituted[want] = stored == nil
 	}
 	return writers
 }
@@ -307,8 +369,11 @@ func (v *verifier) compareCommits(ctx context.Context, s *history.Site, losses l
 // have the run's files.
 func (v *verifier) compareCommit(ctx context.Context, s *history.Site, state *runstate.State) bool {
 	b := state.Begun
-	run, name := b.Run, runstate.ManifestName(b.Run)
-	switch i, _ := s.IndexIn(b); {
+	run := b.Run
+	name := runstate.ManifestName(run)
+	i, _ := s.IndexIn(b)
+
+	switch {
 	case s.Forgetting[run]:
 		v.report(foundIncomplete, s, b.Export(), "", "its deletion was interrupted; repeat clinkctl forget")
 		return false
@@ -338,14 +403,16 @@ func (v *verifier) compareCommit(ctx context.Context, s *history.Site, state *ru
 
 // exportsAt groups the selected manifests by export, oldest first.
 func (v *verifier) exportsAt(s *history.Site) (exports []*exportCheck) {
+	manifests := slices.SortedFunc(maps.Values(s.Manifests), func(a, b *publish.Manifest) int {
+		return cmp.Or(cmp.Compare(exportID(a), exportID(b)), a.Checkpoint-b.Checkpoint)
+	})
 	byID := map[runstate.Token]*exportCheck{}
-	for i, m := range slices.SortedFunc(maps.Values(s.Manifests), func(a, b *publish.Manifest) int {
-		return cmp.Or(cmp.Compare(cmp.Or(a.Export, a.Run), cmp.Or(b.Export, b.Run)), a.Checkpoint-b.Checkpoint)
-	}) {
-		id := cmp.Or(m.Export, m.Run)
+	for i, m := range manifests {
 		if !v.Selects(s, m) {
 			continue
 		}
+
+		id := exportID(m)
 		if byID[id] == nil {
 			byID[id] = &exportCheck{site: s, VerifiedExport: VerifiedExport{Run: id, Job: m.Job, Key: m.Key, Again: m.Again, To: s.At.To, Checked: []string{}}}
 			if root := s.Root(id); root != nil {
@@ -354,7 +421,7 @@ func (v *verifier) exportsAt(s *history.Site) (exports []*exportCheck) {
 			exports = append(exports, byID[id])
 		}
 		x := byID[id]
-		x.links = append(x.links, m)
+		x.manifests = append(x.manifests, m)
 		x.artifacts = append(x.artifacts, m.Artifacts...)
 		x.latest = i == len(s.Manifests)-1
 		x.Artifacts = len(x.artifacts)
@@ -373,14 +440,19 @@ func (v *verifier) checkRepeats(exports []*exportCheck) {
 			continue
 		}
 		p, _ := v.planFor(x)
-		if records, _ := p.Records(); m.Rejects || m.Position != "" || records.Replaces || strings.HasPrefix(m.Guarantee, "effectively_once") {
+		incremental := m.Position != ""
+		if m.Rejects || incremental || overwritesRows(m, p) {
 			continue
 		}
-		what, id := "key", fmt.Sprintf("%q %d %q", m.Key, m.Again, x.file())
+
+		what := "key"
+		id := fmt.Sprintf("%q %d %q", m.Key, m.Again, x.file())
 		if m.Key == "" {
-			what, id = "source", fmt.Sprint(id, m.Job, m.Fingerprint, m.Columns, x.Rows, path.Ext(x.artifacts[0].Name))
+			what = "source"
+			id = fmt.Sprint(id, m.Job, m.Fingerprint, m.Columns, x.Rows, path.Ext(x.artifacts[0].Name))
 		}
-		if first[id] = cmp.Or(first[id], x.Run); first[id] != x.Run {
+		first[id] = cmp.Or(first[id], x.Run)
+		if first[id] != x.Run {
 			v.fail(foundDuplicated, x, "", "run %s exported the same %s, and both are published", first[id], what)
 		}
 		if m.Again > 0 {
@@ -392,18 +464,8 @@ func (v *verifier) checkRepeats(exports []*exportCheck) {
 // checkManifests finds lost files, inconsistent totals and gaps between commits.
 func (v *verifier) checkManifests(x *exportCheck) {
 	next := 1
-	for _, m := range x.links {
-		rows, bytes := m.Rows, m.Bytes
-		artifacts := slices.Clone(m.Artifacts)
-		for _, t := range m.Tables {
-			if t.To != "." {
-				artifacts = append(artifacts, t.Artifacts...)
-			}
-		}
-		for _, a := range artifacts {
-			rows, bytes = rows-a.Rows, bytes-a.Bytes
-		}
-		if rows != 0 || bytes != 0 {
+	for _, m := range x.manifests {
+		if !totalsMatch(m) {
 			v.fail(foundAltered, x, runstate.ManifestName(m.Run), "its totals are not the sum of its files")
 		}
 		for _, lost := range m.Lost {
@@ -412,36 +474,73 @@ func (v *verifier) checkManifests(x *exportCheck) {
 		if m.Rejects || x.site.Root(m.Run) != nil { // rejects may have been enabled in the middle of a chain
 			continue
 		}
-		mark := v.Marks[m.Run]
+
+		commit := v.Marks[m.Run]
 		switch {
 		case m.Export != "" && m.Checkpoint < next:
 			v.fail(foundDuplicated, x, runstate.ManifestName(m.Run), "checkpoint %d was committed twice", m.Checkpoint)
 		case m.Checkpoint > next:
 			v.fail(foundGap, x, "", "checkpoint %d has no manifest; the next is number %d", next, m.Checkpoint)
-		case mark == nil && m.Key != "" && (!history.OfTables(m) || x.site.SetOf(m.Run) != nil):
+		case commit == nil && m.Key != "" && expectsCommitRecord(x.site, m):
 			v.note("some keys have no commit record in %s; it is at another destination of the job, or was deleted", x.To)
-		case mark != nil && v.FollowsPruned(mark.Begun):
-		case mark != nil && (mark.Begun.Continues() || m.Position != "") && mark.Begun.Follows > v.Since && v.Marks[mark.Begun.Follows] == nil:
-			v.fail(foundGap, x, "", "the commit record of the preceding run %s is missing", mark.Begun.Follows)
+		case commit != nil && v.lacksPredecessor(m, commit.Begun):
+			v.fail(foundGap, x, "", "the commit record of the preceding run %s is missing", commit.Begun.Follows)
 		}
 		next = m.Checkpoint + 1
 	}
-	if m := x.last(); m.Export != "" && !m.Final && !m.Rejects && !x.site.Continued(m.Run) {
+
+	m := x.last()
+	endsEarly := m.Export != "" && !m.Final
+	if endsEarly && !m.Rejects && !x.site.Continued(m.Run) {
 		v.fail(foundGap, x, "", "nothing follows checkpoint %d, which is not the last; the export is running, interrupted or abandoned", m.Checkpoint)
 	}
 }
 
-// checkRecords verifies an export to a table or topic.
-func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
-	if x.site.Data == nil {
-		return nil // its manifests were reported missing
+// totalsMatch reports whether a manifest's numbers of rows and bytes are the sums of its files.
+func totalsMatch(m *publish.Manifest) bool {
+	// The totals of many tables include the files in other directories, which m.Artifacts omits.
+	artifacts := slices.Clone(m.Artifacts)
+	for _, t := range m.Tables {
+		if t.To != "." {
+			artifacts = append(artifacts, t.Artifacts...)
+		}
 	}
+
+	var rows, bytes int64
+	for _, a := range artifacts {
+		rows += a.Rows
+		bytes += a.Bytes
+	}
+	return rows == m.Rows && bytes == m.Bytes
+}
+
+// expectsCommitRecord reports whether a site can hold the commit record of a manifest's run. For a
+// run of many tables, only the root can.
+func expectsCommitRecord(s *history.Site, m *publish.Manifest) bool {
+	return !history.OfTables(m) || s.SetOf(m.Run) != nil
+}
+
+// lacksPredecessor reports whether a run continues an earlier one, as a later checkpoint or an
+// incremental run does, and that run's commit record is missing without a reason.
+func (v *verifier) lacksPredecessor(m *publish.Manifest, b *runstate.Begun) bool {
+	if v.FollowsPruned(b) {
+		return false
+	}
+
+	continues := b.Continues() || m.Position != ""
+	predecessorInScope := b.Follows > v.Since
+	return continues && predecessorInScope && v.Marks[b.Follows] == nil
+}
+
+// checkReceipts checks that a table or topic has exactly one receipt for each artifact of an export,
+// and no others.
+func (v *verifier) checkReceipts(ctx context.Context, x *exportCheck) error {
 	lister := x.site.Data.Lister
 	if lister == nil {
 		return fmt.Errorf("the receipts %w", stage.ErrUnverifiable)
 	}
 	v.Activity.Begin("checking the receipts in "+x.site.At.To, 0)
-	for _, m := range x.links {
+	for _, m := range x.manifests {
 		names, err := lister.Visible(ctx, m.Run, stage.AllFolders)
 		if err != nil {
 			return err
@@ -463,6 +562,17 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 		}
 	}
 	x.Checked = append(x.Checked, "receipts")
+	return nil
+}
+
+// checkRecords verifies an export to a table or topic.
+func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
+	if x.site.Data == nil {
+		return nil // its manifests were reported missing
+	}
+	if err := v.checkReceipts(ctx, x); err != nil {
+		return err
+	}
 	locator := x.site.Data.FileLocator
 	if x.overlapped && !hasFiles(ctx, locator, x) {
 		v.note("a later replace may have removed rows of some exports from %s, so only their commits were checked", x.To)
@@ -472,9 +582,9 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 		return v.checkFiles(ctx, x, v.locateIn(locator))
 	}
 	var err error
-	if x.bySource && locator != nil && x.site.Data.TableComparer != nil {
+	if x.compareSource && locator != nil && x.site.Data.TableComparer != nil {
 		err = v.compareChangelog(ctx, x)
-	} else if x.bySource {
+	} else if x.compareSource {
 		err = v.compareRecords(ctx, x)
 	}
 	if !slices.Contains(x.Checked, checkedRows) {
@@ -488,15 +598,26 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 // lost files. If a sink was merely added to the job later, the record still exists.
 func (v *verifier) checkOtherSinks(x *exportCheck) {
 	m := x.last()
-	if v.Plan == nil || m.Key == "" || m.Rejects || v.Commits[m.Run] != nil || x.site.Root(m.Run) != nil {
+	if v.Plan == nil || m.Key == "" || m.Rejects {
 		return
 	}
-	expected, present := map[string]bool{}, 0
+
+	// A run that has a commit record or a root is checked against that instead.
+	if v.Commits[m.Run] != nil || x.site.Root(m.Run) != nil {
+		return
+	}
+
+	expected := map[string]bool{}
 	for _, s := range v.Plan.RowSinks() {
 		expected[s.Place().To] = true
 	}
+
+	present := 0
 	for _, s := range v.Sites {
-		if !s.Rejects && s.Root(m.Run) == nil && (s.Manifests[m.Run] != nil || s.Err != nil) { // errors have their own finding
+		if s.Rejects || s.Root(m.Run) != nil {
+			continue
+		}
+		if s.Manifests[m.Run] != nil || s.Err != nil { // an unreadable site has its own finding
 			present++
 		}
 	}

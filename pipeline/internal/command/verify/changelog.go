@@ -16,8 +16,9 @@ func (v *verifier) upserted(x *exportCheck) bool {
 	return i >= 0 && p.Sinks[i].Upserts()
 }
 
-// compareChangelog checks the last change of each key in an export's source, at a features.TableComparer.
-// The table's other keys belong to other exports.
+// compareChangelog checks that a table reflects the last change of each key in an export's source.
+// It ignores the table's other keys, which belong to other exports. The sink must be a
+// features.TableComparer.
 func (v *verifier) compareChangelog(ctx context.Context, x *exportCheck) error {
 	var sink *features.Sink
 	var comparison features.Comparison
@@ -33,12 +34,14 @@ func (v *verifier) compareChangelog(ctx context.Context, x *exportCheck) error {
 		if err != nil {
 			return nil, err
 		}
+
 		at := x.site.At
 		at.Shape = r.Plan.Sinks[0].Shape
 		sink, err = v.Sinks.Open(ctx, at, false)
 		if err != nil {
 			return nil, err
 		}
+
 		v.Activity.Begin("reading the rows of "+x.To, 0)
 		comparison, err = sink.TableComparer.CompareTable(ctx, columns, nil)
 		return &features.Sink{Stager: comparison, Screener: sink.Screener}, err
@@ -49,6 +52,7 @@ func (v *verifier) compareChangelog(ctx context.Context, x *exportCheck) error {
 		if err != nil {
 			return err
 		}
+
 		diff := stage.RowDiff{Missing: found.Missing.Rows, Altered: found.Altered.Rows, Extra: found.Undeleted.Rows, Mutable: true}
 		example := func(s features.KeySample, problem string) {
 			if len(s.Keys) > 0 {
@@ -58,6 +62,7 @@ func (v *verifier) compareChangelog(ctx context.Context, x *exportCheck) error {
 		example(found.Missing, "is missing")
 		example(found.Altered, "has other values")
 		example(found.Undeleted, "should have been deleted")
+
 		v.judgeRows(x, diff)
 		return nil
 	}

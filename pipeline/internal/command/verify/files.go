@@ -56,18 +56,20 @@ type listing struct {
 	sizes map[string]int64
 }
 
-// list returns the files of a site, all of them only if whole is set.
+// list returns a site's listing. Unless whole is set, it is empty, and locate asks for each file.
 func (v *verifier) list(ctx context.Context, s *history.Site, whole bool) (*listing, error) {
 	store, err := v.Sinks.Files(ctx, s.At)
 	l := &listing{store: store, dir: strings.TrimSuffix(s.At.To, "/") + "/", sizes: map[string]int64{}}
 	if err != nil || !whole || s.Data == nil {
 		return l, err
 	}
+
 	tree := s.Data.Tree
 	if tree == nil {
 		v.note("%s cannot be searched for unlisted files", s.At.To)
 		return l, nil
 	}
+
 	v.Activity.Begin("listing "+s.At.To, 0)
 	return l, tree.Walk(ctx, "", func(e stage.Entry) {
 		if !e.Dir {
@@ -76,6 +78,7 @@ func (v *verifier) list(ctx context.Context, s *history.Site, whole bool) (*list
 	})
 }
 
+// locate is the locateFunc of a directory.
 func (l *listing) locate(ctx context.Context, name string) ([]storedFile, error) {
 	if !fs.ValidPath(name) {
 		return nil, errors.New("the manifest names a file outside the destination")
@@ -86,6 +89,8 @@ func (l *listing) locate(ctx context.Context, name string) ([]storedFile, error)
 	return statAll(ctx, l.store, l.dir+name)
 }
 
+// locateIn returns the locateFunc of a table that consists of files. It records their paths, so that
+// checkSnapshot does not check them again.
 func (v *verifier) locateIn(locator stage.FileLocator) locateFunc {
 	return func(ctx context.Context, name string) ([]storedFile, error) {
 		store, paths, err := locator.Locate(ctx, name)
@@ -117,8 +122,9 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 		publish.ManifestArtifact
 		export runstate.Token
 	}
+
 	unlisted := maps.Clone(l.sizes)
-	bySize := map[int64][]original{}
+	bySize := map[int64][]original{} // the listed files, of which an unlisted one may be a copy
 	for _, m := range s.Manifests {
 		for _, a := range m.Artifacts {
 			delete(unlisted, a.Final())
@@ -134,12 +140,14 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 			manifestDirs[path.Dir(name)] = true
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(unlisted)) {
 		size := unlisted[name]
 		mayBeSuccessMarker := size == 0
 		if mayBeSuccessMarker || v.isHiddenOrNested(l, name, manifestDirs) {
 			continue
 		}
+
 		if candidates := bySize[size]; len(candidates) > 0 {
 			content, _ := storedFile{l.store, l.dir + name, size}.read(ctx, readback.File{}) // if unreadable, it is merely unlisted
 			if i := slices.IndexFunc(candidates, func(o original) bool { return o.Digest == content.Digest }); i >= 0 {
@@ -147,6 +155,7 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 				continue
 			}
 		}
+
 		a, _ := runstate.ParseName(path.Base(name)) // other names have no run
 		if v.matchesKey(s, a.Run) {
 			v.report(foundUnlisted, s, a.Run, name, "no manifest lists this file of %s", outcome.Count(size, "byte", "bytes"))
@@ -187,7 +196,8 @@ type artifactContent struct {
 	err   error
 }
 
-// checkFiles verifies an export's files, as deeply as was asked.
+// checkFiles verifies the sizes of an export's files. With Deep, it also verifies their digests and
+// row counts, and with Source their rows.
 func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locateFunc) error {
 	var fileFormat format.Format // nil if the rows are not decoded
 	x.Checked = append(x.Checked, "sizes")
@@ -198,6 +208,7 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 	} else {
 		v.note(notRead)
 	}
+
 	decrypter, lacksKey, err := v.decrypterOf(x)
 	if err != nil {
 		return err
@@ -217,6 +228,7 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 	} else if x.compareSource && !x.last().Rejects {
 		rows = multiset.New()
 	}
+
 	contents := make([]artifactContent, len(x.artifacts))
 	var group errgroup.Group
 	group.SetLimit(max(v.Workers, 1))
@@ -242,18 +254,20 @@ func (v *verifier) checkFiles(ctx context.Context, x *exportCheck, locate locate
 			expected.Types = c.Columns
 		}
 	}
+
 	if rows == nil || !readable {
 		return nil
 	}
 	return v.compareFiles(ctx, x, expected, rows)
 }
 
-// decrypterOf returns what reads the rows of an export's files, if they are encrypted and are to be read.
-// The key is always the job file's.
+// decrypterOf returns the decrypter of an export's files, or nil if they are not encrypted or will not
+// be read. The private key always comes from the job file, and lacksKey is set if that has none.
 func (v *verifier) decrypterOf(x *exportCheck) (d *pgp.Decrypter, lacksKey bool, err error) {
 	if !v.Deep || len(x.artifacts) == 0 || !strings.HasSuffix(x.artifacts[0].Name, pgp.Extension) {
 		return nil, false, nil
 	}
+
 	settings := cmp.Or(x.site.Root(x.Run), x.site).PGP
 	if v.Plan == nil || settings == nil || len(settings.DecryptWith) == 0 {
 		return nil, true, nil
@@ -262,6 +276,7 @@ func (v *verifier) decrypterOf(x *exportCheck) (d *pgp.Decrypter, lacksKey bool,
 	return d, false, err
 }
 
+// readArtifact adds the sizes of an artifact's files to c and, with Deep, their contents.
 func (v *verifier) readArtifact(ctx context.Context, locate locateFunc, name string, how readback.File, c *artifactContent) error {
 	files, err := locate(ctx, name)
 	for _, f := range files {
@@ -277,7 +292,9 @@ func (v *verifier) readArtifact(ctx context.Context, locate locateFunc, name str
 			c.Invalid = cmp.Or(c.Invalid, r.Invalid)
 		}
 	}
-	if len(files) != 1 { // see stage.FileLocator
+
+	// An artifact that is not exactly one file has the digest of its files' concatenated digests.
+	if len(files) != 1 {
 		c.Digest = runstate.DigestOf([]byte(c.Digest))
 	}
 	return err
@@ -297,7 +314,7 @@ func (v *verifier) judge(x *exportCheck, a publish.ManifestArtifact, c artifactC
 		v.fail(foundUnverifiable, x, a.Final(), "%v", c.err)
 	case c.bytes != a.Bytes:
 		v.fail(foundAltered, x, a.Final(), "it has %s, expected %d", outcome.Count(c.bytes, "byte", "bytes"), a.Bytes)
-	case !v.Deep:
+	case !v.Deep: // the remaining cases need the file's contents
 	case c.Digest != a.Digest:
 		v.fail(foundAltered, x, a.Final(), "its digest is %s, expected %s", c.Digest, a.Digest)
 	case pgp.IsForOthers(c.Invalid) && !x.compareSource:
@@ -330,6 +347,7 @@ func (v *verifier) formatOf(x *exportCheck) format.Format {
 			return nil
 		}
 	}
+
 	f, _ := v.Catalog.Format(name, options) // the caller notes an unknown format
 	return f
 }
@@ -357,6 +375,8 @@ func rowsInto(rows *multiset.Diff, side multiset.Side, name string) func([]byte)
 	if rows == nil {
 		return nil
 	}
+
+	// The directory is part of each record, so that a row in the wrong partition is a difference.
 	record := []byte(path.Dir(name) + "\x00")
 	partition := len(record)
 	return func(row []byte) {

@@ -19,6 +19,7 @@ const (
 // has of it.
 type losses map[runstate.Token]history.State
 
+// of returns the first loss among an export's commits, or history.Present if there is none.
 func (l losses) of(x *exportCheck) (loss history.State) {
 	for _, m := range x.manifests {
 		loss = cmp.Or(loss, l[m.Run])
@@ -26,8 +27,9 @@ func (l losses) of(x *exportCheck) (loss history.State) {
 	return loss
 }
 
-// findLosses asks a table which runs it has lost, and removes the manifests of the exports whose
-// loss has been repaired.
+// findLosses asks a table which runs it has lost. It removes from s.Manifests the exports whose loss
+// is settled: they were deleted on purpose, the job's position was moved, or a later run has loaded
+// the whole table.
 func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, error) {
 	found := losses{}
 	settled := map[runstate.Token]bool{} // by export
@@ -36,6 +38,7 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 		if !v.Selects(s, m) {
 			continue
 		}
+
 		loss, deleted, err := s.Loss(ctx, run)
 		if err != nil {
 			return nil, err
@@ -47,6 +50,7 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 				return nil, err
 			}
 		}
+
 		switch export := cmp.Or(m.Export, run); {
 		case deleted:
 			settled[export] = true
@@ -61,6 +65,7 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 		}
 		found[run] = loss
 	}
+
 	for run, m := range s.Manifests {
 		if settled[cmp.Or(m.Export, run)] {
 			delete(s.Manifests, run)
@@ -69,6 +74,8 @@ func (v *verifier) findLosses(ctx context.Context, s *history.Site) (losses, err
 	return found, nil
 }
 
+// noteMoved notes a loss that is not a finding, because an operator has settled it by moving the
+// job's position.
 func (v *verifier) noteMoved(s *history.Site, export runstate.Token, loss string) {
 	v.note("%s %s after run %s, but the position has been moved since", s.At.To, loss, export)
 }
@@ -83,7 +90,9 @@ func (v *verifier) checkPopulated(ctx context.Context, s *history.Site, exports 
 	if !slices.ContainsFunc(exports, shouldHaveRows) {
 		return
 	}
-	if populated, err := s.Data.Populated.HasRows(ctx); err == nil && !populated { // otherwise the note on receipts applies
+
+	// An error can be ignored, because checkRecords notes that receipts do not prove the contents.
+	if populated, err := s.Data.Populated.HasRows(ctx); err == nil && !populated {
 		v.note("%s is empty, although rows were committed to it; they have been deleted since", s.At.To)
 	}
 }

@@ -19,12 +19,16 @@ func (v *verifier) followMove(ctx context.Context, x *exportCheck, r *replay) bo
 	if v.Plan == nil || inventory == nil || !v.Plan.Source.Traits().Files {
 		return false
 	}
+
+	// The first release listed the source files only in the commit record.
 	read := slices.Clone(m.Sources)
 	if m.Sources == nil && m.Position == "" {
-		for _, split := range r.Splits { // the first release listed them only in the commit record
+		for _, split := range r.Splits {
 			read = append(read, split.Part)
 		}
 	}
+
+	// List the job file's source, with the variables that the export had.
 	now := v.Plan.Of(x.Run)
 	fill := func(text string) string {
 		return plan.Expand(text, func(name string) string {
@@ -42,12 +46,14 @@ func (v *verifier) followMove(ctx context.Context, x *exportCheck, r *replay) bo
 	}
 	id := strings.Join(now.Source.Paths(), "\x00")
 	if _, listed := v.listed[id]; !listed {
-		v.listed[id], _ = inventory.List(ctx, now) // the old location is then reported
+		v.listed[id], _ = inventory.List(ctx, now) // after an error, the caller reports the old location
 	}
+
 	moved, dir := rebase(slices.Compact(read), v.listed[id])
 	if moved == nil || !strings.HasPrefix(now.Source.Path, dir) {
 		return false
 	}
+
 	s := &r.Plan.Source
 	s.Only = moved
 	s.Path = now.Source.Path
@@ -58,9 +64,11 @@ func (v *verifier) followMove(ctx context.Context, x *exportCheck, r *replay) bo
 	return true
 }
 
-// rebase finds files among the current ones, below a new directory that ends in a slash. That is
-// what remains of the current file that shares the longest end with the first. It returns nil unless
-// all are there.
+// rebase finds files among the current ones after their directory has moved. It returns their new
+// paths and the new directory, which ends in a slash, or nil unless all of them are there.
+//
+// The move is inferred from the current file that shares the most trailing path segments with
+// files[0]. For example, /in/2026/a.csv and /archive/2026/a.csv mean that /in is now /archive.
 func rebase(files []string, current []source.File) (moved []string, dir string) {
 	if len(files) == 0 {
 		return nil, ""
@@ -78,6 +86,7 @@ func rebase(files []string, current []source.File) (moved []string, dir string) 
 			from, dir = was, is
 		}
 	}
+
 	for _, name := range files {
 		rest, below := strings.CutPrefix(name, from+"/")
 		moved = append(moved, dir+"/"+rest)

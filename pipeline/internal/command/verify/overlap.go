@@ -36,21 +36,22 @@ type exportedFile struct {
 	content string // the file's fingerprint, which tells its versions apart
 }
 
-// checkOverlap finds the source files that are in both a keyed and an incremental export of one
-// job. Two keys may share a file, because each is an export of its own.
+// checkOverlap reports the source files that are in both a keyed and an incremental export of one job.
 func (v *verifier) checkOverlap(s *history.Site) {
 	keyed, incremental := keyedAndIncremental(s)
 	if len(keyed) == 0 || len(incremental) == 0 {
 		return
 	}
+
 	exportedBy := map[exportedFile]*publish.Manifest{}
 	for _, m := range incremental {
 		for _, f := range v.appendedFiles(s, m) {
 			exportedBy[f] = m
 		}
 	}
+
 	for _, m := range keyed {
-		shared := map[runstate.Token][]string{}
+		shared := map[runstate.Token][]string{} // source paths, by incremental export
 		for _, f := range v.appendedFiles(s, m) {
 			other := exportedBy[f]
 			if other == nil {
@@ -63,6 +64,7 @@ func (v *verifier) checkOverlap(s *history.Site) {
 				shared[id] = append(shared[id], f.path)
 			}
 		}
+
 		for _, other := range slices.Sorted(maps.Keys(shared)) {
 			v.report(foundDuplicated, s, exportID(m), "", "key %q and the incremental run %s both exported %s", m.Key, other, outcome.Abbreviate(shared[other]))
 		}
@@ -83,8 +85,8 @@ func keyedAndIncremental(s *history.Site) (keyed, incremental []*publish.Manifes
 	return keyed, incremental
 }
 
-// appendedFiles returns the source files whose rows an export has added to a site. Only its commit
-// record tells their versions apart.
+// appendedFiles returns the source files whose rows a run has added to a site. It returns nil if
+// the run cannot have duplicated any rows, or if its files are unknown.
 func (v *verifier) appendedFiles(s *history.Site, m *publish.Manifest) (files []exportedFile) {
 	// A manifest has only the paths of the source files. Their versions are in the run's journal
 	// or commit record, in a form that only the source's inventory can decode.
@@ -122,7 +124,7 @@ func (v *verifier) appendedFiles(s *history.Site, m *publish.Manifest) (files []
 
 	job := v.jobIdentity(export)
 	for _, f := range inventory.Files(state.Begun.Source) {
-		if f.Bytes > 0 {
+		if f.Bytes > 0 { // an empty file has no rows to duplicate
 			files = append(files, exportedFile{job, f.Path, f.Content})
 		}
 	}

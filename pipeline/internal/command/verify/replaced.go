@@ -20,17 +20,20 @@ type replacement struct {
 	scope scope.Scope
 }
 
+// scopeOf returns the rows that a run has replaced, which are the whole table without replace_where.
 func scopeOf(m *publish.Manifest) scope.Scope {
-	parsed, _ := scope.Parse(m.ReplaceWhere) // an edited one counts as the whole table
+	parsed, _ := scope.Parse(m.ReplaceWhere) // an invalid condition counts as the whole table
 	return parsed
 }
 
 // replacements returns the replaces that a table has committed and not lost, under any job or key.
-// Call it before findLosses, since one that was overwritten has still removed rows.
+// Call it before findLosses, which drops the manifest of an overwritten replace although that has
+// still removed rows.
 func (v *verifier) replacements(ctx context.Context, s *history.Site) (all []replacement, _ error) {
 	if s.Records == nil || s.Data == nil {
 		return nil, nil
 	}
+
 	for _, run := range slices.Sorted(maps.Keys(s.Manifests)) {
 		m := s.Manifests[run]
 		if len(m.Artifacts) == 0 {
@@ -52,6 +55,7 @@ func (v *verifier) replacements(ctx context.Context, s *history.Site) (all []rep
 	return all, nil
 }
 
+// replacesAll reports whether a run's plan replaces the whole table at a site.
 func (v *verifier) replacesAll(s *history.Site, run runstate.Token) bool {
 	state, i := s.Commit(run)
 	if state == nil {
@@ -68,8 +72,8 @@ func (v *verifier) skipReplaced(x *exportCheck, all []replacement) bool {
 	own := scopeOf(m)
 	for _, r := range all {
 		switch {
-		case r.run <= x.Run || !r.scope.Overlaps(own):
-		case r.run > m.Run && r.scope.Covers(own):
+		case r.run <= x.Run || !r.scope.Overlaps(own): // it is not later, or concerns other rows
+		case r.run > m.Run && r.scope.Covers(own): // it follows the export's last commit
 			v.Replaced = append(v.Replaced, ReplacedExport{Run: x.Run, Key: x.Key, To: x.site.At.To, By: r.run})
 			v.note("exports whose rows a later replace has removed from %s were skipped", x.To)
 			return true

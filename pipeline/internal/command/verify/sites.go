@@ -9,8 +9,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 )
 
-// verifySites verifies every site. The many tables of a SQL database come last, and take turns so
-// that they can combine their requests.
+// verifySites verifies every site. The SQL tables of an export of many tables come last, and are
+// interleaved so that their requests can be batched.
 func (v *verifier) verifySites(ctx context.Context) {
 	verify := func(ctx context.Context, s *history.Site) {
 		if s.Err == nil {

@@ -20,12 +20,13 @@ import (
 
 const checkedSnapshot = "snapshot"
 
-// needsSnapshot reports whether a site's current snapshot should be checked. A request for one key or for
-// recent runs is spared that if it has found their own files.
+// needsSnapshot reports whether a site's current snapshot should be checked. When only one key or
+// the recent runs are verified, it is checked only if the files of some export could not be.
 func (v *verifier) needsSnapshot(exports []*exportCheck) bool {
 	if len(exports) == 0 || exports[0].site.Data == nil || exports[0].site.Data.FileTable == nil {
 		return false
 	}
+
 	whole := v.Key == "" && v.Since == ""
 	return whole || slices.ContainsFunc(exports, func(x *exportCheck) bool { return !slices.Contains(x.Checked, "sizes") })
 }
@@ -48,11 +49,13 @@ func (v *verifier) checkSnapshot(ctx context.Context, x *exportCheck) error {
 	if err != nil {
 		return fmt.Errorf("check the current snapshot: %w", err)
 	}
+
 	if v.Deep {
 		v.Activity.Begin("reading the files of "+x.site.At.To, bytes)
 	} else {
 		v.note(notRead)
 	}
+
 	findings := make([]Finding, len(files))
 	var group errgroup.Group
 	group.SetLimit(max(v.Workers, 1))
@@ -63,6 +66,7 @@ func (v *verifier) checkSnapshot(ctx context.Context, x *exportCheck) error {
 		})
 	}
 	_ = group.Wait() // errors are findings
+
 	for i, found := range findings {
 		if found.Kind == foundUnverifiable {
 			v.fail(found.Kind, x, files[i].Location, "%s", found.Detail)
@@ -70,6 +74,7 @@ func (v *verifier) checkSnapshot(ctx context.Context, x *exportCheck) error {
 			v.fail(found.Kind, x, files[i].Location, "the current snapshot needs this file, which %s; %s", found.Detail, v.repairAdvice(x, files[i]))
 		}
 	}
+
 	if !slices.Contains(x.Checked, "sizes") {
 		x.Checked = append(x.Checked, checkedSnapshot)
 	}
@@ -81,6 +86,7 @@ func (v *verifier) judgeTableFile(ctx context.Context, f features.TableFile) (ki
 	if damage := f.Damage(); damage != "" {
 		return damageKind(f), damage
 	}
+
 	how := readback.File{Progress: v.Activity.Advance}
 	if f.Rows > 0 {
 		how.Format, _ = v.Catalog.Format("parquet", nil) // every build with such tables has it
@@ -132,7 +138,7 @@ func (v *tableVerifier) snapshotDamage(ctx context.Context, t *position.Expected
 		if !s.Upserts() || damaged != nil {
 			continue
 		}
-		_ = v.Sinks.Visit(ctx, s.Place(), func(sink *features.Sink) error { // the comparison's error stands
+		_ = v.Sinks.Visit(ctx, s.Place(), func(sink *features.Sink) error { // on failure, the caller reports the comparison's error
 			if sink.FileTable != nil {
 				damaged = features.FirstDamage(ctx, sink.FileTable)
 			}

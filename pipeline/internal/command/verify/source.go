@@ -32,7 +32,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// replayBytes is the source size of the temporary files of a comparison.
+// replayBytes is how many bytes of the source go into each temporary file of a comparison.
 const replayBytes = 64 << 20
 
 // checkedRows, in VerifiedExport.Checked, means that every row was compared with the source.
@@ -47,6 +47,7 @@ func (v *verifier) planFor(x *exportCheck) (plan.Plan, int) {
 			return p, i
 		}
 	}
+
 	if history.OfTables(m) { // only the format matters, since the source cannot be read again
 		sink, ok := cmp.Or(x.site.Root(m.Run), x.site).TableSink()
 		if !ok || !x.hasExtension(sink.Ext) {
@@ -59,8 +60,10 @@ func (v *verifier) planFor(x *exportCheck) (plan.Plan, int) {
 		return plan.Plan{}, -1
 	}
 	p := v.Plan.Of(x.Run)
+
+	// Without a select, the manifest's columns are the source's. With one, they are inferred again.
 	if p.Infer && p.Select == "" {
-		p.Columns = m.Columns // otherwise they are not the source's, which are inferred again
+		p.Columns = m.Columns
 		p.Resolved.Deferred = m.DeferredColumns
 		for _, c := range m.Columns {
 			if p.AddColumns && p.Source.Format != "" {
@@ -68,6 +71,7 @@ func (v *verifier) planFor(x *exportCheck) (plan.Plan, int) {
 			}
 		}
 	}
+
 	p.Sinks = append([]plan.Sink{x.site.Sink}, p.Sinks...)
 	return p, 0
 }
@@ -80,7 +84,7 @@ func (x *exportCheck) hasExtension(ext string) bool {
 // replay is an export's source, opened to be staged again at one sink.
 type replay struct {
 	task.Config
-	head []byte
+	head []byte // the header that passthrough writes to each file
 }
 
 // replayPlan returns the plan that reads an export's source again. Its first sink is the export's
@@ -97,6 +101,7 @@ func (v *verifier) replayPlan(x *exportCheck) (plan.Plan, error) {
 		p.Source.Reach = v.Plan.Source.Reach
 		p.Source.PGP = cmp.Or(v.Plan.Source.PGP, p.Source.PGP)
 	}
+
 	// An address that only the destination supplies is never opened with our credentials.
 	_, journaled := v.Journaled[m.Run]
 	server := location.Server(p.Source.Path)
@@ -105,13 +110,15 @@ func (v *verifier) replayPlan(x *exportCheck) (plan.Plan, error) {
 	if i < 0 || !trusted {
 		return plan.Plan{}, errors.New("its settings are unknown; pass the job file")
 	}
+
 	sink := p.Sinks[i]
 	sink.File = false
 	sink.MaxFileBytes = 0
-	sink.Ext = strings.TrimSuffix(sink.Ext, pgp.Extension) // the expected files are plain
+	sink.Ext = strings.TrimSuffix(sink.Ext, pgp.Extension) // the expected files are not encrypted
 	p.OtherSinks = p.RowSinks()
 	rejects := slices.DeleteFunc(p.Sinks, func(s plan.Sink) bool { return !s.Rejects })
 	p.Sinks = append([]plan.Sink{sink}, rejects...)
+
 	p.CommitCheckpoints = false
 	p.Checkpoint = plan.Checkpoint{Bytes: replayBytes}
 	p.MaxRejects = math.MaxInt64
@@ -125,6 +132,7 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 	if err != nil {
 		return nil, err
 	}
+
 	r := &replay{Config: task.Config{Plan: p, Verifying: true, Attempt: 1, Workers: v.Workers, Now: v.Retry.Now, Warn: func([]string) {},
 		Progress: func(_ int, bytes, _ int64) { v.Activity.Advance(bytes) }}}
 	r.Run, err = runstate.NewToken(v.Retry.Now(), v.Random)
@@ -163,10 +171,11 @@ func (v *verifier) findSource(ctx context.Context, x *exportCheck, r *replay, ch
 	// The manifests of the first release list no files, so a nil list matches the glob again. An
 	// incremental run without a list has read no files.
 	m := x.last()
-	r.Plan.Source.Only = m.Sources // the first release did not list them, so the glob is matched again
+	r.Plan.Source.Only = m.Sources
 	if m.Position != "" && m.Sources == nil {
 		r.Plan.Source.Only = []string{}
 	}
+
 	r.Source, _, err = v.Catalog.Sources().Find(ctx, r.Plan)
 	mayHaveMoved := changed != nil || errors.Is(err, fs.ErrNotExist)
 	if mayHaveMoved && v.followMove(ctx, x, r) {
@@ -190,13 +199,15 @@ func (v *verifier) findSource(ctx context.Context, x *exportCheck, r *replay, ch
 	return err
 }
 
-// restage passes an export's source through the data path again and compares the row counts. open
-// returns the sink, which may write to dir. That exists until compare returns.
+// restage passes an export's source through the data path again, compares the row counts, and then
+// calls compare. open returns the sink that receives the rows. It may write to the temporary directory
+// dir, which exists until compare returns.
 func (v *verifier) restage(ctx context.Context, x *exportCheck, open func(r *replay, dir string) (*features.Sink, error), compare func(*replay, []runstate.Handle) error) error {
 	r, err := v.openReplay(ctx, x)
 	if err != nil {
 		return fmt.Errorf("cannot compare with the source: %w", err)
 	}
+
 	dir, err := os.MkdirTemp("", "clinkctl-verify-")
 	if err != nil {
 		return err
@@ -208,6 +219,7 @@ func (v *verifier) restage(ctx context.Context, x *exportCheck, open func(r *rep
 	}
 	n := len(r.Plan.Sinks)
 	r.Sinks = []*features.Sink{run.WithoutAbort(to), run.Discarding()}[:n] // rejects are dropped
+
 	var handles []runstate.Handle
 	var rows, rejected int64
 	r.Emit = func(u runstate.Unit) error {
@@ -233,6 +245,7 @@ func (v *verifier) restage(ctx context.Context, x *exportCheck, open func(r *rep
 		x.Checked = append(x.Checked, "source row count")
 		return nil
 	}
+
 	if rows != x.Rows || rejected != wasRejected {
 		v.fail(foundMismatch, x, "", "the source yields %s and %d rejected, but the manifest has %d and %d", outcome.Count(rows, "row", "rows"), rejected, x.Rows, wasRejected)
 	}
@@ -250,6 +263,7 @@ func readAll(ctx context.Context, cfg task.Config, activity *history.Activity, s
 			ranges = append(ranges, runstate.Range{Split: i, From: s.From, To: s.To, End: true})
 		}
 	}
+
 	activity.Begin(step, (&streams.Stream{Source: cfg.Source}).Size(ranges))
 	return task.Run(ctx, cfg, []task.Assignment{{Checkpoint: 1, Ranges: ranges}})
 }
@@ -294,11 +308,13 @@ func (e expectedFiles) Create(_ context.Context, a runstate.Artifact) (stage.Byt
 	return expectedFile{f, e.how}, err
 }
 
+// expectedFile is a temporary file of expectedFiles.
 type expectedFile struct {
 	*os.File
 	how readback.File
 }
 
+// Prepare reads the file back, which adds its rows to the comparison, and deletes it.
 func (f expectedFile) Prepare(ctx context.Context, _ int64, _ string) (h runstate.Handle, err error) {
 	if h.Bytes, err = f.Seek(0, io.SeekCurrent); err != nil {
 		return h, err
@@ -332,6 +348,7 @@ func (v *verifier) compareRecords(ctx context.Context, x *exportCheck) error {
 			return nil, err
 		}
 		sink = opened
+
 		if sink.RowComparer == nil {
 			return run.Discarding(), nil
 		}
@@ -341,10 +358,11 @@ func (v *verifier) compareRecords(ctx context.Context, x *exportCheck) error {
 	compare := func(r *replay, expected []runstate.Handle) error {
 		comparer := sink.RowComparer
 		schema, err := r.Plan.Schema()
-		if comparer == nil || err != nil || r.Plan.Sinks[0].Records.Replaces { // its rows have no key
+		if comparer == nil || err != nil || r.Plan.Sinks[0].Records.Replaces { // the rows of a replace have no key
 			x.Checked = append(x.Checked, "source row count")
 			return err
 		}
+
 		var published []string
 		for _, a := range x.artifacts {
 			published = append(published, a.Name)
@@ -360,6 +378,7 @@ func (v *verifier) compareRecords(ctx context.Context, x *exportCheck) error {
 	return v.restage(ctx, x, open, compare)
 }
 
+// judgeRows reports the differences between an export's rows and those of its source.
 func (v *verifier) judgeRows(x *exportCheck, diff stage.RowDiff) {
 	var parts []string
 	count := func(n int64, what string) {
@@ -370,10 +389,12 @@ func (v *verifier) judgeRows(x *exportCheck, diff stage.RowDiff) {
 	count(diff.Missing, "missing")
 	count(diff.Altered, "altered")
 	count(diff.Extra, "unexpected")
+
 	if len(parts) > 0 && diff.Mutable && !x.latest {
 		v.note("rows of run %s differ from its source, but later runs may have changed them", x.Run)
 		return
 	}
+
 	x.Checked = append(x.Checked, checkedRows)
 	if len(diff.Examples) > 0 {
 		parts = append(parts, "such as "+strings.Join(diff.Examples, "; "))

@@ -9,7 +9,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// The tables of one run are checked at their own sites, after the root, and reported as one export.
+// A run of many tables has a root site, whose manifest lists all tables, and usually a member site
+// for each table. The members are checked after the root, and reported with it as one export.
 
 // exportAt identifies a line of the result.
 type exportAt struct {
@@ -23,21 +24,22 @@ type fileAt struct {
 	name string
 }
 
-// compareMember is the part of compareCommits for a table's site that lacks a run's manifest. It reports
-// whether the site should have the run, which it leaves to the root to decide.
+// compareMember explains why a member site lacks the manifest of a run, and reports whether it should
+// have the run's files. It should only if the root still has the run.
 func (v *verifier) compareMember(ctx context.Context, s, root *history.Site, want *publish.Manifest) bool {
 	run := want.Run
 	name := runstate.ManifestName(run)
+
 	switch {
 	case root.Manifests[run] == nil || root.Forgetting[run] || s.Deleted(ctx, run):
 		return false
 	case root.Moved(run) || s.Moved(run):
 		v.noteMoved(root, run, "lost a table")
 		return false
-	case s.RecopiedAfter(run), lostAndReloaded(ctx, s, root.Manifests[run], want.Table): // the manifest was dropped with it, or never written
+	case s.RecopiedAfter(run), lostAndReloaded(ctx, s, root.Manifests[run], want.Table): // the manifest was dropped with the table, or never written
 		v.note(skippedReloaded, root.At.To)
 		return false
-	case v.substituted[root.Manifests[run]] || s.Damaged[name] != nil: // that has its own finding
+	case v.substituted[root.Manifests[run]] || s.Damaged[name] != nil: // already reported
 	case !s.Exists() && s.Records == nil && len(s.Stored) == 0:
 		v.reportTable(foundMissing, s, run, want.Table, name, "the export has this table, but its directory was deleted or replaced")
 	default:
@@ -62,6 +64,7 @@ func (v *verifier) checkRoot(ctx context.Context, x *exportCheck) {
 	if !history.OfTables(x.last()) || x.site.Root(x.Run) != nil || x.site.SetOf(x.Run) != nil {
 		return
 	}
+
 	switch root := x.site.Above(); {
 	case root == nil:
 		v.note("%s has only part of an export of many tables; to check all of them, pass the job file or the directory above the tables", x.To)
@@ -102,6 +105,7 @@ func (v *verifier) restrictTables(x *exportCheck, writers map[string]runstate.To
 		unwanted := wanted != "" && a.As != wanted
 		return replaced || unwanted
 	}
+
 	x.artifacts = slices.DeleteFunc(x.artifacts, skipped)
 	x.Rows = 0
 	x.Bytes = 0
@@ -111,7 +115,7 @@ func (v *verifier) restrictTables(x *exportCheck, writers map[string]runstate.To
 	}
 
 	for _, t := range history.TablesOf(x.last()) {
-		if t.To != "." {
+		if t.To != "." { // the table has its own site
 			continue
 		}
 		if slices.ContainsFunc(t.Artifacts, skipped) {
@@ -120,6 +124,7 @@ func (v *verifier) restrictTables(x *exportCheck, writers map[string]runstate.To
 			}
 			continue
 		}
+
 		x.Tables++
 		for _, a := range t.Artifacts {
 			v.tableOfFile[fileAt{x.site, a.Final()}] = t.Table
@@ -128,6 +133,7 @@ func (v *verifier) restrictTables(x *exportCheck, writers map[string]runstate.To
 			v.tableOfFile[fileAt{x.site, a.Final()}] = t.Table
 		}
 	}
+
 	x.Artifacts = len(x.artifacts)
 	return x.Tables > 0 || x.site.SetOf(x.Run) != nil
 }
@@ -140,8 +146,9 @@ func (x *exportCheck) conclude(findings []Finding) {
 			failed[f.Table] = true
 		}
 	}
+
 	x.OK = len(failed) == 0
-	delete(failed, "")
+	delete(failed, "") // findings about no particular table
 	x.FailedTables = min(len(failed), x.Tables)
 }
 
@@ -154,11 +161,14 @@ func (v *verifier) record(x *exportCheck) {
 		v.Exports = append(v.Exports, x.VerifiedExport)
 		return
 	}
+
+	// The line names only the checks that were made for all of its tables that have artifacts.
 	line := &v.Exports[i]
 	if line.Tables == 0 {
 		line.Checked = x.Checked
 	}
 	line.Checked = slices.DeleteFunc(line.Checked, func(kind string) bool { return x.Artifacts > 0 && !slices.Contains(x.Checked, kind) })
+
 	line.Tables += x.Tables
 	line.Artifacts += x.Artifacts
 	line.Rows += x.Rows
@@ -167,8 +177,8 @@ func (v *verifier) record(x *exportCheck) {
 	line.OK = line.OK && x.OK
 }
 
-// hasOwnDirectory reports whether the files in a site's directory should all be listed. The neighbours
-// of single files need not be, nor those of the tables under a root.
+// hasOwnDirectory reports whether a manifest should list every file in a site's directory. A single
+// file may have unrelated files beside it, and so may the tables under a root.
 func hasOwnDirectory(s *history.Site, exports []*exportCheck) bool {
 	if s.File {
 		return false

@@ -39,7 +39,7 @@ type ComparedTable struct {
 	Kept     int64              `json:"kept"`      // rows that the source lacks, and that the job does not delete
 }
 
-// tableVerifier is the state of one attempt of CompareTables.
+// tableVerifier is the state of CompareTables, which starts with a new one whenever it retries.
 type tableVerifier struct {
 	*export.Exporter
 	Verification
@@ -55,7 +55,9 @@ func CompareTables(ctx context.Context, exporter *export.Exporter, spec plan.Pla
 			Because(cause.WrongJobKind)
 	}
 	env := *exporter.Env
-	exporter.Log = slog.New(slog.DiscardHandler) // its warnings are about what a run does
+	exporter.Log = slog.New(slog.DiscardHandler) // the exporter's warnings describe a run, and this is not one
+
+	// A run of the job may be in progress, so retry for as long as the job is configured to wait.
 	for start := exporter.Retry.Now(); ; {
 		found, err := process.Guarded(ctx, &env, spec, func(ctx context.Context) (Verification, error) {
 			v := &tableVerifier{Exporter: exporter, Verification: newVerification(), activity: activity}
@@ -70,7 +72,8 @@ func CompareTables(ctx context.Context, exporter *export.Exporter, spec plan.Pla
 	}
 }
 
-// attempt compares tables in one snapshot, until a read fails. That may have ended its connection.
+// attempt compares tables in one snapshot of the source. It ends when a read fails, because that may
+// have closed the snapshot's connection.
 type attempt struct {
 	failed  *position.Expected                        // the table whose read has failed, or nil
 	cancels map[*position.Expected]context.CancelFunc // of the comparisons that have started
@@ -157,6 +160,7 @@ func (v *tableVerifier) examine(ctx context.Context, t *position.Expected, resol
 
 // report adds the results of examine to the verification, and reports whether the table needs a repair.
 func (v *tableVerifier) report(ctx context.Context, t *position.Expected, changes []schema.Change, diffs map[string]features.TableDiff, err error) (differs bool) {
+	// Look for the reason why the comparison has failed, if it has.
 	kind := foundUnverifiable
 	alters := slices.ContainsFunc(changes, func(c schema.Change) bool { return len(c.DDL) > 0 })
 	switch why, _ := errors.AsType[cause.Cause](err); {
@@ -168,7 +172,7 @@ func (v *tableVerifier) report(ctx context.Context, t *position.Expected, change
 	case alters && t.Pending:
 		t.Skipped = "the next run alters it"
 		err = nil
-	case alters: // its source has not changed
+	case alters: // the source has no pending changes, so it is the destination that was altered
 		kind = foundAltered
 		differs = true
 	default:
@@ -181,12 +185,14 @@ func (v *tableVerifier) report(ctx context.Context, t *position.Expected, change
 			}
 		}
 	}
+
 	if t.Skipped != "" && !t.Exempt {
 		v.skipped = append(v.skipped, t)
 	}
 	for _, warning := range t.Warnings {
 		v.note("%s", strings.TrimPrefix(warning, notice.Prefix))
 	}
+
 	for _, s := range t.Plan.RowSinks() {
 		row := ComparedTable{Table: cmp.Or(t.Name, t.Plan.Source.Table), To: s.To, OK: err == nil, Skipped: t.Skipped}
 		switch diff, compared := diffs[s.To]; {
@@ -217,11 +223,13 @@ func (v *tableVerifier) judge(t *position.Expected, row *ComparedTable, diff fea
 	if row.Kept > 0 {
 		v.note("%s: this job does not delete the rows that it no longer exports: %s", row.To, describe(diff.Unexpected, "kept"))
 	}
+
 	parts := []string{describe(row.Missing, "missing"), describe(row.Extra, "extra"), describe(row.Altered, "altered")}
 	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
 	if len(parts) == 0 {
 		return
 	}
+
 	row.OK = false
 	v.Problems = append(v.Problems, Finding{Kind: foundMismatch, To: row.To, Table: t.Name, Detail: strings.Join(parts, ", ")})
 	if !t.Plan.OnlyUpserts() {
@@ -232,6 +240,7 @@ func (v *tableVerifier) judge(t *position.Expected, row *ComparedTable, diff fea
 	}
 }
 
+// describe returns a text such as "2 missing (17; 42)", or "" if the sample has no rows.
 func describe(s features.KeySample, what string) string {
 	switch {
 	case s.Rows == 0:

@@ -31,6 +31,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 	if err != nil {
 		return nil, err
 	}
+
 	ignored, err := unrepeatable(p)
 	if err != nil {
 		return nil, err
@@ -38,6 +39,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 	if len(ignored) > 0 {
 		v.note("%s: these columns depend on the run, or are gone from the source, and were not compared: %s", cmp.Or(t.Name, p.Name), strings.Join(ignored, ", "))
 	}
+
 	cfg := task.Config{Plan: p, Source: t.Input, Run: t.Run, Verifying: true, Attempt: 1, Workers: v.Workers, Now: v.Retry.Now,
 		Warn: func([]string) {}, Progress: func(_ int, bytes, _ int64) { v.activity.Advance(bytes) }}
 	cfg.Plan.Sinks = nil
@@ -45,6 +47,8 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 	cfg.Plan.CommitCheckpoints = false
 	cfg.Plan.Checkpoint = plan.Checkpoint{}
 	cfg.Plan.MaxRejects = math.MaxInt64
+
+	// A comparison takes the place of each upserted table as a sink. Rejects are discarded.
 	comparisons := map[string]features.Comparison{}
 	for _, s := range p.Sinks {
 		if s.Rejects {
@@ -54,6 +58,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 		if !s.Upserts() {
 			continue
 		}
+
 		sink, err := v.Sinks.Open(ctx, s.Place(), false)
 		if err != nil {
 			return nil, err
@@ -62,6 +67,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 		if sink.TableComparer == nil {
 			continue
 		}
+
 		v.activity.Begin("reading the keys of "+s.To, 0)
 		c, err := sink.TableComparer.CompareTable(ctx, columns, ignored)
 		if err != nil {
@@ -73,6 +79,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 		cfg.Plan.Sinks = append(cfg.Plan.Sinks, s)
 		cfg.Sinks = append(cfg.Sinks, run.WithoutAbort(&features.Sink{Stager: c, Screener: sink.Screener}))
 	}
+
 	if len(comparisons) == 0 {
 		return nil, errors.New("no destination can look up its rows")
 	}
@@ -84,6 +91,8 @@ func (v *tableVerifier) feed(ctx context.Context, t *position.Expected, cfg task
 	if err := v.read(ctx, t, cfg); err != nil {
 		return nil, err
 	}
+
+	// The keys that have changed since the job's position are expected to differ, so they are excluded.
 	if t.Pending && t.ReadPending != nil {
 		for _, c := range comparisons {
 			c.SetAside()
@@ -95,6 +104,7 @@ func (v *tableVerifier) feed(ctx context.Context, t *position.Expected, cfg task
 			return nil, err
 		}
 	}
+
 	diffs := map[string]features.TableDiff{}
 	for to, c := range comparisons {
 		diff, err := c.Result(ctx)
@@ -106,16 +116,19 @@ func (v *tableVerifier) feed(ctx context.Context, t *position.Expected, cfg task
 	return diffs, nil
 }
 
+// read passes the source's rows to the sinks of cfg. An error ends the current attempt.
 func (v *tableVerifier) read(ctx context.Context, t *position.Expected, cfg task.Config) (err error) {
 	cfg.Splits, err = cfg.Source.Split(ctx)
 	if err != nil {
 		return err
 	}
+
 	var rejected int64
 	cfg.Emit = func(u runstate.Unit) error {
 		rejected += u.Rejected
 		return nil
 	}
+
 	to := cfg.Plan.Sinks[0].To
 	err = readAll(ctx, cfg, v.activity, "comparing the rows of "+to)
 	if err != nil && v.attempt.failed == nil {
@@ -127,20 +140,22 @@ func (v *tableVerifier) read(ctx context.Context, t *position.Expected, cfg task
 	return err
 }
 
-// unrepeatable returns the outputs whose stored values cannot be computed again. It fails if such values
-// decide which rows there are.
+// unrepeatable returns the output columns whose stored values cannot be computed again, such as the
+// run's ID or date. It fails if the filter or the primary key depends on such a value.
 func unrepeatable(p plan.Plan) (outputs []string, _ error) {
 	scope, err := p.Scope()
 	if err != nil {
 		return nil, err
 	}
-	var inputs []string
+
+	var inputs []string // the source's columns that cannot be computed again
 	for _, c := range p.Columns {
 		dropped := p.Infer && slices.Contains(p.Resolved.Optional, c.Name)
 		if dropped || variesByRun(c.Value) {
 			inputs = append(inputs, c.Name)
 		}
 	}
+
 	varies := func(e *sqlparse.Expr) (found bool) {
 		e.Walk(func(e *sqlparse.Expr) {
 			if found || variesByRun(e.String()) {
@@ -151,13 +166,15 @@ func unrepeatable(p plan.Plan) (outputs []string, _ error) {
 		})
 		return found
 	}
-	items, _ := sqlparse.ParseItems(cmp.Or(p.Select, "*")) // resolving the columns has compiled it
+
+	items, _ := sqlparse.ParseItems(cmp.Or(p.Select, "*")) // it was parsed before, to resolve the columns
 	columns := p.OutputColumns()
 	for i, item := range transform.ExpandStars(items, scope.Columns) {
 		if varies(item.Expr) && !changecolumn.Is(columns[i].Name) {
 			outputs = append(outputs, columns[i].Name)
 		}
 	}
+
 	where, _ := sqlparse.ParseExpr(p.Where)
 	isUnrepeatable := func(name string) bool { return slices.Contains(outputs, name) }
 	if varies(where) || slices.ContainsFunc(slices.Concat(p.UpsertKeys()...), isUnrepeatable) {
@@ -166,6 +183,7 @@ func unrepeatable(p plan.Plan) (outputs []string, _ error) {
 	return outputs, nil
 }
 
+// variesByRun reports whether a template uses a date, the run's ID or the row number.
 func variesByRun(template string) bool {
 	return slices.ContainsFunc(plan.VariablesOf(template), func(name string) bool {
 		_, isDate := plan.DateFormat(name)

@@ -21,6 +21,7 @@ func (v *Verification) conclude(job string) {
 		}
 		v.Open.Findings = append(v.Open.Findings, f)
 	}
+
 	compared := len(v.Exports) > 0 || slices.ContainsFunc(v.Tables, func(t ComparedTable) bool { return t.Skipped == "" })
 	if !compared && len(v.Problems) == 0 {
 		v.Open.Findings = append(v.Open.Findings, health.Finding{Kind: health.Unverified, Job: job, Cause: "nothing was compared",
@@ -28,7 +29,7 @@ func (v *Verification) conclude(job string) {
 	}
 }
 
-// skip notes a table that a later comparison can cover, unless another finding says why this one does not.
+// skip adds a finding for a table that was not compared, unless another finding already says why.
 func (v *Verification) skip(job, table, why string) {
 	explainsSkip := func(f health.Finding) bool {
 		return f.Table == table && slices.Contains([]health.Kind{health.PostponedTable, health.MissingTable, health.UnfinishedCopy}, f.Kind)
@@ -49,11 +50,12 @@ func (v *verifier) addRecorded(ctx context.Context) {
 			continue
 		}
 		seen[s.Begun.Job] = true
+
 		p := v.planNow(s.Begun)
 		leftover, _ := findings.LeftoverColumns(ctx, v.Scanner, p, s)
 		for _, f := range append(findings.OfCommit(ctx, v.Scanner, p, s), leftover...) {
 			f.Job = cmp.Or(v.Job, s.Begun.Job)
-			if f.Keys == nil { // the state knows whether a key's findings are accepted
+			if f.Keys == nil { // only the job's state knows whether the findings of a key were accepted
 				v.Open.Findings = append(v.Open.Findings, f)
 			}
 		}

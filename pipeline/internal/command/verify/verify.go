@@ -1,4 +1,10 @@
-// Package verify compares destinations with what was committed to them.
+// Package verify compares destinations with what was committed to them. It has two entry points:
+//
+//   - [Verify] checks each export against its manifests and commit records and, on request, against
+//     its source. It works through one site at a time, which is a directory, table or topic. Start
+//     with verifySite.
+//   - [CompareTables] compares the tables that a mirror or a cursor job upserts with the current
+//     rows of the source database. Start with upserted.go.
 package verify
 
 import (
@@ -35,11 +41,12 @@ type Verification struct {
 	Notes    []string         `json:"notes"` // what was skipped or cannot be proved
 	Replaced []ReplacedExport `json:"replaced,omitempty"`
 
-	// CompareTables has these in place of Exports.
+	// CompareTables sets these instead of Exports.
 	Tables []ComparedTable `json:"tables,omitempty"`
 	Next   string          `json:"next,omitempty"` // the command that repairs them
 
-	// Open has a finding for each problem and for what was skipped, and those that the job has recorded.
+	// Open has a finding for each problem and each skipped check, and the findings that the job's
+	// runs have recorded.
 	Open health.Open `json:"-"`
 }
 
@@ -101,12 +108,12 @@ type verifier struct {
 	Verification
 	listed map[string][]source.File // the job's current source files, by expanded paths
 
-	lines       map[exportAt]int // of Exports
-	tableOfFile map[fileAt]string
+	lines       map[exportAt]int           // indexes into Exports
+	tableOfFile map[fileAt]string          // the table of each file, in exports of many tables
 	substituted map[*publish.Manifest]bool // the expected manifests that stand in for missing ones
-	noted       map[string]bool
-	interleaved map[string]bool // the addresses of the sites that are being verified together
-	located     sync.Map        // the paths of the files that the current site's exports have in a table
+	noted       map[string]bool            // the texts in Notes
+	interleaved map[string]bool            // the addresses of the sites that are being verified together
+	located     sync.Map                   // the paths of the files that the current site's exports have in a table
 }
 
 // exportCheck is one export at one site.
@@ -151,6 +158,7 @@ func Verify(ctx context.Context, scanner *history.Scanner, scope history.Scope, 
 		return Verification{}, err
 	}
 	defer found.Close()
+
 	opts.Deep = opts.Deep || opts.Source
 	v := &verifier{
 		Survey:        found,
@@ -162,45 +170,58 @@ func Verify(ctx context.Context, scanner *history.Scanner, scope history.Scope, 
 		substituted:   map[*publish.Manifest]bool{},
 		noted:         map[string]bool{},
 	}
+
 	var places []string
 	for _, s := range v.Sites {
 		places = append(places, s.At.To)
 	}
+
 	v.verifySites(ctx)
-	// Later runs may have replaced every table of an export.
+
+	// An export has nothing to report if later runs have replaced all of its tables.
 	v.Exports = slices.DeleteFunc(v.Exports, func(x VerifiedExport) bool { return x.OK && len(x.Checked) == 0 })
+
 	if v.Since != "" && slices.ContainsFunc(v.Sites, (*history.Site).Exists) {
 		v.note("exports that began before %s were skipped, and so was the search for unlisted files", v.Since.Began().Format(time.RFC3339))
 	}
 	if len(v.Exports)+len(v.Problems)+len(v.Notes) == 0 {
 		v.Problems = append(v.Problems, Finding{Kind: foundMissing, To: cmp.Or(outcome.Abbreviate(places), v.Job), Detail: "no export was found; check the destination, the job name and the key"})
 	}
+
 	v.addRecorded(ctx)
 	v.conclude(v.Job)
 	return v.Verification, ctx.Err()
 }
 
+// report adds a finding about a site. run and name are empty if it concerns no single run or file.
 func (v *verifier) report(kind string, s *history.Site, run runstate.Token, name, text string, args ...any) {
 	v.reportTable(kind, s, run, v.tableAt(s, run, name), name, text, args...)
 }
 
+// reportTable is report for a caller that knows which table the finding is about.
 func (v *verifier) reportTable(kind string, s *history.Site, run runstate.Token, table, name, text string, args ...any) {
 	if s.Rejects && kind == foundMissing { // users routinely empty the directory
 		v.note("rejected records have been removed from %s", s.At.To)
 		return
 	}
-	a, _ := runstate.ParseName(path.Base(name)) // in a chain, it names the checkpoint's run
+
+	// What an unfinished run has not published yet is incomplete, not missing. If the export commits
+	// each checkpoint, the file's name says which run publishes it.
+	a, _ := runstate.ParseName(path.Base(name))
 	owner := cmp.Or(a.Run, run)
 	if kind == foundMissing && v.unfinished(owner) {
 		kind = foundIncomplete
 	}
+
 	v.Problems = append(v.Problems, Finding{kind, s.At.To, run, name, fmt.Sprintf(text, args...), table})
 }
 
+// fail adds a finding about an export.
 func (v *verifier) fail(kind string, x *exportCheck, name, text string, args ...any) {
 	v.report(kind, x.site, x.Run, name, text, args...)
 }
 
+// note adds a remark that is not a finding, unless the result already has it.
 func (v *verifier) note(text string, args ...any) {
 	if note := fmt.Sprintf(text, args...); !v.noted[note] {
 		v.Notes = append(v.Notes, note)
@@ -208,17 +229,22 @@ func (v *verifier) note(text string, args ...any) {
 	}
 }
 
-// unfinished reports whether the state knows a run as committed but not ended.
+// unfinished reports whether a run's journal shows that it has committed but not ended.
 func (v *verifier) unfinished(run runstate.Token) bool {
 	r, journaled := v.Journaled[run]
 	return journaled && r.Open()
 }
 
+// verifySite checks the exports at one directory, table or topic, and adds them to the result. An
+// error means that the site as a whole could not be checked.
 func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	earlier := len(v.Problems)
 	for _, name := range slices.Sorted(maps.Keys(s.Damaged)) {
 		v.report(foundAltered, s, "", name, "%v", s.Damaged[name])
 	}
+
+	// Work out which exports the site should still have. findLosses and compareCommits change
+	// s.Manifests, so the order matters.
 	replacements, err := v.replacements(ctx, s)
 	if err != nil {
 		return err
@@ -237,10 +263,12 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 	if belongsToOtherJob {
 		return nil
 	}
+
 	v.checkRepeats(exports)
 	v.checkOverlap(s)
 	v.checkPopulated(ctx, s, exports, losses)
-	var files *listing
+
+	var files *listing // nil for a table or topic
 	if s.Records == nil {
 		findUnlisted := v.Since == "" && hasOwnDirectory(s, exports)
 		files, err = v.list(ctx, s, findUnlisted)
@@ -249,11 +277,13 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 		}
 		v.checkUnlisted(ctx, s, files)
 	}
+
 	for _, x := range exports {
 		if err := v.checkExport(ctx, x, losses.of(x), files); err != nil {
 			v.fail(foundUnverifiable, x, "", "%v", err)
 		}
 	}
+
 	if v.needsSnapshot(exports) {
 		latest := exports[len(exports)-1]
 		if err := v.checkSnapshot(ctx, latest); err != nil {
@@ -261,6 +291,7 @@ func (v *verifier) verifySite(ctx context.Context, s *history.Site) error {
 		}
 	}
 	v.located.Clear()
+
 	for _, x := range exports {
 		x.conclude(v.problemsOf(s, earlier))
 		v.record(x)
@@ -311,8 +342,9 @@ func (v *verifier) checkExport(ctx context.Context, x *exportCheck, loss history
 	}
 }
 
-// compareCommits checks that every commit has its manifest, and substitutes the expected one where
-// it does not. It returns the last run to write each single file.
+// compareCommits checks that every commit has its manifest. Where that is missing or altered, it puts
+// the expected one into s.Manifests, so that the commit's files are still checked. It returns the
+// last run to write each single file, by the file's name.
 func (v *verifier) compareCommits(ctx context.Context, s *history.Site, losses losses) map[string]runstate.Token {
 	writers := map[string]runstate.Token{}
 	wrote := func(m *publish.Manifest) {
@@ -326,6 +358,7 @@ func (v *verifier) compareCommits(ctx context.Context, s *history.Site, losses l
 		newestOfKey[m.Key] = max(newestOfKey[m.Key], m.Run)
 		wrote(m)
 	}
+
 	for _, run := range s.Runs() {
 		stored := s.Manifests[run]
 		root := s.Root(run)
@@ -335,16 +368,19 @@ func (v *verifier) compareCommits(ctx context.Context, s *history.Site, losses l
 		if stored == nil && hadManifest {
 			continue
 		}
+
+		// Skip a run whose directory was deleted, if its key was then exported to the new one.
 		if stored == nil && root == nil {
 			b := v.Commits[run].Begun
 			if _, same := s.IndexIn(b); !same && newestOfKey[b.Key] > run {
 				continue
 			}
 		}
+
 		want := s.Expected(run)
 		wrote(want)
 		switch {
-		case !v.Selects(s, want):
+		case !v.Selects(s, want): // out of scope, but its files must not count as unlisted
 		case stored != nil && (stored.Outcome != runstate.Done || history.SameArtifacts(stored, want)):
 			continue
 		case stored != nil:
@@ -406,6 +442,7 @@ func (v *verifier) exportsAt(s *history.Site) (exports []*exportCheck) {
 	manifests := slices.SortedFunc(maps.Values(s.Manifests), func(a, b *publish.Manifest) int {
 		return cmp.Or(cmp.Compare(exportID(a), exportID(b)), a.Checkpoint-b.Checkpoint)
 	})
+
 	byID := map[runstate.Token]*exportCheck{}
 	for i, m := range manifests {
 		if !v.Selects(s, m) {
@@ -415,11 +452,12 @@ func (v *verifier) exportsAt(s *history.Site) (exports []*exportCheck) {
 		id := exportID(m)
 		if byID[id] == nil {
 			byID[id] = &exportCheck{site: s, VerifiedExport: VerifiedExport{Run: id, Job: m.Job, Key: m.Key, Again: m.Again, To: s.At.To, Checked: []string{}}}
-			if root := s.Root(id); root != nil {
+			if root := s.Root(id); root != nil { // the tables of one run are reported under their root
 				byID[id].To = root.At.To
 			}
 			exports = append(exports, byID[id])
 		}
+
 		x := byID[id]
 		x.manifests = append(x.manifests, m)
 		x.artifacts = append(x.artifacts, m.Artifacts...)
@@ -439,6 +477,9 @@ func (v *verifier) checkRepeats(exports []*exportCheck) {
 		if len(x.artifacts) == 0 {
 			continue
 		}
+
+		// Rejects are not exported rows, an incremental run continues from its position, and a
+		// replace or an upsert leaves no duplicates.
 		p, _ := v.planFor(x)
 		incremental := m.Position != ""
 		if m.Rejects || incremental || overwritesRows(m, p) {
@@ -455,6 +496,7 @@ func (v *verifier) checkRepeats(exports []*exportCheck) {
 		if first[id] != x.Run {
 			v.fail(foundDuplicated, x, "", "run %s exported the same %s, and both are published", first[id], what)
 		}
+
 		if m.Again > 0 {
 			v.note("copies made with --again repeat their rows on purpose")
 		}
@@ -463,7 +505,7 @@ func (v *verifier) checkRepeats(exports []*exportCheck) {
 
 // checkManifests finds lost files, inconsistent totals and gaps between commits.
 func (v *verifier) checkManifests(x *exportCheck) {
-	next := 1
+	next := 1 // the number of the checkpoint that should follow
 	for _, m := range x.manifests {
 		if !totalsMatch(m) {
 			v.fail(foundAltered, x, runstate.ManifestName(m.Run), "its totals are not the sum of its files")
@@ -471,7 +513,10 @@ func (v *verifier) checkManifests(x *exportCheck) {
 		for _, lost := range m.Lost {
 			v.fail(foundMissing, x, lost.Final(), "%s declared lost: %s", outcome.Count(lost.Rows, "row was", "rows were"), lost.Why)
 		}
-		if m.Rejects || x.site.Root(m.Run) != nil { // rejects may have been enabled in the middle of a chain
+
+		// Rejects may have been enabled in the middle of an export, so their checkpoints can have
+		// gaps. For a table under a root, the sequence is checked at the root.
+		if m.Rejects || x.site.Root(m.Run) != nil {
 			continue
 		}
 
@@ -539,6 +584,7 @@ func (v *verifier) checkReceipts(ctx context.Context, x *exportCheck) error {
 	if lister == nil {
 		return fmt.Errorf("the receipts %w", stage.ErrUnverifiable)
 	}
+
 	v.Activity.Begin("checking the receipts in "+x.site.At.To, 0)
 	for _, m := range x.manifests {
 		names, err := lister.Visible(ctx, m.Run, stage.AllFolders)
@@ -549,6 +595,7 @@ func (v *verifier) checkReceipts(ctx context.Context, x *exportCheck) error {
 		for _, name := range names {
 			receipts[name]++
 		}
+
 		for _, a := range m.Artifacts {
 			if n := receipts[a.Name]; n == 0 {
 				v.fail(foundMissing, x, a.Name, "there is no receipt for its %s", outcome.Count(a.Rows, "row", "rows"))
@@ -557,10 +604,12 @@ func (v *verifier) checkReceipts(ctx context.Context, x *exportCheck) error {
 			}
 			delete(receipts, a.Name)
 		}
+
 		for _, name := range slices.Sorted(maps.Keys(receipts)) {
 			v.fail(foundUnlisted, x, name, "it has a receipt, but is not in the manifest")
 		}
 	}
+
 	x.Checked = append(x.Checked, "receipts")
 	return nil
 }
@@ -573,20 +622,24 @@ func (v *verifier) checkRecords(ctx context.Context, x *exportCheck) error {
 	if err := v.checkReceipts(ctx, x); err != nil {
 		return err
 	}
-	locator := x.site.Data.FileLocator
+
+	locator := x.site.Data.FileLocator // set if the table consists of files, as in Iceberg
 	if x.overlapped && !hasFiles(ctx, locator, x) {
 		v.note("a later replace may have removed rows of some exports from %s, so only their commits were checked", x.To)
 		return nil
 	}
+
 	if locator != nil && !v.upserted(x) {
 		return v.checkFiles(ctx, x, v.locateIn(locator))
 	}
+
 	var err error
 	if x.compareSource && locator != nil && x.site.Data.TableComparer != nil {
 		err = v.compareChangelog(ctx, x)
 	} else if x.compareSource {
 		err = v.compareRecords(ctx, x)
 	}
+
 	if !slices.Contains(x.Checked, checkedRows) {
 		v.note("receipts prove the commits to %s, not its current contents", x.To)
 	}
@@ -621,6 +674,7 @@ func (v *verifier) checkOtherSinks(x *exportCheck) {
 			present++
 		}
 	}
+
 	if present < len(expected) {
 		v.fail(foundMissing, x, "", "the export is at only %d of the job's %d destinations, and its commit record is gone", present, len(expected))
 	}

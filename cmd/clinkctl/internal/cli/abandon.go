@@ -50,10 +50,11 @@ func runAbandon(a *app, cmd *cobra.Command, opts abandonFlags, args []string) er
 	if len(args) > 1 && (opts.damaged || cmd.Flags().Changed("from-sink")) {
 		return config.UsageErrorf("--damaged and --from-sink take one run at a time")
 	}
-	if places, w, err := fromSink(a, cmd); err != nil || len(places) > 0 {
-		if err != nil {
-			return err
-		}
+	places, w, err := fromSink(a, cmd)
+	if err != nil {
+		return err
+	}
+	if len(places) > 0 {
 		return abandonOrphan(a, cmd, places, w, args[0], opts.reason)
 	}
 	if opts.damaged && opts.reason == "" {

@@ -33,7 +33,13 @@ func (al alerts) body(job string, full report) alertBody {
 	if al.onlyText {
 		return body
 	}
-	body.report = &report{Results: []pipeline.Result{}, Code: full.Code, Verdict: full.Verdict.WithoutRemedies(), Error: full.Error, Keys: full.Keys}
+	body.report = &report{
+		Results: []pipeline.Result{},
+		Code:    full.Code,
+		Verdict: full.Verdict.WithoutRemedies(),
+		Error:   full.Error,
+		Keys:    full.Keys,
+	}
 	for _, r := range full.Results {
 		body.Results = append(body.Results, publicResult(r))
 	}

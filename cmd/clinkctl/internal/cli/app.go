@@ -37,7 +37,10 @@ type app struct {
 func Main(args []string, w wiring.Wiring, s Streams) int {
 	// A closed pipe is handled as EPIPE. Unlike Ignore, this is not inherited by a source command.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
-	a := &app{wiring: w.WithDefaults(), console: console{streams: s, err: ui.NewTerminal(s.Err, w.Getenv), verdict: health.Of()}}
+	a := &app{
+		wiring:  w.WithDefaults(),
+		console: console{streams: s, err: ui.NewTerminal(s.Err, w.Getenv), verdict: health.Of()},
+	}
 	a.repeats = new(ui.Repeats)
 	a.log = a.logger(ui.TextHandler(a.err, slog.LevelInfo))
 	a.backends = a.wiring.Backends

@@ -40,10 +40,9 @@ func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, without []string, mo
 	for _, name := range append(names, more...) {
 		f := cmd.Flags().Lookup(name)
 		for _, value := range config.GivenValues(f, a.wiring.Getenv) {
-			if path, _, _ := strings.Cut(value, "="); name == "set" && slices.Contains(without, path) {
-				continue
-			}
-			if name == "set" && alertSetting.MatchString(value) { // the job is the same without it
+			path, _, _ := strings.Cut(value, "=")
+			isOmitted := name == "set" && (slices.Contains(without, path) || alertSetting.MatchString(value))
+			if isOmitted {
 				continue
 			}
 			word := publicWord(name, value, p)
@@ -95,9 +94,11 @@ func publicWord(flag, value string, p plan.Plan) string {
 		name, isVariable := strings.CutPrefix(strings.ToLower(prefix), "vars.")
 		if isVariable || flag == config.VarFlag {
 			// The identity has a variable in clear only if it is part of a path, a table name or a column.
-			secret = !dateValue.MatchString(value) && (p.Identity == nil || p.Identity.Variables[name] != value)
+			isInIdentity := p.Identity != nil && p.Identity.Variables[name] == value
+			secret = !dateValue.MatchString(value) && !isInIdentity
 		}
-		prefix, variable = prefix+"=", "CLINKCTL_VAR_"+strings.ToUpper(notInName.ReplaceAllString(name, "_"))
+		prefix += "="
+		variable = "CLINKCTL_VAR_" + strings.ToUpper(notInName.ReplaceAllString(name, "_"))
 	}
 	if !secret && hasPassword(value) {
 		value = withoutPassword(value)
@@ -122,7 +123,8 @@ var (
 
 // hasPassword reports whether text may contain a URL or connection string with a secret.
 func hasPassword(text string) bool {
-	return redact.Passwords(text) != text || anyUserPassword.MatchString(text) || strings.Contains(text, "://") && escapedParameter.MatchString(text)
+	hasEscapedParameter := strings.Contains(text, "://") && escapedParameter.MatchString(text)
+	return redact.Passwords(text) != text || anyUserPassword.MatchString(text) || hasEscapedParameter
 }
 
 // withoutPassword removes the passwords of a URL. It returns "" for any other text.

@@ -42,6 +42,8 @@ type backendInfo struct {
 	Tables    bool   `json:"many_tables"` // usable as a destination of --from-tables
 
 	Modes map[string]string `json:"modes"` // the guarantee of each supported mode
+
+	takesRecords bool // it writes tables or topics, and not files
 }
 
 // guaranteeIn returns the label of a keyed run in a mode.
@@ -73,12 +75,28 @@ type formatInfo struct {
 	Write bool     `json:"write"`
 }
 
+// backendsReport is the output of the backends command.
+type backendsReport struct {
+	Backends []backendInfo `json:"backends"`
+	Formats  []formatInfo  `json:"formats"`
+	Sources  []sourceInfo  `json:"sources"`
+}
+
 func runBackends(a *app, cmd *cobra.Command) error {
-	var all struct {
-		Backends []backendInfo `json:"backends"`
-		Formats  []formatInfo  `json:"formats"`
-		Sources  []sourceInfo  `json:"sources"`
+	all, err := listBackends(a)
+	if err != nil {
+		return err
 	}
+
+	if wantsJSON(cmd) {
+		return a.printJSON(all)
+	}
+	return printBackends(a, all)
+}
+
+// listBackends describes the sources, backends and formats in this binary.
+func listBackends(a *app) (backendsReport, error) {
+	var all backendsReport
 	for _, c := range a.wiring.Connectors {
 		from := "--from " + strings.Join(c.Schemes, "://... or ") + "://..."
 		switch c.Name {
@@ -91,31 +109,41 @@ func runBackends(a *app, cmd *cobra.Command) error {
 		}
 		all.Sources = append(all.Sources, sourceInfo{c.Name, from})
 	}
-	backends := a.wiring.Included()
-	for _, b := range backends {
-		o := backendInfo{Name: b.Name, To: b.Scheme + "://...", Guarantee: guaranteeIn(b, b.Modes()[0]), Read: isSource(b, a.wiring.Connectors), State: b.State != nil}
-		if b.Scheme == "" {
-			o.To, o.State = "/folder", true
+	for _, b := range a.wiring.Included() {
+		info := backendInfo{
+			Name:         b.Name,
+			To:           b.Scheme + "://...",
+			Guarantee:    guaranteeIn(b, b.Modes()[0]),
+			Read:         isSource(b, a.wiring.Connectors),
+			State:        b.State != nil,
+			Tables:       b.Capabilities == nil || b.TableSets != nil,
+			Modes:        map[string]string{},
+			takesRecords: b.Capabilities != nil,
 		}
-		o.Modes, o.Tables = map[string]string{}, b.Capabilities == nil || b.TableSets != nil
+		if b.Scheme == "" { // the local file system
+			info.To = "/folder"
+			info.State = true
+		}
 		for _, mode := range b.Modes() {
-			o.Modes[mode] = b.InMode(mode).Guarantee.String()
+			info.Modes[mode] = b.InMode(mode).Guarantee.String()
 		}
-		all.Backends = append(all.Backends, o)
+		all.Backends = append(all.Backends, info)
 	}
 	for _, k := range a.wiring.Formats {
 		f, err := k.New(nil)
 		if err != nil {
-			return err
+			return backendsReport{}, err
 		}
 		_, text := f.(format.Text)
 		_, table := f.(format.Table)
 		_, writer := f.(format.Writer)
 		all.Formats = append(all.Formats, formatInfo{Name: k.Name, Exts: k.Exts, Read: text || table, Write: writer})
 	}
-	if wantsJSON(cmd) {
-		return a.printJSON(all)
-	}
+	return all, nil
+}
+
+// printBackends prints the report as text, with one table for each topic.
+func printBackends(a *app, all backendsReport) error {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(w, "BACKEND\tTO\tREADS\tKEEPS STATE\tGUARANTEE") // Flush reports errors
@@ -123,8 +151,8 @@ func runBackends(a *app, cmd *cobra.Command) error {
 		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", b.Name, b.To, yesNo(b.Read), yesNo(b.State), b.Guarantee)
 	}
 	_, _ = fmt.Fprintln(w, "\nTABLE OR TOPIC\tAPPEND\tREPLACE\tUPSERT")
-	for i, b := range all.Backends {
-		if backends[i].Capabilities != nil {
+	for _, b := range all.Backends {
+		if b.takesRecords {
 			_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", b.Name, cmp.Or(b.Modes["append"], "-"), cmp.Or(b.Modes["replace"], "-"), cmp.Or(b.Modes["upsert"], "-"))
 		}
 	}

@@ -34,7 +34,13 @@ type backfill struct {
 }
 
 func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w session) (err error) {
-	b := &backfill{app: a, cmd: cmd, began: a.wiring.Now(), signals: make(chan os.Signal, 1), own: map[string]pipeline.Result{}}
+	b := &backfill{
+		app:     a,
+		cmd:     cmd,
+		began:   a.wiring.Now(),
+		signals: make(chan os.Signal, 1),
+		own:     map[string]pipeline.Result{},
+	}
 	b.first, b.keys, err = a.parseBackfill(cmd, opts, s, w)
 	if err != nil {
 		return err
@@ -105,7 +111,8 @@ func (b *backfill) runKeys() {
 
 // interrupted reports whether no further key may start, and notes why.
 func (b *backfill) interrupted() bool {
-	switch deadline := b.first.session.deadline; {
+	deadline := b.first.session.deadline
+	switch {
 	case len(b.signals) > 0:
 		b.stopped = "interrupted by a signal"
 	case !deadline.IsZero() && !b.app.wiring.Now().Before(deadline):
@@ -120,12 +127,14 @@ func (b *backfill) runKey(o keyRequest) (results []pipeline.Result) {
 	o.session.backfill = b
 	if b.bar != nil {
 		o.session.progress = ui.ProgressNone
-		defer b.bar.Show(o.key, len(b.own), len(b.outcomes().Failed))()
+		hideBar := b.bar.Show(o.key, len(b.own), len(b.outcomes().Failed))
+		defer hideBar()
 	}
 	if o.temporal != nil && o.err == nil {
 		a.collect = func(r []pipeline.Result) { results = r }
 		defer func() { a.collect = nil }()
-		if o.err = runOnTemporal(a, b.cmd, o.request, false); o.err == nil {
+		o.err = runOnTemporal(a, b.cmd, o.request, false)
+		if o.err == nil {
 			return results
 		}
 		b.stopped = "the workflow could not be started"
@@ -158,15 +167,18 @@ func (b *backfill) failure(e *pipeline.Engine, o keyRequest) pipeline.Result {
 // change the outcome of an earlier key, or finish or abort the run of a later one.
 func (b *backfill) add(key string, results []pipeline.Result) {
 	for i, r := range results {
-		own := i == len(results)-1
-		if j := slices.IndexFunc(b.results, func(o pipeline.Result) bool { return r.Run != "" && o.Run == r.Run }); j >= 0 {
+		isSameRun := func(o pipeline.Result) bool { return r.Run != "" && o.Run == r.Run }
+		if j := slices.IndexFunc(b.results, isSameRun); j >= 0 {
 			r.Already = r.Already && b.results[j].Outcome != runstate.Done
 			b.results = slices.Delete(b.results, j, j+1)
 		}
-		if own {
+		isOwn := i == len(results)-1
+		isOfEarlierKey := isSameRun(b.own[r.Key])
+		failedOrCommitted := r.Code != pipeline.Done || r.Outcome == runstate.Done
+		if isOwn {
 			b.results = slices.DeleteFunc(b.results, func(o pipeline.Result) bool { return o.Key == key && o.Outcome == runstate.Aborted })
 			b.own[key] = r
-		} else if r.Run != "" && b.own[r.Key].Run == r.Run && (r.Code != pipeline.Done || r.Outcome == runstate.Done) {
+		} else if isOfEarlierKey && failedOrCommitted {
 			b.own[r.Key] = r
 		}
 		b.results = append(b.results, r)

@@ -28,27 +28,9 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 	if err != nil {
 		return first, nil, err
 	}
-	env, warned := a.jobEnv(), map[string]bool{}
-	warn := env.Warn
-	env.Warn = func(message string) {
-		if !warned[message] {
-			warn(message)
-		}
-		warned[message] = true
-	}
-	for _, env.Key = range keys {
-		o := keyRequest{request: request{key: env.Key, session: w}}
-		if o.job, o.err = s.Decode(env); o.err != nil {
-			// A loose decoding ignores the source's files, such as the missing directory of one day.
-			loose := env
-			loose.Loose = true
-			if _, err := s.Decode(loose); err != nil {
-				return first, nil, o.err
-			}
-		} else if err := cmp.Or(checkBackfillJob(o.job.Plan), a.applyModes(cmd, s, &o.request)); err != nil {
-			return first, nil, err
-		}
-		all = append(all, o)
+	all, err = a.decodeKeys(cmd, s, w, keys)
+	if err != nil {
+		return first, nil, err
 	}
 	valid := slices.DeleteFunc(slices.Clone(all), func(o keyRequest) bool { return o.err != nil })
 	if len(valid) == 0 {
@@ -58,7 +40,8 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 		o.job.Plan.CatchUp = slices.ContainsFunc(opts.keys, hasRelativeRange)
 		o.job.Plan.PastKey = o.job.Plan.CatchUp && i < len(valid)-1
 	}
-	if first, err = a.locateRequest(cmd, s, valid[0].request); err != nil {
+	first, err = a.locateRequest(cmd, s, valid[0].request)
+	if err != nil {
 		return first, nil, err
 	}
 	for i := 1; i < len(valid); i++ {
@@ -68,9 +51,47 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 		}
 	}
 	for i := range all {
-		all[i].session, all[i].temporal = first.session, first.temporal
+		all[i].session = first.session
+		all[i].temporal = first.temporal
 	}
 	return first, all, nil
+}
+
+// decodeKeys decodes the job once for each key. A problem with the source of one key is stored in
+// that key's request. A problem with the job itself is returned.
+func (a *app) decodeKeys(cmd *cobra.Command, s *config.Settings, w session, keys []string) ([]keyRequest, error) {
+	env := a.jobEnv()
+	env.Warn = withoutRepeats(env.Warn)
+
+	var all []keyRequest
+	for _, key := range keys {
+		env.Key = key
+		o := keyRequest{request: request{key: key, session: w}}
+		o.job, o.err = s.Decode(env)
+		if o.err != nil {
+			// A loose decoding ignores the source's files, such as the missing directory of one day.
+			loose := env
+			loose.Loose = true
+			if _, err := s.Decode(loose); err != nil {
+				return nil, o.err
+			}
+		} else if err := cmp.Or(checkBackfillJob(o.job.Plan), a.applyModes(cmd, s, &o.request)); err != nil {
+			return nil, err
+		}
+		all = append(all, o)
+	}
+	return all, nil
+}
+
+// withoutRepeats returns a function that passes each distinct message to warn once.
+func withoutRepeats(warn func(string)) func(string) {
+	warned := map[string]bool{}
+	return func(message string) {
+		if !warned[message] {
+			warn(message)
+		}
+		warned[message] = true
+	}
 }
 
 func checkBackfillFlags(cmd *cobra.Command, opts runFlags, s *config.Settings) error {

@@ -100,7 +100,8 @@ func exitCode(err error) pipeline.Code {
 	if _, ok := errors.AsType[*job.Problems](err); ok {
 		return pipeline.Usage
 	}
-	if _, ok := errors.AsType[config.UsageError](err); ok || errors.Is(err, stage.ErrRefused) || errors.Is(err, vfs.ErrPlatform) {
+	_, isUsageError := errors.AsType[config.UsageError](err)
+	if isUsageError || errors.Is(err, stage.ErrRefused) || errors.Is(err, vfs.ErrPlatform) {
 		return pipeline.Usage
 	}
 	return pipeline.Unavailable

@@ -62,10 +62,13 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 	var offers context.Context
 	a.examine(o.session, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
 		offers = advice.Collect(ctx)
-		if all, err = e.Doctor(offers, o.job.Plan, o.key, o.again, activity); err == nil {
-			diagnoseState(ctx, a, o, &all[1].Diagnosis)
+		all, err = e.Doctor(offers, o.job.Plan, o.key, o.again, activity)
+		if err != nil {
+			return
 		}
-		if err == nil && o.temporal != nil {
+
+		diagnoseState(ctx, a, o, &all[1].Diagnosis)
+		if o.temporal != nil {
 			activity.Begin("asking the workers", 0)
 			all = append(all, examineCluster(ctx, a, e, o))
 		}
@@ -89,7 +92,8 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 			counts[c.Status]++
 		}
 	}
-	defer a.concludeChecks(counts["fail"])()
+	printConclusion := a.concludeChecks(counts["fail"])
+	defer printConclusion()
 	if wantsJSON(cmd) {
 		return a.printJSON(map[string]any{"code": a.code, "problems": counts["fail"], "warnings": counts["warn"], "sections": sections})
 	}
@@ -114,10 +118,16 @@ func newDoctorSection(a *app, x pipeline.Examined) doctorSection {
 		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), c.Fix, x.Tables[i]})
 	}
 	if t := x.Timing; t != nil {
-		s.Timeouts = map[string]any{"hold_seconds": nil, "margin_seconds": nil,
-			"run_seconds": t.Run.Seconds(), "downtime_seconds": t.Downtime.Seconds(), "recovery_seconds": t.Recovery.Seconds()}
+		s.Timeouts = map[string]any{
+			"hold_seconds":     nil,
+			"margin_seconds":   nil,
+			"run_seconds":      t.Run.Seconds(),
+			"downtime_seconds": t.Downtime.Seconds(),
+			"recovery_seconds": t.Recovery.Seconds(),
+		}
 		if t.Hold > 0 {
-			s.Timeouts["hold_seconds"], s.Timeouts["margin_seconds"] = t.Hold.Seconds(), t.Margin().Seconds()
+			s.Timeouts["hold_seconds"] = t.Hold.Seconds()
+			s.Timeouts["margin_seconds"] = t.Margin().Seconds()
 		}
 	}
 	return s
@@ -134,7 +144,8 @@ func diagnoseState(ctx context.Context, a *app, o request, d *stage.Diagnosis) {
 	}
 	run, err := runstate.NewToken(a.wiring.Now(), a.wiring.Random)
 	name := ".doctor-" + string(run)
-	if err = cmp.Or(err, store.Delete(ctx, name)); err != nil {
+	err = cmp.Or(err, store.Delete(ctx, name))
+	if err != nil {
 		d.Warn("conditional write", "not tested, because the test object could not be removed: "+err.Error(), "allow deletion in the state location")
 		return
 	}

@@ -32,9 +32,18 @@ func (a *app) retryPolicy() publish.RetryPolicy {
 // engine returns an engine for read-only use. See execute for one that modifies runs.
 func (a *app) engine(home stateLocation) *pipeline.Engine {
 	e := &pipeline.Engine{
-		FS: home.fsys, State: home.dir, Home: home.name, Catalog: a.wiring, Patience: a.retryPolicy(), Random: a.wiring.Random, Log: a.log,
+		FS:       home.fsys,
+		State:    home.dir,
+		Home:     home.name,
+		Catalog:  a.wiring,
+		Patience: a.retryPolicy(),
+		Random:   a.wiring.Random,
+		Log:      a.log,
 		Process:  pipeline.Process{Host: hostname(), PID: os.Getpid(), Versions: versions()},
-		Progress: &pipeline.Progress{}, Flags: home.flags, Getenv: a.wiring.Getenv, Spool: a.states().spoolDir(home),
+		Progress: &pipeline.Progress{},
+		Flags:    home.flags,
+		Getenv:   a.wiring.Getenv,
+		Spool:    a.states().spoolDir(home),
 	}
 	for _, p := range a.loaded {
 		e.UseCredentials(p)
@@ -64,7 +73,8 @@ func (a *app) newSession(s *config.Settings) (w session, err error) {
 	if err := a.setLog(s.Text(logFormatOption())); err != nil {
 		return w, err
 	}
-	if w.progress, err = parseProgress(s.Text(progressOption())); err != nil {
+	w.progress, err = parseProgress(s.Text(progressOption()))
+	if err != nil {
 		return w, err
 	}
 	if a.quiet && w.progress == ui.ProgressAuto {
@@ -73,7 +83,8 @@ func (a *app) newSession(s *config.Settings) (w session, err error) {
 	if err := s.CheckLocalFiles(eventsOption(), metricsOption()); err != nil {
 		return w, err
 	}
-	w.events, w.metrics = s.Text(eventsOption()), s.Text(metricsOption())
+	w.events = s.Text(eventsOption())
+	w.metrics = s.Text(metricsOption())
 	timeout, err := s.Duration(timeoutOption(), 0)
 	if err != nil {
 		return w, err
@@ -96,7 +107,8 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	defer unwatch()
 	ctx, stopper, finish := a.stopOnSignals(ctx, w)
 	defer finish()
-	e.Stop, e.Catalog = stopper.stopping.Done(), a.wiring.StopSourcesWith(stopper.stopping)
+	e.Stop = stopper.stopping.Done()
+	e.Catalog = a.wiring.StopSourcesWith(stopper.stopping)
 	e.Interrupt = stopper.sigint
 	watch := ui.StartProgress(e, a.err, w.progress, monitor)
 	defer watch.Close()
@@ -134,7 +146,8 @@ func (a *app) openEvents(to string) {
 	switch {
 	case to == "" || a.events != nil:
 	case to == "-":
-		a.events, a.streams.Out = telemetry.NewEventWriter(a.streams.Out, to, a.log), a.err
+		a.events = telemetry.NewEventWriter(a.streams.Out, to, a.log)
+		a.streams.Out = a.err
 	default:
 		a.events = telemetry.OpenEventFile(to, a.log)
 	}

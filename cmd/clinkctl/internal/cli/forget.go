@@ -81,7 +81,8 @@ func runForget(a *app, cmd *cobra.Command, opts forgetFlags, args []string) erro
 		return err
 	}
 	sets, err := a.engine(groups[0].session.state).Forget(context.Background(), groups[0].names[0], plan, keep, opts.yes)
-	if err != nil && (sets == nil || wantsJSON(cmd)) { // --json prints a single object
+	canListSets := sets != nil && !wantsJSON(cmd) // --json prints a single object, which is then the error
+	if err != nil && !canListSets {
 		return err
 	}
 	if printErr := printRetention(a, cmd, sets, opts.yes); printErr != nil {
@@ -105,7 +106,8 @@ func loadPlan(a *app, cmd *cobra.Command, arg, key string) (*plan.Plan, error) {
 		return nil, err
 	}
 	env := a.jobEnv()
-	env.Loose, env.Key = true, key
+	env.Loose = true
+	env.Key = key
 	j, err := s.Decode(env)
 	if err != nil {
 		return nil, err
@@ -124,9 +126,11 @@ func checkSelectors(cmd *cobra.Command, used map[string]string, log *slog.Logger
 	given, err := cmd.Flags().GetStringArray(config.VarFlag)
 	for _, text := range given {
 		name, _, _ := strings.Cut(text, "=")
-		if value, ok := used[name]; ok && value == "" {
+		value, isUsed := used[name]
+		if isUsed && value == "" {
 			return config.UsageErrorf("--var %s is empty; check for an unset shell variable, or omit it to consider every value", name)
-		} else if ok {
+		}
+		if isUsed {
 			continue
 		}
 		for _, unset := range slices.Sorted(maps.Keys(used)) {
@@ -141,9 +145,11 @@ func checkSelectors(cmd *cobra.Command, used map[string]string, log *slog.Logger
 
 // retention reads the retention flags. At least one is required, or everything would be deleted.
 func (f forgetFlags) retention(cmd *cobra.Command) (keep pipeline.Retention, err error) {
-	keep.Last, keep.Key = f.keepLast, f.key
+	keep.Last = f.keepLast
+	keep.Key = f.key
 	if f.keepWithin != "" {
-		if keep.Within, err = parseDays(f.keepWithin); err != nil {
+		keep.Within, err = parseDays(f.keepWithin)
+		if err != nil {
 			return keep, err
 		}
 	}

@@ -19,8 +19,8 @@ import (
 // refuseDestination fails if the argument of forget is a destination, which several jobs may share, and
 // suggests the dry run for the job that writes there. It never quotes arg, which may hold a password.
 func (a *app) refuseDestination(cmd *cobra.Command, e *pipeline.Engine, arg string) error {
-	_, absent := os.Stat(arg)
-	isPlace := absent == nil || strings.Contains(arg, "/") || location.NotPath(arg)
+	_, statErr := os.Stat(arg)
+	isPlace := statErr == nil || strings.Contains(arg, "/") || location.NotPath(arg)
 	if config.IsJobFile(arg) || !isPlace {
 		return nil
 	}

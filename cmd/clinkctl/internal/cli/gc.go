@@ -32,7 +32,8 @@ func newGCCommand(a *app) *cobra.Command {
 		Args:    usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			if keep != "0" {
-				if opts.KeepJournals, err = parseDays(cmp.Or(keep, "?")); err != nil {
+				opts.KeepJournals, err = parseDays(cmp.Or(keep, "?")) // parseDays does not take an empty string
+				if err != nil {
 					return config.UsageErrorf("--keep-journals must be 0 or a duration such as 30d, 2w or 36h, got %q", keep)
 				}
 			}
@@ -62,7 +63,8 @@ func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) erro
 	if wantsJSON(cmd) {
 		report := map[string]any{"leftovers": found, "done": opts.Remove, "code": &a.code}
 		if err != nil {
-			a.code, report["error"] = exitCode(err), err.Error()
+			a.code = exitCode(err)
+			report["error"] = err.Error()
 			a.printError(err.Error(), pipeline.Result{Code: a.code})
 		}
 		return a.printJSON(report)
@@ -81,26 +83,15 @@ func leftoversText(found []pipeline.Leftover, done bool) string {
 	isSmall := func(l pipeline.Leftover) bool { return l.Kind == "bookkeeping" }
 	small := slices.DeleteFunc(slices.Clone(found), func(l pipeline.Leftover) bool { return !isSmall(l) })
 	for _, l := range append(small, slices.DeleteFunc(slices.Clone(found), isSmall)...) {
-		verb := "removed"
-		if l.Kind == "compaction" {
-			verb = "rewritten"
-		}
-		action := "to be " + verb
-		switch {
-		case l.Kept != "":
-			action = "kept: " + l.Kept
-		case l.Removed:
-			action = verb
-		case done:
-			action = "not removed"
-		}
-		counts := l.Kept == "" && l.Removed == done
-		if counts && l.Kind == "compaction" { // its files stay until their snapshots expire
+		isCounted := l.Kept == "" && l.Removed == done
+		if isCounted && l.Kind == "compaction" { // its files stay until their snapshots expire
 			rewritten += int64(l.Files)
-		} else if counts {
-			items, bytes = items+1, bytes+l.Bytes
+		} else if isCounted {
+			items++
+			bytes += l.Bytes
 		}
-		rows = append(rows, []string{l.Kind, l.Name, ui.FormatAge(time.Duration(l.Age) * time.Second), fmt.Sprint(l.Files), fmt.Sprint(l.Bytes), l.In, action})
+		age := ui.FormatAge(time.Duration(l.Age) * time.Second)
+		rows = append(rows, []string{l.Kind, l.Name, age, fmt.Sprint(l.Files), fmt.Sprint(l.Bytes), l.In, leftoverAction(l, done)})
 	}
 	ui.WriteTable(&text, []ui.Column{{Header: "KIND"}, {Header: "NAME"}, {Header: "AGE", Right: true}, {Header: "FILES", Right: true},
 		{Header: "BYTES", Right: true}, {Header: "IN"}, {Header: "ACTION"}}, rows)
@@ -120,4 +111,22 @@ func leftoversText(found []pipeline.Leftover, done bool) string {
 		fmt.Fprintf(&text, "Dry run: would remove %s. Use --yes to remove them.\n", total)
 	}
 	return text.String()
+}
+
+// leftoverAction describes what has happened to a leftover or, in a dry run, what would.
+func leftoverAction(l pipeline.Leftover, done bool) string {
+	verb := "removed"
+	if l.Kind == "compaction" {
+		verb = "rewritten"
+	}
+
+	switch {
+	case l.Kept != "":
+		return "kept: " + l.Kept
+	case l.Removed:
+		return verb
+	case done:
+		return "not removed"
+	}
+	return "to be " + verb
 }

@@ -98,14 +98,8 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if err := guessFormat(ctx, a, env, s.Values, section); err != nil {
 		return err
 	}
-	written := "parquet"
-	if section["format"] == "lines" {
-		written = "lines"
-	}
-	if to = a.fileLocation(fmt.Sprint(config.ValueAt(s.Values, "sinks.0.to"))); !takesRecords(env, to) {
-		if err := s.SetDefault("sinks.0.format", cmp.Or(formatByName(a, to), written)); err != nil {
-			return err
-		}
+	if err := setDefaultSinkFormat(a, env, s, section); err != nil {
+		return err
 	}
 	j, err := s.Decode(env)
 	if err != nil {
@@ -130,10 +124,26 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	src := j.Plan.Source
 	isDatabaseURL := src.Format == "" && !strings.HasPrefix(from, "env:")
 	if isDatabaseURL && from != src.Path && strings.ContainsAny(from, "@=") && mayHaveSecret(env, src) {
-		from, section["path"] = src.Path, src.Path
+		from = src.Path
+		section["path"] = src.Path
 		a.log.Warn("the job file omits the URL's password and may omit its options; to use the full URL, put it in a variable and set path: env:NAME")
 	}
 	return ui.WriteAll(a.streams.Out, renderGuessedJob(cmp.Or(from, "a command"), s.Values, guess))
+}
+
+// setDefaultSinkFormat chooses the format of a file destination that has none: that of its
+// extension, or else Parquet, or lines if the source is plain text.
+func setDefaultSinkFormat(a *app, env job.Env, s *config.Settings, source map[string]any) error {
+	to := a.fileLocation(fmt.Sprint(config.ValueAt(s.Values, "sinks.0.to")))
+	if takesRecords(env, to) {
+		return nil
+	}
+
+	fallback := "parquet"
+	if source["format"] == "lines" {
+		fallback = "lines"
+	}
+	return s.SetDefault("sinks.0.format", cmp.Or(formatByName(a, to), fallback))
 }
 
 // mayHaveSecret reports whether the URL of a database source must not be written to a job file.
@@ -149,9 +159,10 @@ func mayHaveSecret(env job.Env, src plan.Source) bool {
 
 // takesRecords reports whether a destination is a table or topic, and not files.
 func takesRecords(env job.Env, to string) bool {
-	scheme, _, _ := strings.Cut(to, "://")
+	scheme, _, isURL := strings.Cut(to, "://")
 	return env.IsDatabase(to) || slices.ContainsFunc(env.Backends, func(b stage.Backend) bool {
-		return b.Capabilities != nil && scheme != to && (b.Scheme == scheme || slices.Contains(b.Aliases, scheme))
+		hasScheme := b.Scheme == scheme || slices.Contains(b.Aliases, scheme)
+		return b.Capabilities != nil && isURL && hasScheme
 	})
 }
 
@@ -180,7 +191,8 @@ func guessColumns(ctx context.Context, a *app, p plan.Plan, key string) (guessed
 
 // tryColumns parses the first rows with the inferred columns and returns the error text, if any.
 func tryColumns(ctx context.Context, a *app, p plan.Plan, key string, columns []columnar.Column) string {
-	p.Infer, p.Columns = false, nil
+	p.Infer = false
+	p.Columns = nil
 	for _, c := range columns {
 		c.Type.Kind = cmp.Or(c.Type.Kind, columnar.String)
 		p.Columns = append(p.Columns, runstate.Column{Name: c.Name, Type: c.Type.String(), Required: c.Required})
@@ -207,9 +219,14 @@ func guessFormat(ctx context.Context, a *app, env job.Env, values, source map[st
 	if source["table"] != nil || source["tables"] != nil || source["query"] != nil || env.IsDatabase(from) {
 		return nil
 	}
-	if info, err := os.Stat(from); err == nil && info.IsDir() || strings.HasSuffix(from, "/") || strings.HasSuffix(from, glob.Recursive) ||
-		format.Extension(from) == "zip" || from == "" && source["command"] == nil {
-		return nil // a directory, an archive or a list: each run detects the format, and each file's dialect
+
+	// For a directory, an archive or a list, each run detects the format and each file's dialect.
+	info, err := os.Stat(from)
+	isDirectory := err == nil && info.IsDir()
+	namesDirectory := strings.HasSuffix(from, "/") || strings.HasSuffix(from, glob.Recursive)
+	isList := from == "" && source["command"] == nil
+	if isDirectory || namesDirectory || format.Extension(from) == "zip" || isList {
+		return nil
 	}
 	if source["format"] == nil {
 		source["format"] = formatByName(a, from)

@@ -39,7 +39,8 @@ func guessTables(ctx context.Context, a *app, s *config.Settings, env job.Env, p
 		guess.tables = append(guess.tables, tableEntry{match, t.Columns})
 	}
 	quiet := a.engine(noState)
-	quiet.Log, env.Warn = slog.New(slog.DiscardHandler), nil // the warnings have been logged
+	quiet.Log = slog.New(slog.DiscardHandler)
+	env.Warn = nil
 	if err := tryTables(ctx, a, quiet, s, env, guess.tables); err != nil {
 		guess.failure = err.Error()
 	}

@@ -113,7 +113,8 @@ func wordWrap(text string, width int) string {
 			if i < 0 || line[0] == ' ' {
 				break
 			}
-			lines, line = append(lines, line[:i]), line[i+1:]
+			lines = append(lines, line[:i])
+			line = line[i+1:]
 		}
 		lines = append(lines, line)
 	}

@@ -127,7 +127,8 @@ func (c *console) locateConnectors(p plan.Plan) {
 		}
 		for i, sink := range p.Sinks {
 			scheme, _, isURL := strings.Cut(sink.To, "://")
-			if isURL && !sink.Rejects && (scheme == b.Scheme || slices.Contains(b.Aliases, scheme)) {
+			hasScheme := scheme == b.Scheme || slices.Contains(b.Aliases, scheme)
+			if isURL && !sink.Rejects && hasScheme {
 				c.connectors = append(c.connectors, "sinks."+strconv.Itoa(i)+"."+b.Name)
 			}
 		}
@@ -138,15 +139,18 @@ func (c *console) locateConnectors(p plan.Plan) {
 // unless there is exactly one.
 func (c *console) connectorSection(name string) (found string) {
 	for _, section := range c.connectors {
-		if slices.ContainsFunc(c.backends, func(b stage.Backend) bool {
-			return strings.HasSuffix(section, "."+b.Name) &&
-				(name == b.Name || slices.ContainsFunc(b.Options, func(k setting.Key) bool { return k.Path == name }))
-		}) {
-			if found != "" {
-				return ""
-			}
-			found = section
+		matches := func(b stage.Backend) bool {
+			hasOption := slices.ContainsFunc(b.Options, func(k setting.Key) bool { return k.Path == name })
+			return strings.HasSuffix(section, "."+b.Name) && (name == b.Name || hasOption)
 		}
+		if !slices.ContainsFunc(c.backends, matches) {
+			continue
+		}
+
+		if found != "" {
+			return ""
+		}
+		found = section
 	}
 	return found
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -99,27 +98,36 @@ func starterJob(w wiring.Wiring, name string) string {
 	var text strings.Builder
 	text.WriteString(schemaLine)
 	fmt.Fprintf(&text, starterHeader, ui.ShellQuote(name))
-	keys, section := config.DescribedKeys(w), ""
+	keys := config.DescribedKeys(w)
+	section := ""
 	for _, o := range config.JobKeys() {
 		i := slices.IndexFunc(keys, func(k setting.Key) bool { return k.Path == o.Path })
 		above, key := config.SplitPath(o.Path)
 		if strings.Contains(starterHeader, "\n"+o.Path+": ") { // it is set already
 			continue
 		}
-		if i < 0 || above != "" && above != "checkpoint" || slices.Contains(keys[i].Takes, setting.Mapping) || slices.Contains(keys[i].Takes, setting.List) {
+		isInShownSection := above == "" || above == "checkpoint"
+		if i < 0 || !isInShownSection {
+			continue
+		}
+		described := keys[i]
+		if slices.Contains(described.Takes, setting.Mapping) || slices.Contains(described.Takes, setting.List) {
 			continue
 		}
 		if above != section && above != "" {
 			fmt.Fprintf(&text, "# %s:\n", above)
 		}
-		if section = above; above != "" {
+		section = above
+		if above != "" {
 			key = "  " + key
 		}
 		value := "..."
-		if choices := append([]string{keys[i].Default}, keys[i].Choices...); keys[i].Default != "" || len(keys[i].Choices) == 1 {
-			value = flowYAML(config.TypedDefault(cmp.Or(choices...)))
+		if described.Default != "" {
+			value = flowYAML(config.TypedDefault(described.Default))
+		} else if len(described.Choices) == 1 {
+			value = flowYAML(config.TypedDefault(described.Choices[0]))
 		}
-		fmt.Fprintf(&text, "# %-26s # %s\n", key+": "+value, config.UsageOf(setting.Key{Help: o.Help, Choices: keys[i].Choices}))
+		fmt.Fprintf(&text, "# %-26s # %s\n", key+": "+value, config.UsageOf(setting.Key{Help: o.Help, Choices: described.Choices}))
 	}
 	return text.String()
 }

@@ -115,8 +115,9 @@ func showRawRecords(out io.Writer, r pipeline.Entry, e *pipeline.Engine) error {
 
 func showRecords(out io.Writer, r pipeline.Entry, _ *pipeline.Engine) error {
 	for i, record := range r.View.Records {
-		_, err := fmt.Fprintf(out, "%8d  %s  %s\n", r.View.Offsets[i], record.At.UTC().Format("2006-01-02T15:04:05.000Z"), ui.EscapeLines(recordText(record)+tableText(r.Begun(), record)))
-		if err != nil {
+		at := record.At.UTC().Format("2006-01-02T15:04:05.000Z")
+		text := ui.EscapeLines(recordText(record) + tableText(r.Begun(), record))
+		if _, err := fmt.Fprintf(out, "%8d  %s  %s\n", r.View.Offsets[i], at, text); err != nil {
 			return err
 		}
 	}

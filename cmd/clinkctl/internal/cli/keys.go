@@ -48,7 +48,8 @@ func parseKeys(text string) ([]string, error) {
 			}
 			listed[key] = true
 		}
-		if keys = append(keys, more...); len(keys) > maxKeys {
+		keys = append(keys, more...)
+		if len(keys) > maxKeys {
 			return nil, config.UsageErrorf("--keys has more than %d keys; check the years, or split it into several commands", maxKeys)
 		}
 	}

@@ -81,9 +81,17 @@ func (a *app) readSettings(name string, flags *pflag.FlagSet, options []config.O
 
 // jobEnv returns the environment for decoding a job.
 func (a *app) jobEnv() job.Env {
-	return job.Env{Getwd: getwd, Real: a.wiring.FS.Real, Stat: a.wiring.FS.Stat, Now: a.wiring.Now,
-		Kinds: a.wiring.Formats, Backends: a.wiring.Backends, Connectors: a.wiring.Connectors, Getenv: a.wiring.Getenv,
-		Warn: func(message string) { a.log.Warn(message) }}
+	return job.Env{
+		Getwd:      getwd,
+		Real:       a.wiring.FS.Real,
+		Stat:       a.wiring.FS.Stat,
+		Now:        a.wiring.Now,
+		Kinds:      a.wiring.Formats,
+		Backends:   a.wiring.Backends,
+		Connectors: a.wiring.Connectors,
+		Getenv:     a.wiring.Getenv,
+		Warn:       func(message string) { a.log.Warn(message) },
+	}
 }
 
 func (a *app) fileLocation(text string) string {

@@ -37,58 +37,86 @@ func fromSink(a *app, cmd *cobra.Command) (places []stage.Place, w session, err 
 	if err != nil {
 		return nil, w, err
 	}
-	if w, err = a.newSession(s); err != nil {
+	w, err = a.newSession(s)
+	if err != nil {
 		return nil, w, err
 	}
 	w.grace = defaultGrace
+
 	if config.IsJobFile(at) {
-		f, err := a.readSettings(at, cmd.Flags(), []config.Option{config.StateOption(), config.LeaseOption(), config.GraceOption()})
-		if err != nil {
-			return nil, w, err
-		}
-		env := a.jobEnv()
-		env.Loose = true
-		j, err := f.Decode(env)
-		if err != nil {
-			return nil, w, err
-		}
-		for _, sink := range j.Plan.Sinks {
-			if at := sink.Place(); sink.File && len(plan.VariablesOf(at.File)) > 0 { // the files of all keys share its records
-				sink.To, sink.File = at.To, false
-			}
-			names := slices.DeleteFunc(plan.VariablesOf(sink.To), func(name string) bool { return sink.Tables != "" && plan.IsTableVariable(name) })
-			if len(names) > 0 {
-				return nil, w, config.UsageErrorf("--from-sink %s: the destination %s depends on {%s}; pass the expanded path or URL instead", at, sink.To, names[0])
-			}
-			places = append(places, sink.Place())
-			if sink.ManifestTo != nil { // manifests show which runs committed
-				places = append(places, sink.ManifestTo.Place())
-			}
-		}
-		w.state, err = a.states().forJob(j, f.NeedsStateFlag())
+		places, w.state, err = placesOfJobFile(a, cmd, at)
 		return places, w, err
 	}
-	at, implied, _ := location.Azure(aboveTables(location.Local(at)))
-	if err := location.Check(at); err != nil {
-		return nil, w, config.UsageErrorf("--from-sink %w", err)
-	}
-	backend, err := a.wiring.Backend(at)
+
+	place, err := placeOfDestination(a, at)
 	if err != nil {
-		return nil, w, config.UsageErrorf("--from-sink: %w", err)
-	}
-	place := stage.Place{To: at}
-	if backend.Scheme == "" {
-		if place.To, err = filepath.Abs(at); err != nil {
-			return nil, w, err
-		}
-	}
-	if backend.Expand != nil {
-		if place, err = backend.Expand(at, implied, 0); err != nil {
-			return nil, w, config.UsageErrorf("--from-sink: %w", err)
-		}
+		return nil, w, err
 	}
 	w.state, err = a.states().fromFlags(s)
 	return []stage.Place{place}, w, err
+}
+
+// placesOfJobFile returns the places at which a job stages files or keeps manifests, and its state.
+func placesOfJobFile(a *app, cmd *cobra.Command, file string) ([]stage.Place, stateLocation, error) {
+	s, err := a.readSettings(file, cmd.Flags(), []config.Option{config.StateOption(), config.LeaseOption(), config.GraceOption()})
+	if err != nil {
+		return nil, stateLocation{}, err
+	}
+	env := a.jobEnv()
+	env.Loose = true
+	j, err := s.Decode(env)
+	if err != nil {
+		return nil, stateLocation{}, err
+	}
+
+	var places []stage.Place
+	for _, sink := range j.Plan.Sinks {
+		// If a file's name has variables, the files of all keys share the records of their directory.
+		if at := sink.Place(); sink.File && len(plan.VariablesOf(at.File)) > 0 {
+			sink.To = at.To
+			sink.File = false
+		}
+
+		names := slices.DeleteFunc(plan.VariablesOf(sink.To), func(name string) bool { return sink.Tables != "" && plan.IsTableVariable(name) })
+		if len(names) > 0 {
+			return nil, stateLocation{}, config.UsageErrorf("--from-sink %s: the destination %s depends on {%s}; pass the expanded path or URL instead", file, sink.To, names[0])
+		}
+
+		places = append(places, sink.Place())
+		if sink.ManifestTo != nil { // manifests show which runs committed
+			places = append(places, sink.ManifestTo.Place())
+		}
+	}
+
+	state, err := a.states().forJob(j, s.NeedsStateFlag())
+	return places, state, err
+}
+
+// placeOfDestination resolves a path or URL that was given to --from-sink.
+func placeOfDestination(a *app, at string) (stage.Place, error) {
+	at, implied, _ := location.Azure(aboveTables(location.Local(at)))
+	if err := location.Check(at); err != nil {
+		return stage.Place{}, config.UsageErrorf("--from-sink %w", err)
+	}
+	backend, err := a.wiring.Backend(at)
+	if err != nil {
+		return stage.Place{}, config.UsageErrorf("--from-sink: %w", err)
+	}
+
+	place := stage.Place{To: at}
+	if backend.Scheme == "" {
+		place.To, err = filepath.Abs(at)
+		if err != nil {
+			return stage.Place{}, err
+		}
+	}
+	if backend.Expand != nil {
+		place, err = backend.Expand(at, implied, 0)
+		if err != nil {
+			return stage.Place{}, config.UsageErrorf("--from-sink: %w", err)
+		}
+	}
+	return place, nil
 }
 
 // listOrphans lists the staged files of runs that are missing from the state.

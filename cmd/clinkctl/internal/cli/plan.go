@@ -133,11 +133,13 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 
 // displayedPlan returns a copy of p without the names of unset variables, which may be secrets.
 func displayedPlan(p plan.Plan) plan.Plan {
-	p.Source.Reach, p.Source.PGP = secret.DisplayOptions(p.Source.Reach), p.Source.PGP.Displayed()
+	p.Source.Reach = secret.DisplayOptions(p.Source.Reach)
+	p.Source.PGP = p.Source.PGP.Displayed()
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
 		s := &p.Sinks[i]
-		s.Reach, s.PGP = secret.DisplayOptions(s.Reach), s.PGP.Displayed()
+		s.Reach = secret.DisplayOptions(s.Reach)
+		s.PGP = s.PGP.Displayed()
 		s.Shape = secret.DisplayOptions(s.Shape)
 		s.Route = displayedRoute(s.Route)
 		if m := s.ManifestTo; m != nil {
@@ -173,12 +175,13 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	plan := o.job.Plan.Of(run)
 	plan.Vars = plan.RunVars(o.key, run)
 	p := planReport{Job: plan, State: o.session.state.name, Grace: o.job.Grace.String(), Key: o.key, Again: o.again, Files: []plannedFile{}}
-	if p.PlanDigest, err = o.job.Plan.Digest(); err != nil {
+	p.PlanDigest, err = o.job.Plan.Digest()
+	if err != nil {
 		return p, err
 	}
 	var fingerprint *source.Fingerprint
-	src, found, missing := a.wiring.Sources().Find(ctx, plan)
-	if missing == nil {
+	src, found, sourceErr := a.wiring.Sources().Find(ctx, plan)
+	if sourceErr == nil {
 		defer source.Close(src)
 		fingerprint = &found
 	}
@@ -193,19 +196,23 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	} else if plan.Overwrite && p.Standing == nil {
 		p.Does += " that replaces any earlier export of the key"
 	}
-	if plan.Incremental != nil && (p.Standing == nil || p.Standing.Done) {
-		p.Does, p.Standing = "begins a run if there is new data", nil
+	hasUnfinishedRun := p.Standing != nil && !p.Standing.Done
+	if plan.Incremental != nil && !hasUnfinishedRun {
+		p.Does = "begins a run if there is new data"
+		p.Standing = nil
 	}
 	if unreachable, ok := errors.AsType[*pipeline.LookupError](err); ok {
 		p.unverified = true
-		p.Does, p.Warnings = "begins a run, unless this was exported before", append(p.Warnings, unreachable.Error())
+		p.Does = "begins a run, unless this was exported before"
+		p.Warnings = append(p.Warnings, unreachable.Error())
 	} else if err != nil {
 		return p, err
 	}
 	keyWarnings, err := e.CheckKeys(plan)
 	p.Warnings = append(p.Warnings, keyWarnings...)
 	p.Unencrypted = plan.Unencrypted()
-	if err = cmp.Or(err, missing); err == nil {
+	err = cmp.Or(err, sourceErr)
+	if err == nil {
 		err = p.addSource(ctx, a, o, plan, src, found)
 	}
 	if err != nil && p.Standing != nil {
@@ -249,18 +256,22 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 		if err := json.Unmarshal(found.Own, &own); err != nil {
 			return fmt.Errorf("decode source fingerprint: %w", err)
 		}
-		p.Fingerprint, p.Files, p.Bytes = found.Digest, own.Files, found.Bytes
+		p.Fingerprint = found.Digest
+		p.Files = own.Files
+		p.Bytes = found.Bytes
 	}
 	if err := e.CheckSets(ctx, plan, o.key, o.again, &found); err != nil {
 		return err
 	}
-	if p.Guarantee, err = e.Guarantee(plan, o.key); err != nil {
+	p.Guarantee, err = e.Guarantee(plan, o.key)
+	if err != nil {
 		return err
 	}
 	if o.key == "" && plan.Source.Traits().Fingerprinted && plan.Incremental == nil {
 		p.DefaultKey = runstate.DigestOf(fmt.Appendf(nil, "%s %s", p.PlanDigest, p.Fingerprint))
 	}
-	if p.Memory, err = sinkMemories(a, plan); err != nil {
+	p.Memory, err = sinkMemories(a, plan)
+	if err != nil {
 		return err
 	}
 	p.Warnings = slices.Concat(p.Warnings, planWarnings(ctx, o, found), e.Warnings(p.Job))
@@ -277,7 +288,9 @@ func (p *planReport) addColumns(ctx context.Context, e *pipeline.Engine, src sou
 	if err != nil {
 		return err
 	}
-	if p.Job, p.Schema = resolved.Plan, resolved.Changes; p.Job.Infer {
+	p.Job = resolved.Plan
+	p.Schema = resolved.Changes
+	if p.Job.Infer {
 		line, err := p.Job.ColumnsLine()
 		if err != nil {
 			return err

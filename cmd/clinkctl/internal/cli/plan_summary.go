@@ -36,10 +36,11 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 	line("Select", p.Job.Select)
 	line("Where", p.Job.Where)
 	for _, sink := range p.Job.Sinks {
-		label, format := "Destination", sink.Format
+		label := "Destination"
 		if sink.Rejects {
 			label = "Rejects"
 		}
+		format := sink.Format
 		if format == "lines" {
 			format = p.Job.Source.Format + ", passthrough"
 		}
@@ -75,26 +76,32 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 			line("Interrupted", describeInterrupted(r))
 		}
 	}
-	switch run := p.Standing; {
-	case p.unverified:
-		line("Action", "start a new run, unless this was already exported")
-	case run == nil && p.Job.Overwrite && p.Key == "":
-		line("Action", "start a new run, then delete the job's latest export of this source")
-	case run == nil && p.Job.Overwrite:
-		line("Action", "start a new run, then delete any earlier export of the key")
-	case run == nil && p.Job.Incremental != nil:
-		line("Action", "export the new data, if there is any")
-	case run == nil:
-		line("Action", "start a new run")
-	case run.Done:
-		line("Action", fmt.Sprintf("none; already committed by run %s (%s)", run.Run, ui.Plural(run.Rows, "row", "rows")))
-	case !p.Job.Source.Traits().Fingerprinted:
-		line("Action", fmt.Sprintf("finish run %s if it is fully staged, or else start over", run.Run))
-	default:
-		line("Action", fmt.Sprintf("resume run %s (%s staged)", run.Run, ui.Plural(run.Rows, "row", "rows")))
-	}
+	line("Action", p.action())
 	for _, warning := range p.Warnings {
 		line("Warning", warning)
 	}
 	return text.String() + "\nNothing was written. Use --json for the full plan.\n"
+}
+
+// action says in the summary what run would do.
+func (p planReport) action() string {
+	run := p.Standing
+	switch {
+	case p.unverified:
+		return "start a new run, unless this was already exported"
+	case run == nil && p.Job.Overwrite && p.Key == "":
+		return "start a new run, then delete the job's latest export of this source"
+	case run == nil && p.Job.Overwrite:
+		return "start a new run, then delete any earlier export of the key"
+	case run == nil && p.Job.Incremental != nil:
+		return "export the new data, if there is any"
+	case run == nil:
+		return "start a new run"
+	case run.Done:
+		return fmt.Sprintf("none; already committed by run %s (%s)", run.Run, ui.Plural(run.Rows, "row", "rows"))
+	case !p.Job.Source.Traits().Fingerprinted:
+		return fmt.Sprintf("finish run %s if it is fully staged, or else start over", run.Run)
+	default:
+		return fmt.Sprintf("resume run %s (%s staged)", run.Run, ui.Plural(run.Rows, "row", "rows"))
+	}
 }

@@ -46,10 +46,18 @@ func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o reques
 		return err
 	}
 	for _, t := range found.Tables {
-		table := plannedTable{Table: t.Plan.Source.Table, Where: t.Plan.Where, Select: t.Plan.Select, Columns: t.Plan.OutputColumns(), Schema: t.Changes, Warnings: e.Warnings(t.Plan)}
-		table.isMirror = t.Plan.RowSinks()[0].Mirrors()
+		table := plannedTable{
+			Table:    t.Plan.Source.Table,
+			Where:    t.Plan.Where,
+			Select:   t.Plan.Select,
+			Columns:  t.Plan.OutputColumns(),
+			Schema:   t.Changes,
+			Warnings: e.Warnings(t.Plan),
+			isMirror: t.Plan.RowSinks()[0].Mirrors(),
+		}
 		if t.Position != nil {
-			table.Cursor, table.Position = t.Position.Cursor, t.Position.High
+			table.Cursor = t.Position.Cursor
+			table.Position = t.Position.High
 		}
 		for _, s := range t.Plan.RowSinks() {
 			table.Sinks = append(table.Sinks, newPlannedSink(s))
@@ -81,9 +89,11 @@ func newPlannedSink(s plan.Sink) plannedSink {
 	switch {
 	case s.Records == nil:
 	case s.Upserts():
-		sink.Mode, sink.PrimaryKey = "upsert", s.Records.PrimaryKey
+		sink.Mode = "upsert"
+		sink.PrimaryKey = s.Records.PrimaryKey
 	case s.Records.Replaces:
-		sink.Mode, sink.ReplaceWhere = "replace", s.Records.Scope
+		sink.Mode = "replace"
+		sink.ReplaceWhere = s.Records.Scope
 	default:
 		sink.Mode = "append"
 	}

@@ -120,14 +120,19 @@ func showNamedPosition(a *app, cmd *cobra.Command, opts positionFlags, name stri
 	}
 	runs, err := a.engine(groups[0].session.state).RecentRuns(name)
 	for _, r := range slices.Backward(runs) {
-		if b := r.Begun(); b != nil && b.Position != nil && r.View.State.Decision == runstate.Commit {
-			a.log.Info("this is the position that the state knows; pass the job file to ask the destinations")
-			position := &pipeline.PositionSummary{Text: b.Position.Describe(), Run: b.Export(), Tables: pipeline.TablePositions(b)}
-			if b.Position.Cursor != runstate.TableCursors {
-				position.Cursor, position.Value = b.Position.Cursor, b.Position.High
-			}
-			return printPosition(a, cmd, pipeline.PositionReport{Job: name, Position: position})
+		b := r.Begun()
+		hasCommittedPosition := b != nil && b.Position != nil && r.View.State.Decision == runstate.Commit
+		if !hasCommittedPosition {
+			continue
 		}
+
+		a.log.Info("this is the position that the state knows; pass the job file to ask the destinations")
+		position := &pipeline.PositionSummary{Text: b.Position.Describe(), Run: b.Export(), Tables: pipeline.TablePositions(b)}
+		if b.Position.Cursor != runstate.TableCursors {
+			position.Cursor = b.Position.Cursor
+			position.Value = b.Position.High
+		}
+		return printPosition(a, cmd, pipeline.PositionReport{Job: name, Position: position})
 	}
 	return cmp.Or[error](err, config.UsageErrorf("job %q has no incremental run in %s; pass its job file or flags", name, groups[0].session.state.name))
 }
@@ -135,6 +140,8 @@ func showNamedPosition(a *app, cmd *cobra.Command, opts positionFlags, name stri
 // amendment returns the change that the flags ask for, or nil.
 func (f positionFlags) amendment(a *app, cmd *cobra.Command, p plan.Plan) (_ *plan.Amendment, err error) {
 	asked := slices.DeleteFunc([]string{"move-to", "skip-file", "redo-file"}, func(name string) bool { return !cmd.Flags().Changed(name) })
+	hasEmptyTarget := f.moveTo == "" && slices.Contains(asked, "move-to")
+	hasEmptyFile := slices.Contains(f.skip, "") || slices.Contains(f.redo, "")
 	switch {
 	case len(asked) > 1:
 		return nil, config.UsageErrorf("--%s and --%s cannot be used together", asked[0], asked[1])
@@ -146,7 +153,7 @@ func (f positionFlags) amendment(a *app, cmd *cobra.Command, p plan.Plan) (_ *pl
 		return nil, config.UsageErrorf("--yes requires --move-to, --records, --skip-file, --redo-file or --drop-slot")
 	case len(asked) == 0:
 		return nil, nil
-	case f.moveTo == "" && asked[0] == "move-to" || slices.Contains(f.skip, "") || slices.Contains(f.redo, ""):
+	case hasEmptyTarget || hasEmptyFile:
 		return nil, config.UsageErrorf("--%s is empty; check for an unset shell variable", asked[0])
 	case f.moveTo == "" && !p.Source.Traits().Files:
 		return nil, config.UsageErrorf("--%s needs a file source; use --move-to with a cursor value", asked[0])
@@ -155,7 +162,8 @@ func (f positionFlags) amendment(a *app, cmd *cobra.Command, p plan.Plan) (_ *pl
 		return nil, err
 	}
 	change := &plan.Amendment{MoveTo: f.moveTo, Tables: f.tables}
-	if change.Skip, err = a.sourceFiles(f.skip); err != nil {
+	change.Skip, err = a.sourceFiles(f.skip)
+	if err != nil {
 		return nil, err
 	}
 	change.Redo, err = a.sourceFiles(f.redo)
@@ -166,12 +174,14 @@ func (f positionFlags) amendment(a *app, cmd *cobra.Command, p plan.Plan) (_ *pl
 func (a *app) sourceFiles(names []string) (resolved []string, err error) {
 	for _, name := range names {
 		if !strings.Contains(name, "://") {
-			if name, err = filepath.Abs(name); err == nil {
-				name, err = a.wiring.FS.Real(filepath.ToSlash(name))
+			name, err = filepath.Abs(name)
+			if err != nil {
+				return nil, err
 			}
-		}
-		if err != nil {
-			return nil, err
+			name, err = a.wiring.FS.Real(filepath.ToSlash(name))
+			if err != nil {
+				return nil, err
+			}
 		}
 		if !slices.Contains(resolved, name) {
 			resolved = append(resolved, name)
@@ -186,18 +196,6 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 		return a.printJSON(report)
 	}
 	var text strings.Builder
-	list := func(what string, names []string) {
-		const shown = 10
-		for i, name := range names[:min(len(names), shown)] {
-			if i == 0 {
-				fmt.Fprintf(&text, "  %s (%d):\n", what, len(names))
-			}
-			fmt.Fprintf(&text, "    %s\n", ui.EscapeLine(name))
-		}
-		if len(names) > shown {
-			text.WriteString("    and more; --json lists them all\n")
-		}
-	}
 	shown := cmp.Or(report.Amended, report.Position, &pipeline.PositionSummary{})
 	if p := report.Position; p == nil {
 		fmt.Fprintf(&text, "%s: no position\n", report.Job)
@@ -218,10 +216,10 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 	for _, run := range report.Replaces {
 		fmt.Fprintf(&text, "  would delete the output of run %s\n", run)
 	}
-	list("would export", report.Exports)
-	list("partly exported", shown.Partial)
-	list("changed since their export", shown.Changed)
-	list("left for the next run", shown.Pending)
+	writeNames(&text, "would export", report.Exports)
+	writeNames(&text, "partly exported", shown.Partial)
+	writeNames(&text, "changed since their export", shown.Changed)
+	writeNames(&text, "left for the next run", shown.Pending)
 	err := ui.WriteAll(a.streams.Out, text.String())
 	if report.Problem != "" {
 		a.printError("the next run would fail: "+report.Problem, pipeline.Result{Job: report.Job})
@@ -234,4 +232,20 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 		_, _ = fmt.Fprintln(a.err, "Dry run: the position was not changed. Use --yes to change it.")
 	}
 	return err
+}
+
+// writeNames appends a heading and the first few names. It appends nothing for an empty list.
+func writeNames(text *strings.Builder, heading string, names []string) {
+	const shown = 10
+	if len(names) == 0 {
+		return
+	}
+
+	fmt.Fprintf(text, "  %s (%d):\n", heading, len(names))
+	for _, name := range names[:min(len(names), shown)] {
+		fmt.Fprintf(text, "    %s\n", ui.EscapeLine(name))
+	}
+	if len(names) > shown {
+		text.WriteString("    and more; --json lists them all\n")
+	}
 }

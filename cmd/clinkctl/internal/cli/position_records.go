@@ -89,8 +89,10 @@ func (a *app) formerSink(to string, p plan.Plan) (*plan.Sink, error) {
 		return nil, err
 	}
 	former := j.Plan.Sinks[0]
+	scheme, _, isURL := strings.Cut(former.To, "://")
+	writesRemoteFiles := isURL && former.Records == nil
 	for _, sink := range p.Sinks {
-		if scheme, _, remote := strings.Cut(former.To, "://"); remote && former.Records == nil && strings.HasPrefix(sink.To, scheme+"://") {
+		if writesRemoteFiles && strings.HasPrefix(sink.To, scheme+"://") {
 			former.Reach = sink.Reach
 		}
 	}

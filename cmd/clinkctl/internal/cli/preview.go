@@ -75,7 +75,8 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 		shown = typedPreview{shown, func() []columnar.Column { return inferCopied(ctx, a, o) }}
 	}
 	var rejected []source.Rejected
-	if e := a.engine(o.session.state); o.job.Plan.ManyTables() {
+	e := a.engine(o.session.state)
+	if o.job.Plan.ManyTables() {
 		rejected, err = e.PreviewTables(ctx, o.job.Plan, o.key, pipeline.TablePreview{Patterns: opts.tables, Rows: opts.rows, Format: shown, Begin: tableHeadings(out)})
 	} else {
 		rejected, err = e.Preview(ctx, o.job.Plan, o.key, opts.rows, shown, out)
@@ -140,7 +141,8 @@ func tableHeadings(out io.Writer) func(string, int) (io.Writer, error) {
 	gap := ""
 	return func(table string, tables int) (_ io.Writer, err error) {
 		if tables > 1 {
-			err, gap = ui.WriteAll(out, gap+"==> "+ui.EscapeLine(table)+" <==\n"), "\n"
+			err = ui.WriteAll(out, gap+"==> "+ui.EscapeLine(table)+" <==\n")
+			gap = "\n"
 		}
 		return out, err
 	}
@@ -151,7 +153,8 @@ func previewFormat(a *app, s plan.Sink) (format.Writer, error) {
 	if s.Records != nil && s.Records.Lines {
 		s.Format = "lines"
 	} else if s.Records != nil {
-		s.Format, s.Options = "ndjson", map[string]any{"nonfinite": "string"}
+		s.Format = "ndjson"
+		s.Options = map[string]any{"nonfinite": "string"}
 	}
 	options := maps.Clone(s.Options)
 	delete(options, "compression")
@@ -160,7 +163,8 @@ func previewFormat(a *app, s plan.Sink) (format.Writer, error) {
 		return nil, err
 	}
 	if _, text := f.(format.Text); !text {
-		if f, err = a.wiring.Format("ndjson", map[string]any{"nonfinite": "string"}); err != nil {
+		f, err = a.wiring.Format("ndjson", map[string]any{"nonfinite": "string"})
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -70,7 +70,8 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 		results = nil // a quarantined run has no outcome
 	}
 	for _, r := range results {
-		if a.quiet && a.verdict.State == health.OK && len(r.Warnings) == 0 && r.Rejected == 0 {
+		isUneventful := a.verdict.State == health.OK && len(r.Warnings) == 0 && r.Rejected == 0
+		if a.quiet && isUneventful {
 			continue
 		}
 		if r.Error == "" || r.Outcome != "" || r.Handles > 0 {
@@ -83,7 +84,8 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 // printFailure is printResults for a command that has failed without calling execute.
 func (a *app) printFailure(cmd *cobra.Command, r pipeline.Result) error {
 	results := []pipeline.Result{r}
-	a.code, a.verdict = r.Code, withResults(a.verdict, results)
+	a.code = r.Code
+	a.verdict = withResults(a.verdict, results)
 	return a.printResults(cmd, results, nil)
 }
 
@@ -104,8 +106,11 @@ func (c *console) printErrors(results []pipeline.Result) {
 		if r.Error != "" {
 			c.printError(r.Error, r)
 		}
-		if next := c.nextAfter(r); next != "" && (c.next == "" || pipeline.Worst(worst, r.Code) != worst) {
-			c.next, worst = next, r.Code
+		next := c.nextAfter(r)
+		isWorse := pipeline.Worst(worst, r.Code) != worst
+		if next != "" && (c.next == "" || isWorse) {
+			c.next = next
+			worst = r.Code
 		}
 	}
 	for _, r := range results { // status does not list aborted runs, so each needs its command now
@@ -152,11 +157,22 @@ func summarize(text *strings.Builder, r pipeline.Result, detailed bool) {
 	if r.Run == "" { // no run started
 		return
 	}
+
+	summarizeOutcome(text, r)
+	if r.Outcome != runstate.Aborted {
+		summarizeOutput(text, r, detailed)
+	}
+}
+
+// summarizeOutcome writes the line that says how a run has ended, or how far it has come.
+func summarizeOutcome(text *strings.Builder, r pipeline.Result) {
+	name := displayName(r)
 	rows := ui.Plural(r.Rows, "row", "rows")
 	if r.WritesFiles() {
 		rows += " in " + ui.Plural(int64(r.Handles), "file", "files")
 	}
-	switch published, stopped := r.PublishedRows(); {
+	published, stopped := r.PublishedRows()
+	switch {
 	case stopped && r.Outcome == runstate.Partial:
 		fmt.Fprintf(text, "%s: run %s is a partial export: abandoned after publishing %s\n", name, r.Run, ui.Plural(published, "row", "rows"))
 	case stopped:
@@ -174,9 +190,10 @@ func summarize(text *strings.Builder, r pipeline.Result, detailed bool) {
 	default:
 		fmt.Fprintf(text, "%s: run %s is incomplete: %s staged, %d pending\n", name, r.Run, rows, r.Pending)
 	}
-	if r.Outcome == runstate.Aborted {
-		return
-	}
+}
+
+// summarizeOutput writes what a run has written and where, its guarantee, and the rows that it left out.
+func summarizeOutput(text *strings.Builder, r pipeline.Result, detailed bool) {
 	for i, to := range writtenSinks(r) {
 		fmt.Fprintf(text, "  to %s\n", ui.EscapeLine(to))
 		if r.Tables == nil {

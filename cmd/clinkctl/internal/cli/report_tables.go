@@ -88,7 +88,8 @@ func summarizeTableChanges(text *strings.Builder, r pipeline.Result, sink int) {
 	var replaced, removed int64
 	for _, c := range r.Removed {
 		if _, ours := rowsAt[c.To]; ours {
-			replaced, removed = replaced+1, removed+c.Rows
+			replaced++
+			removed += c.Rows
 		}
 	}
 	if replaced > 0 {

@@ -84,7 +84,8 @@ func (a *app) decodeJob(cmd *cobra.Command, s *config.Settings, w session) (o re
 	}
 	env := a.jobEnv()
 	env.Key = o.key
-	if o.job, err = s.Decode(env); err != nil {
+	o.job, err = s.Decode(env)
+	if err != nil {
 		return o, err
 	}
 	err = a.applyModes(cmd, s, &o)
@@ -100,10 +101,12 @@ func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings
 		file = args[0]
 		a.jobFile = !strings.EqualFold(path.Ext(file), ".sql")
 	}
-	if s, err = a.readSettings(file, cmd.Flags(), runOptions()); err != nil {
+	s, err = a.readSettings(file, cmd.Flags(), runOptions())
+	if err != nil {
 		return s, w, err
 	}
-	if w, err = a.newSession(s); err != nil {
+	w, err = a.newSession(s)
+	if err != nil {
 		return s, w, err
 	}
 	for _, warning := range config.UnknownVariables(a.wiring.Environ(), runOptions()) {
@@ -114,7 +117,8 @@ func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings
 
 // applyModes adds --again, --overwrite, --resync and --owns to a request whose job is decoded.
 func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (err error) {
-	if o.again, err = parseAgain(s); err != nil {
+	o.again, err = parseAgain(s)
+	if err != nil {
 		return err
 	}
 	o.job.Plan.Overwrite, _ = cmd.Flags().GetBool("overwrite") // verify lacks this flag and the next
@@ -151,7 +155,8 @@ func (a *app) locateRequest(cmd *cobra.Command, s *config.Settings, o request) (
 	o.session.grace = o.job.Grace
 	o.session.workers = o.job.Workers
 	o.session.plan = &o.job.Plan
-	if o.session.state, err = a.states().forJob(o.job, s.NeedsStateFlag()); err != nil {
+	o.session.state, err = a.states().forJob(o.job, s.NeedsStateFlag())
+	if err != nil {
 		return o, err
 	}
 	return parseCluster(a, cmd, s, o)

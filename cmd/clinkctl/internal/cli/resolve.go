@@ -42,7 +42,8 @@ func newResolveCommand(a *app) *cobra.Command {
 }
 
 func runResolve(a *app, cmd *cobra.Command, opts resolveFlags, args []string) error {
-	if opts.all == (len(args) == 2) {
+	hasFile := len(args) == 2
+	if opts.all == hasFile {
 		return config.UsageErrorf("give either a file name or --all")
 	}
 	verdict := runstate.Verdict(opts.as)

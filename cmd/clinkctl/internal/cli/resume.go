@@ -61,13 +61,15 @@ func runResume(a *app, cmd *cobra.Command, opts pipeline.ResumeOptions, args []s
 	if err != nil {
 		return err
 	}
-	if opts.Subtasks, err = s.Count(subtasksOption().Flag, 0); err != nil {
+	opts.Subtasks, err = s.Count(subtasksOption().Flag, 0)
+	if err != nil {
 		return err
 	}
 	var results []pipeline.Result
 	for _, g := range groups {
 		results = append(results, a.execute(cmd, g.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
-			if err = g.session.state.probe(pipeline.Incomplete); err != nil {
+			err = g.session.state.probe(pipeline.Incomplete)
+			if err != nil {
 				return nil
 			}
 			resumed := resumeGroup(ctx, a, e, g, opts)

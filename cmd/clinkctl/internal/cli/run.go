@@ -71,7 +71,8 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 		a.concludeUnplanned(cmd, s, w, err)
 		a.alerts.report.Error = failedCommand(a.jobName, err).Reason
 	}
-	a.alerts.report.Code, a.alerts.report.Verdict = a.code, a.verdict
+	a.alerts.report.Code = a.code
+	a.alerts.report.Verdict = a.verdict
 	a.sendAlerts(a.alerts.report)
 	return err
 }
@@ -86,16 +87,18 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 		return runOnTemporal(a, cmd, o, opts.detach)
 	}
 	reliesOnState := o.key == "" && o.job.Plan.Incremental == nil
-	if w := o.session.state.ephemeralWarning(); w != "" && reliesOnState {
-		a.log.Warn(w)
-	} else if w != "" {
-		a.log.Info(w)
+	warning := o.session.state.ephemeralWarning()
+	if warning != "" && reliesOnState {
+		a.log.Warn(warning)
+	} else if warning != "" {
+		a.log.Info(warning)
 	}
 	if o.job.Plan.ManyTables() && a.wiring.RelaxGC != nil {
 		a.wiring.RelaxGC() // each table allocates its buffers anew
 	}
 	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
-		if err = o.session.state.probe(pipeline.Unavailable); err != nil {
+		err = o.session.state.probe(pipeline.Unavailable)
+		if err != nil {
 			return nil
 		}
 		return e.Run(ctx, a.withRerun(cmd, o), o.key, o.again)

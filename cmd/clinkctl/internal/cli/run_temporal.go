@@ -32,7 +32,8 @@ func (o request) submission() pipeline.Submission {
 
 // parseCluster reads the Temporal flags of a request and checks that workers could run it.
 func parseCluster(a *app, cmd *cobra.Command, s *config.Settings, o request) (_ request, err error) {
-	if o.temporal, err = parseTemporal(a, s); err != nil {
+	o.temporal, err = parseTemporal(a, s)
+	if err != nil {
 		return o, err
 	}
 	if o.temporal != nil {
@@ -71,14 +72,16 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	}
 	defer scheduler.Close()
 	a.workerJob = workerJob(a.wiring.Job, o.job.Plan)
-	e, start := a.engine(o.session.state), a.wiring.Now()
+	e := a.engine(o.session.state)
+	start := a.wiring.Now()
 	id, err := e.WorkflowID(o.submission())
 	if err != nil {
 		return err
 	}
 	ctx, stop := signalContext()
 	defer stop()
-	defer onDeadline(o.session.deadline, a.wiring.Now, stop)()
+	stopTimer := onDeadline(o.session.deadline, a.wiring.Now, stop)
+	defer stopTimer()
 	submit := func() (wiring.Workflow, error) {
 		w, err := scheduler.Start(ctx, id, func() (wiring.Export, error) { return submitExport(a, e, o) })
 		if err == nil && !w.Attached {
@@ -103,7 +106,8 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 			a.log.Warn("this export began before the command and has no key, so later changes to the source were not exported")
 			break
 		}
-		if w, err = submit(); err != nil {
+		w, err = submit()
+		if err != nil {
 			results = append(results, unfinished(e, o, err))
 			break
 		}
@@ -168,10 +172,13 @@ func unfinishedReason(e *pipeline.Engine, job string, w wiring.Workflow, err err
 // warnings and error are added to the earlier result.
 func mergeResults(earlier, later []pipeline.Result) []pipeline.Result {
 	first, second := earlier[len(earlier)-1], later[len(later)-1]
-	if !second.UpToDate && (!second.Already || second.Run != first.Run) {
+	isSameExport := second.Already && second.Run == first.Run
+	if !second.UpToDate && !isSameExport {
 		return append(earlier, later...)
 	}
-	first.Code, first.Error, first.Next = second.Code, second.Error, second.Next
+	first.Code = second.Code
+	first.Error = second.Error
+	first.Next = second.Next
 	for _, warning := range second.Warnings {
 		if !slices.Contains(first.Warnings, warning) {
 			first.Warnings = append(first.Warnings, warning)
@@ -192,10 +199,12 @@ func submitExport(a *app, e *pipeline.Engine, o request) (export wiring.Export, 
 	if err != nil {
 		return export, err
 	}
-	if export.State, err = json.Marshal(plan.Location{To: at.To, Reach: at.Reach, Shape: at.Shape}); err != nil {
+	export.State, err = json.Marshal(plan.Location{To: at.To, Reach: at.Reach, Shape: at.Shape})
+	if err != nil {
 		return export, err
 	}
-	export.Lease, export.FailWorkflow = cmp.Or(o.job.Lease, defaultLease), true
+	export.Lease = cmp.Or(o.job.Lease, defaultLease)
+	export.FailWorkflow = true
 	export.Submission, err = e.Submit(o.submission())
 	return export, err
 }

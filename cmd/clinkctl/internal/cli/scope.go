@@ -38,9 +38,10 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 		file = arg
 	}
 	s, err := a.readSettings(file, cmd.Flags(), scopeOptions())
-	if err == nil {
-		w, err = a.newSession(s)
+	if err != nil {
+		return scope, w, err
 	}
+	w, err = a.newSession(s)
 	if err != nil {
 		return scope, w, err
 	}
@@ -49,8 +50,11 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 	if err != nil {
 		return scope, w, err
 	}
-	if _, absent := os.Stat(arg); file == "" && absent != nil && !strings.ContainsAny(arg, "/:") {
-		if w.state, err = a.states().fromFlags(s); err != nil {
+	_, statErr := os.Stat(arg)
+	mayBeJobName := file == "" && statErr != nil && !strings.ContainsAny(arg, "/:")
+	if mayBeJobName {
+		w.state, err = a.states().fromFlags(s)
+		if err != nil {
 			return scope, w, err
 		}
 		if jobs, err := a.engine(w.state).Jobs(); err != nil || slices.Contains(jobs, arg) {
@@ -67,7 +71,8 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 		}
 	}
 	env := a.jobEnv()
-	env.Key, env.Loose = key, file != ""
+	env.Key = key
+	env.Loose = file != ""
 	decode := (*config.Settings).Decode
 	if file == "" {
 		decode = decodeDestination
@@ -82,9 +87,11 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 	if file == "" {
 		scope.Destination = &j.Plan.Sinks[0]
 	} else {
-		scope.Job, scope.Plan = j.Plan.Name, &j.Plan
+		scope.Job = j.Plan.Name
+		scope.Plan = &j.Plan
 	}
-	if w.state, err = a.states().forJob(j, s.NeedsStateFlag()); err != nil && stateless {
+	w.state, err = a.states().forJob(j, s.NeedsStateFlag())
+	if err != nil && stateless {
 		a.log.Debug("continuing without state", "error", err)
 		err = nil
 	}
@@ -95,12 +102,19 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 // their records needs no key.
 func decodeDestination(s *config.Settings, env job.Env) (*job.Job, error) {
 	j, err := s.Decode(env)
-	if err != nil && cmp.Or(s.Set("sinks.0.mode", "upsert"), s.Set("sinks.0.primary_key", "key")) == nil {
-		if upsert, invalid := s.Decode(env); invalid == nil {
-			return upsert, nil
-		}
+	if err == nil {
+		return j, nil
 	}
-	return j, err
+
+	// If the sink is not valid as an upsert either, the first error is the one to report.
+	if setErr := cmp.Or(s.Set("sinks.0.mode", "upsert"), s.Set("sinks.0.primary_key", "key")); setErr != nil {
+		return j, err
+	}
+	upsert, upsertErr := s.Decode(env)
+	if upsertErr != nil {
+		return j, err
+	}
+	return upsert, nil
 }
 
 // examine calls f with progress on display. A signal cancels ctx, so that f can clean up.

@@ -51,11 +51,13 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 	if err != nil {
 		return nil, nil, err
 	}
-	if w.grace, err = s.Duration(config.GraceOption(), defaultGrace); err != nil {
+	w.grace, err = s.Duration(config.GraceOption(), defaultGrace)
+	if err != nil {
 		return nil, nil, err
 	}
 	if text := s.Text(config.WorkersOption()); text != "" {
-		if w.workers, err = strconv.Atoi(text); err != nil || w.workers < 1 {
+		w.workers, err = strconv.Atoi(text)
+		if err != nil || w.workers < 1 {
 			return nil, nil, config.UsageErrorf("--workers must be a positive integer, got %q", text)
 		}
 	}
@@ -104,7 +106,8 @@ func (a *app) loadJobSession(cmd *cobra.Command, file string, w session) (string
 	if err != nil {
 		return "", w, err
 	}
-	w.grace, w.workers = j.Grace, j.Workers
+	w.grace = j.Grace
+	w.workers = j.Workers
 	a.loaded = append(a.loaded, j.Plan)
 	w.state, err = a.states().forJob(j, s.NeedsStateFlag())
 	return j.Plan.Name, w, err

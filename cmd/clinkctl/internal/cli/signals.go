@@ -74,8 +74,16 @@ type signalHandler struct {
 
 // stopOnSignals handles signals until finish is called.
 func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Context, s *signalHandler, finish func()) {
-	s = &signalHandler{app: a, session: w, began: a.wiring.Now(), monitor: stall.From(parent), timedOut: make(chan struct{}, 1), done: make(chan struct{}), ended: make(chan struct{})}
-	s.sigint = make(chan struct{})
+	s = &signalHandler{
+		app:      a,
+		session:  w,
+		began:    a.wiring.Now(),
+		monitor:  stall.From(parent),
+		sigint:   make(chan struct{}),
+		timedOut: make(chan struct{}, 1),
+		done:     make(chan struct{}),
+		ended:    make(chan struct{}),
+	}
 	s.stopping, s.stop = context.WithCancelCause(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, stopSignals()...)
@@ -206,7 +214,8 @@ func (s *signalHandler) writeMetrics(r pipeline.Result, verdict health.Verdict) 
 	if s.session.metrics == "" {
 		return
 	}
-	written, w := make(chan struct{}), s.session
+	written := make(chan struct{})
+	w := s.session
 	command := telemetry.Command{Results: []pipeline.Result{r}, Verdict: verdict, Took: s.app.wiring.Now().Sub(s.began)}
 	go func() {
 		defer close(written)

@@ -55,8 +55,8 @@ func statusOptions() []config.Option { return []config.Option{config.StateOption
 
 func (f statusFlags) validate(cmd *cobra.Command) error {
 	flags := cmd.Flags()
-	switch quiet := flags.Changed(quietFlag); {
-	case quiet && !f.check:
+	switch {
+	case flags.Changed(quietFlag) && !f.check:
 		return config.UsageErrorf("--quiet requires --check")
 	case flags.Changed("max-age") && (!f.check || f.maxAge <= 0):
 		return config.UsageErrorf("--max-age requires --check and a positive duration, got %v", f.maxAge)
@@ -108,7 +108,8 @@ func destinationExports(a *app, groups []runGroup, whole bool) groupExports {
 		for _, p := range g.plans {
 			ctx, cancel := context.WithTimeout(context.Background(), destinationTimeout)
 			exports, err := exportsOf(ctx, a.engine(g.session.state), p, whole || slices.ContainsFunc(g.names, status.IsRunID))
-			if cancel(); err != nil {
+			cancel()
+			if err != nil {
 				a.log.Warn("cannot read the destinations; using only the state", "job", p.Name, "error", err)
 				continue
 			}
@@ -244,7 +245,8 @@ func watchStatus(a *app, home stateLocation, opts statusFlags, look func() ([]st
 	out := ui.NewTerminal(a.streams.Out, a.wiring.Getenv)
 	defer out.Leave()
 	if _, draws := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); draws && !opts.json {
-		defer ui.ReadKeys(stop)()
+		stopReading := ui.ReadKeys(stop)
+		defer stopReading()
 	}
 	for {
 		runs, h, err := look()

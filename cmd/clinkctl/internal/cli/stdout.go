@@ -103,7 +103,8 @@ func runToStdout(a *app, cmd *cobra.Command, s *config.Settings, w session) erro
 	a.log.Info("standard output has no delivery guarantee; it is complete only if the exit code is 0")
 	ctx, stop := samplingContext(p.Source.Command != nil)
 	defer stop()
-	defer onDeadline(w.deadline, a.wiring.Now, stop)()
+	stopTimer := onDeadline(w.deadline, a.wiring.Now, stop)
+	defer stopTimer()
 	out := &rowWriter{to: a.streams.Out, terminal: ui.IsTerminal(a.streams.Out)}
 	writer := f.(format.Writer)
 	if out.terminal {

@@ -36,8 +36,12 @@ func temporalSetting(s *config.Settings, suffix string) string {
 
 // parseTemporal returns the connection settings, or nil without --temporal.
 func parseTemporal(a *app, s *config.Settings) (_ *wiring.SchedulerOptions, err error) {
-	o := &wiring.SchedulerOptions{Address: temporalSetting(s, ""), Log: a.log,
-		Namespace: cmp.Or(temporalSetting(s, "-namespace"), "default"), TaskQueue: cmp.Or(temporalSetting(s, "-task-queue"), "clinkctl")}
+	o := &wiring.SchedulerOptions{
+		Address:   temporalSetting(s, ""),
+		Namespace: cmp.Or(temporalSetting(s, "-namespace"), "default"),
+		TaskQueue: cmp.Or(temporalSetting(s, "-task-queue"), "clinkctl"),
+		Log:       a.log,
+	}
 	if o.Address == "" {
 		return nil, nil
 	}
@@ -45,7 +49,8 @@ func parseTemporal(a *app, s *config.Settings) (_ *wiring.SchedulerOptions, err 
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil || host == "" {
 		return nil, config.UsageErrorf("--temporal must be host:port, such as temporal.example.com:7233, got %q", o.Address)
 	}
-	if o.APIKey, err = temporalAPIKey(a, temporalSetting(s, "-api-key")); err != nil {
+	o.APIKey, err = temporalAPIKey(a, temporalSetting(s, "-api-key"))
+	if err != nil {
 		return nil, err
 	}
 	for _, suffix := range []string{"-tls", "-tls-ca", "-tls-cert", "-tls-key", "-tls-server-name", "-api-key"} {
@@ -60,7 +65,8 @@ func parseTemporal(a *app, s *config.Settings) (_ *wiring.SchedulerOptions, err 
 func temporalAPIKey(a *app, given string) (string, error) {
 	key := given
 	if name, ok := strings.CutPrefix(given, "env:"); ok {
-		if key = a.wiring.Getenv(name); key == "" {
+		key = a.wiring.Getenv(name)
+		if key == "" {
 			return "", config.UsageErrorf("--temporal-api-key: %w", secret.ErrUnset)
 		}
 	} else if name, ok := strings.CutPrefix(given, "file:"); ok {
@@ -73,7 +79,8 @@ func temporalAPIKey(a *app, given string) (string, error) {
 		}
 		key = string(data)
 	}
-	if key = strings.TrimSpace(key); key == "" && given != "" {
+	key = strings.TrimSpace(key)
+	if key == "" && given != "" {
 		return "", config.UsageErrorf("--temporal-api-key: %s is empty", given)
 	}
 	return key, nil
@@ -85,7 +92,8 @@ func temporalTLS(s *config.Settings) (*tls.Config, error) {
 	key := temporalSetting(s, "-tls-key")
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: temporalSetting(s, "-tls-server-name")}
 	implied := cmp.Or(ca, cert, key, cfg.ServerName, temporalSetting(s, "-api-key")) != ""
-	switch on, err := strconv.ParseBool(cmp.Or(temporalSetting(s, "-tls"), strconv.FormatBool(implied))); {
+	on, err := strconv.ParseBool(cmp.Or(temporalSetting(s, "-tls"), strconv.FormatBool(implied)))
+	switch {
 	case err != nil:
 		return nil, config.UsageErrorf("--temporal-tls must be true or false, got %q", temporalSetting(s, "-tls"))
 	case !on && implied:
@@ -105,7 +113,8 @@ func temporalTLS(s *config.Settings) (*tls.Config, error) {
 		if err != nil {
 			return nil, config.UsageErrorf("--temporal-tls-ca: %w", err)
 		}
-		if cfg.RootCAs = x509.NewCertPool(); !cfg.RootCAs.AppendCertsFromPEM(pem) {
+		cfg.RootCAs = x509.NewCertPool()
+		if !cfg.RootCAs.AppendCertsFromPEM(pem) {
 			return nil, config.UsageErrorf("--temporal-tls-ca: %s contains no PEM certificate", ca)
 		}
 	}

@@ -104,7 +104,8 @@ func flagError(cmd *cobra.Command, err error) error {
 	}
 
 	near := nearestFlag(cmd.Flags(), unknown.GetSpecifiedName())
-	switch ours, known := flagSynonyms[unknown.GetSpecifiedName()]; {
+	ours, known := flagSynonyms[unknown.GetSpecifiedName()]
+	switch {
 	case known && cmd.Flags().Lookup(ours.flag) != nil:
 		near = ours.flag
 	case known && takesJob(cmd.Flags()):

@@ -35,10 +35,11 @@ func newVerifyCommand(a *app) *cobra.Command {
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			i := slices.IndexFunc(jobFlags, cmd.Flags().Changed)
+			hasJobFlag := i >= 0
 			switch {
-			case opts.Source && (i >= 0 || len(args) == 0):
+			case opts.Source && (hasJobFlag || len(args) == 0):
 				return compareTables(a, cmd, args)
-			case i >= 0:
+			case hasJobFlag:
 				return config.UsageErrorf("--%s requires --source, and a mirror or a cursor upsert", jobFlags[i])
 			case len(args) == 0:
 				return usageArgs(cobra.ExactArgs(1))(cmd, args)
@@ -86,7 +87,8 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 }
 
 func printVerification(a *app, cmd *cobra.Command, v pipeline.Verification) error {
-	defer a.concludeChecks(len(v.Problems))()
+	printConclusion := a.concludeChecks(len(v.Problems))
+	defer printConclusion()
 	a.addFindings(v.Open)
 	a.warnOfFindings(nil)
 	if wantsJSON(cmd) {

@@ -56,7 +56,8 @@ func compareTables(a *app, cmd *cobra.Command, args []string) error {
 		stored := a.openFindings(a.engine(w.state), pipeline.AttemptQuery{Job: o.job.Plan.Name, Plan: w.plan, Running: true}, nil)
 		v.Open = v.Open.WithStored(stored, "")
 		err = printVerification(a, cmd, v)
-		code, a.next = a.code, v.Next
+		code = a.code
+		a.next = v.Next
 	} else {
 		v.Tables = nil
 		a.verdict = withResults(a.verdict, []pipeline.Result{failedCommand(a.jobName, err)})
@@ -93,10 +94,11 @@ func writeComparisons(text *strings.Builder, tables []pipeline.ComparedTable) {
 	}
 	var rows [][]string
 	for _, t := range tables {
-		row, result := []string{t.Table}, "FAILED"
+		row := []string{t.Table}
 		for _, n := range []int64{t.Equal, t.Missing.Rows, t.Extra.Rows, t.Altered.Rows, t.SetAside} {
 			row = append(row, fmt.Sprint(n))
 		}
+		result := "FAILED"
 		if t.Skipped != "" {
 			result = "skipped: " + t.Skipped
 		} else if t.OK {

@@ -79,7 +79,8 @@ func runWorker(a *app, cmd *cobra.Command) error {
 		return config.UsageErrorf("a worker needs a server address; use --temporal host:port")
 	}
 	w := worker{app: a, taskThreads: (cores + tasks - 1) / tasks}
-	if w.allowed, err = allowlist.Parse(s.Text(allowOption())); err != nil {
+	w.allowed, err = allowlist.Parse(s.Text(allowOption()))
+	if err != nil {
 		return config.UsageErrorf("--allow: %w", err)
 	}
 	passwordcmd.Restrict(w.allowed.CheckCommand)
@@ -112,7 +113,8 @@ func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pi
 	if err != nil {
 		return "", err
 	}
-	e.Workers, e.Log = runtime.GOMAXPROCS(0), e.Log.With("workflow", c.Workflow.ID)
+	e.Workers = runtime.GOMAXPROCS(0)
+	e.Log = e.Log.With("workflow", c.Workflow.ID)
 	e.Log.Info("coordinating an export", "state", e.Home)
 	ctx, unpublish := status.Publish(ctx, e, export.Submission)
 	defer unpublish()

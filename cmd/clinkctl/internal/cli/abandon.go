@@ -38,6 +38,7 @@ func newAbandonCommand(a *app) *cobra.Command {
 		Args: usageArgs(cobra.MinimumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runAbandon(a, cmd, opts, args) },
 	}
+
 	addFlags(cmd.Flags(), recoveryOptions()...)
 	cmd.Flags().BoolVar(&opts.damaged, "damaged", false, "Quarantine a run whose journal is damaged or out of date")
 	cmd.Flags().StringVar(&opts.reason, "reason", "", "Reason to record in the journal")
@@ -50,6 +51,7 @@ func runAbandon(a *app, cmd *cobra.Command, opts abandonFlags, args []string) er
 	if len(args) > 1 && (opts.damaged || cmd.Flags().Changed("from-sink")) {
 		return config.UsageErrorf("--damaged and --from-sink take one run at a time")
 	}
+
 	places, w, err := fromSink(a, cmd)
 	if err != nil {
 		return err
@@ -57,6 +59,7 @@ func runAbandon(a *app, cmd *cobra.Command, opts abandonFlags, args []string) er
 	if len(places) > 0 {
 		return abandonOrphan(a, cmd, places, w, args[0], opts.reason)
 	}
+
 	if opts.damaged && opts.reason == "" {
 		return config.UsageErrorf("--damaged requires --reason")
 	}

@@ -41,18 +41,21 @@ func (a *app) readAlerts(cmd *cobra.Command, s *config.Settings) {
 	if s == nil {
 		return
 	}
+
 	a.alerts.failure = a.alertURLs(s, "notify.failure")
 	a.alerts.success = a.alertURLs(s, "notify.success")
 	a.alerts.onlyText = config.ValueAt(s.Values, "notify.body") == "text"
 	a.jobName = job.NameOf(s.Values, cmd.Flags().Arg(0))
 	a.alerts.file = cmd.Flags().Arg(0)
+
 	if detach, _ := cmd.Flags().GetBool(detachFlag); detach && s.Values["notify"] != nil {
 		a.log.Warn("with --detach, notify reports only a failure to start the workflow")
 		a.alerts.success = nil
 	}
 }
 
-// alertURLs resolves a setting. An unset variable shows on every run, not only when it is needed.
+// alertURLs returns the URLs of a notify setting. They are resolved before the export, so that an
+// unset variable causes a warning on every run, and not only when the alert is needed.
 func (a *app) alertURLs(s *config.Settings, setting string) (urls []alertURL) {
 	targets, _ := webhook.Parse(config.ValueAt(s.Values, setting)) // decoding the job reports the error
 	for i, target := range targets {
@@ -75,9 +78,11 @@ func (a *app) sendAlerts(r report) {
 	if len(urls) == 0 || r.Code == codeClosedPipe {
 		return
 	}
+
 	body, _ := json.Marshal(a.alerts.body(cmp.Or(a.jobName, a.alerts.file), r)) // it has only strings and integers
 	ctx, cancel := context.WithTimeout(context.Background(), alertTimeout)
 	defer cancel()
+
 	var calls sync.WaitGroup
 	for _, to := range urls {
 		calls.Go(func() {

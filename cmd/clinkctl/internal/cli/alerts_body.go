@@ -33,6 +33,7 @@ func (al alerts) body(job string, full report) alertBody {
 	if al.onlyText {
 		return body
 	}
+
 	body.report = &report{
 		Results: []pipeline.Result{},
 		Code:    full.Code,
@@ -49,10 +50,12 @@ func (al alerts) body(job string, full report) alertBody {
 // alertText has the verdict in its first line, and then the other findings and what was committed.
 func alertText(job string, r report) string {
 	var lines []string
+
 	for _, g := range health.Groups(r.Verdict.Findings, false) {
 		lines = append(lines, strings.Split(g.Brief(), "\n")...)
 	}
-	lines = lines[min(1, len(lines)):]
+	lines = lines[min(1, len(lines)):] // the title already has the first line
+
 	if r.Keys != nil {
 		lines = slices.Insert(lines, 0, "keys: "+r.Keys.counts())
 	}
@@ -65,9 +68,11 @@ func alertText(job string, r report) string {
 			lines = append(lines, name+": see the warnings in the log")
 		}
 	}
+
 	if more := len(lines) - maxAlertLines; more > 0 {
 		lines = append(lines[:maxAlertLines], fmt.Sprintf("and %d more", more))
 	}
+
 	title := fmt.Sprintf("clinkctl on %s: %s %s", hostname(), cmp.Or(job, "a job"), ending(r.Verdict, r.Code))
 	lines = slices.Insert(lines, 0, title)
 	for i, line := range lines {

@@ -35,8 +35,10 @@ type app struct {
 
 // Main runs one command and returns its exit code.
 func Main(args []string, w wiring.Wiring, s Streams) int {
-	// A closed pipe is handled as EPIPE. Unlike Ignore, this is not inherited by a source command.
+	// Catch SIGPIPE, so that a write to a closed pipe returns EPIPE instead of ending the process.
+	// signal.Ignore would do that too, but a source command would inherit it.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+
 	a := &app{
 		wiring:  w.WithDefaults(),
 		console: console{streams: s, err: ui.NewTerminal(s.Err, w.Getenv), verdict: health.Of()},
@@ -47,15 +49,18 @@ func Main(args []string, w wiring.Wiring, s Streams) int {
 	for _, k := range a.wiring.Formats {
 		a.formats = append(a.formats, k.Name)
 	}
+
 	root := newRootCommand(a)
 	if len(args) > 0 && strings.HasPrefix(args[0], cobra.ShellCompRequestCmd) {
-		addCompletions(a, root) // only on request, because cobra then keeps the commands for good
+		addCompletions(a, root) // only on request, because cobra never releases commands that have completions
 	}
+
 	root.SetArgs(args)
 	cmd, err := checkCommandLine(root, args)
 	if err == nil {
 		cmd, err = root.ExecuteC()
 	}
+
 	a.repeats.Flush()
 	if err != nil {
 		a.fail(cmd, err)
@@ -99,12 +104,14 @@ func newRootCommand(a *app) *cobra.Command {
 			return cmd.Help()
 		},
 	}
+
 	root.Flags().Bool("version", false, "Print the version")
 	root.SetOut(a.streams.Out)
 	root.SetErr(a.streams.Err)
 	root.SetFlagErrorFunc(flagError)
 	root.SetGlobalNormalizationFunc(resolveAlias)
 	setHelp(a, root)
+
 	root.AddCommand(newRunCommand(a), newPlanCommand(a), newResumeCommand(a), newStatusCommand(a), newAbandonCommand(a),
 		newResolveCommand(a), newForgetCommand(a), newJournalCommand(a), newVersionCommand(a),
 		newSchemaCommand(a))
@@ -112,6 +119,7 @@ func newRootCommand(a *app) *cobra.Command {
 	root.AddCommand(newWorkerCommand(a), newHistoryCommand(a), newPositionCommand(a))
 	root.AddCommand(newDoctorCommand(a), newVerifyCommand(a), newGCCommand(a))
 	addHelpTopics(a, root)
+
 	for _, cmd := range root.Commands() {
 		hideIdleFlags(cmd)
 	}

@@ -31,20 +31,24 @@ func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, without []string, mo
 		}
 		words = append(words, ui.ShellQuote(file))
 	}
+
 	names := []string{config.VarFlag, "set"}
 	for _, o := range config.JobOptions() {
 		if o != config.StateOption() && !slices.Contains(without, o.Path) {
 			names = append(names, o.Name())
 		}
 	}
+
 	for _, name := range append(names, more...) {
 		f := cmd.Flags().Lookup(name)
 		for _, value := range config.GivenValues(f, a.wiring.Getenv) {
+			// The URL of a webhook is left out too, because the job is the same without it.
 			path, _, _ := strings.Cut(value, "=")
 			isOmitted := name == "set" && (slices.Contains(without, path) || alertSetting.MatchString(value))
 			if isOmitted {
 				continue
 			}
+
 			word := publicWord(name, value, p)
 			switch {
 			case f.NoOptDefVal == value && value != "":
@@ -100,10 +104,12 @@ func publicWord(flag, value string, p plan.Plan) string {
 		prefix += "="
 		variable = "CLINKCTL_VAR_" + strings.ToUpper(notInName.ReplaceAllString(name, "_"))
 	}
+
 	if !secret && hasPassword(value) {
 		value = withoutPassword(value)
 		secret = value == "" || hasPassword(value)
 	}
+
 	if !secret {
 		return ui.ShellQuote(prefix + value)
 	}
@@ -132,10 +138,12 @@ func withoutPassword(url string) string {
 	if !plainURL.MatchString(url) {
 		return ""
 	}
+
 	url = userPassword.ReplaceAllString(url, "$1@")
 	if _, rest, _ := strings.Cut(url, "://"); strings.Count(rest, "@") > 1 { // the password may continue
 		return ""
 	}
+
 	for passwordParameter.MatchString(url) {
 		url = passwordParameter.ReplaceAllString(url, "$1")
 	}

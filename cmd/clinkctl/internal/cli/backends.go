@@ -109,6 +109,7 @@ func listBackends(a *app) (backendsReport, error) {
 		}
 		all.Sources = append(all.Sources, sourceInfo{c.Name, from})
 	}
+
 	for _, b := range a.wiring.Included() {
 		info := backendInfo{
 			Name:         b.Name,
@@ -129,6 +130,7 @@ func listBackends(a *app) (backendsReport, error) {
 		}
 		all.Backends = append(all.Backends, info)
 	}
+
 	for _, k := range a.wiring.Formats {
 		f, err := k.New(nil)
 		if err != nil {
@@ -146,24 +148,29 @@ func listBackends(a *app) (backendsReport, error) {
 func printBackends(a *app, all backendsReport) error {
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+
 	_, _ = fmt.Fprintln(w, "BACKEND\tTO\tREADS\tKEEPS STATE\tGUARANTEE") // Flush reports errors
 	for _, b := range all.Backends {
 		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", b.Name, b.To, yesNo(b.Read), yesNo(b.State), b.Guarantee)
 	}
+
 	_, _ = fmt.Fprintln(w, "\nTABLE OR TOPIC\tAPPEND\tREPLACE\tUPSERT")
 	for _, b := range all.Backends {
 		if b.takesRecords {
 			_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", b.Name, cmp.Or(b.Modes["append"], "-"), cmp.Or(b.Modes["replace"], "-"), cmp.Or(b.Modes["upsert"], "-"))
 		}
 	}
+
 	_, _ = fmt.Fprintln(w, "\nFORMAT\tEXTENSIONS\tREADS\tWRITES")
 	for _, f := range all.Formats {
 		_, _ = fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", f.Name, strings.Join(f.Exts, ", "), yesNo(f.Read), yesNo(f.Write))
 	}
+
 	_, _ = fmt.Fprintln(w, "\nSOURCE\tSELECTED BY")
 	for _, s := range all.Sources {
 		_, _ = fmt.Fprintf(w, "%s\t%s\n", s.Name, s.From)
 	}
+
 	var sets []string
 	for _, b := range all.Backends {
 		if b.Tables {
@@ -171,6 +178,7 @@ func printBackends(a *app, all backendsReport) error {
 		}
 	}
 	_, _ = fmt.Fprintf(w, "\nDestinations of --from-tables: %s\n", strings.Join(sets, ", "))
+
 	if err := w.Flush(); err != nil {
 		return err
 	}

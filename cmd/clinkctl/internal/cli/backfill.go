@@ -45,15 +45,18 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 	if err != nil {
 		return err
 	}
+
 	if opts.dryRun {
 		b.assignUnwanted()
 		return b.printPlans()
 	}
+
 	if b.first.temporal == nil {
 		if err := b.first.session.state.probe(pipeline.Unavailable); err != nil {
 			return err
 		}
 	}
+
 	signal.Notify(b.signals, stopSignals()...)
 	defer signal.Stop(b.signals)
 	b.bar = ui.NewKeysBar(a.err, b.first.session.progress, b.first.job.Plan.Name, len(b.keys), a.wiring.Now)
@@ -64,7 +67,8 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 	done()
 
 	results := b.results
-	if len(b.own) < len(b.keys) { // first, since the last result supplies the rows
+	if len(b.own) < len(b.keys) {
+		// This result goes first, because the last result supplies the number of rows.
 		rest := pipeline.Result{Job: b.first.job.Plan.Name, Code: pipeline.Unavailable, Reason: "some keys were not started: " + b.stopped}
 		results = append([]pipeline.Result{rest}, results...)
 	}
@@ -98,8 +102,10 @@ func (b *backfill) runKeys() {
 		}
 		b.add(o.key, results)
 		b.printKey(results)
+
 		r := results[len(results)-1]
-		// An error that is worded the same for two keys concerns neither, and would recur for all.
+		// If two keys fail with the same text, the error is not about either key, and every
+		// remaining key would fail in the same way.
 		if r.Code == pipeline.Usage && r.Error == previous.Error && !strings.Contains(r.Error, o.key) {
 			b.stopped = "two keys failed with the same configuration error"
 		}
@@ -130,6 +136,9 @@ func (b *backfill) runKey(o keyRequest) (results []pipeline.Result) {
 		hideBar := b.bar.Show(o.key, len(b.own), len(b.outcomes().Failed))
 		defer hideBar()
 	}
+
+	// Collect the workflow's results instead of printing them. If it cannot be started, the code
+	// below records the error as the key's failure.
 	if o.temporal != nil && o.err == nil {
 		a.collect = func(r []pipeline.Result) { results = r }
 		defer func() { a.collect = nil }()
@@ -139,11 +148,12 @@ func (b *backfill) runKey(o keyRequest) (results []pipeline.Result) {
 		}
 		b.stopped = "the workflow could not be started"
 	}
+
 	return a.execute(b.cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
 		if o.err != nil {
 			return []pipeline.Result{b.failure(e, o)}
 		}
-		if b.interrupted() { // just before execute began to listen
+		if b.interrupted() { // a signal may have arrived just before execute began to listen
 			return nil
 		}
 		b.bar.Follow(e.Progress)
@@ -167,11 +177,13 @@ func (b *backfill) failure(e *pipeline.Engine, o keyRequest) pipeline.Result {
 // change the outcome of an earlier key, or finish or abort the run of a later one.
 func (b *backfill) add(key string, results []pipeline.Result) {
 	for i, r := range results {
+		// A later result of a run replaces the earlier one.
 		isSameRun := func(o pipeline.Result) bool { return r.Run != "" && o.Run == r.Run }
 		if j := slices.IndexFunc(b.results, isSameRun); j >= 0 {
 			r.Already = r.Already && b.results[j].Outcome != runstate.Done
 			b.results = slices.Delete(b.results, j, j+1)
 		}
+
 		isOwn := i == len(results)-1
 		isOfEarlierKey := isSameRun(b.own[r.Key])
 		failedOrCommitted := r.Code != pipeline.Done || r.Outcome == runstate.Done

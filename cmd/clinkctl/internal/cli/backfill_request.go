@@ -28,6 +28,7 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 	if err != nil {
 		return first, nil, err
 	}
+
 	all, err = a.decodeKeys(cmd, s, w, keys)
 	if err != nil {
 		return first, nil, err
@@ -36,20 +37,26 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 	if len(valid) == 0 {
 		return first, nil, all[0].err
 	}
+
+	// A range that moves with the date is repeated by a schedule, so its keys catch up on missed runs.
 	for i, o := range valid {
 		o.job.Plan.CatchUp = slices.ContainsFunc(opts.keys, hasRelativeRange)
 		o.job.Plan.PastKey = o.job.Plan.CatchUp && i < len(valid)-1
 	}
+
+	// All keys share the state and the Temporal settings of the first valid one.
 	first, err = a.locateRequest(cmd, s, valid[0].request)
 	if err != nil {
 		return first, nil, err
 	}
+
 	for i := 1; i < len(valid); i++ {
 		if !readsByKey(valid[i-1].request, valid[i].request) {
 			a.log.Warn("the source does not use {key}, or only a part of its date, so several keys export the same rows")
 			break
 		}
 	}
+
 	for i := range all {
 		all[i].session = first.session
 		all[i].temporal = first.temporal
@@ -129,11 +136,13 @@ func readsByKey(a, b request) bool {
 	for _, in := range p.Inputs {
 		text += in.Source.Query
 	}
+
 	sources := func(p plan.Plan) map[string]string {
 		fields := p.Fields()
 		maps.DeleteFunc(fields, func(name, _ string) bool { return strings.HasPrefix(name, "sinks.") })
 		return fields
 	}
+
 	otherSQL := template.ExpandKey(text, a.key) != template.ExpandKey(text, b.key)
 	return p.Source.Command != nil || otherSQL || !maps.Equal(sources(p), sources(other))
 }

@@ -15,6 +15,7 @@ func summarizeChanges(text *strings.Builder, r pipeline.Result, to string) {
 			fmt.Fprintf(text, "    replaced %s: %s removed\n", ui.EscapeLine(replacedRows(c.Scope)), ui.Plural(c.Rows, "row", "rows"))
 		}
 	}
+
 	for _, c := range r.Changes {
 		if c.To != to {
 			continue

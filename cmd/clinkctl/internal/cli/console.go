@@ -34,14 +34,14 @@ type console struct {
 	listsAll   bool          // the command has --json, or is a worker, whose log serves many jobs
 	repeats    *ui.Repeats   // of the log
 	flagsOnly  bool          // the job was given without a job file
-	jobText    string        // its arguments, for suggested commands
+	jobText    string        // the arguments that describe the job, for suggested commands
 	exported   bool          // a run is committed, even if another has failed
 	jsonLog    bool          // --log-format json
 	code       pipeline.Code // worst exit code so far
 	next       string        // suggested command, printed last
-	stateFlags string        // select the command's state in a hint
+	stateFlags string        // the flags that select the command's state, for suggested commands
 	redo       string        // how to replace the output of a run that has committed with warnings
-	remedy     string        // for the last error, if its text has none
+	remedy     string        // how to fix the last error, if its text does not say
 	verdict    health.Verdict
 	jobName    string // if it is known
 	repairs    bool   // the command corrects a job, and succeeds even if findings remain
@@ -49,7 +49,7 @@ type console struct {
 	// For the names of settings in hints.
 	jobFile    bool           // the job was given as a YAML file
 	flags      *pflag.FlagSet // of the command
-	formats    []string       // their names
+	formats    []string       // the names of the file formats
 	backends   []stage.Backend
 	connectors []string // the sections of the job's connectors, such as sinks.0.s3
 
@@ -66,6 +66,7 @@ func (c *console) fail(cmd *cobra.Command, err error) {
 	if errors.Is(err, syscall.EPIPE) {
 		return // the reader has exited
 	}
+
 	code := exitCode(err)
 	c.code = pipeline.Worst(c.code, code)
 	if f, ok := errors.AsType[*pipeline.Failure](err); ok && f.Next != "" {
@@ -74,9 +75,11 @@ func (c *console) fail(cmd *cobra.Command, err error) {
 	if c.verdict.State != health.Failed {
 		c.verdict = withResults(c.verdict, []pipeline.Result{failedCommand(c.jobName, err)})
 	}
+
 	if asks, flagErr := cmd.Flags().GetBool("json"); flagErr == nil && asks {
 		c.reportError(err, c.code, c.next)
 	}
+
 	if problems, ok := errors.AsType[*job.Problems](err); ok && !c.jsonLog {
 		for _, p := range problems.List {
 			_, _ = fmt.Fprintln(c.err, ui.EscapeLines(c.problemText(p)))
@@ -132,11 +135,13 @@ func (c *console) printError(text string, r pipeline.Result) {
 		c.log.Error(text, "job", r.Job, "run", r.Run, "code", int(r.Code))
 		return
 	}
+
 	text = advice.RenderCause(text, r.Err(), c.spell)
 	text = tableErrorsOf(r.Err()).rewrite(text, c.spell, c.detailed())
 	text = canceled.ReplaceAllString(text, "interrupted")
 	// A driver that tries a server with and without TLS reports the same failure for each.
 	text = strings.Join(slices.Compact(strings.Split(text, "\n")), "\n")
+
 	c.remedy = remedyFor(r.Err())
 	if strings.HasPrefix(r.Reason, string(cause.Stopped)) {
 		c.remedy = "Repeat the command, or correct it.\n"

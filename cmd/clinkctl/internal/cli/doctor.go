@@ -36,7 +36,7 @@ func newDoctorCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// newDoctorSection is one element of the output of doctor --json.
+// doctorSection is one element of the output of doctor --json.
 type doctorSection struct {
 	Role      string         `json:"role"`
 	At        string         `json:"at"`
@@ -50,7 +50,7 @@ type doctorCheck struct {
 	Status string   `json:"status"` // ok, warn or fail
 	Detail string   `json:"detail,omitempty"`
 	Fix    string   `json:"fix,omitempty"`
-	Tables []string `json:"tables,omitempty"` // that it is about, in a job of many
+	Tables []string `json:"tables,omitempty"` // the tables that the check is about, in a job of many tables
 }
 
 func runDoctor(a *app, cmd *cobra.Command, args []string) error {
@@ -58,6 +58,7 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	var all []pipeline.Examined
 	var offers context.Context
 	a.examine(o.session, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
@@ -67,6 +68,7 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 			return
 		}
 
+		// The second section is always the state's.
 		diagnoseState(ctx, a, o, &all[1].Diagnosis)
 		if o.temporal != nil {
 			activity.Begin("asking the workers", 0)
@@ -76,6 +78,7 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	writer := checkWriter{offers: offers, style: a.spell, detailed: a.detailed()}
 	var sections []doctorSection
 	var text strings.Builder
@@ -92,6 +95,7 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 			counts[c.Status]++
 		}
 	}
+
 	printConclusion := a.concludeChecks(counts["fail"])
 	defer printConclusion()
 	if wantsJSON(cmd) {
@@ -117,6 +121,7 @@ func newDoctorSection(a *app, x pipeline.Examined) doctorSection {
 		}
 		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), c.Fix, x.Tables[i]})
 	}
+
 	if t := x.Timing; t != nil {
 		s.Timeouts = map[string]any{
 			"hold_seconds":     nil,
@@ -138,10 +143,13 @@ func diagnoseState(ctx context.Context, a *app, o request, d *stage.Diagnosis) {
 	if problem, fix, ok := strings.Cut(o.session.state.ephemeralWarning(), "; "); ok {
 		d.Warn("durability", problem, fix)
 	}
+
 	store, ok := o.session.state.fsys.(*objects.FS)
 	if !ok {
 		return
 	}
+
+	// Try a deletion first, so that the test leaves no object behind in a store that forbids it.
 	run, err := runstate.NewToken(a.wiring.Now(), a.wiring.Random)
 	name := ".doctor-" + string(run)
 	err = cmp.Or(err, store.Delete(ctx, name))
@@ -149,6 +157,7 @@ func diagnoseState(ctx context.Context, a *app, o request, d *stage.Diagnosis) {
 		d.Warn("conditional write", "not tested, because the test object could not be removed: "+err.Error(), "allow deletion in the state location")
 		return
 	}
+
 	err = errors.Join(store.Probe(name), store.Delete(context.WithoutCancel(ctx), name))
 	d.Try("conditional write", err, "grant read, write and list access, or use another state location")
 }

@@ -32,10 +32,12 @@ func examineCluster(ctx context.Context, a *app, e *pipeline.Engine, o request) 
 	if !x.Try("connection", err, "check --temporal and the other --temporal-* flags") {
 		return x
 	}
+
 	if len(workers) == 0 {
 		x.Fail("workers", "none is polling the task queue "+o.temporal.TaskQueue, "start clinkctl worker with the same --temporal flags")
 		return x
 	}
+
 	answers, err := askWorkers(ctx, a, e, o, scheduler, len(workers))
 	if len(answers) == 0 {
 		x.Fail("workers", fmt.Sprint("none has answered: ", err), "check that the workers are running and have a free task slot")
@@ -54,6 +56,7 @@ func askWorkers(ctx context.Context, a *app, e *pipeline.Engine, o request, sche
 		if err != nil {
 			return answers, err
 		}
+
 		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
 		answer, err := e.AskWorker(ctx, export.Submission, func(ctx context.Context, task pipeline.TaskRef) error {
 			return scheduler.Dispatch(ctx, export, task)
@@ -67,7 +70,8 @@ func askWorkers(ctx context.Context, a *app, e *pipeline.Engine, o request, sche
 	return answers, nil
 }
 
-// addAnswers fails only if no worker can run the job, since the others hand it back.
+// addAnswers adds a check for each worker. A worker's problem is a failure only if no worker can run
+// the job, because a worker that cannot run it leaves it to the others.
 func addAnswers(d *stage.Diagnosis, answers map[string]string) {
 	const fix = "give that worker the variables, credentials, --allow list and version that the job needs"
 	someCan := slices.Contains(slices.Collect(maps.Values(answers)), "")

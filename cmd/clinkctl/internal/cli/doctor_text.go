@@ -14,7 +14,7 @@ import (
 
 // checkWriter formats the checks of doctor.
 type checkWriter struct {
-	offers   context.Context // has the texts of their messages
+	offers   context.Context // holds the advice that belongs to the checks' messages
 	style    advice.Style
 	detailed bool // list each table, instead of each cause
 }

@@ -73,6 +73,7 @@ func (a *app) newSession(s *config.Settings) (w session, err error) {
 	if err := a.setLog(s.Text(logFormatOption())); err != nil {
 		return w, err
 	}
+
 	w.progress, err = parseProgress(s.Text(progressOption()))
 	if err != nil {
 		return w, err
@@ -80,11 +81,13 @@ func (a *app) newSession(s *config.Settings) (w session, err error) {
 	if a.quiet && w.progress == ui.ProgressAuto {
 		w.progress = ui.ProgressNone
 	}
+
 	if err := s.CheckLocalFiles(eventsOption(), metricsOption()); err != nil {
 		return w, err
 	}
 	w.events = s.Text(eventsOption())
 	w.metrics = s.Text(metricsOption())
+
 	timeout, err := s.Duration(timeoutOption(), 0)
 	if err != nil {
 		return w, err
@@ -103,6 +106,7 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	e.Log = slog.New(warnings)
 	e.Wait = w.wait
 	e.Workers = cmp.Or(w.workers, runtime.GOMAXPROCS(0))
+
 	ctx, monitor, unwatch := ui.WatchStalls(context.Background(), e)
 	defer unwatch()
 	ctx, stopper, finish := a.stopOnSignals(ctx, w)
@@ -110,6 +114,7 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 	e.Stop = stopper.stopping.Done()
 	e.Catalog = a.wiring.StopSourcesWith(stopper.stopping)
 	e.Interrupt = stopper.sigint
+
 	watch := ui.StartProgress(e, a.err, w.progress, monitor)
 	defer watch.Close()
 	e.OnLeft = func(r pipeline.Result) { watch.EndRun(r.WithoutValues()) }
@@ -118,14 +123,17 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 		stopper.run.Store(&run)
 		watch.StartRun(dir)
 	}
+
 	a.openEvents(w.events)
 	e.OnRecord = func(s *runstate.State, r runstate.Record) {
 		monitor.Advance()
 		watch.Record(s, r)
 		a.events.Record(s, r)
 	}
+
 	start := a.wiring.Now()
 	results := f(ctx, e)
+
 	a.repeats.Flush()
 	stopper.explain(results)
 	a.redo = cmp.Or(warnings.redoHint(results), a.redo)

@@ -18,19 +18,21 @@ func checkFlagValues(root *cobra.Command, args []string) (*cobra.Command, error)
 	if err != nil {
 		return root, nil // reported when the command is executed
 	}
+
 	cmd.InitDefaultHelpFlag()
 	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
 		f := lookupFlag(cmd.Flags(), args[i])
 		if f == nil || f.NoOptDefVal != "" {
 			continue
 		}
+
 		next, _, _ := strings.Cut(args[i+1], "=") // its value may be secret
 		if lookupFlag(cmd.Flags(), next) != nil {
 			_ = cmd.ParseFlags(slices.Delete(slices.Clone(args), i, i+1)) // only so that --json applies to the error
 			return cmd, config.UsageErrorf("%s needs a value, but is followed by the flag %s; add the value, or check for an unset shell variable "+
 				"(to use a flag's name as the value, write %[1]s=%[2]s)", args[i], next)
 		}
-		i++
+		i++ // skip the flag's value
 	}
 	return cmd, nil
 }

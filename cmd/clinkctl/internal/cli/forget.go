@@ -50,6 +50,7 @@ func newForgetCommand(a *app) *cobra.Command {
 		Args: usageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runForget(a, cmd, opts, args) },
 	}
+
 	addFlags(cmd.Flags(), statusOptions()...)
 	cmd.Flags().IntVar(&opts.keepLast, "keep-last", 0, "Keep the last `N` runs")
 	cmd.Flags().StringVar(&opts.keepWithin, "keep-within", "", "Keep runs that started within this `duration` of the latest one, such as 30d, 2w or 36h")
@@ -75,11 +76,13 @@ func runForget(a *app, cmd *cobra.Command, opts forgetFlags, args []string) erro
 	if err := a.refuseDestination(cmd, a.engine(groups[0].session.state), args[0]); err != nil {
 		return err
 	}
+
 	keep.Key = a.expandDates(keep.Key)
 	plan, err := loadPlan(a, cmd, args[0], keep.Key)
 	if err != nil {
 		return err
 	}
+
 	sets, err := a.engine(groups[0].session.state).Forget(context.Background(), groups[0].names[0], plan, keep, opts.yes)
 	canListSets := sets != nil && !wantsJSON(cmd) // --json prints a single object, which is then the error
 	if err != nil && !canListSets {
@@ -101,6 +104,7 @@ func loadPlan(a *app, cmd *cobra.Command, arg, key string) (*plan.Plan, error) {
 		}
 		return nil, nil
 	}
+
 	s, err := a.readSettings(arg, cmd.Flags(), []config.Option{config.StateOption()})
 	if err != nil {
 		return nil, err
@@ -112,6 +116,7 @@ func loadPlan(a *app, cmd *cobra.Command, arg, key string) (*plan.Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	owns, err := parseOwns(cmd)
 	if err != nil {
 		return nil, err
@@ -133,6 +138,7 @@ func checkSelectors(cmd *cobra.Command, used map[string]string, log *slog.Logger
 		if isUsed {
 			continue
 		}
+
 		for _, unset := range slices.Sorted(maps.Keys(used)) {
 			if used[unset] == "" {
 				return config.UsageErrorf("--var %s selects nothing, because the job does not use {%s}; set --var %s, or omit it to consider every value", name, name, unset)
@@ -153,6 +159,7 @@ func (f forgetFlags) retention(cmd *cobra.Command) (keep pipeline.Retention, err
 			return keep, err
 		}
 	}
+
 	if cmd.Flags().Changed("keep-last") && keep.Last < 1 {
 		return keep, config.UsageErrorf("--keep-last must be at least 1, got %d: the latest run is never deleted", keep.Last)
 	}
@@ -162,11 +169,12 @@ func (f forgetFlags) retention(cmd *cobra.Command) (keep pipeline.Retention, err
 	if f.byKeyDate && f.key != "" {
 		return keep, config.UsageErrorf("--by-key-date applies to the --keep rules, not to --key; remove one of them")
 	}
+
 	keep.ByKeyDate = f.byKeyDate
 	return keep, nil
 }
 
-// parseDays parses a duration that may be in weeks or days: 2w, 30d, 36h.
+// parseDays parses a duration that may be in weeks or days: 2w, 30d, 36h. text must not be empty.
 func parseDays(text string) (time.Duration, error) {
 	units := map[byte]time.Duration{'d': 24 * time.Hour, 'w': 7 * 24 * time.Hour}
 	if unit, ok := units[text[len(text)-1]]; ok {
@@ -188,6 +196,7 @@ func printRetention(a *app, cmd *cobra.Command, sets []pipeline.Export, done boo
 			Done bool              `json:"done"` // false for a dry run
 		}{sets, done})
 	}
+
 	var text errWriter
 	table := tabwriter.NewWriter(a.streams.Out, 0, 0, 2, ' ', 0)
 	text.print(table, "RUN\tKEY\tFILES\tROWS\tBYTES\tTO\t\n")
@@ -199,11 +208,14 @@ func printRetention(a *app, cmd *cobra.Command, sets []pipeline.Export, done boo
 			deletable++
 		}
 	}
+
+	// The table is buffered until Flush, so --quiet hides it, except in a dry run.
 	if !a.quiet || !done {
 		if err := cmp.Or(text.err, table.Flush()); err != nil {
 			return err
 		}
 	}
+
 	for _, s := range sets {
 		for _, left := range s.Left {
 			a.log.Warn(left, "run", s.Run)

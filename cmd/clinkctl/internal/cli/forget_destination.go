@@ -24,16 +24,19 @@ func (a *app) refuseDestination(cmd *cobra.Command, e *pipeline.Engine, arg stri
 	if config.IsJobFile(arg) || !isPlace {
 		return nil
 	}
+
 	jobs, err := e.Jobs()
 	if err != nil || slices.Contains(jobs, arg) {
 		return err
 	}
+
 	prefix := a.destinationPrefix(arg)
 	jobs = slices.DeleteFunc(jobs, func(job string) bool { return !writesUnder(e, job, prefix) })
 	const problem = "forget takes a job, not a destination; "
 	if len(jobs) == 0 {
 		return config.UsageErrorf(problem + "pass its job file, or the name that clinkctl status shows")
 	}
+
 	next := "clinkctl forget " + jobs[0]
 	for _, name := range []string{"keep-last", "keep-within", "by-key-date", "key"} {
 		if f := cmd.Flags().Lookup(name); f.Changed {
@@ -46,7 +49,8 @@ func (a *app) refuseDestination(cmd *cobra.Command, e *pipeline.Engine, arg stri
 	return &pipeline.Failure{Code: pipeline.Usage, Next: next + e.Flags, Err: config.UsageErrorf(problem+"this one is written by %s", strings.Join(jobs, ", "))}
 }
 
-// destinationPrefix returns how the addresses at or below a destination, which may be a template, begin.
+// destinationPrefix returns the prefix of all paths or URLs at or below a destination, which may be
+// a template.
 func (a *app) destinationPrefix(to string) string {
 	if abs, err := filepath.Abs(to); err == nil && !location.NotPath(to) {
 		if real, err := a.wiring.FS.Real(filepath.ToSlash(abs)); err == nil {

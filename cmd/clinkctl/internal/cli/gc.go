@@ -40,6 +40,7 @@ func newGCCommand(a *app) *cobra.Command {
 			return runGC(a, cmd, args[0], opts)
 		},
 	}
+
 	addScopeFlags(cmd)
 	cmd.Flags().BoolVar(&opts.Remove, "yes", false, "Remove the leftovers (default: dry run)")
 	cmd.Flags().StringVar(&keep, "keep-journals", "30d", "Keep the journals of runs that ended within this `duration`")
@@ -53,6 +54,7 @@ func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) erro
 	if err != nil {
 		return err
 	}
+
 	var found []pipeline.Leftover
 	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
 		found, err = e.GC(ctx, scope, opts, activity)
@@ -60,6 +62,7 @@ func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) erro
 	if err != nil && len(found) == 0 {
 		return err
 	}
+
 	if wantsJSON(cmd) {
 		report := map[string]any{"leftovers": found, "done": opts.Remove, "code": &a.code}
 		if err != nil {
@@ -69,6 +72,7 @@ func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) erro
 		}
 		return a.printJSON(report)
 	}
+
 	if a.quiet && opts.Remove {
 		return err
 	}
@@ -79,10 +83,12 @@ func leftoversText(found []pipeline.Leftover, done bool) string {
 	var text strings.Builder
 	var rows [][]string
 	var items, bytes, rewritten int64
+
 	// The many small items go first, so that those with data are next to the totals.
 	isSmall := func(l pipeline.Leftover) bool { return l.Kind == "bookkeeping" }
 	small := slices.DeleteFunc(slices.Clone(found), func(l pipeline.Leftover) bool { return !isSmall(l) })
 	for _, l := range append(small, slices.DeleteFunc(slices.Clone(found), isSmall)...) {
+		// The totals count what was removed or, in a dry run, what would be.
 		isCounted := l.Kept == "" && l.Removed == done
 		if isCounted && l.Kind == "compaction" { // its files stay until their snapshots expire
 			rewritten += int64(l.Files)
@@ -90,17 +96,20 @@ func leftoversText(found []pipeline.Leftover, done bool) string {
 			items++
 			bytes += l.Bytes
 		}
+
 		age := ui.FormatAge(time.Duration(l.Age) * time.Second)
 		rows = append(rows, []string{l.Kind, l.Name, age, fmt.Sprint(l.Files), fmt.Sprint(l.Bytes), l.In, leftoverAction(l, done)})
 	}
 	ui.WriteTable(&text, []ui.Column{{Header: "KIND"}, {Header: "NAME"}, {Header: "AGE", Right: true}, {Header: "FILES", Right: true},
 		{Header: "BYTES", Right: true}, {Header: "IN"}, {Header: "ACTION"}}, rows)
+
 	files := ui.Plural(rewritten, "file", "files")
 	if rewritten > 0 && done {
 		fmt.Fprintf(&text, "Compacted %s.\n", files)
 	} else if rewritten > 0 {
 		fmt.Fprintf(&text, "Dry run: would compact %s. Use --yes to compact them.\n", files)
 	}
+
 	total := fmt.Sprintf("%s (%s)", ui.Plural(items, "item", "items"), ui.Plural(bytes, "byte", "bytes"))
 	switch {
 	case done:

@@ -46,6 +46,7 @@ func newGuessCommand(a *app) *cobra.Command {
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runGuess(a, cmd, args) },
 	}
+
 	addFlags(cmd.Flags(), guessOptions()...)
 	cmd.Flags().Lookup("format").Usage = "Output format (default: parquet, or lines for plain text)"
 	cmd.Flags().Lookup("to").Usage = "Destination path or URL (default: out/, or out/{table}/ with --from-tables)"
@@ -78,11 +79,13 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if section["path"] == nil && section["command"] == nil {
 		return config.UsageErrorf("no source; give a path or URL, or use --from-command")
 	}
+
 	env := a.jobEnv()
 	env.Key, err = a.parseKey(cmd, s)
 	if err != nil {
 		return err
 	}
+
 	to := "out/"
 	if section["tables"] != nil {
 		to = "out/{table}/"
@@ -90,11 +93,14 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if err := s.SetDefault("sinks.0.to", to); err != nil {
 		return err
 	}
+
+	// The source is sampled several times, so a pipe or a command must be rewindable.
 	ctx, cancel := samplingContext(section["command"] != nil)
 	defer cancel()
 	var release func()
 	a.wiring, release = a.wiring.Rewindable()
 	defer release()
+
 	if err := guessFormat(ctx, a, env, s.Values, section); err != nil {
 		return err
 	}
@@ -105,6 +111,7 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	var guess guessed
 	if j.Plan.ManyTables() {
 		guess, err = guessTables(ctx, a, s, env, j.Plan)
@@ -117,6 +124,8 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if guess.failure != "" {
 		a.log.Warn("the generated job would fail: " + guess.failure)
 	}
+
+	// Name the source as the user gave it, unless that would write a password to the job file.
 	from, _ := section["path"].(string)
 	if paths, ok := section["path"].([]any); ok {
 		from = flowYAML(paths)
@@ -181,6 +190,7 @@ func guessColumns(ctx context.Context, a *app, p plan.Plan, key string) (guessed
 	if err != nil {
 		return guessed{}, sourceError(err)
 	}
+
 	columns, err := a.engine(stateLocation{}).GuessColumns(ctx, p, found)
 	source.Close(found)
 	if err != nil {
@@ -197,6 +207,7 @@ func tryColumns(ctx context.Context, a *app, p plan.Plan, key string, columns []
 		c.Type.Kind = cmp.Or(c.Type.Kind, columnar.String)
 		p.Columns = append(p.Columns, runstate.Column{Name: c.Name, Type: c.Type.String(), Required: c.Required})
 	}
+
 	quiet := a.engine(stateLocation{})
 	quiet.Log = slog.New(slog.DiscardHandler) // inference has logged what was detected
 	shown, err := previewFormat(a, p.Sinks[0])
@@ -228,6 +239,7 @@ func guessFormat(ctx context.Context, a *app, env job.Env, values, source map[st
 	if isDirectory || namesDirectory || format.Extension(from) == "zip" || isList {
 		return nil
 	}
+
 	if source["format"] == nil {
 		source["format"] = formatByName(a, from)
 	}
@@ -235,6 +247,7 @@ func guessFormat(ctx context.Context, a *app, env job.Env, values, source map[st
 	if name != "" && name != "lines" && name != "csv" {
 		return nil
 	}
+
 	start, err := firstLines(ctx, a, env, values, source)
 	if err != nil {
 		return err
@@ -274,12 +287,14 @@ func firstLines(ctx context.Context, a *app, env job.Env, values, source map[str
 	for _, k := range a.wiring.Formats {
 		delete(source, k.Name)
 	}
+
 	to := a.fileLocation(fmt.Sprint(config.ValueAt(values, "sinks.0.to")))
 	if takesRecords(env, to) {
 		to = "out/" // never written; a table would need its other settings
 	} else if formatByName(a, to) != "" {
 		to += ".d/" // never written; a file's extension would select another format
 	}
+
 	sink := map[string]any{"to": to}
 	s := &config.Settings{Values: map[string]any{"source": source, "vars": values["vars"], "sinks": []any{sink}}}
 	j, err := s.Decode(env)
@@ -290,6 +305,7 @@ func firstLines(ctx context.Context, a *app, env job.Env, values, source map[str
 	if err != nil {
 		return nil, err
 	}
+
 	var start bytes.Buffer
 	_, err = a.engine(stateLocation{}).Preview(ctx, j.Plan, env.Key, dialectSampleLines, lines, &start)
 	return start.Bytes(), err

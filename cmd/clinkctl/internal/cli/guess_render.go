@@ -30,16 +30,19 @@ func renderJob(from string, values map[string]any, guess guessed) string {
 	if guess.failure != "" {
 		text.WriteString("# This job would fail: " + strings.ReplaceAll(ui.EscapeLines(guess.failure), "\n", "\n#") + "\n")
 	}
+
 	if vars := values["vars"]; vars != nil {
 		fmt.Fprintf(&text, "vars: %s\n", flowYAML(vars))
 	}
 	text.WriteString("source:\n")
 	writeMapping(&text, "  ", values["source"], "path")
 	writeColumns(&text, "  ", guess.columns)
+
 	text.WriteString("sinks:\n")
 	for _, sink := range values["sinks"].([]any) {
 		writeMapping(&text, "  - ", sink, "to")
 	}
+
 	if len(guess.tables) > 0 {
 		text.WriteString("# A table without an entry is exported with all the columns that it has at the time.\ntables:\n")
 	}
@@ -73,7 +76,8 @@ func declaration(c columnar.Column) map[string]any {
 	return column
 }
 
-// writeMapping writes a YAML mapping: the key first, then format, then the rest in order.
+// writeMapping writes a YAML mapping. The key named by first comes first, then format, and then the
+// others in alphabetical order. Only the first line gets the list marker that indent may have.
 func writeMapping(text *strings.Builder, indent string, mapping any, first string) {
 	m, _ := mapping.(map[string]any)
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(name string) bool { return name == first || name == "format" })
@@ -92,6 +96,7 @@ func flowYAML(v any) string {
 	if err := n.Encode(v); err != nil {
 		return fmt.Sprint(v) // unreachable for values that came from YAML
 	}
+
 	inline(&n)
 	text, err := yaml.Marshal(&n)
 	if err != nil {

@@ -27,6 +27,8 @@ func guessTables(ctx context.Context, a *app, s *config.Settings, env job.Env, p
 	if err != nil {
 		return guess, err
 	}
+
+	// A pattern needs its schema if several schemas have a table of that name.
 	named := map[string]int{}
 	for _, t := range tables {
 		named[t.Name.Table]++
@@ -38,6 +40,8 @@ func guessTables(ctx context.Context, a *app, s *config.Settings, env job.Env, p
 		}
 		guess.tables = append(guess.tables, tableEntry{match, t.Columns})
 	}
+
+	// Try the generated job without logging, because its warnings have been logged already.
 	quiet := a.engine(noState)
 	quiet.Log = slog.New(slog.DiscardHandler)
 	env.Warn = nil
@@ -65,11 +69,13 @@ func tryTables(ctx context.Context, a *app, e *pipeline.Engine, s *config.Settin
 		}
 		list = append(list, map[string]any{"match": t.match, "columns": columns})
 	}
+
 	s.Values["tables"] = list
 	j, err := s.Decode(env)
 	if err != nil {
 		return err
 	}
+
 	shown, err := previewFormat(a, j.Plan.SinksUnder(0)[0])
 	if err != nil {
 		return err

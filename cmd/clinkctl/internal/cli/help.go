@@ -44,11 +44,13 @@ func setHelp(a *app, root *cobra.Command) {
 			_ = a.logWriteError(ui.WriteAll(a.streams.Out, briefHelp(cmd))) // always nil
 			return
 		}
+
 		cmd.Long = wordWrap(cmp.Or(cmd.Long, cmd.Short), width)
 		if cmd.HasSubCommands() {
 			standard(cmd, args)
 			return
 		}
+
 		text := fmt.Sprintf("%s\n\nUsage:\n  %s\n", cmd.Long, cmd.UseLine())
 		if cmd.HasExample() {
 			text += "\nExamples:\n" + cmd.Example + "\n"

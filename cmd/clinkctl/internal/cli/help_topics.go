@@ -68,6 +68,7 @@ func addHelpTopics(a *app, root *cobra.Command) {
 			topics = append(topics, g.topic)
 		}
 	}
+
 	help := &cobra.Command{
 		Use:       "help [COMMAND|TOPIC]",
 		Short:     "Show the help of a command, or more flags of run by topic",
@@ -80,6 +81,7 @@ func addHelpTopics(a *app, root *cobra.Command) {
 			describeCommand(run, a.wiring)
 			return ui.WriteAll(a.streams.Out, strings.TrimPrefix(topicHelp(run.Flags(), args[0], a.helpWidth()), "\n"))
 		}
+
 		cmd, rest, _ := root.Find(args) // it fails only for a command without Args
 		if err := unknownCommand(cmd, rest); err != nil && cmd.HasSubCommands() {
 			return config.UsageErrorf("%w\nhelp topics: %s", err, strings.Join(topics, ", "))

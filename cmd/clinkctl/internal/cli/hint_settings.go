@@ -24,6 +24,7 @@ import (
 //	sftp.upload=direct                 --set sinks.0.sftp.upload=direct
 func (c *console) spell(s advice.Setting) string {
 	words, verb := "", ""
+
 	switch {
 	case c.jsonLog || c.flags == nil:
 	case s.Owner != "" && s.Name != "":
@@ -33,6 +34,7 @@ func (c *console) spell(s advice.Setting) string {
 	case c.jobFile:
 		words, verb = c.asKeys(s.Flags), "set "
 	}
+
 	switch {
 	case words == "":
 		return s.String()
@@ -106,6 +108,7 @@ func (c *console) asKeys(flags []string) string {
 		if at < 0 || f == nil || f.Changed {
 			return ""
 		}
+
 		key := strings.TrimPrefix(options[at].Path, "sinks.0.")
 		switch {
 		case f.NoOptDefVal != "":

@@ -34,21 +34,26 @@ func runHistory(a *app, cmd *cobra.Command, arg string) error {
 	if err != nil {
 		return err
 	}
+
 	var h status.History
 	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
 		exports, unread := pastExports(ctx, e, scope, activity)
 		h, err = status.ReadHistory(e, scope, exports)
 		err = errors.Join(unread, err)
 	})
+
+	// After an error, a key that seems to be missing may only be unreadable, so list no gaps.
 	if err != nil {
 		h.Gaps = []status.Gap{}
 		if len(h.Entries) == 0 {
 			return err
 		}
 	}
+
 	if !wantsJSON(cmd) {
 		return errors.Join(ui.WriteAll(a.streams.Out, h.Text()), err)
 	}
+
 	out := struct {
 		Code  pipeline.Code `json:"code"`
 		Error string        `json:"error,omitempty"`

@@ -98,6 +98,8 @@ func starterJob(w wiring.Wiring, name string) string {
 	var text strings.Builder
 	text.WriteString(schemaLine)
 	fmt.Fprintf(&text, starterHeader, ui.ShellQuote(name))
+
+	// List the top-level and checkpoint settings that take a single value.
 	keys := config.DescribedKeys(w)
 	section := ""
 	for _, o := range config.JobKeys() {
@@ -114,6 +116,7 @@ func starterJob(w wiring.Wiring, name string) string {
 		if slices.Contains(described.Takes, setting.Mapping) || slices.Contains(described.Takes, setting.List) {
 			continue
 		}
+
 		if above != section && above != "" {
 			fmt.Fprintf(&text, "# %s:\n", above)
 		}
@@ -121,6 +124,7 @@ func starterJob(w wiring.Wiring, name string) string {
 		if above != "" {
 			key = "  " + key
 		}
+
 		value := "..."
 		if described.Default != "" {
 			value = flowYAML(config.TypedDefault(described.Default))

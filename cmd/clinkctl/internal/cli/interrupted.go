@@ -25,9 +25,9 @@ func describeInterrupted(r pipeline.InterruptedRun) string {
 	return text
 }
 
-// assignUnwanted gives each interrupted run that the command does not describe to one of its keys, and
-// has the others ignore it. That is the run's own key if the command has it, since only that key's
-// settings show every difference, and otherwise the first.
+// assignUnwanted finds the interrupted runs whose settings differ from the command's. It makes one
+// key responsible for each, and has the other keys ignore it. That is the run's own key if the
+// command has it, since only that key's settings show every difference, and otherwise the first key.
 func (b *backfill) assignUnwanted() {
 	e := b.app.engine(b.first.session.state)
 	interrupted := func(o keyRequest) []pipeline.InterruptedRun {

@@ -25,6 +25,7 @@ func newJournalCommand(a *app) *cobra.Command {
 		Args:    unknownCommand,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
+
 	show := &cobra.Command{
 		Use:     "show RUN",
 		Short:   "Print a run's journal, one record per line",
@@ -33,6 +34,7 @@ func newJournalCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, args []string) error { return runJournalShow(a, cmd, args) },
 	}
 	show.Flags().Bool("json", false, "Print the raw records as JSON lines")
+
 	check := &cobra.Command{
 		Use:     "check RUN",
 		Short:   "Verify a run's journal; exit 4 if it is damaged",
@@ -41,6 +43,7 @@ func newJournalCommand(a *app) *cobra.Command {
 		RunE:    func(cmd *cobra.Command, args []string) error { return runJournalCheck(a, cmd, args) },
 	}
 	addJSON(check)
+
 	for _, c := range []*cobra.Command{show, check} {
 		addFlags(c.Flags(), statusOptions()...)
 		cmd.AddCommand(c)
@@ -174,6 +177,7 @@ func tableText(b *runstate.Begun, r runstate.Record) string {
 	case r.Restaged != nil:
 		sink = r.Restaged.Sink
 	}
+
 	if stream := b.Sinks[sink].Stream; stream > 0 {
 		return ", table " + b.Streams[stream-1].Table
 	}
@@ -198,6 +202,7 @@ func runJournalCheck(a *app, cmd *cobra.Command, args []string) error {
 	if err := journalFailure(r, e); err != nil {
 		return err
 	}
+
 	v := r.View
 	if wantsJSON(cmd) {
 		return a.printJSON(struct {
@@ -208,6 +213,7 @@ func runJournalCheck(a *app, cmd *cobra.Command, args []string) error {
 			Code    pipeline.Code  `json:"code"`
 		}{r.Run, len(v.Records), v.Size, v.Torn, pipeline.Done})
 	}
+
 	text := fmt.Sprintf("%s: %s, %s, intact", r.Run, ui.Plural(int64(len(v.Records)), "record", "records"), ui.Plural(v.Size, "byte", "bytes"))
 	if v.Torn > 0 {
 		text += fmt.Sprintf("; an incomplete final record (%s) will be discarded on resume", ui.Plural(v.Torn, "byte", "bytes"))

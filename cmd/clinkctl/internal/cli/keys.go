@@ -67,12 +67,14 @@ func expandKeys(item string) (keys []string, err error) {
 	case !isRange:
 		return []string{item}, checkKey("--keys", item)
 	}
+
 	first, last = strings.TrimSpace(first), strings.TrimSpace(last)
 	for _, end := range []string{first, last} {
 		if _, unit := parseTimeKey(end); unit < 0 {
 			return nil, config.UsageErrorf("--keys: %q in the range %q is not a valid day or hour; write 2026-01-01..2026-01-31 or 2026-01-01T00..2026-01-01T23", end, item)
 		}
 	}
+
 	from, unit := parseTimeKey(first)
 	to, lastUnit := parseTimeKey(last)
 	switch {
@@ -81,6 +83,7 @@ func expandKeys(item string) (keys []string, err error) {
 	case to.Before(from):
 		return nil, config.UsageErrorf("--keys: the range %s ends before it starts; write %s..%s", item, last, first)
 	}
+
 	for t := from; !t.After(to) && len(keys) <= maxKeys; t = t.Add(keyUnits[unit].step) {
 		keys = append(keys, t.Format(keyUnits[unit].layout))
 	}

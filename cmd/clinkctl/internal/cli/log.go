@@ -19,6 +19,7 @@ func (c *console) setLog(kind string) error {
 	case c.verbose || kind == "json":
 		level = slog.LevelDebug
 	}
+
 	switch kind {
 	case "", "text":
 		c.log = c.logger(ui.TextHandler(c.err, level))

@@ -33,6 +33,7 @@ func fromSink(a *app, cmd *cobra.Command) (places []stage.Place, w session, err 
 	if err != nil || at == "" {
 		return nil, w, err
 	}
+
 	s, err := a.readSettings("", cmd.Flags(), recoveryOptions())
 	if err != nil {
 		return nil, w, err
@@ -139,9 +140,11 @@ func abandonOrphan(a *app, cmd *cobra.Command, places []stage.Place, w session, 
 	if err != nil {
 		return err
 	}
+
 	if wantsJSON(cmd) {
 		return printOrphansJSON(a, found)
 	}
+
 	var text strings.Builder
 	for _, r := range found {
 		fmt.Fprintf(&text, "run %s was aborted in %s: %s removed, %s\n", r.Run, r.To,
@@ -170,6 +173,7 @@ func printOrphans(a *app, cmd *cobra.Command, found []pipeline.FoundRun) error {
 		_, err := fmt.Fprintln(a.streams.Out, "No orphaned staged files found.")
 		return err
 	}
+
 	t := tabwriter.NewWriter(a.streams.Out, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(t, "RUN\tTO\tFILES\tPARTS\tBYTES\tSINCE") // Flush reports errors
 	for _, r := range found {

@@ -93,12 +93,14 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	if err := runstate.CheckHome(o.session.state.fsys, o.session.state.dir); err != nil {
 		return &pipeline.Failure{Code: pipeline.Usage, Err: err}
 	}
+
 	ctx := advice.Collect(context.Background())
 	p, err := buildPlanReport(ctx, a, o)
 	a.repeats.Flush()
 	if err != nil {
 		return err
 	}
+
 	p.Copies, err = planCopies(ctx, a.engine(o.session.state), o.job.Plan, o.again)
 	if err != nil {
 		p.Warnings = append(p.Warnings, "cannot tell how the tables would be copied: "+err.Error())
@@ -109,6 +111,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		p.Mirror[d.Path] = d.Value
 	}
 	p.Job = displayedPlan(p.Job)
+
 	if wantsJSON(cmd) {
 		return a.printJSON(p)
 	}
@@ -120,6 +123,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		}
 		return ui.WriteAll(a.streams.Out, p.summary(s, a.detailed()))
 	}
+
 	text, err := asYAML(p)
 	if err != nil {
 		return err
@@ -135,6 +139,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 func displayedPlan(p plan.Plan) plan.Plan {
 	p.Source.Reach = secret.DisplayOptions(p.Source.Reach)
 	p.Source.PGP = p.Source.PGP.Displayed()
+
 	p.Sinks = slices.Clone(p.Sinks)
 	for i := range p.Sinks {
 		s := &p.Sinks[i]
@@ -171,6 +176,7 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	if err != nil {
 		return planReport{}, err
 	}
+
 	run := plan.NextRun(a.wiring.Now())
 	plan := o.job.Plan.Of(run)
 	plan.Vars = plan.RunVars(o.key, run)
@@ -179,16 +185,20 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	if err != nil {
 		return p, err
 	}
+
+	// An error of the source is handled at the end, once it is known whether the run already exists.
 	var fingerprint *source.Fingerprint
 	src, found, sourceErr := a.wiring.Sources().Find(ctx, plan)
 	if sourceErr == nil {
 		defer source.Close(src)
 		fingerprint = &found
 	}
+
 	p.Interrupted, err = e.Interrupted(ctx, o.job.Plan, o.key, o.again, fingerprint)
 	if err != nil {
 		return p, err
 	}
+
 	p.Standing, err = e.Standing(ctx, o.job.Plan, o.key, o.again, fingerprint)
 	p.Does = plannedAction(p.Standing)
 	if plan.Overwrite && p.Standing == nil && o.key == "" {
@@ -208,9 +218,11 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	} else if err != nil {
 		return p, err
 	}
+
 	keyWarnings, err := e.CheckKeys(plan)
 	p.Warnings = append(p.Warnings, keyWarnings...)
 	p.Unencrypted = plan.Unencrypted()
+
 	err = cmp.Or(err, sourceErr)
 	if err == nil {
 		err = p.addSource(ctx, a, o, plan, src, found)
@@ -249,6 +261,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 	if err != nil {
 		return err
 	}
+
 	if plan.Source.Traits().Files {
 		var own struct {
 			Files []plannedFile `json:"files"`
@@ -260,6 +273,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 		p.Files = own.Files
 		p.Bytes = found.Bytes
 	}
+
 	if err := e.CheckSets(ctx, plan, o.key, o.again, &found); err != nil {
 		return err
 	}
@@ -270,6 +284,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 	if o.key == "" && plan.Source.Traits().Fingerprinted && plan.Incremental == nil {
 		p.DefaultKey = runstate.DigestOf(fmt.Appendf(nil, "%s %s", p.PlanDigest, p.Fingerprint))
 	}
+
 	p.Memory, err = sinkMemories(a, plan)
 	if err != nil {
 		return err
@@ -284,6 +299,7 @@ func (p *planReport) addColumns(ctx context.Context, e *pipeline.Engine, src sou
 		p.Warnings = append(p.Warnings, "plan does not read a pipe or run a command, so the columns were not checked; use clinkctl preview")
 		return nil
 	}
+
 	resolved, err := e.ResolveSchema(ctx, p.Job, src)
 	if err != nil {
 		return err
@@ -297,6 +313,7 @@ func (p *planReport) addColumns(ctx context.Context, e *pipeline.Engine, src sou
 		}
 		p.Columns = "--columns " + singleQuote(line)
 	}
+
 	_, err = resolved.Source.Head(ctx)
 	return err
 }

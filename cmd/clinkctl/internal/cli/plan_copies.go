@@ -13,7 +13,7 @@ import (
 type plannedCopy struct {
 	Table string `json:"table"`
 	Bytes int64  `json:"bytes"`           // an estimate of what remains to be copied
-	Steps int64  `json:"steps"`           // likewise
+	Steps int64  `json:"steps"`           // an estimate of the remaining steps
 	Whole string `json:"whole,omitempty"` // why it cannot be divided
 }
 

@@ -17,6 +17,7 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 			fmt.Fprintf(&text, "%-13s%s\n", label+":", s.Sanitize(value))
 		}
 	}
+
 	line("Job", p.Job.Name)
 	if p.Job.Incremental != nil {
 		line("Key", "none (incremental)")
@@ -25,6 +26,7 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 	} else {
 		line("Key", ui.FormatKey(p.Key, p.Again))
 	}
+
 	source := strings.Join(p.Job.Source.Paths(), ", ")
 	if len(p.Files) > 0 {
 		source += fmt.Sprintf(" (%s, %sB)", ui.Plural(int64(len(p.Files)), "file", "files"), ui.FormatSI(p.Bytes))
@@ -35,6 +37,7 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 	line("Inferred", p.Columns)
 	line("Select", p.Job.Select)
 	line("Where", p.Job.Where)
+
 	for _, sink := range p.Job.Sinks {
 		label := "Destination"
 		if sink.Rejects {
@@ -52,6 +55,7 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 			line("Deletes", "every row whose primary key the export lacks")
 		}
 	}
+
 	for _, path := range slices.Sorted(maps.Keys(p.Mirror)) {
 		line("Mirror", fmt.Sprintf("%s: %v", path, p.Mirror[path]))
 	}
@@ -67,10 +71,12 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 			line("DDL", statement)
 		}
 	}
+
 	line("Plain text", strings.Join(p.Unencrypted, "; "))
 	line("State", p.State)
 	line("Execution", p.Execution)
 	line("Guarantee", p.Guarantee)
+
 	for _, r := range p.Interrupted {
 		if p.Standing == nil || r.Run != p.Standing.Run {
 			line("Interrupted", describeInterrupted(r))

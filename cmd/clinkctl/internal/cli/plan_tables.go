@@ -45,6 +45,7 @@ func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o reques
 	if err != nil {
 		return err
 	}
+
 	for _, t := range found.Tables {
 		table := plannedTable{
 			Table:    t.Plan.Source.Table,
@@ -67,6 +68,7 @@ func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o reques
 		}
 		p.Tables = append(p.Tables, table)
 	}
+
 	p.Warnings = append(missingWarnings(found.Missing, detailed), p.Warnings...)
 	return nil
 }
@@ -119,6 +121,7 @@ func (t plannedTable) settings() string {
 			all = append(all, text)
 		}
 	}
+
 	for _, s := range t.Sinks {
 		add("", s.Mode)
 		add("key ", strings.Join(s.PrimaryKey, ","))
@@ -167,6 +170,7 @@ func (p planReport) summarizeTables(text *strings.Builder, detailed bool) {
 	if len(p.Tables) == 0 {
 		return
 	}
+
 	var rows [][]string
 	var findings []bycause.Key
 	common := map[string]int{}
@@ -179,6 +183,7 @@ func (p planReport) summarizeTables(text *strings.Builder, detailed bool) {
 	if len(rows) > maxTablesListed {
 		slices.SortStableFunc(rows, func(a, b []string) int { return cmp.Compare(common[a[3]], common[b[3]]) })
 	}
+
 	fmt.Fprintf(text, "%-13s%d\n", "Tables:", len(rows))
 	writeTables(text, rows, detailed)
 	if len(findings) > 0 {

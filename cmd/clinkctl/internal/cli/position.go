@@ -45,10 +45,12 @@ func newPositionCommand(a *app) *cobra.Command {
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runPosition(a, cmd, opts, args) },
 	}
+
 	addRunFlags(cmd)
 	cmd.Flags().VisitAll(func(f *pflag.Flag) { // they are documented under run
 		f.Hidden = !slices.Contains([]string{"state", "json", config.VarFlag, ownsFlag}, f.Name)
 	})
+
 	addQuiet(cmd)
 	cmd.Flags().StringVar(&opts.moveTo, "move-to", "", "Make the next run continue after this `position`: beginning, a run ID, a cursor value, a bookmark or, for files, now or a time. current accepts the rows that the job has reported as missed")
 	cmd.Flags().StringArrayVar(&opts.tables, forTableFlag, nil, "With --move-to and --from-tables, move only the tables that match this `pattern`; repeat it for several")
@@ -64,6 +66,7 @@ func runPosition(a *app, cmd *cobra.Command, opts positionFlags, args []string) 
 	if len(args) > 0 && !config.IsJobFile(args[0]) {
 		return showNamedPosition(a, cmd, opts, args[0])
 	}
+
 	o, err := a.parseRequest(cmd, args)
 	if err != nil {
 		return err
@@ -71,6 +74,7 @@ func runPosition(a *app, cmd *cobra.Command, opts positionFlags, args []string) 
 	if opts.dropSlot {
 		return dropSlot(a, cmd, opts, o)
 	}
+
 	p := o.job.Plan
 	p.Amendment, err = opts.amendment(a, cmd, p)
 	if err != nil {
@@ -91,11 +95,14 @@ func amendPosition(a *app, cmd *cobra.Command, opts positionFlags, o request, p 
 	if p.Amendment == nil || !opts.yes {
 		return printPosition(a, cmd, report)
 	}
+
 	if err := o.session.state.probe(pipeline.Unavailable); err != nil {
 		return err
 	}
 	a.repairs = true
 	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result { return e.Run(ctx, p, "", o.again) })
+
+	// The line is deferred so that it follows the summary of the run.
 	if pipeline.WorstOf(results) == pipeline.Done && !wantsJSON(cmd) && !a.quiet {
 		defer fmt.Fprintf(a.streams.Out, "%s: the position is now%s", p.Name, amendedText(report, a.detailed()))
 	}
@@ -114,10 +121,12 @@ func showNamedPosition(a *app, cmd *cobra.Command, opts positionFlags, name stri
 	if opts.moveTo != "" || opts.records != "" || opts.dropSlot || len(opts.skip)+len(opts.redo)+len(opts.tables) > 0 {
 		return config.UsageErrorf("changing a position needs the job file, or the flags that the job runs with, instead of its name")
 	}
+
 	groups, _, err := a.selectRuns(cmd, []string{name}, statusOptions())
 	if err != nil {
 		return err
 	}
+
 	runs, err := a.engine(groups[0].session.state).RecentRuns(name)
 	for _, r := range slices.Backward(runs) {
 		b := r.Begun()
@@ -161,6 +170,7 @@ func (f positionFlags) amendment(a *app, cmd *cobra.Command, p plan.Plan) (_ *pl
 	if err := checkForTable(f.tables, p); err != nil {
 		return nil, err
 	}
+
 	change := &plan.Amendment{MoveTo: f.moveTo, Tables: f.tables}
 	change.Skip, err = a.sourceFiles(f.skip)
 	if err != nil {
@@ -195,6 +205,7 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 	if wantsJSON(cmd) {
 		return a.printJSON(report)
 	}
+
 	var text strings.Builder
 	shown := cmp.Or(report.Amended, report.Position, &pipeline.PositionSummary{})
 	if p := report.Position; p == nil {
@@ -205,6 +216,7 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 	if report.Log != nil {
 		fmt.Fprintf(&text, "  %s\n", report.Log)
 	}
+
 	if report.Amended == nil {
 		writeTablePositions(&text, shown.Tables)
 	} else {
@@ -216,11 +228,13 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 	for _, run := range report.Replaces {
 		fmt.Fprintf(&text, "  would delete the output of run %s\n", run)
 	}
+
 	writeNames(&text, "would export", report.Exports)
 	writeNames(&text, "partly exported", shown.Partial)
 	writeNames(&text, "changed since their export", shown.Changed)
 	writeNames(&text, "left for the next run", shown.Pending)
 	err := ui.WriteAll(a.streams.Out, text.String())
+
 	if report.Problem != "" {
 		a.printError("the next run would fail: "+report.Problem, pipeline.Result{Job: report.Job})
 		a.next = report.Next

@@ -16,7 +16,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// continueFromRecords is position --records. The position moves last, since that lets the job run again.
+// continueFromRecords implements position --records. It changes the position last, because the job
+// can run again as soon as it has one.
 func continueFromRecords(a *app, cmd *cobra.Command, opts positionFlags, o request, p plan.Plan) error {
 	carried, err := a.engine(o.session.state).CarryOver(context.Background(), p, o.again, a.absoluteDestination(opts.records), opts.yes)
 	switch {
@@ -34,6 +35,7 @@ func continueFromRecords(a *app, cmd *cobra.Command, opts positionFlags, o reque
 	if err != nil {
 		return err
 	}
+
 	return amendPosition(a, cmd, opts, o, p)
 }
 
@@ -53,6 +55,7 @@ func printCarried(a *app, cmd *cobra.Command, job string, carried *pipeline.Carr
 	if confirmed && a.quiet {
 		return nil
 	}
+
 	verb := "carried"
 	if !confirmed {
 		verb = "would carry"
@@ -72,12 +75,14 @@ func (a *app) formerSink(to string, p plan.Plan) (*plan.Sink, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	values := [][2]string{{"name", "position"}, {"source.path", "-"}, {"source.format", "csv"}}
 	if m := tableParameter.FindStringSubmatch(to); m != nil {
 		table, _ := url.QueryUnescape(m[2]) // an invalid name is reported as missing
 		to = strings.TrimRight(tableParameter.ReplaceAllString(to, "$1"), "?&")
 		values = append(values, [2]string{"sinks.0.table", table})
 	}
+
 	s.Attribute("sinks.0.to", "--records")
 	for _, v := range append(values, [2]string{"sinks.0.to", to}) {
 		if err := s.Set(v[0], v[1]); err != nil {
@@ -88,6 +93,7 @@ func (a *app) formerSink(to string, p plan.Plan) (*plan.Sink, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	former := j.Plan.Sinks[0]
 	scheme, _, isURL := strings.Cut(former.To, "://")
 	writesRemoteFiles := isURL && former.Records == nil

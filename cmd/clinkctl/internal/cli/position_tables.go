@@ -12,7 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// forTableFlag narrows a command to some of a job's tables. Unlike --from-tables, it is no part of the job.
+// forTableFlag narrows a command to some of a job's tables. Unlike --from-tables, it is not part of the job.
 const forTableFlag = "for-table"
 
 func checkForTable(patterns []string, p plan.Plan) error {
@@ -38,6 +38,7 @@ func writeTablePositions(text *strings.Builder, tables []pipeline.TablePosition)
 		}
 		g.Rows = append(g.Rows, []string{ui.EscapeLine(t.Table), ui.EscapeLine(t.Text), strings.Join(notes, "; ")})
 	}
+
 	g.Measure()
 	for _, row := range g.Rows {
 		fmt.Fprintf(text, "    %s\n", g.Line(row))
@@ -50,12 +51,14 @@ func amendedText(report pipeline.PositionReport, detailed bool) string {
 	for _, t := range cmp.Or(report.Position, &pipeline.PositionSummary{}).Tables {
 		before[t.Table] = t.Text
 	}
+
 	var rows [][]string
 	for _, t := range report.Amended.Tables {
 		if t.Moved || t.Text != before[t.Table] {
 			rows = append(rows, []string{t.Table, t.Text, "(was " + cmp.Or(before[t.Table], "not set") + ")"})
 		}
 	}
+
 	if len(rows) == 0 {
 		return " " + ui.EscapeLine(report.Amended.Text) + "\n"
 	}

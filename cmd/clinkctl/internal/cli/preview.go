@@ -42,6 +42,7 @@ func newPreviewCommand(a *app) *cobra.Command {
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runPreview(a, cmd, opts, args) },
 	}
+
 	addRunFlags(cmd)
 	cmd.Flags().Int64VarP(&opts.rows, "rows", "n", 10, "Number of rows to print")
 	cmd.Flags().StringArrayVar(&opts.tables, forTableFlag, nil, "With --from-tables, print only the tables that match this `pattern`; repeat it for several")
@@ -59,6 +60,7 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	if lists {
 		return listTables(a, o)
 	}
+
 	if err := checkForTable(opts.tables, o.job.Plan); err != nil {
 		return err
 	}
@@ -66,6 +68,7 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	if err != nil {
 		return err
 	}
+
 	ctx, cancel := samplingContext(o.job.Plan.Source.Command != nil)
 	defer cancel()
 	out := a.streams.Out
@@ -74,6 +77,7 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 		out = &forTerminal
 		shown = typedPreview{shown, func() []columnar.Column { return inferCopied(ctx, a, o) }}
 	}
+
 	var rejected []source.Rejected
 	e := a.engine(o.session.state)
 	if o.job.Plan.ManyTables() {
@@ -81,6 +85,7 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	} else {
 		rejected, err = e.Preview(ctx, o.job.Plan, o.key, opts.rows, shown, out)
 	}
+
 	if forTerminal.Len() > 0 {
 		err = cmp.Or(err, ui.WriteAll(a.streams.Out, ui.EscapeData(forTerminal.String())))
 	}
@@ -90,8 +95,9 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	return err
 }
 
-// parsePreview is parseRequest for a job that may have no destination, and its source as the argument.
-// It reports whether that is a database without a table, whose tables are then listed.
+// parsePreview is parseRequest for preview, whose job may have no destination and whose argument may
+// be the source. lists reports that the source is a database without a table, so that preview lists
+// its tables instead of printing rows.
 func (a *app) parsePreview(cmd *cobra.Command, args []string) (o request, lists bool, err error) {
 	if len(args) > 0 && a.isData(cmd, args[0]) {
 		if err := cmd.Flags().Set("from", args[0]); err != nil {
@@ -100,6 +106,7 @@ func (a *app) parsePreview(cmd *cobra.Command, args []string) (o request, lists 
 		args = nil
 		_ = cmd.Flags().Parse([]string{"--"}) // clears the arguments, which suggested commands take for job files
 	}
+
 	s, w, err := a.readRequest(cmd, args)
 	if err != nil {
 		return o, false, err
@@ -108,6 +115,7 @@ func (a *app) parsePreview(cmd *cobra.Command, args []string) (o request, lists 
 		o, err = a.decodeRequest(cmd, s, w)
 		return o, false, err
 	}
+
 	lists = namesOnlyDatabase(a, s)
 	if lists {
 		_ = s.Set("source.tables", "*.*") // source is a mapping
@@ -122,6 +130,7 @@ func (a *app) isData(cmd *cobra.Command, arg string) bool {
 	if config.IsJobFile(arg) || cmd.Flags().Changed("from") {
 		return false
 	}
+
 	info, err := os.Stat(arg)
 	if err != nil || info.IsDir() {
 		return true
@@ -129,6 +138,7 @@ func (a *app) isData(cmd *cobra.Command, arg string) bool {
 	if !info.Mode().IsRegular() {
 		return false
 	}
+
 	s, err := a.readSettings(arg, &pflag.FlagSet{}, nil)
 	if err != nil {
 		return true
@@ -156,12 +166,14 @@ func previewFormat(a *app, s plan.Sink) (format.Writer, error) {
 		s.Format = "ndjson"
 		s.Options = map[string]any{"nonfinite": "string"}
 	}
+
 	options := maps.Clone(s.Options)
 	delete(options, "compression")
 	f, err := a.wiring.Format(s.Format, options)
 	if err != nil {
 		return nil, err
 	}
+
 	if _, text := f.(format.Text); !text {
 		f, err = a.wiring.Format("ndjson", map[string]any{"nonfinite": "string"})
 		if err != nil {

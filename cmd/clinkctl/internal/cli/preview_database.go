@@ -28,6 +28,7 @@ func listTables(a *app, o request) error {
 		a.log.Warn("the database has no table that this user can see")
 		return nil
 	}
+
 	var text strings.Builder
 	w := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "TABLE\tCOLUMNS\tESTIMATED ROWS")
@@ -42,6 +43,7 @@ func listTables(a *app, o request) error {
 		fmt.Fprintf(w, "%s\t%d\t%s\n", ui.EscapeLine(t.Name), t.Columns, rows)
 	}
 	_ = w.Flush() // a strings.Builder does not fail
+
 	a.log.Info("to see the rows of one, add --from-table NAME")
 	return ui.WriteAll(a.streams.Out, text.String())
 }

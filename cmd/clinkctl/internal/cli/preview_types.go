@@ -52,7 +52,7 @@ func inferCopied(ctx context.Context, a *app, o request) []columnar.Column {
 		return nil
 	}
 
-	// The job does not parse its records, so neither the warnings nor the errors of that concern it.
+	// The job itself does not parse its records, so warnings and errors from parsing them are not shown.
 	quiet := a.engine(stateLocation{})
 	quiet.Log = slog.New(slog.DiscardHandler)
 	p.Infer = true

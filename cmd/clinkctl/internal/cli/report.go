@@ -55,15 +55,18 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 		a.collect(results)
 		return nil
 	}
+
 	a.alerts.report.Results = results
 	a.printErrors(results)
 	a.warnOfFindings(results)
+
 	if wantsJSON(cmd) {
 		if results == nil {
 			results = []pipeline.Result{}
 		}
 		return a.logWriteError(a.printJSON(report{Results: results, Code: a.code, Verdict: a.verdict, Aside: aside}))
 	}
+
 	var text strings.Builder
 	if aside != nil {
 		summarizeQuarantine(&text, aside)
@@ -113,6 +116,7 @@ func (c *console) printErrors(results []pipeline.Result) {
 			worst = r.Code
 		}
 	}
+
 	for _, r := range results { // status does not list aborted runs, so each needs its command now
 		if r.Outcome == runstate.Aborted && r.Next != c.next {
 			c.printNext(r.Next)
@@ -171,6 +175,7 @@ func summarizeOutcome(text *strings.Builder, r pipeline.Result) {
 	if r.WritesFiles() {
 		rows += " in " + ui.Plural(int64(r.Handles), "file", "files")
 	}
+
 	published, stopped := r.PublishedRows()
 	switch {
 	case stopped && r.Outcome == runstate.Partial:
@@ -206,6 +211,7 @@ func summarizeOutput(text *strings.Builder, r pipeline.Result, detailed bool) {
 	if n := r.Replaced(); n > 0 && !r.Already {
 		fmt.Fprintf(text, "  replaced the output of %s\n", ui.Plural(int64(n), "earlier run", "earlier runs"))
 	}
+
 	if r.Label != "" && r.Outcome == runstate.Done {
 		// The deadline applied to the staged files. A committed export does not expire.
 		label, _ := guarantee.CutDeadline(r.Label)
@@ -214,6 +220,7 @@ func summarizeOutput(text *strings.Builder, r pipeline.Result, detailed bool) {
 			text.WriteString("  without --key, repeating the command exports every row again\n")
 		}
 	}
+
 	if r.Filtered > 0 {
 		fmt.Fprintf(text, "  %s filtered out\n", ui.Plural(r.Filtered, "row", "rows"))
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// A list of up to maxTablesListed tables is printed whole. Of a longer one, tablesShown are.
+// A list of up to maxTablesListed tables is printed whole. A longer one is cut to tablesShown tables.
 const (
 	maxTablesListed = 25
 	tablesShown     = 10
@@ -31,6 +31,7 @@ func writeTables(text *strings.Builder, rows [][]string, detailed bool, right ..
 	if len(rows) == 0 {
 		return
 	}
+
 	g := ui.Grid{Columns: make([]ui.Column, len(rows[0])), Rows: shownOf(rows, detailed)}
 	for _, i := range right {
 		g.Columns[i].Right = true
@@ -40,6 +41,7 @@ func writeTables(text *strings.Builder, rows [][]string, detailed bool, right ..
 			row[i] = ui.EscapeLine(cell)
 		}
 	}
+
 	g.Measure()
 	for _, row := range g.Rows {
 		fmt.Fprintf(text, "    %s\n", g.Line(row))
@@ -58,6 +60,7 @@ func writtenSinks(r pipeline.Result) []string {
 	if !p.ManyTables() {
 		return r.Sinks
 	}
+
 	var written []string
 	for _, s := range p.RowSinks() {
 		written = append(written, s.Written())
@@ -70,11 +73,13 @@ func summarizeTables(text *strings.Builder, tables []pipeline.TableResult, detai
 	if len(tables) == 0 {
 		return
 	}
+
 	var rows [][]string
 	for _, t := range slices.SortedStableFunc(slices.Values(tables), func(a, b pipeline.TableResult) int { return cmp.Compare(b.Rows, a.Rows) }) {
 		count, noun, _ := strings.Cut(ui.Plural(t.Rows, "row", "rows"), " ")
 		rows = append(rows, []string{t.Table, fmt.Sprintf("%s %-4s", count, noun), strings.TrimSpace(t.Position + ui.RejectedSuffix(t.Rejected))})
 	}
+
 	fmt.Fprintf(text, "  %s:\n", ui.Plural(int64(len(tables)), "table", "tables"))
 	writeTables(text, rows, detailed, 1)
 }
@@ -85,6 +90,7 @@ func summarizeTableChanges(text *strings.Builder, r pipeline.Result, sink int) {
 	for _, t := range r.Tables {
 		rowsAt[t.Sinks[sink]] = t.Rows
 	}
+
 	var replaced, removed int64
 	for _, c := range r.Removed {
 		if _, ours := rowsAt[c.To]; ours {
@@ -95,6 +101,8 @@ func summarizeTableChanges(text *strings.Builder, r pipeline.Result, sink int) {
 	if replaced > 0 {
 		fmt.Fprintf(text, "    replaced rows in %s: %s removed\n", ui.Plural(replaced, "table", "tables"), ui.Plural(removed, "row", "rows"))
 	}
+
+	// Add up the tables' counts in one result, whose only destination has an empty name.
 	var upserted pipeline.Result
 	for _, c := range r.Changes {
 		rows, ours := rowsAt[c.To]

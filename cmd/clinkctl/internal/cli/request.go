@@ -82,12 +82,14 @@ func (a *app) decodeJob(cmd *cobra.Command, s *config.Settings, w session) (o re
 	if err != nil {
 		return o, err
 	}
+
 	env := a.jobEnv()
 	env.Key = o.key
 	o.job, err = s.Decode(env)
 	if err != nil {
 		return o, err
 	}
+
 	err = a.applyModes(cmd, s, &o)
 	return o, err
 }
@@ -101,6 +103,7 @@ func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings
 		file = args[0]
 		a.jobFile = !strings.EqualFold(path.Ext(file), ".sql")
 	}
+
 	s, err = a.readSettings(file, cmd.Flags(), runOptions())
 	if err != nil {
 		return s, w, err
@@ -109,6 +112,7 @@ func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings
 	if err != nil {
 		return s, w, err
 	}
+
 	for _, warning := range config.UnknownVariables(a.wiring.Environ(), runOptions()) {
 		a.log.Warn(warning)
 	}
@@ -121,6 +125,7 @@ func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (er
 	if err != nil {
 		return err
 	}
+
 	o.job.Plan.Overwrite, _ = cmd.Flags().GetBool("overwrite") // verify lacks this flag and the next
 	if patterns, _ := cmd.Flags().GetStringArray(resyncFlag); len(patterns) > 0 {
 		if !o.job.Plan.CapturesChanges() {
@@ -128,11 +133,13 @@ func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (er
 		}
 		o.job.Plan.Incremental.Changes.Resync = patterns
 	}
+
 	owns, err := parseOwns(cmd)
 	if err != nil {
 		return err
 	}
 	o.job.Plan.Owns = append(o.job.Plan.Owns, owns...)
+
 	return checkModes(a, *o)
 }
 
@@ -140,8 +147,9 @@ func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (er
 func (a *app) describeJob(cmd *cobra.Command, o request) {
 	a.jobName = o.job.Plan.Name
 	a.locateConnectors(o.job.Plan)
+
 	again := ""
-	if o.again > 0 && o.job.Plan.Incremental != nil { // it selects the position
+	if o.again > 0 && o.job.Plan.Incremental != nil { // --again selects which position an incremental job uses
 		again = fmt.Sprint(" --again ", o.again)
 	}
 	p := o.job.Plan

@@ -32,6 +32,7 @@ func newResolveCommand(a *app) *cobra.Command {
 		Args:    usageArgs(cobra.RangeArgs(1, 2)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runResolve(a, cmd, opts, args) },
 	}
+
 	addFlags(cmd.Flags(), recoveryOptions()...)
 	cmd.Flags().StringVar(&opts.as, "as", "", "Outcome to record: published or lost")
 	cmd.Flags().StringVar(&opts.reason, "reason", "", "Reason to record in the journal and the manifest")
@@ -53,6 +54,7 @@ func runResolve(a *app, cmd *cobra.Command, opts resolveFlags, args []string) er
 	if opts.reason == "" {
 		return config.UsageErrorf("--reason is required")
 	}
+
 	groups, _, err := a.selectRuns(cmd, args[:1], recoveryOptions())
 	if err != nil {
 		return err
@@ -60,6 +62,7 @@ func runResolve(a *app, cmd *cobra.Command, opts resolveFlags, args []string) er
 	if err := groups[0].session.state.probe(pipeline.Incomplete); err != nil {
 		return err
 	}
+
 	a.repairs = true
 	results := a.execute(cmd, groups[0].session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
 		if opts.all {

@@ -23,6 +23,7 @@ func newResumeCommand(a *app) *cobra.Command {
 		Example: "  clinkctl resume\n  clinkctl resume orders.yaml\n  clinkctl resume 20261130t013000z7f3a9c1e --commit-only",
 		RunE:    func(cmd *cobra.Command, args []string) error { return runResume(a, cmd, opts, args) },
 	}
+
 	addFlags(cmd.Flags(), resumeOptions()...)
 	cmd.Flags().BoolVar(&opts.CommitOnly, "commit-only", false, "Finish only the runs that had begun to commit, which needs no access to the source")
 	cmd.Flags().BoolVar(&opts.Rebuild, "rebuild", false, "Recreate missing files from the source; this duplicates rows if they were already published and consumed")
@@ -54,6 +55,7 @@ func runResume(a *app, cmd *cobra.Command, opts pipeline.ResumeOptions, args []s
 		}
 		return listOrphans(a, cmd, places, w)
 	}
+
 	if opts.Rebuild && opts.CommitOnly {
 		return config.UsageErrorf("--rebuild reads the source and cannot be used with --commit-only")
 	}
@@ -65,6 +67,7 @@ func runResume(a *app, cmd *cobra.Command, opts pipeline.ResumeOptions, args []s
 	if err != nil {
 		return err
 	}
+
 	var results []pipeline.Result
 	for _, g := range groups {
 		results = append(results, a.execute(cmd, g.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
@@ -93,6 +96,7 @@ func resumeGroup(ctx context.Context, a *app, e *pipeline.Engine, g runGroup, op
 	if err != nil {
 		return e.Resume(ctx, g.names, opts) // reports the same error as a result
 	}
+
 	names := slices.DeleteFunc(slices.Clone(g.names), func(name string) bool { return g.optional[name] && !slices.Contains(jobs, name) })
 	if len(names) == 0 && len(g.names) > 0 {
 		a.log.Info("recovered", "runs", 0, "handles", 0)

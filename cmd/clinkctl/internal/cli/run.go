@@ -42,6 +42,7 @@ func newRunCommand(a *app) *cobra.Command {
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runRun(a, cmd, opts, args) },
 	}
+
 	addRunFlags(cmd)
 	addQuiet(cmd)
 	cmd.Flags().BoolVar(&opts.detach, detachFlag, false, "Return once the Temporal workflow has started")
@@ -54,10 +55,12 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 	if opts.dryRun && !cmd.Flags().Changed(keysFlag) {
 		return runPlan(a, cmd, args)
 	}
+
 	s, w, err := a.readRequest(cmd, args)
 	if !opts.dryRun {
 		a.readAlerts(cmd, s)
 	}
+
 	switch {
 	case err != nil:
 	case toStdout(s):
@@ -67,6 +70,7 @@ func runRun(a *app, cmd *cobra.Command, opts runFlags, args []string) error {
 	default:
 		err = runExport(a, cmd, opts, s, w)
 	}
+
 	if err != nil && !opts.dryRun && !errors.Is(err, syscall.EPIPE) {
 		a.concludeUnplanned(cmd, s, w, err)
 		a.alerts.report.Error = failedCommand(a.jobName, err).Reason
@@ -86,6 +90,9 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 	if o.temporal != nil {
 		return runOnTemporal(a, cmd, o, opts.detach)
 	}
+
+	// The destination records what a keyed or incremental job has exported. Other jobs may duplicate
+	// rows if they lose their state.
 	reliesOnState := o.key == "" && o.job.Plan.Incremental == nil
 	warning := o.session.state.ephemeralWarning()
 	if warning != "" && reliesOnState {
@@ -93,6 +100,7 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 	} else if warning != "" {
 		a.log.Info(warning)
 	}
+
 	if o.job.Plan.ManyTables() && a.wiring.RelaxGC != nil {
 		a.wiring.RelaxGC() // each table allocates its buffers anew
 	}
@@ -106,6 +114,7 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 	if err != nil {
 		return err
 	}
+
 	if o.again > 0 && slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Already && r.Key == o.key }) {
 		a.log.Warn("this --again number is already used, so nothing was exported; to export the key once more, use the next one", "again", o.again)
 	}
@@ -113,8 +122,9 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 	return a.printResults(cmd, results, nil)
 }
 
-// withRerun returns the request's plan, with the command that repeats it if resume could only abort it.
-// A process substitution has no such command, and neither has a job that was read from a pipe.
+// withRerun returns the request's plan. If the source cannot be read again, resume could only abort
+// an interrupted run, so the plan gets the command that repeats the export. There is no such command
+// if the source is a process substitution, or if the job file was read from a pipe.
 func (a *app) withRerun(cmd *cobra.Command, o request) plan.Plan {
 	p := o.job.Plan
 	dir, err := getwd()
@@ -128,12 +138,14 @@ func (a *app) withRerun(cmd *cobra.Command, o request) plan.Plan {
 			return p
 		}
 	}
+
 	p.Rerun = fmt.Sprintf("cd %s && clinkctl run %s", ui.ShellQuote(dir), a.jobArguments(cmd, p, nil, "again", "overwrite", resyncFlag, ownsFlag))
 	if o.key != "" {
 		p.Rerun += " --key=" + ui.ShellQuote(o.key)
 	}
 
-	// Only the user knows the producer. Pasted as it is, this fails instead of committing an empty input.
+	// Only the user knows which command wrote to standard input. With this placeholder, a command that
+	// is pasted unchanged fails, instead of committing an empty input.
 	if isPipe && p.Source.URL == "-" {
 		p.Rerun += " <THE_SAME_INPUT"
 	}

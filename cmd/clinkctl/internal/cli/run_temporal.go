@@ -37,11 +37,12 @@ func parseCluster(a *app, cmd *cobra.Command, s *config.Settings, o request) (_ 
 		return o, err
 	}
 	if o.temporal != nil {
-		if cmd.Name() == "preview" { // it always runs here
+		if cmd.Name() == "preview" { // preview always runs locally
 			return o, nil
 		}
 		return o, a.engine(o.session.state).CheckSubmission(o.submission())
 	}
+
 	for _, option := range append(temporalOptions(), config.Option{Flag: detachFlag}) {
 		if cmd.Flags().Changed(option.Flag) {
 			return o, config.UsageErrorf("--%s needs a server address; use --temporal host:port", option.Flag)
@@ -71,6 +72,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 		return cause.NoWorkflow.Mark(err)
 	}
 	defer scheduler.Close()
+
 	a.workerJob = workerJob(a.wiring.Job, o.job.Plan)
 	e := a.engine(o.session.state)
 	start := a.wiring.Now()
@@ -78,10 +80,12 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	if err != nil {
 		return err
 	}
+
 	ctx, stop := signalContext()
 	defer stop()
 	stopTimer := onDeadline(o.session.deadline, a.wiring.Now, stop)
 	defer stopTimer()
+
 	submit := func() (wiring.Workflow, error) {
 		w, err := scheduler.Start(ctx, id, func() (wiring.Export, error) { return submitExport(a, e, o) })
 		if err == nil && !w.Attached {
@@ -98,8 +102,10 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	if detach {
 		return printDetached(a, cmd, o, w)
 	}
+
 	a.openEvents(o.session.events)
 	results := awaitWorkflow(ctx, a, e, o, scheduler, w)
+
 	// A workflow that another client started has that client's settings and may have seen an older source.
 	for w.Attached && results[len(results)-1].Code == pipeline.Done {
 		if o.key == "" && o.job.Plan.Incremental == nil { // a second request could export the rows again
@@ -113,6 +119,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 		}
 		results = mergeResults(results, awaitWorkflow(ctx, a, e, o, scheduler, w))
 	}
+
 	a.events.Results(a.wiring.Now(), results)
 	a.conclude(o.session, results, a.wiring.Now().Sub(start))
 	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
@@ -128,6 +135,7 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 		onRecord = a.events.Record
 	}
 	unfollow := status.Follow(e, w.Submission, ui.StartProgress(e, a.err, o.session.progress, nil), onRecord)
+
 	name, err := scheduler.Wait(ctx, w)
 	if err == nil {
 		results, err = e.SubmissionResults(w.Submission, name)
@@ -140,11 +148,13 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 		r.Reason = unfinishedReason(e, r.Job, w, err, ctx.Err() != nil)
 		results = []pipeline.Result{r}
 	}
+
 	if errors.Is(err, pipeline.ErrDeclined) {
 		if err := e.RecordDeclined(w.Submission, o.submission()); err != nil {
 			a.log.Warn("cannot record this attempt for status", "error", err)
 		}
 	}
+
 	unfollow(results[len(results)-1])
 	return results
 }
@@ -176,6 +186,7 @@ func mergeResults(earlier, later []pipeline.Result) []pipeline.Result {
 	if !second.UpToDate && !isSameExport {
 		return append(earlier, later...)
 	}
+
 	first.Code = second.Code
 	first.Error = second.Error
 	first.Next = second.Next
@@ -203,6 +214,7 @@ func submitExport(a *app, e *pipeline.Engine, o request) (export wiring.Export, 
 	if err != nil {
 		return export, err
 	}
+
 	export.Lease = cmp.Or(o.job.Lease, defaultLease)
 	export.FailWorkflow = true
 	export.Submission, err = e.Submit(o.submission())

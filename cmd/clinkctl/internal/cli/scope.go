@@ -45,11 +45,14 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 	if err != nil {
 		return scope, w, err
 	}
+
 	scope.Key = key
 	scope.Since, err = parseSince(cmd, a.wiring.Now())
 	if err != nil {
 		return scope, w, err
 	}
+
+	// The argument is a job name if it does not look like a path or URL, and the state has that job.
 	_, statErr := os.Stat(arg)
 	mayBeJobName := file == "" && statErr != nil && !strings.ContainsAny(arg, "/:")
 	if mayBeJobName {
@@ -62,6 +65,7 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 			return scope, w, err
 		}
 	}
+
 	if file == "" { // a destination is decoded as the sink of a job whose source is never opened
 		s.Attribute("sinks.0.to", "the destination")
 		variables, _ := cmd.Flags().GetStringArray(config.VarFlag) // reading the settings has checked the flags
@@ -70,6 +74,7 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 			return scope, w, config.UsageErrorf("%w", err)
 		}
 	}
+
 	env := a.jobEnv()
 	env.Key = key
 	env.Loose = file != ""
@@ -82,6 +87,7 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 	if err != nil {
 		return scope, w, err
 	}
+
 	a.loaded = append(a.loaded, j.Plan)
 	w.workers = j.Workers
 	if file == "" {
@@ -90,6 +96,7 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 		scope.Job = j.Plan.Name
 		scope.Plan = &j.Plan
 	}
+
 	w.state, err = a.states().forJob(j, s.NeedsStateFlag())
 	if err != nil && stateless {
 		a.log.Debug("continuing without state", "error", err)
@@ -121,6 +128,7 @@ func decodeDestination(s *config.Settings, env job.Env) (*job.Job, error) {
 func (a *app) examine(w session, f func(context.Context, *pipeline.Engine, *pipeline.Activity)) {
 	e := a.engine(w.state)
 	e.Workers = cmp.Or(w.workers, runtime.GOMAXPROCS(0))
+
 	ctx, stop := signalContext()
 	var activity pipeline.Activity
 	var display sync.WaitGroup
@@ -131,6 +139,7 @@ func (a *app) examine(w session, f func(context.Context, *pipeline.Engine, *pipe
 	})
 	defer display.Wait()
 	defer stop()
+
 	f(ctx, e, &activity)
 	a.repeats.Flush()
 }

@@ -51,6 +51,7 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 	if err != nil {
 		return nil, nil, err
 	}
+
 	w.grace, err = s.Duration(config.GraceOption(), defaultGrace)
 	if err != nil {
 		return nil, nil, err
@@ -61,6 +62,7 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 			return nil, nil, config.UsageErrorf("--workers must be a positive integer, got %q", text)
 		}
 	}
+
 	var groups []runGroup
 	for _, arg := range args {
 		at, name := w, arg
@@ -72,6 +74,7 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 		if err != nil {
 			return nil, nil, err
 		}
+
 		i := slices.IndexFunc(groups, func(g runGroup) bool {
 			namesake := g.optional[name] && config.IsJobFile(arg)
 			return g.session.state.name == at.state.name && !namesake
@@ -80,13 +83,15 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 			groups = append(groups, runGroup{session: at, optional: map[string]bool{}, files: map[string]string{}})
 			i = len(groups) - 1
 		}
+
 		groups[i].names = append(groups[i].names, name)
 		groups[i].optional[name] = config.IsJobFile(arg)
 		if config.IsJobFile(arg) {
 			groups[i].files[name] = arg
-			groups[i].plans = append(groups[i].plans, a.loaded[len(a.loaded)-1])
+			groups[i].plans = append(groups[i].plans, a.loaded[len(a.loaded)-1]) // loadJobSession has just added it
 		}
 	}
+
 	if len(args) == 0 {
 		w.state, err = a.states().fromFlags(s)
 		groups = []runGroup{{session: w}}
@@ -106,6 +111,7 @@ func (a *app) loadJobSession(cmd *cobra.Command, file string, w session) (string
 	if err != nil {
 		return "", w, err
 	}
+
 	w.grace = j.Grace
 	w.workers = j.Workers
 	a.loaded = append(a.loaded, j.Plan)

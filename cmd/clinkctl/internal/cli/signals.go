@@ -85,14 +85,17 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 		ended:    make(chan struct{}),
 	}
 	s.stopping, s.stop = context.WithCancelCause(context.Background())
+
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, stopSignals()...)
 	stopTimer := onDeadline(w.deadline, a.wiring.Now, func() { s.timedOut <- struct{}{} })
+
 	ctx, cancel := context.WithCancel(parent)
 	go func() {
 		defer close(s.ended)
 		s.listen(signals, w.grace, cancel)
 	}()
+
 	return ctx, s, func() {
 		signal.Stop(signals)
 		stopTimer()
@@ -102,8 +105,8 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 	}
 }
 
-// explain adds what has stopped the command to the cause of each result that it has stopped. After
-// Ctrl-C, it also says how to discard the run.
+// explain adds the signal or timeout to the reason of each result that it has stopped. After Ctrl-C,
+// it also says how to discard an uncommitted run.
 func (s *signalHandler) explain(results []pipeline.Result) {
 	why := context.Cause(s.stopping)
 	for i, r := range results {
@@ -130,7 +133,10 @@ func (s *signalHandler) discardAdvice(run string) string {
 	return "if the command was wrong, discard its run with `clinkctl abandon " + run + s.session.state.flags + "`"
 }
 
+// listen handles signals and the timeout until the command is done.
 func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, cancel func()) {
+	// late fires when the grace period ends, and tooLate if cancelling has had no effect either.
+	// Each is nil, and so never ready, until its wait begins.
 	var late, tooLate <-chan time.Time
 	stop := func(why string, attrs ...any) {
 		if late == nil {
@@ -140,6 +146,7 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 			late = time.After(grace)
 		}
 	}
+
 	signalled := false
 	for {
 		select {
@@ -214,6 +221,7 @@ func (s *signalHandler) writeMetrics(r pipeline.Result, verdict health.Verdict) 
 	if s.session.metrics == "" {
 		return
 	}
+
 	written := make(chan struct{})
 	w := s.session
 	command := telemetry.Command{Results: []pipeline.Result{r}, Verdict: verdict, Took: s.app.wiring.Now().Sub(s.began)}
@@ -221,6 +229,7 @@ func (s *signalHandler) writeMetrics(r pipeline.Result, verdict health.Verdict) 
 		defer close(written)
 		telemetry.WriteMetrics(s.app.engine(w.state), w.metrics, command)
 	}()
+
 	select {
 	case <-written:
 	case <-time.After(cancelTimeout):

@@ -20,6 +20,7 @@ func dropSlot(a *app, cmd *cobra.Command, opts positionFlags, o request) error {
 	if !p.CapturesChanges() || opts.moveTo != "" || len(opts.skip)+len(opts.redo)+len(opts.tables) > 0 {
 		return config.UsageErrorf("--drop-slot needs a job with --incremental changes, and no other change to its position")
 	}
+
 	dropped, err := a.engine(o.session.state).DropLog(context.Background(), p, o.again, opts.yes)
 	switch {
 	case err != nil:
@@ -31,6 +32,7 @@ func dropSlot(a *app, cmd *cobra.Command, opts positionFlags, o request) error {
 	case opts.yes:
 		return ui.WriteAll(a.streams.Out, p.Name+": dropped the "+strings.Join(dropped, " and the ")+"\n")
 	}
+
 	defer fmt.Fprintln(a.err, "Dry run: nothing was dropped. Use --yes to drop it; the job then needs --resync '*' to run again.")
 	return ui.WriteAll(a.streams.Out, p.Name+": would drop the "+strings.Join(dropped, " and the ")+"\n")
 }

@@ -71,6 +71,7 @@ func (o stateOpener) forJob(j *job.Job, repeat bool) (stateLocation, error) {
 	if j.Lease != 0 && j.Lease < minLease {
 		return stateLocation{}, config.UsageErrorf("the lease must be at least %v, got %v", minLease, j.Lease)
 	}
+
 	given := location.Local(j.State)
 	if err := location.Check(given); err != nil {
 		return stateLocation{}, config.UsageErrorf("the state location %w", err)
@@ -78,6 +79,7 @@ func (o stateOpener) forJob(j *job.Job, repeat bool) (stateLocation, error) {
 	if given == stateAtSink || strings.Contains(given, "://") {
 		return o.inObjectStore(given, j.Plan.Sinks, j.Lease)
 	}
+
 	dir := given
 	if dir == "" {
 		repeat = false
@@ -90,6 +92,7 @@ func (o stateOpener) forJob(j *job.Job, repeat bool) (stateLocation, error) {
 		return stateLocation{}, config.UsageErrorf("cannot determine the state directory; set --state, CLINKCTL_STATE, `state:` in the job " +
 			"file, STATE_DIRECTORY (systemd), XDG_STATE_HOME or HOME")
 	}
+
 	abs, err := filepath.Abs(dir)
 	if err != nil {
 		return stateLocation{}, err
@@ -101,6 +104,7 @@ func (o stateOpener) forJob(j *job.Job, repeat bool) (stateLocation, error) {
 	if info, err := o.wiring.FS.Stat(real); err == nil && !info.Dir {
 		return stateLocation{}, &pipeline.Failure{Code: pipeline.Usage, Err: config.UsageErrorf("state: %s is not a directory", real)}
 	}
+
 	h := stateLocation{name: real, dir: real, fsys: o.wiring.FS}
 	if repeat {
 		h.flags = " --state " + ui.ShellQuote(real)
@@ -122,10 +126,13 @@ func (h stateLocation) probe(silent pipeline.Code) error {
 	if err == nil {
 		return nil
 	}
+
 	code := silent
 	if errors.Is(err, objects.ErrRefused) || errors.Is(err, stage.ErrRefused) {
 		code = pipeline.Usage
 	}
+
+	// The verb %.0w wraps errStateUnusable without adding its text to the message.
 	failure := &pipeline.Failure{Code: code, Err: fmt.Errorf("state %s: %w%.0w", h.name, err, errStateUnusable)}
 	return failure.Because(cause.State)
 }
@@ -165,6 +172,7 @@ func (o stateOpener) at(at stage.Place, lease time.Duration) (stateLocation, err
 	if err != nil {
 		return stateLocation{}, fmt.Errorf("open the state at %s: %w", at.To, err)
 	}
+
 	period := cmp.Or(lease/heartbeatsPerLease, o.wiring.Beat)
 	fsys := objects.New(store, objects.Env{Random: o.wiring.Random, Period: period, Log: o.log,
 		Now: o.wiring.Now, Sleep: retry.Sleep, Watch: o.leaseWaitLogger()})
@@ -182,10 +190,12 @@ func (o stateOpener) place(given string, sinks []plan.Sink) (stage.Place, error)
 		root := splitsink.Records(sinks[0].Root())
 		return stage.Place{To: root.To + "/" + stage.Hidden + "/state", Reach: root.Reach, Shape: root.Shape}, nil
 	}
+
 	backend, err := stateBackend(o.wiring, given)
 	if err != nil {
 		return stage.Place{}, err
 	}
+
 	var places []stage.Place
 	for _, s := range sinks {
 		if base := splitsink.Base(s.Reach); location.Server(base.To) == location.Server(given) {
@@ -193,6 +203,7 @@ func (o stateOpener) place(given string, sinks []plan.Sink) (stage.Place, error)
 		}
 		places = append(places, stage.Place{To: s.To, Reach: splitsink.Without(s.Reach), Shape: s.Shape})
 	}
+
 	var reach, shape map[string]any
 	for _, s := range places {
 		if strings.HasPrefix(s.To, backend.Scheme+"://") {
@@ -207,6 +218,7 @@ func (o stateOpener) place(given string, sinks []plan.Sink) (stage.Place, error)
 			break
 		}
 	}
+
 	if backend.Expand == nil {
 		return stage.Place{To: given, Reach: reach, Shape: shape}, nil
 	}

@@ -40,6 +40,7 @@ func newStatusCommand(a *app) *cobra.Command {
 		Example: "  clinkctl status\n  clinkctl status orders --json\n  clinkctl status --watch\n  clinkctl status --check --quiet --max-age 26h orders",
 		RunE:    func(cmd *cobra.Command, args []string) error { return runStatus(a, cmd, opts, args) },
 	}
+
 	addFlags(cmd.Flags(), statusOptions()...)
 	cmd.Flags().BoolVar(&opts.watch, "watch", false, "Refresh every second until you press q or Ctrl-C")
 	cmd.Flags().BoolVar(&opts.all, "all", false, "Show all finished runs (default: the last 5 per job)")
@@ -79,14 +80,17 @@ func runStatus(a *app, cmd *cobra.Command, opts statusFlags, args []string) erro
 	if opts.maxAge > 0 && len(args) == 0 { // a one-off export would fail the check forever
 		return config.UsageErrorf("--max-age requires job names, such as: clinkctl status --check --max-age 26h orders")
 	}
+
 	if opts.check {
 		return checkStatus(a, groups, opts)
 	}
+
 	exports := destinationExports(a, groups, opts.all)
 	look := func() ([]status.Run, status.Health, error) { return examineJobs(a, groups, opts, exports) }
 	if opts.watch {
 		return watchStatus(a, groups[0].session.state, opts, look)
 	}
+
 	runs, h, err := look()
 	if err != nil {
 		return err
@@ -113,6 +117,7 @@ func destinationExports(a *app, groups []runGroup, whole bool) groupExports {
 				a.log.Warn("cannot read the destinations; using only the state", "job", p.Name, "error", err)
 				continue
 			}
+
 			if all[i] == nil {
 				all[i] = map[string][]pipeline.PastExport{}
 			}
@@ -122,8 +127,8 @@ func destinationExports(a *app, groups []runGroup, whole bool) groupExports {
 	return all
 }
 
-// exportsOf returns a job's whole history, or its latest exports. A failed key needs the whole, since
-// another state may have committed it at any time.
+// exportsOf returns a job's latest exports or, with whole, all of them. It also returns all if a key
+// has failed, because a run with another state directory may have committed that key at any time.
 func exportsOf(ctx context.Context, e *pipeline.Engine, p plan.Plan, whole bool) ([]pipeline.PastExport, error) {
 	attempts, _ := e.Attempts(pipeline.AttemptQuery{Job: p.Name}) // listing the runs reports the error
 	if whole || slices.ContainsFunc(attempts, func(a pipeline.Attempt) bool { return a.Uncommitted }) {
@@ -132,7 +137,8 @@ func exportsOf(ctx context.Context, e *pipeline.Engine, p plan.Plan, whole bool)
 	return e.LatestExports(ctx, p, status.RecentRuns)
 }
 
-// examineJobs lists the requested runs, and judges them. For --check it leaves unknown names to the check.
+// examineJobs lists the requested runs and checks their jobs' health. An unknown name is an error,
+// except with --check, which reports it as a problem.
 func examineJobs(a *app, groups []runGroup, opts statusFlags, exports groupExports) ([]status.Run, status.Health, error) {
 	runs := []status.Run{}
 	var scopes []status.Scope
@@ -152,12 +158,14 @@ func examineJobs(a *app, groups []runGroup, opts statusFlags, exports groupExpor
 		runs = append(runs, listed.Runs...)
 		scopes = append(scopes, status.Scope{Engine: e, Names: g.names, Files: g.files, Listing: listed})
 	}
+
 	h, err := status.Check(scopes, status.Limits{MaxAge: opts.maxAge, FailedKeys: opts.failedKeys, Detailed: opts.json})
 	return runs, h, err
 }
 
-// examineForCheck is examineJobs for --check. It reads the destinations only if they can clear a
-// problem, or if a key that they have lost would be one. It tries their latest exports before all.
+// examineForCheck is examineJobs for --check. It avoids reading the destinations unless the report
+// needs them, their exports could disprove a failure, or they could reveal a lost key. Where it can,
+// it reads only their latest exports, and reads all of them only if a failure remains.
 func examineForCheck(a *app, groups []runGroup, opts statusFlags) (runs []status.Run, h status.Health, err error) {
 	runs, h, err = examineJobs(a, groups, opts, nil)
 	if err != nil {
@@ -193,6 +201,7 @@ func checkStatus(a *app, groups []runGroup, opts statusFlags) error {
 	if err != nil {
 		return err
 	}
+
 	if len(h.Problems) > 0 {
 		a.next = h.Problems[0].Next
 	}
@@ -202,6 +211,7 @@ func checkStatus(a *app, groups []runGroup, opts statusFlags) error {
 		a.code = pipeline.Worst(a.code, p.Code)
 		report.Problems = append(report.Problems, p.Text)
 	}
+
 	if opts.json {
 		return a.printJSON(report)
 	}
@@ -224,9 +234,11 @@ func showStatus(a *app, home stateLocation, opts statusFlags, runs []status.Run,
 		report.Prepared = status.Transactions(a.engine(home), a.loaded, runs)
 	}
 	a.repeats.Flush()
+
 	if opts.json {
 		return a.printJSON(report)
 	}
+
 	s, _ := ui.ScreenOf(a.streams.Out, a.wiring.Getenv)
 	text := report.Text(s, a.detailed())
 	for _, r := range runs {
@@ -248,6 +260,7 @@ func watchStatus(a *app, home stateLocation, opts statusFlags, look func() ([]st
 		stopReading := ui.ReadKeys(stop)
 		defer stopReading()
 	}
+
 	for {
 		runs, h, err := look()
 		if err != nil {

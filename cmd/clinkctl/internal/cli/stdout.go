@@ -35,11 +35,13 @@ func (a *app) decodePrinted(cmd *cobra.Command, s *config.Settings, w session) (
 			return request{}, err
 		}
 	}
+
 	to := unusedDirectory
 	if config.ValueAt(s.Values, "source.tables") != nil {
 		to += "{schema}.{table}/"
 	}
 	_ = s.Set(firstDestination, to) // fails if sinks is not a list, which the decoder reports
+
 	o, err := a.decodeJob(cmd, s, w)
 	if err == nil {
 		a.describeJob(cmd, o)
@@ -67,6 +69,7 @@ func (a *app) checkStdout(cmd *cobra.Command, s *config.Settings) error {
 			return config.UsageErrorf(refusal, "--"+flag)
 		}
 	}
+
 	paths := []string{"sinks.1.to", "source.tables", "source.consistency", "incremental", "cursor", "guarantee", "commit", "rejects_to"}
 	sink, _ := config.ValueAt(s.Values, "sinks.0").(map[string]any)
 	allowed := append([]string{"to", "format", "compression"}, a.formats...)
@@ -92,6 +95,7 @@ func runToStdout(a *app, cmd *cobra.Command, s *config.Settings, w session) erro
 	if err != nil {
 		return err
 	}
+
 	p := o.job.Plan
 	f, err := a.wiring.Format(p.Sinks[0].Format, p.Sinks[0].Options)
 	if err != nil {
@@ -101,10 +105,12 @@ func runToStdout(a *app, cmd *cobra.Command, s *config.Settings, w session) erro
 		return config.UsageErrorf("%s cannot be written to a terminal; redirect the output, or use --format csv, ndjson or lines", f.Name())
 	}
 	a.log.Info("standard output has no delivery guarantee; it is complete only if the exit code is 0")
+
 	ctx, stop := samplingContext(p.Source.Command != nil)
 	defer stop()
 	stopTimer := onDeadline(w.deadline, a.wiring.Now, stop)
 	defer stopTimer()
+
 	out := &rowWriter{to: a.streams.Out, terminal: ui.IsTerminal(a.streams.Out)}
 	writer := f.(format.Writer)
 	if out.terminal {
@@ -112,19 +118,23 @@ func runToStdout(a *app, cmd *cobra.Command, s *config.Settings, w session) erro
 	}
 	err = a.engine(stateLocation{}).Stream(ctx, p, o.key, writer, out)
 	a.exported = out.started
+
 	switch {
 	case errors.Is(out.err, syscall.EPIPE):
 		a.code = codeClosedPipe
 		return nil
 	case errors.Is(err, context.Canceled):
 		return errors.New("stopped by a signal or --timeout; the output is incomplete")
-	case errors.Is(err, syscall.EPIPE): // the source's, which must not pass for the reader's exit
+	case errors.Is(err, syscall.EPIPE):
+		// This broken pipe is the source's. It is not wrapped, or callers would take it for the
+		// reader's exit and not report it.
 		return fmt.Errorf("read the source: %v", err)
 	}
 	return err
 }
 
-// rowWriter is standard output for rows. It keeps its error, to tell that from the source's.
+// rowWriter writes rows to standard output. It keeps its write error, so that the caller can tell
+// it from an error of the source.
 type rowWriter struct {
 	to       io.Writer
 	terminal bool // control characters are escaped

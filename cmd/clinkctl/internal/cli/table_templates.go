@@ -10,17 +10,18 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// hasTableVariable reports whether a text is the template of many tables' destinations.
+// hasTableVariable reports whether text has a variable that differs for each table, such as {table}.
 func hasTableVariable(text string) bool {
 	return slices.ContainsFunc(plan.VariablesOf(text), plan.IsTableVariable)
 }
 
-// aboveTables returns the directory that holds everything written to such a template, whatever the key
-// and date. Any other destination is returned as it is.
+// aboveTables returns the directory that holds everything written to a destination with a table
+// variable, whatever the key and date. Any other destination is returned as it is.
 func aboveTables(to string) string {
 	if !hasTableVariable(to) {
 		return to
 	}
+
 	segments := strings.Split(to, "/")
 	first := slices.IndexFunc(segments, func(segment string) bool {
 		return slices.ContainsFunc(plan.VariablesOf(segment), func(name string) bool {
@@ -39,7 +40,7 @@ func setDestination(s *config.Settings, to, table string, variables []string) er
 		name, _, _ := strings.Cut(text, "=")
 		return plan.IsTableVariable(name)
 	})
-	if !defined { // otherwise it is a variable of a single table's job
+	if !defined { // with --var table=..., {table} is an ordinary variable of a single table's job
 		to = aboveTables(to)
 		if hasTableVariable(table) {
 			return cmp.Or(s.Set("sinks.0.to", to), s.Set("source.path", "sqlite://unused"), s.Set("source.tables", "all"))

@@ -45,14 +45,17 @@ func parseTemporal(a *app, s *config.Settings) (_ *wiring.SchedulerOptions, err 
 	if o.Address == "" {
 		return nil, nil
 	}
+
 	host, port, _ := net.SplitHostPort(o.Address) // both are empty after an error
 	if _, err := strconv.ParseUint(port, 10, 16); err != nil || host == "" {
 		return nil, config.UsageErrorf("--temporal must be host:port, such as temporal.example.com:7233, got %q", o.Address)
 	}
+
 	o.APIKey, err = temporalAPIKey(a, temporalSetting(s, "-api-key"))
 	if err != nil {
 		return nil, err
 	}
+
 	for _, suffix := range []string{"-tls", "-tls-ca", "-tls-cert", "-tls-key", "-tls-server-name", "-api-key"} {
 		if flag := (config.Option{Flag: "temporal" + suffix}); s.IsEmpty(flag) {
 			a.log.Warn("--" + flag.Name() + " is empty, so the connection may be unencrypted; check for an unset variable, or remove the flag")
@@ -79,6 +82,7 @@ func temporalAPIKey(a *app, given string) (string, error) {
 		}
 		key = string(data)
 	}
+
 	key = strings.TrimSpace(key)
 	if key == "" && given != "" {
 		return "", config.UsageErrorf("--temporal-api-key: %s is empty", given)
@@ -91,6 +95,7 @@ func temporalTLS(s *config.Settings) (*tls.Config, error) {
 	cert := temporalSetting(s, "-tls-cert")
 	key := temporalSetting(s, "-tls-key")
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: temporalSetting(s, "-tls-server-name")}
+
 	implied := cmp.Or(ca, cert, key, cfg.ServerName, temporalSetting(s, "-api-key")) != ""
 	on, err := strconv.ParseBool(cmp.Or(temporalSetting(s, "-tls"), strconv.FormatBool(implied)))
 	switch {
@@ -103,11 +108,13 @@ func temporalTLS(s *config.Settings) (*tls.Config, error) {
 	case (cert == "") != (key == ""):
 		return nil, config.UsageErrorf("--temporal-tls-cert and --temporal-tls-key must be given together")
 	}
+
 	for _, suffix := range []string{"-tls-ca", "-tls-cert", "-tls-key"} {
 		if err := secret.CheckPath(temporalSetting(s, suffix)); err != nil {
 			return nil, config.UsageErrorf("--temporal%s %w", suffix, err)
 		}
 	}
+
 	if ca != "" {
 		pem, err := os.ReadFile(ca)
 		if err != nil {
@@ -118,6 +125,7 @@ func temporalTLS(s *config.Settings) (*tls.Config, error) {
 			return nil, config.UsageErrorf("--temporal-tls-ca: %s contains no PEM certificate", ca)
 		}
 	}
+
 	if cert != "" { // read for each connection, since a worker can outlive a certificate
 		cfg.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 			pair, err := tls.LoadX509KeyPair(cert, key)

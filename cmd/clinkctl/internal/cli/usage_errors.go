@@ -72,6 +72,7 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 		if check(cmd, args) == nil {
 			return nil
 		}
+
 		problem := "too many arguments"
 		switch {
 		case len(args) == 0:

@@ -47,6 +47,7 @@ func newVerifyCommand(a *app) *cobra.Command {
 			return runVerify(a, cmd, args[0], key, opts)
 		},
 	}
+
 	addScopeFlags(cmd)
 	addSince(cmd)
 	cmd.Flags().StringVar(&key, "key", "", "Check only the exports of this idempotency key")
@@ -64,6 +65,7 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 	if err != nil {
 		return err
 	}
+
 	if opts.Source && scope.Plan != nil && scope.Plan.FollowsDatabase() {
 		return compareTables(a, cmd, []string{arg})
 	}
@@ -72,6 +74,7 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 			return err
 		}
 	}
+
 	var v pipeline.Verification
 	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
 		v, err = e.Verify(ctx, scope, opts, activity)
@@ -79,6 +82,7 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 	if err != nil {
 		return err
 	}
+
 	if scope.Job != "" {
 		stored := a.openFindings(a.engine(w.state), pipeline.AttemptQuery{Job: scope.Job, Plan: scope.Plan}, nil)
 		v.Open = v.Open.WithStored(stored, scope.Key)
@@ -91,6 +95,7 @@ func printVerification(a *app, cmd *cobra.Command, v pipeline.Verification) erro
 	defer printConclusion()
 	a.addFindings(v.Open)
 	a.warnOfFindings(nil)
+
 	if wantsJSON(cmd) {
 		return a.printJSON(struct {
 			Code    pipeline.Code  `json:"code"`
@@ -120,6 +125,7 @@ func verificationText(v pipeline.Verification, detailed bool) string {
 		}
 		rows = append(rows, []string{string(x.Run), ui.FormatKey(x.Key, x.Again), fmt.Sprint(x.Rows), x.To, result})
 	}
+
 	ui.WriteTable(&text, []ui.Column{{Header: "RUN"}, {Header: "KEY"}, {Header: "ROWS", Right: true}, {Header: "TO"}, {Header: "RESULT"}}, rows)
 	writeComparedTables(&text, v.Tables, detailed)
 	writeNotes(&text, v.Notes, detailed)

@@ -40,6 +40,7 @@ func compareTables(a *app, cmd *cobra.Command, args []string) error {
 	if err != nil {
 		return err
 	}
+
 	var v pipeline.Verification
 	w := o.session
 	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
@@ -51,6 +52,7 @@ func compareTables(a *app, cmd *cobra.Command, args []string) error {
 		e.Wait = w.wait
 		v, err = e.CompareTables(ctx, o.job.Plan, o.again, activity)
 	})
+
 	code := exitCode(err)
 	if err == nil {
 		stored := a.openFindings(a.engine(w.state), pipeline.AttemptQuery{Job: o.job.Plan.Name, Plan: w.plan, Running: true}, nil)
@@ -62,6 +64,7 @@ func compareTables(a *app, cmd *cobra.Command, args []string) error {
 		v.Tables = nil
 		a.verdict = withResults(a.verdict, []pipeline.Result{failedCommand(a.jobName, err)})
 	}
+
 	if w.metrics != "" {
 		telemetry.WriteVerifyMetrics(a.engine(w.state), w.metrics, o.job.Plan.Name, code, a.verdict, v.Tables)
 	}
@@ -74,10 +77,11 @@ func checkNamedJob(e *pipeline.Engine, name string) error {
 	if len(runs) == 0 || runs[len(runs)-1].Begun() == nil {
 		return nil
 	}
-	p, _ := plan.Decode(runs[len(runs)-1].Begun().Plan) // an unreadable plan follows nothing
+	p, _ := plan.Decode(runs[len(runs)-1].Begun().Plan) // FollowsDatabase is false for an unreadable plan
 	if !p.FollowsDatabase() {
 		return nil
 	}
+
 	failure := &pipeline.Failure{Code: pipeline.NeedsIntervention,
 		Err: errors.New("comparing the tables with their source needs the job file, or the flags that the job runs with, instead of its name")}
 	if p.Rerun != "" && !strings.Contains(p.Rerun, " --"+resyncFlag) {
@@ -92,6 +96,7 @@ func writeComparisons(text *strings.Builder, tables []pipeline.ComparedTable) {
 	for _, header := range []string{"EQUAL", "MISSING", "EXTRA", "ALTERED", "SET ASIDE"} {
 		columns = append(columns, ui.Column{Header: header, Right: true})
 	}
+
 	var rows [][]string
 	for _, t := range tables {
 		row := []string{t.Table}

@@ -14,8 +14,8 @@ import (
 // release is the version of the changelog's first entry.
 const release = "v0.6.0"
 
-// versionOf returns the version for the one that Go has recorded. Where no tag precedes the commit, that
-// starts with v0.0.0, and its time and commit become build metadata.
+// versionOf returns the version to report, given the module version that Go has recorded. If no tag
+// precedes the commit, Go records v0.0.0-TIME-COMMIT, whose time and commit become build metadata.
 func versionOf(recorded string) string {
 	if commit, untagged := strings.CutPrefix(recorded, "v0.0.0-"); untagged {
 		return release + "+" + strings.ReplaceAll(commit, "+", ".")
@@ -42,6 +42,7 @@ func buildInfo() build {
 	if !ok {
 		return b
 	}
+
 	b.Version = versionOf(info.Main.Version)
 	for _, s := range info.Settings {
 		switch s.Key {

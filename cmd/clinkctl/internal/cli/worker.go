@@ -67,6 +67,7 @@ func runWorker(a *app, cmd *cobra.Command) error {
 	if err := a.setLog(s.Text(logFormatOption())); err != nil {
 		return err
 	}
+
 	cores := runtime.GOMAXPROCS(0)
 	options, optionsErr := parseTemporal(a, s)
 	grace, graceErr := s.Duration(config.Option{Flag: "grace"}, workerGrace)
@@ -78,6 +79,7 @@ func runWorker(a *app, cmd *cobra.Command) error {
 	if options == nil {
 		return config.UsageErrorf("a worker needs a server address; use --temporal host:port")
 	}
+
 	w := worker{app: a, taskThreads: (cores + tasks - 1) / tasks}
 	w.allowed, err = allowlist.Parse(s.Text(allowOption()))
 	if err != nil {
@@ -87,11 +89,13 @@ func runWorker(a *app, cmd *cobra.Command) error {
 	if !w.allowed.LimitsServers() {
 		a.log.Warn("any job can make this worker send its credentials, files and environment variables to any server; restrict that with --allow")
 	}
+
 	scheduler, err := dialTemporal(a, *options)
 	if err != nil {
 		return err
 	}
 	defer scheduler.Close()
+
 	ctx, signals, finish := a.stopOnSignals(context.Background(), session{grace: grace})
 	defer finish()
 	if a.wiring.RelaxGC != nil {
@@ -113,15 +117,18 @@ func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pi
 	if err != nil {
 		return "", err
 	}
+
 	e.Workers = runtime.GOMAXPROCS(0)
 	e.Log = e.Log.With("workflow", c.Workflow.ID)
 	e.Log.Info("coordinating an export", "state", e.Home)
+
 	ctx, unpublish := status.Publish(ctx, e, export.Submission)
 	defer unpublish()
 	name, err := e.Coordinate(ctx, c)
 	if err != nil {
 		return "", err
 	}
+
 	results, err := e.SubmissionResults(export.Submission, name)
 	status.NoteUpToDate(e, results, w.log)
 	if err != nil || !export.FailWorkflow {
@@ -151,6 +158,7 @@ func (w worker) newEngine(stop context.Context, export wiring.Export) (_ *pipeli
 		a.wiring = w.allowed.Restrict(a.wiring)
 	}
 	a.wiring, release = closingStores(a.wiring.StopSourcesWith(stop))
+
 	at, err := plan.DecodeLocation(export.State)
 	if err != nil {
 		return nil, release, err
@@ -159,6 +167,7 @@ func (w worker) newEngine(stop context.Context, export wiring.Export) (_ *pipeli
 	if err != nil {
 		return nil, release, err
 	}
+
 	e := a.engine(state)
 	e.Stop = stop.Done()
 	e.AllowEnv = w.allowed.CheckEnv
@@ -179,6 +188,7 @@ func closingStores(w wiring.Wiring) (_ wiring.Wiring, release func()) {
 		}
 		return err
 	}
+
 	w.Backends = slices.Clone(w.Backends)
 	for i, b := range w.Backends {
 		if b.Store != nil {
@@ -194,6 +204,7 @@ func closingStores(w wiring.Wiring) (_ wiring.Wiring, release func()) {
 			}
 		}
 	}
+
 	return w, func() {
 		for _, c := range open {
 			_ = c.Close() // every write has already been acknowledged

@@ -99,8 +99,11 @@ func (c *client) explainAlter(ctx context.Context, t *table.Table, err error, st
 	if err == nil {
 		return nil
 	}
+
 	// The reply may have been lost, or another writer may have been faster. The next attempt finds out.
-	if after, _ := c.load(ctx); transient(err) || after != nil && after.MetadataLocation() != t.MetadataLocation() {
+	after, _ := c.load(ctx)
+	tableChanged := after != nil && after.MetadataLocation() != t.MetadataLocation()
+	if transient(err) || tableChanged {
 		return fmt.Errorf("alter table %s: %w: %w", c.table, errConflict, err)
 	}
 	denied := errors.Is(explain("", err), stage.ErrRefused) || errors.Is(err, fs.ErrPermission)
@@ -134,7 +137,9 @@ func (e evolution) add(to stage.ColumnChange) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	clause, doc := "ADD COLUMN "+quoteNames(to.Name)+" "+sparkType(t), ""
+
+	clause := "ADD COLUMN " + quoteNames(to.Name) + " " + sparkType(t)
+	doc := ""
 	if to.Native == features.InferredOrigin {
 		doc = features.InferredComment
 		clause += " COMMENT '" + doc + "'"

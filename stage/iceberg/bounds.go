@@ -58,7 +58,8 @@ func (f tableIO) restoreEmptyBounds(entry map[string]any) (changed bool) {
 		}
 		source, ok := f.table.CurrentSchema().FindTypeByID(field.SourceID())
 		if ok && field.Transform.ResultType(source).Equals(iceberg.StringType{}) {
-			summary["lower_bound"], changed = []byte{}, true
+			summary["lower_bound"] = []byte{}
+			changed = true
 			if summary["upper_bound"] == nil {
 				summary["upper_bound"] = []byte{}
 			}
@@ -83,7 +84,10 @@ func editAvro(file []byte, edit func(record map[string]any) (changed bool)) ([]b
 		} else if err != nil {
 			return nil, err
 		}
-		records, changed = append(records, record), edit(record) || changed
+		if edit(record) {
+			changed = true
+		}
+		records = append(records, record)
 	}
 	if !changed {
 		return file, nil

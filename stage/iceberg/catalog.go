@@ -98,7 +98,8 @@ func (c *client) dial(ctx context.Context, create bool) error {
 		return c.catalog, c.disconnect, err
 	})
 	if err == nil {
-		c.catalog, c.disconnect = connection, release
+		c.catalog = connection
+		c.disconnect = release
 	}
 	return err
 }
@@ -232,7 +233,8 @@ func conflictPolicy() retry.Policy {
 // setProperties changes the properties of a table. An empty value removes one. After a conflict it
 // tries again, unless the other writer has made the same changes.
 func (c *client) setProperties(ctx context.Context, m table.Metadata, changes iceberg.Properties) error {
-	updates, removed := []table.Update{}, []string(nil)
+	updates := []table.Update{}
+	var removed []string
 	for name, value := range changes {
 		if value == "" {
 			removed = append(removed, name)

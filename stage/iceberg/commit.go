@@ -94,7 +94,7 @@ func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode f
 			return nil
 		case failed == nil:
 			return fmt.Errorf("the catalog accepted the commit, but table %s does not show it", s.table)
-		case after.MetadataLocation() != t.MetadataLocation() && (errors.Is(failed, rest.ErrBadRequest) || !isAny(failed, stage.ErrRestage, stage.ErrRejected)):
+		case after.MetadataLocation() != t.MetadataLocation() && mayBeConflict(failed):
 			// Some catalogs answer 400 to a lost race.
 			if errors.Is(failed, table.ErrCommitFailed) {
 				c.snapshots.refused(ctx)
@@ -105,6 +105,14 @@ func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode f
 		}
 		return failed
 	})
+}
+
+// mayBeConflict reports whether another writer's commit could explain the failure of an attempt.
+func mayBeConflict(failed error) bool {
+	if errors.Is(failed, rest.ErrBadRequest) { // some catalogs answer 400 to a lost race
+		return true
+	}
+	return !isAny(failed, stage.ErrRestage, stage.ErrRejected)
 }
 
 // outcome is receipt after an attempt. If the catalog has accepted that and shows a receipt, the commit
@@ -159,7 +167,8 @@ func (s *sink) readBase(ctx context.Context, run runstate.Token, into any) error
 // receipt loads the table and reports whether a run has committed. If so, it adds the run's
 // artifacts to s.committed.
 func (s *sink) receipt(ctx context.Context, run runstate.Token, handles ...runstate.Handle) (t *table.Table, done bool, err error) {
-	if t, err = s.reload(ctx); err != nil {
+	t, err = s.reload(ctx)
+	if err != nil {
 		return nil, false, err
 	}
 	// The manifest is read second, because gc removes the property once the manifest exists.
@@ -275,12 +284,15 @@ func (c *commit) addSnapshot(ctx context.Context, t *table.Table, m table.Metada
 	}
 	added, rows := buildEntries(t.Metadata(), entries)
 	receipt := receiptPrefix + string(c.run)
-	properties, summary := iceberg.Properties{receipt: c.mode}, iceberg.Properties{summaryRun: string(c.run), summaryMode: c.mode}
+	properties := iceberg.Properties{receipt: c.mode}
+	summary := iceberg.Properties{summaryRun: string(c.run), summaryMode: c.mode}
 	if scope := c.replaceWhere.String(); scope != "" {
-		properties[receipt] = replaceReceipt{new(r.rows()), scope, rows == 0}.String()
-		summary[summaryMode], summary[summaryScope] = modeScoped, scope
+		properties[receipt] = replaceReceipt{Removed: new(r.rows()), Scope: scope, Permanent: rows == 0}.String()
+		summary[summaryMode] = modeScoped
+		summary[summaryScope] = scope
 	} else if c.mode == modeReplace {
-		properties[receipt], properties[lastReplaceProperty] = replaceReceipt{Removed: new(r.rows())}.String(), string(c.run)
+		properties[receipt] = replaceReceipt{Removed: new(r.rows())}.String()
+		properties[lastReplaceProperty] = string(c.run)
 	}
 	if rows > 0 {
 		properties[lastCommitProperty] = withCommit(c.run, t.Metadata())
@@ -298,7 +310,8 @@ func buildEntries(m table.Metadata, entries []*iceberg.DataFileBuilder) (added [
 			entry.FirstRowID(m.NextRowID() + rows)
 		}
 		file := entry.Build()
-		added, rows = append(added, file), rows+file.Count()
+		added = append(added, file)
+		rows += file.Count()
 	}
 	return added, rows
 }

@@ -24,7 +24,8 @@ func (m *maintainer) compact(ctx context.Context, t *table.Table) (*table.Table,
 	for t.CurrentSnapshot() != nil {
 		manifests, listErr := t.CurrentSnapshot().Manifests(fileIO{ctx, m.storage})
 		data, deletes, err := m.tableFiles(ctx, t)
-		if err = cmp.Or(listErr, err); err != nil {
+		err = cmp.Or(listErr, err)
+		if err != nil {
 			return t, m.report(features.MaintenanceStep{Kind: "compaction", Name: "all"}, m.orConflict(ctx, t, err))
 		}
 		c := m.planCompaction(t, manifests, data, deletes)
@@ -34,7 +35,8 @@ func (m *maintainer) compact(ctx context.Context, t *table.Table) (*table.Table,
 		step := c.step()
 		l, err := m.compactionLayout(t.Metadata())
 		if err != nil {
-			step.Skipped, step.Warn = "cannot compact it: "+err.Error(), true
+			step.Skipped = "cannot compact it: " + err.Error()
+			step.Warn = true
 			return t, m.report(step, nil)
 		}
 		step.Skipped, err = m.pendingReplace(ctx, t)
@@ -42,10 +44,14 @@ func (m *maintainer) compact(ctx context.Context, t *table.Table) (*table.Table,
 			return t, m.report(step, err)
 		}
 		after, err := m.newRewrite(t).run(ctx, c, l)
-		if after == nil || err != nil || !c.more || m.AfterRun {
+
+		// One commit rewrites a limited amount. Maintenance after a run makes only one such commit.
+		continues := after != nil && err == nil && c.more && !m.AfterRun
+		if !continues {
 			return cmp.Or(after, t), m.report(step, err)
 		}
-		t, m.steps = after, append(m.steps, step)
+		t = after
+		m.steps = append(m.steps, step)
 	}
 	return t, nil
 }
@@ -181,7 +187,8 @@ func (r *rewrite) rewriteData(ctx context.Context, l layout, group []tableFile) 
 	}
 	l.regroup = l.regroup && int(group[0].DataFile().SpecID()) != l.specID
 	w := r.writerIn(ctx, &l, announcing{dir, r}, runstate.Artifact{Run: r.ID, Attempt: 1, Checkpoint: r.next()})
-	if err = r.copyRows(ctx, w, group); err == nil {
+	err = r.copyRows(ctx, w, group)
+	if err == nil {
 		_, err = w.Prepare(ctx)
 	}
 	if err != nil {
@@ -208,7 +215,8 @@ func (r *rewrite) copyRows(ctx context.Context, w *writer, group []tableFile) er
 	limit := min(r.PartBytes(), w.maxFileBytes)
 	flush := func() error {
 		full := part
-		part, size = w.NewPart(), 0
+		part = w.NewPart()
+		size = 0
 		if err := full.End(); err != nil {
 			return err
 		}

@@ -102,7 +102,8 @@ func (m *maintainer) planCompaction(t *table.Table, manifests []iceberg.Manifest
 		for _, e := range f.deletes {
 			needed[idOf(e.DataFile())] = true
 		}
-		if own := f.withOwnDeletes(); len(own.deletes) >= deleteFiles && t.Metadata().Version() == 2 {
+		own := f.withOwnDeletes()
+		if len(own.deletes) >= deleteFiles && t.Metadata().Version() == 2 {
 			c.merges = append(c.merges, own)
 			for _, e := range own.deletes {
 				c.remove(e.DataFile())
@@ -133,7 +134,8 @@ func (m *maintainer) rewritable(t *table.Table, data []tableFile, deletes []iceb
 	dir := dataDir(t.Metadata())
 	for _, f := range data {
 		location := f.DataFile().FilePath()
-		readable := f.DataFile().FileFormat() == iceberg.ParquetFile && below(dir, location) != "" && f.SequenceNum() >= lastEquality
+		mayHaveEqualityDeletes := f.SequenceNum() < lastEquality
+		readable := f.DataFile().FileFormat() == iceberg.ParquetFile && below(dir, location) != "" && !mayHaveEqualityDeletes
 		justWritten := strings.Contains(location, string(m.ID))
 		if readable && !justWritten && listed[location] == 1 {
 			files = append(files, f)
@@ -149,13 +151,16 @@ func dueGroups(files []tableFile, targetBytes int64) (groups [][]tableFile) {
 		partition string
 		size      int
 	}
-	due, small := map[string][]tableFile{}, map[class][]tableFile{}
+	due := map[string][]tableFile{} // by partition
+	small := map[class][]tableFile{}
 	for _, f := range files {
 		var deleted int64
 		for _, e := range f.withOwnDeletes().deletes {
 			deleted += e.DataFile().Count()
 		}
-		partition, size := partitionID(f.DataFile()), f.DataFile().FileSizeBytes()
+
+		partition := partitionID(f.DataFile())
+		size := f.DataFile().FileSizeBytes()
 		if deleted*100 >= f.DataFile().Count()*deletedPercent {
 			due[partition] = append(due[partition], f)
 		} else if size < targetBytes/4 {

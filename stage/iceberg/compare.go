@@ -36,7 +36,8 @@ func (t scannedTable) Column(name string) (columnar.Column, error) {
 }
 
 func (t scannedTable) Scan(ctx context.Context, columns []columnar.Column, visit func(*columnar.Batch) error) error {
-	all, fields := t.table.Schema().Fields(), make([]iceberg.NestedField, len(columns))
+	all := t.table.Schema().Fields()
+	fields := make([]iceberg.NestedField, len(columns))
 	for i, c := range columns {
 		fields[i], _ = findField(all, c.Name) // Column has found it
 	}

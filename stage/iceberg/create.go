@@ -42,7 +42,8 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 	location := m.Location()
 	isChosenHere := location != "" && c.location == ""
 	if isChosenHere {
-		if location, err = c.unusedLocation(ctx, location, m); err != nil {
+		location, err = c.unusedLocation(ctx, location, m)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -193,7 +194,8 @@ func parseSpec(terms []string, schema *iceberg.Schema) (iceberg.PartitionSpec, e
 	opts := []iceberg.PartitionOption{iceberg.WithSpecID(0)}
 	for _, term := range terms {
 		term = strings.TrimSpace(term)
-		name, target := "identity", ""
+		name := "identity" // of the transform
+		target := ""       // the name of the partition field, if it is not the column's
 		field, found := findField(schema.Fields(), term)
 		if m := transformCall.FindStringSubmatch(term); m != nil && !found {
 			name = strings.ToLower(m[1] + m[2])

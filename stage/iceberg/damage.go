@@ -36,7 +36,8 @@ func readingTable(err error) error {
 // Otherwise it returns failed, which may then be temporary.
 func (s *sink) explainDamage(ctx context.Context, t *table.Table, failed error) error {
 	damaged := features.FirstDamage(ctx, s)
-	if now, err := s.reload(ctx); damaged == nil || err != nil || now.MetadataLocation() != t.MetadataLocation() {
+	now, err := s.reload(ctx)
+	if damaged == nil || err != nil || now.MetadataLocation() != t.MetadataLocation() {
 		return failed
 	}
 	remedy := "drop the table, resolve the run as lost, and load the table's rows again"
@@ -53,7 +54,7 @@ func (s *sink) EachFile(ctx context.Context, visit func(features.TableFile)) err
 	if err != nil {
 		return err
 	}
-	snapshot, store := t.CurrentSnapshot(), fileIO{ctx, s.storage}
+	snapshot := t.CurrentSnapshot()
 	if snapshot == nil {
 		return nil
 	}
@@ -63,6 +64,8 @@ func (s *sink) EachFile(ctx context.Context, visit func(features.TableFile)) err
 			return err
 		}
 	}
+
+	store := fileIO{ctx, s.storage}
 	manifests, err := snapshot.Manifests(store)
 	if err != nil {
 		return fmt.Errorf("read %s: %w", snapshot.ManifestList, err)
@@ -113,9 +116,11 @@ func (s *sink) visitFiles(ctx context.Context, files []features.TableFile, visit
 		if err != nil {
 			return err
 		}
-		f.Store, f.Path = store, dir+"/"+name
+		f.Store = store
+		f.Path = dir + "/" + name
 		object, err := store.Stat(ctx, f.Path)
-		f.Found, f.Missing = object.Size, errors.Is(err, fs.ErrNotExist)
+		f.Found = object.Size
+		f.Missing = errors.Is(err, fs.ErrNotExist)
 		return ignore(err, fs.ErrNotExist)
 	})
 	if err != nil {

@@ -68,7 +68,10 @@ func encodePositions(m table.Metadata, path string, rows *positions) ([]byte, er
 	if err != nil {
 		return nil, err
 	}
-	valid, paths := bytes.Repeat([]byte{1}, batchRows), slices.Repeat([]columnar.Span{{Len: uint32(len(path))}}, batchRows)
+
+	// Every row has the same path, so all batches share these vectors.
+	valid := bytes.Repeat([]byte{1}, batchRows)
+	paths := slices.Repeat([]columnar.Span{{Len: uint32(len(path))}}, batchRows)
 	var group []int64
 	left := rows.Cardinality()
 	for position := range rows.Positions() {

@@ -86,8 +86,8 @@ func (c *client) diagnoseStorage(ctx context.Context, d *stage.Diagnosis, m tabl
 	check := func(name, location string) stage.Limits { return c.rehearse(ctx, d, name, location, random) }
 	d.Limits = check("data", dataDir(m))
 	check("table metadata", metadataDir(m))
-	marks := check(recordsCheck, notes)
-	d.Limits = features.JoinLimits(d.Limits, marks)
+	recordLimits := check(recordsCheck, notes)
+	d.Limits = features.JoinLimits(d.Limits, recordLimits)
 }
 
 func (r *root) diagnose(ctx context.Context, d *stage.Diagnosis, random io.Reader) {
@@ -95,8 +95,8 @@ func (r *root) diagnose(ctx context.Context, d *stage.Diagnosis, random io.Reade
 	if errors.Is(err, fs.ErrNotExist) && r.create {
 		d.Warn("storage", "not tested, because the catalog has yet to choose the namespace's location", "run doctor again after the first run")
 	} else if d.Try("commit records", err, "correct iceberg.metadata_to or the namespace") {
-		marks := r.rehearse(ctx, d, recordsCheck, dir, random)
-		d.Limits = features.JoinLimits(d.Limits, marks)
+		recordLimits := r.rehearse(ctx, d, recordsCheck, dir, random)
+		d.Limits = features.JoinLimits(d.Limits, recordLimits)
 	}
 }
 

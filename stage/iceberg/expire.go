@@ -52,7 +52,8 @@ func (m *maintainer) removeSnapshots(ctx context.Context, t *table.Table, g *gar
 	seen := map[string]bool{}
 	for _, s := range expired {
 		ids = append(ids, s.SnapshotID)
-		if err := m.eachFileOf(ctx, t, s, seen, g.add); ignore(err, fs.ErrNotExist) != nil { // a damaged one can expire
+		err := m.eachFileOf(ctx, t, s, seen, g.add)
+		if ignore(err, fs.ErrNotExist) != nil { // a snapshot with missing files can still expire
 			return err
 		}
 	}
@@ -133,10 +134,12 @@ func rollbackEvidence(meta table.Metadata, byID map[int64]table.Snapshot) []int6
 		}
 	}
 	history := lineage(byID, meta.CurrentSnapshot().SnapshotID)
-	needed, child := 1, int64(math.MaxInt64)
+	needed := 1
+	child := int64(math.MaxInt64) // the sequence number of the snapshot after s
 	for i, id := range history {
 		s, exists := byID[id]
-		if exists && slices.ContainsFunc(commits, func(n int64) bool { return s.SequenceNumber < n && n < child }) {
+		skipped := func(commit int64) bool { return s.SequenceNumber < commit && commit < child }
+		if exists && slices.ContainsFunc(commits, skipped) {
 			needed = i + 1
 		}
 		child = s.SequenceNumber

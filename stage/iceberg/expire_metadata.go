@@ -36,7 +36,9 @@ func metadataVersion(name string, fallback int) int {
 // delete them. A commit misses those of killed and refused ones, and those from before the property.
 func (m *maintainer) removeOldMetadata(ctx context.Context, t *table.Table) error {
 	dir := metadataDir(t.Metadata())
-	if !t.Properties().GetBool(table.MetadataDeleteAfterCommitEnabledKey, false) || below(t.Location(), dir) == "" || m.storage.isBare(dir) {
+	enabled := t.Properties().GetBool(table.MetadataDeleteAfterCommitEnabledKey, false)
+	inTable := below(t.Location(), dir) != ""
+	if !enabled || !inTable || m.storage.isBare(dir) {
 		return nil
 	}
 	oldest := metadataVersion(path.Base(t.MetadataLocation()), 0)
@@ -47,7 +49,8 @@ func (m *maintainer) removeOldMetadata(ctx context.Context, t *table.Table) erro
 	if err != nil {
 		return err
 	}
-	g, files := newGarbage(), fileIO{ctx, m.storage}
+	g := newGarbage()
+	files := fileIO{ctx, m.storage}
 	for _, e := range entries {
 		if metadataVersion(e.Name, math.MaxInt) >= oldest {
 			continue
@@ -92,7 +95,11 @@ func (m *maintainer) retirePermanent(ctx context.Context, t *table.Table) error 
 	var runs []runstate.Token
 	for name, value := range t.Properties() {
 		id, isReceipt := strings.CutPrefix(name, receiptPrefix)
-		if run, err := runstate.ParseToken(id); isReceipt && err == nil && parseReceipt(value).Permanent && run.Began().Before(m.KeepSince) {
+		run, err := runstate.ParseToken(id)
+		if !isReceipt || err != nil {
+			continue
+		}
+		if parseReceipt(value).Permanent && run.Began().Before(m.KeepSince) {
 			runs = append(runs, run)
 		}
 	}
@@ -106,7 +113,8 @@ func (m *maintainer) retirePermanent(ctx context.Context, t *table.Table) error 
 		return err
 	}
 	for _, e := range notes {
-		if baseNote("") < e.Name && e.Name < baseNote(runs[len(runs)-1]) {
+		isOlderBase := baseNote("") < e.Name && e.Name < baseNote(runs[len(runs)-1])
+		if isOlderBase {
 			if err := m.notes.Remove(ctx, e.Name); err != nil {
 				return err
 			}

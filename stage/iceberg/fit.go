@@ -31,13 +31,16 @@ func (c connector) Definition(ctx context.Context, at stage.Place) (d features.D
 		return d, err
 	}
 	d.CaseSensitive = true
-	d.Columns, d.NotNull = describeSchema(t.Schema()), s.required
-	fields, b := t.Schema().Fields(), builderFor(t.Metadata())
+	d.Columns = describeSchema(t.Schema())
+	d.NotNull = s.required
+	fields := t.Schema().Fields()
 	for _, f := range fields {
 		if strings.Contains(f.Doc, features.InferredComment) {
 			d.Inferred = append(d.Inferred, f.Name)
 		}
 	}
+
+	b := builderFor(t.Metadata())
 	d.Fit = func(i int, c columnar.Column) features.Fit {
 		fit, _ := b.fit(fields[i], c)
 		return fit

@@ -110,7 +110,8 @@ func below(dir, location string) string {
 		return s3Location.ReplaceAllString(localLocation.ReplaceAllString(text, "$1"), "s3://")
 	}
 	name, ok := strings.CutPrefix(normal(location), strings.TrimRight(normal(dir), "/")+"/")
-	if !ok || dir == "" || !fs.ValidPath(name) || strings.ContainsAny(name, "%?#") {
+	ambiguous := !fs.ValidPath(name) || strings.ContainsAny(name, "%?#")
+	if !ok || dir == "" || ambiguous {
 		return ""
 	}
 	return name

@@ -166,9 +166,11 @@ func (s *sink) Abort(ctx context.Context, h runstate.Handle) error {
 	if committed, err := s.isCommitted(ctx, h); err != nil || committed {
 		return cmp.Or(err, stage.ErrPublished)
 	}
-	return ignore(s.eachFile(ctx, files, func(dir directory, h runstate.Handle) error {
+
+	err = s.eachFile(ctx, files, func(dir directory, h runstate.Handle) error {
 		return ignore(dir.Abort(ctx, h), stage.ErrPublished)
-	}), stage.ErrRestage)
+	})
+	return ignore(err, stage.ErrRestage)
 }
 
 func (s *sink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {

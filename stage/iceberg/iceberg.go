@@ -79,7 +79,8 @@ func (c connector) capabilities(at stage.Place) stage.Capabilities {
 	can := stage.Capabilities{Replaces: at.Shape["mode"] == modeReplace, Scope: scope, Modes: []string{modeAppend, modeReplace, modeUpsert}}
 	if at.Shape["mode"] == modeUpsert {
 		can.PrimaryKey, _ = decode.Strings(at.Shape["primary_key"])
-		can.Ordered, can.WholeRows = true, true
+		can.Ordered = true
+		can.WholeRows = true
 		can.Mirrors = at.Shape["changes"] == true
 		can.SingleUnit = can.Mirrors
 	}
@@ -127,9 +128,11 @@ func (c connector) open(ctx context.Context, at stage.Place, create bool) (stage
 	}
 	s := &sink{client: client, to: at.To, member: at.Under != ""}
 	t, err := s.load(ctx)
-	if errors.Is(err, fs.ErrNotExist) && create && s.create && at.Schema != nil {
+	mayCreate := create && s.create && at.Schema != nil
+	if errors.Is(err, fs.ErrNotExist) && mayCreate {
 		var schema *columnar.Schema
-		if schema, err = at.Schema(ctx); err == nil && !s.member {
+		schema, err = at.Schema(ctx)
+		if err == nil && !s.member {
 			err = s.checkNoSimilarTable(ctx)
 		}
 		if err == nil {
@@ -184,8 +187,11 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 	}
 	defer leave()
 	locations := []string{s.dir, dataDir(s.opened), metadataDir(s.opened)}
-	if s.member && bucketOf(locations[0]) == bucketOf(locations[2]) && bucketOf(locations[1]) == bucketOf(locations[2]) {
-		locations = locations[2:] // one probe tests the server, and the others are written before the decision
+	bucket := bucketOf(metadataDir(s.opened))
+	oneBucket := bucketOf(s.dir) == bucket && bucketOf(dataDir(s.opened)) == bucket
+	if s.member && oneBucket {
+		// One probe tests the server. The run writes to the other directories before it decides to commit.
+		locations = []string{metadataDir(s.opened)}
 	}
 	for _, location := range locations {
 		if err := s.probe(ctx, run, location); err != nil {
@@ -203,7 +209,8 @@ func (s *sink) Limits(ctx context.Context) (stage.Limits, error) {
 	var all [2]stage.Limits
 	for i, location := range []string{s.workDir(dataDir(s.opened)), s.dir} {
 		var err error
-		if all[i], err = s.limits(ctx, location); err != nil {
+		all[i], err = s.limits(ctx, location)
+		if err != nil {
 			return stage.Limits{}, err
 		}
 	}

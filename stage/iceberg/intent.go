@@ -42,7 +42,9 @@ func (in intent) pending(t *table.Table) bool {
 		return false
 	}
 	current := t.CurrentSnapshot()
-	return current != nil && current.SnapshotID == in.Base.ID || t.Metadata().LastSequenceNumber() <= in.Base.LastSequence
+	atBase := current != nil && current.SnapshotID == in.Base.ID
+	mayReturnToBase := t.Metadata().LastSequenceNumber() <= in.Base.LastSequence
+	return atBase || mayReturnToBase
 }
 
 func (m *maintainer) intentDir(ctx context.Context) (directory, error) {

@@ -82,12 +82,15 @@ func (s *sink) layout(ctx context.Context, schema *columnar.Schema) (*layout, er
 // newLayout fails if anything about the table is unsupported or does not fit the source.
 func (s settings) newLayout(m table.Metadata, source []columnar.Column) (*layout, error) {
 	l := &layout{source: source, maxFileBytes: s.targetBytes(m)}
-	l.schemaID, l.specID = m.CurrentSchema().ID, m.DefaultPartitionSpec()
+	l.schemaID = m.CurrentSchema().ID
+	l.specID = m.DefaultPartitionSpec()
 	fields, err := l.match(m.CurrentSchema().Fields())
 	if err != nil {
 		return nil, err
 	}
-	if l.partition, err = partitionFields(m, m.PartitionSpec(), fields); err != nil {
+
+	l.partition, err = partitionFields(m, m.PartitionSpec(), fields)
+	if err != nil {
 		return nil, err
 	}
 	l.regroup = len(l.partition) > 0

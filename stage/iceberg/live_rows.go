@@ -40,7 +40,8 @@ func fileTasks(ctx context.Context, t *table.Table) (tasks []table.FileScanTask,
 	for _, task := range splits {
 		if start, seen := firstSplit[task.File.FilePath()]; !seen || start == task.Start {
 			firstSplit[task.File.FilePath()] = task.Start
-			task.Start, task.Length = 0, task.File.FileSizeBytes()
+			task.Start = 0
+			task.Length = task.File.FileSizeBytes()
 			tasks = append(tasks, task)
 		}
 	}
@@ -92,7 +93,8 @@ func readableColumns(fields []iceberg.NestedField) (columns []columnar.Column, _
 
 func fillBatch(b *columnar.Batch, columns []columnar.Column, record arrow.RecordBatch) error {
 	b.Reset(columns)
-	b.Rows, b.Data = int(record.NumRows()), make([]byte, 0, len(b.Data))
+	b.Rows = int(record.NumRows())
+	b.Data = make([]byte, 0, len(b.Data)) // the consumer may have kept the previous batch's Data
 	for i, c := range columns {
 		found := record.Schema().FieldIndices(c.Name)
 		if len(found) != 1 {

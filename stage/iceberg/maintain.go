@@ -103,7 +103,8 @@ func (m *maintainer) next() int {
 // report records a step that ended with err. It returns err unless that is a conflict.
 func (m *maintainer) report(step features.MaintenanceStep, err error) error {
 	if errors.Is(err, errConflict) {
-		step.Skipped, step.Warn = errConflict.Error(), true
+		step.Skipped = errConflict.Error()
+		step.Warn = true
 	} else if err != nil {
 		return fmt.Errorf("maintain table %s (%s): %w", m.table, step.Kind, err)
 	}

@@ -76,10 +76,12 @@ func (s *sink) Locate(ctx context.Context, name string) (store stage.Store, path
 	for _, f := range distinctParts(live[name]) {
 		var dir string
 		parent, file := split(f.location)
-		if store, dir, err = s.storage.store(ctx, parent); err != nil {
+		store, dir, err = s.storage.store(ctx, parent)
+		if err != nil {
 			return nil, nil, err
 		}
-		paths, found.Rows = append(paths, dir+"/"+file), found.Rows+f.rows
+		paths = append(paths, dir+"/"+file)
+		found.Rows += f.rows
 	}
 	if !slices.Contains(m.Artifacts, found) {
 		return nil, nil, fmt.Errorf("%w: a later commit to table %s has rewritten or removed its files", stage.ErrUnverifiable, s.table)
@@ -120,7 +122,9 @@ func (s *sink) liveFiles(ctx context.Context, t *table.Table) (map[string][]live
 	if err != nil {
 		return nil, err
 	}
-	s.index.version, s.index.files = t.MetadataLocation(), files
+
+	s.index.version = t.MetadataLocation()
+	s.index.files = files
 	return files, nil
 }
 

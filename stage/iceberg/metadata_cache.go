@@ -32,7 +32,8 @@ func (c *client) loadCached(ctx context.Context) (*table.Table, error) {
 	t, err := c.catalog.LoadTable(context.WithValue(ctx, loadedKey{}, &loaded), c.identifier())
 	if errors.Is(err, errSameMetadata) {
 		return loaded.table, nil
-	} else if err == nil {
+	}
+	if err == nil {
 		c.loaded.Store(&loadedTable{t, loaded.digest})
 	}
 	return t, err

@@ -23,7 +23,8 @@ import (
 // describe builds the manifest entry of a published file. The statistics come from its footer, which
 // keeps them out of the journal.
 func (s *sink) describe(ctx context.Context, m table.Metadata, f dataFile) (*iceberg.DataFileBuilder, error) {
-	schemas, spec := m.Schemas(), m.PartitionSpecByID(f.artifact.Spec)
+	schemas := m.Schemas()
+	spec := m.PartitionSpecByID(f.artifact.Spec)
 	i := slices.IndexFunc(schemas, func(s *iceberg.Schema) bool { return s.ID == f.artifact.Schema })
 	if i < 0 || spec == nil || spec.NumFields() != len(f.Partition) {
 		return nil, fmt.Errorf("%w: table %s no longer has the schema or partition spec of %s", stage.ErrRejected, s.table, f.Name)
@@ -139,9 +140,12 @@ func (x *metrics) addBounds(id int, kind columnar.Kind) {
 	if len(bounds) == 0 {
 		return
 	}
-	x.lower[id], x.upper[id] = slices.MinFunc(bounds, compare), slices.MaxFunc(bounds, compare)
+
+	x.lower[id] = slices.MinFunc(bounds, compare)
+	x.upper[id] = slices.MaxFunc(bounds, compare)
 	if kind == columnar.Decimal { // the only type that Iceberg and Parquet serialize differently
-		x.lower[id], x.upper[id] = appendDecimal(nil, plainInteger(x.lower[id])), appendDecimal(nil, plainInteger(x.upper[id]))
+		x.lower[id] = appendDecimal(nil, plainInteger(x.lower[id]))
+		x.upper[id] = appendDecimal(nil, plainInteger(x.upper[id]))
 	}
 }
 

@@ -29,7 +29,8 @@ const notesProperty = "clinkctl.metadata-to"
 // notesDir returns the directory of a table's marks. It is named after the table's UUID, so a
 // property that was copied from another table is ignored.
 func (c *client) notesDir(m table.Metadata) (string, error) {
-	location, suffix := strings.TrimRight(m.Location(), "/"), "/"+m.TableUUID().String()
+	location := strings.TrimRight(m.Location(), "/")
+	suffix := "/" + m.TableUUID().String()
 	recorded, isRecorded := strings.CutSuffix(m.Properties()[notesProperty], suffix)
 	parent, _ := split(location)
 	base := cmp.Or(strings.TrimRight(c.metadataTo, "/"), parent+"/_clinkctl")
@@ -70,7 +71,8 @@ func (c *client) notesDir(m table.Metadata) (string, error) {
 }
 
 func (s *sink) openNotes(ctx context.Context, t *table.Table, run runstate.Token, create bool) (err error) {
-	if s.dir, err = s.notesDir(t.Metadata()); err != nil {
+	s.dir, err = s.notesDir(t.Metadata())
+	if err != nil {
 		return err
 	}
 	s.storage.notesDir = s.dir

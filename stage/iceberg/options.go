@@ -181,10 +181,15 @@ func (c connector) expand(to string, given map[string]any, _ int64) (stage.Place
 	}
 	// A run may be resumed from another working directory.
 	for _, name := range []string{"ca_file", "metadata_to", "location", "warehouse"} {
-		if file, ok := given[name].(string); ok && !strings.Contains(file, ":/") && (name != "warehouse" || s.sqlite()) {
-			if given[name], err = filepath.Abs(file); err != nil {
-				return stage.Place{}, err
-			}
+		file, ok := given[name].(string)
+		isLocalPath := ok && !strings.Contains(file, ":/")
+		isRESTWarehouse := name == "warehouse" && !s.sqlite() // a name that the catalog interprets
+		if !isLocalPath || isRESTWarehouse {
+			continue
+		}
+		given[name], err = filepath.Abs(file)
+		if err != nil {
+			return stage.Place{}, err
 		}
 	}
 	query := url.Values{}
@@ -206,12 +211,18 @@ func catalogURL(to string) (*url.URL, error) {
 	}
 	u, err := url.Parse(strings.TrimPrefix(to, "iceberg+"))
 	switch {
-	case err != nil || u.Fragment != "" || u.Host == "" && (u.Scheme != "sqlite" || u.Path == ""):
+	case err != nil || u.Fragment != "" || !namesCatalog(u):
 		return nil, errors.New("invalid catalog URL; use iceberg+https://host[:port][/path] or iceberg+sqlite:///path/catalog.db")
 	case u.User != nil:
 		return nil, errors.New("a catalog URL cannot hold credentials; set ICEBERG_TOKEN or ICEBERG_CREDENTIAL")
 	}
 	return u, nil
+}
+
+// namesCatalog reports whether a URL has a host or, for SQLite, at least a path.
+func namesCatalog(u *url.URL) bool {
+	isSQLiteFile := u.Scheme == "sqlite" && u.Path != ""
+	return u.Host != "" || isSQLiteFile
 }
 
 func parseURL(to string) (stage.Server, error) {
@@ -238,7 +249,8 @@ func checkLocation(text string) error {
 
 // readSettings also returns the options merged with those in the URL, which no error quotes.
 func (c connector) readSettings(to string, given map[string]any) (settings, map[string]any, error) {
-	s, given := defaults(), options.Join(given, nil)
+	s := defaults()
+	given = options.Join(given, nil) // a copy
 	u, err := catalogURL(to)
 	if err != nil {
 		return s, nil, err
@@ -248,7 +260,8 @@ func (c connector) readSettings(to string, given map[string]any) (settings, map[
 		return s, nil, errors.New("the catalog URL has an invalid query; percent-encode its values")
 	}
 	for name, values := range query {
-		if !slices.Contains(urlOptions, name) || len(values) > 1 || given[name] != nil && given[name] != values[0] {
+		conflicts := given[name] != nil && given[name] != values[0]
+		if !slices.Contains(urlOptions, name) || len(values) > 1 || conflicts {
 			return s, nil, fmt.Errorf("a catalog URL takes only the parameters %s, each set once; put other options under `iceberg`", strings.Join(urlOptions, ", "))
 		}
 		given[name] = values[0]
@@ -258,7 +271,9 @@ func (c connector) readSettings(to string, given map[string]any) (settings, map[
 		s.catalogURL.Host = ""
 		s.catalogURL.Path, err = filepath.Abs(u.Host + u.Path)
 	}
-	if err = errors.Join(err, options.Read(backendName, c.allOptions(), given, &s)); err != nil {
+
+	err = errors.Join(err, options.Read(backendName, c.allOptions(), given, &s))
+	if err != nil {
 		return s, nil, err
 	}
 	return s, given, s.validate(given)

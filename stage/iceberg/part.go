@@ -42,9 +42,12 @@ func (p *part) convert(b *columnar.Batch) error {
 		if err != nil {
 			return err
 		}
-		p.casters, p.cast.Columns = append(p.casters, caster), append(p.cast.Columns, columnar.Vector{})
+		p.casters = append(p.casters, caster)
+		p.cast.Columns = append(p.cast.Columns, columnar.Vector{})
 	}
-	p.cast.Rows, p.cast.Data = b.Rows, slices.Clip(b.Data) // other sinks share b, so appending must copy
+
+	p.cast.Rows = b.Rows
+	p.cast.Data = slices.Clip(b.Data) // other sinks share b, so appending must copy
 	for i, caster := range p.casters {
 		if caster.Copies() {
 			p.cast.Columns[i] = b.Columns[i]
@@ -64,11 +67,14 @@ func (p *part) convert(b *columnar.Batch) error {
 
 // route sets p.targets. For an unpartitioned table, one entry stands for all rows.
 func (p *part) route() error {
-	rows, n := p.cast.Rows, len(p.partition)
+	rows := p.cast.Rows
+	n := len(p.partition)
 	if n == 0 {
 		rows = 1
 	}
-	next, key := make([]int, n), make([]byte, 0, 64)
+
+	next := make([]int, n) // for each field, the index of its column's next non-NULL value
+	key := make([]byte, 0, 64)
 	p.targets = p.targets[:0]
 	for row := range rows {
 		key = key[:0]

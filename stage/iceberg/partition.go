@@ -27,7 +27,8 @@ type partitionField struct {
 
 // partitionFields binds one of the table's partition specs to the fields that are written.
 func partitionFields(m table.Metadata, spec iceberg.PartitionSpec, written []iceberg.NestedField) (fields []partitionField, err error) {
-	spec, schema := avroSpec(spec), m.CurrentSchema()
+	spec = avroSpec(spec)
+	schema := m.CurrentSchema()
 	for _, f := range spec.Fields() {
 		isSource := func(field iceberg.NestedField) bool { return field.ID == f.SourceID() }
 		source, _ := schema.FindFieldByID(f.SourceID())
@@ -99,7 +100,9 @@ func (l *layout) folder(values [][]byte) (string, error) {
 		if value != nil {
 			text = f.Transform.ToHumanStrType(f.result, value)
 		}
-		if longer := runstate.AppendFolder(folder, f.Name, unsafeInPath.ReplaceAll([]byte(text), []byte("_"))); len(longer) <= runstate.MaxFolder {
+
+		safe := unsafeInPath.ReplaceAll([]byte(text), []byte("_"))
+		if longer := runstate.AppendFolder(folder, f.Name, safe); len(longer) <= runstate.MaxFolder {
 			folder = append(longer, '/')
 		}
 	}

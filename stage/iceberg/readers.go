@@ -25,11 +25,15 @@ func (c connector) Unreadable(ctx context.Context, at stage.Place, column column
 	if err != nil {
 		return "", column.Type
 	}
-	creates, nanos := s.create, s.properties[table.PropertyFormatVersion] == "3"
+
+	// The column's type is still open only if the run creates the table or adds the column.
+	creates := s.create
+	nanos := s.properties[table.PropertyFormatVersion] == "3"
 	t, err := c.existing(ctx, at)
 	if t != nil {
 		_, exists := findField(t.Schema().Fields(), column.Name)
-		creates, nanos = adds && !exists, t.Metadata().Version() >= 3
+		creates = adds && !exists
+		nanos = t.Metadata().Version() >= 3
 	}
 	instead := forSpark(column.Type, nanos)
 	if err != nil || !creates || instead.Equal(column.Type) {
@@ -41,7 +45,9 @@ func (c connector) Unreadable(ctx context.Context, at stage.Place, column column
 // forSpark replaces the types that Spark lacks with strings. Unless nanos is set, the table stores
 // nanosecond timestamps as microseconds.
 func forSpark(t columnar.Type, nanos bool) columnar.Type {
-	if t.Kind.Micros() == columnar.Time || nanos && t.Kind.IsNanos() {
+	isTime := t.Kind.Micros() == columnar.Time
+	storedAsNanos := nanos && t.Kind.IsNanos()
+	if isTime || storedAsNanos {
 		return columnar.Type{Kind: columnar.String}
 	}
 	t.Fields = slices.Clone(t.Fields)

@@ -54,11 +54,13 @@ func (s *sink) Removed(ctx context.Context, run runstate.Token) (rows int64, kno
 func (r replacement) rows() (n int64) {
 	removed := map[string]bool{}
 	for _, f := range r.data {
-		n, removed[f.FilePath()] = n+f.Count(), true
+		n += f.Count()
+		removed[f.FilePath()] = true
 	}
 	for _, f := range r.deletes {
 		target := deleteTarget(f)
-		if f.ContentType() == iceberg.EntryContentPosDeletes && (target == "" || removed[target]) { // compaction leaves dangling ones
+		applies := target == "" || removed[target] // a compaction can leave deletes whose data file is gone
+		if f.ContentType() == iceberg.EntryContentPosDeletes && applies {
 			n -= f.Count()
 		}
 	}

@@ -67,7 +67,9 @@ func (c *client) loosen(ctx context.Context, r features.Redefinition, dryRun boo
 		if !slices.Contains(r.SetAside, name) { // the refusal prints the statements
 			refused = append(refused, c.cannotChange(*f, added[0].Type))
 		}
-		f.Name, f.Required = unusedName(f.Name, e.fields, r.Columns), false
+
+		f.Name = unusedName(f.Name, e.fields, r.Columns)
+		f.Required = false
 		if c.mode == modeUpsert {
 			f.Doc = setAsideComment
 		}

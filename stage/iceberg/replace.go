@@ -57,7 +57,8 @@ func (s *sink) recordBase(ctx context.Context, run runstate.Token) error {
 		sum, err := files.sum(ctx, t.CurrentSnapshot())
 		if err != nil {
 			return err
-		} else if files.mixed != nil {
+		}
+		if files.mixed != nil {
 			return stage.Refuse(fmt.Errorf("table %s: %w", s.table, mixedFile(files.mixed, s.replaceWhere)))
 		}
 		b.Files = &sum
@@ -134,8 +135,10 @@ func (c *commit) replaced(ctx context.Context, t *table.Table) (r replacement, e
 	}
 	err = c.eachEntry(ctx, t.CurrentSnapshot(), func(e iceberg.ManifestEntry) error {
 		f := e.DataFile()
-		covered, isData := files.covers(f), f.ContentType() == iceberg.EntryContentData
-		switch keep, known := since[e.SnapshotID()]; {
+		covered := files.covers(f)
+		isData := f.ContentType() == iceberg.EntryContentData
+		keep, known := since[e.SnapshotID()]
+		switch {
 		case covered == outside:
 		case keep:
 			r.keepsRows = true
@@ -175,7 +178,8 @@ const historyLost = "snapshots since the run started have expired or been rolled
 // snapshotsSince returns the snapshots after the base that have changed the run's scope, and for each
 // whether its files hold newer rows.
 func (c *commit) snapshotsSince(ctx context.Context, t *table.Table, b base, files *scopeFiles, newer map[runstate.Token]scope.Scope) (map[int64]bool, error) {
-	keep, compacted := map[int64]bool{}, false
+	keep := map[int64]bool{}
+	compacted := false // by a snapshot after the one being visited
 	id := currentSnapshot(t)
 	for id != nil && (b.Snapshot == nil || *id != *b.Snapshot) {
 		s := t.SnapshotByID(*id)
@@ -188,10 +192,11 @@ func (c *commit) snapshotsSince(ctx context.Context, t *table.Table, b base, fil
 		}
 		mode := summary(*s, summaryMode)
 		_, isNewer := newer[runstate.Token(summary(*s, summaryRun))]
+		isOlderReplace := !isNewer && (mode == modeReplace || mode == modeScoped)
 		keep[*id] = false
 		switch {
 		case asAtParent:
-		case !isNewer && (mode == modeReplace || mode == modeScoped): // by an older run
+		case isOlderReplace: // this run replaces its rows
 		case s.Summary.Operation == table.OpReplace:
 			compacted = true
 		case !isNewer && s.Summary.Operation != table.OpAppend:

@@ -193,7 +193,8 @@ func misread(written, read *iceberg.Schema) string {
 		_, renamed := read.FindFieldByID(namesake.ID)
 		replaced := !sameID && sameName && !renamed
 		mayBeNull := !old.Required && (sameID || f.InitialDefault == nil)
-		if replaced || f.Required && mayBeNull {
+		lacksRequired := f.Required && mayBeNull
+		if replaced || lacksRequired {
 			return f.Name
 		}
 	}

@@ -30,7 +30,10 @@ import (
 func (c *client) restOptions() ([]rest.Option, error) {
 	transport := http.DefaultTransport.(*http.Transport).Clone()
 	transport.MaxIdleConnsPerHost = 16 // the tables of a set are loaded concurrently
-	c.disconnect = func() error { transport.CloseIdleConnections(); return nil }
+	c.disconnect = func() error {
+		transport.CloseIdleConnections()
+		return nil
+	}
 	if c.caFile != "" {
 		roots, err := options.Roots("ca_file", c.caFile)
 		if err != nil {

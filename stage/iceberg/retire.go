@@ -28,7 +28,8 @@ func receiptsOf(t *table.Table) (runs []runstate.Token) {
 	properties := t.Properties()
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(properties))) {
 		id, ok := strings.CutPrefix(name, receiptPrefix)
-		if run, err := runstate.ParseToken(id); ok && err == nil && !parseReceipt(properties[name]).Permanent {
+		run, err := runstate.ParseToken(id)
+		if ok && err == nil && !parseReceipt(properties[name]).Permanent {
 			runs = append(runs, run)
 		}
 	}
@@ -91,7 +92,8 @@ func (s *sink) Collect(ctx context.Context, item stage.Found) error {
 		return err
 	}
 	removed := iceberg.Properties{receiptPrefix + string(item.Run): ""}
-	for _, name := range s.retire(ctx, slices.DeleteFunc(receiptsOf(t), func(run runstate.Token) bool { return run >= item.Run })) {
+	older := slices.DeleteFunc(receiptsOf(t), func(run runstate.Token) bool { return run >= item.Run })
+	for _, name := range s.retire(ctx, older) {
 		removed[name] = ""
 	}
 	if err := s.setProperties(ctx, s.opened, removed); err != nil {

@@ -89,16 +89,18 @@ func mergeable(t *table.Table, m iceberg.ManifestFile) bool {
 // manifests returns those of the new snapshot. It rewrites the small ones and those with a removed file.
 func (r *rewrite) manifests(ctx context.Context, old []iceberg.ManifestFile, removes func(iceberg.DataFile) bool) (all []iceberg.ManifestFile, _ error) {
 	pending := map[manifestKind][]iceberg.ManifestEntry{}
-	// flush writes manifests while a kind has at least that many entries.
-	flush := func(least int) error {
+
+	// flush writes the pending entries of each kind, for as long as at least minEntries of them are left.
+	flush := func(minEntries int) error {
 		for kind := range pending {
-			for len(pending[kind]) >= least {
+			for len(pending[kind]) >= minEntries {
 				n := min(len(pending[kind]), manifestEntries)
 				m, err := r.writeManifest(ctx, kind, pending[kind][:n], removes)
 				if err != nil {
 					return err
 				}
-				all, pending[kind] = append(all, m), pending[kind][n:]
+				all = append(all, m)
+				pending[kind] = pending[kind][n:]
 			}
 		}
 		return nil
@@ -221,7 +223,8 @@ func (r *rewrite) snapshot(ctx context.Context, manifests []iceberg.ManifestFile
 		SchemaID:         new(meta.CurrentSchema().ID),
 	}
 	if meta.Version() >= 3 {
-		s.FirstRowID, s.AddedRows = new(meta.NextRowID()), new(int64)
+		s.FirstRowID = new(meta.NextRowID())
+		s.AddedRows = new(int64)
 		for _, m := range manifests {
 			if m.ManifestContent() == iceberg.ManifestContentData && m.FirstRowID() == nil {
 				*s.AddedRows += m.AddedRows() + m.ExistingRows()

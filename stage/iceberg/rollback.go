@@ -81,7 +81,8 @@ func leftMainBranch(m table.Metadata, run runstate.Token) bool {
 	own := ""
 	for _, snapshot := range byID {
 		if summary(snapshot, summaryRun) == string(run) {
-			own, sequence = strconv.FormatInt(snapshot.SnapshotID, 10), snapshot.SequenceNumber-1
+			own = strconv.FormatInt(snapshot.SnapshotID, 10)
+			sequence = snapshot.SequenceNumber - 1
 			for _, id := range lineage(byID, snapshot.SnapshotID)[1:] {
 				ancestors[id] = true
 			}
@@ -91,12 +92,15 @@ func leftMainBranch(m table.Metadata, run runstate.Token) bool {
 		return false
 	}
 	for _, id := range lineage(byID, m.CurrentSnapshot().SnapshotID) {
-		switch snapshot, retained := byID[id]; {
+		snapshot, retained := byID[id]
+		pickedFrom := summary(snapshot, summarySource)
+		mayBeOwnPick := pickedFrom != "" && (own == "" || pickedFrom == own)
+		switch {
 		case summary(snapshot, summaryRun) == string(run):
 			return false
 		case ancestors[id]:
 			return true
-		case summary(snapshot, summarySource) != "" && (own == "" || summary(snapshot, summarySource) == own):
+		case mayBeOwnPick:
 			return false // a cherry-pick has restored the run's rows, or may have
 		case retained && m.Version() > 1 && snapshot.SequenceNumber <= sequence:
 			return true

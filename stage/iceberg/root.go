@@ -31,7 +31,8 @@ func (c connector) openRoot(ctx context.Context, at stage.Place, create bool) (*
 		return nil, err
 	}
 	r := &root{client: client}
-	if r.dir, err = r.rootDir(ctx, create); err == nil {
+	r.dir, err = r.rootDir(ctx, create)
+	if err == nil {
 		r.notes, err = r.storage.directory(ctx, r.dir, create)
 	}
 	if err != nil {
@@ -42,11 +43,13 @@ func (c connector) openRoot(ctx context.Context, at stage.Place, create bool) (*
 
 // rootDir does not depend on the catalog's address, which can change while its tables stay.
 func (r *root) rootDir(ctx context.Context, create bool) (_ string, err error) {
-	base, catalogName := strings.TrimRight(r.metadataTo, "/"), r.warehouse
+	base := strings.TrimRight(r.metadataTo, "/")
 	if base == "" {
 		base, err = r.namespaceDir(ctx, create)
 		base += "/_clinkctl"
 	}
+
+	catalogName := r.warehouse
 	if r.sqlite() {
 		catalogName = r.catalogName
 	}
@@ -66,7 +69,8 @@ func (r *root) namespaceDir(ctx context.Context, create bool) (string, error) {
 			return "", missing{advice.Errorf("namespace %s does not exist; check its name, or use %s", text, advice.Flags("--create-table"))}
 		}
 		failed := r.createNamespaces(ctx, name)
-		if location, err = r.namespaceLocation(ctx, name); err != nil {
+		location, err = r.namespaceLocation(ctx, name)
+		if err != nil {
 			err = cmp.Or(failed, err)
 		}
 	}

@@ -46,7 +46,8 @@ func (b *schemaBuilder) fields(columns []columnar.Column) (fields []iceberg.Nest
 		if c.Inferred {
 			fields[i].Doc = features.InferredComment
 		}
-		if fields[i].Type, err = b.tableType(c.Type); err != nil {
+		fields[i].Type, err = b.tableType(c.Type)
+		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", c.Name, err)
 		}
 	}
@@ -152,7 +153,8 @@ func findField(fields []iceberg.NestedField, name string) (found iceberg.NestedF
 			return f, true
 		}
 		if strings.EqualFold(f.Name, name) {
-			found, matches = f, matches+1
+			found = f
+			matches++
 		}
 	}
 	return found, matches == 1

@@ -43,9 +43,11 @@ func (e *schemaEditor) convert(f *iceberg.NestedField, to iceberg.NestedField) {
 		e.key[at] = to.ID
 	}
 	if f.ID != to.ID {
-		f.InitialDefault, f.WriteDefault = nil, nil
+		f.InitialDefault = nil
+		f.WriteDefault = nil
 	}
-	f.ID, f.Type = to.ID, to.Type
+	f.ID = to.ID
+	f.Type = to.Type
 }
 
 // finish makes the edits that change no type, and returns the schema. A field that the table is

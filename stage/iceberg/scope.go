@@ -61,7 +61,9 @@ func newRegion(m table.Metadata, s scope.Scope) (r region, _ error) {
 			value = b.Parsed.I32[0]
 		default:
 			identity := partitionField{PartitionField: iceberg.PartitionField{Transform: iceberg.IdentityTransform{}}}
-			if value, err = decodeValue(field.Type, identity.appendValue(nil, &columnar.Batch{Columns: []columnar.Vector{b.Parsed}}, b.Type, 0)); err != nil {
+			serialized := identity.appendValue(nil, &columnar.Batch{Columns: []columnar.Vector{b.Parsed}}, b.Type, 0)
+			value, err = decodeValue(field.Type, serialized)
+			if err != nil {
 				return r, err
 			}
 		}
@@ -86,17 +88,29 @@ func canonical(value any) any {
 
 // decidedBy reports whether the rows of one value of a partition field all meet c, or all fail to.
 func (c condition) decidedBy(f iceberg.PartitionField) bool {
-	name := f.Transform.String()
-	return f.SourceID() == c.field && (name == "identity" || (name == "day" || name == "hour") && (c.Day || c.Type.Kind == columnar.Date))
+	if f.SourceID() != c.field {
+		return false
+	}
+	switch f.Transform.String() {
+	case "identity":
+		return true
+	case "day", "hour":
+		return c.Day || c.Type.Kind == columnar.Date
+	}
+	return false
 }
 
 // on evaluates c for the value of a field that decides it.
 func (c condition) on(f iceberg.PartitionField, value any) coverage {
 	value = canonical(value)
-	if n, ok := value.(int64); ok && f.Transform.String() == "hour" {
-		value = floorDiv(n, 24)
-	} else if ok && c.Day && c.Type.Kind != columnar.Date && f.Transform.String() == "identity" {
-		value = scope.DayOf(n, c.Type.Kind)
+	if n, ok := value.(int64); ok {
+		dayOfTimestamp := c.Day && c.Type.Kind != columnar.Date
+		switch transform := f.Transform.String(); {
+		case transform == "hour":
+			value = floorDiv(n, 24)
+		case transform == "identity" && dayOfTimestamp:
+			value = scope.DayOf(n, c.Type.Kind)
+		}
 	}
 	switch {
 	case value != nil && reflect.TypeOf(value) != reflect.TypeOf(c.value):
@@ -113,11 +127,13 @@ func (r region) covers(file iceberg.DataFile) coverage {
 		return inside
 	}
 	spec := r.table.PartitionSpecByID(int(file.SpecID()))
-	partition := file.Partition()
-	all := inside
 	if spec == nil {
 		return undecided
 	}
+
+	// The file is outside if any condition excludes it, and inside only if all include it.
+	partition := file.Partition()
+	all := inside
 	for _, c := range r.conditions {
 		one := undecided
 		for _, f := range spec.Fields() {
@@ -142,10 +158,11 @@ func (s settings) checkScope(m table.Metadata) error {
 		if err != nil || slices.ContainsFunc(fields, c.decidedBy) {
 			continue
 		}
-		term, actual := c.Column, describeSpec(spec, m.CurrentSchema())
+		term := c.Column
 		if c.Day {
 			term = "day(" + term + ")"
 		}
+		actual := describeSpec(spec, m.CurrentSchema())
 		if actual == "" {
 			actual = "none"
 		}

@@ -53,7 +53,8 @@ func (f *scopeFiles) sum(ctx context.Context, s *table.Snapshot) (total fileSum,
 	}
 	for _, m := range manifests {
 		if _, read := f.sums[m.FilePath()]; !read {
-			if f.sums[m.FilePath()], err = f.sumManifest(ctx, m); err != nil {
+			f.sums[m.FilePath()], err = f.sumManifest(ctx, m)
+			if err != nil {
 				return 0, err
 			}
 		}

@@ -72,7 +72,9 @@ func (s *storage) resolve(dir string) (b stage.Backend, at stage.Place, err erro
 	if strings.ContainsAny(dir, "%?#") {
 		return b, at, stage.Refuse(errors.New("a location must not contain %, ? or #, which Iceberg readers interpret differently; choose another one"))
 	}
-	to, implied, _ := location.Azure(s3Location.ReplaceAllString(localLocation.ReplaceAllString(dir, "$1"), "s3://"))
+
+	normalized := s3Location.ReplaceAllString(localLocation.ReplaceAllString(dir, "$1"), "s3://")
+	to, implied, _ := location.Azure(normalized)
 	if endpoint, _ := implied["endpoint"].(string); !azureCloud.MatchString(endpoint) {
 		delete(implied, "endpoint")
 	}
@@ -106,7 +108,8 @@ func (s *storage) inTable(location string) bool {
 // clinkctl has not written there.
 func (s *storage) directory(ctx context.Context, location string, create bool) (directory, error) {
 	return cached(ctx, s, s.directories, location, func(ctx context.Context, b stage.Backend, at stage.Place) (directory, error) {
-		at.Passive, at.Cleaned = s.passive && !create, s.inTable(location)
+		at.Passive = s.passive && !create
+		at.Cleaned = s.inTable(location)
 		at.DataOnly = at.Cleaned && location != s.notesDir
 		at.Bare = s.isBare(location)
 		sink, err := b.Open(ctx, at, create)
@@ -187,7 +190,8 @@ func (s *storage) close() (err error) {
 	for _, c := range s.closers {
 		err = errors.Join(err, c.Close())
 	}
-	s.closers, s.closed = nil, true
+	s.closers = nil
+	s.closed = true
 	return err
 }
 

@@ -51,7 +51,8 @@ func (c connector) Member(at stage.Place, template string, source stage.SourceTa
 		return stage.Place{}, err
 	}
 	name := strings.NewReplacer("{schema}", s.memberName(source.Schema), "{table}", s.memberName(source.Name)).Replace(template)
-	member.To, member.Under = withTable(at.To, "table", name), withTable(at.To, rootParameter, template)
+	member.To = withTable(at.To, "table", name)
+	member.Under = withTable(at.To, rootParameter, template)
 	switch want := c.capabilities(at); {
 	case at.Shape["mode"] != modeUpsert || len(want.PrimaryKey) > 0:
 	case len(source.PrimaryKey) > 0:
@@ -115,10 +116,13 @@ const requiredOption, keyOption = "source_not_null", "source_primary_key"
 
 // settingsOf reads a place that Expand, Root or Member has returned.
 func (c connector) settingsOf(at stage.Place) (settings, map[string]any, error) {
-	to, given := at.To, options.Join(at.Reach, at.Shape)
+	to := at.To
 	if at.Tables != "" {
 		to = withTable(to, "table", at.Tables)
 	}
+
+	// Take out the internal options, which readSettings would reject.
+	given := options.Join(at.Reach, at.Shape)
 	required, _ := decode.Strings(given[requiredOption])
 	key, _ := decode.Strings(given[keyOption])
 	edits, edited := given[editsOption].(string)
@@ -130,7 +134,8 @@ func (c connector) settingsOf(at stage.Place) (settings, map[string]any, error) 
 	s.key = key
 	s.spillDir = at.TempDir
 	if s.mode == modeUpsert {
-		s.required, s.key = slices.Concat(required, s.primaryKey), s.primaryKey
+		s.required = slices.Concat(required, s.primaryKey)
+		s.key = s.primaryKey
 	}
 	if err == nil && edited {
 		err = json.Unmarshal([]byte(edits), &s.edits)

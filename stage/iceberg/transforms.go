@@ -83,7 +83,9 @@ func appendTruncated(dst []byte, b *columnar.Batch, v *columnar.Vector, t column
 		lo, borrow := bits.Sub64(n.Lo, bits.Rem64(high, n.Lo, uint64(width)), 0)
 		return appendDecimal(dst, columnar.Int128{Hi: n.Hi - int64(borrow), Lo: lo})
 	}
-	text, end := b.Bytes(v.Str[i]), 0
+
+	text := b.Bytes(v.Str[i])
+	end := 0
 	for ; width > 0 && end < len(text); width-- {
 		size := 1
 		if t.Kind == columnar.String {

@@ -35,7 +35,8 @@ type restTransport struct {
 
 func (t *restTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	// The library would send the credentials to any server that it is redirected to.
-	if from := r.Response; from != nil && (from.Request.URL.Host != r.URL.Host || from.Request.URL.Scheme != r.URL.Scheme) {
+	from := r.Response // set if this request follows a redirect
+	if from != nil && (from.Request.URL.Host != r.URL.Host || from.Request.URL.Scheme != r.URL.Scheme) {
 		return nil, errRedirect
 	}
 	// Asking for credentials can need a privilege. A signed request cannot be changed.
@@ -52,16 +53,24 @@ func (t *restTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	case response.StatusCode < http.StatusBadRequest:
 		err = inspectReply(r, response)
-	case t.noteDelay(response) == http.StatusTooManyRequests:
-		err = errors.Join(errThrottled, response.Body.Close())
 	default:
-		_, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-		err = normalizeError(response, append([]string{token}, t.secrets...))
+		err = t.handleFailure(r, response)
 	}
 	if err != nil {
 		return nil, err
 	}
 	return response, nil
+}
+
+// handleFailure returns errThrottled for status 429. Otherwise it prepares the reply for the library.
+func (t *restTransport) handleFailure(r *http.Request, response *http.Response) error {
+	t.noteDelay(response)
+	if response.StatusCode == http.StatusTooManyRequests {
+		return errors.Join(errThrottled, response.Body.Close())
+	}
+
+	_, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	return normalizeError(response, append([]string{token}, t.secrets...))
 }
 
 // inspectReply reads the reply to a load before the library does.
@@ -70,7 +79,8 @@ func inspectReply(r *http.Request, response *http.Response) error {
 		return nil
 	}
 	body, err := io.ReadAll(response.Body)
-	if err = errors.Join(err, response.Body.Close()); err != nil {
+	err = errors.Join(err, response.Body.Close())
+	if err != nil {
 		return err
 	}
 	response.Body = io.NopCloser(bytes.NewReader(body))
@@ -91,22 +101,22 @@ func (t *restTransport) wait(r *http.Request) error {
 	return nil
 }
 
-// noteDelay records a reply's Retry-After, and returns its status.
-func (t *restTransport) noteDelay(response *http.Response) int {
+// noteDelay records a reply's Retry-After.
+func (t *restTransport) noteDelay(response *http.Response) {
 	header := response.Header.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(header, 10, 16); err == nil {
 		t.notBefore.Store(time.Now().UnixMilli() + 1 + 1000*int64(seconds))
 	} else if at, err := http.ParseTime(header); err == nil {
 		t.notBefore.Store(at.UnixMilli())
 	}
-	return response.StatusCode
 }
 
 // normalizeError gives a failure a body that names its status. The library classifies only a catalog's JSON,
 // and not a gateway's page. That page is left out, since it may quote the request's headers.
 func normalizeError(response *http.Response, secrets []string) error {
 	body, err := io.ReadAll(io.LimitReader(response.Body, 1<<20))
-	if err = errors.Join(err, response.Body.Close()); err != nil {
+	err = errors.Join(err, response.Body.Close())
+	if err != nil {
 		return err
 	}
 	for _, secret := range secrets {
@@ -122,19 +132,26 @@ func normalizeError(response *http.Response, secrets []string) error {
 		failure
 		Error json.RawMessage `json:"error"`
 	}
-	var inner failure
 	if json.Unmarshal(body, &reply) == nil && bytes.HasPrefix(reply.Error, []byte(`"`)) { // from OAuth2
-		response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+		setBody(response, body)
 		return nil
 	}
+
+	var inner failure
 	_ = json.Unmarshal(reply.Error, &inner) // some catalogs have it at the top level
-	inner.Type, inner.Message = cmp.Or(inner.Type, reply.Type, "HTTP"), cmp.Or(inner.Message, reply.Message)
+	inner.Type = cmp.Or(inner.Type, reply.Type, "HTTP")
+	inner.Message = cmp.Or(inner.Message, reply.Message)
 	if inner.Message == "" {
 		inner.Message = fmt.Sprint(response.StatusCode, " ", http.StatusText(response.StatusCode))
 	} else {
 		inner.Message += fmt.Sprintf(" (HTTP %d)", response.StatusCode)
 	}
 	body, err = json.Marshal(map[string]failure{"error": inner})
-	response.Body, response.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+	setBody(response, body)
 	return err
+}
+
+func setBody(response *http.Response, body []byte) {
+	response.Body = io.NopCloser(bytes.NewReader(body))
+	response.ContentLength = int64(len(body))
 }

@@ -42,7 +42,9 @@ var _ interface {
 
 // interprets reports whether a column describes a change, and so is not stored.
 func (s settings) interprets(c columnar.Column) bool {
-	return s.mode == modeUpsert && c.Name == stage.RowKind || s.changes && changecolumn.Is(c.Name)
+	isRowKind := s.mode == modeUpsert && c.Name == stage.RowKind
+	isChangeColumn := s.changes && changecolumn.Is(c.Name)
+	return isRowKind || isChangeColumn
 }
 
 // storedColumns returns those of an export's columns that the table stores.
@@ -79,7 +81,8 @@ func (s settings) keyFields(m table.Metadata, columns []columnar.Column) (key []
 		key = append(key, f)
 	}
 	stored := s.storedColumns(columns)
-	if mayOnlyDelete := len(stored) == len(key) && len(stored) < len(columns); mayOnlyDelete {
+	mayOnlyDelete := len(stored) == len(key) && len(stored) < len(columns) // the rows have only a key and a kind
+	if mayOnlyDelete {
 		return key, nil // changeReader refuses an upsert among such rows
 	}
 	return key, s.checkWholeRows(fields, stored)

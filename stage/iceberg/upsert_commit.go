@@ -27,14 +27,20 @@ type upsertCommit struct {
 func (c *upsertCommit) addSnapshot(ctx context.Context, t *table.Table, m table.Metadata, tx *table.Transaction, _ replacement) (iceberg.Properties, error) {
 	c.written = nil
 	export, err := c.checkOrder(ctx, t)
-	if err == nil && c.entries == nil {
-		err = c.publishFiles(ctx, m)
-	}
-	if err == nil && c.replacedRows == nil {
-		err = c.net(ctx)
-	}
 	if err != nil {
 		return nil, err
+	}
+
+	// These steps do not depend on the table's rows, so later attempts reuse their results.
+	if c.entries == nil {
+		if err := c.publishFiles(ctx, m); err != nil {
+			return nil, err
+		}
+	}
+	if c.replacedRows == nil {
+		if err := c.net(ctx); err != nil {
+			return nil, err
+		}
 	}
 	files, truncated, err := c.affected(ctx, t)
 	if err != nil {
@@ -71,7 +77,8 @@ func (c *upsertCommit) affected(ctx context.Context, t *table.Table) (searched [
 			truncated.deletes = append(truncated.deletes, f.DataFile())
 		}
 	case len(c.artifacts[0].Keys.Fields) > 0:
-		searched, err = data, c.search(ctx, t, data)
+		searched = data
+		err = c.search(ctx, t, data)
 	}
 	return searched, truncated, err
 }

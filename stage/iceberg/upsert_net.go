@@ -93,7 +93,9 @@ func (c *upsertCommit) net(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c.counts, c.replacedRows = counts, map[string]*positions{}
+
+	c.counts = counts
+	c.replacedRows = map[string]*positions{}
 	row := 0
 	for _, f := range c.dataFiles() {
 		replaced := newPositions()

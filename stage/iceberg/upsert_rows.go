@@ -28,7 +28,8 @@ func (s settings) changeColumns(schema *columnar.Schema, l *layout) *changeColum
 	c := &changeColumns{captured: s.changes, partial: l.partial, kindAt: -1, values: l.source}
 	for i, column := range schema.Columns {
 		if column.Name == stage.RowKind {
-			c.kindAt, c.kindType = i, column.Type
+			c.kindAt = i
+			c.kindType = column.Type
 		} else if !s.interprets(column) {
 			c.valuesAt = append(c.valuesAt, i)
 		}

@@ -31,7 +31,8 @@ func (s upsertSink) ScreenRows(ctx context.Context, schema *columnar.Schema, b *
 		}
 	}
 	for i, at := range c.valuesAt {
-		name, isKey := schema.Columns[at].Name, slices.Contains(c.keyAt, at)
+		name := schema.Columns[at].Name
+		isKey := slices.Contains(c.keyAt, at)
 		for row, valid := range b.Columns[at].Valid {
 			switch {
 			case valid != 0:

@@ -50,13 +50,14 @@ func (c *upsertCommit) search(ctx context.Context, t *table.Table, files []table
 		}
 		return nil
 	})
-	if err == nil {
-		err = pass()
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		maps.Copy(c.replacedRows, found)
+	if err := pass(); err != nil {
+		return err
 	}
-	return err
+	maps.Copy(c.replacedRows, found)
+	return nil
 }
 
 // keySet holds changed keys, which it tells apart by a 128-bit hash with a random seed.
@@ -70,10 +71,12 @@ type keySet struct {
 }
 
 func (c *upsertCommit) newKeySet(t *table.Table) (*keySet, error) {
-	a, schemas := c.artifacts[0], t.Metadata().Schemas()
+	a := c.artifacts[0]
 	slots := min(c.keySlots, 8<<bits.Len64(uint64(c.counts.Upserts+c.counts.Deletes)))
 	s := &keySet{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, slots: make([][2]uint64, slots),
 		low: make([][]byte, len(a.Keys.Fields)), high: make([][]byte, len(a.Keys.Fields))}
+
+	schemas := t.Metadata().Schemas()
 	at := slices.IndexFunc(schemas, func(s *iceberg.Schema) bool { return s.ID == a.Schema })
 	if at < 0 {
 		return nil, c.schemaChanged("the schema of the run's files was removed")
@@ -89,7 +92,8 @@ func (c *upsertCommit) newKeySet(t *table.Table) (*keySet, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.fields, s.columns = append(s.fields, f), append(s.columns, column)
+		s.fields = append(s.fields, f)
+		s.columns = append(s.columns, column)
 	}
 	return s, nil
 }

@@ -33,7 +33,8 @@ func (s upsertSink) RestageRows(ctx context.Context, a runstate.Artifact, schema
 	a.Ext = data.extension("keys")
 	w.keyFile.dir = data.dir
 	if location := s.workDir(dataDir(s.opened)); location != dataDir(s.opened) {
-		w.keyFile.dir, w.keysDir = s.notes, location
+		w.keyFile.dir = s.notes
+		w.keysDir = location
 	}
 	w.keyFile.ByteWriter, err = w.keyFile.dir.Create(ctx, a)
 	if err != nil {
@@ -130,7 +131,8 @@ func (p *upsertPart) Encode(b *columnar.Batch) error {
 	p.rows += int64(b.Rows)
 	p.skipped = p.skipped || upserts.Rows < b.Rows
 	keys := newRowKeys(&p.key.cast, p.key.stored.Columns)
-	targets, partition := p.data.targets, int32(-1)
+	targets := p.data.targets
+	partition := int32(-1)
 	for row, kind := range p.kinds {
 		key, null := keys.next()
 		switch {

@@ -40,12 +40,16 @@ func readGrant(ctx context.Context, body []byte) {
 
 // propertiesAt returns the storage properties of a directory: those of the longest prefix, over the table's.
 func (g *grant) propertiesAt(location string) map[string]string {
-	properties, best := map[string]string{}, rest.StorageCredential{}
+	var best rest.StorageCredential
+	dir := s3Location.ReplaceAllString(location, "s3://") + "/"
 	for _, c := range g.Credentials {
-		if strings.HasPrefix(s3Location.ReplaceAllString(location, "s3://")+"/", s3Location.ReplaceAllString(c.Prefix, "s3://")) && len(c.Prefix) >= len(best.Prefix) {
+		matches := strings.HasPrefix(dir, s3Location.ReplaceAllString(c.Prefix, "s3://"))
+		if matches && len(c.Prefix) >= len(best.Prefix) {
 			best = c
 		}
 	}
+
+	properties := map[string]string{}
 	maps.Copy(properties, g.Config)
 	if best.Config["s3.access-key-id"] != "" {
 		delete(properties, "s3.session-token") // it belongs to another key
@@ -56,19 +60,23 @@ func (g *grant) propertiesAt(location string) map[string]string {
 
 // credentialsAt returns the credentials of a directory, and when to renew them: halfway to their expiry.
 func (g *grant) credentialsAt(location string) (c vended.Credentials, renew time.Time) {
-	p, expiry := g.propertiesAt(location), ""
+	p := g.propertiesAt(location)
+	var expiry string
 	switch _, host, azure := strings.Cut(bucketOf(location), "@"); {
 	case azure:
 		account, _, _ := strings.Cut(host, ".")
 		for _, suffix := range []string{"", "." + account, "." + host} {
 			if p["adls.sas-token"+suffix] != "" {
-				c.Token, expiry = p["adls.sas-token"+suffix], cmp.Or(p["adls.sas-token-expires-at-ms"+suffix], expiry)
+				c.Token = p["adls.sas-token"+suffix]
+				expiry = cmp.Or(p["adls.sas-token-expires-at-ms"+suffix], expiry)
 			}
 		}
 	case strings.HasPrefix(location, "gs:"):
-		c.Token, expiry = p["gcs.oauth2.token"], p["gcs.oauth2.token-expires-at"]
+		c.Token = p["gcs.oauth2.token"]
+		expiry = p["gcs.oauth2.token-expires-at"]
 	case s3Location.MatchString(location):
-		c, expiry = vended.Credentials{KeyID: p["s3.access-key-id"], Secret: p["s3.secret-access-key"], Token: p["s3.session-token"]}, p["s3.session-token-expires-at-ms"]
+		c = vended.Credentials{KeyID: p["s3.access-key-id"], Secret: p["s3.secret-access-key"], Token: p["s3.session-token"]}
+		expiry = p["s3.session-token-expires-at-ms"]
 	}
 	lifetime := 15 * time.Minute // the shortest that AWS issues
 	if ms, err := strconv.ParseInt(cmp.Or(expiry, p["expiration-time"]), 10, 64); err == nil {
@@ -108,7 +116,8 @@ type vending struct {
 func (v *vending) set(g *grant) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.current, v.stale = g, false
+	v.current = g
+	v.stale = false
 }
 
 func (v *vending) get() (_ *grant, stale bool) {

@@ -174,19 +174,23 @@ func (w *writer) extension(plain string) string {
 
 func (w *writer) create(p *regroup.Piece) (_ *openFile, err error) {
 	a := w.artifact
-	a.Part, a.Ext = len(w.files)+1, w.extension("parquet")
+	a.Part = len(w.files) + 1
+	a.Ext = w.extension("parquet")
 	values := partitionValues(p.Key)
-	if a.Folder, err = w.folder(values); err != nil {
+	a.Folder, err = w.folder(values)
+	if err != nil {
 		return nil, err
 	}
 	if w.sink.tableBucket() { // it may refuse an escaped name, and readers find partitions in the manifests
 		a.Folder = ""
 	}
 	f := &openFile{dir: w.dir, staged: dataFile{Partition: values}, hasher: runstate.NewHasher(), key: p.Key, index: len(w.files)}
-	if f.ByteWriter, err = w.dir.Create(w.ctx, a); err != nil {
+	f.ByteWriter, err = w.dir.Create(w.ctx, a)
+	if err != nil {
 		return nil, fmt.Errorf("stage %s: %w", a.Name(), err)
 	}
-	w.open[p.Key], w.files = f, append(w.files, f)
+	w.open[p.Key] = f
+	w.files = append(w.files, f)
 	f.encoder, err = w.format.NewEncoder(io.MultiWriter(f, f.hasher, &f.content), format.Target{Schema: &w.stored, Meta: [][2]string{{summaryRun, string(a.Run)}}})
 	return f, err
 }
@@ -234,7 +238,8 @@ func (w *writer) prepare(ctx context.Context, keys *keyFile) (runstate.Handle, e
 	if err := parallel(len(open), func(i int) error { return w.finish(ctx, open[i]) }); err != nil {
 		return runstate.Handle{}, err
 	}
-	a, m := w.artifact, w.sink.opened
+
+	a := w.artifact
 	h := runstate.Handle{Name: a.Name(), Sink: a.Sink, Attempt: a.Attempt, Subtask: a.Subtask, Checkpoint: a.Checkpoint, Place: w.sink.to, Backend: backendName}
 	var digests []byte
 	var files []dataFile
@@ -254,7 +259,7 @@ func (w *writer) prepare(ctx context.Context, keys *keyFile) (runstate.Handle, e
 	}
 	w.sink.artifactCount.Add(1)
 	var err error
-	h.Payload, err = json.Marshal(payload{Identity: w.sink.Identity(), Dir: dataDir(m), Schema: w.schemaID, Spec: w.specID, Files: files,
+	h.Payload, err = json.Marshal(payload{Identity: w.sink.Identity(), Dir: dataDir(w.sink.opened), Schema: w.schemaID, Spec: w.specID, Files: files,
 		Keys: keys, Revision: w.revision, Regroup: w.regroup, Edits: w.sink.editsFor(w.source)})
 	return h, err
 }

@@ -37,7 +37,8 @@ func describeSchema(schema *iceberg.Schema) []stage.TableColumn {
 	return columns
 }
 
-// existing returns the table's current version, or nil if it does not exist. Its files cannot be read.
+// existing returns the table's current version, or nil if it does not exist. Only its metadata can be
+// used, because the connection to its storage is closed.
 func (c connector) existing(ctx context.Context, at stage.Place) (t *table.Table, err error) {
 	client, err := c.connect(ctx, at, false)
 	if err == nil {
@@ -59,6 +60,7 @@ func (c connector) alterWith(ctx context.Context, at stage.Place, attempt func(*
 		return nil, err
 	}
 	defer client.close()
+
 	err = conflictPolicy().Do(ctx, func() (err error) {
 		statements, err = attempt(client)
 		return err
@@ -66,11 +68,13 @@ func (c connector) alterWith(ctx context.Context, at stage.Place, attempt func(*
 	return statements, err
 }
 
+// alter applies the changes to the table's current version in one commit, unless dryRun is set.
 func (c *client) alter(ctx context.Context, changes []stage.ColumnChange, dryRun bool) ([]string, error) {
 	t, err := c.load(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	tx := t.NewTransaction()
 	e := evolution{t, tx.UpdateSchema(true, false, table.WithNameMapping(t.NameMapping()))}
 	clauses, err := alter.Table{Name: c.table, Columns: describeSchema(t.Schema()), CaseSensitive: true, Stored: e.stored, Add: e.add, Widen: e.widen,
@@ -79,6 +83,7 @@ func (c *client) alter(ctx context.Context, changes []stage.ColumnChange, dryRun
 	if err != nil || dryRun || statements == nil {
 		return statements, err
 	}
+
 	if err := e.update.Commit(); err != nil {
 		return nil, stage.Refuse(fmt.Errorf("alter table %s: %w", c.table, err))
 	}
@@ -106,6 +111,7 @@ func (c *client) explainAlter(ctx context.Context, t *table.Table, err error, st
 	if transient(err) || tableChanged {
 		return fmt.Errorf("alter table %s: %w: %w", c.table, errConflict, err)
 	}
+
 	denied := errors.Is(explain("", err), stage.ErrRefused) || errors.Is(err, fs.ErrPermission)
 	if denied && statements != nil {
 		return alter.Denied(c.table, err, statements)
@@ -123,6 +129,7 @@ func (e evolution) tableType(t columnar.Type) (iceberg.Type, error) {
 	return (&schemaBuilder{nanos: e.table.Metadata().Version() >= 3}).tableType(t)
 }
 
+// stored returns the type that values of type t have once the table stores them.
 func (e evolution) stored(t columnar.Type) columnar.Type {
 	if stored, err := e.tableType(t); err == nil {
 		if c, err := columnOf(iceberg.NestedField{Type: stored}); err == nil {
@@ -156,6 +163,7 @@ func (e evolution) widen(column int, to stage.ColumnChange) (string, error) {
 	if err != nil || to.Type.Precision > columnar.MaxPrecision {
 		return "", errors.New("an Iceberg table widens only int to long, float to double, and a decimal's precision up to 38")
 	}
+
 	e.update.UpdateColumn([]string{to.Name}, table.ColumnUpdate{FieldType: iceberg.Optional[iceberg.Type]{Val: t, Valid: true}})
 	return "ALTER COLUMN " + quoteNames(to.Name) + " TYPE " + sparkType(t), nil
 }
@@ -169,7 +177,8 @@ func (e evolution) widenNested(column int, to columnar.Type) ([]string, error) {
 	return e.grow([]string{own.Name}, own, iceberg.NestedField{Type: t})
 }
 
-// grow gives the field at path the type of to, whose children start with its own.
+// grow widens the field own, which is at path, to the type of to. The children of to must start with
+// those of own, and any further ones are added.
 func (e evolution) grow(path []string, own, to iceberg.NestedField) (clauses []string, _ error) {
 	children := childrenOf(own)
 	if len(children) == 0 && !sameType(own.Type, to.Type) {
@@ -179,6 +188,7 @@ func (e evolution) grow(path []string, own, to iceberg.NestedField) (clauses []s
 		e.update.UpdateColumn(path, table.ColumnUpdate{FieldType: iceberg.Optional[iceberg.Type]{Val: to.Type, Valid: true}})
 		return []string{"ALTER COLUMN " + quoteNames(path...) + " TYPE " + sparkType(to.Type)}, nil
 	}
+
 	for i, child := range childrenOf(to) {
 		path := append(slices.Clip(path), child.Name)
 		if i >= len(children) {
@@ -209,6 +219,7 @@ func quoteNames(names ...string) string {
 	return strings.Join(quoted, ".")
 }
 
+// sparkType returns the name of a type in Spark SQL.
 func sparkType(t iceberg.Type) string {
 	switch t := t.(type) {
 	case iceberg.Int64Type:

@@ -27,10 +27,12 @@ type tableIO struct {
 	table table.Metadata
 }
 
+// Create corrects a manifest list, whose name starts with "snap-", when it is closed.
 func (f tableIO) Create(location string) (icebergio.FileWriter, error) {
 	if !strings.HasPrefix(path.Base(location), "snap-") {
 		return f.fileIO.Create(location)
 	}
+
 	w := &bufferedFile{}
 	w.flush = sync.OnceValue(func() error {
 		list, err := editAvro(w.Bytes(), func(entry map[string]any) bool { return f.dropUUIDBounds(entry) || f.restoreEmptyBounds(entry) })
@@ -51,6 +53,7 @@ func (f tableIO) restoreEmptyBounds(entry map[string]any) (changed bool) {
 	if spec == nil || spec.NumFields() != len(summaries) {
 		return false
 	}
+
 	for i, field := range spec.Fields() {
 		summary, _ := summaries[i].(map[string]any)
 		if summary == nil || summary["lower_bound"] != nil || field.Transform.String() == "void" {
@@ -75,6 +78,7 @@ func editAvro(file []byte, edit func(record map[string]any) (changed bool)) ([]b
 		return nil, err
 	}
 	defer r.Close()
+
 	var records []map[string]any
 	changed := false
 	for {

@@ -42,7 +42,7 @@ type client struct {
 	leaveSet      func() error
 	catalogs      *clientpool.Pool[catalog.Catalog]
 	loaded        atomic.Pointer[loadedTable]
-	announcements []string // about the table that it has created
+	announcements []string // warnings about the table that the client has created
 }
 
 // missing is an fs.ErrNotExist with its own message.
@@ -130,6 +130,7 @@ func (c *client) openSQLite(create bool) error {
 	} else if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return missing{advice.Errorf("catalog %s does not exist; check the path, or use %s", file, advice.Flags("--create-table"))}
 	}
+
 	// EXTRA also syncs the deletion of the rollback journal, which is SQLite's commit point.
 	dsn := url.URL{Scheme: "file", Path: file,
 		RawQuery: fmt.Sprintf("_txlock=immediate&_pragma=busy_timeout(%d)&_pragma=synchronous(EXTRA)", c.timeout.Milliseconds())}
@@ -138,11 +139,13 @@ func (c *client) openSQLite(create bool) error {
 		return err
 	}
 	c.disconnect = db.Close
+
 	var tables int
 	err = db.QueryRow("SELECT count(*) FROM sqlite_master WHERE name IN ('iceberg_tables', 'iceberg_namespace_properties')").Scan(&tables)
 	if err == nil && tables < 2 && !create {
 		return missing{advice.Errorf("%s holds no Iceberg catalog; check the path, or use %s", file, advice.Flags("--create-table"))}
 	}
+
 	if err == nil {
 		c.catalog, err = sqlcatalog.NewCatalog(c.catalogName, db, sqlcatalog.SQLite, iceberg.Properties{"init_catalog_tables": strconv.FormatBool(tables < 2)})
 	}
@@ -166,6 +169,7 @@ func (c *client) load(ctx context.Context) (t *table.Table, err error) {
 	if c.vended {
 		ctx = context.WithValue(ctx, grantKey{}, g)
 	}
+
 	err = c.request(ctx, "load table "+c.table, func(ctx context.Context) (err error) {
 		t, err = c.loadCached(ctx)
 		return err
@@ -178,6 +182,7 @@ func (c *client) load(ctx context.Context) (t *table.Table, err error) {
 	case err != nil:
 		return nil, err
 	}
+
 	m := t.Metadata()
 	c.storage.tableDirs.Store(&[]string{strings.TrimRight(m.Location(), "/"), dataDir(m), metadataDir(m)})
 	if c.vended {
@@ -211,13 +216,14 @@ func (c *client) commitUpdates(ctx context.Context, m table.Metadata, requiremen
 	if err != nil || after == nil || !after.Properties().GetBool(table.MetadataDeleteAfterCommitEnabledKey, false) {
 		return after, err
 	}
+
 	logged := map[string]bool{}
 	for previous := range after.PreviousFiles() {
 		logged[previous.MetadataFile] = true
 	}
 	for previous := range m.PreviousFiles() {
 		if !logged[previous.MetadataFile] && below(m.Location(), previous.MetadataFile) != "" {
-			_ = fileIO{ctx, c.storage}.Remove(previous.MetadataFile) // the next expiry finds it otherwise
+			_ = fileIO{ctx, c.storage}.Remove(previous.MetadataFile) // if this fails, the next expiry deletes the file
 		}
 	}
 	return after, nil
@@ -245,6 +251,7 @@ func (c *client) setProperties(ctx context.Context, m table.Metadata, changes ic
 	if removed != nil {
 		updates = append(updates, table.NewRemovePropertiesUpdate(removed))
 	}
+
 	return conflictPolicy().Do(ctx, func() error {
 		failed := c.request(ctx, "update the properties of table "+c.table, func(ctx context.Context) error {
 			_, err := c.commitUpdates(ctx, m, []table.Requirement{table.AssertTableUUID(m.TableUUID())}, updates...)
@@ -253,6 +260,7 @@ func (c *client) setProperties(ctx context.Context, m table.Metadata, changes ic
 		if !errors.Is(failed, table.ErrCommitFailed) {
 			return failed
 		}
+
 		t, err := c.load(ctx)
 		if err != nil || t.Metadata().TableUUID() != m.TableUUID() {
 			return errors.Join(failed, err)

@@ -20,7 +20,8 @@ import (
 )
 
 const (
-	receiptPrefix = "clinkctl.run." // of a table property; the run ID follows
+	// receiptPrefix and a run ID name the table property that proves the run's commit.
+	receiptPrefix = "clinkctl.run."
 
 	// Keys in the snapshot summary.
 	summaryRun    = "clinkctl.run"
@@ -50,12 +51,15 @@ func (s *sink) PublishAll(ctx context.Context, handles []runstate.Handle) error 
 	return s.publishAll(ctx, handles, func(c *commit) snapshotter { return c })
 }
 
+// publishAll commits a run's artifacts, unless the table has the run's receipt already. It starts again
+// from the table's new version after a conflict with another writer.
 func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode func(*commit) snapshotter) error {
 	files, leave, err := s.enter(ctx, handles...)
 	if err != nil {
 		return err
 	}
 	defer leave()
+
 	if len(handles) == 0 {
 		return nil
 	}
@@ -84,7 +88,8 @@ func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode f
 		if err := c.ensureBase(ctx); err != nil {
 			return err
 		}
-		// Only the receipt tells the outcome, whatever the catalog replies.
+
+		// Only the receipt decides the outcome, because the catalog's reply can be lost or wrong.
 		failed := c.attempt(ctx, t)
 		after, done, err := c.outcome(ctx, failed == nil, handles)
 		switch {
@@ -95,7 +100,6 @@ func (s *sink) publishAll(ctx context.Context, handles []runstate.Handle, mode f
 		case failed == nil:
 			return fmt.Errorf("the catalog accepted the commit, but table %s does not show it", s.table)
 		case after.MetadataLocation() != t.MetadataLocation() && mayBeConflict(failed):
-			// Some catalogs answer 400 to a lost race.
 			if errors.Is(failed, table.ErrCommitFailed) {
 				c.snapshots.refused(ctx)
 			}
@@ -115,8 +119,9 @@ func mayBeConflict(failed error) bool {
 	return !isAny(failed, stage.ErrRestage, stage.ErrRejected)
 }
 
-// outcome is receipt after an attempt. If the catalog has accepted that and shows a receipt, the commit
-// is this one, so no manifest is needed to tell which artifacts it has.
+// outcome loads the table after an attempt, and reports whether the run has committed, as receipt does.
+// If the catalog has accepted the attempt and shows a receipt, the commit has exactly these handles, so
+// the run's manifest is not read.
 func (c *commit) outcome(ctx context.Context, accepted bool, handles []runstate.Handle) (*table.Table, bool, error) {
 	if accepted {
 		t, err := c.reload(ctx)
@@ -138,8 +143,8 @@ func hasReceipt(t *table.Table, run runstate.Token) bool {
 	return ok
 }
 
-// ensureBase gives every run a base note, which shows later if its receipt was lost; see restored. A
-// replace cannot commit without its own.
+// ensureBase creates an empty base note for a run that has none, so that a later loss of its receipt can
+// be detected; see restored. A replace needs the real note that recordBase has written.
 func (c *commit) ensureBase(ctx context.Context) error {
 	if _, stored := c.bases.Load(c.run); stored || c.mode == modeReplace {
 		return nil
@@ -171,6 +176,7 @@ func (s *sink) receipt(ctx context.Context, run runstate.Token, handles ...runst
 	if err != nil {
 		return nil, false, err
 	}
+
 	// The manifest is read second, because gc removes the property once the manifest exists.
 	names, err := s.manifestArtifacts(ctx, run)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -183,6 +189,7 @@ func (s *sink) receipt(ctx context.Context, run runstate.Token, handles ...runst
 	} else if err != nil {
 		return nil, false, err
 	}
+
 	for _, name := range names {
 		s.committed.Store(name, true)
 	}
@@ -206,6 +213,8 @@ func (s *sink) manifestArtifacts(ctx context.Context, run runstate.Token) (names
 	return names, err
 }
 
+// isCommitted reports whether an artifact is part of a commit. It asks the catalog unless it already
+// knows that it is.
 func (s *sink) isCommitted(ctx context.Context, h runstate.Handle) (bool, error) {
 	a, err := runstate.ParseName(h.Name)
 	if _, known := s.committed.Load(h.Name); !known && err == nil {
@@ -238,6 +247,7 @@ func (c *commit) attempt(ctx context.Context, t *table.Table) error {
 	if err != nil {
 		return err
 	}
+
 	if err := errors.Join(tx.SetProperties(properties), tx.RemoveProperties(c.retire(ctx, oldReceipts(t)))); err != nil {
 		return err
 	}
@@ -248,11 +258,14 @@ func (c *commit) attempt(ctx context.Context, t *table.Table) error {
 	return explain("commit to table "+c.table, err)
 }
 
+// change prepares, but does not commit, the transaction that adds the run's snapshot to t. It also
+// returns the table properties to set with it. merge allows the transaction to merge manifests.
 func (c *commit) change(ctx context.Context, t *table.Table, merge bool) (*table.Transaction, iceberg.Properties, error) {
 	r, err := c.replaced(ctx, t)
 	if err != nil {
 		return nil, nil, readingTable(err)
 	}
+
 	schema, err := c.committedSchema(t, r)
 	if err != nil {
 		return nil, nil, err
@@ -261,6 +274,7 @@ func (c *commit) change(ctx context.Context, t *table.Table, merge bool) (*table
 	if err != nil {
 		return nil, nil, err
 	}
+
 	tx, err := c.transaction(ctx, t, m, merge)
 	if err != nil {
 		return nil, nil, err
@@ -278,11 +292,13 @@ func (c *commit) addSnapshot(ctx context.Context, t *table.Table, m table.Metada
 			return nil, err
 		}
 	}
+
 	entries, err := c.withoutReplaced(t, r.newer)
 	if err != nil {
 		return nil, err
 	}
 	added, rows := buildEntries(t.Metadata(), entries)
+
 	receipt := receiptPrefix + string(c.run)
 	properties := iceberg.Properties{receipt: c.mode}
 	summary := iceberg.Properties{summaryRun: string(c.run), summaryMode: c.mode}
@@ -297,6 +313,7 @@ func (c *commit) addSnapshot(ctx context.Context, t *table.Table, m table.Metada
 	if rows > 0 {
 		properties[lastCommitProperty] = withCommit(c.run, t.Metadata())
 	}
+
 	if err := r.apply(ctx, tx, added, summary); err != nil {
 		return nil, fmt.Errorf("%w: %w", errManifests, err)
 	}
@@ -328,7 +345,7 @@ func (c *commit) dataFiles() []dataFile {
 // publishFiles moves the files into the data directory, where readers still ignore them, and sets
 // c.entries.
 func (c *commit) publishFiles(ctx context.Context, m table.Metadata) error {
-	// If one is lost, the others of its artifact would become orphans.
+	// Check all files first. If one is lost, publishing the others of its artifact would leave orphans.
 	listed := c.takeListed(c.files)
 	if !listed {
 		if err := c.checkFiles(ctx, c.files, stage.Staged, stage.Published); err != nil {

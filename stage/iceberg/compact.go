@@ -28,10 +28,12 @@ func (m *maintainer) compact(ctx context.Context, t *table.Table) (*table.Table,
 		if err != nil {
 			return t, m.report(features.MaintenanceStep{Kind: "compaction", Name: "all"}, m.orConflict(ctx, t, err))
 		}
+
 		c := m.planCompaction(t, manifests, data, deletes)
 		if !c.due() {
 			break
 		}
+
 		step := c.step()
 		l, err := m.compactionLayout(t.Metadata())
 		if err != nil {
@@ -39,10 +41,12 @@ func (m *maintainer) compact(ctx context.Context, t *table.Table) (*table.Table,
 			step.Warn = true
 			return t, m.report(step, nil)
 		}
+
 		step.Skipped, err = m.pendingReplace(ctx, t)
 		if step.Skipped != "" || err != nil || m.DryRun {
 			return t, m.report(step, err)
 		}
+
 		after, err := m.newRewrite(t).run(ctx, c, l)
 
 		// One commit rewrites a limited amount. Maintenance after a run makes only one such commit.
@@ -112,11 +116,13 @@ func (m *maintainer) compactionLayout(meta table.Metadata) (*layout, error) {
 	case dataDir(meta) != dataDir(m.opened):
 		return nil, errors.New("its data directory has just changed")
 	}
+
 	for _, spec := range meta.PartitionSpecs() {
 		if _, err := partitionFields(meta, spec, nil); err != nil {
 			return nil, err
 		}
 	}
+
 	meta = withLineage{meta}
 	columns, err := readableColumns(meta.CurrentSchema().Fields())
 	if err != nil {
@@ -134,6 +140,7 @@ func (r *rewrite) run(ctx context.Context, c *compaction, l *layout) (*table.Tab
 	return r.commit(ctx, s)
 }
 
+// prepare writes the data files, delete files and manifests of a compaction, and returns its snapshot.
 func (r *rewrite) prepare(ctx context.Context, c *compaction, l *layout) (*table.Snapshot, error) {
 	for _, group := range c.groups {
 		if err := r.rewriteData(ctx, *l, group); err != nil {
@@ -145,6 +152,7 @@ func (r *rewrite) prepare(ctx context.Context, c *compaction, l *layout) (*table
 			return nil, err
 		}
 	}
+
 	manifests, err := r.manifests(ctx, c.manifests, c.removes)
 	if err != nil {
 		return nil, err
@@ -152,6 +160,7 @@ func (r *rewrite) prepare(ctx context.Context, c *compaction, l *layout) (*table
 	return r.snapshot(ctx, manifests)
 }
 
+// mergeDeletes writes one delete file in place of those of a data file.
 func (r *rewrite) mergeDeletes(ctx context.Context, f tableFile) error {
 	rows, err := r.deletedPositions(ctx, f)
 	if err != nil {
@@ -166,7 +175,7 @@ func (r *rewrite) mergeDeletes(ctx context.Context, f tableFile) error {
 	return err
 }
 
-// announcing is a data directory in which a rewrite announces each file.
+// announcing is a data directory that records an intent before it creates each file of a rewrite.
 type announcing struct {
 	directory
 	rewrite *rewrite
@@ -185,6 +194,7 @@ func (r *rewrite) rewriteData(ctx context.Context, l layout, group []tableFile) 
 	if err != nil {
 		return err
 	}
+
 	l.regroup = l.regroup && int(group[0].DataFile().SpecID()) != l.specID
 	w := r.writerIn(ctx, &l, announcing{dir, r}, runstate.Artifact{Run: r.ID, Attempt: 1, Checkpoint: r.next()})
 	err = r.copyRows(ctx, w, group)
@@ -194,6 +204,7 @@ func (r *rewrite) rewriteData(ctx context.Context, l layout, group []tableFile) 
 	if err != nil {
 		return errors.Join(err, w.Discard(ctx))
 	}
+
 	for _, f := range w.files {
 		f.staged.artifact = &payload{Dir: dataDir(r.opened), Schema: r.t.Schema().ID, Spec: l.specID}
 		if err := dir.Publish(ctx, f.staged.Handle); err != nil {
@@ -208,7 +219,8 @@ func (r *rewrite) rewriteData(ctx context.Context, l layout, group []tableFile) 
 	return nil
 }
 
-// copyRows holds one row group of the new files in memory.
+// copyRows appends the undeleted rows of a group of files to w. It holds one row group of the new files
+// in memory.
 func (r *rewrite) copyRows(ctx context.Context, w *writer, group []tableFile) error {
 	part := w.NewPart()
 	size := int64(0)
@@ -222,6 +234,7 @@ func (r *rewrite) copyRows(ctx context.Context, w *writer, group []tableFile) er
 		}
 		return w.Append(ctx, full)
 	}
+
 	fields := withLineage{r.t.Metadata()}.CurrentSchema().Fields()
 	for _, f := range group {
 		err := r.undeletedRows(ctx, f, fields, w.source, func(b *columnar.Batch) error {
@@ -245,6 +258,7 @@ func (r *rewrite) undeletedRows(ctx context.Context, f tableFile, fields []icebe
 	if err != nil {
 		return err
 	}
+
 	file := f.DataFile()
 	task := table.FileScanTask{File: file, Length: file.FileSizeBytes(), FirstRowID: file.FirstRowID(), DataSequenceNumber: new(f.SequenceNum())}
 	var position int64
@@ -260,6 +274,7 @@ func (r *rewrite) undeletedRows(ctx context.Context, f tableFile, fields []icebe
 		b.Drop(columns, drop)
 		return each(b)
 	})
+
 	if err == nil && position != file.Count() {
 		return fmt.Errorf("%s has %d rows, but the table's manifest says %d", file.FilePath(), position, file.Count())
 	}

@@ -69,6 +69,8 @@ func (c *compaction) step() features.MaintenanceStep {
 // planCompaction chooses among a snapshot's files, as tableFiles returns them.
 func (m *maintainer) planCompaction(t *table.Table, manifests []iceberg.ManifestFile, data []tableFile, deletes []iceberg.ManifestEntry) *compaction {
 	c := &compaction{removed: map[fileID]iceberg.DataFile{}, manifests: manifests}
+
+	// Merging leaves one small manifest of each kind.
 	kinds := map[manifestKind]bool{}
 	for _, manifest := range manifests {
 		if mergeable(t, manifest) {
@@ -78,6 +80,7 @@ func (m *maintainer) planCompaction(t *table.Table, manifests []iceberg.Manifest
 	}
 	c.surplus -= len(kinds)
 
+	// Choose the data files to rewrite. A dry run reports all that are due.
 	for _, due := range dueGroups(m.rewritable(t, data, deletes), m.targetBytes(t.Metadata())) {
 		var group []tableFile
 		for _, f := range due {
@@ -94,6 +97,7 @@ func (m *maintainer) planCompaction(t *table.Table, manifests []iceberg.Manifest
 		}
 	}
 
+	// Of the data files that stay, merge the delete files of those that have many.
 	needed := map[fileID]bool{}
 	for _, f := range data {
 		if c.removes(f.DataFile()) {
@@ -110,6 +114,8 @@ func (m *maintainer) planCompaction(t *table.Table, manifests []iceberg.Manifest
 			}
 		}
 	}
+
+	// Remove the position deletes that no longer apply to any data file.
 	for _, e := range deletes {
 		if f := e.DataFile(); f.ContentType() == iceberg.EntryContentPosDeletes && !needed[idOf(f)] {
 			c.remove(f)
@@ -127,10 +133,12 @@ func (m *maintainer) rewritable(t *table.Table, data []tableFile, deletes []iceb
 			lastEquality = max(lastEquality, e.SequenceNum())
 		}
 	}
+
 	listed := map[string]int{}
 	for _, f := range data {
 		listed[f.DataFile().FilePath()]++
 	}
+
 	dir := dataDir(t.Metadata())
 	for _, f := range data {
 		location := f.DataFile().FilePath()
@@ -168,11 +176,13 @@ func dueGroups(files []tableFile, targetBytes int64) (groups [][]tableFile) {
 			small[c] = append(small[c], f)
 		}
 	}
+
 	for c, similar := range small {
 		if len(similar) >= smallFiles {
 			due[c.partition] = append(due[c.partition], similar...)
 		}
 	}
+
 	for _, partition := range slices.Sorted(maps.Keys(due)) {
 		slices.SortStableFunc(due[partition], func(a, b tableFile) int { return int(a.SequenceNum() - b.SequenceNum()) })
 		groups = append(groups, due[partition])

@@ -36,9 +36,12 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 	if err != nil {
 		return nil, stage.Refuse(fmt.Errorf("cannot create table %s: %w", c.table, err))
 	}
-	// A namespace may exist already, or be beyond our privileges, so only the table's creation counts.
+
+	// A namespace may exist already, or the role may not create one. That error therefore matters only if
+	// the table cannot be created for lack of the namespace.
 	name := c.identifier()
 	namespaceErr := c.ensureNamespace(ctx, name[:len(name)-1])
+
 	location := m.Location()
 	isChosenHere := location != "" && c.location == ""
 	if isChosenHere {
@@ -48,15 +51,19 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 		}
 	}
 	created := c.createAt(ctx, m, location)
-	if errors.Is(created, rest.ErrBadRequest) && m.Location() == "" { // Glue does not choose one
+
+	// Some catalogs, such as Glue, choose no location. Try again below the namespace's.
+	if errors.Is(created, rest.ErrBadRequest) && m.Location() == "" {
 		if parent, _ := c.namespaceLocation(ctx, name[:len(name)-1]); parent != "" {
-			location, _ = c.unusedLocation(ctx, parent+"/"+name[len(name)-1], m) // vended credentials cannot look yet
+			location, _ = c.unusedLocation(ctx, parent+"/"+name[len(name)-1], m) // vended credentials cannot list it yet
 			created = c.createAt(ctx, m, location)
 		} else {
 			created = advice.Errorf("%w; if the catalog needs a location, give the namespace one or set %s",
 				created, advice.ConnectorKey("iceberg", "location"))
 		}
 	}
+
+	// If another table has the default directory, try again with a unique one.
 	if c.location == "" && overlaps(created) {
 		if parent, _ := c.namespaceLocation(ctx, name[:len(name)-1]); parent != "" {
 			created = c.createAt(ctx, m, withSuffix(parent+"/"+name[len(name)-1], m))
@@ -65,6 +72,7 @@ func (c *client) createTable(ctx context.Context, columns []columnar.Column) (*t
 	if errors.Is(created, catalog.ErrNoSuchNamespace) && namespaceErr != nil {
 		return nil, namespaceErr
 	}
+
 	t, err := c.load(ctx)
 	if err != nil {
 		return nil, cmp.Or(created, err)
@@ -134,7 +142,7 @@ func (c *client) ensureNamespace(ctx context.Context, name []string) error {
 	return batch.Once(ctx, key, func(ctx context.Context) error { return c.createNamespaces(ctx, name) })
 }
 
-// createNamespaces tries to create a namespace and its parents, and returns the error for the former.
+// createNamespaces tries to create a namespace and its parents. It returns only the namespace's own error.
 func (c *client) createNamespaces(ctx context.Context, name []string) (err error) {
 	for n := 1; n <= len(name); n++ {
 		err = c.request(ctx, "create namespace "+strings.Join(name[:n], "."), func(ctx context.Context) error {
@@ -151,6 +159,7 @@ func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
 	if len(stored) == 0 {
 		return nil, errors.New("the source is empty, so its columns are unknown; declare them")
 	}
+
 	b := schemaBuilder{nanos: c.properties[table.PropertyFormatVersion] == "3"}
 	fields, err := b.fields(stored)
 	if err != nil {
@@ -161,6 +170,7 @@ func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	location := c.location
 	name := c.identifier()
 	if location == "" && c.sqlite() {
@@ -169,6 +179,7 @@ func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
 	if strings.HasPrefix(location, "/") {
 		location = "file://" + location
 	}
+
 	properties := iceberg.Properties{table.PropertyFormatVersion: "2"}
 	maps.Copy(properties, c.properties)
 	m, err := table.NewMetadata(schema, &spec, table.UnsortedSortOrder, location, properties)
@@ -185,6 +196,8 @@ func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
 }
 
 var (
+	// transformCall captures a time transform (1), or bucket or truncate (2) and its size (3), then the
+	// column (4) and the name after AS (5).
 	transformCall = regexp.MustCompile(`^(?i:(year|month|day|hour)\s*\(|(bucket|truncate)\s*\(\s*([1-9]\d{0,8})\s*,)\s*(.*?)\s*\)(?:\s+(?i:as)\s+(.+))?$`)
 	notAvroName   = regexp.MustCompile(`^\d|\W`)
 )
@@ -200,7 +213,7 @@ func parseSpec(terms []string, schema *iceberg.Schema) (iceberg.PartitionSpec, e
 		if m := transformCall.FindStringSubmatch(term); m != nil && !found {
 			name = strings.ToLower(m[1] + m[2])
 			field, found = findField(schema.Fields(), m[4])
-			target = cmp.Or(m[5], field.Name+"_"+strings.TrimSuffix(name, "ate")) // Spark's name is c_trunc
+			target = cmp.Or(m[5], field.Name+"_"+strings.TrimSuffix(name, "ate")) // Spark shortens c_truncate to c_trunc
 			if m[3] != "" {
 				name += "[" + m[3] + "]"
 			}
@@ -209,14 +222,17 @@ func parseSpec(terms []string, schema *iceberg.Schema) (iceberg.PartitionSpec, e
 			return iceberg.PartitionSpec{}, advice.Errorf("%s has %q; use a column, its year, month, day or hour, as in day(created), bucket(16, id) or truncate(2, name). The columns are %s",
 				advice.Key("partition_by"), term, strings.Join(fieldNames(schema.Fields()), ", "))
 		}
+
 		transform, err := iceberg.ParseTransform(name)
 		if err != nil || !transform.CanTransform(field.Type) {
 			return iceberg.PartitionSpec{}, advice.Errorf("%s has %s, which does not apply to type %s; declare another type, or use another column", advice.Key("partition_by"), term, field.Type)
 		}
+
 		// Manifests store the partition as an Avro record, whose field names are restricted.
 		target = notAvroName.ReplaceAllStringFunc(cmp.Or(target, field.Name), escapeRune)
 		opts = append(opts, iceberg.AddPartitionFieldBySourceID(field.ID, target, transform, schema, nil))
 	}
+
 	spec, err := iceberg.NewPartitionSpecOpts(opts...)
 	if err != nil {
 		return spec, advice.Errorf("%s: %w", advice.Key("partition_by"), err)
@@ -236,6 +252,7 @@ func (s settings) checkSpec(m table.Metadata) error {
 	return err
 }
 
+// describeSpec returns a text such as "day(created), bucket(16, id)".
 func describeSpec(spec iceberg.PartitionSpec, schema *iceberg.Schema) string {
 	var terms []string
 	for _, f := range spec.Fields() {

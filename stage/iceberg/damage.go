@@ -40,6 +40,7 @@ func (s *sink) explainDamage(ctx context.Context, t *table.Table, failed error) 
 	if damaged == nil || err != nil || now.MetadataLocation() != t.MetadataLocation() {
 		return failed
 	}
+
 	remedy := "drop the table, resolve the run as lost, and load the table's rows again"
 	if s.changes && !damaged.Index {
 		remedy = "resolve the run as lost, after which the job copies the table again"
@@ -58,6 +59,7 @@ func (s *sink) EachFile(ctx context.Context, visit func(features.TableFile)) err
 	if snapshot == nil {
 		return nil
 	}
+
 	if snapshot.ManifestList != "" { // version 1 may list the manifests in place
 		list := []features.TableFile{{Location: snapshot.ManifestList, Index: true}}
 		if err := s.visitFiles(ctx, list, visit); err != nil || list[0].Missing {
@@ -70,6 +72,7 @@ func (s *sink) EachFile(ctx context.Context, visit func(features.TableFile)) err
 	if err != nil {
 		return fmt.Errorf("read %s: %w", snapshot.ManifestList, err)
 	}
+
 	seen := map[string]bool{} // deletion vectors can share a file
 	for _, manifest := range manifests {
 		own := []features.TableFile{{Location: manifest.FilePath(), Size: manifest.Length(), Index: true}}
@@ -79,6 +82,7 @@ func (s *sink) EachFile(ctx context.Context, visit func(features.TableFile)) err
 		if own[0].Damage() != "" {
 			continue
 		}
+
 		var files []features.TableFile
 		for entry, err := range manifest.Entries(store, true) {
 			if err != nil {
@@ -107,7 +111,7 @@ func tableFileOf(f iceberg.DataFile) features.TableFile {
 	return file
 }
 
-// visitFiles completes files with what their storage has, and then visits them.
+// visitFiles looks up whether files exist and what size they have, and then visits them in order.
 func (s *sink) visitFiles(ctx context.Context, files []features.TableFile, visit func(features.TableFile)) error {
 	err := parallel(len(files), func(i int) error {
 		f := &files[i]
@@ -126,6 +130,7 @@ func (s *sink) visitFiles(ctx context.Context, files []features.TableFile, visit
 	if err != nil {
 		return err
 	}
+
 	for _, f := range files {
 		visit(f)
 	}

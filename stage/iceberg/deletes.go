@@ -47,6 +47,7 @@ func (s *sink) snapshotFiles(ctx context.Context, snapshot *table.Snapshot) (dat
 			data = append(data, tableFile{ManifestEntry: e})
 			return nil
 		}
+
 		deletes = append(deletes, e)
 		if f.ContentType() == iceberg.EntryContentPosDeletes {
 			target := deleteTarget(f)
@@ -57,6 +58,8 @@ func (s *sink) snapshotFiles(ctx context.Context, snapshot *table.Snapshot) (dat
 		}
 		return nil
 	})
+
+	// A position delete applies only to data files that are not newer than it.
 	for i, f := range data {
 		for _, target := range []string{f.DataFile().FilePath(), partitionID(f.DataFile())} {
 			for _, e := range byTarget[target] {
@@ -122,6 +125,7 @@ func (c *client) readPositions(ctx context.Context, deletes iceberg.DataFile, ta
 		return err
 	}
 	defer stored.Close()
+
 	opened, err := file.NewParquetReader(stored)
 	if err != nil {
 		return err
@@ -136,6 +140,7 @@ func (c *client) readPositions(ctx context.Context, deletes iceberg.DataFile, ta
 		return err
 	}
 	defer records.Release()
+
 	for records.Next() {
 		paths := records.RecordBatch().Column(0)
 		rows, ok := records.RecordBatch().Column(1).(*array.Int64)

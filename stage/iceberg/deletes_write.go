@@ -24,6 +24,7 @@ func (c *client) writeDeletes(ctx context.Context, stem string, m table.Metadata
 	if spec == nil {
 		return nil, fmt.Errorf("table %s lacks the partition spec of %s", c.table, data.FilePath())
 	}
+
 	files := fileIO{ctx, c.storage}
 	if m.Version() >= 3 {
 		w := dv.NewDVWriter(files, func(int32) *iceberg.PartitionSpec { return spec })
@@ -34,6 +35,7 @@ func (c *client) writeDeletes(ctx context.Context, stem string, m table.Metadata
 		}
 		return written[0], nil
 	}
+
 	content, err := encodePositions(m, data.FilePath(), rows)
 	if err != nil {
 		return nil, err
@@ -43,6 +45,7 @@ func (c *client) writeDeletes(ctx context.Context, stem string, m table.Metadata
 	if err != nil {
 		return nil, err
 	}
+
 	// Equal, complete bounds tell other engines that the file applies to one data file.
 	bound := map[int][]byte{deletedPathField: []byte(data.FilePath())}
 	return b.LowerBoundValues(bound).UpperBoundValues(bound).Build(), files.WriteFile(location, content)
@@ -55,6 +58,7 @@ func encodePositions(m table.Metadata, path string, rows *positions) ([]byte, er
 		{Name: "file_path", Type: columnar.Type{Kind: columnar.String}, Required: true},
 		{Name: "pos", Type: columnar.Type{Kind: columnar.Int64}, Required: true},
 	}
+
 	f, err := fileFormat(m.Properties())
 	if err != nil {
 		return nil, err
@@ -80,6 +84,7 @@ func encodePositions(m table.Metadata, path string, rows *positions) ([]byte, er
 		if len(group) < groupRows && left > 0 {
 			continue
 		}
+
 		part := encoder.NewPart()
 		for batch := range slices.Chunk(group, batchRows) {
 			n := len(batch)
@@ -96,6 +101,7 @@ func encodePositions(m table.Metadata, path string, rows *positions) ([]byte, er
 		}
 		group = group[:0]
 	}
+
 	err = encoder.Close()
 	return content.Bytes(), err
 }

@@ -29,12 +29,14 @@ func (c connector) diagnose(ctx context.Context, at stage.Place, schema *columna
 			d.Warn("concurrent commits", "a table bucket outside Amazon, such as SeaweedFS's, may accept two commits at once and keep only one", "give each table one writer")
 		}
 	}
+
 	if at.Tables != "" {
 		if d.Try("catalog", ignore(err, fs.ErrNotExist), "check the catalog's URL and credentials") {
 			(&root{client: client}).diagnose(ctx, &d, c.random)
 		}
 		return d
 	}
+
 	var t *table.Table
 	if err == nil {
 		t, err = client.load(ctx)
@@ -42,6 +44,7 @@ func (c connector) diagnose(ctx context.Context, at stage.Place, schema *columna
 	if !d.Try("catalog", ignore(err, fs.ErrNotExist), "check the catalog's URL and credentials") {
 		return d
 	}
+
 	var m table.Metadata
 	switch {
 	case err == nil:
@@ -53,6 +56,7 @@ func (c connector) diagnose(ctx context.Context, at stage.Place, schema *columna
 		m, err = client.planTable(schema.Columns)
 		d.Try("new table", err, "correct the columns or the options")
 	}
+
 	if m != nil && m.Location() == "" {
 		d.Warn("storage", "not tested, because the catalog has yet to choose the table's location", "run doctor again after the first run")
 	} else if m != nil && t == nil && client.vended {
@@ -60,6 +64,7 @@ func (c connector) diagnose(ctx context.Context, at stage.Place, schema *columna
 	} else if m != nil {
 		client.diagnoseStorage(ctx, &d, m, c.random)
 	}
+
 	d.Limits = client.withOrphanAge(d.Limits)
 	return d
 }
@@ -70,7 +75,10 @@ func (c *client) diagnoseTable(ctx context.Context, d *stage.Diagnosis, m table.
 		err := c.checkColumns(m, schema.Columns)
 		d.Try("columns and partitions", errors.Join(err, c.checkSpec(m), c.checkScope(m)), "change the job or the table")
 	}
-	if !c.sqlite() && c.commitCondition() == "" { // a commit without updates changes nothing, unless it can replace another
+
+	// A commit without updates tests the privilege and changes nothing. It is not safe where it could
+	// take the place of a concurrent commit.
+	if !c.sqlite() && c.commitCondition() == "" {
 		d.Try("commit privilege", c.setProperties(ctx, m, nil), "allow this user to write the table's data and properties")
 	}
 }
@@ -83,6 +91,7 @@ func (c *client) diagnoseStorage(ctx context.Context, d *stage.Diagnosis, m tabl
 	if !d.Try("commit records", err, "check the storage's credentials, iceberg.metadata_to and the table's location; restore the directory if it is missing") {
 		return
 	}
+
 	check := func(name, location string) stage.Limits { return c.rehearse(ctx, d, name, location, random) }
 	d.Limits = check("data", dataDir(m))
 	check("table metadata", metadataDir(m))
@@ -110,10 +119,12 @@ func (c *client) rehearse(ctx context.Context, d *stage.Diagnosis, name, locatio
 		d.Fail(name, err.Error(), "choose another location")
 		return stage.Limits{}
 	}
+
 	if c.storage.isBare(location) {
 		d.Warn(name, "not tested, because a table bucket takes no test file", "try a small export")
 		return stage.Limits{}
 	}
+
 	if c.storage.grantFor(location) != nil { // a rehearsal needs the job's own credentials
 		run, err := runstate.NewToken(time.Now(), random)
 		if err == nil {
@@ -122,6 +133,7 @@ func (c *client) rehearse(ctx context.Context, d *stage.Diagnosis, name, locatio
 		d.Try(name+": vended credentials", err, "let the catalog's credentials read, write and list the table's location and, on GCS and Azure, delete there")
 		return stage.Limits{}
 	}
+
 	at.DataOnly = name != recordsCheck
 	at.Under = c.storage.under
 	files := c.storage.shared.rehearsals.Files(ctx, backend, at, random)

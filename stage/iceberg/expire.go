@@ -25,6 +25,7 @@ func (m *maintainer) expire(ctx context.Context, t *table.Table) error {
 	if err != nil {
 		return err
 	}
+
 	var kept, expired []table.Snapshot
 	for _, s := range t.Metadata().Snapshots() {
 		if retained[s.SnapshotID] {
@@ -33,10 +34,12 @@ func (m *maintainer) expire(ctx context.Context, t *table.Table) error {
 			expired = append(expired, s)
 		}
 	}
+
 	total := len(kept) + len(expired)
 	if m.AfterRun && len(expired)*expiryShare < total {
 		return m.retirePermanent(ctx, t)
 	}
+
 	if len(expired) > 0 {
 		g := newGarbage()
 		err = m.removeSnapshots(ctx, t, g, kept, expired)
@@ -45,8 +48,8 @@ func (m *maintainer) expire(ctx context.Context, t *table.Table) error {
 	return errors.Join(err, m.removeOldMetadata(ctx, t), m.retirePermanent(ctx, t))
 }
 
-// removeSnapshots collects in g the files that only the expired snapshots use, and deletes them once
-// the table is without those.
+// removeSnapshots removes the expired snapshots from the table, and then deletes the files that only
+// they have used. It collects those files in g.
 func (m *maintainer) removeSnapshots(ctx context.Context, t *table.Table, g *garbage, kept, expired []table.Snapshot) error {
 	var ids []int64
 	seen := map[string]bool{}
@@ -60,6 +63,7 @@ func (m *maintainer) removeSnapshots(ctx context.Context, t *table.Table, g *gar
 	if err := m.excludeUsed(ctx, g, t, kept); err != nil || m.DryRun {
 		return m.orConflict(ctx, t, err)
 	}
+
 	in, err := m.recordIntent(ctx, nil, g.list()...)
 	if err != nil {
 		return err
@@ -68,6 +72,7 @@ func (m *maintainer) removeSnapshots(ctx context.Context, t *table.Table, g *gar
 	if err := m.unchanged(ctx, t); err != nil {
 		return errors.Join(err, m.closeIntents(ctx, in))
 	}
+
 	var updates []table.Update
 	for _, id := range ids { // older Java catalogs accept only one in each update
 		updates = append(updates, table.NewRemoveSnapshotsUpdate([]int64{id}, false))
@@ -77,6 +82,7 @@ func (m *maintainer) removeSnapshots(ctx context.Context, t *table.Table, g *gar
 	if err != nil {
 		return err
 	}
+
 	if err := m.deleteUnused(ctx, g, after); err != nil {
 		return err
 	}
@@ -91,10 +97,13 @@ func (m *maintainer) retained(meta table.Metadata) (map[int64]bool, error) {
 	if err := errors.Join(ageErr, countErr); err != nil {
 		return nil, fmt.Errorf("table %s: %w", m.table, err)
 	}
+
 	byID := snapshotsByID(meta)
 	keep := map[int64]bool{}
 	onBranch := map[int64]bool{}
 	age := func(id int64) int64 { return m.Now.UnixMilli() - byID[id].TimestampMs }
+
+	// Keep the head of each branch and tag, and the ancestors within the branch's limits.
 	for _, ref := range meta.Refs() {
 		keep[ref.SnapshotID] = true
 		if ref.SnapshotRefType != table.BranchRef {
@@ -106,6 +115,8 @@ func (m *maintainer) retained(meta table.Metadata) (map[int64]bool, error) {
 			keep[id] = keep[id] || i < count || age(id) <= *cmp.Or(ref.MaxSnapshotAgeMs, &maxAge)
 		}
 	}
+
+	// Keep all recent snapshots, and those outside any branch until they reach the table's limit.
 	for id, s := range byID {
 		recent := s.TimestampMs >= m.KeepSince.UnixMilli()
 		withinLimit := !onBranch[id] && age(id) <= maxAge
@@ -114,6 +125,7 @@ func (m *maintainer) retained(meta table.Metadata) (map[int64]bool, error) {
 			keep[*s.ParentSnapshotID] = true
 		}
 	}
+
 	for _, id := range rollbackEvidence(meta, byID) {
 		keep[id] = true
 	}
@@ -133,6 +145,7 @@ func rollbackEvidence(meta table.Metadata, byID map[int64]table.Snapshot) []int6
 			commits = append(commits, before+1)
 		}
 	}
+
 	history := lineage(byID, meta.CurrentSnapshot().SnapshotID)
 	needed := 1
 	child := int64(math.MaxInt64) // the sequence number of the snapshot after s
@@ -147,7 +160,8 @@ func rollbackEvidence(meta table.Metadata, byID map[int64]table.Snapshot) []int6
 	return history[:needed]
 }
 
-// wholeProperty rejects a mistyped limit, whose default might delete more than was meant.
+// wholeProperty returns a table property that is a non-negative integer. An invalid value is an error,
+// because the fallback might delete more than was meant.
 func wholeProperty(meta table.Metadata, name string, fallback int64) (int64, error) {
 	text, set := meta.Properties()[name]
 	if !set {

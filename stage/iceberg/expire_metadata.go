@@ -32,8 +32,9 @@ func metadataVersion(name string, fallback int) int {
 	return n
 }
 
-// removeOldMetadata deletes the table's metadata files from before its log, if commits are meant to
-// delete them. A commit misses those of killed and refused ones, and those from before the property.
+// removeOldMetadata deletes the metadata files that are older than the table's log, if the table has
+// write.metadata.delete-after-commit.enabled. Commits delete most of them, but not those of killed or
+// refused commits, nor those from before the property was set.
 func (m *maintainer) removeOldMetadata(ctx context.Context, t *table.Table) error {
 	dir := metadataDir(t.Metadata())
 	enabled := t.Properties().GetBool(table.MetadataDeleteAfterCommitEnabledKey, false)
@@ -41,10 +42,12 @@ func (m *maintainer) removeOldMetadata(ctx context.Context, t *table.Table) erro
 	if !enabled || !inTable || m.storage.isBare(dir) {
 		return nil
 	}
+
 	oldest := metadataVersion(path.Base(t.MetadataLocation()), 0)
 	for previous := range t.Metadata().PreviousFiles() {
 		oldest = min(oldest, metadataVersion(path.Base(previous.MetadataFile), 0))
 	}
+
 	entries, err := m.walk(ctx, dir, "")
 	if err != nil {
 		return err
@@ -55,6 +58,7 @@ func (m *maintainer) removeOldMetadata(ctx context.Context, t *table.Table) erro
 		if metadataVersion(e.Name, math.MaxInt) >= oldest {
 			continue
 		}
+
 		location := dir + "/" + e.Name
 		owner, err := tableUUIDIn(files, location) // a renamed table may share the directory
 		if err == nil && owner == t.Metadata().TableUUID().String() {
@@ -67,6 +71,7 @@ func (m *maintainer) removeOldMetadata(ctx context.Context, t *table.Table) erro
 			return err
 		}
 	}
+
 	if len(g.files) == 0 {
 		return nil
 	}
@@ -89,8 +94,9 @@ func tableUUIDIn(files fileIO, location string) (string, error) {
 // keptPermanent is the number of permanent receipts that stay, however old they are.
 const keptPermanent = 100
 
-// retirePermanent removes the receipts of old scoped replaces without rows. Only they tell an even
-// older replace that it is superseded, so such a run first loses its base, and with it its commit.
+// retirePermanent removes the receipts of old scoped replaces that added no rows. Only these receipts
+// tell an even older replace that it is superseded. The base notes of such older runs are therefore
+// deleted first, after which they can no longer commit.
 func (m *maintainer) retirePermanent(ctx context.Context, t *table.Table) error {
 	var runs []runstate.Token
 	for name, value := range t.Properties() {
@@ -108,6 +114,7 @@ func (m *maintainer) retirePermanent(ctx context.Context, t *table.Table) error 
 	}
 	slices.Sort(runs)
 	runs = runs[:len(runs)-keptPermanent]
+
 	notes, err := m.walk(ctx, m.dir, stage.Hidden)
 	if err != nil {
 		return err
@@ -120,6 +127,7 @@ func (m *maintainer) retirePermanent(ctx context.Context, t *table.Table) error 
 			}
 		}
 	}
+
 	removed := iceberg.Properties{}
 	for _, name := range m.retire(ctx, runs) {
 		removed[name] = ""

@@ -14,8 +14,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// A table's files never change, so one that was read or written need not be fetched again. Which files
-// the table has is always the catalog's answer, and whether a file exists is always the storage's.
+// A table's files never change, so one that was read or written need not be fetched again. The cache
+// never decides which files the table has, or whether a file exists: the catalog and the storage do.
 
 const (
 	maxCacheBytes  = 32 << 20

@@ -68,7 +68,9 @@ func (f fileIO) WriteFile(location string, data []byte) error {
 		if err == nil {
 			f.storage.remember(location, data)
 		}
-		if errors.Is(err, fs.ErrExist) { // after a lost reply
+
+		// After a lost reply, the file exists and has this content.
+		if errors.Is(err, fs.ErrExist) {
 			if stored, err := dir.Note(f.ctx, name); err != nil || bytes.Equal(stored, data) {
 				return err
 			}
@@ -82,6 +84,8 @@ func (f fileIO) Remove(location string) error {
 	return f.modify(location, func(dir directory, name string) error { return dir.Remove(f.ctx, name) })
 }
 
+// modify calls change with the directory and name of a file. If the directory has lost its ID file, it
+// opens the directory again and retries once.
 func (f fileIO) modify(location string, change func(dir directory, name string) error) error {
 	parent, name := split(location)
 	for retried := false; ; retried = true {

@@ -22,14 +22,17 @@ func (c connector) Definition(ctx context.Context, at stage.Place) (d features.D
 	if err != nil {
 		return d, err
 	}
+
 	isNullable := func(name string) bool { return !slices.Contains(s.required, name) }
 	if !slices.ContainsFunc(s.key, isNullable) {
 		d.Key = s.key
 	}
+
 	t, err := c.existing(ctx, at)
 	if t == nil {
 		return d, err
 	}
+
 	d.CaseSensitive = true
 	d.Columns = describeSchema(t.Schema())
 	d.NotNull = s.required
@@ -48,7 +51,7 @@ func (c connector) Definition(ctx context.Context, at stage.Place) (d features.D
 	return d, err
 }
 
-// builderFor returns a builder of fields that a table has never had.
+// builderFor returns a builder whose field IDs the table has never used.
 func builderFor(m table.Metadata) schemaBuilder {
 	return schemaBuilder{lastID: m.LastColumnID(), nanos: m.Version() >= 3}
 }
@@ -59,6 +62,7 @@ func (b schemaBuilder) fit(own iceberg.NestedField, c columnar.Column) (_ featur
 	if err != nil || sameType(own.Type, wanted) { // the load reports a type that Iceberg lacks
 		return features.Fit{}, nil
 	}
+
 	fit := features.Fit{Wanted: wanted.String()}
 	stored, err := columnOf(own)
 	if err == nil {
@@ -68,6 +72,7 @@ func (b schemaBuilder) fit(own iceberg.NestedField, c columnar.Column) (_ featur
 		fit.Holds = true
 		return fit, nil
 	}
+
 	if both, ok := widen.Number(stored.Type, c.Type); ok && both.Precision <= columnar.MaxPrecision {
 		if t, err := b.tableType(both); err == nil && canPromote(own.Type, t) {
 			return fit, t

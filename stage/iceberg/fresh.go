@@ -30,7 +30,7 @@ func (s *sink) listFresh(ctx context.Context, files []dataFile) bool {
 		handles = append(handles, f.Handle)
 	}
 
-	// Each artifact would list the files of all, so this serves only a table's one artifact.
+	// With several artifacts, each call would list the files of all of them, which saves nothing.
 	if len(files) == 0 || s.artifactCount.Load() > 1 {
 		return false
 	}

@@ -60,6 +60,7 @@ func (s *sink) eachFileOf(ctx context.Context, t *table.Table, snapshot table.Sn
 			visit(sizedFile{f.StatisticsPath, f.FileSizeInBytes})
 		}
 	}
+
 	if seen[snapshot.ManifestList] {
 		return nil
 	}
@@ -67,6 +68,7 @@ func (s *sink) eachFileOf(ctx context.Context, t *table.Table, snapshot table.Sn
 		seen[snapshot.ManifestList] = true
 		visit(sizedFile{Location: snapshot.ManifestList})
 	}
+
 	files := fileIO{ctx, s.storage}
 	manifests, err := snapshot.Manifests(files)
 	if err != nil {
@@ -99,6 +101,7 @@ func (s *sink) excludeUsed(ctx context.Context, g *garbage, t *table.Table, snap
 			return fmt.Errorf("read snapshot %d: %w", snapshot.SnapshotID, err)
 		}
 	}
+
 	maps.DeleteFunc(g.files, func(_ string, f sizedFile) bool { return below(t.Location(), f.Location) == "" })
 	return nil
 }
@@ -125,6 +128,7 @@ func (m *maintainer) deleteUnused(ctx context.Context, g *garbage, t *table.Tabl
 	if err := m.excludeUsed(ctx, g, t, t.Metadata().Snapshots()); err != nil || m.DryRun {
 		return m.orConflict(ctx, t, err)
 	}
+
 	files := g.list()
 	return parallel(len(files), func(i int) error {
 		if err := m.deleteFile(ctx, t, files[i].Location); err != nil {
@@ -148,6 +152,7 @@ func (m *maintainer) deleteFile(ctx context.Context, t *table.Table, location st
 			return dir.Remove(ctx, name)
 		}
 	}
+
 	return fileIO{ctx, m.storage}.Remove(location)
 }
 
@@ -161,6 +166,7 @@ func (m *maintainer) walk(ctx context.Context, location, subdirectory string) (e
 	if !ok {
 		return nil, fmt.Errorf("list %s: %w", location, errors.ErrUnsupported)
 	}
+
 	err = tree.Walk(ctx, subdirectory, func(e stage.Entry) {
 		if !e.Dir {
 			entries = append(entries, e)

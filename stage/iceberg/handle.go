@@ -27,7 +27,7 @@ type payload struct {
 	Revision int        `json:"revision,omitempty"` // of the Parquet writer; absent for revision 1
 	Regroup  bool       `json:"regroup,omitempty"`  // rows were sorted by partition; older releases did not
 
-	Edits features.Edits `json:"edits,omitzero"` // that the commit makes; Schema has them already
+	Edits features.Edits `json:"edits,omitzero"` // the schema changes that the commit makes; Schema includes them
 }
 
 // dataFile is a Parquet file or key file that a file backend has staged.
@@ -47,12 +47,14 @@ func (f dataFile) dir() string {
 
 func (f dataFile) location() string { return f.dir() + "/" + f.Name }
 
-// enter starts a call that concerns the given handles, and returns their files.
+// enter registers a call with the sink's gate, so that Close waits until leave is called. It returns the
+// files of the given handles.
 func (s *sink) enter(ctx context.Context, handles ...runstate.Handle) (files []dataFile, leave func(), err error) {
 	artifacts, err := s.payloads(handles)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	for _, p := range artifacts {
 		for _, f := range p.Files {
 			f.artifact = &p
@@ -62,6 +64,7 @@ func (s *sink) enter(ctx context.Context, handles ...runstate.Handle) (files []d
 			files = append(files, dataFile{Handle: p.Keys.Handle, artifact: &p})
 		}
 	}
+
 	leave, err = s.gate.Enter(ctx)
 	return files, leave, err
 }
@@ -141,13 +144,15 @@ func (s *sink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, 
 	return staged, nil
 }
 
-// Publish only confirms the commit of PublishAll. One artifact must not take the run's receipt.
+// Publish only confirms that PublishAll has committed an artifact. Committing it alone would set the
+// run's receipt without the run's other artifacts.
 func (s *sink) Publish(ctx context.Context, h runstate.Handle) error {
 	_, leave, err := s.enter(ctx, h)
 	if err != nil {
 		return err
 	}
 	defer leave()
+
 	committed, err := s.isCommitted(ctx, h)
 	if err == nil && !committed {
 		return fmt.Errorf("%w: the run's commit to table %s does not include %s", stage.ErrRejected, s.table, h.Name)
@@ -173,12 +178,14 @@ func (s *sink) Abort(ctx context.Context, h runstate.Handle) error {
 	return ignore(err, stage.ErrRestage)
 }
 
+// Sweep removes what a run has staged in the table's directories, except for the files of live.
 func (s *sink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
 	files, leave, err := s.enter(ctx, live...)
 	if err != nil {
 		return err
 	}
 	defer leave()
+
 	kept := map[string][]runstate.Handle{s.dir: nil, metadataDir(s.opened): nil, dataDir(s.opened): nil}
 	for _, f := range files {
 		location := dataDir(s.opened)
@@ -187,6 +194,7 @@ func (s *sink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Ha
 		}
 		kept[location] = append(kept[location], f.Handle)
 	}
+
 	for location, keep := range kept {
 		dir, err := s.storage.directory(ctx, location, false)
 		if err == nil {
@@ -199,6 +207,7 @@ func (s *sink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Ha
 	return nil
 }
 
+// ignore returns nil if err is the expected error, and otherwise err.
 func ignore(err, expected error) error {
 	if errors.Is(err, expected) {
 		return nil

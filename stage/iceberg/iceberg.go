@@ -6,8 +6,10 @@
 // directory. After the commit decision they are published there and added to the table. The same
 // catalog commit sets a table property as the run's receipt, which outlives the snapshot.
 //
-// Marks and manifests are in a directory outside the table, because table properties have no
-// compare-and-set and orphan cleanup deletes unknown files inside it.
+// Commit records and manifests are in a directory outside the table, because table properties have no
+// compare-and-set and orphan cleanup deletes unknown files inside it. The code calls the files in that
+// directory notes. Each run stores a base note there before it commits. A replace or an upsert records
+// in it which version of the table it has seen, so that a late commit cannot undo a newer one.
 //
 // Upserts start at upsert.go, and maintenance at maintain.go. intent.go explains how maintenance
 // survives a crash.
@@ -54,6 +56,7 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 			keys = append(keys, b.Name)
 		}
 	}
+
 	return stage.Backend{
 		Name:         backendName,
 		Scheme:       "iceberg+https",
@@ -84,6 +87,7 @@ func (c connector) capabilities(at stage.Place) stage.Capabilities {
 		can.Mirrors = at.Shape["changes"] == true
 		can.SingleUnit = can.Mirrors
 	}
+
 	s, _, _ := c.settingsOf(at) // Expand reports an error
 	can.Condition = s.commitCondition()
 	return can
@@ -102,7 +106,7 @@ type sink struct {
 	gate   stage.Gate
 	to     string
 	opened table.Metadata // the table when the sink was opened; files are staged for this version
-	member bool           // of a table set
+	member bool           // the table belongs to a table set
 
 	layouts   layoutCache
 	index     fileIndex
@@ -122,6 +126,7 @@ func (c connector) open(ctx context.Context, at stage.Place, create bool) (stage
 		}
 		return r, nil
 	}
+
 	client, err := c.connect(ctx, at, create)
 	if err != nil {
 		return nil, err
@@ -154,6 +159,7 @@ func (c connector) open(ctx context.Context, at stage.Place, create bool) (stage
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
+
 	if s.mode == modeUpsert {
 		return upsertSink{sink: s, tempDir: at.Spool, keySlots: maxKeySlots, openedAt: time.Now()}, nil
 	}
@@ -186,6 +192,7 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 		return err
 	}
 	defer leave()
+
 	locations := []string{s.dir, dataDir(s.opened), metadataDir(s.opened)}
 	bucket := bucketOf(metadataDir(s.opened))
 	oneBucket := bucketOf(s.dir) == bucket && bucketOf(dataDir(s.opened)) == bucket
@@ -198,13 +205,14 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 			return err
 		}
 	}
+
 	if s.mode == modeReplace {
 		return s.recordBase(ctx, run)
 	}
 	return nil
 }
 
-// Limits combines the lifetime of staged files with that of the marks.
+// Limits combines the lifetime of staged files with that of the commit records.
 func (s *sink) Limits(ctx context.Context) (stage.Limits, error) {
 	var all [2]stage.Limits
 	for i, location := range []string{s.workDir(dataDir(s.opened)), s.dir} {
@@ -217,6 +225,7 @@ func (s *sink) Limits(ctx context.Context) (stage.Limits, error) {
 	return s.withOrphanAge(features.JoinLimits(all[0], all[1])), nil
 }
 
+// withOrphanAge shortens the lifetime of staged files to the age at which orphan cleanup deletes them.
 func (s settings) withOrphanAge(l stage.Limits) stage.Limits {
 	age, by := s.orphanAge, "the orphan_age option"
 	if age == 0 && s.amazonTables() {

@@ -59,7 +59,7 @@ func (m *maintainer) recordIntent(ctx context.Context, base *baseSnapshot, files
 	if err != nil {
 		return in, err
 	}
-	return in, ignore(dir.PutNote(ctx, in.note, data), fs.ErrExist) // after a lost reply
+	return in, ignore(dir.PutNote(ctx, in.note, data), fs.ErrExist) // it exists already after a lost reply
 }
 
 // closeIntents removes what the intents' writers have staged, and then the intents.
@@ -78,6 +78,7 @@ func (m *maintainer) closeIntents(ctx context.Context, intents ...intent) error 
 			return err
 		}
 	}
+
 	dir, err := m.intentDir(ctx)
 	if err != nil {
 		return err
@@ -85,7 +86,8 @@ func (m *maintainer) closeIntents(ctx context.Context, intents ...intent) error 
 	return parallel(len(intents), func(i int) error { return dir.Remove(ctx, intents[i].note) })
 }
 
-// storedIntents also removes the half-written metadata files of killed processes.
+// storedIntents returns the intents of this table. It also removes the half-written metadata files of
+// killed processes.
 func (m *maintainer) storedIntents(ctx context.Context) (intents []intent, _ error) {
 	location := m.workDir(metadataDir(m.opened))
 	entries, err := m.walk(ctx, location, stage.Hidden)
@@ -96,6 +98,7 @@ func (m *maintainer) storedIntents(ctx context.Context) (intents []intent, _ err
 	if err != nil {
 		return nil, err
 	}
+
 	notes := noteStore{dir, location}
 	for _, e := range entries {
 		in := intent{note: e.Name}
@@ -108,6 +111,7 @@ func (m *maintainer) storedIntents(ctx context.Context) (intents []intent, _ err
 		if ignore(err, fs.ErrNotExist) != nil {
 			return nil, err
 		}
+
 		if in.Table == m.opened.TableUUID().String() {
 			intents = append(intents, in)
 		}
@@ -135,6 +139,7 @@ func (m *maintainer) settle(ctx context.Context, intents []intent) (g *garbage, 
 	if err != nil {
 		return g, false, err
 	}
+
 	var settled []intent
 	for _, in := range intents {
 		if in.pending(t) {
@@ -146,6 +151,7 @@ func (m *maintainer) settle(ctx context.Context, intents []intent) (g *garbage, 
 			g.add(f)
 		}
 	}
+
 	if err := m.deleteUnused(ctx, g, t); err != nil || m.DryRun {
 		return g, waiting, err
 	}

@@ -26,7 +26,7 @@ const (
 	upsertRecord    = 'U' // has a key
 	deleteRecord    = 'D' // has a key
 	truncateRecord  = 'T'
-	partitionRecord = 'P' // is no row, and has the partition of the following upserts as part.route encodes it
+	partitionRecord = 'P' // is not a row; has the partition of the following upserts, as part.route encodes it
 )
 
 // keyFile is the part of a payload that describes an upsert's key file.
@@ -52,6 +52,7 @@ func (s *sink) readKeyFile(ctx context.Context, a payload, visit func(kind byte,
 		return err
 	}
 	defer stored.Close()
+
 	hasher := runstate.NewHasher()
 	in := bufio.NewScanner(io.TeeReader(stored, hasher))
 	in.Buffer(make([]byte, 64<<10), int(a.Keys.Bytes)+1)
@@ -66,6 +67,7 @@ func (s *sink) readKeyFile(ctx context.Context, a payload, visit func(kind byte,
 			return ctx.Err()
 		}
 	}
+
 	if err := in.Err(); err != nil {
 		return fmt.Errorf("read %s: %w", a.Keys.Name, err)
 	}
@@ -75,6 +77,7 @@ func (s *sink) readKeyFile(ctx context.Context, a payload, visit func(kind byte,
 	return nil
 }
 
+// splitRecords is the bufio.SplitFunc of a key file.
 func splitRecords(data []byte, _ bool) (advance int, record []byte, _ error) {
 	if len(data) == 0 {
 		return 0, nil, nil

@@ -29,7 +29,7 @@ type layout struct {
 	source       []columnar.Column
 	stored       columnar.Schema       // the same columns, with the table's names and types
 	keyFields    []iceberg.NestedField // of an upsert
-	partial      error                 // why an upsert can only delete
+	partial      error                 // if set, why the rows can only be deletes: they lack a column of the table
 	partition    []partitionField
 	format       format.Writer
 	revision     int  // of format
@@ -55,10 +55,12 @@ type layoutCache struct {
 func (s *sink) layout(ctx context.Context, schema *columnar.Schema) (*layout, error) {
 	s.layouts.mu.Lock()
 	defer s.layouts.mu.Unlock()
+
 	key := columnar.FormatColumns(schema.Columns)
 	if l := s.layouts.byColumns[key].Value(); l != nil {
 		return l, nil
 	}
+
 	stored := s.storedColumns(schema.Columns)
 	m, err := s.stagingTable(ctx, stored)
 	if err != nil {
@@ -72,6 +74,7 @@ func (s *sink) layout(ctx context.Context, schema *columnar.Schema) (*layout, er
 	if err != nil {
 		return nil, stage.Refuse(fmt.Errorf("table %s: %w", s.table, err))
 	}
+
 	if s.layouts.byColumns == nil {
 		s.layouts.byColumns = map[string]weak.Pointer[layout]{}
 	}
@@ -94,6 +97,7 @@ func (s settings) newLayout(m table.Metadata, source []columnar.Column) (*layout
 		return nil, err
 	}
 	l.regroup = len(l.partition) > 0
+
 	f, err := fileFormat(m.Properties())
 	if err != nil {
 		return nil, err
@@ -129,6 +133,7 @@ func (l layout) reproducing(lost runstate.Handle) (*layout, error) {
 	if err != nil || p.Revision == l.revision {
 		return &l, err
 	}
+
 	w := l.format.(format.Revisioned).Revision(p.Revision)
 	if w == nil {
 		return nil, fmt.Errorf("a newer release staged %s: %w", lost.Name, stage.ErrNotReproduced)
@@ -147,6 +152,7 @@ func (l *layout) match(fields []iceberg.NestedField) (matched []iceberg.NestedFi
 		if other, twice := sources[f.ID]; twice {
 			return nil, fmt.Errorf("source columns %q and %q both match column %q; leave one out", other, c.Name, f.Name)
 		}
+
 		stored, err := columnOf(f)
 		if err == nil {
 			_, err = columnar.NewCaster(c, stored)
@@ -157,10 +163,12 @@ func (l *layout) match(fields []iceberg.NestedField) (matched []iceberg.NestedFi
 		if err != nil {
 			return nil, fmt.Errorf("column %q: %w", f.Name, err)
 		}
+
 		sources[f.ID] = c.Name
 		matched = append(matched, f)
 		l.stored.Columns = append(l.stored.Columns, stored)
 	}
+
 	for _, f := range fields {
 		switch _, ok := sources[f.ID]; {
 		case !ok && f.Required:
@@ -172,6 +180,7 @@ func (l *layout) match(fields []iceberg.NestedField) (matched []iceberg.NestedFi
 	return matched, nil
 }
 
+// fileFormat returns the Parquet format that a table's properties ask for.
 func fileFormat(p iceberg.Properties) (*parquet.Format, error) {
 	if name := p.Get("write.format.default", "parquet"); !strings.EqualFold(name, "parquet") {
 		return nil, fmt.Errorf("write.format.default is %s, but clinkctl writes only Parquet; change the property", name)
@@ -181,6 +190,7 @@ func fileFormat(p iceberg.Properties) (*parquet.Format, error) {
 			return nil, fmt.Errorf("clinkctl does not support the property %s; use another table", name)
 		}
 	}
+
 	codec := strings.ToLower(p.Get("write.parquet.compression-codec", "zstd"))
 	f, err := parquet.New(map[string]any{"compression": cmp.Or(map[string]string{"uncompressed": "none", "lz4": "lz4_raw"}[codec], codec)})
 	if err != nil {

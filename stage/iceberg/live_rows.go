@@ -36,7 +36,10 @@ func fileTasks(ctx context.Context, t *table.Table) (tasks []table.FileScanTask,
 	if err != nil {
 		return nil, fmt.Errorf("list the table's files: %w", err)
 	}
-	firstSplit := map[string]int64{} // a file that the table lists twice has it twice
+
+	// The library splits a large file into several tasks. Keep only the first, and extend it to the whole
+	// file. If the table lists a file twice, that split comes twice, and so do the file's rows.
+	firstSplit := map[string]int64{}
 	for _, task := range splits {
 		if start, seen := firstSplit[task.File.FilePath()]; !seen || start == task.Start {
 			firstSplit[task.File.FilePath()] = task.Start
@@ -54,6 +57,8 @@ func taskRows(ctx context.Context, t *table.Table, task table.FileScanTask, fiel
 	if err != nil {
 		return err
 	}
+
+	// Limit a batch to about 1 MiB of the file.
 	rowBytes := 1 + task.File.FileSizeBytes()/max(1, task.File.Count())
 	batchRows := min(4096, 1+(1<<20)/rowBytes)
 	scan := t.Scan(table.WithSelectedFields(fieldNames(fields)...), table.WithMaxConcurrency(1), table.WithArrowBatchSize(int(batchRows)))
@@ -61,6 +66,7 @@ func taskRows(ctx context.Context, t *table.Table, task table.FileScanTask, fiel
 	if err != nil {
 		return fmt.Errorf("read %s: %w", task.File.FilePath(), err)
 	}
+
 	var b columnar.Batch
 	for record, err := range records {
 		if err == nil {
@@ -70,6 +76,7 @@ func taskRows(ctx context.Context, t *table.Table, task table.FileScanTask, fiel
 		if err != nil {
 			return fmt.Errorf("read %s: %w", task.File.FilePath(), err)
 		}
+
 		if b.Rows == 0 {
 			continue
 		}
@@ -112,11 +119,13 @@ func appendArrow(b *columnar.Batch, v *columnar.Vector, t columnar.Type, values 
 	if extension, ok := values.(array.ExtensionArray); ok {
 		values = extension.Storage()
 	}
+
 	for row := from; row < to; row++ {
 		if values.IsNull(row) {
 			v.Null()
 			continue
 		}
+
 		v.Valid = append(v.Valid, 1)
 		start := len(b.Data)
 		switch a := values.(type) {
@@ -164,6 +173,7 @@ func appendArrow(b *columnar.Batch, v *columnar.Vector, t columnar.Type, values 
 		default:
 			return fmt.Errorf("cannot read %s as %s", values.DataType(), t)
 		}
+
 		if t.Kind.Spans() {
 			v.Str = append(v.Str, columnar.Span{Off: uint32(start), Len: uint32(len(b.Data) - start)})
 		}

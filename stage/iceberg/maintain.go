@@ -48,12 +48,15 @@ func (s *sink) Maintain(ctx context.Context, request features.Maintenance) ([]fe
 	if s.amazonTables() {
 		return []features.MaintenanceStep{{Kind: "snapshots", Name: "all", Skipped: "Amazon S3 Tables maintains the table"}}, nil
 	}
+
 	m := &maintainer{sink: s, Maintenance: request}
 	if !mayDelete(t) {
 		return m.withoutDeleting(ctx, t)
 	}
-	// Orphans go first, or a compaction that is killed every time would keep adding to them. Its
-	// commit then makes orphans of what killed ones have written for the same snapshot.
+
+	// Orphans are removed first, or else a compaction that is killed every time would keep adding to them.
+	// Files that a killed compaction has written for the current snapshot become orphans only once another
+	// commit has succeeded, so they need a second pass.
 	waiting, orphansErr := m.removeOrphans(ctx)
 	t, compactErr := m.compact(ctx, t)
 	if waiting && orphansErr == nil && !m.DryRun {
@@ -84,6 +87,8 @@ func readMaintain(s *settings, v any) error {
 	return nil
 }
 
+// maintainsAfterRuns reports whether each run maintains the table. By default, it does so only if an
+// upsert job has created the table.
 func (s *sink) maintainsAfterRuns() bool {
 	if s.maintain != nil {
 		return *s.maintain
@@ -95,6 +100,7 @@ func mayDelete(t *table.Table) bool {
 	return strings.EqualFold(t.Properties().Get("gc.enabled", "true"), "true")
 }
 
+// next returns a new number for the name of a file or note.
 func (m *maintainer) next() int {
 	m.serial++
 	return m.serial
@@ -130,14 +136,15 @@ func (m *maintainer) orConflict(ctx context.Context, t *table.Table, err error) 
 	return err
 }
 
-// send commits updates unless a branch or tag of t has moved, and returns the resulting table. Only
-// applied tells the outcome, whatever the catalog replies.
+// send commits updates unless a branch or tag of t has moved, and returns the resulting table. applied
+// decides the outcome from that table, because the catalog's reply can be lost or wrong.
 func (m *maintainer) send(ctx context.Context, t *table.Table, applied func(*table.Table) bool, updates ...table.Update) (*table.Table, error) {
 	requirements := []table.Requirement{table.AssertTableUUID(t.Metadata().TableUUID()), table.AssertCurrentSchemaID(t.Schema().ID)}
 	for name, ref := range t.Metadata().Refs() {
 		requirements = append(requirements, table.AssertRefSnapshotID(name, &ref.SnapshotID))
 	}
 	_, failed := m.commitUpdates(ctx, t.Metadata(), requirements, updates...)
+
 	after, err := m.reload(ctx)
 	switch {
 	case err != nil:

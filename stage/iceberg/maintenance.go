@@ -38,6 +38,7 @@ func (s *sink) Visible(ctx context.Context, run runstate.Token, _ string) ([]str
 	if ignore(err, fs.ErrNotExist) != nil {
 		return nil, err
 	}
+
 	live, err := s.liveFiles(ctx, t)
 	for name, files := range live {
 		if files[0].Run != run {
@@ -60,6 +61,7 @@ func (s *sink) Locate(ctx context.Context, name string) (store stage.Store, path
 	if err != nil {
 		return nil, nil, err
 	}
+
 	t, err := s.reload(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -72,6 +74,7 @@ func (s *sink) Locate(ctx context.Context, name string) (store stage.Store, path
 	if err := s.readJSON(ctx, runstate.ManifestName(a.Run), &m); err != nil {
 		return nil, nil, err
 	}
+
 	found := manifestArtifact{Name: name}
 	for _, f := range distinctParts(live[name]) {
 		var dir string
@@ -83,6 +86,8 @@ func (s *sink) Locate(ctx context.Context, name string) (store stage.Store, path
 		paths = append(paths, dir+"/"+file)
 		found.Rows += f.rows
 	}
+
+	// If a file is gone, the rows do not add up to those in the run's manifest.
 	if !slices.Contains(m.Artifacts, found) {
 		return nil, nil, fmt.Errorf("%w: a later commit to table %s has rewritten or removed its files", stage.ErrUnverifiable, s.table)
 	}
@@ -110,6 +115,7 @@ func (s *sink) liveFiles(ctx context.Context, t *table.Table) (map[string][]live
 	if s.index.files != nil && s.index.version == t.MetadataLocation() {
 		return s.index.files, nil
 	}
+
 	files := map[string][]liveFile{}
 	err := s.eachEntry(ctx, t.CurrentSnapshot(), func(e iceberg.ManifestEntry) error {
 		f := e.DataFile()
@@ -128,6 +134,7 @@ func (s *sink) liveFiles(ctx context.Context, t *table.Table) (map[string][]live
 	return files, nil
 }
 
+// distinctParts returns an artifact's files in order, without those that the table lists again.
 func distinctParts(files []liveFile) []liveFile {
 	files = slices.SortedFunc(slices.Values(files), func(a, b liveFile) int { return a.Part - b.Part })
 	return slices.CompactFunc(files, func(a, b liveFile) bool { return a.Part == b.Part })

@@ -23,7 +23,7 @@ type loadedKey struct{}
 
 var errSameMetadata = errors.New("the table's metadata has not changed")
 
-// loadCached is the catalog's LoadTable.
+// loadCached calls the catalog's LoadTable, and returns the previous table if its metadata is unchanged.
 func (c *client) loadCached(ctx context.Context) (*table.Table, error) {
 	var loaded loadedTable
 	if last := c.loaded.Load(); last != nil {
@@ -39,7 +39,7 @@ func (c *client) loadCached(ctx context.Context) (*table.Table, error) {
 	return t, err
 }
 
-// lastLoaded returns the version that the catalog has last sent, for questions that its metadata answers.
+// lastLoaded returns the most recently loaded version of the table, without asking the catalog.
 func (s *sink) lastLoaded() *table.Table { return s.loaded.Load().table }
 
 // stopIfCached returns errSameMetadata if loadCached has read the same data from a location last time.

@@ -29,6 +29,7 @@ func (s *sink) describe(ctx context.Context, m table.Metadata, f dataFile) (*ice
 	if i < 0 || spec == nil || spec.NumFields() != len(f.Partition) {
 		return nil, fmt.Errorf("%w: table %s no longer has the schema or partition spec of %s", stage.ErrRejected, s.table, f.Name)
 	}
+
 	partition, err := partitionOf(f, spec, schemas[i], m.CurrentSchema())
 	if err != nil {
 		return nil, fmt.Errorf("%w: partition of %s: %w", stage.ErrRejected, f.Name, err)
@@ -41,6 +42,7 @@ func (s *sink) describe(ctx context.Context, m table.Metadata, f dataFile) (*ice
 	if err != nil {
 		return nil, err
 	}
+
 	x := metrics{properties: m.Properties(), chunks: chunks, sizes: counts{}, values: counts{}, nulls: counts{}, nans: counts{}, lower: map[int][]byte{}, upper: map[int][]byte{}}
 	x.add("", schemas[i].Fields())
 	return b.SplitOffsets(offsets).ColumnSizes(x.sizes).ValueCounts(x.values).NullValueCounts(x.nulls).NaNValueCounts(x.nans).
@@ -55,6 +57,7 @@ func partitionOf(f dataFile, spec *iceberg.PartitionSpec, staged, current *icebe
 		if f.Partition[i] == nil {
 			continue
 		}
+
 		then, existed := staged.FindTypeByID(field.SourceID())
 		now, exists := current.FindTypeByID(field.SourceID())
 		if !existed || !exists {
@@ -89,6 +92,7 @@ func (x *metrics) add(prefix string, fields []iceberg.NestedField) {
 		if nested, ok := f.Type.(*iceberg.StructType); ok {
 			x.add(prefix+f.Name+".", nested.FieldList)
 		}
+
 		mode := strings.ToLower(x.properties.Get("write.metadata.metrics.column."+prefix+f.Name, x.properties["write.metadata.metrics.default"]))
 		column, err := columnOf(f)
 		if err != nil || x.chunks[f.ID] == nil || mode == "none" {
@@ -118,6 +122,7 @@ func hasBounds(mode string, kind columnar.Kind, chunks []parquet.ChunkStatistics
 	return !slices.ContainsFunc(chunks, func(c parquet.ChunkStatistics) bool { return !c.Exact && c.Nulls < c.Values })
 }
 
+// addBounds sets a column's lower and upper bound, unless a chunk with values has none.
 func (x *metrics) addBounds(id int, kind columnar.Kind) {
 	var bounds [][]byte
 	for _, c := range x.chunks[id] {
@@ -129,6 +134,7 @@ func (x *metrics) addBounds(id int, kind columnar.Kind) {
 		}
 		bounds = append(bounds, append([]byte{}, c.Min...), c.Max)
 	}
+
 	compare := func(a, b []byte) int { return plainInteger(a).Compare(plainInteger(b)) }
 	switch kind {
 	case columnar.Bool, columnar.String, columnar.Binary:

@@ -23,15 +23,17 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// notesProperty records the directory of the table's marks, so that all writers use the same one.
+// notesProperty records the directory of the table's commit records, so that all writers use the same one.
 const notesProperty = "clinkctl.metadata-to"
 
-// notesDir returns the directory of a table's marks. It is named after the table's UUID, so a
+// notesDir returns the directory of a table's commit records. It is named after the table's UUID, so a
 // property that was copied from another table is ignored.
 func (c *client) notesDir(m table.Metadata) (string, error) {
 	location := strings.TrimRight(m.Location(), "/")
 	suffix := "/" + m.TableUUID().String()
 	recorded, isRecorded := strings.CutSuffix(m.Properties()[notesProperty], suffix)
+
+	// base is the parent directory that the job asks for, and recorded is the one that the table names.
 	parent, _ := split(location)
 	base := cmp.Or(strings.TrimRight(c.metadataTo, "/"), parent+"/_clinkctl")
 	switch {
@@ -46,6 +48,9 @@ func (c *client) notesDir(m table.Metadata) (string, error) {
 	case c.metadataTo == "", c.storage.under != "": // a table set may include tables that other jobs have loaded
 		base = recorded
 	}
+
+	// Every directory must be on supported storage. The first three are compared below, in the resolved
+	// form, because one directory can be spelled in several ways.
 	var resolved []string
 	for _, dir := range []string{base, recorded, location, dataDir(m), metadataDir(m)} {
 		_, at, err := c.storage.resolve(dir)
@@ -54,11 +59,13 @@ func (c *client) notesDir(m table.Metadata) (string, error) {
 		}
 		resolved = append(resolved, at.To+"/")
 	}
+
 	// The library would percent-encode the names of metadata files, but readers do not decode them.
 	if u, err := url.Parse(metadataDir(m)); err != nil || strings.Contains(u.String(), "%") {
 		return "", stage.Refuse(advice.Errorf("location %s has spaces or special characters, which are not supported; for a new table, set %s to a plain ASCII path",
 			location, advice.ConnectorKey("iceberg", "location")))
 	}
+
 	if resolved[0] != resolved[1] {
 		return "", stage.Refuse(advice.Errorf("table %s already keeps its commit records in %s; set %s to that or, without vended credentials, remove it",
 			c.table, recorded, advice.ConnectorKey("iceberg", "metadata_to")))
@@ -70,12 +77,15 @@ func (c *client) notesDir(m table.Metadata) (string, error) {
 	return recorded + suffix, nil
 }
 
+// openNotes opens the directory of the table's commit records. It never creates one that the table
+// already names, because that would silently forget the earlier commits.
 func (s *sink) openNotes(ctx context.Context, t *table.Table, run runstate.Token, create bool) (err error) {
 	s.dir, err = s.notesDir(t.Metadata())
 	if err != nil {
 		return err
 	}
 	s.storage.notesDir = s.dir
+
 	recorded := t.Properties()[notesProperty] == s.dir
 	s.notes, err = s.storage.directory(ctx, s.dir, create && !recorded)
 	if recorded && errors.Is(err, fs.ErrNotExist) {
@@ -88,6 +98,7 @@ func (s *sink) openNotes(ctx context.Context, t *table.Table, run runstate.Token
 		return advice.Errorf("%w; the commit records go beside the table, so if the credentials cover only the table itself, set %s",
 			err, advice.ConnectorKey("iceberg", "metadata_to"))
 	}
+
 	if err != nil || recorded || !create || run == "" {
 		return err
 	}

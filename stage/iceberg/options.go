@@ -111,7 +111,7 @@ func secretReference(field func(*settings) *string) options.Value[settings] {
 	})
 }
 
-// allOptions adds the keys that stand directly in the sink.
+// allOptions adds the keys that are set directly on the sink, and the options of the file backends.
 func (c connector) allOptions() []options.Option[settings] {
 	all := append(knownOptions(), []options.Option[settings]{
 		{Name: "table", Read: options.Text(func(s *settings) *string { return &s.table }, nil)},
@@ -126,6 +126,7 @@ func (c connector) allOptions() []options.Option[settings] {
 		{Name: "max_folders", Shape: true, Read: options.Whole(func(s *settings) *int { return &s.maxOpen }, 1, maxPartitions)},
 		{Name: "max_file_bytes", Shape: true, Read: options.Size(func(s *settings) *int64 { return &s.maxFileBytes }, decode.Size(1<<20, 1<<40))},
 	}...)
+
 	for _, b := range c.files {
 		if b.Expand == nil {
 			continue
@@ -179,6 +180,7 @@ func (c connector) expand(to string, given map[string]any, _ int64) (stage.Place
 	if err != nil {
 		return stage.Place{}, err
 	}
+
 	// A run may be resumed from another working directory.
 	for _, name := range []string{"ca_file", "metadata_to", "location", "warehouse"} {
 		file, ok := given[name].(string)
@@ -192,6 +194,7 @@ func (c connector) expand(to string, given map[string]any, _ int64) (stage.Place
 			return stage.Place{}, err
 		}
 	}
+
 	query := url.Values{}
 	for _, name := range urlOptions {
 		if given[name] != nil {
@@ -199,6 +202,7 @@ func (c connector) expand(to string, given map[string]any, _ int64) (stage.Place
 			delete(given, name)
 		}
 	}
+
 	given["mode"] = s.mode
 	at := stage.Place{To: "iceberg+" + s.catalogURL.String() + "?" + query.Encode(), URL: to}
 	at.Reach, at.Shape = options.Split(c.allOptions(), given)
@@ -209,6 +213,7 @@ func catalogURL(to string) (*url.URL, error) {
 	if path, ok := strings.CutPrefix(to, "iceberg+sqlite://"); ok && strings.Contains(path, " ") && path[0] != '/' {
 		to = "iceberg+sqlite://./" + path // a host name cannot contain spaces
 	}
+
 	u, err := url.Parse(strings.TrimPrefix(to, "iceberg+"))
 	switch {
 	case err != nil || u.Fragment != "" || !namesCatalog(u):
@@ -255,6 +260,7 @@ func (c connector) readSettings(to string, given map[string]any) (settings, map[
 	if err != nil {
 		return s, nil, err
 	}
+
 	query, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
 		return s, nil, errors.New("the catalog URL has an invalid query; percent-encode its values")
@@ -266,6 +272,7 @@ func (c connector) readSettings(to string, given map[string]any) (settings, map[
 		}
 		given[name] = values[0]
 	}
+
 	s.catalogURL = url.URL{Scheme: u.Scheme, Host: u.Host, Path: strings.TrimRight(u.Path, "/")}
 	if s.sqlite() {
 		s.catalogURL.Host = ""
@@ -283,6 +290,8 @@ func (s settings) validate(given map[string]any) error {
 	if name := s.identifier(); len(name) < 2 || slices.Contains(name, "") || strings.Contains(s.table, "/") {
 		return errors.New("an Iceberg table needs a name of the form NAMESPACE.TABLE; set `table` (--table)")
 	}
+
+	// A rule rejects each of its options that was given, if its condition holds.
 	for _, rule := range []struct {
 		options string
 		invalid bool

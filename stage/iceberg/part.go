@@ -35,7 +35,7 @@ func (p *part) Encode(b *columnar.Batch) error {
 	return p.Add(&p.cast, p.targets)
 }
 
-// convert sets p.cast.
+// convert casts a batch to the table's types, and stores the result in p.cast.
 func (p *part) convert(b *columnar.Batch) error {
 	for i := len(p.casters); i < len(p.source); i++ {
 		caster, err := columnar.NewCaster(p.source[i], p.stored.Columns[i])
@@ -90,6 +90,7 @@ func (p *part) route() error {
 			}
 			key = binary.LittleEndian.AppendUint32(key, uint32(length))
 		}
+
 		index := p.Index(key)
 		if index == maxPartitions {
 			return &format.DataError{Offset: format.Unplaced, Row: int64(row) + 1, Advice: "partition the table more coarsely",

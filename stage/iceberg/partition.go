@@ -32,6 +32,7 @@ func partitionFields(m table.Metadata, spec iceberg.PartitionSpec, written []ice
 	for _, f := range spec.Fields() {
 		isSource := func(field iceberg.NestedField) bool { return field.ID == f.SourceID() }
 		source, _ := schema.FindFieldByID(f.SourceID())
+
 		var problem string
 		switch name, _, _ := strings.Cut(f.Transform.String(), "["); {
 		case name == "void":
@@ -49,6 +50,7 @@ func partitionFields(m table.Metadata, spec iceberg.PartitionSpec, written []ice
 		}
 		fields = append(fields, partitionField{f, slices.IndexFunc(written, isSource), f.Transform.ResultType(source.Type)})
 	}
+
 	if _, err := iceberg.NewManifestWriter(m.Version(), io.Discard, spec, schema, 0); err != nil {
 		return nil, fmt.Errorf("its partition fields cannot be written to a manifest: %w; rename them", err)
 	}

@@ -35,6 +35,7 @@ func (c connector) Unreadable(ctx context.Context, at stage.Place, column column
 		creates = adds && !exists
 		nanos = t.Metadata().Version() >= 3
 	}
+
 	instead := forSpark(column.Type, nanos)
 	if err != nil || !creates || instead.Equal(column.Type) {
 		return "", column.Type

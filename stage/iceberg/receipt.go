@@ -57,6 +57,7 @@ func (r replacement) rows() (n int64) {
 		n += f.Count()
 		removed[f.FilePath()] = true
 	}
+
 	for _, f := range r.deletes {
 		target := deleteTarget(f)
 		applies := target == "" || removed[target] // a compaction can leave deletes whose data file is gone

@@ -37,11 +37,15 @@ func (c connector) Redefine(ctx context.Context, tables []features.Redefinition,
 	return all, nil
 }
 
+// loosen changes the table's current schema in one commit, so that it takes the source's columns. It
+// promotes a field's type if Iceberg can. Otherwise it renames the field, which keeps its values, and
+// adds a new one under its name.
 func (c *client) loosen(ctx context.Context, r features.Redefinition, dryRun bool) ([]string, error) {
 	t, err := c.load(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	e := newSchemaEditor(t.Metadata())
 	var refused []string
 	for _, name := range slices.Concat(r.Widen, r.SetAside) {
@@ -50,6 +54,7 @@ func (c *client) loosen(ctx context.Context, r features.Redefinition, dryRun boo
 		if f == nil || !written {
 			continue
 		}
+
 		fit, promoted := e.builder.fit(*f, column)
 		if promoted != nil {
 			f.Type = promoted
@@ -57,6 +62,7 @@ func (c *client) loosen(ctx context.Context, r features.Redefinition, dryRun boo
 		if !fit.Fixed {
 			continue
 		}
+
 		added, err := e.builder.fields([]columnar.Column{{Name: f.Name, Type: column.Type}})
 		if err != nil {
 			return nil, err
@@ -75,17 +81,20 @@ func (c *client) loosen(ctx context.Context, r features.Redefinition, dryRun boo
 		}
 		e.fields = append(e.fields, added...)
 	}
+
 	schema := e.finish(features.Edits{Relax: r.Relax, DropKey: r.DropKey, Drop: r.Drop})
 	statements := c.statements(looseningClauses(t.Schema(), schema))
 	if refused != nil {
 		return nil, stage.Refuse(fmt.Errorf("%s; load a new table, or keep the earlier values under another name: %s;",
 			strings.Join(refused, "; "), strings.Join(statements, "; ")))
 	}
+
 	if !dryRun && statements != nil {
 		if err := c.setSchema(ctx, t, schema); err != nil {
 			return statements, c.explainAlter(ctx, t, err, statements)
 		}
 	}
+
 	for _, f := range schema.Fields() {
 		if slices.Contains(r.Drop, f.Name) {
 			return statements, stage.Refuse(fmt.Errorf("column %q of table %s cannot be dropped, because the table has partitions by it or is sorted by it", f.Name, c.table))
@@ -130,6 +139,7 @@ func looseningClauses(from, to *iceberg.Schema) (clauses []string) {
 		}
 		clauses = append(clauses, "DROP IDENTIFIER FIELDS "+strings.Join(names, ", "))
 	}
+
 	for _, f := range to.Fields() {
 		name := quoteNames(f.Name)
 		old, existed := from.FindFieldByID(f.ID)
@@ -141,6 +151,7 @@ func looseningClauses(from, to *iceberg.Schema) (clauses []string) {
 		case !old.Type.Equals(f.Type):
 			clauses = append(clauses, "ALTER COLUMN "+name+" TYPE "+sparkType(f.Type))
 		}
+
 		if f.Doc == setAsideComment && old.Doc != f.Doc {
 			clauses = append(clauses, "ALTER COLUMN "+name+" COMMENT '"+f.Doc+"'")
 		}
@@ -148,6 +159,7 @@ func looseningClauses(from, to *iceberg.Schema) (clauses []string) {
 			clauses = append(clauses, "ALTER COLUMN "+name+" DROP NOT NULL")
 		}
 	}
+
 	for _, f := range from.Fields() {
 		if _, kept := to.FindFieldByID(f.ID); !kept {
 			clauses = append(clauses, "DROP COLUMN "+quoteNames(f.Name))

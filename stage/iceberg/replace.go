@@ -40,11 +40,13 @@ type base struct {
 
 func baseNote(run runstate.Token) string { return stage.Hidden + "/base-" + string(run) + ".json" }
 
+// recordBase stores the table's current state as the base note of a replace, unless the run has one.
 func (s *sink) recordBase(ctx context.Context, run runstate.Token) error {
 	t, err := s.reload(ctx)
 	if err != nil {
 		return err
 	}
+
 	b := base{Snapshot: currentSnapshot(t), LastReplace: t.Properties()[lastReplaceProperty], Ahead: slices.Sorted(maps.Keys(scopesAfter(t, run)))}
 	if len(s.replaceWhere) > 0 {
 		if err := s.checkScope(t.Metadata()); err != nil {
@@ -63,6 +65,7 @@ func (s *sink) recordBase(ctx context.Context, run runstate.Token) error {
 		}
 		b.Files = &sum
 	}
+
 	data, err := json.Marshal(b)
 	if err != nil {
 		return err
@@ -108,13 +111,16 @@ func (c *commit) replaced(ctx context.Context, t *table.Table) (r replacement, e
 	if c.mode != modeReplace {
 		return r, nil
 	}
+
 	var b base
 	if err := c.readJSON(ctx, baseNote(c.run), &b); errors.Is(err, fs.ErrNotExist) {
 		return r, c.tooLate(err.Error())
 	} else if err != nil {
 		return r, err
 	}
-	// Clocks order only runs that overlapped.
+
+	// Run IDs are ordered by clocks, which can be wrong. They are therefore compared only with those of
+	// the replaces that have committed since this run started.
 	if last := t.Properties()[lastReplaceProperty]; last != b.LastReplace && last > string(c.run) {
 		return r, errSuperseded
 	}
@@ -125,6 +131,7 @@ func (c *commit) replaced(ctx context.Context, t *table.Table) (r replacement, e
 			return r, errSuperseded
 		}
 	}
+
 	files, err := c.scopeFiles(t)
 	if err != nil {
 		return r, fmt.Errorf("%w: table %s: %w", stage.ErrRejected, c.table, err)
@@ -133,6 +140,7 @@ func (c *commit) replaced(ctx context.Context, t *table.Table) (r replacement, e
 	if err != nil {
 		return r, err
 	}
+
 	err = c.eachEntry(ctx, t.CurrentSnapshot(), func(e iceberg.ManifestEntry) error {
 		f := e.DataFile()
 		covered := files.covers(f)
@@ -144,7 +152,7 @@ func (c *commit) replaced(ctx context.Context, t *table.Table) (r replacement, e
 			r.keepsRows = true
 		case covered == undecided && isData:
 			return fmt.Errorf("%w: table %s: %w", stage.ErrRejected, c.table, mixedFile(f, c.replaceWhere))
-		case covered == undecided: // it may apply to other partitions, and cannot apply to the new files
+		case covered == undecided: // a delete file stays: it may apply to other partitions, and not to the new files
 		case !known && b.Snapshot == nil: // expiry has cut the history short
 			return c.tooLate(historyLost)
 		case isData:
@@ -180,24 +188,28 @@ const historyLost = "snapshots since the run started have expired or been rolled
 func (c *commit) snapshotsSince(ctx context.Context, t *table.Table, b base, files *scopeFiles, newer map[runstate.Token]scope.Scope) (map[int64]bool, error) {
 	keep := map[int64]bool{}
 	compacted := false // by a snapshot after the one being visited
+
+	// Walk back from the current snapshot to the base.
 	id := currentSnapshot(t)
 	for id != nil && (b.Snapshot == nil || *id != *b.Snapshot) {
 		s := t.SnapshotByID(*id)
 		if _, cycle := keep[*id]; cycle || s == nil || s.Summary == nil {
 			return nil, c.tooLate(historyLost)
 		}
+
 		asAtBase, asAtParent, err := files.compare(ctx, s, b)
 		if asAtBase || err != nil {
 			return keep, err
 		}
+
 		mode := summary(*s, summaryMode)
 		_, isNewer := newer[runstate.Token(summary(*s, summaryRun))]
 		isOlderReplace := !isNewer && (mode == modeReplace || mode == modeScoped)
 		keep[*id] = false
 		switch {
-		case asAtParent:
+		case asAtParent: // it has not changed the scope
 		case isOlderReplace: // this run replaces its rows
-		case s.Summary.Operation == table.OpReplace:
+		case s.Summary.Operation == table.OpReplace: // Iceberg's name for a compaction
 			compacted = true
 		case !isNewer && s.Summary.Operation != table.OpAppend:
 			return nil, c.tooLate(fmt.Sprintf("snapshot %d (%s) changed rows after the run started", *id, s.Summary.Operation))
@@ -208,6 +220,7 @@ func (c *commit) snapshotsSince(ctx context.Context, t *table.Table, b base, fil
 		}
 		id = s.ParentSnapshotID
 	}
+
 	if id == nil && b.Snapshot != nil {
 		return nil, c.tooLate(historyLost)
 	}

@@ -50,6 +50,7 @@ func (s *sink) stagingTable(ctx context.Context, columns []columnar.Column) (m t
 	if err != nil || sameSchema(schema, s.opened.CurrentSchema()) {
 		return s.opened, err
 	}
+
 	err = conflictPolicy().Do(ctx, func() error {
 		t, err := s.reload(ctx)
 		if err == nil {
@@ -72,6 +73,7 @@ func (s *sink) editedSchema(m table.Metadata, columns []columnar.Column) (*icebe
 		if f == nil || !written {
 			continue
 		}
+
 		fresh, err := e.builder.fields([]columnar.Column{column})
 		if err != nil {
 			return nil, stage.Refuse(err)
@@ -116,16 +118,19 @@ func (c *client) withSchema(ctx context.Context, t *table.Table, schema *iceberg
 	if matches(t.Schema()) {
 		return m, nil
 	}
+
 	if !slices.ContainsFunc(m.Schemas(), matches) {
 		m, err = c.addSchema(ctx, t, schema)
 		if err != nil {
 			return nil, c.explainAlter(ctx, t, err, nil)
 		}
 	}
+
 	at := slices.IndexFunc(m.Schemas(), matches)
 	if at < 0 {
 		return nil, stage.Refuse(fmt.Errorf("the catalog did not keep the new schema of table %s; load a new table", c.table))
 	}
+
 	b, err := table.MetadataBuilderFromBase(m, "")
 	if err == nil {
 		err = b.SetCurrentSchemaID(m.Schemas()[at].ID)
@@ -143,12 +148,13 @@ func (c *commit) committedSchema(t *table.Table, r replacement) (schema *iceberg
 	schemas := t.Metadata().Schemas()
 	for i, a := range c.artifacts {
 		at := slices.IndexFunc(schemas, func(s *iceberg.Schema) bool { return s.ID == a.Schema })
-		if at < 0 && a.Edits.IsEmpty() { // describe reports it
+		if at < 0 && a.Edits.IsEmpty() { // sink.describe reports the missing schema
 			continue
 		}
 		if at < 0 {
 			return nil, c.schemaChanged("the schema of the run's files was removed")
 		}
+
 		if i == 0 && !a.Edits.IsEmpty() {
 			schema, err = c.reapply(t.Metadata(), a.Edits, schemas[at])
 			if err != nil {
@@ -159,6 +165,7 @@ func (c *commit) committedSchema(t *table.Table, r replacement) (schema *iceberg
 			return nil, c.schemaChanged(fmt.Sprintf("column %q was replaced or made required", name))
 		}
 	}
+
 	if name := misread(t.Schema(), schema); name != "" && r.keepsRows {
 		return nil, c.tooLate(fmt.Sprintf("rows that were added after the run started do not fit its new column %q", name))
 	}

@@ -41,6 +41,7 @@ func (c *client) restOptions() ([]rest.Option, error) {
 		}
 		transport.TLSClientConfig = &tls.Config{RootCAs: roots}
 	}
+
 	auth, err := c.authentication()
 	headers, secrets, unreadable := resolveHeaders(c.headers)
 	opts := []rest.Option{auth, rest.WithCustomTransport(&restTransport{next: transport, vending: c.vended, secrets: secrets}), rest.WithHeaders(headers),
@@ -75,6 +76,8 @@ func readHeaders(s *settings, v any) error {
 	return nil
 }
 
+// resolveHeaders replaces the references in header values, such as env:NAME, with their secrets. It also
+// returns those secrets, so that they can be masked in replies.
 func resolveHeaders(given map[string]string) (headers map[string]string, secrets []string, _ error) {
 	headers = maps.Clone(given)
 	for name, value := range given {
@@ -83,7 +86,7 @@ func resolveHeaders(given map[string]string) (headers map[string]string, secrets
 		}
 		secret, err := options.Secret(value)
 		headers[name] = strings.TrimSpace(string(secret))
-		if err != nil { // not wrapped, as in authentication
+		if err != nil { // not wrapped: a missing file must not look like a missing table
 			return nil, nil, fmt.Errorf("read the header %s: %v", name, err)
 		}
 		secrets = append(secrets, headers[name])
@@ -91,6 +94,7 @@ func resolveHeaders(given map[string]string) (headers map[string]string, secrets
 	return headers, secrets, nil
 }
 
+// authentication prefers the job's options to the environment, and a token to a credential.
 func (s settings) authentication() (rest.Option, error) {
 	option, reference, with := "token", s.token, rest.WithOAuthToken
 	switch {
@@ -104,6 +108,7 @@ func (s settings) authentication() (rest.Option, error) {
 	default:
 		return rest.WithCredential(strings.TrimSpace(os.Getenv("ICEBERG_CREDENTIAL"))), nil
 	}
+
 	secret, err := options.Secret(reference)
 	if err != nil { // not wrapped: a missing file must not look like a missing table
 		return nil, fmt.Errorf("iceberg option %s: %v", option, err)

@@ -55,6 +55,7 @@ func (s *sink) retire(ctx context.Context, runs []runstate.Token) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
+// retireOne deletes the base note of a run that has a manifest. Its receipt can then be removed.
 func (s *sink) retireOne(ctx context.Context, run runstate.Token) error {
 	if _, err := s.manifestArtifacts(ctx, run); err != nil { // reading makes the manifest durable
 		return err
@@ -68,6 +69,7 @@ func (s *sink) Garbage(ctx context.Context) (found []stage.Found, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	manifests, err := s.Manifests(ctx)
 	slices.Sort(manifests)
 	runs := receiptsOf(t)
@@ -84,6 +86,7 @@ func (s *sink) Collect(ctx context.Context, item stage.Found) error {
 	if _, done := s.collected.Load(receiptPrefix + string(item.Run)); done {
 		return nil
 	}
+
 	t, err := s.reload(ctx)
 	if err == nil {
 		err = s.retireOne(ctx, item.Run)
@@ -91,6 +94,7 @@ func (s *sink) Collect(ctx context.Context, item stage.Found) error {
 	if err != nil {
 		return err
 	}
+
 	removed := iceberg.Properties{receiptPrefix + string(item.Run): ""}
 	older := slices.DeleteFunc(receiptsOf(t), func(run runstate.Token) bool { return run >= item.Run })
 	for _, name := range s.retire(ctx, older) {
@@ -99,6 +103,7 @@ func (s *sink) Collect(ctx context.Context, item stage.Found) error {
 	if err := s.setProperties(ctx, s.opened, removed); err != nil {
 		return err
 	}
+
 	for name := range removed {
 		s.collected.Store(name, true)
 	}

@@ -35,7 +35,7 @@ func (m *maintainer) newRewrite(t *table.Table) *rewrite {
 	return &rewrite{maintainer: m, uuid: uuid.New(), t: t, id: int64(binary.BigEndian.Uint64(digest[:]) >> 1), counts: map[string]int64{}}
 }
 
-// announce must precede the creation of a file.
+// announce records the intent to create a file. It must be called before the file is created.
 func (r *rewrite) announce(ctx context.Context, location string) error {
 	base := baseSnapshot{r.t.CurrentSnapshot().SnapshotID, r.t.Metadata().LastSequenceNumber()}
 	in, err := r.recordIntent(ctx, &base, sizedFile{Location: location})
@@ -61,8 +61,11 @@ func (r *rewrite) commit(ctx context.Context, s *table.Snapshot) (*table.Table, 
 			main = ref
 		}
 	}
+
+	// Setting a reference also sets its retention limits, so repeat those that it has.
 	move := table.NewSetSnapshotRefUpdate(table.MainBranch, r.id, table.BranchRef,
 		*cmp.Or(main.MaxRefAgeMs, new(int64)), *cmp.Or(main.MaxSnapshotAgeMs, new(int64)), *cmp.Or(main.MinSnapshotsToKeep, new(int)))
+
 	applied := func(after *table.Table) bool { return after.SnapshotByID(r.id) != nil }
 	after, err := r.send(ctx, r.t, applied, table.NewAddSnapshotUpdate(s), move)
 	if err != nil {
@@ -105,6 +108,7 @@ func (r *rewrite) manifests(ctx context.Context, old []iceberg.ManifestFile, rem
 		}
 		return nil
 	}
+
 	for _, f := range r.added {
 		kind := manifestKind{f.SpecID(), iceberg.ManifestContentDeletes}
 		if f.ContentType() == iceberg.EntryContentData {
@@ -114,6 +118,7 @@ func (r *rewrite) manifests(ctx context.Context, old []iceberg.ManifestFile, rem
 		r.count(f, "added", "added")
 		r.count(f, "total", "total")
 	}
+
 	for _, m := range old {
 		var entries []iceberg.ManifestEntry
 		rewritten := mergeable(r.t, m)
@@ -129,6 +134,7 @@ func (r *rewrite) manifests(ctx context.Context, old []iceberg.ManifestFile, rem
 				r.count(entry.DataFile(), "total", "total")
 			}
 		}
+
 		if !rewritten && len(entries) > 0 {
 			all = append(all, m)
 			continue
@@ -139,11 +145,13 @@ func (r *rewrite) manifests(ctx context.Context, old []iceberg.ManifestFile, rem
 			return nil, err
 		}
 	}
+
 	err := flush(1)
 	return all, err
 }
 
-// count adds a file to the summary, in which the counts of data have a prefix of their own.
+// count adds a file to the snapshot's summary. The two prefixes differ because Iceberg has the keys
+// deleted-data-files and deleted-records, but removed-delete-files and removed-files-size.
 func (r *rewrite) count(f iceberg.DataFile, dataPrefix, prefix string) {
 	r.counts[prefix+"-files-size"] += *cmp.Or(f.ContentSizeInBytes(), new(f.FileSizeBytes()))
 	switch f.ContentType() {
@@ -165,11 +173,13 @@ func (r *rewrite) writeManifest(ctx context.Context, kind manifestKind, entries 
 	if spec == nil {
 		return nil, fmt.Errorf("a manifest has the unknown partition spec %d", kind.spec)
 	}
+
 	var data bytes.Buffer
 	w, err := iceberg.NewManifestWriter(meta.Version(), &data, avroSpec(*spec), meta.CurrentSchema(), r.id, iceberg.WithManifestWriterContent(kind.content))
 	if err != nil {
 		return nil, err
 	}
+
 	for _, entry := range entries {
 		write := w.Existing
 		if entry.SnapshotID() == r.id {
@@ -181,6 +191,7 @@ func (r *rewrite) writeManifest(ctx context.Context, kind manifestKind, entries 
 			return nil, fmt.Errorf("%w: %w", errManifests, err)
 		}
 	}
+
 	if err := w.Close(); err != nil {
 		return nil, err
 	}
@@ -213,6 +224,7 @@ func (r *rewrite) snapshot(ctx context.Context, manifests []iceberg.ManifestFile
 	for name, n := range r.counts {
 		properties[name] = strconv.FormatInt(n, 10)
 	}
+
 	s := &table.Snapshot{
 		SnapshotID:       r.id,
 		ParentSnapshotID: currentSnapshot(r.t),
@@ -222,6 +234,8 @@ func (r *rewrite) snapshot(ctx context.Context, manifests []iceberg.ManifestFile
 		Summary:          &table.Summary{Operation: table.OpReplace, Properties: properties},
 		SchemaID:         new(meta.CurrentSchema().ID),
 	}
+
+	// From version 3, the snapshot assigns row IDs to the data manifests that have none yet.
 	if meta.Version() >= 3 {
 		s.FirstRowID = new(meta.NextRowID())
 		s.AddedRows = new(int64)
@@ -231,6 +245,7 @@ func (r *rewrite) snapshot(ctx context.Context, manifests []iceberg.ManifestFile
 			}
 		}
 	}
+
 	var list bytes.Buffer
 	if err := iceberg.WriteManifestList(meta.Version(), &list, r.id, s.ParentSnapshotID, &s.SequenceNumber, meta.NextRowID(), manifests); err != nil {
 		return nil, err

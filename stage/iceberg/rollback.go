@@ -48,6 +48,7 @@ func (s *sink) restored(ctx context.Context, run runstate.Token) (bool, error) {
 		_, err := s.Note(ctx, baseNote(run))
 		return err == nil, ignore(err, fs.ErrNotExist)
 	}
+
 	if s.opened.Properties()[receipt] != "" {
 		return false, nil
 	}
@@ -57,6 +58,7 @@ func (s *sink) restored(ctx context.Context, run runstate.Token) (bool, error) {
 	if names, err := s.manifestArtifacts(ctx, run); len(names) == 0 {
 		return false, ignore(err, fs.ErrNotExist)
 	}
+
 	// The run may have committed since the sink was opened, and its receipt may have been retired since.
 	if t, err := s.reload(ctx); err != nil || t.Properties()[receipt] != "" {
 		return false, err
@@ -76,9 +78,10 @@ func leftMainBranch(m table.Metadata, run runstate.Token) bool {
 			sequence = n
 		}
 	}
+
 	byID := snapshotsByID(m)
 	ancestors := map[int64]bool{}
-	own := ""
+	own := "" // the ID of the run's snapshot, unless it has expired
 	for _, snapshot := range byID {
 		if summary(snapshot, summaryRun) == string(run) {
 			own = strconv.FormatInt(snapshot.SnapshotID, 10)
@@ -88,6 +91,7 @@ func leftMainBranch(m table.Metadata, run runstate.Token) bool {
 			}
 		}
 	}
+
 	if m.CurrentSnapshot() == nil {
 		return false
 	}

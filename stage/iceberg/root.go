@@ -41,7 +41,8 @@ func (c connector) openRoot(ctx context.Context, at stage.Place, create bool) (*
 	return r, nil
 }
 
-// rootDir does not depend on the catalog's address, which can change while its tables stay.
+// rootDir returns the directory of the set's notes. It does not depend on the catalog's address, which
+// can change while the tables stay.
 func (r *root) rootDir(ctx context.Context, create bool) (_ string, err error) {
 	base := strings.TrimRight(r.metadataTo, "/")
 	if base == "" {
@@ -63,6 +64,7 @@ func (r *root) namespaceDir(ctx context.Context, create bool) (string, error) {
 	if r.sqlite() || len(name) == 0 {
 		return strings.TrimSuffix(r.warehouseDir()+"/"+text, "/"), nil
 	}
+
 	location, err := r.namespaceLocation(ctx, name)
 	if errors.Is(err, catalog.ErrNoSuchNamespace) {
 		if !create || !r.create {
@@ -114,7 +116,7 @@ func (r *root) Sweep(ctx context.Context, run runstate.Token, _ []runstate.Handl
 
 func (r *root) Probe(ctx context.Context, run runstate.Token) error { return r.probe(ctx, run, r.dir) }
 
-// Limits returns only the lifetime of the marks, since nothing is staged here.
+// Limits returns only the lifetime of the commit records, since nothing is staged here.
 func (r *root) Limits(ctx context.Context) (stage.Limits, error) {
 	l, err := r.limits(ctx, r.dir)
 	return features.JoinLimits(stage.Limits{}, l), err

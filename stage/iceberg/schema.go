@@ -37,6 +37,7 @@ type schemaBuilder struct {
 	nanos  bool // the format version has nanosecond timestamps
 }
 
+// fields returns a field for each column. It numbers all of them before any of their children.
 func (b *schemaBuilder) fields(columns []columnar.Column) (fields []iceberg.NestedField, err error) {
 	for _, c := range columns {
 		b.lastID++
@@ -54,8 +55,9 @@ func (b *schemaBuilder) fields(columns []columnar.Column) (fields []iceberg.Nest
 	return fields, nil
 }
 
+// tableType returns the Iceberg type that stores values of type t.
 func (b *schemaBuilder) tableType(t columnar.Type) (iceberg.Type, error) {
-	if t.Map {
+	if t.Map { // a map is a list of structs, each with a key and a value
 		t.Fields = t.Fields[0].Type.Fields
 	}
 	if t.Kind.IsNanos() && (!b.nanos || t.Kind == columnar.TimeNS) {
@@ -65,6 +67,7 @@ func (b *schemaBuilder) tableType(t columnar.Type) (iceberg.Type, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	switch t.Kind {
 	case columnar.Int8, columnar.Int16, columnar.Uint8, columnar.Uint16:
 		t.Kind = columnar.Int32
@@ -85,6 +88,7 @@ func (b *schemaBuilder) tableType(t columnar.Type) (iceberg.Type, error) {
 		}
 		return &iceberg.ListType{ElementID: children[0].ID, Element: children[0].Type, ElementRequired: children[0].Required}, nil
 	}
+
 	if primitives[t.Kind] == nil {
 		return nil, fmt.Errorf("type %s has no Iceberg equivalent; declare another type", t)
 	}
@@ -101,6 +105,7 @@ func columnOf(f iceberg.NestedField) (columnar.Column, error) {
 		}
 		c.Type.Fields = append(c.Type.Fields, column)
 	}
+
 	switch t := f.Type.(type) {
 	case iceberg.DecimalType:
 		c.Type = columnar.Type{Kind: columnar.Decimal, Precision: t.Precision(), Scale: t.Scale()}
@@ -117,6 +122,7 @@ func columnOf(f iceberg.NestedField) (columnar.Column, error) {
 			c.Type.Kind = kind
 		}
 	}
+
 	if c.Type.Kind == 0 {
 		return c, fmt.Errorf("clinkctl cannot write type %s; leave the column out of the source", f.Type)
 	}

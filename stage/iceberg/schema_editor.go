@@ -51,16 +51,19 @@ func (e *schemaEditor) convert(f *iceberg.NestedField, to iceberg.NestedField) {
 }
 
 // finish makes the edits that change no type, and returns the schema. A field that the table is
-// partitioned or sorted by is not dropped. A key is, once one of its fields cannot be an identifier.
+// partitioned or sorted by is not dropped. The key is dropped if one of its fields can no longer be an
+// identifier.
 func (e *schemaEditor) finish(edits features.Edits) *iceberg.Schema {
 	for _, name := range slices.Concat(edits.Relax, edits.Require) {
 		if f := e.field(name); f != nil {
 			f.Required = slices.Contains(edits.Require, name)
 		}
 	}
+
 	e.fields = slices.DeleteFunc(e.fields, func(f iceberg.NestedField) bool {
 		return slices.Contains(edits.Drop, f.Name) && !e.partitionsBy(f.ID) && !e.sortsBy(f.ID)
 	})
+
 	if edits.DropKey || edits.AddKey != nil {
 		e.key = nil
 	}
@@ -68,6 +71,7 @@ func (e *schemaEditor) finish(edits features.Edits) *iceberg.Schema {
 		f, _ := findField(e.fields, name) // a missing field cannot be an identifier
 		e.key = append(e.key, f.ID)
 	}
+
 	schema := iceberg.NewSchema(0, e.fields...)
 	for _, id := range e.key {
 		if f, found := schema.FindFieldByID(id); !found || !canIdentify(f) {

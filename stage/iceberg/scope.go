@@ -36,6 +36,7 @@ type condition struct {
 	value any // from canonical; for day(), the days since 1970
 }
 
+// newRegion binds the conditions of a scope to the table's current schema.
 func newRegion(m table.Metadata, s scope.Scope) (r region, _ error) {
 	r.table = m
 	for _, c := range s {
@@ -51,6 +52,7 @@ func newRegion(m table.Metadata, s scope.Scope) (r region, _ error) {
 		if err != nil {
 			return r, advice.Errorf("%s: %w", advice.Key("replace_where"), err)
 		}
+
 		var value any
 		switch b := bound[0]; {
 		case b.Type.Kind == columnar.String && c.Day:
@@ -67,6 +69,7 @@ func newRegion(m table.Metadata, s scope.Scope) (r region, _ error) {
 				return r, err
 			}
 		}
+
 		r.conditions = append(r.conditions, condition{bound[0], field.ID, canonical(value)})
 	}
 	return r, nil
@@ -102,6 +105,7 @@ func (c condition) decidedBy(f iceberg.PartitionField) bool {
 
 // on evaluates c for the value of a field that decides it.
 func (c condition) on(f iceberg.PartitionField, value any) coverage {
+	// Convert an hour or a timestamp to the day that the condition names.
 	value = canonical(value)
 	if n, ok := value.(int64); ok {
 		dayOfTimestamp := c.Day && c.Type.Kind != columnar.Date
@@ -112,6 +116,7 @@ func (c condition) on(f iceberg.PartitionField, value any) coverage {
 			value = scope.DayOf(n, c.Type.Kind)
 		}
 	}
+
 	switch {
 	case value != nil && reflect.TypeOf(value) != reflect.TypeOf(c.value):
 		return undecided
@@ -154,6 +159,7 @@ func (s settings) checkScope(m table.Metadata) error {
 	for _, f := range spec.Fields() {
 		fields = append(fields, f)
 	}
+
 	for _, c := range r.conditions {
 		if err != nil || slices.ContainsFunc(fields, c.decidedBy) {
 			continue

@@ -51,6 +51,7 @@ func (f *scopeFiles) sum(ctx context.Context, s *table.Snapshot) (total fileSum,
 	if err != nil {
 		return 0, err
 	}
+
 	for _, m := range manifests {
 		if _, read := f.sums[m.FilePath()]; !read {
 			f.sums[m.FilePath()], err = f.sumManifest(ctx, m)

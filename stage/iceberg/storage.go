@@ -78,6 +78,7 @@ func (s *storage) resolve(dir string) (b stage.Backend, at stage.Place, err erro
 	if endpoint, _ := implied["endpoint"].(string); !azureCloud.MatchString(endpoint) {
 		delete(implied, "endpoint")
 	}
+
 	for _, b := range s.backends {
 		switch {
 		case b.Scheme == "" && path.IsAbs(to):
@@ -112,10 +113,12 @@ func (s *storage) directory(ctx context.Context, location string, create bool) (
 		at.Cleaned = s.inTable(location)
 		at.DataOnly = at.Cleaned && location != s.notesDir
 		at.Bare = s.isBare(location)
+
 		sink, err := b.Open(ctx, at, create)
 		if err == nil && at.Passive && !stage.HasID(sink) {
 			return nil, errors.Join(fmt.Errorf("%s/%s: %w", location, stage.IDNote, fs.ErrNotExist), sink.Close())
 		}
+
 		dir, ok := sink.(directory)
 		if err == nil && !ok {
 			err = errors.Join(stage.Refuse(fmt.Errorf("backend %s cannot store Iceberg tables", b.Name)), sink.Close())
@@ -139,6 +142,8 @@ func (s *storage) store(ctx context.Context, location string) (stage.Store, stri
 	return store, at.To, err
 }
 
+// cached returns the cache's entry for a location. The first call opens it, with the catalog's credentials
+// if it has vended any, and the storage closes it later.
 func cached[T any](ctx context.Context, s *storage, cache map[string]T, location string, open func(context.Context, stage.Backend, stage.Place) (T, error)) (none T, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -148,6 +153,7 @@ func cached[T any](ctx context.Context, s *storage, cache map[string]T, location
 	if v, ok := cache[location]; ok {
 		return v, nil
 	}
+
 	b, at, err := s.resolve(location)
 	if err != nil {
 		return none, err
@@ -161,6 +167,7 @@ func cached[T any](ctx context.Context, s *storage, cache map[string]T, location
 		}
 		ctx = vended.With(ctx, p)
 	}
+
 	v, err := open(batch.Alone(ctx), b, at) // a table that waited for a batch would keep its metadata in memory
 	if err != nil {
 		return none, err

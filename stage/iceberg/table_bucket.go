@@ -79,7 +79,7 @@ func (s settings) checkBucketName() error {
 	return nil
 }
 
-// memberName returns what stands for the name of a source's schema or table in that of its Iceberg table.
+// memberName returns the form that a source's schema or table name takes in an Iceberg table's name.
 func (s settings) memberName(name string) string {
 	name = escapeName(name)
 	if !s.tableBucket() {

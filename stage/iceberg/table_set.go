@@ -50,9 +50,12 @@ func (c connector) Member(at stage.Place, template string, source stage.SourceTa
 	if err != nil {
 		return stage.Place{}, err
 	}
+
 	name := strings.NewReplacer("{schema}", s.memberName(source.Schema), "{table}", s.memberName(source.Name)).Replace(template)
 	member.To = withTable(at.To, "table", name)
 	member.Under = withTable(at.To, rootParameter, template)
+
+	// An upsert without its own primary_key takes the source's. Only a mirror can do without one.
 	switch want := c.capabilities(at); {
 	case at.Shape["mode"] != modeUpsert || len(want.PrimaryKey) > 0:
 	case len(source.PrimaryKey) > 0:
@@ -129,6 +132,7 @@ func (c connector) settingsOf(at stage.Place) (settings, map[string]any, error) 
 	delete(given, editsOption)
 	delete(given, requiredOption)
 	delete(given, keyOption)
+
 	s, given, err := c.readSettings(to, given)
 	s.required = required
 	s.key = key
@@ -149,6 +153,7 @@ func (s settings) constrained(fields []iceberg.NestedField) *iceberg.Schema {
 	for i, f := range fields {
 		fields[i].Required = f.Required || slices.Contains(s.required, f.Name)
 	}
+
 	var ids []int
 	for _, name := range s.key {
 		f, found := findField(fields, name)

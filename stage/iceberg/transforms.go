@@ -107,6 +107,7 @@ func sinceEpoch(unit iceberg.Transform, v *columnar.Vector, kind columnar.Kind, 
 	default:
 		hours = floorDiv(v.I64[i], time.Hour.Nanoseconds())
 	}
+
 	switch unit.(type) {
 	case iceberg.HourTransform:
 		return hours
@@ -120,6 +121,7 @@ func sinceEpoch(unit iceberg.Transform, v *columnar.Vector, kind columnar.Kind, 
 	return int64((year-1970)*12 + month - 1)
 }
 
+// floorDiv divides by a positive number, and rounds toward negative infinity.
 func floorDiv(a, b int64) int64 {
 	if a%b < 0 {
 		return a/b - 1

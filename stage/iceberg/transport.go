@@ -25,7 +25,7 @@ var (
 	errRedirect  = stage.Refuse(errors.New("the catalog redirects to another server; use that server's URL"))
 )
 
-// restTransport is below the library's authentication.
+// restTransport sends the requests to a REST catalog, after the library has added its authentication.
 type restTransport struct {
 	next      http.RoundTripper
 	vending   bool
@@ -39,11 +39,14 @@ func (t *restTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if from != nil && (from.Request.URL.Host != r.URL.Host || from.Request.URL.Scheme != r.URL.Scheme) {
 		return nil, errRedirect
 	}
-	// Asking for credentials can need a privilege. A signed request cannot be changed.
+
+	// The library's header asks for storage credentials, which can need a privilege. Remove it unless the
+	// job wants them, or the request is already signed.
 	if !t.vending && r.Header.Get("X-Amz-Date") == "" {
 		r = r.Clone(r.Context())
 		r.Header.Del("X-Iceberg-Access-Delegation")
 	}
+
 	if err := t.wait(r); err != nil {
 		return nil, err
 	}
@@ -119,11 +122,13 @@ func normalizeError(response *http.Response, secrets []string) error {
 	if err != nil {
 		return err
 	}
+
 	for _, secret := range secrets {
 		if secret != "" {
 			body = bytes.ReplaceAll(body, []byte(secret), []byte("xxxxx"))
 		}
 	}
+
 	type failure struct {
 		Message string `json:"message"`
 		Type    string `json:"type"`
@@ -132,13 +137,15 @@ func normalizeError(response *http.Response, secrets []string) error {
 		failure
 		Error json.RawMessage `json:"error"`
 	}
-	if json.Unmarshal(body, &reply) == nil && bytes.HasPrefix(reply.Error, []byte(`"`)) { // from OAuth2
+
+	// An OAuth2 error has a string in "error", and is passed on as it is.
+	if json.Unmarshal(body, &reply) == nil && bytes.HasPrefix(reply.Error, []byte(`"`)) {
 		setBody(response, body)
 		return nil
 	}
 
 	var inner failure
-	_ = json.Unmarshal(reply.Error, &inner) // some catalogs have it at the top level
+	_ = json.Unmarshal(reply.Error, &inner) // some catalogs have its fields at the top level instead
 	inner.Type = cmp.Or(inner.Type, reply.Type, "HTTP")
 	inner.Message = cmp.Or(inner.Message, reply.Message)
 	if inner.Message == "" {
@@ -146,6 +153,7 @@ func normalizeError(response *http.Response, secrets []string) error {
 	} else {
 		inner.Message += fmt.Sprintf(" (HTTP %d)", response.StatusCode)
 	}
+
 	body, err = json.Marshal(map[string]failure{"error": inner})
 	setBody(response, body)
 	return err

@@ -67,6 +67,7 @@ func (s settings) keyFields(m table.Metadata, columns []columnar.Column) (key []
 	if err := errors.Join(stage.CheckChangelog(columns, s.primaryKey)...); err != nil {
 		return nil, err
 	}
+
 	fields := m.CurrentSchema().Fields()
 	for _, name := range s.primaryKey {
 		f, found := findField(fields, name)
@@ -80,6 +81,7 @@ func (s settings) keyFields(m table.Metadata, columns []columnar.Column) (key []
 		}
 		key = append(key, f)
 	}
+
 	stored := s.storedColumns(columns)
 	mayOnlyDelete := len(stored) == len(key) && len(stored) < len(columns) // the rows have only a key and a kind
 	if mayOnlyDelete {
@@ -95,6 +97,7 @@ func (s settings) checkWholeRows(fields []iceberg.NestedField, stored []columnar
 		f, _ := findField(fields, c.Name)
 		written[f.ID] = true
 	}
+
 	for _, f := range fields {
 		if !written[f.ID] && f.Doc != setAsideComment && !s.changes { // a mirror's source may have dropped it
 			return fmt.Errorf("the export lacks column %q, and an upsert replaces the whole row, which would erase its value; export or declare the column, or drop it from the table", f.Name)
@@ -121,6 +124,7 @@ func (s upsertSink) Publish(ctx context.Context, h runstate.Handle) error {
 	if err := s.sink.Publish(ctx, h); err != nil {
 		return err
 	}
+
 	files, leave, err := s.enter(ctx, h)
 	if err != nil {
 		return err
@@ -136,8 +140,8 @@ func (s upsertSink) Publish(ctx context.Context, h runstate.Handle) error {
 
 // HasRows implements stage.Populated. It counts rows that only an equality delete removes.
 //
-// Every run asks right after it has opened the table or committed to it, so the version that was
-// loaded then can show rows. Only the current version shows that there are none.
+// Every run asks right after it has opened the table or committed to it. If the version that was loaded
+// then has rows, that is enough. Otherwise the current version is loaded and its files are examined.
 func (s upsertSink) HasRows(ctx context.Context) (bool, error) {
 	if current := s.lastLoaded().CurrentSnapshot(); current != nil {
 		records, errRecords := strconv.ParseInt(summary(*current, "total-records"), 10, 64)

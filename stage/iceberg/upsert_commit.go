@@ -42,10 +42,13 @@ func (c *upsertCommit) addSnapshot(ctx context.Context, t *table.Table, m table.
 			return nil, err
 		}
 	}
+
 	files, truncated, err := c.affected(ctx, t)
 	if err != nil {
 		return nil, readingTable(err)
 	}
+
+	// The run's own files can lose rows too, if it changes a key more than once.
 	added, rows := buildEntries(t.Metadata(), c.entries)
 	for _, f := range added {
 		files = append(files, tableFile{ManifestEntry: iceberg.NewManifestEntry(iceberg.EntryStatusADDED, nil, nil, nil, f)})
@@ -54,6 +57,7 @@ func (c *upsertCommit) addSnapshot(ctx context.Context, t *table.Table, m table.
 	if err != nil {
 		return nil, readingTable(err)
 	}
+
 	if err := c.apply(ctx, tx, truncated, added, oldVectors); err != nil {
 		return nil, fmt.Errorf("%w: %w", errManifests, err)
 	}
@@ -64,7 +68,8 @@ func (c *upsertCommit) addSnapshot(ctx context.Context, t *table.Table, m table.
 	return properties, nil
 }
 
-// affected returns the files of t that it has searched for changed keys, or else those that a truncate removes.
+// affected returns the files of t that can lose rows. If the run truncates the table, it returns all files
+// as truncated. Otherwise it searches the data files for the changed keys, and returns them as searched.
 func (c *upsertCommit) affected(ctx context.Context, t *table.Table) (searched []tableFile, truncated replacement, _ error) {
 	data, deletes, err := c.tableFiles(ctx, t)
 	switch {
@@ -91,6 +96,7 @@ func (c *upsertCommit) deleteReplaced(ctx context.Context, m table.Metadata, fil
 		written[i], err = c.deleteFrom(ctx, m, files[i])
 		return err
 	})
+
 	for i, f := range written {
 		if f == nil {
 			continue
@@ -113,6 +119,7 @@ func (c *upsertCommit) deleteFrom(ctx context.Context, m table.Metadata, f table
 	if err != nil {
 		return nil, err
 	}
+
 	rows := newPositions()
 	for position := range replaced.Positions() {
 		if !deleted.Contains(position) {
@@ -122,7 +129,8 @@ func (c *upsertCommit) deleteFrom(ctx context.Context, m table.Metadata, f table
 	if rows.IsEmpty() {
 		return nil, nil
 	}
-	if m.Version() >= 3 {
+
+	if m.Version() >= 3 { // the new vector replaces the old one
 		rows.Or(deleted)
 	}
 	return c.writeDeletes(ctx, dataDir(m)+"/"+deletesPrefix+rand.Text(), m, f.DataFile(), rows)

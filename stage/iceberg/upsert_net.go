@@ -28,12 +28,15 @@ func (c *upsertCommit) eachChange(ctx context.Context, visit func(upsert.Op) err
 	var number []byte
 	truncates := c.truncates()
 	for _, a := range c.artifacts {
+		// Number the rows of the data files, and group the files by partition.
 		partitions := map[string][]rowRange{}
 		for _, f := range a.Files {
 			key := partitionKey(f.Partition)
 			partitions[key] = append(partitions[key], rowRange{rows, rows + uint64(f.Rows)})
 			rows += uint64(f.Rows)
 		}
+
+		// Each upsert record stands for the next row of its partition.
 		var files []rowRange // of the current partition
 		err := c.readKeyFile(ctx, a, func(kind byte, value []byte) error {
 			op := upsert.Op{Key: value, Delete: kind != upsertRecord}
@@ -55,6 +58,7 @@ func (c *upsertCommit) eachChange(ctx context.Context, visit func(upsert.Op) err
 				op.Values = number
 				files[0].next++
 			}
+
 			if truncates > 0 {
 				return nil
 			}
@@ -69,10 +73,12 @@ func (c *upsertCommit) eachChange(ctx context.Context, visit func(upsert.Op) err
 
 // net finds the run's own rows that its later changes replace, and sets c.replacedRows and c.counts.
 func (c *upsertCommit) net(ctx context.Context) (err error) {
+	// Every change counts as netted, which means replaced by a later one, until keep receives it.
 	var counts stage.Changes
 	for _, a := range c.artifacts {
 		counts.Netted += a.Keys.Rows
 	}
+
 	live := make([]byte, counts.Netted/8+1) // a bit for each row
 	keep := func(op upsert.Op) error {
 		counts.Netted--
@@ -85,7 +91,8 @@ func (c *upsertCommit) net(ctx context.Context) (err error) {
 		live[row/8] |= 1 << (row % 8)
 		return nil
 	}
-	if len(c.artifacts[0].Keys.Fields) == 0 {
+
+	if len(c.artifacts[0].Keys.Fields) == 0 { // without a key, no change replaces another
 		err = c.eachChange(ctx, keep)
 	} else {
 		err = upsert.LastOfEachKey(ctx, c.tempDir, func(put func(upsert.Op) error) error { return c.eachChange(ctx, put) }, keep)

@@ -24,10 +24,10 @@ import (
 // lastUpsertProperty holds the ID of the newest export that has upserted.
 const lastUpsertProperty = "clinkctl.last-upsert"
 
-// upsertBase is what a run saw just before its decision.
+// upsertBase is the base note of an upsert: what its run saw just before it decided to commit.
 type upsertBase struct {
 	Export runstate.Token   `json:"export"`
-	Seen   []runstate.Token `json:"seen"` // by lastWriters
+	Seen   []runstate.Token `json:"seen"` // the result of lastWriters
 }
 
 // upsertReceipt is the value of an upsert's receipt. The counts include the export's earlier runs.
@@ -44,6 +44,7 @@ func upsertReceiptOf(t *table.Table, run runstate.Token) (r upsertReceipt) {
 	return r
 }
 
+// lastWriters returns the IDs of the table's last upsert and last full replace. Either may be empty.
 func lastWriters(m table.Metadata) []runstate.Token {
 	p := m.Properties()
 	return []runstate.Token{runstate.Token(p[lastUpsertProperty]), runstate.Token(p[lastReplaceProperty])}
@@ -71,11 +72,13 @@ func (s upsertSink) Claim(ctx context.Context, run, export runstate.Token, _ []b
 	if err != nil || done {
 		return err
 	}
-	// Only an ID from the future proves that its clock was wrong.
+
+	// A writer whose ID lies in the future had a wrong clock, so it does not count as newer than this run.
 	ahead := slices.DeleteFunc(lastWriters(s.opened), func(writer runstate.Token) bool { return !writer.Began().After(s.openedAt) })
 	if newer := s.overtaker(t.Metadata(), upsertBase{export, ahead}); newer != "" {
 		return upsert.Superseded(newer)
 	}
+
 	note, err := json.Marshal(upsertBase{export, lastWriters(t.Metadata())})
 	if err != nil {
 		return err
@@ -131,6 +134,7 @@ func (c *upsertCommit) records(t *table.Table, export runstate.Token) iceberg.Pr
 			break
 		}
 	}
+
 	newest := string(export)
 	if c.queue {
 		newest = max(newest, t.Properties()[lastUpsertProperty])

@@ -34,6 +34,7 @@ func (s settings) changeColumns(schema *columnar.Schema, l *layout) *changeColum
 			c.valuesAt = append(c.valuesAt, i)
 		}
 	}
+
 	numbers := columnar.Numbers(l.source)
 	for _, name := range s.primaryKey {
 		i := numbers[name]
@@ -100,6 +101,7 @@ func (r *changeReader) upserts(b *columnar.Batch) *columnar.Batch {
 	if bytes.Count(r.kinds, []byte{upsertRecord}) == b.Rows {
 		return values
 	}
+
 	to := make([]int32, b.Rows)
 	for row, kind := range r.kinds {
 		if kind != upsertRecord {
@@ -118,6 +120,7 @@ func (r *changeReader) atSourceRow(err error) error {
 	if !ok || e.Row == 0 {
 		return err
 	}
+
 	left := e.Row
 	for row, kind := range r.kinds {
 		if kind == upsertRecord {

@@ -19,10 +19,12 @@ func (s upsertSink) ScreenRows(ctx context.Context, schema *columnar.Schema, b *
 		return nil, err
 	}
 	c := s.changeColumns(schema, l)
+
 	reject := func(e *format.DataError, row int) {
 		e.Row = int64(row) + 1
 		bad = append(bad, e)
 	}
+
 	changes := slices.Repeat([]stage.Change{stage.Upsert}, b.Rows)
 	if c.kindAt >= 0 {
 		kinds := columnar.NewCursor(&b.Columns[c.kindAt], c.kindType)
@@ -30,6 +32,7 @@ func (s upsertSink) ScreenRows(ctx context.Context, schema *columnar.Schema, b *
 			changes[row], _ = stage.NextChange(b, kinds)
 		}
 	}
+
 	for i, at := range c.valuesAt {
 		name := schema.Columns[at].Name
 		isKey := slices.Contains(c.keyAt, at)

@@ -24,10 +24,12 @@ const maxKeySlots = 4 << 20
 // search finds the rows of some data files that have a changed key, and adds them to c.replacedRows. It
 // reads the files' key columns once for each keySet that the changes fill.
 func (c *upsertCommit) search(ctx context.Context, t *table.Table, files []tableFile) error {
+	// Skip the files that an earlier attempt has searched.
 	files = slices.DeleteFunc(slices.Clone(files), func(f tableFile) bool { return c.replacedRows[f.DataFile().FilePath()] != nil })
 	if len(files) == 0 {
 		return nil
 	}
+
 	keys, err := c.newKeySet(t)
 	if err != nil {
 		return err
@@ -43,6 +45,7 @@ func (c *upsertCommit) search(ctx context.Context, t *table.Table, files []table
 			return keys.match(ctx, t, f, found[f.FilePath()])
 		})
 	}
+
 	err = c.eachChange(ctx, func(op upsert.Op) error {
 		keys.add(op.Key)
 		if keys.isFull() {
@@ -56,6 +59,7 @@ func (c *upsertCommit) search(ctx context.Context, t *table.Table, files []table
 	if err := pass(); err != nil {
 		return err
 	}
+
 	maps.Copy(c.replacedRows, found)
 	return nil
 }
@@ -128,6 +132,7 @@ func (s *keySet) add(key upsert.Tuple) {
 		return
 	}
 	*slot = [2]uint64{s.hash(0, key), s.hash(1, key)}
+
 	for i, value := range key.All() {
 		if s.size == 0 || bytes.Compare(value, s.low[i]) < 0 {
 			s.low[i] = append(s.low[i][:0], value...)
@@ -174,6 +179,7 @@ func (s *keySet) match(ctx context.Context, t *table.Table, f iceberg.DataFile, 
 	if !s.mayMatch(f) {
 		return nil
 	}
+
 	var position uint64 // the task has no filter and no deletes, so it returns every row
 	err := taskRows(ctx, t, table.FileScanTask{File: f, Length: f.FileSizeBytes()}, s.fields, func(b *columnar.Batch) error {
 		keys := newRowKeys(b, s.columns)
@@ -186,6 +192,7 @@ func (s *keySet) match(ctx context.Context, t *table.Table, f iceberg.DataFile, 
 		}
 		return nil
 	})
+
 	if err == nil && position != uint64(f.Count()) {
 		return fmt.Errorf("read %s: found %d rows, but the table lists %d", f.FilePath(), position, f.Count())
 	}

@@ -24,12 +24,14 @@ func (s upsertSink) RestageRows(ctx context.Context, a runstate.Artifact, schema
 	if err != nil {
 		return nil, err
 	}
+
 	w := &upsertWriter{writer: data, columns: s.changeColumns(schema, data.layout), keyFile: &openFile{hasher: runstate.NewHasher()}}
 	if lost.Digest != "" {
 		if err := json.Unmarshal(lost.Payload, &w.lost); err != nil {
 			return nil, err
 		}
 	}
+
 	a.Ext = data.extension("keys")
 	w.keyFile.dir = data.dir
 	if location := s.workDir(dataDir(s.opened)); location != dataDir(s.opened) {
@@ -69,6 +71,7 @@ func (w *upsertWriter) Append(ctx context.Context, encoded format.Part) error {
 	if p.rows == 0 {
 		return nil
 	}
+
 	w.keyFile.rows += p.rows
 	w.keyFile.size += int64(len(p.records))
 	w.truncates += p.truncates
@@ -80,7 +83,8 @@ func (w *upsertWriter) Append(ctx context.Context, encoded format.Part) error {
 	return w.unlocated(w.writer.Append(ctx, p.data))
 }
 
-// unlocated removes a row number that counts only the rows of the data files.
+// unlocated removes the row number from an error if it would be wrong. It counts only the rows of the
+// data files, which omit deletes and truncates.
 func (w *upsertWriter) unlocated(err error) error {
 	if e, ok := errors.AsType[*stage.RowError](err); ok && w.skipped {
 		e.Row, e.Err.Row = 0, 0
@@ -94,6 +98,7 @@ func (w *upsertWriter) Prepare(ctx context.Context) (runstate.Handle, error) {
 	if w.lost.Keys != nil && w.lost.Keys.Digest != w.keyFile.hasher.Digest() {
 		return runstate.Handle{}, stage.ErrNotReproduced
 	}
+
 	if err := w.finish(ctx, w.keyFile); err != nil {
 		return runstate.Handle{}, err
 	}
@@ -128,8 +133,11 @@ func (p *upsertPart) Encode(b *columnar.Batch) error {
 	if err := p.data.Encode(upserts); err != nil {
 		return p.atSourceRow(err)
 	}
+
 	p.rows += int64(b.Rows)
 	p.skipped = p.skipped || upserts.Rows < b.Rows
+
+	// Write a record for each row, and one before an upsert whose partition differs from the last.
 	keys := newRowKeys(&p.key.cast, p.key.stored.Columns)
 	targets := p.data.targets
 	partition := int32(-1)

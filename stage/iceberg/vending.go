@@ -20,7 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/vended"
 )
 
-// grant is what a catalog sends with a table for access to its storage. The library keeps it to itself.
+// grant is what a catalog sends with a table for access to its storage. The library does not expose it.
 type grant struct {
 	Config      map[string]string        `json:"config"`
 	Credentials []rest.StorageCredential `json:"storage-credentials"`
@@ -65,7 +65,7 @@ func (g *grant) credentialsAt(location string) (c vended.Credentials, renew time
 	switch _, host, azure := strings.Cut(bucketOf(location), "@"); {
 	case azure:
 		account, _, _ := strings.Cut(host, ".")
-		for _, suffix := range []string{"", "." + account, "." + host} {
+		for _, suffix := range []string{"", "." + account, "." + host} { // the most specific one takes precedence
 			if p["adls.sas-token"+suffix] != "" {
 				c.Token = p["adls.sas-token"+suffix]
 				expiry = cmp.Or(p["adls.sas-token-expires-at-ms"+suffix], expiry)
@@ -78,6 +78,7 @@ func (g *grant) credentialsAt(location string) (c vended.Credentials, renew time
 		c = vended.Credentials{KeyID: p["s3.access-key-id"], Secret: p["s3.secret-access-key"], Token: p["s3.session-token"]}
 		expiry = p["s3.session-token-expires-at-ms"]
 	}
+
 	lifetime := 15 * time.Minute // the shortest that AWS issues
 	if ms, err := strconv.ParseInt(cmp.Or(expiry, p["expiration-time"]), 10, 64); err == nil {
 		lifetime = time.UnixMilli(ms).Sub(g.received)
@@ -94,6 +95,7 @@ func (g *grant) optionsAt(location string) map[string]any {
 	} else if strings.HasPrefix(location, "gs:") {
 		all["endpoint"] = p["gcs.service.host"]
 	}
+
 	options := map[string]any{}
 	for name, value := range all {
 		if value != "" {
@@ -144,6 +146,7 @@ type provider struct {
 func (p provider) Credentials(ctx context.Context) (vended.Credentials, error) {
 	p.renewing.Lock()
 	defer p.renewing.Unlock()
+
 	g, stale := p.get()
 	if _, at := g.credentialsAt(p.location); stale || time.Now().After(at) {
 		if err := p.renew(ctx); err != nil { // not wrapped: a missing table must not look like a missing file
@@ -151,6 +154,7 @@ func (p provider) Credentials(ctx context.Context) (vended.Credentials, error) {
 		}
 		g, _ = p.get()
 	}
+
 	c, _ := g.credentialsAt(p.location)
 	if c == (vended.Credentials{}) {
 		return c, stage.Refuse(advice.Errorf("the catalog has sent no key or token for %s; enable credential vending there, or remove %s",

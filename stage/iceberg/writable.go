@@ -11,11 +11,11 @@ import (
 	"github.com/apache/iceberg-go/table"
 )
 
-// writable is a table as the library must see it to write its manifests as Java would. The catalog gets only
-// a transaction's changes, so none of this is stored.
+// writable presents a table's metadata so that the library writes manifests as the Java implementation
+// would. The catalog gets only a transaction's changes, so none of this is stored.
 type writable struct {
 	table.Metadata
-	merge bool // manifests
+	merge bool // small manifests may be merged
 }
 
 func (w writable) Properties() iceberg.Properties {
@@ -63,6 +63,7 @@ func (c *client) transaction(ctx context.Context, t *table.Table, m table.Metada
 			return m.ManifestContent() == iceberg.ManifestContentData && m.FirstRowID() == nil
 		})
 	}
+
 	requests := schemaSwitch{client: c, from: t.Metadata(), to: m.CurrentSchema().ID}
 	tx := c.tableOf(writable{m, merge}, t.MetadataLocation(), requests).NewTransaction()
 	// Without the assertion, the library would retry on a newer snapshot, which may have the same files.

@@ -110,6 +110,7 @@ func (w *writer) Detach(key string) func(context.Context) error {
 // AppendPieces implements regroup.Files.
 func (w *writer) AppendPieces(ctx context.Context, pieces []*regroup.Piece) error {
 	w.parts++
+
 	// Open partitions go first, so that none is closed just before it is needed.
 	var first, rest []*regroup.Piece
 	for _, piece := range pieces {
@@ -119,6 +120,7 @@ func (w *writer) AppendPieces(ctx context.Context, pieces []*regroup.Piece) erro
 			rest = append(rest, piece)
 		}
 	}
+
 	for _, piece := range append(first, rest...) {
 		f, err := w.fileFor(ctx, piece)
 		if err != nil {
@@ -184,6 +186,7 @@ func (w *writer) create(p *regroup.Piece) (_ *openFile, err error) {
 	if w.sink.tableBucket() { // it may refuse an escaped name, and readers find partitions in the manifests
 		a.Folder = ""
 	}
+
 	f := &openFile{dir: w.dir, staged: dataFile{Partition: values}, hasher: runstate.NewHasher(), key: p.Key, index: len(w.files)}
 	f.ByteWriter, err = w.dir.Create(w.ctx, a)
 	if err != nil {
@@ -229,6 +232,7 @@ func (w *writer) finish(ctx context.Context, f *openFile) error {
 
 func (w *writer) Prepare(ctx context.Context) (runstate.Handle, error) { return w.prepare(ctx, nil) }
 
+// prepare finishes the open files, and returns the artifact's handle. keys is nil except for an upsert.
 func (w *writer) prepare(ctx context.Context, keys *keyFile) (runstate.Handle, error) {
 	defer w.rows.Close()
 	if err := w.rows.Flush(ctx); err != nil {
@@ -250,6 +254,8 @@ func (w *writer) prepare(ctx context.Context, keys *keyFile) (runstate.Handle, e
 		h.Bytes += f.Bytes
 		digests = append(digests, f.Digest...)
 	}
+
+	// The digest of one file is its own. Any other number of files has the digest of their digests.
 	h.Digest = string(digests)
 	if len(w.files) != 1 {
 		h.Digest = runstate.DigestOf(digests)
@@ -257,6 +263,7 @@ func (w *writer) prepare(ctx context.Context, keys *keyFile) (runstate.Handle, e
 	if w.digest != "" && w.digest != h.Digest {
 		return runstate.Handle{}, stage.ErrNotReproduced
 	}
+
 	w.sink.artifactCount.Add(1)
 	var err error
 	h.Payload, err = json.Marshal(payload{Identity: w.sink.Identity(), Dir: dataDir(w.sink.opened), Schema: w.schemaID, Spec: w.specID, Files: files,

@@ -42,7 +42,7 @@ var layers = []struct {
 }{
 	{"setting", nil},
 	{"columnar", []string{"internal/message/*"}},
-	{"internal/message/*", []string{"internal/message/*"}},
+	{"internal/message/...", []string{"internal/message/..."}},
 	{"internal/pgp", contracts},
 	{"internal/*", []string{"setting", "internal/*", "internal/message/*"}},
 	{"internal/names/*", []string{"runstate", "internal/names/*"}},
@@ -55,7 +55,7 @@ var layers = []struct {
 	{"format", utilities},
 	{"format/...", with(utilities, "format", "format/bytemask", "format/jsontext", "format/rowtext")},
 	{"runstate", nil},
-	{"runstate/objects/...", []string{"runstate", "runstate/vfs", "internal/retry", "internal/concurrent"}},
+	{"runstate/objects/...", []string{"runstate", "runstate/vfs", "internal/retry", "internal/concurrent", "internal/message"}},
 	{"runstate/*", nil},
 	{"runstate/internal/*", nil},
 

@@ -2,12 +2,14 @@ package format
 
 import (
 	"bytes"
-	"strconv"
+	"fmt"
 	"strings"
 	"unicode"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/inference"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
@@ -126,16 +128,19 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 	}
 	switch withCommas := t.asNumbers.Type(); {
 	case csv && isDecimal && t.spellings != nil && t.spellings.differ:
-		s.Warning = "is read as a decimal, so values that differ only in trailing zeros, like 3.1 and 3.10, become equal; if they are codes"
+		s.Warning = message.Attach(s, message.Warnf(inference.Lossy, "is read as a decimal, so values that differ only in trailing zeros, like 3.1 and 3.10, become equal").
+			WithFix("if they are codes"))
 		s.Declare = &columnar.Type{Kind: columnar.String}
 	case csv && t.letters > 0 && t.letters == s.Values:
-		s.Warning, s.Declare = "is read as string; if t and f are booleans", &columnar.Type{Kind: columnar.Bool}
+		s.Warning = message.Attach(s, message.Warnf(inference.Notation, "is read as string").WithFix("if t and f are booleans"))
+		s.Declare = &columnar.Type{Kind: columnar.Bool}
 	case withCommas.Kind == columnar.Decimal && t.others.count == 0:
-		s.Warning, s.Declare = "is read as string; if its commas are decimal separators", new(Spacious(withCommas))
+		s.Warning = message.Attach(s, message.Warnf(inference.Notation, "is read as string").WithFix("if its commas are decimal separators"))
+		s.Declare = new(Spacious(withCommas))
 		s.DeclareOptions = "decimal=, thousands=."
 	default:
-		text, example := t.warning(s, csv)
-		s.Warning = advice.Attach(s, text)
+		warning, example := t.warning(s, csv)
+		s.Warning = message.Attach(s, warning)
 		if !IsNullWord([]byte(example)) {
 			s.Example = example
 		}
@@ -144,22 +149,24 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 }
 
 // warning explains why the column is a string. If the fix is a declaration, it puts that into s.
-func (t *Tally) warning(s *columnar.Sample, csv bool) (_ advice.Text, example string) {
+func (t *Tally) warning(s *columnar.Sample, csv bool) (_ message.Message, example string) {
 	kind := t.typed.Type().Kind
 	if t.commas > 0 && !Few(t.commas+t.others.count, t.fits) {
-		return advice.Text{}, ""
+		return message.Message{}, ""
 	}
 	cause, fix := t.others, advice.Text{}
 	switch {
 	case t.shapes != shapeText, t.others.count > 0 && !Few(t.others.count, t.fits):
-		return advice.Text{}, ""
+		return message.Message{}, ""
 	case t.notated.count > 0:
-		return advice.Textf("is read as string because of values such as %q; %s", t.notated.first, t.notation.suggest(s, t.typed.Type())), t.notated.first
+		values := advice.Example{Shown: fmt.Sprintf("values such as %q", t.notated.first), Hidden: "some of its values"}
+		notated := message.Warnf(inference.Notation, "is read as string because of %s", values)
+		return notated.WithFix("%s", t.notation.suggest(s, t.typed.Type())), t.notated.first
 	case kind == 0, kind == columnar.String, !csv && !kind.Temporal():
-		return advice.Text{}, ""
+		return message.Message{}, ""
 	case t.others.count > 0:
 	case t.spaced.count+t.nullWords.count == 0:
-		return advice.Text{}, ""
+		return message.Message{}, ""
 	case t.spaced.count > 0:
 		cause = t.spaced
 		if csv {
@@ -175,14 +182,24 @@ func (t *Tally) warning(s *columnar.Sample, csv bool) (_ advice.Text, example st
 		fix = advice.Plain("fix the source or, to keep it as text")
 		s.Declare = &columnar.Type{Kind: columnar.String}
 	}
-	return advice.Textf("is read as string instead of %s because of %d of its sampled values, such as %q; %s", kind, cause.count, cause.first, fix), cause.first
+
+	code := inference.Outliers
+	if cause.first == `\N` {
+		code = inference.DumpNulls
+	}
+
+	// A word for NULL reveals nothing about a row, so it is never hidden.
+	suchAs := advice.Example{Shown: fmt.Sprintf(", such as %q", cause.first)}
+	if IsNullWord([]byte(cause.first)) {
+		suchAs.Hidden = suchAs.Shown
+	}
+
+	outliers := message.Warnf(code, "is read as string instead of %s because of %d of its sampled values%s", kind, cause.count, suchAs)
+	return outliers.WithFix("%s", fix), cause.first
 }
 
 // WithoutExample returns a sample's warning without the value that it quotes.
-func WithoutExample(s *columnar.Sample) string {
-	example := "such as " + strconv.Quote(s.Example)
-	return strings.NewReplacer("values "+example, "some of its values", ", "+example, "").Replace(s.Warning)
-}
+func WithoutExample(s *columnar.Sample) string { return inference.Masked(s).String() }
 
 // Few reports whether outliers are rare enough among the rest to suggest a mistake.
 func Few(outliers, rest int) bool { return outliers < rest && outliers <= max(1, rest/20) }

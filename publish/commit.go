@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -167,9 +168,10 @@ func (c committer) shouldRetry(ctx context.Context, p, previous *Problem, start 
 	}
 	switch {
 	case p.Fate != Lost:
-		c.log.Warn("retrying", "artifact", p.Handle.Name, "fate", p.Fate, "error", p.Err)
+		message.Warnf("retrying", "retrying").Log(c.log, "artifact", p.Handle.Name, "fate", p.Fate, "error", p.Err)
 	case previous == nil || previous.Fate != Lost:
-		c.log.Warn("a file is missing; waiting in case a delayed request still publishes it", "artifact", p.Handle.Name, "for", wait, "error", p.Err)
+		message.Warnf("waiting", "a file is missing; waiting in case a delayed request still publishes it").
+			Log(c.log, "artifact", p.Handle.Name, "for", wait, "error", p.Err)
 	}
 	return backoff.Wait(ctx, p) == nil
 }

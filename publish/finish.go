@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -194,7 +195,7 @@ func (s *Settler) publishManifest(ctx context.Context, sink int) error {
 	if err != nil {
 		return err
 	}
-	s.Log.Warn("another process has already published this run's manifest", "outcome", m.Outcome)
+	message.Warnf("recovering", "another process has already published this run's manifest").Log(s.Log, "outcome", m.Outcome)
 	return s.fixManifest(sink, m.Outcome, there)
 }
 
@@ -268,7 +269,7 @@ func (s *Settler) end(ctx context.Context, ended runstate.Ended) error {
 	}
 	for _, w := range ended.Warnings {
 		if w != runstate.WhyUndone && w != runstate.WhyRetracted {
-			s.Log.Warn("could not delete leftover staged files", "error", w)
+			message.Warnf("not_deleted", "could not delete leftover staged files").Log(s.Log, "error", w)
 		}
 	}
 	if s.BeforeEnd != nil && !ended.Superseded {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -60,7 +61,8 @@ func series(b *runstate.Begun) string {
 func (s *Settler) inherit(ctx context.Context, table features.Retractor, handles []runstate.Handle) error {
 	skipped, err := table.Inherit(ctx, handles, series(s.state().Begun), s.Repeat)
 	if err == nil && skipped > 0 {
-		s.Log.Warn("skipping the first rows, which the earlier run of this export has written", "rows", skipped, "destination", handles[0].Place)
+		message.Warnf("recovering", "skipping the first rows, which the earlier run of this export has written").
+			Log(s.Log, "rows", skipped, "destination", handles[0].Place)
 	}
 	return err
 }

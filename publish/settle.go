@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/concurrent"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -305,7 +306,8 @@ func (s *Settler) decideByArtifact(ctx context.Context, units []surveyed) error 
 	if err := s.state().Committable(); err != nil {
 		return &OlderError{fmt.Sprintf("%s is published, and %v", units[i].published, err)}
 	}
-	s.Log.Warn("a file is already published, so the run was committed", "artifact", units[i].published)
+	message.Warnf("recovering", "a file is already published, so the run was committed").
+		Log(s.Log, "artifact", units[i].published)
 	return s.Decide(ctx)
 }
 
@@ -332,12 +334,13 @@ func (s *Settler) decideByManifest(ctx context.Context, at string, err error) er
 	if err := s.state().Committable(); err != nil {
 		return &OlderError{fmt.Sprintf("the run's manifest is in %s, and %v", at, err)}
 	}
-	s.Log.Warn("the manifest is already published, so the run was committed", "destination", at)
+	message.Warnf("recovering", "the manifest is already published, so the run was committed").Log(s.Log, "destination", at)
 	return s.Decide(ctx)
 }
 
 func (s *Settler) drop(ctx context.Context, u surveyed) error {
-	s.Log.Warn("a staged file is missing; exporting its rows again", "subtask", u.unit.Subtask, "checkpoint", u.unit.Checkpoint, "seen", u.gone)
+	message.Warnf("recovering", "a staged file is missing; exporting its rows again").
+		Log(s.Log, "subtask", u.unit.Subtask, "checkpoint", u.unit.Checkpoint, "seen", u.gone)
 	if err := s.Journal.Append(runstate.Record{Dropped: &runstate.Dropped{UnitID: u.unit.ID(), Why: u.gone}}); err != nil {
 		return err
 	}
@@ -347,7 +350,8 @@ func (s *Settler) drop(ctx context.Context, u surveyed) error {
 		}
 		if err := s.Sinks[h.Sink].Abort(ctx, h); err != nil {
 			// The unit is already dropped, and the final cleanup tries again.
-			s.Log.Warn("could not delete a file of the discarded checkpoint", "artifact", h.Name, "error", err)
+			message.Warnf("not_deleted", "could not delete a file of the discarded checkpoint").
+				Log(s.Log, "artifact", h.Name, "error", err)
 		}
 	}
 	return nil
@@ -414,7 +418,8 @@ func (s *Settler) decideBy(ctx context.Context, mark *Mark) error {
 // decideAs is decideBy for a *Mark or its JSON.
 func (s *Settler) decideAs(ctx context.Context, mark any, manifests []string) error {
 	if err := s.copyMark(ctx, mark); err != nil { // matters only after a crash that also loses the state
-		s.Log.Warn("could not copy the commit record; after a crash, replace: ours may not recognize this run's file", "error", err)
+		message.Warnf("not_recorded", "could not copy the commit record; after a crash, replace: ours may not recognize this run's file").
+			Log(s.Log, "error", err)
 	}
 	makeRoom(s.Journal.LinesReader().Size()) // mark is garbage now
 	return s.decide(manifests)

@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -95,7 +96,8 @@ func (s *Settler) removeRun(ctx context.Context, sink int, run runstate.Token, f
 			group.Go(func() error {
 				err := data.Remove(ctx, name)
 				if features.Of(s.Sinks[sink]).Inbox != nil && errors.Is(err, fs.ErrPermission) {
-					s.Log.Warn("the server forbids deleting a replaced file; tell the receiver to discard it", "file", name)
+					message.Warnf("not_deleted", "the server forbids deleting a replaced file; tell the receiver to discard it").
+						Log(s.Log, "file", name)
 					return nil
 				}
 				return err

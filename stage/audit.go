@@ -136,6 +136,8 @@ type Check struct {
 	Detail  string // what was found
 	Fix     string // what to do; empty if the check passed
 	Warning bool   // with Fix: a run would still work
+
+	carrier //lint:ignore U1000 package advice reaches it through a promoted method
 }
 
 // Pass records a condition that holds.

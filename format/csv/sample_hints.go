@@ -2,10 +2,11 @@ package csv
 
 import (
 	"cmp"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/inference"
 )
 
 // sampleHints are signs of lines that are not data. Inference reads further than detection does.
@@ -38,7 +39,11 @@ func (s *sampler) notice(chunk []byte, start, end int, at int64) {
 func (s *sampler) withHints(columns []columnar.Column) []columnar.Column {
 	told := false
 	for _, c := range columns {
-		if c.Sample == nil || !strings.Contains(c.Sample.Warning, "is read as string instead of") {
+		if c.Sample == nil {
+			continue
+		}
+		warning := inference.Warning(c.Sample)
+		if warning.Code != inference.Outliers && warning.Code != inference.DumpNulls {
 			continue
 		}
 		told = true
@@ -49,24 +54,26 @@ func (s *sampler) withHints(columns []columnar.Column) []columnar.Column {
 			hint = advice.Textf("a record equals the header, so %s", adviceRepeated)
 		case s.hints.footer > 0:
 			hint = advice.Textf("if the last line is a footer, %s", s.adviseFooter(s.hints.footer))
-		case strings.Contains(c.Sample.Warning, `"\\N"`) && string(s.delimiter) == "\t" && !s.given("dump"):
+		case warning.Code == inference.DumpNulls && string(s.delimiter) == "\t" && !s.given("dump"):
 			hint = advice.Textf("or %s", adviceDump)
 		default:
 			continue
 		}
 
-		// Declaring the column as text would keep those lines, so the hint replaces that last clause.
-		warning := advice.Of(c.Sample, c.Sample.Warning)
+		// Declaring the column as text would keep those lines, so the hint replaces that advice.
 		if c.Sample.Declare != nil {
-			warning = advice.Plain(c.Sample.Warning[:strings.LastIndex(c.Sample.Warning, "; ")])
+			warning.Fix = hint
 			c.Sample.Declare = nil
+		} else {
+			warning = warning.WithFix("%s; %s", warning.Fix, hint)
 		}
-		c.Sample.Warning = advice.Attach(c.Sample, advice.Textf("%s; %s", warning, hint))
+		c.Sample.Warning = message.Attach(c.Sample, warning)
 	}
 	if s.hints.late && !told && len(columns) > 0 {
 		columns[0].Sample = cmp.Or(columns[0].Sample, &columnar.Sample{})
 		if sample := columns[0].Sample; sample.Warning == "" {
-			sample.Warning = advice.Attach(sample, advice.Textf("has its own name as a value, in a record that equals the header; %s", adviceRepeated))
+			sample.Warning = message.Attach(sample, message.Warnf("repeated_header", "has its own name as a value, in a record that equals the header").
+				WithFix("%s", adviceRepeated))
 		}
 		columns[0].Sample.EvenIfCopied = true
 	}

@@ -279,7 +279,7 @@ func (d *Decoder) extra(at int, key text) fault {
 	if d.policy.Closed {
 		fix = advice.Textf("if it first appears after the sample, increase %s or use %s; otherwise declare it", advice.Key("sample_rows"), advice.Value("on_schema_change", "evolve"))
 	}
-	return advise(&format.DataError{Offset: int64(at), Value: string(name), Reason: cause.UndeclaredKey},
+	return advise(&format.DataError{Offset: int64(at), Value: string(name), Reason: string(cause.UndeclaredKey)},
 		d.policy.advise(fix, "skip undeclared keys", "extra: ignore"))
 }
 

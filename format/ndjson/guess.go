@@ -1,11 +1,11 @@
 package ndjson
 
 import (
-	"fmt"
-
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/text/inference"
 )
 
 const (
@@ -121,8 +121,8 @@ func (g *guess) sample(records, keys int) *columnar.Sample {
 	case 100*present < records, present == 1 && (records >= 10 || keys > maxUnsharedKeys):
 		return &columnar.Sample{Rare: true, Extent: s.Extent}
 	case others > 0 && format.Few(others, numbers):
-		s.Warning = fmt.Sprintf(
-			"is read as json because it has non-numeric values (%d of %d sampled); fix the source or, to keep it as json", others, others+numbers)
+		s.Warning = message.Attach(s, message.Warnf(inference.Outliers, "is read as json because it has non-numeric values (%d of %d sampled)", others, others+numbers).
+			WithFix("fix the source or, to keep it as json"))
 		s.Declare = &columnar.Type{Kind: columnar.JSON}
 		s.DeclareOptions, s.OtherOptions = "", ""
 	}

@@ -18,6 +18,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // Kind classifies a Finding. The values are stored, and appear in JSON and metrics.
@@ -118,6 +120,11 @@ const KeyList = "{keys}"
 
 // String returns the subject, the cause and the remedy.
 func (f Finding) String() string { return strings.TrimSuffix(f.Brief()+". "+f.Remedy, ". ") }
+
+// Message returns the finding as a warning, whose code is its kind.
+func (f Finding) Message() message.Message {
+	return message.Warnf(message.Code(f.Kind), "%s", f.String()).AboutTables(f.Table)
+}
 
 // Repeats reports whether two findings say the same about the same subject.
 func (f Finding) Repeats(o Finding) bool {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/bycause"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 )
@@ -62,4 +63,13 @@ func (g Group) String() string {
 		remedy = "For " + first.Subject() + ": " + remedy
 	}
 	return g.Brief() + ". " + cmp.Or(first.RemedyForAll, remedy) + ". --verbose lists each table"
+}
+
+// Message returns the group as one warning about all of its tables.
+func (g Group) Message() message.Message {
+	var tables []string
+	for _, f := range g {
+		tables = append(tables, f.Table)
+	}
+	return message.Warnf(message.Code(g[0].Kind), "%s", g.String()).AboutTables(tables...)
 }

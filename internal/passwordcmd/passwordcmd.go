@@ -64,8 +64,7 @@ func Use(ctx context.Context, variable string, login func(password string) error
 	shared, _ := commands.LoadOrStore(variable, &command{turn: make(chan struct{}, 1)})
 	r, err := shared.(*command).acquire(ctx, variable)
 	if err != nil {
-		const why cause.Cause = "the password_command has failed"
-		return why.Mark(fmt.Errorf("password_command: %w", err))
+		return cause.PasswordCommand.Mark(fmt.Errorf("password_command: %w", err))
 	}
 	defer r.logins.Add(-1)
 	err = login(r.password)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/retry"
 )
@@ -94,7 +95,8 @@ func (h *Held) check(ctx context.Context) {
 	if err != nil { // the server may have no connection to spare, which must not fail the export
 		if g.after > 0 && !h.warned && ctx.Err() == nil {
 			h.warned = true
-			advice.Warn(g.log, advice.Textf("cannot see whether the application waits for this command, so %s may have no effect", advice.Key("yield_after")), "error", err)
+			message.Warnf("check_skipped", "cannot see whether the application waits for this command, so %s may have no effect", advice.Key("yield_after")).
+				Log(g.log, "error", err)
 		}
 		return
 	}
@@ -122,5 +124,5 @@ func (g *Guard) warn(w Waiter) {
 	if w.Queues && g.after == 0 {
 		text = advice.Textf("%s; set %s to let the job give way", text, advice.Key("yield_after"))
 	}
-	advice.Warn(g.log, text)
+	message.Warnf("blocked_application", "%s", text).Log(g.log)
 }

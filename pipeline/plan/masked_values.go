@@ -20,7 +20,7 @@ import (
 // the data error, so that of a rejected record, which stays unmasked, must be copied first.
 func (p Plan) Mask(err error) error {
 	bad, ok := errors.AsType[*format.DataError](err)
-	if !ok || bad.Value == "" || bad.Reason == cause.UndeclaredKey || !p.masks(bad) {
+	if !ok || bad.Value == "" || cause.Cause(bad.Reason) == cause.UndeclaredKey || !p.masks(bad) {
 		return err
 	}
 	unmasked := bad.Error()
@@ -58,7 +58,7 @@ func (p Plan) masks(bad *format.DataError) bool {
 	x := lineage.Parse("", p.Select)
 	masksSome := !x.PublishesAll() || len(p.Selected) > 0
 
-	if bad.Unterminated || strings.HasPrefix(bad.Reason, cause.FieldTooLong) { // the value may run on into other columns
+	if bad.Unterminated || cause.Of(bad.Reason) == cause.FieldTooLong { // the value may run on into other columns
 		return p.MayMask()
 	}
 	if bad.Column == "" {

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
@@ -179,11 +180,11 @@ func (o *owner) write(b beat) {
 		err = o.fsys.store.Replace(ctx, ownerName(o.name, o.number)+".beat", append(data, '\n'))
 	}
 	if err != nil && !o.failing {
-		message := "heartbeat failed; another process can take over this run when the lease expires"
+		text := "heartbeat failed; another process can take over this run when the lease expires"
 		if b.Released {
-			message = "cannot release the lease; the next process must wait for it to expire"
+			text = "cannot release the lease; the next process must wait for it to expire"
 		}
-		env.Log.Warn(message, "run", path.Base(path.Dir(o.name)), "lease", still*env.Period, "error", err)
+		message.Warnf("lease", "%s", text).Log(env.Log, "run", path.Base(path.Dir(o.name)), "lease", still*env.Period, "error", err)
 	}
 	o.failing = err != nil
 }

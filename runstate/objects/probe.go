@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/concurrent"
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // ErrRefused means that the object store lacks something that run state depends on.
@@ -88,8 +89,8 @@ func (f *FS) probeOverwrite(ctx context.Context, name string) error {
 func (f *FS) warnOfExpiry(ctx context.Context) {
 	if store, ok := f.store.(expiring); ok {
 		if age, rule := store.Expiry(ctx); age > 0 {
-			f.env.Log.Warn("run state expires: older runs cannot be resumed, and exports without a key may be repeated; keep the state outside the lifecycle rule",
-				"after", age, "rule", rule)
+			message.Warnf("lifecycle", "run state expires: older runs cannot be resumed, and exports without a key may be repeated; keep the state outside the lifecycle rule").
+				Log(f.env.Log, "after", age, "rule", rule)
 		}
 	}
 }

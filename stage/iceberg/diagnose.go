@@ -13,6 +13,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -51,7 +52,8 @@ func (c connector) diagnose(ctx context.Context, at stage.Place, schema *columna
 		m = t.Metadata()
 		client.diagnoseTable(ctx, &d, m, schema)
 	case !client.create:
-		d.Fail("table", err.Error(), advice.Offer(ctx, advice.Textf("create the table, or set %s", advice.Key("create_table"))))
+		d.Report("table", message.Failf("missing_table", "%s", err.Error()).
+			WithFix("create the table, or set %s", advice.Key("create_table")))
 	case schema != nil:
 		m, err = client.planTable(schema.Columns)
 		d.Try("new table", err, "correct the columns or the options")

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -44,8 +44,7 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 	if exists {
 		warnings, _ := c.checkLogStart(ctx, metadata) // the other checks report an unreachable broker
 		for _, w := range warnings {
-			problem, fix, _ := strings.Cut(w, "; ")
-			d.Warn("receipts", problem, fix)
+			d.Report("receipts", w)
 		}
 	}
 	data.leader = cmp.Or(brokers.NodeIDs()...) // any broker can report its limit
@@ -64,7 +63,8 @@ func (c *cluster) diagnoseTopic(ctx context.Context, d *stage.Diagnosis, name st
 			return cmp.Or(err, created.Error())
 		}), "create the topic, or grant the Create ACL on it")
 	case errors.Is(err, fs.ErrNotExist):
-		d.Fail(check, "it does not exist", advice.Offer(ctx, advice.Textf("create it, or use %s", advice.Flags("--create-table"))))
+		d.Report(check, message.Failf("missing_table", "it does not exist").
+			WithFix("create it, or use %s", advice.Flags("--create-table")))
 	case err != nil:
 		d.Fail(check, err.Error(), "check the topic and its ACLs")
 	case t.readOnly:

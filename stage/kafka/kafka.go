@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -77,7 +78,7 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 		return nil, stage.Refuse(err)
 	}
 	data, metadata, err := c.openTopics(ctx, create)
-	var warnings []string
+	var warnings message.List
 	if err == nil && create {
 		warnings, err = c.checkLogStart(ctx, metadata)
 	}
@@ -87,7 +88,7 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 	}
 	// Topic IDs are random, so recreating either topic makes a different destination.
 	id := fmt.Sprintf("%.12x", sha256.Sum256(append(metadata.id[:], data.id[:]...)))
-	return &sink{cluster: c, to: at.To, id: id, data: data, log: newMetadataLog(c, metadata, id), spool: spool.At(at, id), random: random, warnings: warnings}, nil
+	return &sink{cluster: c, to: at.To, id: id, data: data, log: newMetadataLog(c, metadata, id), spool: spool.At(at, id), random: random, warnings: warnings.Strings()}, nil
 }
 
 // Warnings implements stage.Warner.

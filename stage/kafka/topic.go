@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/stage"
@@ -102,15 +103,15 @@ func (c *cluster) createTopic(ctx context.Context, name string, partitions int, 
 
 // checkLogStart warns if the metadata topic has lost its oldest records. Compaction does not move
 // the start of a log; retention and DeleteRecords do.
-func (c *cluster) checkLogStart(ctx context.Context, metadata topic) (warnings []string, err error) {
+func (c *cluster) checkLogStart(ctx context.Context, metadata topic) (warnings message.List, err error) {
 	var start int64
 	err = c.request(ctx, func(ctx context.Context) (err error) {
 		start, err = metadata.offset(c.admin.ListStartOffsets(ctx, metadata.name))
 		return err
 	})
 	if start > 0 && err == nil {
-		warnings = append(warnings, fmt.Sprintf("metadata topic %s has lost its records before offset %d, so a key that was committed before then may be sent again; "+
-			"check the topic before you repeat an old key", metadata.name, start))
+		warnings = append(warnings, message.Warnf("lost_commit_record", "metadata topic %s has lost its records before offset %d, so a key that was committed before then may be sent again", metadata.name, start).
+			WithFix("check the topic before you repeat an old key"))
 	}
 	return warnings, err
 }

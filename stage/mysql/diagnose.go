@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"context"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
@@ -71,9 +70,8 @@ func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *colum
 	}
 	d.Try("columns, key and privileges", err, "correct the table or the job; the user needs SELECT, INSERT and UPDATE, and DELETE for a replace")
 
-	if s.otherZone != "" {
-		problem, fix, _ := strings.Cut(s.otherZone, "; ")
-		d.Warn("time zone", problem, fix)
+	if !s.otherZone.IsZero() {
+		d.Report("time zone", s.otherZone)
 	}
 	if err := s.check(ctx, "DELETE FROM "+s.name+" WHERE false"); err != nil && s.Mode == "upsert" {
 		d.Warn("DELETE privilege", err.Error(), "grant it if the source has deletes")

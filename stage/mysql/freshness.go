@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -39,7 +40,7 @@ func (t tables) WriteFreshness(ctx context.Context, at stage.Place, rows []featu
 	switch {
 	case denied(err):
 		grant, _ := s.grantStatement(ctx, "SELECT, INSERT, UPDATE", table) // without it, the next run asks for the grant
-		err = fmt.Errorf("%w; %w: %s; %s", err, features.ErrNeedsAdministrator, createFreshness(table), grant)
+		err = advice.Errorf("%w; %w: %s; %s", err, features.ErrNeedsAdministrator, createFreshness(table), advice.SQL(grant))
 	case err != nil && ctx.Err() == context.DeadlineExceeded:
 		err = fmt.Errorf("the statement has timed out; end any transaction that locks %s", table)
 	}

@@ -191,8 +191,8 @@ func (s status) Warnings() (all []string) {
 	if !s.store.durable && s.store.role != setMember { // a table set's root warns once for all tables
 		all = append(all, notDurable)
 	}
-	if s.store.otherZone != "" {
-		all = append(all, s.store.otherZone)
+	if !s.store.otherZone.IsZero() {
+		all = append(all, s.store.otherZone.Listed())
 	}
 	if s.store.lostScales != "" {
 		all = append(all, s.store.lostScales)

@@ -2,12 +2,12 @@ package mysql
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 )
 
@@ -96,7 +96,7 @@ func (s *store) adviseDeleteGrant(ctx context.Context, refusal error) error {
 	if err != nil {
 		return refusal
 	}
-	return fmt.Errorf("%w; have an administrator run: %s", refusal, grant)
+	return advice.Errorf("%w; have an administrator run: %s", refusal, advice.SQL(grant))
 }
 
 // NoteSizes implements features.NotePruner.

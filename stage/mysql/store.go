@@ -13,6 +13,7 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -48,12 +49,12 @@ type store struct {
 	settings
 	*pool
 	role               role
-	to                 string         // the destination's URL
-	database, bareName string         // unquoted; bareName is also the target of the records
-	name, metadata     string         // the table and the metadata table, qualified and quoted
-	zone               *time.Location // the session's time zone; nil for UTC
-	otherZone          string         // a warning from Layout; see zoneWarning
-	lostScales         string         // a warning from Layout; see scaleWarning
+	to                 string          // the destination's URL
+	database, bareName string          // unquoted; bareName is also the target of the records
+	name, metadata     string          // the table and the metadata table, qualified and quoted
+	zone               *time.Location  // the session's time zone; nil for UTC
+	otherZone          message.Message // a warning from Layout; see zoneWarning
+	lostScales         string          // a warning from Layout; see scaleWarning
 	closed             sync.Once
 }
 

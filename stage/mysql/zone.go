@@ -3,7 +3,6 @@ package mysql
 import (
 	"context"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // unknownTimeZone is the server's error number for a zone that it does not have.
@@ -95,9 +95,9 @@ func (c *column) inZone(micros int64, isInstant bool) (local, instant int64, ok 
 // zoneWarning returns a warning if some columns get other values from this session, which is in
 // UTC, than from clients in the server's own zone. It returns "" if there are none, or if the job
 // sets time_zone.
-func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (string, error) {
+func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (message.Message, error) {
 	if s.timeZone != "" {
-		return "", nil
+		return message.Message{}, nil
 	}
 
 	// Find the TIMESTAMP columns and those that the server sets to the current time, provided that
@@ -129,8 +129,9 @@ func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (stri
 	}
 
 	if names == nil {
-		return "", err
+		return message.Message{}, err
 	}
-	return fmt.Sprintf("the server's time zone is %s, but times in %s of %s are written in UTC; set the mysql option time_zone to the server's zone, or to UTC to keep this",
-		rows[0].ServerZone, strings.Join(names, ", "), s.name), nil
+	return message.Warnf("time_zone", "the server's time zone is %s, but times in %s of %s are written in UTC",
+		rows[0].ServerZone, strings.Join(names, ", "), s.name).
+		WithFix("set the mysql option time_zone to the server's zone, or to UTC to keep this"), nil
 }

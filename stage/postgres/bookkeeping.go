@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // bookkeepingDDL returns the statements that create the two tables which all loads into the schema
@@ -34,8 +36,8 @@ func (r relation) grantSQL(role string) string {
 
 // explainDenied adds the remedy for a role that may not read the bookkeeping tables.
 func (r relation) explainDenied(err error, role string) error {
-	return fmt.Errorf("%w; another role has created the bookkeeping tables. If users are rotated, name their group role in this statement; have the owner run: %s",
-		err, r.grantSQL(role))
+	return advice.Errorf("%w; another role has created the bookkeeping tables. If users are rotated, name their group role in this statement; have the owner run: %s",
+		err, advice.SQL(r.grantSQL(role)))
 }
 
 // createsSchema reports whether create_table also creates a missing schema, as it does in a job of
@@ -56,7 +58,7 @@ func (s *sink) createSchema(ctx context.Context, role string) error {
 	case err == nil || state == duplicateSchema || state == uniqueViolation:
 		return nil
 	case state == insufficientPrivilege:
-		return fmt.Errorf("create schema %s: %w; have an administrator run: %s", s.schema, err, schemaSQL(s.schema, role))
+		return advice.Errorf("create schema %s: %w; have an administrator run: %s", s.schema, err, advice.SQL(schemaSQL(s.schema, role)))
 	}
 	return fmt.Errorf("create schema %s: %w", s.schema, err)
 }
@@ -84,8 +86,8 @@ func (s *sink) createBookkeeping(ctx context.Context, role string, withSchema bo
 
 	err = s.define(ctx, append([]string{lockBookkeeping}, s.bookkeepingDDL()...)...)
 	if sqlState(err) == insufficientPrivilege {
-		return fmt.Errorf("create %s and %s: %w; grant the CREATE privilege on the schema, or have an administrator run: %s",
-			s.metadata, s.commits, err, s.setupSQL(role))
+		return advice.Errorf("create %s and %s: %w; grant the CREATE privilege on the schema, or have an administrator run: %s",
+			s.metadata, s.commits, err, advice.SQL(s.setupSQL(role)))
 	}
 	if err != nil {
 		return fmt.Errorf("create %s and %s: %w; the schema must exist", s.metadata, s.commits, err)

@@ -9,7 +9,9 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -76,11 +78,11 @@ func (s *sink) diagnoseServer(ctx context.Context, d *stage.Diagnosis) error {
 	switch slots, used := server.MaxPrepared, server.Prepared; {
 	case s.twoPhase == "off" || s.Mode == "upsert":
 	case slots == 0 && s.twoPhase == "on":
-		d.Fail(name, "0, but two_phase is on",
-			advice.Offer(ctx, advice.Textf("%s, or use %s", raise, advice.Value("two_phase", "auto"))))
+		d.Report(name, message.Failf("guarantee", "0, but two_phase is on").
+			WithFix("%s, or use %s", raise, advice.Value("two_phase", "auto")))
 	case slots == 0:
-		d.Warn(name, "0, so loads use an ordinary transaction and a spool file",
-			advice.Offer(ctx, advice.Textf("%s, or %s", raise, advice.Value("two_phase", "off").Set())))
+		d.Report(name, message.Warnf("guarantee", "0, so loads use an ordinary transaction and a spool file").
+			WithFix("%s, or %s", raise, advice.Value("two_phase", "off").Set()))
 	case used >= slots:
 		d.Fail(name, fmt.Sprintf("all %d are in use", slots), "finish the stale transactions, or "+raise)
 	default:
@@ -181,7 +183,7 @@ func (s *sink) diagnoseTables(ctx context.Context, d *stage.Diagnosis) (err erro
 			} else if kind == "SCHEMA" && createsOnlyBookkeeping {
 				d.Fail(p+" on "+object, "permission denied", "grant it, or have an administrator run: "+s.setupSQL(access.Role))
 			} else {
-				d.Fail(p+" on "+object, "permission denied", fmt.Sprintf("GRANT %s ON %s %s TO %s", p, kind, object, access.Role))
+				d.Report(p+" on "+object, needsGrant(fmt.Sprintf("GRANT %s ON %s %s TO %s", p, kind, object, access.Role)))
 			}
 		}
 		return true
@@ -197,8 +199,8 @@ func (s *sink) diagnoseTables(ctx context.Context, d *stage.Diagnosis) (err erro
 	if !s.root {
 		hasTable := table(s.name, append(byMode[s.Mode], "INSERT")...)
 		if !hasTable && !s.CreateTable {
-			d.Fail("table", s.name+" does not exist",
-				advice.Offer(ctx, advice.Textf("create it, or use %s", advice.Flags("--create-table"))))
+			d.Report("table", message.Failf("missing_table", "%s does not exist", s.name).
+				WithFix("create it, or use %s", advice.Flags("--create-table")))
 		}
 	}
 
@@ -246,9 +248,13 @@ func (s *sink) diagnoseColumnGrants(ctx context.Context, schema *columnar.Schema
 	for _, row := range denied {
 		if slices.ContainsFunc(matched, func(c column) bool { return c.name == row.Name && !c.generated }) {
 			name := dbconn.QuotePostgres(row.Name)
-			d.Fail("INSERT on column "+name, "permission denied",
-				fmt.Sprintf("GRANT INSERT (%s) ON TABLE %s TO %s", name, s.name, row.Role))
+			d.Report("INSERT on column "+name, needsGrant(fmt.Sprintf("GRANT INSERT (%s) ON TABLE %s TO %s", name, s.name, row.Role)))
 		}
 	}
 	return err
+}
+
+// needsGrant returns the failure of a check that a GRANT statement fixes.
+func needsGrant(statement string) message.Message {
+	return message.Failf(cause.Privilege.Code(), "permission denied").WithFix("%s", advice.Statement(cause.Privilege, statement))
 }

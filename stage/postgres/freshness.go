@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -39,7 +40,7 @@ func (b tables) WriteFreshness(ctx context.Context, at stage.Place, rows []featu
 	}
 
 	if sqlState(err) == insufficientPrivilege {
-		err = fmt.Errorf("%w; %w: %s", err, features.ErrNeedsAdministrator, t.setupSQL(ctx))
+		err = advice.Errorf("%w; %w: %s", err, features.ErrNeedsAdministrator, advice.SQL(t.setupSQL(ctx)))
 	}
 	return dbconn.Refuse(err)
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/loadorder"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -160,8 +160,8 @@ func (g graph) findOutsideRows(ctx context.Context, conn *pgconn.PgConn) (proble
 func (g graph) warnings() (warnings []string) {
 	for _, k := range g.keys {
 		if parent := g.tables[k.Parent]; parent.Mode == "replace" && !k.indexed {
-			warnings = append(warnings, notice.Prefix+fmt.Sprintf("the foreign key %s has no index, so each row that is deleted from %s takes a scan of that table; "+
-				"if it is large, run: CREATE INDEX ON %s (%s)", k, parent.name, k.child, k.columns))
+			warnings = append(warnings, message.Notef(message.OfDestination, "the foreign key %s has no index, so each row that is deleted from %s takes a scan of that table; "+
+				"if it is large, run: CREATE INDEX ON %s (%s)", k, parent.name, k.child, k.columns).Listed())
 		}
 	}
 	return warnings

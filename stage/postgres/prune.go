@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 )
 
@@ -78,7 +79,7 @@ func (s *sink) adviseDeleteGrant(ctx context.Context, denied error) error {
 	}
 
 	grant := fmt.Sprintf("GRANT DELETE ON %s, %s TO %s;", s.metadata, s.commits, role.Value())
-	return fmt.Errorf("%w; have the owner run: %s", denied, grant)
+	return advice.Errorf("%w; have the owner run: %s", denied, advice.SQL(grant))
 }
 
 // NoteSizes implements features.NotePruner.

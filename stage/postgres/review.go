@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -84,8 +84,8 @@ func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn) (string, err
 	fix := fmt.Sprintf("SELECT setval(%[1]s, %s(%s::bigint, nextval(%[1]s)))%[4]s;", q.literal, further, value, from)
 
 	if !q.checkable {
-		return notice.Prefix + fmt.Sprintf("the load wrote to %s without advancing the sequence %s, and needs SELECT on both to compare them; "+
-			"if other inserts use that default, have its owner run: %s", q.column, q.name, fix), nil
+		return message.Notef(message.OfDestination, "the load wrote to %s without advancing the sequence %s, and needs SELECT on both to compare them; "+
+			"if other inserts use that default, have its owner run: %s", q.column, q.name, fix).Listed(), nil
 	}
 	if _, behind, err := q.behind(ctx, conn); err != nil || !behind {
 		return "", err

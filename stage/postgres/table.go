@@ -12,9 +12,9 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tabledef"
 	"github.com/clinkctl/clinkctl/stage"
@@ -342,12 +342,12 @@ func (s *sink) setWarnings(columns []column, t traits) {
 
 	s.warnings = nil
 	if s.twoPhase == "auto" && s.Mode != "upsert" && !s.prepares {
-		s.warnings = append(s.warnings, notice.Prefix+"prepared transactions are disabled (max_prepared_transactions = 0), so the load uses an ordinary transaction "+
-			"backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message")
+		s.warnings = append(s.warnings, message.Notef(message.OfDestination, "%s", "prepared transactions are disabled (max_prepared_transactions = 0), so the load uses an ordinary transaction "+
+			"backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message").Listed())
 	}
 	if t.notifies && s.Mode != "upsert" {
-		s.warnings = append(s.warnings, notice.Prefix+"a trigger of "+s.name+" may use NOTIFY or a temporary table, which a prepared transaction cannot, so the load uses an "+
-			"ordinary transaction backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message")
+		s.warnings = append(s.warnings, message.Notef(message.OfDestination, "%s", "a trigger of "+s.name+" may use NOTIFY or a temporary table, which a prepared transaction cannot, so the load uses an "+
+			"ordinary transaction backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message").Listed())
 	}
 
 	if t.rowSecurity && s.Mode == "replace" {
@@ -359,7 +359,7 @@ func (s *sink) setWarnings(columns []column, t traits) {
 
 	for _, c := range columns {
 		if c.generated {
-			s.warnings = append(s.warnings, notice.Prefix+fmt.Sprintf("column %q is generated, so the source's values are ignored", c.name))
+			s.warnings = append(s.warnings, message.Notef(message.OfDestination, "column %q is generated, so the source's values are ignored", c.name).Listed())
 		}
 	}
 }

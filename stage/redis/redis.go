@@ -14,8 +14,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -150,7 +150,7 @@ func (s sink) Condition() string {
 
 func (s sink) Warnings() []string {
 	if s.store.server[evictionPolicy] == "" {
-		return []string{notice.Prefix + unknownPolicy}
+		return []string{message.Notef(message.OfDestination, unknownPolicy).Listed()}
 	}
 	return nil
 }

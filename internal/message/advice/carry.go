@@ -1,11 +1,5 @@
 package advice
 
-import (
-	"context"
-	"log/slog"
-	"sync"
-)
-
 // The public API passes messages as strings. This file carries their texts beside them.
 
 // Carrier is embedded, under an unexported alias, in a public struct that has a message. It adds no
@@ -13,6 +7,7 @@ import (
 type Carrier struct {
 	text    *Text
 	summary string
+	value   any // a pointer, so that the struct stays comparable
 }
 
 func (c *Carrier) carrier() *Carrier { return c }
@@ -51,44 +46,8 @@ func Summarize(h Holder, summary string) { h.carrier().summary = summary }
 // SummaryOf returns what Summarize was given, or "".
 func SummaryOf(h Holder) string { return h.carrier().summary }
 
-type textsKey struct{}
+// Keep stores the value that a text in h belongs to. It must be a pointer.
+func Keep(h Holder, value any) { h.carrier().value = value }
 
-// Collect returns a context that keeps what Offer is given, for Lookup.
-func Collect(ctx context.Context) context.Context {
-	return context.WithValue(ctx, textsKey{}, new(sync.Map))
-}
-
-// Offer hands a text to a caller that collects them, and returns its string.
-func Offer(ctx context.Context, text Text) string {
-	if texts, ok := ctx.Value(textsKey{}).(*sync.Map); ok {
-		texts.Store(text.plain, text)
-	}
-	return text.plain
-}
-
-// Lookup returns the text that was offered in ctx for a message, or a plain one.
-func Lookup(ctx context.Context, message string) Text {
-	if texts, ok := ctx.Value(textsKey{}).(*sync.Map); ok {
-		if text, ok := texts.Load(message); ok {
-			return text.(Text)
-		}
-	}
-	return Plain(message)
-}
-
-// IsOffered reports whether a message has a text in ctx, as that of Warn has.
-func IsOffered(ctx context.Context, message string) bool {
-	texts, ok := ctx.Value(textsKey{}).(*sync.Map)
-	if !ok {
-		return false
-	}
-
-	_, ok = texts.Load(message)
-	return ok
-}
-
-// Warn logs a warning. A handler finds its text with Lookup.
-func Warn(log *slog.Logger, text Text, attrs ...any) {
-	ctx := Collect(context.Background())
-	log.WarnContext(ctx, Offer(ctx, text), attrs...)
-}
+// Kept returns what Keep was given, or nil.
+func Kept(h Holder) any { return h.carrier().value }

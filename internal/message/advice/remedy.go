@@ -11,9 +11,21 @@ func (s Setting) Fixing(why cause.Cause) Setting {
 	return s
 }
 
-// Statement names SQL that removes a cause from one table. Each statement ends with a semicolon.
+// Statement names SQL that removes a cause from one table.
 func Statement(why cause.Cause, sql string) Setting {
 	return Setting{Fixes: why, SQL: true, text: sql}
+}
+
+// SQL names statements that fix an error, and that no other table's remedy is combined with.
+func SQL(statements string) Setting { return Setting{SQL: true, text: statements} }
+
+// HasSQL reports whether a text, or an error nested in it, names statements to run.
+func (t Text) HasSQL() (found bool) {
+	t.In(func(s Setting) string {
+		found = found || s.SQL
+		return s.text
+	})
+	return found
 }
 
 // OrForSchema adds to a Statement the SQL that does the same for every table of its schema.

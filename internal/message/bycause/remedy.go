@@ -26,8 +26,9 @@ func RemedyOf(texts ...advice.Text) (r Remedy) {
 			switch {
 			case s.Fixes != r.Cause:
 			case s.SQL:
-				r.statements = append(r.statements, s.String())
-				r.broad = append(r.broad, cmp.Or(s.ForSchema, s.String()))
+				statement := strings.TrimSuffix(s.String(), ";") + ";"
+				r.statements = append(r.statements, statement)
+				r.broad = append(r.broad, cmp.Or(s.ForSchema, statement))
 			default:
 				r.Setting = &s
 			}

@@ -1,10 +1,11 @@
 // Package cause names the common reasons for a failure. Unlike a message, a Cause quotes neither a
 // secret nor a row, so it can be stored.
+//
+// Journals, failure records and commit records store a cause as its text, among the places where it
+// occurred. Of is the only function that reads such text, and Cause.Code gives scripts a stable name.
 package cause
 
-import "strings"
-
-// Cause is found in an error with errors.As.
+// Cause is found in an error with errors.As. Its text is stored, so it must not be reworded.
 type Cause string
 
 // The causes.
@@ -78,6 +79,64 @@ const (
 	NoWorker          Cause = "no worker can use the state; check that it exists, and their credentials, endpoint and --allow"
 )
 
+// The causes that one check reports.
+const (
+	SourceSettings      Cause = "the source cannot be read with the job's settings"
+	ReadSettings        Cause = "it cannot be read with the job's settings"
+	WriteSettings       Cause = "it cannot be written with the job's settings"
+	StartSettings       Cause = "the job cannot be started with these settings"
+	ExclusiveSettings   Cause = "the job combines settings that exclude each other"
+	SameDestination     Cause = "two destinations are the same"
+	InvalidPosition     Cause = "the requested position is invalid"
+	InvalidScope        Cause = "replace_where is invalid for the source's columns"
+	AmbiguousJob        Cause = "several jobs have this name"
+	UndecodableJob      Cause = "the worker cannot decode the job"
+	TextDates           Cause = "the filter compares dates that are read as text"
+	FormatColumns       Cause = "the output format cannot hold the source's columns"
+	ChangelogColumns    Cause = "the changelog's columns do not suit its destinations"
+	DuplicateColumn     Cause = "a column is renamed to the name of another"
+	NoColumns           Cause = "the source is empty, so its columns cannot be inferred"
+	LostMask            Cause = "a masked column may have been renamed"
+	UnusedMask          Cause = "no table has a masked column"
+	Unopened            Cause = "it cannot be opened or written"
+	Unstaged            Cause = "the run could not stage or publish its files"
+	StateAccess         Cause = "it cannot be read or written"
+	UnrecordedVerdict   Cause = "the verdict on a file cannot be recorded"
+	SpoolFull           Cause = "the spool's disk is full"
+	TemporaryFiles      Cause = "temporary files cannot be written"
+	OpenPGPKey          Cause = "an OpenPGP key is missing, expired or unusable"
+	PasswordCommand     Cause = "the password_command has failed"
+	NoCredentials       Cause = "it lacks credentials"
+	UnreadableLifecycle Cause = "the bucket's lifecycle rules cannot be read"
+	ShortLifecycle      Cause = "the destination deletes staged files sooner than a run may need them"
+	ExpiringRecords     Cause = "a lifecycle rule would delete the job's commit records"
+	Undone              Cause = "a destination has taken back the run's commit"
+	Unresumable         Cause = "the run was interrupted, and its source cannot be resumed"
+	UnreadPipe          Cause = "an interrupted run was finished instead of reading the pipe"
+	EarlierInDoubt      Cause = "it is unknown whether the receiver has an earlier run's files"
+	BusySource          Cause = "another transaction is using a table of the source"
+	StillLocked         Cause = "a table has stayed locked"
+	KeptLocked          Cause = "another transaction has kept the table locked"
+	StaleTable          Cause = "a table is postponed or missing"
+	AlteredAtStart      Cause = "a table was altered while the run started"
+	OtherUser           Cause = "an earlier run used a database user who may see other rows"
+	ChangedVariable     Cause = "a value of getenv has changed"
+	GrowingFile         Cause = "a source file is still being written"
+	NoFile              Cause = "file does not exist"
+	NoDirectory         Cause = "the source directory does not exist"
+	GoneFile            Cause = "a source file that must be exported again is gone"
+	NoCommand           Cause = "cannot start the command"
+	CommandFailed       Cause = "the command failed"
+	DatabaseError       Cause = "the database reported an error"
+	CutOff              Cause = "the connection or file ended too early"
+	UnknownHost         Cause = "a host name cannot be resolved"
+	Unavailable         Cause = "a server is unavailable"
+	Untrusted           Cause = "a server's TLS certificate is not trusted"
+	NoResult            Cause = "the workflow ended without a result, or Temporal is unreachable"
+	StoppedUnstarted    Cause = "the command was stopped or timed out before any worker began the export"
+	StoppedWaiting      Cause = "the command was stopped or timed out; the export continues on Temporal"
+)
+
 // The causes that tend to affect many tables of a database at once.
 const (
 	ReplicaIdentity Cause = "the replica identity lacks columns that the job needs"
@@ -89,12 +148,6 @@ const (
 )
 
 func (c Cause) Error() string { return string(c) }
-
-// WithoutPlace returns the last part of a stored reason, which has the form "place: place: cause".
-func (c Cause) WithoutPlace() Cause {
-	parts := strings.Split(string(c), ": ")
-	return Cause(parts[len(parts)-1])
-}
 
 // Mark returns err with the cause added and its text unchanged.
 func (c Cause) Mark(err error) error { return marked{err, c} }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
@@ -57,13 +58,13 @@ func New(ctx context.Context, log *slog.Logger, now func() time.Time) (context.C
 }
 
 // Slowed warns, once per command, of something that makes it slower but does not stop it.
-func Slowed(ctx context.Context, message string, args ...any) {
+func Slowed(ctx context.Context, text string, args ...any) {
 	m := From(ctx)
 	if m == nil {
 		return
 	}
-	if _, repeated := m.slowdowns.LoadOrStore(message, true); !repeated {
-		m.log.Warn(message, args...)
+	if _, repeated := m.slowdowns.LoadOrStore(text, true); !repeated {
+		message.Warnf("slowed", "%s", text).Log(m.log, args...)
 	}
 }
 
@@ -160,10 +161,11 @@ func (m *Monitor) Check() {
 	m.mu.Unlock() // a blocked log must not block the export
 
 	if overdue && !wasOverdue {
-		advice.Warn(m.log, advice.Textf("the run is taking longer than %s; raise %s, or set --timeout to end such runs", advice.Key("max_run"), advice.Key("max_run")), "job", job, "max_run", maxRun)
+		message.Warnf("slow_run", "the run is taking longer than %s; raise %s, or set --timeout to end such runs", advice.Key("max_run"), advice.Key("max_run")).
+			Log(m.log, "job", job, "max_run", maxRun)
 	}
 	if warn {
-		m.log.Warn("no progress: waiting to "+waitingTo, "for", idle.Truncate(time.Second))
+		message.Warnf("waiting", "no progress: waiting to %s", waitingTo).Log(m.log, "for", idle.Truncate(time.Second))
 	}
 }
 

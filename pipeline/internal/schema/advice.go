@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
@@ -326,7 +327,8 @@ func successor(t *table, name string, to columnar.Type) string {
 // warnAboutMisfits logs the columns that keep their types at the cost of rejected rows.
 func (r *resolution) warnAboutMisfits(misfits []Difference) {
 	for _, d := range misfits {
-		advice.Warn(r.Log, advice.Textf("column %s keeps its type, so the rows with values that do not fit it are rejected", d.Column), "type", d.From)
+		message.Warnf("narrow_column", "column %s keeps its type, so the rows with values that do not fit it are rejected", d.Column).
+			AboutOutput().Log(r.Log, "type", d.From)
 	}
 }
 
@@ -348,7 +350,10 @@ func (r *resolution) warnAboutFirstValues(c *comparison, now []columnar.Column) 
 			if r.rules.frozen {
 				text = advice.Textf("%s, but %s", text, mixedTypes)
 			}
-			advice.Warn(r.Log, text)
+
+			warning := message.Warnf("inferred_type", "%s", text)
+			warning.OfOutput = !r.rules.frozen // mixedTypes says itself how to replace the output
+			warning.Log(r.Log)
 		}
 	}
 }
@@ -363,9 +368,11 @@ func (r *resolution) warnAboutPolicy() {
 		switch backend, err := r.Catalog.Backend(s.To); {
 		case err != nil, backend.Tables != nil:
 		case s.Records != nil:
-			advice.Warn(r.Log, advice.Textf("%s has no effect on a destination without a table to alter, except that the job's inferred columns may change", advice.Key("on_schema_change")), "destination", s.To)
+			message.Warnf("no_effect", "%s has no effect on a destination without a table to alter, except that the job's inferred columns may change", advice.Key("on_schema_change")).
+				AboutOutput().Log(r.Log, "destination", s.To)
 		case !p.Infer && len(p.Columns) == 0:
-			advice.Warn(r.Log, advice.Textf("%s has no effect, because records are copied without parsing; set %s to have them parsed", advice.Key("on_schema_change"), advice.Key("sample_rows")), "destination", s.To)
+			message.Warnf("no_effect", "%s has no effect, because records are copied without parsing; set %s to have them parsed", advice.Key("on_schema_change"), advice.Key("sample_rows")).
+				AboutOutput().Log(r.Log, "destination", s.To)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package schema
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -33,7 +34,7 @@ func (resolver *Resolver) Alter(ctx context.Context, changes []Change, to string
 		}
 
 		for _, statement := range statements {
-			resolver.Log.Warn("altered the table: "+statement, "destination", to)
+			message.Warnf("altered_destination", "altered the table: %s", statement).Log(resolver.Log, "destination", to)
 		}
 	}
 	return altered, nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -95,7 +96,7 @@ func checkChangelog(ctx context.Context, p plan.Plan, src source.Source, inferre
 
 	if len(problems) > 0 {
 		return outcome.Fail(outcome.Usage, "", errors.Join(problems...)).
-			Because("the changelog's columns do not suit its destinations")
+			Because(cause.ChangelogColumns)
 	}
 	return nil
 }

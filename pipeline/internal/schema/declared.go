@@ -84,7 +84,7 @@ func (r *resolution) checkRenames(wanted []columnar.Column) error {
 		isTaken := !wanted[i].Declared || indexOf(wanted[i+1:], d.Name) >= 0
 		if isTaken {
 			return outcome.Failf(outcome.Usage, "", "cannot rename column %s to %s, which the source also has; choose another name", d.From, d.Name).
-				Because("a column is renamed to the name of another")
+				Because(cause.DuplicateColumn)
 		}
 	}
 	return nil

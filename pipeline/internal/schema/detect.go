@@ -2,13 +2,14 @@ package schema
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
@@ -19,8 +20,7 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 	if !ok {
 		return spec, src, nil
 	}
-	offers := advice.Collect(ctx)
-	found, warnings, err := detector.Detect(offers)
+	found, warnings, err := sourcefiles.Detect(ctx, detector)
 	if err != nil {
 		return spec, src, outcome.SourceFailure(err)
 	}
@@ -34,7 +34,8 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 			return spec, src, err
 		}
 		if found.Off && unusual {
-			warnings = []string{fmt.Sprintf("the source looks like {%s}, but the job keeps the dialect of its earlier exports; use --set source.detect=true to switch, or false to confirm", describeDialect(found))}
+			kept := message.Warnf("dialect", "the source looks like {%s}, but the job keeps the dialect of its earlier exports", describeDialect(found))
+			warnings = message.List{kept.WithFix("use --set source.detect=true to switch, or false to confirm")}
 			found.Dialect = nil
 			found.Framing = ""
 		}
@@ -42,10 +43,10 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 
 	// A declared column that is not in the files can only mean the directory.
 	if found.Off && s.Hive == nil && len(found.Partitions) > 0 && len(spec.Columns)+len(spec.Selected) == 0 {
-		text := advice.Textf("the job keeps its columns, so these partition columns are dropped: %s; "+
-			"use %s to export them, or %s to confirm", strings.Join(found.Partitions, ", "),
-			advice.Flags("--hive-partitioning true", "--on-schema-change add"), advice.Flags("--hive-partitioning false"))
-		warnings = append(warnings, advice.Offer(offers, text))
+		dropped := message.Warnf("missing_column", "the job keeps its columns, so these partition columns are dropped: %s", strings.Join(found.Partitions, ", ")).
+			WithFix("use %s to export them, or %s to confirm",
+				advice.Flags("--hive-partitioning true", "--on-schema-change add"), advice.Flags("--hive-partitioning false"))
+		warnings = append(warnings, dropped)
 		found.Partitions = nil
 	}
 
@@ -56,7 +57,7 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 		resolver.Log.Info("detected partition columns: " + strings.Join(found.Partitions, ", "))
 	}
 	for _, warning := range warnings {
-		advice.Warn(resolver.Log, advice.Lookup(offers, warning))
+		warning.AboutOutput().Log(resolver.Log)
 	}
 
 	changed := found.Off != s.Detected.Off || len(found.Partitions) > 0

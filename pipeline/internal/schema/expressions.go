@@ -10,7 +10,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
@@ -66,7 +67,7 @@ func (r *resolution) checkDateComparisons(now []columnar.Column) error {
 		}
 
 		return outcome.Failf(outcome.Usage, "", "column %s holds dates that are read as text, so comparing it with '%s' would select the wrong rows; use %s, and write the date as in '2026-01-31'",
-			c.Name, x.Literal, strings.Join(flags, " or ")).Because("the filter compares dates that are read as text")
+			c.Name, x.Literal, strings.Join(flags, " or ")).Because(cause.TextDates)
 	}
 	return nil
 }
@@ -100,7 +101,7 @@ func (r *resolution) findFallbacks(now []columnar.Column) {
 			compared[x.Column] = true
 			if (x.Literal || sampled[x.Column]) && !warned[x.Column] {
 				warned[x.Column] = true
-				advice.Warn(r.Log, advice.Plain(x.Warning))
+				message.Warnf("text_comparison", "%s", x.Warning).AboutOutput().Log(r.Log)
 			}
 		}
 	}
@@ -112,8 +113,9 @@ func (r *resolution) findFallbacks(now []columnar.Column) {
 func (r *resolution) warnAboutJSONLengths() {
 	if program, _ := r.Plan.Program(); program != nil { // validation reports the error
 		for _, e := range program.JSONLengths {
-			advice.Warn(r.Log, advice.Textf("%s counts characters, because %s is JSON, not a list; "+
-				"write json_array_length(%[2]s)::BIGINT for an array's elements, or len(%[2]s::VARCHAR) for characters", e, e.Args[0]))
+			message.Warnf("expression", "%s counts characters, because %s is JSON, not a list; "+
+				"write json_array_length(%[2]s)::BIGINT for an array's elements, or len(%[2]s::VARCHAR) for characters", e, e.Args[0]).
+				AboutOutput().Log(r.Log)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -85,8 +86,8 @@ func (r *resolution) grownColumns(t *table, columns []columnar.Column) (grown []
 			grown = append(grown, Difference{Column: c.Name, From: own.Type.String(), To: to.String(), NewFields: added,
 				source: c, change: stage.ColumnChange{Name: c.Name, Type: to}})
 		case r.Plan.Source.Options["extra"] != "ignore":
-			advice.Warn(r.Log, advice.Textf("the table lacks some nested fields; %s adds them", advice.Flags("--on-schema-change add")),
-				"fields", outcome.Abbreviate(added), "destination", t.sink.To)
+			message.Warnf("missing_column", "the table lacks some nested fields; %s adds them", advice.Flags("--on-schema-change add")).
+				AboutOutput().Log(r.Log, "fields", outcome.Abbreviate(added), "destination", t.sink.To)
 		}
 	}
 	return grown

@@ -32,7 +32,7 @@ func MayFitOtherTypes(p plan.Plan, bad *format.DataError) bool {
 
 	// Provisional types may still change, except in the columns whose type the job declares.
 	isDeclared := !p.Infers(bad.Column) || slices.ContainsFunc(p.Types, named(bad.Column))
-	isAboutColumn := bad.Column != "" || bad.Reason == cause.UndeclaredKey
+	isAboutColumn := bad.Column != "" || cause.Cause(bad.Reason) == cause.UndeclaredKey
 	return p.Resolved.Provisional && isAboutColumn && !isDeclared
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -301,10 +302,12 @@ func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previ
 	case fits && x.Relevance > history.Unrelated, !fits && sameTable:
 		return c, nil
 	case !fits:
-		r.Log.Warn("the destination has another job's files with different columns; use one directory per table", "job", m.Job, "difference", c.diff.Lines()[0])
+		message.Warnf("mixed_files", "the destination has another job's files with different columns; use one directory per table").
+			Log(r.Log, "job", m.Job, "difference", c.diff.Lines()[0])
 	case !slices.EqualFunc(r.rules.fresh(now...), b.columns, func(a, b runstate.Column) bool { return a.Name == b.Name && a.Type == b.Type }):
-		r.Log.Warn(fmt.Sprintf("the destination has another job's files, whose columns differ in order or type; use one directory per table, "+
-			"or add `owns: [%s]` to the job file to keep that job's columns", m.Job), "job", m.Job)
+		message.Warnf("mixed_files", "the destination has another job's files, whose columns differ in order or type; use one directory per table, "+
+			"or add `owns: [%s]` to the job file to keep that job's columns", m.Job).
+			Log(r.Log, "job", m.Job)
 	}
 	return nil, nil
 }
@@ -466,7 +469,8 @@ func (r *resolution) adopt(c *comparison) {
 		r.Changes = append(r.Changes, Change{Run: c.run, Diff: c.diff})
 	}
 	if added := slices.Concat(columnsOf(c.diff.Added), newFieldsOf(c.diff.Widened)); len(added) > 0 {
-		r.Log.Warn("added nullable columns, which earlier files lack", "columns", outcome.Abbreviate(added))
+		message.Warnf("added_column", "added nullable columns, which earlier files lack").
+			Log(r.Log, "columns", outcome.Abbreviate(added))
 	}
 	r.warnAboutMisfits(c.diff.Incompatible)
 }

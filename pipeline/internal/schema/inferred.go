@@ -8,7 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
@@ -238,8 +238,9 @@ func (r *resolution) warnAboutCodes(t *table, c columnar.Column, fix func(column
 	at := t.find(c.Name)
 	mayBeInferred := at >= 0 && tablechange.Creates(t.sink) && spelling.IsNumber(t.columns[at].Type.Kind)
 	if mayBeInferred && isText(c.Type) && !t.infers(c.Name) {
-		advice.Warn(r.Log, advice.Textf("column %s is read as text, but the table has numbers there, and stores a code such as 007 as 7; "+
-			"if the values are codes, change the table's column to text, and if not, %s", c.Name, fix(t.columns[at].Type)), "destination", t.sink.To)
+		message.Warnf("lost_spelling", "column %s is read as text, but the table has numbers there, and stores a code such as 007 as 7; "+
+			"if the values are codes, change the table's column to text, and if not, %s", c.Name, fix(t.columns[at].Type)).
+			AboutOutput().Log(r.Log, "destination", t.sink.To)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -65,7 +65,8 @@ func (resolver *Resolver) compareTypes(ctx context.Context, spec plan.Plan, s pl
 
 	w, err := resolver.Sinks.Writer(s)
 	if _, text := w.(format.Text); err == nil && !text && !s.File && !d.isEmpty() && resolver.stillExists(ctx, x) {
-		advice.Warn(resolver.Log, advice.Plain(strings.Join(d.Lines(), "; ")+": "+mixedTypes), "previous_run", x.Manifest.Run, "destination", x.At.To)
+		message.Warnf("mixed_files", "%s: %s", strings.Join(d.Lines(), "; "), mixedTypes).
+			Log(resolver.Log, "previous_run", x.Manifest.Run, "destination", x.At.To)
 	}
 }
 
@@ -81,8 +82,8 @@ func (resolver *Resolver) comparePartitions(ctx context.Context, spec plan.Plan,
 	pattern, err := spec.PartitionPattern(s)
 	now, was := partitionNames(pattern), partitionNames(path.Dir(x.Manifest.Artifacts[0].Name))
 	if err == nil && now != was && resolver.stillExists(ctx, x) {
-		advice.Warn(resolver.Log, advice.Plain("the partition columns differ from those of the previous export, so readers may fail or miss rows; use a new directory, or export the earlier keys again"),
-			"now", now, "before", was, "previous_run", x.Manifest.Run, "destination", x.At.To)
+		message.Warnf("mixed_files", "the partition columns differ from those of the previous export, so readers may fail or miss rows; use a new directory, or export the earlier keys again").
+			AboutOutput().Log(resolver.Log, "now", now, "before", was, "previous_run", x.Manifest.Run, "destination", x.At.To)
 	}
 }
 
@@ -122,8 +123,9 @@ func (resolver *Resolver) compareHeaders(ctx context.Context, spec plan.Plan, sr
 		return
 	}
 	if n, err := text.Head(start, true); err != nil || !text.SameHead(start[:n], head) {
-		advice.Warn(resolver.Log, advice.Plain("the header differs from that of the previous export, and rows are copied unchanged, so readers that go by position will mix up the columns; "+
-			"use --columns to fix their order"), "difference", headerDifference(f, options, head, start[:n]), "previous_file", file)
+		message.Warnf("mixed_files", "the header differs from that of the previous export, and rows are copied unchanged, so readers that go by position will mix up the columns; "+
+			"use --columns to fix their order").
+			AboutOutput().Log(resolver.Log, "difference", headerDifference(f, options, head, start[:n]), "previous_file", file)
 	}
 }
 

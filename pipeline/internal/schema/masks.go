@@ -5,7 +5,8 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
@@ -96,7 +97,8 @@ func (r *resolution) extendMasks(now []columnar.Column) error {
 				p.Resolved.Covered = map[string][]string{}
 			}
 			p.Resolved.Covered[mask] = spellings
-			r.Log.Warn("a name in EXCLUDE or REPLACE also applies to its other spellings", "name", mask, "columns", outcome.Abbreviate(spellings))
+			message.Warnf("extended_mask", "a name in EXCLUDE or REPLACE also applies to its other spellings").
+				Log(r.Log, "name", mask, "columns", outcome.Abbreviate(spellings))
 		}
 	}
 
@@ -132,10 +134,10 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 				"Keep the old name only where it masks other tables"
 		}
 		return outcome.Failf(outcome.Usage, "", "the masked column %s is missing where %s appears, so it may have been renamed. %s", missing, appeared, fix).
-			Because("a masked column may have been renamed")
+			Because(cause.LostMask)
 	}
-	advice.Warn(r.Log, advice.Plain("a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there"),
-		"missing", missing, "new", appeared)
+	message.Warnf("lost_mask", "a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there").
+		AboutOutput().Log(r.Log, "missing", missing, "new", appeared)
 	return nil
 }
 

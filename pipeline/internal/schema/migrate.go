@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -126,7 +127,7 @@ func (resolver *Resolver) Migrate(ctx context.Context, changes []Change) error {
 		}
 
 		for _, statement := range statements {
-			resolver.Log.Warn("altered the table: "+statement, "destination", c.Table)
+			message.Warnf("altered_destination", "altered the table: %s", statement).Log(resolver.Log, "destination", c.Table)
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -57,7 +58,8 @@ func (p *previousExport) published(ctx context.Context, s plan.Sink) *history.Pr
 
 	x, err := p.resolver.Previous(ctx, p.plan, s)
 	if err != nil && !errors.Is(err, errors.ErrUnsupported) && ctx.Err() == nil {
-		p.resolver.Log.Warn("cannot read the destination's manifests, so the columns were not compared with earlier exports", "destination", s.To, "error", err)
+		message.Warnf("check_skipped", "cannot read the destination's manifests, so the columns were not compared with earlier exports").
+			Log(p.resolver.Log, "destination", s.To, "error", err)
 	}
 
 	if p.found == nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -30,8 +31,9 @@ func (r *resolution) warnAboutReaders(ctx context.Context) {
 			if reader == "" {
 				continue
 			}
-			r.Log.Warn(fmt.Sprintf("%s cannot read the table once it has the new column %s of type %s; if you use %[1]s, %[4]s (if this run creates the column, drop it or the table first)",
-				reader, c.Name, c.Type, r.retypeAdvice(s, c.Name, instead)), "destination", s.To)
+			message.Warnf("unreadable_type", "%s cannot read the table once it has the new column %s of type %s; if you use %[1]s, %[4]s (if this run creates the column, drop it or the table first)",
+				reader, c.Name, c.Type, r.retypeAdvice(s, c.Name, instead)).
+				Log(r.Log, "destination", s.To)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -74,7 +75,7 @@ func (resolver *Resolver) redefine(ctx context.Context, group []Change, choose f
 	}
 
 	for _, statement := range statements {
-		resolver.Log.Warn("altered the table: " + statement)
+		message.Warnf("altered_destination", "altered the table: %s", statement).Log(resolver.Log)
 	}
 	return nil
 }
@@ -94,7 +95,7 @@ func (resolver *Resolver) redefineIfPossible(ctx context.Context, group []Change
 			return choose(c)
 		})
 		if errors.Is(err, stage.ErrRefused) {
-			resolver.Log.Warn(consequence + ": " + err.Error())
+			message.Warnf("table_definition", "%s: %s", consequence, err.Error()).Log(resolver.Log)
 		} else if err != nil {
 			return err
 		}

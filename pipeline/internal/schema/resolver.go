@@ -163,7 +163,7 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 		return err
 	}
 	if _, err := r.Plan.BindScope(); err != nil {
-		return outcome.Fail(outcome.Usage, "", err).Because("replace_where is invalid for the source's columns")
+		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidScope)
 	}
 
 	if err := r.recordWritten(ctx); err != nil {
@@ -252,7 +252,7 @@ func (r *resolution) infer(ctx context.Context) error {
 	}
 	if len(p.Columns) == 0 && p.OnEmpty == plan.EmptyWrite {
 		return outcome.Failf(outcome.Usage, "", "cannot infer columns from an empty source, and %s needs them; declare the columns", advice.Value("on_empty", "write")).
-			Because("the source is empty, so its columns cannot be inferred")
+			Because(cause.NoColumns)
 	}
 	if err := p.CheckPartitions(); err != nil {
 		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidPartitions)

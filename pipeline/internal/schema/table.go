@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
@@ -202,7 +203,8 @@ func (r *resolution) warnAboutAbsent(ctx context.Context, now []columnar.Column)
 		}
 	}
 	if len(absent) > 0 {
-		r.Log.Warn("the source lacks columns that the previous run had, so they get their defaults or NULL", "columns", outcome.Abbreviate(absent))
+		message.Warnf("missing_column", "the source lacks columns that the previous run had, so they get their defaults or NULL").
+			Log(r.Log, "columns", outcome.Abbreviate(absent))
 	}
 }
 

@@ -1,12 +1,15 @@
 package schema
 
 import (
+	"cmp"
 	"log/slog"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/inference"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -16,11 +19,8 @@ import (
 type remedy struct{ text, options, otherOptions string }
 
 func remedyOf(s *columnar.Sample) remedy {
-	text := format.WithoutExample(s)
-	if _, fix, ok := strings.Cut(text, "; "); ok {
-		text = fix
-	}
-	return remedy{text, s.DeclareOptions, s.OtherOptions}
+	warning := inference.Masked(s)
+	return remedy{cmp.Or(warning.Fix.String(), warning.Text.String()), s.DeclareOptions, s.OtherOptions}
 }
 
 // logSampleWarnings logs the warnings of the columns' samples, one for each remedy.
@@ -40,33 +40,38 @@ func logSampleWarnings(log *slog.Logger, p plan.Plan, columns []columnar.Column)
 	}
 
 	for _, fix := range order {
-		advice.Warn(log, sampleWarning(p, groups[fix]))
+		sampleWarning(p, groups[fix]).AboutOutput().Log(log)
 	}
 }
 
 // sampleWarning describes the problem of the first of some columns, and the remedy for all of them.
-func sampleWarning(p plan.Plan, columns []columnar.Column) advice.Text {
-	name, sample := columns[0].Name, columns[0].Sample
-	text := advice.Textf("column %s %s", name, advice.Of(sample, sample.Warning))
-	if sample.Example != "" && !lineage.Parse("", p.Select).Publishes(name) {
-		text = advice.Textf("column %s %s", name, format.WithoutExample(sample))
+func sampleWarning(p plan.Plan, columns []columnar.Column) message.Message {
+	name := columns[0].Name
+	sample := columns[0].Sample
+
+	m := inference.Warning(sample)
+	if !lineage.Parse("", p.Select).Publishes(name) {
+		m = inference.Masked(sample)
 	}
+	m.Text = advice.Textf("column %s %s", name, m.Text)
 
 	if len(columns) > 1 {
 		var names []string
 		for _, c := range columns {
 			names = append(names, c.Name)
 		}
-		text = advice.Textf("%d columns need the same fix (%s): %s", len(names), outcome.Abbreviate(names), text)
+		m.Text = advice.Textf("%d columns need the same fix (%s): %s", len(names), outcome.Abbreviate(names), m.Text)
 	}
 
-	if sample.Declare != nil {
-		text = advice.Textf("%s, use %s", text, typeFlags(columns, sample.DeclareOptions))
+	if sample.Declare != nil && m.Fix.String() == "" {
+		m = m.WithFix("use %s", typeFlags(columns, sample.DeclareOptions))
+	} else if sample.Declare != nil {
+		m = m.WithFix("%s, use %s", m.Fix, typeFlags(columns, sample.DeclareOptions))
 	}
 	if sample.OtherOptions != "" {
-		text = advice.Textf("%s or %s", text, typeFlags(columns, sample.OtherOptions))
+		m = m.WithFix("%s or %s", m.Fix, typeFlags(columns, sample.OtherOptions))
 	}
-	return text
+	return m
 }
 
 // typeFlags returns the flags that give each column the type that its sample suggests.

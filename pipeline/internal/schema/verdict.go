@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -47,8 +48,9 @@ func (f *fitting) adoptEdits(v tablechange.Verdict) error {
 		changed := v.Types[name]
 		now := changed.Source.Type
 		if was, known := r.written.Types[name]; known && was != now.String() && !tablechange.IsWidening(changed.Stored, now) {
-			advice.Warn(r.Log, advice.Textf("column %s is now %s, but its table keeps %s, so a value that does not fit will fail the run; alter the table, or use %s",
-				name, changed.To, changed.From, advice.Flags("--on-schema-change follow")), "destination", t.sink.To)
+			message.Warnf("narrow_column", "column %s is now %s, but its table keeps %s, so a value that does not fit will fail the run; alter the table, or use %s",
+				name, changed.To, changed.From, advice.Flags("--on-schema-change follow")).
+				AboutOutput().Log(r.Log, "destination", t.sink.To)
 		}
 		if now.Kind == columnar.String {
 			r.requireExact(changed.Source, storedType(changed.From, changed.Stored))
@@ -80,15 +82,16 @@ func (f *fitting) adoptWidths(v tablechange.Verdict) {
 		case tablechange.CouldWiden:
 			possible = append(possible, d.Column)
 		case tablechange.MayOverflow:
-			r.Log.Warn(f.widenRefusals[d.Column].Error()+"; a value that does not fit will fail the run", "destination", to)
+			message.Warnf("narrow_column", "%s; a value that does not fit will fail the run", f.widenRefusals[d.Column].Error()).
+				Log(r.Log, "destination", to)
 		case tablechange.RejectsRows:
 			r.warnAboutMisfits([]Difference{d})
 		}
 		c.Incompatible = append(c.Incompatible, d)
 	}
 	if len(possible) > 0 {
-		advice.Warn(r.Log, advice.Textf("some values do not fit the table; %s widens its columns", advice.Flags("--on-schema-change evolve")),
-			"columns", outcome.Abbreviate(possible), "destination", to)
+		message.Warnf("narrow_column", "some values do not fit the table; %s widens its columns", advice.Flags("--on-schema-change evolve")).
+			AboutOutput().Log(r.Log, "columns", outcome.Abbreviate(possible), "destination", to)
 	}
 
 	c.Widened = append(c.Widened, slices.DeleteFunc(f.grown, func(d Difference) bool { return slices.Contains(f.table.edited, d.Column) })...)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -37,8 +38,9 @@ func (f *fitting) findViews(ctx context.Context) (err error) {
 func (f *fitting) adoptBlocked(v tablechange.Verdict) {
 	f.change.blocked = v.Blocked
 	for _, b := range v.Blocked {
-		f.r.Log.Warn(describeBlocked(b)+", so a value that does not fit will stop the table. "+
-			"It is widened by the first load that finds no view of it", "destination", f.table.sink.To)
+		message.Warnf("narrow_column", "%s, so a value that does not fit will stop the table. "+
+			"It is widened by the first load that finds no view of it", describeBlocked(b)).
+			Log(f.r.Log, "destination", f.table.sink.To)
 	}
 }
 

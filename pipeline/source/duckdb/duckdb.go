@@ -9,10 +9,10 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -69,9 +69,8 @@ func (s *snapshot) Bind(_ context.Context, p plan.Plan) (err error) {
 // the conversion of the result.
 func (s *snapshot) Review() []stage.Check {
 	checks := slices.Clone(s.warnings)
-	for _, w := range s.convert.read.Warnings() {
-		detail, fix, _ := strings.Cut(w, "; ")
-		checks = append(checks, stage.Check{Name: "columns", Detail: detail, Fix: fix, Warning: true})
+	for _, w := range message.FromList("expression", s.convert.read.Warnings()...) {
+		checks = append(checks, stage.Check{Name: "columns", Detail: w.Text.String(), Fix: w.Fix.String(), Warning: true})
 	}
 	return checks
 }

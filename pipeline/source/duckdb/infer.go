@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/text/inference"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -107,7 +108,7 @@ func (t *table) reviewSample(c columnar.Column) {
 	}
 
 	// Leave out the example value, because the query may mask the column.
-	warning, _, _ := strings.Cut(format.WithoutExample(c.Sample), "; ")
+	warning := inference.Masked(c.Sample).Text.String()
 	switch {
 	case c.Type.Kind == 0 && c.Sample.Rows >= t.plan.SampleLimit():
 		t.guesses = append(t.guesses, guess{c.Name, "has no values in the sample, so it is read as text"})

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/transform"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -242,22 +243,28 @@ func (r *normalized) Read(p []byte) (int, error) {
 }
 
 // Detect implements source.Detector.
-func (s *fileSource) Detect(ctx context.Context) (found plan.Detected, warnings []string, err error) {
+func (s *fileSource) Detect(ctx context.Context) (plan.Detected, []string, error) {
+	found, warnings, err := s.DetectWithMessages(ctx)
+	return found, warnings.Strings(), err
+}
+
+// DetectWithMessages implements sourcefiles.Detector.
+func (s *fileSource) DetectWithMessages(ctx context.Context) (found plan.Detected, warnings message.List, err error) {
 	if len(s.skipped) > 0 {
-		warning := fmt.Sprintf("skipped files without a %s extension (%d, such as %s)", s.plan.Source.Format, len(s.skipped), s.skipped[0])
+		warning := message.Warnf("skipped_files", "skipped files without a %s extension (%d, such as %s)", s.plan.Source.Format, len(s.skipped), s.skipped[0])
 		if !sourcefiles.IsEntry(s.skipped[0]) { // a glob cannot select entries
-			warning += "; use a glob to select files explicitly"
+			warning = warning.WithFix("use a glob to select files explicitly")
 		}
 		warnings = append(warnings, warning)
 	}
-	warnings = append(warnings, sourcefiles.UnderscoreWarnings(s.hidden)...)
-	warnings = append(warnings, s.tableWarnings(ctx)...)
+	warnings = append(warnings, message.FromList("skipped_files", sourcefiles.UnderscoreWarnings(s.hidden)...)...)
+	warnings = append(warnings, message.FromList(message.OfSource, s.tableWarnings(ctx)...)...)
 	seen := map[string]bool{}
 	for _, f := range s.print.Files {
 		for _, w := range f.warnings {
 			if !seen[w.String()] && len(warnings) < maxWarnings {
 				seen[w.String()] = true
-				warnings = append(warnings, advice.Offer(ctx, advice.Textf("%s: %s", f.Path, w)))
+				warnings = append(warnings, message.Warnf("dialect", "%s: %s", f.Path, w))
 			}
 		}
 	}
@@ -274,7 +281,7 @@ func (s *fileSource) Detect(ctx context.Context) (found plan.Detected, warnings 
 	}
 	found.Partitions, err = s.findPartitions(ctx, files)
 	if err == nil {
-		warnings = append(warnings, s.mixedPartitions(ctx, files, found.Partitions)...)
+		warnings = append(warnings, message.FromList("mixed_partitions", s.mixedPartitions(ctx, files, found.Partitions)...)...)
 	}
 	return found, warnings, err
 }

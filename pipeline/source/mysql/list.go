@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -121,9 +121,9 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 	}
 
 	if len(uncovered) > 0 {
-		l.Warnings = append(l.Warnings, notice.Prefix+"the snapshot does not cover tables without transactions, so the rows of "+
+		l.Warnings = append(l.Warnings, message.Notef(message.OfSource, "%s", "the snapshot does not cover tables without transactions, so the rows of "+
 			sqldb.Some(uncovered)+
-			" may be newer than the others; convert them to InnoDB, or stop their writers during the export")
+			" may be newer than the others; convert them to InnoDB, or stop their writers during the export").Listed())
 	}
 	if len(tables) == 0 {
 		return nil

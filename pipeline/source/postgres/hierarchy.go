@@ -3,7 +3,7 @@ package postgres
 import (
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/message/notice"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
@@ -138,8 +138,8 @@ func (r *relation) warnings() (warnings []string) {
 			"; exclude that table to export its partitions separately")
 	}
 	if len(foreign) > 0 {
-		warnings = append(warnings, notice.Prefix+"the snapshot does not cover foreign tables, so the rows of "+
-			sqldb.Some(foreign)+" may be newer than the others")
+		warnings = append(warnings, message.Notef(message.OfSource, "%s", "the snapshot does not cover foreign tables, so the rows of "+
+			sqldb.Some(foreign)+" may be newer than the others").Listed())
 	}
 	return warnings
 }

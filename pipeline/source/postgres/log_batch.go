@@ -15,8 +15,8 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
@@ -295,15 +295,15 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (set
 	for _, t := range b.tables {
 		if len(t.Omitted) > 0 {
 			// The first run that omits a column warns. Later runs only print a notice.
-			prefix := notice.Prefix
+			omitted := message.Notef(message.OfSource, "table %s: the generated column %s is left out, because the log lacks it",
+				t.Table.Ref, strings.Join(t.Omitted, ", "))
 			old := b.from.Tables[t.Table.Ref]
 			for _, name := range t.Omitted {
 				if i := old.column(name); i < 0 || !old.Columns[i].Omitted {
-					prefix = "" // the column is newly omitted
+					omitted.Level = message.Warning // the column is newly omitted
 				}
 			}
-			warn("%stable %s: the generated column %s is left out, because the log lacks it",
-				prefix, t.Table.Ref, strings.Join(t.Omitted, ", "))
+			w.Warnings = append(w.Warnings, omitted.Listed())
 		}
 	}
 

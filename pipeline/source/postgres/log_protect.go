@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -77,18 +78,19 @@ func (l *changeLog) makeWritable(ctx context.Context, p plan.Plan, r changes.Req
 	mayUseFull := l.options.SetReplicaIdentity && leaf.Owned && leaf.allowsFull() && len(leaf.Columns) > 0
 	if mayUseFull && l.exports(ctx, p, leaf) {
 		if err := l.setIdentity(ctx, leaf); err == nil {
-			r.Logger.Warn("set REPLICA IDENTITY FULL, because the table has lost its key, and the publication made its updates and deletes fail",
-				"table", leaf.Name)
+			message.Warnf("altered_source", "set REPLICA IDENTITY FULL, because the table has lost its key, and the publication made its updates and deletes fail").
+				Log(r.Logger, "table", leaf.Name)
 			return true
 		}
 	}
 
 	_, err := l.editPublication(ctx, publicationEdit{statement: unpublish(publication, leaf.Name)})
 	if err == nil {
-		r.Logger.Warn("removed a table from the publication, which made its updates and deletes fail; it needs a new copy once it can be published again",
-			"table", leaf.Name)
+		message.Warnf("altered_source", "removed a table from the publication, which made its updates and deletes fail; it needs a new copy once it can be published again").
+			Log(r.Logger, "table", leaf.Name)
 	} else if !denied(err) && !isNoMember(err) {
-		r.Logger.Warn("could not remove a table from the publication", "table", leaf.Name, "error", err)
+		message.Warnf("unwritable_source", "could not remove a table from the publication").
+			Log(r.Logger, "table", leaf.Name, "error", err)
 	}
 	return err == nil || isNoMember(err)
 }
@@ -146,15 +148,14 @@ func (b *batch) reviewProtection(ctx context.Context) error {
 	case !triggers.Empty():
 		d.Pass("migrations", "the event trigger "+name+" unpublishes a table that loses its key")
 	case len(exposed) > 0:
-		fix := "to prevent that, " + trigger
+		risk := message.Warnf("unwritable_source",
+			"a migration that drops or replaces the key of a table makes the application's updates and deletes of it fail until the next run; this concerns %s",
+			sqldb.Some(exposed)).WithFix("to prevent that, %s", trigger)
 		if !b.log.options.FullIdentities {
-			fix = advice.Offer(ctx, advice.Textf(
-				"to prevent that, give all tables REPLICA IDENTITY FULL with %s, which writes more log, or %s",
-				advice.Value("set_replica_identity", "all"), trigger))
+			risk = risk.WithFix("to prevent that, give all tables REPLICA IDENTITY FULL with %s, which writes more log, or %s",
+				advice.Value("set_replica_identity", "all"), trigger)
 		}
-		d.Warn("migrations",
-			"a migration that drops or replaces the key of a table makes the application's updates and deletes of it fail until the next run; this concerns "+
-				sqldb.Some(exposed), fix)
+		d.Report("migrations", risk)
 	case b.log.version >= 180000: // the first version with virtual generated columns
 		d.Warn("migrations",
 			"a migration that adds a virtual generated column makes the application's updates and deletes of that table fail until the next run",

@@ -78,8 +78,7 @@ func run(ctx context.Context, cmd *exec.Cmd, w io.Writer) error {
 		for errors.Unwrap(err) != nil { // the outer errors quote the program
 			err = errors.Unwrap(err)
 		}
-		const why cause.Cause = "cannot start the command"
-		return errors.Join(stage.Refuse(fmt.Errorf("%w: %v", why, err)), output.Close())
+		return errors.Join(stage.Refuse(fmt.Errorf("%w: %v", cause.NoCommand, err)), output.Close())
 	}
 	kill := func() {
 		subprocess.KillTree(cmd.Process)
@@ -90,7 +89,7 @@ func run(ctx context.Context, cmd *exec.Cmd, w io.Writer) error {
 	copied := make(chan error, 1)
 	go func() { copied <- copyAll(w, output) }()
 	if err := cmd.Wait(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
-		why := cause.Cause("the command failed: " + cmd.ProcessState.String())
+		why := cause.CommandFailed.With(cmd.ProcessState.String())
 		return why.Mark(fmt.Errorf("the command failed: %w", err)) // the caller closes w, which ends the copy
 	}
 	return <-copied

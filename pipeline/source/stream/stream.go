@@ -9,7 +9,9 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"
@@ -58,10 +60,16 @@ func (s *snapshot) Bind(ctx context.Context, p plan.Plan) (err error) {
 
 // Detect implements source.Detector.
 func (s *snapshot) Detect(ctx context.Context) (plan.Detected, []string, error) {
+	found, warnings, err := s.DetectWithMessages(ctx)
+	return found, warnings.Strings(), err
+}
+
+// DetectWithMessages implements sourcefiles.Detector.
+func (s *snapshot) DetectWithMessages(ctx context.Context) (plan.Detected, message.List, error) {
 	if err := s.Bind(ctx, s.plan); err != nil {
 		return plan.Detected{}, nil, err
 	}
-	return s.Source.(source.Detector).Detect(ctx)
+	return sourcefiles.Detect(ctx, s.Source.(source.Detector))
 }
 
 func (s *snapshot) Infer(ctx context.Context) ([]columnar.Column, error) {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/webhook"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
@@ -49,7 +50,7 @@ func (a *app) readAlerts(cmd *cobra.Command, s *config.Settings) {
 	a.alerts.file = cmd.Flags().Arg(0)
 
 	if detach, _ := cmd.Flags().GetBool(detachFlag); detach && s.Values["notify"] != nil {
-		a.log.Warn("with --detach, notify reports only a failure to start the workflow")
+		message.Warnf("no_effect", "with --detach, notify reports only a failure to start the workflow").Log(a.log)
 		a.alerts.success = nil
 	}
 }
@@ -61,7 +62,7 @@ func (a *app) alertURLs(s *config.Settings, setting string) (urls []alertURL) {
 	for i, target := range targets {
 		url, err := target.URL(a.wiring.Getenv)
 		if err != nil {
-			a.log.Warn("ignoring an alert", "setting", setting, "number", i+1, "error", err)
+			message.Warnf("alert_failed", "ignoring an alert").Log(a.log, "setting", setting, "number", i+1, "error", err)
 			continue
 		}
 		urls = append(urls, alertURL{setting, i + 1, url})
@@ -87,7 +88,7 @@ func (a *app) sendAlerts(r report) {
 	for _, to := range urls {
 		calls.Go(func() {
 			if err := webhook.Post(ctx, to.url, body); err != nil {
-				a.log.Warn("cannot send an alert", "setting", to.setting, "number", to.number, "error", err)
+				message.Warnf("alert_failed", "cannot send an alert").Log(a.log, "setting", to.setting, "number", to.number, "error", err)
 			}
 		})
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -64,7 +63,7 @@ func alertText(job string, r report) string {
 		if result.Outcome == runstate.Done && !result.Already {
 			lines = append(lines, name+": committed "+ui.Plural(result.Rows, "row", "rows"))
 		}
-		if notice.AnyWarning(result.Warnings) {
+		if result.HasWarning() {
 			lines = append(lines, name+": see the warnings in the log")
 		}
 	}
@@ -116,7 +115,7 @@ func publicResult(r pipeline.Result) pipeline.Result {
 	r.Error = r.Reason
 	r.Reason = ""
 	r.Next = ""
-	r.Warnings = nil
+	r.SetWarnings(nil)
 	r.Tables = slices.Clone(r.Tables)
 	for i := range r.Tables {
 		r.Tables[i].Position = ""

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -168,7 +169,7 @@ func (b *backfill) failure(e *pipeline.Engine, o keyRequest) pipeline.Result {
 	r.Key = o.key
 
 	if err := e.RecordFailure(pipeline.Unplanned{Result: r, Keys: []string{o.key}, Plan: &p, Again: b.first.again}); err != nil {
-		b.app.log.Warn("cannot record this attempt for status", "error", err)
+		message.Warnf("not_recorded", "cannot record this attempt for status").Log(b.app.log, "error", err)
 	}
 	return r
 }

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -61,12 +61,14 @@ func (b *backfill) retryCommand() string {
 		if !started || r.Code != pipeline.Done {
 			left = append(left, o.key)
 		}
-		// The command ends with the state flags of the process that ran the key.
-		needsOverwrite := strings.HasPrefix(r.Next, "clinkctl "+b.app.wiring.Job.Overwrite(o.key, p.CommitCheckpoints))
+
+		next := message.ParseCommand(r.Next)
+		needsOverwrite := next.Runs("run") && next.Has("--overwrite") && next.Value("--key") == o.key
 		if needsOverwrite && r.Code == pipeline.NeedsIntervention && !p.Overwrite {
 			lost = append(lost, o.key)
 		}
 	}
+
 	var without []string
 	var overwrite string
 	if len(lost) > 0 { // no retry would load them
@@ -76,11 +78,13 @@ func (b *backfill) retryCommand() string {
 	if len(left) == 0 {
 		return ""
 	}
+
 	keys := datekey.FormatList(left)
 	if p.CatchUp && len(lost) == 0 { // fixed dates could overwrite a later key
 		given, _ := b.cmd.Flags().GetStringArray(keysFlag)
 		keys = strings.Join(given, ",")
 	}
+
 	arguments := b.app.jobArguments(b.cmd, p, without, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
 	return fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, ui.ShellQuote(keys), overwrite, b.first.session.state.flags)
 }
@@ -107,11 +111,14 @@ func (b *backfill) printSummary() error {
 	a := b.app
 	keys := b.outcomes()
 	name := b.first.job.Plan.Name
-	a.exported, a.next = len(keys.Committed)+len(keys.Skipped) > 0, b.retryCommand()
+	a.exported = len(keys.Committed)+len(keys.Skipped) > 0
+	a.next = b.retryCommand()
+
 	byCode := map[pipeline.Code][]string{}
 	for _, key := range keys.Failed {
 		byCode[b.own[key].Code] = append(byCode[b.own[key].Code], key)
 	}
+
 	var problems []string
 	for _, code := range slices.Sorted(maps.Keys(byCode)) {
 		problems = append(problems, fmt.Sprintf("failed with exit code %d: %s", code, datekey.FormatList(byCode[code])))
@@ -119,82 +126,20 @@ func (b *backfill) printSummary() error {
 	if len(keys.NotStarted) > 0 {
 		problems = append(problems, fmt.Sprintf("not started (%s): %s", b.stopped, datekey.FormatList(keys.NotStarted)))
 	}
+
 	summary := report{Results: append([]pipeline.Result{}, b.results...), Code: a.code, Verdict: a.verdict, Error: strings.Join(problems, "; "), Next: a.next, Keys: &keys}
 	a.alerts.report = summary
 	a.warnOfFindings(b.results)
+
 	var err error
 	if wantsJSON(b.cmd) {
 		err = a.printJSON(summary)
 	} else if !a.quiet || a.verdict.State != health.OK {
 		err = ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s: %s\n", name, ui.Plural(int64(len(b.keys)), "key", "keys"), keys.counts())+a.verdictText())
 	}
+
 	for _, problem := range problems {
 		a.printError(problem, pipeline.Result{Job: name, Code: a.code})
 	}
 	return a.logWriteError(err)
-}
-
-// keyPlan is what --dry-run reports for one key.
-type keyPlan struct {
-	Key      string        `json:"key"`
-	Does     string        `json:"does,omitempty"` // as in planReport
-	Warnings []string      `json:"warnings,omitempty"`
-	Code     pipeline.Code `json:"code"`
-	Error    string        `json:"error,omitempty"`
-
-	Interrupted []pipeline.InterruptedRun `json:"interrupted,omitempty"` // each is listed under the first key that acts on it
-}
-
-// printPlans is --dry-run: it says what each key would do.
-func (b *backfill) printPlans() error {
-	a, state := b.app, b.first.session.state
-	if err := runstate.CheckHome(state.fsys, state.dir); err != nil {
-		return &pipeline.Failure{Code: pipeline.Usage, Err: err}
-	}
-	var plans []keyPlan
-	var warned []string
-	listed := map[runstate.Token]bool{}
-	for _, o := range b.keys {
-		var p planReport
-		ctx := advice.Collect(context.Background())
-		if o.err == nil {
-			p, o.err = buildPlanReport(ctx, a, o.request)
-		}
-		if o.err != nil {
-			r := failedCommand(b.first.job.Plan.Name, o.err)
-			r.Key = o.key
-			a.printError(r.Error, r)
-			plans, a.code = append(plans, keyPlan{Key: o.key, Code: r.Code, Error: r.Error}), pipeline.Worst(a.code, r.Code)
-			continue
-		}
-		if _, toTables := p.Job.Records(); p.Job.CatchUp && p.Standing == nil && (toTables || p.Job.Sinks[0].File) {
-			p.Does += ", unless that would overwrite a later key"
-		}
-		p.Interrupted = slices.DeleteFunc(p.Interrupted, func(r pipeline.InterruptedRun) bool { return listed[r.Run] })
-		text := ""
-		for _, r := range p.Interrupted {
-			listed[r.Run] = true
-			text += fmt.Sprintf("%s: would %s\n", o.job.Plan.Name, ui.EscapeLine(describeInterrupted(r)))
-		}
-		plans = append(plans, keyPlan{Key: o.key, Does: p.Does, Warnings: p.Warnings, Interrupted: p.Interrupted})
-		for _, w := range p.Warnings {
-			if !slices.Contains(warned, w) {
-				a.log.WarnContext(ctx, w, "key", o.key)
-				warned = append(warned, w)
-			}
-		}
-		if wantsJSON(b.cmd) {
-			continue
-		}
-		if err := ui.WriteAll(a.streams.Out, text+fmt.Sprintf("%s %s: %s\n", o.job.Plan.Name, o.key, p.Does)); err != nil {
-			return err
-		}
-	}
-	if !wantsJSON(b.cmd) {
-		return nil
-	}
-	return a.printJSON(struct {
-		Plans []keyPlan     `json:"plans"`
-		Code  pipeline.Code `json:"code"`
-	}{plans, a.code})
 }

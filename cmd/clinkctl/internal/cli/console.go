@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -91,7 +92,7 @@ func (c *console) fail(cmd *cobra.Command, err error) {
 	if !c.jsonLog {
 		text = tableErrorsOf(err).rewrite(text, c.spell, c.detailed())
 	}
-	c.printError(text, pipeline.Result{Code: code})
+	c.printError(text, pipeline.Result{Code: code, Reason: failedCommand(c.jobName, err).Reason})
 	c.remedy = remedyFor(err)
 }
 
@@ -132,7 +133,7 @@ var canceled = regexp.MustCompile(`(?m)context canceled$`)
 // printError prints an error as plain text, or as a log record with --log-format json.
 func (c *console) printError(text string, r pipeline.Result) {
 	if c.jsonLog {
-		c.log.Error(text, "job", r.Job, "run", r.Run, "code", int(r.Code))
+		message.Failf(r.FailureCode(), "%s", text).Log(c.log, "job", r.Job, "run", r.Run, "code", int(r.Code))
 		return
 	}
 
@@ -143,7 +144,7 @@ func (c *console) printError(text string, r pipeline.Result) {
 	text = strings.Join(slices.Compact(strings.Split(text, "\n")), "\n")
 
 	c.remedy = remedyFor(r.Err())
-	if strings.HasPrefix(r.Reason, string(cause.Stopped)) {
+	if r.Cause() == cause.Stopped {
 		c.remedy = "Repeat the command, or correct it.\n"
 	}
 

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -51,6 +51,8 @@ type doctorCheck struct {
 	Detail string   `json:"detail,omitempty"`
 	Fix    string   `json:"fix,omitempty"`
 	Tables []string `json:"tables,omitempty"` // the tables that the check is about, in a job of many tables
+
+	attached message.Message // the one that the check was made from, if any
 }
 
 func runDoctor(a *app, cmd *cobra.Command, args []string) error {
@@ -60,10 +62,8 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 	}
 
 	var all []pipeline.Examined
-	var offers context.Context
 	a.examine(o.session, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
-		offers = advice.Collect(ctx)
-		all, err = e.Doctor(offers, o.job.Plan, o.key, o.again, activity)
+		all, err = e.Doctor(ctx, o.job.Plan, o.key, o.again, activity)
 		if err != nil {
 			return
 		}
@@ -79,7 +79,7 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 		return err
 	}
 
-	writer := checkWriter{offers: offers, style: a.spell, detailed: a.detailed()}
+	writer := checkWriter{style: a.spell, detailed: a.detailed()}
 	var sections []doctorSection
 	var text strings.Builder
 	counts := map[string]int{}
@@ -119,7 +119,7 @@ func newDoctorSection(a *app, x pipeline.Examined) doctorSection {
 		} else if c.Fix != "" {
 			status = "fail"
 		}
-		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), c.Fix, x.Tables[i]})
+		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), c.Fix, x.Tables[i], message.Attached(&c)})
 	}
 
 	if t := x.Timing; t != nil {
@@ -140,8 +140,8 @@ func newDoctorSection(a *app, x pipeline.Examined) doctorSection {
 
 // diagnoseState adds the checks that depend on where the state is.
 func diagnoseState(ctx context.Context, a *app, o request, d *stage.Diagnosis) {
-	if problem, fix, ok := strings.Cut(o.session.state.ephemeralWarning(), "; "); ok {
-		d.Warn("durability", problem, fix)
+	if warning := o.session.state.ephemeralWarning(); warning.Fix.String() != "" {
+		d.Report("durability", warning)
 	}
 
 	store, ok := o.session.state.fsys.(*objects.FS)

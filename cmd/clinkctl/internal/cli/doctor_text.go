@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,12 +8,10 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/bycause"
-	"github.com/clinkctl/clinkctl/internal/message/cause"
 )
 
 // checkWriter formats the checks of doctor.
 type checkWriter struct {
-	offers   context.Context // holds the advice that belongs to the checks' messages
 	style    advice.Style
 	detailed bool // list each table, instead of each cause
 }
@@ -37,17 +34,27 @@ func (w checkWriter) write(text *strings.Builder, checks []doctorCheck) {
 }
 
 func (w checkWriter) writeOne(text *strings.Builder, c doctorCheck) {
-	fmt.Fprintf(text, "  %-4s  %s\n", c.Status, strings.TrimSuffix(c.Name+": "+w.spell(c.Detail), ": "))
+	fmt.Fprintf(text, "  %-4s  %s\n", c.Status, strings.TrimSuffix(c.Name+": "+w.spell(c.detail()), ": "))
 	if c.Fix != "" {
-		fmt.Fprintln(text, "        fix:", w.spell(c.Fix))
+		fmt.Fprintln(text, "        fix:", w.spell(c.fix()))
 	}
 	if w.detailed && len(c.Tables) > bycause.Few {
 		fmt.Fprintln(text, "        tables:", ui.EscapeLine(strings.Join(c.Tables, ", ")))
 	}
 }
 
-func (w checkWriter) spell(message string) string {
-	return ui.OneLine(advice.Lookup(w.offers, message).In(w.style))
+func (w checkWriter) spell(text advice.Text) string { return ui.OneLine(text.In(w.style)) }
+
+func (c doctorCheck) detail() advice.Text { return textOrPlain(c.attached.Text, c.Detail) }
+
+func (c doctorCheck) fix() advice.Text { return textOrPlain(c.attached.Fix, c.Fix) }
+
+// textOrPlain returns a field of a check with its settings, unless it was changed after the check was made.
+func textOrPlain(original advice.Text, field string) advice.Text {
+	if original.String() == field {
+		return original
+	}
+	return advice.Plain(field)
 }
 
 // keyOf groups the checks that have a remedy by its cause, and the others by their names and messages.
@@ -61,14 +68,11 @@ func (w checkWriter) keyOf(c doctorCheck) bycause.Key {
 	return bycause.Key{Table: c.Tables[0], Kind: c.Status + c.Name, Text: c.Detail}
 }
 
-// remedyOf returns the remedy that some checks name. A connector's fix for a privilege is a bare statement.
+// remedyOf returns the remedy that some checks name.
 func (w checkWriter) remedyOf(checks ...doctorCheck) bycause.Remedy {
 	var texts []advice.Text
 	for _, c := range checks {
-		texts = append(texts, advice.Lookup(w.offers, c.Detail))
-		if strings.HasPrefix(c.Fix, "GRANT ") {
-			texts = append(texts, advice.Textf("%s", advice.Statement(cause.Privilege, strings.TrimSuffix(c.Fix, ";")+";")))
-		}
+		texts = append(texts, c.detail(), c.fix())
 	}
 	return bycause.RemedyOf(texts...)
 }
@@ -81,11 +85,11 @@ func (w checkWriter) summarize(group []doctorCheck) doctorCheck {
 	}
 
 	sum := group[0]
-	sum.Detail = bycause.TableNames(tables) + ", which --verbose lists; for example, " + w.spell(sum.Detail)
+	sum.Detail = bycause.TableNames(tables) + ", which --verbose lists; for example, " + w.spell(sum.detail())
 	if fix := w.remedyOf(group...).Advice(w.style); fix != "" {
 		sum.Fix = "for all of them, " + fix
 	} else if slices.ContainsFunc(group, func(c doctorCheck) bool { return c.Fix != sum.Fix }) {
-		sum.Fix = "in that example, " + w.spell(sum.Fix)
+		sum.Fix = "in that example, " + w.spell(sum.fix())
 	}
 	return sum
 }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -144,7 +145,7 @@ func checkSelectors(cmd *cobra.Command, used map[string]string, log *slog.Logger
 				return config.UsageErrorf("--var %s selects nothing, because the job does not use {%s}; set --var %s, or omit it to consider every value", name, name, unset)
 			}
 		}
-		log.Warn("ignoring a variable that does not distinguish the job's exports", "name", name)
+		message.Warnf("no_effect", "ignoring a variable that does not distinguish the job's exports").Log(log, "name", name)
 	}
 	return err
 }
@@ -218,7 +219,7 @@ func printRetention(a *app, cmd *cobra.Command, sets []pipeline.Export, done boo
 
 	for _, s := range sets {
 		for _, left := range s.Left {
-			a.log.Warn(left, "run", s.Run)
+			message.Warnf("not_deleted", "%s", left).Log(a.log, "run", s.Run)
 		}
 	}
 	if !done && deletable > 0 {

@@ -20,6 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/csv"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/pipeline/job"
@@ -122,7 +123,7 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if guess.failure != "" {
-		a.log.Warn("the generated job would fail: " + guess.failure)
+		message.Warnf("invalid_settings", "the generated job would fail: %s", guess.failure).Log(a.log)
 	}
 
 	// Name the source as the user gave it, unless that would write a password to the job file.
@@ -135,7 +136,8 @@ func runGuess(a *app, cmd *cobra.Command, args []string) error {
 	if isDatabaseURL && from != src.Path && strings.ContainsAny(from, "@=") && mayHaveSecret(env, src) {
 		from = src.Path
 		section["path"] = src.Path
-		a.log.Warn("the job file omits the URL's password and may omit its options; to use the full URL, put it in a variable and set path: env:NAME")
+		message.Warnf("omitted_secret", "the job file omits the URL's password and may omit its options; to use the full URL, put it in a variable and set path: env:NAME").
+			Log(a.log)
 	}
 	return ui.WriteAll(a.streams.Out, renderGuessedJob(cmp.Or(from, "a command"), s.Values, guess))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -53,7 +54,7 @@ func remedyFor(err error) string {
 		return "Check the database user and its password.\n"
 	case reply.Cause == cause.MissingDatabase:
 		return "Check the name of the database or schema.\n"
-	case reply.Cause == cause.Privilege && !strings.Contains(err.Error(), "GRANT "): // some errors end with the statement
+	case reply.Cause == cause.Privilege && !advice.Textf("%v", err).HasSQL():
 		return "Have an administrator grant the missing privilege to the job's database user.\n"
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "Check that the server is running at that host and port.\n"
@@ -81,8 +82,13 @@ func usageHint(cmd *cobra.Command, err error) string {
 }
 
 // warningText returns a warning in the terms of the command line, and the parts of it to paste.
-func (c *console) warningText(ctx context.Context, message string) (text string, toPaste []string) {
-	text = advice.Lookup(ctx, message).In(func(s advice.Setting) string {
+func (c *console) warningText(ctx context.Context, plain string) (text string, toPaste []string) {
+	whole := advice.Plain(plain)
+	if m, ok := message.Logged(ctx); ok {
+		whole = m.Whole()
+	}
+
+	text = whole.In(func(s advice.Setting) string {
 		words := c.spell(s)
 		toPaste = append(toPaste, words)
 		return words
@@ -117,9 +123,13 @@ func (c *console) nameJob(results []pipeline.Result) {
 	for i, r := range results {
 		results[i].Error = c.workerJob.Replace(r.Error)
 		results[i].Next = c.workerJob.Replace(r.Next)
-		for j, w := range r.Warnings {
-			r.Warnings[j] = c.workerJob.Replace(w)
+
+		warnings := r.WarningMessages()
+		for j, w := range warnings {
+			warnings[j].Text = advice.Plain(c.workerJob.Replace(w.Text.String()))
+			warnings[j].Fix = advice.Plain(c.workerJob.Replace(w.Fix.String()))
 		}
+		results[i].SetWarnings(warnings)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -70,7 +71,8 @@ func runHistory(a *app, cmd *cobra.Command, arg string) error {
 func pastExports(ctx context.Context, e *pipeline.Engine, scope pipeline.Scope, activity *pipeline.Activity) ([]pipeline.PastExport, error) {
 	if scope.Plan == nil && scope.Destination == nil {
 		if runs, err := e.RecentRuns(scope.Job); err != nil || len(runs) == 0 {
-			e.Log.Warn("the state has no run that leads to the job's destinations; to see their exports, pass the job file or a destination")
+			message.Warnf("incomplete_view", "the state has no run that leads to the job's destinations; to see their exports, pass the job file or a destination").
+				Log(e.Log)
 			return nil, err
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 )
 
@@ -11,8 +12,9 @@ import (
 func (a *app) expandDates(text string) string {
 	text = template.ExpandRelativeDates(text, a.wiring.Now())
 	if literal := template.Unexpanded(text, template.InName); literal != "" {
-		a.log.Warn("only {date} and {date-N} are expanded in a key, so this text is the same on every run, and later runs export nothing; "+
-			"use --key '{date}', and write {key} or {key:%Y%m%d} in paths", "text", literal)
+		message.Warnf("unused_key", "only {date} and {date-N} are expanded in a key, so this text is the same on every run, and later runs export nothing; "+
+			"use --key '{date}', and write {key} or {key:%%Y%%m%%d} in paths").
+			Log(a.log, "text", literal)
 	}
 	return text
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/connector/envlocation"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
@@ -90,7 +91,7 @@ func (a *app) jobEnv() job.Env {
 		Backends:   a.wiring.Backends,
 		Connectors: a.wiring.Connectors,
 		Getenv:     a.wiring.Getenv,
-		Warn:       func(message string) { a.log.Warn(message) },
+		Warn:       func(text string) { message.Warnf("setting", "%s", text).Log(a.log) },
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/bycause"
 	"github.com/clinkctl/clinkctl/internal/message/secret"
@@ -67,7 +68,7 @@ type planReport struct {
 	Files       []plannedFile             `json:"files"`
 	Bytes       int64                     `json:"bytes"`            // of all files
 	Memory      []sinkMemory              `json:"memory,omitempty"` // of the sinks' buffers
-	Warnings    []string                  `json:"warnings,omitempty"`
+	Warnings    message.List              `json:"warnings,omitempty"`
 	Unencrypted []string                  `json:"unencrypted,omitempty"` // where a job with OpenPGP may still put plain rows
 	Execution   string                    `json:"execution,omitempty"`   // with --temporal
 
@@ -94,7 +95,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		return &pipeline.Failure{Code: pipeline.Usage, Err: err}
 	}
 
-	ctx := advice.Collect(context.Background())
+	ctx := context.Background()
 	p, err := buildPlanReport(ctx, a, o)
 	a.repeats.Flush()
 	if err != nil {
@@ -103,7 +104,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 
 	p.Copies, err = planCopies(ctx, a.engine(o.session.state), o.job.Plan, o.again)
 	if err != nil {
-		p.Warnings = append(p.Warnings, "cannot tell how the tables would be copied: "+err.Error())
+		p.Warnings = append(p.Warnings, message.Warnf("check_skipped", "cannot tell how the tables would be copied: %s", err.Error()))
 	}
 	p.Execution = o.execution()
 	p.Mirror = map[string]any{}
@@ -119,7 +120,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	wantsSummary, _ := cmd.Flags().GetBool(summaryFlag) // the command has that flag
 	if s, isTerminal := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); isTerminal || wantsSummary {
 		for i, w := range p.Warnings {
-			p.Warnings[i] = advice.Lookup(ctx, w).In(a.spell)
+			p.Warnings[i] = message.Warnf(w.Code, "%s", w.Whole().In(a.spell))
 		}
 		return ui.WriteAll(a.streams.Out, p.summary(s, a.detailed()))
 	}
@@ -214,13 +215,13 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	if unreachable, ok := errors.AsType[*pipeline.LookupError](err); ok {
 		p.unverified = true
 		p.Does = "begins a run, unless this was exported before"
-		p.Warnings = append(p.Warnings, unreachable.Error())
+		p.Warnings = append(p.Warnings, message.Warnf("check_skipped", "%s", unreachable.Error()))
 	} else if err != nil {
 		return p, err
 	}
 
 	keyWarnings, err := e.CheckKeys(plan)
-	p.Warnings = append(p.Warnings, keyWarnings...)
+	p.Warnings = append(p.Warnings, message.FromList("openpgp_key", keyWarnings...)...)
 	p.Unencrypted = plan.Unencrypted()
 
 	err = cmp.Or(err, sourceErr)
@@ -228,7 +229,7 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 		err = p.addSource(ctx, a, o, plan, src, found)
 	}
 	if err != nil && p.Standing != nil {
-		p.Warnings = append(p.Warnings, advice.Offer(ctx, advice.Textf("a new run would fail: %v", err)))
+		p.Warnings = append(p.Warnings, message.Warnf("would_fail", "a new run would fail: %v", err))
 		return p, nil
 	}
 	return p, sourceError(err)
@@ -289,14 +290,14 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 	if err != nil {
 		return err
 	}
-	p.Warnings = slices.Concat(p.Warnings, planWarnings(ctx, o, found), e.Warnings(p.Job))
+	p.Warnings = slices.Concat(p.Warnings, planWarnings(o, found), message.FromList(message.OfDestination, e.Warnings(p.Job)...))
 	return nil
 }
 
 // addColumns infers the columns or checks the declared ones, unless that would consume the source.
 func (p *planReport) addColumns(ctx context.Context, e *pipeline.Engine, src source.Source) error {
 	if c := p.Job.Source.Connector; c == plan.ConnectorPipe || c == plan.ConnectorCommand {
-		p.Warnings = append(p.Warnings, "plan does not read a pipe or run a command, so the columns were not checked; use clinkctl preview")
+		p.Warnings = append(p.Warnings, message.Warnf("check_skipped", "plan does not read a pipe or run a command, so the columns were not checked; use clinkctl preview"))
 		return nil
 	}
 
@@ -338,15 +339,14 @@ func sinkMemories(a *app, plan plan.Plan) (all []sinkMemory, err error) {
 func singleQuote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // planWarnings lists risks that do not prevent the run.
-func planWarnings(ctx context.Context, o request, found source.Fingerprint) []string {
-	var warnings []string
+func planWarnings(o request, found source.Fingerprint) (warnings message.List) {
 	if found.Bytes == 0 && o.job.Plan.Source.Traits().Files {
-		warnings = append(warnings, advice.Offer(ctx, advice.Textf("the source is empty; %s is %s", advice.Key("on_empty"), o.job.Plan.OnEmpty)))
+		warnings = append(warnings, message.Warnf("empty_source", "the source is empty; %s is %s", advice.Key("on_empty"), o.job.Plan.OnEmpty))
 	}
 	if o.job.Plan.File() && o.job.Plan.Source.Traits().Files {
-		warnings = append(warnings, "a single-file destination has no checkpoints: an interrupted run reads the source again from the start")
+		warnings = append(warnings, message.Warnf("no_checkpoints", "a single-file destination has no checkpoints: an interrupted run reads the source again from the start"))
 	}
-	if w := o.session.state.ephemeralWarning(); w != "" {
+	if w := o.session.state.ephemeralWarning(); !w.IsZero() {
 		warnings = append(warnings, w)
 	}
 	return warnings

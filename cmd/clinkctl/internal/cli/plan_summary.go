@@ -84,7 +84,7 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 	}
 	line("Action", p.action())
 	for _, warning := range p.Warnings {
-		line("Warning", warning)
+		line("Warning", warning.String())
 	}
 	return text.String() + "\nNothing was written. Use --json for the full plan.\n"
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/bycause"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -69,7 +70,7 @@ func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o reques
 		p.Tables = append(p.Tables, table)
 	}
 
-	p.Warnings = append(missingWarnings(found.Missing, detailed), p.Warnings...)
+	p.Warnings = append(message.FromList("missing_table", missingWarnings(found.Missing, detailed)...), p.Warnings...)
 	return nil
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -90,7 +91,7 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 		err = cmp.Or(err, ui.WriteAll(a.streams.Out, ui.EscapeData(forTerminal.String())))
 	}
 	for _, r := range rejected {
-		a.log.Warn("row would be rejected: " + r.Err.Error())
+		message.Warnf("rejected_row", "row would be rejected: %s", r.Err.Error()).Log(a.log)
 	}
 	return err
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // namesOnlyDatabase reports whether the source is a database, and has no setting that selects its rows.
@@ -25,7 +26,7 @@ func listTables(a *app, o request) error {
 		return err
 	}
 	if len(tables) == 0 {
-		a.log.Warn("the database has no table that this user can see")
+		message.Warnf("empty_source", "the database has no table that this user can see").Log(a.log)
 		return nil
 	}
 

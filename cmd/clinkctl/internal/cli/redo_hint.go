@@ -4,10 +4,9 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
 	"sync/atomic"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -23,48 +22,12 @@ type warningWatch struct {
 	warned *atomic.Bool
 }
 
-// progressAttrs mark the warnings about a run's progress or recovery, which say nothing about its rows.
-var progressAttrs = []string{"run", "checkpoint", "artifact", "reason", "error", "for", "max_run"}
-
-// operatingSettings affect how or when a job runs, but not what it has written.
-var operatingSettings = []string{"commit", "lag", "max_run", "on_empty", "postpone_after", "staging", "step_bytes", "yield_after"}
-
 // Handle implements slog.Handler.
 func (w warningWatch) Handle(ctx context.Context, r slog.Record) error {
-	if advisesOtherOutput(ctx, r) {
+	if m, _ := message.Logged(ctx); m.OfOutput {
 		w.warned.Store(true)
 	}
 	return w.Handler.Handle(ctx, r)
-}
-
-// advisesOtherOutput reports whether a record is a warning whose advice would change the run's output.
-// Advice is logged with advice.Warn. A warning that is about --overwrite itself does not count.
-func advisesOtherOutput(ctx context.Context, r slog.Record) bool {
-	if r.Level != slog.LevelWarn || !advice.IsOffered(ctx, r.Message) || strings.Contains(r.Message, "--overwrite") {
-		return false
-	}
-	for attr := range r.Attrs {
-		if slices.Contains(progressAttrs, attr.Key) {
-			return false
-		}
-	}
-
-	isOperating := false
-	advice.Lookup(ctx, r.Message).In(func(s advice.Setting) string {
-		isOperating = isOperating || slices.Contains(operatingSettings, keyOf(s))
-		return s.String()
-	})
-	return !isOperating
-}
-
-// keyOf returns the job key that a setting names, or the one that its first flag stands for.
-func keyOf(s advice.Setting) string {
-	if len(s.Flags) == 0 {
-		return s.Name
-	}
-
-	name, _, _ := strings.Cut(strings.TrimPrefix(s.Flags[0], "--"), " ")
-	return strings.ReplaceAll(name, "-", "_")
 }
 
 // WithAttrs implements slog.Handler.
@@ -132,7 +95,7 @@ func (c *console) printRedoHint() {
 	switch {
 	case c.redo == "":
 	case c.jsonLog:
-		c.log.Warn(c.redo)
+		message.Warnf("how_to_redo", "%s", c.redo).Log(c.log)
 	default:
 		_, _ = fmt.Fprintln(c.err, c.redo)
 	}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/guarantee"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -28,19 +28,38 @@ func wantsJSON(cmd *cobra.Command) bool {
 
 // report is a command's --json output.
 type report struct {
-	Results  []pipeline.Result `json:"results"`
+	Results  resultList        `json:"results"`
 	Code     pipeline.Code     `json:"code"`
 	Verdict  health.Verdict    `json:"verdict"`
 	Error    string            `json:"error,omitempty"`
 	Problems []string          `json:"problems,omitempty"` // job validation errors
+	Messages []message.Message `json:"messages,omitempty"` // has the code of Error, if no result does
 	Next     string            `json:"next,omitempty"`     // suggested next command
 	Aside    *pipeline.Aside   `json:"aside,omitempty"`
 	Keys     *keysReport       `json:"keys,omitempty"` // of a backfill
 }
 
+// resultList adds to the JSON of each result its messages, which have codes.
+type resultList []pipeline.Result
+
+// MarshalJSON implements json.Marshaler.
+func (l resultList) MarshalJSON() ([]byte, error) {
+	type withMessages struct {
+		pipeline.Result
+		Messages []message.Message `json:"messages,omitempty"`
+	}
+
+	results := []withMessages{}
+	for _, r := range l {
+		results = append(results, withMessages{r, r.Messages()})
+	}
+	return message.Marshal(results)
+}
+
 // reportError prints a command-level error as JSON.
 func (c *console) reportError(err error, code pipeline.Code, next string) {
 	r := report{Results: []pipeline.Result{}, Code: code, Verdict: c.verdict, Error: err.Error(), Next: next}
+	r.Messages = failedCommand(c.jobName, err).Messages()
 	if problems, ok := errors.AsType[*job.Problems](err); ok {
 		for _, p := range problems.List {
 			r.Problems = append(r.Problems, p.String())
@@ -137,9 +156,9 @@ func (c *console) logWarnings(r pipeline.Result) {
 	if r.Run != "" || c.jsonLog {
 		attrs = append(attrs, "run", r.Run)
 	}
-	for _, w := range r.Warnings {
-		if !isGrouped[w] {
-			notice.Log(c.log, w, attrs...)
+	for _, w := range r.WarningMessages() {
+		if !isGrouped[w.String()] {
+			w.Log(c.log, attrs...)
 		}
 	}
 	c.repeats.Flush()
@@ -182,7 +201,7 @@ func summarizeOutcome(text *strings.Builder, r pipeline.Result) {
 		fmt.Fprintf(text, "%s: run %s is a partial export: abandoned after publishing %s\n", name, r.Run, ui.Plural(published, "row", "rows"))
 	case stopped:
 		fmt.Fprintf(text, "%s: run %s is incomplete: %s published so far\n", name, r.Run, ui.Plural(published, "row", "rows"))
-	case r.Already && r.Outcome == runstate.Done && notice.AnyWarning(r.Warnings):
+	case r.Already && r.Outcome == runstate.Done && r.HasWarning():
 		fmt.Fprintf(text, "%s: already committed by run %s (%s), but see the warning\n", name, r.Run, rows)
 	case r.Already && r.Outcome == runstate.Done:
 		fmt.Fprintf(text, "%s: nothing to do: already committed by run %s (%s)\n", name, r.Run, rows)

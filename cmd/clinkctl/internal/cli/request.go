@@ -13,6 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
@@ -114,7 +115,7 @@ func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings
 	}
 
 	for _, warning := range config.UnknownVariables(a.wiring.Environ(), runOptions()) {
-		a.log.Warn(warning)
+		message.Warnf("setting", "%s", warning).Log(a.log)
 	}
 	return s, w, nil
 }

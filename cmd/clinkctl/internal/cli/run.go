@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/manual"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -94,11 +95,11 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 	// The destination records what a keyed or incremental job has exported. Other jobs may duplicate
 	// rows if they lose their state.
 	reliesOnState := o.key == "" && o.job.Plan.Incremental == nil
-	warning := o.session.state.ephemeralWarning()
-	if warning != "" && reliesOnState {
-		a.log.Warn(warning)
-	} else if warning != "" {
-		a.log.Info(warning)
+	if warning := o.session.state.ephemeralWarning(); !warning.IsZero() {
+		if !reliesOnState {
+			warning.Level = message.Notice
+		}
+		warning.Log(a.log)
 	}
 
 	if o.job.Plan.ManyTables() && a.wiring.RelaxGC != nil {
@@ -116,7 +117,8 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 	}
 
 	if o.again > 0 && slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Already && r.Key == o.key }) {
-		a.log.Warn("this --again number is already used, so nothing was exported; to export the key once more, use the next one", "again", o.again)
+		message.Warnf("no_effect", "this --again number is already used, so nothing was exported; to export the key once more, use the next one").
+			Log(a.log, "again", o.again)
 	}
 	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
 	return a.printResults(cmd, results, nil)

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -90,7 +91,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 		w, err := scheduler.Start(ctx, id, func() (wiring.Export, error) { return submitExport(a, e, o) })
 		if err == nil && !w.Attached {
 			if err := e.NoteSubmitted(o.job.Plan.Name, pipeline.WaitingSubmission{Workflow: w.Workflow, Key: o.key}); err != nil {
-				a.log.Warn("cannot record this submission for status", "error", err)
+				message.Warnf("not_recorded", "cannot record this submission for status").Log(a.log, "error", err)
 			}
 		}
 		return w, err
@@ -109,7 +110,8 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	// A workflow that another client started has that client's settings and may have seen an older source.
 	for w.Attached && results[len(results)-1].Code == pipeline.Done {
 		if o.key == "" && o.job.Plan.Incremental == nil { // a second request could export the rows again
-			a.log.Warn("this export began before the command and has no key, so later changes to the source were not exported")
+			message.Warnf("earlier_run", "this export began before the command and has no key, so later changes to the source were not exported").
+				Log(a.log)
 			break
 		}
 		w, err = submit()
@@ -151,7 +153,7 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 
 	if errors.Is(err, pipeline.ErrDeclined) {
 		if err := e.RecordDeclined(w.Submission, o.submission()); err != nil {
-			a.log.Warn("cannot record this attempt for status", "error", err)
+			message.Warnf("not_recorded", "cannot record this attempt for status").Log(a.log, "error", err)
 		}
 	}
 
@@ -171,11 +173,11 @@ func unfinishedReason(e *pipeline.Engine, job string, w wiring.Workflow, err err
 	case errors.Is(err, pipeline.ErrDeclined):
 		return string(cause.NoWorker)
 	case !stopped:
-		return "the workflow ended without a result, or Temporal is unreachable"
+		return string(cause.NoResult)
 	case slices.ContainsFunc(e.WaitingSubmissions(job), isOwn):
-		return "the command was stopped or timed out before any worker began the export"
+		return string(cause.StoppedUnstarted)
 	}
-	return "the command was stopped or timed out; the export continues on Temporal"
+	return string(cause.StoppedWaiting)
 }
 
 // mergeResults appends the results of a repeated request. If that found nothing left to do, only its
@@ -190,9 +192,9 @@ func mergeResults(earlier, later []pipeline.Result) []pipeline.Result {
 	first.Code = second.Code
 	first.Error = second.Error
 	first.Next = second.Next
-	for _, warning := range second.Warnings {
-		if !slices.Contains(first.Warnings, warning) {
-			first.Warnings = append(first.Warnings, warning)
+	for _, warning := range second.WarningMessages() {
+		if !slices.ContainsFunc(first.WarningMessages(), warning.Repeats) {
+			first.Warn(warning)
 		}
 	}
 	return slices.Concat(earlier[:len(earlier)-1], later[:len(later)-1], []pipeline.Result{first})

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"os/signal"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -14,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/telemetry"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/retry"
@@ -110,11 +110,11 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 func (s *signalHandler) explain(results []pipeline.Result) {
 	why := context.Cause(s.stopping)
 	for i, r := range results {
-		if why != nil && strings.HasSuffix(r.Reason, string(cause.Stopped)) {
-			results[i].Reason += ": " + why.Error()
+		if why != nil && cause.Cause(r.Reason) == cause.Stopped {
+			results[i].Reason = string(cause.Stopped.With(why.Error()))
 		}
 		if s.interrupted() && r.Outcome == "" && r.State() != nil && r.State().Decision == runstate.Undecided {
-			results[i].Warnings = append(r.Warnings, s.discardAdvice(string(r.Run)))
+			results[i].Warn(s.discardAdvice(string(r.Run)))
 		}
 	}
 }
@@ -129,8 +129,11 @@ func (s *signalHandler) interrupted() bool {
 	}
 }
 
-func (s *signalHandler) discardAdvice(run string) string {
-	return "if the command was wrong, discard its run with `clinkctl abandon " + run + s.session.state.flags + "`"
+func (s *signalHandler) discardAdvice(run string) message.Message {
+	abandon := "clinkctl abandon " + run + s.session.state.flags
+	m := message.Warnf("stopping", "if the command was wrong, discard its run with `%s`", abandon)
+	m.Next = message.ParseCommand(abandon)
+	return m
 }
 
 // listen handles signals and the timeout until the command is done.
@@ -140,8 +143,9 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 	var late, tooLate <-chan time.Time
 	stop := func(why string, attrs ...any) {
 		if late == nil {
-			s.app.log.Warn("stopping: finishing or discarding the current checkpoint", append(attrs, "grace", grace)...)
-			reason := cause.Stopped + cause.Cause(": "+why)
+			message.Warnf("stopping", "stopping: finishing or discarding the current checkpoint").
+				Log(s.app.log, append(attrs, "grace", grace)...)
+			reason := cause.Stopped.With(why)
 			s.stop(reason.Mark(errors.New(why)))
 			late = time.After(grace)
 		}
@@ -153,11 +157,11 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 		case <-s.done:
 			return
 		case <-late:
-			s.app.log.Warn("grace period expired: cancelling", "grace", grace)
+			message.Warnf("stopping", "grace period expired: cancelling").Log(s.app.log, "grace", grace)
 			cancel()
 			tooLate = time.After(cancelTimeout)
 		case <-tooLate:
-			s.app.log.Warn("an operation did not respond to cancellation: exiting")
+			message.Warnf("stopping", "an operation did not respond to cancellation: exiting").Log(s.app.log)
 			r := pipeline.Result{Job: s.monitor.Job(), Code: s.exitCode(), Reason: "the command was stopped, and an operation did not respond"}
 			verdict := withResults(health.Of(), []pipeline.Result{r})
 			s.writeMetrics(r, verdict)
@@ -175,7 +179,7 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 			}
 			stop("interrupted by a signal", "signal", sig.String())
 		case <-s.timedOut:
-			s.app.log.Warn("--timeout expired while waiting to " + s.monitor.WaitingTo())
+			message.Warnf("stopping", "--timeout expired while waiting to %s", s.monitor.WaitingTo()).Log(s.app.log)
 			stop("--timeout expired")
 		}
 	}
@@ -196,7 +200,7 @@ const cancelTimeout = 2 * time.Second
 // exitNow exits without cleanup. resume recovers from the journal.
 func (s *signalHandler) exitNow() {
 	if run := s.run.Load(); run != nil && s.interrupted() {
-		s.app.log.Warn(s.discardAdvice(*run))
+		s.discardAdvice(*run).Log(s.app.log)
 	}
 
 	s.app.err.End()

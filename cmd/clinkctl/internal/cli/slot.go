@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
 )
 
@@ -49,7 +50,7 @@ func slotStatuses(a *app, groups []runGroup) map[string]*logstatus.Status {
 			report, err := a.engine(g.session.state).Position(ctx, p, 0)
 			cancel()
 			if err != nil && report.Log == nil {
-				a.log.Warn("cannot read the state of the source's log", "job", p.Name, "error", err)
+				message.Warnf("check_skipped", "cannot read the state of the source's log").Log(a.log, "job", p.Name, "error", err)
 			}
 			all[p.Name] = report.Log
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/retry"
@@ -137,18 +138,20 @@ func (h stateLocation) probe(silent pipeline.Code) error {
 	return failure.Because(cause.State)
 }
 
-// ephemeralWarning returns a warning if the state directory is on ephemeral storage, or "".
-func (h stateLocation) ephemeralWarning() string {
+// ephemeralWarning returns a warning if the state directory is on ephemeral storage, or the zero Message.
+func (h stateLocation) ephemeralWarning() message.Message {
 	kind, err := h.fsys.Kind(h.dir)
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
-		return fmt.Sprintf("cannot determine the file system of the state directory: %v", err)
+		return message.Warnf("check_skipped", "cannot determine the file system of the state directory: %v", err)
 	case kind == "tmpfs":
-		return "the state directory is in memory (tmpfs): after a reboot, a run without --key may duplicate rows; set --state to persistent storage"
+		return message.Warnf("ephemeral_state", "the state directory is in memory (tmpfs): after a reboot, a run without --key may duplicate rows").
+			WithFix("set --state to persistent storage")
 	case kind == "overlay":
-		return "the state directory is inside the container (overlay): in a new container, a run without --key may duplicate rows; mount a volume or use --state sink"
+		return message.Warnf("ephemeral_state", "the state directory is inside the container (overlay): in a new container, a run without --key may duplicate rows").
+			WithFix("mount a volume or use --state sink")
 	}
-	return ""
+	return message.Message{}
 }
 
 // inObjectStore opens state in an object store.

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -114,7 +115,7 @@ func destinationExports(a *app, groups []runGroup, whole bool) groupExports {
 			exports, err := exportsOf(ctx, a.engine(g.session.state), p, whole || slices.ContainsFunc(g.names, status.IsRunID))
 			cancel()
 			if err != nil {
-				a.log.Warn("cannot read the destinations; using only the state", "job", p.Name, "error", err)
+				message.Warnf("incomplete_view", "cannot read the destinations; using only the state").Log(a.log, "job", p.Name, "error", err)
 				continue
 			}
 

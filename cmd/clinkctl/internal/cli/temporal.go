@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/secret"
 )
 
@@ -58,7 +59,8 @@ func parseTemporal(a *app, s *config.Settings) (_ *wiring.SchedulerOptions, err 
 
 	for _, suffix := range []string{"-tls", "-tls-ca", "-tls-cert", "-tls-key", "-tls-server-name", "-api-key"} {
 		if flag := (config.Option{Flag: "temporal" + suffix}); s.IsEmpty(flag) {
-			a.log.Warn("--" + flag.Name() + " is empty, so the connection may be unencrypted; check for an unset variable, or remove the flag")
+			message.Warnf("unencrypted", "--%s is empty, so the connection may be unencrypted; check for an unset variable, or remove the flag", flag.Name()).
+				Log(a.log)
 		}
 	}
 	o.TLS, err = temporalTLS(s)

@@ -14,6 +14,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/telemetry"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -50,7 +52,7 @@ func (a *app) openFindings(e *pipeline.Engine, q pipeline.AttemptQuery, results 
 		attempts, err = e.Attempts(q)
 	}
 	if err != nil {
-		a.log.Warn("cannot read the job's earlier findings", "job", q.Job, "error", err)
+		message.Warnf("incomplete_view", "cannot read the job's earlier findings").Log(a.log, "job", q.Job, "error", err)
 	}
 	attempts = slices.DeleteFunc(attempts, func(x pipeline.Attempt) bool { // these are errors of the command
 		return !x.Stale && slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Key == x.Key && r.Code != pipeline.Done })
@@ -112,7 +114,7 @@ func failedCommand(name string, err error) pipeline.Result {
 	}
 
 	r := pipeline.Result{Job: name}
-	r.Failed(failure.Because("the job cannot be started with these settings"))
+	r.Failed(failure.Because(cause.StartSettings))
 	if errors.As(err, new(*job.Problems)) || errors.As(err, new(config.UsageError)) {
 		r.Reason = err.Error()
 	}
@@ -130,7 +132,7 @@ func (a *app) concludeUnplanned(cmd *cobra.Command, s *config.Settings, w sessio
 	}
 	if w.state.fsys != nil {
 		if err := a.engine(w.state).RecordFailure(a.unplanned(cmd, s, r)); err != nil {
-			a.log.Warn("cannot record this attempt for status", "error", err)
+			message.Warnf("not_recorded", "cannot record this attempt for status").Log(a.log, "error", err)
 		}
 	}
 	a.conclude(w, []pipeline.Result{r}, 0)
@@ -154,10 +156,11 @@ func (a *app) unplanned(cmd *cobra.Command, s *config.Settings, r pipeline.Resul
 // warnOfFindings logs the findings that the command has not printed yet.
 func (c *console) warnOfFindings(printed []pipeline.Result) {
 	for _, g := range health.Groups(c.verdict.Findings, c.detailed()) {
-		f, text := g[0], g.String()
-		isPrinted := func(r pipeline.Result) bool { return slices.Contains(r.Warnings, text) }
+		f := g[0]
+		warning := g.Message()
+		isPrinted := func(r pipeline.Result) bool { return slices.ContainsFunc(r.WarningMessages(), warning.Repeats) }
 		if !f.Kind.IsPrintedAsError() && !slices.ContainsFunc(printed, isPrinted) {
-			c.log.Warn(text, "job", f.Job)
+			warning.Log(c.log, "job", f.Job)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/passwordcmd"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -87,7 +88,8 @@ func runWorker(a *app, cmd *cobra.Command) error {
 	}
 	passwordcmd.Restrict(w.allowed.CheckCommand)
 	if !w.allowed.LimitsServers() {
-		a.log.Warn("any job can make this worker send its credentials, files and environment variables to any server; restrict that with --allow")
+		message.Warnf("unrestricted_worker", "any job can make this worker send its credentials, files and environment variables to any server; restrict that with --allow").
+			Log(a.log)
 	}
 
 	scheduler, err := dialTemporal(a, *options)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -57,7 +58,7 @@ func (f *follower) poll() {
 			for _, arg := range warning[1:] {
 				args = append(args, arg)
 			}
-			f.engine.Log.Warn(warning[0], args...)
+			message.Warnf("worker", "%s", warning[0]).Log(f.engine.Log, args...)
 		}
 	}
 	if f.onRecord != nil {

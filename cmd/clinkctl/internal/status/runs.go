@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/clockskew"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/subprocess"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
@@ -198,11 +199,11 @@ func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
 			s.Code = p.Code
 			if p.Next != "" {
 				s.Next = p.Next
-				if !strings.Contains(p.Next, " --state ") {
+				if !message.ParseCommand(p.Next).Has("--state") {
 					s.Next += e.Flags
 				}
 			}
-			if cause.Cause(p.Cause).WithoutPlace() == cause.InDoubt { // the wrong command would lose or repeat a delivery
+			if cause.Of(p.Cause) == cause.InDoubt { // the wrong command would lose or repeat a delivery
 				s.Next = ""
 				s.choice = ui.OneLine(p.Error[strings.LastIndex(p.Error, "\n")+1:])
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -55,8 +56,7 @@ func markRestarts(e *pipeline.Engine, runs []Run) {
 			continue
 		}
 		id := r.Workflow.Submission
-		why, _, _ := strings.Cut(r.Reason, rerunAdvice)
-		why = ui.ReasonSuffix(strings.TrimRight(why, ";: \n"))
+		why := ui.ReasonSuffix(cause.WithoutRerunAdvice(r.Reason))
 		switch {
 		case r.State != string(runstate.Aborted):
 		case last[id] != "":
@@ -69,6 +69,3 @@ func markRestarts(e *pipeline.Engine, runs []Run) {
 		last[id] = r.Run
 	}
 }
-
-// rerunAdvice starts the part of a journal's reason that asks for a new run.
-const rerunAdvice = "this source cannot be resumed"

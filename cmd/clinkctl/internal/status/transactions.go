@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -47,7 +48,7 @@ func Transactions(e *pipeline.Engine, plans []plan.Plan, runs []Run) (all []Tran
 			transactions, err := e.Transactions(ctx, s.Place())
 			cancel()
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
-				e.Log.Warn("cannot list the prepared transactions", "destination", s.To, "error", err)
+				message.Warnf("check_skipped", "cannot list the prepared transactions").Log(e.Log, "destination", s.To, "error", err)
 			}
 			for _, tx := range transactions {
 				all = append(all, Transaction{tx, s.To, int64(e.Patience.Now().Sub(tx.Since).Seconds())})

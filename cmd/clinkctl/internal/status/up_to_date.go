@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/atomicfile"
 	"github.com/clinkctl/clinkctl/internal/clockskew"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/table/access"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -47,7 +48,7 @@ func NoteUpToDate(e *pipeline.Engine, results []pipeline.Result, log *slog.Logge
 			replaceFile(e, path.Join(dir, upToDateFile), now.Format(time.RFC3339Nano)),
 			replaceFile(e, path.Join(dir, upToDateDir, name), string(note)))
 		if err != nil {
-			log.Warn("cannot record this success for status --max-age", "error", err)
+			message.Warnf("not_recorded", "cannot record this success for status --max-age").Log(log, "error", err)
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -65,7 +66,7 @@ const eventsTimeout = 10 * time.Second
 // NewEventWriter returns a writer of events to out. name identifies out in the log.
 func NewEventWriter(out io.Writer, name string, log *slog.Logger) *EventWriter {
 	return &EventWriter{out: out, timeout: eventsTimeout, onError: func(err error) {
-		log.Warn("cannot write events; continuing without them", "to", name, "error", err)
+		message.Warnf("not_recorded", "cannot write events; continuing without them").Log(log, "to", name, "error", err)
 	}}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/atomicfile"
 	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -160,14 +161,15 @@ func WriteMetrics(e *pipeline.Engine, pattern string, c Command) {
 	}
 	for name, jobs := range files {
 		if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
-			e.Log.Warn("metrics not written: not a regular file", "file", name)
+			message.Warnf("not_recorded", "metrics not written: not a regular file").Log(e.Log, "file", name)
 			continue
 		}
 		before, err := os.ReadFile(name)
 		if errors.Is(err, os.ErrNotExist) {
 			err = nil
 		} else if err == nil && len(before) > 0 && !strings.HasPrefix(strings.TrimPrefix(string(before), "# HELP "), "clinkctl_") {
-			e.Log.Warn("metrics not written: the file exists and is not a clinkctl metrics file", "file", name)
+			message.Warnf("not_recorded", "metrics not written: the file exists and is not a clinkctl metrics file").
+				Log(e.Log, "file", name)
 			continue
 		}
 		for i := range jobs {
@@ -175,7 +177,7 @@ func WriteMetrics(e *pipeline.Engine, pattern string, c Command) {
 			err = errors.Join(err, jobs[i].addState(e, string(before)))
 		}
 		if err = errors.Join(err, atomicfile.Write(name, exposition(jobs))); err != nil {
-			e.Log.Warn("cannot write all metrics", "file", name, "error", err)
+			message.Warnf("not_recorded", "cannot write all metrics").Log(e.Log, "file", name, "error", err)
 		}
 	}
 }

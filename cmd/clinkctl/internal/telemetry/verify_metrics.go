@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/atomicfile"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -36,6 +37,6 @@ func WriteVerifyMetrics(e *pipeline.Engine, pattern, job string, code pipeline.C
 	}
 	name := strings.TrimSuffix(strings.ReplaceAll(pattern, "{job}", job), ".prom") + ".verify.prom"
 	if err := atomicfile.Write(name, text.String()); err != nil {
-		e.Log.Warn("cannot write the metrics", "file", name, "error", err)
+		message.Warnf("not_recorded", "cannot write the metrics").Log(e.Log, "file", name, "error", err)
 	}
 }

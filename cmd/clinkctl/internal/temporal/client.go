@@ -20,6 +20,7 @@ import (
 	"go.temporal.io/sdk/temporal"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -59,9 +60,9 @@ func Dial(ctx context.Context, o wiring.SchedulerOptions) (wiring.Scheduler, err
 // routine and reported by the worker.
 type sdkLog struct{ *slog.Logger }
 
-func (sdkLog) Debug(string, ...any)                {}
-func (l sdkLog) Info(message string, args ...any)  { l.Logger.Debug(message, args...) }
-func (l sdkLog) Error(message string, args ...any) { l.Warn(message, args...) }
+func (sdkLog) Debug(string, ...any)               {}
+func (l sdkLog) Info(message string, args ...any) { l.Logger.Debug(message, args...) }
+func (l sdkLog) Error(text string, args ...any)   { l.Warn(text, args...) }
 
 func (s *scheduler) Close() { s.client.Close() }
 
@@ -110,8 +111,8 @@ func (s *scheduler) Start(ctx context.Context, id string, submit func() (wiring.
 	w.RunID = info.GetExecution().GetRunId()
 	w.Attached = w.Submission != submitted
 	if !s.polled(ctx, info.GetTaskQueue()) {
-		s.Log.Warn("no worker is polling the task queue; the export waits until you start `clinkctl worker`",
-			"namespace", s.Namespace, "task_queue", info.GetTaskQueue())
+		message.Warnf("no_worker", "no worker is polling the task queue; the export waits until you start `clinkctl worker`").
+			Log(s.Log, "namespace", s.Namespace, "task_queue", info.GetTaskQueue())
 	}
 	return w, nil
 }
@@ -153,7 +154,7 @@ func (s *scheduler) watch(ctx context.Context, w wiring.Workflow) error {
 			if ctx.Err() != nil || time.Since(answered) > outageLimit {
 				return s.explain("follow the workflow", err)
 			}
-			s.Log.Warn("Temporal is unreachable; retrying", "error", err)
+			message.Warnf("retrying", "Temporal is unreachable; retrying").Log(s.Log, "error", err)
 			continue
 		}
 		answered = time.Now()
@@ -163,7 +164,8 @@ func (s *scheduler) watch(ctx context.Context, w wiring.Workflow) error {
 		} else {
 			idle++
 			if idle%int(time.Minute/checkPeriod) == 1 {
-				s.Log.Warn("no worker has taken the export; check that one is running, below --max-exports and able to run it", "task_queue", info.GetTaskQueue())
+				message.Warnf("no_worker", "no worker has taken the export; check that one is running, below --max-exports and able to run it").
+					Log(s.Log, "task_queue", info.GetTaskQueue())
 			}
 		}
 	}
@@ -178,10 +180,11 @@ func (s *scheduler) result(ctx context.Context, id, runID string, value any) err
 			return failed.Details(value)
 		}
 		if failed, ok := errors.AsType[*temporal.WorkflowExecutionError](err); ok {
+			why := errors.New(reason(failed))
 			if isDecline(failed) {
-				return fmt.Errorf("workflow %s: %s%.0w", id, reason(failed), pipeline.ErrDeclined)
+				why = fmt.Errorf("%w%.0w", why, pipeline.ErrDeclined)
 			}
-			return fmt.Errorf("workflow %s: %s", id, reason(failed))
+			return fmt.Errorf("workflow %s: %w", id, why)
 		}
 		if _, gone := errors.AsType[*serviceerror.NotFound](err); err == nil || gone {
 			return err

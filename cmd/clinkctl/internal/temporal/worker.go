@@ -14,6 +14,7 @@ import (
 	"go.temporal.io/sdk/worker"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -172,7 +173,8 @@ func (a activities) heartbeating(ctx context.Context, body func(ctx, stop contex
 				answered = time.Now()
 				requestStop(err)
 			case ctx.Err() == nil && (unknown || time.Since(answered) > info.HeartbeatTimeout):
-				a.Log.Warn("stopping an activity that Temporal no longer acknowledges", "workflow", info.WorkflowExecution.ID, "error", err)
+				message.Warnf("stopping", "stopping an activity that Temporal no longer acknowledges").
+					Log(a.Log, "workflow", info.WorkflowExecution.ID, "error", err)
 				return
 			}
 		}

@@ -7,11 +7,35 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // JSONHandler returns a handler that writes one JSON object per record.
 func JSONHandler(t *Terminal, level slog.Level) slog.Handler {
-	return slog.NewJSONHandler(t, &slog.HandlerOptions{Level: level, ReplaceAttr: debugAsInfo})
+	return codeHandler{slog.NewJSONHandler(t, &slog.HandlerOptions{Level: level, ReplaceAttr: debugAsInfo})}
+}
+
+// codeHandler adds the code of a record's message, if it has one.
+type codeHandler struct{ slog.Handler }
+
+// Handle implements slog.Handler.
+func (h codeHandler) Handle(ctx context.Context, r slog.Record) error {
+	if m, ok := message.Logged(ctx); ok {
+		r = r.Clone()
+		r.Add("message_code", m.Code)
+	}
+	return h.Handler.Handle(ctx, r)
+}
+
+// WithAttrs implements slog.Handler.
+func (h codeHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return codeHandler{h.Handler.WithAttrs(attrs)}
+}
+
+// WithGroup implements slog.Handler.
+func (h codeHandler) WithGroup(name string) slog.Handler {
+	return codeHandler{h.Handler.WithGroup(name)}
 }
 
 // debugAsInfo limits the JSON log to the levels its consumers expect: INFO, WARN and ERROR.

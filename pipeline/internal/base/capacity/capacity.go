@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/bits"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -24,8 +25,10 @@ type Risk struct {
 	Fix     advice.Text
 }
 
-// Warning returns the risk as a run logs it.
-func (r Risk) Warning() advice.Text { return advice.Textf("%s; %s", r.Problem, r.Fix) }
+// Warning returns the risk as a message.
+func (r Risk) Warning() message.Message {
+	return message.Warnf("capacity", "%s", r.Problem).WithFix("%s", r.Fix)
+}
 
 // Demand is the most that one run of a command reads. Sizes are in bytes.
 type Demand struct {

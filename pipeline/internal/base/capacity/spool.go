@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/diskspace"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -92,7 +93,7 @@ func AdviseFullSpool(p plan.Plan, localSpool string, err error) error {
 			fix = moreSpace()
 		}
 		return outcome.Failf(outcome.Unavailable, "", "write the spool in %s: %w; the run was aborted and published nothing; %s", dir, write.Err, fix).
-			Because("the spool's disk is full")
+			Because(cause.SpoolFull)
 	}
 	return err
 }

@@ -5,12 +5,10 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"net"
 	"os"
-	"strings"
 	"syscall"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -50,14 +48,14 @@ func ReasonOf(err error) cause.Cause {
 	reply, _ := errors.AsType[cause.Reply](err)
 	text := string(cmp.Or(reply.Cause, marked, remediedCause(err)))
 	if reply.Code != "" {
-		text = cmp.Or(text, "the database reported an error") + " (" + reply.Code + ")"
+		text = cmp.Or(text, string(cause.DatabaseError)) + " (" + reply.Code + ")"
 	}
 	if text == "" {
 		text = string(impliedCause(err))
 	}
 
 	// A stop is not the fault of whatever it has interrupted.
-	if text == "" || strings.HasPrefix(text, string(cause.Stopped)) {
+	if text == "" || cause.Of(text) == cause.Stopped {
 		return cause.Cause(text)
 	}
 
@@ -87,17 +85,17 @@ var sentinels = []struct {
 	{publish.ErrStopped, cause.Stopped},
 	{syscall.ECONNREFUSED, cause.Refused},
 	{fs.ErrPermission, cause.Privilege},
-	{fs.ErrNotExist, "file does not exist"},
+	{fs.ErrNotExist, cause.NoFile},
 	{publish.ErrSlotLost, cause.LostRace},
 	{source.ErrChanged, cause.ChangedFiles},
 	{stage.ErrChanged, cause.ChangedFiles},
 	{stage.ErrRejected, cause.Rejected},
 	{stage.ErrBusy, cause.DestinationLocked},
-	{tableset.ErrLocked, "another transaction has kept the table locked"},
+	{tableset.ErrLocked, cause.KeptLocked},
 	{secret.ErrUnset, cause.Variable},
 	{os.ErrDeadlineExceeded, cause.Silent},
 	{context.DeadlineExceeded, cause.Silent},
-	{io.ErrUnexpectedEOF, "the connection or file ended too early"},
+	{io.ErrUnexpectedEOF, cause.CutOff},
 }
 
 // httpError is an object store's reply.
@@ -118,16 +116,16 @@ func impliedCause(err error) cause.Cause {
 		return cause.Cause(errno.Error())
 	}
 	if reply, ok := errors.AsType[httpError](err); ok && reply.HTTPStatusCode() != 0 {
-		return cause.Cause(fmt.Sprintf("the server answered with HTTP status %d", reply.HTTPStatusCode()))
+		return cause.HTTPStatus(reply.HTTPStatusCode())
 	}
 
 	switch {
 	case errors.As(err, new(*net.DNSError)):
-		return "a host name cannot be resolved"
+		return cause.UnknownHost
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return "a server's TLS certificate is not trusted"
+		return cause.Untrusted
 	case errors.Is(err, cause.ErrOutage):
-		return "a server is unavailable"
+		return cause.Unavailable
 	case errors.Is(err, context.Canceled):
 		return cause.Stopped
 	}

@@ -29,14 +29,14 @@ func KeyFailure(err error) error {
 // SourceFailure assigns an exit code to a source error that precedes the run.
 func SourceFailure(err error) error {
 	if f, ok := errors.AsType[*Failure](err); ok {
-		return f.Because("the source cannot be read with the job's settings")
+		return f.Because(cause.SourceSettings)
 	}
 	if _, ok := errors.AsType[*format.DataError](err); ok {
 		return Fail(BadData, "", err).Because(cause.InvalidData)
 	}
 	err = located{err, "source"}
 	if errors.Is(err, stage.ErrRefused) {
-		return Fail(Usage, "", err).Because("it cannot be read with the job's settings")
+		return Fail(Usage, "", err).Because(cause.ReadSettings)
 	}
 	return Fail(Unavailable, "", err).Because(cause.Unreadable)
 }
@@ -44,11 +44,11 @@ func SourceFailure(err error) error {
 // DestinationFailure assigns an exit code to an error of the destination named to.
 func DestinationFailure(to string, err error) error {
 	code := Unavailable
-	why := cause.Cause("it cannot be opened or written")
+	why := cause.Unopened
 	switch {
 	case errors.Is(err, stage.ErrRefused):
 		code = Usage
-		why = "it cannot be written with the job's settings"
+		why = cause.WriteSettings
 	case errors.Is(err, stage.ErrForeign):
 		code = NeedsIntervention
 		why = cause.Occupied
@@ -63,7 +63,7 @@ func DestinationFailure(to string, err error) error {
 
 // StateFailure assigns an exit code to an error of the state that precedes the run.
 func StateFailure(err error) error {
-	return Fail(Unavailable, "", located{err, "state"}).Because("it cannot be read or written")
+	return Fail(Unavailable, "", located{err, "state"}).Because(cause.StateAccess)
 }
 
 // Misconfigured reports whether the run can commit only with different destinations.

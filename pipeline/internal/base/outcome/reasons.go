@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -11,7 +12,7 @@ import (
 // Journals store an abort's reason only as text. Released versions write these phrases and search
 // for them, so they must never be reworded.
 const (
-	whyPartialRead = "this source cannot be resumed, so the run was aborted and nothing was published; run the export again"
+	whyPartialRead = cause.RerunAdvice
 	whySlotLost    = "another process with the same key superseded this run" // from publish.ErrSlotLost
 
 	// WhyPartsTaken is the text of parts.ErrTaken.

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
@@ -58,8 +59,8 @@ type Result struct {
 	Sinks    []string         `json:"sinks,omitempty"`
 	Label    string           `json:"guarantee,omitempty"`
 	Error    string           `json:"error,omitempty"`
-	Next     string           `json:"next,omitempty"` // suggested command
-	Warnings []string         `json:"warnings,omitempty"`
+	Next     string           `json:"next,omitempty"`       // suggested command
+	Warnings []string         `json:"warnings,omitempty"`   // the text of each warning and notice
 	UpToDate bool             `json:"up_to_date,omitempty"` // an incremental job found no new data
 	Changes  []SinkChanges    `json:"changes,omitempty"`    // at each upsert sink, unless Already
 	Removed  []SinkRemoved    `json:"removed,omitempty"`    // at each replaced table, unless Already
@@ -81,6 +82,7 @@ type Result struct {
 	Findings []health.Finding `json:"-"`
 	Reviewed bool             `json:"-"` // they include all that the job's latest commit shows
 
+	warnings  message.List    // the values of Warnings
 	state     *runstate.State // nil if there is no run
 	err       error           // the cause of Error
 	abandoned bool            // state is the last link of a closed chain
@@ -103,7 +105,7 @@ func (r *Result) Fill(s *runstate.State) {
 	}
 	r.Rejected, r.Filtered, r.Tables = total.Rejected, total.Filtered, tablesOf(s)
 	if n := s.Nulled(); n > 0 && s.Decision != runstate.Abort {
-		r.Warnings = append(r.Warnings, Count(n, "NaN or infinite value was", "NaN or infinite values were")+" written as null (option nonfinite)")
+		r.Warn(message.Warnf("nonfinite_as_null", "%s written as null (option nonfinite)", Count(n, "NaN or infinite value was", "NaN or infinite values were")))
 	}
 	if s.Ended != nil {
 		r.Outcome, r.Pending = s.Ended.Outcome, 0
@@ -135,7 +137,7 @@ func (r *Result) Failed(err error) {
 }
 
 // Completed reports whether the request has done all that it could, though perhaps without some tables.
-func (r Result) Completed() bool { return r.Code == Done || r.Reason == string(cause.Postponed) }
+func (r Result) Completed() bool { return r.Code == Done || r.Cause() == cause.Postponed }
 
 // WorstOf returns the most severe code among results.
 func WorstOf(results []Result) Code {

@@ -15,27 +15,38 @@ const PartialElsewhere = "run %s is partial, and its manifests list the missing 
 
 // RedoHint says how to export the source of a partial run again.
 func RedoHint(b *runstate.Begun) string {
+	hint, _ := redo(b)
+	return hint
+}
+
+// OverwriteRedoes reports whether RedoHint advises to repeat the command with just --overwrite.
+func OverwriteRedoes(b *runstate.Begun) bool {
+	_, overwrites := redo(b)
+	return overwrites
+}
+
+func redo(b *runstate.Begun) (hint string, overwrites bool) {
 	p, _ := plan.Decode(b.Plan) // only the hint depends on it
 	switch _, records := p.Records(); {
 	case p.CapturesChanges():
-		return "the next run copies the affected tables again, or says how to"
+		return "the next run copies the affected tables again, or says how to", false
 	case p.OnlyUpserts() && b.Position == nil:
-		return fmt.Sprintf("to apply all rows again, use --again %d", b.Again+1)
+		return fmt.Sprintf("to apply all rows again, use --again %d", b.Again+1), false
 	case records && b.Position == nil && !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return !s.ReplacesAll() }):
-		return fmt.Sprintf("to replace all of the table's rows with this key's, use --again %d", b.Again+1)
+		return fmt.Sprintf("to replace all of the table's rows with this key's, use --again %d", b.Again+1), false
 	case records && b.Position == nil && (b.Key == "" || !p.OnlyScopedTables()):
 	case b.Key != "" && b.Chain != nil:
-		return "to replace it with a complete export, use --overwrite without per-checkpoint commits"
+		return "to replace it with a complete export, use --overwrite without per-checkpoint commits", false
 	case b.Key != "" && slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool { return s.Place().File != "" && s.Tables == "" }):
-		return fmt.Sprintf("use --overwrite to replace it with a complete export, or, where a file cannot be replaced, as on HDFS, remove it and use --again %d", b.Again+1)
+		return fmt.Sprintf("use --overwrite to replace it with a complete export, or, where a file cannot be replaced, as on HDFS, remove it and use --again %d", b.Again+1), true
 	case b.Key != "":
-		return "use --overwrite to replace it with a complete export"
+		return "use --overwrite to replace it with a complete export", true
 	case b.Position != nil && b.Position.Cursor == "" && !records:
-		return "later runs continue after it; to export a file again, use clinkctl position --redo-file"
+		return "later runs continue after it; to export a file again, use clinkctl position --redo-file", false
 	case b.Position != nil:
-		return "later runs continue after it; to export the missing rows, move the position back with clinkctl position --move-to"
+		return "later runs continue after it; to export the missing rows, move the position back with clinkctl position --move-to", false
 	}
-	return fmt.Sprintf("to export everything again, delete its output and use --again %d", b.Again+1)
+	return fmt.Sprintf("to export everything again, delete its output and use --again %d", b.Again+1), false
 }
 
 // Partial returns the failure of a run that lost artifacts, listing the missing source ranges.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -83,10 +83,15 @@ func (env *Env) Job(without ...string) string {
 }
 
 // Warn logs warnings and notices.
-func (env *Env) Warn(warnings []string) {
-	for _, w := range warnings {
-		notice.Log(env.Log, w)
+func (env *Env) Warn(messages ...message.Message) {
+	for _, m := range messages {
+		m.Log(env.Log)
 	}
+}
+
+// WarnList is Warn for a list of strings, as the contracts of connectors return it.
+func (env *Env) WarnList(code message.Code, warnings []string) {
+	env.Warn(message.FromList(code, warnings...)...)
 }
 
 // WaitFor sleeps before another attempt at a lock. It returns false on timeout or shutdown.

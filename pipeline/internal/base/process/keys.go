@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -21,7 +22,7 @@ func (env *Env) WithKeys(p plan.Plan) (_ plan.Plan, warnings []string, _ error) 
 		keys, err := settings.Check(env.Retry.Now())
 		if err != nil {
 			return nil, outcome.Fail(outcome.Usage, "", stage.Refuse(fmt.Errorf("%s: %w", where, err))).
-				Because("an OpenPGP key is missing, expired or unusable")
+				Because(cause.OpenPGPKey)
 		}
 		for _, k := range keys {
 			if detail, soon := k.Expiry(); soon && !slices.Contains(warnings, detail+"; "+k.Renewal) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -57,7 +58,8 @@ func (env *Env) StartOver(ctx context.Context, guard *yield.Guard, failure error
 	if err != nil {
 		return outcome.Fail(outcome.Locked, "", err).Because(cause.Yielded)
 	}
-	env.Log.Warn("released the source's tables, and starting over", "reason", reason, "in", pause.Round(100*time.Millisecond))
+	message.Warnf("starting_over", "released the source's tables, and starting over").
+		Log(env.Log, "reason", reason, "in", pause.Round(100*time.Millisecond))
 	for end := env.Retry.Now().Add(pause); ctx.Err() == nil && !env.Stopped(); {
 		left := end.Sub(env.Retry.Now())
 		if left <= 0 {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -81,7 +82,7 @@ func (a Assumptions) Check() error {
 		return nil
 	}
 	return outcome.Failf(outcome.Usage, "", "destination %s: cannot read the bucket's lifecycle rules, and %s; %s", a.sink.To, objection, a.Remedy()).
-		Because("the bucket's lifecycle rules cannot be read")
+		Because(cause.UnreadableLifecycle)
 }
 
 // Remedy says how to do without the assumptions. It uses --set, which works with and without a job

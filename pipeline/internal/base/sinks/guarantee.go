@@ -28,7 +28,7 @@ func CheckHold(p plan.Plan, l stage.Limits, to string) error {
 	}
 	return outcome.Failf(outcome.Usage, "", "destination %s deletes staged files after %s (%s), but a run may need %s: %s to run (%s), %s of downtime (%s) and %s to commit. Extend that limit, or lower %s and %s",
 		to, l.Hold, l.HoldBy, need, time.Duration(p.MaxRun), advice.Key("max_run"), time.Duration(p.MaxDowntime), advice.Key("max_downtime"), Recovery, advice.Key("max_run"), advice.Key("max_downtime")).
-		Because("the destination deletes staged files sooner than a run may need them")
+		Because(cause.ShortLifecycle)
 }
 
 // Guarantee returns the delivery guarantee of a plan. It fails if the job requires a guarantee that

@@ -44,10 +44,8 @@ func (node *Node) AskWorker(ctx context.Context, id runstate.Token, dispatch fun
 	}
 
 	// A worker that cannot use the state leaves no result, so the error of dispatch is its answer.
-	// The text before the first colon only names the task.
 	if err == nil && ctx.Err() == nil && dispatchErr != nil {
-		_, reason, _ := strings.Cut(dispatchErr.Error(), ": ")
-		return Answer{Problem: reason}, nil
+		return Answer{Problem: dispatchReason(dispatchErr)}, nil
 	}
 
 	return Answer{}, cmp.Or(err, ctx.Err(), errors.New("the task left no result"))

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
@@ -93,7 +94,7 @@ var ErrDeclined = errors.New("handed the work back")
 // decline returns an ErrDeclined that names this worker and the cause of err. The cause is a
 // description that is safe to store. It is not err's own text, and err is not wrapped.
 func (node *Node) decline(err error) error {
-	return fmt.Errorf("worker %s %w: %s", node.Process.Host, ErrDeclined, cmp.Or(outcome.ReasonOf(err), "it lacks credentials"))
+	return fmt.Errorf("worker %s %w: %s", node.Process.Host, ErrDeclined, cmp.Or(outcome.ReasonOf(err), cause.NoCredentials))
 }
 
 // clusterPoll is how often the processes of a cluster exchange progress and check whether to stop.
@@ -178,7 +179,7 @@ func (node *Node) conclude(c Coordination, s Submission, results []outcome.Resul
 	if c.MayDecline && !own.Completed() && cause.OfProcess(own.Err()) {
 		log.Resumed(results[:len(results)-1])
 		err := node.decline(own.Err())
-		node.Log.Warn("waiting for another worker", "reason", err)
+		message.Warnf("waiting", "waiting for another worker").Log(node.Log, "reason", err)
 		return "", err
 	}
 

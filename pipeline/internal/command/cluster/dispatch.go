@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -289,7 +290,8 @@ func (d *dispatcher) stage(ctx context.Context, ranges []runstate.Range) error {
 
 		willRetry := err != nil && len(ranges) > 0 && ctx.Err() == nil && !node.Stopped()
 		if willRetry {
-			node.Log.Warn("a task failed; scheduling the rest of its work again", "run", d.active.ID(), "error", err)
+			message.Warnf("retrying", "a task failed; scheduling the rest of its work again").
+				Log(node.Log, "run", d.active.ID(), "error", err)
 			_ = node.Retry.Sleep(ctx, time.Second<<failures/2) // the loop checks ctx
 		}
 	}

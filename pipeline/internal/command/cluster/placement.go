@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
-	"strings"
 	"sync"
 	"time"
+
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // This file decides how many tasks are in flight, and whether a worker or the coordinator runs each.
@@ -162,9 +164,9 @@ func (c *coordination) noteDeclined(ctx context.Context, ref TaskRef, err error)
 		return false
 	}
 
-	_, reason, _ := strings.Cut(err.Error(), ": ") // the text before the colon names the task
+	reason := dispatchReason(err)
 	if _, repeated := c.declines.LoadOrStore(reason, true); !repeated {
-		c.node.Log.Warn("a worker did not accept a task, so another will run it", "reason", reason)
+		message.Warnf("retrying", "a worker did not accept a task, so another will run it").Log(c.node.Log, "reason", reason)
 	}
 	return true
 }
@@ -174,3 +176,6 @@ func (c *coordination) noteDeclined(ctx context.Context, ref TaskRef, err error)
 func longerDelay(last time.Duration) time.Duration {
 	return min(2*last+250*time.Millisecond, 8*time.Second)
 }
+
+// dispatchReason returns why a dispatch has failed. Its error names the task, and wraps the reason.
+func dispatchReason(err error) string { return cmp.Or(errors.Unwrap(err), err).Error() }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -85,7 +86,7 @@ func (t *remoteTask) execute(ctx context.Context, delay time.Duration) error {
 	// Many tasks can have the same warning, which is logged once.
 	for _, w := range t.result.Warnings {
 		if _, repeated := t.warned.LoadOrStore(w, true); !repeated {
-			node.Log.Warn(w)
+			message.Warnf("worker", "%s", w).Log(node.Log)
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/remote"
@@ -49,9 +50,10 @@ func (c *coordination) runRestarting(ctx context.Context, s Submission) (results
 		case restarts > maxRestarts || timedOut:
 			return results
 		case runBegan:
-			node.Log.Warn("a connection was lost; starting over with a new snapshot", "run", own.Run)
+			message.Warnf("starting_over", "a connection was lost; starting over with a new snapshot").Log(node.Log, "run", own.Run)
 		default:
-			node.Log.Warn("a server is unreachable; trying again", "limit", c.OutageLimit, "error", own.WithoutValues().Error)
+			message.Warnf("retrying", "a server is unreachable; trying again").
+				Log(node.Log, "limit", c.OutageLimit, "error", own.WithoutValues().Error)
 			if node.Retry.Sleep(stopping, min(time.Second+lasted/2, maxOutagePause)) != nil {
 				return results
 			}

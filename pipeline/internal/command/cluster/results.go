@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -26,11 +27,14 @@ type storedResult struct {
 	outcome.Result
 	Journal   string `json:"journal,omitempty"` // <job>/<run>
 	Abandoned bool   `json:"abandoned,omitempty"`
+
+	Messages []message.Message `json:"messages,omitempty"` // the values of Warnings
 }
 
 // forOlderClients returns s without the optional fields that some clients before 0.6.0 reject.
 func (s storedResult) forOlderClients() storedResult {
 	s.Manifests = nil
+	s.Messages = nil
 
 	// Clients of 0.4.0 and 0.5.0 replace a missing reason with the meaning of the exit code. They need
 	// it only to recognize a run that has completed without some tables.
@@ -55,7 +59,7 @@ func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (str
 		node.Log.Info("export ended",
 			"job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
 
-		s := storedResult{Result: r, Abandoned: r.Abandoned()}
+		s := storedResult{Result: r, Abandoned: r.Abandoned(), Messages: r.WarningMessages()}
 		if r.State() != nil {
 			s.Journal = path.Join(r.State().Begun.Job, string(r.State().Begun.Run))
 		}
@@ -101,6 +105,9 @@ func (node *Node) SubmissionResults(id runstate.Token, name string) (results []o
 			s.FillManifests(state.Begun)
 		}
 
+		if s.Messages != nil { // workers before 0.7.0 store none
+			s.SetWarnings(s.Messages)
+		}
 		s.SetState(state, s.Abandoned)
 		results = append(results, s.Result)
 	}

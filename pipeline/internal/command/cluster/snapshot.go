@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
@@ -179,8 +180,8 @@ func (c *coordination) stageExported(ctx context.Context, active *run.Active, sp
 					return err
 				}
 				if failed.Add(1) == 1 {
-					c.node.Log.Warn("a worker could not read its part of the snapshot, so the coordinator will read it",
-						"run", active.ID(), "error", err)
+					message.Warnf("retrying", "a worker could not read its part of the snapshot, so the coordinator will read it").
+						Log(c.node.Log, "run", active.ID(), "error", err)
 				}
 				break
 			}

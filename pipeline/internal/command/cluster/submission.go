@@ -133,7 +133,7 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 
 	s = stored.Submission
 	if s.Plan, err = decodeSharedPlan(stored.Plan); err != nil {
-		return s, outcome.Fail(outcome.Usage, "", err).Because("the worker cannot decode the job")
+		return s, outcome.Fail(outcome.Usage, "", err).Because(cause.UndecodableJob)
 	}
 	p := &s.Plan
 	if len(stored.Servers) != 1+len(p.Sinks) {

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -190,10 +191,10 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	defer stopPolling()
 
 	var mu sync.Mutex
-	err = node.stageTask(ctx, ref, spec, func(warnings []string) {
+	err = node.stageTask(ctx, ref, spec, func(warnings ...message.Message) {
 		mu.Lock()
 		defer mu.Unlock()
-		result.Warnings = append(result.Warnings, warnings...)
+		result.Warnings = append(result.Warnings, message.List(warnings).Strings()...)
 	})
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -227,7 +228,7 @@ func (node *Node) endTask(ref TaskRef, result taskResult, failure error) error {
 
 // stageTask opens the source and the sinks, stages the task's ranges, and stores a unit file for
 // each checkpoint. warn may be called concurrently.
-func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, warn func([]string)) (err error) {
+func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, warn func(...message.Message)) (err error) {
 	if node.Stopped() || len(spec.Ranges) == 0 {
 		return publish.ErrStopped
 	}

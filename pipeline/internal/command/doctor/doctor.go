@@ -15,6 +15,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/diskspace"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/pgp"
@@ -202,10 +203,17 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	if err == nil {
 		head, err = src.Head(ctx)
 	}
-	fix := advice.Offer(ctx, advice.Textf("make the source, %s and the destinations agree", advice.Key("source.columns")))
-	if x.Try("columns", cmp.Or(err, examiner.Sinks.CheckWritable(p, head)), fix) && !(p.Infer && len(p.Columns) == 0) {
-		d.schema, _ = p.Schema()
+
+	if unfit := cmp.Or(err, examiner.Sinks.CheckWritable(p, head)); unfit != nil {
+		x.Report("columns", message.Failf("columns", "%s", unfit.Error()).
+			WithFix("make the source, %s and the destinations agree", advice.Key("source.columns")))
+	} else {
+		x.Pass("columns", "")
+		if !p.Infer || len(p.Columns) > 0 {
+			d.schema, _ = p.Schema()
+		}
 	}
+
 	for _, w := range examiner.Sinks.Warnings(p) {
 		x.Warn("columns", w, "ignore this if those readers are not used")
 	}
@@ -273,9 +281,8 @@ func (d *doctor) checkState(ctx context.Context) Examined {
 	}
 	longest = longest.Round(time.Millisecond)
 	if slow > 0 {
-		detail := advice.Textf("%s longer than %s (%s); the longest took %s", outcome.Count(slow, "past run took", "past runs took"), advice.Key("max_run"), time.Duration(d.Plan.MaxRun), longest)
-		fix := advice.Textf("raise %s, so that the hold time is checked against the real duration", advice.Key("max_run"))
-		x.Warn("run time", advice.Offer(ctx, detail), advice.Offer(ctx, fix))
+		x.Report("run time", message.Warnf("slow_run", "%s longer than %s (%s); the longest took %s", outcome.Count(slow, "past run took", "past runs took"), advice.Key("max_run"), time.Duration(d.Plan.MaxRun), longest).
+			WithFix("raise %s, so that the hold time is checked against the real duration", advice.Key("max_run")))
 	} else if len(runs) > 0 {
 		x.Pass("run time", fmt.Sprintf("the longest of %s took %s", outcome.Count(int64(len(runs)), "run", "runs"), longest))
 	}
@@ -317,7 +324,7 @@ func (d *doctor) tryDirectory(fsys vfs.FS, dir string) error {
 func (d *doctor) checkEstimate(ctx context.Context, x *Examined) {
 	if d.Plan.Incremental == nil {
 		for _, risk := range capacity.OfExport(d.estimate).Spools(d.Plan, d.examiner.Sinks.LocalSpool()) {
-			x.Warn(risk.Check, risk.Problem, advice.Offer(ctx, risk.Fix))
+			x.Report(risk.Check, risk.Warning())
 		}
 	}
 	d.lacksSpool = slices.ContainsFunc(x.Checks, sameName(stage.Check{Name: capacity.SpoolCheck}))
@@ -455,8 +462,8 @@ func (d *doctor) checkContents(ctx context.Context, x *Examined, s plan.Sink) er
 			x.Try("name", set.Free(ctx), "move the directory away, or put {key} in its name")
 		} else if files := sink.Remover; files != nil && s.File && !at.Ours {
 			if _, err := files.File(ctx, at.File); err == nil {
-				fix := advice.Textf("move it away, put {key} in the name, or %s", advice.Value("replace", "ours").Set())
-				x.Fail("name", s.To+" already exists", advice.Offer(ctx, fix))
+				x.Report("name", message.Failf("file_exists", "%s already exists", s.To).
+					WithFix("move it away, put {key} in the name, or %s", advice.Value("replace", "ours").Set()))
 			}
 		}
 	}
@@ -486,8 +493,8 @@ func (d *doctor) checkTiming(ctx context.Context, x *Examined, s plan.Sink) {
 	case t.Margin() > 0:
 		x.Pass("timeouts", fmt.Sprintf("hold %s > %s, margin %s (%s)", brief(t.Hold), need, brief(t.Margin()), l.HoldBy))
 	default:
-		fix := advice.Textf("extend the hold time, or lower %s and %s", advice.Key("max_run"), advice.Key("max_downtime"))
-		x.Fail("timeouts", fmt.Sprintf("hold %s <= %s, margin %s (%s)", brief(t.Hold), need, brief(t.Margin()), l.HoldBy), advice.Offer(ctx, fix))
+		x.Report("timeouts", message.Failf("lifecycle", "hold %s <= %s, margin %s (%s)", brief(t.Hold), need, brief(t.Margin()), l.HoldBy).
+			WithFix("extend the hold time, or lower %s and %s", advice.Key("max_run"), advice.Key("max_downtime")))
 	}
 	if l.Expiry > 0 && !s.Rejects {
 		report := x.Warn
@@ -501,8 +508,8 @@ func (d *doctor) checkTiming(ctx context.Context, x *Examined, s plan.Sink) {
 		x.Warn("commit records", fmt.Sprintf("they are archived after %s (%s), and then cannot be read", brief(l.Archive), l.ArchiveBy), sinks.KeepRecords)
 	}
 	if !l.Access.IsZero() && l.Access.Before(d.examiner.Retry.Now().Add(t.Run)) {
-		detail := advice.Textf("they expire at %s, within %s", l.Access.UTC().Format(time.RFC3339), advice.Key("max_run"))
-		x.Warn("credentials", advice.Offer(ctx, detail), "use credentials that renew themselves")
+		x.Report("credentials", message.Warnf("expiring_credentials", "they expire at %s, within %s", l.Access.UTC().Format(time.RFC3339), advice.Key("max_run")).
+			WithFix("use credentials that renew themselves"))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -92,7 +93,7 @@ func tryAll(ctx context.Context, x *Examined, name string, err error) {
 			text = advice.Textf("%s: `%s`", text, next)
 		}
 
-		x.Fail(name, advice.Offer(ctx, text), fixAsNamed)
+		x.Report(name, message.Failf(outcome.FailedResult(problem).Cause().Code(), "%s", text).WithFix(fixAsNamed))
 		if e, ok := errors.AsType[*tablename.Error](problem); ok {
 			x.attribute(e.Table)
 		}
@@ -187,12 +188,20 @@ func (d *doctor) addRootFailures(ctx context.Context, x *Examined, root plan.Sin
 type merger struct {
 	*Examined
 	passed   []stage.Check
-	findings [][]stage.Check          // distinct, and grouped by Name and Warning
-	tables   map[stage.Check][]string // that have each finding
+	findings [][]stage.Check      // distinct, and grouped by Name and Warning
+	tables   map[checkID][]string // that have each finding
 }
 
+// checkID is equal for the checks that say the same.
+type checkID struct {
+	name, detail, fix string
+	warning           bool
+}
+
+func idOf(c stage.Check) checkID { return checkID{c.Name, c.Detail, c.Fix, c.Warning} }
+
 func newMerger(x *Examined) *merger {
-	return &merger{Examined: x, tables: map[stage.Check][]string{}}
+	return &merger{Examined: x, tables: map[checkID][]string{}}
 }
 
 func (m *merger) add(table string, checks []stage.Check) {
@@ -208,7 +217,9 @@ func (m *merger) add(table string, checks []stage.Check) {
 			if i < 0 {
 				i, m.findings = len(m.findings), append(m.findings, nil)
 			}
-			if m.tables[c] = append(m.tables[c], table); len(m.tables[c]) == 1 {
+			id := idOf(c)
+			m.tables[id] = append(m.tables[id], table)
+			if len(m.tables[id]) == 1 {
 				m.findings[i] = append(m.findings[i], c)
 			}
 		} else if i := slices.IndexFunc(m.passed, sameName(c)); i < 0 {
@@ -233,7 +244,7 @@ func (m *merger) close() {
 	}
 	for _, all := range m.findings {
 		for _, c := range all {
-			tables := m.tables[c]
+			tables := m.tables[idOf(c)]
 			label := "table "
 			if len(tables) > 1 {
 				label = "tables "

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/sink/rehearse"
@@ -110,10 +111,11 @@ func GC(ctx context.Context, scanner *history.Scanner, scope history.Scope, opts
 		c.commitRecords(ctx, c.Sites[i])
 	}
 	if d := scope.Destination; d != nil && len(c.errs)+len(c.found) == 0 && !slices.ContainsFunc(c.Sites, (*history.Site).Exists) {
-		c.Log.Warn("nothing has been exported to this destination; check its address, or --state if you meant a job", "destination", d.To)
+		message.Warnf("nothing_found", "nothing has been exported to this destination; check its address, or --state if you meant a job").
+			Log(c.Log, "destination", d.To)
 	}
 	if opts.Maintain && len(c.errs) == 0 && !slices.ContainsFunc(c.Sites, maintainable) {
-		c.Log.Warn("--maintain has no effect, because no Iceberg table was found")
+		message.Warnf("no_effect", "--maintain has no effect, because no Iceberg table was found").Log(c.Log)
 	}
 	if scope.Job != "" && len(c.errs) == 0 { // a journal may be the only proof that a leftover is garbage
 		activity.Begin("examining "+c.Store.Home, 0)
@@ -210,7 +212,7 @@ func (c *collector) staged(ctx context.Context, s *history.Site) error {
 	all, err := finder.Found(ctx)
 	if errors.Is(err, features.ErrCannotListStaged) {
 		c.unlisted.Do(func() {
-			c.Log.Warn("skipping staged files; let a lifecycle rule abort incomplete uploads", "error", err)
+			message.Warnf("not_deleted", "skipping staged files; let a lifecycle rule abort incomplete uploads").Log(c.Log, "error", err)
 		})
 		return nil
 	}

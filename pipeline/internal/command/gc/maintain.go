@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -30,7 +31,8 @@ func (c *collector) maintain(ctx context.Context, s *history.Site) error {
 	steps, err := s.Data.Maintainer.Maintain(ctx, request)
 	for _, step := range steps {
 		if step.Warn {
-			c.Log.Warn("the table's maintenance is incomplete: "+step.Skipped, "destination", s.At.To)
+			message.Warnf("incomplete_maintenance", "the table's maintenance is incomplete: %s", step.Skipped).
+				Log(c.Log, "destination", s.At.To)
 		}
 		c.found = append(c.found, Leftover{Kind: step.Kind, In: s.At.To, Name: step.Name, Files: step.Files, Bytes: step.Bytes,
 			Since: request.Now.UTC(), Kept: step.Skipped, Removed: c.Remove && step.Skipped == ""})

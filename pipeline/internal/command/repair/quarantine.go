@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -111,7 +112,8 @@ func (operator *Operator) sweepQuarantined(ctx context.Context, r runstore.Entry
 		err = errors.Join(err, s.Close())
 	}
 	if err != nil { // leftovers are invisible to readers
-		operator.Log.Warn("could not delete the staged files of the quarantined run", "run", r.Run, "error", err)
+		message.Warnf("not_deleted", "could not delete the staged files of the quarantined run").
+			Log(operator.Log, "run", r.Run, "error", err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -67,9 +68,11 @@ func (operator *Operator) reportLeft(r runstore.Entry) bool {
 	left, err := operator.Store.Left(r.View.State)
 	switch {
 	case err != nil:
-		operator.Log.Warn("cannot determine whether a run is still wanted, so it was skipped; resume it by its ID", "run", r.Export(), "error", err)
+		message.Warnf("earlier_run", "cannot determine whether a run is still wanted, so it was skipped; resume it by its ID").
+			Log(operator.Log, "run", r.Export(), "error", err)
 	case left != nil:
-		operator.Log.Warn(operator.Runner.LeftWarning(r.View.State, left.Differences), "job", r.Job)
+		message.Warnf("earlier_run", "%s", operator.Runner.LeftWarning(r.View.State, left.Differences)).
+			Log(operator.Log, "job", r.Job)
 	}
 	return left != nil || err != nil
 }

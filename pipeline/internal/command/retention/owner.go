@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
@@ -82,7 +83,8 @@ func (f *retention) warnUnclaimed() {
 		return
 	}
 	s := unclaimed[0]
-	f.Log.Warn(fmt.Sprintf("an older export is never deleted, because it %s; %s", s.verdict.Why, f.remedy(s)), "run", s.Run, "exports", len(unclaimed))
+	message.Warnf("not_deleted", "an older export is never deleted, because it %s; %s", s.verdict.Why, f.remedy(s)).
+		Log(f.Log, "run", s.Run, "exports", len(unclaimed))
 }
 
 // checkKey warns if the job has no export of a key. It fails if a related export has the key, which
@@ -105,7 +107,8 @@ func (f *retention) checkKey(key string) error {
 		return outcome.Failf(outcome.Usage, "", "cannot delete key %q: its export, run %s, %s; %s", key, related.Run, related.verdict.Why, f.remedy(related)).
 			Because(cause.ForeignExport)
 	}
-	f.Log.Warn("the job has no published export with this key, so there is nothing to delete", "key", key)
+	message.Warnf("nothing_found", "the job has no published export with this key, so there is nothing to delete").
+		Log(f.Log, "key", key)
 	return nil
 }
 
@@ -132,7 +135,7 @@ func (f *retention) warnSingletons(complete map[string][]*Export, keep Retention
 		}
 	}
 	if len(complete) > max(keep.Last, 1) && len(unset) > 0 {
-		f.Log.Warn("every export has its own variable values, and each is counted separately, so none is deleted; use {key} for a value that changes with every run",
-			"example", strings.Join(unset, ", "))
+		message.Warnf("not_deleted", "every export has its own variable values, and each is counted separately, so none is deleted; use {key} for a value that changes with every run").
+			Log(f.Log, "example", strings.Join(unset, ", "))
 	}
 }

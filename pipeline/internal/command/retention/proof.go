@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/publish"
@@ -23,7 +24,8 @@ func (f *retention) authenticate(p *exportPart) {
 	if want := f.expected(*p); want != nil && stored.Outcome == runstate.Done {
 		m = *want
 		if partial := p.begun && len(want.Tables) > 0; !partial && !history.SameArtifacts(stored, want) { // see remainder
-			f.Log.Warn("a manifest has been edited; using the list of files that was committed", "run", stored.Run, "destination", p.at.At.To)
+			message.Warnf("edited_manifest", "a manifest has been edited; using the list of files that was committed").
+				Log(f.Log, "run", stored.Run, "destination", p.at.At.To)
 		}
 	}
 	m.Artifacts = slices.DeleteFunc(slices.Clone(m.Artifacts), func(a publish.ManifestArtifact) bool {
@@ -78,7 +80,7 @@ func (s *Export) keepIfLinked(ctx context.Context, log *slog.Logger) error {
 		}
 		if err := sinks.CheckLinks(ctx, p.at.Data, names); errors.Is(err, stage.ErrLinked) {
 			s.Kept = "a partition is a symbolic link"
-			log.Warn("an export was not deleted: "+err.Error(), "run", s.Run)
+			message.Warnf("not_deleted", "an export was not deleted: %s", err.Error()).Log(log, "run", s.Run)
 		} else if err != nil {
 			return err
 		}

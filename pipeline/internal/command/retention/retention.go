@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/clockskew"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -96,7 +97,8 @@ func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *pla
 		}
 	}
 	if len(f.tables) > 0 && slices.ContainsFunc(f.exports, func(s Export) bool { return s.Kept == "" }) {
-		f.Log.Warn("only files are deleted; the job's tables and topics keep their rows", "destinations", outcome.Abbreviate(f.tables))
+		message.Warnf("not_deleted", "only files are deleted; the job's tables and topics keep their rows").
+			Log(f.Log, "destinations", outcome.Abbreviate(f.tables))
 	}
 	for i := range f.exports {
 		if s := &f.exports[i]; do && s.Kept == "" {
@@ -229,7 +231,8 @@ func (f *retention) keepLatestDates(series []*Export) {
 	for _, s := range series[:n] {
 		if s.Kept == "" {
 			s.Kept = "among the latest by key"
-			f.Log.Warn("exports ran out of key order, so the latest keys are kept as well as the latest runs", "key", s.Key)
+			message.Warnf("key_order", "exports ran out of key order, so the latest keys are kept as well as the latest runs").
+				Log(f.Log, "key", s.Key)
 		}
 	}
 }

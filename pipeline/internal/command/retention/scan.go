@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -63,7 +64,7 @@ func (f *retention) findSinks() error {
 		used = append(used, f.tables...)
 		if directories != nil && !slices.Equal(directories, used) {
 			return outcome.Failf(outcome.Usage, "", "jobs named %s have exported to different destinations; pass the job file instead of the name", f.Job).
-				Because("several jobs have this name")
+				Because(cause.AmbiguousJob)
 		}
 		directories, f.sinks = used, reached
 	}
@@ -110,7 +111,8 @@ func (f *retention) collect(ctx context.Context) error {
 			parts, err = f.withTables(ctx, at, parts)
 		}
 		if err != nil && at.Searched && reachable && ctx.Err() == nil {
-			f.Log.Warn("cannot read a directory, so any exports in it are kept and not counted", "directory", at.At.To, "error", err)
+			message.Warnf("incomplete_view", "cannot read a directory, so any exports in it are kept and not counted").
+				Log(f.Log, "directory", at.At.To, "error", err)
 			continue
 		} else if err != nil {
 			return outcome.DestinationFailure(at.At.To, err)

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -133,7 +134,7 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 		return nil, err
 	}
 
-	r := &replay{Config: task.Config{Plan: p, Verifying: true, Attempt: 1, Workers: v.Workers, Now: v.Retry.Now, Warn: func([]string) {},
+	r := &replay{Config: task.Config{Plan: p, Verifying: true, Attempt: 1, Workers: v.Workers, Now: v.Retry.Now, Warn: func(...message.Message) {},
 		Progress: func(_ int, bytes, _ int64) { v.Activity.Advance(bytes) }}}
 	r.Run, err = runstate.NewToken(v.Retry.Now(), v.Random)
 	if err != nil {

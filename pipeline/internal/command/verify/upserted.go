@@ -11,8 +11,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -189,8 +189,8 @@ func (v *tableVerifier) report(ctx context.Context, t *position.Expected, change
 	if t.Skipped != "" && !t.Exempt {
 		v.skipped = append(v.skipped, t)
 	}
-	for _, warning := range t.Warnings {
-		v.note("%s", strings.TrimPrefix(warning, notice.Prefix))
+	for _, warning := range message.FromList(message.OfSource, t.Warnings...) {
+		v.note("%s", warning)
 	}
 
 	for _, s := range t.Plan.RowSinks() {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -41,7 +42,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 	}
 
 	cfg := task.Config{Plan: p, Source: t.Input, Run: t.Run, Verifying: true, Attempt: 1, Workers: v.Workers, Now: v.Retry.Now,
-		Warn: func([]string) {}, Progress: func(_ int, bytes, _ int64) { v.activity.Advance(bytes) }}
+		Warn: func(...message.Message) {}, Progress: func(_ int, bytes, _ int64) { v.activity.Advance(bytes) }}
 	cfg.Plan.Sinks = nil
 	cfg.Plan.OtherSinks = p.RowSinks()
 	cfg.Plan.CommitCheckpoints = false

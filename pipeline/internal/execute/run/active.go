@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -126,7 +127,8 @@ func (ar *Active) openSinks(ctx context.Context) error {
 		// In a run of many tables, the root (the database or directory that holds them) has opened
 		// by now. A placeholder stands in for a table that is gone, so that the run can still end.
 		if isDeletedTable(id, err) {
-			ar.runner.Log.Warn("a table's destination was deleted or replaced, so it lacks the rows of an unfinished run", "run", ar.ID(), "destination", id.To)
+			message.Warnf("lost_export", "a table's destination was deleted or replaced, so it lacks the rows of an unfinished run").
+				Log(ar.runner.Log, "run", ar.ID(), "destination", id.To)
 			ar.deleted = append(ar.deleted, id.To)
 			committed := func() bool { return ar.State().Decision == runstate.Commit }
 			opened[i] = sinks.DeletedMember(ar.Plan.Sinks[i], id, committed)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
@@ -78,7 +79,7 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, "", outcome.PartialElsewhere, r.Run, outcome.RedoHint(b)).Because(cause.Partial))
 	case forgotten:
 		r.Outcome, r.Pending = runstate.Done, 0
-		r.Warnings = append(r.Warnings, runner.WarnGone(ctx, b)...)
+		r.Warn(runner.WarnGone(ctx, b)...)
 	case at.Original != "":
 		r.Failed(at.Unfinished())
 	default:
@@ -99,7 +100,8 @@ func (runner *Runner) Adopt(ctx context.Context, mark *publish.Mark) outcome.Res
 		return r
 	}
 
-	runner.Log.Warn("finishing a committed run that was interrupted, or that another process is still publishing", "run", mark.Run)
+	message.Warnf("recovering", "finishing a committed run that was interrupted, or that another process is still publishing").
+		Log(runner.Log, "run", mark.Run)
 	ar := runner.Attach(l)
 
 	// If the journal had ended even before the wait for the lock, a destination has been restored
@@ -148,7 +150,8 @@ func (runner *Runner) notAdopted(mark *publish.Mark, err error) error {
 
 // takeMark replaces an outdated journal with the one in the run's mark, keeping a backup.
 func (ar *Active) takeMark(mark *publish.Mark) error {
-	ar.runner.Log.Warn("the journal is out of date; restoring it from the commit record", "run", ar.ID())
+	message.Warnf("recovering", "the journal is out of date; restoring it from the commit record").
+		Log(ar.runner.Log, "run", ar.ID())
 
 	if err := ar.Journal.Close(); err != nil {
 		return err

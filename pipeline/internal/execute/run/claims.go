@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -174,7 +175,7 @@ func (ar *Active) changes(ctx context.Context) (all []outcome.SinkChanges) {
 
 		counts, err := claimer.Changes(ctx, ar.ID())
 		if err != nil { // the export is complete all the same
-			ar.runner.Log.Warn("could not read the counts of upserts and deletes", "error", err)
+			message.Warnf("check_skipped", "could not read the counts of upserts and deletes").Log(ar.runner.Log, "error", err)
 			return
 		}
 		all[i] = outcome.SinkChanges{To: ar.Plan.Sinks[i].To, Changes: counts}
@@ -189,10 +190,10 @@ func (ar *Active) changes(ctx context.Context) (all []outcome.SinkChanges) {
 
 // warnReinserted returns a warning for each table at which a change of a primary key had to be
 // applied as a delete and an upsert.
-func warnReinserted(all []outcome.SinkChanges) (warnings []string) {
+func warnReinserted(all []outcome.SinkChanges) (warnings []message.Message) {
 	for _, c := range all {
 		if c.Reinserted > 0 {
-			warnings = append(warnings, fmt.Sprintf("%s refused %s, so clinkctl deleted the old key and upserted the new one; that fires ON DELETE actions and loses "+
+			warnings = append(warnings, message.Warnf("reinserted_keys", "%s refused %s, so clinkctl deleted the old key and upserted the new one; that fires ON DELETE actions and loses "+
 				"unexported columns. Check that the new keys are free, and that foreign keys have ON UPDATE CASCADE", c.To, outcome.Count(c.Reinserted, "change of a key", "changes of a key")))
 		}
 	}

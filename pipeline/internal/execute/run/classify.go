@@ -48,7 +48,7 @@ func (ar *Active) classify(err error) error {
 	switch {
 	case errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err).
-			Because("a destination has taken back the run's commit")
+			Because(cause.Undone)
 	case badData && ar.State().Begun.Continues():
 		fix := advice.Textf("correct the source or set %s and %s", advice.Value("on_bad_row", "reject"), advice.Key("rejects_to"))
 		// Rejects do not cover rows that a server refuses, so do not suggest them for a table.
@@ -91,7 +91,7 @@ func (ar *Active) classify(err error) error {
 		case !ar.Fresh && ar.Plan.Rerun != "":
 			return outcome.Failf(outcome.Unavailable, ar.Plan.Rerun+runner.Flags,
 				"%w\nThe suggested command leaves out passwords and other secrets", err).
-				Because("the run was interrupted, and its source cannot be resumed")
+				Because(cause.Unresumable)
 		default:
 			return outcome.SourceFailure(err)
 		}
@@ -122,7 +122,7 @@ func (ar *Active) classify(err error) error {
 		return outcome.Fail(outcome.Incomplete, "", err).Because(whyStateReplaced)
 	}
 
-	return outcome.Fail(outcome.Incomplete, runner.FinishCommand(ar.State()), err).Because("the run could not stage or publish its files")
+	return outcome.Fail(outcome.Incomplete, runner.FinishCommand(ar.State()), err).Because(cause.Unstaged)
 }
 
 // intervention returns the failure for a run that retrying cannot finish, with the commands that let

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
@@ -235,7 +236,7 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		if kept, ok := errors.AsType[*KeptError](err); ok {
 			warning += "; it cannot be taken back, because " + kept.Why
 		}
-		ar.runner.Log.Warn(warning, "run", ar.ID())
+		message.Warnf("changed_source", "%s", warning).Log(ar.runner.Log, "run", ar.ID())
 		err = ar.twoPhaseCommit(ctx, ResumeOptions{})
 	}
 
@@ -267,7 +268,8 @@ func (ar *Active) withdraw(ctx context.Context, err error) error {
 	for i, sink := range ar.Sinks {
 		if sweeper := sink.Sweeper; sweeper != nil {
 			if err := sweeper.Sweep(ctx, ar.ID(), nil); err != nil {
-				ar.runner.Log.Warn("could not delete leftover staged files", "destination", ar.State().Begun.Sinks[i].To, "error", err)
+				message.Warnf("not_deleted", "could not delete leftover staged files").
+					Log(ar.runner.Log, "destination", ar.State().Begun.Sinks[i].To, "error", err)
 			}
 		}
 	}
@@ -284,7 +286,8 @@ func (ar *Active) withdraw(ctx context.Context, err error) error {
 // first is the error of the previous pass. It is returned as the reason if the run ends up aborted
 // without the operator having asked for that.
 func (ar *Active) retryOnReserve(ctx context.Context, opts ResumeOptions, first error) error {
-	ar.runner.Log.Warn("the state directory's disk is full; using the journal's reserved space", "run", ar.ID())
+	message.Warnf("disk_space", "the state directory's disk is full; using the journal's reserved space").
+		Log(ar.runner.Log, "run", ar.ID())
 	if err := ar.reopen(); err != nil {
 		return err
 	}
@@ -299,7 +302,8 @@ func (ar *Active) retryOnReserve(ctx context.Context, opts ResumeOptions, first 
 // dropReserve releases an ended run's reserved space. A failure does not affect the outcome.
 func (ar *Active) dropReserve() {
 	if err := runstate.DropReserve(ar.runner.Store.FS, ar.Dir); err != nil {
-		ar.runner.Log.Warn("could not release the journal's reserved space", "run", ar.ID(), "error", err)
+		message.Warnf("not_deleted", "could not release the journal's reserved space").
+			Log(ar.runner.Log, "run", ar.ID(), "error", err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -71,7 +72,8 @@ func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks [
 		return "", nil, err
 	case r == nil: // the run had not committed, and is now fenced
 	case errors.Is(r.Err(), ErrSuspended) || r.Outcome == runstate.Aborted:
-		runner.Log.Warn("the table has rejected the rest of an interrupted run; rerun its job", "run", holder.Run)
+		message.Warnf("earlier_run", "the table has rejected the rest of an interrupted run; rerun its job").
+			Log(runner.Log, "run", holder.Run)
 	case r.Outcome == "":
 		return "", nil, outcome.Failf(r.Code, r.Next, "run %s must first finish its changes to %s: %v", holder.Run, b.Sinks[sink].To, r.Err()).
 			Because(outcome.ReasonOf(r.Err()))

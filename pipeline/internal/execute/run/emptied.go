@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -202,7 +203,8 @@ func (ar *Active) rewind(ctx context.Context, sink int) (impossible bool, _ erro
 		return true, nil
 	}
 	if rewound {
-		ar.runner.Log.Warn("the table is empty although this run had written to it, so all its rows are being written again", "run", ar.Export(), "destination", s.Begun.Sinks[sink].To)
+		message.Warnf("starting_over", "the table is empty although this run had written to it, so all its rows are being written again").
+			Log(ar.runner.Log, "run", ar.Export(), "destination", s.Begun.Sinks[sink].To)
 	}
 	return false, err
 }

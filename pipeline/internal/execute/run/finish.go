@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -27,17 +28,20 @@ func (runner *Runner) LastOf(b *runstate.Begun) *runstate.Begun {
 	return b
 }
 
-// GoneWarning is the warning of WarnGone.
-const GoneWarning = "this key was already exported, but clinkctl has since deleted or replaced that output; use --overwrite to export it again"
+// DeletedOutput is the code of the warning of WarnGone.
+const DeletedOutput message.Code = "deleted_output"
 
 // WarnGone returns the warning for a run b whose output clinkctl has deleted, as forget does. It
 // returns nil if the key has been exported again since, and that output has not been deleted.
-func (runner *Runner) WarnGone(ctx context.Context, b *runstate.Begun) []string {
+func (runner *Runner) WarnGone(ctx context.Context, b *runstate.Begun) []message.Message {
 	last := runner.LastOf(b)
 	if last != b && !runner.Forgotten(ctx, last) {
 		return nil
 	}
-	return []string{GoneWarning}
+
+	gone := message.Warnf(DeletedOutput, "this key was already exported, but clinkctl has since deleted or replaced that output").
+		WithFix("use --overwrite to export it again")
+	return []message.Message{gone}
 }
 
 // Resume locks a run from the state and finishes it.
@@ -55,7 +59,8 @@ func (runner *Runner) Resume(ctx context.Context, r runstore.Entry, opts ResumeO
 	opts.named = true
 	out := runner.Finish(ctx, runner.Attach(l), opts)
 	if r.Open() && UnfinishedLoad(out) {
-		out.Warnings = append(out.Warnings, "this run was one range of a larger load, and reached "+out.State().Begun.Position.Describe()+"; run the job again to export the rest")
+		out.Warn(message.Warnf("partial_export", "this run was one range of a larger load, and reached %s", out.State().Begun.Position.Describe()).
+			WithFix("run the job again to export the rest"))
 	}
 	return out
 }
@@ -93,7 +98,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 
 	r.Fill(ar.State())
 	r.Changes = ar.changes(ctx)
-	r.Warnings = append(r.Warnings, warnReinserted(r.Changes)...)
+	r.Warn(warnReinserted(r.Changes)...)
 	ar.reportRemoved(ctx, &r)
 	if r.Outcome == runstate.Done && ar.deleted != nil {
 		r.Findings = append(r.Findings, lostInMembers(ar.State().Begun, ar.deleted))
@@ -107,7 +112,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 		runner.OnLeft(left)
 	}
 
-	r.Warnings = append(r.Warnings, ar.review(ctx)...)
+	r.Warn(ar.review(ctx)...)
 	digest := ar.State().Begun.PlanDigest
 	if closed := ar.Close(); closed != nil && err == nil {
 		err = outcome.Fail(outcome.Incomplete, runner.Command("resume %s", r.Run), closed).Because(cause.State)
@@ -131,7 +136,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	case r.Outcome == runstate.Partial:
 		r.Failed(outcome.Partial(ar.State()))
 		if advice := runner.rewindAdvice(ar.State().Begun, ar.State().Lost(), ar.lacksEarlierRows); advice != "" {
-			r.Warnings = append(r.Warnings, advice)
+			r.Warn(message.Warnf("partial_export", "%s", advice))
 		}
 	case r.Outcome == runstate.Aborted && opts.Abandon && ar.State().Begun.Continues():
 		r.Outcome = runstate.Partial

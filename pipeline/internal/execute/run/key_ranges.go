@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -173,8 +174,8 @@ func suggestKeyRanges(ar *Active, failure error) {
 	staged := ar.State().Totals()
 	tookLong := ar.Fresh && ar.runner.Retry.Now().Sub(ar.ID().Began()) >= muchTime
 	if staged.Rows >= muchRows || staged.Bytes >= muchBytes || tookLong {
-		ar.runner.Log.Warn("an interrupted snapshot must be read again from its start; "+
-			"if the export need not be one snapshot, add --set source.consistency=range to make it resumable",
-			"run", ar.ID(), "discarded_rows", staged.Rows)
+		message.Warnf("starting_over", "an interrupted snapshot must be read again from its start; "+
+			"if the export need not be one snapshot, add --set source.consistency=range to make it resumable").
+			Log(ar.runner.Log, "run", ar.ID(), "discarded_rows", staged.Rows)
 	}
 }

@@ -3,11 +3,11 @@ package run
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -17,7 +17,7 @@ import (
 
 // maintain runs the maintenance of the tables of a run that this process has just completed. It
 // returns warnings instead of errors, because the export is complete whatever happens here.
-func (ar *Active) maintain(ctx context.Context) (warnings []string) {
+func (ar *Active) maintain(ctx context.Context) []message.Message {
 	var tables []MaintainedTable
 	for i, sink := range ar.Sinks {
 		if sink.Maintainer != nil {
@@ -35,9 +35,9 @@ type MaintainedTable struct {
 
 // Maintain does the maintenance that is due after a run of the plan p, a few tables at a time. It
 // returns a warning for each table whose maintenance is incomplete.
-func (runner *Runner) Maintain(ctx context.Context, p plan.Plan, tables []MaintainedTable) []string {
+func (runner *Runner) Maintain(ctx context.Context, p plan.Plan, tables []MaintainedTable) []message.Message {
 	random := stage.Locked(runner.Random)
-	warnings := make([][]string, len(tables))
+	warnings := make([][]message.Message, len(tables))
 	batch.Each(ctx, len(tables), batch.Width, func(ctx context.Context, i int) {
 		// A table that waited for a batch would keep its memory while further tables start.
 		if ctx.Err() == nil {
@@ -47,7 +47,7 @@ func (runner *Runner) Maintain(ctx context.Context, p plan.Plan, tables []Mainta
 	return slices.Concat(warnings...)
 }
 
-func (runner *Runner) maintainTable(ctx context.Context, p plan.Plan, table MaintainedTable, random io.Reader) []string {
+func (runner *Runner) maintainTable(ctx context.Context, p plan.Plan, table MaintainedTable, random io.Reader) []message.Message {
 	defer stall.Wait(ctx, "maintain the table at destination", table.To)()
 
 	var steps []features.MaintenanceStep
@@ -67,7 +67,7 @@ func (runner *Runner) maintainTable(ctx context.Context, p plan.Plan, table Main
 	}
 
 	if err != nil {
-		return []string{fmt.Sprintf("the maintenance of %s is incomplete, and the next run tries again: %v", table.To, err)}
+		return []message.Message{message.Warnf("incomplete_maintenance", "the maintenance of %s is incomplete, and the next run tries again: %v", table.To, err)}
 	}
 	return nil
 }

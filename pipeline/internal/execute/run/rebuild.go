@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -91,7 +92,8 @@ func (ar *Active) rebuild(ctx context.Context, settler *publish.Settler, lost ma
 	if ar.runner.Stopped() {
 		return publish.ErrStopped
 	}
-	ar.runner.Log.Warn("staged files were lost after the commit decision; rebuilding them from the source", "run", ar.ID(), "files", len(lost))
+	message.Warnf("recovering", "staged files were lost after the commit decision; rebuilding them from the source").
+		Log(ar.runner.Log, "run", ar.ID(), "files", len(lost))
 
 	all := ar.streams()
 	for _, s := range all {

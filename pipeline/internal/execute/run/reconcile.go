@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -71,12 +72,14 @@ func (runner *Runner) Reconcile(ctx context.Context, b *runstate.Begun, opened [
 			switch {
 			case errors.Is(err, publish.ErrSlotElsewhere):
 				err = nil
-				runner.Log.Warn("an interrupted run with other destinations holds a prepared transaction; rerun its job to finish it", "run", tx.Run, "transaction", tx.ID)
+				message.Warnf("earlier_run", "an interrupted run with other destinations holds a prepared transaction; rerun its job to finish it").
+					Log(runner.Log, "run", tx.Run, "transaction", tx.ID)
 				continue
 			case err != nil:
 				continue
 			case r == nil:
-				runner.Log.Warn("rolling back the prepared transaction of a run that died before its commit", "run", tx.Run, "transaction", tx.ID)
+				message.Warnf("recovering", "rolling back the prepared transaction of a run that died before its commit").
+					Log(runner.Log, "run", tx.Run, "transaction", tx.ID)
 			case r.Outcome == "":
 				return finished, r.Err()
 			case !r.Already:

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/recovery"
@@ -115,7 +116,8 @@ func (r *recoverer) whyUnapplied() string {
 }
 
 func (r *recoverer) warnRetraction() {
-	r.run.runner.Log.Warn(r.whyUnapplied()+", so the job returns to its previous position and reads them again", "run", r.run.ID())
+	message.Warnf("retracted", "%s, so the job returns to its previous position and reads them again", r.whyUnapplied()).
+		Log(r.run.runner.Log, "run", r.run.ID())
 }
 
 // retractMirrors takes back a run that no mirror has applied, and returns publish.ErrRetracted. The job
@@ -133,7 +135,8 @@ func (r *recoverer) retractMirrors(ctx context.Context) error {
 // declareLost ends a mirror's run without its unapplied changes, so that the next run copies those tables.
 func (r *recoverer) declareLost(ctx context.Context) error {
 	why := r.whyUnapplied()
-	r.run.runner.Log.Warn(why+", and the run cannot be taken back, so its tables need a new copy", "run", r.run.ID())
+	message.Warnf("needs_copy", "%s, and the run cannot be taken back, so its tables need a new copy", why).
+		Log(r.run.runner.Log, "run", r.run.ID())
 	for _, h := range r.unapplied {
 		if err := r.settler.Resolve(ctx, h.ID(), runstate.AsLost, why); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -35,8 +36,8 @@ func releaseReplaces(ctx context.Context, ar *Active, err error) error {
 
 	rolledBack, failed := rollBackPrepared(ctx, ar, settler, func(sink int) bool { return replaces(ar.Plan.Sinks[sink]) })
 	if failed != nil {
-		ar.runner.Log.Warn("could not roll back the run's replace, which may block writes to its table until the run is resumed or abandoned",
-			"run", ar.ID(), "error", failed)
+		message.Warnf("held_locks", "could not roll back the run's replace, which may block writes to its table until the run is resumed or abandoned").
+			Log(ar.runner.Log, "run", ar.ID(), "error", failed)
 	}
 	if !rolledBack || ar.Plan.Source.Traits().Resumable {
 		return err

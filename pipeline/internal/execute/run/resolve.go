@@ -176,7 +176,7 @@ func record(ctx context.Context, ar *Active, settler *publish.Settler, v Verdict
 		err := settler.Resolve(ctx, h.ID(), v.As, v.Reason)
 		if err != nil && ar.Journal.Failed() == nil {
 			return outcome.Fail(outcome.NeedsIntervention, ar.runner.Command("resume %s", ar.Export()), err).
-				Because("the verdict on a file cannot be recorded")
+				Because(cause.UnrecordedVerdict)
 		}
 		if err != nil {
 			return err

@@ -2,11 +2,11 @@ package run
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -15,7 +15,7 @@ import (
 
 // review maintains the tables of a run that this process has just completed, and returns the sinks'
 // warnings.
-func (ar *Active) review(ctx context.Context) (warnings []string) {
+func (ar *Active) review(ctx context.Context) (warnings []message.Message) {
 	state := ar.State()
 	if state.Ended == nil || state.Ended.Outcome != runstate.Done || state.Ended.Superseded || ar.Sinks == nil {
 		return nil
@@ -26,11 +26,11 @@ func (ar *Active) review(ctx context.Context) (warnings []string) {
 	batch.Each(ctx, len(all), batch.Width, func(ctx context.Context, i int) {
 		byStream[i] = ar.reviewStream(ctx, all[i])
 	})
-	warnings = append(slices.Concat(byStream...), ar.maintain(ctx)...)
+	warnings = append(message.FromList(message.OfDestination, slices.Concat(byStream...)...), ar.maintain(ctx)...)
 
 	// Only the result of the last checkpoint is reported, so log the warnings of the others now.
 	if !state.Final() {
-		ar.runner.Warn(warnings)
+		ar.runner.Warn(warnings...)
 		return nil
 	}
 	return warnings
@@ -56,7 +56,8 @@ func (ar *Active) reviewStream(ctx context.Context, s *streams.Stream) (warnings
 
 		found, err := sink.Reviewer.Review(ctx, ar.keptAt(i), written)
 		if err != nil { // the export is complete all the same
-			ar.runner.Log.Warn("could not check the table after the load", "destination", ar.Plan.Sinks[i].To, "error", err)
+			message.Warnf("check_skipped", "could not check the table after the load").
+				Log(ar.runner.Log, "destination", ar.Plan.Sinks[i].To, "error", err)
 		}
 		warnings = append(warnings, found...)
 	}
@@ -79,7 +80,8 @@ func (ar *Active) reportRemoved(ctx context.Context, r *outcome.Result) {
 
 		rows, known, err := sink.Replacer.Removed(ctx, ar.ID())
 		if err != nil { // the export is complete all the same
-			ar.runner.Log.Warn("could not read the number of removed rows", "destination", s.To, "error", err)
+			message.Warnf("check_skipped", "could not read the number of removed rows").
+				Log(ar.runner.Log, "destination", s.To, "error", err)
 		}
 		if err != nil || !known {
 			continue
@@ -87,7 +89,7 @@ func (ar *Active) reportRemoved(ctx context.Context, r *outcome.Result) {
 
 		r.Removed = append(r.Removed, outcome.SinkRemoved{To: s.To, Rows: rows, Scope: s.Records.Scope})
 		if old := history.OverwrittenRows(ctx, sink, ar.State().Begun); s.Scoped() && rows < old {
-			r.Warnings = append(r.Warnings, fmt.Sprintf("this key had added %s to %s, but only %d matched replace_where; if any are outside it, they are still in the table, so delete them yourself",
+			r.Warn(message.Warnf("rows_outside_scope", "this key had added %s to %s, but only %d matched replace_where; if any are outside it, they are still in the table, so delete them yourself",
 				outcome.Count(old, "row", "rows"), s.To, rows))
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
@@ -154,7 +155,7 @@ func (ar *Active) checkComplete(ctx context.Context, all []*streams.Stream) erro
 			err = checkDigests(ctx, s.Source, ar.State().Begun.Position)
 		}
 		done()
-		ar.runner.Warn(warnings)
+		ar.runner.WarnList(message.OfSource, warnings)
 		if err != nil {
 			return err
 		}
@@ -280,7 +281,7 @@ func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []ru
 		from = ar.runner.Catalog.Sources()
 	}
 	src, warnings, err := from.Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, s.Ranges(kept))
-	ar.runner.Warn(warnings)
+	ar.runner.WarnList(message.OfSource, warnings)
 	if err != nil {
 		return err
 	}
@@ -289,7 +290,8 @@ func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []ru
 	// An incremental job needs no warning about new files, since its next run exports them.
 	if ar.State().Begun.Position == nil {
 		for _, name := range src.Unmatched(ctx) {
-			ar.runner.Log.Warn("a file was added to the source after the run started and will not be exported by it", "file", name)
+			message.Warnf("skipped_files", "a file was added to the source after the run started and will not be exported by it").
+				Log(ar.runner.Log, "file", name)
 		}
 	}
 	return nil
@@ -327,7 +329,8 @@ func (ar *Active) sweepOrphans(ctx context.Context) {
 			return
 		}
 		if err := sweeper.Sweep(ctx, ar.ID(), ar.keptAt(i)); err != nil {
-			ar.runner.Log.Warn("could not delete the staged files of earlier attempts; will retry when the run ends", "sink", ar.State().Begun.Sinks[i].To, "error", err)
+			message.Warnf("not_deleted", "could not delete the staged files of earlier attempts; will retry when the run ends").
+				Log(ar.runner.Log, "sink", ar.State().Begun.Sinks[i].To, "error", err)
 		}
 	}
 	eachSink(ctx, ar.State().Begun, sweep)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -32,7 +33,7 @@ func sweepStaleSpools(ctx context.Context, ar *Active) {
 		// Other jobs may share the directory, but a table sweeps only its own files.
 		for _, run := range earlier[dir] {
 			if err := table.Sweeper.Sweep(ctx, run, nil); err != nil { // the files only take up space
-				ar.runner.Log.Warn("could not delete leftover staged files", "run", run, "error", err)
+				message.Warnf("not_deleted", "could not delete leftover staged files").Log(ar.runner.Log, "run", run, "error", err)
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -149,7 +150,8 @@ func watchInterrupt(ctx context.Context, ar *Active) (done func()) {
 
 	note := sync.OnceFunc(func() {
 		if err := runner.Store.NoteInterrupt(b); err != nil {
-			runner.Log.Warn("cannot record that the run was interrupted; if its command was wrong, abandon it", "run", b.Export(), "error", err)
+			message.Warnf("not_recorded", "cannot record that the run was interrupted; if its command was wrong, abandon it").
+				Log(runner.Log, "run", b.Export(), "error", err)
 		}
 	})
 	ended := make(chan struct{})

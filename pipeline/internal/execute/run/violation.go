@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/task"
@@ -68,7 +69,8 @@ func (ar *Active) continueAt(ctx context.Context, settler *publish.Settler, t pu
 		err := ar.claimTable(ctx, t.Sink, ar.Export())
 		aboutThisRun := opts.named || opts.requested != nil
 		if errors.Is(err, stage.ErrSuperseded) && aboutThisRun {
-			runner.Log.Warn("a newer run has written to the table since this one stopped; the remaining rows overwrite those with the same keys", "run", ar.Export(), "destination", to)
+			message.Warnf("overtaken", "a newer run has written to the table since this one stopped; the remaining rows overwrite those with the same keys").
+				Log(runner.Log, "run", ar.Export(), "destination", to)
 
 			// Claim the table as an export that begins now, which is newer than the other run.
 			var now runstate.Token

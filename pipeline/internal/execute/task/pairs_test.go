@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/csv"
 	"github.com/clinkctl/clinkctl/format/ndjson"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/task"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -116,7 +117,7 @@ func openChangelog(t *testing.T, p plan.Plan, text string) (cfg task.Config) {
 			return map[string]format.Kind{"csv": csv.Kind(), "ndjson": ndjson.Kind()}[name].New(options)
 		}}
 	now := time.Unix(0, 0)
-	cfg = task.Config{Plan: p, Workers: 3, Warn: func([]string) {}, Now: func() time.Time { now = now.Add(time.Second); return now }}
+	cfg = task.Config{Plan: p, Workers: 3, Warn: func(...message.Message) {}, Now: func() time.Time { now = now.Add(time.Second); return now }}
 	if err == nil {
 		cfg.Source, _, err = sources.Find(t.Context(), p)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -38,7 +39,7 @@ type Config struct {
 	Stop     <-chan struct{} // when closed, each subtask emits its current unit and returns
 	Now      func() time.Time
 	Progress func(subtask int, bytes, rows int64)
-	Warn     func(warnings []string)
+	Warn     func(...message.Message)
 	// Emit receives each unit once it is durable at every sink. If it returns vfs.ErrFenced, the
 	// unit is discarded. After any other error it stays staged, since it may have been recorded.
 	Emit func(runstate.Unit) error
@@ -88,7 +89,7 @@ func Run(ctx context.Context, cfg Config, work []Assignment) error {
 		return err
 	}
 
-	cfg.Warn(t.missing.warnings())
+	cfg.Warn(message.FromList("missing_column", t.missing.warnings()...)...)
 	if stopped.Load() {
 		return publish.ErrStopped
 	}
@@ -131,7 +132,7 @@ func newTask(cfg Config) (*task, error) {
 
 	t := &task{Config: cfg, schema: schema, rejects: -1}
 	t.warnSmallFiles = sync.OnceFunc(func() {
-		cfg.Warn([]string{"more partitions are in use than max_folders allows open, which produces extra small files; increase max_folders (--max-folders), and check that staging, or else $TMPDIR, is writable and has room for a checkpoint's rows"})
+		cfg.Warn(message.Warnf("small_files", "more partitions are in use than max_folders allows open, which produces extra small files; increase max_folders (--max-folders), and check that staging, or else $TMPDIR, is writable and has room for a checkpoint's rows"))
 	})
 	t.rejected.Store(cfg.Rejected)
 

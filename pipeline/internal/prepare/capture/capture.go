@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
@@ -73,7 +74,7 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, from position.St
 	w, tables := c.window, step.Tables
 	if !c.warned {
 		c.warned = true
-		j.Warn(w.Warnings)
+		j.WarnList(message.OfSource, w.Warnings)
 		warnOfRowKindFilters(tables)
 	}
 
@@ -127,7 +128,7 @@ func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start
 			name := step.Tables.Of(err).Name
 			return step, request.NotInPlace{name: unsweepable.Error()}
 		case spill.Failed(err, c.request.TempDir):
-			return step, outcome.Fail(outcome.Unavailable, "", spill.Advise(err)).Because("temporary files cannot be written")
+			return step, outcome.Fail(outcome.Unavailable, "", spill.Advise(err)).Because(cause.TemporaryFiles)
 		case diverged == nil:
 			return step, logFailure(err)
 		case !bridgesGap && c.mayBridge(j.Plan, diverged):
@@ -305,7 +306,7 @@ func (c *Tracker) Close(ctx context.Context, req *request.Request, r *outcome.Re
 	r.Findings = append(r.Findings, findings.OfCopies(c.steps.unfinished)...)
 
 	if nearsSizeLimit(r.Log) {
-		r.Warnings = append(r.Warnings, r.Log.String()+"; run the job more often, or raise the server's limit")
+		r.Warn(message.Warnf("log_near_limit", "%s", r.Log).WithFix("run the job more often, or raise the server's limit"))
 	}
 }
 
@@ -370,7 +371,7 @@ func logFailure(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, changes.ErrInUse):
-		return outcome.Failf(outcome.Locked, "", "%w; run the command again later", err).Because("another transaction is using a table of the source")
+		return outcome.Failf(outcome.Locked, "", "%w; run the command again later", err).Because(cause.BusySource)
 	case errors.Is(err, stage.ErrBusy):
 		return outcome.Failf(outcome.Locked, "", "%v; run the command again later, or use --wait", err).Because(cause.JobLocked)
 	}

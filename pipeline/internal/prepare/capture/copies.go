@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -203,7 +204,7 @@ func (c *Tracker) planCopies(ctx context.Context, j *position.Job, from position
 		copying = "the next run copies a table again"
 	}
 	for _, table := range slices.Sorted(maps.Keys(d.Tables)) {
-		j.Log.Warn(copying+", because "+d.Tables[table], "table", table)
+		message.Warnf("copying_again", "%s, because %s", copying, d.Tables[table]).Log(j.Log, "table", table)
 	}
 	return stale
 }

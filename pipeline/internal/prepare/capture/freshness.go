@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
@@ -71,7 +72,7 @@ func (f *freshness) withdraw(ctx context.Context, tables []*request.Table) error
 	for i, sink := range f.job.Expanded().RowSinks() {
 		err := f.write(ctx, sink, f.rowsAt(i, f.from.Slot, states))
 		if errors.Is(err, stage.ErrRefused) {
-			f.job.Log.Warn(err.Error(), "destination", sink.To)
+			message.Warnf("not_recorded", "%s", err.Error()).Log(f.job.Log, "destination", sink.To)
 		} else if err != nil {
 			return outcome.DestinationFailure(sink.To, err)
 		}
@@ -106,7 +107,7 @@ func (f *freshness) publish(ctx context.Context, w changes.Window, absent []plan
 		if errors.Is(err, features.ErrNeedsAdministrator) {
 			f.job.Log.Debug(err.Error(), "destination", sink.To)
 		} else if err != nil {
-			f.job.Log.Warn(err.Error(), "destination", sink.To)
+			message.Warnf("not_recorded", "%s", err.Error()).Log(f.job.Log, "destination", sink.To)
 		}
 	}
 }

@@ -3,6 +3,7 @@ package capture
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -40,7 +41,7 @@ func (c *Tracker) planBridge(ctx context.Context, j *position.Job, from position
 		if j.Ledger.ReadOnly {
 			copying = "the next run copies all tables again"
 		}
-		j.Log.Warn(copying + ", because " + d.Log + ". " + restoreCaveat)
+		message.Warnf("copying_again", "%s, because %s. %s", copying, d.Log, restoreCaveat).Log(j.Log)
 	}
 
 	var stale request.NeedCopies

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
@@ -128,7 +129,7 @@ func (t tableCheck) refuse(foreign *foreignMirror, wasOwn bool) error {
 	remedy := advice.Textf("To leave it to that job, %s. To take it over, which deletes that job's rows, run `%s`",
 		separate, position.ResyncCommand(t.Env, t.Listed.Ref))
 
-	reason := cause.Cause("its mirror belongs to job " + foreign.owner.Job)
+	reason := cause.ForeignMirror(foreign.owner.Job)
 	if wasOwn {
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w, which has taken it over from this one. %s", foreign, remedy).Because(reason)
 	}
@@ -203,7 +204,7 @@ func takeOver(ctx context.Context, t *request.Table) error {
 		if err := history.TakeOver(ctx, t.Open[i], claim.Takeovers, owner); err != nil {
 			return outcome.DestinationFailure(sink.To, err)
 		}
-		t.Log.Warn("taking the table over from job "+claim.TakenFrom, "destination", sink.To)
+		message.Warnf("taken_over", "taking the table over from job %s", claim.TakenFrom).Log(t.Log, "destination", sink.To)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -53,7 +54,7 @@ func (c *Tracker) protect(ctx context.Context, p plan.Plan) *changes.Unwritable 
 func (c *Tracker) protectAndWarn(ctx context.Context, p plan.Plan) {
 	if left := c.protect(ctx, p); left != nil && !c.warnedUnwritable {
 		c.warnedUnwritable = true
-		c.request.Logger.Warn(left.Error())
+		message.Warnf("unwritable_source", "%s", left.Error()).Log(c.request.Logger)
 	}
 }
 

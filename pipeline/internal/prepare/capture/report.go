@@ -3,7 +3,6 @@ package capture
 import (
 	"context"
 
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/capacity"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -16,7 +15,7 @@ import (
 func (c *Tracker) reportCopies(ctx context.Context, j *position.Job) {
 	if c.request.DryRun {
 		for _, risk := range c.copyRisks(ctx, j) {
-			c.window.Diagnosis.Warn(risk.Check, risk.Problem, advice.Offer(ctx, risk.Fix))
+			c.window.Diagnosis.Report(risk.Check, risk.Warning())
 		}
 		return
 	}
@@ -24,7 +23,7 @@ func (c *Tracker) reportCopies(ctx context.Context, j *position.Job) {
 	hasNewCopy := outcome.FollowCopies(j.Progress, c.window.Copies)
 	if hasNewCopy {
 		for _, risk := range c.copyRisks(ctx, j) {
-			advice.Warn(j.Log, risk.Warning(), "run", j.Run)
+			risk.Warning().Log(j.Log, "run", j.Run)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package capture
 
 import (
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -24,5 +25,5 @@ func warnOfRowKindFilters(tables *request.Tables) {
 	warning := advice.Textf("%s reads %s, but a mirror loses the rows that this keeps whenever its table is copied again, "+
 		"which the job may do by itself; to keep deleted rows, export the changes to files or an appended table",
 		advice.Key("where"), stage.RowKind)
-	advice.Warn(tables.Root.Log, warning, "tables", outcome.Abbreviate(filtered))
+	message.Warnf("row_kind_filter", "%s", warning).AboutOutput().Log(tables.Root.Log, "tables", outcome.Abbreviate(filtered))
 }

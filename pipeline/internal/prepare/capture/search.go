@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -125,7 +126,7 @@ func (m *mirrors) addIndex(ctx context.Context, sink plan.Sink, search features.
 	m.job.Log.Info("adding an index to follow a foreign key", "statement", search.MissingIndex())
 	err := search.AddIndex(ctx)
 	if errors.Is(err, features.ErrUnsearchable) {
-		m.job.Log.Warn("cannot add the index, so the search reads the whole table", "error", err)
+		message.Warnf("missing_index", "cannot add the index, so the search reads the whole table").Log(m.job.Log, "error", err)
 		return nil
 	}
 	return err

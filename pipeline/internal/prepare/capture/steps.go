@@ -3,6 +3,7 @@ package capture
 import (
 	"log/slog"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
@@ -52,7 +53,7 @@ func (s *steps) resume(r *changes.Request, tables *request.Tables, unfinished []
 		stored := copies[ref]
 		hasBegun := isUnderWay(stored)
 		if hasBegun && resynced[t] {
-			t.Log.Warn("--resync starts an unfinished copy over; a run without it continues a copy")
+			message.Warnf("starting_over", "--resync starts an unfinished copy over; a run without it continues a copy").Log(t.Log)
 		}
 
 		resynced[t] = resynced[t] || stored.Resynced
@@ -92,7 +93,7 @@ func (s *steps) record(step *position.Step, r changes.Request, w changes.Window)
 			step.History.Parallel = append(step.History.Parallel, t.Name)
 		}
 		if t.Copy.Begins && t.Copy.Whole != "" {
-			t.Log.Warn("copying a table in one step, because " + t.Copy.Whole)
+			message.Warnf("no_checkpoints", "copying a table in one step, because %s", t.Copy.Whole).Log(t.Log)
 		}
 
 		if t.Copy.Phase == "" || t.Copy.Phase == plan.CopyComplete {
@@ -124,8 +125,9 @@ func (s *steps) committed(w changes.Window, log *slog.Logger) {
 		s.deferred = 0
 	}
 	if s.deferred == deferralWarning {
-		advice.Warn(log, advice.Textf("the copy is not advancing, because the source's new changes fill every step; if that lasts, raise %s",
-			advice.Key("step_bytes")))
+		message.Warnf("slow_copy", "the copy is not advancing, because the source's new changes fill every step; if that lasts, raise %s",
+			advice.Key("step_bytes")).
+			Log(log)
 	}
 
 	if s.begun == nil {
@@ -144,8 +146,9 @@ func (s *steps) hasCommitted() bool { return s.begun != nil }
 // warnIfStopped warns if a copy in steps was stopped before any commit, as it always is by too short a timeout.
 func (s *steps) warnIfStopped(req *request.Request) {
 	if req.Stopped() && req.Plan.Incremental.Changes.CopyInSteps && len(s.next) > 0 && !s.hasCommitted() {
-		advice.Warn(req.Log, advice.Textf("the command was stopped within its first step; if that recurs, allow more time or lower %s",
-			advice.Key("step_bytes")))
+		message.Warnf("slow_copy", "the command was stopped within its first step; if that recurs, allow more time or lower %s",
+			advice.Key("step_bytes")).
+			Log(req.Log)
 	}
 }
 

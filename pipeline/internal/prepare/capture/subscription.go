@@ -3,8 +3,8 @@ package capture
 import (
 	"context"
 	"errors"
-	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -22,7 +22,7 @@ func (c *Tracker) acknowledge(ctx context.Context, r *outcome.Result) {
 	if diverged, ok := errors.AsType[*changes.Diverged](err); ok {
 		c.lostLog = diverged.Log
 	} else if err != nil {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("the source keeps the exported part of its log until the next run: %v", err))
+		r.Warn(message.Warnf("log_retained", "the source keeps the exported part of its log until the next run: %v", err))
 	}
 }
 
@@ -40,8 +40,9 @@ func (c *Tracker) undoSetup(ctx context.Context, req *request.Request) {
 		}
 	}
 
-	req.Log.Warn("the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `"+
-		req.Command("position %s --drop-slot", req.Job())+"`", "created", s.Created())
+	message.Warnf("log_retained", "the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `%s"+
+		"`", req.Command("position %s --drop-slot", req.Job())).
+		Log(req.Log, "created", s.Created())
 }
 
 // Drop lists what the source stores for the job, such as a replication slot, and removes it if

@@ -4,11 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
@@ -169,7 +168,7 @@ func overwriteCommand(req *request.Request) string {
 // destination is gone too, or the key's commit record is (hasMark is false).
 func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *runstate.Begun, r *outcome.Result, hasMark bool) {
 	if c.req.Found == nil && !errors.Is(c.missing, stage.ErrRefused) {
-		r.Warnings = append(r.Warnings, notice.Prefix+"this key was already exported, and the source no longer exists")
+		r.Warn(message.Notef("source_gone", "this key was already exported, and the source no longer exists"))
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
@@ -187,8 +186,8 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 	// Nothing is lost if clinkctl itself has deleted the output, as forget does.
 	if c.Forgotten(ctx, b) {
 		gone := c.Runner.WarnGone(ctx, b)
-		if !slices.Contains(r.Warnings, run.GoneWarning) {
-			r.Warnings = append(r.Warnings, gone...)
+		if !r.Reports(run.DeletedOutput) {
+			r.Warn(gone...)
 		}
 		return
 	}
@@ -200,7 +199,7 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 	f := lostKeysFinding(fmt.Sprintf("Check with `%s`; %s", c.Command("verify %s", b.Job), hint), c.req.Key)
 	f.Cause = "it was already exported, but its manifest is gone from " + outcome.Abbreviate(missing) + ", and the data may be too"
 	if hasMark && len(ledger.Absent) == 0 {
-		r.Warnings = append(r.Warnings, f.String())
+		r.Warn(f.Message())
 	} else {
 		r.Findings = append(r.Findings, f)
 	}

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -123,7 +124,7 @@ func (pl *placer) locateMark(ctx context.Context, mark *publish.Mark) (run.Locat
 
 	if !pl.copyWarned {
 		pl.copyWarned = true
-		pl.Log.Warn(copyAdvice(at))
+		message.Warnf("copied_destination", "%s", copyAdvice(at)).Log(pl.Log)
 	}
 	return at, nil
 }
@@ -136,7 +137,7 @@ func (o *opened) warnIfCopy(ctx context.Context, runs []runstore.Entry) {
 
 	ours := &history.Ledger{Plans: o.root.plans, Open: o.root.Open} // including the sink for rejects
 	if at := o.findOriginal(ctx, o.req, runs[len(runs)-1].Begun(), ours); at.Original != "" {
-		o.Log.Warn(copyAdvice(at))
+		message.Warnf("copied_destination", "%s", copyAdvice(at)).Log(o.Log)
 	}
 }
 

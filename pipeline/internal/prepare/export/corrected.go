@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -51,7 +52,8 @@ func (c *command) retractCorrected(ctx context.Context, runs []runstore.Entry, r
 		}
 		if done {
 			retracted = true
-			c.Log.Warn("a table rejected an earlier run of this export, so the source is exported again", "run", r.Run)
+			message.Warnf("starting_over", "a table rejected an earlier run of this export, so the source is exported again").
+				Log(c.Log, "run", r.Run)
 		}
 	}
 	return retracted

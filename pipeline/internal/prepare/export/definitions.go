@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/table/tabledef"
@@ -56,7 +57,7 @@ func reportLosses(req *request.Request, tables []*table) {
 
 	switch {
 	case req.Plan.KeepDefinitions:
-		req.Log.Warn(text)
+		message.Warnf("table_definition", "%s", text).Log(req.Log)
 	case keepable && req.Plan.Follow && req.Plan.Source.Query == "":
 		req.Log.Info(advice.Textf("%s. To keep types, collations and indexes, see %s", text, advice.Key("keep_definitions")).String())
 	default:

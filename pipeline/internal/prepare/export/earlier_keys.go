@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -54,7 +55,8 @@ func (o *opened) droppedKeys(ctx context.Context) []health.Finding {
 
 	exports, err := o.Exports(ctx, history.Scope{Job: o.req.Plan.Name, Plan: &o.req.Plan}, &history.Activity{})
 	if err != nil {
-		o.Log.Warn("cannot list the keys of the missing table; clinkctl verify lists them", "error", err)
+		message.Warnf("check_skipped", "cannot list the keys of the missing table; clinkctl verify lists them").
+			Log(o.Log, "error", err)
 	}
 
 	lost := map[string]bool{}

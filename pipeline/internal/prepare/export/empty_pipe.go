@@ -3,6 +3,7 @@ package export
 import (
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -31,6 +32,6 @@ func (c *command) warnOfEmptyPipe(r *outcome.Result) {
 		redo = fmt.Sprintf("--again %d", c.req.Again+1)
 	}
 
-	r.Warnings = append(r.Warnings, fmt.Sprintf("%s. If the producer failed, repeat the command with %s. "+
+	r.Warn(message.Warnf("empty_source", "%s. If the producer failed, repeat the command with %s. "+
 		"Use --from-command to commit only when the producer succeeds, or --on-empty skip if no rows are normal", problem, redo))
 }

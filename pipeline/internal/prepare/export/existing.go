@@ -3,10 +3,10 @@ package export
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/yield"
@@ -169,9 +169,9 @@ func (c *command) warnOfWorkflow(s *runstate.State) {
 		return
 	}
 	differences := c.differences(s)
-	warning := fmt.Sprintf("%s is still running on Temporal, although the job has changed since (%s). Unless it is wanted, stop it with `%s`",
+	warning := message.Warnf("earlier_run", "%s is still running on Temporal, although the job has changed since (%s). Unless it is wanted, stop it with `%s`",
 		run.Describe(s.Begun), strings.Join(differences, ", "), c.Command("abandon %s", s.Begun.Export()))
-	if len(differences) > 0 && !slices.Contains(c.warnings, warning) {
+	if len(differences) > 0 && !slices.ContainsFunc(c.warnings, warning.Repeats) {
 		c.warnings = append(c.warnings, warning)
 	}
 }
@@ -280,7 +280,8 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 	if errors.Is(r.Err(), outcome.ErrPartialRead) && r.Outcome == runstate.Aborted && req.Key == "" {
 		// The run had read part of a source that cannot be read again. Reporting that as a failure
 		// would invite a retry of the command, which without a key exports the rows again.
-		c.Log.Warn("aborted an interrupted run, because its source cannot be resumed", "run", r.Run, "key", r.Key)
+		message.Warnf("aborted", "aborted an interrupted run, because its source cannot be resumed").
+			Log(c.Log, "run", r.Run, "key", r.Key)
 		return nil, nil
 	}
 
@@ -293,7 +294,7 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 	if isEarlierCopyInDoubt(req, r) {
 		return nil, outcome.Failf(outcome.NeedsIntervention, "",
 			"--again was not started, because the receiver may have the files of run %s; decide about that run first", r.Run).
-			Because("it is unknown whether the receiver has an earlier run's files")
+			Because(cause.EarlierInDoubt)
 	}
 	if repeats {
 		return nil, outcome.Failf(outcome.Usage, "",
@@ -343,10 +344,12 @@ func isEarlierCopyInDoubt(req *request.Request, r outcome.Result) bool {
 func (c *command) leaveToStatus(r outcome.Result, why string) {
 	attempts.Log{Store: c.Store}.Resumed([]outcome.Result{r})
 	if r.Outcome == runstate.Aborted {
-		c.Log.Warn("aborted an interrupted run ("+why+"); it had published nothing, so it can be run again", "run", r.Run, "key", r.Key)
+		message.Warnf("aborted", "aborted an interrupted run (%s); it had published nothing, so it can be run again", why).
+			Log(c.Log, "run", r.Run, "key", r.Key)
 		return
 	}
-	c.Log.Warn("an interrupted run cannot be finished", "run", r.Run, "key", r.Key, "error", r.Err(), "next", r.Next)
+	message.Warnf("earlier_run", "an interrupted run cannot be finished").
+		Log(c.Log, "run", r.Run, "key", r.Key, "error", r.Err(), "next", r.Next)
 }
 
 // wouldRepeat reports whether a keyless request would export rows that the run of r, which was
@@ -470,11 +473,11 @@ func (c *command) needsReplacement(r outcome.Result, resumed, wasAborting bool) 
 func (c *command) logReplacement(r outcome.Result) {
 	switch err := r.Err(); {
 	case errors.Is(err, run.ErrFilesGone) || errors.Is(err, run.ErrDeleted):
-		c.Log.Warn("starting the export again", "reason", r.State().Why, "run", r.Run)
+		message.Warnf("starting_over", "starting the export again").Log(c.Log, "reason", r.State().Why, "run", r.Run)
 	case !errors.Is(err, source.ErrChanged):
 	case c.req.SelectsFiles():
-		c.Log.Warn("a source file was replaced before its interrupted run had published it, so only the new version is exported",
-			"run", r.Run, "error", err)
+		message.Warnf("changed_source", "a source file was replaced before its interrupted run had published it, so only the new version is exported").
+			Log(c.Log, "run", r.Run, "error", err)
 	default:
 		c.Log.Info("starting again, because the source of the interrupted run has changed", "run", r.Run)
 	}

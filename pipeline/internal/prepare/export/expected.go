@@ -96,7 +96,7 @@ func (d draft) compareTables(ctx context.Context, j *position.Job, from position
 	for _, t := range j.StaleTables(from.At.Tables) {
 		if t.State == outcome.Postponed {
 			err := outcome.Failf(outcome.NeedsIntervention, "", "table %s is %s", t.Table, t.Status()).
-				Because("a table is postponed or missing")
+				Because(cause.StaleTable)
 			j.Exceptions.Postponed[t.Table] = request.Postponed{Err: err}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/keepopen"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
@@ -86,7 +87,7 @@ func (c *command) run(ctx context.Context, key string, again int, first func(con
 		return []outcome.Result{outcome.FailedExport(spec.Name, key, err)}
 	}
 	defer func() { source.Close(c.req.Source) }() // the loop may replace c.req
-	c.Warn(c.req.KeyWarnings)
+	c.WarnList("openpgp_key", c.req.KeyWarnings)
 
 	last := c.loop(ctx, first(ctx))
 	if last.result != nil && last.result.Code == outcome.Done {
@@ -124,10 +125,10 @@ type command struct {
 	copied indexes.Copied
 
 	// What the command reports besides the result of its last attempt.
-	others    []outcome.Result // the job's other runs that it has worked on
-	warnings  []string         // about the runs that it has left unfinished
-	total     *outcome.Result  // the sum of the earlier parts, if the export takes several commits
-	compared  []schema.Change  // schema changes that the latest preparation has found
-	findings  []health.Finding // missing or stale data that the latest preparation has found
-	reloading bool             // a warning has said that a committed key is exported again
+	others    []outcome.Result  // the job's other runs that it has worked on
+	warnings  []message.Message // about the runs that it has left unfinished
+	total     *outcome.Result   // the sum of the earlier parts, if the export takes several commits
+	compared  []schema.Change   // schema changes that the latest preparation has found
+	findings  []health.Finding  // missing or stale data that the latest preparation has found
+	reloading bool              // a warning has said that a committed key is exported again
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
@@ -42,13 +43,14 @@ func (c *command) maintainIdle(ctx context.Context, r *outcome.Result) {
 	for _, s := range idle {
 		tables = append(tables, run.MaintainedTable{To: s.To, Maintainer: idleTable{c, s}})
 	}
-	r.Warnings = append(r.Warnings, c.Runner.Maintain(ctx, c.spec, tables)...)
+	r.Warn(c.Runner.Maintain(ctx, c.spec, tables)...)
 	if c.Stopped() || ctx.Err() != nil {
 		return
 	}
 
 	if err := c.Store.ReplaceAdvisory(note, []byte(c.Retry.Now().UTC().Format(time.RFC3339))); err != nil {
-		c.Log.Warn("cannot record the maintenance of idle tables, so the next run repeats it", "error", err)
+		message.Warnf("not_recorded", "cannot record the maintenance of idle tables, so the next run repeats it").
+			Log(c.Log, "error", err)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -65,7 +66,7 @@ func (exporter *Exporter) ReportPosition(ctx context.Context, spec plan.Plan, ag
 	if spec.CapturesChanges() && spec.Amendment == nil {
 		log, err := exporter.InspectLog(ctx, spec, again)
 		if err != nil {
-			exporter.Log.Warn("cannot read the source", "error", err)
+			message.Warnf("unreadable_source", "cannot read the source").Log(exporter.Log, "error", err)
 		}
 		report.Log = log.Status
 		if log.Problem != nil && report.Problem == "" {

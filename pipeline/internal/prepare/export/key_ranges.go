@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 )
 
@@ -29,11 +30,11 @@ func reviewKeyRanges(log *slog.Logger, tables []*table) {
 			"tables", outcome.Abbreviate(keyless))
 	}
 	if undivided != nil {
-		log.Warn("a single file, or the setting file_name, allows no checkpoints, so an interrupted table is read again from its start; export to a plain directory instead",
-			"tables", outcome.Abbreviate(undivided))
+		message.Warnf("no_checkpoints", "a single file, or the setting file_name, allows no checkpoints, so an interrupted table is read again from its start; export to a plain directory instead").
+			Log(log, "tables", outcome.Abbreviate(undivided))
 	}
 	if exposed != nil {
-		log.Warn("the primary key is masked, encrypted or not exported, but the destination's commit records have its value at each checkpoint; if that is confidential, set metadata_to",
-			"tables", outcome.Abbreviate(exposed))
+		message.Warnf("exposed_value", "the primary key is masked, encrypted or not exported, but the destination's commit records have its value at each checkpoint; if that is confidential, set metadata_to").
+			Log(log, "tables", outcome.Abbreviate(exposed))
 	}
 }

@@ -3,10 +3,10 @@ package export
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -125,8 +125,8 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 	case action == history.Reload:
 		if !c.readOnly && !c.reloading {
 			c.reloading = true // the state may have several runs of the key
-			c.Log.Warn("this key was exported before, but the destination has lost its commit record, so it is exported again",
-				"run", s.Begun.Export())
+			message.Warnf("lost_commit_record", "this key was exported before, but the destination has lost its commit record, so it is exported again").
+				Log(c.Log, "run", s.Begun.Export())
 		}
 		return false, nil
 	case !s.Final():
@@ -147,7 +147,7 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 	if !req.Plan.Source.Traits().Fingerprinted {
 		if drainer, piped := req.Source.(source.Drainer); piped {
 			if err := drainer.Drain(ctx); err != nil {
-				r.Warnings = append(r.Warnings, fmt.Sprintf("the key was already committed, and discarding the input failed: %v", err))
+				r.Warn(message.Warnf("unread_input", "the key was already committed, and discarding the input failed: %v", err))
 			}
 		}
 		return
@@ -166,7 +166,7 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 	case (sameContent || req.OnlyVersionsDiffer(b)) && !b.Continues() && exporter.sourceIntact(ctx, r.State()):
 		return
 	case sameContent && !then.Traits().Rereadable:
-		r.Warnings = append(r.Warnings, "the source files were written again since this key was exported; if their rows have changed, the changes were not exported")
+		r.Warn(message.Warnf("changed_source", "the source files were written again since this key was exported; if their rows have changed, the changes were not exported"))
 		return
 	}
 
@@ -189,7 +189,7 @@ func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool)
 	if lacksRows {
 		hint := outcome.RedoHint(r.State().Begun)
 		remedy := strings.ToUpper(hint[:1]) + hint[1:]
-		if strings.HasPrefix(hint, "use --overwrite to replace") {
+		if outcome.OverwriteRedoes(r.State().Begun) {
 			remedy = "To export them, run `" + overwriteCommand(req.Request) + "`"
 		}
 		r.Findings = append(r.Findings, health.Finding{Kind: health.ChangedSource, Keys: []string{req.Key}, Count: 1, Cause: changed,
@@ -202,6 +202,6 @@ func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool)
 	if req.Plan.FailOnSourceChange {
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "%s", changed).Because(cause.ChangedSource))
 	} else if !lacksRows {
-		r.Warnings = append(r.Warnings, changed)
+		r.Warn(message.Warnf("changed_source", "%s", changed))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -110,8 +111,8 @@ func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (
 	switch {
 	case len(intact) == 0, repeatable && (gone || retyped):
 		if loss.State == history.Unlisted && !loss.Sink.File && !c.readOnly {
-			c.Log.Warn("an earlier export of this source has lost its manifest but not its files, so their rows will be duplicated",
-				"run", b.Export(), "destination", loss.Sink.To)
+			message.Warnf("duplicate_rows", "an earlier export of this source has lost its manifest but not its files, so their rows will be duplicated").
+				Log(c.Log, "run", b.Export(), "destination", loss.Sink.To)
 		}
 		return false, nil
 	case gone:
@@ -123,11 +124,11 @@ func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (
 			Cause:  "this export is no longer in " + loss.Sink.To + " but is still in the other destinations, so it was not repeated",
 			Remedy: fmt.Sprintf("--again %d exports it to all of them again", b.Again+1)})
 	case action == history.Warn && loss.Kind == history.Receiver:
-		r.Warnings = append(r.Warnings, fmt.Sprintf("the manifest of this export is gone, but the receiver may have its files, so it was not repeated; --again %d delivers it again", b.Again+1))
+		r.Warn(message.Warnf("lost_export", "the manifest of this export is gone, but the receiver may have its files, so it was not repeated; --again %d delivers it again", b.Again+1))
 	case action == history.Warn:
-		r.Warnings = append(r.Warnings, fmt.Sprintf("%s, which may be intended, so this export was not repeated; `%s` %s", loss, again, effect))
+		r.Warn(message.Warnf("lost_export", "%s, which may be intended, so this export was not repeated; `%s` %s", loss, again, effect))
 	case retyped:
-		r.Warnings = append(r.Warnings, fmt.Sprintf("this source was exported before its types were declared as they are now; `%s` %s", again, effect))
+		r.Warn(message.Warnf("other_settings", "this source was exported before its types were declared as they are now; `%s` %s", again, effect))
 	}
 
 	if r.Outcome == runstate.Partial {
@@ -197,12 +198,12 @@ func (req keyless) compare(_ context.Context, _ *Exporter, r *outcome.Result) {
 	case src.Connector == plan.ConnectorPipe:
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, "",
 			"finished the interrupted run %s and did not read the piped input; if that is new data, run the command again. Use --key to make retries unambiguous",
-			r.Run).Because("an interrupted run was finished instead of reading the pipe"))
+			r.Run).Because(cause.UnreadPipe))
 	case !src.Traits().Fingerprinted:
-		r.Warnings = append(r.Warnings, "finished the interrupted run only; run the command again to export the current data")
+		r.Warn(message.Warnf("earlier_run", "finished the interrupted run only; run the command again to export the current data"))
 	default:
 		if _, others := req.CompareFiles(r.State().Begun, request.ByContent); len(others) > 0 {
-			r.Warnings = append(r.Warnings, fmt.Sprintf("finished the interrupted run only; these files were added or changed after it started, and their new rows were not exported: %s. "+
+			r.Warn(message.Warnf("earlier_run", "finished the interrupted run only; these files were added or changed after it started, and their new rows were not exported: %s. "+
 				"Another run exports every matching file, so add --incremental files to export only the new ones", outcome.Abbreviate(others)))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -37,7 +38,7 @@ func (o *opened) updateLackingKeys(ctx context.Context) {
 		var err error
 		exports, err = o.Exports(ctx, history.Scope{Job: o.req.Plan.Name, Plan: &o.req.Plan}, &history.Activity{})
 		if err != nil {
-			o.Log.Warn("cannot list the keys that were exported while a table was missing", "error", err)
+			message.Warnf("check_skipped", "cannot list the keys that were exported while a table was missing").Log(o.Log, "error", err)
 		}
 	}
 

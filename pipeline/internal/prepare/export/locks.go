@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
@@ -37,5 +38,5 @@ func (c *command) pauseForLocks(ctx context.Context, failure error) error {
 
 	// Monitoring ignores outcome.Locked, but must see a job whose timeout ends every wait.
 	return outcome.Failf(outcome.Unavailable, "", "stopped while waiting for a lock: %w\nIf that recurs, allow the command more time or lower %s",
-		failure, advice.Key("postpone_after")).Because("a table has stayed locked")
+		failure, advice.Key("postpone_after")).Because(cause.StillLocked)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/indexes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/stage"
@@ -21,7 +22,8 @@ func (r *resolved) migrateMirrors(ctx context.Context) error {
 			return err
 		}
 
-		t.Log.Warn("copying the table again, because its mirror cannot repeat a migration", "error", err)
+		message.Warnf("copying_again", "copying the table again, because its mirror cannot repeat a migration").
+			Log(t.Log, "error", err)
 		mu.Lock()
 		defer mu.Unlock()
 		refused[t.Name] = true

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -102,7 +103,8 @@ func (exporter *Exporter) checkMoves(ctx context.Context, p plan.Plan, key strin
 		effect = "it starts over"
 	}
 
-	exporter.Log.Warn(fmt.Sprintf("%s, so %s and any part numbers restart. To carry the records over, now or after this run, run `%s`", problem, effect, command))
+	message.Warnf("moved_path", "%s, so %s and any part numbers restart. To carry the records over, now or after this run, run `%s`", problem, effect, command).
+		Log(exporter.Log)
 	return nil
 }
 
@@ -147,6 +149,7 @@ func (c *command) recordPaths(ctx context.Context, p plan.Plan) {
 		return
 	}
 	if err := c.pathsOf(p).Record(ctx); err != nil { // the export stands, and the next run tries again
-		c.Log.Warn("cannot record the job's paths, so a run with another state may overlook a change to them; allow writing there", "error", err)
+		message.Warnf("not_recorded", "cannot record the job's paths, so a run with another state may overlook a change to them; allow writing there").
+			Log(c.Log, "error", err)
 	}
 }

@@ -96,7 +96,7 @@ func (o *opened) openSinksOf(ctx context.Context, t *openTable) (err error) {
 		for _, identity := range []string{id.Identity, id.Manifests} {
 			if other, twice := addresses[stage.FolderOf(identity)]; twice && identity != "" {
 				return outcome.Failf(outcome.Usage, "", "two sinks resolve to the same directory: %s, %s", id.To, other).
-					Because(causeSameDestination)
+					Because(cause.SameDestination)
 			}
 			addresses[stage.FolderOf(identity)] = id.To
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
@@ -74,7 +75,8 @@ func (d draft) inferSchema(ctx context.Context, req *request.Request, p plan.Pla
 	defer source.Close(src)
 
 	if p.Source.Only == nil && position.AwaitsRows(p, src) { // Only is set once a bad file was left out
-		req.Log.Warn("no source file has records yet, so the table is not created", "source", p.Source.Path)
+		message.Warnf("empty_source", "no source file has records yet, so the table is not created").
+			Log(req.Log, "source", p.Source.Path)
 		return nil, position.ErrUpToDate
 	}
 

@@ -3,13 +3,12 @@ package export
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/internal/message/notice"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
@@ -36,8 +35,8 @@ func (o *opened) warnFileOrder() {
 		earlier := last[pattern]
 		numericOrder := slices.CompareFunc(digits.FindAllString(earlier, -1), digits.FindAllString(f.Path, -1), compareNumbers)
 		if numericOrder > 0 && earlier < f.Path {
-			o.Log.Warn("files are read in the text order of their names, so rows of a lower-numbered file overwrite those of a higher-numbered one; pad the numbers with zeros",
-				"first", earlier, "then", f.Path)
+			message.Warnf("key_order", "files are read in the text order of their names, so rows of a lower-numbered file overwrite those of a higher-numbered one; pad the numbers with zeros").
+				Log(o.Log, "first", earlier, "then", f.Path)
 			return
 		}
 		last[pattern] = f.Path
@@ -88,7 +87,8 @@ func (o *opened) checkKeyOrder() error {
 			effect = "so this older export replaces its rows; afterwards, export the later key again with --again"
 		}
 		if s.Records != nil {
-			o.Log.Warn("the job has already committed a later key to this table, "+effect, "key", o.req.Key, "later_key", later, "destination", s.To)
+			message.Warnf("key_order", "the job has already committed a later key to this table, %s", effect).
+				Log(o.Log, "key", o.req.Key, "later_key", later, "destination", s.To)
 		}
 	}
 	return nil
@@ -147,7 +147,7 @@ func (o *opened) outdated() *outcome.Result {
 		}
 	}
 
-	r.Warnings = []string{notice.Prefix + fmt.Sprintf("key %s was skipped, because it would overwrite the later key %s", r.Key, later)}
+	r.Warn(message.Notef("outdated_key", "key %s was skipped, because it would overwrite the later key %s", r.Key, later))
 	return r
 }
 
@@ -158,7 +158,7 @@ func reportBackfill(p plan.Plan, r *outcome.Result) {
 		return
 	}
 	if h := outline.History(r.State().Begun); h != nil && h.LaterKey != "" {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("key %s was upserted after the later key %s, so it may have reverted newer values in %s; "+
+		r.Warn(message.Warnf("key_order", "key %s was upserted after the later key %s, so it may have reverted newer values in %s; "+
 			"to restore them, run the later keys again, in order, with --again", r.Key, h.LaterKey, p.Sinks[table].To))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/template"
@@ -60,8 +61,11 @@ func (o overlapSearch) warn(found []overlap) {
 	if first.job != o.req.Plan.Name {
 		subject += ", of job " + first.job + ","
 	}
-	advice.Warn(o.Log, advice.Textf("%s already included some of these source files, so their rows will be duplicated. %s", subject, o.remedy(found)),
-		"previous_run", first.run, "files", outcome.Abbreviate(first.files))
+
+	remedy, overwrites := o.remedy(found)
+	warning := message.Warnf("duplicate_rows", "%s already included some of these source files, so their rows will be duplicated. %s", subject, remedy)
+	warning.OfOutput = !overwrites // otherwise it says itself how to replace the output
+	warning.Log(o.Log, "previous_run", first.run, "files", outcome.Abbreviate(first.files))
 }
 
 // inPreviousRun returns the job's previous export, at whatever destination, if that overlaps.
@@ -204,12 +208,12 @@ func (o overlapSearch) compareManifest(m *publish.Manifest) (files []string, all
 }
 
 // remedy says how to get rid of the duplicates, or else how to avoid more. Its command works whether
-// or not the new run commits.
-func (o overlapSearch) remedy(found []overlap) advice.Text {
+// or not the new run commits. overwrites reports whether that command has --overwrite.
+func (o overlapSearch) remedy(found []overlap) (_ advice.Text, overwrites bool) {
 	req := o.req
 	avoid := advice.Textf("To export each file once, use %s, or put {key} in the source path", advice.Flags("--incremental files"))
 	if req.Plan.AppendsRows() {
-		return advice.Textf("Appended rows cannot be overwritten, so delete the duplicates at the destination. %s", avoid)
+		return advice.Textf("Appended rows cannot be overwritten, so delete the duplicates at the destination. %s", avoid), false
 	}
 
 	var claims strings.Builder
@@ -229,10 +233,10 @@ func (o overlapSearch) remedy(found []overlap) advice.Text {
 			flags = " --key " + shell.Quote(req.Key) + flags
 		}
 		command := req.Command("run %s%s%s", req.Job(without...), flags, claims.String())
-		return advice.Textf("If this export is meant to replace it, run `%s`, which deletes the earlier output. %s", advice.Verbatim(command), avoid)
+		return advice.Textf("If this export is meant to replace it, run `%s`, which deletes the earlier output. %s", advice.Verbatim(command), avoid), true
 	case first.replaceable && first.key != "" && first.key != req.Key && o.Store.Entry(first.job, first.run).Committed():
 		command := req.Command("forget %s --key %s", shell.Quote(first.job), shell.Quote(first.key))
-		return advice.Textf("If this export is meant to replace it, delete the earlier output with `%s`. %s", advice.Verbatim(command), avoid)
+		return advice.Textf("If this export is meant to replace it, delete the earlier output with `%s`. %s", advice.Verbatim(command), avoid), false
 	}
-	return avoid
+	return avoid, false
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -198,14 +199,14 @@ func (pl *placer) mayOverwrite(ctx context.Context, b *runstate.Begun, verdict o
 	switch {
 	case verdict.Relation == ownership.Own:
 		if verdict.OtherFilter {
-			pl.Log.Warn("--overwrite replaces an export that has a different filter", "run", b.Export())
+			message.Warnf("other_settings", "--overwrite replaces an export that has a different filter").Log(pl.Log, "run", b.Export())
 		}
 	case pl.Forgotten(ctx, b):
 		// clinkctl has already deleted the output, so its owner does not matter.
 	case !verdict.Replaceable():
 		return false
 	default:
-		advice.Warn(pl.Log, advice.Textf("--overwrite replaces an export that %s", verdict.Why), "run", b.Export())
+		message.Warnf("other_settings", "--overwrite replaces an export that %s", verdict.Why).Log(pl.Log, "run", b.Export())
 	}
 	return true
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -199,8 +200,9 @@ func (req keylessOverwrite) warnAboutKept(ctx context.Context, pl *placer) error
 		slices.Sort(kept)
 		kept = slices.Compact(kept)
 		if len(kept) > 0 {
-			pl.Log.Warn("--overwrite keeps an earlier export, because it has a key, other files, another filter or other variables, or is another job's; "+
-				"the directory will hold both", "destination", s.To, "runs", outcome.Abbreviate(kept))
+			message.Warnf("not_deleted", "--overwrite keeps an earlier export, because it has a key, other files, another filter or other variables, or is another job's; "+
+				"the directory will hold both").
+				Log(pl.Log, "destination", s.To, "runs", outcome.Abbreviate(kept))
 		}
 	}
 	return nil

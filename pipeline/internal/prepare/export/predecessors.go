@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
@@ -127,8 +128,8 @@ func (pl *placer) finishIndexed(ctx context.Context, other *request.Request, led
 	if tail, _ := ledger.Key(other.Key, other.Again).Tail(ctx); tail.Closed {
 		return true // an operator has abandoned it
 	}
-	pl.Log.Warn("another key of this job is only partly published; unless it is still running, run it again to finish it",
-		"key", s.Begun.Key, "run", s.Begun.Export())
+	message.Warnf("partial_export", "another key of this job is only partly published; unless it is still running, run it again to finish it").
+		Log(pl.Log, "key", s.Begun.Key, "run", s.Begun.Export())
 	return false
 }
 

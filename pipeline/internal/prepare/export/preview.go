@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
@@ -77,7 +78,7 @@ func (exporter *Exporter) stream(ctx context.Context, spec plan.Plan, key string
 
 		t.WarnAboutSource()
 		warnings, err := t.Input.Check(ctx, read.Ranges)
-		exporter.Runner.Warn(warnings)
+		exporter.Runner.WarnList(message.OfSource, warnings)
 		if err == nil {
 			err = run.CheckRowCount(t.Plan, runstate.Chain{Rows: read.Rows, Filtered: read.Filtered}, false)
 		}

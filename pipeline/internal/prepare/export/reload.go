@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -76,7 +77,7 @@ func (pl *placer) leaveOutFullSinks(ctx context.Context) error {
 	}
 
 	for _, to := range full {
-		pl.Log.Warn("a destination still has this key's rows, and is left as it is", "destination", to)
+		message.Warnf("kept_rows", "a destination still has this key's rows, and is left as it is").Log(pl.Log, "destination", to)
 	}
 	p.Sinks = slices.DeleteFunc(slices.Clone(p.Sinks), func(s plan.Sink) bool { return slices.Contains(full, s.To) })
 	return nil
@@ -130,8 +131,8 @@ func (d draft) leaveOutFullMembers(ctx context.Context, at placement) error {
 		return outcome.Failf(outcome.Usage, "", "%s", tables.Left[0].Plan.OverwriteRefusal()).
 			Because(cause.Irreplaceable)
 	}
-	d.Log.Warn("the appended tables that still have this key's rows are left as they are, so they and the others come from different snapshots",
-		"tables", len(tables.Left))
+	message.Warnf("kept_rows", "the appended tables that still have this key's rows are left as they are, so they and the others come from different snapshots").
+		Log(d.Log, "tables", len(tables.Left))
 	return nil
 }
 

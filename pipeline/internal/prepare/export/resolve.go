@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -146,7 +147,7 @@ func (r *resolved) staleTables() error {
 		case t.needsCopy && t.Copied: // the table cannot hold old and new rows side by side
 			return request.NotInPlace{t.Name: t.stale}
 		case t.needsCopy:
-			t.Log.Warn("copying the table again, because " + t.stale)
+			message.Warnf("copying_again", "copying the table again, because %s", t.stale).Log(t.Log)
 			stale = append(stale, t.Name)
 		case t.stale != "":
 			losses := &r.History.Losses

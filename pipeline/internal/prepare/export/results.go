@@ -3,10 +3,10 @@ package export
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/capacity"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -51,8 +51,8 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	c.warnOfEmptyPipe(r)
 
 	// Deleted output is normal if a catch-up's range of keys is longer than the retention.
-	if req.Plan.CatchUp && slices.Contains(r.Warnings, run.GoneWarning) {
-		r.Warnings = nil
+	if req.Plan.CatchUp && r.Reports(run.DeletedOutput) {
+		r.SetWarnings(nil)
 	}
 
 	// Monitoring tells jobs of one name apart by their sinks, so list those even without a run.
@@ -84,7 +84,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	}
 
 	reportBackfill(req.Plan, r)
-	r.Warnings = append(r.Warnings, c.warnings...)
+	r.Warn(c.warnings...)
 	return append(c.others, *r)
 }
 
@@ -97,8 +97,8 @@ func (c *command) warnOfPeriod(r *outcome.Result) {
 
 	early := func(b *runstate.Begun) bool { return c.Runner.Period(c.req.Plan, b) != datekey.Past }
 	if b := r.State().Begun; early(b) && early(c.Runner.LastOf(b)) {
-		r.Warnings = append(r.Warnings, "this key was exported before its date had ended, and repeating it adds no later rows. "+
-			"Schedule a date that has ended, such as yesterday's. Once this one has, "+outcome.RedoHint(b))
+		r.Warn(message.Warnf("early_key", "this key was exported before its date had ended, and repeating it adds no later rows. "+
+			"Schedule a date that has ended, such as yesterday's. Once this one has, %s", outcome.RedoHint(b)))
 	}
 }
 
@@ -113,11 +113,11 @@ func (c *command) compareWithCommitted(ctx context.Context, r *outcome.Result) {
 		}
 		otherTrigger := s.Naming.Trigger != "" && s.Naming.Trigger != then.Naming.Trigger
 		if s.Naming.File != then.Naming.File || otherTrigger {
-			r.Warnings = append(r.Warnings, fmt.Sprintf("run %s started with another file_name or marker, so its files in %s keep their names",
+			r.Warn(message.Warnf("other_settings", "run %s started with another file_name or marker, so its files in %s keep their names",
 				b.Run, s.To))
 		}
 		if s.Marker != "" && s.Marker != then.Marker {
-			r.Warnings = append(r.Warnings, fmt.Sprintf("the marker %s was not written, because run %s started without it", s.Marker, b.Run))
+			r.Warn(message.Warnf("other_settings", "the marker %s was not written, because run %s started without it", s.Marker, b.Run))
 		}
 	}
 
@@ -171,8 +171,8 @@ func (c *command) withEarlierParts(r outcome.Result) *outcome.Result {
 	r.Bytes += t.Bytes
 	r.Tables = outcome.SumTables(t.Tables, r.Tables)
 
-	newWarnings := slices.DeleteFunc(r.Warnings, func(w string) bool { return slices.Contains(t.Warnings, w) })
-	r.Warnings = slices.Concat(t.Warnings, newWarnings)
+	newWarnings := slices.DeleteFunc(r.WarningMessages(), func(m message.Message) bool { return slices.ContainsFunc(t.WarningMessages(), m.Repeats) })
+	r.SetWarnings(slices.Concat(t.WarningMessages(), newWarnings))
 
 	for _, earlier := range t.Changes {
 		i := slices.IndexFunc(r.Changes, func(o outcome.SinkChanges) bool { return o.To == earlier.To })

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
@@ -118,7 +119,7 @@ func (c *command) readAgain(ctx context.Context, last ending) ending {
 	if errors.Is(last.failure(), run.ErrFilesGone) {
 		reason = last.result.State().Why // it names them
 	}
-	c.Log.Warn("starting the export again", "reason", reason, "run", last.result.Run)
+	message.Warnf("starting_over", "starting the export again").Log(c.Log, "reason", reason, "run", last.result.Run)
 	c.restarts++
 	c.log.attempt++
 	return c.renew(ctx)

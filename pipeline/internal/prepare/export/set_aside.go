@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -92,7 +93,7 @@ func (u unwanted) discard(ctx context.Context) (*outcome.Result, error) {
 
 	switch {
 	case r.Outcome == runstate.Aborted || r.Outcome == runstate.Partial && r.Code == outcome.Done:
-		c.Log.Warn(fmt.Sprintf("discarded the staged rows of %s, because %s", name, u.why()))
+		message.Warnf("aborted", "discarded the staged rows of %s, because %s", name, u.why()).Log(c.Log)
 		u.recordFailure(r)
 	case r.Code == outcome.Done: // it had a commit record after all
 		c.reportOther(r, "")
@@ -100,7 +101,7 @@ func (u unwanted) discard(ctx context.Context) (*outcome.Result, error) {
 	case u.replaced:
 		return &r, nil
 	default: // it can never commit, so it only takes space
-		c.warnings = append(c.warnings, fmt.Sprintf("%s could not be discarded: %v. Once that is fixed, run `%s`", name, r.Err(), c.Command("abandon %s", r.Run)))
+		c.warnings = append(c.warnings, message.Warnf("earlier_run", "%s could not be discarded: %v. Once that is fixed, run `%s`", name, r.Err(), c.Command("abandon %s", r.Run)))
 	}
 	return nil, nil
 }
@@ -128,7 +129,7 @@ func (u unwanted) leave(ctx context.Context) (*outcome.Result, error) {
 		return nil, errors.Join(err, ar.Close())
 	}
 	if err := run.Release(ctx, ar, u.onlyCopy); err != nil {
-		c.Log.Warn("could not release the locks of an interrupted run", "run", ar.ID(), "error", err)
+		message.Warnf("held_locks", "could not release the locks of an interrupted run").Log(c.Log, "run", ar.ID(), "error", err)
 	}
 
 	// Its rows may have been in a transaction, and its source may not yield them again.
@@ -137,7 +138,7 @@ func (u unwanted) leave(ctx context.Context) (*outcome.Result, error) {
 		return u.discard(ctx)
 	}
 
-	c.warnings = append(c.warnings, c.Runner.LeftWarning(s, u.differences))
+	c.warnings = append(c.warnings, message.Warnf("earlier_run", "%s", c.Runner.LeftWarning(s, u.differences)))
 	_ = ar.Close() // whoever continues the run opens its journal anew
 	return nil, nil
 }
@@ -185,7 +186,7 @@ func (u unwanted) takeBack(ctx context.Context) (*outcome.Result, error) {
 	var r outcome.Result
 	r.Fill(ar.State())
 	if err == nil {
-		c.Log.Warn(fmt.Sprintf("took back %s before it had changed any table, because %s", u.describe(), u.why()))
+		message.Warnf("retracted", "took back %s before it had changed any table, because %s", u.describe(), u.why()).Log(c.Log)
 		c.Store.ForgetInterrupt(ctx, ar.State().Begun)
 		u.recordFailure(r)
 		return nil, ar.Close()
@@ -202,10 +203,10 @@ func (u unwanted) finish(ctx context.Context, why string) (*outcome.Result, erro
 	text := fmt.Sprintf("%s had started to commit before the job changed (%s), and cannot be taken back, because %s",
 		u.describe(), strings.Join(u.differences, ", "), why)
 	if s.Begun.Job != c.req.Plan.Name {
-		c.warnings = append(c.warnings, fmt.Sprintf("%s. Finish it with `%s`", text, c.Command("resume %s", ar.Export())))
+		c.warnings = append(c.warnings, message.Warnf("earlier_run", "%s. Finish it with `%s`", text, c.Command("resume %s", ar.Export())))
 		return nil, ar.Close()
 	}
-	c.Log.Warn(text + ". It is finished with its own settings")
+	message.Warnf("earlier_run", "%s. It is finished with its own settings", text).Log(c.Log)
 
 	isOwn := policyOf(c.req).resumes(s.Begun)
 	switch {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -79,8 +80,8 @@ func (o *opened) recordDrops(ctx context.Context, t *openTable) error {
 			t.dropped = append(t.dropped, s.To)
 		}
 		if lost > len(o.Supersedes) && t.Range == nil {
-			t.Log.Warn("the table is missing, so the rows of its earlier exports are gone; run their keys again to see how to reload them",
-				"destination", s.To, "exports", lost)
+			message.Warnf("lost_export", "the table is missing, so the rows of its earlier exports are gone; run their keys again to see how to reload them").
+				Log(t.Log, "destination", s.To, "exports", lost)
 		}
 	}
 	return nil
@@ -197,8 +198,8 @@ func (o *opened) checkLimits(ctx context.Context, t *openTable) error {
 			expiry = min(cmp.Or(expiry, limits.Expiry), limits.Expiry)
 		}
 		if !limits.Access.IsZero() && limits.Access.Before(now.Add(time.Duration(p.MaxRun))) {
-			t.Log.Warn("the credentials may expire before the run ends; if they do, renew them and resume",
-				"destination", s.To, "end", limits.Access.UTC().Format(time.RFC3339), "max_run", time.Duration(p.MaxRun))
+			message.Warnf("expiring_credentials", "the credentials may expire before the run ends; if they do, renew them and resume").
+				Log(t.Log, "destination", s.To, "end", limits.Access.UTC().Format(time.RFC3339), "max_run", time.Duration(p.MaxRun))
 		}
 	}
 
@@ -219,23 +220,24 @@ func (o *opened) checkLifecycle(t *openTable, s plan.Sink, l stage.Limits) error
 		return nil
 	}
 	if l.Archive > 0 {
-		t.Log.Warn("commit records are archived, after which commands that read them fail; "+sinks.KeepRecords, "destination", s.To, "after", days(l.Archive), "by", l.ArchiveBy)
+		message.Warnf("lifecycle", "commit records are archived, after which commands that read them fail; %s", sinks.KeepRecords).
+			Log(t.Log, "destination", s.To, "after", days(l.Archive), "by", l.ArchiveBy)
 	}
 
 	previous := o.Previous
 	switch {
 	case l.Expiry > 0 && s.Numbered():
 		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so {part} could start again at 1; %s",
-			s.To, days(l.Expiry), l.ExpiryBy, sinks.KeepRecords).Because(causeLifecycle)
+			s.To, days(l.Expiry), l.ExpiryBy, sinks.KeepRecords).Because(cause.ExpiringRecords)
 	case l.Expiry == 0 || t.Plan.Incremental == nil:
 		return nil
 	case l.Expiry < position.MinExpiry:
 		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so an incremental job would lose its position; allow at least %s, %s",
 			s.To, days(l.Expiry), l.ExpiryBy, days(position.MinExpiry), sinks.KeepRecords).
-			Because(causeLifecycle)
+			Because(cause.ExpiringRecords)
 	case previous == nil || !strings.Contains(previous.Begun.Guarantee, sinks.RetriesWithin):
-		t.Log.Warn("commit records expire, so the job must run at least every "+days(l.Expiry/2)+" to renew its position; otherwise "+sinks.KeepRecords,
-			"destination", s.To, "after", days(l.Expiry), "by", l.ExpiryBy)
+		message.Warnf("lifecycle", "commit records expire, so the job must run at least every %s to renew its position; otherwise %s", days(l.Expiry/2), sinks.KeepRecords).
+			Log(t.Log, "destination", s.To, "after", days(l.Expiry), "by", l.ExpiryBy)
 	}
 	return o.CheckExpired(s.To, l.Expiry)
 }
@@ -279,7 +281,7 @@ func checkDistinctSinks(b *runstate.Begun) error {
 		if conflicts {
 			return outcome.Failf(outcome.Usage, "",
 				"%s and %s resolve to the same destination; choose another path, or exclude the table",
-				b.Sinks[other].To, id.To).Because(causeSameDestination)
+				b.Sinks[other].To, id.To).Because(cause.SameDestination)
 		}
 		byIdentity[id.Identity] = i
 	}

@@ -1,7 +1,6 @@
 package export
 
 import (
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/capacity"
 )
 
@@ -26,6 +25,6 @@ func (o *opened) warnOfSpoolSpace() {
 		bytes += t.estimatedBytes()
 	}
 	for _, risk := range capacity.OfExport(bytes).Spools(p, o.Sinks.LocalSpool()) {
-		advice.Warn(o.Log, risk.Warning(), "run", o.req.Run)
+		risk.Warning().Log(o.Log, "run", o.req.Run)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -137,7 +138,7 @@ func (r *resolved) split(ctx context.Context, t *table) (err error) {
 		return outcome.SourceFailure(err)
 	}
 	if err := r.Sinks.CheckWritable(t.Plan, head); err != nil {
-		return outcome.Fail(outcome.Usage, "", err).Because("the output format cannot hold the source's columns")
+		return outcome.Fail(outcome.Usage, "", err).Because(cause.FormatColumns)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/concurrent"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -19,11 +20,11 @@ import (
 // warn logs the likely mistakes in a run that is about to start.
 func (o *opened) warn(ctx context.Context) error {
 	req := o.req
-	req.Warn(req.Plan.Warnings())
+	req.WarnList("expression", req.Plan.Warnings())
 	own := sinkWarnings(slices.Concat(o.root.Open, o.root.manifests))
-	req.Warn(own)
+	req.WarnList(message.OfDestination, own)
 	for _, t := range o.tables {
-		req.Warn(t.Plan.CascadeWarnings())
+		req.WarnList("cascade", t.Plan.CascadeWarnings())
 	}
 	o.warnOfSpoolSpace()
 
@@ -41,7 +42,7 @@ func (o *opened) warn(ctx context.Context) error {
 		o.Log.Info(note)
 	}
 	slices.Sort(ofMembers)
-	req.Warn(slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
+	req.WarnList(message.OfDestination, slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
 
 	// Compare the run with earlier exports. Both searches only read, and neither can fail.
 	runs, err := o.Store.WorkingSet(req.Plan.Name)
@@ -61,7 +62,7 @@ func (o *opened) warn(ctx context.Context) error {
 		problem, fix := t.Plan.ExposedCursor()
 		firstExport := o.Previous == nil || t.Joins
 		if problem != "" && firstExport {
-			o.Log.Warn(problem+"; "+fix, "source", cmp.Or(t.Plan.Source.Table, t.Plan.Source.Path))
+			message.Warnf("exposed_value", "%s; %s", problem, fix).Log(o.Log, "source", cmp.Or(t.Plan.Source.Table, t.Plan.Source.Path))
 		}
 	}
 
@@ -72,8 +73,8 @@ func (o *opened) warn(ctx context.Context) error {
 		}
 	}
 	if len(empty) > 0 && req.Plan.OnEmpty != plan.EmptyFail {
-		advice.Warn(o.Log, advice.Textf("the source has zero-byte files; if that means its producer failed, use %s so that an empty export is not committed", advice.Flags("--on-empty fail")),
-			"files", outcome.Abbreviate(empty))
+		message.Warnf("empty_source", "the source has zero-byte files; if that means its producer failed, use %s so that an empty export is not committed", advice.Flags("--on-empty fail")).
+			Log(o.Log, "files", outcome.Abbreviate(empty))
 	}
 
 	o.warnNewIdentity(runs)
@@ -132,8 +133,8 @@ func (o *opened) warnIncremental(ctx context.Context) {
 			}
 		}
 		if len(repeated) > 0 {
-			o.Log.Warn("an incremental run of this job has already exported some of these source files, so their rows will be duplicated; use clinkctl position --redo-file to replace them instead",
-				"files", outcome.Abbreviate(repeated))
+			message.Warnf("duplicate_rows", "an incremental run of this job has already exported some of these source files, so their rows will be duplicated; use clinkctl position --redo-file to replace them instead").
+				Log(o.Log, "files", outcome.Abbreviate(repeated))
 		}
 	}
 }
@@ -152,8 +153,8 @@ func (o *opened) warnNewIdentity(runs []runstore.Entry) {
 
 	for _, id := range o.root.ids {
 		if was, ok := last[id.To]; ok && stage.FolderOf(was.Identity) != stage.FolderOf(id.Identity) {
-			o.Log.Warn("the destination's ID has changed since the previous run; check that its volume is mounted",
-				"destination", id.To, "identity", id.Identity, "was", was.Identity)
+			message.Warnf("replaced_destination", "the destination's ID has changed since the previous run; check that its volume is mounted").
+				Log(o.Log, "destination", id.To, "identity", id.Identity, "was", was.Identity)
 		}
 	}
 }

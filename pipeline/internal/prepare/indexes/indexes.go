@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tabledef"
@@ -57,7 +58,7 @@ func (b Builder) Build(ctx context.Context, r *outcome.Result) {
 
 	tables, err := b.completeTables(ctx, r)
 	if err != nil {
-		r.Warnings = append(r.Warnings, fmt.Sprintf("cannot read the source's indexes, and the next run tries again: %v", err))
+		r.Warn(message.Warnf("missing_index", "cannot read the source's indexes, and the next run tries again: %v", err))
 		return
 	}
 
@@ -74,7 +75,7 @@ func (b Builder) Build(ctx context.Context, r *outcome.Result) {
 		b.Log.Info("created the source's indexes", "indexes", total.Load())
 	}
 	if warning := indexWarning(tables, failures); warning != "" {
-		r.Warnings = append(r.Warnings, warning)
+		r.Warn(message.Warnf("missing_index", "%s", warning))
 	}
 }
 

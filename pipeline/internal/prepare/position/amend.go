@@ -17,8 +17,6 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-const causeInvalidPosition cause.Cause = "the requested position is invalid"
-
 // amendment applies an operator's change to a job's position: --move-to, --skip-file or
 // --redo-file. The change is committed by a run, like any other advance of the position.
 type amendment struct {
@@ -88,7 +86,7 @@ func (a *amendment) changeFiles(ctx context.Context) (paths []string, _ error) {
 		skipsRemainder := at.IsPartial(name) && len(change.Skip) > 0
 		if !a.isListed(name) && !skipsRemainder {
 			return nil, outcome.Failf(outcome.Usage, "", "%s is not a file of the source %s", name, a.Plan.Source.Path).
-				Because(causeInvalidPosition)
+				Because(cause.InvalidPosition)
 		}
 	}
 
@@ -167,7 +165,7 @@ func checkCursorValue(ctx context.Context, req *request.Request, value string) (
 
 	if req.Plan.Bookmarks() {
 		if err := plan.CheckBookmark(value); err != nil {
-			return "", outcome.Failf(outcome.Usage, "", "the bookmark %w", err).Because(causeInvalidPosition)
+			return "", outcome.Failf(outcome.Usage, "", "the bookmark %w", err).Because(cause.InvalidPosition)
 		}
 		return "", nil
 	}
@@ -209,7 +207,7 @@ func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at hi
 	b := mark.State().Begun
 	if b.Position == nil || b.Position.Cursor != cursorOf(a.Plan) {
 		return at, outcome.Failf(outcome.Usage, "", "run %s has no position of this kind; choose another run from `%s`, or a value",
-			export, a.Command("history %s", a.Env.Job())).Because(causeInvalidPosition)
+			export, a.Command("history %s", a.Env.Job())).Because(cause.InvalidPosition)
 	}
 
 	if err := a.finishIfPresent(ctx, key, mark); err != nil {
@@ -273,7 +271,7 @@ func (j *Job) findCommit(ctx context.Context, export runstate.Token) (key publis
 	if !found {
 		return key, nil, outcome.Failf(outcome.Usage, "",
 			"the job's destinations have no commit record of run %s; if a former destination has it, name that with --records", export).
-			Because(causeInvalidPosition)
+			Because(cause.InvalidPosition)
 	}
 
 	slot := links[0].Begun.Slot

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
@@ -189,7 +190,8 @@ func (c *cursor) advance(ctx context.Context) error {
 	// table may yet be filled below its position, so later runs must check it again.
 	canContinue := same || found
 	if c.Record.Missing != "" && canContinue {
-		c.Log.Warn("the table is back in the source, and continues after its position", "cursor", at.Cursor, "position", low)
+		message.Warnf("returned_table", "the table is back in the source, and continues after its position").
+			Log(c.Log, "cursor", at.Cursor, "position", low)
 		c.Record.Missing = ""
 		c.changed = true
 	}

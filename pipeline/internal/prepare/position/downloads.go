@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
@@ -104,7 +105,7 @@ func (t *downloads) release(ctx context.Context, j *Job, copies downloader, from
 		}
 		return digestOf(record), sameMetadata(f, record) && !from.At.IsPartial(f.Path)
 	})
-	j.Warn(warnings)
+	j.WarnList(message.OfSource, warnings)
 	return err
 }
 
@@ -120,7 +121,8 @@ func (t *downloads) download(ctx context.Context, j *Job, copies downloader, at 
 	var search glob.Search
 	waiting, leftovers, err := copies.Fetch(glob.WithSearch(ctx, &search), j.Expanded())
 	if search.Noticed() {
-		j.Log.Warn("wildcards skip names that start with _, so some files stay on the server; name them in the source's path")
+		message.Warnf("skipped_files", "wildcards skip names that start with _, so some files stay on the server; name them in the source's path").
+			Log(j.Log)
 	}
 
 	t.waiting = waiting

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -136,8 +137,8 @@ func (j *Job) stillPresent(ctx context.Context, s *runstate.State) (bool, error)
 	}
 	loss, lost, err := j.findLoss(ctx, s)
 	if lost && err == nil {
-		j.Log.Warn(loss.String()+", so the source of an earlier export does not count as exported",
-			"run", s.Begun.Export(), "key", s.Begun.Key)
+		message.Warnf("lost_export", "%s, so the source of an earlier export does not count as exported", loss.String()).
+			Log(j.Log, "run", s.Begun.Export(), "key", s.Begun.Key)
 	}
 	return !lost, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -128,8 +129,9 @@ func (j *Job) warnUnterminated(ctx context.Context, opened source.Source, now ti
 	}
 
 	if paths := src.Unterminated(ctx, now.Add(-writingPause)); len(paths) > 0 {
-		advice.Warn(j.Log, advice.Textf("source files were modified within the last minute and have no final newline, so their last rows may be cut off; set %s to wait for files that are still being written",
-			advice.Key("min_age")), "files", outcome.Abbreviate(paths))
+		message.Warnf("growing_file", "source files were modified within the last minute and have no final newline, so their last rows may be cut off; set %s to wait for files that are still being written",
+			advice.Key("min_age")).
+			AboutOutput().Log(j.Log, "files", outcome.Abbreviate(paths))
 	}
 }
 
@@ -180,7 +182,8 @@ func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile) (paths [
 		return nil, j.changedFilesError(changed)
 	}
 	if len(changed) > 0 {
-		j.Log.Warn("skipping files that changed after they were exported", "files", outcome.Abbreviate(changed))
+		message.Warnf("changed_source", "skipping files that changed after they were exported").
+			Log(j.Log, "files", outcome.Abbreviate(changed))
 	}
 	return paths, nil
 }
@@ -226,8 +229,8 @@ func (j *Job) warnRenamed(candidates []runstate.SourceFile, at history.Position)
 
 	if len(renamed) > 0 {
 		slices.Sort(renamed)
-		j.Log.Warn("new files have the content of exported ones that are gone; if they were only renamed, their rows are exported twice",
-			"files", outcome.Abbreviate(renamed))
+		message.Warnf("duplicate_rows", "new files have the content of exported ones that are gone; if they were only renamed, their rows are exported twice").
+			Log(j.Log, "files", outcome.Abbreviate(renamed))
 	}
 }
 
@@ -267,7 +270,8 @@ func (j *Job) readRemainders(ctx context.Context, step *Step) error {
 		return remaining, nil
 	}
 
-	j.Log.Warn("exporting the rest of files that an abandoned export published in part", "files", outcome.Abbreviate(paths))
+	message.Warnf("partial_export", "exporting the rest of files that an abandoned export published in part").
+		Log(j.Log, "files", outcome.Abbreviate(paths))
 	if err := j.recordFiles(ctx, step, paths); err != nil {
 		return err
 	}
@@ -290,7 +294,7 @@ func (j *Job) filesBefore(ctx context.Context, start string) (history.Position, 
 	if err != nil && start != plan.StartNow {
 		return at, outcome.Failf(outcome.Usage, "",
 			"invalid position %q: use a run ID, beginning, now, a date or a time such as 2026-12-24T00:00:00Z", start).
-			Because(causeInvalidPosition)
+			Because(cause.InvalidPosition)
 	}
 
 	listed, err := j.list(ctx)

@@ -8,6 +8,7 @@ import (
 	"path"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -36,7 +37,7 @@ func (j *Job) list(ctx context.Context) ([]source.File, error) {
 	if err != nil && !errors.Is(err, stage.ErrNoMatch) {
 		return nil, outcome.SourceFailure(err)
 	}
-	j.Warn(sourcefiles.UnderscoreWarnings(search.Skipped))
+	j.WarnList("skipped_files", sourcefiles.UnderscoreWarnings(search.Skipped))
 
 	j.others = search.Others
 	j.listed, j.byName = listed, map[string][]runstate.SourceFile{}
@@ -112,7 +113,7 @@ func (j *Job) readFiles(ctx context.Context, step *Step, paths []string) error {
 	for _, f := range step.Files() {
 		if !sameMetadata(f.SourceFile, step.To.Files[f.Path]) {
 			return outcome.Failf(outcome.Unavailable, "", "%s is still being written; retry later, or set %s to skip such files",
-				f.Path, advice.Key("min_age")).Because("a source file is still being written")
+				f.Path, advice.Key("min_age")).Because(cause.GrowingFile)
 		}
 	}
 	return nil
@@ -142,7 +143,7 @@ func (j *Job) checkSourceExists(ctx context.Context, at history.Position) error 
 		if errors.Is(err, fs.ErrNotExist) {
 			return outcome.Failf(outcome.Unavailable, "",
 				"the source directory %s, from which this job has exported, does not exist; mount it, or create it if it is meant to be empty", dir).
-				Because("the source directory does not exist")
+				Because(cause.NoDirectory)
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"math/big"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
@@ -98,8 +99,9 @@ func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high str
 	case c.held.Overdue && c.held.Rows > 0:
 	// This becomes a finding in the result, so it is not logged.
 	case c.held.Overdue:
-		advice.Warn(c.Log, advice.Textf("the position cannot advance further: %s; end that transaction, or increase %s if such transactions are normal",
-			c.held.Reason, advice.Flags("--lag")))
+		message.Warnf("held_rows", "the position cannot advance further: %s; end that transaction, or increase %s if such transactions are normal",
+			c.held.Reason, advice.Flags("--lag")).
+			Log(c.Log)
 	default:
 		c.Log.Info("rows are held back for a later run: "+c.held.Reason, "held_back_rows", c.held.Rows)
 	}
@@ -142,8 +144,8 @@ func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 	case highest == noRows && !hadIDs:
 	// An empty source matters only if its IDs could restart.
 	case c.chosen:
-		c.Log.Warn("the starting position is above the source's highest cursor value or its clock, so new rows up to it will not be exported",
-			"highest", behind.Highest, "position", at.High)
+		message.Warnf("doubtful_position", "the starting position is above the source's highest cursor value or its clock, so new rows up to it will not be exported").
+			Log(c.Log, "highest", behind.Highest, "position", at.High)
 		at.Accepted = behind.Highest
 	case behind.Kind == cursorcheck.AheadOfClock:
 		c.addLoss(cursorcheck.Loss{Kind: behind.Kind, After: c.lastRange().Low, Through: at.High, Highest: highest})
@@ -153,9 +155,9 @@ func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 		// More than the last range may be gone. A table that was loaded anew looks the same, so that
 		// deserves a warning.
 		if at.Highest == "" && hadIDs && isBelow(highest, c.lastRange().Low) {
-			c.Log.Warn("the rows of several runs are gone from the source; if its cursor was restarted, the rows that it has now are not exported, so run `"+
-				c.MoveCommand(c.Name, plan.StartBeginning)+"`, which duplicates the rows that are not upserted",
-				"highest", highest, "position", at.High)
+			message.Warnf("doubtful_position", "the rows of several runs are gone from the source; if its cursor was restarted, the rows that it has now are not exported, so run `%s"+
+				"`, which duplicates the rows that are not upserted", c.MoveCommand(c.Name, plan.StartBeginning)).
+				Log(c.Log, "highest", highest, "position", at.High)
 		} else {
 			c.Log.Info("the source's newest rows are gone; a later run reports a loss if their cursor values are used again",
 				"highest", highest, "position", at.High)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -32,8 +33,9 @@ func (j *Job) reportPassedOver(at history.Position, others []string, empty map[s
 	}
 
 	if len(unrelated) > 0 {
-		j.Log.Warn(fmt.Sprintf("skipped files without a %s extension (%d, such as %s); select the source's files with a glob",
-			j.Plan.Source.Format, len(unrelated), unrelated[0]))
+		message.Warnf("skipped_files", "skipped files without a %s extension (%d, such as %s); select the source's files with a glob",
+			j.Plan.Source.Format, len(unrelated), unrelated[0]).
+			Log(j.Log)
 	}
 	if len(encrypted) > 0 {
 		findings = append(findings, missingFiles(encrypted, "it is encrypted, so the job skips it",

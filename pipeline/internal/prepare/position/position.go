@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -58,7 +59,7 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (Placement, *publish.Ma
 	// again.
 	if !j.Ledger.ReadOnly {
 		if err := step.To.Lists.Maintain(ctx, j.Retry.Now(), step.Found); err != nil {
-			j.Log.Warn("cannot merge the records of the exported files", "error", err)
+			message.Warnf("not_recorded", "cannot merge the records of the exported files").Log(j.Log, "error", err)
 		}
 	}
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
@@ -177,7 +178,8 @@ func (j *Job) checkStartOver(ctx context.Context) error {
 			loss.Sink.To, offerToSkip(&j.Request, j.latestInState()), offerToStartOver(&j.Request)).Because(cause.LostPosition)
 	}
 
-	j.Log.Warn("this job has exported before, but these destinations hold no position for it, so it starts over")
+	message.Warnf("lost_position", "this job has exported before, but these destinations hold no position for it, so it starts over").
+		Log(j.Log)
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
@@ -177,7 +178,8 @@ func (l *load) Reserve(ctx context.Context, _ *history.Scanner, at Placement) (P
 		return at, outcome.SourceFailure(err)
 	}
 	if expression != "" {
-		at.Tables.Root.Log.Warn("the cursor has no usable index, so every range scans the whole source; create an index on "+expression+", or use larger checkpoints", "rows", l.records)
+		message.Warnf("missing_index", "the cursor has no usable index, so every range scans the whole source; create an index on %s, or use larger checkpoints", expression).
+			Log(at.Tables.Root.Log, "rows", l.records)
 	}
 	return at, nil
 }

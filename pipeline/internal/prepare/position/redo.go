@@ -59,7 +59,7 @@ func (a *amendment) redo(ctx context.Context, at history.Position, paths []strin
 	if missing := slices.DeleteFunc(slices.Clone(paths), a.isListed); len(missing) > 0 {
 		return nil, outcome.Failf(outcome.NeedsIntervention, "",
 			"the output to replace also has the rows of files that are no longer in the source: %s. Restore them and repeat the command",
-			outcome.Abbreviate(missing)).Because("a source file that must be exported again is gone")
+			outcome.Abbreviate(missing)).Because(cause.GoneFile)
 	}
 
 	// The replacement is one commit, and is exempt from the job's expected row counts.

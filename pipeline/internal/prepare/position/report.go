@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -77,7 +78,7 @@ func (j *Job) Describe(ctx context.Context, report *Report) error {
 	if err == nil && s.At.Cursor == runstate.TableCursors && j.Plan.Amendment == nil {
 		err = j.ListTables(ctx, j.Stay(s.Start).Tables, s.Start)
 		if outcome.CodeOf(err) == outcome.Unavailable {
-			j.Log.Warn("cannot check whether the tables can continue from their positions", "error", err)
+			message.Warnf("check_skipped", "cannot check whether the tables can continue from their positions").Log(j.Log, "error", err)
 			err = nil
 		}
 	}
@@ -185,7 +186,7 @@ func (j *Job) summary(ctx context.Context, at history.Position) *Summary {
 		err = j.hash(ctx, touched)
 	}
 	if err != nil {
-		j.Log.Warn("cannot read the source", "error", err)
+		message.Warnf("unreadable_source", "cannot read the source").Log(j.Log, "error", err)
 		return s
 	}
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
@@ -132,7 +133,8 @@ func (j *Job) beginAt(ctx context.Context, key publish.Key) (publish.Tail, error
 		return tail, err
 	}
 
-	j.Log.Warn("the base plan of the last commit record was missing, and has been restored from the state", "base", lost)
+	message.Warnf("recovering", "the base plan of the last commit record was missing, and has been restored from the state").
+		Log(j.Log, "base", lost)
 	return key.Begin(ctx)
 }
 
@@ -206,13 +208,13 @@ func (s *search) compareSettings(last *runstate.Begun) error {
 	if changed := p.ChangedEnv(similar.Plan); changed != nil {
 		return outcome.Failf(outcome.Usage, "",
 			"getenv('%s') has another value than in run %s, so new rows would not match the earlier ones; restore it or, to continue with the new value, run `%s`",
-			changed[0], last.Export(), s.moveCommand(string(last.Export()))).Because("a value of getenv has changed")
+			changed[0], last.Export(), s.moveCommand(string(last.Export()))).Because(cause.ChangedVariable)
 	}
 
 	s.access = similar.Plan.Source.Access
 	if start := p.Incremental.Start; start != "" && start != last.Position.Start {
-		s.Log.Warn("ignoring --start-from, which applies only to a job's first run; use clinkctl position to move it",
-			"position", last.Position.Describe())
+		message.Warnf("no_effect", "ignoring --start-from, which applies only to a job's first run; use clinkctl position to move it").
+			Log(s.Log, "position", last.Position.Describe())
 	}
 
 	if similar.SameFilter {
@@ -224,6 +226,7 @@ func (s *search) compareSettings(last *runstate.Begun) error {
 	} else if p.Identity != nil && p.Identity.GeneratedName {
 		effect += ". If these are two jobs, give each its own --name"
 	}
-	s.Log.Warn("the filter differs from the previous run's; "+effect, "previous_run", last.Export())
+	message.Warnf("other_settings", "the filter differs from the previous run's; %s", effect).
+		Log(s.Log, "previous_run", last.Export())
 	return nil
 }

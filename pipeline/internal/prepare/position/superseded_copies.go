@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 )
@@ -36,7 +37,8 @@ func SupersedeCopies(ctx context.Context, req *request.Request) error {
 func supersedeCopies(ctx context.Context, req *request.Request, copies downloader) error {
 	kept, err := copies.Supersede(ctx, req.Expanded())
 	if len(kept) > 0 {
-		req.Log.Warn("later files supersede downloads without records, whose copies are kept", "files", outcome.Abbreviate(kept))
+		message.Warnf("not_deleted", "later files supersede downloads without records, whose copies are kept").
+			Log(req.Log, "files", outcome.Abbreviate(kept))
 	}
 	return err
 }

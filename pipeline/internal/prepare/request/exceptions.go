@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -94,7 +95,8 @@ func (ts *Tables) Replan(failure error, reading time.Duration) (next Exceptions,
 		job, facts := ts.describeFailure(name, t, err)
 		switch tablechange.Recover(job, facts) {
 		case tablechange.Copy:
-			t.Log.Warn("copying the table again, because its log has a change that cannot be exported", "error", err)
+			message.Warnf("copying_again", "copying the table again, because its log has a change that cannot be exported").
+				Log(t.Log, "error", err)
 			next.Copies[name] = true
 			delete(next.Paused, name)
 		case tablechange.Pause:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
@@ -54,8 +55,9 @@ func (w *Waiting) extend(t *Table, wait tablechange.LockWait, err error) {
 	}
 	w.Pause = wait.Pause()
 
-	advice.Warn(t.Log, advice.Textf("waiting for a locked table for up to %s (%s), because postponing it would cost a copy; no table advances meanwhile",
-		wait.Limit, advice.Key("postpone_after")), "error", err)
+	message.Warnf("waiting", "waiting for a locked table for up to %s (%s), because postponing it would cost a copy; no table advances meanwhile",
+		wait.Limit, advice.Key("postpone_after")).
+		Log(t.Log, "error", err)
 }
 
 // warnOfCopy explains why the command does not wait, if postponing a table for a lock will cost a copy.
@@ -66,8 +68,9 @@ func warnOfCopy(t *Table, f tablechange.Failure) {
 
 	const effect = "postponing a locked table, so it will be copied again"
 	if f.Wait.LogAtRisk {
-		t.Log.Warn(effect + "; the source could discard its log during a longer wait")
+		message.Warnf("locked_table", "%s; the source could discard its log during a longer wait", effect).Log(t.Log)
 		return
 	}
-	advice.Warn(t.Log, advice.Textf("%s; to wait longer for such locks, raise %s from %s", effect, advice.Key("postpone_after"), f.Wait.Limit))
+	message.Warnf("locked_table", "%s; to wait longer for such locks, raise %s from %s", effect, advice.Key("postpone_after"), f.Wait.Limit).
+		Log(t.Log)
 }

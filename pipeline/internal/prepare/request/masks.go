@@ -3,6 +3,7 @@ package request
 import (
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -21,7 +22,7 @@ func (ts *Tables) CheckMasks() error {
 	for _, t := range ts.All {
 		if column := ts.masks.Unmasked(t.Plan); column != "" {
 			return outcome.Failf(outcome.Unavailable, "", "table %s gained the masked column %s while the run started; run the command again", t.Name, column).
-				Because("a table was altered while the run started")
+				Because(cause.AlteredAtStart)
 		}
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
@@ -88,7 +90,7 @@ func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, agai
 	}
 
 	if err := cmp.Or(spec.CheckModes(key, again), spec.CheckValues(key, req.Run)); err != nil {
-		return nil, nil, outcome.Fail(outcome.Usage, "", err).Because("the job combines settings that exclude each other")
+		return nil, nil, outcome.Fail(outcome.Usage, "", err).Because(cause.ExclusiveSettings)
 	}
 	req.ExportDigest, err = spec.ExportDigest()
 	if err != nil {
@@ -167,7 +169,7 @@ func (req *Request) Located(b *runstate.Begun) *runstate.Begun {
 func (req *Request) WarnAboutSource() {
 	if reviewer, ok := req.Source.(features.SourceReviewer); ok {
 		for _, w := range reviewer.Review() {
-			req.Log.Warn(w.Detail + "; " + w.Fix)
+			message.Warnf("source", "%s; %s", w.Detail, w.Fix).Log(req.Log)
 		}
 	}
 }

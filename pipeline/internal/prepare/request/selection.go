@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -53,7 +54,7 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 		problems[i] = outcome.Fail(outcome.Usage, "", err).Because(cause.Unexportable)
 	}
 	if len(problems) == 0 {
-		req.Warn(warnings)
+		req.WarnList(message.OfSource, warnings)
 	}
 	return outcome.Combine(problems)
 }

@@ -43,7 +43,7 @@ func (req *Request) CheckUser(b *runstate.Begun) error {
 		err = outcome.SourceFailure(err)
 	} else if difference != "" {
 		err = outcome.Failf(outcome.Usage, "", "run %s does not count for this job, because %w: %s", b.Export(), ErrOtherRows, difference).
-			Because("an earlier run used a database user who may see other rows")
+			Because(cause.OtherUser)
 	}
 
 	req.users[b.Run] = err

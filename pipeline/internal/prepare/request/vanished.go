@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -73,9 +74,11 @@ func (req *Request) transferRecords(
 		successor := joining[i].Table
 		switch {
 		case old.ID != "" && old.ID == successor.ID:
-			req.Log.Warn("table " + old.Table + " was renamed to " + successor.Ref + ", which keeps its destinations")
+			message.Warnf("renamed_table", "table %s was renamed to %s, which keeps its destinations", old.Table, successor.Ref).
+				Log(req.Log)
 		case old.Missing != "" || selects(old):
-			req.Log.Warn("table " + successor.Ref + " takes over the destinations of " + old.Table + ", which the source no longer has")
+			message.Warnf("renamed_table", "table %s takes over the destinations of %s, which the source no longer has", successor.Ref, old.Table).
+				Log(req.Log)
 		default: // the old table may still exist, and only have been excluded
 			continue
 		}

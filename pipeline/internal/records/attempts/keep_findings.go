@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -58,7 +59,7 @@ func (l Log) keepFindings(req Request, r *outcome.Result) {
 	// The command's outcome does not depend on the records. If they cannot be written, report all
 	// of the result's findings, without IDs to accept them by.
 	if err := v.run(); err != nil {
-		l.Store.Log.Warn("cannot record the job's findings for status", "error", err)
+		message.Warnf("not_recorded", "cannot record the job's findings for status").Log(l.Store.Log, "error", err)
 		v.open = []Attempt{{Stale: true, unrecorded: true}}
 		for _, f := range r.Findings {
 			v.open[0].Findings = append(v.open[0].Findings, storedFinding{Finding: f})
@@ -74,14 +75,14 @@ func (l Log) keepFindings(req Request, r *outcome.Result) {
 
 	for _, f := range r.Findings {
 		if !f.Kind.IsPrintedAsError() {
-			r.Warnings = append(r.Warnings, f.String())
+			r.Warn(f.Message())
 		}
 	}
 
 	// A key whose lost rows were accepted counts as already exported. Otherwise a schedule that
 	// catches up on a range of keys would repeat the failure until the key leaves the range.
 	allAccepted := len(r.Findings) == 0 && len(v.result.Findings) > 0
-	refusedForLoss := r.Run == "" && r.Reason == string(cause.LostRows)
+	refusedForLoss := r.Run == "" && r.Cause() == cause.LostRows
 	if req.Plan.CatchUp && allAccepted && refusedForLoss {
 		*r = outcome.Result{Job: r.Job, Key: r.Key, Already: true}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -178,7 +179,7 @@ func (a *Attempt) stored() (all []storedFinding) {
 	case !a.Stale:
 		f.Kind = health.MissingKey
 		f.Cause = "the export failed and was never committed"
-	case strings.HasPrefix(a.Error, "the source has changed"):
+	case cause.Of(a.Error) == cause.ChangedSource:
 		f.Kind = health.ChangedSource
 		f.Cause = a.Error
 		f.Remedy = "Run the job with that key and --overwrite"

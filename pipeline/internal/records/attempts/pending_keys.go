@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/subprocess"
@@ -44,7 +45,7 @@ type pendingKeys struct {
 func (l Log) Announce(first Request, keys []string, command string) (done func()) {
 	d, a, err := l.announce(first, keys, command)
 	if err != nil {
-		l.Store.Log.Warn("cannot record the keys for status", "error", err)
+		message.Warnf("not_recorded", "cannot record the keys for status").Log(l.Store.Log, "error", err)
 	}
 	if a == nil {
 		return func() {}

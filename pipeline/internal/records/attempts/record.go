@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
@@ -93,7 +94,7 @@ func (l Log) Requested(req Request, began time.Time, results []outcome.Result) {
 	}
 	skip := func(d *directory) error { return d.strikeKeys(req, []string{req.Key}, false) }
 	if err := l.update(req.Plan.Name, skip); err != nil {
-		l.Store.Log.Warn("cannot record this attempt for status", "error", err)
+		message.Warnf("not_recorded", "cannot record this attempt for status").Log(l.Store.Log, "error", err)
 	}
 }
 
@@ -141,7 +142,7 @@ func (l Log) record(req Request, began time.Time, r outcome.Result) {
 	}
 
 	if err := l.store(req, began, r); err != nil {
-		l.Store.Log.Warn("cannot record this attempt for status", "error", err)
+		message.Warnf("not_recorded", "cannot record this attempt for status").Log(l.Store.Log, "error", err)
 	}
 }
 
@@ -182,7 +183,7 @@ func (l Log) store(req Request, began time.Time, r outcome.Result) (err error) {
 		if r.Code != outcome.Done {
 			// The failure's own record takes over from that of a pending key. A key that was only stopped
 			// stays pending, so that one command exports it along with the rest.
-			wasStopped := strings.HasPrefix(r.Reason, string(cause.Stopped))
+			wasStopped := r.Cause() == cause.Stopped
 			if err := d.add(e, a); err != nil || wasStopped {
 				return err
 			}

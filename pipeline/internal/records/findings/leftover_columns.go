@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -59,7 +60,8 @@ func LeftoverColumns(ctx context.Context, scanner *history.Scanner, p plan.Plan,
 
 	err := cmp.Or(failures...)
 	if err != nil {
-		scanner.Log.Warn("cannot check whether the columns that no longer get values were dropped", "error", err)
+		message.Warnf("check_skipped", "cannot check whether the columns that no longer get values were dropped").
+			Log(scanner.Log, "error", err)
 	}
 	return slices.Concat(found...), err == nil
 }

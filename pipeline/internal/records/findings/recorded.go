@@ -101,7 +101,7 @@ func ofStaleTable(r plan.TableRecord, t outcome.StaleTable) health.Finding {
 
 // RepairPostponed says how to bring back the tables that were postponed for a stored reason.
 func RepairPostponed(reason string) string {
-	switch cause.Cause(reason).WithoutPlace() {
+	switch cause.Of(reason) {
 	case cause.ReplicaIdentity:
 		return "Add --set set_replica_identity=true to the job"
 	case cause.ZeroDates:

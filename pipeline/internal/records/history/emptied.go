@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -50,7 +51,8 @@ func (l *Ledger) CheckRows(ctx context.Context, run runstate.Token) (RowCheck, e
 			continue
 		case err != nil:
 			// A lock on a table without changes must not stop the job. The next run checks again.
-			l.Log.Warn("cannot check whether the table still has rows", "destination", sink.To, "error", err)
+			message.Warnf("check_skipped", "cannot check whether the table still has rows").
+				Log(l.Log, "destination", sink.To, "error", err)
 			continue
 		case populated:
 			check.Populated = append(check.Populated, table.Identity())

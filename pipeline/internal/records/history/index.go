@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outline"
@@ -238,8 +239,8 @@ func (x *JobIndex) Announce(ctx context.Context, p plan.Plan, b *runstate.Begun,
 
 	h.Index = x.Last.Number + 1
 	if err != nil && !errors.Is(err, fs.ErrExist) {
-		x.Log.Warn("cannot write the job's index, so a run with another state may overlook this one; allow writing to "+stage.Hidden+" there",
-			"directory", at.To, "error", err)
+		message.Warnf("not_recorded", "cannot write the job's index, so a run with another state may overlook this one; allow writing to %s there", stage.Hidden).
+			Log(x.Log, "directory", at.To, "error", err)
 	}
 }
 

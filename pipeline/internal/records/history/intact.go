@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/publish"
@@ -50,7 +51,8 @@ func (v *Survey) withoutIntact(ctx context.Context, members []*pendingMember) (d
 		}
 	}
 	if late > 0 {
-		v.Log.Warn("there was no time to check some tables for lost rows; clinkctl verify checks all", "job", v.Job, "tables", late)
+		message.Warnf("check_skipped", "there was no time to check some tables for lost rows; clinkctl verify checks all").
+			Log(v.Log, "job", v.Job, "tables", late)
 	}
 	return doubtful
 }

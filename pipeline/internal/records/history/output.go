@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/publish"
@@ -27,7 +28,8 @@ func (scanner *Scanner) Outcome(ctx context.Context, b *runstate.Begun) (runstat
 		data, err := scanner.noteAt(ctx, b, id, runstate.ManifestName(b.Run), false)
 		switch {
 		case id.Rejects && errors.Is(err, stage.ErrElsewhere):
-			scanner.Log.Warn("the run's rejects directory has been replaced", "run", b.Run, "destination", id.To)
+			message.Warnf("replaced_destination", "the run's rejects directory has been replaced").
+				Log(scanner.Log, "run", b.Run, "destination", id.To)
 			continue
 		case err != nil:
 			return "", outcome.IgnoreAbsent(fmt.Errorf("read the manifest of run %s in %s: %w", b.Run, id.To, err))

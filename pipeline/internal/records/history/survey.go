@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -112,7 +113,7 @@ func (scanner *Scanner) ScanForLeftovers(ctx context.Context, scope Scope, activ
 // warning.
 func (v *Survey) read(ctx context.Context) (*Survey, error) {
 	if err := v.readJournals(); err != nil {
-		v.Log.Warn("cannot read the state; using only the destinations", "error", err)
+		message.Warnf("incomplete_view", "cannot read the state; using only the destinations").Log(v.Log, "error", err)
 	}
 	return v.scan(ctx)
 }

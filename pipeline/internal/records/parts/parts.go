@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/filename"
 	"github.com/clinkctl/clinkctl/internal/retry"
@@ -159,8 +160,8 @@ func (c *Counter) settle(ctx context.Context, r reservation) (used bool, _ error
 
 	// The run has committed without finishing, or it cannot be fenced because its commit record
 	// belongs at another destination. In both cases its numbers cannot be reused.
-	c.Log.Warn("an unfinished run has the preceding part numbers, so the receiver may see a gap until it is finished",
-		"run", r.Run, "first", r.First, "last", r.Next-1, "destination", c.Begun.Sinks[c.Sink].To)
+	message.Warnf("part_gap", "an unfinished run has the preceding part numbers, so the receiver may see a gap until it is finished").
+		Log(c.Log, "run", r.Run, "first", r.First, "last", r.Next-1, "destination", c.Begun.Sinks[c.Sink].To)
 	return true, nil
 }
 

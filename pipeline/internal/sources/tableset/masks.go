@@ -20,11 +20,6 @@ import (
 // job's select list whose columns it has never had. Other jobs can run without their previous commit,
 // so they could not tell such a table from one whose column was renamed, and would publish that.
 
-const (
-	causeLostMask   cause.Cause = "a masked column may have been renamed"
-	causeUnusedMask cause.Cause = "no table has a masked column"
-)
-
 // Masks says how the masks of a job's select list apply to its tables.
 type Masks struct {
 	Skipped  map[string][]string        // by Table.Ref, the masks that do not apply to the table
@@ -66,7 +61,7 @@ func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 			}
 		default:
 			if err := checkMasked(t, was, now, masks); err != nil {
-				losses = append(losses, tablename.Wrap(t.Ref, causeLostMask.Mark(err)))
+				losses = append(losses, tablename.Wrap(t.Ref, cause.LostMask.Mark(err)))
 				now = withMasked(was, now.Columns)
 			}
 			if skipped := notAmong(masks, now.Columns); len(skipped) > 0 {
@@ -94,7 +89,7 @@ func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 		// Every table has the whole select list, so on_schema_change judges a lost column, as it
 		// does in a job of one table.
 	case len(unused) > 0:
-		m.Problems = append(losses, causeUnusedMask.Mark(advice.Errorf(
+		m.Problems = append(losses, cause.UnusedMask.Mark(advice.Errorf(
 			"%s: none of the job's tables has the column %s; correct or remove that name in EXCLUDE or REPLACE",
 			advice.Key("select"), strings.Join(unused, " or "))))
 	default:

@@ -51,6 +51,9 @@ type Backend struct {
 	NoCreate, NoAlter string
 	// TypedColumns means that no server parses text, so the table's types always apply.
 	TypedColumns bool
+	// Namespaces says how a record sink's tables are qualified, so that mirror: true can name them
+	// after the source's.
+	Namespaces Namespaces
 	// Maintains means that its tables may need maintenance even when they receive no rows.
 	Maintains bool
 	// Capabilities is set only for record sinks. Their Expand also receives the sink's table, mode
@@ -72,6 +75,17 @@ type Backend struct {
 	// works before the first run and leaves nothing behind. schema is nil if the source is unreadable.
 	Diagnose func(ctx context.Context, at Place, schema *columnar.Schema) Diagnosis
 }
+
+// Namespaces is the meaning of the first part of a table name such as shop.orders.
+type Namespaces string
+
+// The kinds of namespace. The zero value declares none, and then the backend's name decides: mysql and
+// iceberg have their own kinds, and any other backend has NamespaceOptional.
+const (
+	NamespaceOptional   Namespaces = "optional" // a schema, which has a default
+	NamespaceRequired   Namespaces = "required" // it has no default
+	NamespaceIsDatabase Namespaces = "database" // it replaces the database that the URL names
+)
 
 // Place is a destination's URL and options. Only URL may hold a secret.
 type Place struct {

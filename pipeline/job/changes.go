@@ -37,12 +37,15 @@ func replicaIdentity(top *section) (set, all bool) {
 
 // checkCapturedSource reports a source that has no log of changes, and settings that its log lacks.
 func (d *decoding) checkCapturedSource(top *section, p *plan.Plan) {
-	if c := p.Source.Connector; c != "postgres" && c != "mysql" && (c != "" || p.Source.Path != "" && !d.env.Loose) {
+	can := p.Source.Capabilities()
+	isUnknown := p.Source.Connector == "" && (p.Source.Path == "" || d.env.Loose)
+	if !can.ChangeLog && !isUnknown {
 		top.problem("incremental", "changes needs a PostgreSQL, MySQL or MariaDB source; use %s for another database, or %s", advice.Value("incremental", "cursor"), advice.Value("incremental", "files"))
 	} else if p.Source.Query != "" {
 		top.problem("incremental", "changes cannot follow a query; use %s or %s, with where and select", advice.Key("source.table"), advice.Key("source.tables"))
 	}
-	if p.Source.Connector == "mysql" {
+
+	if can.ChangeLog && !can.ReplicationSlots {
 		top.forbid([]string{"slot", "publication", "create_slot", "set_replica_identity", "keep_dropped_partitions"}, advice.Plain("applies only to a PostgreSQL source; remove it"))
 	}
 	if !slotName.MatchString(p.Incremental.Changes.Slot) {

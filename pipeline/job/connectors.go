@@ -76,6 +76,25 @@ func (e Env) connectorFor(url string) *source.Connector {
 	return nil
 }
 
+// connectorNamed returns the connector with a name, or nil.
+func (e Env) connectorNamed(name string) *source.Connector {
+	i := slices.IndexFunc(e.Connectors, func(c source.Connector) bool { return c.Name == name })
+	if i < 0 {
+		return nil
+	}
+	return &e.Connectors[i]
+}
+
+// setConnector gives a source a connector that no URL selects. If the program lacks that connector,
+// opening the source reports it.
+func (d *decoding) setConnector(src *plan.Source, name string) {
+	var declared *plan.Capabilities
+	if c := d.env.connectorNamed(name); c != nil {
+		declared = c.Capabilities
+	}
+	*src = src.WithConnector(name, declared)
+}
+
 // misspelledURL reports whether at holds a password but names neither a backend nor local files.
 func (d *decoding) misspelledURL(at string) bool {
 	if m := scheme.FindStringSubmatch(at); m != nil {
@@ -132,7 +151,7 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 
 	d.checkRowSelection(s)
 
-	src.Connector = c.Name
+	*src = src.WithConnector(c.Name, c.Capabilities)
 	src.URL = d.fillName(s.at("path"), at)
 	var err error
 	src.Path, err = c.Resolve(src.URL, d.cwd)
@@ -279,7 +298,7 @@ func (d *decoding) command(s *section, p *plan.Plan) {
 	d.checkCommandVariables(s, text)
 
 	sum := sha256.Sum256([]byte(text))
-	p.Source.Connector = plan.ConnectorCommand
+	d.setConnector(&p.Source, plan.ConnectorCommand)
 	p.Source.Command = argv
 	p.Source.Params = d.own
 	p.Source.Path = fmt.Sprintf("command:%x", sum[:4]) // short, so that it reveals little about a secret
@@ -301,7 +320,7 @@ func (d *decoding) inheritedPipe(p *plan.Plan, at string) bool {
 		return false // redirected from a file, which can be resumed
 	}
 
-	p.Source.Connector = plan.ConnectorPipe
+	d.setConnector(&p.Source, plan.ConnectorPipe)
 	p.Source.Path = name
 	p.Source.URL = url
 	d.identify(p, name, name)
@@ -314,7 +333,7 @@ func (d *decoding) namedPipe(src *plan.Source) {
 		return
 	}
 	if info, err := d.env.Stat(plan.ExpandRun(src.Path, d.next)); err == nil && !info.Dir && !info.Regular {
-		src.Connector = plan.ConnectorPipe
+		d.setConnector(src, plan.ConnectorPipe)
 	}
 }
 

@@ -25,9 +25,8 @@ func decodeKeepDefinitions(top *section, p *plan.Plan) {
 		}
 	}
 
-	isServer := p.Source.Connector == "postgres" || p.Source.Connector == "mysql"
 	switch {
-	case !isServer || p.Source.Query != "":
+	case !p.Source.Capabilities().Definitions || p.Source.Query != "":
 		top.problem(key, "applies only to the tables of a PostgreSQL, MySQL or MariaDB source; remove it")
 	case len(databases) != 1:
 		top.problem(key, "needs exactly one PostgreSQL, MySQL or MariaDB destination; remove it, or use a job for each")

@@ -78,7 +78,7 @@ func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 		d.checkCapturedSource(top, p)
 	case byBookmark:
 		p.Incremental = &plan.Incremental{Start: inc.Start, Bookmark: true}
-		d.bookmarkedCommand(top, p)
+		d.bookmarkedSource(top, p)
 	}
 }
 
@@ -124,8 +124,9 @@ func postponeAfter(top *section, manyTables bool) *plan.Duration {
 	return &limit
 }
 
-// bookmarkedCommand identifies a command by the job's name and variables, so that its text can be edited.
-func (d *decoding) bookmarkedCommand(top *section, p *plan.Plan) {
+// bookmarkedSource checks the source of incremental: bookmark. It identifies a command by the job's name
+// and variables, so that its text can be edited.
+func (d *decoding) bookmarkedSource(top *section, p *plan.Plan) {
 	if err := plan.CheckBookmark(p.Incremental.Start); err != nil {
 		top.problem("start_from", "%v", err)
 	}
@@ -136,8 +137,9 @@ func (d *decoding) bookmarkedCommand(top *section, p *plan.Plan) {
 	}
 
 	switch {
-	case p.Source.Connector != plan.ConnectorCommand:
+	case !p.Source.Capabilities().Bookmarks:
 		top.problem("incremental", "bookmark needs %s, which writes the bookmark", advice.Key("source.command"))
+	case !p.Source.IsCommand(): // its URL identifies it
 	case d.named == "":
 		top.problem("incremental", "bookmark needs %s, under which the job keeps its position when the command is edited", advice.Key("name"))
 	default:

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -44,7 +45,7 @@ func (d *decoding) withMirrorDefaults(settings map[string]any) map[string]any {
 	if top.values["cursor"] == nil && !replaces {
 		top.supply("incremental", byChanges)
 	}
-	if top.values["incremental"] == byChanges && server.connector == "postgres" {
+	if top.values["incremental"] == byChanges && server.can.ReplicationSlots {
 		top.supply("create_slot", true)
 	}
 
@@ -94,6 +95,7 @@ func (d *decoding) refuseMirror(text string, args ...any) {
 // databaseAddress is a database as its URL names it. It is zero if the URL is unset or invalid.
 type databaseAddress struct {
 	connector string
+	can       plan.Capabilities
 	address   string // see stage.Server
 }
 
@@ -101,7 +103,7 @@ func addressOf(c *source.Connector, url string) databaseAddress {
 	if c == nil {
 		return databaseAddress{}
 	}
-	at := databaseAddress{connector: c.Name}
+	at := databaseAddress{connector: c.Name, can: c.Can()}
 	if c.ParseURL != nil {
 		server, _ := c.ParseURL(url) // decoding reports an invalid URL
 		at.address = server.Address
@@ -115,7 +117,7 @@ func (a databaseAddress) namesDatabase() bool { return databaseInAddress.MatchSt
 
 // needsDatabase reports whether the URL is valid, but lacks the database that MySQL has no default for.
 func (a databaseAddress) needsDatabase() bool {
-	return a.connector == "mysql" && a.address != "" && !a.namesDatabase()
+	return a.can.SchemasAreDatabases && a.address != "" && !a.namesDatabase()
 }
 
 // urlOf returns the text of a location, and whether that is the value of a variable.
@@ -136,14 +138,14 @@ func (d *decoding) mirrorSource(from *section) databaseAddress {
 	isUnknown := isMissing || fromEnv && server.connector == "" // which decoding reports
 
 	switch {
-	case server.connector != "postgres" && server.connector != "mysql" && !isUnknown:
+	case !server.can.ChangeLog && !isUnknown:
 		d.refuseMirror("needs the URL of a PostgreSQL, MySQL or MariaDB database in %s", advice.Key("source.path"))
 	case from.values["query"] != nil:
 		d.refuseMirror("copies tables, so it cannot be used with %s; remove that, and filter with where and select", advice.Key("source.query"))
 	case from.values["table"] != nil || from.values["tables"] != nil:
 	case server.needsDatabase():
 		d.refuseMirror("needs a database in the source's URL, as in mysql://HOST/shop; add one, or set %s", advice.Key("source.tables"))
-	case server.connector == "mysql": // a schema is another database there
+	case server.can.SchemasAreDatabases: // *.* would select other databases too
 		from.supply("tables", "*")
 	default:
 		from.supply("tables", "*.*")
@@ -200,10 +202,11 @@ func (d *decoding) mirrorTable(s, from *section, backend *stage.Backend, url str
 		return
 	}
 
+	namespaces := features.NamespacesOf(*backend)
 	schema, table := "{schema}", "{table}"
 	if name, ok := from.values["table"].(string); ok {
 		parts := plainTable.FindStringSubmatch(name)
-		if parts == nil || parts[1] == "" && backend.Name == "iceberg" {
+		if parts == nil || parts[1] == "" && namespaces == stage.NamespaceRequired {
 			d.refuseMirror("cannot derive the destination's table from %s; set %s", advice.Key("source.table"), advice.Key(s.at("table")))
 			return
 		}
@@ -215,7 +218,7 @@ func (d *decoding) mirrorTable(s, from *section, backend *stage.Backend, url str
 	}
 
 	// In MySQL, a schema would name another database than the URL's.
-	if schema != "" && backend.Name != "mysql" {
+	if schema != "" && namespaces != stage.NamespaceIsDatabase {
 		table = schema + "." + table
 	}
 	s.supply("table", table)

@@ -42,11 +42,13 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		return from
 	}
 	handled, database := d.connector(s, p, at)
-	if p.Source.AcceptRowSecurity = s.truth("accept_row_security"); p.Source.AcceptRowSecurity && p.Source.Connector != "postgres" && (!database || p.Source.Connector != "") {
+	can := p.Source.Capabilities()
+	unknownDatabase := database && p.Source.Connector == "" // such as an unset env:NAME
+	p.Source.AcceptRowSecurity = s.truth("accept_row_security")
+	if p.Source.AcceptRowSecurity && !can.RowSecurity && !unknownDatabase {
 		s.problem("accept_row_security", "applies only to a PostgreSQL source; remove it")
 	}
-	mayBeServer := slices.Contains([]string{"postgres", "mysql"}, p.Source.Connector) || database && p.Source.Connector == ""
-	if !mayBeServer {
+	if !can.Yields && !unknownDatabase {
 		top.forbid([]string{"yield_after"}, advice.Plain("applies only to a PostgreSQL, MySQL or MariaDB source; remove it"))
 	}
 	switch {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
 // input decodes the job's source, which for a SQL job may be a query over several others.
@@ -35,7 +34,7 @@ func (d *decoding) duckDBSource(top *section, p *plan.Plan, b *binder) sourceFor
 	for _, name := range names {
 		var table plan.Plan
 		d.source(d.sectionOf(inputPath(name), map[string]any{"source": b.query.inputs[name]}), &table)
-		if table.Source.Connector == plan.ConnectorPipe {
+		if table.Source.Capabilities().Piped {
 			d.problem(inputPath(name)+".source", "a DuckDB query cannot read a pipe, whose end may be a failure; use connector='command'")
 		}
 		if table.Source.DownloadTo != "" {
@@ -71,6 +70,7 @@ func (d *decoding) duckDBSource(top *section, p *plan.Plan, b *binder) sourceFor
 func newInput(name string, table plan.Plan) plan.Input {
 	in := plan.Input{Name: name, Source: table.Source, Columns: slices.Clone(table.Columns), Reach: table.Source.Reach}
 	in.Source.Reach = nil
+	in.Source.Declared = nil // inputs are part of the plan's digest
 	if len(in.Columns) > 0 {
 		in.Source.SampleRows = 0
 	}
@@ -93,7 +93,7 @@ func (d *decoding) checkSQL(top *section, p *plan.Plan) {
 
 	if b.exactlyOnce.Line > 0 {
 		p.ExactlyOnce = p.ExactlyOnce || !b.weaker
-		if p.Source.Connector == plan.ConnectorPipe && p.ExpectRows == nil && !d.env.Loose {
+		if p.Source.Capabilities().Piped && p.ExpectRows == nil && !d.env.Loose {
 			d.problems = append(d.problems, Problem{Place: b.exactlyOnce,
 				Text: "exactly_once cannot be met, because a failed producer looks like the end of a pipe; use connector='command', or set expect_rows"})
 		}
@@ -167,8 +167,8 @@ func (d *decoding) checkQuery(b *binder, p plan.Plan) {
 	p.Name = d.named
 	p.Vars = p.RunVars(d.env.Key, d.next)
 	err := exec.ErrNotFound
-	if i := slices.IndexFunc(d.env.Connectors, func(c source.Connector) bool { return c.Name == plan.ConnectorDuckDB }); i >= 0 {
-		err = d.env.Connectors[i].Check(p)
+	if c := d.env.connectorNamed(plan.ConnectorDuckDB); c != nil {
+		err = c.Check(p)
 	}
 
 	if errors.Is(err, exec.ErrNotFound) {

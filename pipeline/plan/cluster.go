@@ -11,13 +11,8 @@ import (
 
 // CheckShared rejects a plan that depends on the submitting machine, and so cannot run on a cluster.
 func (p Plan) CheckShared() error {
-	switch p.Source.Connector {
-	case ConnectorCommand:
-		return errors.New("workers do not run command sources; run this job locally, or write the command's output to shared storage")
-	case ConnectorDuckDB:
-		return errors.New("workers do not run DuckDB, which could read their local files; run this job locally")
-	case ConnectorPipe:
-		return errors.New("workers cannot read standard input or a pipe; run this job locally, or copy the data to shared storage")
+	if err := p.Source.checkRunsOnWorkers(); err != nil {
+		return err
 	}
 	if p.Source.DownloadTo != "" {
 		return errors.New("workers cannot share the copies in source.download_to; run this job locally")
@@ -81,14 +76,14 @@ func IsShared(location string) bool {
 // Indivisible returns why a cluster must run the plan on one worker, or "" if it can fan out.
 func (p Plan) Indivisible() string {
 	snapshot := !p.Source.Traits().Rereadable
-	postgresTables := p.Source.Connector == "postgres" && p.Source.Query == ""
+	sharesSnapshot := p.Source.Capabilities().SharedSnapshots && p.Source.Query == ""
 	records, _ := p.Records()
 	switch {
 	case p.CapturesChanges():
 		return "change capture reads the log, and copies its tables, in one process"
 	case p.Source.ByRanges:
 		return "each key range begins where the previous one has ended"
-	case snapshot && (!postgresTables || records.Spools):
+	case snapshot && (!sharesSnapshot || records.Spools):
 		return "the source is one database snapshot"
 	case p.File():
 		return "the destination is a single file"

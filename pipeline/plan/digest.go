@@ -53,6 +53,7 @@ func (p Plan) withoutRunSettings() Plan {
 	p.KeepDefinitions = false
 	p.Source.ByRanges = false
 	p.Source.Layout = nil
+	p.Source.Declared = nil
 	p.Requested = nil
 	p.FailIncomplete, p.AcceptsEmpty = false, false
 	return p

@@ -27,6 +27,9 @@ type Source struct {
 	// Tables holds the patterns that select many tables, instead of Table or Query.
 	Tables        []string `json:"tables,omitempty"`
 	ExcludeTables []string `json:"exclude_tables,omitempty"`
+	// Declared holds the connector's capabilities, unless its name implies them. It does not affect
+	// digests. WithConnector sets it, and Capabilities reads it.
+	Declared *Capabilities `json:"capabilities,omitempty"`
 	// Views makes wildcards select views too. It is only for listing them.
 	Views bool `json:"-"`
 	// Params holds the variables for a query or command, except those that derive from the run ID.
@@ -129,7 +132,7 @@ func (s Source) EffectiveOptions() map[string]any {
 // Paths returns Path and MorePaths.
 func (s Source) Paths() []string { return append([]string{s.Path}, s.MorePaths...) }
 
-// Connectors that the coordinator treats specially.
+// Connectors that a job selects by settings of their own, instead of by a URL.
 const (
 	ConnectorPipe    = "pipe" // standard input or a FIFO
 	ConnectorCommand = "command"

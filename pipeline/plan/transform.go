@@ -23,9 +23,6 @@ type Input struct {
 	Reach   map[string]any    `json:"-"` // replaces Source.Reach, to stay out of the digest
 }
 
-// InDuckDB reports whether the plan's source is the result of a DuckDB query.
-func (p Plan) InDuckDB() bool { return p.Source.Connector == ConnectorDuckDB }
-
 // Transforms reports whether the plan has a filter or a select list.
 func (p Plan) Transforms() bool { return p.Where != "" || p.Select != "" }
 

@@ -28,6 +28,14 @@ type Connector struct {
 	Open func(ctx context.Context, p plan.Plan) (Snapshot, error)
 	// Check validates the query of a SQL job without reading data. Only ConnectorDuckDB sets it.
 	Check func(p plan.Plan) error
+	// Capabilities declares what the source can do, and so which settings a job may have. If it is
+	// nil, a connector with the name of one of clinkctl's own has the same, and any other has none.
+	Capabilities *plan.Capabilities
+}
+
+// Can returns the connector's capabilities, whether it declares them or not.
+func (c Connector) Can() plan.Capabilities {
+	return plan.Source{}.WithConnector(c.Name, c.Capabilities).Capabilities()
 }
 
 // Snapshot is one consistent read of a non-replayable source. The coordinator calls Infer if the

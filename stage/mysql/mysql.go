@@ -65,6 +65,7 @@ func Backend(random io.Reader) stage.Backend {
 		Columns:      shared.sourceColumns,
 		Tables:       tables{shared},
 		TableSets:    tableSets{},
+		Namespaces:   stage.NamespaceIsDatabase,
 		ParseURL:     upsert.URLParser(dbconn.MySQLServer),
 		Diagnose:     shared.diagnose,
 		Capabilities: capabilities,

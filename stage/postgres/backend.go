@@ -93,6 +93,7 @@ func Backend(env Env) stage.Backend {
 		Tables:  tables{b},
 
 		TableSets:    tableSets{},
+		Namespaces:   stage.NamespaceOptional,
 		ParseURL:     upsert.URLParser(dbconn.PostgresServer),
 		Diagnose:     b.diagnoseMode,
 		Capabilities: capabilities,

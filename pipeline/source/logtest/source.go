@@ -33,8 +33,8 @@ type client struct {
 	intercept Interceptor
 }
 
-// Connector returns the source for URL. intercept may be nil. The connector has PostgreSQL's name,
-// because a job accepts change capture and its options by that.
+// Connector returns the source for URL. intercept may be nil. The connector stands in for PostgreSQL's,
+// and has its name and therefore its capabilities.
 func (db *Database) Connector(intercept Interceptor) source.Connector {
 	c := &client{db, intercept}
 	resolve := func(string, string) (string, error) { return URL, nil }

@@ -82,7 +82,7 @@ func newFixture(t *testing.T, target Target) *fixture {
 		Name:        "laws",
 		Infer:       true,
 		Subtasks:    1,
-		Source:      plan.Source{Connector: target.Connector.Name, URL: target.URL, Path: path, Tables: []string{"*"}},
+		Source:      plan.Source{URL: target.URL, Path: path, Tables: []string{"*"}}.WithConnector(target.Connector.Name, target.Connector.Capabilities),
 		Sinks:       []plan.Sink{{To: "/changes"}},
 		Incremental: &plan.Incremental{Changes: &plan.Changes{Create: true}},
 	}

@@ -32,6 +32,13 @@ func Connector() source.Connector {
 		},
 		ParseURL: dbconn.MySQLSourceServer,
 		Open:     openSource,
+		Capabilities: &plan.Capabilities{
+			ChangeLog:           true,
+			KeyRanges:           true,
+			Definitions:         true,
+			Yields:              true,
+			SchemasAreDatabases: true,
+		},
 	}
 }
 

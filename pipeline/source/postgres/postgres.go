@@ -20,6 +20,15 @@ func Connector() source.Connector {
 		Name: "postgres", Schemes: []string{"postgres", "postgresql"},
 		Resolve:  func(url, _ string) (string, error) { return dbconn.RedactPostgres(url) },
 		ParseURL: dbconn.PostgresServer,
+		Capabilities: &plan.Capabilities{
+			ChangeLog:        true,
+			ReplicationSlots: true,
+			KeyRanges:        true,
+			SharedSnapshots:  true,
+			Definitions:      true,
+			Yields:           true,
+			RowSecurity:      true,
+		},
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 			if p.CapturesChanges() {
 				return openChanges(ctx, p)

@@ -25,7 +25,8 @@ const varPrefix = "CLINKCTL_VAR_"
 // Command returns the connector that reads the standard output of Source.Command. The data ends
 // only if the command exits with status 0. Errors never quote the command, which may hold secrets.
 func Command(env Env) source.Connector {
-	return source.Connector{Name: plan.ConnectorCommand, Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
+	can := &plan.Capabilities{Stream: true, Bookmarks: true}
+	return source.Connector{Name: plan.ConnectorCommand, Capabilities: can, Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 		if len(p.Source.Command) == 0 { // a stored plan has no command
 			return nil, source.ErrNotReplayable
 		}

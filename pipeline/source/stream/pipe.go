@@ -17,7 +17,8 @@ import (
 // Pipe returns the connector for FIFOs and standard input. It opens Source.URL, or Source.Path if
 // that is empty; "-" is standard input.
 func Pipe(env Env) source.Connector {
-	return source.Connector{Name: plan.ConnectorPipe, Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
+	can := &plan.Capabilities{Stream: true, Piped: true}
+	return source.Connector{Name: plan.ConnectorPipe, Capabilities: can, Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 		name := cmp.Or(p.Source.URL, p.Source.Path)
 		if name == "-" {
 			return env.open(ctx, p, producer{drain: !isDevice(env.Stdin), copyTo: func(ctx context.Context, w io.Writer) error {

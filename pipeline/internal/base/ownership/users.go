@@ -23,8 +23,8 @@ func AccessOf(p plan.Plan) *access.Access {
 	if !p.ManyTables() || p.History == nil {
 		return p.Source.Access
 	}
-	// Change capture refuses row-level security, and MySQL has none.
-	checked := p.Source.Connector == "postgres" && !p.CapturesChanges()
+	// Change capture refuses row-level security.
+	checked := p.Source.Capabilities().RowSecurity && !p.CapturesChanges()
 	found := &access.Access{Schemas: map[string]string{}}
 	for _, t := range p.History.Tables {
 		found.Schemas[t.Name] = t.Schema

@@ -48,7 +48,7 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	} else if !p.Source.Traits().Fingerprinted {
 		text = LabelKeyed + " per invocation"
 	}
-	if p.Source.Connector == plan.ConnectorPipe && p.ExpectRows == nil {
+	if p.Source.Capabilities().Piped && p.ExpectRows == nil {
 		if p.ExactlyOnce {
 			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a failed producer looks like the end of a pipe; use --from-command, or set %s", advice.Key("expect_rows")).
 				Because(cause.Guarantee)

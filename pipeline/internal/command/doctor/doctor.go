@@ -167,7 +167,7 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	if !p.Infer {
 		d.schema, _ = p.Schema() // the columns were validated with the job
 	}
-	if c := p.Source.Connector; c == plan.ConnectorPipe || c == plan.ConnectorCommand {
+	if p.Source.Capabilities().Stream {
 		x.Warn("read", "a pipe or command is not started, because it can be read only once", "try it with clinkctl preview")
 		return x
 	}

@@ -56,10 +56,10 @@ func (runner *Runner) HasLastCopy(ctx context.Context, s *runstate.State) bool {
 	switch {
 	case len(s.Staged()) == 0:
 		return false
-	case err != nil || p.Source.Connector == plan.ConnectorPipe:
+	case err != nil || p.Source.Capabilities().Piped:
 		return true
 	case !p.Source.Traits().Files:
-		return p.Source.Connector == plan.ConnectorCommand && !p.Bookmarks()
+		return p.Source.Capabilities().Stream && !p.Bookmarks()
 	}
 
 	files, err := runner.listFiles(ctx, p, s.Begun)

@@ -15,8 +15,7 @@ import (
 // run began. It is datekey.Past for every other run, such as a snapshot that its key only labels.
 func (runner *Runner) Period(p plan.Plan, b *runstate.Begun) datekey.Tense {
 	key, dated := datekey.Parse(b.Key)
-	stream := p.Source.Connector == plan.ConnectorPipe || p.Source.Connector == plan.ConnectorCommand
-	if !dated || stream || p.Source.Traits().Fingerprinted {
+	if !dated || p.Source.Capabilities().Stream || p.Source.Traits().Fingerprinted {
 		return datekey.Past
 	}
 

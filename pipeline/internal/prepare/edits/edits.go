@@ -111,7 +111,7 @@ func flagChanges(c Command, r Run) (found changes) {
 	}
 
 	// The arguments of a command are not journaled, and may hold dates or secrets.
-	bothCommands := c.Plan.Source.Connector == plan.ConnectorCommand && r.Plan.Source.Connector == plan.ConnectorCommand
+	bothCommands := c.Plan.Source.IsCommand() && r.Plan.Source.IsCommand()
 	if bothCommands && r.Interrupted && b.Origin != c.Plan.Origin {
 		found = append(found, change{name: Source})
 	}

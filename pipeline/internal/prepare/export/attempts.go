@@ -12,7 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -73,7 +72,7 @@ func (c *command) findCommit(ctx context.Context) ending {
 
 // beginRun makes an attempt with a new run.
 func (c *command) beginRun(ctx context.Context, last ending) ending {
-	c.drainedPipe = c.spec.Source.Connector == plan.ConnectorPipe
+	c.drainedPipe = c.spec.Source.Capabilities().Piped
 	c.req.Exceptions = c.exceptions
 
 	// The request gets a copy of the environment, so that only its own log is filtered.

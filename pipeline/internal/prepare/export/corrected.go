@@ -64,7 +64,7 @@ func (c *command) asksFor(b *runstate.Begun) bool {
 	req, mode := c.req, policyOf(c.req)
 	if mode.resumes(b) {
 		// Without a key, a pipe may carry other data than it did for that run.
-		return mode.commits().recorded || req.Plan.Source.Connector != plan.ConnectorPipe
+		return mode.commits().recorded || !req.Plan.Source.Capabilities().Piped
 	}
 
 	// A correction changes the plan or fingerprint that identifies a keyless export, so such a run

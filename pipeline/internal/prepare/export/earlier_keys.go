@@ -154,7 +154,7 @@ func (pl *placer) lossesOf(ctx context.Context, p plan.Plan, s *runstate.State) 
 func reloadCommand(req *request.Request, keys []string) string {
 	list := strings.Join(keys, ",")
 	hasSeparator := strings.Contains(list, "..") || strings.Count(list, ",") >= len(keys)
-	if req.Plan.Source.Connector == plan.ConnectorPipe || hasSeparator {
+	if req.Plan.Source.Capabilities().Piped || hasSeparator {
 		return req.Command("%s", advice.Job(req.Job).Overwrite(keys[0], req.Plan.CommitCheckpoints))
 	}
 

@@ -14,7 +14,7 @@ import (
 // made its choice.
 func (c *command) warnOfEmptyPipe(r *outcome.Result) {
 	p := c.req.Plan
-	isKeyedPipe := p.Source.Connector == plan.ConnectorPipe && r.Key != ""
+	isKeyedPipe := p.Source.Capabilities().Piped && r.Key != ""
 	committedEmpty := r.Outcome == runstate.Done && r.State() != nil && r.Rows+r.Filtered+r.Rejected == 0
 	acceptsEmpty := p.AcceptsEmpty || p.OnEmpty == plan.EmptyWrite
 	if !isKeyedPipe || !committedEmpty || acceptsEmpty {

@@ -55,11 +55,11 @@ func (incremental) reserve(ctx context.Context, o *opened, tracker position.Trac
 	return nil, err
 }
 
-// checkBookmarkKept refuses a job whose source is a command and that has neither a key nor a
+// checkBookmarkKept refuses a job whose source can keep a bookmark and that has neither a key nor a
 // bookmark, if a run of the same name has committed a bookmark at one of its destinations. The job
 // would export everything again.
 func checkBookmarkKept(req *request.Request, runs []runstore.Entry) error {
-	if req.Plan.Source.Connector != plan.ConnectorCommand || req.Plan.Bookmarks() || req.Key != "" {
+	if !req.Plan.Source.Capabilities().Bookmarks || req.Plan.Bookmarks() || req.Key != "" {
 		return nil
 	}
 	for _, r := range runs {

@@ -195,7 +195,7 @@ func (req keyless) repetition(again int) (command, effect string) {
 func (req keyless) compare(_ context.Context, _ *Exporter, r *outcome.Result) {
 	src := req.Plan.Source
 	switch {
-	case src.Connector == plan.ConnectorPipe:
+	case src.Capabilities().Piped:
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, "",
 			"finished the interrupted run %s and did not read the piped input; if that is new data, run the command again. Use --key to make retries unambiguous",
 			r.Run).Because(cause.UnreadPipe))

@@ -2,6 +2,7 @@ package position
 
 import (
 	"context"
+	"errors"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -20,7 +21,10 @@ func (bookmarks) Advance(ctx context.Context, j *Job, from Start) (Step, error) 
 		return step, nil
 	}
 
-	command := j.Source.(source.Bookmarked)
+	command, ok := j.Source.(source.Bookmarked)
+	if !ok {
+		return step, errors.New("the source's connector declares bookmarks, but does not implement source.Bookmarked")
+	}
 	found, err := command.Start(ctx, from.At.High)
 	if err != nil {
 		return step, outcome.SourceFailure(err)

@@ -71,7 +71,7 @@ func (e ReadError) Unwrap() error { return e.Err }
 // during the run may be missed, so nothing may rely on the export's having every row.
 func Unsupported(p plan.Plan) string {
 	switch {
-	case p.Source.Connector != "postgres" && p.Source.Connector != "mysql":
+	case !p.Source.Capabilities().KeyRanges:
 		return "needs a PostgreSQL, MySQL or MariaDB source"
 	case p.Source.Query != "":
 		return "needs a table, because a query has no primary key"

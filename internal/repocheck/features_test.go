@@ -54,3 +54,13 @@ func TestSinksAreNotAsserted(t *testing.T) {
 		}
 	}
 }
+
+// TestEveryFeatureIsResolved finds a field of features.Sink that features.Of would leave nil for every sink.
+func TestEveryFeatureIsResolved(t *testing.T) {
+	code := string(read(t, "internal/sink/features/features.go"))
+	for field := range reflect.TypeFor[features.Sink]().Fields() {
+		if line := "resolve(sink, &s." + field.Name + ")"; !field.Anonymous && !strings.Contains(code, line) {
+			t.Errorf("add %s to features.Of", line)
+		}
+	}
+}

@@ -7,7 +7,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -205,8 +204,6 @@ func (s *store) descendantKeys(ctx context.Context) ([]foreignKey, error) {
 	}
 	return keys, err
 }
-
-var _ features.CascadeFinder = tables{}
 
 // FindCascades implements features.CascadeFinder. It finds only the keys of tables that the user can see.
 func (t tables) FindCascades(ctx context.Context, at stage.Place) (name string, reached []string, _ error) {

@@ -13,8 +13,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-var _ features.FreshnessWriter = tables{}
-
 // WriteFreshness implements features.FreshnessWriter.
 func (t tables) WriteFreshness(ctx context.Context, at stage.Place, rows []features.Freshness) error {
 	s, err := connect(ctx, t.shared, at)

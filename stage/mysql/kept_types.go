@@ -10,8 +10,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-var _ features.DefinitionKeeper = tables{}
-
 // MatchTypes implements features.DefinitionKeeper. A new column from MySQL or MariaDB always has its
 // source's type and collation if the server does. With keep, a copy also restores a changed collation.
 func (t tables) MatchTypes(ctx context.Context, at stage.Place, columns []columnar.Column, keep bool) (features.TypeMatch, error) {

@@ -15,8 +15,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-var _ features.KeyScanner = mirrorSink{}
-
 // Constraints implements features.ConstraintFinder. It misses the foreign keys of tables that the user
 // cannot see.
 func (t tables) Constraints(ctx context.Context, at stage.Place) (features.Constraints, error) {

@@ -15,8 +15,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
 )
 
-var _ features.Migrator = tables{}
-
 // Migrate implements features.Migrator. One statement makes all edits. If the second, which removes the
 // defaults, is interrupted, those stay and affect no row that the job writes.
 func (t tables) Migrate(ctx context.Context, at stage.Place, m features.Migration, dryRun bool) ([]string, error) {

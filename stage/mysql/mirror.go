@@ -22,8 +22,6 @@ type mirrorSink struct {
 	status
 }
 
-var _ upsert.MirrorStore = (*store)(nil)
-
 // checkMirror refuses a table that could come to differ from its source, because the collation of
 // its key can merge rows or because it has a trigger.
 func (t *table) checkMirror(source upsert.Source, triggers []trigger) error {

@@ -8,8 +8,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-var _ upsert.DependentFinder = transaction{}
-
 // FindDependents visits the keys of the rows that refer, through a chain of foreign keys, to the
 // rows that q.Ops write, or to any row if q.Ops is nil. A mirror uses it to learn which rows the
 // action of a foreign key, such as ON DELETE CASCADE, would change.

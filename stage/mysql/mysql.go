@@ -177,7 +177,7 @@ func open(ctx context.Context, shared *pools, at stage.Place, create bool, rando
 	}
 
 	if s.Changes {
-		return mirrorSink{upsert.NewMirror(core), status{s, dropped}}, nil
+		return mirrorSink{upsert.NewMirror(core, s), status{s, dropped}}, nil
 	}
 	if s.role == setMember && s.Mode != "upsert" {
 		return jointSink{core, status{s, dropped}}, nil

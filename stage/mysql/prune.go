@@ -8,10 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 )
-
-var _ = []features.NotePruner{(*root)(nil), mirrorSink{}}
 
 const (
 	// notesPerDelete keeps a statement within the memory of MySQL's range optimizer. Beyond that, it would

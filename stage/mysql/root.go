@@ -25,8 +25,6 @@ type root struct {
 	open opentx.Holder
 }
 
-var _ features.JointLoader = (*root)(nil)
-
 // Warnings returns the warnings about the server, which the members leave to their root.
 func (r *root) Warnings() []string { return status{store: r.store}.Warnings() }
 

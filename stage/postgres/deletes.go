@@ -5,14 +5,11 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // A delete can do more than it says, through foreign keys, and less, under row-level security.
-
-var _ features.CascadeFinder = tables{}
 
 // FindCascades implements features.CascadeFinder.
 func (b tables) FindCascades(ctx context.Context, at stage.Place) (name string, reached []string, _ error) {

@@ -14,8 +14,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-var _ features.FreshnessWriter = tables{}
-
 // WriteFreshness implements features.FreshnessWriter.
 func (b tables) WriteFreshness(ctx context.Context, at stage.Place, rows []features.Freshness) error {
 	c, err := b.newClient(at)

@@ -16,8 +16,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-var _ features.DefinitionKeeper = tables{}
-
 // MatchTypes implements features.DefinitionKeeper.
 func (b tables) MatchTypes(ctx context.Context, at stage.Place, columns []columnar.Column, keep bool) (features.TypeMatch, error) {
 	isSameFamily := columns[0].Native.Server == backendName

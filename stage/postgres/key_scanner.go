@@ -13,8 +13,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-var _ features.KeyScanner = mirrorSink{}
-
 // Constraints implements features.ConstraintFinder. It includes the constraints of the table's partitions.
 func (b tables) Constraints(ctx context.Context, at stage.Place) (features.Constraints, error) {
 	c, err := b.newClient(at)

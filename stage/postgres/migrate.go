@@ -16,8 +16,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
 )
 
-var _ features.Migrator = tables{}
-
 // Migrate implements features.Migrator. It changes only the catalog, where the server keeps a
 // constant default for the existing rows.
 func (b tables) Migrate(ctx context.Context, at stage.Place, m features.Migration, dryRun bool) ([]string, error) {

@@ -29,8 +29,6 @@ func (s mirrorSink) Visible(ctx context.Context, run runstate.Token, folders str
 	return s.table.Visible(ctx, run, folders)
 }
 
-var _ upsert.MirrorStore = store{}
-
 // checkTriggers refuses a table with ordinary enabled triggers. A mirror's writes would fire them,
 // unlike logical replication, although the captured changes already include the effects of the
 // source's triggers.

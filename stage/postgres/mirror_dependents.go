@@ -9,8 +9,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-var _ upsert.DependentFinder = mirrorTx{}
-
 // FindDependents visits the keys of the rows that refer, through a chain of foreign keys, to the
 // rows that q selects. Without q.Child, it visits at most one row, with an empty key.
 func (x mirrorTx) FindDependents(ctx context.Context, q upsert.Dependents, visit func(upsert.Tuple) error) error {

@@ -12,8 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 )
 
-var _ = []features.NotePruner{(*sink)(nil), (*root)(nil), mirrorSink{}}
-
 // notesPerDelete bounds the size and duration of one statement.
 const notesPerDelete = 20000
 

@@ -40,7 +40,7 @@ func (s *sink) openForUpserts(ctx context.Context, at stage.Place) (stage.Sink, 
 	}
 
 	if s.Changes {
-		return mirrorSink{upsert.NewMirror(core), upsertFeatures{s}}, nil
+		return mirrorSink{upsert.NewMirror(core, store{s}), upsertFeatures{s}}, nil
 	}
 	return upsertSink{core, upsertFeatures{s}}, nil
 }

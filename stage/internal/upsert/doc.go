@@ -24,9 +24,10 @@
 //
 // # Where to start
 //
-// upsert.go and sql.go have the contracts of a connector. A row passes through write.go and part.go
-// into a spool file, and through publish.go and, for SQL, apply.go into the table. receipt.go and
-// claim.go coordinate processes, and retract.go handles a row that is rejected after the decision.
+// upsert.go and sql.go have the contracts of a connector, and required.go the features that a SQL
+// connector must add. A row passes through write.go and part.go into a spool file, and through
+// publish.go and, for SQL, apply.go into the table. receipt.go and claim.go coordinate processes,
+// and retract.go handles a row that is rejected after the decision.
 // compare.go, comparison.go and scanned.go compare a table with its source. mirror_actions.go checks
 // that a mirror's own foreign keys change only rows that the source has changed too.
 package upsert

@@ -71,6 +71,7 @@ type NewRecord struct {
 type MirrorTx interface {
 	Tx
 	Clearer
+	DependentFinder
 	// Lock takes the table lock that writing takes, which other writers can share.
 	Lock(ctx context.Context) error
 	// Update updates existing rows without changing their keys. It returns the operations whose key
@@ -106,7 +107,8 @@ type mirrorBase interface {
 // primary key, it takes only inserts and truncates.
 type Mirror struct {
 	mirrorBase
-	sink *Sink
+	sink  *Sink
+	store MirrorStore // that of sink
 
 	open opentx.Holder // holds the transaction between LoadAll and CommitAll
 
@@ -122,8 +124,10 @@ var _ interface {
 	stage.Sweeper
 } = (*Mirror)(nil)
 
-// NewMirror wraps a sink.
-func NewMirror(s *Sink) *Mirror { return &Mirror{mirrorBase: s, sink: s} }
+// NewMirror wraps a sink, which must have been opened on store.
+func NewMirror(s *Sink, store MirrorStore) *Mirror {
+	return &Mirror{mirrorBase: s, sink: s, store: store}
+}
 
 func (m *Mirror) core() *Mirror { return m }
 
@@ -153,7 +157,7 @@ func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error 
 		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: err.Error()}, err)
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
 		return tablename.Attribute(advice.Errorf("%v%.0w", err, stage.ErrUnpublishable), err)
-	case m.sink.store.(MirrorStore).IsBusy(err):
+	case m.store.IsBusy(err):
 		return advice.Errorf("%w: %w; %s", stage.ErrBusy, err, LockAdvice(m.sink.cfg.Backend))
 	default:
 		return err
@@ -211,7 +215,7 @@ func (m *Mirror) load(ctx context.Context, loads []features.TableLoad, parallel 
 			}
 		}
 
-		shared, err := m.sink.store.(MirrorStore).BeginShared(ctx, parallel)
+		shared, err := m.store.BeginShared(ctx, parallel)
 		if err != nil {
 			return err
 		}
@@ -254,7 +258,7 @@ func unapplied(ctx context.Context, loads []features.TableLoad) ([]*mirrorTable,
 		case len(load.Handles) > 1:
 			return fmt.Errorf("%s has %d artifacts, but a mirror takes one", s.cfg.Table, len(load.Handles))
 		case r.stored == nil && len(load.Handles) == 1:
-			tables[i] = &mirrorTable{sink: s, handle: load.Handles[0], receipt: r, connections: int(m.connections.Load())}
+			tables[i] = &mirrorTable{sink: s, store: m.store, handle: load.Handles[0], receipt: r, connections: int(m.connections.Load())}
 		}
 		return nil
 	})
@@ -263,7 +267,7 @@ func unapplied(ctx context.Context, loads []features.TableLoad) ([]*mirrorTable,
 
 // Referrers implements features.Mirror.
 func (m *Mirror) Referrers(ctx context.Context) (table string, referrers []string, err error) {
-	return m.sink.store.(MirrorStore).Referrers(ctx)
+	return m.store.Referrers(ctx)
 }
 
 // Fence implements features.Mirror. It keeps every process from applying an uncommitted run, by

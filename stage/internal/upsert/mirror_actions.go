@@ -14,7 +14,7 @@ import (
 // that it will change through foreign keys, and afterwards clears the marks of the statement's own rows.
 // A mark that remains at the end is a row that would differ from the source, and the transaction fails.
 
-// DependentFinder is the MirrorTx of a server whose foreign keys can have actions.
+// DependentFinder is the part of a MirrorTx that follows foreign keys with actions.
 type DependentFinder interface {
 	// FindDependents visits the keys of the rows that q asks for, in the form of Table.Scan. It sees
 	// the transaction's changes so far.
@@ -139,7 +139,7 @@ func (g *actionGuard) follow(ctx context.Context, t *mirrorTable, q Dependents, 
 // may still write those rows, it marks them. In any other mirror, such a row is an error. In a table
 // that is not a mirror, it only follows the foreign keys further.
 func (g *actionGuard) reach(ctx context.Context, t *mirrorTable, q Dependents, column string) error {
-	finder := t.tx.(DependentFinder)
+	finder := t.tx
 	fk := q.Chain[len(q.Chain)-1]
 
 	child := g.written[fk.Root.Qualified]

@@ -74,8 +74,8 @@ func (l *loaders) begin(ctx context.Context, own *copyWriter) (err error) {
 		return err
 	}
 
-	for _, shared := range beginAvailable(ctx, t.sink.store.(MirrorStore), t.connections-1) {
-		table := &mirrorTable{sink: t.sink, handle: t.handle}
+	for _, shared := range beginAvailable(ctx, t.store, t.connections-1) {
+		table := &mirrorTable{sink: t.sink, store: t.store, handle: t.handle}
 		l.open = append(l.open, &copyWriter{tx: keepAlive(ctx, shared), table: table})
 	}
 	if available := 1 + len(l.open); available < t.connections {

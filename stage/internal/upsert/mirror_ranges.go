@@ -19,7 +19,7 @@ func (m *Mirror) CheckBounds(ctx context.Context, bounds []migration.Bound) erro
 		return fmt.Errorf("a foreign key of %s refers to its mirror %s%.0w", referrers[0], table, features.ErrUnsearchable)
 	}
 
-	return m.sink.store.(MirrorStore).CheckBounds(ctx, bounds)
+	return m.store.CheckBounds(ctx, bounds)
 }
 
 // MatchBounds returns the table's column for each bound. Its other arguments and its errors are those

@@ -20,6 +20,7 @@ import (
 // table.
 type mirrorTable struct {
 	sink    *Sink
+	store   MirrorStore // that of sink
 	handle  runstate.Handle
 	receipt receipt
 	rank    int // a referenced table has a lower rank than those that refer to it

@@ -161,7 +161,7 @@ func (c *client) open(ctx context.Context, at stage.Place, create bool) (stage.S
 	case at.Tables != "":
 		return &root{NotePruner: s, Member: core, client: c}, nil
 	case s.Changes:
-		return mirrorSink{upsert.NewMirror(core), status{s, absent}}, nil
+		return mirrorSink{upsert.NewMirror(core, s), status{s, absent}}, nil
 	case loadsJointly(at):
 		return jointSink{core, status{s, absent}}, nil
 	}

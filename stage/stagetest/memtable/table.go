@@ -85,6 +85,15 @@ type tableTx struct {
 	columns upsert.Columns
 }
 
+// errNoActions is the answer to the questions that only a foreign key with an action raises.
+var errNoActions = errors.New("memtable's foreign keys have no actions")
+
+func (tableTx) FindDependents(context.Context, upsert.Dependents, func(upsert.Tuple) error) error {
+	return errNoActions
+}
+
+func (tableTx) IdentityOf(context.Context, upsert.TableName) (string, error) { return "", errNoActions }
+
 func (x tableTx) Swap(ctx context.Context, swap upsert.Swap) error {
 	return x.request(ctx, Call{Name: "swap " + swap.Name, Table: x.name}, func() error { return x.swap(ctx, x.name, swap) })
 }

@@ -5,18 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
 )
-
-// constrainer is a stage.TableSets that can give any place the constraints of a member.
-type constrainer interface {
-	// Constrain returns the place with the source's primary key and NOT NULL columns as those of a
-	// new table, if its mode takes them. Only Reach differs. It does no I/O.
-	Constrain(at stage.Place, table stage.SourceTable) (stage.Place, error)
-}
 
 // Constrain makes a plan of one source table create the same tables as a job of many would, if it
 // follows the source's schema. It reads the catalog on a connection of its own.
@@ -32,7 +26,7 @@ func Constrain(ctx context.Context, p plan.Plan, sources source.Opener, backendO
 	p.Sinks = slices.Clone(p.Sinks)
 	for i, s := range p.Sinks {
 		backend, _ := backendOf(s.To) // opening the sink reports the error
-		sets, ok := backend.TableSets.(constrainer)
+		sets, ok := backend.TableSets.(features.Constrainer)
 		if !ok || !creates(s) {
 			continue
 		}

@@ -8,18 +8,29 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/modetest"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-const modesIntro = `# Modes and sinks
+const modesIntro = `# Modes, sinks and sources
 
 ` + generatedNote + `
+
+## Sinks
 
 This table shows which ways of writing each kind of destination (sink) supports. If a cell is empty, a job that asks for that combination exits with
 code 64, and the message names an alternative. If a cell says "ignored", the option has no effect there, and the run warns.
 
 The first three rows give the [delivery guarantee](../concepts.md) of a run that has an idempotency key (--key). Some guarantees have conditions,
 which ` + "`clinkctl backends`" + ` lists.
+
+`
+
+const sourcesIntro = `
+## Sources
+
+These settings depend on the kind of source. If a cell is empty, a job that has the setting exits with code 64. Files support none of them.
 
 `
 
@@ -63,7 +74,41 @@ func modesPage(backends []stage.Backend) string {
 		page.WriteString("\n")
 	}
 	fmt.Fprintf(&page, "\nEvery sink supports:\n\n%s\n\nNot all modes can be combined; each one's page has its limits.\n", strings.Join(common, "\n"))
-	return page.String()
+	return page.String() + sourcesTable(production.Wiring().Connectors)
+}
+
+// sourcesTable renders the table of modes and source connectors. Connectors with the same cells share a column.
+func sourcesTable(connectors []source.Connector) string {
+	modes := modetest.SourceModes()
+
+	var names []string
+	var columns [][]string
+	for _, c := range connectors {
+		cells := make([]string, len(modes))
+		for i, m := range modes {
+			if m.Supports(c.Can()) {
+				cells[i] = "yes"
+			}
+		}
+
+		if i := slices.IndexFunc(columns, func(other []string) bool { return slices.Equal(other, cells) }); i >= 0 {
+			names[i] += ", " + c.Name
+			continue
+		}
+		names = append(names, c.Name)
+		columns = append(columns, cells)
+	}
+
+	var table strings.Builder
+	fmt.Fprintf(&table, "%s| Setting | %s |\n|---|%s\n", sourcesIntro, strings.Join(names, " | "), strings.Repeat("---|", len(names)))
+	for i, m := range modes {
+		fmt.Fprintf(&table, "| [%s](%s) |", m.Title, m.Page)
+		for _, cells := range columns {
+			fmt.Fprintf(&table, " %s |", cells[i])
+		}
+		table.WriteString("\n")
+	}
+	return table.String()
 }
 
 func modeLink(m modetest.Mode) string { return fmt.Sprintf("[%s](%s)", m.Title, m.Page) }

@@ -1,5 +1,5 @@
-// Package modetest lists the modes that a user can choose, and derives from a backend's declarations
-// whether it supports each. The manual's table of modes and the tests of its cells share it.
+// Package modetest lists the modes that a user can choose, and derives from the declarations of a backend or
+// source connector whether it supports each. The manual's tables of modes and the tests of their cells share it.
 package modetest
 
 import (

@@ -23,10 +23,6 @@ var mayCompareNames = map[string]string{
 	"pipeline/job/sql_options.go":           "the names are part of the syntax of SQL jobs",
 	"publish/source_plan.go":                "it reads the JSON of stored plans, and cannot import their type",
 	"cmd/clinkctl/internal/cli/backends.go": "it prints the flag that selects each source",
-
-	"cmd/clinkctl/internal/cli/run.go":              "it recognizes a pipe",
-	"cmd/clinkctl/internal/cli/backfill_request.go": "it recognizes a pipe",
-	"cmd/clinkctl/internal/cli/plan.go":             "it recognizes a pipe or command",
 }
 
 // TestConnectorNamesAreNotCompared makes the core ask what a connector can do, so that a new connector

@@ -66,6 +66,7 @@ func Backend(backends []stage.Backend, random io.Reader) stage.Backend {
 		Options:      options.Known(knownOptions(), defaults()),
 		SinkKeys:     keys,
 		TypedColumns: true,
+		Namespaces:   stage.NamespaceRequired,
 		Maintains:    true,
 		Expand:       c.expand,
 		Open:         c.open,

@@ -122,7 +122,7 @@ func checkBackfillJob(p plan.Plan) error {
 	switch {
 	case p.Incremental != nil:
 		return config.UsageErrorf("an incremental job tracks its own position; remove --keys")
-	case p.Source.Connector == plan.ConnectorPipe:
+	case p.Source.Capabilities().Piped:
 		return config.UsageErrorf("--keys reads the source once per key, but a pipe can be read only once; use --from-command with $CLINKCTL_VAR_KEY")
 	}
 	return nil

@@ -296,7 +296,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 
 // addColumns infers the columns or checks the declared ones, unless that would consume the source.
 func (p *planReport) addColumns(ctx context.Context, e *pipeline.Engine, src source.Source) error {
-	if c := p.Job.Source.Connector; c == plan.ConnectorPipe || c == plan.ConnectorCommand {
+	if p.Job.Source.Capabilities().Stream {
 		p.Warnings = append(p.Warnings, message.Warnf("check_skipped", "plan does not read a pipe or run a command, so the columns were not checked; use clinkctl preview"))
 		return nil
 	}

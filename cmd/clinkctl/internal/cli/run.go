@@ -130,7 +130,7 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 func (a *app) withRerun(cmd *cobra.Command, o request) plan.Plan {
 	p := o.job.Plan
 	dir, err := getwd()
-	isPipe := p.Source.Connector == plan.ConnectorPipe
+	isPipe := p.Source.Capabilities().Piped
 	isSubstitution := isPipe && p.Source.Path == "pipe"
 	if err != nil || p.Source.Traits().Rereadable || isSubstitution {
 		return p

@@ -83,6 +83,8 @@ type Resolution struct {
 	Searched map[string]*history.Previous
 	// Definitions has an entry for each SQL table that the run creates, or that keeps its source's types.
 	Definitions []Definition
+	// Risks has what the readers of the output will get wrong.
+	Risks Risks
 }
 
 // resolution is the state of one call of Explain.

@@ -307,6 +307,7 @@ func (p *planReport) addColumns(ctx context.Context, e *pipeline.Engine, src sou
 	}
 	p.Job = resolved.Plan
 	p.Schema = resolved.Changes
+	p.Warnings = append(p.Warnings, resolved.Risks.Messages()...)
 	if p.Job.Infer {
 		line, err := p.Job.ColumnsLine()
 		if err != nil {

@@ -217,6 +217,7 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	for _, w := range examiner.Sinks.Warnings(p) {
 		x.Warn("columns", w, "ignore this if those readers are not used")
 	}
+	x.Checks = append(x.Checks, resolved.Risks.Checks()...)
 	checkCursor(&x.Diagnosis, p)
 	checkCascades(&x.Diagnosis, p)
 	if err == nil {

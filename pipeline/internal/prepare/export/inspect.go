@@ -179,6 +179,7 @@ func (exporter *Exporter) InspectTables(ctx context.Context, req *request.Reques
 		if reviewer, ok := t.Source.(features.SourceReviewer); ok {
 			inspected.Review = reviewer.Review()
 		}
+		inspected.Review = append(inspected.Review, t.risks.Checks()...)
 		found.Tables = append(found.Tables, inspected)
 	}
 	found.Missing = req.Missing

@@ -34,6 +34,7 @@ type table struct {
 	searched map[string]*history.Previous // of a member; see schema.Resolution
 
 	definitions []schema.Definition
+	risks       schema.Risks
 }
 
 // resolveColumns detects the table's format and infers its columns. It stores the resolved plan and
@@ -53,6 +54,7 @@ func resolveColumns(ctx context.Context, t *table) error {
 	t.changes = r.Changes
 	t.renamed = r.Renamed
 	t.definitions = r.Definitions
+	t.risks = r.Risks
 	if t.Name != "" {
 		t.searched = r.Searched
 	}

@@ -25,6 +25,9 @@ func (o *opened) warn(ctx context.Context) error {
 	req.WarnList(message.OfDestination, own)
 	for _, t := range o.tables {
 		req.WarnList("cascade", t.Plan.CascadeWarnings())
+		for _, risk := range t.risks.New() {
+			risk.AboutOutput().Log(t.Log)
+		}
 	}
 	o.warnOfSpoolSpace()
 

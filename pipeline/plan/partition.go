@@ -38,7 +38,7 @@ func (s Sink) Partitioning(schema *columnar.Schema) (Partitioning, *columnar.Sch
 		name, c := f.Name, slices.Index(names, f.Column)
 		switch {
 		case c < 0 && f.Unit == "" && strings.Contains(text, "("):
-			return p, nil, fmt.Errorf("has unknown column or transform %q; use a column, or year, month, day or hour of one. The columns are %s", text, strings.Join(names, ", "))
+			return p, nil, fmt.Errorf("has unknown column or transform %q; use a column, or year, month, date or hour of one. The columns are %s", text, strings.Join(names, ", "))
 		case c < 0:
 			return p, nil, fmt.Errorf("has unknown column %q; the columns are %s", f.Column, strings.Join(names, ", "))
 		case f.Unit != "" && !transform.HasDate(schema.Columns[c].Type):

@@ -16,7 +16,7 @@ type PartitionField struct {
 	Unit   string // year, month, day or hour; "" for the column's own value
 }
 
-var derivedPartition = regexp.MustCompile(`(?i)^(year|month|day|hour)\s*\(\s*"?(.+?)"?\s*\)(?:\s+as\s+(\w+))?$`)
+var derivedPartition = regexp.MustCompile(`(?i)^(year|month|day|date|hour)\s*\(\s*"?(.+?)"?\s*\)(?:\s+as\s+(\w+))?$`)
 
 // ParsePartitionField parses an element of Sink.PartitionBy.
 func ParsePartitionField(text string) PartitionField {
@@ -25,7 +25,11 @@ func ParsePartitionField(text string) PartitionField {
 		return PartitionField{Name: text, Column: text}
 	}
 	unit := strings.ToLower(m[1])
-	return PartitionField{Name: cmp.Or(m[3], m[2]+"_"+unit), Column: m[2], Unit: unit}
+	field := PartitionField{Name: cmp.Or(m[3], m[2]+"_"+unit), Column: m[2], Unit: unit}
+	if unit == "date" { // it differs from day only in its default name
+		field.Unit = "day"
+	}
+	return field
 }
 
 // AppendValue appends the partition value of the cursor's next row. A derived value is a prefix of

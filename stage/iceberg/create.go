@@ -198,7 +198,7 @@ func (c *client) planTable(columns []columnar.Column) (table.Metadata, error) {
 var (
 	// transformCall captures a time transform (1), or bucket or truncate (2) and its size (3), then the
 	// column (4) and the name after AS (5).
-	transformCall = regexp.MustCompile(`^(?i:(year|month|day|hour)\s*\(|(bucket|truncate)\s*\(\s*([1-9]\d{0,8})\s*,)\s*(.*?)\s*\)(?:\s+(?i:as)\s+(.+))?$`)
+	transformCall = regexp.MustCompile(`^(?i:(year|month|day|date|hour)\s*\(|(bucket|truncate)\s*\(\s*([1-9]\d{0,8})\s*,)\s*(.*?)\s*\)(?:\s+(?i:as)\s+(.+))?$`)
 	notAvroName   = regexp.MustCompile(`^\d|\W`)
 )
 
@@ -212,6 +212,9 @@ func parseSpec(terms []string, schema *iceberg.Schema) (iceberg.PartitionSpec, e
 		field, found := findField(schema.Fields(), term)
 		if m := transformCall.FindStringSubmatch(term); m != nil && !found {
 			name = strings.ToLower(m[1] + m[2])
+			if name == "date" { // as in Spark
+				name = "day"
+			}
 			field, found = findField(schema.Fields(), m[4])
 			target = cmp.Or(m[5], field.Name+"_"+strings.TrimSuffix(name, "ate")) // Spark shortens c_truncate to c_trunc
 			if m[3] != "" {

@@ -85,7 +85,7 @@ func JobKeys() []Option {
 		{"sinks.0.manifest_to", FileOnly, "Directory for manifests, the JSON files that list each run's output (default: the destination)"},
 		{"sinks.0.metadata_to", FileOnly, "Durable directory for clinkctl's own files, if the destination must hold only data: the manifests, and the commit records that show which keys are exported (default: the destination)"},
 		{"sinks.0.metadata_options", FileOnly, "Connection options for the storage of metadata_to, such as endpoint and profile (default: the destination's options, if it is the same kind of storage)"},
-		{"sinks.0.partition_by", "partition-by", "Columns for Hive partitioning, such as dt,region. year(ts), month(ts), day(ts) and hour(ts) use part of a time; Iceberg also takes bucket(16, id) and truncate(2, name)"},
+		{"sinks.0.partition_by", "partition-by", "Columns for Hive partitioning, such as dt,region. year(ts), month(ts), date(ts) and hour(ts) use part of a time; Iceberg also takes bucket(16, id) and truncate(2, name)"},
 		{"sinks.0.max_folders", "max-folders", "With partition_by, the number of partitions for which each subtask keeps a file open; more partitions than this can produce extra small files"},
 		{"sinks.0.max_file_bytes", "max-file-bytes", "Maximum output file size, such as 256MiB (default: one file per checkpoint)"},
 		{"sinks.0.replace", "replace", "Action if the destination is a single file that already exists: never fails; ours replaces the file atomically, provided that clinkctl wrote it"},

@@ -12,7 +12,8 @@ const maxOperators = 1000
 // builder converts grammar rules to syntax trees and collects errors.
 type builder struct {
 	errs     []*Error
-	computes bool // see Select.Computes
+	computes bool  // see Select.Computes
+	now      *Expr // see Select.Now
 }
 
 func (b *builder) ok(err *Error) bool {
@@ -262,6 +263,9 @@ func (b *builder) call(at Pos, r *callRule) *Expr {
 		form += " " + strings.ToLower(arg.Separator)
 	}
 	switch {
+	case form == "now" && len(e.Args) == 0:
+		b.now = e
+		return runStart(at)
 	case form == "trim from", form == "trim" && r.Side != "":
 		slices.Reverse(e.Args)
 		e.Text = cmp.Or(map[string]string{"leading": "ltrim", "trailing": "rtrim"}[strings.ToLower(r.Side)], e.Text)

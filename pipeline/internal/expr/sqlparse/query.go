@@ -226,6 +226,8 @@ type Select struct {
 	Errors []*Error // such as unknown types
 	// Computes is set if the query has more than columns, literals, casts and simple conditions.
 	Computes bool
+	// Now is a call of now() in the query, or nil. Items and Where have its replacement; see runStart.
+	Now *Expr
 }
 
 type selectRule struct {
@@ -272,6 +274,8 @@ func (q Query) Simple() (*Select, *Error) {
 			b.ok(Errorf(item.Expr.Pos, "NOT NULL belongs in CREATE TABLE; to test for NULL, write IS NOT NULL"))
 		}
 	}
-	s.Errors, s.Computes = b.errs, b.computes
+	s.Errors = b.errs
+	s.Computes = b.computes
+	s.Now = b.now
 	return s, nil
 }

@@ -20,6 +20,7 @@ var releasedFunctions = strings.Fields(`coalesce ifnull nullif if greatest least
 // FormerlyExternal returns a call for which releases gave a valid query to DuckDB, or nil. columns is empty
 // if its table does not declare them.
 func FormerlyExternal(s *sqlparse.Select, columns []columnar.Column) (call *sqlparse.Expr) {
+	call = s.Now
 	visit := func(e *sqlparse.Expr) {
 		if call == nil && addsTime(e, columns) {
 			call = e

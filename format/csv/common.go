@@ -21,6 +21,11 @@ func (e *rows) common() []rowtext.Column {
 		case column.Type.Kind == columnar.Binary:
 			c.Plain = rowtext.NonePlain()
 			c.Text = e.binaryText(i == 0)
+		case e.writesAsNumber(&column):
+			c.Plain = rowtext.NonePlain()
+			c.Text = func(b, text []byte) int { return e.put(b, e.asNumber(text), rowtext.Room(len(text)), i == 0) }
+		case e.timestamps.Changes(column.Type.Kind):
+			c.Text = e.timestampText(i == 0)
 		case column.Type.Kind == columnar.String && e.excel:
 			c.Plain = rowtext.NonePlain()
 			c.Text = func(b, text []byte) int { return e.put(b, e.asText(text), rowtext.Room(len(text)), i == 0) }

@@ -15,7 +15,9 @@ func TestRowsAreWrittenAsValueByValue(t *testing.T) {
 	dialects := []map[string]any{nil, nil, {"null": "\\N"}, {"null": []any{"NULL", ""}}, {"null": "1"}, {"delimiter": ";", "decimal": ","}, {"decimal": ","},
 		{"delimiter": "é"}, {"quote": "'"}, {"quote": "none"}, {"escape": "\\"}, {"comment": "#"}, {"comment": "#", "escape": "\\"}, {"comment": "c"}, {"trim": true},
 		{"nul": "keep"}, {"nonfinite": "fail"}, {"nonfinite": "null"}, {"binary": "hex"}, {"blank_lines": "keep"}, {"quote": "-"},
-		{"line_ending": "crlf"}, {"quoting": "all"}, {"quoting": "all", "decimal": ",", "escape": "\\", "null": "NULL"}}
+		{"line_ending": "crlf"}, {"quoting": "all"}, {"quoting": "all", "decimal": ",", "escape": "\\", "null": "NULL"},
+		{"timestamp_format": "iso8601"}, {"timestamp_format": "iso8601", "delimiter": "T"}, {"timestamp_format": `%b %-d, "%Y" %N`},
+		{"timestamp_format": strings.Repeat("%F ", 20)}}
 	formattest.CheckRows(t, dialects, func(dialect map[string]any, columns []columnar.Column) (formattest.TextRows, error) {
 		f, err := New(dialect)
 		if err != nil {

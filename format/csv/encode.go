@@ -38,7 +38,7 @@ func (f *Format) NewEncoder(w io.Writer, t format.Target) (format.Encoder, error
 
 func (f *Format) newRows(columns []columnar.Column) *rows {
 	e := &rows{fields: newFields(f.dialect), columns: columns,
-		json: jsontext.Encoder{NonFinite: f.nonFinite, Binary: f.binary, Format: "csv"}}
+		json: jsontext.Encoder{NonFinite: f.nonFinite, Binary: f.binary, Format: "csv", Timestamps: f.timestamps}}
 	e.alone = len(columns) == 1 && f.blankLines != keepBlanks
 	e.marker = len(columns) == 1 && f.quotesEndMarker()
 	e.Writer = rowtext.New(columns, e.common(), f.lineEnd, e.row)
@@ -104,6 +104,9 @@ func (e *rows) value(b *columnar.Batch, c int) error {
 	v := cursor.Vector()
 	switch t.Kind {
 	case columnar.String:
+		if e.writesAsNumber(&e.columns[c]) {
+			return e.text(c, e.asNumber(b.Bytes(v.Str[i])))
+		}
 		return e.text(c, e.asText(b.Bytes(v.Str[i])))
 	case columnar.JSON:
 		return e.text(c, b.Bytes(v.Str[i]))
@@ -117,6 +120,10 @@ func (e *rows) value(b *columnar.Batch, c int) error {
 	case columnar.Float64:
 		if !format.IsFinite(v.F64[i]) && e.nonFinite != format.NonFiniteString {
 			return e.notFinite(c, v.F64[i])
+		}
+	case columnar.Timestamp, columnar.TimestampTZ, columnar.TimestampNS, columnar.TimestampTZNS:
+		if e.timestamps != "" {
+			return e.timestamp(v, c, i)
 		}
 	}
 	return e.scalar(v, c, i)

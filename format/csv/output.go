@@ -17,10 +17,14 @@ type output struct {
 	quoteAll bool
 	charset  *charset.Output // nil for UTF-8
 	display  bool            // see ForDisplay
+
+	timestamps format.TimestampFormat
 }
 
 // SinkOptions returns the names of the options that have no meaning for a source.
-func (*Format) SinkOptions() []string { return []string{"line_ending", "quoting", "encoding"} }
+func (*Format) SinkOptions() []string {
+	return []string{"line_ending", "quoting", "encoding", "timestamp_format"}
+}
 
 // readOutput reads the SinkOptions, and checks them against the rest of the dialect.
 func (d *dialect) readOutput(o *format.Options) {
@@ -34,6 +38,8 @@ func (d *dialect) readOutput(o *format.Options) {
 	if d.quoteAll && d.quote == 0 {
 		o.Refuse("quoting", "cannot be all with quote: none; set the destination's quote character")
 	}
+
+	d.timestamps = format.ReadTimestampFormat(o)
 
 	var err error
 	d.charset, err = charset.ForOutput(o.String("encoding", "encoding to write, such as windows-1252 or utf-16le; a character that it lacks is an error", "utf-8"))

@@ -22,6 +22,9 @@ func (e *Encoder) Common(t columnar.Type, key string) rowtext.Column {
 		return c
 	case columnar.Date, columnar.Time, columnar.Timestamp, columnar.TimestampTZ, columnar.UUID,
 		columnar.TimeNS, columnar.TimestampNS, columnar.TimestampTZNS:
+		if e.Timestamps.Changes(t.Kind) {
+			c.Text = e.timestampText()
+		}
 	default:
 		return c
 	}

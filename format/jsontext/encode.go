@@ -17,6 +17,8 @@ type Encoder struct {
 	Depth     int               // how many objects and arrays the values stand in
 	Format    string            // whose options advice is about; "" for none
 
+	Timestamps format.TimestampFormat // applies at any depth, but not inside a value of type json
+
 	Nulled int64 // how many values were written as null because NonFinite says so
 }
 
@@ -82,8 +84,12 @@ func (e *Encoder) append(dst []byte, b *columnar.Batch, c *columnar.Cursor, dept
 		if !format.IsFinite(v.F64[i]) {
 			return e.nonFinite(dst, columnar.AppendFloat64(nil, v.F64[i]))
 		}
-	case columnar.Date, columnar.Time, columnar.Timestamp, columnar.TimestampTZ, columnar.UUID,
-		columnar.TimeNS, columnar.TimestampNS, columnar.TimestampTZNS:
+	case columnar.Timestamp, columnar.TimestampTZ, columnar.TimestampNS, columnar.TimestampTZNS:
+		if e.Timestamps != "" {
+			return e.appendTimestamp(dst, v, t, i)
+		}
+		fallthrough
+	case columnar.Date, columnar.Time, columnar.TimeNS, columnar.UUID:
 		dst, err := v.Append(append(dst, '"'), t, i)
 		if err != nil {
 			return dst, unplaced("", "a value "+err.Error(), "")

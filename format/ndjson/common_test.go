@@ -1,6 +1,7 @@
 package ndjson
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -9,7 +10,8 @@ import (
 )
 
 func TestRowsAreWrittenAsValueByValue(t *testing.T) {
-	options := []map[string]any{nil, {"nonfinite": "string"}, {"nonfinite": "null"}, {"binary": "hex"}}
+	options := []map[string]any{nil, {"nonfinite": "string"}, {"nonfinite": "null"}, {"binary": "hex"}, {"array": true},
+		{"timestamp_format": "iso8601"}, {"timestamp_format": `%b %-d, "%Y"%t%N`}, {"timestamp_format": strings.Repeat("%F ", 20)}}
 	formattest.CheckRows(t, options, func(options map[string]any, columns []columnar.Column) (formattest.TextRows, error) {
 		f, err := New(options)
 		rows := f.newRows(columns)

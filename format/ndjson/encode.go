@@ -15,6 +15,7 @@ type rows struct {
 	*rowtext.Writer
 	columns []columnar.Column
 	keys    []string // of each column, what comes before its value
+	end     string   // what comes after the last value
 	values  jsontext.Encoder
 }
 
@@ -22,11 +23,19 @@ func (f Format) newEncoder(w io.Writer, schema *columnar.Schema) (format.Encoder
 	if err := jsontext.CheckNames(schema.Columns); err != nil {
 		return nil, err
 	}
+	if f.array {
+		return f.newArrayEncoder(w, schema)
+	}
 	return format.NewTextEncoder(w, f.compression, nil, func() format.RowText { return f.newRows(schema.Columns) })
 }
 
 func (f Format) newRows(columns []columnar.Column) *rows {
-	e := &rows{columns: columns, values: jsontext.Encoder{NonFinite: f.nonFinite, Binary: f.policy.Binary, Depth: 1, Format: "ndjson"}}
+	e := &rows{columns: columns, end: "}\n",
+		values: jsontext.Encoder{NonFinite: f.nonFinite, Binary: f.policy.Binary, Depth: 1, Format: "ndjson", Timestamps: f.timestamps}}
+	if f.array {
+		e.end = "}" + arraySeparator
+	}
+
 	var common []rowtext.Column
 	before := byte('{')
 	for _, column := range columns {
@@ -35,7 +44,7 @@ func (f Format) newRows(columns []columnar.Column) *rows {
 		common = append(common, e.values.Common(column.Type, key))
 		before = ','
 	}
-	e.Writer = rowtext.New(columns, common, "}\n", e.row)
+	e.Writer = rowtext.New(columns, common, e.end, e.row)
 	return e
 }
 
@@ -51,7 +60,7 @@ func (e *rows) row(dst []byte, b *columnar.Batch, cursors []columnar.Cursor) ([]
 			return dst, jsontext.Within(errRequired(), e.columns[c].Name)
 		}
 	}
-	return append(dst, '}', '\n'), nil
+	return append(dst, e.end...), nil
 }
 
 // errRequired is of a float that is not finite, in a column that has no null.

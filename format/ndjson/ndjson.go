@@ -38,6 +38,8 @@ type Format struct {
 	parsed      bool
 	keepStrings bool
 	recordsPath string // the source applies it before decoding
+	timestamps  format.TimestampFormat
+	array       bool // a written file is one JSON array
 }
 
 // defaultMaxElements keeps the export of one record within about 1 GiB of memory.
@@ -62,6 +64,8 @@ func read(o *format.Options) Format {
 		defaultMaxElements, 1, 1<<40)
 	f.keepStrings = o.Choice("strings", "inferred type of strings that hold dates or times; keep leaves them as they are written", "infer", "keep") == "keep"
 	f.recordsPath = o.String(textinput.RecordsOption, "path of the array of records in each JSON document of a source, such as data or result.items", "")
+	f.timestamps = format.ReadTimestampFormat(o)
+	f.array = o.Bool("array", "write each file as one JSON array, with the extension .json; format: json sets this")
 	f.parsed = f.policy.Duplicates != jsontext.DuplicatesFail || f.policy.Surrogates == jsontext.TextReplace || f.policy.InvalidUTF8 == jsontext.TextReplace
 	return f
 }
@@ -77,11 +81,19 @@ func (f Format) SourceOnly() []string {
 	return []string{textinput.RecordsOption}
 }
 
+// SinkOptions returns the names of the options that have no meaning for a source.
+func (Format) SinkOptions() []string { return []string{"timestamp_format", "array"} }
+
 // Name is "ndjson".
 func (Format) Name() string { return "ndjson" }
 
-// Ext is "ndjson", and the compression's.
-func (f Format) Ext() string { return f.compression.Ext("ndjson") }
+// Ext is "ndjson", or "json" for an array, and the compression's.
+func (f Format) Ext() string {
+	if f.array {
+		return f.compression.Ext("json")
+	}
+	return f.compression.Ext("ndjson")
+}
 
 // Compression is the option of that name.
 func (f Format) Compression() format.Compression { return f.compression.Compression }
@@ -137,6 +149,9 @@ func (f Format) NewEncoder(w io.Writer, t format.Target) (format.Encoder, error)
 	}
 	if len(t.Head) > 0 {
 		return nil, errors.New("records with a header cannot be passed through to ndjson; declare the source columns, or use the source format for the sink")
+	}
+	if f.array {
+		return f.newArrayEncoder(w, nil)
 	}
 	return format.CopyRecords(w, f.compression, nil)
 }

@@ -1,0 +1,77 @@
+package format
+
+import (
+	"bytes"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/ncruces/go-strftime"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/names/template"
+)
+
+// TimestampFormat is how a text format writes timestamps: ISO8601 or a strftime pattern. The empty
+// format leaves them as package columnar writes them, such as 2026-11-30 13:30:00Z.
+type TimestampFormat string
+
+// ISO8601 separates the date and the time with a T, as in 2026-11-30T13:30:00Z.
+const ISO8601 TimestampFormat = "iso8601"
+
+// ReadTimestampFormat reads the option timestamp_format.
+func ReadTimestampFormat(o *Options) TimestampFormat {
+	const name = "timestamp_format"
+	given := o.String(name, "how to write timestamps: iso8601, or a strftime pattern such as %d.%m.%Y %H:%M; by default, a space separates the date and the time", "")
+	if given == "" {
+		return ""
+	}
+	if strings.EqualFold(given, string(ISO8601)) {
+		return ISO8601
+	}
+
+	hasDirective := strings.Contains(strings.ReplaceAll(given, "%%", ""), "%")
+	if !hasDirective || !template.ValidFormat(given) || !utf8.ValidString(given) {
+		o.Refuse(name, "must be iso8601, or a pattern of strftime directives such as %Y-%m-%dT%H:%M:%S.%f%z")
+		return ""
+	}
+	return TimestampFormat(given)
+}
+
+// Changes reports whether the format changes the text of values of a kind.
+func (f TimestampFormat) Changes(k columnar.Kind) bool {
+	return f != "" && (k.Micros() == columnar.Timestamp || k.Micros() == columnar.TimestampTZ)
+}
+
+// Append appends a timestamp in the format, which must not be empty. text is the result of
+// columnar.Vector.Append for the timestamp, and must not overlap dst.
+func (f TimestampFormat) Append(dst, text []byte) []byte {
+	if f != ISO8601 {
+		return strftime.AppendFormat(dst, string(f), timeOf(text))
+	}
+
+	separator := len(dst) + len(time.DateOnly)
+	dst = append(dst, text...)
+	dst[separator] = 'T'
+	return dst
+}
+
+// timeOf parses the result of columnar.Vector.Append for a timestamp, whose fields have fixed positions.
+func timeOf(text []byte) time.Time {
+	number := func(digits []byte) (n int) {
+		for _, c := range digits {
+			n = 10*n + int(c-'0')
+		}
+		return n
+	}
+
+	fraction := bytes.Trim(text[len(time.DateTime):], ".Z")
+	nanos := number(fraction)
+	for range 9 - len(fraction) {
+		nanos *= 10
+	}
+
+	year, month, day := number(text[0:4]), number(text[5:7]), number(text[8:10])
+	hour, minute, second := number(text[11:13]), number(text[14:16]), number(text[17:19])
+	return time.Date(year, time.Month(month), day, hour, minute, second, nanos, time.UTC)
+}

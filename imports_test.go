@@ -47,7 +47,7 @@ var layers = []struct {
 	{"internal/*", []string{"setting", "internal/*", "internal/message/*"}},
 	{"internal/names/*", []string{"runstate", "internal/names/*"}},
 	{"internal/table/*", []string{"setting", "columnar", "internal/names/template", "internal/table/*"}},
-	{"internal/text/*", with(utilities, "format", "format/csv")},
+	{"internal/text/*", with(utilities, "format", "format/csv", "format/jsontext")},
 	{"internal/sink/*", contracts},
 	{"internal/connector/*", with(contracts, "internal/connector/sshlogin", "internal/connector/tunnel")},
 	{"internal/testenv/*", nil},

@@ -1,8 +1,10 @@
-// Package xlsx reads a sheet of an Office Open XML workbook (ECMA-376, part 1, section 18). It
-// converts the sheet to CSV with one line per row, and leaves headers, types and bad rows to
-// package csv.
+// Package xlsx reads and writes a sheet of an Office Open XML workbook (ECMA-376, part 1, section 18).
 //
-// Journals hold positions in that CSV text, so the conversion must not change between releases.
+// The reader converts the sheet to CSV with one line per row, and leaves headers, types and bad rows
+// to package csv. Journals hold positions in that CSV text, so the conversion must not change between
+// releases.
+//
+// The writer, which starts in write.go, streams a workbook of one sheet.
 package xlsx
 
 import (
@@ -36,13 +38,14 @@ type csvReader interface {
 	LineEnds() transform.Transformer
 }
 
-// sheetFormat is a textinput.Converter.
+// sheetFormat is a textinput.Converter and a format.Writer.
 type sheetFormat struct {
 	csvReader
 	cache      *textinput.Cache // by content and options, since a run opens its source several times
 	sheet      string
 	merged     string // the option, or "" if it is not given
 	positional bool   // the sheet has no header, so empty columns count
+	output     output
 }
 
 func (sheetFormat) Name() string { return textinput.Workbook }
@@ -53,7 +56,7 @@ var sharedOptions = []string{"header", "skip", "skip_after_header", "skip_footer
 	"missing", "extra", "short_rows", "long_rows", "nul", "binary"}
 
 func read(o *format.Options, cache *textinput.Cache) format.Format {
-	sheet := o.String("sheet", "name of the sheet to read; defaults to the only visible sheet with data", "")
+	sheet := o.String("sheet", "name of the sheet; defaults to the only visible sheet with data in a source, and to Sheet1 in a destination", "")
 	merged := o.Said("merged", "repeat (the default) gives a merged cell's value to each of its rows; first leaves the others NULL", mergedRepeat, mergedFirst)
 	// Setting the dialect keeps detection from guessing it.
 	options := map[string]any{"delimiter": ",", "quote": "none", "escape": `\`, "decimal": ".", "dump": "none", "compression": "none",
@@ -73,5 +76,6 @@ func read(o *format.Options, cache *textinput.Cache) format.Format {
 		o.Refuse(invalid.Name, invalid.Err.Error())
 	}
 	header := options["header"]
-	return sheetFormat{csvReader: text.Cells(), cache: cache, sheet: sheet, merged: merged, positional: header != nil && header != true && header != "true"}
+	positional := header != nil && header != true && header != "true"
+	return sheetFormat{csvReader: text.Cells(), cache: cache, sheet: sheet, merged: merged, positional: positional, output: readOutput(o, options)}
 }

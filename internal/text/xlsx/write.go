@@ -58,7 +58,7 @@ func (f sheetFormat) NewEncoder(w io.Writer, t format.Target) (format.Encoder, e
 		e.columns = t.Schema.Columns
 	}
 
-	if err := checkSheetName(e.sheetName); err != nil {
+	if err := f.CheckOutput(); err != nil {
 		return nil, err
 	}
 	if len(e.columns) > maxColumns {
@@ -74,6 +74,13 @@ func (f sheetFormat) NewEncoder(w io.Writer, t format.Target) (format.Encoder, e
 	}
 	e.header = newPart(e.columns, e.output)
 	return e, e.header.encodeHeader()
+}
+
+// WithoutLimits returns a writer whose sheets may have any number of rows and any size. Its files are
+// only for ReadWritten.
+func (f sheetFormat) WithoutLimits() format.Writer {
+	f.output.unlimited = true
+	return f
 }
 
 // adviceCSV is the way around all of Excel's limits.
@@ -161,14 +168,14 @@ func newCompressor() *flate.Writer {
 
 // writeRows adds a part's rows to the sheet.
 func (e *encoder) writeRows(p *part) error {
-	if e.rows+len(p.ends) > maxRows {
+	if e.rows+len(p.ends) > maxRows && !e.output.unlimited {
 		return refuse(fmt.Sprintf("a sheet holds at most %d rows, including the header, but there are more", maxRows),
 			"export to a directory with %s for several workbooks, or use %s", advice.Flags("--checkpoint-rows 1000000"), adviceCSV)
 	}
 
 	for xml := range p.numberedRows(e.rows + 1) {
 		e.bytesLeft -= int64(len(xml))
-		if e.bytesLeft < 0 {
+		if e.bytesLeft < 0 && !e.output.unlimited {
 			return refuse(fmt.Sprintf("the sheet reaches the limit of 4 GiB before compression at row %d", e.rows+1),
 				"export to a directory with %s for several workbooks, or use %s", advice.Flags(fmt.Sprint("--checkpoint-rows ", max(e.rows/2, 1))), adviceCSV)
 		}

@@ -188,13 +188,9 @@ func (p *part) textCell(c int, s style, text []byte) error {
 	}
 
 	p.beginCell(c, s, displayWidth(text))
-	p.xml = append(p.xml, ` t="inlineStr"><is><t`...)
-	if bytes.ContainsAny(text, " \t\r\n") {
-		p.xml = append(p.xml, ` xml:space="preserve"`...)
-	}
-	p.xml = append(p.xml, '>')
-	p.xml = appendEscaped(p.xml, text)
-	p.xml = append(p.xml, "</t></is></c>"...)
+	p.xml = append(p.xml, ` t="inlineStr"><is>`...)
+	p.xml = appendInlineString(p.xml, text)
+	p.xml = append(p.xml, "</is></c>"...)
 	return nil
 }
 

@@ -24,6 +24,7 @@ const (
 type output struct {
 	binary     format.BinaryText
 	truncates  bool     // times lose their digits beyond milliseconds
+	unlimited  bool     // see WithoutLimits
 	sourceOnly []string // the given options that apply only to reading
 
 	compressors *sync.Pool // of *flate.Writer, for measuring parts, of which a partitioned export has many
@@ -55,8 +56,9 @@ func (f sheetFormat) SourceOnly() []string { return f.output.sourceOnly }
 // SinkOptions returns the names of the options that have no meaning for a source.
 func (sheetFormat) SinkOptions() []string { return []string{submillisecondOption} }
 
-// checkSheetName fails if Excel does not allow a name for a sheet.
-func checkSheetName(name string) error {
+// CheckOutput fails if Excel does not allow the name of the sheet. A source's sheet may have any name.
+func (f sheetFormat) CheckOutput() error {
+	name := f.sheet
 	isForbidden := func(r rune) bool { return strings.ContainsRune(`:\/?*[]`, r) || unicode.IsControl(r) }
 
 	var problem string

@@ -152,7 +152,7 @@ func TestTruncatedTimesReadBack(t *testing.T) {
 }
 
 func TestTextReadsBack(t *testing.T) {
-	pieces := rapid.SampledFrom([]string{"_", "x", "_x0041", "_x005F_", "_xd83d", "\x00", "\x01", "\r", "\n", " ", "\uffff", "\ufffd", "😀", "&", "]]>", rowEnd})
+	pieces := rapid.SampledFrom([]string{"_", "x", "_x0041", "_x1", "_x005F_", "_xd83d", "\x00", "\x01", "\r", "\n", " ", "\uffff", "\ufffd", "😀", "&", "]]>", rowEnd})
 	schema := formattest.ParseSchema("v:string")
 
 	rapid.Check(t, func(r *rapid.T) {

@@ -38,6 +38,11 @@ func (s *sink) applyCompression(formatName string) string {
 	}
 
 	codec := decode.Get(s.mapping(), setting.Key{Path: "compression", Choices: all}, "", decode.Choice(all...))
+	if formatName == textinput.Workbook && codec != "" && codec != string(format.Uncompressed) {
+		s.problem("compression", "a workbook is already compressed, and Excel would not open it with %s; remove the setting, and end a file's name in .xlsx", codec)
+		return ""
+	}
+
 	given, isMapping := s.values[formatName].(map[string]any)
 	malformed := !isMapping && s.values[formatName] != nil
 	if codec == "" || supported == nil || malformed { // the format's own errors are reported later

@@ -30,10 +30,10 @@ func (d *decoding) readFileName(s *sink) {
 		return
 	}
 	plain := s.plainName(s.fileName)
-	file := sink{section: s.section, name: s.name, target: target{filled: plain, kind: d.fileKind(plain)}}
+	file := sink{section: s.section, name: s.name, variant: s.variant, target: target{filled: plain, kind: d.fileKind(plain)}}
 	d.formatByExtension(&file, plain)
 	file.goByName()
-	s.name = file.name
+	s.name, s.variant = file.name, file.variant
 }
 
 // naming plans file_name, first_part and a marker with variables, and checks the output's extension.

@@ -85,20 +85,30 @@ func (d *decoding) warnAboutDirectory(s *sink, name string) {
 	if m == nil || !likeFile.MatchString(s.written) {
 		return
 	}
-	if s.isFile() || d.many || d.env.Existing || d.isDirectory(d.absolute(s.filled)) {
+	if s.isFile() || d.many || d.env.Existing {
 		return
 	}
 
 	ext := cmp.Or(format.Extension(at), m[1])
+	promised := d.outputFormatOf(ext)
+	if d.isDirectory(d.absolute(s.filled)) {
+		// An earlier run without the format may have created it.
+		if mustBeNamed(promised) && promised == s.formatName() {
+			d.warn(s.at("to"), "%s is a directory, so the files are written into it; add a trailing slash if that is intended, or delete it to write a single file", s.written)
+		}
+		return
+	}
+
 	const text = "%s will be a directory; add a trailing slash if that is intended"
 	switch implied := textinput.FormatOf(ext); {
-	case s.name != "", textinput.TabSeparated(ext):
+	case s.name != "":
 		d.warn(s.at("to"), text+", or delete any such directory and write a single file with layout: file (--layout file)", s.written)
+	case name == "": // the source's format is unknown, which is reported
+	case mustBeNamed(promised):
+		d.warn(s.at("to"), "%s will be a directory of %s files, because no format is set; for a single .%s file, delete any such directory and add format: %s (--format %[4]s); for a directory, add a trailing slash", s.written, name, ext, promised)
 	case implied != ext && implied != textinput.Workbook:
 		d.warn(s.at("to"), text+", or delete any such directory and write a single file with layout: file and format: %s (--layout file --format %[2]s)", s.written, implied)
-	case implied == textinput.Workbook:
-		d.warn(s.at("to"), "%s will be a directory, because workbooks cannot be written; for a file that a spreadsheet opens, end the name in .csv", s.written)
-	case name != "":
+	default:
 		d.warn(s.at("to"), "%s will be a directory, because .%s is not an output format; for a single file, delete any such directory and use layout: file and format: %s (--layout file --format %[3]s)", s.written, ext, name)
 	}
 }

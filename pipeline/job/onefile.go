@@ -48,15 +48,18 @@ func (d *decoding) declareFile(s *sink) {
 }
 
 // otherFormatExtensions promise a format that is not written, unless the job names one.
-var otherFormatExtensions = []string{"json", "tsv", "tab", "psv", "xls", "xlsx", "ods", "xml", "avro", "orc", "arrow", "pq", "sql", "sqlite", "zip"}
+var otherFormatExtensions = []string{"psv", "xls", "ods", "xml", "avro", "orc", "arrow", "pq", "sql", "sqlite", "zip"}
 
-// formatByExtension handles the extensions that imply a format but are not those of a format.Kind.
+// formatByExtension handles the extensions of a file's name for which fileKind returns no format.
 func (d *decoding) formatByExtension(s *sink, name string) {
 	switch ext := format.Extension(name); {
 	case textinput.TabSeparated(ext) && cmp.Or(s.name, "csv") == "csv":
 		s.name = "csv"
 		s.defaultOption("delimiter", "\t")
-	case s.name == "" && !d.env.Existing && slices.Contains(otherFormatExtensions, ext):
+	case s.name != "" || d.env.Existing:
+	case mustBeNamed(d.outputFormatOf(ext)):
+		s.useFormat(d.outputFormatOf(ext))
+	case slices.Contains(otherFormatExtensions, ext):
 		s.problem("format", "is missing, and .%s is not an output format; use one of %s", ext, d.writers())
 	}
 }
@@ -90,17 +93,23 @@ func (d *decoding) fileExists(s *sink) bool {
 	return err == nil && found.Size > 0 // an empty object may stand for a directory
 }
 
-// fileKind gives the format that a destination's name says, where that is the name of one file: it ends in a format's extension, and
-// not in a slash, and no folder is called so. Otherwise it is "".
+// fileKind is fileFormat for the extensions that make a destination a single file by themselves.
 func (d *decoding) fileKind(at string) string {
+	if name := d.fileFormat(at); !mustBeNamed(name) {
+		return name
+	}
+	return ""
+}
+
+// fileFormat gives the format that a destination's name says, where that is the name of one file: it ends in a format's extension, and
+// not in a slash, and no folder is called so. Otherwise it is "".
+func (d *decoding) fileFormat(at string) string {
 	name, start := at, scheme.FindString(at)
 	if start != "" {
 		_, name, _ = strings.Cut(at[len(start):], "/") // behind the bucket or host
 	}
-	plain, _ := format.CutCompression(name)
-	ext := strings.TrimPrefix(path.Ext(plain), ".")
-	i := slices.IndexFunc(d.env.Kinds, func(k format.Kind) bool { return slices.Contains(k.Exts, strings.ToLower(ext)) })
-	if i < 0 || d.env.Kinds[i].Name == textinput.Workbook {
+	implied := d.outputFormatOf(format.Extension(name))
+	if implied == "" {
 		return ""
 	}
 	if start == "" {
@@ -108,27 +117,27 @@ func (d *decoding) fileKind(at string) string {
 			return ""
 		}
 	}
-	return d.env.Kinds[i].Name
+	return implied
 }
 
 // goByName takes from the name of one file what the job does not say: format and compression.
 func (s *sink) goByName() {
 	if s.name == "" {
-		s.name = s.kind
+		s.useFormat(s.kind)
 	}
 	_, compression := format.CutCompression(s.plainName(s.filled))
 	switch {
 	case compression == format.Uncompressed:
-	case s.name != "":
+	case s.name != "" && s.name != textinput.Workbook:
 		s.defaultOption("compression", string(compression))
-	case s.values["compression"] == nil: // the format will be the source's
+	case s.values["compression"] == nil: // the format will be the source's, or has no such option
 		s.values = maps.Clone(s.values)
 		s.values["compression"] = string(compression)
 	}
 }
 
 // defaultOption sets an option of the sink's format, unless the job has set it.
-func (s *sink) defaultOption(name, value string) {
+func (s *sink) defaultOption(name string, value any) {
 	options, ok := s.values[s.name].(map[string]any)
 	if s.values[s.name] != nil && !ok || options[name] != nil {
 		return
@@ -155,6 +164,7 @@ func (d *decoding) oneFile(s *sink, name string, out *plan.Sink) {
 		return
 	}
 	out.File = true
+	name = cmp.Or(s.variant, name)
 	_, said := format.CutCompression(s.plainName(s.filled))
 	_, is := format.CutCompression("x." + out.Ext)
 	switch {
@@ -162,7 +172,7 @@ func (d *decoding) oneFile(s *sink, name string, out *plan.Sink) {
 	case !s.declaredFile && name != s.kind && name != "":
 		s.problem("to", "the extension implies %s but the format is %s; change the extension, keep it with %s, or add a trailing slash for a directory",
 			s.kind, name, advice.Value("layout", layoutFile))
-	case said != is:
+	case said != is && name != textinput.Workbook: // applyCompression refuses to compress a workbook
 		s.problem("to", "the extension implies compression %s but the setting is %s; make them match", said, is)
 	}
 	for _, name := range []string{"partition_by", "max_folders", "max_file_bytes"} {

@@ -136,8 +136,8 @@ func TestProblems(t *testing.T) {
 		{"sinks.0.replace", "ours", "requires a single-file destination, such as orders.csv; files in a directory are never replaced"},
 		{"sinks.0.replace", "all", `must be never or ours, got "all"`},
 		{"sinks.0.to", "afile", "/home/ann/afile is a file; expected a directory"},
-		{"sinks.0.format", "lines", "lines cannot be used with declared columns; use one of csv, ndjson, written, or remove the columns"},
-		{"sinks.0.format", "parquet", `must be csv, ndjson, lines or written, got "parquet"`},
+		{"sinks.0.format", "lines", "lines cannot be used with declared columns; use one of csv, ndjson, written, tsv, json, or remove the columns"},
+		{"sinks.0.format", "parquet", `must be csv, ndjson, lines, written, tsv or json, got "parquet"`},
 		{"sinks.0.max_file_bytes", "1000", "must be at least 1MiB, got 1000"},
 		{"sinks.0.max_folders", 5, "requires partition_by"},
 		{"sinks.0.partition_by", 5, "must be a list of columns, such as [dt, region], got 5"},
@@ -181,7 +181,7 @@ func TestProblemsElsewhere(t *testing.T) {
 		"lines to another format": {m{"source": m{"path": "a.txt"}, "sinks": []any{m{"to": "out", "format": "csv"}}},
 			"sinks.0.format: lines has no columns and cannot be converted to csv; set source.format"},
 		"lines beside columns": {m{"source": m{"path": "a.csv"}, "sinks": []any{m{"to": "out", "format": "ndjson"}, m{"to": "copy", "format": "lines"}}},
-			"sinks.1.format: lines cannot be used when the source or another sink needs columns; use one of csv, ndjson, written"},
+			"sinks.1.format: lines cannot be used when the source or another sink needs columns; use one of csv, ndjson, written, tsv, json"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, problems := decode(t, c.settings, at7("nowhere"), world{}.env("orders.yaml"))

@@ -144,6 +144,9 @@ func (s *section) alternatives(name string, known []string) string {
 	if s.path == "" && slices.ContainsFunc(s.d.env.Backends, func(b stage.Backend) bool { return b.Name == name }) {
 		return "; a connector's options belong to a sink or the source, as in sinks.0." + name + ".OPTION"
 	}
+	if v, isVariant := variantNamed(name); isVariant && slices.Contains(known, v.base) {
+		return "; the options of " + name + " are those of " + v.base + ", as in " + s.at(v.base) + ".OPTION"
+	}
 	if len(known) > maxListed {
 		return cmp.Or(decode.DidYouMean(name, known), "; for the settings, see "+manual.JobFile)
 	}

@@ -63,6 +63,7 @@ type sink struct {
 	*section
 	target
 	name       string // of the format
+	variant    string // of the format, if the job names one
 	fileName   string
 	manifestTo string
 	partition  dividing
@@ -75,8 +76,12 @@ func (d *decoding) readSink(s *section) *sink {
 	if records := d.recordSink(s, to); records != nil {
 		return &sink{section: s, records: records}
 	}
-	k := &sink{section: s, target: d.target(s.at("to"), to), name: s.text("format", ""), manifestTo: s.text("manifest_to", ""),
+	k := &sink{section: s, target: d.target(s.at("to"), to), manifestTo: s.text("manifest_to", ""),
 		partition: s.dividing()}
+	k.useFormat(s.text("format", ""))
+	if named := k.formatName(); mustBeNamed(named) && d.fileFormat(k.filled) == named {
+		k.kind = named
+	}
 	d.readPGP(k)
 	if s.values["layout"] == layoutFile {
 		d.declareFile(k)
@@ -164,6 +169,11 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	if f, ok := made.(interface{ SourceOnly() []string }); ok && len(f.SourceOnly()) > 0 {
 		s.problem(name, "options that apply only to sources: %s", strings.Join(f.SourceOnly(), ", "))
 	}
+	if f, ok := made.(interface{ CheckOutput() error }); ok {
+		if err := f.CheckOutput(); err != nil {
+			s.problem(name, "%v", err)
+		}
+	}
 	if name == copied && s.kind != copied && !from.typed && from.name != "" {
 		name, made = from.name, from.made
 	}
@@ -185,6 +195,7 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	if t, ok := made.(format.Text); ok && textinput.IsReadOnly(string(t.Compression())) && s.values[name] != nil {
 		s.problem(name, "compression: %s is read-only; use gzip or zstd", t.Compression())
 	}
+	out.Ext = s.extension(out.Ext)
 	out.Marker, out.Layout = s.marker(out.Ext), d.layout(s)
 	place := d.destination(s.section, "to", s.target, largest)
 	out.To, out.Reach, out.Shape = place.To, place.Reach, place.Shape
@@ -216,5 +227,6 @@ func (d *decoding) typedSink(s *section, name string, made format.Format, from s
 
 // writers names the formats that can be written.
 func (d *decoding) writers() string {
-	return d.formatsThat(func(f format.Format) bool { return isWriter(f) && f.Name() != copied })
+	kinds := d.formatsThat(func(f format.Format) bool { return isWriter(f) && f.Name() != copied })
+	return kinds + ", " + strings.Join(variantNames(), ", ")
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
@@ -153,7 +152,7 @@ func (d *decoding) format(s *section, name string) (format.Format, map[string]an
 	known := false
 	choices := d.kindNames()
 	if s.path != "source" {
-		choices = slices.DeleteFunc(choices, func(name string) bool { return name == textinput.Workbook })
+		choices = append(choices, variantNames()...)
 	}
 	s.take(setting.Key{Path: "format", Choices: choices})
 	for _, k := range d.env.Kinds {

@@ -171,6 +171,9 @@ func (b *binder) formatOf(t *sqlTable, c sqlConnector, as role) (named, effectiv
 			effective = k.Name
 		}
 	}
+	if v, isVariant := variantNamed(named); isVariant {
+		return named, v.base // whose options it has
+	}
 	return named, cmp.Or(named, effective)
 }
 

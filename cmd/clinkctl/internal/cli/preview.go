@@ -175,7 +175,7 @@ func previewFormat(a *app, s plan.Sink) (format.Writer, error) {
 		return nil, err
 	}
 
-	if _, text := f.(format.Text); !text {
+	if !isPrintable(f) {
 		f, err = a.wiring.Format("ndjson", map[string]any{"nonfinite": "string"})
 		if err != nil {
 			return nil, err

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -101,7 +102,7 @@ func runToStdout(a *app, cmd *cobra.Command, s *config.Settings, w session) erro
 	if err != nil {
 		return err
 	}
-	if _, isText := f.(format.Text); !isText && ui.IsTerminal(a.streams.Out) {
+	if !isPrintable(f) && ui.IsTerminal(a.streams.Out) {
 		return config.UsageErrorf("%s cannot be written to a terminal; redirect the output, or use --format csv, ndjson or lines", f.Name())
 	}
 	a.log.Info("standard output has no delivery guarantee; it is complete only if the exit code is 0")
@@ -131,6 +132,12 @@ func runToStdout(a *app, cmd *cobra.Command, s *config.Settings, w session) erro
 		return fmt.Errorf("read the source: %v", err)
 	}
 	return err
+}
+
+// isPrintable reports whether a format writes text. A workbook is read as text, but is not written as text.
+func isPrintable(f format.Format) bool {
+	_, isText := f.(format.Text)
+	return isText && f.Name() != textinput.Workbook
 }
 
 // rowWriter writes rows to standard output. It keeps its write error, so that the caller can tell

@@ -279,6 +279,10 @@ func (v *verifier) compareFiles(ctx context.Context, x *exportCheck, how readbac
 		if revisioned, ok := w.(format.Revisioned); ok && v.Commits[x.last().Run] != nil {
 			w = revisioned.Revision(max(r.Plan.Revision, 1))
 		}
+		// All checkpoints go into one file here, which may have more rows than a workbook holds.
+		if limited, ok := w.(interface{ WithoutLimits() format.Writer }); ok {
+			w = limited.WithoutLimits()
+		}
 		if w == nil {
 			return nil, errors.New("this version of clinkctl cannot write the export's format")
 		}

@@ -24,7 +24,7 @@ const (
 	headBytes   = 1<<20 + 1 // how much of a text file is searched for the end of its header
 )
 
-// File is an open file. For a table format, Reader must also be an io.ReaderAt.
+// File is an open file. For a table format or a workbook, Reader must also be an io.ReaderAt.
 type File struct {
 	Reader   io.Reader
 	Name     string // its extension selects the compression
@@ -79,6 +79,8 @@ func (f File) Read(ctx context.Context) (r Result, err error) {
 // read from f.Reader. Without a format, readRows does nothing.
 func (f File) readRows(ctx context.Context, in io.Reader, r *Result) error {
 	switch as := f.Format.(type) {
+	case workbook:
+		return f.readWorkbook(ctx, as, r)
 	case format.Text:
 		return f.readText(as, in, r)
 	case format.Table:
@@ -95,8 +97,9 @@ func (f File) readMessage(ctx context.Context, in io.Reader, r *Result) error {
 	}
 	f.Name, _ = pgp.CutExtension(f.Name)
 
-	// A table format needs random access, so copy the plaintext to a temporary file.
-	if _, isTable := f.Format.(format.Table); isTable {
+	// A table format or a workbook needs random access, so copy the plaintext to a temporary file.
+	switch f.Format.(type) {
+	case format.Table, workbook:
 		copied, size, err := pgp.Spill(plaintext, "")
 		if err != nil {
 			return err
@@ -140,6 +143,34 @@ type transcoder interface {
 	ToUTF8(written io.Reader) io.Reader
 }
 
+// framer is a text format whose files may have more around their records than line ends, as a JSON
+// array has.
+type framer interface {
+	ToLines(written io.Reader) io.Reader
+}
+
+// workbook is a format that reads back the rows of its own files, in a form that is equal for equal rows.
+type workbook interface {
+	ReadWritten(ctx context.Context, file io.ReaderAt, size int64, visit func(row []byte)) error
+}
+
+var errSequential = errors.New("the storage does not support random access")
+
+// readWorkbook adds the number of a workbook's rows to r.Rows, and passes each to f.Row if that is set.
+func (f File) readWorkbook(ctx context.Context, as workbook, r *Result) error {
+	at, ok := f.Reader.(io.ReaderAt)
+	if !ok {
+		return errSequential
+	}
+
+	return as.ReadWritten(ctx, at, f.Size, func(row []byte) {
+		r.Rows++
+		if f.Row != nil {
+			f.Row(row)
+		}
+	})
+}
+
 // readText decompresses a text file, adds the number of records to r.Rows, and passes each to f.Row
 // if that is set.
 func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
@@ -152,6 +183,9 @@ func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 	var text io.Reader = plain
 	if t, ok := as.(transcoder); ok {
 		text = t.ToUTF8(plain)
+	}
+	if framed, ok := as.(framer); ok {
+		text = framed.ToLines(text)
 	}
 
 	// Skip what precedes the first record, such as a byte order mark or a header line.
@@ -203,7 +237,7 @@ func (f File) readText(as format.Text, raw io.Reader, r *Result) error {
 func (f File) readTable(ctx context.Context, as format.Table, r *Result) error {
 	at, ok := f.Reader.(io.ReaderAt)
 	if !ok {
-		return errors.New("the storage does not support random access")
+		return errSequential
 	}
 	table, err := as.OpenTable(at, f.Size)
 	if err != nil {

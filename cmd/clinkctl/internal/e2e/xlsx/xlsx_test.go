@@ -1,6 +1,6 @@
 //go:build integration
 
-// Package xlsx_test reads workbooks that other programs write during the test.
+// Package xlsx_test reads workbooks that other programs write during the test, and has them read ours.
 package xlsx_test
 
 import (

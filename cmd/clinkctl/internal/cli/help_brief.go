@@ -15,7 +15,7 @@ var commonFlags = []struct{ name, value, summary string }{
 	{"from-tables", "PATTERN", "Several tables to read, such as 'public.*'"},
 	{"query", "SQL", "Query to read; {key} in it is a parameter"},
 	{"to", "DESTINATION", "File, directory, URL, env:NAME, or - as in - >FILE"},
-	{"format", "FORMAT", "Output format: csv, tsv, json, ndjson, parquet, xlsx or lines"},
+	{"format", "FORMAT", "csv, tsv, json, ndjson, parquet, xlsx or lines"},
 	{"table", "NAME", "Table to load, if the destination is a database"},
 	{"create-table", "", "Create that table if it does not exist"},
 	{"mode", "MODE", "How to load it: append, replace or upsert"},

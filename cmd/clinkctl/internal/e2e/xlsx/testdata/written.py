@@ -44,7 +44,7 @@ CELLS = [
 ]
 
 
-def check(path, saved):
+def check(path: str, saved: bool) -> None:
     sheet = openpyxl.load_workbook(path).active
     assert sheet.title == "R&D", sheet.title
     if not saved:  # without a window, LibreOffice saves no frozen panes, whoever wrote the file
@@ -71,8 +71,8 @@ def check(path, saved):
     assert sheet.column_dimensions[cells["at"].column_letter].width > len("2026-11-30 13:30:00.123")
 
 
-def count(paths):
-    numbers = []
+def count(paths: list[str]) -> None:
+    numbers: list[int] = []
     for path in paths:
         sheet = openpyxl.load_workbook(path, read_only=True).active
         numbers += [row[0] for row in sheet.iter_rows(min_row=2, values_only=True)]

@@ -143,25 +143,37 @@ func (p *part) dateCell(c int, days int32, text []byte) error {
 // timeCell adds a time or a timestamp, given in the unit of its column.
 func (p *part) timeCell(c int, value int64, text []byte) error {
 	kind := p.columns[c].Type.Kind
-	perMilli := int64(1000)
+	micros := value
 	if kind.IsNanos() {
-		perMilli = 1_000_000
+		micros = value / 1000
 	}
 
-	millis, rest := value/perMilli, value%perMilli
-	if rest < 0 { // round down, as cutting off digits does
-		millis--
-	}
-	losesDigits := rest != 0 && !p.output.truncates
-	if losesDigits || millis < firstDay*dayMillis {
+	hasNanos := kind.IsNanos() && value%1000 != 0
+	if hasNanos || micros < firstDay*dayMicros {
 		return p.textCell(c, textStyle, text)
 	}
 
 	if kind.Micros() != columnar.Time {
-		millis += unixEpoch * dayMillis
+		micros += unixEpoch * dayMicros
 	}
-	p.serialCell(c, timeStyle(kind.Micros(), millis%1000 != 0), float64(millis)/dayMillis)
+	days, isExact := serialOf(micros)
+	if !isExact {
+		return p.textCell(c, textStyle, text)
+	}
+
+	p.serialCell(c, timeStyle(kind.Micros(), micros%1_000_000 != 0), days)
 	return nil
+}
+
+const dayMicros = 1000 * dayMillis
+
+// serialOf converts microseconds to days, and reports whether the result still identifies them. A
+// float64 tells milliseconds apart in every year, but microseconds only until 2079.
+func serialOf(micros int64) (days float64, isExact bool) {
+	whole := float64(micros / dayMicros)
+	ofDay := float64(micros % dayMicros)
+	days = whole + ofDay/dayMicros
+	return days, micros%1000 == 0 || math.Round((days-whole)*dayMicros) == ofDay
 }
 
 // serialCell adds a date or time as Excel stores it: in days since 1899-12-30.

@@ -16,14 +16,11 @@ import (
 const (
 	defaultSheet      = "Sheet1"
 	maxSheetNameUnits = 31 // in UTF-16
-
-	submillisecondOption = "submillisecond"
 )
 
 // output holds the options that apply to writing.
 type output struct {
 	binary     format.BinaryText
-	truncates  bool     // times lose their digits beyond milliseconds
 	unlimited  bool     // see WithoutLimits
 	sourceOnly []string // the given options that apply only to reading
 
@@ -37,9 +34,6 @@ func readOutput(o *format.Options, shared map[string]any) output {
 		out.binary = format.Hex
 	}
 
-	const help = "how to write a time or timestamp that is finer than Excel's milliseconds: text keeps all its digits, and truncate writes a date cell without the finer ones"
-	out.truncates = o.Choice(submillisecondOption, help, "text", "truncate") == "truncate"
-
 	_, hasNames := shared["header"].([]any)
 	for _, name := range slices.Concat([]string{"merged"}, sharedOptions) {
 		appliesToWriting := name == "binary" || name == "header" && !hasNames
@@ -52,9 +46,6 @@ func readOutput(o *format.Options, shared map[string]any) output {
 
 // SourceOnly returns those of the given options that have no meaning for a sink.
 func (f sheetFormat) SourceOnly() []string { return f.output.sourceOnly }
-
-// SinkOptions returns the names of the options that have no meaning for a source.
-func (sheetFormat) SinkOptions() []string { return []string{submillisecondOption} }
 
 // CheckOutput fails if Excel does not allow the name of the sheet. A source's sheet may have any name.
 func (f sheetFormat) CheckOutput() error {

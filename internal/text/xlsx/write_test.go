@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math/big"
 	"slices"
 	"strconv"
 	"strings"
@@ -101,10 +102,11 @@ func TestWrittenCells(t *testing.T) {
 		{"date", "9999-12-31", "2958465"},
 		{"time", "00:00:00", "0"},
 		{"time_ns", "18:00:00", "0.75"},
-		{"time", "18:00:00.000001", text},
+		{"time", "18:00:00.000001", "0.7500000000115741"},
 		{"timestamp", "1900-03-01 12:00:00", "61.5"},
 		{"timestamp", "1900-02-28 23:59:59", text},
-		{"timestamp", "1960-01-01 00:00:00.000100", text},
+		{"timestamp", "1960-01-01 00:00:00.000100", "21916.000000001157"},
+		{"timestamp", "9999-12-31 23:59:59.999999", text},
 		{"timestamptz", "2026-11-30 07:00:00-05:00", "46356.5"},
 		{"timestamptz_ns", "2026-11-30 12:00:00.000000001Z", text},
 		{"string", "=1+1", text},
@@ -141,14 +143,19 @@ func convertWritten(t *testing.T, file []byte) string {
 	return strings.TrimPrefix(string(converted.Text), format.BOM)
 }
 
-func TestTruncatedTimesReadBack(t *testing.T) {
-	schema := formattest.ParseSchema("a:timestamp b:timestamptz_ns c:time d:timestamp")
-	rows := formattest.Of(schema, []string{"1960-01-01 00:00:00.123999", "2026-11-30 23:59:59.999999999Z", "13:30:00.000999", "9999-12-31 23:59:59.999999"})
+func TestSerialsKeepMicroseconds(t *testing.T) {
+	const year2079 = 1 << 16 // in days
 
-	got := convertWritten(t, write(t, map[string]any{"submillisecond": "truncate"}, schema, rows))
-	if want := "a,b,c,d\n1960-01-01 00:00:00.123,2026-11-30 23:59:59.999,13:30:00,9999-12-31 23:59:59.999\n"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	rapid.Check(t, func(r *rapid.T) {
+		micros := rapid.Int64Range(0, year2079*dayMicros-1).Draw(r, "micros")
+		days, isExact := serialOf(micros)
+
+		exact := new(big.Rat).SetFloat64(days)
+		got := exact.Mul(exact, big.NewRat(dayMicros, 1)).FloatString(0)
+		if !isExact || got != strconv.FormatInt(micros, 10) {
+			r.Errorf("%d became %s (exact: %t)", micros, got, isExact)
+		}
+	})
 }
 
 func TestTextReadsBack(t *testing.T) {

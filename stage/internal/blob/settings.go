@@ -90,6 +90,10 @@ func ContentType(configured, ext string) string {
 	switch strings.TrimPrefix(ext, ".") {
 	case "csv":
 		return "text/csv; charset=utf-8"
+	case "tsv":
+		return "text/tab-separated-values; charset=utf-8"
+	case "xlsx":
+		return "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet"
 	case "json":
 		return "application/json"
 	case "ndjson":

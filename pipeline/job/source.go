@@ -64,6 +64,9 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		s.problem("zero_dates", "applies only to database sources; remove it")
 	}
 	p.Source.ByRanges = s.choice("consistency", "snapshot", "range") == "range"
+	d.typeMap(s, p)
+	d.keepSpelling(s, p)
+	d.columnNameStyle(s, p)
 	if database {
 		p.Source.SampleRows = sample
 		return d.databaseColumns(s, p, from)

@@ -35,6 +35,12 @@ type Source struct {
 	// Params holds the variables for a query or command, except those that derive from the run ID.
 	Params map[string]string `json:"params,omitempty"`
 	Cursor *Cursor           `json:"cursor,omitempty"`
+	// TypeMap gives the columns of each source type a declaration, in the syntax of --type after the colon.
+	TypeMap map[string]string `json:"type_map,omitempty"`
+	// KeepSpelling makes text output repeat the source's text for the columns that no expression changes.
+	KeepSpelling bool `json:"keep_spelling,omitempty"`
+	// ColumnNames is the style into which the names of the source's columns are converted, or "".
+	ColumnNames string `json:"column_names,omitempty"`
 	// Repeatable is set for a DuckDB query whose result depends only on files. It does not affect digests.
 	Repeatable bool `json:"repeatable,omitempty"`
 	// NullZeroDates reads 0000-00-00 as NULL. It does not affect digests.

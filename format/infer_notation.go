@@ -25,12 +25,32 @@ type notation struct {
 	kind   columnar.Kind
 	scale  int
 
+	whole     int  // most digits before the decimal separator, if known
+	isDecimal bool // an integer type cannot read the values, even if scale is 0
+
 	// options has the column options of each possible reading, or "". A date can have two.
 	options [2]string
 }
 
 // notationOf returns the notation in which a text is a date or a number, or the zero value.
 func notationOf(text []byte) notation {
+	if n := evidentNotationOf(text); n.reason != "" {
+		return n
+	}
+
+	var f forms
+	f.add(text)
+	switch {
+	case f.dates.count > 0:
+		return f.dates.notation()
+	case f.amounts.example != "":
+		return f.amounts.notation(decimalPoint)
+	}
+	return notation{}
+}
+
+// evidentNotationOf is notationOf for the notations that one value is enough to recognize.
+func evidentNotationOf(text []byte) notation {
 	switch formats := spelling.DateFormats(string(text)); {
 	case formats != nil && dayAndMonth.Match(text):
 		return dateNotation(text, formats)
@@ -43,10 +63,7 @@ func notationOf(text []byte) notation {
 }
 
 func dateNotation(text []byte, formats []string) notation {
-	n := notation{reason: "since the order of day and month is never guessed", kind: columnar.Date}
-	if strings.Contains(formats[0], "%M") {
-		n.kind = columnar.Timestamp
-	}
+	n := notation{reason: "since the order of day and month is never guessed", kind: kindOfFormat(formats[0])}
 
 	// The formats describe only the start of the text, which a fraction or a zone may follow.
 	for i, format := range formats {
@@ -55,6 +72,14 @@ func dateNotation(text []byte, formats []string) notation {
 		}
 	}
 	return n
+}
+
+// kindOfFormat returns the kind that the format of a date, with or without a time, describes.
+func kindOfFormat(format string) columnar.Kind {
+	if strings.Contains(format, "%M") {
+		return columnar.Timestamp
+	}
+	return columnar.Date
 }
 
 // DateFlags returns the flags that declare each possible reading of a date such as 03/04/2026 for a column,
@@ -104,10 +129,10 @@ func (n notation) columnType(scale int) columnar.Type {
 	}
 
 	scale = max(scale, n.scale)
-	if scale == 0 {
+	if scale == 0 && !n.isDecimal && n.whole <= columnar.Narrow {
 		return columnar.Type{Kind: columnar.Int64}
 	}
-	return Spacious(columnar.Type{Kind: columnar.Decimal, Precision: scale, Scale: scale})
+	return Spacious(columnar.Type{Kind: columnar.Decimal, Precision: n.whole + scale, Scale: scale})
 }
 
 // suggest puts the declaration into a column's sample, and returns the end of its warning. plain is
@@ -132,12 +157,13 @@ func (n notation) suggest(s *columnar.Sample, plain columnar.Type) string {
 func (n notation) advise(t columnar.Type) string {
 	isNumber := n.kind == columnar.Decimal && spelling.IsNumber(t.Kind)
 	isDate := n.kind.Temporal() && t.Kind.Temporal()
-	if !isNumber && !isDate || len(n.readings()) == 0 {
+	if !isNumber && !isDate || len(n.readings()) == 0 || n.whole+n.scale > columnar.MaxPrecision {
 		return ""
 	}
 
 	isFloat := t.Kind == columnar.Float32 || t.Kind == columnar.Float64
-	holdsValue := isFloat || isNumber && t.Scale >= n.scale || t.Kind.Micros() == columnar.Timestamp
+	isTooLarge := t.Kind == columnar.Decimal && n.whole > t.Precision-t.Scale
+	holdsValue := isFloat || isNumber && t.Scale >= n.scale && !isTooLarge || t.Kind.Micros() == columnar.Timestamp
 	if !holdsValue {
 		t = n.columnType(0)
 	}

@@ -31,7 +31,15 @@ type Tally struct {
 	commas    int        // values such as 12,50 and 1.234,75
 	asNumbers Guess      // of those
 	spellings *spellings // a pointer, so that Tally stays comparable
+
+	forms           *forms // of the values that typed lacks; nil if there are none, or with hasNoForm
+	hasNoForm       bool
+	hasDecimalComma bool
 }
+
+// UseDecimalComma records that the source has a decimal comma, which the caller replaces with a point in
+// the numbers that it adds. Sample then suggests declarations that read the comma.
+func (t *Tally) UseDecimalComma() { t.hasDecimalComma = true }
 
 // outliers counts the values that have no type for the same reason.
 type outliers struct {
@@ -53,6 +61,9 @@ func (t *Tally) Add(text []byte) {
 	}
 	if t.others.count+t.notated.count+t.commas > 100+t.fits/10 { // plainly text
 		t.Census.addText(text)
+		if !t.hasNoForm {
+			t.addForm(text)
+		}
 		return
 	}
 	if t.countAlike(text) {
@@ -80,6 +91,9 @@ func (t *Tally) Add(text []byte) {
 		t.codes++
 	}
 	g.Merge(t.typed)
+	if g.shapes == shapeText && !t.hasNoForm {
+		t.addForm(text)
+	}
 	switch {
 	case g.shapes != shapeText:
 		t.typed = g
@@ -92,8 +106,8 @@ func (t *Tally) Add(text []byte) {
 	case commaFraction.Match(text) && !commaGroups.Match(text):
 		t.commas++
 		t.asNumbers.Add(bytes.Replace(bytes.ReplaceAll(text, []byte("."), nil), []byte(","), []byte("."), 1))
-	case notationOf(trimmed).reason != "":
-		t.notation.merge(notationOf(trimmed))
+	case evidentNotationOf(trimmed).reason != "":
+		t.notation.merge(evidentNotationOf(trimmed))
 		t.notated.add(trimmed)
 	default:
 		t.others.add(text)
@@ -125,6 +139,10 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 	s.NonFinite = t.shapes == shapeNonFinite
 	if t.shapes == shapeText && 2*t.dates.count > t.notated.count+t.others.count {
 		s.Date = t.dates.first
+	}
+	if warning, ok := t.formWarning(s, csv); ok {
+		s.Warning = message.Attach(s, warning)
+		return s
 	}
 	switch withCommas := t.asNumbers.Type(); {
 	case csv && isDecimal && t.spellings != nil && t.spellings.differ:

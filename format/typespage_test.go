@@ -114,8 +114,38 @@ The order of day and month is never guessed, and neither is a thousands separato
 | '%s' | Seconds since 1970, with an optional fraction, also as a JSON number. It must be the whole format |
 | '%%' | A percent sign |
 
-Digit groups are checked, so '1,5' is rejected with 'thousands: ","'. A space also matches no-break
-spaces. In JSON, these options apply to string values.
+Digit groups are checked, so '1,5' is rejected with 'thousands: ","'. A space groups digits in a column
+that has 'format', or 'decimal' without 'thousands': 'decimal: ","' reads '1 234,50'. A space also matches
+no-break and thin spaces. In JSON, these options apply to string values.
+
+### Currency signs
+
+The 'format' of a number is its currency sign or unit, with '%n' in place of the number:
+
+    columns:
+      - {name: usd, type: "decimal(18,2)", format: "$%n", thousands: ","}
+      - {name: eur, type: "decimal(18,2)", format: "%n €", decimal: ","}
+
+| Column | Reads | Rejects |
+|---|---|---|
+| 'usd' | '$12.50', '$ 12.50', '12.50'; as negative, '-$1,200.00', '$-1,200.00' and '($1,200.00)' | '€12.50', 'A$12.50', '12.50$' |
+| 'eur' | '12,50 €', '12,50€', '-1 234,50 €', '12,50' | '12,50 $', '€12,50' |
+
+A column has one currency, so a value in another is a bad row. Leave a column with several as 'string'.
+
+### Warnings about notations
+
+These CSV columns are inferred as 'string', with a warning that has the '--type' flag for the sampled values.
+If two readings fit, as for '3/4/09' or '$1,200', it has a flag for each.
+
+| Values | Suggested declaration | No warning for |
+|---|---|---|
+| '1 234,50', also with apostrophes | 'decimal(38,9) decimal=,' | Integers that mostly have one length of six digits or more, such as the phone number '555 123 456' |
+| '$12.50', '12,50 €', 'CHF 12.50' | 'decimal(38,9) format=$%n decimal=. thousands=,' | A mix of currencies; codes such as 'CAD100' |
+| '9/20/09', '20.09.09', '20-SEP-09' | 'date format=%m/%d/%y' | Versions such as '1.2.10' and '10.11.12' |
+| '1e3' or '12E+3' among numbers | 'decimal(38,0)' | IDs such as '1e3a' and '12e45' |
+
+If a few values fit no declaration of the others, the warning quotes one of them instead.
 
 ### Local times
 

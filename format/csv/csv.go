@@ -62,6 +62,9 @@ func (f *Format) Likewise(options map[string]any) map[string]any {
 			same[name] = value
 		}
 	}
+	if delimiter, ok := same["delimiter"].(string); ok {
+		same["delimiter"] = unescapeControl(delimiter)
+	}
 	return same
 }
 

@@ -134,12 +134,13 @@ func (d *dialect) prepare() {
 }
 
 func readDelimiter(o *format.Options) []byte {
-	text := o.String("delimiter", `field delimiter, one character; use \t for a tab; detected in a source unless set`, ",")
+	text := o.String("delimiter", `field delimiter, one character; use \t for a tab, and \001, \x01 or ^A for a control character; detected in a source unless set`, ",")
 	if text == `\t` || text == "tab" {
 		text = "\t"
 	}
+	text = unescapeControl(text)
 	if utf8.RuneCountInString(text) != 1 || !utf8.ValidString(text) || strings.Contains("\r\n\x00", text) {
-		o.Refuse("delimiter", "must be one character other than a line break or NUL")
+		o.Refuse("delimiter", `must be one character other than a line break or NUL; write a control character as \t, \001, \x01 or ^A`)
 		text = ","
 	}
 	return []byte(text)

@@ -72,8 +72,14 @@ func GuessDialect(start []byte, given map[string]any) (options map[string]any, o
 
 // dialects are those that a file may be in. Quotes are escaped by a backslash only where no other reading gives as many fields of as many records.
 func dialects(start []byte) (all []map[string]any) {
+	delimiters := []string{",", ";", "\t", "|"}
+	first, _, _ := bytes.Cut(start, lineFeed)
+	if c := controlIn(first); c != 0 {
+		delimiters = append(delimiters, one(c))
+	}
+
 	for _, escape := range []string{none, `\`} {
-		for _, delimiter := range []string{",", ";", "\t", "|"} {
+		for _, delimiter := range delimiters {
 			quote := quote(start, delimiter)
 			if escape == none || bytes.Contains(start, []byte(escape+quote)) {
 				all = append(all, map[string]any{"delimiter": delimiter, "quote": quote, "escape": escape})

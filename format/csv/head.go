@@ -313,6 +313,9 @@ func (d *dialect) checkExtra(h header, schema *columnar.Schema, fields []int) er
 
 // adviseOn says what may stand in a column's place. missing is for where nothing does.
 func (d *dialect) adviseOn(h header, name string, missing advice.Text) advice.Text {
+	if c := controlInNames(h.names); c != 0 && d.usualDelimiter {
+		return adviseControl(c)
+	}
 	if i := strings.IndexAny(h.names[0], ";\t|,"); i >= 0 && len(h.names) == 1 {
 		return advice.Textf("the header has only one field, %q; if the delimiter is wrong, %s", h.names[0], set("delimiter: %q", h.names[0][i:i+1]))
 	}

@@ -2,6 +2,7 @@ package csv
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -34,6 +35,8 @@ type sampler struct {
 	hints   sampleHints
 	found   []columnar.Span // see sampleInBulk
 	places  []int           // see UsePlaces
+
+	hasDecimalComma bool // in some file
 }
 
 // guessed is a column.
@@ -55,11 +58,17 @@ func (s *sampler) AddHead(head []byte) error {
 		return nil
 	}
 	if other := otherDelimiter(h.names); s.usualDelimiter && other != "" {
+		if c := controlInNames(h.names); c != 0 {
+			return h.refuse(h.names[0], "is the only header field", adviseControl(c))
+		}
 		return h.refuse(h.names[0], fmt.Sprintf("is the only header field, but contains %q", other),
 			advice.Textf(`%s, or "," if the file has a single column`, set("delimiter: %q", other)))
 	}
 	if err := s.doubtful(h); err != nil {
 		return err
+	}
+	if s.format.hasHeader {
+		s.hints.control = cmp.Or(s.hints.control, controlInNames(h.names))
 	}
 	return s.name(h)
 }
@@ -137,6 +146,7 @@ func (s *sampler) column(name string) (int, bool) {
 
 // Sample is as format.Sampler has it. NUL bytes, and what is not UTF-8, it leaves to the decoder.
 func (s *sampler) Sample(chunk []byte, at int64) error {
+	s.hasDecimalComma = s.hasDecimalComma || s.comma
 	var first error
 	for i := s.skipBlank(chunk, 0); i < len(chunk); i = s.skipBlank(chunk, i) {
 		if next := s.sampleInBulk(chunk, i, at); next > i {
@@ -238,7 +248,7 @@ func (s *sampler) alone() {
 
 // withPoint gives a text with the point that a number has where the dialect has a comma. One that has a point is no number.
 func (d *dialect) withPoint(text []byte) []byte {
-	if !d.comma || len(bytes.Trim(text, "-+0123456789,.eE")) > 0 {
+	if !d.comma || !isNumeric(text) {
 		return text
 	}
 	if bytes.IndexByte(text, '.') >= 0 {
@@ -253,10 +263,16 @@ func (d *dialect) withPoint(text []byte) []byte {
 	return text
 }
 
+// isNumeric reports whether a text has only the characters of numbers.
+func isNumeric(text []byte) bool { return len(bytes.Trim(text, "-+0123456789,.eE")) == 0 }
+
 // Columns is as format.Sampler has it.
 func (s *sampler) Columns() []columnar.Column {
 	columns := make([]columnar.Column, len(s.columns))
 	for i := range s.columns {
+		if s.hasDecimalComma {
+			s.columns[i].guess.UseDecimalComma()
+		}
 		columns[i] = columnar.Column{Name: s.columns[i].name, Type: s.columns[i].guess.Type(), Sample: s.columns[i].guess.Sample(true)}
 		s.columns[i].cells.retype(&columns[i])
 	}

@@ -90,8 +90,13 @@ func (d *dialect) explain(e *format.DataError, chunk []byte, at int64, width int
 	start := int(e.Start)
 	end, more := skipLines(chunk, start, maxFooter)
 	lines := bytes.Count(chunk[start:end], lineFeed)
-	switch {
+	line, _, _ := bytes.Cut(chunk[start:end], lineFeed)
+	switch control := d.controlOfRefused(e, line); {
+	case control != 0:
+		advise(e, adviseControl(control))
 	case e.Unterminated:
+	case d.escape == 0 && e.Column == "" && e.Value == "" && endsWithBackslash(line):
+		advise(e, advice.Textf("%s; otherwise %s", adviceEscapedBreak, advice.Of(e, e.Advice)))
 	case !d.given("repeated_headers") && d.repeatedHeader(chunk, start) > 0:
 		advise(e, advice.Textf("the record equals the header; %s", adviceRepeated))
 	case (!more || end == len(chunk)) && d.notes(chunk[start:]) == lines && lines > 0:

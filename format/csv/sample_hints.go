@@ -15,6 +15,7 @@ type sampleHints struct {
 	repeated bool // a record equals the header
 	late     bool // the first such record is beyond the reach of detection
 	footer   int  // lines at the end of the last chunk
+	control  byte // a control character that may be the delimiter, or 0
 }
 
 // detectionBytes is the size of the sample in which detection looks for repeated headers.
@@ -27,6 +28,9 @@ const maxBlankEnd = 10
 func (s *sampler) notice(chunk []byte, start, end int, at int64) {
 	h := &s.hints
 	h.records++
+	if !s.hasHeader && (h.records == 1 || h.control != 0 && h.records <= controlRecords) {
+		h.noticeControl(chunk[start:end])
+	}
 	if !h.repeated && s.repeatedHeader(chunk, start) > 0 && !s.given("repeated_headers") {
 		h.repeated, h.late = true, h.records >= gridRows || at+int64(end) > detectionBytes
 	}
@@ -77,5 +81,6 @@ func (s *sampler) withHints(columns []columnar.Column) []columnar.Column {
 		}
 		columns[0].Sample.EvenIfCopied = true
 	}
+	s.warnAboutControl(columns)
 	return columns
 }

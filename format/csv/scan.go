@@ -307,7 +307,20 @@ func (d *dialect) unmatched(b []byte, f field, start int) *format.DataError {
 		Reason: "has no closing quote"}
 	advise(e, advice.Textf("close the quote and double any quotes inside the field, or %s if the file does not use quoting", set("quote: none")))
 	d.adviseEscape(e, line)
+	if first, _, isBroken := bytes.Cut(b[f.open:], lineFeed); d.escape == 0 && isBroken && endsWithBackslash(first) {
+		advise(e, adviceEscapedBreak)
+	}
 	return e
+}
+
+// adviceEscapedBreak is for a backslash before a line break. It includes the marker of NULL, which the
+// option escape alone would read as N.
+var adviceEscapedBreak = advice.Textf("if the backslash escapes the line break, as in MySQL's INTO OUTFILE, %s", set(`escape: '\', null: '\N'`))
+
+// endsWithBackslash reports whether a line, without its line feed, ends with a backslash that no other escapes.
+func endsWithBackslash(line []byte) bool {
+	line = bytes.TrimSuffix(line, []byte("\r"))
+	return (len(line)-len(bytes.TrimRight(line, `\`)))%2 == 1
 }
 
 // tooLong makes the error of a field beyond the cap.

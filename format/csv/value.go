@@ -154,7 +154,7 @@ func (d *decoder) adviseValue(t columnar.Type, text []byte) advice.Text {
 	if format.IsNullWord(text) {
 		return advice.Textf("; if it means NULL, %s", set("null: %q", text))
 	}
-	if i := bytes.IndexByte(text, ','); i >= 0 && !d.comma && fraction(t.Kind) && bytes.IndexByte(text[i+1:], ',') < 0 {
+	if i := bytes.IndexByte(text, ','); i >= 0 && !d.comma && fraction(t.Kind) && bytes.IndexByte(text[i+1:], ',') < 0 && isNumeric(text) {
 		return advice.Textf(`; if the comma is a decimal separator, %s`, set(`decimal: ","`))
 	}
 	return advice.Text{}

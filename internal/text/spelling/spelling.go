@@ -65,6 +65,9 @@ func Apply(n *columnar.Notation, k columnar.Kind, text []byte, decimal string) (
 	if n.Format == Epoch {
 		return appendEpoch(dst, text, k)
 	}
+	if n.Format != "" && IsNumber(k) {
+		return appendAmount(dst, n, k, text, decimal)
+	}
 	if n.Format != "" {
 		var m moment
 		if rest, ok := m.match(n.Format, text); !ok || len(rest) > 0 {
@@ -78,15 +81,42 @@ func Apply(n *columnar.Notation, k columnar.Kind, text []byte, decimal string) (
 	if n.Format != "" {
 		return text, nil
 	}
+	return appendNumber(dst, n, k, text, decimal)
+}
+
+// appendAmount is Apply for a number with a format.
+func appendAmount(dst []byte, n *columnar.Notation, k columnar.Kind, text []byte, decimal string) ([]byte, error) {
+	number, isNegative := CutAmount(n.Format, text)
+
+	isDigit := func(c byte) bool { return c-'0' <= 9 }
+	startsNumber := len(number) > 0 && (isDigit(number[0]) || number[0] == '.' || number[0] == ',' || number[0] == '+' && !isNegative)
+	if !startsNumber || !isDigit(number[len(number)-1]) {
+		return nil, fmt.Errorf("does not match the format %q", n.Format)
+	}
+
+	if isNegative {
+		dst = append(dst, '-')
+	}
+	return appendNumber(dst, n, k, number, decimal)
+}
+
+// appendNumber is Apply for a number's separators. A space groups digits if the notation has a format, or
+// no other separator for that.
+func appendNumber(dst []byte, n *columnar.Notation, k columnar.Kind, text []byte, decimal string) ([]byte, error) {
 	decimal = cmp.Or(n.Decimal, decimal)
 	if decimal == n.Thousands {
 		return nil, fmt.Errorf("cannot be read with %q as both the decimal and the thousands separator", decimal)
 	}
 	whole, fraction, hasFraction := bytes.Cut(text, []byte(decimal))
-	if n.Thousands == " " { // spreadsheets write no-break spaces
-		whole = bytes.ReplaceAll(bytes.ReplaceAll(whole, []byte("\u00a0"), []byte(" ")), []byte("\u202f"), []byte(" "))
+
+	thousands := n.Thousands
+	acceptsSpaces := thousands == "" || thousands == " " || n.Format != ""
+	if acceptsSpaces && hasSpace(whole) {
+		whole = withPlainSpaces(whole) // spreadsheets write no-break spaces
+		thousands = " "
 	}
-	dst, ok := appendUngrouped(dst, whole, []byte(n.Thousands))
+
+	dst, ok := appendUngrouped(dst, whole, []byte(thousands))
 	if !ok || bytes.IndexByte(dst, '.') >= 0 {
 		return nil, fmt.Errorf("is not a number with decimal separator %q and thousands separator %q", decimal, n.Thousands)
 	}

@@ -186,13 +186,19 @@ func (m *moment) append(dst []byte, k columnar.Kind) []byte {
 }
 
 // CheckFormat verifies that a strptime format has the fields that a kind needs, and none that the
-// kind would drop.
+// kind would drop. The format of a number is Number with a currency sign or a unit.
 func CheckFormat(format string, k columnar.Kind) error {
 	if format == Epoch && (k.Micros() == columnar.Timestamp || k.Micros() == columnar.TimestampTZ) {
 		return nil
 	}
 	if format == Epoch {
 		return errors.New("reads seconds since 1970; declare the column as timestamptz")
+	}
+	if IsNumber(k) {
+		return checkAmountFormat(format)
+	}
+	if strings.Contains(strings.ReplaceAll(format, "%%", ""), Number) {
+		return errors.New("has %n, which stands for a number; declare the column as a decimal")
 	}
 	const known = "YymbBdaAHIpMSfzZ"
 	seen := ""
@@ -208,7 +214,7 @@ func CheckFormat(format string, k columnar.Kind) error {
 	has := func(directives string) bool { return strings.ContainsAny(seen, directives) }
 	switch k = k.Micros(); {
 	case !k.Temporal():
-		return errors.New("applies only to dates, times and timestamps")
+		return errors.New("applies only to numbers, dates, times and timestamps")
 	case k != columnar.Time && !(has("Yy") && has("mbB") && has("d")):
 		return errors.New(`needs a year, a month and a day, as in "%d.%m.%Y"`)
 	case k == columnar.Time && (has("YymbBd") || !has("HI")):

@@ -16,10 +16,13 @@ import (
 
 // locate adds the source location to an error about a row that a sink has rejected, by reading the
 // current unit (checkpoint) again. If that is not possible, it gives the row's number in the unit.
-// It returns other errors unchanged.
+// Other errors without a location get the source table's name.
 func (s *subtask) locate(ctx context.Context, err error) error {
 	s.findRow(ctx, err)
 	rejected, ok := errors.AsType[*stage.RowError](err)
+	if !ok {
+		s.nameTable(ctx, err)
+	}
 	if !ok || rejected.Row < 1 {
 		return err
 	}
@@ -39,6 +42,19 @@ func (s *subtask) locate(ctx context.Context, err error) error {
 		transform.HideValue(&e)
 	}
 	return &e
+}
+
+// nameTable adds the source table to a data error that has no location, such as one about the size of a
+// whole file. An error that has arrived through the cancelled context may be another table's.
+func (s *subtask) nameTable(ctx context.Context, err error) {
+	e, ok := errors.AsType[*format.DataError](err)
+	if !ok || errors.Is(context.Cause(ctx), e) {
+		return
+	}
+
+	if e.File == "" && e.Offset == format.Unplaced && e.Row == 0 {
+		e.File = s.Plan.Source.Table
+	}
 }
 
 // LocateRow returns e with the source location of a staged row, which e.Row counts from the start of

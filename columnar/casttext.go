@@ -129,6 +129,16 @@ func roundedText(to Type) Refusal {
 	return errNanos
 }
 
+// ParseRounded is Parse as CastLossy does it: a number is rounded half to even, and a fraction of a second
+// is truncated to microseconds.
+func (v *Vector) ParseRounded(t Type, text []byte) error {
+	err := v.parseRounded(t, text)
+	if err == nil {
+		v.Valid = append(v.Valid, 1)
+	}
+	return err
+}
+
 // parseRounded is parse for a text that has more digits than the type holds: a number is rounded half to even, of a second
 // the digits beyond microseconds are cut off.
 func (v *Vector) parseRounded(t Type, text []byte) error {

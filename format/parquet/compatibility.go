@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/text/inference"
 )
 
 var (
@@ -67,8 +68,8 @@ func (f *Format) Warnings(schema *columnar.Schema) []string {
 	for _, kind := range []columnar.Kind{columnar.TimestampNS, columnar.TimestampTZNS} {
 		if paths := pathsOfKind("", schema.Columns, kind); len(paths) > 0 {
 			warnings = append(warnings, fmt.Sprintf(
-				"Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, declare them as %s",
-				kind, listPaths(paths), kind.Micros()))
+				"Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, %s",
+				kind, listPaths(paths), inference.DeclareMicros(kind)))
 		}
 	}
 	if f.compat {

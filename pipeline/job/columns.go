@@ -151,8 +151,8 @@ func (d *decoding) projection(at string, p *plan.Plan, from sourceFormat) {
 		if !text && cmp.Or(c.Format, c.Decimal, c.Thousands, c.Zone) != "" {
 			d.problem(fmt.Sprintf("%s.%d", at, i), "zone, format, decimal and thousands apply only to CSV and JSON sources")
 		}
-		if text && c.Cast != "" {
-			d.problem(fmt.Sprintf("%s.%d.cast", at, i), "applies only to typed sources; %s is parsed directly as the declared type", from.name)
+		if text && isTypedCast(c.Cast) {
+			d.problem(fmt.Sprintf("%s.%d.cast", at, i), typedCastProblem, c.Cast, from.name)
 		}
 	}
 }

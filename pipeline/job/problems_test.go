@@ -109,7 +109,7 @@ func TestProblems(t *testing.T) {
 		{"source.columns.0.type", "decimal", `type "decimal" needs a precision and scale, such as decimal(18,2) for 18 digits with 2 decimal places`},
 		{"source.columns.0.required", "yes", `must be true or false, got "yes"`},
 		{"source.columns.1", m{"name": "id", "type": "string"}, "column id is declared twice"},
-		{"source.columns.0.cast", "exact", "applies only to typed sources; csv is parsed directly as the declared type"},
+		{"source.columns.0.cast", "exact", "the cast exact applies only to typed sources; csv is parsed directly as the declared type, which only lossy changes"},
 		{"source.columns.0.cast", "loose", `must be safe, exact or lossy, got "loose"; did you mean lossy?`},
 		{"source.columns.0.value", "x", `"x" is not an int64`},
 		{"source.columns.0.value", "{fil}", "unknown variable {fil}; available variables: {key}, {job}, {run}, {date}, {file}, {path}, {row}; did you mean file?"},

@@ -65,6 +65,7 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	}
 	p.Source.ByRanges = s.choice("consistency", "snapshot", "range") == "range"
 	d.typeMap(s, p)
+	from.typed = from.typed || len(p.Source.TypeMap) > 0
 	d.keepSpelling(s, p)
 	d.columnNameStyle(s, p)
 	if database {

@@ -3,20 +3,17 @@ package job
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/setting"
 )
-
-// typeOption matches a column option that follows a type, or a quoted name, which is skipped.
-var typeOption = regexp.MustCompile(`^\s*"[^"]*"| (format|decimal|thousands|zone|from)=`)
 
 // types decodes source.types. The last declaration of a name counts. If the job lists its columns,
 // the types apply to that list.
@@ -43,6 +40,14 @@ func (d *decoding) types(s *section, p *plan.Plan) {
 				c.Name = p.Columns[renamed].Name
 			}
 
+			// A listed column keeps its cast unless the declaration has one. The default is stored as "".
+			if listed >= 0 {
+				c.Cast = cmp.Or(c.Cast, p.Columns[listed].Cast)
+			}
+			if c.Cast == columnar.CastSafe.String() {
+				c.Cast = ""
+			}
+
 			switch {
 			case c.Type == "":
 				s.problem("types", "column %s has no type; write NAME:TYPE, such as zip:string", c.Name)
@@ -62,6 +67,7 @@ func (d *decoding) types(s *section, p *plan.Plan) {
 				to.Decimal = c.Decimal
 				to.Thousands = c.Thousands
 				to.Zone = c.Zone
+				to.Cast = c.Cast
 			}
 		}
 	}
@@ -69,19 +75,9 @@ func (d *decoding) types(s *section, p *plan.Plan) {
 
 // typesOfText decodes NAME:TYPE and the options that follow it, or several NAME:TYPE with commas.
 func (d *decoding) typesOfText(s *section, text string) []runstate.Column {
-	options := map[string]string{}
-
-	// Options are cut off from the end, so that each value ends where the next option begins.
-	for _, at := range slices.Backward(typeOption.FindAllStringSubmatchIndex(text, -1)) {
-		if at[2] >= 0 {
-			name := text[at[2]:at[3]]
-			options[name] = text[at[1]:]
-			text = text[:at[0]]
-		}
-	}
-
-	columns := d.columnsOfText(s.at("types"), strings.TrimSpace(text))
-	if len(options) == 0 || len(columns) == 0 {
+	text, options := typemap.CutOptions(text)
+	columns := d.columnsOfText(s.at("types"), text)
+	if options == (runstate.Column{}) || len(columns) == 0 {
 		return columns
 	}
 	if len(columns) > 1 {
@@ -89,22 +85,40 @@ func (d *decoding) typesOfText(s *section, text string) []runstate.Column {
 	}
 
 	c := &columns[0]
-	c.Zone = options["zone"]
-	c.Format = options["format"]
-	c.Decimal = options["decimal"]
-	c.Thousands = options["thousands"]
-	if options["from"] != c.Name {
-		c.From = options["from"]
+	c.Zone = options.Zone
+	c.Format = options.Format
+	c.Decimal = options.Decimal
+	c.Thousands = options.Thousands
+	c.Cast = options.Cast
+	if options.From != c.Name {
+		c.From = options.From
 	}
 
-	checkNotation(func(option, text string, args ...any) {
+	problem := func(option, text string, args ...any) {
 		s.problem("types", "column %s: %s %s", c.Name, option, fmt.Sprintf(text, args...))
-	}, *c)
+	}
+	checkCast(problem, *c)
+	checkNotation(problem, *c)
 	return columns
 }
 
+// checkCast checks the cast option of a declaration.
+func checkCast(problem func(option, text string, args ...any), c runstate.Column) {
+	if _, err := columnar.ParseCast(c.Cast); err != nil {
+		problem("cast", "must be safe, exact or lossy")
+	}
+}
+
+// typedCastProblem is the problem of a cast for which isTypedCast is true, given that cast and a text format.
+const typedCastProblem = "the cast %s applies only to typed sources; %s is parsed directly as the declared type, which only lossy changes"
+
+// isTypedCast reports whether a cast makes a difference only to values that have a type already.
+func isTypedCast(cast string) bool { return cast == columnar.CastExact.String() }
+
 // checkTypes rejects declarations that the source's format cannot follow.
 func (d *decoding) checkTypes(s *section, p *plan.Plan, from sourceFormat) {
+	d.checkTypeMap(s, p, from)
+
 	_, table := from.made.(format.Table)
 	for _, c := range p.Types {
 		if from.name == copied {
@@ -113,6 +127,9 @@ func (d *decoding) checkTypes(s *section, p *plan.Plan, from sourceFormat) {
 		}
 		if (table || from.database) && cmp.Or(c.Format, c.Decimal, c.Thousands, c.Zone) != "" {
 			s.problem("types", "zone, format, decimal and thousands apply only to CSV and JSON sources")
+		}
+		if !table && !from.database && isTypedCast(c.Cast) {
+			s.problem("types", typedCastProblem, c.Cast, from.name)
 		}
 	}
 }

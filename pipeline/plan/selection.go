@@ -34,6 +34,9 @@ type Resolved struct {
 	Binary []string `json:"binary,omitempty"`
 	// Native has the columnar.Native.Type of output columns.
 	Native map[string]string `json:"native,omitempty"`
+	// NumberText has the output columns that get columnar.Native.Number. Older releases left it out, and
+	// wrote such columns like any other text.
+	NumberText []string `json:"number_text,omitempty"`
 	// Definitions has their columnar.Native.Definition.
 	Definitions map[string]string `json:"definitions,omitempty"`
 	// Traits has what expressions must know about source columns besides their types.
@@ -42,6 +45,9 @@ type Resolved struct {
 	WideFactors []string `json:"wide_factors,omitempty"`
 	// Covered has the columns that a name in * EXCLUDE or * REPLACE stands for, unless that is just its own.
 	Covered map[string][]string `json:"covered,omitempty"`
+
+	// Mapped has the columns whose declaration in Types comes from Source.TypeMap.
+	Mapped map[string]MappedType `json:"mapped,omitempty"`
 
 	// Exact has the text columns that a table stores as another kind, which must keep their values.
 	Exact map[string]columnar.Kind `json:"exact,omitempty"`
@@ -56,6 +62,12 @@ type Resolved struct {
 	Cascades []Cascade `json:"-"` // of each SQL table with delete_missing; not journaled
 }
 
+// MappedType says how Source.TypeMap applies to a column.
+type MappedType struct {
+	Key  string `json:"key"`  // that it matches
+	From string `json:"from"` // a type that holds its values unchanged
+}
+
 // SampleLimit returns the most records that inference reads. To widen a column for any value,
 // on_schema_change: evolve reads all of a source that can be read again, unless it first tries a sample.
 func (p Plan) SampleLimit() int64 {
@@ -66,9 +78,14 @@ func (p Plan) SampleLimit() int64 {
 	return cmp.Or(p.Source.SampleRows, DefaultSampleRows)
 }
 
-// TypesApplyTo reports whether a run has all the declarations of p.Types, which digests do not show.
+// TypesApplyTo reports whether a run has all the declarations of p.Types and of its type map, which digests do not show.
 func (p Plan) TypesApplyTo(b *runstate.Begun) bool {
 	then, _ := Decode(b.Plan) // an unreadable plan has none
+	for key, value := range p.Source.TypeMap {
+		if then.Source.TypeMap[key] != value {
+			return false
+		}
+	}
 	return !slices.ContainsFunc(p.Types, func(c runstate.Column) bool { return !slices.Contains(then.Types, c) })
 }
 
@@ -81,6 +98,9 @@ func (p Plan) Infers(name string) bool {
 func (p Plan) forReading(column columnar.Column, c runstate.Column) columnar.Column {
 	if cmp.Or(c.Format, c.Decimal, c.Thousands, c.Zone) != "" {
 		column.Notation = &columnar.Notation{Format: c.Format, Decimal: c.Decimal, Thousands: c.Thousands, Zone: c.Zone}
+	}
+	if cast := column.Cast; cast == columnar.CastLossy { // a decoder of text reads each nested field by itself
+		column = column.Transform(func(c *columnar.Column) { c.Cast = cast })
 	}
 	if slices.ContainsFunc(p.Types, func(t runstate.Column) bool { return t.Name == c.Name }) {
 		column.Lenient = column.Lenient || column.Type.Kind == columnar.String

@@ -36,6 +36,7 @@ type Source struct {
 	Params map[string]string `json:"params,omitempty"`
 	Cursor *Cursor           `json:"cursor,omitempty"`
 	// TypeMap gives the columns of each source type a declaration, in the syntax of --type after the colon.
+	// Like Plan.Types, it does not affect digests.
 	TypeMap map[string]string `json:"type_map,omitempty"`
 	// KeepSpelling makes text output repeat the source's text for the columns that no expression changes.
 	KeepSpelling bool `json:"keep_spelling,omitempty"`
@@ -120,6 +121,7 @@ func (p Plan) withoutDetection() Plan {
 	}
 	p.Evolve = false
 	p.Types = nil
+	p.Source.TypeMap = nil
 	p.Resolved = Resolved{}
 	p.Source.NullZeroDates = false
 	return p.withoutChangePolicies()

@@ -31,6 +31,9 @@ type Connector struct {
 	// Capabilities declares what the source can do, and so which settings a job may have. If it is
 	// nil, a connector with the name of one of clinkctl's own has the same, and any other has none.
 	Capabilities *plan.Capabilities
+	// TypeNames has the keys of source.type_map that can match a column, with one element for the names of
+	// each type. If it is nil, they are the names of clinkctl's types.
+	TypeNames [][]string
 }
 
 // Can returns the connector's capabilities, whether it declares them or not.

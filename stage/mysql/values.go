@@ -54,7 +54,7 @@ func (c *column) encode(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) 
 
 	losesDigits := ok && c.isFloat() && !c.ownType && !c.fitsFloat(text, from)
 	if !ok || losesDigits {
-		return nil, upsert.BadValue(text, "cannot be stored exactly as %s; correct the value or change the column's type", c.declared)
+		return nil, upsert.Inexact(text, c.declared, c.hasMicros())
 	}
 
 	// Move the canonical spelling over the original text.
@@ -69,6 +69,11 @@ func (c *column) encode(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) 
 
 func (c *column) isFloat() bool { return c.kind == columnar.Float32 || c.kind == columnar.Float64 }
 func (c *column) isDate() bool  { return c.kind == columnar.Date || c.kind == columnar.Timestamp }
+
+// hasMicros reports whether the column is a time or timestamp with six fractional digits.
+func (c *column) hasMicros() bool {
+	return (c.kind == columnar.Time || c.kind == columnar.Timestamp) && c.scale == 6
+}
 
 // fixedPoint reports whether a float column is declared as FLOAT(M,D) or DOUBLE(M,D).
 func (c *column) fixedPoint() bool { return strings.Contains(c.declared, ",") }

@@ -131,6 +131,12 @@ func scalarExactness(to column, from columnar.Kind) func([]byte) bool {
 	return nil
 }
 
+// hasMicros reports whether the column is a time or timestamp with six fractional digits.
+func (c column) hasMicros() bool {
+	isTime := c.base == "time" || c.base == "timestamp" || c.base == "timestamptz"
+	return isTime && (c.modifier < 0 || c.modifier == 6)
+}
+
 func isDigit(c byte) bool { return c-'0' <= 9 }
 
 // fitsFraction reports whether the fraction after the first point in text has at most the given

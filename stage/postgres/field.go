@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // field maps a source column to a table column, and converts its values.
@@ -144,8 +145,7 @@ func (f *field) checkedText(scratch *[]byte, b *columnar.Batch, cursor *columnar
 
 	text = f.trimInteger(text)
 	if f.exact != nil && !f.exact(text) {
-		return nil, &format.DataError{Value: string(text), Reason: "cannot be stored exactly as " + f.declared,
-			Advice: "correct the value or change the column's type"}
+		return nil, upsert.Inexact(text, f.declared, f.hasMicros())
 	}
 
 	if f.localize != nil {

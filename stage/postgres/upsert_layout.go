@@ -119,7 +119,7 @@ func (f *field) appendChecked(dst []byte, b *columnar.Batch, cursor *columnar.Cu
 	valid := false
 	switch {
 	case f.exact != nil && !f.exact(text):
-		return nil, upsert.BadValue(text, "cannot be stored exactly as %s; correct the value or change the column's type", f.declared)
+		return nil, upsert.Inexact(text, f.declared, f.hasMicros())
 	case f.localize != nil:
 		dst = append(dst[:start], f.localize(text)...)
 	case f.array: // only the server can validate an array

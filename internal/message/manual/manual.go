@@ -11,6 +11,7 @@ const (
 	SQL       = root + "guides/sql.md"
 	Functions = root + "reference/functions.md"
 	Types     = root + "reference/types.md"
+	Schemas   = root + "reference/schemas.md"
 
 	HostedServices = root + "operations/hosted-services.md"
 )

@@ -19,6 +19,10 @@ const (
 	Other     message.Code = "inferred_type"
 )
 
+// DeclareMicros returns the end of a format's warning about the columns of a nanosecond kind. The job
+// continues it with the flags to paste.
+func DeclareMicros(kind columnar.Kind) string { return "declare them as " + kind.Micros().String() }
+
 // Warning returns a sample's warning.
 func Warning(s *columnar.Sample) message.Message { return message.Of(s, s.Warning, Other) }
 

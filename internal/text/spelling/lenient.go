@@ -2,9 +2,12 @@ package spelling
 
 import "github.com/clinkctl/clinkctl/columnar"
 
-// ParseColumn is Parse for a column, which may be Lenient.
+// ParseColumn is Parse for a column, which may be Lenient or have a lossy cast.
 func ParseColumn(v *columnar.Vector, c *columnar.Column, text []byte) error {
 	err := Parse(v, c.Type, text)
+	if err != nil && c.Cast == columnar.CastLossy && parseRounded(v, c.Type, text) == nil {
+		return nil
+	}
 	kind := c.Type.Kind.Micros()
 	if err == nil || !c.Lenient || kind != columnar.Timestamp && kind != columnar.TimestampTZ {
 		return err

@@ -32,14 +32,14 @@ func (r *resolution) wantedColumns(found []columnar.Column) (wanted []columnar.C
 		}
 	}
 
-	for _, d := range slices.Concat(p.Selected, p.Types) {
+	for _, d := range r.declarations() {
 		c := columnar.Column{Name: d.Name}
 		at := r.find(found, cmp.Or(d.From, d.Name))
 		if d.Type != "" {
 			if c, err = plan.ParseColumn(d); err != nil {
 				return nil, err
 			}
-			c.Declared = true
+			c.Declared = !r.isRetypedAtSource(d)
 			if at >= 0 {
 				c.Sample = found[at].Sample
 			}
@@ -66,6 +66,25 @@ func (r *resolution) wantedColumns(found []columnar.Column) (wanted []columnar.C
 	}
 
 	return wanted, r.checkRenames(wanted)
+}
+
+// declarations returns the job's list of columns, with the types that were declared for them later, or else
+// only those types.
+func (r *resolution) declarations() []runstate.Column {
+	p := r.Plan
+	if len(p.Selected) == 0 {
+		return p.Types
+	}
+
+	all := slices.Clone(p.Selected)
+	for _, d := range p.Types {
+		if at := slices.IndexFunc(all, named(d.Name)); at >= 0 {
+			all[at] = d
+		} else {
+			all = append(all, d)
+		}
+	}
+	return all
 }
 
 // mayHide reports whether the source can have a column that inference has not found.
@@ -117,7 +136,7 @@ func (r *resolution) applyDeclarations(found []columnar.Column) error {
 	}
 
 	var selected []runstate.Column
-	for _, d := range slices.Concat(p.Selected, p.Types) {
+	for _, d := range r.declarations() {
 		at := slices.IndexFunc(p.Columns, named(d.Name))
 		switch {
 		case at < 0 && len(found) > 0 && !r.inTable(d.Name):

@@ -256,6 +256,7 @@ func (r *resolution) baselineOf(e runstore.Entry, then plan.Plan) baseline {
 		isPlainNumber := exact && d.Decimal+d.Thousands == ""
 		isRedeclared := slices.ContainsFunc(r.Plan.Types, named(d.Name))
 		if err == nil && d.From == "" && !isPlainNumber && !isRedeclared {
+			d.Cast = "" // values are rounded only while the job says so
 			b.types = append(b.types, d)
 		}
 	}

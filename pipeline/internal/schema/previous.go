@@ -18,6 +18,10 @@ type previousExport struct {
 	resolver *Resolver
 	plan     plan.Plan
 	found    map[string]*history.Previous // by destination; nil if it has none
+
+	// These cache the result of resolution.committedPlan.
+	committed    *plan.Plan
+	hasReadState bool
 }
 
 // withoutDetection reports whether the job's previous export read its files only as the options said.

@@ -51,6 +51,10 @@ type Resolver struct {
 	Copy      plan.TableCopy
 	Resynced  bool
 	Sampling  Sampling
+	// Rules are those of the job, if the plan is that of one of its many tables.
+	Rules []plan.TableRule
+	// OnlyNewRisks means that the caller ignores the other Risks, so nothing is read to find them.
+	OnlyNewRisks bool
 }
 
 // runs returns a job's working set, or all its runs.
@@ -222,6 +226,10 @@ func (r *resolution) infer(ctx context.Context) error {
 		if c.Sample != nil {
 			r.rows = max(r.rows, c.Sample.Rows)
 		}
+	}
+
+	if err := r.mapTypes(ctx, found); err != nil {
+		return err
 	}
 
 	r.rules.fields = r.fieldRules()

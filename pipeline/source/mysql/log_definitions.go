@@ -245,6 +245,6 @@ func (t *followed) keepsValues(column string, was, now columnType) bool {
 
 	// Another spelling of the same value, such as 1.50 for 1.5, matters if the column is read as text,
 	// or if the server or the job may compute something from it.
-	spellingShows := t.Generates || !t.Needs.Verbatim(column) || isSpelledOut
+	spellingShows := t.Generates || !t.Verbatim(column) || isSpelledOut
 	return now.holds(was) && !(spellingShows && now.respells(was))
 }

@@ -30,8 +30,9 @@ func Connector() source.Connector {
 			}
 			return parsed.Redacted(), nil
 		},
-		ParseURL: dbconn.MySQLSourceServer,
-		Open:     openSource,
+		ParseURL:  dbconn.MySQLSourceServer,
+		Open:      openSource,
+		TypeNames: typeNames,
 		Capabilities: &plan.Capabilities{
 			ChangeLog:           true,
 			KeyRanges:           true,

@@ -101,6 +101,7 @@ func (o *opening) acceptFields(r reply) (err error) {
 	o.Fields = r.fields
 	o.db.omitted = o.columns.omitted
 	o.db.noteLocalTimes(r.fields)
+	o.db.nameDeclaredTypes(r.fields)
 	o.done = true
 	return nil
 }

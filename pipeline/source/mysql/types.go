@@ -50,6 +50,7 @@ func describe(result *sqldb.Result) (fields []sqldb.Field) {
 			native: resultType(typeName, precision, scale),
 		}
 		f := sqldb.Field{Name: name, Type: t, Decode: decoderOf(t), Own: own}
+		f.Source = resultSourceType(typeName, precision, scale, t)
 		if t.Kind == columnar.TimestampTZ { // the text is in UTC, and has no offset
 			f.Decode = sqldb.DecodeText(columnar.Type{Kind: columnar.Timestamp})
 		}

@@ -18,8 +18,9 @@ import (
 func Connector() source.Connector {
 	return source.Connector{
 		Name: "postgres", Schemes: []string{"postgres", "postgresql"},
-		Resolve:  func(url, _ string) (string, error) { return dbconn.RedactPostgres(url) },
-		ParseURL: dbconn.PostgresServer,
+		Resolve:   func(url, _ string) (string, error) { return dbconn.RedactPostgres(url) },
+		ParseURL:  dbconn.PostgresServer,
+		TypeNames: typeNames(),
 		Capabilities: &plan.Capabilities{
 			ChangeLog:        true,
 			ReplicationSlots: true,

@@ -112,7 +112,11 @@ func (db *database) arrayFields(ctx context.Context, columns []pgconn.FieldDescr
 	fields := map[pgconn.FieldDescription]sqldb.Field{}
 	for _, row := range rows {
 		c := unknown[row.N-1]
-		fields[c] = array(scalar(c.Name, row.OID, row.Modifier))
+		f := array(scalar(c.Name, row.OID, row.Modifier))
+		if row.OID != moneyOID { // the server can convert only single amounts to numbers
+			f.Source = sourceType(row.OID, row.Modifier, f.Type.Fields[0].Type)
+		}
+		fields[c] = f
 	}
 	return fields, err
 }
@@ -128,7 +132,9 @@ func (db *database) fieldsOf(ctx context.Context, columns []pgconn.FieldDescript
 		f, ok := arrays[c]
 		if !ok {
 			f, _ = scalar(c.Name, c.DataTypeOID, c.TypeModifier)
+			f.Source = sourceType(c.DataTypeOID, c.TypeModifier, f.Type)
 		}
+		f.Source.Computed = c.TableOID == 0
 		w := f.Own.(wire)
 		w.described = c
 		f.Own = w

@@ -29,7 +29,7 @@ const prefix = "sqlite://"
 // starts with a slash.
 func Connector() source.Connector {
 	return source.Connector{
-		Name: "sqlite", Schemes: []string{"sqlite"}, Resolve: resolve,
+		Name: "sqlite", Schemes: []string{"sqlite"}, Resolve: resolve, TypeNames: typeNames,
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 			path := plan.Expand(strings.TrimPrefix(p.Source.Path, prefix), func(name string) string { return p.Vars[name] })
 			connect := func(context.Context) (driver.Conn, *dbconn.Link, error) {
@@ -113,7 +113,7 @@ func (db *database) describe(ctx context.Context, r sqldb.Relation) (fields []sq
 	defer result.Close()
 
 	for i, name := range result.Columns() {
-		fields = append(fields, sqldb.Field{Name: name, Own: result.TypeName(i),
+		fields = append(fields, sqldb.Field{Name: name, Own: result.TypeName(i), Source: sourceType(result.TypeName(i)),
 			As: func(want columnar.Column) sqldb.Field { return fieldFor(want, db.plan.Infer) }})
 	}
 

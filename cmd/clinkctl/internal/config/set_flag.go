@@ -28,7 +28,10 @@ func (s *Settings) readSets(flags *pflag.FlagSet) error {
 		if !ok || path == "" || strings.Contains(path, "://") {
 			return UsageErrorf("--set %s: expected key.path=value", redact.Key(set))
 		}
-		if given[strings.ToLower(path)] {
+
+		// As with --type, the last declaration counts, so that a suggested one can be added to a command.
+		declaresType := strings.HasPrefix(strings.ToLower(path), "source.type_map.")
+		if given[strings.ToLower(path)] && !declaresType {
 			return UsageErrorf("--set %s: the setting is given twice", path)
 		}
 		given[strings.ToLower(path)] = true

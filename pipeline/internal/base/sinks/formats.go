@@ -125,7 +125,9 @@ func (opener *Opener) FormatWarnings(tables ...plan.Plan) (warnings []string) {
 	for i, s := range tables[0].Sinks {
 		w, _ := opener.Writer(s)
 		if warner, ok := w.(format.Warner); ok {
-			warnings = append(warnings, warner.Warnings(&all[i])...)
+			for _, text := range warner.Warnings(&all[i]) {
+				warnings = append(warnings, withTruncationFlags(text, tables))
+			}
 		}
 	}
 	return warnings

@@ -41,6 +41,7 @@ var settingNames = []struct {
 	{regexp.MustCompile(`^(inputs\.)?source\.(path|more_paths)$`), Source},
 	{regexp.MustCompile(`^source\.(tables|exclude_tables)$`), Tables},
 	{regexp.MustCompile(`^(tables\.)?(columns|selected|types)\b`), Columns},
+	{regexp.MustCompile(`^source\.type_map$`), Columns},
 	{regexp.MustCompile(`^(tables\.)?select$`), SelectList},
 	{regexp.MustCompile(`^(tables\.)?where$`), Filter},
 	{regexp.MustCompile(`^(expect_rows|min_rows)$`), RowChecks},
@@ -166,6 +167,9 @@ func undigested(p plan.Plan) map[string]string {
 	}
 	if len(p.Types) > 0 {
 		values["types"] = p.Types
+	}
+	if len(p.Source.TypeMap) > 0 {
+		values["source.type_map"] = p.Source.TypeMap
 	}
 
 	settings := map[string]string{}

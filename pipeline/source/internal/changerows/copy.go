@@ -152,7 +152,7 @@ func (t *Captured) whyUnsweepable() string {
 
 	key := slices.Sorted(slices.Values(t.sourceKey()))
 	hasOtherKey := func(s plan.Sink) bool { return !slices.Equal(key, slices.Sorted(slices.Values(s.Records.PrimaryKey))) }
-	isComputed := func(column string) bool { return !t.Needs.Verbatim(column) }
+	isComputed := func(column string) bool { return !t.Verbatim(column) }
 	if slices.ContainsFunc(t.Plan.RowSinks(), hasOtherKey) || slices.ContainsFunc(key, isComputed) {
 		return "the job does not export its key as it is"
 	}

@@ -21,17 +21,17 @@ import (
 func (t *Captured) CanRename(former, present string) bool {
 	mayRename := t.shortcuts.Renames && (t.shortcuts.KeepsRows || t.Truncates)
 	isReused := slices.Contains(t.Table.Columns, former)
-	return mayRename && !isReused && t.Needs.Verbatim(former) && t.Needs.Verbatim(present)
+	return mayRename && !isReused && t.Verbatim(former) && t.Verbatim(present)
 }
 
 // CanFill reports whether the table's mirrors can gain a new column together with its default.
 func (t *Captured) CanFill(column string) bool {
-	return t.shortcuts.KeepsRows && t.shortcuts.Defaults && !t.Truncates && t.Needs.Verbatim(column)
+	return t.shortcuts.KeepsRows && t.shortcuts.Defaults && !t.Truncates && t.Verbatim(column)
 }
 
 // CanDelete reports whether the job allows deleting a range from the table's mirrors.
 func (t *Captured) CanDelete(r migration.Range) bool {
-	isTransformed := func(b migration.Bound) bool { return !t.Needs.Verbatim(b.Column) }
+	isTransformed := func(b migration.Bound) bool { return !t.Verbatim(b.Column) }
 	return t.shortcuts.KeepsRows && len(r) > 0 && !slices.ContainsFunc(r, isTransformed)
 }
 

@@ -70,7 +70,7 @@ func newMirroredRows(
 		if at < 0 || slices.Contains(m.fields, at) {
 			continue
 		}
-		if !t.Needs.Verbatim(all[at]) || !canSearch(t.Fields[at].Type.Kind) {
+		if !t.Verbatim(all[at]) || !canSearch(t.Fields[at].Type.Kind) {
 			continue
 		}
 		m.columns = append(m.columns, all[at])

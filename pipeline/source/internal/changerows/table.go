@@ -47,6 +47,12 @@ func Capture(m *sqldb.Member, r changes.Request) *Captured {
 // copy do not count.
 func (t *Captured) HasChanges() bool { return t.Truncates || t.rows.count+t.repairs.count > 0 }
 
+// Verbatim is Needs.Verbatim, except that it is also false for a column that source.type_map may retype.
+func (t *Captured) Verbatim(column string) bool {
+	isMapped := func(f sqldb.Field) bool { return f.Name == column && f.Source.Key(t.Plan.Source.TypeMap, f.Type) != "" }
+	return t.Needs.Verbatim(column) && !slices.ContainsFunc(t.Fields, isMapped)
+}
+
 // UniqueKey returns the source's unique key that serves as a mirror's primary key, or nil.
 // Connectors watch this key: once it has been dropped, the log may have duplicates of it, so the
 // table needs a copy. The result is also nil for a job that would stop instead of making that copy.

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -62,7 +63,8 @@ type Field struct {
 	Name   string
 	Type   columnar.Type
 	Decode DecodeFunc
-	Unseen bool // the type was inferred without any value; see columnar.Column
+	Unseen bool         // the type was inferred without any value; see columnar.Column
+	Source typemap.Type // the database's own type
 	// As returns the field to read for a wanted column, which is then cast if its type still
 	// differs. It may be nil.
 	As  func(want columnar.Column) Field

@@ -30,6 +30,7 @@ type decoder struct {
 	casters     []*columnar.Caster // one per field
 	projection  *plan.Projection
 	unfit       []unfitValues // one per field
+	castAdvice  []castAdvice  // one per field; zero if it keeps its own type
 
 	// The remaining fields describe the current block.
 	decoded, cast []columnar.Vector         // each column before and after its cast
@@ -59,6 +60,7 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 		projection:  projection,
 		decoded:     make([]columnar.Vector, n),
 		cast:        make([]columnar.Vector, n),
+		castAdvice:  make([]castAdvice, n),
 		bad:         map[int]*format.DataError{},
 	}
 	d.showsFirst = n > 0 && s.plan.ExportedName(s.selected[0].Name) != ""
@@ -76,10 +78,13 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 		}
 		caster, err := columnar.NewCaster(columnar.Column{Type: from}, want)
 		if err != nil {
-			return nil, Refusef("column %s: %w", want.Name, err)
+			return nil, refuseCast(s.plan, from, want, err)
 		}
 		d.casters = append(d.casters, caster)
 		d.unfit = append(d.unfit, s.unfitValues(d.fields[i]))
+		if !caster.Copies() || want.Declared {
+			d.castAdvice[i] = newCastAdvice(s.plan, want)
+		}
 	}
 
 	return d, nil
@@ -159,7 +164,7 @@ func (d *decoder) castColumns() error {
 			v = &d.cast[i]
 			v.Reset(d.projection.Read.Columns[i].Type)
 			err := caster.Cast(&d.decoded[i], v, &d.batch.Data, func(r columnar.Refused) error {
-				d.reject(r.Row, i, BadValue{Value: r.Value, Reason: string(r.Reason), Advice: advice.Plain(r.Advice)})
+				d.reject(r.Row, i, BadValue{Value: r.Value, Reason: string(r.Reason), Advice: d.castAdvice[i].text(r.Advice != "")})
 				return nil
 			})
 			if err != nil {

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -26,6 +27,7 @@ type local interface {
 	Held() *cursorcheck.Hold
 	LogWaits(log *slog.Logger)
 	source.Locator
+	typemap.Described
 	features.SourceReviewer
 	features.RowSecured
 }

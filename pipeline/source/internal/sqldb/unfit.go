@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -73,7 +74,13 @@ func (d *decoder) handleUnfit(row, column int, bad BadValue) {
 	}
 
 	if bad.Advice.String() == "" {
+		// SQLite's values are parsed directly as the declared type, so no cast has refused this one.
+		cast := d.castAdvice[column]
+		needsRounding := cast.round != "" && spelling.NeedsRounding(d.read[column].Type, []byte(bad.Value))
+
 		switch {
+		case needsRounding:
+			bad.Advice = cast.text(true)
 		case zero:
 			bad.Advice = advice.Textf("use %s to export it as NULL, or %s to export it as text",
 				advice.Verbatim("--zero-dates null").Fixing(cause.ZeroDates), u.typeFlag)

@@ -1,0 +1,21 @@
+package upsert
+
+import (
+	"fmt"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
+)
+
+// Inexact returns the error for a value that a column of the declared type would round. hasMicros means
+// that it is a time or timestamp in microseconds, which is the finest that a SQL server has.
+func Inexact(value []byte, declared string, hasMicros bool) *format.DataError {
+	bad := &format.DataError{Offset: format.Unplaced, Value: string(value), Reason: "cannot be stored exactly as " + declared,
+		Advice: "correct the value or change the column's type"}
+
+	if _, kind := spelling.Temporal(nil, value, true); hasMicros && kind != 0 && spelling.NeedsRounding(columnar.Type{Kind: kind}, value) {
+		bad.Advice = fmt.Sprintf(`to truncate it to microseconds, declare the column as "%s cast=lossy"`, kind)
+	}
+	return bad
+}

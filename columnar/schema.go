@@ -119,6 +119,8 @@ type Native struct {
 	// Definition, from a source, describes an enum, extension type or collation that Type leaves out.
 	// In a sink's schema, it names those that the column keeps. Its format is internal.
 	Definition string
+	// Number, in a sink's schema, means that the column's strings are numbers; see Column.IsNumberText.
+	Number bool
 }
 
 // Notation describes how a text source writes a column's dates or numbers.

@@ -9,7 +9,7 @@ import (
 
 func TestNumbersThatTravelAsText(t *testing.T) {
 	schema := formattest.ParseSchema("total:string note:string")
-	schema.Columns[0].Native = columnar.Native{Server: "postgres", Type: "numeric"}
+	schema.Columns[0].Native = columnar.Native{Server: "postgres", Number: true}
 	schema.Columns[1].Native = columnar.Native{Server: "postgres", Type: "text"}
 
 	// All dialects write the same batch, so one that changed it would spoil the others.

@@ -29,6 +29,7 @@ func (p Plan) withNative(columns []columnar.Column) []columnar.Column {
 		for i, c := range columns {
 			columns[i].Native = columnar.Native{Server: p.Source.Connector, Type: p.Resolved.Native[c.Name], Binary: p.PassesBinary(c.Name)}
 			columns[i].Native.Definition = p.Resolved.Definitions[c.Name]
+			columns[i].Native.Number = slices.Contains(p.Resolved.NumberText, c.Name)
 		}
 	}
 	return columns

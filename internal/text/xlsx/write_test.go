@@ -120,7 +120,7 @@ func TestWrittenCells(t *testing.T) {
 	} {
 		schema := formattest.ParseSchema("v:" + strings.Replace(c.column, "numeric", "string", 1))
 		if c.column == "numeric" {
-			schema.Columns[0].Native.Type = c.column
+			schema.Columns[0].Native.Number = true
 		}
 
 		got := parseWritten(t, write(t, nil, schema, formattest.Of(schema, []string{c.value}))).Rows[1].Cells[0]

@@ -2,13 +2,11 @@ package schema
 
 import (
 	"context"
-	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -38,9 +36,7 @@ func (r *resolution) fitNative(ctx context.Context) error {
 		backend, err := r.Catalog.Backend(s.To)
 		return err != nil || backend.Name != p.Source.Connector
 	})
-	startsFiles := r.first && slices.ContainsFunc(sinks, func(s plan.Sink) bool { return s.Records == nil })
-	_, toTables := p.Records()
-	if !toTables && !startsFiles {
+	if _, toTables := p.Records(); !toTables {
 		return r.fitOutput(ctx)
 	}
 
@@ -48,13 +44,10 @@ func (r *resolution) fitNative(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if startsFiles {
-		r.mentionNumbers(columns)
-	}
 
 	if len(sameConnector) > 0 {
 		p.Resolved.Native = outputTypes(columns)
-	} else if toTables { // other servers only need to know which strings they must not round
+	} else { // other servers only need to know which strings they must not round
 		isOther := func(c nativeColumn) bool { return !features.IsDecimalText(c.Column) }
 		p.Resolved.Native = outputTypes(slices.DeleteFunc(slices.Clone(columns), isOther))
 	}
@@ -152,17 +145,6 @@ func (r *resolution) tablesHold(c nativeColumn) bool {
 		}
 	}
 	return c.Native.Family != "" && (!created || c.Native.Type != "")
-}
-
-// mentionNumbers logs the numbers that become text for lack of a precision. Later exports do not repeat
-// it, since another type would not match their earlier files.
-func (r *resolution) mentionNumbers(columns []nativeColumn) {
-	for _, c := range columns {
-		if c.Native.Type == "numeric" && len(c.outputs) > 0 {
-			r.Log.Info(fmt.Sprintf("column %s is a number without a precision, so it is exported as text; for a decimal, use %s",
-				c.Name, r.Plan.TypeAdvice(format.TypeFlag(c.Name, columnar.Type{Kind: columnar.Decimal, Precision: columnar.MaxPrecision, Scale: 9}))))
-		}
-	}
 }
 
 var varchar = regexp.MustCompile(`^(?:varchar|character varying)\((\d+)\)(?: |$)`)

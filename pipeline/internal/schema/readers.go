@@ -11,8 +11,17 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// warnAboutReaders logs the new columns whose types would make a table unreadable for some engine.
+// warnAboutReaders finds what the readers of the output will get wrong.
 func (r *resolution) warnAboutReaders(ctx context.Context) {
+	numbers := r.textNumbers()
+	r.markNumbers(numbers)
+	r.findNumberRisks(ctx, numbers)
+	r.findFolderRisk(ctx)
+	r.warnAboutUnreadableTypes(ctx)
+}
+
+// warnAboutUnreadableTypes logs the new columns whose types would make a table unreadable for some engine.
+func (r *resolution) warnAboutUnreadableTypes(ctx context.Context) {
 	for _, s := range r.Plan.RowSinks() {
 		backend, _ := r.Catalog.Backend(s.To) // opening the sink reports the error
 		advisor, ok := backend.Tables.(features.ReaderAdvisor)

@@ -102,6 +102,12 @@ func sourceBytes(t *table) (bytes int64) {
 
 // preview writes the first rows of a table whose columns are resolved.
 func (t *table) preview(ctx context.Context, rows int64, f format.Writer, out io.Writer) (read task.Previewed, err error) {
+	// Printed rows have no previous export, so a warning would recur on every run.
+	for _, risk := range t.risks.Messages() {
+		risk.Level = message.Notice
+		risk.Log(t.Log)
+	}
+
 	p := t.Plan
 	p.Copied, p.Resolved.Binary = false, nil // rows must be decoded to be shown
 	t.Input, err = t.resolver.Bind(ctx, p, t.Source)

@@ -118,6 +118,7 @@ func (d draft) tablesOf(at placement) *resolved {
 			// A member has its own logger, and its only history is its part of the last commit.
 			t.resolver.Scanner = &history.Scanner{Env: t.Env, Store: d.Store, Sinks: d.Sinks}
 			t.resolver.Runs = d.Store.WithCommit([]runstore.Entry{}, t.Previous)
+			t.resolver.Rules = at.req.Plan.Rules
 		}
 		r.tables = append(r.tables, t)
 	}

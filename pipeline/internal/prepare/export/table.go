@@ -77,6 +77,7 @@ func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	t.resolver.Migration = t.Migration
 	t.resolver.Copy = t.Copy
 	t.resolver.Resynced = t.Resynced
+	t.resolver.OnlyNewRisks = t.Name == "" // plan and doctor resolve members here too
 	if err := resolveColumns(ctx, t); err != nil {
 		return err
 	}

@@ -25,10 +25,8 @@ func (o *opened) warn(ctx context.Context) error {
 	req.WarnList(message.OfDestination, own)
 	for _, t := range o.tables {
 		req.WarnList("cascade", t.Plan.CascadeWarnings())
-		for _, risk := range t.risks.New() {
-			risk.AboutOutput().Log(t.Log)
-		}
 	}
+	o.warnOfNewRisks()
 	o.warnOfSpoolSpace()
 
 	// In a job of many tables, log each table's warnings once, unless the job's own sinks had them.

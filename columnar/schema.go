@@ -51,6 +51,7 @@ const Narrow = 18
 type Type struct {
 	Kind      Kind
 	Map       bool     // of a list: its elements are the entries of a map; see MapOf
+	Spells    Kind     // of a string: it is a source's text for a value of this kind, which has Precision and Scale
 	Precision int      // of a decimal: digits in all, 1 to MaxPrecision
 	Scale     int      // of a decimal: digits after the point, 0 to Precision
 	Fields    []Column // of a struct, in order, at least one; of a list, the one of its elements, named Element

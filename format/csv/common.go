@@ -21,6 +21,8 @@ func (e *rows) common() []rowtext.Column {
 		case column.Type.Kind == columnar.Binary:
 			c.Plain = rowtext.NonePlain()
 			c.Text = e.binaryText(i == 0)
+		case column.Type.Spells != 0:
+			c.Plain, c.Text = e.spelledText(column.Type.Spells, i == 0)
 		case e.writesAsNumber(&column):
 			c.Plain = rowtext.NonePlain()
 			c.Text = func(b, text []byte) int { return e.put(b, e.asNumber(text), rowtext.Room(len(text)), i == 0) }

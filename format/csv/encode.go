@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/format/rowtext"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
 // NewEncoder begins a file: with a header of the schema's names, or for copied records with the source's head.
@@ -55,6 +56,7 @@ type rows struct {
 	scratch []byte
 	cursors []columnar.Cursor
 	nulled  int64
+	parser  spelling.Parser
 }
 
 // Nulled is as format.RowText has it.
@@ -104,6 +106,9 @@ func (e *rows) value(b *columnar.Batch, c int) error {
 	v := cursor.Vector()
 	switch t.Kind {
 	case columnar.String:
+		if t.Spells != 0 {
+			return e.spelled(c, b.Bytes(v.Str[i]))
+		}
 		if e.writesAsNumber(&e.columns[c]) {
 			return e.text(c, e.asNumber(b.Bytes(v.Str[i])))
 		}

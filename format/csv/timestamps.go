@@ -4,12 +4,13 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format/rowtext"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
 // timestamp writes value i of column c in the format of the option timestamp_format.
 func (e *rows) timestamp(v *columnar.Vector, c, i int) error {
 	from := len(e.buf)
-	extended, err := v.Append(e.buf, e.columns[c].Type, i)
+	extended, err := v.Append(e.buf, spelling.ValueType(e.columns[c].Type), i)
 	if err != nil {
 		return e.refuse(c, nil, "a value "+err.Error(), advice.Text{})
 	}

@@ -11,6 +11,9 @@ import (
 
 // Common says how the common cases of a column are written, after a key with its colon. It is what Append writes.
 func (e *Encoder) Common(t columnar.Type, key string) rowtext.Column {
+	if t.Spells != 0 {
+		return e.commonSpelled(t, key)
+	}
 	c := rowtext.Column{Type: t, Before: key, Null: key + "null", Finite: true}
 	switch t.Kind {
 	case columnar.String:

@@ -71,6 +71,9 @@ func (e *Encoder) append(dst []byte, b *columnar.Batch, c *columnar.Cursor, dept
 	v, t := c.Vector(), c.Type()
 	switch t.Kind {
 	case columnar.String:
+		if t.Spells != 0 {
+			return e.appendSpelled(dst, t, b.Bytes(v.Str[i]))
+		}
 		return appendText(dst, b.Bytes(v.Str[i]))
 	case columnar.JSON:
 		return appendJSON(dst, b.Bytes(v.Str[i]), depth)

@@ -29,6 +29,9 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 		err = d.json(v, depth)
 	case kind != String && isFloat(column.Type.Kind) && d.nonFiniteWord():
 		return d.parse(from, column, v, d.B[from:d.At])
+	case kind != String && isFloat(column.Type.Spells) && d.nonFiniteWord():
+		v.AddSpan(span(from, d.At-from))
+		return nil
 	case kind == String && column.Notation != nil:
 		return d.inColumn(d.stringValue(column, v), column, false)
 	case kind == Number && column.Notation != nil && column.Notation.Format == spelling.Epoch:

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
 // typedPreview is a format that writes a line with the columns' types above the rows.
@@ -39,6 +40,7 @@ func typesLine(label string, columns []columnar.Column) string {
 	var declarations []string
 	for _, c := range columns {
 		c.Type.Kind = cmp.Or(c.Type.Kind, columnar.String) // a column without values
+		c = c.Transform(func(c *columnar.Column) { c.Type = spelling.ValueType(c.Type) })
 		declarations = append(declarations, columnar.FormatColumns([]columnar.Column{c}))
 	}
 	return "# " + label + ": " + ui.EscapeLine(strings.Join(declarations, ", ")) + "\n"

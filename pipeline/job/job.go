@@ -194,6 +194,7 @@ func (d *decoding) job(top *section) *Job {
 	d.incremental(top, p, from.database)
 	copyInSteps(p)
 	d.sinks(top, p, from)
+	d.completeSource(p)
 	violations := d.onConstraint(top, p)
 	d.oneUnit(p, checkpoint)
 	if !d.many {

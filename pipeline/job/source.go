@@ -32,8 +32,11 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	at := paths[0]
 	name := s.text("format", "")
 	p.Source.SplitBytes = s.size("split_bytes", 0, 1)
+	d.columnNameStyle(s, p)
 	p.Columns = d.columns(s)
+	d.convertListed(s, p)
 	d.types(s, p)
+	convertTypes(p)
 	sample := s.whole("sample_rows", plan.DefaultSampleRows, 1, maxWhole)
 	declared := s.values["columns"] != nil
 	from := sourceFormat{name: name, declared: declared, typed: declared || len(p.Types) > 0}
@@ -67,7 +70,6 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	d.typeMap(s, p)
 	from.typed = from.typed || len(p.Source.TypeMap) > 0
 	d.keepSpelling(s, p)
-	d.columnNameStyle(s, p)
 	if database {
 		p.Source.SampleRows = sample
 		return d.databaseColumns(s, p, from)
@@ -97,6 +99,11 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		d.projection(s.at("columns"), p, from)
 	}
 	d.checkTypes(s, p, from)
+	if p.Source.ConvertsNames() && from.name == copied {
+		s.problem("column_names", "cannot be used with the lines format; set %s to one of %s", advice.Key("source.format"), d.formatsThat(isTyped))
+	} else if p.Source.ConvertsNames() {
+		from.typed = true
+	}
 	if parsed, ok := from.made.(format.Parsed); ok && parsed.Parsed() {
 		from.typed = true
 	}
@@ -106,6 +113,13 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	p.Source.SampleRows = sample
 	s.close()
 	return from
+}
+
+// completeSource applies the source's settings that depend on the job's mode or sinks.
+func (d *decoding) completeSource(p *plan.Plan) {
+	d.checkRowVariables(p)
+	d.completeColumnNames(p)
+	limitSpelling(p)
 }
 
 // store checks the options of the store that a source is read from, and gives them.

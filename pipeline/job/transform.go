@@ -30,6 +30,7 @@ func (d *decoding) transform(top *section, p *plan.Plan, from *sourceFormat) {
 	if where == nil && items == nil {
 		return
 	}
+	convertReferences(p, where, items)
 
 	if !from.declared { // a mistake should not wait for the source
 		d.expressionProblems("where", transform.CheckCalls(where)...)
@@ -61,8 +62,27 @@ func (d *decoding) transform(top *section, p *plan.Plan, from *sourceFormat) {
 
 	p.Where = where.String()
 	p.Select = sqlparse.FormatItems(items)
-	d.bindVariables("where", p.Where, &p.Source)
-	d.bindVariables("select", p.Select, &p.Source)
+
+	// A row of a query in DuckDB has no place in a file or table.
+	var perRow []string
+	if !p.InDuckDB() {
+		perRow = rowVariables
+	}
+	d.bindVariables("where", p.Where, &p.Source, perRow...)
+	d.bindVariables("select", p.Select, &p.Source, perRow...)
+}
+
+// checkRowVariables refuses per-row variables in the expressions of a job that reads a log.
+func (d *decoding) checkRowVariables(p *plan.Plan) {
+	check := func(path, text string) {
+		for _, name := range rowVariables {
+			if p.CapturesChanges() && slices.Contains(sqlparse.Variables(text), name) {
+				d.problem(path, "cannot use {%s}, because a captured change has no place in a file or table; remove it", name)
+			}
+		}
+	}
+	check("where", p.Where)
+	check("select", p.Select)
 }
 
 // expressionProblems reports the errors that are not nil.
@@ -74,14 +94,15 @@ func (d *decoding) expressionProblems(path string, errs ...*sqlparse.Error) {
 	}
 }
 
-// bindVariables checks the variables in SQL text and stores the user-defined ones in src.
-func (d *decoding) bindVariables(path, text string, src *plan.Source) {
+// bindVariables checks the variables in SQL text and stores the user-defined ones in src. The text
+// may use those of the run, and further ones.
+func (d *decoding) bindVariables(path, text string, src *plan.Source, further ...string) {
 	d.warnUnexpanded(path, text, template.InValue)
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(sqlparse.Variables(text)))) {
 		if name == plan.VarKey {
 			d.stands(path, name) // reports a missing --key
 		}
-		if d.known(path, name, runVariables...) && d.own[name] != "" {
+		if d.known(path, name, slices.Concat(runVariables, further)...) && d.own[name] != "" {
 			if src.Params == nil {
 				src.Params = map[string]string{}
 			}

@@ -64,6 +64,9 @@ func (p Plan) masks(bad *format.DataError) bool {
 	if bad.Column == "" {
 		return masksSome
 	}
+	if p.masksConverted(bad.Column) {
+		return true
+	}
 	columns := slices.Concat(p.Columns, p.Selected) // there are none while they are inferred
 	holders := slices.DeleteFunc(slices.Clone(columns), func(c runstate.Column) bool {
 		return !within(bad.Column, c.Name) && !within(bad.Column, cmp.Or(c.From, c.Name))
@@ -72,7 +75,7 @@ func (p Plan) masks(bad *format.DataError) bool {
 		return slices.ContainsFunc(holders, func(c runstate.Column) bool { return !x.Publishes(c.Name) })
 	}
 	unread := len(columns) > 0
-	mayBeMasked := unread || !x.Publishes(bad.Column)
+	mayBeMasked := unread || !x.Publishes(p.Source.ConvertName(bad.Column))
 	return mayBeMasked && !x.Names(bad.Column)
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -41,9 +42,9 @@ func (s Sink) Partitioning(schema *columnar.Schema) (Partitioning, *columnar.Sch
 			return p, nil, fmt.Errorf("has unknown column or transform %q; use a column, or year, month, date or hour of one. The columns are %s", text, strings.Join(names, ", "))
 		case c < 0:
 			return p, nil, fmt.Errorf("has unknown column %q; the columns are %s", f.Column, strings.Join(names, ", "))
-		case f.Unit != "" && !transform.HasDate(schema.Columns[c].Type):
-			return p, nil, fmt.Errorf("%s needs a date or timestamp, but %s is %s; declare its type", text, f.Column, schema.Columns[c].Type)
-		case f.Unit == "hour" && schema.Columns[c].Type.Kind == columnar.Date:
+		case f.Unit != "" && !transform.HasDate(spelling.ValueType(schema.Columns[c].Type)):
+			return p, nil, fmt.Errorf("%s needs a date or timestamp, but %s is %s; declare its type", text, f.Column, spelling.ValueType(schema.Columns[c].Type))
+		case f.Unit == "hour" && spelling.ValueType(schema.Columns[c].Type).Kind == columnar.Date:
 			return p, nil, fmt.Errorf("%s needs a timestamp, but %s is a date; use day(%[2]s)", text, f.Column)
 		case f.Unit != "" && slices.ContainsFunc(names, func(n string) bool { return strings.EqualFold(n, name) }):
 			return p, nil, fmt.Errorf("%s would have the same name as the column %s; choose another with %s(%s) AS name", text, name, f.Unit, f.Column)
@@ -52,8 +53,8 @@ func (s Sink) Partitioning(schema *columnar.Schema) (Partitioning, *columnar.Sch
 		case strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_"):
 			return p, nil, fmt.Errorf("cannot use %q, because readers skip directories that start with %s; rename the column", name, name[:1])
 		}
-		if why := unpartitionable(schema.Columns[c].Type.Kind); why != "" {
-			return p, nil, fmt.Errorf("cannot use %s of type %s: %s", name, schema.Columns[c].Type, why)
+		if why := unpartitionable(spelling.ValueType(schema.Columns[c].Type).Kind); why != "" {
+			return p, nil, fmt.Errorf("cannot use %s of type %s: %s", name, spelling.ValueType(schema.Columns[c].Type), why)
 		}
 		p.By, p.Fields = append(p.By, c), append(p.Fields, f)
 	}
@@ -155,6 +156,8 @@ func AppendPartitionValue(dst []byte, b *columnar.Batch, cursor *columnar.Cursor
 	switch {
 	case !ok:
 		return dst, nil
+	case cursor.Type().Spells != 0: // all spellings of a value share a partition
+		return new(spelling.Parser).AppendCanonical(dst, cursor.Type(), b.Bytes(cursor.Vector().Str[i]))
 	case cursor.Type().Kind.Spans():
 		return append(dst, b.Bytes(cursor.Vector().Str[i])...), nil
 	}

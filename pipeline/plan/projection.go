@@ -17,7 +17,8 @@ func (p Plan) Schema() (*columnar.Schema, error) {
 	if p.Copied {
 		return s, nil
 	}
-	if p.Select == "" || len(p.Columns) == 0 {
+	keepsSpelling := p.Source.KeepSpelling && p.IsTextToText()
+	if p.Select == "" && !keepsSpelling || len(p.Columns) == 0 {
 		scope, err := p.Scope()
 		s.Columns = p.withNative(scope.Columns)
 		p.markInferred(s.Columns)
@@ -46,15 +47,22 @@ func ParseColumn(c runstate.Column) (columnar.Column, error) {
 	return columnar.Column{Name: c.Name, Type: t, Required: c.Required, Cast: cast}, nil
 }
 
-// Uses reports whether any column value uses a template variable.
+// Uses reports whether any column value uses a template variable. A per-row variable also counts in
+// an expression.
 func (p Plan) Uses(name string) bool {
+	if isRowVariable(name) && p.expressionsUse(func(used string) bool { return used == name }) {
+		return true
+	}
 	return slices.ContainsFunc(p.Columns, func(c runstate.Column) bool { return slices.Contains(VariablesOf(c.Value), name) })
 }
 
 // Projection maps source rows to output rows: it selects, reorders and renames columns and adds
 // generated ones.
 type Projection struct {
-	Read    *columnar.Schema // the columns to read, under their source names
+	Read *columnar.Schema // the columns to read, under their source names
+	// Spelled, unless it is nil, has the same columns, some of them as text. The source must read each
+	// record in both ways, and pass Apply these columns after the others.
+	Spelled *columnar.Schema
 	columns []projected
 	vars    map[string]string
 }
@@ -63,6 +71,8 @@ type projected struct {
 	columnar.Column
 	from  int    // index in Read; -1 for a generated column
 	value string // template of a generated column; "" for NULL
+
+	isLiteral bool // value is a string of an expression
 
 	columnar.Vector // generated values; strings are appended to the batch's Data
 }
@@ -94,7 +104,7 @@ func (p Plan) Projection() (*Projection, error) {
 	for _, name := range p.Resolved.Deferred {
 		pr.read(columnar.Column{Name: name, Type: columnar.Type{Kind: columnar.String}, Optional: true}, "", named)
 	}
-	return pr, nil
+	return pr, pr.addHidden(p)
 }
 
 // read adds a column to the read schema if necessary and returns its index.
@@ -162,7 +172,7 @@ func (c *projected) generate(in *columnar.Batch, at Position, vars map[string]st
 			skip = skip[1:]
 		}
 		if i == 0 || perRow {
-			text = []byte(Expand(c.value, func(name string) string { return at.variable(name, row, vars) }))
+			text = []byte(c.expand(func(name string) string { return at.variable(name, row, vars) }))
 		}
 		if err := c.add(in, text, i > 0 && !perRow); err != nil {
 			return &format.DataError{File: at.Path, Offset: format.Unplaced, Row: row, Column: c.Name, Value: string(text), Reason: err.Error(),
@@ -201,7 +211,7 @@ func (at Position) variable(name string, row int64, vars map[string]string) stri
 
 // constantInRun reports whether a column is generated and has one value for the whole run.
 func constantInRun(c runstate.Column) bool {
-	return c.Value != "" && !slices.ContainsFunc(VariablesOf(c.Value), func(name string) bool { return name == VarFile || name == VarPath || name == VarRow })
+	return c.Value != "" && !slices.ContainsFunc(VariablesOf(c.Value), isRowVariable)
 }
 
 // CheckValues verifies that constant column values parse as their types. Per-row values are checked
@@ -243,6 +253,7 @@ func (p Plan) MayCopy(columns []columnar.Column) bool {
 // ColumnsLine formats the columns for --columns, omitting what that syntax cannot express.
 func (p Plan) ColumnsLine() (string, error) {
 	p.Copied, p.Select, p.Resolved.Verbatim = false, "", nil
+	p.Source.KeepSpelling = false
 	s, err := p.Schema()
 	if err != nil {
 		return "", err

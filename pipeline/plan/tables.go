@@ -214,10 +214,12 @@ func (p Plan) ExportedName(column string) string {
 		declared = p.Selected
 	}
 	all := slices.Concat(declared, p.Types)
-	if i := slices.IndexFunc(all, func(c runstate.Column) bool { return c.Value == "" && cmp.Or(c.From, c.Name) == column }); i >= 0 {
+	if i := p.Source.declarationOf(all, column); i >= 0 {
 		column = all[i].Name
 	} else if len(declared) > 0 {
 		return ""
+	} else {
+		column = p.Source.ConvertName(column)
 	}
 	items, _ := sqlparse.ParseItems(p.Select) // decoding the job has checked it
 	for _, item := range items {

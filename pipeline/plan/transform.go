@@ -42,26 +42,21 @@ func (p Plan) Scope() (transform.Scope, error) {
 	return scope, nil
 }
 
-// Program compiles the filter and the select list. It returns nil if the plan has neither, or no
-// columns. The program can be applied only if Vars is set.
+// Program compiles the filter and the select list. It returns nil if the plan has no columns, or
+// outputs those of its Projection as they are. The program can be applied only if Vars is set.
 func (p Plan) Program() (*transform.Program, error) {
-	if !p.Transforms() || len(p.Columns) == 0 {
+	if !p.Transforms() && !p.Source.KeepSpelling || len(p.Columns) == 0 {
 		return nil, nil
 	}
-	scope, err := p.Scope()
+	x, err := p.Expressions()
 	if err != nil {
 		return nil, err
 	}
-	where, whereErr := sqlparse.ParseExpr(p.Where)
-	items, itemsErr := p.items()
-	if err := cmp.Or(whereErr, itemsErr); err != nil {
-		return nil, err
-	}
-	program, errs := transform.Compile(where, items, scope)
+	program, errs := transform.Compile(x.Where, x.Items, x.Scope)
 	if len(errs) == 0 {
 		return program, nil
 	}
-	_, selectErrs := transform.Compile(nil, items, scope) // these come first
+	_, selectErrs := transform.Compile(nil, x.Items, x.Scope) // these come first
 	var all []error
 	for i, err := range errs {
 		setting := "where"
@@ -103,6 +98,7 @@ func (p Plan) OutputColumns() (columns []runstate.Column) {
 		return p.Columns
 	}
 	p.Resolved.Verbatim = nil
+	p.Source.KeepSpelling = false
 	if schema, err := p.Schema(); err == nil {
 		for _, c := range schema.Columns {
 			columns = append(columns, runstate.Column{Name: c.Name, Type: c.Type.String(), Required: c.Required})
@@ -125,7 +121,7 @@ func (p Plan) constantColumn(name string) (Plan, bool) {
 	items = transform.ExpandStars(items, scope.Columns)[i : i+1]
 	constant := true
 	items[0].Expr.Walk(func(e *sqlparse.Expr) {
-		if e.Op == sqlparse.Call && e.Text == sqlparse.Getenv {
+		if e.Op == sqlparse.Call && e.Text == sqlparse.Getenv || isRowLiteral(e) {
 			constant = false
 		}
 		if e.Op == sqlparse.Column {

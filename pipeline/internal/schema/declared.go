@@ -112,6 +112,9 @@ func (r *resolution) checkRenames(wanted []columnar.Column) error {
 // find returns the index of the source column that a declared name stands for, or -1.
 func (r *resolution) find(found []columnar.Column, name string) int {
 	at := indexOf(found, name)
+	if at < 0 && r.Plan.Source.ConvertsNames() {
+		at = indexOf(found, r.Plan.Source.ConvertName(name))
+	}
 	ignoresCase := r.rules.untyped || r.Plan.Source.Options["case"] == "ignore"
 	if at < 0 && ignoresCase {
 		at = slices.IndexFunc(found, func(c columnar.Column) bool { return format.Folded(strings.TrimSpace(c.Name)) == format.Folded(name) })

@@ -86,8 +86,8 @@ func (r *resolution) findFallbacks(now []columnar.Column) {
 	traits := p.Resolved.Traits
 	sampled := map[string]bool{}
 	for _, c := range p.Columns {
-		at := indexOf(now, cmp.Or(c.From, c.Name))
-		fromText := r.rules.text || slices.Contains(p.Source.Detected.Partitions, c.Name)
+		at := r.sampledAs(now, c)
+		fromText := r.rules.text || r.isPartition(c.Name)
 		inferred := at >= 0 && !r.declares(c.Name)
 		if fromText && inferred && traits[c.Name] == "" && transform.MayBeFallback(now[at]) {
 			traits[c.Name] = transform.Fallback

@@ -31,7 +31,8 @@ func MayFitOtherTypes(p plan.Plan, bad *format.DataError) bool {
 	}
 
 	// Provisional types may still change, except in the columns whose type the job declares.
-	isDeclared := !p.Infers(bad.Column) || slices.ContainsFunc(p.Types, named(bad.Column))
+	name := columnName(p, bad)
+	isDeclared := !p.Infers(name) || slices.ContainsFunc(p.Types, named(name))
 	isAboutColumn := bad.Column != "" || cause.Cause(bad.Reason) == cause.UndeclaredKey
 	return p.Resolved.Provisional && isAboutColumn && !isDeclared
 }

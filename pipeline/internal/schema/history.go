@@ -320,14 +320,14 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 
 	now = slices.Clone(now)
 	for i := range now {
-		if !now[i].Declared && slices.Contains(p.Source.Detected.Partitions, now[i].Name) &&
+		if !now[i].Declared && r.isPartition(now[i].Name) &&
 			slices.ContainsFunc(then.columns, func(c runstate.Column) bool { return c.Name == now[i].Name && c.Type == "string" }) {
 			now[i].Type = columnar.Type{Kind: columnar.String} // month=10 after month=09
 		}
 	}
 
 	spellings := r.respell(now, then.columns)
-	then.columns = withoutSpellings(then.columns)
+	then.columns = withoutSpellings(withoutConversions(then))
 	rules := r.rules
 	afresh := r.startsAfresh()
 	rules.follows = rules.follows || afresh
@@ -508,7 +508,7 @@ func (r *resolution) canDefer(c columnar.Column) bool {
 	}
 
 	sampledAll := r.rows < p.SampleLimit()
-	mayBeReferenced := p.Transforms() || len(p.Selected) > 0 || slices.Contains(p.Source.Detected.Partitions, c.Name)
+	mayBeReferenced := p.Transforms() || len(p.Selected) > 0 || r.isPartition(c.Name)
 	sinkNeedsIt := isRowKind(c) || slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool {
 		return slices.Contains(s.PartitionBy, c.Name) || s.Upserts() && slices.Contains(s.Records.PrimaryKey, c.Name)
 	})

@@ -222,7 +222,7 @@ func (resolver *Resolver) AdviseText(ctx context.Context, p plan.Plan, bad *form
 	r := &resolution{Resolver: resolver, Resolution: Resolution{Plan: p}, rules: evolution{text: true}}
 	_ = r.describeTables(ctx) // without them, the general advice stands
 	for _, x := range r.inferredTargets(source.Columns) {
-		if x.source.Name != bad.Column {
+		if x.source.Name != columnName(p, bad) {
 			continue
 		}
 		if advice, err := r.textAdvice(ctx, x); err == nil {

@@ -1,12 +1,12 @@
 package schema
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/names/snake"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
@@ -31,7 +31,7 @@ func (r *resolution) respell(now []columnar.Column, earlier []runstate.Column) m
 	masks := lineage.Masks(p.Select)
 	all := p.Evolve && p.Source.Traits().Files
 	applies := all || masks != nil
-	if !applies || len(p.Selected) > 0 {
+	if !applies || len(p.Selected) > 0 || p.Source.ConvertsNames() {
 		return nil
 	}
 
@@ -82,10 +82,13 @@ func (r *resolution) extendMasks(now []columnar.Column) error {
 		var spellings []string
 		for i, c := range p.Columns {
 			maskedItself := i != own && slices.ContainsFunc(masks, func(other string) bool { return sqlparse.Lookup(names, other) == i })
-			if sqlparse.Loose(c.Name) != sqlparse.Loose(mask) || maskedItself || slices.Contains(covered, c.Name) {
+			if !r.isSpelling(c, mask) || maskedItself || slices.Contains(covered, c.Name) {
 				continue
 			}
-			if i == own || own < 0 || !r.sideBySide(now, p.Columns[own], c) {
+
+			// A column that the job has renamed to avoid a collision would otherwise have the masked name.
+			collides := c.From != "" && p.Source.ConvertsNames() && p.Source.ConvertName(c.From) == mask
+			if i == own || own < 0 || collides || !r.sideBySide(now, p.Columns[own], c) {
 				spellings = append(spellings, c.Name)
 			}
 		}
@@ -102,7 +105,19 @@ func (r *resolution) extendMasks(now []columnar.Column) error {
 		}
 	}
 
+	if err := r.checkConvertedMasks(masks, covered); err != nil {
+		return err
+	}
 	return r.checkMaskedRenames(now, covered)
+}
+
+// isSpelling reports whether a column's name is a spelling of a mask. Conversion can turn a difference in
+// case into one in underscores, so those do not count then.
+func (r *resolution) isSpelling(c runstate.Column, mask string) bool {
+	if r.Plan.Source.ConvertsNames() {
+		return snake.Alike(c.Name, mask) || c.From != "" && snake.Alike(c.From, mask)
+	}
+	return sqlparse.Loose(c.Name) == sqlparse.Loose(mask)
 }
 
 // checkMaskedRenames warns about masked columns that may have been renamed to a new, unmasked column.
@@ -165,7 +180,7 @@ func (r *resolution) maskCaveat(d Diff) string {
 // sideBySide reports whether some record of the source is known to have both columns. Inference merges
 // the columns of all files, and the keys of all JSON records.
 func (r *resolution) sideBySide(now []columnar.Column, a, b runstate.Column) bool {
-	i, j := indexOf(now, cmp.Or(a.From, a.Name)), indexOf(now, cmp.Or(b.From, b.Name))
+	i, j := r.sampledAs(now, a), r.sampledAs(now, b)
 	if i < 0 || j < 0 {
 		return false
 	}

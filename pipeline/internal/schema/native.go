@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"context"
 	"regexp"
 	"slices"
@@ -96,13 +97,14 @@ func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn,
 	outputs := p.Forwarded(all.Columns)
 
 	for i, c := range all.Columns {
-		c.Native = types[c.Name]
+		c.Native = types[cmp.Or(p.Columns[i].From, c.Name)]
 		if !p.Infers(c.Name) || slices.ContainsFunc(p.Types, named(c.Name)) {
 			continue
 		}
 
 		readAgain := slices.ContainsFunc(p.Columns, func(o runstate.Column) bool { return o.From == c.Name })
-		used := len(untouched[i]) == 0 || readAgain || slices.ContainsFunc(outputs[i], r.inScope)
+		isRenamed := p.Columns[i].From != "" // a source finds verbatim columns by its own names
+		used := len(untouched[i]) == 0 || readAgain || isRenamed || slices.ContainsFunc(outputs[i], r.inScope)
 		columns = append(columns, nativeColumn{Column: c, outputs: outputs[i], used: used})
 	}
 	return columns, nil

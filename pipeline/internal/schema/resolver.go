@@ -104,6 +104,8 @@ type resolution struct {
 	added    []string          // the columns that its previous export lacked
 	earlier  []runstate.Column // those that it had
 
+	sourceNames map[string]string // of the columns in found, if the plan converts names
+
 	earlierPlan *plan.Plan // of the previous export, if the state has it
 
 	createdKey []string // of a new table, whether or not one exists
@@ -220,8 +222,11 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
-	r.found = found
 	r.sourceDigest = DigestOfColumns(found)
+	if found, err = r.convertNames(found); err != nil {
+		return err
+	}
+	r.found = found
 	for _, c := range found {
 		if c.Sample != nil {
 			r.rows = max(r.rows, c.Sample.Rows)
@@ -267,8 +272,9 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err := p.CheckPartitions(); err != nil {
 		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidPartitions)
 	}
+	r.findRespelled()
 
-	if p.MayCopy(now) {
+	if p.MayCopy(now) && !r.hasConvertedNames() {
 		if p.Copied, err = r.Source.Copies(ctx); err != nil {
 			return outcome.SourceFailure(err)
 		}
@@ -302,6 +308,7 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 	}
 	if err == nil {
 		err = r.applyDeclarations(found)
+		r.restoreSourceNames(now, found)
 	}
 	if err == nil && r.Plan.Transforms() {
 		err = r.findTraits(ctx)

@@ -3,12 +3,14 @@ package schema
 import (
 	"cmp"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/names/snake"
 	"github.com/clinkctl/clinkctl/internal/text/inference"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
@@ -50,7 +52,7 @@ func sampleWarning(p plan.Plan, columns []columnar.Column) message.Message {
 	sample := columns[0].Sample
 
 	m := inference.Warning(sample)
-	if !lineage.Parse("", p.Select).Publishes(name) {
+	if !lineage.Parse("", p.Select).Publishes(name) || mayBeCovered(p, name) {
 		m = inference.Masked(sample)
 	}
 	m.Text = advice.Textf("column %s %s", name, m.Text)
@@ -72,6 +74,12 @@ func sampleWarning(p plan.Plan, columns []columnar.Column) message.Message {
 		m = m.WithFix("%s or %s", m.Fix, typeFlags(columns, sample.OtherOptions))
 	}
 	return m
+}
+
+// mayBeCovered reports whether a mask with another spelling may apply to a column with a converted name.
+func mayBeCovered(p plan.Plan, name string) bool {
+	isAlike := func(mask string) bool { return snake.Alike(mask, name) }
+	return p.Source.ConvertsNames() && slices.ContainsFunc(lineage.Masks(p.Select), isAlike)
 }
 
 // typeFlags returns the flags that give each column the type that its sample suggests.

@@ -17,14 +17,11 @@ func (t table) pushFilter(reading *format.Reading, f file, projection *projectio
 	if t.plan.Where == "" || checksFilteredRows || t.plan.Uses(plan.VarRow) { // {row} has no bounds
 		return nil
 	}
-	where, invalid := sqlparse.ParseExpr(t.plan.Where)
-	if invalid != nil {
-		return invalid
-	}
-	scope, err := t.plan.Scope()
+	x, err := t.plan.Expressions()
 	if err != nil {
 		return err
 	}
+	where, scope := x.Where, x.Scope
 	var projected columnar.Batch
 	project := func(stored *columnar.Batch) bool {
 		return projection.Apply(stored, &projected, plan.Position{Path: f.Path}) == nil // reading the rows reports it
@@ -57,7 +54,7 @@ func (t table) columnsUsedBy(e *sqlparse.Expr, scope transform.Scope, stored *co
 	names, storedNames := transform.Names(scope.Columns), transform.Names(stored.Columns)
 	e.Walk(func(e *sqlparse.Expr) {
 		at := sqlparse.Lookup(names, e.Text)
-		if e.Op != sqlparse.Column || at < 0 {
+		if e.Op != sqlparse.Column || at < 0 || at >= len(t.plan.Columns) { // the others are generated
 			return
 		}
 		c := t.plan.Columns[at]

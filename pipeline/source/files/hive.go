@@ -68,7 +68,8 @@ func (s *fileSource) findPartitions(ctx context.Context, sample []file) (names [
 	declared := s.declared()
 	for _, f := range s.print.Files {
 		for _, p := range partitionsOf(strings.TrimPrefix(f.Path, src.WorkDir+"/")) {
-			if !containsFold(names, p.Name) && (s.plan.Infer && len(declared) == 0 || s.passthrough() || containsFold(declared, p.Name)) {
+			isDeclared := containsFold(declared, p.Name) || slices.Contains(declared, src.ConvertName(p.Name))
+			if !containsFold(names, p.Name) && (s.plan.Infer && len(declared) == 0 || s.passthrough() || isDeclared) {
 				names = append(names, p.Name)
 			}
 		}
@@ -196,10 +197,12 @@ func (s *fileSource) extendHead(head []byte) ([]byte, error) {
 
 // projection is a plan.Projection that takes partition columns from the path.
 type projection struct {
-	Read *columnar.Schema // the columns to read from the file
+	Read    *columnar.Schema // the columns to read from the file
+	spelled *columnar.Schema // and those to read again, or nil
 
 	full      *plan.Projection
-	partition []bool // by column of full.Read
+	inputs    []column // of full
+	partition []bool   // by input
 	batch     columnar.Batch
 }
 
@@ -208,21 +211,32 @@ func newProjection(p plan.Plan) (*projection, error) {
 	if err != nil {
 		return nil, err
 	}
-	pr := &projection{Read: new(*full.Read), full: full}
-	pr.Read.Columns = nil
-	for _, c := range full.Read.Columns {
-		partition := containsFold(p.Source.Detected.Partitions, c.Name)
-		pr.partition = append(pr.partition, partition)
-		if !partition {
-			pr.Read.Columns = append(pr.Read.Columns, c)
-		}
+	pr := &projection{full: full}
+	pr.Read = pr.addInputs(full.Read, p.Source.Detected.Partitions)
+	if full.Spelled != nil {
+		pr.spelled = pr.addInputs(full.Spelled, p.Source.Detected.Partitions)
 	}
 	return pr, nil
 }
 
+// addInputs appends the columns of a schema to the inputs, and returns those that are in the file.
+func (pr *projection) addInputs(schema *columnar.Schema, partitions []string) *columnar.Schema {
+	stored := new(*schema)
+	stored.Columns = nil
+	for _, c := range schema.Columns {
+		partition := containsFold(partitions, c.Name)
+		pr.inputs = append(pr.inputs, c)
+		pr.partition = append(pr.partition, partition)
+		if !partition {
+			stored.Columns = append(stored.Columns, c)
+		}
+	}
+	return stored
+}
+
 // Apply is like plan.Projection.Apply.
 func (pr *projection) Apply(in, out *columnar.Batch, at plan.Position) error {
-	if len(pr.Read.Columns) == len(pr.partition) {
+	if len(pr.Read.Columns) == len(pr.full.Read.Columns) {
 		return pr.full.Apply(in, out, at)
 	}
 	b, stored := &pr.batch, in.Columns
@@ -230,7 +244,7 @@ func (pr *projection) Apply(in, out *columnar.Batch, at plan.Position) error {
 	if b.Columns == nil {
 		b.Columns = make([]columnar.Vector, len(pr.partition))
 	}
-	for i, c := range pr.full.Read.Columns {
+	for i, c := range pr.inputs {
 		if !pr.partition[i] {
 			b.Columns[i], stored = stored[0], stored[1:]
 			continue

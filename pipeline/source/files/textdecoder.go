@@ -70,6 +70,7 @@ func (d *decoders) absent() (names []string, ok bool) {
 type textDecoder struct {
 	*textReader // but for what Next changes
 	decoder     format.Decoder
+	spellings   *spellingDecoder
 	projection  *projection
 
 	batch    columnar.Batch
@@ -93,6 +94,9 @@ func (r *textReader) newDecoder(ctx context.Context, head []byte) (d *textDecode
 		reading.Flawed = d.note
 	}
 	if d.decoder, err = r.format.NewDecoder(reading); err != nil {
+		return nil, r.located(ctx, r.f, err)
+	}
+	if d.spellings, err = newSpellingDecoder(r.format, d.projection, head); err != nil {
 		return nil, r.located(ctx, r.f, err)
 	}
 	return d, nil
@@ -119,8 +123,12 @@ func (d *textDecoder) Decode(ctx context.Context, block source.Block, b *columna
 		d.passed = chunk.lines
 		d.raw = append(d.raw[:0], chunk.Data...)
 	}
+	d.spellings.save(chunk.Data)
 	if err := d.decoder.Decode(chunk.Data, chunk.At, &d.batch); err != nil {
 		return nil, d.changedWhileRead(ctx, d.f.Path, d.locatedIn(ctx, err, d.raw, d.at, d.passed))
+	}
+	if err := d.spellings.appendTo(&d.batch, chunk.At, d.rejected); err != nil {
+		return nil, d.inFile(d.f.Path, err)
 	}
 	err := d.projection.Apply(&d.batch, b, plan.Position{Path: d.f.Path, Row: chunk.row, Skip: d.skip})
 	chunk.Data = d.batch.Data // which may have grown

@@ -286,6 +286,7 @@ func formatByName(a *app, name string) string {
 func firstLines(ctx context.Context, a *app, env job.Env, values, source map[string]any) ([]byte, error) {
 	source = maps.Clone(source)
 	source["format"] = "lines"
+	delete(source, "column_names")
 	for _, k := range a.wiring.Formats {
 		delete(source, k.Name)
 	}

@@ -91,7 +91,7 @@ func Unsupported(p plan.Plan) string {
 		if slices.ContainsFunc(table.Sinks, needsSnapshot) {
 			return "serves only files and appends to Iceberg, because it can miss a row whose key changes"
 		}
-		if slices.ContainsFunc(slices.Concat(table.Columns, table.Selected, table.Types), numbersRows) {
+		if slices.ContainsFunc(slices.Concat(table.Columns, table.Selected, table.Types), numbersRows) || table.Uses(plan.VarRow) {
 			return "cannot number the rows for {row}"
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/names/snake"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/internal/table/masking"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -46,6 +47,7 @@ func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 	var losses []error
 	for _, t := range tables {
 		rule := p.Rules[rules.choose(t.Name)]
+		t.Columns = convertedNames(p.Source, t.Columns, masks)
 		columns := inputNames(t, rule)
 		was, now := before[t.Ref], maskRecord(columns, masks)
 		if len(now.Columns) > 0 {
@@ -125,6 +127,24 @@ func sourceMasks(selectList string) []string {
 	})
 }
 
+// convertedNames returns the names that column_names gives to a table's columns. One that a mask covers
+// gets the mask's spelling, so that the mask is not skipped.
+func convertedNames(src plan.Source, columns, masks []string) []string {
+	if !src.ConvertsNames() {
+		return columns
+	}
+
+	names := make([]string, len(columns))
+	for i, column := range columns {
+		names[i] = src.ConvertName(column)
+		at := slices.IndexFunc(masks, func(mask string) bool { return snake.Alike(mask, column) })
+		if at >= 0 && !slices.Contains(masks, names[i]) {
+			names[i] = masks[at]
+		}
+	}
+	return names
+}
+
 // inputNames returns the sorted names of the columns that a rule reads from a table. A column that the
 // rule renames has both names, so that a mask with the wrong one is an error instead of being skipped.
 func inputNames(t Table, rule plan.TableRule) (names []string) {
@@ -174,7 +194,8 @@ func withoutMasks(selectList string, masks []string) string {
 func (m Masks) Unmasked(p plan.Plan) string {
 	for _, c := range p.Columns {
 		isRead := !slices.Contains(p.Resolved.Optional, c.Name)
-		if isRead && indexOfSpelling(m.Skipped[p.Source.Table], c.Name) >= 0 {
+		skipped := m.Skipped[p.Source.Table]
+		if isRead && indexOfSpelling(skipped, convertedNames(p.Source, []string{c.Name}, skipped)[0]) >= 0 {
 			return c.Name
 		}
 	}

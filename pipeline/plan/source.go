@@ -82,7 +82,7 @@ type Source struct {
 	PGP *pgp.Settings `json:"pgp,omitempty"`
 	// Printed means that the rows go to standard output, from which they cannot be taken back.
 	Printed bool `json:"-"`
-	// Previewed means that the rows are only shown to a person.
+	// Previewed means that the rows are a preview, which no program reads.
 	Previewed bool `json:"-"`
 
 	// Only, if not nil, replaces the files that Path matches.

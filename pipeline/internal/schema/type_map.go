@@ -15,12 +15,22 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// sourceTypes returns what the source's database knows about its columns, or nil if it has none.
+// sourceTypes returns what the source's database knows about its columns, or nil if it has none. Each
+// column is listed under its name in the source, and under its converted name if the job has one for it.
 func (r *resolution) sourceTypes() map[string]typemap.Type {
-	if src, ok := r.Source.(typemap.Described); ok {
-		return src.SourceTypes()
+	src, ok := r.Source.(typemap.Described)
+	if !ok {
+		return nil
 	}
-	return nil
+
+	own := src.SourceTypes()
+	types := maps.Clone(own)
+	for converted, name := range r.sourceNames {
+		if t, ok := own[name]; ok {
+			types[converted] = t
+		}
+	}
+	return types
 }
 
 // mapTypes declares the columns that match source.type_map, and that the job does not declare itself.

@@ -25,6 +25,7 @@ func numberSuite(t *testing.T, create func(*testing.T) *database) {
 		"WarnsOnce": testWarnsOnce, "QuietFormats": testQuietFormats, "ManyTables": testNumbersOfManyTables, "Rounding": testRounding,
 		"RunningJob": testMapOfRunningJob, "Cursor": testMapWithCursor, "RetypedSource": testMapOfRetypedSource,
 		"CSVOptions": testNumbersInCSV, "Resume": testNumbersAfterResume, "SevenDigits": testSevenDigits,
+		"ConvertedNames": testNumbersWithConvertedNames,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -52,6 +53,18 @@ func (db *database) night(code int, command, key string, flags ...string) harnes
 		job = append(job, "--format", "ndjson")
 	}
 	return db.call(code, append(job, flags...)...)
+}
+
+func testNumbersWithConvertedNames(t *testing.T, db *database) {
+	const snakeCase = "--set=source.column_names=snake_case"
+	name := "NetAmount"
+	if db.isPostgres() {
+		name = `"NetAmount"`
+	}
+	db.exec("ALTER TABLE t RENAME COLUMN wide TO " + name)
+
+	contains(t, db.night(0, "run", "1", snakeCase).Err, asText+" (net_amount)")
+	equal(t, db.export("--from-table", "t", snakeCase, toDecimals), `{"id":1,"net_amount":-1.500000000,"price":2.50}`)
 }
 
 func testWarnsOnce(t *testing.T, db *database) {

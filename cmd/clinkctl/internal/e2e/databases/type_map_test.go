@@ -17,3 +17,16 @@ func TestSQLiteTypeMap(t *testing.T) {
 	r := db.call(65, db.command(stored...)...)
 	equal(t, db.export(append(stored, r.FlagsAfter("decimal places")...)...), `{"r":0.12}`)
 }
+
+func TestSQLiteTypeMapOfConvertedNames(t *testing.T) {
+	t.Parallel()
+	db := newSQLite(t)
+	db.exec(`CREATE TABLE t ("Order ID" INTEGER, "NetAmount" NUMERIC)`, "INSERT INTO t VALUES (1, 1.125)")
+	job := []string{"--from-table", "t", "--set=source.column_names=snake_case"}
+
+	equal(t, db.export(append(job, "--set=source.type_map.numeric=decimal(9,4)")...), `{"order_id":1,"net_amount":1.1250}`)
+
+	job = append(job, "--set=source.type_map.numeric=decimal(9,2)")
+	r := db.call(65, db.command(job...)...)
+	equal(t, db.export(append(job, r.FlagsAfter("decimal places")...)...), `{"order_id":1,"net_amount":1.13}`)
+}

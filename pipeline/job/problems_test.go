@@ -98,7 +98,7 @@ func TestProblems(t *testing.T) {
 		{"source.format", "csvv", `must be csv, ndjson, lines or written, got "csvv"; did you mean csv?`},
 		{"source.format", "written", "written is write-only; source formats: csv, ndjson, lines"},
 		{"source.csv", "x", `must be a mapping (key: value), got "x"`},
-		{"source.csv.delimiter", ";;", "csv option delimiter must be one character other than a line break or NUL"},
+		{"source.csv.delimiter", ";;", `csv option delimiter must be one character other than a line break or NUL; write a control character as \t, \001, \x01 or ^A`},
 		{"source.csv.delimeter", ";", "csv option delimeter is unknown; did you mean delimiter?"},
 		{"source.ndjson", m{"x": 1}, "these options apply to ndjson, but the format is csv"},
 		{"source.split_bytes", 0, "must be at least 1, got 0"},

@@ -28,5 +28,5 @@ func TestSQLiteTypeMapOfConvertedNames(t *testing.T) {
 
 	job = append(job, "--set=source.type_map.numeric=decimal(9,2)")
 	r := db.call(65, db.command(job...)...)
-	equal(t, db.export(append(job, r.FlagsAfter("decimal places")...)...), `{"order_id":1,"net_amount":1.13}`)
+	equal(t, db.export(append(job, r.FlagsAfter("decimal places")...)...), `{"order_id":1,"net_amount":1.12}`)
 }

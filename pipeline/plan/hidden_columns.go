@@ -133,6 +133,7 @@ func (x *Expressions) addRowLiteral(text string) {
 		if e.Op == sqlparse.String && e.Text == text {
 			e.Op = sqlparse.Column
 			e.Text = name
+			e.Literal = text
 		}
 	})
 }

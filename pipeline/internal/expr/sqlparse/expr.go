@@ -57,6 +57,9 @@ type Expr struct {
 
 	Exclude []Name // of a Star
 	Replace []Item // of a Star
+
+	// Literal is the string that the user wrote, if a Column has taken its place.
+	Literal string
 }
 
 // IsCast reports whether e is any kind of cast.
@@ -99,6 +102,9 @@ func (e *Expr) String() string {
 	}
 	switch e.Op {
 	case Column:
+		if e.Literal != "" {
+			return QuoteString(e.Literal)
+		}
 		return formatName(e.Text)
 	case Field:
 		return args[0] + "." + formatName(e.Text)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
@@ -189,29 +190,7 @@ func Room(t columnar.Type, steady bool) columnar.Type {
 // AdviceNumber is the advice for a text that is no value of a type: where that holds numbers, and the text is one, to declare the type that
 // holds both. It also names the type or notation that would read a date or time; else it is other.
 func AdviceNumber(t columnar.Type, text []byte, other string) string {
-	seen := guess(text).Type()
-	isInteger := spelling.IsInteger(t.Kind)
-	if (isInteger || t.Kind == columnar.Decimal) && (seen.Kind == columnar.Float64 || guess(text).shapes == shapeNonFinite) {
-		return "fix the source, or declare the column as float64"
-	}
-	if seen.Kind.IsNanos() && seen.Kind.Micros() == t.Kind {
-		return "declare the column as " + seen.String()
-	}
-	if advice := notationOf(text).advise(t); advice != "" {
-		return advice
-	}
-	if !isInteger && t.Kind != columnar.Decimal || seen.Kind != columnar.Int64 && seen.Kind != columnar.Decimal {
-		return other
-	}
-	if !isInteger || seen.Kind == columnar.Decimal {
-		g := guess(text)
-		whole, scale := max(g.whole, t.Precision-t.Scale), max(g.scale, t.Scale)
-		if whole+scale > columnar.MaxPrecision {
-			return other
-		}
-		seen = Room(columnar.Type{Kind: columnar.Decimal, Precision: whole + scale, Scale: scale}, true)
-	}
-	return "fix the source, or declare the column as " + seen.String()
+	return AdviseType(t, text, advice.Plain(other)).String()
 }
 
 // guess is the Guess of one text.

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
@@ -153,12 +154,12 @@ func (n notation) suggest(s *columnar.Sample, plain columnar.Type) string {
 	return n.reason
 }
 
-// advise returns the advice for a value in this notation that a column of type t has refused, or "".
-func (n notation) advise(t columnar.Type) string {
+// advise returns the advice for a value in this notation that a column of type t has refused, if there is any.
+func (n notation) advise(t columnar.Type) (_ advice.Text, ok bool) {
 	isNumber := n.kind == columnar.Decimal && spelling.IsNumber(t.Kind)
 	isDate := n.kind.Temporal() && t.Kind.Temporal()
 	if !isNumber && !isDate || len(n.readings()) == 0 || n.whole+n.scale > columnar.MaxPrecision {
-		return ""
+		return advice.Text{}, false
 	}
 
 	isFloat := t.Kind == columnar.Float32 || t.Kind == columnar.Float64
@@ -168,9 +169,11 @@ func (n notation) advise(t columnar.Type) string {
 		t = n.columnType(0)
 	}
 
-	var declarations []string
+	var declarations, quoted []string
 	for _, options := range n.readings() {
-		declarations = append(declarations, strconv.Quote(t.String()+" "+options))
+		declaration := t.String() + " " + options
+		declarations = append(declarations, declaration)
+		quoted = append(quoted, strconv.Quote(declaration))
 	}
-	return n.reason + ", declare the column as " + strings.Join(declarations, " or ")
+	return advice.Textf("%s, declare the column as %s", n.reason, strings.Join(quoted, " or ")).Declaring(declarations...), true
 }

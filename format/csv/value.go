@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/inference"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
@@ -57,7 +58,8 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		text = dateAs(kind, text)
 	case d.comma && spelling.IsNumber(kind):
 		if i := bytes.IndexByte(text, '.'); i >= 0 {
-			fix := advice.Textf(`if it groups digits, declare the column as "%s thousands=."; otherwise %s`, column.Type, set(`decimal: "."`))
+			fix := advice.Textf(`if it groups digits, declare the column as "%s thousands=."; otherwise %s`, column.Type, set(`decimal: "."`)).
+				Declaring(column.Type.String() + " thousands=.")
 			return refuse(f.from, column, text, "has a point, but the decimal separator is a comma", fix)
 		}
 		if i := bytes.IndexByte(text, ','); i >= 0 {
@@ -68,7 +70,7 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		return d.refuseValue(f, column, d.shown, err)
 	}
 	if d.isInferred(column) && !format.Keeps(column.Type, text) {
-		return refuse(f.from, column, d.shown, string(format.RefuseKept(column.Type)), advice.Sampling(format.AdviceKept))
+		return refuse(f.from, column, d.shown, string(format.RefuseKept(column.Type)), inference.KeepSpelling)
 	}
 	return nil
 }
@@ -132,9 +134,9 @@ func (d *decoder) nested(f field, text []byte, c int, out *columnar.Batch) *form
 }
 
 func (d *decoder) refuseValue(f field, column *columnar.Column, text []byte, cause error) *format.DataError {
-	fix := advice.Plain(format.AdviceNumber(column.Type, text, "fix the source, or declare the column as string"))
+	fix := format.AdviseType(column.Type, text, advice.Textf("fix the source, or %s", advice.DeclareAs("string")))
 	if d.isInferred(column) {
-		fix = advice.Sampling(format.AdviceSampled(column, text, fix.String()))
+		fix = format.AdviseSampled(column, text, fix)
 	}
 	reason := cause.Error()
 	if len(text) == 0 {

@@ -95,7 +95,7 @@ func (e *Encoder) append(dst []byte, b *columnar.Batch, c *columnar.Cursor, dept
 	case columnar.Date, columnar.Time, columnar.TimeNS, columnar.UUID:
 		dst, err := v.Append(append(dst, '"'), t, i)
 		if err != nil {
-			return dst, unplaced("", "a value "+err.Error(), "")
+			return dst, unplaced("", "a value "+err.Error())
 		}
 		return append(dst, '"'), nil
 	case columnar.List:
@@ -105,7 +105,7 @@ func (e *Encoder) append(dst []byte, b *columnar.Batch, c *columnar.Cursor, dept
 	}
 	dst, err := v.Append(dst, t, i)
 	if err != nil {
-		return dst, unplaced("", "a value "+err.Error(), "")
+		return dst, unplaced("", "a value "+err.Error())
 	}
 	return dst, nil
 }
@@ -148,7 +148,7 @@ func (e *Encoder) nonFinite(dst, name []byte) ([]byte, fault) {
 		e.Nulled++
 		return append(dst, "null"...), nil
 	}
-	err := unplaced(string(name), "is not finite, so JSON cannot represent it", "")
+	err := unplaced(string(name), "is not finite, so JSON cannot represent it")
 	if e.Format != "" {
 		advise(err, advice.Textf("%s or %s", advice.Option(e.Format, "nonfinite: string").OfSink().Set(), advice.Option(e.Format, `nonfinite: "null"`).OfSink()))
 	}
@@ -157,7 +157,7 @@ func (e *Encoder) nonFinite(dst, name []byte) ([]byte, fault) {
 
 func appendText(dst, text []byte) ([]byte, fault) {
 	if !utf8.Valid(text) {
-		return dst, unplaced(string(text), "is not valid UTF-8, which JSON requires", "declare the column as binary")
+		return dst, advise(unplaced(string(text), "is not valid UTF-8, which JSON requires"), advice.DeclareAs("binary"))
 	}
 	return AppendString(dst, text), nil
 }
@@ -175,9 +175,9 @@ func appendJSON(dst, value []byte, depth int) ([]byte, fault) {
 	text := dst[from:]
 	switch {
 	case err != nil:
-		return dst, unplaced(string(value), "cannot be written as json: "+err.Reason, "declare the column as string")
+		return dst, advise(unplaced(string(value), "cannot be written as json: "+err.Reason), advice.DeclareAs("string"))
 	case !utf8.Valid(text):
-		return dst, unplaced(string(value), "cannot be written as json: invalid UTF-8", "declare the column as binary")
+		return dst, advise(unplaced(string(value), "cannot be written as json: invalid UTF-8"), advice.DeclareAs("binary"))
 	}
 	for i, c := range text {
 		if c == '\n' || c == '\r' { // outside strings, which have none
@@ -187,8 +187,8 @@ func appendJSON(dst, value []byte, depth int) ([]byte, fault) {
 	return dst, nil
 }
 
-func unplaced(value, reason, advice string) fault {
-	return &format.DataError{Offset: format.Unplaced, Value: value, Reason: reason, Advice: advice}
+func unplaced(value, reason string) fault {
+	return &format.DataError{Offset: format.Unplaced, Value: value, Reason: reason}
 }
 
 // AppendString appends a string in quotes. It escapes what has to be, and nothing else. The text is UTF-8.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // MaxDepth is how deep values can be nested: as many arrays and objects as one may stand in, itself included.
@@ -219,8 +220,7 @@ func (s *Scanner) number() ([]byte, fault) {
 			return s.B[from:s.At], nil
 		}
 		f := s.fault("invalid JSON: NaN and Infinity are not JSON numbers")
-		f.Advice = "declare the column as float64, which accepts them"
-		return nil, f
+		return nil, advise(f, advice.Textf("%s, which accepts them", advice.DeclareAs("float64")))
 	case s.At > from:
 		return nil, s.Expected("a digit")
 	default:

@@ -15,7 +15,7 @@ func (e *Encoder) appendSpelled(dst []byte, t columnar.Type, text []byte) ([]byt
 	case e.Timestamps.Changes(t.Spells), spelling.IsNonFinite(t.Spells, text):
 		v, err := new(spelling.Parser).Parse(t, text)
 		if err != nil {
-			return dst, unplaced(string(text), err.Error(), "")
+			return dst, unplaced(string(text), err.Error())
 		}
 		return e.append(dst, nil, columnar.NewCursor(v, spelling.ValueType(t)), 0)
 	case t.Spells.Temporal():

@@ -13,7 +13,7 @@ func (e *Encoder) appendTimestamp(dst []byte, v *columnar.Vector, t columnar.Typ
 	from := len(dst)
 	dst, err := v.Append(dst, t, i)
 	if err != nil {
-		return dst, unplaced("", "a value "+err.Error(), "")
+		return dst, unplaced("", "a value "+err.Error())
 	}
 
 	var buf [maxTimestampText]byte

@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/inference"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
@@ -45,7 +46,7 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 		_, err = d.number() // whose fault says what is wrong
 	case d.inferred(column) && kind == String && takes(column.Type.Kind, Number):
 		err := d.wrongKind(column, kind, depth)
-		err.Reason, err.Advice = "is a string, but "+column.Type.String()+" was inferred from numbers", advice.Attach(err, advice.Sampling(format.AdviceKept))
+		err.Reason, err.Advice = "is a string, but "+column.Type.String()+" was inferred from numbers", advice.Attach(err, inference.KeepSpelling)
 		return err
 	case kind == Object && column.Type.Map:
 		err = d.mapObject(&m.fields.members[0], column.Type, v, depth)
@@ -273,10 +274,12 @@ func (d *Decoder) binary(at int, column *columnar.Column, v *columnar.Vector, va
 func (d *Decoder) nonFinite(at int, column *columnar.Column, v *columnar.Vector, value []byte) fault {
 	if f, err := columnar.ParseFloat64(value); err != nil || format.IsFinite(f) {
 		return refuse(at, column, value, "is a string, but the only strings that "+column.Type.String()+" accepts are NaN, Infinity and -Infinity",
-			advice.Plain("remove the quotes, or declare the column as decimal, which accepts strings"))
+			advice.Plain("remove the quotes, or declare the column as decimal, which accepts strings").Declaring("decimal"))
 	}
 	return d.parse(at, column, v, value)
 }
+
+var adviceOtherType = advice.Plain("fix the source, or declare another type (json accepts any value)").Declaring("json")
 
 func (d *Decoder) parse(at int, column *columnar.Column, v *columnar.Vector, value []byte) fault {
 	if err := spelling.ParseColumn(v, column, value); err != nil {
@@ -284,14 +287,14 @@ func (d *Decoder) parse(at int, column *columnar.Column, v *columnar.Vector, val
 		if len(value) == 0 {
 			reason = "an empty string " + reason
 		}
-		fix := format.AdviceNumber(column.Type, value, "fix the source, or declare another type (json accepts any value)")
+		fix := format.AdviseType(column.Type, value, adviceOtherType)
 		if d.inferred(column) && d.isTopLevel(column) {
-			fix = format.AdviceSampled(column, value, fix)
+			fix = format.AdviseSampled(column, value, fix)
 		}
-		return refuse(at, column, value, reason, advice.Sampling(fix))
+		return refuse(at, column, value, reason, fix)
 	}
 	if d.inferred(column) && !format.Keeps(column.Type, value) {
-		return refuse(at, column, value, string(format.RefuseKept(column.Type)), advice.Sampling(format.AdviceKept))
+		return refuse(at, column, value, string(format.RefuseKept(column.Type)), inference.KeepSpelling)
 	}
 	return nil
 }
@@ -341,12 +344,12 @@ func (d *Decoder) wrongKind(column *columnar.Column, kind Kind, depth int) fault
 	if err := d.Scanner.Value(depth); err != nil {
 		return d.inColumn(err, column, false)
 	}
-	fix := "fix the source, or declare another type (json accepts any value)"
+	fix := adviceOtherType
 	switch kind {
 	case Number:
-		fix = "declare a numeric type such as int64 or decimal(18,2), or json, which accepts any value"
+		fix = advice.Plain("declare a numeric type such as int64 or decimal(18,2), or json, which accepts any value").Declaring("json")
 	case Array, Object:
-		fix = "declare the column as json, list or struct"
+		fix = advice.Textf("%s, list or struct", advice.DeclareAs("json"))
 	}
-	return refuse(from, column, d.B[from:d.At], "does not match type "+column.Type.String()+": expected "+kindNames(column.Type.Kind), advice.Plain(fix))
+	return refuse(from, column, d.B[from:d.At], "does not match type "+column.Type.String()+": expected "+kindNames(column.Type.Kind), fix)
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/text/inference"
 )
 
 var (
@@ -61,15 +60,24 @@ func (f *Format) createdBy() string {
 // Warnings implements format.Warner. It reports the columns whose type makes Spark 3.5 reject the
 // whole file.
 func (f *Format) Warnings(schema *columnar.Schema) []string {
+	return f.WarningsWithFlags(schema, func(columnar.Kind) []string { return nil })
+}
+
+// WarningsWithFlags is Warnings for a caller that knows the job. truncating returns the flags that turn the
+// columns of a nanosecond kind into microseconds, or nil.
+func (f *Format) WarningsWithFlags(schema *columnar.Schema, truncating func(columnar.Kind) []string) []string {
 	if schema == nil {
 		return nil
 	}
 	var warnings []string
 	for _, kind := range []columnar.Kind{columnar.TimestampNS, columnar.TimestampTZNS} {
 		if paths := pathsOfKind("", schema.Columns, kind); len(paths) > 0 {
-			warnings = append(warnings, fmt.Sprintf(
-				"Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, %s",
-				kind, listPaths(paths), inference.DeclareMicros(kind)))
+			warning := fmt.Sprintf("Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, declare them as %s",
+				kind, listPaths(paths), kind.Micros())
+			if flags := truncating(kind); len(flags) > 0 {
+				warning += ", and truncate them: " + strings.Join(flags, " ")
+			}
+			warnings = append(warnings, warning)
 		}
 	}
 	if f.compat {

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/parquet/page"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // leaf is a leaf column of a file, and where its values are in a batch.
@@ -203,7 +204,7 @@ func (l *leaf) refuse(b *columnar.Batch, bad int, reason error) error {
 	}
 	err := &format.DataError{Offset: format.Unplaced, Column: l.name(), Value: string(text), Reason: reason.Error()}
 	if l.typ.Kind == columnar.JSON {
-		err.Advice = "declare the column as string"
+		err.Advice = advice.Attach(err, advice.DeclareAs("string"))
 	}
 	return format.AtRow(err, l.rowOf(b, bad))
 }

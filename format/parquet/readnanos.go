@@ -7,6 +7,7 @@ import (
 	pqformat "github.com/parquet-go/parquet-go/format"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // keepNanos turns a kind that converts to microseconds into one that keeps the file's nanoseconds,
@@ -37,7 +38,7 @@ func int96Nanos(raw, v *values, r *refusals) {
 		n, err := columnar.JoinNanos(micros, rest)
 		if err != nil {
 			text := withNanos(columnar.Type{Kind: columnar.Timestamp}, micros, rest)
-			r.add(len(v.I64), text, err.(columnar.Refusal), "declare the column as timestamp")
+			r.add(len(v.I64), text, err.(columnar.Refusal), advice.DeclareAs("timestamp"))
 		}
 		v.I64 = append(v.I64, n)
 	}

@@ -8,6 +8,7 @@ import (
 	pqformat "github.com/parquet-go/parquet-go/format"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // Decimals and times, as they become ours.
@@ -110,9 +111,10 @@ type unit struct {
 	micros, parts int64
 }
 
+var adviceNanos = advice.Plain("set cast: lossy on the column to truncate them, or add _ns to its declared type to keep them")
+
 const (
 	errNanos     columnar.Refusal = "has nanoseconds, but times have microsecond precision"
-	adviceNanos                   = "set cast: lossy on the column to truncate them, or add _ns to its declared type to keep them"
 	errTooFar    columnar.Refusal = "is out of range for a timestamp"
 	errOfDay     columnar.Refusal = "is not a valid time of day"
 	microsPerDay                  = 86_400_000_000

@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // refusedRow is a row with values that are refused, of which the first one is told.
@@ -16,14 +17,15 @@ type refusedRow struct {
 }
 
 // refuse notes that a row, from 0 of the batch, has a value that is refused.
-func (r *tableReader) refuse(row int, column, value string, reason columnar.Refusal, advice string) *refusedRow {
+func (r *tableReader) refuse(row int, column, value string, reason columnar.Refusal, fix advice.Text) *refusedRow {
 	if r.refused == nil {
 		r.refused = map[int]*refusedRow{}
 	}
 	x := r.refused[row]
 	if x == nil {
 		x = &refusedRow{err: &format.DataError{Offset: format.Unplaced, Row: r.row + int64(row) + 1, Column: column, Value: value,
-			Reason: string(reason), Advice: advice}}
+			Reason: string(reason)}}
+		x.err.Advice = advice.Attach(x.err, fix)
 		r.refused[row] = x
 	}
 	return x

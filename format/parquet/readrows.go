@@ -344,7 +344,7 @@ func (r *tableReader) finishColumn(i, rows int, out *columnar.Vector) error {
 		if x.Path != "" {
 			path += "." + x.Path
 		}
-		r.refuse(x.Row, path, x.Value, x.Reason, x.Advice)
+		r.refuse(x.Row, path, x.Value, x.Reason, advice.Plain(x.Advice))
 		return nil
 	})
 }

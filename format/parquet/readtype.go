@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format/parquet/page"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // leafKind is what the values of a leaf are: how they lie in the file, the type that holds all of them, and how they become that.
@@ -37,15 +38,15 @@ type refusal struct {
 	value  int // its number
 	text   string
 	reason columnar.Refusal
-	advice string
+	advice advice.Text
 }
 
-func (r *refusals) add(value int, text string, reason columnar.Refusal, advice string) {
-	r.list = append(r.list, refusal{value, text, reason, advice})
+func (r *refusals) add(value int, text string, reason columnar.Refusal, fix advice.Text) {
+	r.list = append(r.list, refusal{value, text, reason, fix})
 }
 
 // adviceMend is for values that no type holds.
-const adviceMend = "fix the source"
+var adviceMend = advice.Plain("fix the source")
 
 // readType tells what the values of a leaf are.
 func readType(e *pqformat.SchemaElement) leafKind {
@@ -217,14 +218,14 @@ func bytesKind(e *pqformat.SchemaElement, k leafKind) leafKind {
 
 // text makes the kind one of text.
 func (k leafKind) text(kind columnar.Kind) leafKind {
-	look := lookAtText(utf8.Valid, "is not valid UTF-8", "declare the column as binary")
+	look := lookAtText(utf8.Valid, "is not valid UTF-8", advice.DeclareAs("binary"))
 	k.typ, k.look = columnar.Type{Kind: kind}, func(v *values, from int, r *refusals) {
 		if !areText(v, from) {
 			look(v, from, r)
 		}
 	}
 	if kind == columnar.JSON {
-		k.look = lookAtText(page.IsJSON, "is not a single JSON value", "declare the column as string")
+		k.look = lookAtText(page.IsJSON, "is not a single JSON value", advice.DeclareAs("string"))
 	}
 	return k
 }
@@ -244,12 +245,12 @@ func areText(v *values, from int) bool {
 }
 
 // lookAtText refuses texts that are not right.
-func lookAtText(right func([]byte) bool, reason columnar.Refusal, advice string) func(v *values, from int, r *refusals) {
+func lookAtText(right func([]byte) bool, reason columnar.Refusal, fix advice.Text) func(v *values, from int, r *refusals) {
 	return func(v *values, from int, r *refusals) {
 		for i := from; i < len(v.Str); i++ {
 			s := v.Str[i]
 			if b := v.data[s.Off:][:s.Len]; !right(b) {
-				r.add(i, string(b), reason, advice)
+				r.add(i, string(b), reason, fix)
 			}
 		}
 	}

@@ -29,7 +29,7 @@ func (f *field) withoutNUL(text []byte) ([]byte, *format.DataError) {
 	bad := &format.DataError{Value: string(text), Reason: "has a NUL byte, which PostgreSQL cannot store in text"}
 	switch {
 	case f.kind == columnar.Binary:
-		bad.Advice = "declare the column as binary"
+		bad.Advice = advice.Attach(bad, advice.DeclareAs("binary"))
 	case f.replacesNUL:
 		return bytes.ReplaceAll(text, []byte{0}, []byte("\uFFFD")), nil
 	default:

@@ -14,6 +14,8 @@ type Text struct {
 	plain  string
 	format string
 	args   []any
+
+	declarations []string
 }
 
 // Plain returns a text that names no setting.
@@ -26,22 +28,17 @@ func Textf(format string, args ...any) Text {
 
 func newText(plain, format string, args []any) Text {
 	args = slices.Clone(args)
+
+	var declarations []string
 	for i, arg := range args {
-		if buffer, ok := arg.([]byte); ok { // decoders reuse their buffers
-			args[i] = bytes.Clone(buffer)
+		switch arg := arg.(type) {
+		case []byte: // decoders reuse their buffers
+			args[i] = bytes.Clone(arg)
+		case Text:
+			declarations = append(declarations, arg.declarations...)
 		}
 	}
-	return Text{plain, format, args}
-}
-
-// Sampling returns the text of format.AdviceKept or format.AdviceSampled. They are public strings, which
-// end in the key for the size of the sample if they name it.
-func Sampling(text string) Text {
-	key := Key("sample_rows")
-	if start, ok := strings.CutSuffix(text, " "+key.text); ok {
-		return Textf("%s %s", start, key)
-	}
-	return Plain(text)
+	return Text{plain, format, args, declarations}
 }
 
 // String returns the message in the default spelling.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // The codes of the warnings.
@@ -19,9 +20,8 @@ const (
 	Other     message.Code = "inferred_type"
 )
 
-// DeclareMicros returns the end of a format's warning about the columns of a nanosecond kind. The job
-// continues it with the flags to paste.
-func DeclareMicros(kind columnar.Kind) string { return "declare them as " + kind.Micros().String() }
+// KeepSpelling is format.AdviceKept, with its setting as data.
+var KeepSpelling = advice.Textf("declare the columns, or increase %s", advice.Key("sample_rows"))
 
 // Warning returns a sample's warning.
 func Warning(s *columnar.Sample) message.Message { return message.Of(s, s.Warning, Other) }

@@ -192,7 +192,9 @@ func (p *part) numberCell(c int, s style, width int, number []byte) {
 // textCell adds an inline string, which no program evaluates as a formula.
 func (p *part) textCell(c int, s style, text []byte) error {
 	if !utf8.Valid(text) {
-		return &format.DataError{Offset: format.Unplaced, Value: string(text), Reason: "is not valid UTF-8, which a workbook requires", Advice: "declare the column as binary"}
+		bad := &format.DataError{Offset: format.Unplaced, Value: string(text), Reason: "is not valid UTF-8, which a workbook requires"}
+		bad.Advice = advice.Attach(bad, advice.DeclareAs("binary"))
+		return bad
 	}
 	if len(text) > maxCellUnits && utf16Units(text) > maxCellUnits {
 		return refuse(fmt.Sprintf("a value has %d characters, but a cell holds at most %d", utf16Units(text), maxCellUnits),

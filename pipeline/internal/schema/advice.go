@@ -3,7 +3,6 @@ package schema
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -241,20 +240,21 @@ func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Differ
 	return stage.Refuse(cause.Columns.Mark(advice.Errorf("%s%s", text, fix)))
 }
 
-// retypeAdvice matches a decoder's advice to declare another type, and captures the type if it names just one.
-var retypeAdvice = regexp.MustCompile(`declare (?:the column as (\S+)$|the column|another type|a numeric type)`)
-
-// AdviseField turns such advice for a nested field, which cannot be declared, into a flag for its column.
+// AdviseField turns a decoder's advice to declare a nested field, which cannot be declared, into a flag
+// for its column.
 func (resolver *Resolver) AdviseField(ctx context.Context, p plan.Plan, bad *format.DataError) {
 	source, err := p.Scope()
-	advised := retypeAdvice.FindStringSubmatch(bad.Advice)
-	if err != nil || advised == nil || p.Source.Format != "ndjson" {
+	advised := advice.Of(bad, bad.Advice).Declarations()
+	if bad.Advice == format.AdviceKept { // JSON keeps any spelling
+		advised = []string{columnar.JSON.String()}
+	}
+	if err != nil || len(advised) == 0 || p.Source.Format != "ndjson" {
 		return
 	}
 
 	r := &resolution{Resolver: resolver, Resolution: Resolution{Plan: p}}
-	field, err := columnar.ParseType(advised[1])
-	if err != nil {
+	field, err := columnar.ParseType(advised[0])
+	if err != nil { // a field cannot have a notation
 		field = columnar.Type{Kind: columnar.JSON}
 	}
 

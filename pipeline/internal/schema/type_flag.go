@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,9 +24,8 @@ const (
 	undoLine    = "\n  to exempt the column from source.type_map, add: "
 )
 
-// advisedTypes captures the declarations in a decoder's advice: a type, or one or two quoted types
-// with column options.
-var advisedTypes = regexp.MustCompile(`declare the column as (?:(\w+(?:\(\d+,\d+\))?)|"([^"]+)"(?: or "([^"]+)")?)|declare another type \((json) |declare a numeric type .* or (json),`)
+// completed marks an error that has its flags, since one error may end several runs.
+type completed struct{}
 
 // AddTypeFlag completes a data error about a value that does not fit its type with the flags that make it
 // fit. A decoder of files or a sink cannot do that, since it does not know what the job calls the column.
@@ -37,14 +35,14 @@ func AddTypeFlag(p plan.Plan, err error) {
 		return
 	}
 
-	isAdded := func(line string) bool { return strings.Contains(bad.Advice, line) }
+	_, isCompleted := advice.Kept(bad).(*completed)
 	column, ok := blamedColumn(p, bad.Column)
-	if !ok || slices.ContainsFunc([]string{declareLine, roundLine, undoLine}, isAdded) {
+	if !ok || isCompleted {
 		return
 	}
 
 	var lines string
-	if flags := advisedFlags(p, column, bad.Advice); flags != nil {
+	if flags := advisedFlags(p, column, advice.Of(bad, bad.Advice)); flags != nil {
 		lines = declareLine + strings.Join(flags, " or ")
 	}
 
@@ -61,6 +59,7 @@ func AddTypeFlag(p plan.Plan, err error) {
 	if lines != "" {
 		start := advice.Of(bad, cmp.Or(bad.Advice, "fix the source"))
 		bad.Advice = advice.Attach(bad, advice.Textf("%s%s", start, lines))
+		advice.Keep(bad, &completed{})
 	}
 }
 
@@ -80,21 +79,16 @@ func blamedColumn(p plan.Plan, name string) (_ runstate.Column, ok bool) {
 }
 
 // advisedFlags returns the flags for the declarations in an error's advice.
-func advisedFlags(p plan.Plan, column runstate.Column, text string) (flags []string) {
-	advised := advisedTypes.FindStringSubmatch(text)
-	if advised == nil {
-		return nil
-	}
-
+func advisedFlags(p plan.Plan, column runstate.Column, fix advice.Text) (flags []string) {
 	// Declared columns may have absorbed the aliases of a select list, which --type does not know.
 	if !p.Infer {
 		column.Name = cmp.Or(column.From, column.Name)
 		column.From = ""
 	}
 
-	for _, declaration := range advised[1:] {
+	for _, declaration := range fix.Declarations() {
 		name, options, _ := strings.Cut(declaration, " ")
-		if to, err := columnar.ParseType(name); err == nil { // the groups that did not match are empty
+		if to, err := columnar.ParseType(name); err == nil { // "decimal" alone is no type
 			flags = append(flags, p.TypeAdvice(retypeFlag(column, to, strings.Fields(options))))
 		}
 	}

@@ -121,7 +121,7 @@ func validating(f sqldb.Field) sqldb.Field {
 	if list {
 		t = t.Fields[0].Type
 	} else {
-		fix = advice.Textf("declare the column as binary, %s", fix)
+		fix = advice.Textf("%s, %s", advice.DeclareAs("binary"), fix)
 	}
 	if t.Kind != columnar.String && t.Kind != columnar.JSON {
 		return f

@@ -76,7 +76,7 @@ func decoderFor(t columnar.Type, inferred bool) sqldb.DecodeFunc {
 			return &sqldb.BadValue{
 				Value:  string(text),
 				Reason: "is a BLOB in a column inferred as " + t.String(),
-				Advice: advice.Plain("declare the column as binary"),
+				Advice: advice.DeclareAs("binary"),
 			}
 		case rejectsText && class == classText, rejectsReal && class == classReal:
 			return sqldb.Unfit(string(text), "is "+classNames[class]+" in a column inferred as "+t.String())

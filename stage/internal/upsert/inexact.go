@@ -1,10 +1,9 @@
 package upsert
 
 import (
-	"fmt"
-
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
@@ -15,7 +14,8 @@ func Inexact(value []byte, declared string, hasMicros bool) *format.DataError {
 		Advice: "correct the value or change the column's type"}
 
 	if _, kind := spelling.Temporal(nil, value, true); hasMicros && kind != 0 && spelling.NeedsRounding(columnar.Type{Kind: kind}, value) {
-		bad.Advice = fmt.Sprintf(`to truncate it to microseconds, declare the column as "%s cast=lossy"`, kind)
+		declaration := kind.String() + " cast=lossy"
+		bad.Advice = advice.Attach(bad, advice.Textf("to truncate it to microseconds, declare the column as %q", declaration).Declaring(declaration))
 	}
 	return bad
 }

@@ -124,11 +124,7 @@ func (opener *Opener) FormatWarnings(tables ...plan.Plan) (warnings []string) {
 	}
 	for i, s := range tables[0].Sinks {
 		w, _ := opener.Writer(s)
-		if warner, ok := w.(format.Warner); ok {
-			for _, text := range warner.Warnings(&all[i]) {
-				warnings = append(warnings, withTruncationFlags(text, tables))
-			}
-		}
+		warnings = append(warnings, writerWarnings(w, &all[i], tables)...)
 	}
 	return warnings
 }

@@ -2,28 +2,29 @@ package sinks
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/text/inference"
+	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// withTruncationFlags completes a format's advice to use microseconds with the flags that do so. A format
-// cannot spell them, since it does not know what the job calls its source's columns. Any other text is
-// returned unchanged.
-func withTruncationFlags(text string, tables []plan.Plan) string {
-	for _, kind := range []columnar.Kind{columnar.TimestampNS, columnar.TimestampTZNS} {
-		if len(tables) > 1 || !strings.HasSuffix(text, inference.DeclareMicros(kind)) {
-			continue
-		}
-		if flags := truncationFlags(tables[0], kind); len(flags) > 0 {
-			return text + ", and truncate them: " + strings.Join(flags, " ")
-		}
+// flagWarner is a format.Warner whose advice to use microseconds includes the flags that do so. A format
+// cannot spell them itself, since it does not know what the job calls its source's columns.
+type flagWarner interface {
+	WarningsWithFlags(schema *columnar.Schema, truncating func(columnar.Kind) []string) []string
+}
+
+// writerWarnings returns what a format says about the columns that the tables of a job give it.
+func writerWarnings(w format.Writer, schema *columnar.Schema, tables []plan.Plan) []string {
+	if warner, ok := w.(flagWarner); ok && len(tables) == 1 { // --type would apply to every table
+		return warner.WarningsWithFlags(schema, func(kind columnar.Kind) []string { return truncationFlags(tables[0], kind) })
 	}
-	return text
+	if warner, ok := w.(format.Warner); ok {
+		return warner.Warnings(schema)
+	}
+	return nil
 }
 
 // truncationFlags returns a flag for each source column that reaches the output with values of a nanosecond kind.

@@ -10,6 +10,7 @@ import (
 	"path"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
@@ -83,7 +84,7 @@ type taskResult struct {
 	Error    string            `json:"error,omitempty"`
 	Data     *format.DataError `json:"data,omitempty"`
 	Value    []byte            `json:"value,omitempty"`  // Data.Value, which need not be UTF-8
-	Causes   []string          `json:"causes,omitempty"` // keys of permanentErrors
+	Causes   []string          `json:"causes,omitempty"` // keys of permanentErrors, and entries with declarationPrefix
 
 	SplitRead bool            `json:"split_read,omitempty"` // the units cover all of taskSpec.Snapshot
 	Scanned   json.RawMessage `json:"scanned,omitempty"`    // the result of taskSpec.Scan
@@ -97,11 +98,18 @@ var permanentErrors = map[string]error{
 	"busy":          stage.ErrBusy,
 }
 
+// declarationPrefix starts an entry of taskResult.Causes that holds a declaration from the advice of Data.
+// A released coordinator ignores such an entry, but would refuse a new field.
+const declarationPrefix = "declare:"
+
 // setError stores an error in a form that survives JSON. The method err restores it.
 func (r *taskResult) setError(err error) {
 	r.Error = err.Error()
 	if errors.As(err, &r.Data) {
 		r.Value = []byte(r.Data.Value)
+		for _, declaration := range advice.Of(r.Data, r.Data.Advice).Declarations() {
+			r.Causes = append(r.Causes, declarationPrefix+declaration)
+		}
 	}
 
 	for name, cause := range permanentErrors {
@@ -119,12 +127,23 @@ func (r taskResult) err() error {
 	switch {
 	case r.Data != nil:
 		r.Data.Value = string(r.Value)
+		advice.Attach(r.Data, advice.Plain(r.Data.Advice).Declaring(r.declarations()...))
 		advice.Summarize(r.Data, outcome.InvalidData) // the worker's summary is not stored
 		return r.Data
 	case r.Error != "":
 		return &taskError{r.Error, r.Causes}
 	}
 	return nil
+}
+
+// declarations returns those that setError has stored.
+func (r taskResult) declarations() (found []string) {
+	for _, entry := range r.Causes {
+		if declaration, ok := strings.CutPrefix(entry, declarationPrefix); ok {
+			found = append(found, declaration)
+		}
+	}
+	return found
 }
 
 // taskError is a worker's error as the coordinator sees it.

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
@@ -133,7 +134,8 @@ func (s *snapshot) adviseOnFilter(d source.Decoder, err error) (source.Decoder, 
 func (d filteredDecoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) ([]source.Rejected, error) {
 	rejected, err := d.Decoder.Decode(ctx, block, out)
 	if e, ok := errors.AsType[*format.DataError](err); ok {
-		e.Advice = cmp.Or(e.Advice, "correct the value") + "; --where applies only after a row is read, so to leave this one out, put the condition in --query"
+		fix := advice.Of(e, cmp.Or(e.Advice, "correct the value"))
+		e.Advice = advice.Attach(e, advice.Textf("%s; --where applies only after a row is read, so to leave this one out, put the condition in --query", fix))
 	}
 	return rejected, err
 }

@@ -123,7 +123,7 @@ func DecodeText(t columnar.Type) DecodeFunc {
 	case columnar.String, columnar.JSON:
 		return func(v *columnar.Vector, cell []byte, at uint32) *BadValue {
 			if !utf8.Valid(cell) {
-				return &BadValue{Value: string(cell), Reason: "is not valid UTF-8", Advice: advice.Plain("declare the column as binary")}
+				return &BadValue{Value: string(cell), Reason: "is not valid UTF-8", Advice: advice.DeclareAs("binary")}
 			}
 			return DecodeBytes(v, cell, at)
 		}

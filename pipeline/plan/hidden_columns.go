@@ -84,15 +84,18 @@ type Expressions struct {
 
 // Expressions parses the filter and the select list, and makes them refer to the hidden columns.
 func (p Plan) Expressions() (x Expressions, err error) {
-	if x.Scope, err = p.Scope(); err != nil {
+	x.Scope, err = p.Scope()
+	if err != nil {
 		return x, err
 	}
 
 	var invalid *sqlparse.Error
-	if x.Where, invalid = sqlparse.ParseExpr(p.Where); invalid != nil {
+	x.Where, invalid = sqlparse.ParseExpr(p.Where)
+	if invalid != nil {
 		return x, invalid
 	}
-	if x.Items, invalid = p.items(); invalid != nil {
+	x.Items, invalid = p.items()
+	if invalid != nil {
 		return x, invalid
 	}
 

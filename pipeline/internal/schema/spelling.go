@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -28,6 +29,9 @@ func (r *resolution) findRespelled() {
 	program, err := p.Program()
 	if err != nil {
 		return // validation reports the error
+	}
+	if r.OnlyNewRisks && !r.respellsAnew(transform.Names(program.Output)) {
+		return
 	}
 
 	search := respellingSearch{toCSV: slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Format == "csv" })}

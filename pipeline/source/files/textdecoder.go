@@ -96,7 +96,9 @@ func (r *textReader) newDecoder(ctx context.Context, head []byte) (d *textDecode
 	if d.decoder, err = r.format.NewDecoder(reading); err != nil {
 		return nil, r.located(ctx, r.f, err)
 	}
-	if d.spellings, err = newSpellingDecoder(r.format, d.projection, head); err != nil {
+
+	d.spellings, err = newSpellingDecoder(r.format, d.projection, head)
+	if err != nil {
 		return nil, r.located(ctx, r.f, err)
 	}
 	return d, nil

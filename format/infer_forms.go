@@ -168,11 +168,7 @@ func (t *Tally) formWarning(s *columnar.Sample, csv bool) (message.Message, bool
 		return notated.WithFix("%s", n.reason), true
 	}
 
-	nulls := `""`
-	for _, word := range f.nullWords {
-		nulls += ", " + strconv.Quote(word)
-	}
-	setNulls := advice.Option("csv", "null: [%s]", nulls).Set()
+	setNulls := t.addNulls(f.nullWords...)
 	return notated.WithFix("if %s means NULL, %s; then, %s", strings.Join(f.nullWords, " or "), setNulls, n.reason), true
 }
 

@@ -2,6 +2,7 @@ package format
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strings"
 	"unicode"
@@ -35,6 +36,18 @@ type Tally struct {
 	forms           *forms // of the values that typed lacks; nil if there are none, or with hasNoForm
 	hasNoForm       bool
 	hasDecimalComma bool
+	nullMarkers     string // as inference.NullMarkers lists them; "" for the default
+
+	timestamps int           // of others
+	micros     columnar.Kind // of those
+}
+
+// UseNulls records the texts that mean NULL in a CSV source. Sample's advice to add one then keeps them.
+func (t *Tally) UseNulls(markers []string) { t.nullMarkers = inference.NullMarkers(markers...) }
+
+// addNulls returns the setting by which some more words mean NULL.
+func (t *Tally) addNulls(words ...string) advice.Setting {
+	return advice.Option("csv", "null: [%s, %s]", cmp.Or(t.nullMarkers, `""`), inference.NullMarkers(words...)).Set()
 }
 
 // UseDecimalComma records that the source has a decimal comma, which the caller replaces with a point in
@@ -111,7 +124,29 @@ func (t *Tally) Add(text []byte) {
 		t.notated.add(trimmed)
 	default:
 		t.others.add(text)
+		t.addTimestamp(text)
 	}
+}
+
+// addTimestamp counts a value of others if it is a timestamp, at least once truncated to microseconds.
+func (t *Tally) addTimestamp(text []byte) {
+	_, kind := spelling.Temporal(nil, text, false)
+	isTimestamp := kind == columnar.Timestamp || kind == columnar.TimestampTZ
+	if !isTimestamp || cmp.Or(t.micros, kind) != kind {
+		return
+	}
+
+	if guess(text).shapes != shapeText || spelling.NeedsRounding(columnar.Type{Kind: kind}, text) {
+		t.timestamps++
+		t.micros = kind
+	}
+}
+
+// fitsMicros reports whether the column is text only because nanoseconds have a shorter range than microseconds.
+func (t *Tally) fitsMicros() bool {
+	misfits := t.others.count + t.notated.count + t.commas + t.nullWords.count + t.spaced.count
+	typed := t.typed.Type().Kind
+	return t.timestamps > 0 && t.timestamps == misfits && (typed == 0 || typed.Micros() == t.micros)
 }
 
 func (t *Tally) addSpelling(number []byte, scale int) {
@@ -156,6 +191,11 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 		s.Warning = message.Attach(s, message.Warnf(inference.Notation, "is read as string").WithFix("if its commas are decimal separators"))
 		s.Declare = new(Spacious(withCommas))
 		s.DeclareOptions = "decimal=, thousands=."
+	case t.fitsMicros():
+		const problem = "is read as string, because no timestamp type has both more than six fractional digits and years before 1678 or after 2261"
+		s.Warning = message.Attach(s, message.Warnf(inference.Notation, problem).WithFix("to truncate them to microseconds"))
+		s.Declare = &columnar.Type{Kind: t.micros}
+		s.DeclareOptions = "cast=lossy"
 	default:
 		warning, example := t.warning(s, csv)
 		s.Warning = message.Attach(s, warning)
@@ -193,7 +233,7 @@ func (t *Tally) warning(s *columnar.Sample, csv bool) (_ message.Message, exampl
 	default:
 		cause = t.nullWords
 		if csv {
-			fix = advice.Textf("if it means NULL, %s", advice.Option("csv", `null: ["", %q]`, cause.first).Set())
+			fix = advice.Textf("if it means NULL, %s", t.addNulls(cause.first))
 		}
 	}
 	if fix.String() == "" {

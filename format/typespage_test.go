@@ -144,8 +144,10 @@ If two readings fit, as for '3/4/09' or '$1,200', it has a flag for each.
 | '$12.50', '12,50 €', 'CHF 12.50' | 'decimal(38,9) format=$%n decimal=. thousands=,' | A mix of currencies; codes such as 'CAD100' |
 | '9/20/09', '20.09.09', '20-SEP-09' | 'date format=%m/%d/%y' | Versions such as '1.2.10' and '10.11.12' |
 | '1e3' or '12E+3' among numbers | 'decimal(38,0)' | IDs such as '1e3a' and '12e45' |
+| '9999-12-31 23:59:59.9999999', whose year is beyond 'timestamp_ns' | 'timestamp cast=lossy' | |
 
-If a few values fit no declaration of the others, the warning quotes one of them instead.
+If a few values fit no declaration of the others, the warning quotes one of them instead. The code is 'text_notation'.
+A run gives only a notice if the previous export had the column as a string too.
 
 ### Local times
 
@@ -167,12 +169,12 @@ INTERVAL and decimals of more than 38 digits are not supported; to skip such a c
 the others.
 
 A time or timestamp column in nanoseconds keeps that precision, except in three cases: you declare a
-type in microseconds, such as 'timestamp'; the job's previous run read the column in microseconds; or
+type in microseconds, such as 'timestamp'; the previous run read the column in microseconds; or
 the type is inferred and a destination sets 'parquet: {compat: true}'. A value such as
 '01:02:03.123456789' is then rejected, unless you set 'cast: lossy' on the column to truncate it.
 
 The legacy timestamp type INT96 is read in microseconds. To keep its nanoseconds, declare the column as
-'timestamp_ns'. A PostgreSQL destination rejects a value that is more precise than the table's column.
+'timestamp_ns'. A PostgreSQL destination rejects a value that is more precise than the column of its table.
 
 Some Parquet annotations have no matching type, so the column is read as its underlying type, and the
 output lacks the annotation. This causes a warning unless you declare the column. It applies to GEOMETRY, GEOGRAPHY,

@@ -26,11 +26,11 @@ func (d *dialect) isInvalidCell(text []byte) bool {
 	return d.cells && (bytes.HasPrefix(text, []byte(textinput.ErrorCell)) || bytes.HasPrefix(text, []byte(textinput.UncachedCell)))
 }
 
-func refuseCell(f field, column *columnar.Column, text []byte) *format.DataError {
+func (d *dialect) refuseCell(f field, column *columnar.Column, text []byte) *format.DataError {
 	if name, ok := bytes.CutPrefix(text, []byte(textinput.UncachedCell)); ok {
 		return refuse(f.from, column, nil, "the formula in cell "+string(name)+" has no saved result",
 			advice.Plain(textinput.AdviceRecalculate))
 	}
 	shown := text[len(textinput.ErrorCell):]
-	return refuse(f.from, column, shown, "is an error value", advice.Textf("fix the cell or, if it means NULL, %s", set("null: %q", string(shown))))
+	return refuse(f.from, column, shown, "is an error value", advice.Textf("fix the cell or, if it means NULL, %s", d.addNull(string(shown))))
 }

@@ -87,7 +87,7 @@ func TestDialects(t *testing.T) {
 		"not nested":           {nil, "a:list<int64>", "a\n[1;2]\n", ""},
 		"json":                 {nil, "a:json", "a\n\"{\"\"a\"\" : 1.0}\"\n1e400\n", `"{\"a\" : 1.0}"; "1e400"`},
 		"inner value":          {options{"decimal": ",", "delimiter": ";"}, "a:float64", "a\n1,5x\n", `error: at byte 2: column a: "1,5x" is not a float64; fix the source, or declare the column as string`},
-		"null by another name": {nil, "a:int64 b:string", "a,b\nN/A,x\n", `error: at byte 4: column a: "N/A" is not an int64; fix the source, or declare the column as string; if it means NULL, set csv: {null: "N/A"}`},
+		"null by another name": {nil, "a:int64 b:string", "a,b\nN/A,x\n", `error: at byte 4: column a: "N/A" is not an int64; fix the source, or declare the column as string; if it means NULL, set csv: {null: ["", "N/A"]}`},
 		"a comma":              {options{"delimiter": ";"}, "a:decimal(5,2)", "a\n1,5\n", `error: at byte 2: column a: "1,5" is not a decimal(5,2); fix the source, or declare the column as string; if the comma is a decimal separator, set csv: {decimal: ","}`},
 		"bad base64":           {nil, "a:binary", "a\nAP9=\n", `error: at byte 2: column a: "AP9=" is not valid base64 (see the binary option); fix the source, or declare the column as string`},
 		"too long, no header":  {options{"header": false}, "a:int64", "1,2\n", `error: at byte 0: the record has 2 fields, but the schema has 1; name all fields with csv: {header: [...]}; quote fields that contain a delimiter or a line break; to discard the extra fields instead, set csv: {long_rows: ignore}`},

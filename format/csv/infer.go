@@ -270,6 +270,7 @@ func isNumeric(text []byte) bool { return len(bytes.Trim(text, "-+0123456789,.eE
 func (s *sampler) Columns() []columnar.Column {
 	columns := make([]columnar.Column, len(s.columns))
 	for i := range s.columns {
+		s.columns[i].guess.UseNulls(s.format.nullMarkers())
 		if s.hasDecimalComma {
 			s.columns[i].guess.UseDecimalComma()
 		}

@@ -24,7 +24,7 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		return nil
 	}
 	if d.isInvalidCell(text) {
-		return refuseCell(f, column, text)
+		return d.refuseCell(f, column, text)
 	}
 	kind := column.Type.Kind
 	if kind == columnar.String {
@@ -141,11 +141,24 @@ func (d *decoder) refuseValue(f field, column *columnar.Column, text []byte, cau
 	reason := cause.Error()
 	if len(text) == 0 {
 		reason = "an empty field " + reason
-		fix = advice.Textf("if it means NULL, %s", set(`null: ""`))
+		fix = advice.Textf("if it means NULL, %s", d.addNull(""))
 	} else if !f.quoted {
 		fix = advice.Textf("%s%s", fix, d.adviseValue(column.Type, text))
 	}
 	return refuse(f.from, column, text, reason, fix)
+}
+
+// addNull returns the setting by which one more text means NULL.
+func (d *dialect) addNull(text string) advice.Setting {
+	return set("null: [%s]", inference.NullMarkers(append(d.nullMarkers(), text)...))
+}
+
+// nullMarkers returns the texts that mean NULL.
+func (d *dialect) nullMarkers() (markers []string) {
+	for _, null := range d.nulls {
+		markers = append(markers, string(null))
+	}
+	return markers
 }
 
 // adviseValue names the option by which a text that is refused may be a value, if one may.
@@ -154,7 +167,7 @@ func (d *decoder) adviseValue(t columnar.Type, text []byte) advice.Text {
 		return advice.Textf("; %s", adviceDump)
 	}
 	if format.IsNullWord(text) {
-		return advice.Textf("; if it means NULL, %s", set("null: %q", text))
+		return advice.Textf("; if it means NULL, %s", d.addNull(string(text)))
 	}
 	if i := bytes.IndexByte(text, ','); i >= 0 && !d.comma && fraction(t.Kind) && bytes.IndexByte(text[i+1:], ',') < 0 && isNumeric(text) {
 		return advice.Textf(`; if the comma is a decimal separator, %s`, set(`decimal: ","`))

@@ -23,6 +23,16 @@ const (
 // KeepSpelling is format.AdviceKept, with its setting as data.
 var KeepSpelling = advice.Textf("declare the columns, or increase %s", advice.Key("sample_rows"))
 
+// NullMarkers returns the items of the CSV option null, for advice. The option replaces all markers,
+// so advice to add one must repeat the others.
+func NullMarkers(markers ...string) string {
+	var quoted []string
+	for _, marker := range markers {
+		quoted = append(quoted, strconv.Quote(marker))
+	}
+	return strings.Join(quoted, ", ")
+}
+
 // Warning returns a sample's warning.
 func Warning(s *columnar.Sample) message.Message { return message.Of(s, s.Warning, Other) }
 

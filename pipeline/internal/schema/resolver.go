@@ -16,6 +16,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
@@ -255,7 +256,7 @@ func (r *resolution) infer(ctx context.Context) error {
 		unparsed := slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool {
 			return c.Sample != nil && c.Sample.Warning != "" && lineage.Parse(p.Where, p.Select).OnlyParses(c.Name)
 		})
-		defer r.warnAboutTypes(unparsed, err != nil) // they also explain a schema change
+		defer r.warnAboutTypes(ctx, unparsed, err != nil) // they also explain a schema change
 	}
 	if err != nil {
 		return err
@@ -348,7 +349,7 @@ func (resolver *Resolver) GuessColumns(ctx context.Context, spec plan.Plan, src 
 	}
 
 	k, err := resolver.evolution(spec)
-	logSampleWarnings(resolver.Log, spec, columns)
+	logSampleWarnings(resolver.Log, spec, columns, message.Warning)
 	for i, c := range columns {
 		if c.Type.Kind != 0 {
 			columns[i].Type = k.withHeadroom(k.initialType(c))

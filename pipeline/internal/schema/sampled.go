@@ -1,11 +1,14 @@
 package schema
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/text/inference"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -45,7 +48,7 @@ func (resolver *Resolver) checkRareColumns(spec plan.Plan, found []columnar.Colu
 
 // warnAboutTypes logs the columns that got their type from the sample, if it says less than the source
 // does. With all set, it also logs those that have another type, or that the job does not use.
-func (r *resolution) warnAboutTypes(now []columnar.Column, all bool) {
+func (r *resolution) warnAboutTypes(ctx context.Context, now []columnar.Column, all bool) {
 	var doubtful []columnar.Column
 	for _, c := range now {
 		if c.Sample == nil || c.Sample.Warning == "" {
@@ -69,7 +72,35 @@ func (r *resolution) warnAboutTypes(now []columnar.Column, all bool) {
 			doubtful = append(doubtful, c)
 		}
 	}
-	logSampleWarnings(r.Log, r.Plan, doubtful)
+
+	var known []columnar.Column
+	if r.OnlyNewRisks && !all {
+		known, doubtful = r.splitKnownNotations(ctx, doubtful)
+	}
+	logSampleWarnings(r.Log, r.Plan, doubtful, message.Warning)
+	logSampleWarnings(r.Log, r.Plan, known, message.Notice)
+}
+
+// splitKnownNotations separates the columns that are text because of their notation, as they were in the
+// job's previous export, from the others. They are exported exactly, so only their first run warns.
+func (r *resolution) splitKnownNotations(ctx context.Context, columns []columnar.Column) (known, others []columnar.Column) {
+	hasNotation := func(c columnar.Column) bool { return inference.Warning(c.Sample).Code == inference.Notation }
+	if !slices.ContainsFunc(columns, hasNotation) {
+		return nil, columns
+	}
+
+	recorded, _ := r.recordedColumns(ctx) // without them, every column warns
+	for _, c := range columns {
+		wasText := func(then runstate.Column) bool {
+			return then.Name == c.Name && then.Type == columnar.String.String() && !then.Unseen
+		}
+		if hasNotation(c) && slices.ContainsFunc(recorded, wasText) {
+			known = append(known, c)
+		} else {
+			others = append(others, c)
+		}
+	}
+	return known, others
 }
 
 // restated restates a newly inferred type in the terms of the previous run's type, where the

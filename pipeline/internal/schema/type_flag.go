@@ -20,7 +20,7 @@ import (
 // These start the lines that AddTypeFlag adds to an error's advice.
 const (
 	declareLine = "\n  to declare it, add: "
-	roundLine   = "\n  to drop the extra digits, add: "
+	roundLine   = "\n  to round a number or truncate a time, add: "
 	undoLine    = "\n  to exempt the column from source.type_map, add: "
 )
 

@@ -26,7 +26,7 @@ func remedyOf(s *columnar.Sample) remedy {
 }
 
 // logSampleWarnings logs the warnings of the columns' samples, one for each remedy.
-func logSampleWarnings(log *slog.Logger, p plan.Plan, columns []columnar.Column) {
+func logSampleWarnings(log *slog.Logger, p plan.Plan, columns []columnar.Column, level message.Level) {
 	var order []remedy
 	groups := map[remedy][]columnar.Column{}
 	for _, c := range columns {
@@ -42,7 +42,10 @@ func logSampleWarnings(log *slog.Logger, p plan.Plan, columns []columnar.Column)
 	}
 
 	for _, fix := range order {
-		sampleWarning(p, groups[fix]).AboutOutput().Log(log)
+		m := sampleWarning(p, groups[fix])
+		m.Level = level
+		m.OfOutput = level == message.Warning
+		m.Log(log)
 	}
 }
 

@@ -117,7 +117,7 @@ func validating(f sqldb.Field) sqldb.Field {
 	decode := f.Decode
 	t := f.Type
 	list := f.Type.Kind == columnar.List
-	fix := advice.Textf("convert it in a query, or use %s", advice.Flags("--on-bad-row reject"))
+	fix := advice.Textf("convert it in a query, or use %s", advice.Flags("--on-bad-row reject", "--rejects-to rejects"))
 	if list {
 		t = t.Fields[0].Type
 	} else {

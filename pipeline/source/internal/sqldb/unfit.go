@@ -91,7 +91,7 @@ func (d *decoder) handleUnfit(row, column int, bad BadValue) {
 				u.typeFlag, advice.Flags("--on-bad-row reject", "--rejects-to rejects"))
 		default:
 			bad.Advice = advice.Textf("use %s to export it as text, convert it in a query, or use %s",
-				u.typeFlag, advice.Flags("--on-bad-row reject"))
+				u.typeFlag, advice.Flags("--on-bad-row reject", "--rejects-to rejects"))
 		}
 	}
 	d.reject(row, column, bad)

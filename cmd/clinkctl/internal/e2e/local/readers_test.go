@@ -177,7 +177,7 @@ func TestLossyCast(t *testing.T) {
 				flags[3] += " cast=exact"
 			}
 			r := w.Run(append([]string{"run", "--from", w.Path(source), "--to", w.Path("out") + "/"}, flags...)...).Exits(65, "")
-			assertText(t, printed(w, source, append(flags, r.FlagsAfter("drop the extra digits")...)...), c.want)
+			assertText(t, printed(w, source, append(flags, r.FlagsAfter("truncate a time")...)...), c.want)
 		}
 	}
 
@@ -186,7 +186,7 @@ func TestLossyCast(t *testing.T) {
 	flags := []string{"--type", "n:decimal(9,2) thousands=. decimal=, from=a", "--type", "b:timestamp format=%d.%m.%Y %H:%M:%S"}
 	for range 2 {
 		r := w.Run(append([]string{"run", "--from", w.Path("local.csv"), "--to", "-"}, flags...)...).Exits(65, "")
-		flags = append(flags, r.FlagsAfter("drop the extra digits")...)
+		flags = append(flags, r.FlagsAfter("truncate a time")...)
 	}
 	assertText(t, printed(w, "local.csv", flags...), "1001.26,2024-11-19 10:00:00.123456")
 
@@ -222,7 +222,7 @@ func TestTypeMapOfFiles(t *testing.T) {
 
 		flags := []string{"--select", "n", "--set", "source.type_map.decimal=decimal(9,2)"}
 		r := w.Run(append([]string{"run", "--from", w.Path(source), "--to", w.Path("out") + "/"}, flags...)...).Exits(65, "")
-		assertText(t, printed(w, source, append(flags, r.FlagsAfter("drop the extra digits")...)...), "1.26")
+		assertText(t, printed(w, source, append(flags, r.FlagsAfter("truncate a time")...)...), "1.26")
 		assertText(t, printed(w, source, append(flags, r.FlagsAfter("exempt the column")...)...)[:5], "1.255")
 	}
 }

@@ -133,7 +133,7 @@ func (b *backfill) printSummary() error {
 
 	var err error
 	if wantsJSON(b.cmd) {
-		err = a.printJSON(summary)
+		err = a.printReport(summary)
 	} else if !a.quiet || a.verdict.State != health.OK {
 		err = ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s: %s\n", name, ui.Plural(int64(len(b.keys)), "key", "keys"), keys.counts())+a.verdictText())
 	}

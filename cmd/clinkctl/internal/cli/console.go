@@ -44,8 +44,9 @@ type console struct {
 	redo       string        // how to replace the output of a run that has committed with warnings
 	remedy     string        // how to fix the last error, if its text does not say
 	verdict    health.Verdict
-	jobName    string // if it is known
-	repairs    bool   // the command corrects a job, and succeeds even if findings remain
+	logged     *loggedWarnings // nil until a run is executed
+	jobName    string          // if it is known
+	repairs    bool            // the command corrects a job, and succeeds even if findings remain
 
 	// For the names of settings in hints.
 	jobFile    bool           // the job was given as a YAML file

@@ -52,6 +52,8 @@ type doctorCheck struct {
 	Fix    string   `json:"fix,omitempty"`
 	Tables []string `json:"tables,omitempty"` // the tables that the check is about, in a job of many tables
 
+	Code message.Code `json:"code,omitempty"` // if the check has the message that a run would give
+
 	attached message.Message // the one that the check was made from, if any
 }
 
@@ -119,7 +121,9 @@ func newDoctorSection(a *app, x pipeline.Examined) doctorSection {
 		} else if c.Fix != "" {
 			status = "fail"
 		}
-		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), c.Fix, x.Tables[i], message.Attached(&c)})
+
+		m := message.Attached(&c)
+		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), c.Fix, x.Tables[i], m.Code, m})
 	}
 
 	if t := x.Timing; t != nil {

@@ -102,7 +102,8 @@ func (a *app) newSession(s *config.Settings) (w session, err error) {
 // execute calls f with an engine that has signal handling, progress, events and metrics.
 func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context, e *pipeline.Engine) []pipeline.Result) []pipeline.Result {
 	e := a.engine(w.state)
-	warnings := warningWatch{a.log.Handler(), new(atomic.Bool)}
+	a.logged = cmp.Or(a.logged, &loggedWarnings{}) // a backfill executes each key separately
+	warnings := warningWatch{a.log.Handler(), new(atomic.Bool), a.logged}
 	e.Log = slog.New(warnings)
 	e.Wait = w.wait
 	e.Workers = cmp.Or(w.workers, runtime.GOMAXPROCS(0))

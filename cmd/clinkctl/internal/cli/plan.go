@@ -114,7 +114,10 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	p.Job = displayedPlan(p.Job)
 
 	if wantsJSON(cmd) {
-		return a.printJSON(p)
+		return a.printJSON(struct {
+			planReport
+			Messages []message.Message `json:"messages,omitempty"`
+		}{p, p.Warnings})
 	}
 
 	wantsSummary, _ := cmd.Flags().GetBool(summaryFlag) // the command has that flag

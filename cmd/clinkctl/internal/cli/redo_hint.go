@@ -16,15 +16,18 @@ import (
 // A warning often advises another setting, but its run commits all the same. Repeating the command
 // with that setting would add a second copy, so the output ends with the way to replace the first.
 
-// warningWatch is a log handler that notes whether a warning about the output has passed through it.
+// warningWatch is a log handler that notes the warnings that pass through it.
 type warningWatch struct {
 	slog.Handler
-	warned *atomic.Bool
+	warned *atomic.Bool // some warning was about the output
+	logged *loggedWarnings
 }
 
 // Handle implements slog.Handler.
 func (w warningWatch) Handle(ctx context.Context, r slog.Record) error {
-	if m, _ := message.Logged(ctx); m.OfOutput {
+	m, _ := message.Logged(ctx)
+	w.logged.add(m)
+	if m.OfOutput {
 		w.warned.Store(true)
 	}
 	return w.Handler.Handle(ctx, r)
@@ -32,7 +35,7 @@ func (w warningWatch) Handle(ctx context.Context, r slog.Record) error {
 
 // WithAttrs implements slog.Handler.
 func (w warningWatch) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return warningWatch{w.Handler.WithAttrs(attrs), w.warned}
+	return warningWatch{w.Handler.WithAttrs(attrs), w.warned, w.logged}
 }
 
 // redoHint says how to replace the output of the last result, if that has just committed rows with a

@@ -33,7 +33,7 @@ type report struct {
 	Verdict  health.Verdict    `json:"verdict"`
 	Error    string            `json:"error,omitempty"`
 	Problems []string          `json:"problems,omitempty"` // job validation errors
-	Messages []message.Message `json:"messages,omitempty"` // has the code of Error, if no result does
+	Messages []message.Message `json:"messages,omitempty"` // logged warnings, and the code of Error if no result has it
 	Next     string            `json:"next,omitempty"`     // suggested next command
 	Aside    *pipeline.Aside   `json:"aside,omitempty"`
 	Keys     *keysReport       `json:"keys,omitempty"` // of a backfill
@@ -65,7 +65,7 @@ func (c *console) reportError(err error, code pipeline.Code, next string) {
 			r.Problems = append(r.Problems, p.String())
 		}
 	}
-	_ = c.logWriteError(c.printJSON(r)) // always nil
+	_ = c.logWriteError(c.printReport(r)) // always nil
 }
 
 // printResults prints a summary of every run to Out, and errors and warnings to Err.
@@ -83,7 +83,7 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 		if results == nil {
 			results = []pipeline.Result{}
 		}
-		return a.logWriteError(a.printJSON(report{Results: results, Code: a.code, Verdict: a.verdict, Aside: aside}))
+		return a.logWriteError(a.printReport(report{Results: results, Code: a.code, Verdict: a.verdict, Aside: aside}))
 	}
 
 	var text strings.Builder

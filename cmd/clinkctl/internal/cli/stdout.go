@@ -73,7 +73,8 @@ func (a *app) checkStdout(cmd *cobra.Command, s *config.Settings) error {
 
 	paths := []string{"sinks.1.to", "source.tables", "source.consistency", "incremental", "cursor", "guarantee", "commit", "rejects_to"}
 	sink, _ := config.ValueAt(s.Values, "sinks.0").(map[string]any)
-	allowed := append([]string{"to", "format", "compression"}, a.formats...)
+	// The decoder says where the options of tsv and json belong.
+	allowed := append([]string{"to", "format", "compression", "tsv", "json"}, a.formats...)
 	for _, name := range slices.Sorted(maps.Keys(sink)) {
 		if !slices.Contains(allowed, name) {
 			paths = append(paths, "sinks.0."+name)

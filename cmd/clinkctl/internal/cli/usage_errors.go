@@ -103,6 +103,9 @@ func flagError(cmd *cobra.Command, err error) error {
 	if setting := outputSettingFor(unknown.GetSpecifiedName()); setting != "" && cmd.Flags().Lookup("set") != nil {
 		return config.UsageErrorf("%w; CSV output has a setting for that, as in --set %s", err, setting)
 	}
+	if setting := otherSettings[unknown.GetSpecifiedName()]; setting != "" && cmd.Flags().Lookup("set") != nil {
+		return config.UsageErrorf("%w; there is a setting for that, as in --set %s", err, setting)
+	}
 
 	near := nearestFlag(cmd.Flags(), unknown.GetSpecifiedName())
 	ours, known := flagSynonyms[unknown.GetSpecifiedName()]

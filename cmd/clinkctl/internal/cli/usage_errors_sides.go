@@ -39,6 +39,14 @@ var csvSinkSettings = map[string]string{
 	"quoting": "quoting=all", "quote-all": "quoting=all", "force-quote": "quoting=all",
 }
 
+// otherSettings maps the likely flags of some settings that have none to the argument of --set.
+var otherSettings = map[string]string{
+	"column-names": "source.column_names=snake_case", "snake-case": "source.column_names=snake_case",
+	"keep-spelling":    "source.keep_spelling=true",
+	"type-map":         "'source.type_map.numeric=decimal(38,9)'",
+	"timestamp-format": "sinks.0.csv.timestamp_format=iso8601, or sinks.0.ndjson.timestamp_format for JSON",
+}
+
 // cutSide splits the name of a flag into the side that it names, or "", and its other words.
 func cutSide(name string) (side, rest string) {
 	words := strings.Split(name, "-")

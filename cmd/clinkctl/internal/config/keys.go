@@ -73,7 +73,7 @@ func JobKeys() []Option {
 		{"sinks.0.replace_where", "replace-where", "Replace only the table's rows that match this condition, such as \"day = {key}\" or \"day(created_at) = {key} AND region = 'eu'\""},
 		{"sinks.0.create_table", "create-table", "Create the table or topic if it does not exist"},
 		{"sinks.0.staging", "staging", "Directory or URL for the spool, the files in which rows wait until they are written to a table or topic (default: in the state directory). A local directory is also used for the job's temporary files"},
-		{"sinks.0.format", "format", "Output format; json is one array, and ndjson an object per line (default: the source format, or parquet for a database or workbook)"},
+		{"sinks.0.format", "format", "Output format; json is one array, and ndjson an object per line (default: the source format, parquet for a database or workbook, and csv with --to -)"},
 		{"sinks.0.compression", "output-compression", "Compression of the output files; snappy and lz4_raw are for Parquet only (default: zstd for Parquet, otherwise none or as a single file's extension says)"},
 		{"sinks.0.layout", "layout", "How output appears: files publishes each file on its own, dir publishes the whole directory atomically, and file writes a single file, whatever its extension"},
 		{"sinks.0.marker", "marker", "Name of an empty file that is published last to tell readers that the export is complete, such as _SUCCESS or orders-{key}.done"},

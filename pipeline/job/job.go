@@ -27,6 +27,10 @@ type Job struct {
 	Lease time.Duration
 	// Mirror has the settings that mirror: true has supplied. They are not part of the plan.
 	Mirror []Default
+	// Defaults has those that defaults: 2 has supplied.
+	Defaults []Default
+	// Brief is report: brief.
+	Brief bool
 	// HasEmptyInbox means that the job is incremental, and has no source files that could show their format.
 	// It then has Env.InboxFormat, or else any format that fits its settings.
 	HasEmptyInbox bool
@@ -50,6 +54,7 @@ type Env struct {
 	Warn       func(message string)     // receives warnings about valid settings; may be nil
 
 	InboxFormat string // see Job.HasEmptyInbox
+	Overwrite   bool   // the command has --overwrite
 }
 
 // Place is where a setting was given: a line of a file, or a flag. The zero Place is unknown.
@@ -93,8 +98,9 @@ func Decode(settings map[string]any, where func(path string) Place, env Env) (*J
 	if len(d.problems) > 0 && settings[mirrorKey] != nil { // any others would be about its defaults
 		return nil, d.err()
 	}
-	job := d.anyJob(d.withAzureURLs(settings))
-	job.Mirror = d.defaults
+	mirrored := len(d.defaults)
+	job := d.anyJob(d.withAzureURLs(d.withDefaults(settings)))
+	job.Mirror, job.Defaults = d.defaults[:mirrored], d.defaults[mirrored:]
 	job.HasEmptyInbox = d.hasEmptyInbox
 	d.readEnv(&job.Plan)
 	if job.Plan.Source.ByRanges && len(d.problems) == 0 && !env.Loose {
@@ -122,7 +128,7 @@ type decoding struct {
 	many     bool      // the job has source.tables
 	captures bool      // it has incremental: changes
 	oneTable bool      // it has source.table
-	defaults []Default // that mirror: true has supplied
+	defaults []Default // that mirror: true and defaults: 2 have supplied
 	literals []literal // the unexpanded texts that have had their warning
 	problems []Problem
 	keys     []setting.Key // that were asked for
@@ -159,6 +165,7 @@ func (d *decoding) job(top *section) *Job {
 	d.named = d.name(top)
 	d.vars(top)
 	top.truth(mirrorKey) // withMirrorDefaults has applied it
+	decodeDefaults(top, job)
 	if p.Subtasks = int(top.whole("subtasks", 1, 1, maxSubtasks)); d.many {
 		p.Subtasks = 1 // the setting counts the readers of all tables
 	}
@@ -166,6 +173,7 @@ func (d *decoding) job(top *section) *Job {
 	p.OnEmpty = plan.OnEmpty(top.choice("on_empty", string(plan.EmptySkip), string(plan.EmptyWrite), string(plan.EmptyFail)))
 	p.AcceptsEmpty = top.values["on_empty"] == string(plan.EmptySkip)
 	p.FailIncomplete = top.choice("on_incomplete", "warn", "fail") == "fail"
+	p.FailExisting = top.choice(onExistingKey, "add", "fail") == "fail"
 	d.rowCounts(top, p)
 	p.CommitWait = plan.Duration(top.duration("commit_wait", defaultWait))
 	p.MaxRun = plan.Duration(top.duration("max_run", plan.DefaultMaxRun))

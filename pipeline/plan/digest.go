@@ -56,6 +56,7 @@ func (p Plan) withoutRunSettings() Plan {
 	p.Source.Declared = nil
 	p.Requested = nil
 	p.FailIncomplete, p.AcceptsEmpty = false, false
+	p.FailExisting = false
 	return p
 }
 

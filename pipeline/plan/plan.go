@@ -68,6 +68,9 @@ type Plan struct {
 	FailIncomplete bool `json:"fail_incomplete,omitempty"`
 	AcceptsEmpty   bool `json:"accepts_empty,omitempty"`
 
+	// FailExisting is on_existing: fail. It does not affect digests.
+	FailExisting bool `json:"fail_existing,omitempty"`
+
 	// FailBadRows means that the rejects sink takes only constraint violations; see RejectsViolations.
 	FailBadRows bool `json:"fail_bad_rows,omitempty"`
 	// OtherSinks are the row sinks that were taken out of Sinks, to reproduce the rows of the rest.

@@ -86,6 +86,7 @@ func (a *app) decodeJob(cmd *cobra.Command, s *config.Settings, w session) (o re
 
 	env := a.jobEnv()
 	env.Key = o.key
+	env.Overwrite, _ = cmd.Flags().GetBool("overwrite") // verify lacks this flag
 	o.job, err = s.Decode(env)
 	if err != nil {
 		return o, err

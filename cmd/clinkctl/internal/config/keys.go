@@ -15,6 +15,8 @@ import (
 func JobKeys() []Option {
 	return []Option{
 		{"name", "", "Job name, which status, history and forget use (default: the job file's name)"},
+		{"defaults", "", "Set of defaults: 2 is that of clinkctl export, under which a repeated command never duplicates rows; plan shows the settings that this implies"},
+		{"report", FileOnly, "What a successful run prints: brief leaves the guarantee and the protocol's steps to --verbose and --json"},
 		{"owns", FileOnly, "Earlier names of this job, after you have renamed it. forget and --overwrite may then delete the exports made under those names, even from another source. --owns adds to the list"},
 		{"guarantee", "", "Delivery guarantee that the job requires; the run fails before it writes if a destination cannot provide it"},
 		{"mirror", "", "Replicate all tables of a PostgreSQL, MySQL or MariaDB database with change data capture (CDC); plan shows the settings that this implies"},
@@ -123,12 +125,13 @@ func JobKeys() []Option {
 		{"keep_dropped_partitions", FileOnly, "If a change data capture (CDC) job writes change files and a partition is dropped or detached at the source, keep treating its rows as current. By default, the job copies the whole table again"},
 		{"postpone_after", FileOnly, "How long a job of many tables keeps trying a locked table before it postpones the table, that is, goes on without it. A change data capture (CDC) job must later copy a postponed table again (default: 1h for a table that is copied in steps, otherwise 0s)"},
 		{"cursor", "", "Watermark column that increases with each new row, such as id or created_at; each run exports the rows above the last value. Implies incremental: cursor"},
-		{"lag", "", "Longest time from a row getting its cursor value to its commit, such as 5m; newer rows wait for a later run. Required with a cursor"},
+		{"lag", "", "Longest time from a row getting its cursor value to its commit, such as 5m; newer rows wait for a later run. auto is 5m for a time, and for an integer waits only for open transactions. Required with a cursor, unless the job has defaults: 2"},
 		{"cursor_zone", "", "Time zone of the values in a cursor column of a type without a zone, such as Europe/Berlin"},
 		{"start_from", "", "Where an incremental job's first run starts: beginning; the last cursor value or bookmark that is already exported; or, for files, now or a modification time"},
 		{"min_age", "", "With incremental files, leave a file for a later run if it was modified more recently than this, because it may still be being written"},
 		{"on_changed_file", "", "Action for a source file that has changed since an incremental job exported it: fail exits with code 4, skip only warns, and export exports the whole file again and keeps its earlier rows"},
 		{"on_pending", "", "Action for the job's interrupted runs that have not begun to commit: resume first finishes those that the command still describes; abort discards them"},
+		{"on_existing", FileOnly, "Action if a run without a key or position would add to a directory that has such an export, or to a table with rows: fail exits with code 64, unless --overwrite asks to replace them"},
 		{"on_source_change", "", "Action if you repeat a key that is already exported and its source has changed since. Nothing is exported in either case; fail exits with code 4"},
 		{"on_incomplete", FileOnly, "Action on every run while the job knows that exported data is missing or stale, as after a failed day or with a postponed table; fail exits with code 4"},
 		{"on_empty", "", "Action if the source has no rows: skip writes no file, write writes an empty output, and both mark the key as exported; fail leaves the key unused. With mode replace, only write empties the table; set skip to confirm that the old rows should stay"},

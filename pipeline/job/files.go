@@ -357,7 +357,7 @@ func (d *decoding) listFiles(src plan.Source, at string, isInbox bool) (names []
 	defer cancel()
 	store, err := d.env.Backends[i].Store(ctx, src.Place())
 	if err == nil {
-		names, err = store.List(ctx, at)
+		names, err = d.list(ctx, store, at)
 	}
 
 	switch directory := path.Base(at) == glob.Recursive; {
@@ -382,6 +382,22 @@ func (d *decoding) listFiles(src plan.Source, at string, isInbox bool) (names []
 		names = slices.DeleteFunc(names, sourcefiles.IsTableMetadata) // reading the source explains what it is
 	}
 	return names, reason, isEmpty
+}
+
+// listing is the result of stage.Store.List.
+type listing struct {
+	names []string
+	err   error
+}
+
+// list lists a pattern once, however often the job is decoded.
+func (d *decoding) list(ctx context.Context, store stage.Store, pattern string) ([]string, error) {
+	l, isListed := d.listed[pattern]
+	if !isListed {
+		l.names, l.err = store.List(ctx, pattern)
+		d.listed[pattern] = l
+	}
+	return slices.Clone(l.names), l.err
 }
 
 // storeIndex returns the index of the backend that reads a location, or -1.

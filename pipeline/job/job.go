@@ -88,7 +88,7 @@ const (
 // Decode reads a job. where tells the place of a setting by its path, such as "sinks.0.to". What is wrong with the job is
 // *Problems, all of it at once; any other error is the machine's.
 func Decode(settings map[string]any, where func(path string) Place, env Env) (*Job, error) {
-	d := &decoding{env: env, where: where, next: plan.NextRun(env.Now()), written: map[string]string{}}
+	d := &decoding{env: env, where: where, next: plan.NextRun(env.Now()), written: map[string]string{}, listed: map[string]listing{}}
 	var err error
 	if d.cwd, err = env.Getwd(); err != nil {
 		return nil, fmt.Errorf("find the working directory: %w", err)
@@ -98,9 +98,10 @@ func Decode(settings map[string]any, where func(path string) Place, env Env) (*J
 	if len(d.problems) > 0 && settings[mirrorKey] != nil { // any others would be about its defaults
 		return nil, d.err()
 	}
-	mirrored := len(d.defaults)
-	job := d.anyJob(d.withAzureURLs(d.withDefaults(settings)))
-	job.Mirror, job.Defaults = d.defaults[:mirrored], d.defaults[mirrored:]
+	d.ofMirror = d.defaults
+	settings = d.withDefaults(d.withAzureURLs(settings))
+	job := d.anyJob(settings)
+	job.Mirror, job.Defaults = d.ofMirror, d.defaults[len(d.ofMirror):]
 	job.HasEmptyInbox = d.hasEmptyInbox
 	d.readEnv(&job.Plan)
 	if job.Plan.Source.ByRanges && len(d.problems) == 0 && !env.Loose {
@@ -119,22 +120,31 @@ type decoding struct {
 	env      Env
 	where    func(path string) Place
 	cwd      string
-	stem     string            // of the default name, unless the source has a file name
-	named    string            // the job's name, "" if it has none of its own
-	own      map[string]string // names in braces of the caller's own
-	next     runstate.Token    // of a run that would begin now
-	written  map[string]string // places with names in braces, as they are written
+	stem     string             // of the default name, unless the source has a file name
+	named    string             // the job's name, "" if it has none of its own
+	own      map[string]string  // names in braces of the caller's own
+	next     runstate.Token     // of a run that would begin now
+	written  map[string]string  // places with names in braces, as they are written
+	listed   map[string]listing // the source directories that have been listed, by pattern
 	expanded expansions
 	many     bool      // the job has source.tables
 	captures bool      // it has incremental: changes
 	oneTable bool      // it has source.table
 	defaults []Default // that mirror: true and defaults: 2 have supplied
+	ofMirror []Default // the first of those
 	literals []literal // the unexpanded texts that have had their warning
 	problems []Problem
 	keys     []setting.Key // that were asked for
 	failed   error         // of the machine
 
 	hasEmptyInbox bool // see Job
+}
+
+// fork returns another decoding in the same environment, which gives no warnings.
+func (d *decoding) fork(where func(path string) Place) *decoding {
+	other := &decoding{env: d.env, where: where, cwd: d.cwd, next: d.next, written: map[string]string{}, listed: d.listed}
+	other.env.Warn = nil
+	return other
 }
 
 // anyJob decodes a job of one table or of many.

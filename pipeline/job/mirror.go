@@ -24,12 +24,6 @@ const (
 	mirrorYieldAfter = "5s"
 )
 
-// Default is a setting that mirror: true has supplied.
-type Default struct {
-	Path  string // such as "sinks.0.mode"
-	Value any    // a string or a boolean
-}
-
 // withMirrorDefaults returns the settings with those that mirror: true stands for, and records them. It
 // supplies only what applies to the job's servers and to the settings that are given.
 func (d *decoding) withMirrorDefaults(settings map[string]any) map[string]any {
@@ -56,33 +50,6 @@ func (d *decoding) withMirrorDefaults(settings map[string]any) map[string]any {
 	top.supply("on_incomplete", "fail")
 	top.supply("yield_after", mirrorYieldAfter)
 	return top.values
-}
-
-// editable replaces a mapping of s with a copy, and returns that. Decoding reports any other value.
-func (s *section) editable(name string) *section {
-	values, isMapping := s.values[name].(map[string]any)
-	values = maps.Collect(maps.All(values))
-	if isMapping || s.values[name] == nil {
-		s.values[name] = values
-	}
-	return &section{d: s.d, path: s.at(name), values: values}
-}
-
-// supply sets a default, unless the setting is given.
-func (s *section) supply(name string, value any) {
-	if s.values[name] == nil {
-		s.values[name] = value
-		s.d.defaults = append(s.d.defaults, Default{s.at(name), value})
-	}
-}
-
-// supplied returns the default at a path, if mirror: true has set one.
-func (d *decoding) supplied(path string) (Default, bool) {
-	i := slices.IndexFunc(d.defaults, func(x Default) bool { return x.Path == path })
-	if i < 0 {
-		return Default{}, false
-	}
-	return d.defaults[i], true
 }
 
 // refuseMirror reports why the defaults do not fit the job, unless that is only read for its name and state.
@@ -120,6 +87,14 @@ func (a databaseAddress) needsDatabase() bool {
 	return a.can.SchemasAreDatabases && a.address != "" && !a.namesDatabase()
 }
 
+// allTables returns the pattern for every table of the database.
+func (a databaseAddress) allTables() string {
+	if a.can.SchemasAreDatabases { // *.* would select other databases too
+		return "*"
+	}
+	return "*.*"
+}
+
 // urlOf returns the text of a location, and whether that is the value of a variable.
 func (d *decoding) urlOf(location any) (url string, fromEnv bool) {
 	url, _ = location.(string)
@@ -145,10 +120,8 @@ func (d *decoding) mirrorSource(from *section) databaseAddress {
 	case from.values["table"] != nil || from.values["tables"] != nil:
 	case server.needsDatabase():
 		d.refuseMirror("needs a database in the source's URL, as in mysql://HOST/shop; add one, or set %s", advice.Key("source.tables"))
-	case server.can.SchemasAreDatabases: // *.* would select other databases too
-		from.supply("tables", "*")
 	default:
-		from.supply("tables", "*.*")
+		from.supply("tables", server.allTables())
 	}
 	return server
 }

@@ -56,15 +56,8 @@ func (d *decoding) decodeEntry(settings map[string]any, entry *section, base *pl
 
 	// The job is decoded again with the entry's settings. Its warnings would repeat those of the first
 	// time, so only new ones about unexpanded text are passed on.
-	sub := &decoding{
-		env:     d.env,
-		where:   func(path string) Place { return d.where(own(path)) },
-		cwd:     d.cwd,
-		next:    d.next,
-		written: map[string]string{},
-		many:    true,
-	}
-	sub.env.Warn = nil
+	sub := d.fork(func(path string) Place { return d.where(own(path)) })
+	sub.many = true
 	job := sub.job(&section{d: sub, values: d.applyEntry(settings, entry, base), given: true})
 	for _, l := range sub.literals {
 		l.at = own(l.at)

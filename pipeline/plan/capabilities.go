@@ -24,6 +24,9 @@ type Capabilities struct {
 	// SchemasAreDatabases means that a table's schema is its database, which has no default unless the
 	// URL names one.
 	SchemasAreDatabases bool `json:"schemas_are_databases,omitempty"`
+	// WideDecimals means that it has decimals without a precision, or with a higher one than a file can
+	// have. It exports them as text, unless source.type_map gives them a type.
+	WideDecimals bool `json:"wide_decimals,omitempty"`
 
 	// Stream means that reading consumes its input or starts its producer. Commands that only inspect a
 	// job do not read it, and the rows that a run has staged may exist nowhere else.
@@ -60,9 +63,9 @@ func (s Source) WithConnector(name string, declared *Capabilities) Source {
 func impliedCapabilities(connector string) Capabilities {
 	switch connector {
 	case "postgres":
-		return Capabilities{ChangeLog: true, ReplicationSlots: true, KeyRanges: true, SharedSnapshots: true, Definitions: true, Yields: true, RowSecurity: true}
+		return Capabilities{ChangeLog: true, ReplicationSlots: true, KeyRanges: true, SharedSnapshots: true, Definitions: true, Yields: true, RowSecurity: true, WideDecimals: true}
 	case "mysql":
-		return Capabilities{ChangeLog: true, KeyRanges: true, Definitions: true, Yields: true, SchemasAreDatabases: true}
+		return Capabilities{ChangeLog: true, KeyRanges: true, Definitions: true, Yields: true, SchemasAreDatabases: true, WideDecimals: true}
 	case ConnectorPipe:
 		return Capabilities{Stream: true, Piped: true}
 	case ConnectorCommand:

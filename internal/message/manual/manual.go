@@ -13,6 +13,7 @@ const (
 	Types     = root + "reference/types.md"
 	Schemas   = root + "reference/schemas.md"
 
+	ChangeCapture  = root + "guides/change-capture.md"
 	HostedServices = root + "operations/hosted-services.md"
 )
 

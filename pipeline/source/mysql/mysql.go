@@ -39,6 +39,7 @@ func Connector() source.Connector {
 			Definitions:         true,
 			Yields:              true,
 			SchemasAreDatabases: true,
+			WideDecimals:        true,
 		},
 	}
 }

@@ -29,6 +29,7 @@ func Connector() source.Connector {
 			Definitions:      true,
 			Yields:           true,
 			RowSecurity:      true,
+			WideDecimals:     true,
 		},
 		Open: func(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 			if p.CapturesChanges() {

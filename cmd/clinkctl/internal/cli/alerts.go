@@ -46,8 +46,10 @@ func (a *app) readAlerts(cmd *cobra.Command, s *config.Settings) {
 	a.alerts.failure = a.alertURLs(s, "notify.failure")
 	a.alerts.success = a.alertURLs(s, "notify.success")
 	a.alerts.onlyText = config.ValueAt(s.Values, "notify.body") == "text"
-	a.jobName = job.NameOf(s.Values, cmd.Flags().Arg(0))
-	a.alerts.file = cmd.Flags().Arg(0)
+	if a.shorthand == nil {
+		a.alerts.file = cmd.Flags().Arg(0)
+	}
+	a.jobName = job.NameOf(s.Values, a.alerts.file)
 
 	if detach, _ := cmd.Flags().GetBool(detachFlag); detach && s.Values["notify"] != nil {
 		message.Warnf("no_effect", "with --detach, notify reports only a failure to start the workflow").Log(a.log)

@@ -55,6 +55,7 @@ func Main(args []string, w wiring.Wiring, s Streams) int {
 		addCompletions(a, root) // only on request, because cobra never releases commands that have completions
 	}
 
+	args = a.takeShorthand(root, args)
 	root.SetArgs(args)
 	cmd, err := checkCommandLine(root, args)
 	if err == nil {
@@ -93,6 +94,9 @@ func newRootCommand(a *app) *cobra.Command {
 			a.quiet, _ = cmd.Flags().GetBool(quietFlag) // false if the command has no such flag
 			a.verbose, _ = cmd.Flags().GetBool(verboseFlag)
 			a.listsAll = wantsJSON(cmd) || cmd.Name() == "worker"
+			if a.shorthand != nil {
+				return a.shorthand.complete(cmd)
+			}
 			return checkArguments(cmd, args)
 		},
 		SilenceUsage: true,
@@ -112,6 +116,7 @@ func newRootCommand(a *app) *cobra.Command {
 	root.SetGlobalNormalizationFunc(resolveAlias)
 	setHelp(a, root)
 
+	root.AddCommand(newExportCommand(a), newMirrorCommand(a))
 	root.AddCommand(newRunCommand(a), newPlanCommand(a), newResumeCommand(a), newStatusCommand(a), newAbandonCommand(a),
 		newResolveCommand(a), newForgetCommand(a), newJournalCommand(a), newVersionCommand(a),
 		newSchemaCommand(a))
@@ -123,7 +128,7 @@ func newRootCommand(a *app) *cobra.Command {
 	for _, cmd := range root.Commands() {
 		hideIdleFlags(cmd)
 	}
-	groupCommands(root, "export", "Export data:", "init", "guess", "preview", "plan", "run")
+	groupCommands(root, "export", "Export data:", exportCommand, mirrorCommand, "init", "guess", "preview", "plan", "run")
 	groupCommands(root, "after", "Manage runs:", "status", "history", "position", "resume", "forget", "abandon", "resolve", "journal")
 	groupCommands(root, "check", "Check and clean up:", "doctor", "verify", "gc")
 	return root

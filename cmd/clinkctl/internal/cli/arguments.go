@@ -26,10 +26,14 @@ import (
 func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, without []string, more ...string) string {
 	var words []string
 	for _, file := range cmd.Flags().Args() {
-		if strings.HasPrefix(file, "-") {
-			file = "./" + file
+		switch {
+		case file == shorthandFile:
+			words = append(words, a.shorthand.words())
+		case strings.HasPrefix(file, "-"):
+			words = append(words, ui.ShellQuote("./"+file))
+		default:
+			words = append(words, ui.ShellQuote(file))
 		}
-		words = append(words, ui.ShellQuote(file))
 	}
 
 	names := []string{config.VarFlag, "set"}
@@ -45,7 +49,7 @@ func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, without []string, mo
 			// The URL of a webhook is left out too, because the job is the same without it.
 			path, _, _ := strings.Cut(value, "=")
 			isOmitted := name == "set" && (slices.Contains(without, path) || alertSetting.MatchString(value))
-			if isOmitted {
+			if isOmitted || a.shorthand.includes(name, value) {
 				continue
 			}
 

@@ -88,7 +88,7 @@ func (b *backfill) announce() (done func()) {
 	dir, _ := getwd() // decoding the job has needed it too
 	arguments := b.app.jobArguments(b.cmd, p, nil, "again", "overwrite", ownsFlag)
 	command := fmt.Sprintf("cd %s && clinkctl run %s --keys=%s", ui.ShellQuote(dir), arguments, health.KeyList)
-	return b.app.engine(b.first.session.state).AnnounceKeys(p, b.first.key, b.first.again, keys, command)
+	return b.app.engine(b.first.session.state).AnnounceKeys(p, b.first.key, b.first.again, keys, b.app.shorthand.respell(command))
 }
 
 func (b *backfill) runKeys() {

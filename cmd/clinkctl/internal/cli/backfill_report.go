@@ -63,7 +63,7 @@ func (b *backfill) retryCommand() string {
 		}
 
 		next := message.ParseCommand(r.Next)
-		needsOverwrite := next.Runs("run") && next.Has("--overwrite") && next.Value("--key") == o.key
+		needsOverwrite := (next.Runs("run") || next.Runs(exportCommand)) && next.Has("--overwrite") && next.Value("--key") == o.key
 		if needsOverwrite && r.Code == pipeline.NeedsIntervention && !p.Overwrite {
 			lost = append(lost, o.key)
 		}
@@ -86,7 +86,7 @@ func (b *backfill) retryCommand() string {
 	}
 
 	arguments := b.app.jobArguments(b.cmd, p, without, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
-	return fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, ui.ShellQuote(keys), overwrite, b.first.session.state.flags)
+	return b.app.shorthand.respell(fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, ui.ShellQuote(keys), overwrite, b.first.session.state.flags))
 }
 
 // printKey prints the results of one key as it ends. A skipped key is only counted.
@@ -98,7 +98,7 @@ func (b *backfill) printKey(results []pipeline.Result) {
 		a.printNext(a.next)
 		a.next = ""
 		if r.Outcome == runstate.Done && r.Code == pipeline.Done && !r.Already && (!a.quiet || r.Rejected > 0) {
-			summarize(&text, r, a.detailed())
+			a.summarize(&text, r)
 		}
 	}
 	if !wantsJSON(b.cmd) {
@@ -135,7 +135,8 @@ func (b *backfill) printSummary() error {
 	if wantsJSON(b.cmd) {
 		err = a.printReport(summary)
 	} else if !a.quiet || a.verdict.State != health.OK {
-		err = ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s: %s\n", name, ui.Plural(int64(len(b.keys)), "key", "keys"), keys.counts())+a.verdictText())
+		line := fmt.Sprintf("%s: %s: %s\n", a.shownName(name), ui.Plural(int64(len(b.keys)), "key", "keys"), keys.counts())
+		err = ui.WriteAll(a.streams.Out, strings.TrimPrefix(line, ": ")+a.verdictText())
 	}
 
 	for _, problem := range problems {

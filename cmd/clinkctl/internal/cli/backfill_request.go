@@ -70,6 +70,7 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 // that key's request. A problem with the job itself is returned.
 func (a *app) decodeKeys(cmd *cobra.Command, s *config.Settings, w session, keys []string) ([]keyRequest, error) {
 	env := a.jobEnv()
+	env.Overwrite, _ = cmd.Flags().GetBool("overwrite") // the command has that flag
 	env.Warn = withoutRepeats(env.Warn)
 
 	var all []keyRequest

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -47,6 +48,14 @@ type console struct {
 	logged     *loggedWarnings // nil until a run is executed
 	jobName    string          // if it is known
 	repairs    bool            // the command corrects a job, and succeeds even if findings remain
+
+	// For the summary; see isBrief.
+	brief            bool // the command runs a job that has report: brief
+	hasGeneratedName bool
+	took             time.Duration  // by the latest export
+	conditions       *conditionList // nil until a run is executed
+
+	shorthand *shorthand // nil unless the job is given as one
 
 	// For the names of settings in hints.
 	jobFile    bool           // the job was given as a YAML file
@@ -150,7 +159,8 @@ func (c *console) printError(text string, r pipeline.Result) {
 	}
 
 	if r.Job != "" {
-		text = displayName(r) + ": " + text
+		r.Job = c.shownName(r.Job)
+		text = strings.TrimPrefix(displayName(r)+": "+text, ": ")
 	}
 	_, _ = fmt.Fprintf(c.err, "clinkctl: %s\n", ui.EscapeLines(text))
 }
@@ -166,7 +176,7 @@ func (c *console) nextAfter(r pipeline.Result) string {
 	if len(flags) == 0 {
 		return ""
 	}
-	return "clinkctl run " + c.jobText + " " + strings.Join(flags, " ") + c.stateFlags
+	return c.shorthand.respell("clinkctl run "+c.jobText) + " " + strings.Join(flags, " ") + c.stateFlags
 }
 
 // printNext prints the suggested next command, if any.

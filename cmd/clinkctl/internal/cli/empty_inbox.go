@@ -15,6 +15,7 @@ import (
 func (a *app) withEarlierFormat(s *config.Settings, o request) (found *job.Job) {
 	env := a.jobEnv()
 	env.Key = o.key
+	env.Overwrite = o.job.Plan.Overwrite
 	env.Warn = nil // the first decoding has given the warnings
 
 	engine := a.engine(o.session.state)

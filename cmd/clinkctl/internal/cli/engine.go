@@ -103,6 +103,7 @@ func (a *app) newSession(s *config.Settings) (w session, err error) {
 func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context, e *pipeline.Engine) []pipeline.Result) []pipeline.Result {
 	e := a.engine(w.state)
 	a.logged = cmp.Or(a.logged, &loggedWarnings{}) // a backfill executes each key separately
+	a.conditions = &conditionList{}
 	warnings := warningWatch{a.log.Handler(), new(atomic.Bool), a.logged}
 	e.Log = slog.New(warnings)
 	e.Wait = w.wait

@@ -17,6 +17,8 @@ import (
 // flagAliases maps alternative flag names to the names that the flags are registered under.
 var flagAliases = map[string]string{
 	"because":             "reason",
+	"exclude":             "exclude-tables",
+	"tables":              "from-tables",
 	"max-open-partitions": "max-folders",
 	"parallelism":         "subtasks",
 	"success-marker":      "marker",
@@ -40,6 +42,10 @@ func setHelp(a *app, root *cobra.Command) {
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		width := a.helpWidth()
 		describeCommand(cmd, a.wiring)
+		if shorthandFlags[cmd.Name()] != nil {
+			_ = a.logWriteError(ui.WriteAll(a.streams.Out, shorthandHelp(cmd, width))) // always nil
+			return
+		}
 		if takesJob(cmd.Flags()) && slices.Contains(args, "-h") && !slices.Contains(args, "--help") {
 			_ = a.logWriteError(ui.WriteAll(a.streams.Out, briefHelp(cmd))) // always nil
 			return

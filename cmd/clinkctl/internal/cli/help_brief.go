@@ -7,9 +7,11 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// commonFlags are the flags that -h shows for a command that takes a job, if it has them. Each
-// summary fits on one line of 80 columns.
-var commonFlags = []struct{ name, value, summary string }{
+// flagSummary describes a flag on one line of 80 columns.
+type flagSummary struct{ name, value, summary string }
+
+// commonFlags are the flags that -h shows for a command that takes a job, if it has them.
+var commonFlags = []flagSummary{
 	{"from", "SOURCE", "File, directory, glob, URL, env:NAME or - for stdin"},
 	{"from-table", "NAME", "Table to read, if the source is a database"},
 	{"from-tables", "PATTERN", "Several tables to read, such as 'public.*'"},
@@ -37,11 +39,17 @@ func briefHelp(cmd *cobra.Command) string {
 	var text strings.Builder
 	examples := strings.Split(cmd.Example, "\n")
 	fmt.Fprintf(&text, "%s\n\nUsage: %s\n%s\n\nCommon flags:\n", cmd.Short, cmd.UseLine(), strings.Join(examples[:min(2, len(examples))], "\n"))
-	for _, f := range commonFlags {
+	fmt.Fprintf(&text, "%s\nFor more, use: %s --help\n", summarizeFlags(cmd, commonFlags), cmd.CommandPath())
+	return text.String()
+}
+
+// summarizeFlags lists those of the flags that a command has.
+func summarizeFlags(cmd *cobra.Command, flags []flagSummary) string {
+	var text strings.Builder
+	for _, f := range flags {
 		if flag := cmd.Flags().Lookup(f.name); flag != nil && !flag.Hidden {
 			fmt.Fprintf(&text, "  %-26s %s\n", "--"+f.name+" "+f.value, f.summary)
 		}
 	}
-	fmt.Fprintf(&text, "\nFor more, use: %s --help\n", cmd.CommandPath())
 	return text.String()
 }

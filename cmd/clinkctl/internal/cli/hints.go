@@ -29,7 +29,7 @@ func (c *console) printHint(cmd *cobra.Command, err error) {
 	hint := ""
 	switch {
 	case c.next != "" || c.jsonLog || cmd.Name() == "status":
-	case c.code == pipeline.Unavailable && cmd.Name() == "run" && !c.exported:
+	case c.code == pipeline.Unavailable && startsRuns(cmd) && !c.exported:
 		hint = "No data was written. " + cmp.Or(c.remedy, "Fix the error and retry.\n")
 	case c.code == pipeline.Unavailable:
 		hint = c.remedy
@@ -102,12 +102,12 @@ func (c *console) warningText(ctx context.Context, plain string) (text string, t
 	return text, toPaste
 }
 
-// workerJob completes the commands in the text that a worker has stored. A worker never sees the
+// replaceWorkerJob completes the commands in the text that a worker has stored. A worker never sees the
 // command line, so it writes a placeholder for the job.
-func workerJob(job advice.Job, p plan.Plan) *strings.Replacer {
+func (c *console) replaceWorkerJob(job advice.Job, p plan.Plan) *strings.Replacer {
 	var pairs []string
 	add := func(command, next string, without ...string) {
-		pairs = append(pairs, command+pipeline.JobArguments+next, command+job(without...)+next)
+		pairs = append(pairs, command+pipeline.JobArguments+next, c.shorthand.respell(command+job(without...))+next)
 	}
 	without, _ := advice.Overwriting(p.CommitCheckpoints)
 	add("clinkctl run ", " --key ", without...)
@@ -142,6 +142,9 @@ func (c *console) problemText(p job.Problem) string {
 	local.connectors = []string{p.Path[:max(0, strings.LastIndexByte(p.Path, '.'))]}
 	p.Text = advice.Of(&p, p.Text).In(local.spell)
 	if slices.ContainsFunc(config.JobOptions(), func(o config.Option) bool { return o.Path == p.Path && p.Place.Name == "--"+o.Name() }) {
+		p.Path = ""
+	}
+	if c.shorthand != nil && (p.Path == "source.path" || p.Path == firstDestination) { // the place names the argument
 		p.Path = ""
 	}
 	if flag := sectionFlags[p.Path]; flag != "" && p.Place.Name == "" {

@@ -36,7 +36,7 @@ func (c *console) logger(h slog.Handler) *slog.Logger {
 	if !c.detailed() {
 		h = c.repeats.Handler(h)
 	}
-	return slog.New(ui.Rewriting(h, c.warningText))
+	return slog.New(briefHandler{ui.Rewriting(h, c.warningText), c})
 }
 
 const verboseFlag = "verbose"

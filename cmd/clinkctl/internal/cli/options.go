@@ -77,6 +77,9 @@ func recoveryOptions() []config.Option {
 
 // readSettings loads a command's settings. name is the job file, or "" for none.
 func (a *app) readSettings(name string, flags *pflag.FlagSet, options []config.Option) (*config.Settings, error) {
+	if name == shorthandFile {
+		return a.readShorthand(flags, options)
+	}
 	return config.Load(name, flags, options, a.jobEnv())
 }
 

@@ -22,6 +22,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/secret"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -52,7 +53,8 @@ type planReport struct {
 	Standing    *pipeline.Standing        `json:"standing,omitempty"` // existing run that would be skipped or resumed
 	Interrupted []pipeline.InterruptedRun `json:"interrupted,omitempty"`
 	Job         plan.Plan                 `json:"job"`
-	Mirror      map[string]any            `json:"mirror,omitempty"` // the settings that --mirror has supplied, by path
+	Mirror      map[string]any            `json:"mirror,omitempty"`   // the settings that --mirror has supplied, by path
+	Defaults    map[string]any            `json:"defaults,omitempty"` // and those of defaults: 2
 	State       string                    `json:"state"`
 	Grace       string                    `json:"grace"`
 	Guarantee   string                    `json:"guarantee"`
@@ -107,10 +109,8 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		p.Warnings = append(p.Warnings, message.Warnf("check_skipped", "cannot tell how the tables would be copied: %s", err.Error()))
 	}
 	p.Execution = o.execution()
-	p.Mirror = map[string]any{}
-	for _, d := range o.job.Mirror {
-		p.Mirror[d.Path] = d.Value
-	}
+	p.Mirror = byPath(o.job.Mirror)
+	p.Defaults = byPath(o.job.Defaults)
 	p.Job = displayedPlan(p.Job)
 
 	if wantsJSON(cmd) {
@@ -137,6 +137,14 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		a.log.Info("the YAML lists every table; add --summary for a short plan")
 	}
 	return err
+}
+
+func byPath(defaults []job.Default) map[string]any {
+	values := map[string]any{}
+	for _, d := range defaults {
+		values[d.Path] = d.Value
+	}
+	return values
 }
 
 // displayedPlan returns a copy of p without the names of unset variables, which may be secrets.

@@ -59,6 +59,9 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 	for _, path := range slices.Sorted(maps.Keys(p.Mirror)) {
 		line("Mirror", fmt.Sprintf("%s: %v", path, p.Mirror[path]))
 	}
+	for _, path := range slices.Sorted(maps.Keys(p.Defaults)) {
+		line("Default", fmt.Sprintf("%s: %v", path, p.Defaults[path]))
+	}
 	p.summarizeTables(&text, detailed)
 	for _, c := range p.Copies {
 		line("Copy", c.String())

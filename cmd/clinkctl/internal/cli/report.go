@@ -97,7 +97,7 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 			continue
 		}
 		if r.Error == "" || r.Outcome != "" || r.Handles > 0 {
-			summarize(&text, r, a.detailed())
+			a.summarize(&text, r)
 		}
 	}
 	return a.logWriteError(ui.WriteAll(a.streams.Out, text.String()+a.verdictText()))
@@ -165,7 +165,7 @@ func (c *console) logWarnings(r pipeline.Result) {
 }
 
 // displayName identifies a run by its job and key.
-func displayName(r pipeline.Result) string { return strings.TrimSuffix(r.Job+" "+r.Key, " ") }
+func displayName(r pipeline.Result) string { return strings.Trim(r.Job+" "+r.Key, " ") }
 
 // summarize writes the summary of one run. With detailed, it lists all tables.
 func summarize(text *strings.Builder, r pipeline.Result, detailed bool) {

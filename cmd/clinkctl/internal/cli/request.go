@@ -36,12 +36,17 @@ const resyncFlag = "resync"
 
 func addRunFlags(cmd *cobra.Command) {
 	addFlags(cmd.Flags(), runOptions()...)
-	cmd.Flags().StringArray(config.VarFlag, nil, "Define a template variable as `name=value`: day=2026-11-30 sets {day} in paths and column values")
-	cmd.Flags().StringArray("set", nil, "Set any job file setting as `path=value`, such as sinks.1.format=csv")
+	addSettingFlags(cmd)
 	cmd.Flags().Bool("overwrite", false, "Redo an export that is already committed, then delete its previous files")
 	cmd.Flags().StringArray(resyncFlag, nil, "In a change data capture (CDC) job, copy the tables that match this `pattern` again; '*' also replaces a lost replication slot")
 	addOwns(cmd)
 	addJSON(cmd)
+}
+
+// addSettingFlags adds the flags that describe a job, but are not options.
+func addSettingFlags(cmd *cobra.Command) {
+	cmd.Flags().StringArray(config.VarFlag, nil, "Define a template variable as `name=value`: day=2026-11-30 sets {day} in paths and column values")
+	cmd.Flags().StringArray("set", nil, "Set any job file setting as `path=value`, such as sinks.1.format=csv")
 }
 
 // parseRequest reads the flags, the environment and the job file.
@@ -99,11 +104,11 @@ func (a *app) decodeJob(cmd *cobra.Command, s *config.Settings, w session) (o re
 // readRequest reads the part of a request that does not depend on its key. After an error, s has the
 // settings that could be read, or is nil.
 func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings, w session, err error) {
-	a.flagsOnly = len(args) == 0
+	a.flagsOnly = len(args) == 0 || a.shorthand != nil
 	file := ""
 	if len(args) > 0 {
 		file = args[0]
-		a.jobFile = !strings.EqualFold(path.Ext(file), ".sql")
+		a.jobFile = !a.flagsOnly && !strings.EqualFold(path.Ext(file), ".sql")
 	}
 
 	s, err = a.readSettings(file, cmd.Flags(), runOptions())
@@ -148,6 +153,8 @@ func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (er
 // describeJob lets messages, suggested commands and alerts name a request's job.
 func (a *app) describeJob(cmd *cobra.Command, o request) {
 	a.jobName = o.job.Plan.Name
+	a.hasGeneratedName = o.job.Plan.Identity.GeneratedName
+	a.brief = o.job.Brief && startsRuns(cmd)
 	a.locateConnectors(o.job.Plan)
 
 	again := ""
@@ -156,6 +163,7 @@ func (a *app) describeJob(cmd *cobra.Command, o request) {
 	}
 	p := o.job.Plan
 	a.wiring.Job = func(without ...string) string { return a.jobArguments(cmd, p, without, ownsFlag) + again }
+	a.wiring.Respell = a.shorthand.respell
 	a.jobText = a.wiring.Job()
 }
 

@@ -29,9 +29,9 @@ func newRunCommand(a *app) *cobra.Command {
 	var opts runFlags
 	cmd := &cobra.Command{
 		Use:   "run [JOB.yaml|JOB.sql]",
-		Short: "Run an export",
+		Short: "Run the export that a job file or flags describe",
 		Long: "Export a source to one or more destinations. Describe the job with flags, a job file, or " +
-			"both.\n\n" +
+			"both. Unless the job has defaults: 2, as that of `clinkctl export` does, a repeated run without a key can duplicate rows.\n\n" +
 			"An interrupted run of the job is finished first, but only if this command still describes it. If you stop a " +
 			"wrong command and correct it, the wrong run is discarded or left unpublished. A command with another key, " +
 			"--var or --name is no correction, so abandon the wrong run first.\n\n" +
@@ -136,12 +136,14 @@ func (a *app) withRerun(cmd *cobra.Command, o request) plan.Plan {
 		return p
 	}
 	for _, file := range cmd.Flags().Args() {
-		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+		info, err := os.Stat(file)
+		if file != shorthandFile && (err != nil || !info.Mode().IsRegular()) {
 			return p
 		}
 	}
 
 	p.Rerun = fmt.Sprintf("cd %s && clinkctl run %s", ui.ShellQuote(dir), a.jobArguments(cmd, p, nil, "again", "overwrite", resyncFlag, ownsFlag))
+	p.Rerun = a.shorthand.respell(p.Rerun)
 	if o.key != "" {
 		p.Rerun += " --key=" + ui.ShellQuote(o.key)
 	}

@@ -74,7 +74,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	}
 	defer scheduler.Close()
 
-	a.workerJob = workerJob(a.wiring.Job, o.job.Plan)
+	a.workerJob = a.replaceWorkerJob(a.wiring.Job, o.job.Plan)
 	e := a.engine(o.session.state)
 	start := a.wiring.Now()
 	id, err := e.WorkflowID(o.submission())

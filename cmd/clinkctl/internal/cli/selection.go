@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -17,7 +18,7 @@ type runGroup struct {
 	names    []string
 	optional map[string]bool   // jobs given as files, which may have no runs yet
 	plans    []plan.Plan       // of those jobs
-	files    map[string]string // their paths, by name
+	files    map[string]string // their arguments in a suggested command, by name
 }
 
 // planOf returns the plan of a job that was given as a file, or nil.
@@ -87,8 +88,12 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 		groups[i].names = append(groups[i].names, name)
 		groups[i].optional[name] = config.IsJobFile(arg)
 		if config.IsJobFile(arg) {
-			groups[i].files[name] = arg
-			groups[i].plans = append(groups[i].plans, a.loaded[len(a.loaded)-1]) // loadJobSession has just added it
+			p := a.loaded[len(a.loaded)-1] // loadJobSession has just added it
+			groups[i].plans = append(groups[i].plans, p)
+			groups[i].files[name] = ui.ShellQuote(arg)
+			if arg == shorthandFile {
+				groups[i].files[name] = a.jobArguments(cmd, p, nil)
+			}
 		}
 	}
 

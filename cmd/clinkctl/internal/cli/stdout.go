@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -106,7 +107,7 @@ func runToStdout(a *app, cmd *cobra.Command, s *config.Settings, w session) erro
 	if !isPrintable(f) && ui.IsTerminal(a.streams.Out) {
 		return config.UsageErrorf("%s cannot be written to a terminal; redirect the output, or use --format csv, ndjson or lines", f.Name())
 	}
-	a.log.Info("standard output has no delivery guarantee; it is complete only if the exit code is 0")
+	message.Notef("no_guarantee", "standard output has no delivery guarantee; it is complete only if the exit code is 0").Log(a.log)
 
 	ctx, stop := samplingContext(p.Source.Command != nil)
 	defer stop()

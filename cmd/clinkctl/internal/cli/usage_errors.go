@@ -16,19 +16,21 @@ import (
 
 // commandSynonyms maps the commands of other tools to ours.
 var commandSynonyms = map[string]string{
-	"backfill": "run --keys FIRST..LAST", "export": "run", "load": "run", "copy": "run", "sync": "run",
-	"prune": "forget", "delete": "forget", "head": "preview", "cat": "run --to -", "logs": "history", "validate": "plan",
+	"backfill": "run --keys FIRST..LAST", "load": "export", "copy": "export", "cp": "export", "convert": "export",
+	"import": "export", "dump": "export", "sync": "mirror", "replicate": "mirror",
+	"prune": "forget", "delete": "forget", "head": "preview", "cat": "export SOURCE -", "logs": "history", "validate": "plan",
 }
 
 // flagSynonyms maps the flags of other tools to ours, and to a command that has it.
 var flagSynonyms = map[string]struct{ command, flag string }{
-	"force":       {"run", "overwrite"},
-	"limit":       {"preview", "rows"},
-	"older-than":  {"forget", "keep-within"},
-	"source":      {"run", "from"},
-	"input":       {"run", "from"},
-	"destination": {"run", "to"},
-	"output":      {"run", "to"},
+	"force":        {"run", "overwrite"},
+	"full-refresh": {"run", "overwrite"},
+	"limit":        {"preview", "rows"},
+	"older-than":   {"forget", "keep-within"},
+	"source":       {"run", "from"},
+	"input":        {"run", "from"},
+	"destination":  {"run", "to"},
+	"output":       {"run", "to"},
 }
 
 func commandNames(parent *cobra.Command) (names []string) {
@@ -81,6 +83,8 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 			problem = "invalid argument"
 		case len(args) > 1 && config.IsJobFile(args[1]):
 			problem += "; use one command for each job file"
+		case cmd.Name() == "run" && !config.IsJobFile(args[0]) && !cmd.Flags().Changed("from"):
+			problem += "; for a source and a destination, use clinkctl export"
 		case len(args) > 1:
 			if _, err := os.Stat(args[1]); err == nil { // probably a glob that the shell expanded
 				problem += "; quote globs so that the shell does not expand them: '*" + filepath.Ext(args[1]) + "'"

@@ -25,6 +25,7 @@ import (
 
 // conclude adds results to the verdict, with the open findings of their jobs, and updates the --metrics-file.
 func (a *app) conclude(w session, results []pipeline.Result, took time.Duration) {
+	a.took = took
 	if w.backfill != nil { // it concludes after its last key
 		return
 	}

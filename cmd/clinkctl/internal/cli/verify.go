@@ -35,7 +35,7 @@ func newVerifyCommand(a *app) *cobra.Command {
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			i := slices.IndexFunc(jobFlags, cmd.Flags().Changed)
-			hasJobFlag := i >= 0
+			hasJobFlag := i >= 0 && a.shorthand == nil
 			switch {
 			case opts.Source && (hasJobFlag || len(args) == 0):
 				return compareTables(a, cmd, args)

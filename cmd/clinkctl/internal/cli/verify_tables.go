@@ -85,7 +85,7 @@ func checkNamedJob(e *pipeline.Engine, name string) error {
 	failure := &pipeline.Failure{Code: pipeline.NeedsIntervention,
 		Err: errors.New("comparing the tables with their source needs the job file, or the flags that the job runs with, instead of its name")}
 	if p.Rerun != "" && !strings.Contains(p.Rerun, " --"+resyncFlag) {
-		failure.Next = strings.Replace(p.Rerun, " && clinkctl run ", " && clinkctl verify --source ", 1) + e.Flags
+		failure.Next = asVerify(p.Rerun) + e.Flags
 	}
 	return failure
 }

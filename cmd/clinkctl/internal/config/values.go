@@ -32,6 +32,24 @@ func (s *Settings) SetDefault(path, value string) error {
 	return nil
 }
 
+// Move gives the value at a path to another, unless that has one. Errors still cite its origin.
+func (s *Settings) Move(from, to string) {
+	value := ValueAt(s.Values, from)
+	if value == nil || ValueAt(s.Values, to) != nil || s.Set(to, value) != nil {
+		return
+	}
+	s.places[to] = s.where(from)
+
+	// Remove the setting, and a format's section that it leaves empty, which would imply that format.
+	section, name := SplitPath(from)
+	values := ValueAt(s.Values, section).(map[string]any)
+	delete(values, name)
+	above, last := SplitPath(section)
+	if parent, ok := ValueAt(s.Values, above).(map[string]any); ok && len(values) == 0 {
+		delete(parent, last)
+	}
+}
+
 // ValueAt returns the value at a dotted path, or nil.
 func ValueAt(tree any, path string) any {
 	for name := range strings.SplitSeq(path, ".") {

@@ -33,14 +33,14 @@ type Health struct {
 type Scope struct {
 	Engine *pipeline.Engine
 	Names  []string
-	Files  map[string]string // the paths of the jobs that were given as files, by name
+	Files  map[string]string // the quoted arguments of the jobs that were not given by their names
 	Listing
 }
 
 // statusCommand returns the command that lists a job's runs. It prefers the job's file, because a
 // state that was lost does not know the name.
 func (s Scope) statusCommand(job string) string {
-	return "clinkctl status " + ui.ShellQuote(cmp.Or(s.Files[job], job)) + s.Engine.Flags
+	return "clinkctl status " + cmp.Or(s.Files[job], ui.ShellQuote(job)) + s.Engine.Flags
 }
 
 // Limits holds the optional conditions of Check.

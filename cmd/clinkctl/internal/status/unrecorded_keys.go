@@ -51,7 +51,7 @@ func (s Scope) unrecordedProblems() []Problem {
 
 	job := s.Unrecorded[0].Job
 	text := failedKeysText(s.Unrecorded) + " (or skipped; only the gap at the destination is known)"
-	return []Problem{{pipeline.Unavailable, text, "clinkctl history " + ui.ShellQuote(cmp.Or(s.Files[job], job)) + s.Engine.Flags}}
+	return []Problem{{pipeline.Unavailable, text, "clinkctl history " + cmp.Or(s.Files[job], ui.ShellQuote(job)) + s.Engine.Flags}}
 }
 
 // unrecordedKeys returns the keys that seem to have failed before the job's state was created. journals

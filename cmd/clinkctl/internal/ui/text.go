@@ -87,6 +87,14 @@ func FormatAge(d time.Duration) string {
 	return fmt.Sprintf("%dd%dh", d/day, d%day/time.Hour)
 }
 
+// FormatDuration is FormatAge with tenths of a second for a short time.
+func FormatDuration(d time.Duration) string {
+	if d < 10*time.Second {
+		return fmt.Sprintf("%.1fs", max(0, d).Seconds())
+	}
+	return FormatAge(d)
+}
+
 // OneLine makes text from a server or a file name safe to print as part of a line.
 func OneLine(text string) string {
 	return Screen{}.Sanitize(strings.NewReplacer("\n\t", " ", ";\n", "; ", "\n", "; ").Replace(text))

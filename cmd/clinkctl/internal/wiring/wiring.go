@@ -40,6 +40,8 @@ type Wiring struct {
 	RelaxGC func()
 	// Job is set once a command has read its job.
 	Job advice.Job
+	// Respell is set with Job. It rewrites a suggested command to the form in which the user gave the job.
+	Respell func(command string) string
 
 	omitted map[string]error // by backend name; see Omit
 }
@@ -134,3 +136,11 @@ func (w Wiring) store(ctx context.Context, at stage.Place) (stage.Store, error) 
 
 // CommandJob returns Job, for the commands that the coordinator suggests.
 func (w Wiring) CommandJob() advice.Job { return w.Job }
+
+// RespellCommand applies Respell, if it is set.
+func (w Wiring) RespellCommand(command string) string {
+	if w.Respell == nil {
+		return command
+	}
+	return w.Respell(command)
+}

@@ -70,7 +70,11 @@ func (env *Env) Stopped() bool {
 
 // Command formats a clinkctl command to suggest, with the flags that it must repeat.
 func (env *Env) Command(text string, args ...any) string {
-	return "clinkctl " + fmt.Sprintf(text, args...) + env.Flags
+	command := "clinkctl " + fmt.Sprintf(text, args...) + env.Flags
+	if c, ok := env.Catalog.(interface{ RespellCommand(string) string }); ok {
+		return c.RespellCommand(command)
+	}
+	return command
 }
 
 // Job implements advice.Job. Unless the catalog comes from a command line that gave the job, it returns

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
@@ -125,7 +126,12 @@ func (store *Store) LogRecovered(entries []Entry) {
 			handles += len(r.View.State.Outstanding())
 		}
 	}
-	store.Log.Info("recovered", "runs", runs, "handles", handles)
+
+	code := message.Code("recovered")
+	if runs == 0 {
+		code = "nothing_recovered"
+	}
+	message.Notef(code, "recovered").Log(store.Log, "runs", runs, "handles", handles)
 }
 
 // The state directory:

@@ -40,10 +40,6 @@ func (r relation) explainDenied(err error, role string) error {
 		err, advice.SQL(r.grantSQL(role)))
 }
 
-// createsSchema reports whether create_table also creates a missing schema, as it does in a job of
-// many tables.
-func (s settings) createsSchema() bool { return s.CreateTable && (s.root || s.member) }
-
 // mayCreateSchema reports whether the role may create schemas in the database.
 func mayCreateSchema(ctx context.Context, lookup lookupFunc) bool {
 	rows, _ := lookup(ctx, "SELECT WHERE has_database_privilege(current_database(), 'CREATE')") // an error counts as no

@@ -214,7 +214,7 @@ func (s *sink) diagnoseTables(ctx context.Context, d *stage.Diagnosis) (err erro
 	createsTable := !s.root && !s.exists && s.CreateTable
 	if !hasMetadata || createsTable {
 		hasSchema := require("SCHEMA", "to_regnamespace", s.schema, "CREATE")
-		willCreateSchema := !hasSchema && s.createsSchema() && mayCreateSchema(ctx, s.lookup)
+		willCreateSchema := !hasSchema && s.CreateTable && mayCreateSchema(ctx, s.lookup)
 		if !hasSchema && !willCreateSchema {
 			role, failed := s.lookup(ctx, selectRole)
 			if failed != nil {

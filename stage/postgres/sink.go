@@ -145,7 +145,7 @@ func (s *sink) attach(ctx context.Context, create bool) (err error) {
 	case !s.exists && !s.CreateTable && !s.root:
 		return s.missing()
 	case !server.HasMetadata:
-		createsSchema := server.LacksSchema && s.createsSchema()
+		createsSchema := server.LacksSchema && s.CreateTable
 		err := batch.Once(ctx, s.batchKey(fmt.Sprint(s.schema, createsSchema)), func(ctx context.Context) error {
 			return s.createBookkeeping(ctx, server.Role, createsSchema)
 		})

@@ -75,8 +75,10 @@ func newRootCommand(a *app) *cobra.Command {
 		Use:   "clinkctl",
 		Short: "Batch exactly-once export",
 		Long: "clinkctl exports rows from files, pipes and databases to files, tables and Kafka topics. " +
+			"Start with `clinkctl export SOURCE DESTINATION`, which is safe to repeat. " +
 			"Each idempotency key (--key) is exported once, however often you retry, and so is each row of an --incremental job. " +
 			"After a crash, repeat the command or use `clinkctl resume`. `clinkctl backends` lists each destination's guarantee.\n\n" +
+			"A command that takes a job file also takes the SOURCE, DESTINATION and job flags of an export.\n\n" +
 			"Manual: " + manual.Index + "\n\n" +
 			"Exit codes:\n" +
 			"  0   Success, or already exported\n" +

@@ -1,9 +1,17 @@
 package cli
 
-const rootExamples = `  # Look at a file, convert it, or describe the job in a job file
+const rootExamples = `  # Look at a file, or list a database's tables; DB=postgres://user@host/shop
   clinkctl preview orders.csv
-  clinkctl run --from orders.csv --to orders.parquet
-  clinkctl guess orders.csv --to out/ > orders.yaml
+  clinkctl preview env:DB
+
+  # Convert a file, load a table, export a table, and keep a copy of a database
+  clinkctl export orders.csv orders.parquet
+  clinkctl export orders.csv env:DB
+  clinkctl export env:DB orders.xlsx --table orders
+  clinkctl mirror env:DB env:REPORTS
+
+  # Describe a job in a file
+  clinkctl init orders.yaml
 
   # Export yesterday and any missed day of the last week; redo yesterday
   clinkctl run orders.yaml --keys '{date-7}..{date-1}'

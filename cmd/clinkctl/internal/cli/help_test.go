@@ -10,7 +10,7 @@ import (
 func TestBriefAndFullHelp(t *testing.T) {
 	shown := ""
 	for _, cmd := range allCommands() {
-		if !takesJob(cmd.Flags()) {
+		if !takesJob(cmd.Flags()) || shorthandFlags[cmd.Name()] != nil {
 			continue
 		}
 		code, brief, _ := call(cmd.Name(), "-h")

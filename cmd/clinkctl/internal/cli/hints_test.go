@@ -119,7 +119,7 @@ func TestHintsForJobFiles(t *testing.T) {
 
 func TestWorkerCommandsReplaceConflictingFlags(t *testing.T) {
 	job := func(without ...string) string { return "job.yaml" + fmt.Sprint(without) }
-	replacer := workerJob(job, plan.Plan{CommitCheckpoints: true})
+	replacer := new(console).replaceWorkerJob(job, plan.Plan{CommitCheckpoints: true})
 	for stored, want := range map[string]string{
 		"clinkctl run JOB.yaml --key k --overwrite --commit run": "clinkctl run job.yaml[commit] --key k --overwrite --commit run",
 		"clinkctl run JOB.yaml --on-changed-file export":         "clinkctl run job.yaml[on_changed_file] --on-changed-file export",
@@ -135,7 +135,7 @@ func TestWorkerWarningsNameTheJob(t *testing.T) {
 	for _, kind := range []string{"text", "json"} {
 		var out bytes.Buffer
 		c := &console{repeats: new(ui.Repeats), err: ui.NewTerminal(&out, func(string) string { return "" })}
-		c.workerJob = workerJob(func(...string) string { return "--from in/ --to out/" }, plan.Plan{})
+		c.workerJob = new(console).replaceWorkerJob(func(...string) string { return "--from in/ --to out/" }, plan.Plan{})
 		if err := c.setLog(kind); err != nil {
 			t.Fatal(err)
 		}

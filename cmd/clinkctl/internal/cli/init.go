@@ -12,7 +12,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/message/manual"
 	"github.com/clinkctl/clinkctl/setting"
 )
@@ -38,7 +37,7 @@ func runInit(a *app, args []string, mirror bool) error {
 		name = args[0]
 	}
 
-	text := starterJob(a.wiring, name)
+	text := a.starterJob(name)
 	instruction := "Edit it to set the source and destination."
 	next := "clinkctl plan "
 	if mirror {
@@ -73,6 +72,7 @@ const starterHeader = `# A clinkctl job. All settings: ` + manual.JobFile + `
 #   clinkctl preview %[1]s    shows the first rows
 #   clinkctl run %[1]s --key '{date-1}'
 
+defaults: 2                      # those of clinkctl export: a repeated command never duplicates rows
 source:
   path: in/*.csv                 # s3://bucket/in/*.csv, gs://..., az://..., hdfs://..., sftp://user@host/...
   # columns:                     # default: inferred from a sample; clinkctl guess 'in/*.csv' prints them
@@ -81,7 +81,6 @@ source:
 sinks:
   - to: out/                     # a directory; s3://bucket/out, gs://..., az://..., hdfs://..., sftp://user@host/...
     format: parquet              # csv, ndjson
-on_incomplete: fail              # exit 4 while the job knows that data is missing or stale; warn only reports that
 
 # To export many tables of a database from one snapshot, use these instead:
 #   source: {path: "sqlite://app.db", tables: ["*"], exclude_tables: ["tmp_*"]}
@@ -94,13 +93,14 @@ on_incomplete: fail              # exit 4 while the job knows that data is missi
 `
 
 // starterJob renders the job file that init creates.
-func starterJob(w wiring.Wiring, name string) string {
+func (a *app) starterJob(name string) string {
 	var text strings.Builder
 	text.WriteString(schemaLine)
 	fmt.Fprintf(&text, starterHeader, ui.ShellQuote(name))
 
 	// List the top-level and checkpoint settings that take a single value.
-	keys := config.DescribedKeys(w)
+	keys := config.DescribedKeys(a.wiring)
+	supplied := a.starterDefaults()
 	section := ""
 	for _, o := range config.JobKeys() {
 		i := slices.IndexFunc(keys, func(k setting.Key) bool { return k.Path == o.Path })
@@ -126,7 +126,9 @@ func starterJob(w wiring.Wiring, name string) string {
 		}
 
 		value := "..."
-		if described.Default != "" {
+		if supplied[o.Path] != nil {
+			value = flowYAML(supplied[o.Path])
+		} else if described.Default != "" {
 			value = flowYAML(config.TypedDefault(described.Default))
 		} else if len(described.Choices) == 1 {
 			value = flowYAML(config.TypedDefault(described.Choices[0]))
@@ -134,4 +136,21 @@ func starterJob(w wiring.Wiring, name string) string {
 		fmt.Fprintf(&text, "# %-26s # %s\n", key+": "+value, config.UsageOf(setting.Key{Help: o.Help, Choices: described.Choices}))
 	}
 	return text.String()
+}
+
+// starterDefaults returns the settings that defaults: 2 gives a job like that of init, by path.
+func (a *app) starterDefaults() map[string]any {
+	s := config.Settings{Values: map[string]any{
+		"defaults": 2,
+		"source":   map[string]any{"path": "-", "format": "csv"},
+		"sinks":    []any{map[string]any{"to": unusedDirectory, "format": "parquet"}},
+	}}
+	env := a.jobEnv()
+	env.Loose = true
+
+	j, err := s.Decode(env)
+	if err != nil { // without a working directory, creating the file fails too
+		return nil
+	}
+	return byPath(j.Defaults)
 }

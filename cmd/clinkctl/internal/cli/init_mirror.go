@@ -13,17 +13,19 @@ const mirrorTemplate = `# Keeps a copy of a PostgreSQL, MySQL or MariaDB databas
 #   clinkctl doctor %[1]s    checks both servers and roles
 #   clinkctl run %[1]s       copies the tables, and later applies their changes; schedule it
 
+defaults: 2
 mirror: true
 source:
   path: env:SOURCE_URL       # this variable has postgres://USER:PASSWORD@HOST/DATABASE, or mysql://...
-  # These are the temporary tables of gh-ost and pt-online-schema-change. Add any others to leave out.
-  exclude_tables: ["_*_gho", "_*_ghc", "_*_del", "_*_new", "_*_old"]
+  # The temporary tables of gh-ost and pt-online-schema-change are left out. To add others, extend this list.
+  # exclude_tables: ["_*_gho", "_*_ghc", "_*_del", "_*_new", "_*_old"]
 sinks:
   - to: env:MIRROR_URL       # another database, in the same form
 
-commit: checkpoint           # copy large tables in steps, so that an interruption costs only one
-keep_definitions: true       # keep the source's indexes, enums and collations
-postpone_after: 1h           # wait this long for a locked table, which otherwise needs a new copy
+# These are the defaults; clinkctl plan shows them all.
+# commit: checkpoint         # copy large tables in steps, so that an interruption costs only one
+# keep_definitions: true     # keep the source's indexes, enums and collations
+# postpone_after: 1h         # wait this long for a locked table, which otherwise needs a new copy
 
 # To read a PostgreSQL publication that an administrator maintains, instead of creating one:
 # publication: NAME

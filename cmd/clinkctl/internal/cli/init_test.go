@@ -17,7 +17,7 @@ func TestInitShowsDefaults(t *testing.T) {
 	if err := os.WriteFile("in.csv", []byte("id\n1\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	text := starterJob(production.Wiring(), "job.yaml")
+	text := (&app{wiring: production.Wiring().WithDefaults()}).starterJob("job.yaml")
 	begin, keys, found := strings.Cut(text, "# Optional settings")
 	if !found {
 		t.Fatal(text)
@@ -37,7 +37,7 @@ func TestInitShowsDefaults(t *testing.T) {
 		if code != 0 {
 			t.Fatalf("exit %d\n%s\n%s", code, stderr, text)
 		}
-		return stdout
+		return regexp.MustCompile(`(?m)^defaults:\n( .*\n)*`).ReplaceAllString(stdout, "") // those that are not spelled out
 	}
 	if bare, all := plan("bare.yaml", begin), plan("all.yaml", begin+said); bare != all {
 		t.Errorf("the plan is\n%s\nand with what is said in comments\n%s", bare, all)

@@ -34,6 +34,7 @@ var (
 		{"source.tables", (*draft).allTables, (*draft).impliesAllTables},
 
 		// These are the settings of a mirror in production.
+		{"name", (*draft).mirrorName, func(j *draft) bool { return j.isMirror() && j.hasManyTables() && j.d.env.File == "" }},
 		{"source.exclude_tables", onlineMigrationTables, func(j *draft) bool { return j.isMirror() && j.hasManyTables() }},
 		{"commit", "checkpoint", func(j *draft) bool { return j.isMirror() && j.captures() }},
 		{"keep_definitions", true, func(j *draft) bool { return j.isMirror() && j.canKeepDefinitions() }},

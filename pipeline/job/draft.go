@@ -80,6 +80,16 @@ func (j *draft) impliesAllTables() bool {
 
 func (j *draft) allTables() any { return j.database.allTables() }
 
+// mirrorName returns the generated name of a mirror of all tables. A mirror that has it stays the same job,
+// with the same replication slot, when its choice of tables changes.
+func (j *draft) mirrorName() any {
+	whole := &section{d: j.d, values: without(j.values, "tables")}
+	from := whole.editable("source")
+	from.values["tables"] = j.database.allTables()
+	delete(from.values, "exclude_tables")
+	return j.d.fork(j.d.where).anyJob(whole.values).Plan.Name
+}
+
 func (j *draft) postponesTables() bool { return j.values["on_table_error"] == "postpone" }
 
 // hasCursor reports whether the job, or one of its tables, has a cursor.

@@ -88,9 +88,9 @@ var shorthandFlags = map[string][]flagSummary{
 	},
 	mirrorCommand: {
 		{"table", "PATTERNS", "Tables to mirror, such as 'sales.*'; default: all"},
-		{"exclude-tables", "PATTERNS", "Tables to leave out, such as '*.tmp_*'"},
+		{"exclude-tables", "PATTERNS", "Tables to leave out; default: gh-ost's and pt-osc's"},
 		{"resync", "PATTERN", "Copy these tables again"},
-		{"name", "NAME", "Job name, which also names the replication slot"},
+		{"name", "NAME", "Needed for a second mirror between two databases"},
 		{"timeout", "DURATION", "Stop after this time; the next run continues"},
 		{"dry-run", "", "Show the plan without writing anything"},
 		{"quiet", "", "Print only warnings and errors, for cron"},

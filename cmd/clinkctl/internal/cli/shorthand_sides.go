@@ -31,7 +31,7 @@ type ends struct {
 func (a *app) assignSides(s *config.Settings) {
 	e := a.describeEnds(s)
 	if e.fromDatabase {
-		assignTables(s, e, a.shorthand.destination())
+		a.shorthand.assignTables(s, e)
 	}
 
 	// A table has no format, and a file's extension already says its own.
@@ -64,7 +64,7 @@ func (a *app) assignSides(s *config.Settings) {
 
 // assignTables makes --table select the tables of a database source, unless another flag selects its
 // rows. The defaults then name the destination's tables after them.
-func assignTables(s *config.Settings, e ends, destination string) {
+func (short *shorthand) assignTables(s *config.Settings, e ends) {
 	for _, selector := range []string{"source.table", "source.tables", "source.query"} {
 		if config.ValueAt(s.Values, selector) != nil {
 			return
@@ -73,12 +73,12 @@ func assignTables(s *config.Settings, e ends, destination string) {
 
 	const table = "sinks.0.table"
 	name, _ := config.ValueAt(s.Values, table).(string)
-	isPerTable := hasTableVariable(destination) && config.ValueAt(s.Values, "vars.table") == nil
+	isPerTable := hasTableVariable(short.destination()) && config.ValueAt(s.Values, "vars.table") == nil
 	isList := strings.Contains(name, ",") || glob.HasWildcard(name)
 
 	switch {
 	case e.toRecords && hasTableVariable(name): // it names the destination's tables
-	case isPerTable || isList:
+	case isPerTable || isList || short.mirror: // a mirror of one table may get a second
 		s.Move(table, "source.tables")
 	default:
 		s.Move(table, "source.table")

@@ -35,6 +35,9 @@ func TestMirrorCommand(t *testing.T) {
 			j.command("verify", "env:SOURCE", "env:COPY", "--mirror", "--source").Exits(0, "")
 		}
 
+		// Another choice of tables is still the same job, so retiring it leaves no slot.
+		j.command("mirror", "env:SOURCE", "env:COPY", "--table", "t").Exits(0, "")
+		j.command("mirror", "env:SOURCE", "env:COPY", "--exclude-tables", "_*").Exits(0, "")
 		j.command("position", "env:SOURCE", "env:COPY", "--mirror", "--drop-slot", "--yes").Exits(0, "")
 		if slots := j.slots(); slots != "" {
 			j.T.Errorf("the retired job has the slots %s", slots)

@@ -31,9 +31,10 @@ func (e *Engine) Run(ctx context.Context, spec plan.Plan, key string, again int)
 	return e.attempts().Run(attempts.Request{Plan: spec, Key: key, Again: again}, func() []Result { return e.parts().Run(ctx, spec, key, again) })
 }
 
-// WithSourceKey gives the source table's primary key to each upsert that has none of its own, as Run does.
+// WithSourceKey gives a primary key to each upsert that has none of its own, as Run does: that of the
+// source table, or else that of the destination table.
 func (e *Engine) WithSourceKey(ctx context.Context, p plan.Plan) (plan.Plan, error) {
-	return request.WithSourceKey(ctx, e.parts().Env, p)
+	return request.WithUpsertKeys(ctx, e.parts().Env, p)
 }
 
 // Standing returns the run that Run would resume or find committed, or nil. It modifies nothing.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -111,7 +112,7 @@ func CheckChangelog(columns []columnar.Column, key []string) (problems []error) 
 	}
 	for _, name := range key {
 		if !slices.Contains(names, name) {
-			problems = append(problems, fmt.Errorf("key column %q is not exported; choose from %s", name, strings.Join(names, ", ")))
+			problems = append(problems, advice.Errorf("key column %q is not exported; set %s, and choose from %s", name, advice.Key("primary_key"), strings.Join(names, ", ")))
 		}
 	}
 	return problems

@@ -47,6 +47,8 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	case s.values["primary_key"] != nil, s.d.many, s.d.captures: // each source table's is the default, and a mirror may have none
 	case s.d.oneTable:
 		key = []string{tableset.SourceKey}
+	case backend.Tables != nil:
+		key = []string{tableset.DestinationKey}
 	default:
 		s.problem("mode", "upsert needs a primary key; set %s", advice.Key("primary_key"))
 	}
@@ -120,6 +122,10 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 
 		asksExact := p.ExactlyOnce || sql != nil && slices.Contains(sql.exactSinks, path)
 		if asksExact && c.ExactOption != "" {
+			if s.Reach[c.ExactOption] == false {
+				top.problem("guarantee", "exactly_once needs %s (%s), which the job turns off; remove one of the two", c.ExactOption, path)
+			}
+
 			// Reach is in no digest, so the job's committed keys and its position stay its own.
 			p.Sinks[i].Reach = maps.Collect(maps.All(s.Reach))
 			p.Sinks[i].Reach[c.ExactOption] = true
@@ -134,7 +140,7 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 			top.problem("guarantee", "%s cannot be met, because %s (%s) is %s; ask for that instead", required, what, path, c.Guarantee)
 		}
 
-		namesKey := len(c.PrimaryKey) > 0 && c.PrimaryKey[0] != tableset.SourceKey
+		namesKey := len(c.PrimaryKey) > 0 && !tableset.IsPlaceholder(c.PrimaryKey)
 		if schema, err := p.Schema(); err == nil && len(schema.Columns) > 0 && namesKey {
 			for _, err := range stage.CheckChangelog(schema.Columns, c.PrimaryKey) {
 				d.problem(path+".primary_key", "%v", err)

@@ -163,6 +163,14 @@ func (g guardedTables) Alter(ctx context.Context, at stage.Place, changes []stag
 	return g.tables.Alter(ctx, at, changes, dryRun)
 }
 
+// Keys implements features.KeyReader.
+func (g guardedTables) Keys(ctx context.Context, at stage.Place) (features.Keys, error) {
+	if err := g.check(at); err != nil {
+		return features.Keys{}, err
+	}
+	return features.KeysOf(ctx, g.tables, at)
+}
+
 // Unreadable implements features.ReaderAdvisor. Opening the sink reports a place that is not listed.
 func (g guardedTables) Unreadable(ctx context.Context, at stage.Place, c columnar.Column, adds bool) (string, columnar.Type) {
 	if advisor, ok := g.tables.(features.ReaderAdvisor); ok && g.check(at) == nil {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -30,6 +31,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -71,6 +73,8 @@ type doctor struct {
 	bytes    int64 // of the source; 0 if unknown
 	standing *export.Standing
 
+	resolvedSinks []plan.Sink // as a run would have them, once its columns are known
+
 	estimate   int64 // the bytes of a database source; 0 if unknown
 	lacksSpool bool  // a check of the source has found too little spool space
 
@@ -83,9 +87,12 @@ type doctor struct {
 // the source, the state and the destinations, in that order. The caller probes shared state.
 func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string, again int, activity *history.Activity) ([]Examined, error) {
 	activity.Begin("checking the source", 0)
-	spec, err := request.WithSourceKey(ctx, examiner.Env, spec)
+	spec, err := request.WithUpsertKeys(ctx, examiner.Env, spec)
 	if err != nil {
 		x := Examined{Role: "source", At: spec.Source.Path}
+		if i := slices.IndexFunc(spec.Sinks, tableset.AwaitsKey); i >= 0 && spec.Source.Table == "" {
+			x = Examined{Role: "sink", At: spec.Sinks[i].To}
+		}
 		x.Try("primary key", err, "correct that, and run doctor again for the remaining checks")
 		return []Examined{x, {Role: "state", At: examiner.Store.Home}}, ctx.Err()
 	}
@@ -110,7 +117,7 @@ func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string
 		if s.Tables != "" {
 			all = append(all, d.checkRoot(ctx, i, s))
 		} else {
-			all = append(all, d.checkSink(ctx, s))
+			all = append(all, d.checkSink(ctx, d.withExportedKey(s)))
 		}
 		if location.Server(s.Staging) != "" {
 			x := Examined{Role: "staging", At: s.Staging}
@@ -195,6 +202,7 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	p = resolved.Plan
 	src = resolved.Source
 	d.changes = resolved.Changes
+	d.resolvedSinks = p.Sinks
 	if err == nil {
 		var splits []runstate.Split
 		splits, err = src.Split(ctx)
@@ -346,6 +354,22 @@ func checkSpace(x *Examined, name string, free, need int64, err error) {
 	default:
 		x.Pass(name, text)
 	}
+}
+
+// withExportedKey spells an upsert's key and version column as the export does, which may differ in case.
+func (d *doctor) withExportedKey(s plan.Sink) plan.Sink {
+	for _, resolved := range d.resolvedSinks {
+		if resolved.To != s.To {
+			continue
+		}
+		s.Shape = maps.Clone(s.Shape)
+		for _, option := range []string{"primary_key", "version_column"} {
+			if value := resolved.Shape[option]; value != nil {
+				s.Shape[option] = value
+			}
+		}
+	}
+	return s
 }
 
 func (d *doctor) checkSink(ctx context.Context, s plan.Sink) Examined {

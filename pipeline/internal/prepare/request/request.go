@@ -11,7 +11,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -75,7 +74,7 @@ func Described(env *process.Env, p plan.Plan, key string, again int, found *sour
 // An error of the source or of an OpenPGP key is returned as missing, beside a valid request,
 // because it matters only if the request turns out to need a new run.
 func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, again int) (req *Request, missing, err error) {
-	if spec, err = WithSourceKey(ctx, env, spec); err != nil {
+	if spec, err = WithUpsertKeys(ctx, env, spec); err != nil {
 		return nil, nil, err
 	}
 
@@ -112,15 +111,6 @@ func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, agai
 	}
 
 	return req, nil, nil
-}
-
-// WithSourceKey gives the source table's primary key to each upsert that has none of its own.
-func WithSourceKey(ctx context.Context, env *process.Env, spec plan.Plan) (plan.Plan, error) {
-	spec, err := tableset.WithSourceKey(ctx, spec, env.Catalog.Sources(), env.Catalog.Backend)
-	if err != nil {
-		return spec, outcome.SourceFailure(err)
-	}
-	return spec, nil
 }
 
 // OpenSource opens the plan's source, and sets Source and Found.

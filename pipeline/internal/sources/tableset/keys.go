@@ -54,7 +54,7 @@ func (t Table) chooseKey(p plan.Plan, was keyHistory) []string {
 	// Up to 0.5.0, zero_dates: null ruled out every unique key. Taking one needs a copy, so such a
 	// mirror waits until it gets one anyway.
 	staysKeyless := p.Source.NullZeroDates && was.mayBeKeyless
-	canMirror := p.CapturesChanges() && slices.ContainsFunc(p.Sinks, awaitsKey) && !staysKeyless
+	canMirror := p.CapturesChanges() && slices.ContainsFunc(p.Sinks, AwaitsKey) && !staysKeyless
 	mayBeNull := func(column string) bool { return t.nullsZeroDates(column, p) }
 
 	var first []string

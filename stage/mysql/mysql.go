@@ -18,7 +18,7 @@ import (
 
 const (
 	backendName  = "mysql"
-	atomicOption = "atomic_append" // appends a commit's rows in one transaction, for exactly_once
+	atomicOption = upsert.AtomicOption // appends a commit's rows in one transaction, for exactly_once
 )
 
 // settings are the decoded options of a destination.
@@ -40,15 +40,15 @@ var (
 			Read: options.Duration(func(s *settings) *time.Duration { return &s.lockTimeout })},
 		{Name: "time_zone", Shape: true, Help: "time zone of the session, for times without an offset and for defaults such as CURRENT_TIMESTAMP; default: UTC",
 			Read: options.Text(func(s *settings) *string { return &s.timeZone }, checkZone)},
+		{Name: atomicOption, Help: "append all rows of a commit in one transaction, which is exactly_once; other modes ignore it",
+			Read: options.Truth(func(s *settings) *bool { return &s.AtomicAppend })},
 		upsert.BatchOption(common),
 	}
 	allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
 
-	// placeOptions adds the options that only clinkctl itself sets, never a job; see
-	// tableSets.Constrain and stage.Capabilities.ExactOption.
+	// placeOptions adds the option that only tableSets.Constrain sets, never a job.
 	placeOptions = append(slices.Clip(allOptions),
-		options.Option[settings]{Name: notNullOption, Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)},
-		options.Option[settings]{Name: atomicOption, Read: options.Truth(func(s *settings) *bool { return &s.AtomicAppend })})
+		options.Option[settings]{Name: notNullOption, Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
 )
 
 // Backend returns the backend for mysql:// and mariadb:// URLs.
@@ -61,6 +61,7 @@ func Backend(random io.Reader) stage.Backend {
 		NoSets:       "a table has no directories",
 		Keeps:        "use mode: replace for a table",
 		Options:      options.Known(ownOptions, defaults),
+		Preferred:    map[string]any{atomicOption: true},
 		Expand:       expand,
 		Columns:      shared.sourceColumns,
 		Tables:       tables{shared},

@@ -17,7 +17,10 @@ import (
 	"github.com/clinkctl/clinkctl/stage/options"
 )
 
-const backendName = "postgres"
+const (
+	backendName   = "postgres"
+	advanceOption = "advance_sequences"
+)
 
 // Env holds the backend's dependencies.
 type Env struct {
@@ -38,6 +41,7 @@ type settings struct {
 	timeZone    string // see zoneOption
 	nul         string // see nulOption
 	lockTimeout time.Duration
+	advances    bool // the option advance_sequences
 
 	// A job of many tables opens a root, which holds the commit records, and a member for each
 	// table. A root's Table is the template for the tables' names.
@@ -58,6 +62,8 @@ var ownOptions = []options.Option[settings]{
 		Read: options.Choice(func(s *settings) *string { return &s.twoPhase }, "auto", "on", "off")},
 	{Name: "lock_timeout", Help: "maximum time to wait for a lock that another transaction holds",
 		Read: options.Duration(func(s *settings) *time.Duration { return &s.lockTimeout })},
+	{Name: advanceOption, Help: "after a load, advance the sequences of serial and identity columns past the loaded values, as a job of many tables always does; a mirror of changes ignores it",
+		Read: options.Truth(func(s *settings) *bool { return &s.advances })},
 	zoneOption,
 	nulOption,
 	upsert.BatchOption(common),
@@ -92,6 +98,7 @@ func Backend(env Env) stage.Backend {
 		Columns: b.sourceColumns,
 		Tables:  tables{b},
 
+		Preferred:    map[string]any{advanceOption: true},
 		TableSets:    tableSets{},
 		Namespaces:   stage.NamespaceOptional,
 		ParseURL:     upsert.URLParser(dbconn.PostgresServer),

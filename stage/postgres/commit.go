@@ -113,7 +113,12 @@ func (s *sink) Publish(ctx context.Context, h runstate.Handle) error {
 		return cmp.Or(failed, stage.ErrRestage)
 	case receipt != p.Receipt:
 		return stage.ErrForeign
-	case p.Spooled:
+	}
+
+	if err := s.advanceOwnSequences(ctx, h); err != nil {
+		return err
+	}
+	if p.Spooled {
 		return s.spool.Remove(h)
 	}
 	return nil

@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
@@ -17,7 +18,11 @@ func (b *backend) diagnoseMode(ctx context.Context, at stage.Place, schema *colu
 
 	isUpsertTable := err == nil && !c.root && c.Mode == "upsert"
 	if !isUpsertTable || schema == nil || len(schema.Columns) == 0 {
-		return b.diagnose(ctx, at, schema)
+		d := b.diagnose(ctx, at, schema)
+		if err == nil {
+			c.diagnoseSequences(ctx, schema, &d)
+		}
+		return d
 	}
 
 	// Without a schema, diagnose skips its own check of the columns.
@@ -34,5 +39,34 @@ func (b *backend) diagnoseMode(ctx context.Context, at stage.Place, schema *colu
 	if err != nil || s.exists {
 		d.Try("columns and key", err, "change the table or the job as described")
 	}
+	c.diagnoseSequences(ctx, schema, &d)
 	return d
+}
+
+// diagnoseSequences warns about the sequences that the job asks to advance, if the role lacks a privilege.
+func (c *client) diagnoseSequences(ctx context.Context, schema *columnar.Schema, d *stage.Diagnosis) {
+	hasFailed := slices.ContainsFunc(d.Checks, func(check stage.Check) bool { return check.Fix != "" && !check.Warning })
+	if !c.advances || c.root || c.Changes || schema == nil || hasFailed {
+		return
+	}
+
+	var written []string
+	for _, column := range schema.Columns {
+		written = append(written, column.Name)
+	}
+
+	var sequences []sequence
+	r, err := c.resolve(ctx, c.lookup)
+	if err == nil && r.exists {
+		sequences, err = findSequences(ctx, c.lookup, map[string][]string{r.name: written})
+	}
+	if err != nil {
+		d.Warn("sequences", err.Error(), "run doctor again")
+	}
+
+	for _, q := range sequences {
+		if grants := q.missingGrants(); grants != "" {
+			d.Warn("sequence "+q.name, "the role lacks a privilege to advance it past the loaded values", grants)
+		}
+	}
 }

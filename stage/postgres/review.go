@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -60,7 +61,7 @@ func (s *sink) checkSequences(ctx context.Context, written []string) (warnings [
 		}
 
 		for _, q := range sequences {
-			warning, err := q.warning(ctx, conn)
+			warning, err := q.warning(ctx, conn, s.advances && !s.Changes)
 			if err != nil {
 				return fmt.Errorf("check whether the sequence %s is behind: %w", q.name, err)
 			}
@@ -74,8 +75,9 @@ func (s *sink) checkSequences(ctx context.Context, written []string) (warnings [
 }
 
 // warning returns a message, with the statement that advances the sequence, if the sequence is
-// behind its column or the role cannot check that. Otherwise it returns "".
-func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn) (string, error) {
+// behind its column or the role cannot check that. Otherwise it returns "". shouldAdvance
+// means that the job has asked to advance it.
+func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn, shouldAdvance bool) (string, error) {
 	further := "greatest"
 	if q.descending {
 		further = "least"
@@ -83,12 +85,19 @@ func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn) (string, err
 	value, from := q.extreme()
 	fix := fmt.Sprintf("SELECT setval(%[1]s, %s(%s::bigint, nextval(%[1]s)))%[4]s;", q.literal, further, value, from)
 
-	if !q.checkable {
+	if q.checkable {
+		if _, behind, err := q.behind(ctx, conn); err != nil || !behind {
+			return "", err
+		}
+	}
+
+	switch grants := q.missingGrants(); {
+	case shouldAdvance && grants != "":
+		return message.Warnf(cause.Privilege.Code(), "the role may not advance the sequence %s, so an insert that uses it may repeat a value in column %s; "+
+			"for this load and later ones, have its owner run: %s %s;", q.name, q.column, fix, grants).Listed(), nil
+	case !q.checkable:
 		return message.Notef(message.OfDestination, "the load wrote to %s without advancing the sequence %s, and needs SELECT on both to compare them; "+
 			"if other inserts use that default, have its owner run: %s", q.column, q.name, fix).Listed(), nil
-	}
-	if _, behind, err := q.behind(ctx, conn); err != nil || !behind {
-		return "", err
 	}
 	return fmt.Sprintf("the sequence %s is behind the values in column %s, so an insert that uses it may repeat one; to advance it, have its owner run: %s",
 		q.name, q.column, fix), nil

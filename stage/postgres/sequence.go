@@ -22,6 +22,22 @@ type sequence struct {
 	// These say whether the role may select from the sequence, compare it with the column, and call
 	// setval.
 	selectable, checkable, settable bool
+
+	// These say whether the role may call nextval, and read the column.
+	usable, readable bool
+	role             string // quoted for SQL
+}
+
+// missingGrants returns the statements that let the role advance the sequence by any distance, or "".
+func (q sequence) missingGrants() string {
+	var grants []string
+	if !q.usable || !q.settable {
+		grants = append(grants, fmt.Sprintf("GRANT USAGE, UPDATE ON SEQUENCE %s TO %s", q.name, q.role))
+	}
+	if !q.readable {
+		grants = append(grants, fmt.Sprintf("GRANT SELECT (%s) ON TABLE %s TO %s", q.column, q.table, q.role))
+	}
+	return strings.Join(grants, "; ")
 }
 
 // findSequences returns the sequences of the written numeric columns, except sequences that cycle.
@@ -31,12 +47,15 @@ func findSequences(ctx context.Context, lookup lookupFunc, written map[string][]
 		TableName, ColumnName, QuotedColumn         string
 		Name, Literal, Min, Max, Increment          string
 		Descending, Selectable, Checkable, Settable bool
+		Usable, Readable                            bool
+		Role                                        string
 	}
 	rows, err := dbconn.Collect[sequenceRow](lookup(ctx, `SELECT t AS table_name, attname AS column_name, quote_ident(attname) AS quoted_column,
 			name, quote_literal(name) AS literal, seqincrement < 0 AS descending, seqmin AS min, seqmax AS max, seqincrement AS increment,
 			has_sequence_privilege(seqrelid, 'SELECT') AS selectable,
 			has_sequence_privilege(seqrelid, 'SELECT, USAGE') AND has_column_privilege(attrelid, attnum, 'SELECT') AS checkable,
-			has_sequence_privilege(seqrelid, 'UPDATE') AS settable
+			has_sequence_privilege(seqrelid, 'UPDATE') AS settable, has_sequence_privilege(seqrelid, 'USAGE') AS usable,
+			has_column_privilege(attrelid, attnum, 'SELECT') AS readable, quote_ident(current_user) AS role
 		FROM json_array_elements_text(arg1::json) t JOIN pg_attribute ON attrelid = to_regclass(t) CROSS JOIN LATERAL (
 				SELECT refobjid FROM pg_attrdef d JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = d.oid AND refclassid = 'pg_class'::regclass
 					WHERE adrelid = attrelid AND adnum = attnum AND pg_get_expr(adbin, adrelid) = format('nextval(%L::regclass)', refobjid::regclass)
@@ -50,7 +69,8 @@ func findSequences(ctx context.Context, lookup lookupFunc, written map[string][]
 		if slices.ContainsFunc(written[row.TableName], func(name string) bool { return strings.EqualFold(name, row.ColumnName) }) {
 			found = append(found, sequence{table: row.TableName, name: row.Name, literal: row.Literal, column: row.QuotedColumn,
 				descending: row.Descending, min: row.Min, max: row.Max, increment: row.Increment,
-				selectable: row.Selectable, checkable: row.Checkable, settable: row.Settable})
+				selectable: row.Selectable, checkable: row.Checkable, settable: row.Settable,
+				usable: row.Usable, readable: row.Readable, role: row.Role})
 		}
 	}
 	return found, err

@@ -67,8 +67,27 @@ func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad)
 		}
 	}
 
+	return r.notes.advanceWritten(ctx, tables, written)
+}
+
+// advanceOwnSequences is advanceSequences for a single table with the option advance_sequences. It is
+// a part of publishing, so a run that is interrupted before it does it when it is resumed.
+func (s *sink) advanceOwnSequences(ctx context.Context, h runstate.Handle) error {
+	if !s.advances || s.member {
+		return nil
+	}
+
+	columns, err := s.writtenColumns(h)
+	if err != nil {
+		return err
+	}
+	return s.advanceWritten(ctx, map[string]*sink{s.name: s}, map[string][]string{s.name: columns})
+}
+
+// advanceWritten advances the sequences of the written columns. Both maps have the tables' quoted names as keys.
+func (s *sink) advanceWritten(ctx context.Context, tables map[string]*sink, written map[string][]string) error {
 	var sequences []sequence
-	err := r.notes.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+	err := s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
 		if err = dbconn.Exec(ctx, conn, "SET LOCAL jit = off"); err == nil {
 			sequences, err = findSequences(ctx, lookupOn(conn), written)
 		}
@@ -96,8 +115,7 @@ func (r *root) advanceSequences(ctx context.Context, loads []features.TableLoad)
 
 // advanceSequence advances one sequence in a transaction of its own, and reports whether the
 // sequence is past its column's values. A missing privilege, another refusal by the server or a
-// statement timeout gives false, not an error. Only a table set advances sequences; the load of a
-// single table just warns about them.
+// statement timeout gives false, not an error.
 func (s *sink) advanceSequence(ctx context.Context, q sequence) (advanced bool, err error) {
 	if !q.checkable {
 		return false, nil

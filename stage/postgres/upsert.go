@@ -52,6 +52,14 @@ func (s upsertSink) Visible(ctx context.Context, run runstate.Token, folders str
 	return s.table.Visible(ctx, run, folders)
 }
 
+// PublishAll applies a run's rows, and then advances the table's sequences if the job asks for that.
+func (s upsertSink) PublishAll(ctx context.Context, handles []runstate.Handle) error {
+	if err := s.Sink.PublishAll(ctx, handles); err != nil || len(handles) == 0 {
+		return err
+	}
+	return s.table.advanceOwnSequences(ctx, handles[0])
+}
+
 // Claim gives a run the exclusive right to upsert into the table. Beyond upsert.Sink.Claim, it
 // reports the run as superseded if a newer replace has committed, unless the job lets runs write
 // after newer ones.

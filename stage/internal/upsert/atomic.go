@@ -2,15 +2,28 @@ package upsert
 
 import (
 	"context"
+	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 )
+
+// AtomicOption is the name of the option that sets Settings.AtomicAppend.
+const AtomicOption = "atomic_append"
 
 // appendsAtomically reports whether an append takes one transaction. If batches have already written
 // some of its rows, or some were declared lost, batches add the rest from the same receipt.
 func (s *Sink) appendsAtomically(r receipt, handles []runstate.Handle) bool {
 	whole := len(r.Fenced) == 0 && len(handles) == len(r.files)
-	return s.cfg.AtomicAppend && whole && r.rows() == 0
+	return s.cfg.AtomicAppend && s.cfg.Mode == "append" && whole && r.rows() == 0
+}
+
+// adviseBatches adds the option that appends in batches to the error of a transaction that is too large.
+func (s *Sink) adviseBatches(err error) error {
+	if !errors.As(err, new(*TooLargeError)) {
+		return err
+	}
+	return advice.Errorf("%w, or %s, which appends in batches, at least once", err, advice.SetOption(s.cfg.Backend, AtomicOption, "false"))
 }
 
 // loadAtomically applies a whole append or replace in one transaction. It writes the receipt, the

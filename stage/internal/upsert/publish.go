@@ -53,7 +53,7 @@ func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, unti
 		}
 		return s.guarded(ctx, func() error {
 			if s.appendsAtomically(r, handles) {
-				return s.loadAtomically(ctx, r, handles)
+				return s.adviseBatches(s.loadAtomically(ctx, r, handles))
 			}
 
 			p := publisher{sink: s, receipt: r, batch: &buffer{}, spare: &buffer{}, until: until, members: members}

@@ -31,7 +31,7 @@ const PostponedPrefix = "it is postponed: "
 // generalCause returns the cause without the row or destination at which a postponed table has failed.
 func (f Finding) generalCause() string {
 	if f.Kind == PostponedTable {
-		return PostponedPrefix + string(cause.Cause(f.Cause).WithoutPlace())
+		return PostponedPrefix + string(cause.Cause(f.Cause).General())
 	}
 	return f.Cause
 }

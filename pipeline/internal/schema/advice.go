@@ -34,10 +34,11 @@ var rejectFlags = []string{"--on-bad-row reject", "--rejects-to rejects"}
 // refuse returns the failure for columns that the job may not change, with the flags that allow it.
 func (r *resolution) refuse(c *comparison) error {
 	d := c.refused
+	why := cause.OfColumns(r.storableNames(d)...)
 	problem := strings.TrimSpace("the source's columns differ from those of the previous run " + string(c.run)) // which may be unknown
 	text := advice.Textf("%s: %s", problem, strings.Join(d.Lines(), "; "))
 	if slices.ContainsFunc(d.Missing, func(d Difference) bool { return d.known.Required }) {
-		return outcome.Failf(outcome.Usage, "", "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text).Because(cause.Columns)
+		return outcome.Failf(outcome.Usage, "", "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text).Because(why)
 	}
 
 	var policy, types []string
@@ -60,7 +61,7 @@ func (r *resolution) refuse(c *comparison) error {
 	}
 
 	if len(types) > 0 && r.Plan.InDuckDB() {
-		return outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text).Because(cause.Columns)
+		return outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text).Because(why)
 	}
 	if len(types) > 0 && !r.Plan.RejectsBadRows() && r.canRejectAll(d.Incompatible) {
 		text = advice.Textf("%s%s%s", text, rejectLine, advice.Flags(slices.Concat(policy, rejectFlags)...))
@@ -78,7 +79,19 @@ func (r *resolution) refuse(c *comparison) error {
 	if len(types) > 0 && r.rules.frozen {
 		caveats += "\n  if a type changes, " + mixedTypes
 	}
-	return outcome.Failf(outcome.Usage, "", "%s%s%s%s", text, acceptLine, accept, caveats).Because(cause.Columns)
+	return outcome.Failf(outcome.Usage, "", "%s%s%s%s", text, acceptLine, accept, caveats).Because(why)
+}
+
+// storableNames returns the columns of a diff whose names are certainly not values of a row.
+func (r *resolution) storableNames(d Diff) []string {
+	known := columnsOf(slices.Concat(d.Incompatible, d.Missing))
+
+	// A header that lacks known columns may be a row, and the keys of JSON objects can be data.
+	isHeader := r.rules.untyped && len(d.Missing) == 0
+	if r.rules.text && !isHeader {
+		return known
+	}
+	return append(known, columnsOf(d.Added)...)
 }
 
 func (r *resolution) canRejectAll(all []Difference) bool {
@@ -143,9 +156,15 @@ func (k evolution) mergedFields(now, was columnar.Type) columnar.Type {
 	return was
 }
 
-// lacksColumns returns the error for a table that lacks some of the source's columns. renames is the result
-// of renameFlags.
-func lacksColumns(t *table, added []Difference, related bool, renames []string) error {
+// lacksColumns returns the error for a table that lacks some of the source's columns. related means that
+// it has others of them.
+func (f *fitting) lacksColumns(related bool) error {
+	t, added, renames := f.table, f.change.Added, f.renameFlags()
+	why := cause.Columns
+	if related || !f.r.rules.text {
+		why = cause.OfColumns(f.r.storableNames(Diff{Added: added})...)
+	}
+
 	var own, lacked []string
 	for _, c := range t.columns {
 		own = append(own, c.Name)
@@ -155,13 +174,13 @@ func lacksColumns(t *table, added []Difference, related bool, renames []string) 
 	}
 	text := fmt.Sprintf("the table has no column %s (it has %s); ", strings.Join(lacked, " or "), outcome.Abbreviate(own))
 	if len(renames) > 0 {
-		return stage.Refuse(cause.Columns.Mark(advice.Errorf("%sload the table's own columns, unless these are new ones, which %s adds%s%s",
+		return stage.Refuse(why.Mark(advice.Errorf("%sload the table's own columns, unless these are new ones, which %s adds%s%s",
 			text, advice.Flags("--on-schema-change add"), acceptLine, advice.Verbatim(strings.Join(renames, " ")))))
 	}
 	if !related {
-		return stage.Refuse(cause.Columns.Mark(advice.Errorf("%scheck the source and its header, or rename its columns with %s", text, advice.Key("source.columns"))))
+		return stage.Refuse(why.Mark(advice.Errorf("%scheck the source and its header, or rename its columns with %s", text, advice.Key("source.columns"))))
 	}
-	return stage.Refuse(cause.Columns.Mark(advice.Errorf("%sselect and rename columns with %s, or let the run alter the table%s%s",
+	return stage.Refuse(why.Mark(advice.Errorf("%sselect and rename columns with %s, or let the run alter the table%s%s",
 		text, advice.Key("source.columns"), acceptLine, advice.Flags("--on-schema-change add"))))
 }
 
@@ -237,7 +256,7 @@ func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Differ
 		fix = fmt.Sprintf("%s%s\n  that loads the values into new columns, and leaves %s NULL in new rows; keep it for later runs, or load a new table instead",
 			acceptLine, strings.Join(beside, " "), strings.Join(columnsOf(refused), ", "))
 	}
-	return stage.Refuse(cause.Columns.Mark(advice.Errorf("%s%s", text, fix)))
+	return stage.Refuse(cause.OfColumns(columnsOf(refused)...).Mark(advice.Errorf("%s%s", text, fix)))
 }
 
 // AdviseField turns a decoder's advice to declare a nested field, which cannot be declared, into a flag

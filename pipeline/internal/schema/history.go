@@ -473,7 +473,17 @@ func (r *resolution) adopt(c *comparison) {
 		message.Warnf("added_column", "added nullable columns, which earlier files lack").
 			Log(r.Log, "columns", outcome.Abbreviate(added))
 	}
+	r.noteWidened(c.diff.Widened)
 	r.warnAboutMisfits(c.diff.Incompatible)
+}
+
+// noteWidened logs the columns whose type has become wider in a source that has types.
+func (r *resolution) noteWidened(widened []Difference) {
+	widened = slices.DeleteFunc(slices.Clone(widened), func(d Difference) bool { return d.NewFields != nil })
+	if len(widened) > 0 && !r.rules.text {
+		message.Notef("widened_column", "some columns have wider types than in earlier exports").
+			Log(r.Log, "columns", outcome.Abbreviate(columnsOf(widened)))
+	}
 }
 
 // reportAbsent warns once about each column that a database has lost. previous may be nil.

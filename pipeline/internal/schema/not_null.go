@@ -47,9 +47,9 @@ func (r *resolution) relaxTable(ctx context.Context, t *table) error {
 	text := fmt.Sprintf("the table requires a value in %s, but the source no longer does; have the table's owner run: %s;", outcome.Abbreviate(columnsOf(stale)), strings.Join(statements, "; "))
 	switch v.Refusal.Cause {
 	case tablechange.NotNull:
-		return stage.Refuse(cause.Columns.Mark(advice.Errorf("%s%s%s", text, acceptLine, advice.Flags("--on-schema-change evolve"))))
+		return stage.Refuse(cause.OfColumns(columnsOf(stale)...).Mark(advice.Errorf("%s%s%s", text, acceptLine, advice.Flags("--on-schema-change evolve"))))
 	case tablechange.OwnersNotNull:
-		return stage.Refuse(cause.Columns.Mark(errors.New(text)))
+		return stage.Refuse(cause.OfColumns(columnsOf(stale)...).Mark(errors.New(text)))
 	}
 	r.Changes = append(r.Changes, Change{Table: t.sink.To, Diff: Diff{Widened: stale}, DDL: statements, sink: t.sink, alter: changesOf(stale)})
 	return nil

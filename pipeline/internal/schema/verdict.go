@@ -128,7 +128,7 @@ func (f *fitting) refuse(ctx context.Context, v tablechange.Verdict) error {
 	if related && c.redefiner != nil {
 		c.unadded = statements
 	}
-	return lacksColumns(t, c.Added, related, f.renameFlags())
+	return f.lacksColumns(related)
 }
 
 // unmatchedKey returns the error for a refusal that is about the table's key, or else nil.

@@ -43,7 +43,7 @@ func keyOfError(err error) (key bycause.Key) {
 		default:
 			reply, _ := errors.AsType[cause.Reply](e)
 			marked, _ := errors.AsType[cause.Cause](e)
-			key.Kind += reply.Code + string(marked.WithoutPlace())
+			key.Kind += reply.Code + string(marked.General())
 			key.Text += e.Error()
 		}
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
-	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -26,6 +25,13 @@ type previewFlags struct {
 	tables []string
 }
 
+// previewRequest is the job of a preview.
+type previewRequest struct {
+	request
+	listsTables     bool // the source is a database without a table
+	describesOutput bool // the job has a destination, a format or a format's options
+}
+
 func newPreviewCommand(a *app) *cobra.Command {
 	var opts previewFlags
 	cmd := &cobra.Command{
@@ -34,7 +40,8 @@ func newPreviewCommand(a *app) *cobra.Command {
 		Long: "Print the first rows of a data file or another source. To print all, use `clinkctl run --to -`.\n\n" +
 			"If the job has destinations, rows appear as they would be written to the first, including partition" +
 			" columns. Binary formats are shown as NDJSON, and all text as UTF-8. Nothing is written to the destination or the" +
-			" state. On a terminal, a first line shows the columns' types, and control characters are escaped.\n\nWith --from-tables, each table's rows follow a line with its name, unless there is only one." +
+			" state. On a terminal, a first line shows the columns' types, and control characters are escaped. The rows are" +
+			" aligned in a table there, unless you ask for a text format or a destination has one.\n\nWith --from-tables, each table's rows follow a line with its name, unless there is only one." +
 			" For a database without a table, it lists the tables and views, with estimates of their rows.",
 		Example: "  clinkctl preview orders-1.csv\n" +
 			"  clinkctl preview orders.yaml\n" +
@@ -54,12 +61,12 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	if opts.rows < 1 {
 		return config.UsageErrorf("--rows must be 1 or more")
 	}
-	o, lists, err := a.parsePreview(cmd, args)
+	o, err := a.parsePreview(cmd, args)
 	if err != nil {
 		return err
 	}
-	if lists {
-		return listTables(a, o)
+	if o.listsTables {
+		return listTables(a, o.request)
 	}
 
 	if err := checkForTable(opts.tables, o.job.Plan); err != nil {
@@ -76,7 +83,7 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	var forTerminal strings.Builder // escaped as a whole, since a write may end within a character
 	if ui.IsTerminal(out) {
 		out = &forTerminal
-		shown = typedPreview{shown, func() []columnar.Column { return inferCopied(ctx, a, o) }}
+		o.job.Plan, shown = forScreen(ctx, a, o, shown)
 	}
 
 	var rejected []source.Rejected
@@ -97,12 +104,11 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 }
 
 // parsePreview is parseRequest for preview, whose job may have no destination and whose argument may
-// be the source. lists reports that the source is a database without a table, so that preview lists
-// its tables instead of printing rows.
-func (a *app) parsePreview(cmd *cobra.Command, args []string) (o request, lists bool, err error) {
+// be the source.
+func (a *app) parsePreview(cmd *cobra.Command, args []string) (o previewRequest, err error) {
 	if len(args) > 0 && a.isData(cmd, args[0]) {
 		if err := cmd.Flags().Set("from", args[0]); err != nil {
-			return o, false, err
+			return o, err
 		}
 		args = nil
 		_ = cmd.Flags().Parse([]string{"--"}) // clears the arguments, which suggested commands take for job files
@@ -110,19 +116,21 @@ func (a *app) parsePreview(cmd *cobra.Command, args []string) (o request, lists 
 
 	s, w, err := a.readRequest(cmd, args)
 	if err != nil {
-		return o, false, err
+		return o, err
 	}
+	sink, _ := config.ValueAt(s.Values, "sinks.0").(map[string]any)
+	o.describesOutput = len(sink) > 0
 	if !toStdout(s) && config.ValueAt(s.Values, firstDestination) != nil {
-		o, err = a.decodeRequest(cmd, s, w)
-		return o, false, err
+		o.request, err = a.decodeRequest(cmd, s, w)
+		return o, err
 	}
 
-	lists = namesOnlyDatabase(a, s)
-	if lists {
+	o.listsTables = namesOnlyDatabase(a, s)
+	if o.listsTables {
 		_ = s.Set("source.tables", "*.*") // source is a mapping
 	}
-	o, err = a.decodePrinted(cmd, s, w)
-	return o, lists, err
+	o.request, err = a.decodePrinted(cmd, s, w)
+	return o, err
 }
 
 // isData reports whether an argument is a source. A job file may have any name, such as job.json or

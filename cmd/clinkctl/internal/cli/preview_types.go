@@ -11,23 +11,54 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
+
+// forScreen returns the plan and the format with which preview writes to a terminal. piped is the format
+// that it uses otherwise.
+func forScreen(ctx context.Context, a *app, o previewRequest, piped format.Writer) (plan.Plan, format.Writer) {
+	p := o.job.Plan
+	typed := typedPreview{Writer: piped}
+	isCopied := !p.Infer && len(p.Columns) == 0
+	if isCopied {
+		typed.converted = inferCopied(ctx, a, o.request)
+	}
+	if showsText(a, o) || isCopied && len(typed.converted) == 0 {
+		return p, typed
+	}
+
+	const defaultWidth = 80
+	screen, _ := ui.ScreenOf(a.streams.Out, a.wiring.Getenv)
+	typed.Writer = tableFormat{width: cmp.Or(screen.Width, defaultWidth)}
+	p.Infer = p.Infer || isCopied
+	return p, typed
+}
+
+// showsText reports whether a job asks for a text format, by name, by its options or by its destination.
+func showsText(a *app, o previewRequest) bool {
+	s := o.job.Plan.SinksUnder(0)[0]
+	if s.Records != nil {
+		return s.Records.Lines
+	}
+
+	f, err := a.wiring.Format(s.Format, s.Options)
+	return err == nil && isPrintable(f) && o.describesOutput
+}
 
 // typedPreview is a format that writes a line with the columns' types above the rows.
 type typedPreview struct {
 	format.Writer
 
-	// infer returns the columns of records that are copied without parsing, or nil if they are unknown.
-	infer func() []columnar.Column
+	converted []columnar.Column // of records that the job copies without parsing, if they are known
 }
 
 // NewEncoder implements format.Writer.
 func (p typedPreview) NewEncoder(w io.Writer, t format.Target) (format.Encoder, error) {
 	var line string
-	if t.Schema != nil && len(t.Schema.Columns) > 0 {
+	if len(p.converted) > 0 {
+		line = typesLine("types, if converted", p.converted)
+	} else if t.Schema != nil && len(t.Schema.Columns) > 0 {
 		line = typesLine("types", t.Schema.Columns)
-	} else if columns := p.infer(); len(columns) > 0 {
-		line = typesLine("types, if converted", columns)
 	}
 
 	if err := ui.WriteAll(w, line); err != nil {

@@ -89,7 +89,7 @@ func (c keyChooser) choose(ctx context.Context, s plan.Sink, backend stage.Backe
 
 	keys, err := c.destinationKeys(ctx, s, backend)
 	if err != nil {
-		return nil, outcome.DestinationFailure(s.To, err)
+		return nil, outcome.DestinationFailure(s.To, advice.Errorf("read the table's primary key: %w", err))
 	}
 	if len(keys.Primary) > 0 {
 		return keys.Primary, nil

@@ -42,7 +42,10 @@ func destinationKeySuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.exits(64, d.job("t", "", "ord,v\n1,1\n", "--mode=upsert")...).Says(`"line" is not exported`, "--primary-key")
 	})
 	t.Run("NoKey", func(t *testing.T) {
-		d := newDatabase(t, server, "CREATE TABLE t (id int)")
+		d := newDatabase(t, server, "CREATE TABLE t (id int); CREATE TABLE s (n int PRIMARY KEY, id int)")
+		tables := []string{"run", "--from", d.to, "--to", d.to, "--table", d.schema + ".t", "--mode=upsert", "--select=id"}
+		d.exits(64, append(tables, "--from-table", d.schema+".s")...).Says("(n) is not exported unchanged, and the destination table has none", "--primary-key")
+		d.exits(64, append(tables, "--from-table", d.schema+".t")...).Says(".t has none, and the destination table has none")
 		d.exits(64, d.job("t", "", "id\n1\n", "--mode=upsert")...).Says("the destination table has none", "--primary-key")
 
 		job := d.job("absent", "", "id\n1\n", "--mode=upsert", "--create-table")

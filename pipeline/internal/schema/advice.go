@@ -86,9 +86,8 @@ func (r *resolution) refuse(c *comparison) error {
 func (r *resolution) storableNames(d Diff) []string {
 	known := columnsOf(slices.Concat(d.Incompatible, d.Missing))
 
-	// A header that lacks known columns may be a row, and the keys of JSON objects can be data.
-	isHeader := r.rules.untyped && len(d.Missing) == 0
-	if r.rules.text && !isHeader {
+	// The header of a text file may be a row, and the keys of JSON objects can be data.
+	if r.rules.text {
 		return known
 	}
 	return append(known, columnsOf(d.Added)...)
@@ -160,10 +159,7 @@ func (k evolution) mergedFields(now, was columnar.Type) columnar.Type {
 // it has others of them.
 func (f *fitting) lacksColumns(related bool) error {
 	t, added, renames := f.table, f.change.Added, f.renameFlags()
-	why := cause.Columns
-	if related || !f.r.rules.text {
-		why = cause.OfColumns(f.r.storableNames(Diff{Added: added})...)
-	}
+	why := cause.OfColumns(f.r.storableNames(Diff{Added: added})...)
 
 	var own, lacked []string
 	for _, c := range t.columns {

@@ -192,9 +192,10 @@ func (d *decoding) job(top *section) *Job {
 	job.Grace = top.duration("grace", defaultGrace)
 	job.Lease = top.duration("lease", 0)
 	p.FailOnSourceChange = top.choice("on_source_change", "warn", "fail") == "fail"
-	onSchemaChange := top.choice("on_schema_change", "fail", "add", "evolve", "follow")
+	onSchemaChange := top.choice("on_schema_change", "fail", "add", "extend", "evolve", "follow")
 	p.Follow = onSchemaChange == "follow"
-	p.Evolve = onSchemaChange == "evolve" || p.Follow
+	p.Extend = onSchemaChange == "extend"
+	p.Evolve = onSchemaChange == "evolve" || p.Extend || p.Follow
 	p.AddColumns = onSchemaChange == "add" || p.Evolve
 	d.onTableError(top, p)
 	job.Workers = int(top.whole("workers", 0, 1, maxWorkers))

@@ -27,8 +27,9 @@ type Changes struct {
 	SliceSubtasks int `json:"slice_subtasks,omitempty"`
 }
 
-// withoutChangePolicies returns p without the settings of change capture that digests ignore.
+// withoutChangePolicies returns p without Extend, and without the settings of change capture that digests ignore.
 func (p Plan) withoutChangePolicies() Plan {
+	p.Extend = false
 	if p.CapturesChanges() {
 		p.Incremental = new(*p.Incremental)
 		c := *p.Incremental.Changes

@@ -56,6 +56,7 @@ type Plan struct {
 	AddColumns        bool         `json:"add_columns,omitempty"` // on_schema_change: add, evolve or follow
 	Evolve            bool         `json:"evolve,omitempty"`      // on_schema_change: evolve or follow
 	Follow            bool         `json:"follow,omitempty"`      // on_schema_change: follow
+	Extend            bool         `json:"extend,omitempty"`      // on_schema_change: extend, which limits Evolve to new columns and wider types
 
 	// YieldAfter is how long the source's application may wait for a snapshot; 0 means without a limit.
 	YieldAfter Duration `json:"yield_after,omitempty"`

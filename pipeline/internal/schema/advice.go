@@ -173,6 +173,10 @@ func (f *fitting) lacksColumns(related bool) error {
 		return stage.Refuse(why.Mark(advice.Errorf("%sload the table's own columns, unless these are new ones, which %s adds%s%s",
 			text, advice.Flags("--on-schema-change add"), acceptLine, advice.Verbatim(strings.Join(renames, " ")))))
 	}
+	if related && f.input.Doubtful {
+		return stage.Refuse(why.Mark(advice.Errorf("%sthe source also lacks most of those, so check that it is the right one%s%s",
+			text, acceptLine, advice.Flags("--on-schema-change add"))))
+	}
 	if !related {
 		return stage.Refuse(why.Mark(advice.Errorf("%scheck the source and its header, or rename its columns with %s", text, advice.Key("source.columns"))))
 	}
@@ -373,10 +377,10 @@ func (r *resolution) warnAboutFirstValues(c *comparison, now []columnar.Column) 
 	}
 }
 
-// warnAboutPolicy logs where on_schema_change has no effect.
+// warnAboutPolicy logs where on_schema_change has no effect. extend is meant to suit every job.
 func (r *resolution) warnAboutPolicy() {
 	p := r.Plan
-	if !p.AddColumns {
+	if !p.AddColumns || p.Extend {
 		return
 	}
 	for _, s := range p.RowSinks() {

@@ -89,7 +89,25 @@ func (r *resolution) newFitting(t *table, columns []columnar.Column) *fitting {
 		f.change.follows = f.input.Job.Policy == tablechange.Follow
 	}
 	f.describeColumns(columns)
+	f.input.Doubtful = r.Plan.Extend && f.hasDoubtfulHeader()
 	return f
+}
+
+// hasDoubtfulHeader reports whether the new columns of a file are probably a mistake: one is another
+// spelling of a column that would get no values, or the file and the table share few of their columns.
+func (f *fitting) hasDoubtfulHeader() bool {
+	p := f.r.Plan
+	namesFromFile := p.Source.Format != "" && p.Infer && p.Select == "" && len(p.Selected) == 0
+	if !namesFromFile {
+		return false
+	}
+
+	// Records of JSON often have only a few of a table's columns.
+	hasAllColumns := !f.r.rules.text || f.r.rules.untyped
+	added := len(f.change.Added)
+	shared := len(f.input.Source) - added
+	sharesFew := shared < added && shared < len(f.table.columns)-shared
+	return len(f.renameFlags()) > 0 || hasAllColumns && sharesFew
 }
 
 // describeColumns adds the facts about single columns to the input.

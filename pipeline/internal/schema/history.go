@@ -96,7 +96,7 @@ func (r *resolution) droppedColumns(now []columnar.Column) (dropped []runstate.C
 	for _, t := range r.tables {
 		for _, c := range t.columns {
 			_, written := r.written.Types[c.Name]
-			keptAsNull := p.Evolve && slices.Contains(r.written.Former, c.Name)
+			keptAsNull := p.Evolve && !p.Extend && slices.Contains(r.written.Former, c.Name)
 			known := r.find(now, c.Name) >= 0 || slices.ContainsFunc(slices.Concat(p.Types, dropped), named(c.Name))
 			if (written || keptAsNull) && !known && !isRowKind(columnar.Column{Name: c.Name}) {
 				dropped = append(dropped, runstate.Column{Name: c.Name, Type: cmp.Or(r.written.Types[c.Name], typeName(c.Type))})
@@ -117,6 +117,9 @@ func typeName(t columnar.Type) string {
 // mayBeAbsent returns a test for the columns that the job's policy lets a source lack.
 func (r *resolution) mayBeAbsent(added []string) func(name string) bool {
 	policy := r.job().Policy
+	if r.Plan.Extend {
+		policy = tablechange.Add
+	}
 	return func(name string) bool { return r.missingIsNull() || policy.AllowsAbsent(slices.Contains(added, name)) }
 }
 
@@ -376,7 +379,8 @@ func (r *resolution) judgeMissing(c *comparison, now []columnar.Column, afresh b
 		// A table that ignores case still finds a column by the name that it had before a change of case.
 		wasRenamed := strings.EqualFold(r.Renamed[d.Column], d.Column)
 		droppedOnBothSides := r.rules.follows && (wasRenamed || !r.inTable(d.Column))
-		followsDrop := droppedOnBothSides && !(p.Follow && masked)
+		guardsMask := masked && (p.Follow || p.Extend)
+		followsDrop := droppedOnBothSides && !guardsMask
 		startsWithout := afresh && !unrelated && !masked
 		if startsWithout || followsDrop {
 			c.next = slices.Delete(c.next, at, at+1)
@@ -384,7 +388,8 @@ func (r *resolution) judgeMissing(c *comparison, now []columnar.Column, afresh b
 		}
 
 		d.known.Required = unrelated || c.next[at].Required
-		if d.known.Required || !mayBeAbsent(d.Column) {
+		losesMask := masked && p.Extend && !r.missingIsNull()
+		if d.known.Required || losesMask || !mayBeAbsent(d.Column) {
 			c.refused.Missing = append(c.refused.Missing, d)
 		}
 	}
@@ -406,7 +411,7 @@ func (r *resolution) canReject(d Difference) bool {
 // the state lacked. Earlier releases did not record which columns they added.
 func (r *resolution) addedEarlier(missing []Difference, recorded []string) (added []string) {
 	names := slices.DeleteFunc(columnsOf(missing), func(name string) bool { return slices.Contains(recorded, name) })
-	if len(names) == 0 || r.Plan.Evolve {
+	if len(names) == 0 || r.Plan.Evolve && !r.Plan.Extend {
 		return nil
 	}
 

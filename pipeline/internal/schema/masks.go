@@ -121,7 +121,7 @@ func (r *resolution) isSpelling(c runstate.Column, mask string) bool {
 }
 
 // checkMaskedRenames warns about masked columns that may have been renamed to a new, unmasked column.
-// Under follow it fails instead, because such a job is meant to run unattended.
+// Under follow and extend it fails instead, because such a job is meant to run unattended.
 func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string) error {
 	p := r.Plan
 	var gone, added []string
@@ -141,7 +141,7 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 	}
 
 	missing, appeared := outcome.Abbreviate(slices.Compact(gone)), outcome.Abbreviate(slices.Compact(added))
-	if p.Follow {
+	if p.Follow || p.Extend {
 		fix := "If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there"
 		isOneOfMany := len(p.Sinks) > 0 && p.Sinks[0].Under != ""
 		if isOneOfMany {

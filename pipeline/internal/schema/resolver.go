@@ -204,7 +204,7 @@ func (r *resolution) checkDeclared(ctx context.Context) (err error) {
 		}
 	}
 
-	if p.Evolve && p.Source.Format != "ndjson" { // whose keys are optional anyway
+	if p.Evolve && !p.Extend && p.Source.Format != "ndjson" { // whose keys are optional anyway
 		r.allowAbsent(func(string) bool { return true })
 	}
 	if !p.Source.Traits().Files || p.Resolved.Optional != nil {

@@ -51,6 +51,9 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 		if sink.Records != nil && sink.Records.Replaces {
 			line("Replaces", replacedRows(sink.Records.Scope))
 		}
+		if sink.Upserts() && !p.Job.ManyTables() {
+			line("Primary key", strings.Join(sink.Records.PrimaryKey, ", "))
+		}
 		if sink.Records != nil && sink.Records.DeleteMissing {
 			line("Deletes", "every row whose primary key the export lacks")
 		}

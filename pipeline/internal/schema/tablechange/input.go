@@ -21,6 +21,7 @@ type Input struct {
 
 	New       []string // columns that the table lacks
 	Unrelated bool     // it has none of the source's
+	Doubtful  bool     // the new columns are probably a mistake, which the job does not accept
 	Narrow    []Narrow
 	Nullable  []string // its NOT NULL columns that have lost that constraint at the source
 	Guessed   []string // columns that had no values when they were first exported

@@ -301,7 +301,7 @@ func (p *planner) addColumns() Refusal {
 	case len(p.New) == 0:
 	case p.Unrelated: // it is the wrong source, or has lost its header
 		return Refusal{Cause: NoCommonColumn}
-	case p.Job.Policy == Fail:
+	case p.Job.Policy == Fail, p.Doubtful:
 		return Refusal{Cause: NewColumns}
 	}
 	p.Add = p.New

@@ -33,6 +33,7 @@ func destinationKeySuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d := newDatabase(t, server, "CREATE TABLE t (line int, ord int, v int, PRIMARY KEY (ord, line)); INSERT INTO t VALUES (1, 1, 0)")
 		job := d.job("t", "", "ORD,line,v\n1,1,5\n1,2,6\n", "--mode=upsert")
 		d.exits(0, as("plan", job)...).Prints("- ord\n")
+		d.exits(0, append(as("plan", job), "--summary")...).Prints("Primary key: ORD, line")
 		d.exits(0, as("doctor", job)...)
 		d.exits(0, job...)
 		d.assert("SELECT sum(v) FROM t", "11")

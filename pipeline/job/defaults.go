@@ -1,6 +1,9 @@
 package job
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/clinkctl/clinkctl/internal/decode"
 )
 
@@ -27,9 +30,10 @@ type defaultRule[T any] struct {
 // jobDefaults and sinkDefaults are the defaults that follow from the job's settings.
 var (
 	jobDefaults = []defaultRule[*draft]{
-		{reportKey, "brief", func(*draft) bool { return true }},
+		{reportKey, "brief", always[*draft]},
 		{onExistingKey, "fail", func(j *draft) bool { return !j.asksToAppend() && !j.captures() }},
-		{"on_incomplete", "fail", func(*draft) bool { return true }},
+		{"on_incomplete", "fail", always[*draft]},
+		{"on_schema_change", "extend", (*draft).canAddColumns},
 		{"lag", "auto", (*draft).hasCursor},
 		{"source.tables", (*draft).allTables, (*draft).impliesAllTables},
 
@@ -51,7 +55,6 @@ var (
 // columnDefaults and outputDefaults also depend on the formats, which only decoding tells.
 var (
 	columnDefaults = []defaultRule[*draft]{
-		{"on_schema_change", "evolve", (*draft).canEvolve},
 		{"source.type_map.numeric", "decimal(38,9)", (*draft).writesNumbersAsText},
 		{"source.keep_spelling", true, (*draft).isTextToText},
 	}
@@ -59,6 +62,19 @@ var (
 		{"ndjson.timestamp_format", "iso8601", (*draftSink).writesTypedRowsAsJSON},
 	}
 )
+
+// backendDefaults returns the defaults that a table's backend declares for its own options.
+func (s *draftSink) backendDefaults() (rules []defaultRule[*draftSink]) {
+	if s.backend == nil {
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.backend.Preferred)) {
+		rules = append(rules, defaultRule[*draftSink]{s.backend.Name + "." + name, s.backend.Preferred[name], always[*draftSink]})
+	}
+	return rules
+}
+
+func always[T any](T) bool { return true }
 
 // onlineMigrationTables match the work tables of gh-ost and pt-online-schema-change.
 var onlineMigrationTables = []any{"_*_gho", "_*_ghc", "_*_del", "_*_new", "_*_old"}
@@ -73,6 +89,7 @@ func (d *decoding) withDefaults(settings map[string]any) map[string]any {
 	applyRules(j.section, j, jobDefaults)
 	for _, s := range j.sinks {
 		applyRules(s.section, s, sinkDefaults)
+		applyRules(s.section, s, s.backendDefaults())
 		s.checkExtension()
 		s.checkOwnTable()
 	}

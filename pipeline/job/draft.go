@@ -108,10 +108,8 @@ func (j *draft) asksToAppend() bool {
 	return j.anySink(func(s *draftSink) bool { return s.values["mode"] == "append" })
 }
 
-// canEvolve reports whether the job has columns, and every destination can follow their changes.
-func (j *draft) canEvolve() bool {
-	hasColumns := j.plan.Infer || len(j.plan.Columns) > 0 || j.isDatabase
-	return hasColumns && !j.anySink(func(s *draftSink) bool { return s.backend != nil && s.backend.NoAlter != "" })
+func (j *draft) canAddColumns() bool {
+	return !j.anySink(func(s *draftSink) bool { return s.backend != nil && s.backend.NoAlter != "" })
 }
 
 // writesNumbersAsText reports whether a decimal without a precision would be a string at a destination

@@ -386,6 +386,9 @@ func (r *resolution) warnAboutPolicy() {
 	for _, s := range p.RowSinks() {
 		switch backend, err := r.Catalog.Backend(s.To); {
 		case err != nil, backend.Tables != nil:
+		case s.Records != nil:
+			message.Warnf("no_effect", "%s has no effect on a destination without a table to alter, except that the job's inferred columns may change", advice.Key("on_schema_change")).
+				AboutOutput().Log(r.Log, "destination", s.To)
 		case !p.Infer && len(p.Columns) == 0:
 			message.Warnf("no_effect", "%s has no effect, because records are copied without parsing; set %s to have them parsed", advice.Key("on_schema_change"), advice.Key("sample_rows")).
 				AboutOutput().Log(r.Log, "destination", s.To)

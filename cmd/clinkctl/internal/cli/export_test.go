@@ -70,39 +70,38 @@ func TestSecondDefaults(t *testing.T) {
 	}
 
 	const (
-		every    = "report=brief on_existing=fail on_incomplete=fail "
-		adds     = "report=brief on_incomplete=fail "
+		every    = "report=brief on_existing=fail on_incomplete=fail on_schema_change=extend "
+		adds     = "report=brief on_incomplete=fail on_schema_change=extend "
 		file     = "sinks.0.layout=file "
 		ours     = "sinks.0.replace=ours "
-		evolve   = "on_schema_change=evolve "
 		numeric  = "source.type_map.numeric=decimal(38,9) "
 		spelling = "source.keep_spelling=true "
 		iso      = "sinks.0.ndjson.timestamp_format=iso8601"
 		postgres = "sinks.0.create_table=true sinks.0.postgres.advance_sequences=true "
-		mysql    = "sinks.0.create_table=true sinks.0.mysql.exactly_once=true "
+		mysql    = "sinks.0.create_table=true sinks.0.mysql.atomic_append=true "
 		excludes = `source.exclude_tables=["_*_gho","_*_ghc","_*_del","_*_new","_*_old"] `
 		steps    = "commit=checkpoint keep_definitions=true "
 	)
 	for flags, want := range map[string]string{
 		"--from a.csv --to b.csv":                            every + ours,
-		"--from a.csv --to b.parquet":                        every + ours + evolve,
-		"--from a.csv --to b-{key}.parquet --key 1":          every + evolve,
-		"--from a.csv --to b.parquet --replace never":        every + evolve,
-		"--from a.csv --to b.json":                           every + file + ours + evolve + spelling,
-		"--from a.csv --to b.dat --format parquet":           every + file + ours + evolve,
+		"--from a.csv --to b.parquet":                        every + ours,
+		"--from a.csv --to b-{key}.parquet --key 1":          every,
+		"--from a.csv --to b.parquet --replace never":        every,
+		"--from a.csv --to b.json":                           every + file + ours + spelling,
+		"--from a.csv --to b.dat --format parquet":           every + file + ours,
 		"--from a.csv --to old.json":                         every,
 		"--from a.csv --to out/ --mode append":               adds,
-		"--from lake --to b.json":                            every + file + ours + evolve + iso,
-		"--from Order-Items.csv.gz --to env:PG2":             every + "sinks.0.table=order_items " + postgres + evolve,
-		"--from a1.csv --to env:MY2 --table t":               every + mysql + evolve,
-		"--from env:PG --from-table s.t --to env:PG2":        every + "sinks.0.table=s.t " + postgres + evolve,
-		"--from env:PG --from-table s.t --to env:MY2":        every + "sinks.0.table=t " + mysql + evolve,
-		"--from env:PG --from-table t --to b.csv":            every + ours + evolve,
-		"--from env:PG --from-table t --to b.ndjson":         every + ours + evolve + numeric + iso,
-		"--from env:MY --from-table t --to o/ --cursor i":    every + "lag=auto " + evolve + numeric,
-		"--from sqlite://a.db --from-table t --to o/":        every + evolve,
-		"--from env:PG --to o/{table}/":                      every + "source.tables=*.* " + evolve + numeric,
-		"--from env:MY --to o/{table}.csv":                   every + "source.tables=* " + ours + evolve,
+		"--from lake --to b.json":                            every + file + ours + iso,
+		"--from Order-Items.csv.gz --to env:PG2":             every + "sinks.0.table=order_items " + postgres,
+		"--from a1.csv --to env:MY2 --table t":               every + mysql,
+		"--from env:PG --from-table s.t --to env:PG2":        every + "sinks.0.table=s.t " + postgres,
+		"--from env:PG --from-table s.t --to env:MY2":        every + "sinks.0.table=t " + mysql,
+		"--from env:PG --from-table t --to b.csv":            every + ours,
+		"--from env:PG --from-table t --to b.ndjson":         every + ours + numeric + iso,
+		"--from env:MY --from-table t --to o/ --cursor i":    every + "lag=auto " + numeric,
+		"--from sqlite://a.db --from-table t --to o/":        every,
+		"--from env:PG --to o/{table}/":                      every + "source.tables=*.* " + numeric,
+		"--from env:MY --to o/{table}.csv":                   every + "source.tables=* " + ours,
 		"--from env:PG --to env:PG2 --mirror":                "report=brief name=tables-NAME " + excludes + steps + "postpone_after=1h sinks.0.postgres.advance_sequences=true",
 		"--from env:MY --to env:PG2 --mirror --from-table t": "report=brief " + steps + "sinks.0.postgres.advance_sequences=true",
 	} {

@@ -13,14 +13,19 @@ import (
 func (s *sink) forbidTableKeys() {
 	for _, name := range tableKeys {
 		appliesToFile := name == "mode" && s.replacesFile()
-		if s.values[name] == nil || appliesToFile {
+		appliesToDirectory := name == "mode" && s.values[name] == "append" && !s.isFile()
+		if s.values[name] == nil || appliesToFile || appliesToDirectory {
 			continue
 		}
 
 		var advice string
 		switch mode := s.values["mode"]; {
-		case name == "replace_where", name == "mode" && mode == "replace":
+		case name == "replace_where":
 			advice = "to replace the files of an earlier export, repeat its --key with --overwrite"
+		case name == "mode" && mode == "replace":
+			advice = "to replace the files of an earlier export, use --overwrite instead, with the same --key if it had one"
+		case name == "mode" && mode == "append":
+			advice = "a single file cannot be appended to, so remove it, or export to a directory"
 		case name == "version_column":
 			advice = "remove it, or write to " + s.d.schemesThat(comparesVersions)
 		case slices.Contains(upsertKeys, name), name == "mode" && mode == "upsert":

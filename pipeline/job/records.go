@@ -24,8 +24,15 @@ var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete
 // fileKeys are the sink keys that apply only to files.
 var fileKeys = []string{"format", "compression", "pgp", "layout", "marker", "file_name", "first_part", "manifest_to", metadataTo, metadataOptions, "partition_by", "max_folders", "max_file_bytes", "replace"}
 
+// redoesTables reports whether --overwrite replaces the rows of the tables that a job would append to.
+// With a key or a position, a table also has the rows of other runs that must stay.
+func (d *decoding) redoesTables(p *plan.Plan) bool {
+	return d.env.Overwrite && p.FailExisting && d.env.Key == "" && p.Incremental == nil
+}
+
 // recordSink decodes a sink that is a table or topic, even an invalid one. It returns nil for files.
-func (d *decoding) recordSink(s *section, to string) *plan.Sink {
+// With redoes, the default mode is replace.
+func (d *decoding) recordSink(s *section, to string, redoes bool) *plan.Sink {
 	out := &plan.Sink{Records: &stage.Capabilities{}}
 	table := s.text("table", "")
 	options := map[string]any{
@@ -76,6 +83,9 @@ func (d *decoding) recordSink(s *section, to string) *plan.Sink {
 	}
 	s.forbidFileKeys(*backend)
 	d.checkScope(s, backend, options)
+	if redoes && options["mode"] == nil && hasMode(*backend, "replace") {
+		options["mode"] = "replace"
+	}
 	*out.Records = s.checkMode(backend, options, key, deleteMissing)
 
 	// The backend's own section must not repeat the options that are derived from other settings.
@@ -171,7 +181,7 @@ func (s *sink) checkRecordInput(from sourceFormat) {
 }
 
 // serialSinks applies the limits of tables, topics and file_name on parallelism and checkpoints. An explicit
-// commit mode may override a job's for one run, so the job's checkpoint settings are then ignored.
+// commit mode or --overwrite may override a job's for one run, so the job's checkpoint settings are then ignored.
 func (d *decoding) serialSinks(p *plan.Plan, checkpoint *section, explicitCommit bool) {
 	if p.File() {
 		return // oneUnit has done it
@@ -188,7 +198,7 @@ func (d *decoding) serialSinks(p *plan.Plan, checkpoint *section, explicitCommit
 	}
 
 	if p.SingleUnit() {
-		if !explicitCommit && !p.Named() {
+		if !explicitCommit && !p.Named() && !d.redoesTables(p) {
 			checkpoint.forbid([]string{"bytes", "rows", "interval"}, advice.Textf("has no effect, because the table is loaded in one transaction; remove it, or set %s", advice.Value("commit", "checkpoint")))
 		}
 		p.Checkpoint = plan.Checkpoint{}

@@ -28,8 +28,10 @@ func (d *decoding) sinks(top *section, p *plan.Plan, from sourceFormat) {
 			top.problem("sinks", "is empty; set a destination with --to, or sinks: [{to: ...}] in the job file")
 		}
 		var wanted []*sink
+		redoes := d.redoesTables(p)
 		for i, x := range v {
-			s := d.readSink(d.sectionOf(fmt.Sprintf("sinks.%d", i), x))
+			s := d.readSink(d.sectionOf(fmt.Sprintf("sinks.%d", i), x), redoes)
+			p.FailExisting = p.FailExisting && s.values["mode"] != "append"
 			from.typed = from.typed || s.needsColumns(from)
 			wanted = append(wanted, s)
 		}
@@ -71,9 +73,10 @@ type sink struct {
 	records    *plan.Sink // set for a table or topic
 }
 
-func (d *decoding) readSink(s *section) *sink {
+// readSink reads the section of a sink. redoes is the result of redoesTables.
+func (d *decoding) readSink(s *section, redoes bool) *sink {
 	to := s.text("to", "")
-	if records := d.recordSink(s, to); records != nil {
+	if records := d.recordSink(s, to, redoes); records != nil {
 		return &sink{section: s, records: records}
 	}
 	k := &sink{section: s, target: d.target(s.at("to"), to), manifestTo: s.text("manifest_to", ""),

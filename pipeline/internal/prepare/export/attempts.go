@@ -105,6 +105,8 @@ func (c *command) prepareAndFinish(ctx context.Context) (*outcome.Result, error)
 	case errors.Is(err, position.ErrUpToDate):
 		p.tables.Root.WarnAboutSource()
 		return &outcome.Result{Job: c.spec.Name, UpToDate: true}, nil
+	case repeatedResult(err) != nil:
+		return repeatedResult(err), nil
 	case errors.Is(err, errOutdated):
 		return p.opened.outdated(), nil
 	case err != nil:

@@ -8,6 +8,7 @@
 //   - command, one call of Exporter.Run, which may take several attempts.
 //   - policy, the export mode (keyed, keyless, overwrite or incremental). It decides which runs
 //     count as the requested export.
+//   - guard, which plans a keyless run under on_existing: fail, so that it never adds to earlier rows.
 //   - draft, one attempt to prepare a run. Its phases return a placement, a resolved and an opened.
 //
 // The package uses these terms:

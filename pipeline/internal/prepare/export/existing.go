@@ -41,6 +41,9 @@ func (c *command) finishExisting(ctx context.Context, begin beginFunc) (*outcome
 		if _, claimed := errors.AsType[*runstate.ClaimedError](err); claimed && ctx.Err() == nil {
 			continue // another process began the run first, so look again
 		}
+		if err == nil {
+			next, err = c.withoutPreempted(ctx, next)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -426,6 +429,7 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 
 	wasAborting := s.Decision == runstate.Abort
 	r := c.Runner.Finish(ctx, ar, opts)
+	r = lostSlot(req, ar.State(), r)
 
 	// An abandoned run has a result for the request only if abandoning it has failed.
 	if opts.Abandon {

@@ -142,8 +142,12 @@ func (exporter *Exporter) InspectTables(ctx context.Context, req *request.Reques
 	d := exporter.newDraft(true)
 	defer d.index.Close()
 
-	at, err := d.newPlacer(req).listAtPosition(ctx)
+	pl := d.newPlacer(req)
+	at, err := pl.listAtPosition(ctx)
 	found.Stale = at.Tables.Stale()
+	if err == nil {
+		err = pl.foreseeTables(ctx)
+	}
 	if err == nil {
 		err = at.Tables.TakeSnapshotNow(ctx)
 	}

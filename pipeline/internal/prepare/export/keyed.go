@@ -81,6 +81,10 @@ func (req keyed) reserve(ctx context.Context, o *opened, _ position.Tracker) (*p
 		return tail.Mark, cmp.Or(outcome.KeyFailure(err), err)
 	}
 
+	if err := o.checkKeyAfterKeyless(ctx, req.Request); err != nil {
+		return nil, err
+	}
+
 	o.Slot, o.Follows = position.SlotAfter(tail)
 	losses, err := ledger.LostAfter(ctx, key, nil)
 	return nil, cmp.Or(err, refuseKey(req.Request, losses))

@@ -69,26 +69,43 @@ func (req keyless) takeOver(s *runstate.State) (run.ResumeOptions, error) {
 
 func (keyless) satisfiedBy(*runstate.State) bool { return true }
 
-// place and reserve have nothing to do, because a keyless run does not depend on earlier commits.
-func (keyless) place(context.Context, *placer, position.Tracker) (*publish.Mark, error) {
+// place and reserve have nothing to do, because a keyless run does not depend on earlier commits,
+// unless it is guarded.
+func (req keyless) place(ctx context.Context, pl *placer, tracker position.Tracker) (*publish.Mark, error) {
+	if isGuarded(req.Request) {
+		return guard(req).place(ctx, pl, tracker)
+	}
 	return nil, nil
 }
 
-func (keyless) reserve(context.Context, *opened, position.Tracker) (*publish.Mark, error) {
+func (req keyless) reserve(ctx context.Context, o *opened, tracker position.Tracker) (*publish.Mark, error) {
+	if isGuarded(req.Request) {
+		return guard(req).reserve(ctx, o, tracker)
+	}
 	return nil, nil
 }
 
-// confirm reports whether the ended run of r still counts as the requested export. It does not, and
+func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error) {
+	return req.stillCounts(ctx, c.Exporter, c.readOnly, r)
+}
+
+// stillCounts reports whether the ended run of r still counts as the requested export. It does not, and
 // the source is exported again, if every destination has a loss that calls for history.Reload.
 // Files that a receiver may have collected are no such loss. The run also stops counting if one
 // destination's output was dropped or displaced, or the declared types have changed, provided that
 // repeating it duplicates no rows elsewhere. Other losses become an error, a finding or a warning.
-func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error) {
+func (req keyless) stillCounts(ctx context.Context, exporter *Exporter, readOnly bool, r *outcome.Result) (bool, error) {
 	s := r.State()
-	losses, err := req.losses(ctx, c, s)
+	if isGuarded(req.Request) {
+		if changed, err := guard(req).tablesChanged(ctx, exporter, s); changed || err != nil {
+			return false, err
+		}
+	}
+
+	losses, err := req.losses(ctx, exporter, readOnly, s)
 	if req.Plan.AppendsRows() && len(losses) > 0 { // a later --again may have made up for the losses
-		s = req.lastCopy(c, s)
-		losses, err = req.losses(ctx, c, s)
+		s = req.lastCopy(exporter, s)
+		losses, err = req.losses(ctx, exporter, readOnly, s)
 	}
 	if err != nil {
 		return false, err
@@ -110,9 +127,9 @@ func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (
 
 	switch {
 	case len(intact) == 0, repeatable && (gone || retyped):
-		if loss.State == history.Unlisted && !loss.Sink.File && !c.readOnly {
+		if loss.State == history.Unlisted && !loss.Sink.File && !readOnly && !isGuarded(req.Request) {
 			message.Warnf("duplicate_rows", "an earlier export of this source has lost its manifest but not its files, so their rows will be duplicated").
-				Log(c.Log, "run", b.Export(), "destination", loss.Sink.To)
+				Log(exporter.Log, "run", b.Export(), "destination", loss.Sink.To)
 		}
 		return false, nil
 	case gone:
@@ -138,8 +155,8 @@ func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (
 }
 
 // lastCopy returns the completed --again copy of an export that has the highest number, or else s.
-func (req keyless) lastCopy(c *command, s *runstate.State) *runstate.State {
-	runs, _ := c.runsFor(req.Request) // finding s has already read the runs successfully
+func (req keyless) lastCopy(exporter *Exporter, s *runstate.State) *runstate.State {
+	runs, _ := exporter.runsFor(req.Request) // finding s has already read the runs successfully
 	for _, r := range runs {
 		if !r.Committed() || r.Open() || r.View.State.Undone() || !r.View.State.Final() {
 			continue
@@ -157,15 +174,15 @@ func (req keyless) lastCopy(c *command, s *runstate.State) *runstate.State {
 
 // losses returns what the request's destinations have lost of an ended run. The run's manifests
 // stand in for the commit record that a keyless export lacks.
-func (req keyless) losses(ctx context.Context, c *command, s *runstate.State) (history.Losses, error) {
+func (req keyless) losses(ctx context.Context, exporter *Exporter, readOnly bool, s *runstate.State) (history.Losses, error) {
 	b := s.Begun
-	missing, err := c.WithoutManifest(ctx, b, !c.readOnly)
-	reloads := c.Unrecorded(req.Plan).Action(history.Keyless) == history.Reload
+	missing, err := exporter.WithoutManifest(ctx, b, !readOnly)
+	reloads := exporter.Unrecorded(req.Plan).Action(history.Keyless) == history.Reload
 	replaced := errors.Is(err, stage.ErrElsewhere) // a destination has another ID now
 	switch {
 	case replaced && !reloads:
 		// A loss would not make the job export again, so the doubt need not stop it.
-	case replaced && !c.readOnly:
+	case replaced && !readOnly:
 		return nil, outcome.Failf(outcome.Unavailable, "",
 			"cannot determine whether the output of run %s still exists: %w; if the destination was replaced on purpose, use --again %d",
 			b.Run, err, req.Again+1).Because(cause.Records)
@@ -173,7 +190,7 @@ func (req keyless) losses(ctx context.Context, c *command, s *runstate.State) (h
 		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
 	}
 
-	ledger, err := c.OpenLedger(ctx, req.Plan.Of(b.Export()).RowSinks(), c.readOnly)
+	ledger, err := exporter.OpenLedger(ctx, req.Plan.Of(b.Export()).RowSinks(), readOnly)
 	defer ledger.Release()
 	if err != nil {
 		return nil, err
@@ -183,11 +200,16 @@ func (req keyless) losses(ctx context.Context, c *command, s *runstate.State) (h
 
 // repetition returns the command that exports the source again, and a clause that says what it does.
 func (req keyless) repetition(again int) (command, effect string) {
-	if req.Plan.AppendsRows() || req.Again > 0 {
+	overwritesTables := isGuarded(req.Request) && guard(req).canOverwrite()
+	if req.Plan.AppendsRows() && !overwritesTables || req.Again > 0 {
 		return req.Command("run %s --again %d", req.Job(), again), "exports it again, and duplicates the rows that remain"
 	}
 	without, flags := advice.Overwriting(req.Plan.CommitCheckpoints)
-	return req.Command("run %s%s", req.Job(without...), flags), "exports it again, and deletes what remains of it"
+	effect = "exports it again, and deletes what remains of it"
+	if req.Plan.AppendsRows() {
+		effect = "exports it again, and deletes all other rows of the table"
+	}
+	return req.Command("run %s%s", req.Job(without...), flags), effect
 }
 
 // compare reports in r what the command has not exported because it has only finished an earlier
@@ -199,12 +221,19 @@ func (req keyless) compare(_ context.Context, _ *Exporter, r *outcome.Result) {
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, "",
 			"finished the interrupted run %s and did not read the piped input; if that is new data, run the command again. Use --key to make retries unambiguous",
 			r.Run).Because(cause.UnreadPipe))
+	case !src.Traits().Fingerprinted && isGuarded(req.Request) && !req.Plan.Overwrite:
+		r.Warn(message.Warnf("earlier_run", "finished the interrupted run only; run the command again with --overwrite to replace its rows with the current ones"))
 	case !src.Traits().Fingerprinted:
 		r.Warn(message.Warnf("earlier_run", "finished the interrupted run only; run the command again to export the current data"))
+	case r.Already && isGuarded(req.Request) && req.SameFiles(r.State().Begun, false): // see checkRepeat
 	default:
+		remedy := "Another run exports every matching file, so add --incremental files to export only the new ones"
+		if isGuarded(req.Request) {
+			remedy = "Run the command again to see how to export them"
+		}
 		if _, others := req.CompareFiles(r.State().Begun, request.ByContent); len(others) > 0 {
-			r.Warn(message.Warnf("earlier_run", "finished the interrupted run only; these files were added or changed after it started, and their new rows were not exported: %s. "+
-				"Another run exports every matching file, so add --incremental files to export only the new ones", outcome.Abbreviate(others)))
+			r.Warn(message.Warnf("earlier_run", "finished the interrupted run only; these files were added or changed after it started, and their new rows were not exported: %s. %s",
+				outcome.Abbreviate(others), remedy))
 		}
 	}
 }

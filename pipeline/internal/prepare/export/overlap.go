@@ -68,6 +68,45 @@ func (o overlapSearch) warn(found []overlap) {
 	warning.Log(o.Log, "previous_run", first.run, "files", outcome.Abbreviate(first.files))
 }
 
+// warnOfGrownFiles warns if the job's previous export to the same destination has read the beginning of
+// some source files. To be sure, it reads that part again.
+func (o overlapSearch) warnOfGrownFiles(ctx context.Context, runs []runstore.Entry) {
+	files := o.req.Files()
+	if len(files) == 0 || o.req.Plan.Overwrite {
+		return
+	}
+
+	for _, r := range slices.Backward(runs) {
+		b := r.Begun()
+		if !r.Committed() || r.View.State.Totals().Rows == 0 || o.keySelectsOtherRows(b.Key) || !o.req.SharesSink(b) {
+			continue
+		}
+
+		sizes := map[string]int64{}
+		for _, f := range o.req.Inventory().Files(b.Source) {
+			sizes[f.Path] = f.Bytes
+		}
+		var grown []string
+		for _, f := range files {
+			if before := sizes[f.Path]; before > 0 && f.Bytes > before {
+				grown = append(grown, f.Path)
+			}
+		}
+		if len(grown) == 0 {
+			return
+		}
+
+		recorded, err := o.Outcome(ctx, b)
+		isGone := recorded == "" && err == nil && !r.Open()
+		if !isGone && o.sourceIntact(ctx, r.View.State) {
+			message.Warnf("duplicate_rows", "these source files have grown since an earlier export, so the rows that they had then will be duplicated. "+
+				"Without a key, clinkctl export stops instead, and replaces the earlier rows if you add --overwrite").
+				Log(o.Log, "previous_run", b.Export(), "files", outcome.Abbreviate(grown))
+		}
+		return
+	}
+}
+
 // inPreviousRun returns the job's previous export, at whatever destination, if that overlaps.
 func (o overlapSearch) inPreviousRun(ctx context.Context, runs []runstore.Entry) []overlap {
 	if o.req.Plan.Overwrite {

@@ -79,7 +79,10 @@ func (req overwrite) place(ctx context.Context, pl *placer, _ position.Tracker) 
 }
 
 // reserve checks that the earlier output can be deleted or swapped safely.
-func (overwrite) reserve(ctx context.Context, o *opened, _ position.Tracker) (*publish.Mark, error) {
+func (req overwrite) reserve(ctx context.Context, o *opened, _ position.Tracker) (*publish.Mark, error) {
+	if err := o.checkKeyAfterKeyless(ctx, req.Request); err != nil {
+		return nil, err
+	}
 	if err := o.checkLinks(ctx); err != nil {
 		return nil, err
 	}

@@ -27,11 +27,9 @@ func (req keylessOverwrite) is(b *runstate.Begun) bool { return keyless{req.Requ
 // resumes accepts the runs that a keyless export would resume, and also those that the overwrite
 // would replace: the job's keyless exports of the same source to one of its destinations.
 func (req keylessOverwrite) resumes(b *runstate.Begun) bool {
-	x := ownership.Recorded(b)
-	for _, split := range b.Splits {
-		x.Sources = append(x.Sources, split.Part)
-	}
-	replaceable := b.Key == "" && b.Position == nil && req.SharesSink(req.Located(b)) && req.ofSource(x)
+	x := describeRun(b)
+	isRedone := req.ofSource(x) || isGuarded(req.Request) && guard{req.Request}.redoes(x)
+	replaceable := b.Key == "" && b.Position == nil && req.SharesSink(req.Located(b)) && isRedone
 	return replaceable || keyless{req.Request}.resumes(b)
 }
 
@@ -65,10 +63,14 @@ func (req keylessOverwrite) ofSource(x ownership.Export) bool {
 	})
 }
 
-// place finds the export to replace. There is no commit record to compete for, so only the state
-// can show a concurrent export. place notes which runs have ended so far. The new run is overtaken
-// if any other matching run has committed by the time it begins.
-func (req keylessOverwrite) place(ctx context.Context, pl *placer, _ position.Tracker) (*publish.Mark, error) {
+// place finds the export to replace. Unless the request is guarded, there is no commit record to compete
+// for, so only the state can show a concurrent export. place notes which runs have ended so far. The new
+// run is overtaken if any other matching run has committed by the time it begins.
+func (req keylessOverwrite) place(ctx context.Context, pl *placer, tracker position.Tracker) (*publish.Mark, error) {
+	if isGuarded(req.Request) {
+		return guard{req.Request}.place(ctx, pl, tracker)
+	}
+
 	known, err := pl.Store.WorkingSet(req.Plan.Name)
 	if err != nil {
 		return nil, err
@@ -84,6 +86,15 @@ func (req keylessOverwrite) place(ctx context.Context, pl *placer, _ position.Tr
 	})
 	req.Plan = replacingFiles(req.Plan)
 	return nil, err
+}
+
+func (req keylessOverwrite) reserve(ctx context.Context, o *opened, tracker position.Tracker) (*publish.Mark, error) {
+	if isGuarded(req.Request) {
+		if _, err := (guard{req.Request}).reserve(ctx, o, tracker); err != nil {
+			return nil, err
+		}
+	}
+	return req.overwrite.reserve(ctx, o, tracker)
 }
 
 // supersedeLatest makes the run replace the source's latest export, and those that it claims.
@@ -143,8 +154,12 @@ func (pl *placer) supersedeKeyless(bySink [][]*publish.Manifest, exports []strin
 			}
 		}
 	}
+	pl.preferJournals(jobs)
+}
 
-	// Prefer a run's journal to its manifests, because the journal also lists the files of rejects.
+// preferJournals lists the files of replaced runs from their journals instead of their manifests, because
+// a journal also has the files of rejects. jobs has the job of each run to look for.
+func (pl *placer) preferJournals(jobs map[runstate.Token]string) {
 	for i, old := range pl.Supersedes {
 		job, added := jobs[old.Run]
 		if !added {

@@ -162,8 +162,19 @@ func (d draft) lastKeylessLoad(ctx context.Context, req *request.Request) (*runs
 	if err != nil {
 		return nil, nil // opening the sinks reports it, after the problems of the tables
 	}
-	return ledger.LastKeyless(ctx, func(b *runstate.Begun) bool {
+	isOwn := func(b *runstate.Begun) bool {
 		similar := req.Compare(b)
 		return similar.SameJob || similar.OtherUser
-	})
+	}
+	last, err := ledger.LastKeyless(ctx, isOwn)
+	if err != nil || !p.FailExisting {
+		return last, err
+	}
+
+	// A guarded run has its commit record in a sequence that it shares with others.
+	mark, err := ledger.LastGuarded(ctx, p)
+	if mark != nil && isOwn(mark.State().Begun) && (last == nil || mark.Run > last.Begun.Run) {
+		return mark.State(), nil
+	}
+	return last, err
 }

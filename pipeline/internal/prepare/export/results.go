@@ -62,6 +62,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 		}
 	}
 
+	c.removeReplacedManifests(ctx, r)
 	c.tracker.Close(ctx, req, r)
 	c.addFindings(ctx, r)
 	c.maintainIdle(ctx, r)

@@ -60,14 +60,21 @@ func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string,
 	}
 
 	req, err := request.Described(exporter.Env, p, key, again, found)
-	if err != nil || !policyOf(req).commits().once {
-		return nil, err
-	}
-	runs, err := exporter.runsFor(req)
 	if err != nil {
 		return nil, err
 	}
-	standing, err := exporter.standing(ctx, req, runs)
+
+	var standing *Standing
+	if policyOf(req).commits().once {
+		runs, unreadable := exporter.runsFor(req)
+		if unreadable != nil {
+			return nil, unreadable
+		}
+		standing, err = exporter.standing(ctx, req, runs)
+	}
+	if standing == nil && err == nil && found != nil {
+		standing, err = exporter.foreseeRefusal(ctx, req)
+	}
 
 	// Run reports these two failures as a committed key, so do the same.
 	if r := exporter.presentEverywhere(ctx, req, err); r != nil {

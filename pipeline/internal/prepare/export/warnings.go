@@ -82,6 +82,7 @@ func (o *opened) warn(ctx context.Context) error {
 	o.warnIfCopy(ctx, runs)
 	if mayDuplicate {
 		overlapSearch{o}.warn(overlaps)
+		overlapSearch{o}.warnOfGrownFiles(ctx, o.Store.WithCommit(runs, o.Previous))
 		if !req.Plan.Overwrite {
 			o.warnIncremental(ctx)
 		}

@@ -1,0 +1,172 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Contents is what a directory, table or topic has before a run adds to it.
+type Contents struct {
+	Sink     plan.Sink
+	Identity string // "" if clinkctl has never written there
+
+	// HasRows counts any row of a table that can be read. Elsewhere, it counts only those of Exports.
+	HasRows bool
+
+	Exports []*publish.Manifest // of the runs whose rows are still there, oldest first
+	Spent   []*publish.Manifest // of the runs that had no rows, or whose rows are gone
+}
+
+// ContentsQuery selects the exports that ReadContents considers.
+type ContentsQuery struct {
+	// Known are commits that count even if their manifests are gone.
+	Known []*runstate.State
+	// All asks for every export to a directory. Otherwise an empty one costs only its latest manifests.
+	All bool
+}
+
+// ReadContents looks into a destination, and modifies nothing. One that does not exist is empty.
+func (scanner *Scanner) ReadContents(ctx context.Context, s plan.Sink, q ContentsQuery) (Contents, error) {
+	c := Contents{Sink: s}
+	hasRows, isCertain, err := scanner.findRows(ctx, s)
+	if err != nil || isCertain && !hasRows {
+		return c, err
+	}
+
+	ledger, err := scanner.OpenLedger(ctx, []plan.Sink{s}, true)
+	defer ledger.Release()
+	if err != nil {
+		return c, err
+	}
+
+	if len(ledger.Open) > 0 {
+		c.Identity = ledger.Open[0].Identity()
+		if err := ledger.addExports(ctx, &c, q); err != nil {
+			return c, outcome.DestinationFailure(s.To, err)
+		}
+	}
+	c.HasRows = hasRows || len(c.Exports) > 0
+	return c, nil
+}
+
+// findRows asks a table whether it has rows. isCertain is false for another kind of destination, and for
+// a table that the user may not read.
+func (scanner *Scanner) findRows(ctx context.Context, s plan.Sink) (hasRows, isCertain bool, _ error) {
+	backend, err := scanner.Catalog.Backend(s.To)
+	finder, ok := backend.Tables.(features.RowFinder)
+	if err != nil || !ok {
+		return false, false, nil // opening the sink reports the error
+	}
+
+	hasRows, err = finder.TableHasRows(ctx, s.Place())
+	if errors.Is(err, stage.ErrUnverifiable) {
+		return false, false, nil
+	}
+	if err != nil {
+		return false, false, outcome.DestinationFailure(s.To, fmt.Errorf("check whether the table has rows: %w", err))
+	}
+	return hasRows, true, nil
+}
+
+// addExports fills in the exports at the ledger's only sink.
+func (l *Ledger) addExports(ctx context.Context, c *Contents, q ContentsQuery) (err error) {
+	isDirectory := c.Sink.Records == nil
+
+	var manifests []*publish.Manifest
+	if q.All && isDirectory {
+		manifests, err = l.Manifests(ctx, c.Sink)
+	} else {
+		manifests, err = l.LatestManifests(ctx, 0, func(runstate.Token) bool { return true })
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, s := range q.Known {
+		i := SinkIndex(s.Begun, l.Open[0])
+		if i < 0 || slices.ContainsFunc(manifests, func(m *publish.Manifest) bool { return m.Run == s.Begun.Run }) {
+			continue
+		}
+		m, err := publish.ExpectedManifest(s, i)
+		if err != nil {
+			return err
+		}
+		if l.hasOutput(ctx, m) {
+			manifests = append(manifests, m)
+		}
+	}
+	slices.SortFunc(manifests, func(a, b *publish.Manifest) int { return cmp.Compare(a.Run, b.Run) })
+
+	c.Exports, c.Spent = nil, nil
+	for _, m := range manifests {
+		switch {
+		case m.Rejects || len(m.Tables) > 0 || m.SingleFile() != "": // other destinations share the directory
+		case l.hasOutput(ctx, m):
+			c.Exports = append(c.Exports, m)
+		default:
+			c.Spent = append(c.Spent, m)
+		}
+	}
+
+	if isDirectory && !q.All && len(c.Exports) > 0 {
+		return l.addExports(ctx, c, ContentsQuery{Known: q.Known, All: true})
+	}
+	return nil
+}
+
+// hasOutput reports whether the ledger's only sink may have any of the rows that a manifest lists.
+func (l *Ledger) hasOutput(ctx context.Context, m *publish.Manifest) bool {
+	if m.Rows == 0 || len(m.Artifacts) == 0 {
+		return false
+	}
+
+	files := l.Open[0].Remover
+	if l.Plans[0].Records != nil || files == nil {
+		return l.MayHold(ctx, 0, m)
+	}
+	return slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool {
+		_, err := files.File(ctx, a.Final())
+		return !errors.Is(err, fs.ErrNotExist) // no other error proves that the file is gone
+	})
+}
+
+// KeylessKey returns the sequence of commits that all exports without a key or position share at the
+// ledger's sinks, if they have on_existing: fail. Two runs that have both found a destination empty
+// thus compete for one slot, whatever their jobs and states.
+//
+// The name includes the sinks, so that its claims never stop a job that shares only some of them. It
+// also includes the patterns of a job of many tables, so that other tables can be loaded meanwhile.
+func (l *Ledger) KeylessKey(p plan.Plan) publish.Key {
+	var identities []string
+	for _, sink := range l.Open {
+		identities = append(identities, sink.Identity())
+	}
+	slices.Sort(identities)
+
+	id := fmt.Appendf(nil, "%q %q %q", identities, p.Source.Tables, p.Source.ExcludeTables)
+	return l.Key(publish.ReservedKey+"keyless "+runstate.DigestOf(id), 0)
+}
+
+// LastGuarded returns the latest commit record under KeylessKey, or nil.
+func (l *Ledger) LastGuarded(ctx context.Context, p plan.Plan) (*publish.Mark, error) {
+	if len(l.Open) == 0 || len(l.Absent) > 0 {
+		return nil, nil
+	}
+
+	tail, err := l.KeylessKey(p).Tail(ctx)
+	if err != nil {
+		return nil, cmp.Or(outcome.KeyFailure(err), outcome.DestinationFailure(l.Plans[0].To, err))
+	}
+	return tail.Mark, nil
+}

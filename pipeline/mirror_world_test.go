@@ -65,6 +65,7 @@ type mirrorWorld struct {
 	alsoTo        settings // a second sink, or nil
 	keyed         bool     // its key is the source's position
 	fixedKey      string   // its key otherwise
+	overwrite     bool     // the command has --overwrite
 	// stale has the tables that the checks leave out, because the test expects them to be behind.
 	stale map[string]bool
 	log   string // of the latest command
@@ -221,11 +222,13 @@ func (w *mirrorWorld) decode(c tableCatalog) pipeline.Plan {
 		Stat:       fsys.Stat,
 		Now:        w.clock.Now,
 		Key:        w.key(),
+		Overwrite:  w.overwrite,
 		Kinds:      []format.Kind{parquet.Kind(), csv.Kind(), lines.Kind()},
 		Backends:   []stage.Backend{files, c.backend},
 		Connectors: []source.Connector{c.connector},
 	})
 	must(w.t, err)
+	decoded.Plan.Overwrite = w.overwrite
 	return decoded.Plan
 }
 

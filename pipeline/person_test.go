@@ -142,15 +142,34 @@ func (p *person) run(open []runstate.Token) (asked func(runstate.Token) bool) {
 		described[id] = p.cmd.describes(p.begunBy[id], wasInterrupted(id))
 	}
 
+	own, stopped := p.runUntil(ending, at, func(b *runstate.Begun) { described[b.Export()] = true })
+
+	for _, id := range p.w.incomplete() {
+		if _, known := p.begunBy[id]; !known { // it was killed while its journal was being created
+			p.begunBy[id] = p.cmd
+		}
+		switch {
+		case described[id]:
+			delete(p.left, id)
+			p.interrupted[id] = stopped && ending == "Ctrl-C" && id == own.Run
+		case !stopped && own.Code == pipeline.Done && p.cmd.name != "" && slices.Contains(open, id):
+			p.left[id] = true
+		}
+	}
+	return func(id runstate.Token) bool { return described[id] }
+}
+
+// runUntil runs the command, and ends it in the given way at its write with the number at. It calls
+// begun for each new export, and returns the command's own result.
+func (p *person) runUntil(ending string, at int, begun func(*runstate.Begun)) (own pipeline.Result, stopped bool) {
 	var killed *mirrorWorld
 	var results []pipeline.Result
-	stopped := false
 	p.cmd.enter(p.w).command(func(e *pipeline.Engine, plan pipeline.Plan) {
 		stop := listenForStop(e, ending == "Ctrl-C")
 		e.OnRecord = func(s *runstate.State, r runstate.Record) {
 			if _, known := p.begunBy[s.Begun.Export()]; !known {
 				p.begunBy[s.Begun.Export()] = p.cmd
-				described[s.Begun.Export()] = true
+				begun(s.Begun)
 			}
 		}
 		p.w.mem.OnOp(func(op vfs.Op) vfs.Fault {
@@ -169,26 +188,13 @@ func (p *person) run(open []runstate.Token) (asked func(runstate.Token) bool) {
 		results = e.Run(p.w.context(), plan, p.cmd.key, 0)
 		p.w.mem.OnOp(nil)
 	})
-	own := results[len(results)-1]
+	own = results[len(results)-1]
 	p.tell("run %+v: %s (%v), run %s, exit %d %s", p.cmd, ending, stopped, own.Run, own.Code, own.Error)
 	if killed != nil {
 		killed.log = p.w.log
 		p.w = killed
 	}
-
-	for _, id := range p.w.incomplete() {
-		if _, known := p.begunBy[id]; !known { // it was killed while its journal was being created
-			p.begunBy[id] = p.cmd
-		}
-		switch {
-		case described[id]:
-			delete(p.left, id)
-			p.interrupted[id] = stopped && ending == "Ctrl-C" && id == own.Run
-		case !stopped && own.Code == pipeline.Done && p.cmd.name != "" && slices.Contains(open, id):
-			p.left[id] = true
-		}
-	}
-	return func(id runstate.Token) bool { return described[id] }
+	return own, stopped
 }
 
 // describes reports whether a command may finish the undecided run of an earlier one.

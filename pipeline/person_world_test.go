@@ -23,6 +23,8 @@ type commandLine struct {
 	masked      bool
 	incremental bool
 	chain       bool // commit: checkpoint
+	guarded     bool // on_existing: fail
+	overwrite   bool
 }
 
 const personRows = 8
@@ -38,7 +40,7 @@ func (c commandLine) toTable() bool { return !path.IsAbs(c.to) }
 
 // enter makes the command the world's job.
 func (c commandLine) enter(w *mirrorWorld) *mirrorWorld {
-	w.fixedKey = c.key
+	w.fixedKey, w.overwrite = c.key, c.overwrite
 	w.from = settings{"path": c.from}
 	w.job = settings{"select": "*, {run} AS run", "subtasks": 1, "checkpoint": settings{"rows": 3}}
 	w.to = settings{"to": c.to, "format": "csv"}
@@ -62,6 +64,12 @@ func (c commandLine) enter(w *mirrorWorld) *mirrorWorld {
 
 	if c.toTable() {
 		w.to = settings{"to": memtable.URL, "table": c.to, "create_table": true, "mode": c.mode, "memtable": settings{"batch_rows": 2}}
+	}
+	if c.guarded {
+		w.job["on_existing"] = "fail"
+	}
+	if c.toTable() && c.mode == "" {
+		delete(w.to, "mode")
 	}
 	if c.toTable() && c.mode == "replace" {
 		delete(w.job, "checkpoint")

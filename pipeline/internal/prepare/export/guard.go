@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -8,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -94,10 +96,19 @@ func (req guard) finishLast(ctx context.Context, pl *placer) (_ *runstate.State,
 	if err != nil {
 		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
 	}
-	if presence.Interrupted && len(presence.Losses) == 0 && !pl.readOnly {
-		_, err = pl.finishPredecessor(ctx, mark, presence)
+	s := mark.State()
+	if !presence.Interrupted || len(presence.Losses) > 0 || pl.readOnly {
+		return s, nil
 	}
-	return mark.State(), err
+
+	// Rows that only another machine has would seem lost here, although that machine may be loading them.
+	isElsewhere := pl.Store.Entry(s.Begun.Job, s.Begun.Run).Begun() == nil && !req.Compare(s.Begun).Plan.Source.Traits().Rereadable
+	if isElsewhere && !req.Plan.Overwrite && !canPublish(ctx, pl.ledger, s) {
+		return nil, req.refuseUnfinished(s.Begun)
+	}
+
+	_, err = pl.finishPredecessor(ctx, mark, presence)
+	return s, err
 }
 
 // knownCommits returns the job's recent commits according to its state, and last, which may be nil.
@@ -175,7 +186,39 @@ func (req guard) reserve(ctx context.Context, o *opened, _ position.Tracker) (*p
 
 	// Only with a history does a commit record show that its run has yet to end.
 	o.req.Plan.History = new(o.History)
-	return nil, nil
+	if tail.Mark == nil {
+		return nil, nil
+	}
+	return nil, req.noteRemoved(ctx, o, tail.Mark.State())
+}
+
+// noteRemoved records that the last export is deleted from the directories that someone has emptied.
+// Its commit record would otherwise make verify miss its files, and take the new ones for duplicates.
+func (req guard) noteRemoved(ctx context.Context, o *opened, last *runstate.State) error {
+	if req.Plan.ManyTables() {
+		return nil
+	}
+
+	for i, s := range o.root.plans {
+		if s.Rejects || s.File || s.Records != nil {
+			continue
+		}
+
+		c, err := o.ReadContents(ctx, s, history.ContentsQuery{Known: []*runstate.State{last}})
+		if err != nil {
+			return err
+		}
+		isLast := func(m *publish.Manifest) bool { return m.Run == last.Begun.Run }
+		if last.Rows() == 0 || slices.ContainsFunc(slices.Concat(c.Exports, c.Spent), isLast) {
+			continue
+		}
+
+		notes := cmp.Or(o.root.manifests[i], o.root.Open[i])
+		if err := sinks.PutNote(ctx, notes, stage.ForgottenNote(last.Begun.Run), struct{}{}); err != nil {
+			return outcome.DestinationFailure(s.To, err)
+		}
+	}
+	return nil
 }
 
 // foreseeRefusal makes the checks of on_existing: fail for a new run, and modifies nothing. It returns an

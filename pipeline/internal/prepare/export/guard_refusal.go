@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -46,6 +47,13 @@ func (req guard) refuseOverwrite(found []history.Contents) error {
 		}
 	}
 	return occupied(problem, req.offerOverwrite(found)+offerAppend(req.Request))
+}
+
+// refuseUnfinished returns the failure of a run that comes after a commit which it cannot finish.
+func (req guard) refuseUnfinished(b *runstate.Begun) error {
+	problem := fmt.Sprintf("%s is receiving the rows of run %s, which has another state", b.Sinks[0].To, b.Export())
+	offers := "\n  to keep those rows: let that run end or, if it has stopped, resume it where it began"
+	return occupied(problem, offers+req.offerOverwrite(nil)+offerAppend(req.Request))
 }
 
 // occupied returns a refusal with its offers.
@@ -99,19 +107,19 @@ func (req guard) offerOverwrite(found []history.Contents) string {
 
 	var deleted []string
 	if p.AppendsRows() {
-		deleted = append(deleted, "all rows of "+req.countTables(found))
+		deleted = append(deleted, "all rows of "+req.nameTables())
 	}
 	if len(blocking) > 0 {
 		deleted = append(deleted, "the earlier files, although they are of another source or job")
-	} else if slices.ContainsFunc(found, func(c history.Contents) bool { return c.Sink.Records == nil }) {
+	} else if anyTableSink(p, func(s plan.Sink) bool { return s.Records == nil }) {
 		deleted = append(deleted, "this source's earlier files")
 	}
 	return fmt.Sprintf("\n  to replace, which deletes %s: `%s`", strings.Join(deleted, " and "), req.Command("run %s%s", req.Job(without...), flags))
 }
 
-// countTables names the tables whose rows an overwrite would delete.
-func (req guard) countTables(found []history.Contents) string {
-	if req.Plan.ManyTables() || len(found) > 1 {
+// nameTables names the tables whose rows an overwrite would delete.
+func (req guard) nameTables() string {
+	if req.Plan.ManyTables() || len(req.Plan.RowSinks()) > 1 {
 		return "the job's tables"
 	}
 	return "the table"
@@ -136,7 +144,7 @@ func (req guard) offerNewFiles(known []*runstate.State) string {
 	}
 
 	last := known[len(known)-1]
-	unchanged, others := req.CompareFiles(last.Begun, request.ByContent)
+	unchanged, others := req.CompareFiles(last.Begun, byVersion)
 	samePath, _ := req.CompareFiles(last.Begun, request.ByPath)
 	onlyAdded := len(others) > 0 && len(unchanged) == len(samePath)
 	continues := last.Begun.Position != nil && req.Compare(last.Begun).SameSource || last.Final() && req.sameSettings(last.Begun)
@@ -144,6 +152,11 @@ func (req guard) offerNewFiles(known []*runstate.State) string {
 		return ""
 	}
 	return fmt.Sprintf("\n  to export only new files, from now on: `%s`", req.Command("run %s --incremental files", req.Job()))
+}
+
+// byVersion identifies a file as an incremental job does if it has no digest of it.
+func byVersion(f source.File) string {
+	return fmt.Sprint(f.Content, f.ModTime.UnixNano(), f.Version)
 }
 
 // hasOverlap reports whether any of the destinations has an export of the request's source.

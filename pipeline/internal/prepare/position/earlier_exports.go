@@ -105,7 +105,7 @@ func (j *Job) addSequences(ctx context.Context, earlier *earlierExports, commits
 func (j *Job) addExport(ctx context.Context, earlier *earlierExports, commits history.Commits, s *runstate.State) error {
 	b := s.Begun
 	earlierLink := b.Chain != nil && commits.Links(b.Export())[0] != s
-	if b.Position != nil || s.Totals().Rows == 0 || earlierLink {
+	if b.Position != nil || s.Totals().Rows == 0 || earlierLink || commits.Redone(b) {
 		return nil
 	}
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -155,7 +156,34 @@ func (l *Ledger) KeylessKey(p plan.Plan) publish.Key {
 	slices.Sort(identities)
 
 	id := fmt.Appendf(nil, "%q %q %q", identities, p.Source.Tables, p.Source.ExcludeTables)
-	return l.Key(publish.ReservedKey+"keyless "+runstate.DigestOf(id), 0)
+	return l.Key(guardedPrefix+runstate.DigestOf(id), 0)
+}
+
+// guardedPrefix starts the name of every KeylessKey.
+const guardedPrefix = publish.ReservedKey + "keyless "
+
+// IsGuarded reports whether a run commits under a KeylessKey.
+func IsGuarded(b *runstate.Begun) bool { return strings.HasPrefix(b.Sequence, guardedPrefix) }
+
+// Redone reports whether a later export under the same KeylessKey has left nothing of a run. Such an
+// export lists the runs whose files it deletes. Without any, it has replaced a table's rows or found its
+// destinations empty.
+func (c Commits) Redone(b *runstate.Begun) bool {
+	if !IsGuarded(b) {
+		return false
+	}
+
+	for _, s := range c {
+		later := s.Begun
+		if later.Sequence != b.Sequence || later.Slot <= b.Slot || later.Export() == b.Export() {
+			continue
+		}
+		deletes := slices.ContainsFunc(later.Supersedes, func(old runstate.Superseded) bool { return old.Run == b.Run })
+		if deletes || len(later.Supersedes) == 0 && s.Totals().Rows > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // LastGuarded returns the latest commit record under KeylessKey, or nil.

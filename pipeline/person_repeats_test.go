@@ -1,0 +1,220 @@
+package pipeline_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/runstate/vfs"
+)
+
+var repeatedSources = []string{"/src/1.csv", "/src/2.csv", "/src/*.csv"}
+
+// repeater is a person whose commands have the settings of defaults: 2, and never a flag that asks for
+// duplicates. Every source row has its own ID.
+type repeater struct {
+	*person
+	next     string                              // what the person turns to after a refusal: a key, or a position
+	fileOf   map[string]string                   // the source file of each row ID
+	replaces map[runstate.Token][]runstate.Token // by each overwrite
+	seen     map[string]int                      // how often the outcomes have occurred, for all people
+}
+
+// TestPersonWhoRepeats checks that no sequence of such commands duplicates a row, and that only
+// --overwrite deletes one.
+func TestPersonWhoRepeats(t *testing.T) {
+	t.Parallel()
+	people := 60
+	if *long {
+		people = 3000
+	}
+
+	seen := map[string]int{}
+	for i := range uint64(people) {
+		p := &person{w: newDesk(t, *seed+i), random: rand.New(rand.NewPCG(*seed, i)), begunBy: map[runstate.Token]commandLine{}}
+		p.cmd = commandLine{guarded: true, name: pick(p.random, "job", "", ""), from: pick(p.random, repeatedSources...), to: pick(p.random, outA, "north")}
+
+		r := &repeater{person: p, next: pick(p.random, "key", "position"), fileOf: map[string]string{}, replaces: map[runstate.Token][]runstate.Token{}, seen: seen}
+		for id := range 2 * personRows {
+			r.fileOf[fmt.Sprint(id)] = repeatedSources[id/personRows]
+		}
+
+		for range 12 {
+			r.act()
+		}
+	}
+
+	for _, outcome := range []string{"exported", "nothing to do", "refused", "deleted", "stopped"} {
+		if seen[outcome] == 0 {
+			t.Errorf("the outcome %q has never occurred", outcome)
+		}
+	}
+}
+
+// act changes the command or its surroundings, runs a command, and checks the destination's rows.
+func (r *repeater) act() {
+	must(r.w.t, r.w.clock.Sleep(r.w.t.Context(), time.Minute))
+	r.change()
+
+	before := r.w.published(r.cmd.to)
+	if r.random.IntN(8) == 0 {
+		r.tell("resume")
+		r.cmd.enter(r.w).resume()
+	} else {
+		r.runCommand(before)
+	}
+
+	after := r.w.published(r.cmd.to)
+	r.checkUnique(after)
+	r.checkDeleted(before, after)
+}
+
+// change does at most one thing between two commands.
+func (r *repeater) change() {
+	c, file := &r.cmd, pick(r.random, repeatedSources[:2]...)
+	text, err := vfs.ReadFile(r.w.mem.Outside(), file)
+	must(r.w.t, err)
+
+	c.overwrite = false
+	switch r.random.IntN(14) {
+	case 0:
+		c.from = pick(r.random, repeatedSources...)
+	case 1:
+		c.masked = !c.masked
+	case 2:
+		c.where = pick(r.random, "", "id <> 3", "id <> 12")
+	case 3:
+		r.tell("download %s again", file)
+		r.w.replace(r.w.t, file, text)
+	case 4:
+		id := fmt.Sprint(len(r.fileOf))
+		r.fileOf[id] = file
+		r.tell("add row %s to %s", id, file)
+		r.w.replace(r.w.t, file, fmt.Appendf(text, "%s,late\n", id))
+	case 5:
+		if _, err := r.w.mem.Outside().Stat(state); err == nil {
+			r.tell("lose the state")
+			removeAll(r.w.t, r.w.mem.Outside(), state)
+		}
+	case 6, 7, 8:
+		c.key, c.incremental, c.chain = "", false, false
+		c.overwrite = true
+	case 9:
+		isPlain := c.key == "" && !c.incremental
+		c.key, c.incremental = "", isPlain && r.next == "position"
+		if isPlain && r.next == "key" {
+			c.key = "1"
+		}
+	case 10:
+		c.chain = !c.chain
+	}
+}
+
+// runCommand runs the command, which may be stopped or killed. before has the destination's rows.
+func (r *repeater) runCommand(before []string) {
+	ending, at := pick(r.random, "ends", "ends", "ends", "Ctrl-C", "SIGTERM", "kill", "kill"), 10+r.random.IntN(70)
+	own, stopped := r.runUntil(ending, at, func(b *runstate.Begun) {
+		for _, old := range b.Supersedes {
+			r.replaces[b.Run] = append(r.replaces[b.Run], old.Run)
+		}
+	})
+
+	isPlain := r.cmd.key == "" && !r.cmd.incremental
+	switch {
+	case stopped:
+		r.seen["stopped"]++
+	case own.Code == pipeline.Usage:
+		r.seen["refused"]++
+		if isPlain && len(r.w.published(r.cmd.to)) == 0 {
+			r.fail("a command was refused, although its destination is empty")
+		}
+	case own.Code == pipeline.Done && own.Already:
+		r.seen["nothing to do"]++
+		if isPlain && len(own.Warnings) == 0 {
+			r.checkCurrent()
+		}
+	case own.Code == pipeline.Done:
+		r.seen["exported"]++
+		if isPlain && (len(before) == 0 || r.cmd.overwrite) && len(own.Warnings) == 0 {
+			r.checkCurrent()
+		}
+	case isPlain:
+		r.fail("a command has failed")
+	}
+}
+
+// rowOf returns the ID and the run of a published line.
+func rowOf(line string) (id string, run runstate.Token) {
+	fields := strings.Split(line, ",")
+	return fields[0], runstate.Token(fields[2])
+}
+
+// reads reports whether a command's source has a row.
+func (r *repeater) reads(c commandLine, id string) bool {
+	matches, _ := path.Match(c.from, r.fileOf[id]) // the patterns are valid
+	return matches
+}
+
+// checkCurrent fails unless the destination has every row that the command selects.
+func (r *repeater) checkCurrent() {
+	lines := r.w.published(r.cmd.to)
+	for id := range r.fileOf {
+		isWanted := r.reads(r.cmd, id) && r.cmd.where != "id <> "+id
+		isThere := slices.ContainsFunc(lines, func(line string) bool {
+			return strings.HasPrefix(line, id+",") && strings.Contains(line, "hidden") == r.cmd.masked
+		})
+		if isWanted && !isThere {
+			r.fail("the command has succeeded, but the destination lacks row %s: %v", id, lines)
+		}
+	}
+}
+
+// checkUnique fails if a row is there twice. A directory shows both copies while an overwrite has yet to
+// write its manifest.
+func (r *repeater) checkUnique(lines []string) {
+	var leaving []runstate.Token
+	for run, old := range r.replaces {
+		if _, err := r.w.mem.Outside().Stat(path.Join(r.cmd.to, runstate.ManifestName(run))); err != nil && r.w.rowsByRun(r.cmd.to)[run] > 0 {
+			leaving = append(leaving, old...)
+		}
+	}
+
+	ids := map[string]bool{}
+	for _, line := range lines {
+		id, run := rowOf(line)
+		if slices.Contains(leaving, run) {
+			continue
+		}
+		if ids[id] {
+			r.fail("row %s is duplicated: %v", id, lines)
+		}
+		ids[id] = true
+	}
+}
+
+// checkDeleted fails if a row is gone, unless the destination has the rows of a later overwrite. In a
+// directory, that overwrite must have read the row's file.
+func (r *repeater) checkDeleted(before, after []string) {
+	for _, line := range before {
+		if slices.Contains(after, line) {
+			continue
+		}
+		r.seen["deleted"]++
+
+		id, old := rowOf(line)
+		isAskedFor := slices.ContainsFunc(after, func(line string) bool {
+			_, run := rowOf(line)
+			c := r.begunBy[run]
+			return run > old && c.overwrite && (c.toTable() || r.reads(c, id))
+		})
+		if !isAskedFor {
+			r.fail("nobody has asked to delete %s: %v", line, after)
+		}
+	}
+}

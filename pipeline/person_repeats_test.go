@@ -57,6 +57,27 @@ func TestPersonWhoRepeats(t *testing.T) {
 	}
 }
 
+// An interrupted run must not add its rows to those of an export that was made in the meantime.
+func TestInterruptedRunYieldsToLaterExport(t *testing.T) {
+	t.Parallel()
+	for _, key := range []string{"", "1"} {
+		w := newDesk(t, *seed)
+		plain := commandLine{guarded: true, name: "job", from: "/src/1.csv", to: "north"}
+		stopped, replacing := plain, plain
+		stopped.key = key
+		replacing.overwrite = true
+		replacing.masked = true
+
+		stopped.stoppedAt(w, aCheckpoint, false)
+		must(t, w.clock.Sleep(t.Context(), time.Minute))
+		later := replacing.run(w, pipeline.Done)
+
+		plain.run(w, pipeline.Usage, "already has an earlier export")
+		stopped.run(w, pipeline.Usage)
+		w.checkRuns("north", map[runstate.Token]int{later.Run: personRows})
+	}
+}
+
 // act changes the command or its surroundings, runs a command, and checks the destination's rows.
 func (r *repeater) act() {
 	must(r.w.t, r.w.clock.Sleep(r.w.t.Context(), time.Minute))

@@ -101,6 +101,8 @@ func (p planReport) action() string {
 	switch {
 	case p.unverified:
 		return "start a new run, unless this was already exported"
+	case run == nil && p.Job.Overwrite && p.Key == "" && p.Job.FailExisting:
+		return "start a new run that replaces a table's rows, or a directory's exports of this source"
 	case run == nil && p.Job.Overwrite && p.Key == "":
 		return "start a new run, then delete the job's latest export of this source"
 	case run == nil && p.Job.Overwrite:

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -26,6 +27,15 @@ const (
 	whyNotOpened     = "a destination of the run cannot be opened"
 	whyStateReplaced = "the state directory was removed or replaced during the run"
 )
+
+// preemptedError says which export without a key has taken a run's slot. It matches publish.ErrSlotLost.
+type preemptedError struct{ by runstate.Token }
+
+func (e preemptedError) Error() string {
+	return fmt.Sprintf("run %s has written to its destination first", e.by)
+}
+
+func (preemptedError) Is(target error) bool { return target == publish.ErrSlotLost }
 
 // classify assigns an exit code and a suggested command to an error of this run.
 func (ar *Active) classify(err error) error {
@@ -45,7 +55,12 @@ func (ar *Active) classify(err error) error {
 	// First come the errors that have ended the run, or that its data has caused.
 	ended := ar.State().Ended != nil
 	sampleFailed := badData && schema.MayFitOtherTypes(ar.Plan, data)
+	rival, hasRival := errors.AsType[*publish.ForeignMark](err)
 	switch {
+	case ended && hasRival && history.IsGuarded(ar.State().Begun):
+		// Unlike under a key, the rival is another export, so its mark must not be followed.
+		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, preemptedError{rival.Mark.Run}).
+			Because(cause.Aborted)
 	case errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted):
 		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err).
 			Because(cause.Undone)

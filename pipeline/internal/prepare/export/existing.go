@@ -429,7 +429,6 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 
 	wasAborting := s.Decision == runstate.Abort
 	r := c.Runner.Finish(ctx, ar, opts)
-	r = lostSlot(req, ar.State(), r)
 
 	// An abandoned run has a result for the request only if abandoning it has failed.
 	if opts.Abandon {

@@ -41,7 +41,7 @@ func (req guard) refuseOverwrite(found []history.Contents) error {
 		for _, m := range req.planRedo(c).blocking {
 			why := "is of another source or job"
 			if !isKeyless(m) {
-				why = "is not an export without a key or position"
+				why = "has a key or a position"
 			}
 			problem = fmt.Sprintf("%s has %s, which --overwrite does not delete because it %s", c.Sink.To, nameExport(m), why)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -29,7 +30,7 @@ func (exporter *Exporter) checkKeyAfterKeyless(ctx context.Context, req *request
 		return nil
 	}
 
-	b, to, err := exporter.overlappingKeyless(ctx, req)
+	b, to, err := exporter.findKeyless(ctx, req, func(b *runstate.Begun) bool { return overlaps(req, describeRun(b)) })
 	if b == nil || err != nil {
 		return err
 	}
@@ -46,9 +47,9 @@ func (exporter *Exporter) checkKeyAfterKeyless(ctx context.Context, req *request
 	return occupied(problem, offers+offerAppend(req))
 }
 
-// overlappingKeyless returns the last guarded export at the request's destinations, and a destination
-// that still has its rows. It returns nil unless that export has read the request's source.
-func (exporter *Exporter) overlappingKeyless(ctx context.Context, req *request.Request) (_ *runstate.Begun, to string, _ error) {
+// findKeyless returns the last guarded export at the request's destinations, and a destination that still
+// has its rows. It returns nil if there is none, or the export does not match.
+func (exporter *Exporter) findKeyless(ctx context.Context, req *request.Request, match func(*runstate.Begun) bool) (_ *runstate.Begun, to string, _ error) {
 	ledger, err := exporter.OpenLedger(ctx, req.Expanded().RowSinks(), true)
 	defer ledger.Release()
 	if err != nil {
@@ -56,7 +57,7 @@ func (exporter *Exporter) overlappingKeyless(ctx context.Context, req *request.R
 	}
 
 	mark, err := ledger.LastGuarded(ctx, req.Plan)
-	if mark == nil || err != nil || !overlaps(req, describeRun(mark.State().Begun)) {
+	if mark == nil || err != nil || !match(mark.State().Begun) {
 		return nil, "", err
 	}
 
@@ -123,15 +124,19 @@ const laterExport = "another export has reached its destination"
 func (c *command) isPreempted(ctx context.Context, s *runstate.State) (bool, error) {
 	req, b := c.req, s.Begun
 	then, err := plan.Decode(b.Plan)
-	hasPublished := s.Decision != runstate.Undecided || s.Ended != nil || b.Continues()
+	isOpen := s.Decision == runstate.Undecided && s.Ended == nil && b.Export() != req.Run
 	isChecked := req.Plan.FailExisting && then.FailExisting && b.Again == 0 && anyTableSink(then, addsRows)
-	if err != nil || hasPublished || !isChecked || b.Export() == req.Run || b.Key != req.Key {
+	if err != nil || !isOpen || !isChecked {
 		return false, nil // finishing the run reports an unreadable plan
 	}
 
 	if b.Key != "" || b.Position != nil {
-		later, _, err := c.overlappingKeyless(ctx, req)
-		return later != nil && later.Run > b.Run, err
+		ofRun := req.WithSinks(req.Plan.ForKey(b.Key).Sinks)
+		later, _, err := c.findKeyless(ctx, ofRun, func(o *runstate.Begun) bool { return o.Run > b.Export() && shareSource(req, b, o) })
+		return later != nil, err
+	}
+	if b.Continues() { // the destination has its own earlier checkpoints, and its slot protects it
+		return false, nil
 	}
 
 	// An overwrite has accepted the rows that were there before it.
@@ -140,6 +145,21 @@ func (c *command) isPreempted(ctx context.Context, s *runstate.State) (bool, err
 		return slices.ContainsFunc(at.Exports, isLater) || at.HasRows && len(b.Supersedes) == 0
 	})
 	return to != "", err
+}
+
+// shareSource reports whether two runs have read the same source, or one of the same files.
+func shareSource(req *request.Request, a, b *runstate.Begun) bool {
+	paths := map[string]bool{}
+	if files := req.Inventory(); files != nil {
+		for _, f := range files.Files(a.Source) {
+			paths[f.Path] = true
+		}
+	}
+
+	if len(paths) == 0 {
+		return a.Origin == b.Origin
+	}
+	return slices.ContainsFunc(req.Inventory().Files(b.Source), func(f source.File) bool { return paths[f.Path] })
 }
 
 // withoutPreempted marks the run of an acquisition as unwanted if it is preempted.
@@ -165,19 +185,4 @@ func (c *command) withoutPreempted(ctx context.Context, next acquisition) (acqui
 		return acquisition{unwanted: ar, differences: []string{laterExport}}, nil
 	}
 	return next, nil
-}
-
-// lostSlot returns the result of a guarded run that has given way to another export, or else r. Unlike
-// with a key, the other export does not stand for the request, so the command must look again.
-func lostSlot(req *request.Request, own *runstate.State, r outcome.Result) outcome.Result {
-	isAborted := own.Ended != nil && own.Ended.Outcome == runstate.Aborted
-	isOwnResult := r.State() != nil && r.State().Begun.Export() == own.Begun.Export()
-	if !isGuarded(req) || !isAborted || isOwnResult {
-		return r
-	}
-
-	var lost outcome.Result
-	lost.Fill(own)
-	lost.Failed(outcome.Fail(outcome.Locked, "", publish.ErrSlotLost).Because(cause.LostRace))
-	return lost
 }

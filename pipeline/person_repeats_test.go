@@ -20,10 +20,11 @@ var repeatedSources = []string{"/src/1.csv", "/src/2.csv", "/src/*.csv"}
 // duplicates. Every source row has its own ID.
 type repeater struct {
 	*person
-	next     string                              // what the person turns to after a refusal: a key, or a position
-	fileOf   map[string]string                   // the source file of each row ID
-	replaces map[runstate.Token][]runstate.Token // by each overwrite
-	seen     map[string]int                      // how often the outcomes have occurred, for all people
+	next      string                              // what the person turns to after a refusal: a key, or a position
+	hasTurned bool                                // some command has had that
+	fileOf    map[string]string                   // the source file of each row ID
+	replaces  map[runstate.Token][]runstate.Token // by each overwrite
+	seen      map[string]int                      // how often the outcomes have occurred, for all people
 }
 
 // TestPersonWhoRepeats checks that no sequence of such commands duplicates a row, and that only
@@ -83,8 +84,10 @@ func (r *repeater) act() {
 	must(r.w.t, r.w.clock.Sleep(r.w.t.Context(), time.Minute))
 	r.change()
 
+	// resume publishes a run as it was begun, even if a run of another mode has exported its rows since.
+	r.hasTurned = r.hasTurned || r.cmd.key != "" || r.cmd.incremental
 	before := r.w.published(r.cmd.to)
-	if r.random.IntN(8) == 0 {
+	if r.random.IntN(8) == 0 && !r.hasTurned {
 		r.tell("resume")
 		r.cmd.enter(r.w).resume()
 	} else {

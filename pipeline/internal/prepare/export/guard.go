@@ -3,6 +3,7 @@ package export
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 
@@ -75,7 +76,31 @@ func (req guard) place(ctx context.Context, pl *placer, _ position.Tracker) (*pu
 	if err := req.checkTables(ctx, pl, known); err != nil {
 		return nil, err
 	}
+	if err := req.checkOtherCommits(ctx, pl.draft); err != nil {
+		return nil, err
+	}
 	return nil, pl.Tables.TakeSnapshot(ctx)
+}
+
+// checkOtherCommits fails if a run of another mode has begun to publish, and has not ended. The root of
+// many tables is not checked, because its other jobs may have other tables.
+func (req guard) checkOtherCommits(ctx context.Context, d draft) error {
+	if req.Plan.ManyTables() {
+		return nil
+	}
+
+	ledger, err := d.OpenLedger(ctx, req.Expanded().RowSinks(), true)
+	defer ledger.Release()
+	if err != nil || len(ledger.Open) == 0 {
+		return err
+	}
+
+	s, err := ledger.OtherUnfinished(ctx, req.Plan)
+	if s == nil || err != nil {
+		return err
+	}
+	problem := fmt.Sprintf("%s is receiving the rows of run %s, of job %s", ledger.Plans[0].To, s.Begun.Export(), s.Begun.Job)
+	return occupied(problem, "\n  to finish that run: let it end or, if it has stopped, repeat its command"+offerAppend(req.Request))
 }
 
 // finishLast returns the last commit of the shared sequence, or nil. Its rows may not be visible yet, so

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -88,6 +89,27 @@ func (req guard) sameContent(ctx context.Context, exporter *Exporter, s *runstat
 	canCompare := req.Plan.Source.Traits().Rereadable && !b.Continues()
 	looksSame := b.Content == req.Found.Content || req.OnlyVersionsDiffer(b)
 	return canCompare && looksSame && exporter.sourceIntact(ctx, s)
+}
+
+// isAbandoned reports whether a run is a checkpoint of an export that can no longer be completed. Its
+// rows are then in the way like any others.
+func (req guard) isAbandoned(ctx context.Context, exporter *Exporter, s *runstate.State) (bool, error) {
+	b := s.Begun
+	if s.Final() || !history.IsGuarded(b) {
+		return false, nil
+	}
+
+	ledger, err := exporter.OpenLedger(ctx, req.Plan.Of(b.Export()).RowSinks(), true)
+	defer ledger.Release()
+	if err != nil || len(ledger.Absent) > 0 {
+		return false, err
+	}
+
+	tail, err := ledger.KeylessKey(req.Plan).Tail(ctx)
+	if err != nil {
+		return false, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+	}
+	return tail.Closed || tail.Mark != nil && tail.Mark.State().Begun.Export() != b.Export(), nil
 }
 
 // tablesChanged reports whether a table to which the request appends was emptied after a run, or has

@@ -97,6 +97,9 @@ func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (
 func (req keyless) stillCounts(ctx context.Context, exporter *Exporter, readOnly bool, r *outcome.Result) (bool, error) {
 	s := r.State()
 	if isGuarded(req.Request) {
+		if abandoned, err := guard(req).isAbandoned(ctx, exporter, s); abandoned || err != nil {
+			return false, err
+		}
 		if changed, err := guard(req).tablesChanged(ctx, exporter, s); changed || err != nil {
 			return false, err
 		}

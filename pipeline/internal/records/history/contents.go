@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -197,4 +198,40 @@ func (l *Ledger) LastGuarded(ctx context.Context, p plan.Plan) (*publish.Mark, e
 		return nil, cmp.Or(outcome.KeyFailure(err), outcome.DestinationFailure(l.Plans[0].To, err))
 	}
 	return tail.Mark, nil
+}
+
+// OtherUnfinished returns a recent commit outside the sequence of KeylessKey whose run has not ended, or
+// nil. Its rows may be visible without a manifest, or be about to appear.
+func (l *Ledger) OtherUnfinished(ctx context.Context, p plan.Plan) (*runstate.State, error) {
+	shared := strings.TrimSuffix(l.KeylessKey(p).ID(), ".json")
+	commits := Commits{}
+	for i, sink := range l.Open {
+		names, err := slotNames(ctx, sink)
+		if err != nil {
+			return nil, outcome.DestinationFailure(l.Plans[i].To, err)
+		}
+		names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, shared) })
+
+		decoder := slotDecoder{sink: sink}
+		slots, err := decoder.read(ctx, names, nil)
+		if err != nil {
+			return nil, outcome.DestinationFailure(l.Plans[i].To, err)
+		}
+		for _, slot := range slots {
+			if slot.Commit != nil {
+				commits[slot.Commit.Begun.Run] = slot.Commit
+			}
+		}
+	}
+
+	for _, s := range commits.NewestFirst()[:min(len(commits), manifestsSearched)] {
+		presence, err := l.Presence(ctx, s)
+		if err != nil {
+			return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+		}
+		if presence.Interrupted && len(presence.Losses) == 0 {
+			return s, nil
+		}
+	}
+	return nil, nil
 }

@@ -155,7 +155,8 @@ func (r *repeater) runCommand(before []string) {
 		r.seen["stopped"]++
 	case own.Code == pipeline.Usage:
 		r.seen["refused"]++
-		if isPlain && len(r.w.published(r.cmd.to)) == 0 {
+		awaitsRows := strings.Contains(own.Error, "is receiving the rows")
+		if isPlain && !awaitsRows && len(r.w.published(r.cmd.to)) == 0 {
 			r.fail("a command was refused, although its destination is empty")
 		}
 	case own.Code == pipeline.Done && own.Already:

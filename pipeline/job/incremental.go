@@ -26,11 +26,9 @@ const (
 func (d *decoding) incremental(top *section, p *plan.Plan, database bool) {
 	// The settings of every mode are read, so that those of another mode are not reported as unknown.
 	mode := incrementalMode(top, database)
-	cursor := &plan.Cursor{
-		Column: top.text("cursor", ""),
-		Lag:    plan.Duration(top.duration("lag", 0)),
-		Zone:   top.text("cursor_zone", ""),
-	}
+	cursor := &plan.Cursor{Column: top.text("cursor", "")}
+	cursor.Lag, cursor.AutoLag = cursorLag(top)
+	cursor.Zone = top.text("cursor_zone", "")
 	inc := &plan.Incremental{
 		Start:     top.text("start_from", ""),
 		MinAge:    plan.Duration(top.duration("min_age", 0)),
@@ -92,6 +90,27 @@ func incrementalMode(top *section, database bool) string {
 		}
 		return mode, err
 	})
+}
+
+// autoLag is the value of lag that chooses the wait by the cursor's type.
+const autoLag = "auto"
+
+// lagKinds are the kinds of values that lag takes.
+var lagKinds = []setting.Kind{setting.Duration, setting.Text}
+
+// cursorLag reads the setting lag, which is a duration or auto.
+func cursorLag(top *section) (lag plan.Duration, auto bool) {
+	lag = decode.Get(top.mapping(), setting.Key{Path: "lag", Takes: lagKinds}, 0, func(v any) (plan.Duration, error) {
+		if v == autoLag {
+			return plan.AutoTimeLag, nil
+		}
+		d, err := decode.Duration(v)
+		if err != nil {
+			err = fmt.Errorf("%w (it may also be %s)", err, autoLag)
+		}
+		return plan.Duration(d), err
+	})
+	return lag, top.values["lag"] == autoLag
 }
 
 // changeSettings reads the settings of incremental: changes.
@@ -167,7 +186,8 @@ func checkCursor(top *section, cursor *plan.Cursor, database bool) {
 		top.problem("cursor", "is required; name a column that increases with every new row, such as id or created_at")
 	}
 	if top.values["lag"] == nil {
-		top.problem("lag", "is required with a cursor, so that rows which commit late are not missed; set it above the duration of the longest write transaction, such as 5m")
+		top.problem("lag", "is required with a cursor, so that rows which commit late are not missed; set it to %s, "+
+			"or above the duration of the longest write transaction, such as 5m", autoLag)
 	}
 	if _, err := time.LoadLocation(cursor.Zone); err != nil || cursor.Zone == "Local" {
 		top.problem("cursor_zone", "unknown time zone %q; use an IANA name such as Europe/Berlin or UTC", cursor.Zone)

@@ -232,7 +232,7 @@ var (
 	tableSettings = []tableKey{
 		{"columns", "source", []setting.Kind{setting.Text, setting.List}}, {"types", "source", oneOrMore},
 		{"where", "", oneText}, {"select", "", oneText},
-		{"cursor", "", oneText}, {"lag", "", []setting.Kind{setting.Duration}}, {"cursor_zone", "", oneText}, {"start_from", "", oneText},
+		{"cursor", "", oneText}, {"lag", "", lagKinds}, {"cursor_zone", "", oneText}, {"start_from", "", oneText},
 		{"partition_by", "sinks", oneOrMore}, {"mode", "sinks", oneText}, {"primary_key", "sinks", oneOrMore},
 		{"delete_missing", "sinks", []setting.Kind{setting.Truth}}, {"version_column", "sinks", oneText}, {"replace_where", "sinks", oneText},
 	}

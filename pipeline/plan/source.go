@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/table/access"
@@ -171,7 +172,14 @@ type Cursor struct {
 	Column string   `json:"column"`
 	Lag    Duration `json:"lag"`            // longest time from assigning a value to committing its row
 	Zone   string   `json:"zone,omitempty"` // IANA time zone of a column that has none
+
+	// AutoLag is lag: auto. Lag then applies only to a date or time, and an integer waits for the open
+	// transactions instead.
+	AutoLag bool `json:"auto_lag,omitempty"`
 }
+
+// AutoTimeLag is the lag of a date or time cursor with lag: auto.
+const AutoTimeLag = Duration(5 * time.Minute)
 
 // DefaultSampleRows is the default number of rows sampled to infer columns.
 const DefaultSampleRows = 20_000

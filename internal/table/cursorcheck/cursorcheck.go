@@ -19,6 +19,24 @@ type Checker interface {
 	LogWaits(log *slog.Logger)
 	// Held returns what Window has left for a later run although the lag has passed, or nil.
 	Held() *Hold
+	// Recent returns the number of rows that Window has left for a later run because the lag has not
+	// passed for them.
+	Recent() int64
+}
+
+// stopKey is the context key of the channel that ends a wait for rows to commit.
+type stopKey struct{}
+
+// WithStop returns a context under which a source stops waiting for rows to commit, and fails, once
+// stop is closed. Unlike a cancellation, that interrupts no statement.
+func WithStop(ctx context.Context, stop <-chan struct{}) context.Context {
+	return context.WithValue(ctx, stopKey{}, stop)
+}
+
+// Stop returns the channel that WithStop has stored, or nil.
+func Stop(ctx context.Context) <-chan struct{} {
+	stop, _ := ctx.Value(stopKey{}).(<-chan struct{})
+	return stop
 }
 
 // Position is the range Low < cursor <= High of a job's last commit. It is empty if that commit only
@@ -40,7 +58,7 @@ type Regression struct {
 type Hold struct {
 	Rows    int64  `json:"rows"`
 	Reason  string `json:"reason"`
-	Overdue bool   `json:"overdue,omitempty"` // the transaction is older than ten lags, or its age is unknown
+	Overdue bool   `json:"overdue,omitempty"` // the transaction is older than ten lags or waits, or its age is unknown
 }
 
 // Kind is the cause of a Loss.

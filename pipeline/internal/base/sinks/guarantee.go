@@ -1,6 +1,7 @@
 package sinks
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -35,14 +36,13 @@ func CheckHold(p plan.Plan, l stage.Limits, to string) error {
 // a destination cannot provide.
 func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	text := LabelUnkeyed
+	cursors := []*plan.Cursor{p.Source.Cursor}
 	for _, rule := range p.Rules { // the weakest table decides
-		if c := rule.Cursor; c != nil && (p.Source.Cursor == nil || c.Lag > p.Source.Cursor.Lag) {
-			p.Source.Cursor = c
-		}
+		cursors = append(cursors, rule.Cursor)
 		p.Sinks = slices.Concat(p.Sinks, rule.Sinks)
 	}
-	if c := p.Source.Cursor; c != nil {
-		text = fmt.Sprintf("%s if rows commit within %s", LabelKeyed, time.Duration(c.Lag))
+	if assumed := cursorAssumption(cursors); assumed != "" {
+		text = LabelKeyed + " if " + assumed
 	} else if key != "" || p.Incremental != nil {
 		text = LabelKeyed
 	} else if !p.Source.Traits().Fingerprinted {
@@ -97,6 +97,22 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 		text = strings.NewReplacer(LabelUnkeyed, weakest.String(), LabelKeyed, weakest.String(), " per invocation", "").Replace(text)
 	}
 	return text, nil
+}
+
+// cursorAssumption says what a job's cursors assume about the source's writers, or returns "" if all
+// are nil. The types of their columns are not known yet.
+func cursorAssumption(cursors []*plan.Cursor) string {
+	cursors = slices.DeleteFunc(cursors, func(c *plan.Cursor) bool { return c == nil })
+	if len(cursors) == 0 {
+		return ""
+	}
+
+	longest := slices.MaxFunc(cursors, func(a, b *plan.Cursor) int { return cmp.Compare(a.Lag, b.Lag) })
+	text := fmt.Sprintf("rows commit within %s", time.Duration(longest.Lag))
+	if slices.ContainsFunc(cursors, func(c *plan.Cursor) bool { return c.AutoLag }) {
+		text += " (with an integer cursor: if rows get their IDs as they are written)"
+	}
+	return text
 }
 
 // CheckCondition fails if the job requires exactly_once and a destination's server provides it only

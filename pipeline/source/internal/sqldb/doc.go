@@ -20,6 +20,8 @@
 //     the clock.
 //   - A guard keeps the bound below the rows of the open transactions that the server shows.
 //
+// With lag: auto, an integer cursor has no lag and relies on its guard alone (auto_lag.go).
+//
 // Choosing the bound is called settling. See window.go, and then settle.go.
 //
 // # Many tables

@@ -25,6 +25,10 @@ type guard func(ctx context.Context, b bounds) (*columnar.Int128, cursorcheck.Ho
 // openGuard returns the guard that the database supports, or nil if the database cannot show open
 // transactions. It must be called in a snapshot.
 func (s *snapshot) openGuard(ctx context.Context) (guard, error) {
+	if s.onlyWaitsForWriters() {
+		return s.openIDGuard(ctx)
+	}
+
 	switch db := s.db.(type) {
 	case WriterLister:
 		list, err := db.WatchWriters(ctx)
@@ -36,7 +40,15 @@ func (s *snapshot) openGuard(ctx context.Context) (guard, error) {
 }
 
 // overdueAge is the age from which a transaction that holds back the bound deserves a warning.
-func (s *snapshot) overdueAge() time.Duration { return max(10*s.lag(), time.Second) }
+func (s *snapshot) overdueAge() time.Duration {
+	if s.onlyWaitsForWriters() {
+		return 10 * longestWait
+	}
+	return max(10*s.lag(), time.Second)
+}
+
+// longestWait is the longest that a run waits for open transactions, unless its lag is longer.
+const longestWait = time.Minute
 
 // Limited is a Database that cannot always see the transactions that may commit rows late.
 type Limited interface {

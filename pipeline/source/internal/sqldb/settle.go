@@ -2,17 +2,22 @@ package sqldb
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 )
 
 // replicaGrace is how long after the lag a replica may take to prove that it has caught up.
 const replicaGrace = 30 * time.Second
+
+// errStopped ends a wait when the command is asked to stop.
+var errStopped = cause.Stopped.Mark(errors.New("stopped while waiting for rows to commit"))
 
 // Server is a Database with a clock of its own, which is ahead of its Horizon on a replica.
 type Server interface {
@@ -28,6 +33,10 @@ type settlement struct {
 
 	// heldRange is the SQL condition for the rows of held, until countHeld has counted them.
 	heldRange string
+
+	// recentRange is the same for the rows that Recent counts.
+	recentRange string
+	recent      int64
 }
 
 // LogWaits implements cursorcheck.Checker. It makes Window log what it waits for.
@@ -36,6 +45,10 @@ func (s *settlement) LogWaits(log *slog.Logger) { s.waitLog = log }
 // Held implements cursorcheck.Checker. It describes the rows that Window has left for a later run
 // although the lag has passed, or returns nil.
 func (s *settlement) Held() *cursorcheck.Hold { return s.held }
+
+// Recent implements cursorcheck.Checker. It returns the number of rows of a time cursor that are
+// younger than the lag.
+func (s *settlement) Recent() int64 { return s.recent }
 
 // logWait logs the reason for a wait. Cursors that share a connection log each message only once.
 func (s *settlement) logWait(message string, args ...any) {
@@ -50,7 +63,13 @@ func (s *settlement) logWait(message string, args ...any) {
 }
 
 // lag returns the time that the job allows between assigning a cursor value and committing its row.
-func (s *snapshot) lag() time.Duration { return time.Duration(s.plan.Source.Cursor.Lag) }
+// The cursor must be open.
+func (s *snapshot) lag() time.Duration {
+	if s.onlyWaitsForWriters() {
+		return 0
+	}
+	return time.Duration(s.plan.Source.Cursor.Lag)
+}
 
 // times returns the server's time and its horizon, which is the time up to which it has all commits.
 // The two differ only on a replica. It ends the snapshot, so that the next snapshot contains
@@ -84,6 +103,8 @@ type proposal struct {
 func (s *snapshot) propose(ctx context.Context, low string) (_ *proposal, err error) {
 	s.held = nil
 	s.heldRange = ""
+	s.recent = 0
+	s.recentRange = ""
 	if err := s.openCursor(ctx); err != nil || s.cursor == nil {
 		return nil, err
 	}
@@ -105,14 +126,16 @@ func (s *snapshot) propose(ctx context.Context, low string) (_ *proposal, err er
 }
 
 // waitsForLag reports whether the cursor must wait for the lag after reading its highest value, as an
-// integer cursor does. A time cursor stays that far behind the horizon instead.
-func (s *snapshot) waitsForLag() bool { return s.cursor.kind == columnar.Int64 }
+// integer cursor with a fixed lag does. A time cursor stays that far behind the horizon instead.
+func (s *snapshot) waitsForLag() bool {
+	return s.cursor.kind == columnar.Int64 && !s.onlyWaitsForWriters()
+}
 
 // applyLag completes a proposal with the server's times, which were read after its snapshot had ended.
 func (s *snapshot) applyLag(p *proposal, now, horizon time.Time) {
 	p.at = horizon
 	p.due = p.high
-	if !s.waitsForLag() {
+	if s.cursor.kind != columnar.Int64 {
 		p.due = s.cursor.before(now.Add(-s.lag()))
 		p.high = s.cursor.before(horizon.Add(-s.lag()))
 	}
@@ -133,6 +156,15 @@ func (s *snapshot) settle(ctx context.Context, p *proposal) (high *columnar.Int1
 	}
 	if below(high, p.low) {
 		high = p.low
+	}
+
+	// A position may be ahead of the lag, as after the lag was increased.
+	if s.cursor.kind != columnar.Int64 {
+		newest := p.due
+		if below(newest, p.low) {
+			newest = p.low
+		}
+		s.recentRange = s.cursor.compare(">", newest)
 	}
 	if !below(high, p.due) {
 		return high, nil
@@ -163,6 +195,15 @@ func (s *snapshot) countHeld(ctx context.Context) error {
 		s.held = nil
 	}
 	return nil
+}
+
+// countRecent counts the rows that settle has left out because they are younger than the lag.
+func (s *snapshot) countRecent(ctx context.Context) (err error) {
+	if s.recentRange != "" {
+		s.recent, err = s.count(ctx, s.recentRange)
+		s.recentRange = ""
+	}
+	return err
 }
 
 // notReplayed tells the user that rows are held back by a replica's delay, and what to do about it.
@@ -212,6 +253,8 @@ func (s *settlement) pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():
 		return ctx.Err()
+	case <-cursorcheck.Stop(ctx):
+		return errStopped
 	case <-time.After(d):
 		return nil
 	}

@@ -25,6 +25,7 @@ type local interface {
 	Check(ctx context.Context, ranges []runstate.Range) ([]string, error)
 	Unmatched(ctx context.Context) []string
 	Held() *cursorcheck.Hold
+	Recent() int64
 	LogWaits(log *slog.Logger)
 	source.Locator
 	typemap.Described

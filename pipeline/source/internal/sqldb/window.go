@@ -64,6 +64,9 @@ func (s *snapshot) restrict(ctx context.Context, low string, to *columnar.Int128
 	if err := s.countHeld(ctx); err != nil {
 		return "", err
 	}
+	if err := s.countRecent(ctx); err != nil {
+		return "", err
+	}
 	if err := s.checkValues(ctx, s.cursor.Cursor); err != nil {
 		return "", err
 	}

@@ -88,7 +88,7 @@ func (g writerGuard) awaitWriters(ctx context.Context, awaited []Writer) (hold c
 	}
 
 	began := time.Now()
-	limit := max(g.lag(), min(g.overdueAge(), time.Minute))
+	limit := max(g.lag(), min(g.overdueAge(), longestWait))
 	logged := false
 	for {
 		open, err := g.list(ctx)
@@ -113,10 +113,15 @@ func (g writerGuard) awaitWriters(ctx context.Context, awaited []Writer) (hold c
 			g.logWait("waiting for the end of "+oldest.Name+", which has written to the source", "at_most", limit)
 			logged = true
 		}
-		if err := g.pause(ctx, min(10*time.Millisecond+waited/4, time.Second)); err != nil {
+		if err := g.pause(ctx, pollInterval(waited)); err != nil {
 			return hold, err
 		}
 	}
+}
+
+// pollInterval returns the pause between two looks at open transactions, which grows with the wait.
+func pollInterval(waited time.Duration) time.Duration {
+	return min(10*time.Millisecond+waited/4, time.Second)
 }
 
 // holdFor describes a writer that holds back the bound. If its start is unknown, age is a lower

@@ -24,6 +24,8 @@ type History struct {
 	Moved    bool           `json:"moved,omitempty"`     // an operator has set the position,
 	From     runstate.Token `json:"from,omitempty"`      // to that of this run
 
+	Overwrite *Overwrite `json:"overwrite,omitempty"` // set if the run replaces all earlier output
+
 	// For a cursor.
 	Losses   []cursorcheck.Loss   `json:"losses,omitempty"`   // found since an operator last set the position
 	Accepted string               `json:"accepted,omitempty"` // see cursorcheck.Position
@@ -44,6 +46,16 @@ type History struct {
 
 	Tables []TableRecord `json:"tables,omitempty"` // for a job of many tables, sorted
 }
+
+// Overwrite describes the run of an incremental job that has --overwrite.
+type Overwrite struct {
+	// Rows has the rows of the replaced output, by table. The run must have at least as many. A job's
+	// only table has the name "".
+	Rows map[string]int64 `json:"rows,omitempty"`
+}
+
+// OverwritesPosition reports whether a run is that of an incremental job with --overwrite.
+func (h *History) OverwritesPosition() bool { return h != nil && h.Overwrite != nil }
 
 // PartialFile is a file of which an abandoned export published only some ranges.
 type PartialFile struct {

@@ -57,8 +57,9 @@ func (p Plan) CheckModes(key string, again int) error {
 		{p.Checkpoint.Interval > 0 && p.File(), advice.Textf("%s cannot be used with a single-file destination", advice.Key("checkpoint.interval"))},
 		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and %s", advice.Key("replace_where"), advice.Value("commit", "run"))},
 		{records.Replaces && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint", advice.Value("mode", "replace"))},
-		{p.Overwrite && incremental, advice.Plain("--overwrite does not apply to an incremental job; use clinkctl position to export rows again")},
+		{p.Overwrite && incremental && !p.CanOverwritePosition(), p.positionOverwriteRefusal()},
 		{p.Overwrite && key == "" && p.AppendsRows(), advice.Textf("--overwrite cannot delete rows that were appended to a table or topic; to replace every row of a table, use %s instead, or delete them yourself and use --again N", advice.Value("mode", "replace"))},
+		{p.Overwrite && incremental && again > 0, advice.Plain("--overwrite replaces all of the job's output; remove --again")},
 		{p.Overwrite && !p.OnlyScopedTables() && !p.ManyTables() && again > 0, p.overwriteRefusal()},
 		{p.Overwrite && again > 0, advice.Plain("--overwrite replaces every copy of the key; remove --again")},
 		{p.Overwrite && p.CommitCheckpoints, advice.Plain("--overwrite must commit all at once, so that a failure leaves the old data; change it to commit: run")},
@@ -72,6 +73,40 @@ func (p Plan) CheckModes(key string, again int) error {
 		}
 	}
 	return nil
+}
+
+// OverwritesPosition reports whether an incremental job exports its source again, in place of its earlier output.
+func (p Plan) OverwritesPosition() bool { return p.Overwrite && p.Incremental != nil }
+
+// CanOverwritePosition reports whether the plan is incremental, and --overwrite can export its source again
+// in place of its earlier output.
+func (p Plan) CanOverwritePosition() bool {
+	_, toTables := p.Records()
+	rereadable := !p.CapturesChanges() && !p.Bookmarks() && p.Source.DownloadTo == ""
+	return p.Incremental != nil && rereadable && !toTables
+}
+
+// positionOverwriteRefusal says why CanOverwritePosition is false, and what to use instead.
+func (p Plan) positionOverwriteRefusal() advice.Text {
+	switch {
+	case p.CapturesChanges():
+		return advice.Plain("--overwrite does not apply to change capture; use --resync to copy tables again")
+	case p.Bookmarks():
+		return advice.Plain("--overwrite does not apply to a job with a bookmark, whose source may not have the earlier rows; use clinkctl position --move-to to export rows again")
+	case p.Source.DownloadTo != "":
+		return advice.Textf("--overwrite does not apply to a job with %s, whose files can be read only once", advice.Key("source.download_to"))
+	}
+	return advice.Plain("--overwrite cannot delete the rows that an incremental job has written to a table or topic; " +
+		"to load them again, empty the destination unless it is upserted, and use clinkctl position --move-to beginning")
+}
+
+// ClaimsItself reports whether --owns names the job itself, which lets --overwrite delete rows that it
+// does not export again.
+func (p Plan) ClaimsItself() bool { return slices.Contains(p.Owns, p.Name) }
+
+// SkipsFirstRows reports whether an incremental plan starts after the beginning of its source.
+func (p Plan) SkipsFirstRows() bool {
+	return p.Incremental.Start != "" && p.Incremental.Start != StartBeginning
 }
 
 // catchesUp reports whether the job's next run makes up for a table that an export of a key leaves out.

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -22,6 +23,19 @@ type previousExport struct {
 	// These cache the result of resolution.committedPlan.
 	committed    *plan.Plan
 	hasReadState bool
+}
+
+// For returns the resolver for a plan. The job's earlier columns do not bind a run that replaces all of
+// its output, so that run's resolver knows no earlier runs.
+func (resolver *Resolver) For(p plan.Plan) *Resolver {
+	if !p.OverwritesPosition() {
+		return resolver
+	}
+
+	fresh := *resolver
+	fresh.Latest = nil
+	fresh.Runs = []runstore.Entry{}
+	return &fresh
 }
 
 // withoutDetection reports whether the job's previous export read its files only as the options said.
@@ -55,6 +69,10 @@ func (p *previousExport) closest(ctx context.Context) (best *history.Previous) {
 
 // published returns the previous export according to a destination, or nil.
 func (p *previousExport) published(ctx context.Context, s plan.Sink) *history.Previous {
+	if p.plan.OverwritesPosition() {
+		return nil
+	}
+
 	x, searched := p.found[s.To]
 	if searched || s.Records != nil { // a table checks columns itself
 		return x

@@ -221,6 +221,9 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	hasUnfinishedRun := p.Standing != nil && !p.Standing.Done
 	if plan.Incremental != nil && !hasUnfinishedRun {
 		p.Does = "begins a run if there is new data"
+		if plan.Overwrite {
+			p.Does = "begins a run that exports everything again and replaces the job's earlier output"
+		}
 		p.Standing = nil
 	}
 	if unreachable, ok := errors.AsType[*pipeline.LookupError](err); ok {

@@ -188,7 +188,14 @@ func (ar *Active) checkRowCount() error {
 	if s := ar.State(); s.Totals().Rows == 0 && ar.runner.Period(ar.Plan, s.Begun) == datekey.Future {
 		return &format.DataError{Offset: format.Unplaced, Reason: "the key's date is in the future and has no rows, so the key was not committed; run it once that date has ended"}
 	}
-	return CheckRowCount(ar.Plan, ar.State().Totals(), len(ar.State().Begun.Supersedes) > 0)
+	if err := ar.checkReplacedRows(); err != nil {
+		return err
+	}
+
+	// The overwrite of an incremental job that reads nothing was checked when it was planned.
+	b := ar.State().Begun
+	onlyDeletes := ar.Plan.History.OverwritesPosition() && len(b.Splits) == 0
+	return CheckRowCount(ar.Plan, ar.State().Totals(), len(b.Supersedes) > 0 && !onlyDeletes)
 }
 
 // CheckRowCount enforces on_empty, expect_rows and min_rows on the totals of a run. replaces says

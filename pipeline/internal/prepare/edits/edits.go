@@ -106,7 +106,8 @@ func flagChanges(c Command, r Run) (found changes) {
 	if b.Again != c.Again {
 		found = append(found, change{name: "--again"})
 	}
-	if len(b.Supersedes) > 0 && b.Position == nil && !c.Plan.Overwrite {
+	overwrites := len(b.Supersedes) > 0 && b.Position == nil || r.Plan.History.OverwritesPosition()
+	if overwrites && !c.Plan.Overwrite {
 		found = append(found, change{name: "--overwrite"})
 	}
 

@@ -38,12 +38,21 @@ func (req incremental) satisfiedBy(s *runstate.State) bool {
 // place finds the job's position, and lets the tracker choose what the run reads after it. It
 // returns a commit record instead if that commit's export must be finished first.
 func (incremental) place(ctx context.Context, pl *placer, tracker position.Tracker) (mark *publish.Mark, _ error) {
+	opened := false
 	err := pl.withLedger(ctx, func() error {
+		opened = true
 		at, unfinished, err := pl.job().Next(ctx, tracker)
 		pl.moveTo(at)
 		mark = unfinished
 		return err
 	})
+
+	// If a destination lacks a setting, the cursor may lack one too. Report both at once.
+	if !opened && outcome.CodeOf(err) == outcome.Usage {
+		if refusal := position.CursorRefusal(ctx, pl.req); refusal != nil {
+			err = outcome.Combine([]error{err, refusal})
+		}
+	}
 	return mark, err
 }
 

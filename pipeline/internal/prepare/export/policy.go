@@ -70,6 +70,8 @@ type commits struct {
 // policyOf selects a request's export mode. plan.CheckModes has rejected the other combinations.
 func policyOf(req *request.Request) policy {
 	switch {
+	case req.Plan.OverwritesPosition():
+		return incrementalOverwrite{incremental{keyless{req}}}
 	case req.Plan.Overwrite && req.Key == "":
 		return keylessOverwrite{overwrite{keyed{req}}}
 	case req.Plan.Overwrite:

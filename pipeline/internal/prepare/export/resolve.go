@@ -120,6 +120,7 @@ func (d draft) tablesOf(at placement) *resolved {
 			t.resolver.Runs = d.Store.WithCommit([]runstore.Entry{}, t.Previous)
 			t.resolver.Rules = at.req.Plan.Rules
 		}
+		t.resolver = t.resolver.For(at.req.Plan)
 		r.tables = append(r.tables, t)
 	}
 	return r

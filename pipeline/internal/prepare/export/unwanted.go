@@ -73,7 +73,7 @@ func (c *command) situationOf(ctx context.Context, s *runstate.State, p plan.Pla
 		otherKey:    b.Key != "" && b.Key != c.req.Key,
 		replaced:    c.takesPlaceOf(b),
 		partialKey:  b.Continues() && b.Position == nil,
-		overwriting: c.req.Plan.Overwrite,
+		overwriting: c.req.Plan.Overwrite && c.req.Plan.Incremental == nil,
 	}
 	if at.hopeless || at.decided && !at.onlyTables {
 		return at

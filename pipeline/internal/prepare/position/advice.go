@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
+	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -39,11 +40,12 @@ func (j *Job) moveCommand(value string) string { return j.MoveCommand("", value)
 // refuseToStart returns the failure for a job that has no position, although its destinations have
 // earlier exports that may be its own. The message lists the evidence, and the commands with which
 // the user can choose a position.
-func (j *Job) refuseToStart(ctx context.Context, own sequence, earlier earlierExports) error {
+func (s *search) refuseToStart(ctx context.Context, earlier earlierExports) error {
+	j, own := s.Job, s.own
 	text := "this job has no position, but its destinations have earlier exports that may be its own"
 	others := slices.Clone(earlier.unknown)
-	for _, s := range earlier.complete {
-		others = append(others, s.Begun.Export())
+	for _, export := range earlier.complete {
+		others = append(others, export.Begun.Export())
 	}
 	if len(others) > 0 {
 		text += fmt.Sprintf(", such as run %s", slices.Max(others))
@@ -73,12 +75,12 @@ func (j *Job) refuseToStart(ctx context.Context, own sequence, earlier earlierEx
 			j.Job(), earlier.elsewhere)
 	}
 
-	return outcome.Failf(outcome.Usage, "", "%s%s", text, j.offers(ctx, earlier.sequences)).Because(cause.NoPosition)
+	return outcome.Failf(outcome.Usage, "", "%s%s%s%s", text, j.offers(ctx, earlier.sequences), s.offerToOverwrite(ctx), offerToStartOver(&j.Request)).
+		Because(cause.NoPosition)
 }
 
-// offers formats the commands that give the job a position, one per line. A few of them continue
-// one of the given sequences, each of which is the commit history of one position. The last command
-// starts over.
+// offers formats commands that give the job a position, one per line. Each continues one of the given
+// sequences, which are the commit histories of positions.
 func (j *Job) offers(ctx context.Context, sequences []history.Sequence) (text string) {
 	const maxOffers = 4
 
@@ -103,7 +105,7 @@ func (j *Job) offers(ctx context.Context, sequences []history.Sequence) (text st
 			text += j.offerToContinue(ctx, last)
 		}
 	}
-	return text + offerToStartOver(&j.Request)
+	return text
 }
 
 // offerToStartOver returns a line of advice with the command that exports everything again.
@@ -113,6 +115,29 @@ func offerToStartOver(req *request.Request) string {
 	}
 	return fmt.Sprintf("\n  to export everything, which duplicates the rows that a destination already has: `%s`",
 		req.MoveCommand("", plan.StartBeginning))
+}
+
+// offerToOverwrite returns a line of advice with the command that replaces the earlier exports of a job
+// without a position. It returns "" unless they are all provably the job's.
+func (s *search) offerToOverwrite(ctx context.Context) string {
+	if !s.Plan.CanOverwritePosition() || s.Again > 0 {
+		return ""
+	}
+
+	earlier, err := s.findOutput(ctx)
+	if err != nil || len(earlier.doubtful) > 0 || earlier.totalRows() == 0 || earlier.precedesStart(s.Plan) != "" {
+		return "" // the other offers remain
+	}
+	return fmt.Sprintf("\n  to export everything, and then delete the job's earlier output: `%s`", run.OverwriteCommand(s.Env, s.Plan, nil))
+}
+
+// orOverwrite returns a further sentence for advice that moves a position, or "" if the job cannot
+// overwrite its output instead.
+func (j *Job) orOverwrite() string {
+	if !j.Plan.CanOverwritePosition() || j.Again > 0 {
+		return ""
+	}
+	return fmt.Sprintf(". To export everything again, and then delete the job's earlier output, run `%s`", run.OverwriteCommand(j.Env, j.Plan, nil))
 }
 
 // offerToContinue returns a line of advice with the command that moves the position to the commit

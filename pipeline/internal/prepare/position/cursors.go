@@ -3,6 +3,7 @@ package position
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -15,12 +16,16 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // cursors is the Tracker for a database source. Each table's position is the highest exported value
 // of its cursor column. In a job of many tables, the tables are called members, and a member
 // without a cursor is exported whole by every run.
-type cursors struct{ singleRun }
+type cursors struct {
+	singleRun
+	notices []message.Message // about the rows that the latest step leaves for a later run
+}
 
 // cursor is the state of one table while its position advances.
 type cursor struct {
@@ -28,20 +33,29 @@ type cursor struct {
 	last    *committedRange   // the range that ends at the position, or nil
 	chosen  bool              // the position is a starting point that the user has chosen
 	held    *cursorcheck.Hold // the rows that cannot be exported yet, or nil
+	recent  int64             // the number of rows that are younger than the lag
 	changed bool              // the position must be committed even without new rows
 	idle    bool              // the run leaves the table out
 }
 
 // Advance takes a snapshot of the source, and returns the step that reads each table's new rows.
-func (cursors) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
+func (t *cursors) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	step := j.Stay(from)
-	err := j.advanceCursors(ctx, &step, from)
+	err := t.advance(ctx, j, &step, from)
 	return step, err
 }
 
-// advanceCursors takes a snapshot of the source, finds each table's range of new rows, and stores
+// Close reports the rows that are left for a later run.
+func (t *cursors) Close(_ context.Context, _ *request.Request, r *outcome.Result) {
+	if r.Code == outcome.Done {
+		r.Warn(t.notices...)
+	}
+}
+
+// advance takes a snapshot of the source, finds each table's range of new rows, and stores
 // the new positions in step. It leaves the tables that have nothing to do out of the run.
-func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error {
+func (t *cursors) advance(ctx context.Context, j *Job, step *Step, from Start) error {
+	ctx = cursorcheck.WithStop(ctx, j.Stop)
 	tables := step.Tables
 	if err := j.ListTables(ctx, tables, from); err != nil {
 		return err
@@ -51,8 +65,8 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 	}
 
 	var all []*cursor
-	for _, t := range tables.All {
-		all = append(all, loadCursor(t, from))
+	for _, table := range tables.All {
+		all = append(all, loadCursor(table, from))
 	}
 	if err := request.Each(ctx, all, func(ctx context.Context, c *cursor) error { return c.advance(ctx) }); err != nil {
 		return err
@@ -62,6 +76,7 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 	for _, c := range all {
 		c.store(step)
 	}
+	t.notices = heldNotices(all)
 
 	// Leave out the tables without new rows, unless they are new to the job or have been altered.
 	if err := request.Each(ctx, all, func(ctx context.Context, c *cursor) error { return c.checkIdle(ctx, j, from) }); err != nil {
@@ -71,9 +86,9 @@ func (j *Job) advanceCursors(ctx context.Context, step *Step, from Start) error 
 	for _, c := range all {
 		idle[c.Table] = c.idle
 	}
-	tables.LeaveOut(func(t *request.Table) bool { return idle[t] })
-	for _, t := range tables.Left {
-		t.WarnAboutSource()
+	tables.LeaveOut(func(table *request.Table) bool { return idle[table] })
+	for _, table := range tables.Left {
+		table.WarnAboutSource()
 	}
 
 	step.To.Tables = tables.Records()
@@ -117,7 +132,7 @@ func loadCursor(t *request.Table, from Start) *cursor {
 			t.Record.Position.Highest, t.Record.Position.Lowest = last.Highest, last.Lowest
 			t.Record.Position.Identity = last.Identity
 		}
-		return &cursor{Table: t, last: rangeOf(at.Last), chosen: from.Previous == nil || t.Exceptions.Copies[""]}
+		return &cursor{Table: t, last: rangeOf(at.Last), chosen: from.Previous == nil || t.Exceptions.Copies[""] || t.Plan.Overwrite}
 	}
 
 	c := &cursor{Table: t, chosen: t.Joins, changed: t.HasNewLoss}
@@ -198,6 +213,21 @@ func (c *cursor) advance(ctx context.Context) error {
 	return nil
 }
 
+// CursorRefusal returns the failure of a single-table job whose cursor column is missing, has an
+// unusable type or needs a time zone. It returns nil for any other job or problem.
+func CursorRefusal(ctx context.Context, req *request.Request) error {
+	checker, checks := req.Source.(cursorcheck.Checker)
+	if !checks || req.Plan.Source.Cursor == nil {
+		return nil
+	}
+
+	_, err := checker.CheckPosition(ctx, cursorcheck.Position{})
+	if !errors.Is(err, stage.ErrRefused) {
+		return nil
+	}
+	return outcome.SourceFailure(err)
+}
+
 // ListTables lists the job's tables, and checks that each member can continue from its position. A
 // member that has a cursor but no position yet gets its starting position.
 func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start) error {
@@ -209,12 +239,16 @@ func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start
 		case column == nil:
 			t.Record.Position = nil
 			return nil
+		case j.Plan.Overwrite:
+			t.Record.Missing = ""
+			startMember(t)
+			return nil
 		case at == nil:
 			return j.join(ctx, t)
 		case at.Cursor != column.Column:
 			return outcome.Failf(outcome.Usage, "",
-				"it is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`",
-				at.Cursor, column.Column, t.MoveCommand(t.Name, "VALUE")).
+				"it is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`%s",
+				at.Cursor, column.Column, t.MoveCommand(t.Name, "VALUE"), j.orOverwrite()).
 				Because(cause.OtherCursor)
 		}
 
@@ -239,12 +273,18 @@ func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start
 	})
 }
 
+// startMember sets a member's position to its start_from.
+func startMember(t *request.Table) {
+	start := cursorValue(t.Plan.Incremental.Start)
+	t.Record.Position = &plan.TablePosition{Cursor: t.Plan.Source.Cursor.Column, Low: start, High: start}
+	t.Joins = true
+}
+
 // join gives a member its first position, which is its start_from. Without a start_from, the whole
 // table is exported, so join fails if that would duplicate earlier exports at a destination.
 func (j *Job) join(ctx context.Context, t *request.Table) error {
 	column, start := t.Plan.Source.Cursor.Column, t.Plan.Incremental.Start
-	t.Record.Position = &plan.TablePosition{Cursor: column, Low: cursorValue(start), High: cursorValue(start)}
-	t.Joins = true
+	startMember(t)
 
 	// Find the last export with rows at each destination that appends. ahead is the newest of those
 	// exports, and behind is the oldest.
@@ -286,8 +326,8 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 	}
 	return outcome.Failf(outcome.Usage, "",
 		"it has no position, but %s has earlier exports, such as run %s. To continue after their last cursor value%s, run `%s`. "+
-			"To export everything, which duplicates the rows that are there, run `%s`",
-		ahead.to, ahead.run, gap, t.MoveCommand(t.Name, ahead.value), t.MoveCommand(t.Name, plan.StartBeginning)).
+			"To export everything, which duplicates the rows that are there, run `%s`%s",
+		ahead.to, ahead.run, gap, t.MoveCommand(t.Name, ahead.value), t.MoveCommand(t.Name, plan.StartBeginning), j.orOverwrite()).
 		Because(cause.NoPosition)
 }
 

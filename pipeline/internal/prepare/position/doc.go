@@ -8,8 +8,8 @@
 // Start reading at Job.Next. It finds the job's Start (search.go, and first_run.go for a job without
 // a position), has a Tracker take a Step from there, and returns the new run's Placement (step.go).
 // The trackers are in files.go, downloads.go, cursors.go, ranges.go and bookmarks.go, and the tracker
-// of a log is in package capture. Job.Amend changes a position for an operator, and Job.Describe
-// reports it.
+// of a log is in package capture. Job.Amend changes a position for an operator, Job.Overwrite starts
+// again in place of the earlier output, and Job.Describe reports a position.
 //
 // The package uses these terms:
 //

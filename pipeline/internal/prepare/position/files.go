@@ -44,7 +44,9 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 		return step, err
 	}
 
-	j.noteLostFiles(&step, from)
+	if !j.Plan.Overwrite { // which looks for missing files itself
+		j.noteLostFiles(&step, from)
+	}
 	t.passedOver = j.reportPassedOver(from.At, j.others, j.emptyFiles())
 
 	now := j.Retry.Now()

@@ -56,7 +56,7 @@ func (s *search) first(ctx context.Context) (at history.Position, _ error) {
 	uncovered := at.Cursor != "" && len(earlier.complete) > 0
 	hasUnclearExports := len(earlier.sequences) > 0 || len(earlier.unknown) > 0
 	if uncovered || hasUnclearExports || earlier.startUsed || s.own.taken != nil {
-		return at, s.refuseToStart(ctx, s.own, earlier)
+		return at, s.refuseToStart(ctx, earlier)
 	}
 
 	s.absorb(&at, earlier.complete)

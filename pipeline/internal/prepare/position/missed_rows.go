@@ -93,17 +93,14 @@ func (c *cursor) window(ctx context.Context, windowed source.Windowed) (high str
 
 	if checks {
 		c.held = checker.Held()
+		c.recent = checker.Recent()
 	}
-	switch {
-	case c.held == nil:
-	case c.held.Overdue && c.held.Rows > 0:
-	// This becomes a finding in the result, so it is not logged.
-	case c.held.Overdue:
+
+	// A hold with rows becomes a finding or a notice in the result.
+	if c.held != nil && c.held.Overdue && c.held.Rows == 0 {
 		message.Warnf("held_rows", "the position cannot advance further: %s; end that transaction, or increase %s if such transactions are normal",
 			c.held.Reason, advice.Flags("--lag")).
 			Log(c.Log)
-	default:
-		c.Log.Info("rows are held back for a later run: "+c.held.Reason, "held_back_rows", c.held.Rows)
 	}
 
 	return high, nil

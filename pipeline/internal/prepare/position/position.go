@@ -82,8 +82,16 @@ func (j *Job) Next(ctx context.Context, tracker Tracker) (Placement, *publish.Ma
 }
 
 // Current returns the job's position without advancing it. Beside an error, it still returns the
-// last recorded position, if that can be read.
+// last recorded position, if that can be read. With --overwrite, it returns the starting position.
 func (j *Job) Current(ctx context.Context) (Start, error) {
+	if j.Plan.Overwrite {
+		s, _, err := j.startOverwrite(ctx)
+		if err != nil {
+			return Start{}, err
+		}
+		return s.Start, nil
+	}
+
 	from, _, err := j.find(ctx)
 	if err != nil && from.own.holdsPosition() {
 		from.At, _ = j.Ledger.PositionAt(ctx, from.own.Key, from.own.Mark.State())
@@ -137,7 +145,7 @@ func TrackerOf(p plan.Plan) Tracker {
 	case p.CommitsRanges() && p.Amendment == nil:
 		return &load{}
 	}
-	return cursors{}
+	return &cursors{}
 }
 
 // singleRun provides every Tracker method except Advance as a no-op. Trackers that need only one

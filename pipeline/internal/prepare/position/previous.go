@@ -126,7 +126,7 @@ func (j *Job) lostRowsError(ctx context.Context, last *publish.Mark, loss histor
 	if err != nil {
 		return err
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "%s%s", text, j.offers(ctx, sequences)).Because(cause.LostRows)
+	return outcome.Failf(outcome.NeedsIntervention, "", "%s%s%s", text, j.offers(ctx, sequences), offerToStartOver(&j.Request)).Because(cause.LostRows)
 }
 
 // latestPresent returns the value of --move-to for the latest commit, up to last, that every

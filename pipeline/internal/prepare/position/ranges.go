@@ -119,7 +119,7 @@ func (l *load) open(ctx context.Context, j *Job, step *Step, from Start) error {
 	step.Source = src
 	l.source = ranged
 	l.findings = j.Findings
-	if err := j.advanceCursors(ctx, step, from); err != nil || !step.Found {
+	if err := l.advance(ctx, j, step, from); err != nil || !step.Found {
 		return err
 	}
 
@@ -198,7 +198,10 @@ func (l *load) Committed(_ context.Context, req *request.Request, r *outcome.Res
 }
 
 // Close ends the snapshot.
-func (l *load) Close(context.Context, *request.Request, *outcome.Result) { source.Close(l.source) }
+func (l *load) Close(ctx context.Context, req *request.Request, r *outcome.Result) {
+	source.Close(l.source)
+	l.cursors.Close(ctx, req, r)
+}
 
 // totalsAfter returns the row counts of a load up to and including the commit last, from which the
 // next range counts on. They are zero if last is nil or has completed its load.

@@ -197,8 +197,8 @@ func (s *search) compareSettings(last *runstate.Begun) error {
 	}
 	if column := cursorOf(p); last.Position.Cursor != column {
 		return outcome.Failf(outcome.Usage, "",
-			"this source is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`",
-			last.Position.Cursor, column, s.moveCommand("VALUE")).Because(cause.OtherCursor)
+			"this source is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`%s",
+			last.Position.Cursor, column, s.moveCommand("VALUE"), s.orOverwrite()).Because(cause.OtherCursor)
 	}
 	if differs := s.OtherDatabase(last); differs != "" {
 		return outcome.Failf(outcome.Usage, "",
@@ -207,8 +207,8 @@ func (s *search) compareSettings(last *runstate.Begun) error {
 	}
 	if changed := p.ChangedEnv(similar.Plan); changed != nil {
 		return outcome.Failf(outcome.Usage, "",
-			"getenv('%s') has another value than in run %s, so new rows would not match the earlier ones; restore it or, to continue with the new value, run `%s`",
-			changed[0], last.Export(), s.moveCommand(string(last.Export()))).Because(cause.ChangedVariable)
+			"getenv('%s') has another value than in run %s, so new rows would not match the earlier ones; restore it or, to continue with the new value, run `%s`%s",
+			changed[0], last.Export(), s.moveCommand(string(last.Export())), s.orOverwrite()).Because(cause.ChangedVariable)
 	}
 
 	s.access = similar.Plan.Source.Access
@@ -226,7 +226,7 @@ func (s *search) compareSettings(last *runstate.Begun) error {
 	} else if p.Identity != nil && p.Identity.GeneratedName {
 		effect += ". If these are two jobs, give each its own --name"
 	}
-	message.Warnf("other_settings", "the filter differs from the previous run's; %s", effect).
+	message.Warnf("other_settings", "the filter differs from the previous run's; %s%s", effect, s.orOverwrite()).
 		Log(s.Log, "previous_run", last.Export())
 	return nil
 }

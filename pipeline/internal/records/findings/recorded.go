@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
@@ -46,7 +47,7 @@ func PostponedElsewhere(env *process.Env, p *plan.Plan, exports []history.Export
 // losses (ranges of a position in which the job may have missed rows) and stale tables. Only the
 // tables that p selects count.
 func Recorded(env *process.Env, p plan.Plan, h plan.History) []health.Finding {
-	found := ofLosses(env, "", h.Losses)
+	found := ofLosses(env, p, "", h.Losses)
 
 	selects := p.TableSelector()
 	for _, r := range h.Tables {
@@ -57,7 +58,7 @@ func Recorded(env *process.Env, p plan.Plan, h plan.History) []health.Finding {
 			found = append(found, ofStaleTable(r, t))
 		}
 		if r.Position != nil {
-			found = append(found, ofLosses(env, r.Table, r.Position.Losses)...)
+			found = append(found, ofLosses(env, p, r.Table, r.Position.Losses)...)
 		}
 	}
 
@@ -113,7 +114,7 @@ func RepairPostponed(reason string) string {
 // ofLosses returns a finding for each loss of one position, with the commands that repair or accept
 // it. member names the position's table in a job of many tables, and is "" for the job's own
 // position.
-func ofLosses(env *process.Env, member string, losses []cursorcheck.Loss) (found []health.Finding) {
+func ofLosses(env *process.Env, p plan.Plan, member string, losses []cursorcheck.Loss) (found []health.Finding) {
 	for _, loss := range losses {
 		f := health.Finding{Kind: health.MissedRows, Table: member, Count: max(1, loss.Rows), Cause: loss.Cause()}
 
@@ -124,6 +125,13 @@ func ofLosses(env *process.Env, member string, losses []cursorcheck.Loss) (found
 		switch loss.Kind {
 		case cursorcheck.LostFiles:
 			repair = fmt.Sprintf("Put them back, and the next run exports them. Then, or to accept the loss, run `%s`", accept)
+		case cursorcheck.LateRows, cursorcheck.DeclaredLost:
+			// After the other losses, the source is unlikely to have the earlier rows.
+			if p.CanOverwritePosition() {
+				without, flags := advice.Overwriting(p.CommitCheckpoints)
+				repair = fmt.Sprintf("To export everything again, and then delete the job's earlier output, run `%s`. %s",
+					env.Command("run %s%s", env.Job(without...), flags), repair)
+			}
 		case cursorcheck.StaleRows:
 			f.Kind = health.StaleRows
 		}

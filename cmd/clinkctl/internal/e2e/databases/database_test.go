@@ -45,6 +45,7 @@ func suite(t *testing.T, create func(*testing.T) *database) {
 		"BadRows": testBadRows, "Empty": testEmpty, "Commands": testCommands, "Mistakes": testMistakes, "Listing": testListing,
 		"Snapshot": testSnapshot, "Kills": testKills, "Incremental": testIncremental,
 		"IntegerCursor": testIntegerCursor, "TimeCursor": testTimeCursor, "BadCursor": testBadCursor,
+		"AutoLag": testAutoLag, "OverwritePosition": testOverwritePosition, "KilledOverwrites": testKilledOverwrites,
 		"UpsertOrder": testUpsertOrder, "AcceptKeepsNewRows": testAcceptKeepsNewRows,
 		"LateRows": testLateRows, "RestartedCounter": testRestartedCounter, "DeletedNewestRows": testDeletedNewestRows,
 		"RefilledBelow": testRefilledBelow, "RestoredBackup": testRestoredBackup, "AheadOfClock": testAheadOfClock, "UnixSeconds": testUnixSeconds,

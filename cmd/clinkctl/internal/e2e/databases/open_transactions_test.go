@@ -149,7 +149,7 @@ func (db *database) checkOverlappingWriters(sleep string) {
 			}
 		})
 	}
-	jobs := map[*cursorJob]int{db.cursorJob("id", "0s"): 0, db.cursorJob("at", "0s"): 0}
+	jobs := map[*cursorJob]int{db.cursorJob("id", "0s"): 0, db.cursorJob("id", "auto"): 0, db.cursorJob("at", "0s"): 0}
 	for j := range jobs {
 		eventually(t, func() bool {
 			if strings.Contains(db.call(0, j.args...).Out, "committed by") {

@@ -205,6 +205,7 @@ func (l *life) advice(j *job, r result, failed []string) []string {
 		reason, command := offer[1], offer[2]
 		switch {
 		case strings.Contains(reason, "without the earlier rows"):
+		case strings.Contains(reason, "delete the job's earlier output"): // the model expects those rows to stay
 		case strings.Contains(reason, "for a correction"), // no name is used for a second delivery
 			strings.Contains(reason, "consumer") && slices.ContainsFunc(l.sinks, func(s *sink) bool { return s.tookFrom(command) }),
 			slices.ContainsFunc(j.names, func(name string) bool { return strings.Contains(reason, "job "+name+" ") }):

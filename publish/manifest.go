@@ -52,6 +52,8 @@ type Manifest struct {
 
 	ReplaceWhere string `json:"replace_where,omitempty"` // the rows of the table that the run replaced
 
+	ChecksSkipped bool `json:"checks_skipped,omitempty"` // the job has checks, but the command had --skip-checks
+
 	FileName string   `json:"file_name,omitempty"` // the template of the published names in a directory
 	Triggers []string `json:"triggers,omitempty"`  // the trigger files that follow the manifest
 
@@ -127,6 +129,7 @@ func describe(s *runstate.State, sink int) Manifest {
 	}
 	m.Sources = slices.Compact(m.Sources)
 	m.Reading, m.Identity, m.ReplaceWhere = ReadingOf(b), identityOf(b), scopeOf(b, sink)
+	m.ChecksSkipped = skipsChecks(b)
 	naming := filename.Of(b, sink)
 	m.FileName, m.Triggers = string(naming.File), naming.Triggers(s, sink)
 	if b.Position != nil {

@@ -341,10 +341,16 @@ func (s *Settler) decideByManifest(ctx context.Context, at string, err error) er
 func (s *Settler) drop(ctx context.Context, u surveyed) error {
 	message.Warnf("recovering", "a staged file is missing; exporting its rows again").
 		Log(s.Log, "subtask", u.unit.Subtask, "checkpoint", u.unit.Checkpoint, "seen", u.gone)
-	if err := s.Journal.Append(runstate.Record{Dropped: &runstate.Dropped{UnitID: u.unit.ID(), Why: u.gone}}); err != nil {
+	return s.Drop(ctx, u.unit, u.gone)
+}
+
+// Drop takes back a unit of an undecided run and deletes its files, so that its ranges are read again.
+// Survey must have found the run undecided.
+func (s *Settler) Drop(ctx context.Context, u runstate.Unit, why string) error {
+	if err := s.Journal.Append(runstate.Record{Dropped: &runstate.Dropped{UnitID: u.ID(), Why: why}}); err != nil {
 		return err
 	}
-	for _, h := range u.unit.Handles {
+	for _, h := range u.Handles {
 		if s.Shared && !holdsLocks(s.Sinks[h.Sink]) {
 			continue // a stalled owner's mark may still commit the unit
 		}

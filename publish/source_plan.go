@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"bytes"
 	"encoding/json"
 
 	"github.com/clinkctl/clinkctl/runstate"
@@ -47,6 +48,13 @@ func identityOf(b *runstate.Begun) *runstate.JobIdentity {
 		return nil
 	}
 	return plan.Identity
+}
+
+// skipsChecks reports whether a run's plan has left out the job's checks.
+func skipsChecks(b *runstate.Begun) bool {
+	var plan struct{ Checks struct{ Skipped bool } }
+	mayBeSet := bytes.Contains(b.Plan, []byte(`"checks":`)) // this saves decoding a large plan
+	return mayBeSet && json.Unmarshal(b.Plan, &plan) == nil && plan.Checks.Skipped
 }
 
 // scopeOf extracts a sink's replace_where from a run's plan.

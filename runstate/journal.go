@@ -93,7 +93,7 @@ func Begin(fsys vfs.FS, dir string, b Begun, o Options) (*Journal, error) {
 func FirstLine(b Begun, o Options) ([]byte, error) {
 	b.Journal = b.format()
 	r := Record{At: o.Now().UTC(), Begun: &b}
-	if b.Journal == PackedFormat {
+	if b.needsPacking() {
 		return packedLine(r)
 	}
 	return begunLine(r)

@@ -116,12 +116,13 @@ func decodeLine(path string, text []byte, first bool, newest int, bases BaseRead
 				Journal int
 				Source  sourceSpan
 			}
+			Packed *struct{}
 		}
 		peek.Begun.Source.text = text
 		if err := json.Unmarshal(text, &peek); err == nil && peek.Begun.Journal > newest {
 			return Record{}, &NewerError{Path: path, Has: peek.Begun.Journal, Ours: newest}
 		}
-		if peek.Begun.Journal == PackedFormat {
+		if peek.Begun.Journal == PackedFormat || peek.Begun.Journal > PackedFormat && peek.Packed != nil {
 			return decodePacked(text, bases)
 		}
 		return peek.Begun.Source.decode()

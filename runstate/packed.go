@@ -13,7 +13,7 @@ import (
 )
 
 // In a journal of PackedFormat, the first record has the two fields that grow with a job's tables in a
-// form of their own. Readers get an ordinary Begun.
+// form of their own. That form is optional in later formats. Readers get an ordinary Begun.
 //
 //	{"at":…,"begun":{"journal":7,…,"plan":null,…},"packed":{"base":…,"plan":…,"streams":…}}
 

@@ -21,10 +21,11 @@ import (
 //	5  a run can have streams
 //	6  a run can encrypt and decrypt, and its position can be a bookmark
 //	7  the plan and streams are compressed, and the plan can be a delta against a base; a run can leave a copy unfinished
+//	8  a run can have checks; the plan and streams are compressed only if format 7 would do that
 //
 // A journal declares a format above 3 only if its begun record needs it. A restaged record may follow in a
 // journal of format 3 too, so that runs of earlier releases can be rebuilt.
-const Format = 7
+const Format = 8
 
 // Record is one line of a journal: when it was written, and exactly one of the others.
 type Record struct {
@@ -77,6 +78,9 @@ type Begun struct {
 	// the job as complete must refuse its records.
 	PartialCopy bool `json:"partial_copy,omitempty"`
 
+	// Checked means that the plan has checks. Releases that would commit without them must refuse the run.
+	Checked bool `json:"checked,omitempty"`
+
 	// Base, if set, is the earlier plan against which the journal stores Plan. Plan is complete either way.
 	Base *Base `json:"-"`
 }
@@ -89,7 +93,10 @@ type Workflow struct {
 
 // format returns the oldest journal format that can hold the record.
 func (b *Begun) format() int {
-	if b.Base != nil || len(b.Streams) >= manyStreams || b.PartialCopy {
+	if b.Checked {
+		return 8
+	}
+	if b.needsPacking() {
 		return PackedFormat
 	}
 	if b.OpenPGP || b.Position != nil && b.Position.Cursor == BookmarkCursor {
@@ -102,6 +109,10 @@ func (b *Begun) format() int {
 		return 4
 	}
 	return 3
+}
+
+func (b *Begun) needsPacking() bool {
+	return b.Base != nil || len(b.Streams) >= manyStreams || b.PartialCopy
 }
 
 // Versions names what wrote a journal.

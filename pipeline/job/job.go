@@ -164,6 +164,7 @@ func (d *decoding) anyJob(settings map[string]any) *Job {
 	}
 	if len(d.problems) == 0 {
 		d.manyTables(top, &job.Plan, rules, matches)
+		job.Plan.Checks = plan.Checks{} // they are in the rules
 	}
 	return job
 }
@@ -223,6 +224,7 @@ func (d *decoding) job(top *section) *Job {
 	d.rejects(top, p, violations)
 	d.checkCapture(top, p)
 	d.checkDelivery(top, p)
+	d.checks(top, p)
 	decodeKeepDefinitions(top, p)
 	d.warnIgnored(p)
 	d.apart(p)

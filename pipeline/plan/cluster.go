@@ -93,6 +93,8 @@ func (p Plan) Indivisible() string {
 		return "checkpoints are committed in sequence"
 	case p.Pairs():
 		return "a changelog with rejects or a filter is read in order"
+	case p.AggregatesRows() && !p.MayStoreAggregates():
+		return "the aggregates of an encrypted job's checks are kept only in memory"
 	case p.Serial():
 		return "the table is loaded in one transaction"
 	case snapshot && p.Subtasks <= 1:

@@ -49,6 +49,7 @@ func (p Plan) withoutRunSettings() Plan {
 	p.Regroup = false
 	p.ExpectRows = nil
 	p.MinRows = 0
+	p.Checks = Checks{}
 	p.YieldAfter = 0
 	p.KeepDefinitions = false
 	p.Source.ByRanges = false

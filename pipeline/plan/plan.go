@@ -47,6 +47,7 @@ type Plan struct {
 
 	ExpectRows *int64 `json:"expect_rows,omitempty"` // exact number of source records
 	MinRows    int64  `json:"min_rows,omitempty"`    // least number of exported rows
+	Checks     Checks `json:"checks,omitzero"`
 
 	// Selected holds the declared columns if some have no type. Inference then fills in Columns.
 	Selected []runstate.Column `json:"selected,omitempty"`

@@ -46,6 +46,7 @@ type TableRule struct {
 	Cursor     *Cursor           `json:"cursor,omitempty"`
 	StartFrom  string            `json:"start_from,omitempty"`
 	Checkpoint Checkpoint        `json:"checkpoint,omitzero"`
+	Checks     Checks            `json:"checks,omitzero"`
 	// Sinks has one for each root. Directories and tables still have the table variables in their names.
 	Sinks []Sink `json:"sinks"`
 }
@@ -53,7 +54,7 @@ type TableRule struct {
 // RuleOf returns the settings of a single-table plan that can differ between tables.
 func RuleOf(p Plan) TableRule {
 	rule := TableRule{Columns: p.Columns, Selected: p.Selected, Types: p.Types, Infer: p.Infer, Where: p.Where, Select: p.Select,
-		Cursor: p.Source.Cursor, Checkpoint: p.Checkpoint, Sinks: p.RowSinks()}
+		Cursor: p.Source.Cursor, Checkpoint: p.Checkpoint, Checks: p.Checks, Sinks: p.RowSinks()}
 	if p.Incremental != nil {
 		rule.StartFrom = p.Incremental.Start
 	}
@@ -70,6 +71,7 @@ func (p Plan) WithRule(rule TableRule) Plan {
 	p.Select = rule.Select
 	p.Source.Cursor = rule.Cursor
 	p.Checkpoint = rule.Checkpoint
+	p.Checks = rule.Checks
 	p.Sinks = slices.Concat(rule.Sinks, slices.DeleteFunc(slices.Clone(p.Sinks), func(s Sink) bool { return !s.Rejects }))
 	p.Rules = nil
 	p.Source.Tables = nil
@@ -123,6 +125,7 @@ func (p Plan) withoutTables() Plan {
 	for i, rule := range p.Rules {
 		p.Rules[i] = RuleOf(Plan{}.WithRule(rule).withoutTuning().withoutConnections().withoutDetection().withoutOwnership())
 		p.Rules[i].Match = rule.Match
+		p.Rules[i].Checks = Checks{}
 		for j := range rule.Sinks {
 			p.Rules[i].Sinks[j].To, p.Rules[i].Sinks[j].ManifestTo = "", nil
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -26,7 +27,10 @@ const (
 
 // MayFitOtherTypes reports whether types inferred from the whole source might accept a bad row.
 func MayFitOtherTypes(p plan.Plan, bad *format.DataError) bool {
-	if p.Resolved.Sampled {
+	if cause.Of(advice.SummaryOf(bad)) == cause.FailedCheck { // every row has fitted its types
+		return false
+	}
+	if p.Resolved.Sampled || p.Checks.Sampled && bad.Column != "" {
 		return true
 	}
 

@@ -95,6 +95,7 @@ func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn,
 	untouched := p.Forwarded(all.Columns)
 	p.Where = ""
 	outputs := p.Forwarded(all.Columns)
+	isChecked := p.Checks.Reader()
 
 	for i, c := range all.Columns {
 		c.Native = types[cmp.Or(p.Columns[i].From, c.Name)]
@@ -104,7 +105,7 @@ func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn,
 
 		readAgain := slices.ContainsFunc(p.Columns, func(o runstate.Column) bool { return o.From == c.Name })
 		isRenamed := p.Columns[i].From != "" // a source finds verbatim columns by its own names
-		used := len(untouched[i]) == 0 || readAgain || isRenamed || slices.ContainsFunc(outputs[i], r.inScope)
+		used := len(untouched[i]) == 0 || readAgain || isRenamed || slices.ContainsFunc(outputs[i], r.inScope) || slices.ContainsFunc(outputs[i], isChecked)
 		columns = append(columns, nativeColumn{Column: c, outputs: outputs[i], used: used})
 	}
 	return columns, nil

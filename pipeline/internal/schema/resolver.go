@@ -175,6 +175,10 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidScope)
 	}
 
+	if err := r.resolveChecks(ctx); err != nil {
+		return err
+	}
+
 	if err := r.recordWritten(ctx); err != nil {
 		return err
 	}

@@ -20,6 +20,7 @@ import (
 type textReader struct {
 	text
 	f        file
+	head     []byte
 	from     *stream
 	end      int64 // of the range
 	within   bool  // the range ends before the file does, so at a record's end
@@ -54,7 +55,7 @@ func (t text) open(ctx context.Context, f file, r runstate.Range) (source.Reader
 	if err != nil {
 		return nil, err
 	}
-	reader := &textReader{text: t, f: f, end: r.To, within: r.To < f.Size && t.seekable(f), hash: runstate.NewHasher()}
+	reader := &textReader{text: t, f: f, head: head, end: r.To, within: r.To < f.Size && t.seekable(f), hash: runstate.NewHasher()}
 	if n := int64(len(t.plan.Columns)); n > manyColumns {
 		reader.most = blockValues / n
 	}

@@ -128,6 +128,11 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 	return r.Reader.Next(ctx, limit, reuse)
 }
 
+// NewCheckDecoder implements sourcefiles.CheckReader. A stream is always text.
+func (r *reader) NewCheckDecoder(ctx context.Context) (source.Decoder, error) {
+	return r.Reader.(sourcefiles.CheckReader).NewCheckDecoder(ctx)
+}
+
 // Absent implements format.Absent.
 func (r *reader) Absent() ([]string, bool) {
 	if a, ok := r.Reader.(format.Absent); ok {

@@ -98,7 +98,7 @@ func showRawRecords(out io.Writer, r pipeline.Entry, e *pipeline.Engine) error {
 	}
 	data = data[:min(r.View.Size, int64(len(data)))]
 
-	if r.Begun().Journal == runstate.PackedFormat {
+	if r.Begun().Journal >= runstate.PackedFormat {
 		encoder := json.NewEncoder(out)
 		encoder.SetEscapeHTML(false)
 		if err := encoder.Encode(r.View.Records[0]); err != nil {

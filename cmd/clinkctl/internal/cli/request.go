@@ -32,12 +32,16 @@ func runOptions() []config.Option {
 	return slices.Concat(config.JobOptions(), []config.Option{keyOption(), againOption(), metricsOption(), eventsOption()}, sessionOptions(), temporalOptions())
 }
 
-const resyncFlag = "resync"
+const (
+	resyncFlag     = "resync"
+	skipChecksFlag = "skip-checks"
+)
 
 func addRunFlags(cmd *cobra.Command) {
 	addFlags(cmd.Flags(), runOptions()...)
 	addSettingFlags(cmd)
 	cmd.Flags().Bool("overwrite", false, "Redo an export that is already committed, then delete its previous files")
+	cmd.Flags().Bool(skipChecksFlag, false, "Publish this export without evaluating the job's checks; its manifest records that")
 	cmd.Flags().StringArray(resyncFlag, nil, "In a change data capture (CDC) job, copy the tables that match this `pattern` again; '*' also replaces a lost replication slot")
 	addOwns(cmd)
 	addJSON(cmd)
@@ -126,14 +130,17 @@ func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings
 	return s, w, nil
 }
 
-// applyModes adds --again, --overwrite, --resync and --owns to a request whose job is decoded.
+// applyModes adds --again, --overwrite, --skip-checks, --resync and --owns to a request whose job is decoded.
 func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (err error) {
 	o.again, err = parseAgain(s)
 	if err != nil {
 		return err
 	}
 
-	o.job.Plan.Overwrite, _ = cmd.Flags().GetBool("overwrite") // verify lacks this flag and the next
+	o.job.Plan.Overwrite, _ = cmd.Flags().GetBool("overwrite") // verify lacks this flag and the next two
+	if skip, _ := cmd.Flags().GetBool(skipChecksFlag); skip {
+		o.job.Plan = o.job.Plan.SkippingChecks()
+	}
 	if patterns, _ := cmd.Flags().GetStringArray(resyncFlag); len(patterns) > 0 {
 		if !o.job.Plan.CapturesChanges() {
 			return config.UsageErrorf("--%s requires --incremental changes; for a cursor, use clinkctl position --move-to", resyncFlag)

@@ -159,4 +159,7 @@ func GivenValues(f *pflag.Flag, getenv func(string) string) (values []string) {
 }
 
 // listFlags are the settings whose flags can be repeated.
-var listFlags = []string{"source.path", "source.csv.null", "source.types", "source.tables", "source.exclude_tables"}
+var listFlags = []string{"source.path", "source.csv.null", "source.types", "source.tables", "source.exclude_tables", "checks"}
+
+// additiveFlags are the settings whose flags add to the list in the job file.
+var additiveFlags = []string{"source.types", "checks"}

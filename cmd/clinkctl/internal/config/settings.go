@@ -143,7 +143,7 @@ func (s *Settings) bind(o Option, flags *pflag.FlagSet, fromEnv string) error {
 		return nil
 	}
 	s.place(o, "--"+o.Name())
-	if v, ok := f.Value.(*onceValue); ok && o.Path == "source.types" { // it adds to those of the job file
+	if v, ok := f.Value.(*onceValue); ok && slices.Contains(additiveFlags, o.Path) {
 		all, isList := s.viper.Get(o.key()).([]any)
 		if one := s.viper.Get(o.key()); one != nil && !isList {
 			all = []any{one}

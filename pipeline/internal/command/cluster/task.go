@@ -19,9 +19,12 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
+	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/task"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/remote"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -317,6 +320,10 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 		u.Ranges = streams.ShiftSplits(u.Ranges, first)
 		defer node.Progress.Prepared()
 		return node.putJSON(node.taskFile(ref, unitFile(u.Checkpoint)), u)
+	}
+	aggregates := runstore.AggregateFiles{FS: node.Store.FS, Dir: path.Join(node.Store.Dir, ref.Job, string(ref.Run))}
+	cfg.Aggregated = func(u runstate.Unit, partials transform.Partials) error {
+		return run.SaveAggregates(aggregates, cfg.Plan, u, partials)
 	}
 	assignment := task.Assignment{Subtask: ref.Subtask, Checkpoint: 1, Ranges: streams.ShiftSplits(spec.Ranges, -first)}
 	return task.Run(ctx, cfg, []task.Assignment{assignment})

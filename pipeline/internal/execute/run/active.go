@@ -40,6 +40,10 @@ type Active struct {
 	lostFolder    error        // why one of its own could not be opened; the run can only be aborted
 	tablesChecked bool         // checkEmptied has passed in this process
 
+	aggregates unitAggregates
+	// Replaces has, by table, the rows of the earlier files that a fresh run overwrites or replaces.
+	Replaces map[string]int64
+
 	// The remaining fields are for a link of a chain: one of the consecutive runs that make up an
 	// export with `commit: checkpoint`.
 	handsOver bool            // the caller will continue with the next link

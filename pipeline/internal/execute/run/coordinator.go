@@ -91,10 +91,10 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		}
 	}
 
-	// Prepare: stage and journal every source range that is not staged yet.
+	// Prepare: stage and journal every source range that is not staged yet, and check the rows.
 	if ar.State().Decision == runstate.Undecided {
 		sweepStaleSpools(ctx, ar)
-		err := ar.stageAll(ctx, settler, opts)
+		err := ar.stageChecked(ctx, settler, opts)
 		err = ar.explainConflict(ctx, settler, err)
 		if why := whyRestart(ctx, ar, opts, err); why != nil {
 			return cmp.Or(ar.abort(ctx, settler, outcome.WithoutValues(why)), why)
@@ -126,6 +126,8 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 			return err
 		}
 	}
+
+	ar.deleteAggregates(ctx)
 
 	// Record the operator's verdict on the files that cannot be finished. That may end the run.
 	if opts.Resolve != nil {
@@ -184,6 +186,7 @@ func (ar *Active) abandon(ctx context.Context, settler *publish.Settler, reason 
 func (ar *Active) abort(ctx context.Context, settler *publish.Settler, reason string) error {
 	ar.stagingOver = true
 	defer process.WaitOnSinks(ctx, "delete the run's staged data at", ar.Plan)()
+	ar.deleteAggregates(ctx)
 	if err := settler.Abort(ctx, reason); err != nil {
 		return err
 	}
@@ -313,7 +316,7 @@ func (ar *Active) dropReserve() {
 // for its commit record. That is not a failure of the export, so only an error of the abort itself
 // is returned then.
 func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler, err error) error {
-	_, data := errors.AsType[*format.DataError](err)
+	bad, data := errors.AsType[*format.DataError](err)
 	refused := data || errors.Is(err, stage.ErrBusy) || errors.Is(err, stage.ErrUnpublishable)
 	if _, records := ar.Plan.Records(); records && refused {
 		// A table rejects our rows if a run with the same key has just committed them.
@@ -326,7 +329,7 @@ func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler
 	if !foreign {
 		reason = outcome.WithoutValues(err)
 	}
-	if data && ar.Plan.Resolved.Sampled {
+	if data && ar.Plan.Resolved.Sampled && schema.MayFitOtherTypes(ar.Plan, bad) {
 		reason += " for the types of a sample, which the next run infers again from all rows"
 	}
 

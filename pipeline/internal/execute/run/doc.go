@@ -8,6 +8,8 @@
 // If a run cannot simply be finished after its decision, package recovery chooses what to do, and
 // recover.go carries that out.
 //
+// Between staging and the decision, checks.go evaluates the job's checks on the aggregates of all units.
+//
 // The code uses these terms:
 //
 //   - A stream is one table of a run, with its own source and sinks. In a run of many tables, each

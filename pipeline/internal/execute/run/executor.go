@@ -168,6 +168,7 @@ func (ar *Active) taskConfig(ctx context.Context, cfg task.Config, s *streams.St
 
 	cfg.Plan = p
 	cfg.Source, cfg.Splits = s.Source, s.Splits
+	cfg.Aggregated = ar.keepAggregates(p)
 	cfg.Emit = func(u runstate.Unit) error {
 		defer stall.Wait(ctx, "write the journal in", runner.Store.Home)()
 		return ar.Journal.Append(runstate.Record{Prepared: new(s.ForJournal(u))})

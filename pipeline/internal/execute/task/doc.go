@@ -14,6 +14,8 @@
 // In a changelog, each row has a kind, and an update is a pair of an update_before and an
 // update_after. pairs.go and extend.go keep the halves of such a pair together.
 //
+// If the plan has checks, aggregate.go computes their aggregates for each unit.
+//
 // Start reading at [Run] in task.go, and continue with subtask.go, worker.go and unit.go. [Replay]
 // stages a unit again to rebuild lost files, and [Preview] encodes rows without staging them.
 package task

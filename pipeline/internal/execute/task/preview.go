@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -18,9 +19,10 @@ const AllRows = math.MaxInt64
 
 // Previewed is what Preview has read.
 type Previewed struct {
-	Rows, Filtered int64             // the rows that were written, and those that the filter removed
-	Rejected       []source.Rejected // the records that a run would reject
-	Ranges         []runstate.Range  // the ranges that were read to their end
+	Rows, Filtered int64              // the rows that were written, and those that the filter removed
+	Rejected       []source.Rejected  // the records that a run would reject
+	Ranges         []runstate.Range   // the ranges that were read to their end
+	Aggregates     transform.Partials // of the plan's checks, if all rows were wanted
 }
 
 // Preview writes the first rows of a source to out in the format f, after applying the plan's filter
@@ -45,6 +47,13 @@ func Preview(ctx context.Context, p plan.Plan, src source.Source, rows int64, f 
 	}
 
 	v := &preview{plan: p, encoder: encoder, wanted: rows}
+	if rows == AllRows {
+		v.aggregator, err = newAggregator(p)
+		if err != nil {
+			return none, err
+		}
+	}
+
 	err = v.read(ctx, src, splits)
 	for i, r := range v.Rejected {
 		v.Rejected[i].Err = p.MaskedCopy(r.Err)
@@ -58,9 +67,10 @@ func Preview(ctx context.Context, p plan.Plan, src source.Source, rows int64, f 
 // preview is the state of one Preview call.
 type preview struct {
 	Previewed
-	plan    plan.Plan
-	encoder format.Encoder
-	wanted  int64 // the total number of rows to write
+	plan       plan.Plan
+	encoder    format.Encoder
+	aggregator *aggregator
+	wanted     int64 // the total number of rows to write
 }
 
 // left returns the number of rows that are still wanted.
@@ -137,7 +147,7 @@ func (v *preview) readRange(ctx context.Context, src source.Source, r runstate.R
 			read.To = block.Step().To
 		}
 
-		rejected, err := decoder.Decode(ctx, block, batch)
+		rejected, err := v.aggregator.decode(ctx, &decoder, block, batch, &v.Aggregates)
 		if err != nil {
 			return err
 		}

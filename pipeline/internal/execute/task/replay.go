@@ -19,6 +19,7 @@ func Replay(ctx context.Context, cfg Config, u runstate.UnitState, subtasks int)
 		return WriteEmpty(ctx, cfg, 0, u.Checkpoint)
 	}
 
+	cfg.Aggregated = nil             // the run has passed its checks
 	cfg.Plan.Checkpoint.Interval = 0 // the clock must not end the unit early
 	t, err := newTask(cfg)
 	if err != nil {

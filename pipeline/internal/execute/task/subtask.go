@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -46,7 +47,8 @@ type subtask struct {
 	writers      []output     // one per row sink; guarded by openMu until all parts are appended
 	rejectWriter stage.Writer // opened for the first rejected record
 
-	unit runstate.Unit // Ranges is guarded by readMu; the appending worker owns the rest
+	unit     runstate.Unit      // Ranges is guarded by readMu; the appending worker owns the rest
+	partials transform.Partials // the unit's aggregates, which the appending worker owns too
 }
 
 // run stages units until the work is done or a stop is requested. If the plan commits at every
@@ -54,6 +56,9 @@ type subtask struct {
 func (s *subtask) run(ctx context.Context) (err error) {
 	s.ctx = ctx
 	defer func() { err = errors.Join(err, s.closeReader()) }()
+	if err := s.startAggregators(); err != nil {
+		return err
+	}
 
 	for {
 		if err := s.fill(ctx); err != nil {
@@ -414,6 +419,7 @@ func (s *subtask) append(ctx context.Context, p *part, result *encodedPart) erro
 
 	s.unit.Rows += result.rows
 	s.unit.Filtered += result.filtered
+	s.partials = s.workers[0].aggregator.merge(s.partials, result.partials)
 	s.dropReaders(p)
 	return p.err
 }

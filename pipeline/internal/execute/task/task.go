@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -43,6 +44,9 @@ type Config struct {
 	// Emit receives each unit once it is durable at every sink. If it returns vfs.ErrFenced, the
 	// unit is discarded. After any other error it stays staged, since it may have been recorded.
 	Emit func(runstate.Unit) error
+	// Aggregated receives the aggregates of the plan's checks for each unit with rows, before Emit does.
+	// If it is nil, they are not computed.
+	Aggregated func(runstate.Unit, transform.Partials) error
 }
 
 // Assignment is the work of one subtask.

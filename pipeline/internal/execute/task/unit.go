@@ -69,6 +69,10 @@ func (s *subtask) prepare(ctx context.Context) error {
 		return err
 	}
 
+	if err := s.emitAggregates(); err != nil {
+		return err
+	}
+
 	unit := s.unit
 	s.unit, s.writers = runstate.Unit{}, nil
 	err = s.Emit(unit)

@@ -7,13 +7,15 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
 // worker decodes blocks and encodes their rows. Its buffers are reused across units.
 type worker struct {
-	batch   columnar.Batch
-	decoder Decoder
+	batch      columnar.Batch
+	decoder    Decoder
+	aggregator *aggregator
 }
 
 // encodedPart is a worker's result for one part.
@@ -22,7 +24,8 @@ type encodedPart struct {
 	rows     int64
 	filtered int64
 	rejected []source.Rejected
-	last     source.Block // parts may refer to its memory until they are appended
+	partials transform.Partials // of the checks
+	last     source.Block       // parts may refer to its memory until they are appended
 }
 
 // maxBufferedRejects bounds the rejected records held in memory per part. Flushing them early also
@@ -175,7 +178,7 @@ func (w *worker) add(ctx context.Context, s *subtask, b readBlock, m *encodedPar
 		read = b.Step().Read
 	}
 
-	rejected, err := w.decoder.Decode(ctx, b.Block, &w.batch)
+	rejected, err := w.aggregator.decode(ctx, &w.decoder, b.Block, &w.batch, &m.partials)
 	if err != nil {
 		return err
 	}

@@ -44,7 +44,7 @@ var settingNames = []struct {
 	{regexp.MustCompile(`^source\.type_map$`), Columns},
 	{regexp.MustCompile(`^(tables\.)?select$`), SelectList},
 	{regexp.MustCompile(`^(tables\.)?where$`), Filter},
-	{regexp.MustCompile(`^(expect_rows|min_rows)$`), RowChecks},
+	{regexp.MustCompile(`^(expect_rows|min_rows|(tables\.)?checks)$`), RowChecks},
 	{regexp.MustCompile(`^(tables\.)?sinks\.shape\.(mode|delete_missing)$`), Mode},
 	{regexp.MustCompile(`^sinks\.(to|tables)$`), Destination},
 	{regexp.MustCompile(`^(tables\.)?sinks\.(format|ext|options\..*)$`), Format},
@@ -164,6 +164,12 @@ func undigested(p plan.Plan) map[string]string {
 		if len(rule.Types) > 0 {
 			values[fmt.Sprintf("tables.%d.types", i)] = rule.Types
 		}
+		if rule.Checks.Any() {
+			values[fmt.Sprintf("tables.%d.checks", i)] = requestedChecks(rule.Checks)
+		}
+	}
+	if p.Checks.Any() {
+		values["checks"] = requestedChecks(p.Checks)
 	}
 	if len(p.Types) > 0 {
 		values["types"] = p.Types
@@ -178,6 +184,11 @@ func undigested(p plan.Plan) map[string]string {
 		settings[path] = string(text)
 	}
 	return settings
+}
+
+// requestedChecks returns checks without what a run has added to them.
+func requestedChecks(c plan.Checks) plan.Checks {
+	return plan.Checks{Conditions: c.Conditions, Vars: c.Vars}
 }
 
 // named returns the changes of some settings.

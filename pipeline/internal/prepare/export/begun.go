@@ -123,6 +123,7 @@ func (o *opened) begun() (_ *runstate.Begun, err error) {
 	b.Columns = p.OutputColumns()
 	b.Made = o.Process.Versions
 	b.OpenPGP = p.Encrypts() || p.Source.PGP != nil
+	b.Checked = o.hasChecks()
 
 	// The run's delivery guarantee has the conditions of all tables, and their earliest deadline.
 	label, deadline := o.root.guarantee, o.root.deadline
@@ -164,6 +165,7 @@ func (o *opened) begin(b *runstate.Begun, holdsLocks bool, runs []runstore.Entry
 		}
 	}
 
+	replaces := o.replacedRows()
 	ar, err := o.Runner.Start(*b, o.req.ExportDigest, runs)
 	if _, claimed := errors.AsType[*runstate.ClaimedError](err); claimed {
 		return nil, err
@@ -177,6 +179,7 @@ func (o *opened) begin(b *runstate.Begun, holdsLocks bool, runs []runstore.Entry
 	}
 
 	o.started = true
+	ar.Replaces = replaces
 	for _, t := range o.all() {
 		ar.Sinks = append(ar.Sinks, t.Open...)
 		ar.ManifestSinks = append(ar.ManifestSinks, t.manifests...)

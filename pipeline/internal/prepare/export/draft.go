@@ -96,6 +96,9 @@ func (d draft) prepare(ctx context.Context, req *request.Request, tracker positi
 	if err != nil || p.mark != nil {
 		return p, err
 	}
+	if err := o.prepareChecks(ctx); err != nil {
+		return p, err
+	}
 	if err := o.check(ctx); err != nil {
 		return p, err
 	}

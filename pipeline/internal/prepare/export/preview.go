@@ -83,6 +83,9 @@ func (exporter *Exporter) stream(ctx context.Context, spec plan.Plan, key string
 		if err == nil {
 			err = run.CheckRowCount(t.Plan, runstate.Chain{Rows: read.Rows, Filtered: read.Filtered}, false)
 		}
+		if err == nil {
+			err = run.CheckPrinted(t.Log, t.Plan, read.Rows, read.Aggregates)
+		}
 		if err != nil {
 			return outcome.SourceFailure(err)
 		}

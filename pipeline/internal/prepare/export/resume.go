@@ -16,7 +16,7 @@ import (
 // mayNeedNewRun reports whether a run of a plan can be resumed, and yet fail for a reason that a new
 // run removes. Such a run saves its request.
 func mayNeedNewRun(p plan.Plan) bool {
-	return p.Resolved.Sampled || p.Resolved.Provisional || p.Source.ByRanges
+	return p.Resolved.Sampled || p.Resolved.Provisional || p.Checks.Sampled || p.Source.ByRanges
 }
 
 // Continue takes the result of a run that an earlier command began, and does what that command would

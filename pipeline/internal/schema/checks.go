@@ -1,0 +1,88 @@
+package schema
+
+import (
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+)
+
+// resolveChecks refuses a check that does not fit the resolved columns.
+func (r *resolution) resolveChecks(ctx context.Context) (err error) {
+	p := &r.Plan
+	if !p.Checks.Any() {
+		return nil
+	}
+
+	isPassthrough := !p.Infer && len(p.Columns) == 0
+	switch {
+	case len(p.Checks.ColumnNames()) == 0:
+	case isPassthrough:
+		err = r.inferCheckColumns(ctx)
+	case !p.Transforms(): // otherwise the traits are known
+		err = r.findTraits(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return validateChecks(*p)
+}
+
+func validateChecks(p plan.Plan) error {
+	if _, err := p.Schema(); err != nil {
+		return nil // the select list is invalid, which is reported as such
+	}
+	if _, err := p.CompileChecks(); err != nil {
+		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidCheck)
+	}
+	return nil
+}
+
+// inferCheckColumns finds the types of the columns that the checks of a passthrough job read. The job
+// goes on copying its records as they are.
+func (r *resolution) inferCheckColumns(ctx context.Context) (err error) {
+	p, src := r.Plan, r.Source
+	canInferAll := p.Source.Traits().Rereadable
+	if canInferAll && r.Sampling == InferAll {
+		p.Resolved.InferredFromAll = true
+		src, err = r.Bind(ctx, p, src)
+		if err != nil {
+			return err
+		}
+	}
+
+	found, err := src.Infer(ctx)
+	if err != nil {
+		return outcome.SourceFailure(err)
+	}
+
+	// Validation comes before the other columns are removed, so that its error can list them.
+	checks := &r.Plan.Checks
+	checks.Columns = evolution{text: true, fixedSchema: true}.fresh(found...)
+	if err := validateChecks(r.Plan); err != nil {
+		return err
+	}
+
+	isBeyondSample := func(c columnar.Column) bool { return c.Sample != nil && c.Sample.Rows >= p.SampleLimit() }
+	checks.Sampled = canInferAll && slices.ContainsFunc(found, isBeyondSample)
+
+	// Without a header, the columns are matched by position. Those that no check reads stay, as text.
+	header, err := decode.Bool(p.Source.EffectiveOptions()["header"])
+	byPosition := err == nil && !header
+	all, isChecked := checks.Columns, checks.Reader()
+	checks.Columns = nil
+	for _, c := range all {
+		if !isChecked(c.Name) {
+			if !byPosition {
+				continue
+			}
+			c.Type = columnar.String.String()
+		}
+		checks.Columns = append(checks.Columns, c)
+	}
+	return nil
+}

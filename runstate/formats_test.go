@@ -27,17 +27,36 @@ func TestFormats(t *testing.T) {
 	newer := machine(t)
 	text := read(t, m, dir+"/journal")
 	_, line, _ := bytes.Cut(text[:bytes.IndexByte(text, '\n')], []byte(" "))
-	line = bytes.Replace(line, []byte(`"journal":3`), []byte(`"journal":8`), 1)
+	line = bytes.Replace(line, []byte(`"journal":3`), []byte(`"journal":9`), 1)
 	line = bytes.Replace(line, []byte(`"job"`), []byte(`"of_the_future":{},"job"`), 1)
 	put(t, newer, dir+"/journal", chained(string(line), `{"also":"of the future"}`))
 	for what, err := range map[string]error{"read": readErr(newer), "open": openErr(newer)} {
 		n, is := errors.AsType[*runstate.NewerError](err)
-		if !is || n.Has != 8 || n.Ours != runstate.Format || !strings.Contains(err.Error(), "format 8") || !strings.Contains(err.Error(), "up to 7") {
+		if !is || n.Has != 9 || n.Ours != runstate.Format || !strings.Contains(err.Error(), "format 9") || !strings.Contains(err.Error(), "up to 8") {
 			t.Fatalf("%s: %v", what, err)
 		}
 	}
 	if len(m.Log()) == 0 {
 		t.Fatal("no operations")
+	}
+}
+
+// Releases that know only format 7 would commit a run without its checks.
+func TestChecksNeedFormat8(t *testing.T) {
+	for _, packed := range []bool{false, true} {
+		b := runstate.Begun{Run: "20261130t013000z7f3a9c1e", Plan: []byte("{}"), Sinks: []runstate.SinkID{{To: "/out"}}, Checked: true, PartialCopy: packed}
+		line, err := runstate.FirstLine(b, options)
+		ok(t, err)
+		m := machine(t)
+		put(t, m, dir+"/journal", line)
+
+		v, err := runstate.Read(m, dir, runstate.Format)
+		if err != nil || !v.State.Begun.Checked || string(v.State.Begun.Plan) != "{}" {
+			t.Errorf("packed is %v: the journal was not read back: %v", packed, err)
+		}
+		if _, err := runstate.Read(m, dir, 7); !errors.As(err, new(*runstate.NewerError)) {
+			t.Errorf("packed is %v: format 7 gives %v", packed, err)
+		}
 	}
 }
 

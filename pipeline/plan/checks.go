@@ -114,12 +114,22 @@ func (p Plan) CheckVars() map[string]string {
 	return used
 }
 
+// UndecodedCheckColumns returns the columns that are parsed only for the checks, because the plan copies
+// text records or row groups as they are.
+func (p Plan) UndecodedCheckColumns() []runstate.Column {
+	if !p.Copied {
+		return p.Checks.Columns
+	}
+	isChecked := p.Checks.Reader()
+	return slices.DeleteFunc(slices.Clone(p.Columns), func(c runstate.Column) bool { return !isChecked(c.Name) })
+}
+
 // checkScope describes the rows that the checks see.
 func (p Plan) checkScope() (transform.Scope, error) {
-	switch {
-	case len(p.Checks.Columns) > 0:
-		return Plan{Columns: p.Checks.Columns}.Scope()
-	case len(p.Columns) == 0:
+	if undecoded := p.UndecodedCheckColumns(); len(undecoded) > 0 {
+		return Plan{Columns: undecoded}.Scope()
+	}
+	if len(p.Columns) == 0 {
 		// The source is empty, or the checks read no column. Any name stands for a column without values.
 		var unseen []runstate.Column
 		for _, name := range p.Checks.ColumnNames() {

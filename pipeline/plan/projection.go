@@ -241,7 +241,7 @@ func (p Plan) CheckValues(key string, run runstate.Token) error {
 // MayCopy reports whether the output can be a copy of a source with the given columns: the format
 // and columns are the same, and nothing requires re-encoding or splitting rows.
 func (p Plan) MayCopy(columns []columnar.Column) bool {
-	return len(columns) > 0 && len(p.Selected)+len(p.Types) == 0 && p.Checkpoint.Rows == 0 && !p.Transforms() && !p.AggregatesRows() &&
+	return len(columns) > 0 && len(p.Selected)+len(p.Types) == 0 && p.Checkpoint.Rows == 0 && !p.Transforms() &&
 		!slices.ContainsFunc(p.Sinks, func(s Sink) bool {
 			return s.Rejects || s.Records != nil || s.Format != p.Source.Format || len(s.Options) > 0 || len(s.PartitionBy) > 0 || s.MaxFileBytes > 0
 		}) &&

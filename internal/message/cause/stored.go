@@ -29,6 +29,15 @@ func HTTPStatus(status int) Cause { return httpStatus + Cause(" "+strconv.Itoa(s
 // With returns the cause followed by a detail, which must quote neither a secret nor a row.
 func (c Cause) With(detail string) Cause { return c + Cause(": "+detail) }
 
+// DetailIn returns what With has added to the cause in a stored reason that has no places. It returns ""
+// if the reason has another cause.
+func (c Cause) DetailIn(reason string) string {
+	if detail, ok := strings.CutPrefix(reason, string(c.With(""))); ok {
+		return detail
+	}
+	return ""
+}
+
 // beginnings recognizes the causes whose text goes on. Releases before 0.6.0 stored a changed source as
 // the whole error.
 var beginnings = []struct{ text, cause Cause }{

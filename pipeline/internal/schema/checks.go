@@ -33,6 +33,7 @@ func (r *resolution) resolveChecks(ctx context.Context) (err error) {
 }
 
 func validateChecks(p plan.Plan) error {
+	p.Copied = false // so that an error lists all columns
 	if _, err := p.Schema(); err != nil {
 		return nil // the select list is invalid, which is reported as such
 	}

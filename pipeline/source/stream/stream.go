@@ -128,9 +128,9 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 	return r.Reader.Next(ctx, limit, reuse)
 }
 
-// NewCheckDecoder implements sourcefiles.CheckReader. A stream is always text.
-func (r *reader) NewCheckDecoder(ctx context.Context) (source.Decoder, error) {
-	return r.Reader.(sourcefiles.CheckReader).NewCheckDecoder(ctx)
+// NewParser implements sourcefiles.ParsableReader. A stream is always text.
+func (r *reader) NewParser(ctx context.Context, columns []runstate.Column) (sourcefiles.Parser, error) {
+	return r.Reader.(sourcefiles.ParsableReader).NewParser(ctx, columns)
 }
 
 // Absent implements format.Absent.

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -31,6 +32,7 @@ type jobMetrics struct {
 	expires         time.Time
 	findings, open  []health.Finding // of the command, and of all the job's variable values
 	rejected        int64
+	failedChecks    string // their texts, without any value
 }
 
 // lastSuccess is carried over from the previous metrics file, so it survives loss of the state.
@@ -109,11 +111,30 @@ func exposition(jobs []jobMetrics) string {
 			fmt.Fprintf(&text, "# HELP %s %s\n# TYPE %s gauge\n%s", f.name, f.help, f.name, lines.String())
 		}
 	}
+	text.WriteString(failedCheckSamples(jobs))
 	fmt.Fprintf(&text, "# HELP %s Findings in the job's verdict, by kind.\n# TYPE %[1]s gauge\n", findingsGauge)
 	for _, m := range jobs {
 		text.WriteString(findingSamples(findingsGauge, m.job, m.findings, m.open))
 	}
 	return text.String()
+}
+
+const failedChecksGauge = "clinkctl_failed_checks"
+
+// failedCheckSamples renders a sample for each job whose checks have failed, or "" if there is none.
+func failedCheckSamples(jobs []jobMetrics) string {
+	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+	var lines strings.Builder
+	for _, m := range jobs {
+		if m.failedChecks != "" {
+			prefix := strings.TrimSuffix(samplePrefix(failedChecksGauge, m.job), "} ")
+			fmt.Fprintf(&lines, "%s,checks=\"%s\"} 1\n", prefix, escape.Replace(m.failedChecks))
+		}
+	}
+	if lines.Len() == 0 {
+		return ""
+	}
+	return fmt.Sprintf("# HELP %s The checks that have failed in the last command. Absent if none has.\n# TYPE %[1]s gauge\n%s", failedChecksGauge, lines.String())
 }
 
 const findingsGauge = "clinkctl_findings"
@@ -158,6 +179,7 @@ func WriteMetrics(e *pipeline.Engine, pattern string, c Command) {
 		}
 		m := &files[name][i]
 		m.last, m.code = r, pipeline.Worst(m.code, r.Code)
+		m.failedChecks = cmp.Or(cause.FailedCheck.DetailIn(string(r.Reason)), m.failedChecks)
 	}
 	for name, jobs := range files {
 		if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {

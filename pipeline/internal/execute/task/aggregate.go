@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // aggregator computes the aggregates of a plan's checks for one goroutine. A nil aggregator only decodes.
@@ -16,15 +17,15 @@ type aggregator struct {
 	checks  *transform.Checks
 	counted []transform.Verdict
 
-	// In passthrough mode, the checks get their columns from a decoder of their own.
-	isPassthrough bool
-	reader        source.Reader
-	decoder       source.Decoder
-	batch         columnar.Batch
+	// If the plan copies records or row groups, a parser reads the columns that the checks need.
+	undecoded []runstate.Column
+	ctx       context.Context // for the parser, which outlives a unit's workers
+	reader    source.Reader
+	parser    sourcefiles.Parser
 }
 
-// newAggregator returns nil if the plan's checks need not see the rows.
-func newAggregator(p plan.Plan) (*aggregator, error) {
+// newAggregator returns nil if the plan's checks need not see the rows. The caller closes the result.
+func newAggregator(ctx context.Context, p plan.Plan) (*aggregator, error) {
 	if !p.AggregatesRows() {
 		return nil, nil
 	}
@@ -32,7 +33,7 @@ func newAggregator(p plan.Plan) (*aggregator, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &aggregator{checks: checks, isPassthrough: len(p.Checks.Columns) > 0}, nil
+	return &aggregator{checks: checks, undecoded: p.UndecodedCheckColumns(), ctx: ctx}, nil
 }
 
 // startAggregators gives each worker an aggregator, if anyone wants the aggregates.
@@ -41,12 +42,20 @@ func (s *subtask) startAggregators() (err error) {
 		return nil
 	}
 	for i := range s.workers {
-		s.workers[i].aggregator, err = newAggregator(s.Plan)
+		s.workers[i].aggregator, err = newAggregator(s.ctx, s.Plan)
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (s *subtask) closeAggregators() error {
+	var errs []error
+	for i := range s.workers {
+		errs = append(errs, s.workers[i].aggregator.close())
+	}
+	return errors.Join(errs...)
 }
 
 // emitAggregates passes on the aggregates of the current unit, if it has any.
@@ -64,8 +73,8 @@ func (a *aggregator) decode(ctx context.Context, d *Decoder, block source.Block,
 	if a == nil {
 		return d.Decode(ctx, block, out)
 	}
-	if a.isPassthrough {
-		if err := a.addRecords(ctx, d.reader, block, partials); err != nil {
+	if len(a.undecoded) > 0 {
+		if err := a.addUndecoded(ctx, d.reader, block, partials); err != nil {
 			return nil, err
 		}
 		return d.Decode(ctx, block, out)
@@ -82,28 +91,46 @@ func (a *aggregator) decode(ctx context.Context, d *Decoder, block source.Block,
 	return rejected, nil
 }
 
-// addRecords parses a block whose records are exported as they are, and adds them to partials.
-func (a *aggregator) addRecords(ctx context.Context, reader source.Reader, block source.Block, partials *transform.Partials) (err error) {
+// addUndecoded adds the rows of a block that is exported as it is to partials.
+func (a *aggregator) addUndecoded(ctx context.Context, reader source.Reader, block source.Block, partials *transform.Partials) error {
 	if a.reader != reader {
-		parser, ok := reader.(sourcefiles.CheckReader)
-		if !ok {
-			return errors.New("the source cannot parse its records for the checks; declare its columns")
-		}
-		a.decoder, err = parser.NewCheckDecoder(ctx)
-		if err != nil {
+		if err := a.useReader(reader); err != nil {
 			return err
 		}
-		a.reader = reader
 	}
 
-	if _, err := a.decoder.Decode(ctx, block, &a.batch); err != nil {
+	return a.parser.Parse(ctx, block, func(b *columnar.Batch) (err error) {
+		*partials, err = a.checks.Add(*partials, b, nil)
+		return err
+	})
+}
+
+// useReader replaces the parser with one for the blocks of another reader.
+func (a *aggregator) useReader(reader source.Reader) error {
+	if err := a.close(); err != nil {
 		return err
 	}
-	*partials, err = a.checks.Add(*partials, &a.batch, nil)
-	if err != nil {
-		return a.decoder.Place(ctx, err)
+
+	parsable, ok := reader.(sourcefiles.ParsableReader)
+	if !ok {
+		return errors.New("the source cannot parse its records for the checks; declare its columns")
 	}
+	parser, err := parsable.NewParser(a.ctx, a.undecoded)
+	if err != nil {
+		return err
+	}
+	a.reader, a.parser = reader, parser
 	return nil
+}
+
+// close closes the parser, if there is one.
+func (a *aggregator) close() error {
+	if a == nil || a.parser == nil {
+		return nil
+	}
+	parser := a.parser
+	a.reader, a.parser = nil, nil
+	return parser.Close()
 }
 
 // withoutDeletes returns the verdicts that leave a changelog's deletes out of the decoder's last batch,

@@ -48,10 +48,11 @@ func Preview(ctx context.Context, p plan.Plan, src source.Source, rows int64, f 
 
 	v := &preview{plan: p, encoder: encoder, wanted: rows}
 	if rows == AllRows {
-		v.aggregator, err = newAggregator(p)
+		v.aggregator, err = newAggregator(ctx, p)
 		if err != nil {
 			return none, err
 		}
+		defer func() { _ = v.aggregator.close() }() // it has only read
 	}
 
 	err = v.read(ctx, src, splits)

@@ -55,7 +55,7 @@ type subtask struct {
 // checkpoint, it stages only one. The caller discards a unit that is left unfinished.
 func (s *subtask) run(ctx context.Context) (err error) {
 	s.ctx = ctx
-	defer func() { err = errors.Join(err, s.closeReader()) }()
+	defer func() { err = errors.Join(err, s.closeReader(), s.closeAggregators()) }()
 	if err := s.startAggregators(); err != nil {
 		return err
 	}

@@ -87,7 +87,7 @@ func ParseCheck(text string) (Check, *Error) {
 		case strings.EqualFold(e.Text, PreviousCount):
 			check.UsesPrevious = true
 		default:
-			err = cmp.Or(err, Errorf(e.Pos, "%.80s is outside an aggregate; to test every row, write count(*) FILTER (WHERE <what is wrong>) = 0", e))
+			err = cmp.Or(err, Errorf(e.Pos, "%.80s is not inside count, sum, min, max or avg; to test every row, write count(*) FILTER (WHERE <what is wrong>) = 0", e))
 		}
 	})
 	if err == nil && len(check.Aggregates) == 0 {

@@ -163,7 +163,7 @@ func (all *Checks) evaluate(c check, p Partials, previous int64) CheckResult {
 			return result
 		}
 		row.Columns = append(row.Columns, v)
-		result.Values = append(result.Values, a.result.Name+" = "+shown(row, &v, a.result.Type))
+		result.Values = append(result.Values, a.result.Name+" = "+valueText(row, &v, a.result.Type))
 	}
 
 	row.Columns = append(row.Columns, columnar.Vector{Valid: []byte{1}, I64: []int64{previous}})
@@ -186,8 +186,8 @@ func (all *Checks) evaluate(c check, p Partials, previous int64) CheckResult {
 	return result
 }
 
-// shown returns the only value of a vector, for a message.
-func shown(b *columnar.Batch, v *columnar.Vector, t columnar.Type) string {
+// valueText returns the only value of a vector, for a message.
+func valueText(b *columnar.Batch, v *columnar.Vector, t columnar.Type) string {
 	switch {
 	case v.Nulls > 0:
 		return "NULL"

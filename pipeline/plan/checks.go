@@ -29,6 +29,9 @@ type Checks struct {
 	// columns. Sampled means that types from all rows might differ.
 	Columns []runstate.Column `json:"columns,omitempty"`
 	Sampled bool              `json:"sampled,omitempty"`
+
+	// StoredTypes is as transform.StoredTypes, for the columns that the conditions read.
+	StoredTypes map[string]string `json:"stored_types,omitempty"`
 }
 
 // Any reports whether there is a condition.
@@ -94,7 +97,12 @@ func (p Plan) CompileChecks() (*transform.Checks, error) {
 		return nil, err
 	}
 	scope.Vars = p.CheckVars()
-	return transform.CompileChecks(p.Checks.Conditions, scope)
+
+	stored := transform.StoredTypes{}
+	for name, text := range p.Checks.StoredTypes {
+		stored[name], _ = columnar.ParseType(text) // "" yields the Kind 0 of a number without a limit
+	}
+	return transform.CompileChecks(p.Checks.Conditions, scope, stored)
 }
 
 // CheckVars returns the values of the variables that the checks use, or nil if Vars is not set.

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -29,7 +30,53 @@ func (r *resolution) resolveChecks(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+
+	r.findStoredTypes()
 	return validateChecks(*p)
+}
+
+// findStoredTypes finds the checked columns of a text source that are left for a table's server to parse.
+// The checks read them in the table's types, and the run still passes on their text.
+func (r *resolution) findStoredTypes() {
+	p := &r.Plan
+	if !r.rules.text || p.Select != "" || len(r.tables) == 0 {
+		return
+	}
+
+	isChecked := p.Checks.Reader()
+	stored := map[string]string{}
+	for _, c := range p.Columns {
+		read, err := plan.ParseColumn(c)
+		if err != nil || !isText(read.Type) || !isChecked(c.Name) || r.declares(c.Name) {
+			continue
+		}
+
+		t, isNumeral := r.tables[0].storedType(c.Name)
+		switch {
+		case isNumeral:
+			stored[c.Name] = ""
+		case t.Kind != 0 && !t.Kind.Nested() && t.Kind != columnar.JSON && t.Kind != columnar.Binary:
+			stored[c.Name] = t.String()
+		}
+	}
+	p.Checks.StoredTypes = stored
+}
+
+// storedType returns the type that a column will have once the table is altered. Its Kind is 0 if that is
+// unknown. isNumeral means that it is a number which no decimal type holds.
+func (t *table) storedType(name string) (_ columnar.Type, isNumeral bool) {
+	if change := t.change(name); change != nil {
+		return change.Type, change.Type.Precision > columnar.MaxPrecision
+	}
+	at := t.find(name)
+	if at < 0 {
+		return columnar.Type{}, false
+	}
+
+	own := t.columns[at]
+	isNumber := transform.TraitOf(columnar.Native{Type: own.Declared}) == transform.Numeral
+	fitsDecimal := own.Type.Kind == columnar.Decimal && own.Type.Precision <= columnar.MaxPrecision && own.Declared != "numeric"
+	return own.Type, isNumber && !fitsDecimal
 }
 
 func validateChecks(p plan.Plan) error {

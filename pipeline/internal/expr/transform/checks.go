@@ -37,11 +37,11 @@ type CheckError struct {
 
 func (e *CheckError) Error() string { return fmt.Sprintf("check `%s`: %v", e.Check, e.Err) }
 
-// CompileChecks compiles checks over the rows of a scope. Its error is a *CheckError.
-func CompileChecks(texts []string, scope Scope) (*Checks, error) {
+// CompileChecks compiles checks over the rows of a scope. stored may be nil. Its error is a *CheckError.
+func CompileChecks(texts []string, scope Scope, stored StoredTypes) (*Checks, error) {
 	all := &Checks{}
 	for _, text := range texts {
-		if err := all.compile(text, scope); err != nil {
+		if err := all.compile(text, scope, stored); err != nil {
 			return nil, &CheckError{text, err}
 		}
 	}
@@ -49,7 +49,7 @@ func CompileChecks(texts []string, scope Scope) (*Checks, error) {
 }
 
 // compile adds a check and its new aggregates.
-func (all *Checks) compile(text string, scope Scope) *sqlparse.Error {
+func (all *Checks) compile(text string, scope Scope, stored StoredTypes) *sqlparse.Error {
 	parsed, err := sqlparse.ParseCheck(text)
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func (all *Checks) compile(text string, scope Scope) *sqlparse.Error {
 	for _, call := range parsed.Aggregates {
 		at := slices.IndexFunc(all.aggregates, func(a *aggregate) bool { return a.result.Name == call.String() })
 		if at < 0 {
-			a, err := compileAggregate(call, scope)
+			a, err := compileAggregate(stored.apply(call, scope.Columns), scope)
 			if err != nil {
 				return err
 			}

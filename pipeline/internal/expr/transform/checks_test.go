@@ -56,7 +56,7 @@ func stored(t *testing.T, partials Partials) (read Partials) {
 func checkInPieces(t *testing.T, check, typeName string, values []string, size int) CheckResult {
 	t.Helper()
 	scope, _ := columnOf(t, typeName, nil)
-	checks, err := CompileChecks([]string{check}, scope)
+	checks, err := CompileChecks([]string{check}, scope, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func TestInvalidChecks(t *testing.T) {
 		"count(*) FILTER (WHERE) = 0": "unexpected end",
 		"count(*) > (SELECT 1)":       "cannot have a query",
 	} {
-		if _, err := CompileChecks([]string{check}, scope); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := CompileChecks([]string{check}, scope, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", check, err, want)
 		}
 	}

@@ -116,6 +116,8 @@ func (c *compiler) compileValue(e *sqlparse.Expr) value {
 		return c.explicitCast(e)
 	case sqlparse.CheckedCast:
 		return c.checkedCast(e)
+	case exactNumber:
+		return c.parse(e, c.value(e.Args[0]), unknownNumber)
 	case sqlparse.Call:
 		return c.call(e)
 	case sqlparse.Case, sqlparse.SimpleCase:

@@ -18,6 +18,7 @@ func checkSuite(t *testing.T, create func(*testing.T) *database) {
 		"Replace":       func(t *testing.T, db *database) { testShrinking(t, db, "--mode", "replace") },
 		"DeleteMissing": func(t *testing.T, db *database) { testShrinking(t, db, "--mode", "upsert", "--delete-missing") },
 		"Changelog":     testChecksOfChangelog,
+		"TextSource":    testChecksOfTextSource,
 		"NativeTypes":   testChecksOfNativeTypes,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -59,6 +60,28 @@ func testChecksOfChangelog(t *testing.T, db *database) {
 	equal(t, db.client("SELECT sum(id) FROM t"), "6")
 	db.call(0, append(job, "--check", "sum(version) = 11")...)
 	equal(t, db.client("SELECT sum(id) FROM t"), "9")
+}
+
+// testChecksOfTextSource checks columns whose text the table's server parses.
+func testChecksOfTextSource(t *testing.T, db *database) {
+	wide := "numeric(65,12)"
+	if db.isPostgres() {
+		wide = "numeric"
+	}
+	db.exec("CREATE TABLE t (id bigint, amount numeric(10,2), wide " + wide + ", email varchar(50), day date)")
+	db.WriteFile("in.csv", "id,amount,wide,email,day\n9,0.1,9.5,b@x,2026-01-31\n10,0.20,10.25,,2026-02-01\n")
+	db.WriteFile("in.ndjson", `{"id":9,"amount":"0.1","wide":9.5,"email":"b@x","day":"2026-01-31"}`+"\n"+
+		`{"id":10,"amount":0.20,"wide":10.25,"email":null,"day":"2026-02-01"}`+"\n")
+
+	for _, file := range []string{"in.csv", "in.ndjson"} {
+		job := []string{"run", "--from", db.Path(file), "--to", db.url, "--table", "t", "--mode", "replace",
+			"--check", "max(id) = 10 AND sum(wide) = 19.75 AND max(day) - min(day) = 1",
+			"--check", "min(email) = 'b@x' AND count(*) FILTER (WHERE email IS NULL) = 1 AND count(day) = 2",
+			"--check", "sum(amount) = {total}"}
+		contains(t, db.call(65, append(job, "--var", "total=0.4")...).Err, "a check has failed:\n    sum(amount) = {total}\n      sum(amount) = 0.30,")
+		db.call(0, append(job, "--var", "total=0.3")...)
+		equal(t, db.client("SELECT sum(amount) FROM t"), "0.30")
+	}
 }
 
 // testChecksOfNativeTypes checks columns that a copy between tables would otherwise pass on as text.

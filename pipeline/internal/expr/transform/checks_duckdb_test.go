@@ -113,7 +113,7 @@ func equalsDuckDB(t *testing.T, row *columnar.Batch, v *columnar.Vector, typ col
 		return string(row.Bytes(v.Str[0])) == want
 	case isFloat(typ):
 		x, _ := strconv.ParseFloat(valueText(row, v, typ), 64)
-		y, err := strconv.ParseFloat(want, 64)
+		y, err := strconv.ParseFloat(strings.Replace(want, "-nan", "nan", 1), 64)
 		return err == nil && (x == y || math.IsNaN(x) && math.IsNaN(y) || math.Abs(x-y) <= 1e-9*max(1, math.Abs(y)))
 	}
 

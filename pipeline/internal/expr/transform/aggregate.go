@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/big"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
@@ -28,8 +29,7 @@ type aggregate struct {
 	filter   predicate // nil without FILTER
 	result   value     // describes the result, and cannot be evaluated
 
-	// before reports whether x replaces y as the minimum or maximum.
-	before func(x, y cell) bool
+	order func(x, y cell) int // nil unless the function is min or max
 
 	selected selection
 	kept     columnar.Vector
@@ -78,13 +78,7 @@ func (a *aggregate) compileExtreme(c *compiler, e *sqlparse.Expr) {
 		c.wrongType(e, e.Args[0], v, "values that have an order")
 	}
 	a.result = value{Column: columnar.Column{Type: v.Type}, untyped: v.untyped, trait: v.trait}
-
-	order := orderOf(v.Type, true, v)
-	if a.function == sqlparse.Min {
-		a.before = func(x, y cell) bool { return order(x, y) < 0 }
-	} else {
-		a.before = func(x, y cell) bool { return order(x, y) > 0 }
-	}
+	a.order = orderOf(v.Type, true, v)
 }
 
 // add adds the frame's rows to p. See Checks.Add for counted.
@@ -104,20 +98,48 @@ func (a *aggregate) add(p *Partial, f *frame, counted []Verdict) {
 	batch := Partial{Count: int64(values)}
 	switch t := a.argument.Type; {
 	case a.function == sqlparse.Count:
-	case a.before != nil:
-		best := cell{v, f.Batch, 0}
-		for i := 1; i < values; i++ {
-			if next := (cell{v, f.Batch, i}); a.before(next, best) {
-				best = next
-			}
-		}
-		batch.Extreme = pack(best, t)
+	case a.order != nil:
+		batch.Extreme = pack(cell{v, f.Batch, a.findExtreme(f.Batch, v, values)}, t)
 	case isFloat(t):
 		batch.Sum, batch.Infinities = a.floats.of(v)
 	default:
 		batch.Sum = sumUnscaled(unscaled(&a.wide, v, t))
 	}
 	a.merge(p, batch)
+}
+
+// findExtreme returns the index of the minimum or maximum among the n values of v.
+func (a *aggregate) findExtreme(b *columnar.Batch, v *columnar.Vector, n int) (best int) {
+	isMin := a.function == sqlparse.Min
+	switch t := a.argument.Type; {
+	case t.Width() == 4 && t.Kind != columnar.Uint32:
+		return extremeInteger(v.I32[:n], isMin)
+	case t.Width() == 8 && t.Kind != columnar.Uint64:
+		return extremeInteger(v.I64[:n], isMin)
+	}
+
+	for i := 1; i < n; i++ {
+		if a.before(cell{v, b, i}, cell{v, b, best}) {
+			best = i
+		}
+	}
+	return best
+}
+
+// extremeInteger is the fast path for integers, decimals, dates and timestamps.
+func extremeInteger[T int32 | int64](values []T, isMin bool) int {
+	if isMin {
+		return slices.Index(values, slices.Min(values))
+	}
+	return slices.Index(values, slices.Max(values))
+}
+
+// before reports whether x replaces y as the minimum or maximum.
+func (a *aggregate) before(x, y cell) bool {
+	if a.function == sqlparse.Min {
+		return a.order(x, y) < 0
+	}
+	return a.order(x, y) > 0
 }
 
 // rowsOf returns the truth values that select the rows to aggregate, or nil for all rows.
@@ -164,7 +186,7 @@ func (a *aggregate) merge(p *Partial, other Partial) {
 		return
 	}
 
-	if a.before != nil {
+	if a.order != nil {
 		t := a.argument.Type
 		if p.Count == 0 || a.before(unpack(other.Extreme, t), unpack(p.Extreme, t)) {
 			p.Extreme = other.Extreme
@@ -190,10 +212,10 @@ func (a *aggregate) finish(p Partial, row *columnar.Batch) (v columnar.Vector, f
 	case p.Count == 0:
 		v = columnar.Vector{}
 		v.Null()
-	case a.before != nil && t.Kind.Spans():
+	case a.order != nil && t.Kind.Spans():
 		v.Str = []columnar.Span{{Off: uint32(len(row.Data)), Len: uint32(len(p.Extreme))}}
 		row.Data = append(row.Data, p.Extreme...)
-	case a.before != nil:
+	case a.order != nil:
 		v = *unpack(p.Extreme, t).Vector
 	case a.function == sqlparse.Avg:
 		v.F64 = []float64{p.quotient(t, p.Count)}

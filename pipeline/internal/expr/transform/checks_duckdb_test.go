@@ -17,8 +17,9 @@ import (
 )
 
 // The arguments and filters of the random aggregates. The sums of these numbers fit both engines' types.
+// The floats are small, because DuckDB's sum loses the digits that are left when large ones cancel out.
 var (
-	summable = strings.Split("i8;i32;i64;u8;u32;u64;k;d4;d18;d4 * k;d4 + i32;k / 7;d4::DOUBLE;d18::FLOAT;g * 0;abs(k);length(s);coalesce(d4, 1.5)", ";")
+	summable = strings.Split("i8;i32;i64;u8;u32;u64;k;d4;d18;d4 * k;d4 + i32;k / 7;d4::DOUBLE;d4::FLOAT;g * 0;abs(k);length(s);coalesce(d4, 1.5)", ";")
 	ordered  = strings.Split("d38;f;g;s;u;n;d;ts;tm;b;lower(s);ts + INTERVAL 1 DAY", ";")
 	filters  = strings.Split(";;;b;k > 0;s IS NULL;d4 BETWEEN -3 AND 2 OR u = 'a';d >= '2026-01-01' AND NOT b;k > 100;s LIKE '%a%'", ";")
 )

@@ -25,6 +25,7 @@ import (
 type baseline struct {
 	run     runstate.Token
 	plan    *plan.Plan // nil if only a manifest is known
+	places  []string   // the directories or single files that it wrote, if they are known
 	columns []runstate.Column
 	types   []runstate.Column // its declarations that still apply
 	added   []string          // as in plan.Resolved
@@ -60,6 +61,9 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 	case err != nil:
 		return err
 	case c == nil:
+		r.firstColumns(now)
+	case !c.refused.isEmpty() && r.mayStartOver(c):
+		r.noteStartOver(c)
 		r.firstColumns(now)
 	case !c.refused.isEmpty():
 		v := tablechange.Plan(tablechange.Input{Job: r.job(), Conflict: c.refused.Lines()[0]})
@@ -247,6 +251,9 @@ func (r *resolution) baselineOf(e runstore.Entry, then plan.Plan) baseline {
 	totals := e.View.State.Totals()
 	b := baseline{run: e.Run, plan: &then, columns: then.Columns, added: then.Resolved.Added,
 		beyond: !then.Infer || totals.Rows+totals.Rejected+totals.Filtered > then.SampleLimit()}
+	for _, sink := range e.Begun().Sinks {
+		b.places = append(b.places, sink.To)
+	}
 	if !r.rules.text || len(r.Plan.Selected) > 0 {
 		return b
 	}
@@ -288,6 +295,7 @@ func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previ
 	}
 
 	b := baseline{run: m.Run, added: m.AddedColumns, beyond: m.Rows+m.Rejected > r.Plan.SampleLimit()}
+	b.places = []string{strings.TrimSuffix(strings.TrimSuffix(x.At.To, "/")+"/"+m.SingleFile(), "/")}
 	for _, c := range recorded {
 		b.columns = append(b.columns, runstate.Column{Name: c.Name, Type: c.Type, Unseen: c.Unseen})
 	}
@@ -434,7 +442,7 @@ func (r *resolution) firstColumns(now []columnar.Column) {
 
 	p.Columns = r.rules.fresh(now...)
 	if slices.ContainsFunc(now, func(c columnar.Column) bool { return c.Type.Kind != 0 }) {
-		r.deferColumns(slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool { return !p.Evolve || !r.canDefer(c) }))
+		r.deferColumns(slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool { return !p.Evolve || p.Extend || !r.canDefer(c) }))
 	}
 }
 
@@ -449,8 +457,9 @@ func (r *resolution) adopt(c *comparison) {
 	}
 
 	var deferred []columnar.Column
+	defersEmpty := p.Evolve && !p.Extend || r.rows == 0
 	c.diff.Added = slices.DeleteFunc(c.diff.Added, func(d Difference) bool {
-		if (p.Evolve || r.rows == 0) && r.canDefer(d.source) {
+		if defersEmpty && r.canDefer(d.source) {
 			deferred = append(deferred, d.source)
 			return true
 		}

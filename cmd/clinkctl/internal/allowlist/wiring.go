@@ -171,6 +171,17 @@ func (g guardedTables) Keys(ctx context.Context, at stage.Place) (features.Keys,
 	return features.KeysOf(ctx, g.tables, at)
 }
 
+// TableHasRows implements features.RowFinder.
+func (g guardedTables) TableHasRows(ctx context.Context, at stage.Place) (bool, error) {
+	if err := g.check(at); err != nil {
+		return false, err
+	}
+	if finder, ok := g.tables.(features.RowFinder); ok {
+		return finder.TableHasRows(ctx, at)
+	}
+	return false, stage.ErrUnverifiable
+}
+
 // Unreadable implements features.ReaderAdvisor. Opening the sink reports a place that is not listed.
 func (g guardedTables) Unreadable(ctx context.Context, at stage.Place, c columnar.Column, adds bool) (string, columnar.Type) {
 	if advisor, ok := g.tables.(features.ReaderAdvisor); ok && g.check(at) == nil {

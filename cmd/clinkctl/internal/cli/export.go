@@ -77,6 +77,7 @@ var shorthandFlags = map[string][]flagSummary{
 		{"partition-by", "COLUMNS", "Write Hive partitions, such as region,date(ts)"},
 		{"delimiter", "CHAR", "Of a CSV source, or else of CSV output: ';', tab"},
 		{"rejects-to", "DIR", "With --on-bad-row reject, where bad rows go"},
+		{"check", "CONDITION", "Publish only if true, such as 'sum(amount) > 0'"},
 		{"overwrite", "", "Redo this export, and replace its earlier rows"},
 		{"mode", "MODE", "append adds the rows again; upsert updates by key"},
 		{"key", "KEY", "Export once for each key; '{date-1}' is yesterday"},

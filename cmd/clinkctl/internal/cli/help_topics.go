@@ -21,14 +21,14 @@ type flagGroup struct {
 var flagGroups = []flagGroup{
 	{"", "Source", "from from-table from-tables query from-command from-format columns type where select"},
 	{"", "Destination", "to format output-compression partition-by table create-table mode primary-key on-schema-change"},
-	{"", "Job", "name key keys overwrite state timeout var set dry-run"},
+	{"", "Job", "name key keys overwrite check state timeout var set dry-run"},
 	{"", "Incremental export", "mirror incremental cursor lag"},
 	{"", "Output", "rows for-table summary json quiet verbose help"},
 	{"csv", "CSV dialect and repair", "sheet delimiter null encoding no-header skip skip-after-header skip-footer repeated-headers trailing-delimiter mixed-line-ends dump"},
 	{"files", "File layout and replacement", "json-records compression hive-partitioning max-file-bytes layout marker replace"},
 	{"tables", "Database and upsert", "exclude-tables accept-row-security zero-dates replace-where delete-missing version-column queue staging"},
 	{"incremental", "Position and change data capture (CDC)", "start-from cursor-zone min-age on-changed-file create-slot slot step-bytes resync"},
-	{"validation", "Invalid, empty and changed input", "on-bad-row on-constraint rejects-to max-rejects on-empty expect-rows min-rows on-source-change"},
+	{"validation", "Invalid, empty and changed input", "on-bad-row on-constraint rejects-to max-rejects on-empty expect-rows min-rows skip-checks on-source-change"},
 	{"recovery", "Commit and recovery", "defaults guarantee commit again owns on-pending wait lease grace commit-wait max-run max-downtime"},
 	{"monitoring", "Progress, log and metrics", "progress log-format events metrics-file"},
 	{"tuning", "Parallelism and checkpoint", "subtasks workers checkpoint-bytes checkpoint-rows checkpoint-interval source-split-bytes max-folders sample-rows"},
@@ -44,7 +44,7 @@ var idleFlags = map[string]struct{ topics, flags string }{
 	"plan":   {"", "timeout wait progress events metrics-file"},
 	"doctor": {"cluster", "timeout wait events metrics-file"},
 	"preview": {"incremental recovery monitoring cluster", "output-compression create-table overwrite timeout mirror json verbose " +
-		"max-file-bytes layout marker replace delete-missing version-column queue staging on-constraint on-empty expect-rows min-rows on-source-change " +
+		"max-file-bytes layout marker replace delete-missing version-column queue staging on-constraint on-empty expect-rows min-rows check skip-checks on-source-change " +
 		"subtasks workers checkpoint-bytes checkpoint-rows checkpoint-interval source-split-bytes max-folders"},
 }
 

@@ -82,6 +82,9 @@ sinks:
   - to: out/                     # a directory; s3://bucket/out, gs://..., az://..., hdfs://..., sftp://user@host/...
     format: parquet              # csv, ndjson
 
+# To publish nothing if an export has fewer than half of the previous one's rows:
+# checks: ["count(*) >= 0.5 * previous_count"]
+
 # To export many tables of a database from one snapshot, use these instead:
 #   source: {path: "sqlite://app.db", tables: ["*"], exclude_tables: ["tmp_*"]}
 #   sinks: [{to: "out/{table}/", format: parquet}]

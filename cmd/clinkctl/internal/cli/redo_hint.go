@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 
 	"github.com/clinkctl/clinkctl/internal/message"
@@ -75,14 +76,23 @@ func howToRedo(b *runstate.Begun, p plan.Plan) string {
 	if b.Again > 0 {
 		overwrite += " instead of --again"
 	}
+	isUnkeyed := p.FailExisting && b.Key == "" && b.Again == 0
 
 	switch {
 	case p.CapturesChanges():
 		return "Other settings apply to later changes; to copy a table again, add --resync with its name."
+	case p.CanOverwritePosition() && p.Source.Traits().Files:
+		return fmt.Sprintf("Other settings apply to later files; to replace a file's output, use clinkctl position --redo-file, and for all files, add%s once.", overwrite)
+	case p.CanOverwritePosition():
+		return fmt.Sprintf("Other settings apply to later rows; to redo all rows, add%s once.", overwrite)
 	case b.Position != nil && p.Source.Traits().Files && !hasTables:
 		return "Other settings apply to later files; to replace a file's output, use clinkctl position --redo-file."
 	case b.Position != nil:
 		return "Other settings apply to later rows; to export earlier ones again, see clinkctl position --help."
+	case isUnkeyed && !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return !s.File || s.Replace != plan.ReplaceOurs }):
+		return redo + "repeat the command with them, which replaces the file."
+	case isUnkeyed && (!hasTables || canReplaceTables(p)):
+		return fmt.Sprintf("%sadd%s, which replaces its rows.", redo, overwrite)
 	case p.AppendsRows():
 		return fmt.Sprintf("%sdelete its rows from each destination, and add --again %d.", redo, b.Again+1)
 	case b.Key == "":
@@ -91,6 +101,11 @@ func howToRedo(b *runstate.Begun, p plan.Plan) string {
 		return fmt.Sprintf("%sadd%s, which replaces the key's output.", redo, overwrite)
 	}
 	return fmt.Sprintf("%sdelete any files that it wrote, and add --again %d.", redo, b.Again+1)
+}
+
+// canReplaceTables reports whether --overwrite can redo the plan's export at every table or topic.
+func canReplaceTables(p plan.Plan) bool {
+	return !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Appends() && !slices.Contains(s.Records.Modes, "replace") })
 }
 
 // printRedoHint prints the hint of the command's last commit that has one, even with --quiet.

@@ -45,6 +45,14 @@ func (o *opened) hasChecks() bool {
 // replacedRows returns, by table, the rows of the earlier files that the run overwrites or replaces.
 func (o *opened) replacedRows() map[string]int64 {
 	rows := map[string]int64{}
+	counted := map[[2]string]bool{} // each destination has a manifest of the same rows
+	for _, m := range o.replacedFiles {
+		if id := [2]string{string(m.Run), m.Table}; !counted[id] && !m.Rejects {
+			counted[id] = true
+			rows[m.Table] += m.Rows
+		}
+	}
+
 	for _, views := range o.overwritten {
 		for name, old := range views {
 			rows[name] = max(rows[name], old.Totals().Rows)

@@ -131,6 +131,7 @@ func (req guard) overwrite(pl *placer, found []history.Contents, known []*runsta
 				files[c.Identity] = append(files[c.Identity], c.Sink.Marker)
 			}
 			jobs[m.Run] = m.Job
+			pl.replacedFiles = append(pl.replacedFiles, m)
 		}
 		if len(r.kept) > 0 {
 			message.Warnf("not_deleted", "--overwrite keeps the exports of other sources, so the directory will hold them too").

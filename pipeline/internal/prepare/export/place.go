@@ -22,9 +22,10 @@ type placement struct {
 	position.Placement
 	req *request.Request // the Root of Tables, whose plan and source the later phases complete
 
-	overwritten []map[string]*runstate.State // each run that the new one replaces, by table name
-	overtakenBy func(runstore.Entry) bool    // optional; reports a run that has made the draft obsolete
-	copyWarned  bool                         // a warning has said that a destination is a copy
+	overwritten   []map[string]*runstate.State // each run that the new one replaces, by table name
+	replacedFiles []*publish.Manifest          // of the runs that it replaces without having their commit records
+	overtakenBy   func(runstore.Entry) bool    // optional; reports a run that has made the draft obsolete
+	copyWarned    bool                         // a warning has said that a destination is a copy
 
 	finished []outcome.Result // the results of earlier runs that had to be finished first
 	findings []health.Finding // missing or stale data, to report with the request's result

@@ -58,6 +58,8 @@ func (pl *placer) supersedeUnrecorded(ctx context.Context) error {
 
 // supersedeManifest makes the run delete what a manifest lists at one of the ledger's sinks.
 func (pl *placer) supersedeManifest(sink int, m *publish.Manifest) {
+	pl.replacedFiles = append(pl.replacedFiles, m)
+
 	identity := pl.ledger.Open[sink].Identity()
 	files := pl.supersedeFiles(identity, m.Run, m.Artifacts)
 	if s := pl.ledger.Plans[sink]; s.Layout == plan.LayoutDir && s.Marker != "" {

@@ -136,7 +136,7 @@ func (e *Engine) Inferred(ctx context.Context, spec plan.Plan, src source.Source
 func (e *Engine) ResolveSchema(ctx context.Context, spec plan.Plan, src source.Source) (resolution SchemaResolution, _ error) {
 	exporter := e.parts()
 	err := process.GuardedOnce(ctx, exporter.Env, spec, func(ctx context.Context) (err error) {
-		resolution, err = exporter.Schema.Explain(ctx, spec, src)
+		resolution, err = exporter.Schema.For(spec).Explain(ctx, spec, src)
 		return err
 	})
 	return resolution, err

@@ -231,7 +231,7 @@ var (
 	oneOrMore     = []setting.Kind{setting.Texts, setting.Text}
 	tableSettings = []tableKey{
 		{"columns", "source", []setting.Kind{setting.Text, setting.List}}, {"types", "source", oneOrMore},
-		{"where", "", oneText}, {"select", "", oneText},
+		{"where", "", oneText}, {"select", "", oneText}, {checksKey, "", oneOrMore},
 		{"cursor", "", oneText}, {"lag", "", lagKinds}, {"cursor_zone", "", oneText}, {"start_from", "", oneText},
 		{"partition_by", "sinks", oneOrMore}, {"mode", "sinks", oneText}, {"primary_key", "sinks", oneOrMore},
 		{"delete_missing", "sinks", []setting.Kind{setting.Truth}}, {"version_column", "sinks", oneText}, {"replace_where", "sinks", oneText},

@@ -51,6 +51,7 @@ const (
 	WrongRunState     Cause = "the command does not apply to a run in this state"
 	Arguments         Cause = "an argument is missing or invalid"
 	InvalidData       Cause = "invalid data"
+	ExistingRows      Cause = "the destination already has rows, which the run could duplicate"
 	FailedCheck       Cause = "a check has failed"
 	Variable          Cause = "an environment variable that the job needs is missing or has changed"
 	FileExists        Cause = "the output file already exists"

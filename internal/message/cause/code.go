@@ -25,6 +25,7 @@ var codes = map[Code][]Cause{
 	"disk_space":             {SpoolFull, TemporaryFiles},
 	"earlier_run":            {EarlierRun, UnreadPipe, EarlierInDoubt},
 	"empty_source":           {NoColumns},
+	"existing_rows":          {ExistingRows},
 	"failed_check":           {FailedCheck},
 	"file_exists":            {FileExists},
 	"foreign_export":         {ForeignExport},

@@ -21,6 +21,8 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 	line("Job", p.Job.Name)
 	if p.Job.Incremental != nil {
 		line("Key", "none (incremental)")
+	} else if p.Key == "" && p.Job.FailExisting {
+		line("Key", "none")
 	} else if p.Key == "" {
 		line("Key", "none (use --key to make retries safe)")
 	} else {
@@ -37,6 +39,9 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 	line("Inferred", p.Columns)
 	line("Select", p.Job.Select)
 	line("Where", p.Job.Where)
+	for _, check := range p.Job.Checks.Conditions {
+		line("Check", check)
+	}
 
 	for _, sink := range p.Job.Sinks {
 		label := "Destination"
@@ -101,6 +106,8 @@ func (p planReport) action() string {
 	switch {
 	case p.unverified:
 		return "start a new run, unless this was already exported"
+	case run == nil && p.Job.OverwritesPosition():
+		return "export everything again, then delete the job's earlier output"
 	case run == nil && p.Job.Overwrite && p.Key == "" && p.Job.FailExisting:
 		return "start a new run that replaces a table's rows, or a directory's exports of this source"
 	case run == nil && p.Job.Overwrite && p.Key == "":

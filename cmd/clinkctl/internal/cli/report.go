@@ -235,7 +235,7 @@ func summarizeOutput(text *strings.Builder, r pipeline.Result, detailed bool) {
 		// The deadline applied to the staged files. A committed export does not expire.
 		label, _ := guarantee.CutDeadline(r.Label)
 		fmt.Fprintf(text, "  guarantee: %s\n", label)
-		if strings.Contains(label, "per invocation") {
+		if strings.Contains(label, "per invocation") && !planOf(r).FailExisting {
 			text.WriteString("  without --key, repeating the command exports every row again\n")
 		}
 	}

@@ -35,7 +35,7 @@ func (c *console) shownName(job string) string {
 var routineNotices = []message.Code{message.OfDestination, "nothing_recovered", "ephemeral_state", "no_guarantee"}
 
 // summarizedNotices are the codes of the notices that a brief summary has instead of the log.
-var summarizedNotices = []message.Code{"rounded_column"}
+var summarizedNotices = []message.Code{"rounded_column", "held_rows"}
 
 // conditionList collects the distinct notices for a summary.
 type conditionList struct {
@@ -79,7 +79,7 @@ func (h briefHandler) Handle(ctx context.Context, r slog.Record) error {
 	case isBriefNotice && slices.Contains(routineNotices, m.Code):
 		return nil
 	case isBriefNotice && slices.Contains(summarizedNotices, m.Code) && h.console.conditions != nil:
-		h.console.conditions.add(m.String())
+		h.console.conditions.add(m.Whole().In(h.console.spell))
 		return nil
 	}
 	return h.Handler.Handle(ctx, r)
@@ -98,12 +98,18 @@ func (c *console) summarize(text *strings.Builder, r pipeline.Result) {
 	}
 
 	r.Job = c.shownName(r.Job)
+	notices := c.conditions.take()
+
 	var lines strings.Builder
-	if r.Outcome == runstate.Done && r.Run != "" && r.Held == nil && !r.UpToDate {
-		summarizeSuccess(&lines, r, c.took, c.conditions.take())
-	} else {
+	switch {
+	case r.Outcome == runstate.Done && !r.UpToDate:
+		summarizeSuccess(&lines, r, c.took, notices)
+	case r.UpToDate && len(notices) > 0:
+		fmt.Fprintf(&lines, "%s: nothing to export yet\n  %s\n", displayName(r), ui.EscapeLine(strings.Join(notices, "; ")))
+	default:
 		summarize(&lines, r, false)
 	}
+
 	for line := range strings.Lines(lines.String()) {
 		text.WriteString(strings.TrimPrefix(line, ": "))
 	}
@@ -164,11 +170,5 @@ func conditionsOf(r pipeline.Result) (conditions []string) {
 
 // mayDuplicate reports whether a run has a destination that can receive a row twice.
 func mayDuplicate(r pipeline.Result) bool {
-	s := r.State()
-	if s == nil {
-		return false
-	}
-
-	p, _ := plan.Decode(s.Begun.Plan) // an unreadable plan is reported as the run's error
-	return slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool { return s.Records != nil && s.Records.Guarantee == stage.AtLeastOnce })
+	return slices.ContainsFunc(planOf(r).Sinks, func(s plan.Sink) bool { return s.Records != nil && s.Records.Guarantee == stage.AtLeastOnce })
 }

@@ -51,12 +51,17 @@ func writeTables(text *strings.Builder, rows [][]string, detailed bool, right ..
 	}
 }
 
-// writtenSinks returns a result's destinations, with the variables of its tables if it has many.
-func writtenSinks(r pipeline.Result) []string {
-	var p plan.Plan
+// planOf returns the plan of a result's run, or the zero plan if it has none.
+func planOf(r pipeline.Result) (p plan.Plan) {
 	if s := r.State(); s != nil {
 		p, _ = plan.Decode(s.Begun.Plan) // an unreadable plan is reported as the run's error
 	}
+	return p
+}
+
+// writtenSinks returns a result's destinations, with the variables of its tables if it has many.
+func writtenSinks(r pipeline.Result) []string {
+	p := planOf(r)
 	if !p.ManyTables() {
 		return r.Sinks
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/diskspace"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -198,7 +199,7 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 		return x
 	}
 	var head []byte
-	resolved, err := examiner.Schema.Explain(ctx, p, src)
+	resolved, err := examiner.Schema.For(p).Explain(ctx, p, src)
 	p = resolved.Plan
 	src = resolved.Source
 	d.changes = resolved.Changes
@@ -296,7 +297,12 @@ func (d *doctor) checkState(ctx context.Context) Examined {
 		x.Pass("run time", fmt.Sprintf("the longest of %s took %s", outcome.Count(int64(len(runs)), "run", "runs"), longest))
 	}
 	d.standing, err = examiner.Standing(ctx, d.Plan, d.Key, d.Again, d.Found)
-	if _, unreachable := errors.AsType[*export.LookupError](err); !unreachable && outcome.CodeOf(err) == outcome.Usage { // other errors show at the sinks
+	_, unreachable := errors.AsType[*export.LookupError](err)
+	switch {
+	case unreachable || outcome.CodeOf(err) != outcome.Usage: // such errors show at the sinks
+	case outcome.ReasonOf(err) == cause.ExistingRows:
+		x.Fail("existing rows", err.Error(), "use one of those commands")
+	default:
 		x.Fail("key", err.Error(), "use a new key, or the settings that this one was exported with")
 	}
 	return x

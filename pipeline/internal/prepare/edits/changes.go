@@ -21,7 +21,7 @@ const (
 	Columns     = "columns"
 	SelectList  = "select list"
 	Filter      = "filter"
-	RowChecks   = "expected rows"
+	RowChecks   = "checks on the rows"
 	Format      = "format"
 	Mode        = "mode"
 	Destination = "destination"

@@ -59,7 +59,7 @@ func (req guard) refuseUnfinished(b *runstate.Begun) error {
 // occupied returns a refusal with its offers.
 func occupied(problem, offers string) error {
 	return outcome.Failf(outcome.Usage, "", "%s. Nothing was written, because rows could be duplicated. Choose what to do:%s", problem, offers).
-		Because(cause.Occupied)
+		Because(cause.ExistingRows)
 }
 
 // nameExport names the export of a manifest in a sentence.

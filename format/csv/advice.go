@@ -1,6 +1,8 @@
 package csv
 
 import (
+	"bytes"
+
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
@@ -22,4 +24,9 @@ func orSet(fix, mapping string) advice.Text {
 func advise(e *format.DataError, fix advice.Text) *format.DataError {
 	e.Advice = advice.Attach(e, fix)
 	return e
+}
+
+// looksLikeJSON reports whether a record starts as an object or an array of objects does.
+func looksLikeJSON(record []byte) bool {
+	return bytes.HasPrefix(bytes.TrimPrefix(record, []byte("[")), []byte(`{"`))
 }

@@ -258,6 +258,9 @@ func (d *dialect) fault(b []byte, f field, how outcome, start, at int) *format.D
 	case bareQuote:
 		e.Reason = "has a quote in an unquoted field"
 		advise(e, orSet(whole, "bare_quotes: keep"))
+		if looksLikeJSON(b[start:]) {
+			advise(e, advice.Textf("if the source is JSON, use %s; otherwise %s", advice.Value("source.format", "ndjson"), orSet(whole, "bare_quotes: keep")))
+		}
 		e.Value = string(b[f.from:min(at+1, len(b))])
 	case bareReturn:
 		e.Reason = "unexpected carriage return"

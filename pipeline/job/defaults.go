@@ -35,6 +35,7 @@ var (
 		{"on_incomplete", "fail", always[*draft]},
 		{"on_schema_change", "extend", (*draft).canAddColumns},
 		{"lag", "auto", (*draft).hasCursor},
+		{"source.format", "csv", (*draft).readsStreamOfNoFormat},
 		{"source.tables", (*draft).allTables, (*draft).impliesAllTables},
 
 		// These are the settings of a mirror in production.

@@ -72,6 +72,12 @@ func (j *draft) captures() bool { return j.values["incremental"] == byChanges }
 
 func (j *draft) hasManyTables() bool { return j.has("source.tables") }
 
+// readsStreamOfNoFormat reports whether the source is a pipe or command whose options imply no format.
+func (j *draft) readsStreamOfNoFormat() bool {
+	isStream := j.has("source.command") || j.sourcePath == "-" || descriptor.MatchString(j.sourcePath)
+	return isStream && !slices.ContainsFunc(j.d.kindNames(), func(name string) bool { return j.has("source." + name) })
+}
+
 // impliesAllTables reports whether the job selects no rows of a database, but has a place for each table.
 func (j *draft) impliesAllTables() bool {
 	selects := j.has("source.table") || j.has("source.query")

@@ -53,6 +53,8 @@ type Resolved struct {
 	Exact map[string]columnar.Kind `json:"exact,omitempty"`
 	// ExactScale has the scale of those that a table stores as a decimal with a fixed one.
 	ExactScale map[string]int `json:"exact_scale,omitempty"`
+	// ExactValue has those that are numbers at their source, so that their trailing zeros need not be kept.
+	ExactValue []string `json:"exact_value,omitempty"`
 	// Shapes has the job's own Shape of each sink that the run has given another, by its Sink.To.
 	Shapes map[string]map[string]any `json:"shapes,omitempty"`
 	// Tighten has the edits to make once the rows of a table are replaced, by its Sink.To.

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema/tablechange"
 )
@@ -35,6 +36,9 @@ func (r *resolution) requireExact(c columnar.Column, stored columnar.Type) {
 	}
 
 	resolved.Exact[c.Name] = stored.Kind
+	if features.IsDecimalText(c) {
+		resolved.ExactValue = append(resolved.ExactValue, c.Name)
+	}
 	if stored.Precision > 0 {
 		resolved.ExactScale[c.Name] = max(0, stored.Scale)
 	}

@@ -62,9 +62,11 @@ func (r *resolution) historyColumns(ctx context.Context, now []columnar.Column) 
 		return err
 	case c == nil:
 		r.firstColumns(now)
-	case !c.refused.isEmpty() && r.mayStartOver(c):
+	case (!c.refused.isEmpty() || r.remapped(c) != nil) && r.mayStartOver(c):
 		r.noteStartOver(c)
 		r.firstColumns(now)
+	case r.remapped(c) != nil:
+		return r.refuseRemapped(c)
 	case !c.refused.isEmpty():
 		v := tablechange.Plan(tablechange.Input{Job: r.job(), Conflict: c.refused.Lines()[0]})
 		if v.Action == tablechange.Refuse {

@@ -5,9 +5,13 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
@@ -65,7 +69,7 @@ func (r *resolution) mapTypes(ctx context.Context, found []columnar.Column) erro
 
 		if own.Computed && d.Cast == "" && mayNeedRounding(c.Type, own, element) {
 			d.Cast = columnar.CastLossy.String()
-			rounded = append(rounded, c.Name)
+			rounded = append(rounded, c.Name+" to "+element.String())
 		}
 		d.Cast = r.mappedCast(c.Type, to, d.Cast)
 
@@ -78,8 +82,8 @@ func (r *resolution) mapTypes(ctx context.Context, found []columnar.Column) erro
 	}
 
 	if len(rounded) > 0 {
-		message.Notef("rounded_column", "the query computes these columns, so they are rounded to the scale that source.type_map gives them: %s",
-			outcome.Abbreviate(rounded)).Log(r.Log)
+		message.Notef("rounded_column", "rounded the query's computed columns: %s; for another type, use %s",
+			outcome.Abbreviate(rounded), advice.Key("source.types")).Log(r.Log)
 	}
 	return nil
 }
@@ -108,6 +112,33 @@ func (r *resolution) isRetypedAtSource(d runstate.Column) bool {
 	}
 	wasDeclared := !then.Infer || !then.Infers(d.Name) || slices.ContainsFunc(then.Types, named(d.Name))
 	return !wasDeclared
+}
+
+// remapped returns the columns to which the type map gives another type than they have in earlier files,
+// if the job has on_schema_change: extend. A running job may have got both from defaults: 2.
+func (r *resolution) remapped(c *comparison) (changed []Difference) {
+	p := r.Plan
+	if !p.Extend || !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Records == nil }) {
+		return nil
+	}
+
+	for _, d := range c.diff.Declared {
+		if _, isMapped := p.Resolved.Mapped[d.Column]; isMapped {
+			changed = append(changed, d)
+		}
+	}
+	return changed
+}
+
+// refuseRemapped returns the failure for the result of remapped.
+func (r *resolution) refuseRemapped(c *comparison) error {
+	changed := r.remapped(c)
+	first := changed[0]
+	keep := "--set " + shell.Quote("source.type_map."+r.Plan.Resolved.Mapped[first.Column].Key+"="+first.From)
+	return outcome.Failf(outcome.Usage, "",
+		"source.type_map gives columns other types than they have in the files of run %s: %s\n  to keep their types, add: %s%s%s",
+		c.run, strings.Join(Diff{Incompatible: changed}.Lines(), "; "), advice.Verbatim(keep), acceptLine, advice.Flags("--on-schema-change add")).
+		Because(cause.OfColumns(columnsOf(changed)...))
 }
 
 // undeclaredColumns returns those of the source's own columns that the job reads without giving them a

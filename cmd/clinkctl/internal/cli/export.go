@@ -34,7 +34,7 @@ func newExportCommand(a *app) *cobra.Command {
 	cmd.Example = `  clinkctl export orders.csv orders.parquet
   clinkctl export 'orders-*.csv' lake/ --format parquet --incremental files
 
-  # With DB=postgres://user@host/shop (or mysql://..., sqlite://shop.db)
+  # With DB=postgres://user@host/shop (or mysql://...; to read, sqlite://...)
   clinkctl export orders.csv env:DB --mode upsert --primary-key id
   clinkctl export env:DB orders.xlsx --table orders --where 'amount > 0'
   clinkctl export env:DB 'backup/{table}.csv.gz'
@@ -73,16 +73,18 @@ var shorthandFlags = map[string][]flagSummary{
 		{"where", "CONDITION", "Keep only these rows, such as 'amount > 0'"},
 		{"select", "COLUMNS", "Output columns, such as 'id, lower(email) AS email'"},
 		{"type", "NAME:TYPE", "Type of a column, such as zip:string"},
-		{"format", "FORMAT", "Format of a directory's files, or of a pipe"},
+		{"from-format", "FORMAT", "Of a source whose name has none; a pipe's is csv"},
+		{"format", "FORMAT", "Of the output, to a directory or a pipe"},
 		{"partition-by", "COLUMNS", "Write Hive partitions, such as region,date(ts)"},
-		{"delimiter", "CHAR", "Of a CSV source, or else of CSV output: ';', tab"},
+		{"output-delimiter", "CHAR", "Such as ',' or ';'; CSV keeps its own by default"},
 		{"rejects-to", "DIR", "With --on-bad-row reject, where bad rows go"},
 		{"check", "CONDITION", "Publish only if true, such as 'sum(amount) > 0'"},
 		{"overwrite", "", "Redo this export, and replace its earlier rows"},
-		{"mode", "MODE", "append adds the rows again; upsert updates by key"},
+		{"mode", "MODE", "append adds to earlier rows; upsert updates by key"},
 		{"key", "KEY", "Export once for each key; '{date-1}' is yesterday"},
 		{"keys", "FIRST..LAST", "Backfill a range, such as '{date-7}..{date-1}'"},
 		{"cursor", "COLUMN", "Export only rows that are new by this ID or time"},
+		{"lag", "DURATION", "A row waits until its time is this old; default 5m"},
 		{"incremental", "files", "Export only source files that are new"},
 		{"dry-run", "", "Show the plan without writing anything"},
 		{"quiet", "", "Print only warnings and errors, for cron"},

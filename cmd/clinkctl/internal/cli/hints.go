@@ -28,7 +28,11 @@ func (c *console) printHint(cmd *cobra.Command, err error) {
 
 	hint := ""
 	switch {
-	case c.next != "" || c.jsonLog || cmd.Name() == "status":
+	case c.next != "" || c.jsonLog:
+	case cmd.Name() == "status":
+		if c.shorthand != nil && c.code == pipeline.Usage {
+			hint = c.remedy
+		}
 	case c.code == pipeline.Unavailable && startsRuns(cmd) && !c.exported:
 		hint = "No data was written. " + cmp.Or(c.remedy, "Fix the error and retry.\n")
 	case c.code == pipeline.Unavailable:

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -92,7 +93,8 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 		results = nil // a quarantined run has no outcome
 	}
 	for _, r := range results {
-		isUneventful := a.verdict.State == health.OK && len(r.Warnings) == 0 && r.Rejected == 0
+		onlyHoldsRows := !slices.ContainsFunc(r.WarningMessages(), func(m message.Message) bool { return m.Code != "held_rows" || m.Level != message.Notice })
+		isUneventful := a.verdict.State == health.OK && onlyHoldsRows && r.Rejected == 0
 		if a.quiet && isUneventful {
 			continue
 		}

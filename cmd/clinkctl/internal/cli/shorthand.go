@@ -52,6 +52,7 @@ func (a *app) takeShorthand(root *cobra.Command, args []string) []string {
 
 	cmd.Flags().AddFlagSet(missing)
 	a.shorthand = &shorthand{ends: words}
+	a.flagsOnly = true
 	return slices.Concat([]string{cmd.Name(), shorthandFile}, flags)
 }
 
@@ -85,6 +86,14 @@ func splitArguments(args []string, sets ...*pflag.FlagSet) (flags, words, given 
 		}
 		if arg == "-" || !strings.HasPrefix(arg, "-") {
 			words = append(words, arg)
+			continue
+		}
+
+		// status has a --check of its own, which takes no value. An export's does not identify the job.
+		own := lookupFlag(sets[0], arg)
+		isOwnCheck := own != nil && own.Name == "check" && own.NoOptDefVal != ""
+		if isOwnCheck && i+1 < len(args) && strings.Contains(args[i+1], "(") {
+			i++
 			continue
 		}
 

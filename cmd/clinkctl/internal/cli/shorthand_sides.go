@@ -34,6 +34,12 @@ func (a *app) assignSides(s *config.Settings) {
 		a.shorthand.assignTables(s, e)
 	}
 
+	table, _ := config.ValueAt(s.Values, "sinks.0.table").(string)
+	readsAll := a.shorthand.mirror || hasTableVariable(a.shorthand.destination()+table)
+	if e.fromDatabase && !selectsRows(s) && !readsAll {
+		a.remedy = "Name the source's table with --table. For all tables, put {table} in the destination or, for a mirror, add --mirror.\n"
+	}
+
 	// A table has no format, and a file's extension already says its own.
 	if !e.fromDatabase && e.sourceFormat == "" && (e.toRecords || e.fileFormat != "" && e.fromPipe) {
 		s.Move("sinks.0.format", "source.format")
@@ -65,10 +71,8 @@ func (a *app) assignSides(s *config.Settings) {
 // assignTables makes --table select the tables of a database source, unless another flag selects its
 // rows. The defaults then name the destination's tables after them.
 func (short *shorthand) assignTables(s *config.Settings, e ends) {
-	for _, selector := range []string{"source.table", "source.tables", "source.query"} {
-		if config.ValueAt(s.Values, selector) != nil {
-			return
-		}
+	if selectsRows(s) {
+		return
 	}
 
 	const table = "sinks.0.table"
@@ -83,6 +87,11 @@ func (short *shorthand) assignTables(s *config.Settings, e ends) {
 	default:
 		s.Move(table, "source.table")
 	}
+}
+
+func selectsRows(s *config.Settings) bool {
+	isSet := func(path string) bool { return config.ValueAt(s.Values, path) != nil }
+	return slices.ContainsFunc([]string{"source.table", "source.tables", "source.query"}, isSet)
 }
 
 func (a *app) describeEnds(s *config.Settings) (e ends) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -34,13 +35,19 @@ func (d *Decoder) checkExact(b *columnar.Batch) {
 			scale = anyScale
 		}
 
+		isNumber := slices.Contains(d.plan.Resolved.ExactValue, c.Name)
 		cursor := columnar.NewCursor(&b.Columns[i], c.Type)
 		for _, r := range d.rows {
 			at, valid := cursor.Next()
 			if !valid || r.flaw != nil {
 				continue
 			}
-			if text := b.Bytes(cursor.Vector().Str[at]); !survives(text, kind, scale) {
+
+			text := b.Bytes(cursor.Vector().Str[at])
+			if isNumber && kind == columnar.Decimal && fitsScale(text, scale) {
+				continue
+			}
+			if !survives(text, kind, scale) {
 				r.flaw = &format.DataError{Offset: format.Unplaced, Column: c.Name, Value: string(text),
 					Reason: "is text, which the table's " + kind.String() + " column would not keep as it is",
 					Advice: "alter the table or, if it should be converted, cast it in the job"}
@@ -71,6 +78,12 @@ func survives(text []byte, kind columnar.Kind, scale int) bool {
 		return found == kind.Micros()
 	}
 	return true
+}
+
+// fitsScale reports whether a decimal column with that scale keeps the value of a number.
+func fitsScale(text []byte, scale int) bool {
+	_, fraction, _ := bytes.Cut(text, []byte("."))
+	return plainDecimal.Match(text) && len(bytes.TrimRight(fraction, "0")) <= scale
 }
 
 func isNonFinite(text []byte) bool {

@@ -11,8 +11,9 @@ import (
 
 // prepareChecks gives the run's checks the row counts of the previous export.
 func (o *opened) prepareChecks(ctx context.Context) error {
-	// As with min_rows, a run that only moves the position or repairs an earlier export is not checked.
-	isRepair := o.Empty || o.req.Plan.Amendment != nil || o.Narrow != nil
+	// A run that only moves the position, or completes an earlier export, is not checked. One that redoes
+	// a source file is.
+	isRepair := o.Empty || o.Narrow != nil
 	var names []string
 	for _, t := range o.all() {
 		if isRepair {

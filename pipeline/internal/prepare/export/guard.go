@@ -151,12 +151,15 @@ func (exporter *Exporter) knownCommits(req *request.Request, last *runstate.Stat
 // checkTables fails if the run would add rows beside others that may be the same. For an overwrite, it
 // also lists the exports to replace.
 func (req guard) checkTables(ctx context.Context, pl *placer, known []*runstate.State) error {
-	found, err := pl.readContents(ctx, pl.Tables.All, history.ContentsQuery{Known: known, All: req.Plan.Overwrite})
+	found, err := pl.readContents(ctx, pl.Tables.All, history.ContentsQuery{Known: known, All: req.Plan.Overwrite}, addsRows)
 	if err != nil {
 		return err
 	}
 
 	if req.Plan.Overwrite {
+		if err := req.checkReplacedTables(ctx, pl); err != nil {
+			return err
+		}
 		return req.overwrite(pl, found, known)
 	}
 	found = slices.DeleteFunc(found, func(c history.Contents) bool { return !c.HasRows })
@@ -166,13 +169,13 @@ func (req guard) checkTables(ctx context.Context, pl *placer, known []*runstate.
 	return nil
 }
 
-// readContents looks into the destinations to which some tables add rows. The result has their order.
-func (d draft) readContents(ctx context.Context, tables []*request.Table, q history.ContentsQuery) (found []history.Contents, _ error) {
+// readContents looks into those destinations of some tables that match. The result has their order.
+func (d draft) readContents(ctx context.Context, tables []*request.Table, q history.ContentsQuery, match func(plan.Sink) bool) (found []history.Contents, _ error) {
 	var mu sync.Mutex
 	byTable := map[*request.Table][]history.Contents{}
 	err := request.Each(ctx, tables, func(ctx context.Context, t *request.Table) error {
 		for _, s := range t.Expanded().RowSinks() {
-			if !addsRows(s) {
+			if !match(s) {
 				continue
 			}
 			c, err := d.ReadContents(ctx, s, q)

@@ -2,6 +2,8 @@ package export
 
 import (
 	"cmp"
+	"context"
+	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message"
@@ -112,6 +114,31 @@ func (req guard) planRedo(c history.Contents) (r redo) {
 		}
 	}
 	return r
+}
+
+// checkReplacedTables fails if the overwrite would empty a table that a job fills by keys or from a
+// position. That job would not export its rows again, or would add some of the new ones a second time.
+func (req guard) checkReplacedTables(ctx context.Context, pl *placer) error {
+	tables, err := pl.readContents(ctx, pl.Tables.All, history.ContentsQuery{}, plan.Sink.ReplacesAll)
+	if err != nil {
+		return err
+	}
+
+	for _, c := range tables {
+		if m := trackedExport(c); m != nil {
+			problem := fmt.Sprintf("%s has %s, which --overwrite does not delete because it has a key or a position", c.Sink.To, nameExport(m))
+			return occupied(problem, req.offerTracked(m))
+		}
+	}
+	return nil
+}
+
+// trackedExport returns a table's latest export if that has a key or a position, and otherwise nil.
+func trackedExport(c history.Contents) *publish.Manifest {
+	if c.Sink.Records == nil || len(c.Exports) == 0 || isKeyless(c.Exports[len(c.Exports)-1]) {
+		return nil
+	}
+	return c.Exports[len(c.Exports)-1]
 }
 
 // overwrite makes the run replace the exports of its source in each directory. A table needs nothing

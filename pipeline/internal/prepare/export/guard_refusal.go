@@ -92,6 +92,9 @@ func (req guard) offerOverwrite(found []history.Contents) string {
 
 	var blocking []*publish.Manifest
 	for _, c := range found {
+		if m := trackedExport(c); m != nil {
+			return req.offerTracked(m)
+		}
 		if c.Sink.Records == nil {
 			blocking = append(blocking, req.planRedo(c).blocking...)
 		}
@@ -115,6 +118,21 @@ func (req guard) offerOverwrite(found []history.Contents) string {
 		deleted = append(deleted, "this source's earlier files")
 	}
 	return fmt.Sprintf("\n  to replace, which deletes %s: `%s`", strings.Join(deleted, " and "), req.Command("run %s%s", req.Job(without...), flags))
+}
+
+// offerTracked takes the place of offerOverwrite for a table whose latest export has a key or a position.
+func (req guard) offerTracked(m *publish.Manifest) string {
+	offer := "\n  to continue that job: repeat its command, with its --key or --keys"
+	effect := "deletes the rows of every key"
+	if m.Key == "" {
+		offer = "\n  to continue that job: repeat its command, with its --cursor or --incremental"
+		effect = "deletes all rows, and after which that job must not run again"
+	}
+
+	if len(req.Plan.RowSinks()) > 1 || req.Plan.CommitCheckpoints {
+		return offer
+	}
+	return fmt.Sprintf("%s\n  to replace the table, which %s: `%s`", offer, effect, req.Command("run %s --mode replace", req.Job("sinks.0.mode")))
 }
 
 // nameTables names the tables whose rows an overwrite would delete.

@@ -68,7 +68,8 @@ func (s *countSearch) needs(run runstate.Token) bool {
 // add takes the row counts of a manifest, if it describes a whole export of the job.
 func (s *countSearch) add(m *publish.Manifest) {
 	isWhole := m.Outcome == runstate.Done && !m.Rejects && m.Export == ""
-	if !isWhole || !s.isOfJob(m) {
+	redoesIncrements := m.Position != "" && len(m.Supersedes) > 0 // its rows are those of several runs
+	if !isWhole || redoesIncrements || !s.isOfJob(m) {
 		return
 	}
 

@@ -77,3 +77,26 @@ func TestExportOfUnconstrainedNumeric(t *testing.T) {
 		t.Errorf("the copy adds up to %s", sum)
 	}
 }
+
+// The second defaults neither change the types in a running job's files, nor stop its load of a table.
+func TestCursorJobsAdoptDefaults(t *testing.T) {
+	t.Parallel()
+	j := newJob(t, "CREATE TABLE t (id int PRIMARY KEY, n numeric); INSERT INTO t VALUES (1, 2.25)")
+	j.createMySQL()
+	j.execMySQL("CREATE TABLE t (id int PRIMARY KEY, n decimal(20,4))")
+	job := func(command, to string, flags ...string) harness.Result {
+		return j.command(append([]string{command, "--from", "env:SOURCE", "--from-table", "t", "--cursor", "id", "--lag", "auto", "--to", to}, flags...)...)
+	}
+	lake := j.Path("lake") + "/"
+	job("run", lake).Exits(0, "")
+	job("run", "env:MYSQL", "--table", "t").Exits(0, "")
+
+	j.source.exec("INSERT INTO t VALUES (2, 3.125)")
+	job("export", lake).Exits(64, "").Says("n is now decimal(38,9), but was string", "--set source.type_map.numeric=string")
+	job("export", lake, "--set", "source.type_map.numeric=string").Exits(0, "").Prints("exported 1 row")
+	job("export", "env:MYSQL").Exits(0, "").Prints("exported 1 row")
+
+	j.source.exec("INSERT INTO t VALUES (3, 0.00001)")
+	job("export", "env:MYSQL").Exits(65, "")
+	job("export", lake, "--on-schema-change", "add").Exits(0, "").Prints("exported 1 row")
+}

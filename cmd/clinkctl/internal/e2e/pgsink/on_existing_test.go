@@ -149,3 +149,24 @@ func TestCursorAfterRefusal(t *testing.T) {
 	d.exits(0, append(load, "--cursor", "id", "--lag", "0s", "--start-from", "1")...)
 	d.assertRows(2)
 }
+
+// A job with a position would add some of the overwrite's rows again, and one with keys would lose its own.
+func TestOverwriteKeepsRowsOfKeysAndPositions(t *testing.T) {
+	for _, mode := range [][]string{{"--incremental", "files"}, {"--key", "1"}} {
+		t.Run(mode[0], func(t *testing.T) {
+			t.Parallel()
+			d := newDatabase(t, "POSTGRES", keylessOrders)
+			d.WriteFile("in.csv", "id,name\n1,a\n2,b\n")
+			d.exits(0, d.guarded(mode...)...)
+
+			if plain := d.exits(64, d.guarded("--where", "id = 1")...); strings.Contains(plain.Err, "--overwrite") {
+				t.Errorf("the refusal offers an overwrite: %s", plain.Err)
+			}
+			refusal := d.exits(64, d.guarded("--where", "id=1", "--overwrite")...).Says("has a key or a position")
+			d.assertRows(2)
+
+			d.takeOffer(refusal, "to replace the table")
+			d.assertRows(1)
+		})
+	}
+}

@@ -52,10 +52,11 @@ func extensionOf(at string) string {
 	return format.Extension(name)
 }
 
-// isPerTable reports whether the destination or its table has {table}.
+// isPerTable reports whether the destination or its table has {table}, or is a whole database.
 func (s *draftSink) isPerTable() bool {
 	table, _ := s.values["table"].(string)
-	return slices.Contains(plan.VariablesOf(s.files+" "+table), plan.VarTable)
+	isDatabase := table == "" && s.lacksTable() && s.backend.TableSets != nil
+	return isDatabase || slices.Contains(plan.VariablesOf(s.files+" "+table), plan.VarTable)
 }
 
 // isFile reports whether the destination is a single file.
@@ -184,6 +185,7 @@ func tableOfFile(at string) string {
 // only the URLs.
 func (s *draftSink) checkOwnTable() {
 	_, isDerived := s.d.supplied(s.at("table"))
+	isDerived = isDerived || s.job.hasManyTables() && !s.has("table")
 	isSame := s.job.database.namesDatabase() && s.job.database == addressOf(s.d.env.connectorFor(s.url), s.url)
 	if isDerived && isSame && !s.job.isMirror() && !s.d.env.Loose {
 		s.problem("to", "is the source's own database, so the job would write to the table that it reads; name the two tables with %s and %s",

@@ -10,11 +10,14 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strconv"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/spill"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -265,11 +268,10 @@ func (t text) head(ctx context.Context, f file, first []byte) ([]byte, error) {
 	if len(t.plan.Columns) > 0 {
 		return first, nil
 	}
-	const advice = "declare the columns, or export the files separately"
 	other := t.firstWithText()
 	if !sameDialect(f, other) {
-		return nil, &format.DataError{File: f.Path, Line: 1, Advice: advice,
-			Reason: fmt.Sprintf("the dialect differs from that of %s, but passthrough needs a single dialect", other.Path)}
+		return nil, adviseParsing(&format.DataError{File: f.Path, Line: 1,
+			Reason: fmt.Sprintf("the dialect differs from that of %s, but passthrough needs a single dialect", other.Path)})
 	}
 	// Titles may differ, so put the first header below this file's.
 	title := head
@@ -277,10 +279,17 @@ func (t text) head(ctx context.Context, f file, first []byte) ([]byte, error) {
 		title = title[:max(0, bytes.LastIndex(title, bytes.TrimSuffix(line, lineFeed)))]
 	}
 	if !t.format.SameHead(slices.Concat(title, first), head) {
-		return nil, &format.DataError{File: f.Path, Line: 1, Value: string(bytes.TrimSpace(line)), Advice: advice,
-			Reason: fmt.Sprintf("differs from the header of %s, but passthrough needs identical headers", other.Path)}
+		return nil, adviseParsing(&format.DataError{File: f.Path, Line: 1, Value: string(bytes.TrimSpace(line)),
+			Reason: fmt.Sprintf("differs from the header of %s, but passthrough needs identical headers", other.Path)})
 	}
 	return first, nil
+}
+
+// adviseParsing adds the remedy to an error about files whose records cannot be copied into one output.
+func adviseParsing(e *format.DataError) error {
+	parse := advice.Value("source.sample_rows", strconv.Itoa(plan.DefaultSampleRows))
+	e.Advice = advice.Attach(e, advice.Textf("to parse the files and match their columns by name, use %s, or declare the columns", parse))
+	return e
 }
 
 // firstWithText returns the first file that is not blank.

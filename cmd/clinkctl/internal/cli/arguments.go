@@ -38,7 +38,9 @@ func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, without []string, mo
 
 	names := []string{config.VarFlag, "set"}
 	for _, o := range config.JobOptions() {
-		if o != config.StateOption() && !slices.Contains(without, o.Path) {
+		f := cmd.Flags().Lookup(o.Name())
+		isJobFlag := f != nil && config.IsOptionFlag(f) // status has a --check of its own
+		if isJobFlag && o != config.StateOption() && !slices.Contains(without, o.Path) {
 			names = append(names, o.Name())
 		}
 	}

@@ -138,7 +138,7 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 
 	a.repeats.Flush()
 	stopper.explain(results)
-	a.redo = cmp.Or(warnings.redoHint(results), a.redo)
+	a.redo = cmp.Or(warnings.redoHint(results, a.wiring), a.redo)
 	a.events.Results(a.wiring.Now(), results)
 	status.NoteUpToDate(e, results, a.log)
 	a.conclude(w, results, a.wiring.Now().Sub(start))

@@ -28,7 +28,7 @@ func newExportCommand(a *app) *cobra.Command {
 	cmd.Short = "Copy rows between files, databases and object stores"
 	cmd.Long = "SOURCE and DESTINATION are each a file, a directory (end it with /), a URL, env:NAME for a URL in a variable, " +
 		"or - for a pipe. A file's extension selects its format: csv, tsv, json, ndjson, parquet or xlsx, with .gz or .zst for " +
-		"compressed text. A missing table is created.\n\n" +
+		"compressed text. A missing table is created. Between two databases, the default is every table.\n\n" +
 		"It is safe to repeat the command, also after a crash. A single file is replaced. A directory or table is not changed " +
 		"again unless a flag says how. plan, status, verify and the other commands take the same SOURCE and DESTINATION."
 	cmd.Example = `  clinkctl export orders.csv orders.parquet

@@ -101,6 +101,7 @@ func TestSecondDefaults(t *testing.T) {
 		"--from env:PG --from-table t --to b.ndjson":         every + ours + numeric + iso,
 		"--from env:MY --from-table t --to o/ --cursor i":    every + "lag=auto " + numeric,
 		"--from sqlite://a.db --from-table t --to o/":        every,
+		"--from sqlite://a.db --to env:PG2":                  every + "source.tables=*.* " + postgres,
 		"--from env:PG --to o/{table}/":                      every + "source.tables=*.* " + numeric,
 		"--from env:MY --to o/{table}.csv":                   every + "source.tables=* " + ours,
 		"--from env:PG --to env:PG2 --mirror":                "report=brief name=tables-NAME " + excludes + steps + "postpone_after=1h sinks.0.postgres.advance_sequences=true",
@@ -166,6 +167,7 @@ func TestShorthandProblems(t *testing.T) {
 		"export a.csv b.xml":                          ".xml is not an output format",
 		"export a.csv b.dat":                          "add a trailing slash",
 		"export a-2026.csv env:PG2":                   "needs a table",
+		"export env:PG env:PG":                        "the source's own database",
 		"export env:PG env:PG --table t":              "the source's own database",
 	} {
 		if _, _, _, err := parseLine(t, line); err == nil || strings.Count(err.Error(), want) != 1 {

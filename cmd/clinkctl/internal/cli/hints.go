@@ -25,6 +25,9 @@ import (
 // and 65 already contain their advice.
 func (c *console) printHint(cmd *cobra.Command, err error) {
 	c.printRedoHint()
+	if c.shorthand != nil && c.shorthand.mayBeMirror && !startsRuns(cmd) && !c.jsonLog && !c.quiet {
+		_, _ = fmt.Fprintln(c.err, "These arguments describe an export of all tables. For a mirror, add --mirror.")
+	}
 
 	hint := ""
 	switch {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -41,7 +42,7 @@ func (w warningWatch) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 // redoHint says how to replace the output of the last result, if that has just committed rows with a
 // warning or with rejects. Otherwise it returns "".
-func (w warningWatch) redoHint(results []pipeline.Result) string {
+func (w warningWatch) redoHint(results []pipeline.Result, backends wiring.Wiring) string {
 	if len(results) == 0 {
 		return ""
 	}
@@ -64,12 +65,12 @@ func (w warningWatch) redoHint(results []pipeline.Result) string {
 	if r.Key != "" { // the command may have exported other keys too
 		subject = fmt.Sprintf("Key %q", r.Key)
 	}
-	return subject + " is committed. " + howToRedo(r.State().Begun, p)
+	return subject + " is committed. " + howToRedo(r.State().Begun, p, canReplaceTables(p, backends))
 }
 
 // howToRedo names the flags that replace a run's output, even if the job's settings, and with them
-// its generated name, have changed.
-func howToRedo(b *runstate.Begun, p plan.Plan) string {
+// its generated name, have changed. replaceable is the result of canReplaceTables.
+func howToRedo(b *runstate.Begun, p plan.Plan, replaceable bool) string {
 	const redo = "To redo it with other settings or corrected data, "
 	_, hasTables := p.Records()
 	_, overwrite := advice.Overwriting(p.CommitCheckpoints)
@@ -91,7 +92,7 @@ func howToRedo(b *runstate.Begun, p plan.Plan) string {
 		return "Other settings apply to later rows; to export earlier ones again, see clinkctl position --help."
 	case isUnkeyed && !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return !s.File || s.Replace != plan.ReplaceOurs }):
 		return redo + "repeat the command with them, which replaces the file."
-	case isUnkeyed && (!hasTables || canReplaceTables(p)):
+	case isUnkeyed && replaceable:
 		return fmt.Sprintf("%sadd%s, which replaces its rows.", redo, overwrite)
 	case p.AppendsRows():
 		return fmt.Sprintf("%sdelete its rows from each destination, and add --again %d.", redo, b.Again+1)
@@ -104,8 +105,11 @@ func howToRedo(b *runstate.Begun, p plan.Plan) string {
 }
 
 // canReplaceTables reports whether --overwrite can redo the plan's export at every table or topic.
-func canReplaceTables(p plan.Plan) bool {
-	return !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Appends() && !slices.Contains(s.Records.Modes, "replace") })
+func canReplaceTables(p plan.Plan, backends wiring.Wiring) bool {
+	return !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool {
+		backend, err := backends.Backend(s.To)
+		return err != nil || s.Appends() && !slices.Contains(backend.Modes(), "replace")
+	})
 }
 
 // printRedoHint prints the hint of the command's last commit that has one, even with --quiet.

@@ -27,6 +27,8 @@ const shorthandFile = "\x00.yaml"
 type shorthand struct {
 	ends   []string // the sources, and then the destination
 	mirror bool
+
+	mayBeMirror bool // it names two whole databases, without --mirror
 }
 
 var (

@@ -36,9 +36,10 @@ func (a *app) assignSides(s *config.Settings) {
 
 	table, _ := config.ValueAt(s.Values, "sinks.0.table").(string)
 	readsAll := a.shorthand.mirror || hasTableVariable(a.shorthand.destination()+table)
-	if e.fromDatabase && !selectsRows(s) && !readsAll {
-		a.remedy = "Name the source's table with --table. For all tables, put {table} in the destination or, for a mirror, add --mirror.\n"
+	if e.fromDatabase && !selectsRows(s) && !readsAll && !e.toRecords {
+		a.remedy = "Name the source's table with --table or, for all tables, put {table} in the destination, as in 'out/{table}.csv'.\n"
 	}
+	a.shorthand.mayBeMirror = e.fromDatabase && e.toRecords && !selectsRows(s) && !a.shorthand.mirror
 
 	// A table has no format, and a file's extension already says its own.
 	if !e.fromDatabase && e.sourceFormat == "" && (e.toRecords || e.fileFormat != "" && e.fromPipe) {

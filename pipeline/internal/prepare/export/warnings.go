@@ -47,7 +47,7 @@ func (o *opened) warn(ctx context.Context) error {
 
 	// Compare the run with earlier exports. Both searches only read, and neither can fail.
 	runs, err := o.Store.WorkingSet(req.Plan.Name)
-	mayDuplicate := slices.ContainsFunc(req.Plan.RowSinks(), o.keepsRows) && req.Plan.Incremental == nil
+	mayDuplicate := slices.ContainsFunc(req.Plan.RowSinks(), o.keepsRows) && req.Plan.Incremental == nil && !isGuarded(req)
 	var overlaps []overlap
 	_ = concurrent.DoIf(features.CanOverlap(features.Sinks(o.root.Open)...),
 		func() error { return request.Each(ctx, o.tables, compareLayouts) },

@@ -100,3 +100,19 @@ func TestCursorJobsAdoptDefaults(t *testing.T) {
 	job("export", "env:MYSQL").Exits(65, "")
 	job("export", lake, "--on-schema-change", "add").Exits(0, "").Prints("exported 1 row")
 }
+
+func TestExportOfAllTables(t *testing.T) {
+	t.Parallel()
+	j := newJob(t, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2); CREATE TABLE u (id int); INSERT INTO u VALUES (3)")
+	j.mirror = newDatabase(t, os.Getenv("CLINKCTL_TEST_POSTGRES"))
+	j.Env["COPY"] = j.mirror.url("clink")
+
+	j.command("export", "env:SOURCE", "env:COPY").Exits(0, "").Prints("exported 3 rows of 2 tables")
+	j.command("export", "env:SOURCE", "env:COPY").Exits(64, "").Says("clinkctl export env:SOURCE env:COPY --overwrite")
+	j.source.exec("DELETE FROM t WHERE id = 1")
+	j.command("export", "env:SOURCE", "env:COPY", "--overwrite").Exits(0, "")
+	if ids := j.mirror.value("SELECT id FROM t UNION ALL SELECT id FROM u ORDER BY 1"); ids != "2\n3" {
+		t.Errorf("the copy has %q", ids)
+	}
+	j.command("status", "env:SOURCE", "env:COPY").Exits(0, "").Says("add --mirror")
+}

@@ -51,13 +51,27 @@ func TestRepeatedLoadAddsNothing(t *testing.T) {
 		d.exits(64, d.guarded()...)
 
 		d.sql("TRUNCATE orders")
-		d.exits(0, d.guarded()...)
+		if r := d.exits(0, d.guarded()...); strings.Contains(r.Err, "duplicated") {
+			t.Errorf("the table is empty, but the run says: %s", r.Err)
+		}
 		d.assertRows(2)
 
 		d.takeOffer(refusal, "to add the rows anyway")
 		d.exits(0, d.guarded("--again", "1")...)
 		d.assert("SELECT count(*) FROM orders", "4")
 	})
+}
+
+func TestRedoHintOfGuardedLoad(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES", keylessOrders)
+	d.WriteFile("in.csv", "id,name\n1,a\nx,b\n")
+	rejecting := d.guarded("--type", "id:int32", "--on-bad-row", "reject", "--rejects-to", d.Path("rejects"))
+	d.exits(0, rejecting...).Says("add --overwrite, which replaces its rows")
+
+	d.WriteFile("in.csv", "id,name\n1,a\n2,b\n")
+	d.exits(0, append(rejecting, "--overwrite")...)
+	d.assertRows(2)
 }
 
 func TestRefusalLeavesAnotherTableUntouched(t *testing.T) {

@@ -78,6 +78,8 @@ func howToRedo(b *runstate.Begun, p plan.Plan, replaceable bool) string {
 		overwrite += " instead of --again"
 	}
 	isUnkeyed := p.FailExisting && b.Key == "" && b.Again == 0
+	onlyReplacesFiles := !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Replace != plan.ReplaceOurs })
+	onlyUpserts := !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return !s.Upserts() })
 
 	switch {
 	case p.CapturesChanges():
@@ -90,8 +92,12 @@ func howToRedo(b *runstate.Begun, p plan.Plan, replaceable bool) string {
 		return "Other settings apply to later files; to replace a file's output, use clinkctl position --redo-file."
 	case b.Position != nil:
 		return "Other settings apply to later rows; to export earlier ones again, see clinkctl position --help."
-	case isUnkeyed && !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return !s.File || s.Replace != plan.ReplaceOurs }):
+	case isUnkeyed && onlyReplacesFiles:
 		return redo + "repeat the command with them, which replaces the file."
+	case isUnkeyed && onlyUpserts:
+		return redo + "repeat the command with them."
+	case isUnkeyed && hasTables && replaceable:
+		return fmt.Sprintf("%sadd%s, which replaces all rows of the table.", redo, overwrite)
 	case isUnkeyed && replaceable:
 		return fmt.Sprintf("%sadd%s, which replaces its rows.", redo, overwrite)
 	case p.AppendsRows():

@@ -111,7 +111,7 @@ func cutAggregate(tokens []lexer.Token) (a Aggregate, rest []lexer.Token, err *E
 	isStar := len(argument) == 2 && argument[0].Value == "*"
 	switch {
 	case isAny(argument[0], "distinct"):
-		err = Errorf(argument[0].Pos, "a check cannot count distinct values; load a table with a unique key instead, which --primary-key gives a new one")
+		err = Errorf(argument[0].Pos, "a check cannot count distinct values; to refuse duplicates in a table, give it a key, as --primary-key does for a new one")
 	case isStar && a.Function == Count:
 		a.text = "count(*)"
 	case isStar || len(argument) == 1:

@@ -96,6 +96,9 @@ func (req keyless) confirm(ctx context.Context, c *command, r *outcome.Result) (
 // repeating it duplicates no rows elsewhere. Other losses become an error, a finding or a warning.
 func (req keyless) stillCounts(ctx context.Context, exporter *Exporter, readOnly bool, r *outcome.Result) (bool, error) {
 	s := r.State()
+	if req.reappliesRows() && s.Final() {
+		return false, nil
+	}
 	if isGuarded(req.Request) {
 		if abandoned, err := guard(req).isAbandoned(ctx, exporter, s); abandoned || err != nil {
 			return false, err
@@ -155,6 +158,13 @@ func (req keyless) stillCounts(ctx context.Context, exporter *Exporter, readOnly
 		r.Failed(outcome.Partial(r.State()))
 	}
 	return true, nil
+}
+
+// reappliesRows reports whether a repeated command writes its rows again. With on_existing: fail, it does
+// so if it only replaces or upserts tables: that duplicates nothing, and others may have changed them.
+func (req keyless) reappliesRows() bool {
+	keepsRows := func(s plan.Sink) bool { return s.Records == nil || s.Appends() }
+	return req.Plan.FailExisting && req.Again == 0 && !anyTableSink(req.Plan, keepsRows)
 }
 
 // lastCopy returns the completed --again copy of an export that has the highest number, or else s.

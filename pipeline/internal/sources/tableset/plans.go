@@ -224,7 +224,11 @@ func (p Planner) member(root, s plan.Sink, t stage.SourceTable) (plan.Sink, erro
 		s.URL = root.URL
 		s.URLEnv = root.URLEnv
 		s.Route = root.Route
-		return Member(backend, s, root.Tables, t)
+		s, err = Member(backend, s, root.Tables, t)
+		if err != nil || !s.Appends() || !loadsWholeTables(p.Plan, p.Key) {
+			return s, err
+		}
+		return constrained(backend, s, t)
 	}
 	values := map[string]string{plan.VarSchema: escape(t.Schema), plan.VarTable: escape(t.Name)}
 	fill := func(text string) string { return plan.Expand(text, func(name string) string { return values[name] }) }

@@ -2,6 +2,7 @@ package tableset
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -13,12 +14,17 @@ import (
 )
 
 // Constrain makes a plan of one source table create the same tables as a job of many would, if it
-// follows the source's schema. It reads the catalog on a connection of its own.
+// follows the source's schema or loads whole tables. It reads the catalog on a connection of its own.
 func Constrain(ctx context.Context, p plan.Plan, sources source.Opener, backendOf func(to string) (stage.Backend, error)) (plan.Plan, error) {
-	creates := func(s plan.Sink) bool { return s.Under == "" && s.Reach["create_table"] == true && !s.Appends() }
-	if !p.Follow || p.Source.Table == "" || !slices.ContainsFunc(p.Sinks, creates) {
+	isWhole := loadsWholeTables(p, p.Vars[plan.VarKey])
+	creates := func(s plan.Sink) bool {
+		getsConstraints := p.Follow && !s.Appends() || isWhole && !s.Upserts() && !s.Scoped()
+		return s.Under == "" && s.Reach["create_table"] == true && getsConstraints
+	}
+	if p.Source.Table == "" || !slices.ContainsFunc(p.Sinks, creates) {
 		return p, nil
 	}
+
 	t, err := LookUp(ctx, p, sources)
 	if err != nil {
 		return p, err
@@ -26,17 +32,39 @@ func Constrain(ctx context.Context, p plan.Plan, sources source.Opener, backendO
 	p.Sinks = slices.Clone(p.Sinks)
 	for i, s := range p.Sinks {
 		backend, _ := backendOf(s.To) // opening the sink reports the error
-		sets, ok := backend.TableSets.(features.Constrainer)
-		if !ok || !creates(s) {
+		if !creates(s) {
 			continue
 		}
-		at, err := sets.Constrain(s.Place(), exportedAs(t, p))
+		p.Sinks[i], err = constrained(backend, s, exportedAs(t, p))
 		if err != nil {
 			return p, err
 		}
-		p.Sinks[i].Reach = at.Reach
 	}
 	return p, nil
+}
+
+// loadsWholeTables reports whether a run appends only to empty tables, so that its rows are all that
+// they will have. The source's constraints then hold there, as after a replace.
+func loadsWholeTables(p plan.Plan, key string) bool {
+	return p.FailExisting && key == "" && p.Incremental == nil
+}
+
+// constrained returns a sink that creates its table with the source's constraints. An append to a
+// database server is treated as a replace.
+func constrained(backend stage.Backend, s plan.Sink, t stage.SourceTable) (plan.Sink, error) {
+	sets, ok := backend.TableSets.(features.Constrainer)
+	if !ok || s.Appends() && backend.Columns == nil {
+		return s, nil
+	}
+
+	at := s.Place()
+	if s.Appends() {
+		at.Shape = maps.Collect(maps.All(at.Shape))
+		at.Shape["mode"] = "replace"
+	}
+	at, err := sets.Constrain(at, t)
+	s.Reach = at.Reach
+	return s, err
 }
 
 // LookUp describes a plan's only table. One that is not listed has no constraints, and reading it

@@ -57,7 +57,6 @@ func TestMirrorAdoptsDefaults(t *testing.T) {
 }
 
 func TestExportOfUnconstrainedNumeric(t *testing.T) {
-	t.Parallel()
 	j := newJob(t, "CREATE SCHEMA sales; CREATE TABLE sales.t (id int PRIMARY KEY, n numeric); INSERT INTO sales.t VALUES (1, 9), (2, 100.5)")
 	file := j.Path("n.parquet")
 
@@ -73,6 +72,7 @@ func TestExportOfUnconstrainedNumeric(t *testing.T) {
 	j.mirror = newDatabase(t, os.Getenv("CLINKCTL_TEST_POSTGRES"))
 	j.Env["COPY"] = j.mirror.url("clink")
 	j.command("export", "env:SOURCE", "env:COPY", "--table", "sales.t").Exits(0, "")
+	j.assertPrimaryKey("sales.t")
 	if sum := j.mirror.value("SELECT sum(n::numeric) FROM sales.t"); sum != "109.5000000001" {
 		t.Errorf("the copy adds up to %s", sum)
 	}
@@ -80,7 +80,6 @@ func TestExportOfUnconstrainedNumeric(t *testing.T) {
 
 // The second defaults neither change the types in a running job's files, nor stop its load of a table.
 func TestCursorJobsAdoptDefaults(t *testing.T) {
-	t.Parallel()
 	j := newJob(t, "CREATE TABLE t (id int PRIMARY KEY, n numeric); INSERT INTO t VALUES (1, 2.25)")
 	j.createMySQL()
 	j.execMySQL("CREATE TABLE t (id int PRIMARY KEY, n decimal(20,4))")
@@ -102,12 +101,12 @@ func TestCursorJobsAdoptDefaults(t *testing.T) {
 }
 
 func TestExportOfAllTables(t *testing.T) {
-	t.Parallel()
 	j := newJob(t, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2); CREATE TABLE u (id int); INSERT INTO u VALUES (3)")
 	j.mirror = newDatabase(t, os.Getenv("CLINKCTL_TEST_POSTGRES"))
 	j.Env["COPY"] = j.mirror.url("clink")
 
 	j.command("export", "env:SOURCE", "env:COPY").Exits(0, "").Prints("exported 3 rows of 2 tables")
+	j.assertPrimaryKey("t")
 	j.command("export", "env:SOURCE", "env:COPY").Exits(64, "").Says("clinkctl export env:SOURCE env:COPY --overwrite")
 	j.source.exec("DELETE FROM t WHERE id = 1")
 	j.command("export", "env:SOURCE", "env:COPY", "--overwrite").Exits(0, "")
@@ -115,4 +114,17 @@ func TestExportOfAllTables(t *testing.T) {
 		t.Errorf("the copy has %q", ids)
 	}
 	j.command("status", "env:SOURCE", "env:COPY").Exits(0, "").Says("add --mirror")
+
+	j.createMySQL()
+	j.command("export", "env:SOURCE", "env:MYSQL").Exits(0, "")
+	if _, err := j.mysql.Exec("INSERT INTO t VALUES (2)"); err == nil {
+		t.Error("the copy in MySQL has no primary key")
+	}
+}
+
+func (j *job) assertPrimaryKey(table string) {
+	j.T.Helper()
+	if keys := j.mirror.value("SELECT count(*) FROM pg_index WHERE indisprimary AND indrelid = '" + table + "'::regclass"); keys != "1" {
+		j.T.Errorf("the copy of %s has %s primary keys", table, keys)
+	}
 }

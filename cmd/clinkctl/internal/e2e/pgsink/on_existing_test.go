@@ -62,12 +62,24 @@ func TestRepeatedLoadAddsNothing(t *testing.T) {
 	})
 }
 
+func TestRepeatedReplaceAndUpsertAreAppliedAgain(t *testing.T) {
+	t.Parallel()
+	d := newDatabase(t, "POSTGRES", orders)
+	d.WriteFile("in.csv", "id,name\n1,a\n2,b\n")
+	for _, mode := range []string{"replace", "upsert"} {
+		d.exits(0, d.guarded("--mode", mode)...)
+		d.sql("DELETE FROM orders WHERE id = 2")
+		d.exits(0, d.guarded("--mode", mode)...)
+		d.assertRows(2)
+	}
+}
+
 func TestRedoHintOfGuardedLoad(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "POSTGRES", keylessOrders)
 	d.WriteFile("in.csv", "id,name\n1,a\nx,b\n")
 	rejecting := d.guarded("--type", "id:int32", "--on-bad-row", "reject", "--rejects-to", d.Path("rejects"))
-	d.exits(0, rejecting...).Says("add --overwrite, which replaces its rows")
+	d.exits(0, rejecting...).Says("add --overwrite, which replaces all rows of the table")
 
 	d.WriteFile("in.csv", "id,name\n1,a\n2,b\n")
 	d.exits(0, append(rejecting, "--overwrite")...)

@@ -39,6 +39,15 @@ func variantNames() []string {
 	return names
 }
 
+// namedFormat returns the format that a source or sink names. JSON Lines is another name for NDJSON.
+func (s *section) namedFormat() string {
+	name := s.text("format", "")
+	if name == "jsonl" {
+		return "ndjson"
+	}
+	return name
+}
+
 // outputFormatOf returns the output format, or variant, that a lower-case extension stands for, or "".
 func (d *decoding) outputFormatOf(ext string) string {
 	switch {

@@ -81,7 +81,7 @@ func (d *decoding) readSink(s *section, redoes bool) *sink {
 	}
 	k := &sink{section: s, target: d.target(s.at("to"), to), manifestTo: s.text("manifest_to", ""),
 		partition: s.dividing()}
-	k.useFormat(s.text("format", ""))
+	k.useFormat(s.namedFormat())
 	if named := k.formatName(); mustBeNamed(named) && d.fileFormat(k.filled) == named {
 		k.kind = named
 	}

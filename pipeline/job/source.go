@@ -30,7 +30,7 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	s := top.section("source")
 	paths := d.sourcePaths(s)
 	at := paths[0]
-	name := s.text("format", "")
+	name := s.namedFormat()
 	p.Source.SplitBytes = s.size("split_bytes", 0, 1)
 	d.columnNameStyle(s, p)
 	p.Columns = d.columns(s)

@@ -149,7 +149,7 @@ func testNumbersOfManyTables(t *testing.T, db *database) {
 func testRounding(t *testing.T, db *database) {
 	db.exec("UPDATE t SET wide = 0.0000000026")
 	const computed = "SELECT id, wide * 2 AS n FROM t"
-	db.call(0, db.command("--query", computed, toDecimals)...).Says("so they are rounded")
+	db.call(0, db.command("--query", computed, toDecimals)...).Says("rounded the query's computed columns: n to decimal(38,9)")
 	equal(t, db.published(), `{"id":1,"n":0.000000005}`)
 
 	strict := []string{"--query", computed, toDecimals, "--type", "n:decimal(38,9)"}

@@ -50,6 +50,12 @@ type Manifest struct {
 	Position   string           `json:"position,omitempty"`   // that an incremental job has reached
 	StartFrom  string           `json:"start_from,omitempty"` // its starting position
 
+	// Follows is the previous commit of an incremental job, or the previous checkpoint of an export.
+	// Run IDs do not give that order if the hosts' clocks differ.
+	Follows runstate.Token `json:"follows,omitempty"`
+	// Restart means that an incremental job was overwritten, so that the run has all rows again.
+	Restart bool `json:"restart,omitempty"`
+
 	ReplaceWhere string `json:"replace_where,omitempty"` // the rows of the table that the run replaced
 
 	ChecksSkipped bool `json:"checks_skipped,omitempty"` // the job has checks, but the command had --skip-checks
@@ -61,6 +67,7 @@ type Manifest struct {
 	// then count all of those, but Artifacts has only the files in the manifest's own directory.
 	Table  string          `json:"table,omitempty"`
 	Tables []ManifestTable `json:"tables,omitempty"`
+	Subset bool            `json:"subset,omitempty"` // Tables has those in one directory below the root
 
 	// With `commit: checkpoint`, an export has one manifest per checkpoint.
 	Export     runstate.Token `json:"export,omitempty"`
@@ -134,6 +141,10 @@ func describe(s *runstate.State, sink int) Manifest {
 	m.FileName, m.Triggers = string(naming.File), naming.Triggers(s, sink)
 	if b.Position != nil {
 		m.Position, m.StartFrom = b.Position.Describe(), b.Position.Start
+		m.Restart = restarts(b)
+	}
+	if b.Position != nil || b.Continues() {
+		m.Follows = b.Follows
 	}
 	if b.Chain != nil {
 		m.Format, m.Export, m.Checkpoint, m.Final = linkManifestFormat, b.Export(), b.Chain.Number, s.Final()

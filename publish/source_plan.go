@@ -57,6 +57,13 @@ func skipsChecks(b *runstate.Begun) bool {
 	return mayBeSet && json.Unmarshal(b.Plan, &plan) == nil && plan.Checks.Skipped
 }
 
+// restarts reports whether an incremental run replaces all earlier output of its job.
+func restarts(b *runstate.Begun) bool {
+	var plan struct{ History struct{ Overwrite *struct{} } }
+	mayBeSet := bytes.Contains(b.Plan, []byte(`"overwrite":`)) // this saves decoding a large plan
+	return mayBeSet && json.Unmarshal(b.Plan, &plan) == nil && plan.History.Overwrite != nil
+}
+
 // scopeOf extracts a sink's replace_where from a run's plan.
 func scopeOf(b *runstate.Begun, sink int) string {
 	var plan struct {

@@ -71,7 +71,9 @@ func (s *Settler) removeSuperseded(ctx context.Context) error {
 }
 
 func (s *Settler) removeRun(ctx context.Context, sink int, run runstate.Token, files []string) error {
-	if err := putJSON(ctx, s.manifests(sink), stage.ForgottenNote(run), struct{}{}); err != nil {
+	// A loader that never sees this run follows the note to the run that has replaced this one.
+	note := map[string]runstate.Token{"replaced_by": s.state().Begun.Run}
+	if err := putJSON(ctx, s.manifests(sink), stage.ForgottenNote(run), note); err != nil {
 		return err
 	}
 	if at := features.Of(s.Sinks[sink]); at.Set != nil || at.Stager != nil || at.JointLoader != nil {

@@ -25,6 +25,8 @@ type ManifestTable struct {
 	Position  string             `json:"position,omitempty"`
 	Artifacts []ManifestArtifact `json:"artifacts"`
 	Lost      []LostArtifact     `json:"lost,omitempty"`
+	// Columns is set if the table has no manifest of its own, because it is a single file.
+	Columns []runstate.Column `json:"columns,omitempty"`
 }
 
 // tableManifests builds the manifests of such a run.
@@ -64,6 +66,7 @@ func (t *tableManifests) of(sink int) Manifest {
 	m.Rows = 0
 	m.Bytes = 0
 	m.Nulled = 0
+	m.Subset = b.Sinks[writer].Stream > 0
 	for i, id := range b.Sinks {
 		here := t.sharing(i)[0] == writer
 		if id.Stream == 0 || !here && b.RootOf(i) != writer {
@@ -76,8 +79,20 @@ func (t *tableManifests) of(sink int) Manifest {
 		m.Rows += table.Rows
 		m.Bytes += table.Bytes
 		m.Nulled += table.Nulled
-		m.Tables = append(m.Tables, ManifestTable{table.Table, relative(directoryOf(b, writer), directoryOf(b, i)),
-			table.Rows, table.Bytes, table.Position, table.Artifacts, table.Lost})
+
+		entry := ManifestTable{
+			Table:     table.Table,
+			To:        relative(directoryOf(b, writer), directoryOf(b, i)),
+			Rows:      table.Rows,
+			Bytes:     table.Bytes,
+			Position:  table.Position,
+			Artifacts: table.Artifacts,
+			Lost:      table.Lost,
+		}
+		if len(t.sharing(i)) > 1 {
+			entry.Columns = table.Columns
+		}
+		m.Tables = append(m.Tables, entry)
 	}
 	return m
 }

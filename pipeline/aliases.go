@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/cluster"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/doctor"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/gc"
+	"github.com/clinkctl/clinkctl/pipeline/internal/command/load"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/repair"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/retention"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/verify"
@@ -78,6 +79,11 @@ type (
 	Leftover       = gc.Leftover
 	Examined       = doctor.Examined
 	Timing         = doctor.Timing
+
+	LoadOptions  = load.Options
+	LoadReport   = load.Report
+	LoaderStatus = load.Status
+	Handover     = load.Handover
 )
 
 // The exit codes. Their values are a stable interface.

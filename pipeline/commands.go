@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/doctor"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/gc"
+	"github.com/clinkctl/clinkctl/pipeline/internal/command/load"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/retention"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/verify"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -293,6 +294,16 @@ func (e *Engine) AbandonFromSink(ctx context.Context, lost LostRun) ([]FoundRun,
 // select. If spec is nil, the destinations come from the job's runs.
 func (e *Engine) Forget(ctx context.Context, job string, spec *plan.Plan, keep Retention, do bool) ([]Export, error) {
 	return retention.Forget(ctx, e.parts().Scanner, job, spec, keep, do)
+}
+
+// Load hands the new exports of a job or destination to a loader's command. e.FS may be nil.
+func (e *Engine) Load(ctx context.Context, scope Scope, opts LoadOptions) (LoadReport, error) {
+	return load.Load(ctx, e.parts().Scanner, scope, opts)
+}
+
+// Loaders describes a job's loaders. If spec is nil, it looks only at the local directories of the job's latest run.
+func (e *Engine) Loaders(ctx context.Context, job string, spec *plan.Plan) []LoaderStatus {
+	return load.Statuses(ctx, e.parts().Scanner, job, spec)
 }
 
 // Verify compares destinations with their manifests and commit records. e.FS may be nil.

@@ -130,6 +130,8 @@ const (
 	GoneFile            Cause = "a source file that must be exported again is gone"
 	NoCommand           Cause = "cannot start the command"
 	CommandFailed       Cause = "the command failed"
+	NoExports           Cause = "nothing has been exported to the destination"
+	LoaderLocked        Cause = "another process is running the loader"
 	DatabaseError       Cause = "the database reported an error"
 	CutOff              Cause = "the connection or file ended too early"
 	UnknownHost         Cause = "a host name cannot be resolved"

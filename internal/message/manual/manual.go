@@ -14,6 +14,7 @@ const (
 	Schemas   = root + "reference/schemas.md"
 
 	ChangeCapture  = root + "guides/change-capture.md"
+	Warehouses     = root + "guides/warehouses.md"
 	HostedServices = root + "operations/hosted-services.md"
 )
 

@@ -121,7 +121,7 @@ func newRootCommand(a *app) *cobra.Command {
 	root.AddCommand(newExportCommand(a), newMirrorCommand(a))
 	root.AddCommand(newRunCommand(a), newPlanCommand(a), newResumeCommand(a), newStatusCommand(a), newAbandonCommand(a),
 		newResolveCommand(a), newForgetCommand(a), newJournalCommand(a), newVersionCommand(a),
-		newSchemaCommand(a))
+		newSchemaCommand(a), newLoadCommand(a))
 	root.AddCommand(newInitCommand(a), newGuessCommand(a), newPreviewCommand(a), newBackendsCommand(a), newCompletionCommand(a), newManCommand(a))
 	root.AddCommand(newWorkerCommand(a), newHistoryCommand(a), newPositionCommand(a))
 	root.AddCommand(newDoctorCommand(a), newVerifyCommand(a), newGCCommand(a))
@@ -130,7 +130,7 @@ func newRootCommand(a *app) *cobra.Command {
 	for _, cmd := range root.Commands() {
 		hideIdleFlags(cmd)
 	}
-	groupCommands(root, "export", "Export data:", exportCommand, mirrorCommand, "init", "guess", "preview", "plan", "run")
+	groupCommands(root, "export", "Export data:", exportCommand, mirrorCommand, "init", "guess", "preview", "plan", "run", loadCommand)
 	groupCommands(root, "after", "Manage runs:", "status", "history", "position", "resume", "forget", "abandon", "resolve", "journal")
 	groupCommands(root, "check", "Check and clean up:", "doctor", "verify", "gc")
 	return root

@@ -24,15 +24,20 @@ import (
 // driver can also take from its environment. Any other value that may be secret becomes a reference
 // to a shell variable, such as "${CLINKCTL_FROM_COMMAND:?}", which stops the command if it is unset.
 func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, without []string, more ...string) string {
+	return a.argumentsWith(cmd.Flags().Args(), cmd, p, without, more...)
+}
+
+// argumentsWith is jobArguments with args in place of the command's positional arguments.
+func (a *app) argumentsWith(args []string, cmd *cobra.Command, p plan.Plan, without []string, more ...string) string {
 	var words []string
-	for _, file := range cmd.Flags().Args() {
+	for _, file := range args {
 		switch {
 		case file == shorthandFile:
 			words = append(words, a.shorthand.words())
 		case strings.HasPrefix(file, "-"):
 			words = append(words, ui.ShellQuote("./"+file))
 		default:
-			words = append(words, ui.ShellQuote(file))
+			words = append(words, publicWord("to", file, p))
 		}
 	}
 

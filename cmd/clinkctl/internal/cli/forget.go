@@ -89,10 +89,32 @@ func runForget(a *app, cmd *cobra.Command, opts forgetFlags, args []string) erro
 	if err != nil && !canListSets {
 		return err
 	}
+	a.warnOfUnloaded(sets, a.scopeArguments(cmd, args[0])+groups[0].session.state.flags)
 	if printErr := printRetention(a, cmd, sets, opts.yes); printErr != nil {
 		return printErr
 	}
 	return err
+}
+
+// warnOfUnloaded names each loader for which exports are kept, and how to release them. arguments select the job.
+func (a *app) warnOfUnloaded(sets []pipeline.Export, arguments string) {
+	warned := map[string]bool{}
+	for _, s := range slices.Backward(sets) {
+		if s.AwaitedBy == nil {
+			continue
+		}
+
+		scope := arguments
+		if s.AwaitedBy.Directory != "" {
+			scope = ui.ShellQuote(strings.TrimSuffix(s.AwaitedBy.Directory, "/") + "/")
+		}
+		load := fmt.Sprintf("clinkctl load %s --loader %s", scope, s.AwaitedBy.Loader)
+		if !warned[load] {
+			warned[load] = true
+			message.Warnf("not_deleted", "exports are kept until loader %s has loaded them. To leave out the oldest, run `%s --skip %s`. "+
+				"If you no longer use the loader, run `%[2]s --retire`", s.AwaitedBy.Loader, load, s.AwaitedBy.Run).Log(a.log)
+		}
+	}
 }
 
 // loadPlan returns the plan in a job file, or nil if arg is a job name.

@@ -42,7 +42,7 @@ func (c *console) printHint(cmd *cobra.Command, err error) {
 		hint = c.remedy
 	case c.code == pipeline.Usage:
 		hint = cmp.Or(usageHint(cmd, err), c.remedy)
-	case c.code == pipeline.NeedsIntervention && (cmd.Name() == "verify" || cmd.Name() == "doctor"):
+	case c.code == pipeline.NeedsIntervention && slices.Contains([]string{"verify", "doctor", loadCommand}, cmd.Name()):
 		hint = fmt.Sprintf("see: %s --help\n", cmd.CommandPath())
 	case c.code == pipeline.Incomplete || c.code == pipeline.NeedsIntervention:
 		hint = "see: clinkctl status" + c.stateFlags + "\n"

@@ -14,7 +14,7 @@ import (
 
 // checkArguments rejects a URL given to a command that takes job files and names.
 func checkArguments(cmd *cobra.Command, args []string) error {
-	if slices.Contains([]string{"guess", "preview", "forget", "verify", "gc", "history", cobra.ShellCompRequestCmd}, cmd.Name()) {
+	if slices.Contains([]string{"guess", "preview", "forget", "verify", "gc", "history", loadCommand, cobra.ShellCompRequestCmd}, cmd.Name()) {
 		return nil
 	}
 	for _, arg := range args {

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
 // scopeOptions are shared by verify and gc.
@@ -31,13 +32,13 @@ func addScopeFlags(cmd *cobra.Command) {
 }
 
 // parseScope resolves a job file, a job name or a destination. With stateless, the session may have
-// no state.
-func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (scope pipeline.Scope, w session, err error) {
+// no state. more has the command's options besides scopeOptions.
+func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool, more ...config.Option) (scope pipeline.Scope, w session, err error) {
 	file := ""
 	if config.IsJobFile(arg) {
 		file = arg
 	}
-	s, err := a.readSettings(file, cmd.Flags(), scopeOptions())
+	s, err := a.readSettings(file, cmd.Flags(), append(scopeOptions(), more...))
 	if err != nil {
 		return scope, w, err
 	}
@@ -103,6 +104,16 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool) (s
 		err = nil
 	}
 	return scope, w, err
+}
+
+// scopeArguments renders the arguments that select a command's job or destination, for a suggested command.
+// It leaves out --state.
+func (a *app) scopeArguments(cmd *cobra.Command, arg string) string {
+	var p plan.Plan
+	if len(a.loaded) > 0 {
+		p = a.loaded[len(a.loaded)-1]
+	}
+	return a.argumentsWith([]string{arg}, cmd, p, nil)
 }
 
 // decodeDestination decodes a job that stands for its only sink. Some sinks only upsert, but reading

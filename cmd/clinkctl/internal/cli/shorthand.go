@@ -33,7 +33,7 @@ type shorthand struct {
 
 var (
 	// oneJobCommands take a single job, so two arguments can only be a shorthand.
-	oneJobCommands = []string{"plan", "preview", "doctor", "position", "verify", "history", "forget", "gc"}
+	oneJobCommands = []string{"plan", "preview", "doctor", "position", "verify", "history", "forget", "gc", loadCommand}
 	// jobListCommands also take several job names.
 	jobListCommands = []string{"status", "resume", "abandon"}
 )
@@ -46,6 +46,12 @@ func (a *app) takeShorthand(root *cobra.Command, args []string) []string {
 		return args
 	}
 
+	// The words after -- are a loader's command.
+	var command []string
+	if dash := slices.Index(rest, "--"); dash >= 0 && cmd.Name() == loadCommand {
+		rest, command = rest[:dash], rest[dash:]
+	}
+
 	missing := missingJobFlags(cmd)
 	flags, words, given := splitArguments(rest, cmd.Flags(), missing)
 	if !isOwn && !a.isShorthand(cmd, words, given) {
@@ -55,7 +61,7 @@ func (a *app) takeShorthand(root *cobra.Command, args []string) []string {
 	cmd.Flags().AddFlagSet(missing)
 	a.shorthand = &shorthand{ends: words}
 	a.flagsOnly = true
-	return slices.Concat([]string{cmd.Name(), shorthandFile}, flags)
+	return slices.Concat([]string{cmd.Name(), shorthandFile}, flags, command)
 }
 
 // missingJobFlags returns the flags that describe a job and that a command lacks, hidden from its help.

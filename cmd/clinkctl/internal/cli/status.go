@@ -31,10 +31,11 @@ func newStatusCommand(a *app) *cobra.Command {
 		Short: "Show runs and how to finish them",
 		Long: "List runs, the most urgent last, with the command that finishes each interrupted one. This takes no locks and " +
 			"changes nothing. A run is shown as running if it has reported progress recently. Given a job file, status also " +
-			"reads the destinations, and so lists exports that the state directory does not know.\n\n" +
+			"reads the destinations, and so lists exports that the state directory does not know, and each loader's backlog.\n\n" +
 			"For monitoring, --check prints one line, which also names the keys that failed and were never exported. It exits " +
 			"with the code of the worst problem:\n\n" +
-			"Exit code 1: a job's latest attempt failed, the job has no runs, or its last success is older than --max-age.\n\n" +
+			"Exit code 1: a job's latest attempt failed, the job has no runs, or its last success is older than --max-age. " +
+			"Also, a loader has failed, or has left an export waiting for longer than that.\n\n" +
 			"Exit code 3: a run is interrupted, or makes no progress and has taken longer than max_run.\n\n" +
 			"Exit code 4: a run needs manual intervention, a job has lost rows, or a job with on_incomplete: fail has missing " +
 			"or stale data.",
@@ -96,7 +97,7 @@ func runStatus(a *app, cmd *cobra.Command, opts statusFlags, args []string) erro
 	if err != nil {
 		return err
 	}
-	return showStatus(a, groups[0].session.state, opts, withSlots(runs, slotStatuses(a, groups)), h.Verdict)
+	return showStatus(a, groups[0].session.state, opts, withSlots(runs, slotStatuses(a, groups)), h.Verdict, loaderStatuses(a, groups))
 }
 
 // destinationTimeout keeps status from waiting on the same silent server as a stalled run.
@@ -203,10 +204,13 @@ func checkStatus(a *app, groups []runGroup, opts statusFlags) error {
 		return err
 	}
 
+	loaders := loaderStatuses(a, groups)
+	h = h.WithLoaders(loaders, opts.maxAge, a.wiring.Now())
+
 	if len(h.Problems) > 0 {
 		a.next = h.Problems[0].Next
 	}
-	report := status.Report{State: groups[0].session.state.name, Runs: runs, Verdict: h.Verdict, Code: &a.code}
+	report := status.Report{State: groups[0].session.state.name, Runs: runs, Verdict: h.Verdict, Code: &a.code, Loaders: loaders}
 	report.FailedKeys = append(status.FailedKeys(runs), h.Unrecorded...)
 	for _, p := range h.Problems {
 		a.code = pipeline.Worst(a.code, p.Code)
@@ -229,8 +233,9 @@ func mayLoseKeys(p plan.Plan) bool {
 }
 
 // showStatus prints runs, as a table or as JSON.
-func showStatus(a *app, home stateLocation, opts statusFlags, runs []status.Run, verdict health.Verdict) error {
-	report := status.Report{State: home.name, Runs: runs, Verdict: verdict, FailedKeys: status.FailedKeys(runs)}
+func showStatus(a *app, home stateLocation, opts statusFlags, runs []status.Run, verdict health.Verdict, loaders []pipeline.LoaderStatus) error {
+	verdict = status.Health{Verdict: verdict}.WithLoaders(loaders, 0, a.wiring.Now()).Verdict
+	report := status.Report{State: home.name, Runs: runs, Verdict: verdict, FailedKeys: status.FailedKeys(runs), Loaders: loaders}
 	if !opts.watch {
 		report.Prepared = status.Transactions(a.engine(home), a.loaded, runs)
 	}
@@ -246,6 +251,9 @@ func showStatus(a *app, home stateLocation, opts statusFlags, runs []status.Run,
 		if r.Log != nil {
 			text += r.Job + ": " + r.Log.String() + "\n"
 		}
+	}
+	for _, loader := range loaders {
+		text += status.LoaderText(loader, a.wiring.Now()) + "\n"
 	}
 	return ui.WriteAll(a.streams.Out, text)
 }
@@ -269,7 +277,7 @@ func watchStatus(a *app, home stateLocation, opts statusFlags, look func() ([]st
 		}
 		if s, draws := ui.ScreenOf(a.streams.Out, a.wiring.Getenv); draws && !opts.json {
 			out.Draw(status.WatchFrame(s, home.name, runs))
-		} else if err := showStatus(a, home, opts, runs, h.Verdict); err != nil {
+		} else if err := showStatus(a, home, opts, runs, h.Verdict, nil); err != nil {
 			return err
 		}
 		if err := retry.Sleep(ctx, ui.RefreshPeriod); err != nil {

@@ -16,7 +16,7 @@ import (
 
 // commandSynonyms maps the commands of other tools to ours.
 var commandSynonyms = map[string]string{
-	"backfill": "run --keys FIRST..LAST", "load": "export", "copy": "export", "cp": "export", "convert": "export",
+	"backfill": "run --keys FIRST..LAST", "copy": "export", "cp": "export", "convert": "export",
 	"import": "export", "dump": "export", "sync": "mirror", "replicate": "mirror",
 	"prune": "forget", "delete": "forget", "head": "preview", "cat": "export SOURCE -", "logs": "history", "validate": "plan",
 }

@@ -24,6 +24,8 @@ type Report struct {
 	FailedKeys []FailedKey `json:"failed_keys,omitempty"`
 
 	Prepared []Transaction `json:"prepared_transactions,omitempty"`
+
+	Loaders []pipeline.LoaderStatus `json:"loaders,omitempty"`
 }
 
 // Text renders the runs as a table that fits s, followed by the findings and the prepared transactions.

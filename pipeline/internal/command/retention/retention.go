@@ -64,6 +64,7 @@ type Export struct {
 	Kept      string         `json:"kept,omitempty"`      // the reason for keeping it; "" means delete
 	Forgotten bool           `json:"forgotten,omitempty"` // it was deleted
 	Left      []string       `json:"left,omitempty"`      // files that were not deleted, with reasons
+	AwaitedBy *Awaited       `json:"awaited_by,omitempty"`
 
 	parts   []exportPart
 	verdict ownership.Verdict
@@ -91,6 +92,9 @@ func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *pla
 		return nil, err
 	}
 	f.warnUnclaimed()
+	if err := f.keepUnloaded(ctx); err != nil {
+		return nil, err
+	}
 	for i := range f.exports {
 		if err := f.exports[i].keepIfLinked(ctx, f.Log); err != nil {
 			return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Undeletable)

@@ -17,8 +17,8 @@ func TestManyTables(t *testing.T) {
 	forEachService(t, func(t *testing.T, newBucket func(*testing.T) *bucket) {
 		b, w := newBucket(t), harness.NewWorkspace(t)
 		w.ExportShop(harness.TableStore{To: b.url,
-			Run: func(flags ...string) harness.Result {
-				return w.Call(production.Wiring(), append([]string{"run"}, flags...)...)
+			Call: func(command string, flags ...string) harness.Result {
+				return w.Call(production.Wiring(), append([]string{command}, flags...)...)
 			},
 			Files: func() map[string][]byte {
 				files := map[string][]byte{}

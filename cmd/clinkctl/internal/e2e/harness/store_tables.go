@@ -42,12 +42,15 @@ func (w *Workspace) LoseState() {
 // TableStore is an empty directory of a file store.
 type TableStore struct {
 	To    string
-	Run   func(flags ...string) Result // the command run, with whatever reaches the store
-	Files func() map[string][]byte     // by name below To, read without the backend
+	Call  func(command string, flags ...string) Result // adds whatever reaches the store
+	Files func() map[string][]byte                     // by name below To, read without the backend
 }
 
+// Run calls the command run.
+func (s TableStore) Run(flags ...string) Result { return s.Call("run", flags...) }
+
 // ExportShop takes a database through two nights, a repeated key and a correction, and then exports
-// it as single files.
+// it as single files. A loader follows the directories.
 func (w *Workspace) ExportShop(s TableStore) {
 	w.T.Helper()
 	const odd = "%2Ea%2Fb%3Ac größe+%25"
@@ -82,10 +85,35 @@ func (w *Workspace) ExportShop(s TableStore) {
 	want["new/dt=2/"] = "id 9"
 	run(dated, "2", night("2", "id 1 2"))
 
+	loaded := w.loadShop(s, 3+4)
+
 	w.ExecShop(`delete from orders where id = 1`)
 	w.LoseState()
 	run(dated, "2", nil)
 	run(dated, "2", night("2", "id 2"), "--overwrite")
+	for _, h := range w.loadShop(s, 4) {
+		if second := loaded[len(loaded)-1].Run; !slices.Equal(h.Replaces, []string{second}) {
+			w.T.Errorf("table %s replaces %q, want %s", h.Table, h.Replaces, second)
+		}
+	}
+	w.loadShop(s, 0)
 
 	run("/flat/{table}.csv", "3", map[string]string{"flat/orders.csv": "id 2", "flat/new.csv": "id 9"}, "--exclude-tables", "empty,?a*")
+}
+
+// loadShop runs a loader, and checks that it gets a number of tables, whose files exist.
+func (w *Workspace) loadShop(s TableStore, tables int) []Handover {
+	w.T.Helper()
+	handed := s.Call("load", s.To+"/", "--loader", "w", "--quiet", "--", "cat").Exits(0, "").Handovers()
+	if len(handed) != tables {
+		w.T.Fatalf("the loader got %+v, want %d tables", handed, tables)
+	}
+
+	files := s.Files()
+	for _, h := range handed {
+		if len(h.Files) != 1 || len(h.Columns) != 1 || files[strings.TrimPrefix(h.Files[0], s.To+"/")] == nil {
+			w.T.Errorf("the loader got %+v, want one column and one file below %s", h, s.To)
+		}
+	}
+	return handed
 }

@@ -17,8 +17,8 @@ func TestManyTables(t *testing.T) {
 			t.Parallel()
 			w, dir := harness.NewWorkspace(t), h.root+"/"+scheme
 			w.ExportShop(harness.TableStore{To: scheme + "://" + host + dir,
-				Run: func(flags ...string) harness.Result {
-					return w.Call(nativeWiring(), append([]string{"run", "--set", "sinks.0." + scheme + ".user=root"}, flags...)...)
+				Call: func(command string, flags ...string) harness.Result {
+					return w.Call(nativeWiring(), append([]string{command, "--set", "sinks.0." + scheme + ".user=root"}, flags...)...)
 				},
 				Files: func() map[string][]byte {
 					files := map[string][]byte{}

@@ -36,8 +36,8 @@ func newTableStore(t *testing.T) (*harness.Workspace, harness.TableStore) {
 	must(err)
 	maps.Copy(w.Env, reach)
 	return w, harness.TableStore{To: "s3://" + bucket,
-		Run: func(flags ...string) harness.Result {
-			return w.Wait(w.Start("clinkctl", append([]string{"run"}, flags...)...))
+		Call: func(command string, flags ...string) harness.Result {
+			return w.Wait(w.Start("clinkctl", append([]string{command}, flags...)...))
 		},
 		Files: func() map[string][]byte {
 			files := map[string][]byte{}

@@ -172,11 +172,12 @@ func TestManyTables(t *testing.T) {
 			t.Parallel()
 			p := newPartner(t, "OPENSSH", "", elsewhere)
 			p.ExportShop(harness.TableStore{To: p.URL, Files: func() map[string][]byte { return p.Files("") },
-				Run: func(flags ...string) harness.Result {
+				Call: func(command string, flags ...string) harness.Result {
+					args := []string{command}
 					for name, value := range p.Options {
-						flags = append(flags, "--set", "sinks.0.sftp."+name+"="+value)
+						args = append(args, "--set", "sinks.0.sftp."+name+"="+value)
 					}
-					return p.call(append([]string{"run"}, flags...)...)
+					return p.call(append(args, flags...)...)
 				}})
 		})
 	}

@@ -1,0 +1,50 @@
+package s3_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/stage/s3/s3test"
+)
+
+// TestCostOfLoad checks that a loader's requests do not grow with its history, and that an idle call reads
+// no manifest and writes nothing, although another job shares the destination.
+func TestCostOfLoad(t *testing.T) {
+	t.Parallel()
+	for name, to := range map[string]string{"flat": "out", "dated": "out/dt={key}"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newS3World(t)
+			url := "s3://" + bucket + "/" + to
+			load := func(exports int) []s3test.Request {
+				before := len(w.store.Requests())
+				handed := w.call("load", w.job(), "--set", "sinks.0.to="+url, "--loader", "w", "--quiet", "--", "cat").Exits(0, "").Handovers()
+				if len(handed) != exports {
+					t.Fatalf("got %d exports, want %d", len(handed), exports)
+				}
+				return w.store.Requests()[before:]
+			}
+
+			var busy, idle []int
+			for day := range 8 {
+				w.run("--to", url, "--key", fmt.Sprint(day)).Exits(0, "")
+				w.run("--to", url, "--key", fmt.Sprint("other", day), "--name", "other").Exits(0, "")
+				busy = append(busy, len(load(1)))
+
+				requests := load(0)
+				idle = append(idle, len(requests))
+				for _, r := range requests {
+					if r.Verb != s3test.ListObjectsV2 && !strings.HasSuffix(r.Key, "/.clinkctl/id") {
+						t.Errorf("an idle call has sent %s %s", r.Verb, r.Key)
+					}
+				}
+			}
+
+			t.Logf("requests for one export: %v; idle: %v", busy, idle)
+			if busy[7] > busy[1] || idle[7] > idle[1] {
+				t.Fail()
+			}
+		})
+	}
+}

@@ -43,20 +43,21 @@ apt_install() {
 # need COMMAND [PACKAGE] installs a Debian package unless the command exists.
 need() { command -v "$1" >/dev/null || exclusively apt_install "${2:-$1}"; }
 
-# create_venv DIR REQUIREMENTS
+# create_venv DIR REQUIREMENTS...
 create_venv() {
+  local files=("${@:2}")
   [ ! -e "$1/ready" ] || return 0 # another stage has created it meanwhile
   python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
   python3 -m venv --clear "$1"
-  "$1/bin/pip" install --quiet --disable-pip-version-check -r "$2"
+  "$1/bin/pip" install --quiet --disable-pip-version-check "${files[@]/#/--requirement=}"
   touch "$1/ready"
 }
 
-# use_python REQUIREMENTS puts a virtual environment with these packages first on the PATH.
+# use_python REQUIREMENTS... puts a virtual environment with these packages first on the PATH.
 use_python() {
   local venv
-  venv=$cache/venv-$(cksum <"$1" | cut -d' ' -f1)
-  [ -e "$venv/ready" ] || exclusively create_venv "$venv" "$1"
+  venv=$cache/venv-$(cat "$@" | cksum | cut -d' ' -f1)
+  [ -e "$venv/ready" ] || exclusively create_venv "$venv" "$@"
   export PATH=$venv/bin:$PATH CLINKCTL_TEST_PYTHON=$venv/bin/python
 }
 

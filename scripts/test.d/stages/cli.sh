@@ -6,7 +6,7 @@ default:cli() {
   need xxhsum xxhash
   need systemd-analyze systemd
   use_python scripts/test.d/duckdb-requirements.txt
-  use_python scripts/judges/requirements.txt
+  use_python scripts/judges/requirements.txt scripts/test.d/adbc-requirements.txt
 
   integration -run '^TestScriptsWithTools$|^TestSchedulingPage' ./cmd/clinkctl/internal/e2e/local
 

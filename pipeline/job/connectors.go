@@ -53,6 +53,9 @@ func (d *decoding) connector(s *section, p *plan.Plan, at string) (handled, data
 		return true, false
 	case at == "":
 		return false, selects
+	case d.sourceRecipe(at) != "":
+		s.problem("path", "%s", d.sourceRecipe(at))
+		return true, true
 	case selects || d.env.IsDatabase(at) || d.misspelledURL(at):
 		d.database(s, p, at)
 		return true, true

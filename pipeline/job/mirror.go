@@ -110,7 +110,7 @@ func (d *decoding) mirrorSource(from *section) databaseAddress {
 	url, fromEnv := d.urlOf(from.values["path"])
 	server := addressOf(d.env.connectorFor(url), url)
 	isMissing := from.values["path"] == nil && from.values["command"] == nil
-	isUnknown := isMissing || fromEnv && server.connector == "" // which decoding reports
+	isUnknown := isMissing || fromEnv && server.connector == "" || d.sourceRecipe(url) != "" // which decoding reports
 
 	switch {
 	case !server.can.ChangeLog && !isUnknown:
@@ -140,7 +140,7 @@ func (d *decoding) mirrorSinks(top, from *section, server databaseAddress) (repl
 		values, _ := x.(map[string]any)
 		url, fromEnv := d.urlOf(values["to"])
 		backend := d.recordBackend(url)
-		isUnknown := values["to"] == nil || fromEnv && backend == nil
+		isUnknown := values["to"] == nil || fromEnv && backend == nil || d.sinkRecipe(url) != ""
 		if isUnknown { // decoding reports it
 			continue
 		}

@@ -59,6 +59,12 @@ func (d *decoding) recordSink(s *section, to string, redoes bool) *plan.Sink {
 	key := s.columnNames("primary_key")
 	deleteMissing := s.truth("delete_missing")
 
+	// Recovery needs no URL, so it accepts a variable with any value.
+	if problem := d.sinkRecipe(to); problem != "" && !d.env.Loose {
+		s.problem("to", "%s", problem)
+		return out
+	}
+
 	if m := envlocation.Reference.FindStringSubmatch(to); m != nil && d.env.Getenv != nil {
 		out.URLEnv = m[1]
 		to = strings.TrimSpace(d.env.Getenv(m[1]))

@@ -16,6 +16,11 @@ const (
 	ChangeCapture  = root + "guides/change-capture.md"
 	Warehouses     = root + "guides/warehouses.md"
 	HostedServices = root + "operations/hosted-services.md"
+
+	OtherSources  = root + "guides/other-sources.md"
+	ADBCSource    = OtherSources + "#any-database"
+	MongoDBSource = OtherSources + "#mongodb"
+	HTTPSource    = OtherSources + "#http-downloads"
 )
 
 // JobSchema is the JSON Schema of job files. Editors fetch it, so it must not move.

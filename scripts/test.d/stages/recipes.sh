@@ -17,3 +17,8 @@ long:source-recipes() {
   serve mongodb
   integration_long -run '^Test(ADBC|MongoDB|History)' $recipes_e2e -kills "${kills:-50}"
 }
+
+long:loader-recipes() {
+  use_recipe_libraries
+  integration_long -skip '^Test(ADBC|MongoDB|History|HTTP)' $recipes_e2e -kills "${kills:-50}"
+}

@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	kills = flag.Int("kills", 4, "number of commands that each test of kills interrupts")
+	kills = flag.Int("kills", 2, "number of commands that each test of kills interrupts")
 	seed  = flag.Uint64("seed", 1, "seed of the random data and delays")
 )
 

@@ -301,7 +301,7 @@ func (e *Engine) Load(ctx context.Context, scope Scope, opts LoadOptions) (LoadR
 	return load.Load(ctx, e.parts().Scanner, scope, opts)
 }
 
-// Loaders describes a job's loaders. If spec is nil, it looks only at the local directories of the job's latest run.
+// Loaders describes a job's loaders. If spec is nil, the destinations come from the job's latest run.
 func (e *Engine) Loaders(ctx context.Context, job string, spec *plan.Plan) []LoaderStatus {
 	return load.Statuses(ctx, e.parts().Scanner, job, spec)
 }

@@ -106,10 +106,16 @@ func (s *draftSink) checkExtension() {
 	_, isImplied := s.d.supplied(s.at("layout"))
 	ext := extensionOf(s.files)
 	isKnown := s.d.outputFormatOf(ext) != "" || slices.Contains(otherFormatExtensions, ext) // decoding refuses the latter
-	if isImplied && !isKnown && !s.has("format") && !s.d.env.Loose {
-		s.problem("to", ".%s is not an output format; use the extension of one (%s), name one with %s, or add a trailing slash for a directory",
-			ext, s.d.writers(), advice.Key(s.at("format")))
+	if !isImplied || isKnown || s.has("format") || s.d.env.Loose {
+		return
 	}
+
+	if needsLoader := s.d.sinkRecipe(ext + "://"); needsLoader != "" { // as for warehouse.duckdb
+		s.problem("to", "%s", needsLoader)
+		return
+	}
+	s.problem("to", ".%s is not an output format; use the extension of one (%s), name one with %s, or add a trailing slash for a directory",
+		ext, s.d.writers(), advice.Key(s.at("format")))
 }
 
 // isRefreshedFile reports whether each run writes the same single file, and can replace it.

@@ -131,6 +131,7 @@ const (
 	NoCommand           Cause = "cannot start the command"
 	CommandFailed       Cause = "the command failed"
 	NoExports           Cause = "nothing has been exported to the destination"
+	LostProgress        Cause = "the records of the loader's progress are gone"
 	LoaderLocked        Cause = "another process is running the loader"
 	DatabaseError       Cause = "the database reported an error"
 	CutOff              Cause = "the connection or file ended too early"

@@ -43,7 +43,7 @@ var codes = map[Code][]Cause{
 	"lost_export":            {LostRows},
 	"lost_files":             {LostFiles},
 	"lost_mask":              {LostMask, UnusedMask},
-	"lost_position":          {NoPosition, LostPosition},
+	"lost_position":          {NoPosition, LostPosition, LostProgress},
 	"lost_race":              {LostRace},
 	"missing_bucket":         {MissingBucket},
 	"missing_database":       {MissingDatabase},

@@ -53,7 +53,7 @@ func newLoadCommand(a *app) *cobra.Command {
 	_ = cmd.Flags().MarkHidden("table") // a table has no files to load
 	_ = cmd.Flags().MarkHidden("progress")
 	addFlags(cmd.Flags(), loadOptions()...)
-	cmd.Flags().StringVar(&flags.loader, "loader", "", "The loader's `name`, under which its progress is stored; a new name loads every export")
+	cmd.Flags().StringVar(&flags.loader, "loader", "", "The loader's `name`, under which its progress is stored; a new name loads every export, and so needs an empty warehouse")
 	cmd.Flags().BoolVar(&flags.dryRun, "dry-run", false, "List the exports that would be loaded, and change nothing")
 	cmd.Flags().StringVar(&flags.startFrom, "start-from", "", "Where a new loader starts: beginning, or now to leave out the exports that exist (default beginning)")
 	cmd.Flags().StringArrayVar(&flags.skip, "skip", nil, "Never load the export of this `run`")
@@ -108,9 +108,9 @@ func runLoad(a *app, cmd *cobra.Command, flags loadFlags, args []string) error {
 
 // options checks the command line. Its errors quote no argument, since one may be a secret.
 func (f loadFlags) options(cmd *cobra.Command, args, command []string) (pipeline.LoadOptions, error) {
-	opts := pipeline.LoadOptions{Loader: f.loader, DryRun: f.dryRun, FromNow: f.startFrom == "now", Retire: f.retire}
+	opts := pipeline.LoadOptions{Loader: f.loader, DryRun: f.dryRun, StartFrom: f.startFrom, Retire: f.retire}
 	usage := "\nusage: clinkctl " + cmd.Use
-	needsCommand := !f.dryRun && !f.retire && !opts.FromNow && len(f.skip) == 0
+	needsCommand := !f.dryRun && !f.retire && f.startFrom != "now" && len(f.skip) == 0
 	switch {
 	case f.loader == "" && len(command) == 0 && !f.dryRun:
 		return opts, config.UsageErrorf("load hands exported files to your own script; to load rows into a table, use clinkctl export SOURCE DESTINATION%s", usage)

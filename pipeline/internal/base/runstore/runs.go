@@ -175,7 +175,7 @@ func (store *Store) Jobs() ([]string, error) {
 	}
 	return slices.DeleteFunc(names, func(name string) bool {
 		info, err := store.FS.Stat(path.Join(store.Dir, name))
-		return err != nil || !info.Dir || name == SpoolDir || name == interruptedDir
+		return err != nil || !info.Dir || name == SpoolDir || name == interruptedDir || name == loadersDir
 	}), nil
 }
 

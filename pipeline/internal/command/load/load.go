@@ -26,13 +26,19 @@ type Options struct {
 	// nothing is loaded.
 	Command func(context.Context, Handover) error
 
-	DryRun  bool             // report what would be loaded, and modify nothing
-	FromNow bool             // a new loader skips the exports that exist
-	Skip    []runstate.Token // never load these runs
-	Retire  bool             // stop keeping exports for the loader, and do nothing else
+	DryRun    bool             // report what would be loaded, and modify nothing
+	StartFrom string           // where a new loader starts: Beginning, Now, or "" for the beginning unless it has run before
+	Skip      []runstate.Token // never load these runs
+	Retire    bool             // stop keeping exports for the loader, and do nothing else
 
 	Arguments string // those that select the scope, for suggested commands
 }
+
+// The values of Options.StartFrom.
+const (
+	Beginning = "beginning"
+	Now       = "now" // skip the exports that exist
+)
 
 // Report is what a call has done or, in a dry run, would do.
 type Report struct {
@@ -47,6 +53,7 @@ type session struct {
 	*outbox
 	Options
 	report Report
+	table  string // the name of a renamed job's only table, or ""
 
 	records   *features.Sink // the loader's home
 	loader    loaders.Registered
@@ -93,14 +100,21 @@ func (s *session) run(ctx context.Context) error {
 	if err := s.checkScope(first); err != nil {
 		return err
 	}
-	s.warnOfOthers(first)
-
-	if s.DryRun {
-		return s.work(ctx, first, first.exports)
+	if err := s.checkProgress(); err != nil {
+		return err
 	}
-	if s.isIdle(first) {
+
+	if s.isIdle(first) && !s.DryRun {
+		s.warnOfOthers(first)
 		s.report.Status.describe(s.loader, nil)
 		return s.loader.ClearFailure(ctx, s.loader.SelectionID)
+	}
+	if err := s.followRename(ctx); err != nil {
+		return err
+	}
+	s.warnOfOthers(first)
+	if s.DryRun {
+		return s.work(ctx, first, first.exports)
 	}
 
 	if err := s.openHome(ctx, true); err != nil {

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 )
@@ -23,11 +22,7 @@ func (p *pass) skip(ctx context.Context, b *backlog) error {
 		}
 	}
 
-	skipsAll := p.FromNow && p.loader.IsNew()
-	if p.FromNow && !skipsAll && p.Command == nil {
-		message.Warnf("no_effect", "--start-from has no effect, because the loader has already started; use --skip for each export, or a new name").Log(p.Log)
-	}
-
+	skipsAll := p.StartFrom == Now && p.loader.IsNew()
 	for _, x := range b.exports {
 		isNamed := slices.Contains(p.Skip, x.Run)
 		if !isNamed && !skipsAll {

@@ -101,6 +101,7 @@ func newOutbox(scanner *history.Scanner, job *plan.Plan, s plan.Sink) *outbox {
 	}
 
 	o.selection.Jobs = append([]string{job.Name}, job.Owns...)
+	o.selection.Origin = job.Origin
 	o.selection.Variables = map[string]string{}
 	for name, value := range cmp.Or(job.Identity, &runstate.JobIdentity{}).Variables {
 		if value != "" {

@@ -41,10 +41,10 @@ func (s *Status) describe(loader loaders.Registered, backlog []*export) {
 	}
 }
 
-// Statuses describes the loaders of a job. Without the job's plan, it looks only at the local directories
-// of its latest run, which need no credentials. It modifies nothing.
+// Statuses describes the loaders of a job. Without the job's plan, it looks at the destinations of its
+// latest run, but asks a server only if the state knows of a loader there. It modifies nothing.
 func Statuses(ctx context.Context, scanner *history.Scanner, job string, p *plan.Plan) (all []Status) {
-	onlyLocal := p == nil
+	hasOnlyName := p == nil
 	if p == nil {
 		p, _ = scanner.LatestPlan(job) // listing the runs reports the error
 	}
@@ -55,12 +55,15 @@ func Statuses(ctx context.Context, scanner *history.Scanner, job string, p *plan
 	finder := &loaders.Finder{Sinks: scanner.Sinks}
 	defer finder.Close()
 	for _, s := range p.Sinks {
-		if !receivesFiles(s) || onlyLocal && location.NotPath(s.To) {
+		if !receivesFiles(s) {
+			continue
+		}
+		o := newOutbox(scanner, p, s)
+		if hasOnlyName && location.NotPath(s.To) && !slices.ContainsFunc(o.statePrefixes(), scanner.Store.HasLoader) {
 			continue
 		}
 
 		// Most jobs have no loader, so a destination that does not answer is neither waited for nor reported.
-		o := newOutbox(scanner, p, s)
 		lookup, cancel := context.WithTimeout(ctx, sinks.LookupTimeout/2)
 		found, err := finder.Above(lookup, o.sink, o.home.To)
 		cancel()

@@ -81,13 +81,18 @@ func (s *session) work(ctx context.Context, b *backlog, due []*export) (err erro
 // register makes the loader known to other commands, and records the manifests that it need not read again.
 // Skipping a run registers nothing, because that may be done with another scope than the loader's own.
 func (s *session) register(ctx context.Context, b *backlog) error {
-	onlySkips := s.Command == nil && !s.FromNow
+	onlySkips := s.Command == nil && s.StartFrom == ""
 	if s.DryRun || onlySkips {
 		return nil
+	}
+
+	if s.loader.IsNew() && s.StartFrom != Now {
+		s.Log.Info("a new loader gets every export, so its warehouse must not have their rows yet", "loader", s.Loader, "exports", len(b.exports))
 	}
 	if err := s.loader.Register(ctx, s.selection); err != nil {
 		return err
 	}
+	s.remember()
 
 	var outside []history.ListedManifest
 	for _, x := range b.outside {
@@ -191,6 +196,10 @@ func (p *pass) loadTable(ctx context.Context, x *export, t table, replaces []run
 		return err
 	}
 
+	if p.table != "" && len(x.manifest.Tables) == 0 {
+		h.Table = p.table
+	}
+
 	series, _ := p.lineage.seriesOf(x, t)
 	if err := p.record.RecordHanded(ctx, x.Run, series); err != nil {
 		return err
@@ -217,8 +226,12 @@ func (s *session) runCommand(ctx context.Context, h Handover) error {
 	}
 
 	s.recordFailure(ctx, h.Run, h.Table, err.Error())
-	return outcome.Failf(outcome.Unavailable, "", "loader %s: table %s of %s: %w. Repeat the command to continue from there or, to go on without that run, run `%s`",
-		s.Loader, h.Table, describeRun(h.Run, h.Key), err, s.command("--skip %s", h.Run)).Because(cause.CommandFailed)
+	remedy := "Repeat the command to continue from there"
+	if ctx.Err() == nil {
+		remedy = fmt.Sprintf("Fix the cause, and repeat the command. To go on without that run's rows instead, run `%s`", s.command("--skip %s", h.Run))
+	}
+	return outcome.Failf(outcome.Unavailable, "", "loader %s: table %s of %s: %w. %s", s.Loader, h.Table, describeRun(h.Run, h.Key), err, remedy).
+		Because(cause.CommandFailed)
 }
 
 // recordFailure stores a failure for status, even if the command has been stopped.

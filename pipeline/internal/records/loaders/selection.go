@@ -29,11 +29,15 @@ type Selection struct {
 	Jobs []string `json:"jobs,omitempty"`
 	// Variables has the digests of the values that the job's variables must have.
 	Variables map[string]string `json:"variables,omitempty"`
+
+	// Origin identifies the job's source when the selection was registered. It selects nothing.
+	Origin string `json:"origin,omitempty"`
 }
 
 // ID returns the digest by which notes refer to the selection.
 func (s Selection) ID() string {
 	s.Format = selectionFormat
+	s.Origin = ""
 	text, _ := json.Marshal(s) // it has only strings and numbers
 	return Digest(string(text))
 }

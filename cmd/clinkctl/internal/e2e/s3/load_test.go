@@ -48,3 +48,19 @@ func TestCostOfLoad(t *testing.T) {
 		})
 	}
 }
+
+// TestStatusFindsLoader checks that a job's name is enough on the host that runs its loader.
+func TestStatusFindsLoader(t *testing.T) {
+	t.Parallel()
+	w := newS3World(t)
+	w.run("--key", "k").Exits(0, "")
+
+	before := len(w.store.Requests())
+	w.call("status", "--check", "orders").Exits(0, "")
+	if requests := w.store.Requests()[before:]; len(requests) > 0 {
+		t.Errorf("without a loader, status has sent %v", requests)
+	}
+
+	w.call("load", w.job(), "--loader", "w", "--", "false").Exits(1, "")
+	w.call("status", "--check", "orders").Exits(1, "").Prints("loader w", "the command failed")
+}

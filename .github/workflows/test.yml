@@ -22,7 +22,7 @@ jobs:
           - group: core
             stages: build quick unit race model file chains cli compat formats pgp xlsx sqlite
           - group: postgres
-            stages: changes postgres postgres-sink upsert-postgres bookmarks sql verdicts
+            stages: changes postgres postgres-sink upsert-postgres bookmarks recipes sql verdicts
           - group: mysql
             stages: binlog-mysql binlog-mariadb mariadb upsert-mysql upsert-mariadb bastion
           - group: storage

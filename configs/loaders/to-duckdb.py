@@ -13,8 +13,7 @@ import sys
 from typing import Any
 
 import duckdb
-
-Database = duckdb.DuckDBPyConnection
+from duckdb import DuckDBPyConnection as Database
 
 # Types that DuckDB spells differently. It reads int8 as eight bytes, and uint8 to uint64 as clinkctl does.
 TYPES = {"int8": "TINYINT", "float32": "FLOAT", "float64": "DOUBLE", "binary": "VARCHAR"}

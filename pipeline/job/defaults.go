@@ -53,11 +53,13 @@ var (
 	}
 )
 
-// columnDefaults and outputDefaults also depend on the formats, which only decoding tells.
+// columnDefaults and outputDefaults also depend on the formats and the kinds of destinations, which only
+// decoding tells.
 var (
 	columnDefaults = []defaultRule[*draft]{
 		{"source.type_map.numeric", "decimal(38,9)", (*draft).writesNumbersAsText},
 		{"source.keep_spelling", true, (*draft).isTextToText},
+		{subtasksKey, autoSubtasks, (*draft).canReadInParallel},
 	}
 	outputDefaults = []defaultRule[*draftSink]{
 		{"ndjson.timestamp_format", "iso8601", (*draftSink).writesTypedRowsAsJSON},

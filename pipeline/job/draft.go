@@ -127,6 +127,8 @@ func (j *draft) writesNumbersAsText() bool {
 
 func (j *draft) isTextToText() bool { return j.plan.IsTextToText() }
 
+func (j *draft) canReadInParallel() bool { return suitsAutoSubtasks(j.plan) }
+
 // canKeepDefinitions reports whether the job meets the requirements of keep_definitions.
 func (j *draft) canKeepDefinitions() bool {
 	var creates []bool

@@ -177,7 +177,7 @@ func (d *decoding) job(top *section) *Job {
 	d.vars(top)
 	top.truth(mirrorKey) // withMirrorDefaults has applied it
 	decodeDefaults(top, job)
-	if p.Subtasks = int(top.whole("subtasks", 1, 1, maxSubtasks)); d.many {
+	if p.Subtasks = subtasks(top, 1); d.many {
 		p.Subtasks = 1 // the setting counts the readers of all tables
 	}
 	p.OnPending = plan.OnPending(top.choice("on_pending", string(plan.PendingResume), string(plan.PendingAbort)))
@@ -218,7 +218,7 @@ func (d *decoding) job(top *section) *Job {
 	violations := d.onConstraint(top, p)
 	d.oneUnit(p, checkpoint)
 	if !d.many {
-		sliceSubtasks(p, top.values["subtasks"] != nil)
+		sliceSubtasks(p, hasNumberOfSubtasks(top))
 	}
 	d.serialSinks(p, checkpoint, top.values["commit"] != nil)
 	d.rejects(top, p, violations)
@@ -229,6 +229,7 @@ func (d *decoding) job(top *section) *Job {
 	d.warnIgnored(p)
 	d.apart(p)
 	d.checkSQL(top, p)
+	decodeAutoSubtasks(top, job)
 	if job.State == atSink && len(p.Sinks) > 0 {
 		d.checkStateAtSink(p.Sinks[0])
 	}

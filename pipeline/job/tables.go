@@ -95,7 +95,7 @@ func (d *decoding) checkTableSet(s *section, backend *stage.Backend, out *plan.S
 
 // manyTables turns the plan of a single table into that of all, with the given rules before its own.
 func (d *decoding) manyTables(top *section, p *plan.Plan, rules []plan.Plan, matches [][]string) {
-	p.Subtasks = int(top.whole("subtasks", plan.DefaultTableSubtasks, 1, maxSubtasks))
+	p.Subtasks = subtasks(top, plan.DefaultTableSubtasks)
 
 	// The job's own settings are the last rule, which applies to all remaining tables.
 	rules = append(rules, *p)

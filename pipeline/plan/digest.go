@@ -47,6 +47,7 @@ func (p Plan) withoutRunSettings() Plan {
 	p.MaxDowntime = 0
 	p.Revision = 0
 	p.Regroup = false
+	p.AutoSubtasks = 0
 	p.ExpectRows = nil
 	p.MinRows = 0
 	p.Checks = Checks{}

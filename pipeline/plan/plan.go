@@ -38,6 +38,11 @@ type Plan struct {
 	MaxDowntime Duration          `json:"max_downtime,omitempty"` // and on the time from a failure to resume
 	Vars        map[string]string `json:"-"`                      // template variables of the current run
 
+	// AutoSubtasks is the most subtasks that subtasks: auto may give the source's table, or 0. A run
+	// chooses their number by the table's size and its host's cores. Subtasks is then 1, so that the
+	// choice does not affect digests.
+	AutoSubtasks int `json:"auto_subtasks,omitempty"`
+
 	// Revision is the format.Revisioned revision that the run writes. It is set when a run begins;
 	// the first release, which wrote revision 1, left it out.
 	Revision int `json:"revision,omitempty"`

@@ -37,6 +37,15 @@ func (db *database) Partition(ctx context.Context, r sqldb.Relation, n int) ([]s
 	return parts, err
 }
 
+// EstimateBytes implements sqldb.Sizer.
+func (db *database) EstimateBytes(ctx context.Context, r sqldb.Relation) (int64, error) {
+	whole, err := db.divide(ctx, r, 1)
+	if err != nil {
+		return 0, err
+	}
+	return whole[0].Rows * whole[0].RowBytes, nil
+}
+
 // exportSnapshot lets other connections join the snapshot, and stores its quoted name in
 // db.snapshot.
 func (db *database) exportSnapshot(ctx context.Context) error {
@@ -95,8 +104,10 @@ func (db *database) divide(ctx context.Context, r sqldb.Relation, n int) ([]sqld
 	}
 	cuts := boundaries(pages, n)
 
-	// The parts filter on system columns, which need the privilege on the whole table.
-	granted, err := db.Query(ctx, "SELECT 1 WHERE has_table_privilege($1::text, 'SELECT')", r.Table)
+	// The parts filter on system columns, which need the privilege on the whole table, and their
+	// connections need an exported snapshot.
+	granted, err := db.Query(ctx, `SELECT 1 WHERE has_table_privilege($1::text, 'SELECT')
+		AND has_function_privilege('pg_catalog.pg_export_snapshot()', 'EXECUTE')`, r.Table)
 	if err != nil || granted.Empty() || len(cuts) == 0 {
 		return []sqldb.Part{whole}, err
 	}

@@ -41,7 +41,8 @@ func Connector() source.Connector {
 				return sqldb.OpenTables(ctx, p, sqldb.Postgres, newCatalog(p.Source.URL, readers), readers)
 			}
 
-			db := &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, max(1, p.Subtasks)), security: rowSecurityFor(p)}
+			readers := max(1, p.Subtasks, p.AutoSubtasks)
+			db := &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, readers), security: rowSecurityFor(p)}
 			return sqldb.Open(ctx, p, sqldb.Postgres, db, func() sqldb.Catalog { return newCatalog(p.Source.URL, 1) })
 		},
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 	"github.com/clinkctl/clinkctl/pipeline/job"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
 // parseLine decodes the job of a command line that has a shorthand, without connecting.
@@ -99,6 +100,9 @@ func TestSecondDefaults(t *testing.T) {
 		"--from env:PG --from-table s.t --to env:MY2":        every + "sinks.0.table=t " + mysql,
 		"--from env:PG --from-table t --to b.csv":            every + ours,
 		"--from env:PG --from-table t --to b.ndjson":         every + ours + numeric + iso,
+		"--from env:PG --from-table t --to o/":               every + numeric + "subtasks=auto",
+		"--from env:PG --from-table t --to o/ --subtasks 1":  every + numeric,
+		"--from env:PG --query q --to o/":                    every + numeric,
 		"--from env:MY --from-table t --to o/ --cursor i":    every + "lag=auto " + numeric,
 		"--from sqlite://a.db --from-table t --to o/":        every,
 		"--from sqlite://a.db --to env:PG2":                  every + "source.tables=*.* " + postgres,
@@ -120,6 +124,47 @@ func TestSecondDefaults(t *testing.T) {
 		_, _, spelled, err := parseLine(t, "export "+flags+" --defaults 1 --set "+strings.Join(got, " --set "))
 		if err != nil || !reflect.DeepEqual(spelled.job.Plan, o.job.Plan) {
 			t.Errorf("%s: the plan differs from that of its settings: %v", flags, err)
+		}
+	}
+}
+
+func TestAutoSubtasks(t *testing.T) {
+	for flags, want := range map[string]int{
+		"env:PG o/":                                   4,
+		"env:PG o/ --cursor id":                       4,
+		"env:PG o/ --workers 2":                       2,
+		"env:PG o/ --workers 16":                      4,
+		"env:PG o/ --partition-by day":                0,
+		"env:PG o/ --set sinks.0.file_name={run}.csv": 0,
+		"env:PG o/ --set yield_after=5s":              0,
+		"env:PG o/ --set source.consistency=range":    0,
+		"env:PG a.parquet":                            0,
+		"env:PG env:PG2":                              0,
+		"env:PG env:PG2 --mode upsert":                0,
+		"env:PG env:PG2 --mirror":                     0,
+		"env:MY o/":                                   0,
+	} {
+		_, _, auto, err := parseLine(t, "export "+flags+" --from-table t --subtasks auto")
+		if err != nil {
+			t.Errorf("%s: %v", flags, err)
+			continue
+		}
+		if got := auto.job.Plan.AutoSubtasks; got != want {
+			t.Errorf("%s: at most %d subtasks, want %d", flags, got, want)
+		}
+		if auto.job.Plan.CapturesChanges() && plan.CopyConnections(auto.job.Plan) != plan.DefaultTableSubtasks {
+			t.Errorf("%s: the copy does not have its default connections", flags)
+		}
+
+		// The digest identifies an export without a key, so it must not depend on the choice.
+		_, _, single, err := parseLine(t, "export "+flags+" --from-table t --subtasks 1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		autoDigest, autoErr := auto.job.Plan.Digest()
+		singleDigest, singleErr := single.job.Plan.Digest()
+		if autoErr != nil || singleErr != nil || autoDigest != singleDigest {
+			t.Errorf("%s: the digests are %s (%v) and %s (%v)", flags, autoDigest, autoErr, singleDigest, singleErr)
 		}
 	}
 }

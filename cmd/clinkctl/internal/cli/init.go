@@ -136,7 +136,7 @@ func (a *app) starterJob(name string) string {
 		} else if len(described.Choices) == 1 {
 			value = flowYAML(config.TypedDefault(described.Choices[0]))
 		}
-		fmt.Fprintf(&text, "# %-26s # %s\n", key+": "+value, config.UsageOf(setting.Key{Help: o.Help, Choices: described.Choices}))
+		fmt.Fprintf(&text, "# %-26s # %s\n", key+": "+value, config.UsageOf(setting.Key{Help: o.Help, Takes: described.Takes, Choices: described.Choices}))
 	}
 	return text.String()
 }

@@ -62,6 +62,7 @@ type planReport struct {
 	Schema      []pipeline.SchemaChange   `json:"schema_changes,omitempty"`
 	Tables      []plannedTable            `json:"tables,omitempty"` // of a job that has many
 	Copies      []plannedCopy             `json:"copies,omitempty"`
+	Connections int                       `json:"connections,omitempty"` // that subtasks: auto gives the whole table, if several
 	Key         string                    `json:"key,omitempty"`
 	Again       int                       `json:"again,omitempty"`
 	DefaultKey  string                    `json:"default_key,omitempty"` // digest of plan and source, if no key was given
@@ -300,7 +301,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 		p.DefaultKey = runstate.DigestOf(fmt.Appendf(nil, "%s %s", p.PlanDigest, p.Fingerprint))
 	}
 
-	p.Memory, err = sinkMemories(a, plan)
+	p.Memory, err = sinkMemories(a, plan, max(plan.Subtasks, p.Connections))
 	if err != nil {
 		return err
 	}
@@ -330,18 +331,28 @@ func (p *planReport) addColumns(ctx context.Context, e *pipeline.Engine, src sou
 		p.Columns = "--columns " + singleQuote(line)
 	}
 
+	if p.Job.AutoSubtasks > 0 {
+		splits, err := resolved.Source.Split(ctx)
+		if err != nil {
+			return err
+		}
+		if len(splits) > 1 {
+			p.Connections = len(splits)
+		}
+	}
+
 	_, err = resolved.Source.Head(ctx)
 	return err
 }
 
-// sinkMemories returns the peak buffer memory of each sink.
-func sinkMemories(a *app, plan plan.Plan) (all []sinkMemory, err error) {
+// sinkMemories returns the peak buffer memory of each sink, with the given number of subtasks.
+func sinkMemories(a *app, plan plan.Plan, subtasks int) (all []sinkMemory, err error) {
 	for _, s := range plan.Sinks {
 		b, err := a.wiring.Backend(s.To)
 		if err != nil || b.Memory == nil {
 			continue
 		}
-		n, err := b.Memory(splitsink.Data(s.Place()), plan.Subtasks*max(1, s.MaxFolders))
+		n, err := b.Memory(splitsink.Data(s.Place()), subtasks*max(1, s.MaxFolders))
 		if err != nil {
 			return nil, err
 		}

@@ -35,6 +35,9 @@ func (p planReport) summary(s ui.Screen, detailed bool) string {
 	}
 	line("Source", source)
 	line("Table", p.Job.Source.Table)
+	if p.Connections > 0 {
+		line("Connections", fmt.Sprintf("up to %d share one snapshot, because the table is large", p.Connections))
+	}
 	line("Query", strings.Join(strings.Fields(p.Job.Source.Query), " "))
 	line("Inferred", p.Columns)
 	line("Select", p.Job.Select)

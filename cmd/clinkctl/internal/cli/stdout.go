@@ -46,6 +46,7 @@ func (a *app) decodePrinted(cmd *cobra.Command, s *config.Settings, w session) (
 
 	o, err := a.decodeJob(cmd, s, w)
 	if err == nil {
+		o.job.Plan.AutoSubtasks = 0 // rows are printed in order
 		a.describeJob(cmd, o)
 	}
 	return o, err

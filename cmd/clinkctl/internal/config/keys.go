@@ -111,7 +111,7 @@ func JobKeys() []Option {
 		{"tables.0.delete_missing", FileOnly, "Value of delete_missing for these tables, in place of the job's"},
 		{"tables.0.version_column", FileOnly, "Value of version_column for these tables, in place of the job's"},
 		{"tables.0.replace_where", FileOnly, "Value of replace_where for these tables, in place of the job's"},
-		{"subtasks", "", "Number of parallel writers. With --from-tables, or a mirror with commit: checkpoint, it is the number of database connections, and defaults to 4"},
+		{"subtasks", "", "Number of parallel writers, or auto for up to 4 if a PostgreSQL table is large. With --from-tables, or a mirror with commit: checkpoint, it is the number of database connections, and defaults to 4"},
 		{"checkpoint.bytes", "", "Source bytes per checkpoint"},
 		{"checkpoint.rows", "", "Rows per checkpoint (default: unlimited)"},
 		{"checkpoint.interval", "", "Longest time per checkpoint, such as 1m (default: unlimited)"},

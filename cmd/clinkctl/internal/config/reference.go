@@ -44,9 +44,10 @@ func Sections(w wiring.Wiring) []Section {
 
 // UsageOf returns a setting's help with its choices and default.
 func UsageOf(k setting.Key) string {
-	notes := slices.Clone(k.Choices)
-	if len(notes) > 0 {
-		notes = []string{"one of " + strings.Join(notes, ", ")}
+	var notes []string
+	onlyChoices := len(k.Choices) > 0 && !slices.Contains(k.Takes, setting.Whole)
+	if onlyChoices {
+		notes = []string{"one of " + strings.Join(k.Choices, ", ")}
 	}
 	if k.Default != "" && k.Default != "false" {
 		notes = append(notes, "default "+k.Default)

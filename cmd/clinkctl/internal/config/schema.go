@@ -60,6 +60,8 @@ func (s schemaBuilder) property(k setting.Key, name string) Schema {
 	switch {
 	case slices.Contains(k.Choices, "true"):
 		p["anyOf"] = []Schema{{"type": "boolean"}, {"enum": k.Choices}}
+	case len(k.Choices) > 0 && slices.Contains(k.Takes, setting.Whole):
+		p["anyOf"] = []Schema{s.value(k, setting.Whole), {"enum": k.Choices}}
 	case len(k.Choices) > 0:
 		p["enum"] = k.Choices
 	case len(k.Takes) == 1:

@@ -112,8 +112,8 @@ func (ar *Active) startAttempt(ctx context.Context, all []*streams.Stream, opts 
 	if ar.Plan.Pairs() {
 		subtasks = 1 // the changelog has to be read in order
 	}
-	if ar.Plan.ManyTables() {
-		subtasks = max(1, len(ar.State().Begun.Splits)) // assign gives each split its own subtask
+	if ar.Plan.ManyTables() || ar.Plan.AutoSubtasks > 0 {
+		subtasks = max(1, len(ar.State().Begun.Splits)) // each split has its own subtask
 	}
 
 	if err := ar.newAttempt(subtasks); err != nil {

@@ -40,7 +40,7 @@ func (exporter *Exporter) CompareTables(ctx context.Context, spec plan.Plan, aga
 	}
 	defer expecter.Release()
 
-	spec.Subtasks = 1 // a comparison takes its rows in order
+	spec.Subtasks, spec.AutoSubtasks = 1, 0 // a comparison takes its rows in order
 	err := exporter.withDraft(ctx, spec, "", again, func(pl *placer) error {
 		return pl.withLedger(ctx, func() error {
 			j := pl.job()

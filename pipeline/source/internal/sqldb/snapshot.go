@@ -182,7 +182,11 @@ func (s *snapshot) Bind(ctx context.Context, p plan.Plan) error {
 
 // Split implements source.Source. It divides the rows into at most one part per subtask.
 func (s *snapshot) Split(ctx context.Context) ([]runstate.Split, error) {
-	return s.SplitInto(ctx, max(1, s.plan.Subtasks))
+	n, err := s.subtasks(ctx)
+	if err != nil {
+		return nil, s.failed(err)
+	}
+	return s.SplitInto(ctx, n)
 }
 
 // SplitInto implements remote.Exporter. It divides the rows into at most n parts that can be read in

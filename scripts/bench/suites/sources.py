@@ -40,12 +40,12 @@ def count_lines(command: Command, pattern: str) -> int:
 
 def postgres_parquet(b: Bench) -> Iterator[Row]:
     pg, data = postgres_with(b, [b.size(1_000_000)])
-    ours = b.export("--from", pg.url, "--from-table=t0", "--to", f"{b.out}/")
-    tools = {OURS: ours, "clinkctl --subtasks 2": [*ours, "--subtasks=2"], **duckdb(b, pg), **duckdb(b, pg, tuned=True)}
+    ours = b.export("--from", pg.url, "--from-table=t0", "--to", f"{b.out}/", "--defaults=2")
+    tools = {OURS: ours, "clinkctl --subtasks 1": [*ours, "--subtasks=1"], **duckdb(b, pg), **duckdb(b, pg, tuned=True)}
     samples = b.compare(tools, lambda _: data.matches(data_files(b.out)), 5)
     task = f"PostgreSQL {pg.version} to Parquet, {data.rows:,} mixed rows"
     yield versus(task, samples, headline="PostgreSQL to Parquet")
-    yield versus(f"{task}, `--subtasks 2`", samples, "clinkctl --subtasks 2")
+    yield versus(f"{task}, `--subtasks 1`", samples, "clinkctl --subtasks 1")
 
 
 def postgres_bastion(b: Bench) -> Iterator[Row]:

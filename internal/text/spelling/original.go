@@ -1,7 +1,7 @@
 package spelling
 
 import (
-	"bytes"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 )
@@ -59,18 +59,20 @@ func AppendJSON(dst []byte, k columnar.Kind, text []byte) []byte {
 		return dst
 	}
 
-	digits, isNegative := bytes.CutPrefix(text, []byte("-"))
-	if isNegative {
+	digits := text
+	if text[0] == '-' {
 		dst = append(dst, '-')
+		digits = text[1:]
 	}
 	if digits[0] == '.' {
 		dst = append(dst, '0')
 	}
 
-	whole, rest, hasPoint := bytes.Cut(digits, []byte("."))
+	point := slices.Index(digits, '.') // a number is too short for bytes.IndexByte to be faster
+	rest := digits[point+1:]
 	lacksFraction := len(rest) == 0 || rest[0] > '9'
-	if hasPoint && lacksFraction {
-		return append(append(dst, whole...), rest...)
+	if point >= 0 && lacksFraction {
+		return append(append(dst, digits[:point]...), rest...)
 	}
 	return append(dst, digits...)
 }

@@ -71,3 +71,14 @@ func TestCheckFormat(t *testing.T) {
 		}
 	}
 }
+
+func TestAppendJSON(t *testing.T) {
+	for text, want := range map[string]string{
+		"7": "7", "-70": "-70", "1.50": "1.50", "1e3": "1e3", "1.5E-3": "1.5E-3",
+		".5": "0.5", "-.5": "-0.5", "5.": "5", "-5.e3": "-5e3",
+	} {
+		if got := AppendJSON([]byte("["), columnar.Float64, []byte(text)); string(got) != "["+want {
+			t.Errorf("%s: got %s, want [%s", text, got, want)
+		}
+	}
+}

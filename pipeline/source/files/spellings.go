@@ -90,7 +90,8 @@ func dropEmpty(text, values *columnar.Vector) {
 func useDecimalPoints(b *columnar.Batch, numbers *columnar.Vector) {
 	for _, span := range numbers.Str {
 		number := b.Bytes(span)
-		if comma := bytes.IndexByte(number, ','); comma >= 0 {
+		comma := slices.Index(number, ',') // a number is too short for bytes.IndexByte to be faster
+		if comma >= 0 {
 			number[comma] = '.'
 		}
 	}

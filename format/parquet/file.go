@@ -31,7 +31,8 @@ type file struct {
 type chunkPosition struct{ group, column int }
 
 func newFile(options *Format, w io.Writer, schema *parquet.Schema, leaves int, meta [][2]string) *file {
-	f := &file{w: w, meta: pqformat.FileMetaData{Version: 2, CreatedBy: options.createdBy(), Schema: schemaElements(nil, schema.Name(), schema, true)}}
+	elements := schemaElements(make([]pqformat.SchemaElement, 0, 1+leaves), schema.Name(), schema, true)
+	f := &file{w: w, meta: pqformat.FileMetaData{Version: 2, CreatedBy: options.createdBy(), Schema: elements}}
 	f.revision1, f.iceberg, f.statistics = options.revision1, options.iceberg, map[chunkPosition]fields{}
 	for _, pair := range meta {
 		f.meta.KeyValueMetadata = append(f.meta.KeyValueMetadata, pqformat.KeyValue{Key: pair[0], Value: pair[1]})
@@ -74,8 +75,10 @@ func (f *file) append(g endedGroup, leaves []*leaf) error {
 	if err != nil {
 		return err
 	}
-	for i, c := range written {
-		if extra := f.extraStatistics(&c); extra != nil {
+	group.Columns = make([]pqformat.ColumnChunk, 0, len(written))
+	for i := range written {
+		c := &written[i]
+		if extra := f.extraStatistics(c); extra != nil {
 			f.statistics[chunkPosition{len(f.meta.RowGroups), i}] = extra
 		}
 		// Iceberg's Java library compares UUIDs as signed numbers, so it would skip matching rows.

@@ -96,7 +96,8 @@ func (g *rowGroup) size() (bytes int64) {
 }
 
 // write writes the row group, which has ended, at an offset of the file.
-func (g *rowGroup) write(w io.Writer, at int64) (all []page.Written, err error) {
+func (g *rowGroup) write(w io.Writer, at int64) ([]page.Written, error) {
+	all := make([]page.Written, 0, len(g.leaves))
 	for _, l := range g.leaves {
 		chunk, err := l.chunk.Write(w, at)
 		if err != nil {

@@ -176,7 +176,7 @@ func (t *table) Digests(_ context.Context, ops []upsert.Op, visit func([]byte)) 
 
 // ScanDigests visits the digest of each row in the table.
 func (t *table) ScanDigests(ctx context.Context, visit func([]byte)) error {
-	return t.scan(ctx, "SELECT "+outputList(t.values)+" FROM "+t.name, func(row [][]byte) error {
+	return t.scan(ctx, "SELECT "+outputList(t.values)+t.scannedRows(), func(row [][]byte) error {
 		visit(t.digest(slices.All(row)))
 		return nil
 	})

@@ -30,6 +30,8 @@ type table struct {
 
 	prepared *statementCache // its own, or that of a jointTx
 	args     []any           // the arguments of the statement that was bound last
+
+	scanLimit string // see LimitScans
 }
 
 // Table implements upsert.Store. It prepares to read and write the named columns.
@@ -157,8 +159,7 @@ func (t *table) storedKey(row [][]byte) (key upsert.Tuple) {
 
 // Scan visits the key of every row. It skips keys with a NULL, which a unique index allows.
 func (t *table) Scan(ctx context.Context, visit func(upsert.Tuple) error) error {
-	notNull := upsert.Join(t.key, " AND ", func(_ int, c *column) string { return quoteName(c.name) + " IS NOT NULL" })
-	query := "SELECT " + outputList(t.key) + " FROM " + t.name + " WHERE " + notNull
+	query := "SELECT " + outputList(t.key) + t.scannedRows()
 	return t.scan(ctx, query, func(row [][]byte) error { return visit(t.storedKey(row)) })
 }
 

@@ -173,7 +173,7 @@ func (t *keyedTable) Digests(ctx context.Context, ops []upsert.Op, visit func([]
 
 // ScanDigests visits the text of every stored row, in the same form as Digests.
 func (t *keyedTable) ScanDigests(ctx context.Context, visit func([]byte)) error {
-	return t.scan(ctx, "SELECT ROW("+columnList(t.written)+")::text FROM "+t.name, func(row [][]byte) error {
+	return t.scan(ctx, "SELECT ROW("+columnList(t.written)+")::text"+t.scannedRows(), func(row [][]byte) error {
 		visit(row[0])
 		return nil
 	})

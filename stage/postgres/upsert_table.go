@@ -32,6 +32,8 @@ type keyedTable struct {
 	avoidsConflicts bool // update first, since ON CONFLICT would fail or use up a sequence value
 	rowSecurity     bool // row-level security applies to this role
 	keepsIdentical  bool // do not update a row that already has the values; see KeepIdenticalRows
+
+	scanLimit string // see LimitScans
 }
 
 // Table implements upsert.Store. It prepares for operations on the named key and value columns.
@@ -337,7 +339,7 @@ func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int
 func (t *keyedTable) Scan(ctx context.Context, visit func(upsert.Tuple) error) error {
 	columns := upsert.Join(t.key, ", ", storedKey)
 	var key upsert.Tuple
-	return t.scan(ctx, "SELECT "+columns+" FROM "+t.name+" t WHERE ROW("+columns+") IS NOT NULL", func(row [][]byte) error {
+	return t.scan(ctx, "SELECT "+columns+t.scannedRows(), func(row [][]byte) error {
 		key = key[:0].Append(row...)
 		return visit(key)
 	})

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/table/rowsums"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -15,6 +16,13 @@ import (
 type TableComparer interface {
 	// CompareTable modifies nothing. The values of the ignored columns are not compared.
 	CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (Comparison, error)
+}
+
+// SumComparer is a TableComparer whose server can compare rows with a source's server.
+type SumComparer interface {
+	// CompareSums is CompareTable, but may narrow the source to the rows that the servers have not
+	// found equal. The result counts the others too. The source must have no other reader.
+	CompareSums(ctx context.Context, schema *columnar.Schema, ignored []string, source rowsums.Source) (Comparison, error)
 }
 
 // Comparison takes the expected rows as a Stager would, from one writer at a time and in bounded memory.

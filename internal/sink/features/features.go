@@ -82,6 +82,7 @@ type Sink struct {
 	FileLocator   stage.FileLocator
 	RowComparer   stage.RowComparer
 	TableComparer TableComparer
+	SumComparer   SumComparer
 	Droppable     stage.Droppable
 	Revertible    stage.Revertible
 	Stamper       Stamper
@@ -192,6 +193,7 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.FileLocator)
 	resolve(sink, &s.RowComparer)
 	resolve(sink, &s.TableComparer)
+	resolve(sink, &s.SumComparer)
 	resolve(sink, &s.Droppable)
 	resolve(sink, &s.Revertible)
 	resolve(sink, &s.Stamper)

@@ -16,8 +16,10 @@ import (
 
 // matcher compares batches of operations with a table.
 type matcher interface {
-	// scan reads what the table has. It is called first.
-	scan(ctx context.Context) error
+	// scan reads what the table has, and returns the number of rows. It is called first.
+	scan(ctx context.Context) (int64, error)
+	// skip takes the number of rows that both sides have in common, and that scan and expect leave out.
+	skip(rows int64)
 	// expect takes operations whose result the table should have.
 	expect(ctx context.Context, ops []Op) error
 	// setAside takes pending changes, whose rows are excluded from the comparison.
@@ -46,6 +48,20 @@ type comparison struct {
 // CompareTable implements features.TableComparer. It scans the table, and returns a comparison to
 // which the caller writes the rows that the table should have.
 func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (features.Comparison, error) {
+	c, err := s.newComparison(ctx, schema, ignored)
+	if err != nil {
+		return nil, err
+	}
+
+	if err := c.scanAll(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// newComparison returns a comparison that has not read the table yet.
+func (s *Sink) newComparison(ctx context.Context, schema *columnar.Schema, ignored []string) (*comparison, error) {
 	e, err := s.encodingWithout(ctx, schema, ignored)
 	if err != nil {
 		return nil, err
@@ -59,19 +75,24 @@ func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignore
 	}
 
 	// From here on, the table has its keys in memory, and may occupy the source that other tables need.
-	ctx = batch.Alone(ctx)
-	c := &comparison{writer: &writer{ctx: ctx, sink: s, encoding: e}, table: table}
-	if digester, ok := table.(Digester); ok && !s.keyed() {
-		c.matcher = &rowMatcher{table: digester, rows: multiset.New()}
-	} else {
-		c.matcher = &keyMatcher{table: table, version: e.version, results: s.newNetter(), aside: s.newNetter()}
-	}
-
-	if err := c.matcher.scan(ctx); err != nil {
-		c.Close()
-		return nil, err
-	}
+	c := &comparison{writer: &writer{ctx: batch.Alone(ctx), sink: s, encoding: e}, table: table}
+	c.matcher = c.newMatcher()
 	return c, nil
+}
+
+// newMatcher returns an empty matcher that suits the table.
+func (c *comparison) newMatcher() matcher {
+	s := c.writer.sink
+	if digester, ok := c.table.(Digester); ok && !s.keyed() {
+		return &rowMatcher{table: digester, rows: multiset.New()}
+	}
+	return &keyMatcher{table: c.table, version: c.writer.encoding.version, results: s.newNetter(), aside: s.newNetter()}
+}
+
+// scanAll gives the matcher all of the table's rows.
+func (c *comparison) scanAll(ctx context.Context) error {
+	_, err := c.matcher.scan(batch.Alone(ctx))
+	return err
 }
 
 // encodingWithout returns a copy of the schema's encoding without the ignored value columns, and

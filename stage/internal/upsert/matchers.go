@@ -12,6 +12,7 @@ import (
 const (
 	unexpected = "u" // the table has the key, but the source has not mentioned it
 	excluded   = "x" // the key is set aside, and not compared
+	awaited    = "w" // like excluded, for a key that the table lacks
 )
 
 // keyMatcher compares a table with its source by primary key. It records states for each key, of
@@ -24,12 +25,20 @@ type keyMatcher struct {
 	// Both keep the last state of each key. aside holds the excluded keys until the end, so that no
 	// later lookup replaces their state.
 	results, aside *netter
+
+	scanned, skipped int64 // together, the number of the table's keys
 }
 
 // scan records every stored key as unexpected, until a source row replaces that state.
-func (m *keyMatcher) scan(ctx context.Context) error {
-	return m.table.Scan(ctx, func(key Tuple) error { return m.results.put(Op{Key: key, Values: Tuple(unexpected)}) })
+func (m *keyMatcher) scan(ctx context.Context) (int64, error) {
+	err := m.table.Scan(ctx, func(key Tuple) error {
+		m.scanned++
+		return m.results.put(Op{Key: key, Values: Tuple(unexpected)})
+	})
+	return m.scanned, err
 }
+
+func (m *keyMatcher) skip(rows int64) { m.skipped = rows }
 
 // expect looks up source rows in the table, and records the results. It excludes the keys whose
 // stored version is higher, because no run would overwrite those rows.
@@ -58,7 +67,11 @@ func (m *keyMatcher) setAside(ctx context.Context, ops []Op) error {
 		ops[i] = Op{Delete: true, Key: op.Key}
 	}
 	return lookUp(ctx, m.table, ops, func(stored Op) error {
-		return m.aside.put(Op{Key: stored.Key, Values: Tuple(excluded)})
+		state := excluded
+		if string(stored.Values) == absent {
+			state = awaited
+		}
+		return m.aside.put(Op{Key: stored.Key, Values: Tuple(state)})
 	})
 }
 
@@ -68,9 +81,13 @@ func (m *keyMatcher) result(ctx context.Context) (diff features.TableDiff, _ err
 		return diff, err
 	}
 
+	var storedAside int64
 	err := m.results.drain(ctx, func(op Op) error {
 		switch state := string(op.Values); {
 		case state == excluded:
+			diff.SetAside++
+			storedAside++
+		case state == awaited:
 			diff.SetAside++
 		case state == unexpected:
 			diff.Unexpected.Add(op.Key.All())
@@ -85,6 +102,12 @@ func (m *keyMatcher) result(ctx context.Context) (diff features.TableDiff, _ err
 		}
 		return nil
 	})
+
+	// A lookup can reach a skipped key, as after an update that has changed no value. Adding the skipped
+	// keys would count it twice, so the equal keys are those of the table that have no other state.
+	if m.skipped > 0 {
+		diff.Equal = m.scanned + m.skipped - storedAside - diff.Altered.Rows - diff.Unexpected.Rows - diff.Undeleted.Rows
+	}
 	return diff, err
 }
 
@@ -108,7 +131,7 @@ type Digester interface {
 type rowMatcher struct {
 	table           Digester
 	rows            *multiset.Diff
-	copied, pending int64 // the numbers of rows passed to expect and setAside
+	copied, pending int64 // the numbers of rows passed to expect or skip, and to setAside
 }
 
 // adder returns a function that adds a digest to one side of the comparison.
@@ -117,9 +140,15 @@ func (m *rowMatcher) adder(side multiset.Side) func([]byte) {
 }
 
 // scan adds the stored rows to the actual side.
-func (m *rowMatcher) scan(ctx context.Context) error {
-	return m.table.ScanDigests(ctx, m.adder(multiset.Actual))
+func (m *rowMatcher) scan(ctx context.Context) (rows int64, _ error) {
+	err := m.table.ScanDigests(ctx, func(digest []byte) {
+		rows++
+		m.rows.Add(multiset.Actual, digest)
+	})
+	return rows, err
 }
+
+func (m *rowMatcher) skip(rows int64) { m.copied += rows }
 
 // expect adds rows of the source's copy to the expected side.
 func (m *rowMatcher) expect(ctx context.Context, ops []Op) error {

@@ -49,6 +49,7 @@ type SQLMirrorSink interface {
 	features.KeyScanner
 	features.Stamper
 	features.TableComparer
+	features.SumComparer
 	features.NotePruner
 }
 

@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
+	"github.com/clinkctl/clinkctl/internal/table/rowsums"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/task"
@@ -69,8 +71,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 			continue
 		}
 
-		v.activity.Begin("reading the keys of "+s.To, 0)
-		c, err := sink.TableComparer.CompareTable(ctx, columns, ignored)
+		c, err := v.startComparison(ctx, t, s.To, sink, columns, ignored)
 		if err != nil {
 			return nil, err
 		}
@@ -85,6 +86,22 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 		return nil, errors.New("no destination can look up its rows")
 	}
 	return v.feed(ctx, t, cfg, comparisons)
+}
+
+// startComparison returns the comparison of a table with one destination. If that is the table's only
+// mirror, the two servers may compare most rows themselves, and the source then yields only the rest.
+func (v *tableVerifier) startComparison(
+	ctx context.Context, t *position.Expected, to string, sink *features.Sink, columns *columnar.Schema, ignored []string,
+) (features.Comparison, error) {
+	source, canSum := t.Input.(rowsums.Source)
+	hasOtherMirror := slices.ContainsFunc(t.Plan.Sinks, func(s plan.Sink) bool { return s.Upserts() && s.To != to })
+	if canSum && sink.SumComparer != nil && !hasOtherMirror {
+		v.activity.Begin("scanning "+to, 0)
+		return sink.SumComparer.CompareSums(ctx, columns, ignored, source)
+	}
+
+	v.activity.Begin("reading the keys of "+to, 0)
+	return sink.TableComparer.CompareTable(ctx, columns, ignored)
 }
 
 // feed gives the comparisons, which are the sinks of cfg, the expected rows and then the pending ones.

@@ -31,7 +31,8 @@ func newSummedMirror(t *testing.T, kind string) *summedMirror {
 }
 
 // newQuietMirror is for a test that counts bytes. It has a binlog to itself, because verify reads all
-// that the server has logged since the last run.
+// that the server has logged since the last run. It also receives the start of the current file, so the
+// test begins a new one after loading its rows.
 func newQuietMirror(t *testing.T, kind string) *summedMirror {
 	if kind == onPostgres {
 		return newSummedMirror(t, kind)
@@ -118,7 +119,7 @@ func checkSumsMoveFewBytes(t *testing.T, kind string) {
 	const rows, tableBytes = 50_000, 50_000 * 900
 	j := newQuietMirror(t, kind)
 	j.from.query(`CREATE TABLE t (id bigint PRIMARY KEY, amount decimal(12,2), sold timestamp NULL, a text, b text);
-		INSERT INTO t SELECT i, i / 100.0, '2026-01-02 03:04:05', repeat('a', 40), repeat('b', 840) FROM ` + series(rows) + " ORDER BY i")
+		INSERT INTO t SELECT i, i / 100.0, '2026-01-02 03:04:05', repeat('a', 40), repeat('b', 840) FROM ` + series(rows) + " ORDER BY i" + j.from.choose("", "; FLUSH BINARY LOGS"))
 	j.call("run").Exits(0, "")
 
 	moved := j.expectOnlySums(rows)
@@ -146,7 +147,7 @@ func checkSumsOfOtherKeys(t *testing.T, kind string) {
 	j := newQuietMirror(t, kind)
 	j.from.query(`CREATE TABLE pairs (name varchar(20), n int, b text, PRIMARY KEY (name, n)); CREATE TABLE keyless (name varchar(20), n int, b text);` +
 		j.from.choose("ALTER TABLE keyless REPLICA IDENTITY FULL;", "") + `
-		INSERT INTO pairs SELECT concat('k', i), i, repeat('b', 200) FROM ` + series(rows) + "; INSERT INTO keyless SELECT * FROM pairs")
+		INSERT INTO pairs SELECT concat('k', i), i, repeat('b', 200) FROM ` + series(rows) + "; INSERT INTO keyless SELECT * FROM pairs" + j.from.choose("", "; FLUSH BINARY LOGS"))
 	j.call("run").Exits(0, "")
 	j.expectOnlySums(rows)
 
@@ -189,7 +190,11 @@ func TestSumsFindEveryDamage(t *testing.T) {
 		pairs = append(pairs, typedPair{declared, values[0][i], values[1][i]})
 	}
 
-	for _, keep := range []string{"true", "false"} {
+	// Only some types depend on keep_definitions.
+	isKept := regexp.MustCompile("json|mood|citext|hstore|COLLATE").MatchString
+	kept := slices.DeleteFunc(slices.Clone(pairs), func(p typedPair) bool { return !isKept(p.declared) })
+
+	for keep, pairs := range map[string][]typedPair{"false": pairs, "true": kept} {
 		t.Run("keep_definitions="+keep, func(t *testing.T) {
 			j := newSummedMirror(t, onPostgres)
 			j.write("", "", "keep_definitions: "+keep)

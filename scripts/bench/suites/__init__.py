@@ -77,6 +77,7 @@ EXTRAS: dict[str, Benchmark] = {
     "binlog-transaction": binlog.large_transaction,
     "changes-transaction": changes.large_transaction,
     "copy-steps": steps.undisturbed,
+    "copy-steps-narrow": steps.narrow,
     "copy-steps-slow": steps.slow,
     "copy-steps-killed": steps.killed,
     "distant-postgres": partial(distant.mirror, distant.PostgresPair),

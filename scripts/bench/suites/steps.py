@@ -29,29 +29,51 @@ SLOW_BYTES_PER_SECOND = 10e6
 MAX_DISK = 256 * MIB
 MAX_MEMORY = 200 * MIB
 MAX_KILLS = 100
+NARROW_ROWS = 5_000_000
+WAIT = "--wait=1m"
+
+
+def create_mixed(b: Bench, server: Postgres, rows: int) -> None:
+    server.sql(f"CREATE TABLE t {COLUMNS}", f"\\copy t FROM '{Table(b, rows).file()}' csv header")
+
+
+def create_narrow(_: Bench, server: Postgres, rows: int) -> None:
+    """Creates a table whose rows take about 150 bytes."""
+    columns = "id bigint PRIMARY KEY, amount numeric(12, 2), created timestamptz, name text, note text"
+    values = "i, i * 7919 % 10000000 / 100.0, timestamptz '2024-01-01 00:00Z' + i * interval '1.37 s', md5(i::text), repeat(md5((-i)::text), 2)"
+    server.sql(f"CREATE TABLE t ({columns})", f"INSERT INTO t SELECT {values} FROM generate_series(1::bigint, {rows}) i")
+
+
+SHAPES = {"mixed": create_mixed, "narrow": create_narrow}
 
 
 class LargeTable:
-    """A table of mixed rows, and another server for its mirror."""
+    """A table, and another server for its mirror."""
 
-    def __init__(self, b: Bench, rows: int = ROWS, step: int = STEP) -> None:
+    def __init__(self, b: Bench, rows: int = ROWS, step: int = STEP, shape: str = "mixed") -> None:
         self.b = b
         self.source = Postgres(b, POSTGRES_WAL_LEVEL="logical")
         self.mirror = Postgres(b)
         self.rows = b.size(rows)
         self.in_steps = ["--commit=checkpoint", f"--step-bytes={b.size(step)}"]
 
-        file = Table(b, self.rows).file()
-        self.source.sql(f"CREATE TABLE t {COLUMNS}", f"\\copy t FROM '{file}' csv header", "VACUUM (FREEZE, ANALYZE) t", "CHECKPOINT")
+        SHAPES[shape](b, self.source, self.rows)
+        self.source.sql("VACUUM (FREEZE, ANALYZE) t", "CHECKPOINT")
         self.expected = self.source.digest("t")
 
         stored = int(self.source.sql("SELECT pg_table_size('t')"))
-        self.label = f"{self.rows:,} mixed rows ({stored / 1e9:.2f} GB) in steps of {b.size(step) / MIB:.3g} MiB"
+        self.label = f"{self.rows:,} {shape} rows ({stored / 1e9:.2f} GB) in steps of {b.size(step) / MIB:.3g} MiB"
 
     def job(self, url: str, *flags: str, to: str = "") -> Command:
         """Returns the command. It waits for its locks, because a server may not have noticed a kill yet."""
         ends = [f"--from={url}", f"--to={to or self.mirror.url}", f"--state={self.b.state}"]
-        return [self.b.binary(), "run", "--name=large", "--mirror", "--wait=1m", *ends, *flags]
+        return [self.b.binary(), "run", "--name=large", "--mirror", WAIT, *ends, *flags]
+
+    def pipe(self) -> tuple[str, Command]:
+        """Returns the name and the command of the peer."""
+        dump: Command = [self.source.bin / "pg_dump", "--table=t", self.source.url]
+        pipe = " | ".join(shlex.join(map(str, end)) for end in (dump, self.mirror.psql()))
+        return f"`pg_dump` {self.source.version} piped to `psql`", ["bash", "-o", "pipefail", "-c", pipe]
 
     def lose_disk(self) -> None:
         shutil.rmtree(self.b.scratch, ignore_errors=True)
@@ -72,12 +94,8 @@ def undisturbed(b: Bench) -> Iterator[Row]:
     """Times a first copy, and then a repeated one whose mirror already has the right rows."""
     table = LargeTable(b)
     source = table.source
-    dump: Command = [source.bin / "pg_dump", "--table=t", source.url]
-    pipe = " | ".join(shlex.join(map(str, end)) for end in (dump, table.mirror.psql()))
-    peers: dict[str, Command] = {
-        f"`pg_dump` {source.version} piped to `psql`": ["bash", "-o", "pipefail", "-c", pipe],
-        "the atomic copy": table.job(source.url),
-    }
+    pipe_name, pipe = table.pipe()
+    peers = {pipe_name: pipe, "the atomic copy": table.job(source.url)}
     ours = table.job(source.url, *table.in_steps)
 
     samples = b.compare(peers | {OURS: ours}, lambda _: table.is_exact(), 1, before_run=table.remove_job)
@@ -94,6 +112,26 @@ def undisturbed(b: Bench) -> Iterator[Row]:
         raise Failure("the repeated copy is wrong")
     note = f"The sweep checks {table.rows / sweep_seconds(b.log.read_text()):,.0f} keys per second"
     yield Row(f"Repeated copy of {table.label}", [repeated], {"the first copy": samples[OURS][-1:]}, note)
+
+
+def narrow(b: Bench) -> Iterator[Row]:
+    """Times a first copy, and `verify --source` of each such copy. A difference fails that command."""
+    table = LargeTable(b, NARROW_ROWS, shape="narrow")
+    pipe_name, pipe = table.pipe()
+    copy = table.job(table.source.url, *table.in_steps)
+    verify: Command = [b.binary(), "verify", "--source", *(word for word in copy[2:] if word != WAIT)]
+    checks: list[Sample] = []
+
+    def correct(tool: str) -> bool:
+        if tool == OURS:
+            table.mirror.sql("VACUUM ANALYZE", "CHECKPOINT")
+            checks.append(b.measure(verify))
+        return table.is_exact()
+
+    samples = b.compare({pipe_name: pipe, OURS: copy}, correct, 3, before_run=table.remove_job)
+    peers = {pipe_name: samples[pipe_name]}
+    yield Row(f"First copy of {table.label}", samples[OURS], peers)
+    yield Row(f"`verify --source` of a PostgreSQL mirror, {table.rows:,} narrow rows", checks, peers, "The peer copies the table")
 
 
 def sweep_seconds(log: str) -> float:

@@ -12,19 +12,29 @@ import (
 // chunkBytes is the size from which a query hands its rows over.
 const chunkBytes = 128 << 10
 
-// ReadMerged runs a query for each of some conditions concurrently, and returns the rows of all in no
-// particular order. If db has too few connections, its Read must wait for one.
+// ReadMerged runs a query for each of some conditions, and returns the rows of all. If db has too few
+// connections, its Read must wait for one.
+//
+// It runs the queries one after another for as long as one connection is fast enough, because rows in
+// storage order are often in key order too, which halves the cost of a destination's index. Otherwise it
+// runs the remaining ones concurrently, and their rows are mixed.
 func ReadMerged(ctx context.Context, db Database, r Relation, conditions []string, fields []Field) Rows {
 	ctx, cancel := context.WithCancel(ctx)
 	m := &mergedRows{cancel: cancel, filled: make(chan *chunk, len(conditions)), current: &chunk{}}
 	m.spares.New = func() any { return &chunk{} }
 
-	queries, ctx := errgroup.WithContext(ctx)
-	for _, condition := range conditions {
-		queries.Go(func() error { return m.query(ctx, db, r.Where(condition), fields) })
-	}
-
 	go func() {
+		queries, ctx := errgroup.WithContext(ctx)
+		isSlow := false
+		for _, condition := range conditions {
+			ended := make(chan struct{})
+			queries.Go(func() error {
+				defer close(ended)
+				return m.query(ctx, db, r.Where(condition), fields)
+			})
+			isSlow = isSlow || m.speed.provesSlow(ended)
+		}
+
 		m.err = cmp.Or(queries.Wait(), io.EOF)
 		close(m.filled)
 	}()
@@ -37,6 +47,7 @@ type mergedRows struct {
 	filled chan *chunk // closed once all queries have ended
 	err    error       // how they have ended; set before filled is closed
 	spares sync.Pool
+	speed  speedMeter
 
 	current  *chunk
 	returned int // the number of its rows that Append has returned
@@ -66,8 +77,14 @@ func (c *chunk) fill(rows Rows) (err error) {
 
 // query sends the rows of one relation to m.filled, and then frees its connection for another query.
 func (m *mergedRows) query(ctx context.Context, db Database, r Relation, fields []Field) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+
 	ctx, cancel := context.WithCancel(ctx)
+	m.speed.beginWait()
 	rows, err := db.Read(ctx, r, fields)
+	m.speed.endWait(0, 0)
 	if err != nil {
 		cancel()
 		return err
@@ -77,7 +94,9 @@ func (m *mergedRows) query(ctx context.Context, db Database, r Relation, fields 
 
 	for err != io.EOF {
 		c := m.spares.Get().(*chunk)
+		m.speed.beginWait()
 		err = c.fill(rows)
+		m.speed.endWait(len(c.ends), len(c.data))
 		if err != nil && err != io.EOF {
 			return err
 		}

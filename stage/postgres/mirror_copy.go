@@ -1,9 +1,9 @@
 package postgres
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
+	"io"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -33,21 +33,47 @@ func (f *field) appendBulk(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 // types.
 func (x mirrorTx) InsertBulk(ctx context.Context, ops []upsert.Op, types []string) error {
 	isBinary := tupleTypes(types).suit(x.written)
-	x.input = x.input[:0]
-	for _, op := range ops {
+	rows := &encodedRows{ops: ops}
+	rows.encode = func(dst []byte, op upsert.Op) []byte {
 		if isBinary {
-			x.input = appendBinaryRow(x.input, op, len(types))
-		} else {
-			x.input = appendTextRow(x.input, x.FromBulk(op, types))
+			return appendBinaryRow(dst, op, len(types))
 		}
+		return appendTextRow(dst, x.FromBulk(op, types))
 	}
 
 	var names []string
 	for _, c := range x.written {
 		names = append(names, c.name)
 	}
-	_, err := copyFrom(ctx, x.conn, x.name, names, isBinary, bytes.NewReader(x.input))
+	_, err := copyFrom(ctx, x.conn, x.name, names, isBinary, rows)
 	return x.outcome(ctx, err)
+}
+
+// encodedRows is the input of a COPY. It encodes rows as they are read, so that the server works on the
+// earlier ones meanwhile.
+type encodedRows struct {
+	ops     []upsert.Op // not encoded yet
+	encode  func(dst []byte, op upsert.Op) []byte
+	encoded []byte
+	offset  int // in encoded, of the first unread byte
+}
+
+func (r *encodedRows) Read(p []byte) (int, error) {
+	if len(r.encoded)-r.offset < len(p) {
+		r.encoded = append(r.encoded[:0], r.encoded[r.offset:]...)
+		r.offset = 0
+		for len(r.ops) > 0 && len(r.encoded) < len(p) {
+			r.encoded = r.encode(r.encoded, r.ops[0])
+			r.ops = r.ops[1:]
+		}
+	}
+	if len(r.encoded) == 0 {
+		return 0, io.EOF
+	}
+
+	n := copy(p, r.encoded[r.offset:])
+	r.offset += n
+	return n, nil
 }
 
 // KeepIdenticalRows implements upsert.BulkInserter. Without it, a repeated copy would leave a dead

@@ -36,6 +36,7 @@ const (
 type Guard struct {
 	log   *slog.Logger
 	after time.Duration
+	outer *Guard // has the source's locks, if this is the Guard of Dispensable
 
 	mu        sync.Mutex
 	holds     map[*Held]bool
@@ -77,11 +78,26 @@ func from(ctx context.Context) *Guard {
 	return g
 }
 
+// Dispensable returns a context for work beside the snapshot that the command can do without. Its waits
+// for locks are cut short like any others, but that cancels this context, and leaves the snapshot alone.
+func Dispensable(ctx context.Context) (context.Context, context.CancelFunc) {
+	if outer := from(ctx); outer != nil {
+		var g *Guard
+		ctx, g = New(ctx, outer.log, outer.after)
+		g.outer = outer
+		ctx, _ = Interruptible(ctx) // the registration ends with g
+	}
+	return context.WithCancel(ctx)
+}
+
 // Holding reports whether the command has locks at its source.
 func Holding(ctx context.Context) bool {
 	g := from(ctx)
 	if g == nil {
 		return false
+	}
+	if g.outer != nil {
+		g = g.outer
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()

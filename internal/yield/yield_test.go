@@ -109,3 +109,33 @@ func TestShortenedWaitsAddUpToTheLockTimeout(t *testing.T) {
 		}
 	})
 }
+
+func TestDispensableWorkGivesWayInsteadOfTheSnapshot(t *testing.T) {
+	for name, wait := range map[string]func(context.Context){
+		"announced": BeforeWait,
+		"timed out": func(ctx context.Context) {
+			if LockTimeout(ctx, time.Minute) == briefWait {
+				TimedOut(ctx, time.Minute, errors.New("locked"))
+			}
+		},
+	} {
+		ctx, g := New(t.Context(), slog.New(slog.DiscardHandler), 0)
+		locks := &wantedLocks{}
+		held := Hold(ctx, locks)
+
+		work, cancel := Dispensable(ctx)
+		wait(work)
+		if work.Err() == nil || g.Err() != nil || locks.released.Load() {
+			t.Errorf("%s: the work has ended with %v, and the snapshot with %v", name, work.Err(), g.Err())
+		}
+		cancel()
+
+		held.End()
+		work, cancel = Dispensable(ctx)
+		wait(work)
+		if work.Err() != nil {
+			t.Errorf("%s: the work may not wait, although the source has no locks", name)
+		}
+		cancel()
+	}
+}

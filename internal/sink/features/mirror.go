@@ -22,6 +22,8 @@ type Mirror interface {
 	// LoadInParallel lets later calls of LoadAll insert this table's copied rows on several connections.
 	// Those rows whose keys the run does not change may then commit without the run, though only in
 	// CommitAll, and never after Fence. The table must have no foreign key and no other unique index.
+	// Even with one connection, the table may begin to insert those rows while they are staged, in a
+	// transaction that its Sweep and Close roll back.
 	LoadInParallel(connections int)
 	// Referrers returns the table's name in its database, and those of the tables whose foreign keys
 	// forbid deleting and inserting its rows again in one transaction, or would act on that.

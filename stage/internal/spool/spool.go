@@ -124,7 +124,7 @@ func (d Dir) Open(ctx context.Context, h runstate.Handle) (*Reader, error) {
 // keep the buffers small in a run of many small tables.
 func bufferFor(h runstate.Handle) int { return int(min(bufferBytes, max(h.Bytes, 0)+4096)) }
 
-// Reader reads the records of a verified file. They count as loaded, unless it was opened with
+// Reader reads the records of a file. They count as loaded, unless it was opened with
 // loading.Uncounted.
 type Reader struct {
 	file   io.Closer

@@ -66,6 +66,8 @@ type Writer struct {
 	path   string // temporary until Prepare
 	digest *runstate.Hasher
 	handle runstate.Handle
+
+	follower *follower // nil unless Follow was called
 }
 
 // Create starts the spool file of an artifact. A local file is readable only by its owner, and has
@@ -113,17 +115,23 @@ func (w *Writer) Append(b *Buffer) error {
 		return err
 	}
 
-	_, err := w.file.Write(b.Data)
+	if _, err := w.file.Write(b.Data); err != nil {
+		return err
+	}
+	w.follower.announce(w.Size(), "")
 
 	// Start writing to disk if this buffer has reached another multiple of writeBackBytes.
 	if end := w.Size() &^ (writeBackBytes - 1); end > w.Size()-int64(len(b.Data)) {
 		w.file.WriteBack(end)
 	}
-	return err
+	return nil
 }
 
 // Size returns the bytes written so far.
 func (w *Writer) Size() int64 { return w.handle.Bytes }
+
+// Rows returns the number of records written so far.
+func (w *Writer) Rows() int64 { return w.handle.Rows }
 
 // Digest returns the digest of the bytes written so far.
 func (w *Writer) Digest() string { return w.digest.Digest() }
@@ -136,6 +144,7 @@ func (w *Writer) Prepare() (runstate.Handle, error) {
 		return w.handle, w.upload.finish(w.handle)
 	}
 
+	w.follower.announce(w.Size(), w.handle.Digest)
 	if err := errors.Join(w.file.Sync(), w.file.Close()); err != nil {
 		return runstate.Handle{}, err
 	}

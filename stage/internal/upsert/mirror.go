@@ -110,7 +110,8 @@ type Mirror struct {
 	sink  *Sink
 	store MirrorStore // that of sink
 
-	open opentx.Holder // holds the transaction between LoadAll and CommitAll
+	open  opentx.Holder // holds the transaction between LoadAll and CommitAll
+	early earlyHolder   // holds this table's early load until LoadAll
 
 	mu        sync.Mutex      // guards protected
 	protected map[string]bool // see Protect
@@ -147,6 +148,12 @@ func (m *Mirror) Protect(identities map[string]bool) {
 	m.protected = identities
 }
 
+func (m *Mirror) protectedTables() map[string]bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.protected
+}
+
 // LoadAll implements features.Mirror. It applies the changes before the commit decision, and leaves
 // the transaction open. A row that violates a constraint becomes a data error.
 func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error {
@@ -172,6 +179,10 @@ func (m *Mirror) CommitAll(ctx context.Context, loads []features.TableLoad) erro
 
 // firstLoad is the opentx.LoadFunc before the commit decision.
 func (m *Mirror) firstLoad(ctx context.Context, loads []features.TableLoad) (opentx.Tx, error) {
+	if tx, ok := m.continueEarly(ctx, loads); ok {
+		return tx, nil
+	}
+
 	parallel := slices.ContainsFunc(loads, func(load features.TableLoad) bool { return mirrorOf(load).connections.Load() > 1 })
 	tx, err := m.load(ctx, loads, parallel)
 	if !parallel || err == nil || isViolation(err) || ctx.Err() != nil {
@@ -188,6 +199,10 @@ func (m *Mirror) firstLoad(ctx context.Context, loads []features.TableLoad) (ope
 
 // replay is the opentx.LoadFunc that repeats a lost transaction after the commit decision.
 func (m *Mirror) replay(ctx context.Context, loads []features.TableLoad) (opentx.Tx, error) {
+	for _, load := range loads {
+		mirrorOf(load).early.rollback() // the replay would wait for its rows
+	}
+
 	tx, err := m.load(ctx, loads, false)
 	if errors.As(err, new(*TooLargeError)) { // it stays a refusal, for which the run can be taken back
 		return nil, err
@@ -198,10 +213,6 @@ func (m *Mirror) replay(ctx context.Context, loads []features.TableLoad) (opentx
 // load returns an open transaction that has applied the changes, or nil if they are committed.
 // With parallel, it uses loaders for the tables that allow them.
 func (m *Mirror) load(ctx context.Context, loads []features.TableLoad, parallel bool) (opentx.Tx, error) {
-	m.mu.Lock()
-	protected := m.protected
-	m.mu.Unlock()
-
 	var loaded opentx.Tx
 	err := untilSwapped(func() error {
 		tables, err := unapplied(ctx, loads)
@@ -220,7 +231,7 @@ func (m *Mirror) load(ctx context.Context, loads []features.TableLoad, parallel 
 			return err
 		}
 		tx := &mirrorTx{liveTx: keepAlive(ctx, shared), tables: tables}
-		if err := tx.write(ctx, protected); err != nil {
+		if err := tx.write(ctx, m.protectedTables()); err != nil {
 			tx.Rollback()
 			return blameLargest(tables, err)
 		}
@@ -286,12 +297,14 @@ func (m *Mirror) Revoke(ctx context.Context, h runstate.Handle) error { return m
 
 // Sweep implements stage.Sweeper. It also rolls back the run's open transaction, if there is one.
 func (m *Mirror) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
+	m.early.rollbackRun(run)
 	m.open.RollbackRun(run)
 	return m.sink.Sweep(ctx, run, live)
 }
 
 // Close implements stage.Sink.
 func (m *Mirror) Close() error {
+	m.early.rollback()
 	m.open.Rollback()
 	return m.sink.Close()
 }

@@ -3,10 +3,12 @@ package upsert
 import (
 	"context"
 	"errors"
+	"io"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
 // BulkInserter is a MirrorTx with a faster way to add rows whose keys are absent. types has each field's
@@ -61,6 +63,10 @@ func (b *bulkBackoff) try(insert func() error) (inserted bool, _ error) {
 // insertCopy writes the rows of a copy, or of one slice of it, to a mirror that may have some of
 // their keys.
 func (x *mirrorTx) insertCopy(ctx context.Context, t *mirrorTable) error {
+	if t.skipped != nil {
+		return x.upsertSkipped(ctx, t, t.skipped)
+	}
+
 	rows := t.copiedRows(ctx)
 
 	// Rows that refer to each other may have to be sorted, which insertRows does.
@@ -86,6 +92,7 @@ type copyWriter struct {
 	table   *mirrorTable
 	backoff bulkBackoff
 	batch   buffer // what a distributor has given it
+	timing  timing // of that batch
 }
 
 // insert writes rows whose keys are probably absent. If it cannot insert them in bulk, it upserts them,
@@ -107,7 +114,7 @@ func (w *copyWriter) insert(ctx context.Context, ops []Op) error {
 	return w.upsert(ctx, ops)
 }
 
-// upsert writes rows whose keys may exist. It may be called during an insert.
+// upsert writes rows whose keys may exist.
 func (w *copyWriter) upsert(ctx context.Context, ops []Op) error {
 	for i := range ops {
 		ops[i] = w.table.fromBulk(ops[i])
@@ -141,13 +148,32 @@ func (t *mirrorTable) keepIdenticalRows() {
 
 // readRecords visits all records of the table's spool file, each with its number in Seq.
 func (t *mirrorTable) readRecords(ctx context.Context, visit func(change) error) error {
-	var seq int64
-	return t.sink.read(ctx, t.handle, 0, func(record []byte) error {
+	file, err := t.sink.spool.Open(ctx, t.handle)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+
+	return visitChanges(file, visit)
+}
+
+// visitChanges visits all records of a spool file, each with its number in Seq.
+func visitChanges(file *spool.Reader, visit func(change) error) error {
+	for seq := int64(1); ; seq++ {
+		record, err := file.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+
 		c := decodeChange(record)
-		seq++
 		c.Seq = seq
-		return visit(c)
-	})
+		if err := visit(c); err != nil {
+			return err
+		}
+	}
 }
 
 // copiedRows returns the rows of the table's copy, without the log's changes that are in the same

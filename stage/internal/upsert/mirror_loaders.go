@@ -65,8 +65,9 @@ type loaders struct {
 	count loaderCount
 }
 
-// begin starts the loaders that help the run's own writer. Its transaction must hold the run's receipt,
-// and must not have written to the table yet.
+// begin starts the loaders that help the run's own writer. Its transaction must not have written to the
+// table yet, and must insert the run's receipt before any loader commits: that fails after an earlier
+// fence, and a later one changes the count that is read here.
 func (l *loaders) begin(ctx context.Context, own *copyWriter) (err error) {
 	t := own.table
 	l.count, err = readLoaderCount(ctx, t.sink)
@@ -75,7 +76,7 @@ func (l *loaders) begin(ctx context.Context, own *copyWriter) (err error) {
 	}
 
 	for _, shared := range beginAvailable(ctx, t.store, t.connections-1) {
-		table := &mirrorTable{sink: t.sink, store: t.store, handle: t.handle}
+		table := &mirrorTable{sink: t.sink, store: t.store, columns: t.columns, bulkTypes: t.bulkTypes}
 		l.open = append(l.open, &copyWriter{tx: keepAlive(ctx, shared), table: table})
 	}
 	if available := 1 + len(l.open); available < t.connections {
@@ -84,7 +85,7 @@ func (l *loaders) begin(ctx context.Context, own *copyWriter) (err error) {
 
 	err = batch.UntilError(ctx, len(l.open), batch.Width, func(ctx context.Context, i int) error {
 		w := l.open[i]
-		return w.table.open(ctx, w.tx.shared)
+		return w.table.join(ctx, w.tx.shared)
 	})
 	if err != nil {
 		return err
@@ -104,6 +105,10 @@ func (l *loaders) begin(ctx context.Context, own *copyWriter) (err error) {
 // beginAvailable begins as many of n transactions as the server allows, while leaving one connection
 // for the run's other requests, such as its commit decision.
 func beginAvailable(ctx context.Context, store MirrorStore, n int) []SharedTx {
+	if n == 0 {
+		return nil
+	}
+
 	waiting, cancel := context.WithTimeout(ctx, loaderWait)
 	defer cancel()
 

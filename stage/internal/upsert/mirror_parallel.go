@@ -3,6 +3,8 @@ package upsert
 import (
 	"context"
 	"hash/crc32"
+	"math"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -11,25 +13,12 @@ import (
 
 // insertInParallel is insertCopy for a slice that the run's transaction shares with loaders.
 func (x *mirrorTx) insertInParallel(ctx context.Context, t *mirrorTable) error {
-	own := &copyWriter{tx: x.liveTx, table: t}
-	d := &distributor{own: own, idle: make(chan *copyWriter, 1+len(t.loaders.open))}
-	d.idle <- own
-	for _, w := range t.loaders.open {
-		d.idle <- w
-	}
-
-	// A failure in either the writers or the distributor ends both.
-	writing, within := errgroup.WithContext(ctx)
-	d.writing = writing
-	writing.Go(func() error { return d.distribute(within) })
-	if err := writing.Wait(); err != nil {
+	skipped, err := insertUnchanged(ctx, &copyWriter{tx: x.liveTx, table: t}, t.readRecords, t.handle.Rows)
+	if err != nil {
 		return err
 	}
-
-	for _, w := range t.loaders.open {
-		if err := w.tx.do(func() error { return w.table.tx.Check(ctx) }); err != nil {
-			return err
-		}
+	if err := x.upsertSkipped(ctx, t, skipped); err != nil {
+		return err
 	}
 
 	// If the run's transaction is still open, it has held the receipt all along. Any replay or fence
@@ -37,93 +26,159 @@ func (x *mirrorTx) insertInParallel(ctx context.Context, t *mirrorTable) error {
 	return x.ping(ctx)
 }
 
-// distributor reads a table's spool file, and gives each batch of its slice to an idle writer.
-type distributor struct {
-	own     *copyWriter // of the run's transaction
-	idle    chan *copyWriter
-	writing *errgroup.Group
+// recordSource visits the records of a mirror's spool file.
+type recordSource func(ctx context.Context, visit func(change) error) error
 
-	changed  changedKeys
-	free     buffer // rows that any writer can take
-	reserved buffer // rows whose keys the run's transaction may have changed, and so has locked
+// unknownRows stands for the number of records in a file that is still being written.
+const unknownRows = math.MaxInt32
+
+// insertUnchanged inserts the rows of a slice whose keys the run's changes leave alone, with the run's
+// own writer and its table's loaders. rows is the number of records.
+func insertUnchanged(ctx context.Context, own *copyWriter, records recordSource, rows int64) (*skippedRows, error) {
+	t := own.table
+	writers := append([]*copyWriter{own}, t.loaders.open...)
+
+	// Batches have half their usual size, since each writer holds one.
+	d := &distributor{table: t, spare: writers, idle: make(chan *copyWriter, len(writers)), pace: newPace(len(writers))}
+	d.maxBytes = t.sink.cfg.BatchBytes / 2
+	d.maxRows = max(1, t.sink.cfg.BatchRows/2)
+
+	// A small slice has too few batches to be timed, so each writer gets an equal share.
+	share := rows / int64(len(writers))
+	isSmall := share < int64(d.maxRows) && t.handle.Bytes < int64(len(writers)*d.maxBytes)
+	if isSmall {
+		d.maxRows = max(1, int(share))
+		d.pace = fixedPace(len(writers))
+	}
+
+	// A failure in either the writers or the distributor ends both.
+	writing, within := errgroup.WithContext(ctx)
+	d.writing = writing
+	writing.Go(func() error { return d.distribute(within, records) })
+	if err := writing.Wait(); err != nil {
+		return nil, err
+	}
+
+	for _, w := range t.loaders.open {
+		if err := w.tx.do(func() error { return w.table.tx.Check(ctx) }); err != nil {
+			return nil, err
+		}
+	}
+	return &d.skipped, nil
 }
 
-func (d *distributor) distribute(ctx context.Context) error {
-	t := d.own.table
+// distributor reads a table's spool file, and gives each batch of its slice to an idle writer.
+type distributor struct {
+	table             *mirrorTable
+	maxRows, maxBytes int // of a batch
 
-	// Batches have half their usual size, since each writer holds one. In a small slice, they are
-	// smaller still, so that each writer gets one.
-	maxBytes := t.sink.cfg.BatchBytes / 2
-	maxRows := max(1, min(t.sink.cfg.BatchRows/2, int(t.handle.Rows)/cap(d.idle)))
+	pace    *pace
+	spare   []*copyWriter    // the writers that the pace leaves unused
+	idle    chan *copyWriter // the others, unless they are writing
+	writing *errgroup.Group
 
-	err := t.readRecords(ctx, func(c change) error {
+	batch   buffer
+	skipped skippedRows
+}
+
+func (d *distributor) distribute(ctx context.Context, records recordSource) error {
+	err := records(ctx, func(c change) error {
 		switch {
 		case c.sequence != changecolumn.Copied: // the changes precede the slice
-			d.changed.add(c)
-		case d.isChanged(c.Key):
-			d.reserved.add(c.Op)
+			d.skipped.keys.add(c)
+		case d.skipped.includes(d.table, c.Key):
+			d.skipped.exist = true
 		default:
-			d.free.add(c.Op)
+			d.batch.add(c.Op)
 		}
 
-		if len(d.free.ops) >= maxRows || d.free.bytes >= maxBytes {
-			return d.flushFree(ctx)
-		}
-		if t.sink.full(&d.reserved) {
-			return d.flushReserved(ctx)
+		if len(d.batch.ops) >= d.maxRows || d.batch.bytes >= d.maxBytes {
+			return d.flush(ctx)
 		}
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-
-	if err := d.flushFree(ctx); err != nil {
-		return err
-	}
-	return d.flushReserved(ctx)
+	return d.flush(ctx)
 }
 
-// isChanged reports whether the run's changes may include the key of a copied row.
-func (d *distributor) isChanged(key Tuple) bool {
-	if d.changed.isEmpty() {
-		return false
-	}
-	return d.changed.mayHave(d.own.table.fromBulk(Op{Key: key}).Key)
-}
-
-// flushFree waits for an idle writer, and starts it on d.free.
-func (d *distributor) flushFree(ctx context.Context) error {
-	if len(d.free.ops) == 0 {
+// flush waits for an idle writer, and starts it on d.batch.
+func (d *distributor) flush(ctx context.Context) error {
+	if len(d.batch.ops) == 0 {
 		return nil
 	}
-
-	var w *copyWriter
-	select {
-	case w = <-d.idle:
-	case <-ctx.Done():
-		return ctx.Err()
+	w, err := d.nextWriter(ctx)
+	if err != nil {
+		return err
 	}
 
-	w.batch, d.free = d.free, w.batch
-	d.free.reset()
+	w.batch, d.batch = d.batch, w.batch
+	d.batch.reset()
+	w.timing = timing{writers: d.pace.writers, bytes: w.batch.bytes}
 	d.writing.Go(func() error {
-		err := w.insert(ctx, w.batch.ops)
-		if err == nil {
-			d.idle <- w
+		began := time.Now()
+		if err := w.insert(ctx, w.batch.ops); err != nil {
+			return err
 		}
-		return err
+		w.timing.took = time.Since(began)
+		d.idle <- w
+		return nil
 	})
 	return nil
 }
 
-func (d *distributor) flushReserved(ctx context.Context) error {
-	if len(d.reserved.ops) == 0 {
+// nextWriter waits for an idle writer. It keeps as many in use as the pace allows.
+func (d *distributor) nextWriter(ctx context.Context) (*copyWriter, error) {
+	inUse := func() int { return cap(d.idle) - len(d.spare) }
+	for {
+		for inUse() < d.pace.writers {
+			d.idle <- d.spare[0]
+			d.spare = d.spare[1:]
+		}
+
+		select {
+		case w := <-d.idle:
+			d.pace.observe(w.timing)
+			w.timing = timing{}
+			if inUse() <= d.pace.writers {
+				return w, nil
+			}
+			d.spare = append(d.spare, w)
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// skippedRows are the rows of a slice whose keys the run may change. Only the run's own transaction
+// may write them, after those changes.
+type skippedRows struct {
+	keys  changedKeys
+	exist bool
+}
+
+// includes takes the key of a copied row.
+func (s *skippedRows) includes(t *mirrorTable, key Tuple) bool {
+	return !s.keys.isEmpty() && s.keys.mayHave(t.fromBulk(Op{Key: key}).Key)
+}
+
+// upsertSkipped writes the rows that insertUnchanged has left out.
+func (x *mirrorTx) upsertSkipped(ctx context.Context, t *mirrorTable, skipped *skippedRows) error {
+	if !skipped.exist {
 		return nil
 	}
 
-	defer d.reserved.reset()
-	return d.own.upsert(ctx, d.reserved.ops)
+	rows := func(visit func(Op) error) error {
+		return t.copiedRows(ctx)(func(op Op) error {
+			if !skipped.includes(t, op.Key) {
+				return nil
+			}
+			return visit(op)
+		})
+	}
+	w := copyWriter{tx: x.liveTx, table: t}
+	return t.sink.inBatches(rows, func(ops []Op) error { return w.upsert(ctx, ops) })
 }
 
 // changedKeys is a set of keys in bounded memory. It may report keys that were never added.

@@ -27,6 +27,7 @@ type mirrorTable struct {
 
 	connections int // how many may load its slice, or 0; see features.Mirror
 	loaders     loaders
+	skipped     *skippedRows // if not nil, an early load has inserted the other rows of its slice
 
 	shared    SharedTx
 	columns   Columns
@@ -47,14 +48,18 @@ type deferring struct{ Tx }
 
 func (deferring) Check(context.Context) error { return nil }
 
-// open prepares the table for writing in the shared transaction.
+// open prepares the table for writing its spool file in the shared transaction.
 func (t *mirrorTable) open(ctx context.Context, shared SharedTx) (err error) {
 	if _, t.columns, err = t.sink.decode(t.handle); err != nil {
 		return err
 	}
 	p, _ := decodePayload(t.handle) // cannot fail, since decode has succeeded
 	t.bulkTypes = p.BulkTypes
+	return t.join(ctx, shared)
+}
 
+// join prepares the table for writing t.columns in a transaction.
+func (t *mirrorTable) join(ctx context.Context, shared SharedTx) error {
 	opened, err := t.sink.store.Table(ctx, t.columns)
 	if err != nil {
 		return err

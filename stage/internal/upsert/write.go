@@ -214,6 +214,8 @@ type writer struct {
 	pairs   pairing // finds the update_before rows that still wait for their update_after
 	tracked int64   // the number of rows that pairs has seen
 	trial   *trial  // the transaction in which Sift tries rows; nil until its first call
+
+	early *earlyStart // nil unless a mirror may load the file while it is written
 }
 
 // NewPart implements stage.Writer. It returns an empty part, into which a worker encodes rows.
@@ -250,7 +252,13 @@ func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 		return err
 	}
 
-	return w.sink.guarded(ctx, func() error { return w.file.Append(&p.out) })
+	return w.sink.guarded(ctx, func() error {
+		if err := w.file.Append(&p.out); err != nil {
+			return err
+		}
+		w.early.appended(w)
+		return nil
+	})
 }
 
 // Size implements stage.Writer. It returns the size of the spool file in bytes.
@@ -279,12 +287,15 @@ func (w *writer) Prepare(ctx context.Context) (h runstate.Handle, err error) {
 	h.Place = s.cfg.Place.To
 	h.Backend = s.cfg.Backend
 	h.Payload = p.encode()
+
+	w.early.prepared(h)
 	return h, err
 }
 
 // Discard implements stage.Writer. It deletes the spool file.
 func (w *writer) Discard(context.Context) error {
 	w.release()
+	w.early.discarded()
 	return w.file.Discard()
 }
 

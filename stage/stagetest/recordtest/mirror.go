@@ -37,6 +37,10 @@ func RunMirror(t *testing.T, newDatabase func(*testing.T) Database) {
 		{"AParallelSliceWaitsForTheCommit", parallelSliceWaits},
 		{"AParallelSliceFollowsTheChanges", parallelSliceFollowsChanges},
 		{"AParallelSliceKnowsChangedKeysOfAllTypes", parallelSliceKnowsChangedKeys},
+		{"AnEarlySliceIsLoadedOnce", earlySliceIsLoadedOnce},
+		{"AnEarlySliceFollowsTheChanges", earlySliceFollowsChanges},
+		{"AnEarlySliceEndsWithItsRun", earlySliceEndsWithItsRun},
+		{"AnEarlySliceIsStoppedByAFence", earlySliceIsFenced},
 		{"ARangeIsDeletedAtItsPlaceAmongTheChanges", rangeIsDeleted},
 		{"AMigrationKeepsTheRows", migrationKeepsRows},
 		{"ReferrersAreTheTablesWithForeignKeys", referrers},
@@ -60,10 +64,17 @@ func (d *database) openMirrors() *mirrors { return d.openMirrorsOf("int64") }
 // openMirrorsOf gives v a type.
 func (d *database) openMirrorsOf(valueType string) *mirrors {
 	d.Helper()
+	return d.openMirrorsWith(valueType, map[string]any{})
+}
+
+// openMirrorsWith also takes further options of the tables.
+func (d *database) openMirrorsWith(valueType string, options map[string]any) *mirrors {
+	d.Helper()
+	options["changes"] = true
 	columns := fmt.Sprintf("%s:string,id:int64,v:%s,%s:int64,%s:int64", stage.RowKind, valueType, changecolumn.Position, changecolumn.Sequence)
 	m := &mirrors{database: d, schema: &columnar.Schema{Columns: d.columns(columns)}}
 	for _, name := range mirrorNames {
-		at, err := d.Backend.TableSets.Member(d.place(name, map[string]any{"changes": true}), d.Prefix+"{table}", stage.SourceTable{Name: name})
+		at, err := d.Backend.TableSets.Member(d.place(name, options), d.Prefix+"{table}", stage.SourceTable{Name: name})
 		d.check(err)
 		m.tables = append(m.tables, d.open(at, m.schema))
 	}

@@ -30,4 +30,6 @@
 // and retract.go handles a row that is rejected after the decision.
 // compare.go, comparison.go and scanned.go compare a table with its source. mirror_actions.go checks
 // that a mirror's own foreign keys change only rows that the source has changed too.
+// mirror_early.go loads a slice of a mirror while it is staged, and mirror_pace.go chooses on how many
+// connections.
 package upsert

@@ -10,7 +10,7 @@ const (
 	trialBatches = 4
 
 	// restBatches is how many batches pass after a failed trial, which may have met a busy moment.
-	restBatches = 64
+	restBatches = 100
 
 	// trialFactor multiplies the writers for a trial. The gain from twice as many is lost in the noise.
 	trialFactor = 4

@@ -6,7 +6,7 @@ import (
 )
 
 func TestPaceAddsWritersOnlyIfTheyHelp(t *testing.T) {
-	const batches = 200
+	const batches = 400
 	for _, c := range []struct {
 		name       string
 		most, want int

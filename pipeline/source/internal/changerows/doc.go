@@ -31,5 +31,6 @@
 //     plan.History.Unfinished, and capture/report.go reports it.
 //
 // Several connections can share a slice. sqldb.ReadMerged joins their rows, and upsert/mirror_parallel.go
-// distributes those among the destination's transactions.
+// distributes those among the destination's transactions. upsert/mirror_early.go begins that while the
+// slice is still being read.
 package changerows

@@ -16,7 +16,7 @@ const chunkBytes = 128 << 10
 // connections, its Read must wait for one.
 //
 // It runs the queries one after another for as long as one connection is fast enough, because rows in
-// storage order are often in key order too, which halves the cost of a destination's index. Otherwise it
+// storage order are often in key order too, which a destination indexes much faster. Otherwise it
 // runs the remaining ones concurrently, and their rows are mixed.
 func ReadMerged(ctx context.Context, db Database, r Relation, conditions []string, fields []Field) Rows {
 	ctx, cancel := context.WithCancel(ctx)

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	// enoughBytesPerSecond is about the speed at which one connection can load an indexed table.
+	// enoughBytesPerSecond is somewhat more than one connection can load into an indexed table.
 	enoughBytesPerSecond = 100e6
 
 	// rowBytes is added to the size of each row, since a server's work on a small one is mostly overhead.

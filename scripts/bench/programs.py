@@ -21,7 +21,7 @@ class Failure(Exception):
 def isolate_environment() -> None:
     """Turns telemetry off, and keeps the user's settings and cloud credentials from every tool."""
     for name in list(os.environ):
-        if name.startswith(("AWS_", "CLINKCTL_", "PG", "PYTHONPATH")) and name != "CLINKCTL_TEST_CACHE":
+        if name.startswith(("AWS_", "CLINKCTL_", "PG", "PYTHONPATH")) and name not in ("CLINKCTL_TEST_CACHE", "CLINKCTL_TEST_DATA"):
             del os.environ[name]
     os.environ.update(
         AWS_CONFIG_FILE=os.devnull,

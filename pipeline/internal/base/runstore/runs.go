@@ -68,13 +68,37 @@ const SpoolDir = ".spool"
 
 // Named resolves run IDs and job names to runs. Without names it returns all runs.
 func (store *Store) Named(names []string) ([]Entry, error) {
+	return store.named(names, store.Runs)
+}
+
+// Resumable is Named, but may omit the ended runs that are not named. Unless a name is a run's ID, its
+// cost does not depend on the jobs' history.
+func (store *Store) Resumable(names []string) ([]Entry, error) {
+	isRunID := func(name string) bool {
+		_, err := runstate.ParseToken(name)
+		return err == nil
+	}
+	if slices.ContainsFunc(names, isRunID) {
+		return store.Named(names)
+	}
+
+	return store.named(names, func(job string) ([]Entry, error) {
+		if len(names) > 0 && !slices.Contains(names, job) {
+			return nil, nil
+		}
+		return store.WorkingSet(job)
+	})
+}
+
+// named resolves names among the runs that read returns for each job.
+func (store *Store) named(names []string, read func(job string) ([]Entry, error)) ([]Entry, error) {
 	jobs, err := store.Jobs()
 	if err != nil {
 		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.State)
 	}
 	var all, picked []Entry
 	for _, job := range jobs {
-		runs, err := store.Runs(job)
+		runs, err := read(job)
 		if err != nil {
 			return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.State)
 		}
@@ -141,6 +165,7 @@ func (store *Store) LogRecovered(entries []Entry) {
 //	<state>/<job>/aside-<run>/       a run quarantined by abandon --damaged, with aside.json
 //	<state>/<job>/bases/             plans that journals refer to; see runstate.Base
 //	<state>/<job>/index/             of a job with many runs; see package runindex
+//	<state>/<job>/cache/             records that forget and gc have read; see cache.go
 const asidePrefix = "aside-"
 
 // Entry is a run in the state directory.

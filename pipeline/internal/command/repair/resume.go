@@ -31,7 +31,7 @@ func (operator *Operator) Resume(ctx context.Context, names []string, opts run.R
 		return []outcome.Result{outcome.FailedResult(outcome.Fail(outcome.Usage, "", err).
 			Because(cause.UnreliableLock))}
 	}
-	entries, err := operator.Store.Named(names)
+	entries, err := operator.Store.Resumable(names)
 	if err != nil {
 		return []outcome.Result{outcome.FailedResult(err)}
 	}

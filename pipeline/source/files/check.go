@@ -113,6 +113,7 @@ func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges 
 	s.setVersion(f.Path, now.Version) // what was read is compared with it
 	s.touched.Store(f.Path, true)
 	s.cache.drop(f.Path)
+	s.store.Spool().Drop(f.Path)
 	s.converted.forget(f.Path)
 	if now.Size < f.Size {
 		return now, nil, fmt.Errorf("%w: %s has %d bytes, expected %d", source.ErrChanged, f.Path, now.Size, f.Size)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/remote"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -82,6 +83,10 @@ func (s Sources) Hash(ctx context.Context, p plan.Plan, files []runstate.SourceF
 	if err != nil {
 		return err
 	}
+	if remote.ScannerOf(ctx) == nil { // on a cluster, other processes read the files
+		store.UseSpool(ctx)
+	}
+
 	src := &fileSource{store: store, plan: p}
 	for _, f := range files {
 		src.print.Files = append(src.print.Files, file{Object: stage.Object{Path: f.Path, Size: f.Bytes, Version: f.Version}})
@@ -110,26 +115,36 @@ func (s *fileSource) hashGroup(ctx context.Context, files []file) (digests []str
 
 // hash returns the digest of a file's listed version.
 func (s *fileSource) hash(ctx context.Context, f file) (string, error) {
+	spool, keep := s.store.Spool().Writer(describe(f.Object))
+
 	// A peek takes fewer requests. It refuses more, such as an HDFS file that is open, so its failure is not final.
 	if s.isRemote(f.Path) && 0 < f.Size && f.Size <= peekWholeBytes {
 		now, ends, err := s.peek(ctx, f.Path, f.Size)
 		if err == nil && now.Version == f.Version && now.Size == f.Size && ends.isWhole() {
+			_, _ = spool.Write(ends.start) // cannot fail
+			keep()
 			return runstate.DigestOf(ends.start), nil
 		}
 	}
 
-	digest, err := hashFile(ctx, s.store, describe(f.Object))
+	digest, err := copyAndHash(ctx, spool, s.store, describe(f.Object))
 	if err == nil && f.Size > 0 {
+		keep()
 		s.store.NoteReadWhole(ctx, f.Path)
 	}
 	return digest, err
 }
 
 func hashFile(ctx context.Context, store stage.Store, f runstate.SourceFile) (string, error) {
+	return copyAndHash(ctx, io.Discard, store, f)
+}
+
+// copyAndHash writes a file's listed version to w, and returns its digest.
+func copyAndHash(ctx context.Context, w io.Writer, store stage.Store, f runstate.SourceFile) (string, error) {
 	hash := runstate.NewHasher()
 	r, err := store.Open(ctx, f.Path, f.Version, 0)
 	if err == nil {
-		_, err = io.CopyN(hash, stall.From(ctx).Reader(r), f.Bytes)
+		_, err = io.CopyN(io.MultiWriter(hash, w), stall.From(ctx).Reader(r), f.Bytes)
 		err = errors.Join(err, r.Close())
 	}
 	if err != nil {

@@ -31,6 +31,18 @@ func (s *fileSource) peek(ctx context.Context, name string, n int64) (stage.Obje
 		return o, fileEnds{version: o.Version, size: o.Size}, err
 	}
 
+	if spool := s.store.Spool(); spool.Has(name) {
+		o, err := s.store.Fingerprint(ctx, name)
+		if err != nil {
+			return o, fileEnds{}, err
+		}
+		stall.From(ctx).Advance()
+
+		if start, ok := spool.Start(o, n); ok {
+			return o, fileEnds{version: o.Version, size: o.Size, start: start}, nil
+		}
+	}
+
 	o, start, err := features.Peek(ctx, s.store.Store, name, n)
 	if err != nil {
 		return o, fileEnds{}, err

@@ -28,8 +28,9 @@ import (
 // remainder.
 type files struct {
 	singleRun
-	remainders bool             // the current run exports the remainders of partial files
-	passedOver []health.Finding // findings about the files that no run will export
+	remainders bool               // the current run exports the remainders of partial files
+	passedOver []health.Finding   // findings about the files that no run will export
+	spool      *sourcefiles.Spool // the remote files that Advance has hashed last, or nil
 }
 
 // Advance opens the files that the job has not exported or, if there are none, the remainders of
@@ -51,7 +52,7 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 
 	now := j.Retry.Now()
 	candidates := j.candidates(from.At, now)
-	if err := j.hash(ctx, candidates); err != nil {
+	if err := j.hash(t.withSpool(ctx, j, candidates, from.At), candidates); err != nil {
 		return step, err
 	}
 	j.warnRenamed(candidates, from.At)
@@ -70,6 +71,12 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 		return step, err
 	}
 
+	// A remote file that was only uploaded again has no rows to export. Its new metadata is committed
+	// all the same, or every run would download it.
+	if j.readsRemoteFiles() && len(step.Added) > 0 {
+		step.Changed = true
+	}
+
 	// Remainders get a run of their own, once there are no new files.
 	t.remainders = len(paths) == 0 && len(from.At.Partial) > 0
 	step.Found = len(paths) > 0 || t.remainders
@@ -86,8 +93,30 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	return step, nil
 }
 
-// Close reports the files that were passed over.
+// readsRemoteFiles reports whether reading a source file downloads it.
+func (j *Job) readsRemoteFiles() bool {
+	return plan.IsShared(j.Plan.Source.Path) && j.Plan.Source.DownloadTo == ""
+}
+
+// withSpool returns a context in which hashing keeps those remote candidates that may be exported.
+func (t *files) withSpool(ctx context.Context, j *Job, candidates []runstate.SourceFile, at history.Position) context.Context {
+	t.spool.Close()
+	if !j.readsRemoteFiles() || j.Ledger.ReadOnly {
+		return ctx
+	}
+
+	wanted := map[string]bool{}
+	for _, f := range candidates {
+		old, seen := at.Files[f.Path]
+		wanted[f.Path] = !seen || isMarkedEmpty(old) || j.Plan.Incremental.OnChanged == plan.ChangedExport
+	}
+	t.spool = sourcefiles.NewSpool(j.Plan.TempDir(), wanted)
+	return sourcefiles.WithSpool(ctx, t.spool)
+}
+
+// Close reports the files that were passed over, and releases the spool.
 func (t *files) Close(_ context.Context, _ *request.Request, r *outcome.Result) {
+	t.spool.Close()
 	r.Findings = append(r.Findings, t.passedOver...)
 }
 

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
@@ -53,6 +54,7 @@ type Archives struct {
 	TempDir string   // for copies of entries; see spill.Create
 	indexes sync.Map // of *index, by the archive's path
 	overlap overlap
+	spool   atomic.Pointer[Spool] // see UseSpool
 }
 
 // index is the central directory of one version of an archive.

@@ -22,6 +22,11 @@ import (
 // Open implements stage.Store. An entry is streamed with one request, where the zip package would
 // make one for each block. Its reader is also an io.ReaderAt if offset is 0 and Read is not used.
 func (a *Archives) Open(ctx context.Context, name, version string, offset int64) (io.ReadCloser, error) {
+	if content := a.Spool().open(name, version); content != nil {
+		_, err := content.Seek(offset, io.SeekStart)
+		return spooledFile{content}, err
+	}
+
 	if !IsEntry(name) {
 		return a.Store.Open(ctx, name, version, offset)
 	}

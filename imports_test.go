@@ -55,7 +55,7 @@ var layers = []struct {
 	{"format", utilities},
 	{"format/...", with(utilities, "format", "format/bytemask", "format/jsontext", "format/rowtext")},
 	{"runstate", nil},
-	{"runstate/objects/...", []string{"runstate", "runstate/vfs", "internal/retry", "internal/concurrent", "internal/message"}},
+	{"runstate/objects/...", []string{"runstate", "runstate/vfs", "internal/retry", "internal/concurrent", "internal/message", "internal/objectcache"}},
 	{"runstate/*", nil},
 	{"runstate/internal/*", nil},
 

@@ -95,6 +95,9 @@ func (f *FS) latest(name string) (j *journal, whole int, err error) {
 			j.parts = max(j.parts, k)
 		}
 	}
+
+	// A listing of several pages can miss the last parts, and yet show the object that joins them.
+	j.parts = max(j.parts, whole)
 	return j, whole, nil
 }
 

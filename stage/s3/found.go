@@ -84,7 +84,7 @@ func (s *sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, er
 	}
 	defer leave()
 	var names []string
-	err = s.objects.List(ctx, blob.Query{Prefix: s.at.key(prefix), Shallow: true}, func(o blob.Object) error {
+	err = s.Dir.ListRecords(ctx, blob.Query{Prefix: s.at.key(prefix), Shallow: true}, func(o blob.Object) error {
 		names = append(names, strings.TrimPrefix(o.Key, s.at.key(stage.Hidden+"/")))
 		return nil
 	})

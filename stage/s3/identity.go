@@ -18,7 +18,7 @@ import (
 // newDestination adapts the sink's calls and errors to those of package blob.
 func (s *sink) newDestination() *blob.Destination {
 	dir := blob.NewDirectory(s.objects, blob.Address{Scheme: scheme, Bucket: s.at.bucket, Prefix: s.at.prefix})
-	history := &blob.History{URL: s.at.String(), Backend: scheme, ID: s.place.ID, Get: s.get, List: dir.List, Stat: dir.Stat, IsUnused: dir.IsUnused,
+	history := &blob.History{URL: s.at.String(), Backend: scheme, ID: s.place.ID, Get: dir.Cached(s.get), List: dir.List, Stat: dir.Stat, IsUnused: dir.IsUnused,
 		Create: func(ctx context.Context, name string, data []byte) error {
 			err := s.put(ctx, name, data)
 			if isDenied(err) {

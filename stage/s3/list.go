@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"slices"
+	"strings"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 	"github.com/aws/smithy-go"
 
+	"github.com/clinkctl/clinkctl/internal/objectcache"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -28,9 +31,28 @@ func decodeKey(key *string, encoding types.EncodingType) error {
 	return nil
 }
 
-// uploads lists the incomplete uploads under a prefix. Few clients ask for URL encoding in this
-// call, so it relies on the server's support only when the plain reply is not valid XML.
+// uploads lists the incomplete uploads under a prefix of the destination. Directories whose records
+// were listed together share one listing of their uploads too.
 func (s *sink) uploads(ctx context.Context, prefix string) ([]types.MultipartUpload, error) {
+	cache, root := s.Dir.Preloaded(ctx)
+	if cache == nil {
+		return s.requestUploads(ctx, prefix)
+	}
+
+	all, err := objectcache.Share(ctx, cache, "uploads "+root, func() ([]types.MultipartUpload, error) {
+		return s.requestUploads(ctx, root)
+	})
+	if err != nil { // a policy may allow only the narrower prefix
+		return s.requestUploads(ctx, prefix)
+	}
+
+	isElsewhere := func(u types.MultipartUpload) bool { return !strings.HasPrefix(aws.ToString(u.Key), prefix) }
+	return slices.DeleteFunc(slices.Clone(all), isElsewhere), nil
+}
+
+// requestUploads asks the server for the uploads under a prefix. Few clients ask for URL encoding in
+// this call, so it relies on the server's support only when the plain reply is not valid XML.
+func (s *sink) requestUploads(ctx context.Context, prefix string) ([]types.MultipartUpload, error) {
 	all, err := s.listUploads(ctx, prefix, "")
 	if _, invalid := errors.AsType[*smithy.DeserializationError](err); invalid {
 		all, err = s.listUploads(ctx, prefix, types.EncodingTypeUrl)

@@ -108,6 +108,11 @@ func (o objects) List(ctx context.Context, q blob.Query, visit func(blob.Object)
 	return nil
 }
 
+// Location identifies the bucket, whatever the client's other options.
+func (o objects) Location() string {
+	return fmt.Sprintf("%q %q %q", o.client.endpoint, o.client.Options().Region, o.bucket)
+}
+
 func (o objects) url(key string) string { return scheme + "://" + o.bucket + "/" + key }
 
 // wrap describes a failed request for one object.

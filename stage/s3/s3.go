@@ -70,7 +70,7 @@ type connector struct {
 // client returns a client for a place. It stays usable after release.
 func (c *connector) client(ctx context.Context, at stage.Place, set settings) (_ *client, release func() error, _ error) {
 	bucket, _, _ := strings.Cut(strings.TrimPrefix(at.To, scheme+"://"), "/")
-	return c.clients.Get(at, bucket, func() (*client, func() error, error) {
+	return c.clients.GetFor(ctx, at, bucket, func() (*client, func() error, error) {
 		client, err := newClient(ctx, set, c.env.Around)
 		if err == nil && !set.limitsRetries {
 			client.outages = outages{c.servers.At(client.endpoint + "/" + client.Options().Region), c.env.Sleep}

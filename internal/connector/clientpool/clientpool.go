@@ -1,16 +1,21 @@
 // Package clientpool lets the sinks of a table set share one client, so that connections, credential
 // requests and buffers do not grow with the number of tables.
 //
+// So do the directories that one command surveys through an objectcache.Cache.
+//
 // Other sinks get a client of their own. A client reads its secrets once, and a worker that shared
 // one between unrelated runs might never read them again.
 package clientpool
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/objectcache"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -48,11 +53,23 @@ func Root(at stage.Place) string {
 // Get returns a client for a place, and an idempotent function that releases it. Places share a client
 // if they have the same root, options and server. The last release closes it.
 func (p *Pool[T]) Get(at stage.Place, server string, connect Connect[T]) (client T, release func() error, err error) {
-	if Root(at) == "" {
+	return p.get(Root(at), at, server, connect)
+}
+
+// GetFor is Get, but the places of all contexts with the same objectcache.Cache count as having one root.
+func (p *Pool[T]) GetFor(ctx context.Context, at stage.Place, server string, connect Connect[T]) (client T, release func() error, err error) {
+	if cache := objectcache.From(ctx); cache != nil {
+		return p.get(fmt.Sprintf("cache %p", cache), at, server, connect)
+	}
+	return p.Get(at, server, connect)
+}
+
+func (p *Pool[T]) get(root string, at stage.Place, server string, connect Connect[T]) (client T, release func() error, err error) {
+	if root == "" {
 		p = &Pool[T]{}
 	}
 	// As JSON, the options of a job equal those of its journal.
-	key, err := json.Marshal([]any{Root(at), server, orEmpty(at.Reach), orEmpty(at.Shape)})
+	key, err := json.Marshal([]any{root, server, orEmpty(at.Reach), orEmpty(at.Shape)})
 	if err != nil {
 		return client, nil, err
 	}

@@ -24,10 +24,13 @@ long:life-iceberg() {
   lives TestIceberg 50
 }
 
-# The test holds every object and request in memory, so each mode has its own process.
+# TestCostOfRun holds every object and request in memory, so each mode has its own process.
 long:run-cost() {
   local mode
   for mode in keyed dated incremental; do
     GOMEMLIMIT=8GiB integration_long -run "^TestCostOfRun\$/^$mode\$" ./cmd/clinkctl/internal/e2e/s3 -runs "${runs:-1000}"
   done
+
+  serve versitygw
+  integration_long -run '^TestServerCostOfHistory$' ./cmd/clinkctl/internal/e2e/s3 -keys "${keys:-2000}"
 }

@@ -14,7 +14,7 @@ release:memory() { scale=0.25 repetitions=1 long:memory; }
 release:growth() { runs=300 long:growth; }
 release:migrations() { nights=60 long:migrations; }
 release:model() { sizes=run_alone long:model; }
-release:run-cost() { runs=250 long:run-cost; }
+release:run-cost() { runs=250 keys=250 long:run-cost; }
 release:sql() { kills=10 cases=2000 FUZZTIME=10s long:sql; }
 release:sweep() { # every single fault, but only a second sample of the pairs of crashes
   integration_long ./pipeline -skip '^TestCrashAtEveryOperation$' -long

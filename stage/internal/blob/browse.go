@@ -19,6 +19,9 @@ func (d *Destination) Subdirectories(ctx context.Context, dir, prefix string) ([
 			}
 			return nil
 		})
+		if err == nil {
+			d.Dir.preload(ctx, parent+prefix, len(dirs))
+		}
 		return dirs, err
 	})
 }

@@ -95,6 +95,8 @@ type Query struct {
 	Prefix  string
 	Shallow bool   // list a subdirectory as one key that ends in "/"
 	From    string // this key and smaller ones may be omitted
+
+	recordsOnly bool // see Directory.ListRecords
 }
 
 // File describes a staged file. Size, Parts and Checksum are zero until it is uploaded.

@@ -82,7 +82,7 @@ func (d *Destination) Walk(ctx context.Context, dir string, visit func(stage.Ent
 
 // files visits the objects whose names start with prefix, except those that stand for directories.
 func (d *Destination) files(ctx context.Context, prefix string, shallow bool, visit func(stage.Entry)) error {
-	return d.Dir.objects.List(ctx, Query{Prefix: d.Dir.at.Key(prefix), Shallow: shallow}, func(o Object) error {
+	return d.Dir.list(ctx, Query{Prefix: d.Dir.at.Key(prefix), Shallow: shallow}, func(o Object) error {
 		if name, ok := strings.CutPrefix(o.Key, d.Dir.at.Key("")); ok && !strings.HasSuffix(o.Key, "/") {
 			visit(stage.Entry{Name: name, Bytes: o.Size, ModTime: o.Modified})
 		}

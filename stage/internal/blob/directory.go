@@ -37,13 +37,18 @@ func (d Directory) ListAfter(ctx context.Context, folder, after string) ([]strin
 }
 
 // entries returns the sorted names in a folder ("" or ending in "/") that start with prefix.
-func (d Directory) entries(ctx context.Context, folder, prefix, after string) (names []string, err error) {
+func (d Directory) entries(ctx context.Context, folder, prefix, after string) ([]string, error) {
 	folder = d.at.Key(folder)
 	q := Query{Prefix: folder + prefix, Shallow: true}
 	if after != "" {
 		q.From = folder + after
 	}
-	err = d.objects.List(ctx, q, func(o Object) error {
+	return d.names(ctx, folder, q)
+}
+
+// names returns the sorted results of a shallow query, without the key of their folder.
+func (d Directory) names(ctx context.Context, folder string, q Query) (names []string, err error) {
+	err = d.list(ctx, q, func(o Object) error {
 		if name := strings.TrimSuffix(strings.TrimPrefix(o.Key, folder), "/"); name != "" {
 			names = append(names, name)
 		}
@@ -64,7 +69,7 @@ func Manifests(ctx context.Context, d Directory, at stage.Place, id, prefix stri
 	var names, hidden []string
 	err := concurrent.Do(
 		func() (err error) {
-			names, err = d.entries(ctx, "", prefix, "")
+			names, err = d.names(ctx, d.at.Key(""), Query{Prefix: d.at.Key("") + prefix, Shallow: true, recordsOnly: true})
 			return err
 		},
 		func() (err error) {

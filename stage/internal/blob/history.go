@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/objectcache"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -97,7 +98,7 @@ func (h *History) OpenID(ctx context.Context, random io.Reader, at stage.Place, 
 	if h.createdID && at.Cleaned { // nothing depends on whose ID is stored there
 		return id, nil
 	}
-	return h.ReadID(ctx)
+	return h.ReadID(objectcache.With(ctx, nil)) // a cached listing lacks the new ID
 }
 
 // CreatedID reports whether OpenID has written the ID, which shows that the destination is writable.

@@ -135,7 +135,7 @@ func (v Service[S]) connect(ctx context.Context, env Env, place stage.Place) (*d
 }
 
 func (v Service[S]) client(ctx context.Context, at stage.Place, s S, name string) (_ *client, release func() error, _ error) {
-	return v.clients.Get(at, name, func() (*client, func() error, error) {
+	return v.clients.GetFor(ctx, at, name, func() (*client, func() error, error) {
 		bucket, err := v.Connect(ctx, s, name)
 		return &client{bucket: bucket, sending: make(chan struct{}, v.Common(&s).Parallel)}, nil, err
 	})

@@ -54,7 +54,7 @@ var _ interface {
 } = (*sink)(nil)
 
 func newSink(d *directory, at stage.Place, backend string, sequential bool) *sink {
-	history := &History{URL: d.at.String(), Backend: backend, ID: at.ID, Get: d.Get, Create: d.Create, List: d.List, Stat: d.Stat, IsUnused: d.IsUnused,
+	history := &History{URL: d.at.String(), Backend: backend, ID: at.ID, Get: d.Cached(d.Get), Create: d.Create, List: d.List, Stat: d.Stat, IsUnused: d.IsUnused,
 		Open: func(ctx context.Context, name string, version Version) (io.ReadCloser, error) {
 			return readVersion(ctx, d.bucket, d.at.Key(name), version, 0, -1)
 		}}

@@ -72,6 +72,12 @@ func (s *sink) stagingKey(run runstate.Token, upload string) string {
 // listStaged visits the staging objects of a run, or of all runs if it is "".
 func (s *sink) listStaged(ctx context.Context, run runstate.Token, visit func(runstate.Token, Object) error) error {
 	dir := s.at.Key(StagingPrefix)
+	if cache, _ := s.Preloaded(ctx); cache != nil {
+		if staged, _ := cache.List(dir, false); len(staged) == 0 { // otherwise their metadata is needed
+			return nil
+		}
+	}
+
 	return s.bucket.List(ctx, Query{Prefix: dir + string(run)}, func(o Object) error {
 		owner, upload, _ := strings.Cut(strings.TrimPrefix(o.Key, dir), "-")
 		if run, err := runstate.ParseToken(owner); err == nil && IsToken(upload) {

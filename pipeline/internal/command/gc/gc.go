@@ -122,6 +122,9 @@ func GC(ctx context.Context, scanner *history.Scanner, scope history.Scope, opts
 		c.collectJournals(ctx)
 		err = errors.Join(c.collectBases(ctx), c.clusterRecords(ctx))
 	}
+	if opts.Remove {
+		c.SaveCache()
+	}
 	return c.found, errors.Join(append(c.errs, err)...)
 }
 
@@ -209,7 +212,7 @@ func (c *collector) staged(ctx context.Context, s *history.Site) error {
 	if finder == nil {
 		return nil
 	}
-	all, err := finder.Found(ctx)
+	all, err := finder.Found(c.Cached(ctx))
 	if errors.Is(err, features.ErrCannotListStaged) {
 		c.unlisted.Do(func() {
 			message.Warnf("not_deleted", "skipping staged files; let a lifecycle rule abort incomplete uploads").Log(c.Log, "error", err)
@@ -258,7 +261,7 @@ func (c *collector) scratch(ctx context.Context, to string, sink *features.Sink)
 		return nil
 	}
 	groups := map[string]Leftover{}
-	err := tree.Walk(ctx, stage.Hidden, func(e stage.Entry) {
+	err := tree.Walk(c.Cached(ctx), stage.Hidden, func(e stage.Entry) {
 		if m := scratchName.FindStringSubmatch(e.Name); m != nil {
 			l := groups[m[0]].include(e.Bytes, e.ModTime)
 			l.Kind = "probe"
@@ -290,7 +293,7 @@ func (c *collector) bookkeeping(ctx context.Context, s *history.Site) error {
 	if sink == nil {
 		return nil
 	}
-	items, err := sink.Garbage(ctx)
+	items, err := sink.Garbage(c.Cached(ctx))
 	if errors.Is(err, features.ErrCannotListStaged) { // staged has warned of it
 		return nil
 	}

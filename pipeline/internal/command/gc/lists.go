@@ -17,7 +17,7 @@ func (c *collector) positionLists(ctx context.Context, s *history.Site) error {
 		return nil
 	}
 	var lists []Leftover
-	err := tree.Walk(ctx, stage.Hidden, func(e stage.Entry) {
+	err := tree.Walk(c.Cached(ctx), stage.Hidden, func(e stage.Entry) {
 		if run, ok := strings.CutPrefix(e.Name, history.ListPrefix); ok && c.Retry.Now().Sub(e.ModTime) >= c.KeepJournals {
 			lists = append(lists, Leftover{Kind: "position", In: s.At.To, Name: e.Name, Run: runstate.Token(run)}.include(e.Bytes, e.ModTime))
 		}

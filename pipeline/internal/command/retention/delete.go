@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/names/filename"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -20,6 +21,46 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// forgetAll deletes the exports that are not kept, and starts no more after an error.
+func (f *retention) forgetAll(ctx context.Context) error {
+	var expired []*Export
+	for i := range f.exports {
+		if f.exports[i].Kept == "" {
+			expired = append(expired, &f.exports[i])
+		}
+	}
+
+	width := 1
+	if areIndependent(expired) {
+		width = batch.Width
+	}
+	return batch.UntilError(ctx, len(expired), width, func(ctx context.Context, i int) error {
+		if err := f.forget(batch.Alone(ctx), expired[i]); err != nil {
+			return fmt.Errorf("delete the files of run %s: %w", expired[i].Run, err)
+		}
+		return nil
+	})
+}
+
+// areIndependent reports whether each export has directories of its own on a server, so that deleting
+// them concurrently is safe and saves time. Exports in one directory share markers and file names.
+func areIndependent(exports []*Export) bool {
+	users := map[string]*Export{} // by the ID of a directory
+	for _, s := range exports {
+		for _, root := range s.parts {
+			for _, p := range append([]exportPart{root}, root.tables...) {
+				id := p.at.Data.Identity()
+				isShared := p.at.ManifestTo != nil || users[id] != nil && users[id] != s
+				if isShared || !plan.IsShared(p.at.At.To) {
+					return false
+				}
+				users[id] = s
+			}
+		}
+	}
+	return true
+}
+
 // forget deletes an export. It copies each manifest to a forget note, deletes the manifests so that
 // the remainder never looks complete, then the files, and finally the notes. An interrupted call
 // resumes from the notes. The key stays committed. The tables under a root go after its manifest.
@@ -27,6 +68,12 @@ import (
 // Where a quota leaves no room for a note, the manifest serves as one and is deleted last.
 func (f *retention) forget(ctx context.Context, s *Export) error {
 	slices.SortStableFunc(s.parts, func(a, b exportPart) int { return b.manifest.Checkpoint - a.manifest.Checkpoint })
+	for i := range s.parts {
+		if err := s.parts[i].date(ctx); err != nil {
+			return err
+		}
+	}
+
 	var noted, unnoted []exportPart
 	for _, p := range s.parts {
 		err := putOrLink(ctx, p.at.Notes, stage.ForgetNote(p.manifest.Run), p.note, runstate.ManifestName(p.manifest.Run))
@@ -223,7 +270,7 @@ func (f *retention) same(ctx context.Context, p exportPart, a publish.ManifestAr
 	}
 	recognizer := p.at.Data.Recognizer
 	if a.As == "" && p.at.ManifestTo == nil && is.Untouched(p.note.Published) {
-		if p.pristine {
+		if f.isPristine(p) {
 			return true, nil
 		}
 		if recognizer != nil {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
@@ -42,10 +44,39 @@ func (f *retention) authenticate(p *exportPart) {
 		}
 	}
 	p.manifest = &m
-	if r, ok := f.Journaled[m.Run]; ok && !r.Open() {
-		published := p.note.Published
-		p.pristine = !published.Changed.IsZero() && !published.Changed.After(r.LastRecord()) && !published.ModTime.After(published.Changed)
+}
+
+// date notes when the manifests of a part and its tables were written, which can show that their
+// files are unchanged. That takes a request for each, so it is done only before a deletion. Without a
+// time, the files are read to recognize them.
+func (p *exportPart) date(ctx context.Context) error {
+	batch.Each(ctx, len(p.tables), batch.Width, func(ctx context.Context, i int) {
+		_ = p.tables[i].date(ctx) // deleting the table's manifest reports a lasting error
+	})
+	if p.undated == "" {
+		return nil
 	}
+
+	published, err := p.at.Notes.Remover.File(ctx, p.undated)
+	switch {
+	case err == nil:
+		p.note.Published = published
+	case errors.Is(err, fs.ErrNotExist): // deleted concurrently
+	case errors.Is(err, stage.ErrForeign): // a symbolic link has no usable time
+	default:
+		return fmt.Errorf("%s: %w", p.undated, err)
+	}
+	return nil
+}
+
+// isPristine reports whether the journal shows that the time of a part's manifest is the original one.
+func (f *retention) isPristine(p exportPart) bool {
+	r, ok := f.Journaled[p.manifest.Run]
+	published := p.note.Published
+	if !ok || r.Open() || published.Changed.IsZero() {
+		return false
+	}
+	return !published.Changed.After(r.LastRecord()) && !published.ModTime.After(published.Changed)
 }
 
 // expected returns the manifest that a part's run committed at its destination, or nil.

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/clockskew"
@@ -20,7 +21,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -80,7 +80,7 @@ func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *pla
 	}
 	defer found.Close()
 	f := &retention{Survey: found, runs: slices.Concat(found.Journals, found.Claimed),
-		rowSinks: map[runstate.Token]int{}, read: map[manifestAt]*publish.Manifest{}, successors: successorsOf(found.Commits)}
+		rowSinks: map[runstate.Token]int{}, successors: successorsOf(found.Commits)}
 	if err := f.findSinks(); err != nil {
 		return nil, err
 	}
@@ -104,13 +104,14 @@ func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *pla
 		message.Warnf("not_deleted", "only files are deleted; the job's tables and topics keep their rows").
 			Log(f.Log, "destinations", outcome.Abbreviate(f.tables))
 	}
-	for i := range f.exports {
-		if s := &f.exports[i]; do && s.Kept == "" {
-			if err := f.forget(ctx, s); err != nil {
-				return f.exports, outcome.Failf(outcome.Unavailable, "", "delete the files of run %s: %w; repeat the command to delete the rest", s.Run, err).
-					Because(cause.Undeletable)
-			}
-		}
+	if !do {
+		return f.exports, nil
+	}
+
+	defer f.SaveCache() // after the deletion, which may free the space for it
+	if err := f.forgetAll(ctx); err != nil {
+		return f.exports, outcome.Failf(outcome.Unavailable, "", "%w; repeat the command to delete the rest", err).
+			Because(cause.Undeletable)
 	}
 	return f.exports, nil
 }
@@ -123,7 +124,7 @@ type retention struct {
 	tables   []string               // its tables and topics
 	rowSinks map[runstate.Token]int // how many of them have the rows of each run in the state
 	exports  []Export
-	read     map[manifestAt]*publish.Manifest // cache of retention.manifest
+	read     sync.Map // cache of retention.manifest: manifestAt to *publish.Manifest
 
 	successors map[runstate.Token][]map[string]bool // see successorsOf
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 
@@ -25,7 +24,7 @@ type exportPart struct {
 	manifest *publish.Manifest
 	note     history.ForgetNote
 	begun    bool     // its deletion has started
-	pristine bool     // the journal shows that the manifest's time is the original one
+	undated  string   // the file whose metadata retention.date has yet to store in note, or ""
 	unlisted []string // names that only an edited manifest has
 
 	tables     []exportPart // if it is a root
@@ -143,11 +142,7 @@ func (f *retention) partsAt(ctx context.Context, at *history.Site) (parts []expo
 			continue
 		}
 		if p.note.To == "" {
-			if p.note.Published, err = at.Notes.Remover.File(ctx, m.Name); errors.Is(err, fs.ErrNotExist) { // deleted concurrently
-				continue
-			} else if err != nil && !errors.Is(err, stage.ErrForeign) { // a symbolic link has no usable time
-				return nil, fmt.Errorf("%s: %w", m.Name, err)
-			}
+			p.undated = m.Name
 		}
 		p.note.To = at.At.To
 		f.authenticate(&p)

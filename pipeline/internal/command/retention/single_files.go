@@ -99,8 +99,8 @@ type manifestAt struct {
 
 // manifest reads and caches a manifest.
 func (f *retention) manifest(ctx context.Context, at manifestAt) (*publish.Manifest, error) {
-	if m := f.read[at]; m != nil {
-		return m, nil
+	if m, ok := f.read.Load(at); ok {
+		return m.(*publish.Manifest), nil
 	}
 	text, err := at.notes.Note(ctx, at.name)
 	if err != nil {
@@ -110,6 +110,6 @@ func (f *retention) manifest(ctx context.Context, at manifestAt) (*publish.Manif
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", at.name, err)
 	}
-	f.read[at] = m
+	f.read.Store(at, m)
 	return m, nil
 }

@@ -35,7 +35,7 @@ func (f *retention) withTables(ctx context.Context, at *history.Site, parts []ex
 			continue
 		}
 		for _, site := range set.Members {
-			p, err := f.tableAt(ctx, site, set.Run)
+			p, err := f.tableAt(site, set.Run)
 			if err != nil {
 				return nil, err
 			} else if p != nil {
@@ -48,8 +48,7 @@ func (f *retention) withTables(ctx context.Context, at *history.Site, parts []ex
 
 // tableAt returns a run's part at a member, or nil if its directory is gone. Without a manifest, the
 // part has the files that the root's records list.
-func (f *retention) tableAt(ctx context.Context, at *history.Site, run runstate.Token) (_ *exportPart, err error) {
-	name := runstate.ManifestName(run)
+func (f *retention) tableAt(at *history.Site, run runstate.Token) (*exportPart, error) {
 	switch {
 	case at.Err != nil:
 		return nil, fmt.Errorf("%s: %w", at.At.To, at.Err)
@@ -61,8 +60,8 @@ func (f *retention) tableAt(ctx context.Context, at *history.Site, run runstate.
 	p := &exportPart{at: at, manifest: at.Manifests[run]}
 	if p.manifest == nil {
 		p.manifest = at.Expected(run)
-	} else if p.note.Published, err = at.Notes.Remover.File(ctx, name); err != nil {
-		p.note = history.ForgetNote{} // the files are then read to recognize them
+	} else {
+		p.undated = runstate.ManifestName(run)
 	}
 	f.authenticate(p)
 	return p, nil
@@ -89,7 +88,7 @@ func (f *retention) remainder(ctx context.Context, set *history.Set) (*exportPar
 		if at.Err == nil && at.Manifests[set.Run] == nil && !at.File && at != root {
 			continue
 		}
-		p, err := f.tableAt(ctx, at, set.Run)
+		p, err := f.tableAt(at, set.Run)
 		if err == nil && p != nil && at.Manifests[set.Run] == nil {
 			p.manifest, err = f.unreplaced(ctx, *p)
 		}

@@ -21,8 +21,9 @@
 // The test of Decide generates the table in docs/reference/errors.md.
 //
 // In a survey, file_lists.go merges a position's file records, recent.go selects recent runs, and
-// intact.go skips the tables that show no loss. The files prune*.go select a mirror's old records, and
-// publish/pruned.go keeps a pruned run from being applied again.
+// intact.go skips the tables that show no loss. preload.go saves the requests for each directory of a
+// template. The files prune*.go select a mirror's old records, and publish/pruned.go keeps a pruned
+// run from being applied again.
 //
 // # Terms
 //

@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/objectcache"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -313,7 +314,7 @@ func (s *Site) hasNote(ctx context.Context, at *features.Sink, name string) bool
 		return false
 	}
 	read := func() bool {
-		found, _ := hasNote(ctx, at, name)
+		found, _ := hasNote(objectcache.WithoutContent(s.survey.Cached(ctx)), at, name)
 		return found
 	}
 

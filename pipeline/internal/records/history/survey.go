@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/objectcache"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
@@ -61,6 +62,10 @@ type Survey struct {
 	templates  []plan.Sink  // the destinations of Plan, as they are searched for
 	recent     []IndexedRun // the keyed runs back to Since; nil if they are unknown
 
+	cache     *objectcache.Cache // nil unless the survey is for forget or gc
+	preloaded []*features.Sink   // the roots that preload has opened
+	opened    map[string]*Site   // the results of openAhead, keyed by addressOf
+
 	byAddress    map[string]*Site                   // keyed by addressOf
 	byID         map[string][]*Site                 // copies of a directory share an ID
 	manifestDirs batch.Memo[string, manifestDir]    // by manifest_to address
@@ -90,6 +95,7 @@ func (scanner *Scanner) newSurvey(scope Scope, activity *Activity) *Survey {
 		foreign:     map[runstate.Token]bool{},
 		byAddress:   map[string]*Site{},
 		byID:        map[string][]*Site{},
+		opened:      map[string]*Site{},
 		memberSinks: map[recordedMember]*plan.Sink{},
 		sets:        map[rootOfRun]*Set{},
 	}
@@ -106,13 +112,14 @@ func (scanner *Scanner) Scan(ctx context.Context, scope Scope, activity *Activit
 func (scanner *Scanner) ScanForLeftovers(ctx context.Context, scope Scope, activity *Activity) (*Survey, error) {
 	v := scanner.newSurvey(scope, activity)
 	v.leftovers = true
-	return v.read(ctx)
+	v.cache = scanner.Store.LoadCache(scope.Job)
+	return v.read(v.Cached(ctx))
 }
 
 // read fills the survey from the journals and the destinations. Unreadable journals only cause a
 // warning.
 func (v *Survey) read(ctx context.Context) (*Survey, error) {
-	if err := v.readJournals(); err != nil {
+	if err := v.readJournals(ctx); err != nil {
 		message.Warnf("incomplete_view", "cannot read the state; using only the destinations").Log(v.Log, "error", err)
 	}
 	return v.scan(ctx)
@@ -125,7 +132,10 @@ func (v *Survey) read(ctx context.Context) (*Survey, error) {
 func (scanner *Scanner) ScanForDeletion(ctx context.Context, job string, spec *plan.Plan) (*Survey, error) {
 	v := scanner.newSurvey(Scope{Job: job, Plan: spec}, &Activity{})
 	v.deleting = true
-	if err := v.readJournals(); err != nil {
+	v.cache = scanner.Store.LoadCache(job)
+	ctx = v.Cached(ctx)
+
+	if err := v.readJournals(ctx); err != nil {
 		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.State)
 	}
 	return v.scan(ctx)
@@ -144,6 +154,7 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 		return nil, outcome.Failf(outcome.Usage, v.Command("status"),
 			"job %s has no runs in %s; pass the job file instead of the name", v.Job, v.Store.Home).Because(cause.UnknownRun)
 	case v.Plan == nil:
+		v.preload(ctx, v.journaledTemplates())
 		v.addJournaled(ctx)
 		v.addUnjournaled(ctx)
 	case slices.ContainsFunc(v.Plan.Sinks, func(s plan.Sink) bool { return s.To == "" }):
@@ -182,7 +193,7 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 
 // readJournals fills Journals and Claimed, if there is a state directory. It reads as much as it
 // can, and returns the first error.
-func (v *Survey) readJournals() (err error) {
+func (v *Survey) readJournals(ctx context.Context) (err error) {
 	store := v.Store
 	if store.FS == nil {
 		return nil
@@ -194,9 +205,11 @@ func (v *Survey) readJournals() (err error) {
 	if v.Job == "" || claimsOthers {
 		jobs, err = store.Jobs()
 	}
-	read := func(job string) ([]runstore.Entry, error) { return store.Summaries(job, v.Since) }
-	if v.deleting {
-		read = store.Runs
+	read := func(job string) ([]runstore.Entry, error) {
+		if v.deleting {
+			return store.Snapshot(ctx, job).Runs(job)
+		}
+		return store.Snapshot(ctx, job).Summaries(job, v.Since)
 	}
 
 	for _, job := range jobs {
@@ -331,15 +344,21 @@ func (v *Survey) addPlanned(ctx context.Context) {
 		v.templates = append(v.templates, s)
 	}
 
+	v.preload(ctx, v.templates)
 	v.addJournaled(ctx)
 	for _, s := range v.templates {
 		v.addProduced(ctx, s)
 	}
 }
 
-// addJournaled adds the destinations that the job's runs have used, each under its latest address.
-func (v *Survey) addJournaled(ctx context.Context) {
-	tried := map[string]bool{}
+// usedSink is a destination of a journaled run.
+type usedSink struct {
+	plan.Sink
+	id string // of its directory, table or topic
+}
+
+// usedSinks returns the destinations in the scope that the job's runs have used, the latest first.
+func (v *Survey) usedSinks() (used []usedSink) {
 	for _, r := range slices.Backward(slices.Concat(v.Claimed, v.Journals)) {
 		b := r.Begun()
 		if b == nil {
@@ -352,20 +371,40 @@ func (v *Survey) addJournaled(ctx context.Context) {
 		p, _ := plan.Decode(b.Plan) // an unreadable plan has no sinks
 		for i, s := range p.Sinks[:min(len(p.Sinks), len(b.Sinks))] {
 			skipTable := v.deleting && s.Records != nil
-			if skipTable || !v.reaches(s.To, b) {
-				continue
+			if !skipTable && v.reaches(s.To, b) {
+				used = append(used, usedSink{s, stage.FolderOf(b.Sinks[i].Identity)})
 			}
+		}
+	}
+	return used
+}
 
-			// If the survey has the ID only under other addresses, this address is added only if it
-			// holds a separate copy of the directory.
-			holders, dir := v.byID[stage.FolderOf(b.Sinks[i].Identity)], s.Place().To
-			if len(holders) == 0 || slices.ContainsFunc(holders, func(o *Site) bool { return o.At.To == dir }) {
-				v.add(ctx, s)
-			} else if !tried[dir] && s.Records == nil {
-				tried[dir] = true
-				if _, copied := v.compareDirectory(ctx, s, holders[0]); copied {
-					v.add(ctx, s)
-				}
+// addJournaled adds the destinations that the job's runs have used, each under its latest address.
+func (v *Survey) addJournaled(ctx context.Context) {
+	used := v.usedSinks()
+
+	// A template has a directory for each key, so read those together.
+	var directories []plan.Sink
+	seen := map[string]bool{}
+	for _, s := range used {
+		if s.Template != "" && s.Records == nil && !seen[s.id] && len(v.byID[s.id]) == 0 {
+			directories = append(directories, s.Sink)
+		}
+		seen[s.id] = true
+	}
+	v.openAhead(ctx, directories)
+
+	// If the survey has an ID only under other addresses, an address is added only if it holds a
+	// separate copy of the directory.
+	tried := map[string]bool{}
+	for _, s := range used {
+		holders, dir := v.byID[s.id], s.Place().To
+		if len(holders) == 0 || slices.ContainsFunc(holders, func(o *Site) bool { return o.At.To == dir }) {
+			v.add(ctx, s.Sink)
+		} else if !tried[dir] && s.Records == nil {
+			tried[dir] = true
+			if _, copied := v.compareDirectory(ctx, s.Sink, holders[0]); copied {
+				v.add(ctx, s.Sink)
 			}
 		}
 	}
@@ -388,10 +427,22 @@ func (v *Survey) addUnjournaled(ctx context.Context) {
 func (v *Survey) addMatching(ctx context.Context, template plan.Sink) {
 	root := rootOf(template)
 	v.Activity.Begin("searching "+root.To, 0)
+
+	var directories []plan.Sink
 	err := v.eachDirectory(ctx, template, -1, func(found plan.Sink) error {
-		v.addSearched(ctx, found)
+		directories = append(directories, found)
 		return ctx.Err()
 	})
+
+	// The directories without exports are closed again, so only some are open at once.
+	for some := range slices.Chunk(directories, maxOpenedAhead) {
+		v.openAhead(ctx, some)
+		for _, found := range some {
+			v.addSearched(ctx, found)
+		}
+	}
+
+	err = cmp.Or(err, ctx.Err())
 	if outcome.IgnoreAbsent(err) != nil {
 		v.Sites = append(v.Sites, &Site{At: root, Err: err, Searched: true, survey: v})
 	}
@@ -404,7 +455,7 @@ func (v *Survey) addSearched(ctx context.Context, found plan.Sink) {
 		return
 	}
 
-	s := v.open(ctx, found, !v.deleting)
+	s := v.takeOpened(ctx, found)
 	s.Searched = true
 	hasManifests := s.ManifestTo == nil && len(s.Stored) > 0
 	if s.Err != nil || s.Exists() || hasManifests {
@@ -433,7 +484,7 @@ func (v *Survey) addressOf(s plan.Sink) string {
 // add returns the site of a destination, which it opens and reads unless the survey already has it.
 func (v *Survey) add(ctx context.Context, sink plan.Sink) *Site {
 	if v.byAddress[v.addressOf(sink)] == nil {
-		v.include(v.open(ctx, sink, !v.deleting))
+		v.include(v.takeOpened(ctx, sink))
 	}
 	return v.byAddress[v.addressOf(sink)]
 }
@@ -469,6 +520,10 @@ func (v *Survey) Close() {
 	for _, s := range v.Sites {
 		s.close()
 	}
+	for _, s := range v.opened {
+		s.close()
+	}
+	_ = sinks.CloseAll(v.preloaded) // they are read-only
 	for dir := range v.manifestDirs.Values() {
 		_ = sinks.CloseAll([]*features.Sink{dir.sink}) // nothing is buffered
 	}

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/table/access"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
@@ -78,17 +80,57 @@ func (c *collector) collectJournals(ctx context.Context) {
 		}
 		kept[journalGroup(b)] = cmp.Or(kept[journalGroup(b)], why)
 	}
-	for _, r := range slices.DeleteFunc(ended, recent) {
+
+	old := slices.DeleteFunc(ended, recent)
+	failures := c.removeJournals(ctx, old, kept)
+	for _, r := range old {
 		group := journalGroup(r.Begun())
 		l := Leftover{Kind: "journal", In: strings.TrimSuffix(c.Store.Home, "/") + "/" + r.Job, Run: r.Run, Kept: kept[group]}
 		c.collect(l.include(r.View.Size, r.LastRecord()), func() error {
-			err := c.Store.RemoveJournal(ctx, r)
-			if outcome.IgnoreAbsent(err) != nil {
+			err := failures[r.Run]
+			if err != nil {
 				kept[group] = "an earlier run of the same export was not removed"
 			}
 			return err
 		})
 	}
+}
+
+// removeJournals removes the journals whose group has no reason to be kept, unless this is a dry run,
+// and returns the errors by run. A group is removed oldest first, up to its first failure. In an object
+// store, the groups are removed concurrently.
+func (c *collector) removeJournals(ctx context.Context, runs []runstore.Entry, kept map[string]string) map[runstate.Token]error {
+	var names []string
+	groups := map[string][]runstore.Entry{}
+	for _, r := range runs {
+		name := journalGroup(r.Begun())
+		if !c.Remove || kept[name] != "" {
+			continue
+		}
+		if groups[name] == nil {
+			names = append(names, name)
+		}
+		groups[name] = append(groups[name], r)
+	}
+
+	width := 1
+	if c.Store.SharedState() {
+		width = batch.Width
+	}
+
+	var mu sync.Mutex
+	failures := map[runstate.Token]error{}
+	batch.Each(ctx, len(names), width, func(ctx context.Context, i int) {
+		for _, r := range groups[names[i]] {
+			if err := outcome.IgnoreAbsent(c.Store.RemoveJournal(ctx, r)); err != nil {
+				mu.Lock()
+				failures[r.Run] = err
+				mu.Unlock()
+				return
+			}
+		}
+	})
+	return failures
 }
 
 // journalNeeded returns why the destinations cannot stand in for an ended run's journal, or "".

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/objectcache"
@@ -73,7 +74,10 @@ func (d Directory) preload(ctx context.Context, prefix string, directories int) 
 		}
 		return nil
 	})
-	if err == nil {
+
+	// A server that ignores case may return another spelling, under which no record would be found.
+	isRespelled := func(o objectcache.Object) bool { return !strings.HasPrefix(o.Key, prefix) }
+	if err == nil && !slices.ContainsFunc(records, isRespelled) {
 		cache.AddTree(prefix, records)
 	}
 }

@@ -44,7 +44,7 @@ func newLoadCommand(a *app) *cobra.Command {
 			"under the loader's name. `clinkctl forget` keeps the exports that a loader has not loaded.\n\n" +
 			"Scripts for DuckDB, Delta Lake and ClickHouse: " + manual.Warehouses,
 		Example: "  clinkctl load orders.yaml --loader warehouse -- ./to-warehouse.sh\n" +
-			"  clinkctl load lake/orders/ --loader warehouse --dry-run\n" +
+			"  clinkctl load out/ --loader warehouse --dry-run\n" +
 			"  clinkctl load orders.yaml --loader warehouse --skip 20261130t013000z7f3a9c1e",
 		RunE: func(cmd *cobra.Command, args []string) error { return runLoad(a, cmd, flags, args) },
 	}

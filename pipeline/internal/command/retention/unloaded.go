@@ -29,7 +29,7 @@ func (f *retention) keepUnloaded(ctx context.Context) error {
 				continue
 			}
 
-			found, err := finder.Above(ctx, p.at.Sink, p.at.At.To)
+			found, err := finder.Above(f.Cached(ctx), p.at.Sink, p.at.At.To)
 			if err != nil {
 				return err
 			}

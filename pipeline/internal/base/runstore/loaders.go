@@ -25,13 +25,18 @@ func (store *Store) NoteLoader(name string) error {
 	return store.create(path.Join(dir, name), nil)
 }
 
-// HasLoader reports whether NoteLoader has received a name with a prefix. It reports false if that cannot
+// HasLoader reports whether NoteLoader has received a name with one of the prefixes. It reports false if that cannot
 // be read, since a loader needs no state.
-func (store *Store) HasLoader(prefix string) bool {
+func (store *Store) HasLoader(prefixes ...string) bool {
 	if store.FS == nil {
 		return false
 	}
 
 	names, _ := store.List(path.Join(store.Dir, loadersDir))
-	return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) })
+	for _, name := range names {
+		if slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+			return true
+		}
+	}
+	return false
 }

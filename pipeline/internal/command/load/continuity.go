@@ -9,31 +9,34 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/loaders"
 )
 
 // A warehouse keeps its rows when a destination is deleted or changed, or a job is renamed. A loader that
 // simply started over would then add a second copy of them, so this file stops it first.
 
-// statePrefixes returns how the state's names for the loaders of the outbox begin: that for its directory,
-// and that for its job, if it has one.
-func (o *outbox) statePrefixes() []string {
-	prefixes := []string{loaders.Digest("directory", o.home.To) + "."}
-	if o.job != nil {
-		prefixes = append(prefixes, loaders.Digest("job", o.job.Name)+".")
-	}
-	return prefixes
-}
+// The state knows a loader under its directory and, if it has one, under its job.
+func directoryPrefix(dir string) string { return loaders.Digest("directory", dir) + "." }
+func jobPrefix(job string) string       { return loaders.Digest("job", job) + "." }
 
 // stateNames returns the names under which the state knows this loader. Each value of a job's variables may
 // have a directory of its own.
 func (s *session) stateNames() []string {
-	names := s.statePrefixes()
-	names[0] += s.Loader + ".seen"
+	names := []string{directoryPrefix(s.home.To) + s.Loader + ".seen"}
 	if s.job != nil {
-		names[1] += s.Loader + "." + loaders.Digest(fmt.Sprint(s.selection.Variables))
+		names = append(names, jobPrefix(s.job.Name)+s.Loader+"."+loaders.Digest(fmt.Sprint(s.selection.Variables)))
 	}
 	return names
+}
+
+// hasKnownLoader reports whether the state knows a loader of the outbox's job, its directory or one above that.
+func (o *outbox) hasKnownLoader() bool {
+	prefixes := []string{jobPrefix(o.job.Name), directoryPrefix(o.home.To)}
+	for _, dir := range history.Parents(o.home.To) {
+		prefixes = append(prefixes, directoryPrefix(dir))
+	}
+	return o.Store.HasLoader(prefixes...)
 }
 
 // remember notes the loader in the state. A failure only disables checkProgress, so it is logged.
@@ -56,7 +59,7 @@ func (s *session) checkProgress() error {
 		return nil
 	}
 
-	if s.StartFrom != "" || !slices.ContainsFunc(s.stateNames(), s.Store.HasLoader) {
+	if s.StartFrom != "" || !s.Store.HasLoader(s.stateNames()...) {
 		return nil
 	}
 	return outcome.Failf(outcome.NeedsIntervention, "", "loader %s has run before, but %s has no record of it, so the warehouse could get its rows twice. "+

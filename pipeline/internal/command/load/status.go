@@ -6,8 +6,6 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/internal/names/location"
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/loaders"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -41,43 +39,72 @@ func (s *Status) describe(loader loaders.Registered, backlog []*export) {
 	}
 }
 
-// Statuses describes the loaders of a job. Without the job's plan, it looks at the destinations of its
-// latest run, but asks a server only if the state knows of a loader there. It modifies nothing.
+// Statuses describes the loaders of a job. Without the job's plan, it takes the destinations from the latest
+// run, and asks only those at which the state knows of a loader. It modifies nothing.
 func Statuses(ctx context.Context, scanner *history.Scanner, job string, p *plan.Plan) (all []Status) {
 	hasOnlyName := p == nil
-	if p == nil {
+	if hasOnlyName && scanner.Store.HasLoader("") {
 		p, _ = scanner.LatestPlan(job) // listing the runs reports the error
 	}
 	if p == nil {
 		return nil
 	}
 
-	finder := &loaders.Finder{Sinks: scanner.Sinks}
-	defer finder.Close()
 	for _, s := range p.Sinks {
 		if !receivesFiles(s) {
 			continue
 		}
 		o := newOutbox(scanner, p, s)
-		if hasOnlyName && location.NotPath(s.To) && !slices.ContainsFunc(o.statePrefixes(), scanner.Store.HasLoader) {
+		if hasOnlyName && !o.hasKnownLoader() {
 			continue
 		}
 
-		// Most jobs have no loader, so a destination that does not answer is neither waited for nor reported.
-		lookup, cancel := context.WithTimeout(ctx, sinks.LookupTimeout/2)
-		found, err := finder.Above(lookup, o.sink, o.home.To)
-		cancel()
-		if err != nil {
-			scanner.Log.Debug("cannot look for loaders", "error", err)
-		}
-
-		statuses, err := o.statuses(ctx, found)
+		statuses, err := o.lookUpStatuses(ctx)
 		if err != nil {
 			message.Warnf("incomplete_view", "cannot read the backlog of the job's loaders").Log(scanner.Log, "job", job, "error", err)
 		}
 		all = append(all, statuses...)
 	}
 	return all
+}
+
+// lookupTimeout limits the search for loaders. Most jobs have none, so a destination that does not answer is
+// neither waited for nor reported.
+const lookupTimeout = 5 * time.Second
+
+// lookUpStatuses finds the outbox's loaders and describes them. It leaves a call behind that ignores
+// cancellation, as one on a dead network mount does, because status must work during an outage.
+func (o *outbox) lookUpStatuses(ctx context.Context) ([]Status, error) {
+	lookup, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+
+	var all []Status
+	var err error
+	searched, described := make(chan struct{}), make(chan struct{})
+	go func() {
+		finder := &loaders.Finder{Sinks: o.Sinks}
+		defer close(described)
+		defer finder.Close()
+
+		found, searchErr := finder.Above(lookup, o.sink, o.home.To)
+		close(searched)
+		if searchErr == nil {
+			all, err = o.statuses(ctx, found)
+		}
+	}()
+
+	select {
+	case <-searched:
+	case <-lookup.Done():
+		return nil, nil
+	}
+
+	select {
+	case <-described:
+		return all, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }
 
 // statuses describes those of some loaders that want the exports of the outbox's job.

@@ -3,6 +3,7 @@
 package local_test
 
 import (
+	"fmt"
 	"os"
 	"os/signal"
 	"strconv"
@@ -105,6 +106,8 @@ func TestResumeStalledInTheKernel(t *testing.T) {
 	p := clock.Start("resume", "--timeout", harness.LongTimeout.String(), "--grace", "1ms", "--metrics-file", w.Path("metrics"))
 	clock.AwaitWarning(p, "no progress: waiting to open destination ")
 	clock.AwaitStatus(3, "past max_run and stalled", "--check")
+	w.WriteFile("j.yaml", fmt.Sprintf("source: {path: %q}\nsinks: [{to: %q}]\n", w.Path("orders.csv"), w.Path("out")))
+	clock.AwaitStatus(3, "past max_run and stalled", "--check", w.Path("j.yaml")) // it looks for loaders
 	clock.Advance(harness.LongTimeout)
 	w.Wait(p).Exits(3, w.ResumeCommand()).Says("did not respond to cancellation")
 	if metrics := w.ReadFile("metrics"); !strings.Contains(metrics, `clinkctl_exit_code{job="j",clinkctl_job="j"} 3`) {

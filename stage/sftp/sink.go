@@ -177,8 +177,17 @@ func (s *sink) Remove(ctx context.Context, name string) error {
 	return s.records.Remove(ctx, receiptNote(name))
 }
 
+// Walk includes the destination's manifests, even if they are kept elsewhere.
 func (s *sink) Walk(ctx context.Context, dir string, visit func(stage.Entry)) error {
-	return s.holder(dir).Walk(ctx, dir, visit)
+	if err := s.holder(dir).Walk(ctx, dir, visit); err != nil || dir != "" || s.metadataTo == "" {
+		return err
+	}
+
+	return s.records.Walk(ctx, dir, func(e stage.Entry) {
+		if _, err := runstate.ParseManifestName(path.Base(e.Name)); err == nil {
+			visit(e)
+		}
+	})
 }
 
 func (s *sink) RemoveHidden(ctx context.Context, name string) error {

@@ -79,7 +79,8 @@ func runLoad(a *app, cmd *cobra.Command, flags loadFlags, args []string) error {
 		return err
 	}
 	if len(command) > 0 && !flags.dryRun {
-		if opts.Command, err = a.loaderCommand(command, wantsJSON(cmd)); err != nil {
+		opts.Command, err = a.loaderCommand(command, wantsJSON(cmd))
+		if err != nil {
 			return err
 		}
 	}

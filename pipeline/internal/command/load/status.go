@@ -131,7 +131,8 @@ func (o *outbox) statuses(ctx context.Context, found []loaders.Registered) (all 
 		status := Status{Loader: loader.Name, Job: o.job.Name, Home: loader.Home}
 		status.describe(loader, slices.DeleteFunc(b.exports, isAnotherJobs))
 		if status.Backlog > 0 {
-			if status.Failure, err = loader.LastFailure(ctx, loader.SelectionID); err != nil {
+			status.Failure, err = loader.LastFailure(ctx, loader.SelectionID)
+			if err != nil {
 				return all, err
 			}
 		}

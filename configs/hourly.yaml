@@ -3,6 +3,7 @@
 #
 #   clinkctl run configs/hourly.yaml
 name: hourly
+defaults: 2
 source:
   path: configs/data/events*.ndjson
   columns:

@@ -65,7 +65,7 @@ func TestConfigs(t *testing.T) {
 				t.Fatalf("no command in the header (%v)", err)
 			}
 			sh := exampleShell(t)
-			for _, want := range []string{": committed by run", "nothing to do|up to date"} {
+			for _, want := range []string{`: exported \d+ rows`, "nothing to do|up to date"} {
 				if out := sh(command[1]); !regexp.MustCompile(want).MatchString(out) {
 					t.Errorf("want %q in:\n%s", want, out)
 				}
@@ -74,7 +74,7 @@ func TestConfigs(t *testing.T) {
 	}
 }
 
-// TestQuickstart runs the first command of the README in a copy of what it needs, twice.
+// TestQuickstart runs the sample job of the README in a copy of what it needs, twice.
 func TestQuickstart(t *testing.T) {
 	w := harness.NewWorkspace(t)
 	dir := t.TempDir()
@@ -84,7 +84,7 @@ func TestQuickstart(t *testing.T) {
 	t.Chdir(dir)
 	w.Env["HOME"], w.Env["XDG_STATE_HOME"], w.Env["CLINKCTL_STATE"] = t.TempDir(), "", ""
 	r := w.Call(production.Wiring(), "run", "configs/quickstart.yaml")
-	if r.Code != 0 || !strings.Contains(r.Out, "360 rows in 2 files") {
+	if r.Code != 0 || !strings.Contains(r.Out, "exported 360 rows") {
 		t.Fatalf("exit %d\n%s%s", r.Code, r.Out, r.Err)
 	}
 	artifacts, err := filepath.Glob("out/sub0-*.parquet")

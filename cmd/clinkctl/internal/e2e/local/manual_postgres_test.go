@@ -41,7 +41,7 @@ func TestDocumentedCommandsWithTools(t *testing.T) {
 	}
 }
 
-// connectExampleDatabases does what docs/examples.md asks of the reader: SHOP names a database
+// connectExampleDatabases does what docs/tutorial.md asks of the reader: SHOP names a database
 // with the sample tables, and REPORTS an empty one.
 func connectExampleDatabases(t *testing.T, shell *readerShell, server, client string) {
 	if server == "" {

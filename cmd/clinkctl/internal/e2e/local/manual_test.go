@@ -16,7 +16,7 @@ var (
 	// needsTools matches the examples that need another program, PostgreSQL or the full build.
 	needsTools = regexp.MustCompile(`\b(jq|xxhsum|duckdb|python3|sqlite3|gpg|psql|SHOP|REPORTS)\b|iceberg\+`)
 
-	// quickStart replaces the README's opening commands, which compile and test the repository.
+	// quickStart replaces the README's two commands that compile and test the repository.
 	// scripts/quickstart-check runs the first as it is written.
 	quickStart = strings.NewReplacer("CGO_ENABLED=0 go run -trimpath -tags slim ./cmd/clinkctl", "clinkctl", "scripts/test quick\n", "")
 )

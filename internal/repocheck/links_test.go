@@ -40,7 +40,8 @@ func TestIndexListsEveryPage(t *testing.T) {
 	all := links(t)
 	for _, page := range pages(t) {
 		listed := slices.ContainsFunc(all, func(l link) bool { return l.page == index && l.target == page })
-		if strings.HasPrefix(page, "docs/") && page != index && !listed {
+		hasMoved := strings.HasPrefix(prose(t, page), "# Moved\n")
+		if strings.HasPrefix(page, "docs/") && page != index && !listed && !hasMoved {
 			t.Errorf("%s does not link to %s", index, page)
 		}
 	}

@@ -11,11 +11,12 @@ const (
 	SQL       = root + "guides/sql.md"
 	Functions = root + "reference/functions.md"
 	Types     = root + "reference/types.md"
-	Schemas   = root + "reference/schemas.md"
 
-	ChangeCapture  = root + "guides/change-capture.md"
-	Warehouses     = root + "guides/warehouses.md"
-	HostedServices = root + "operations/hosted-services.md"
+	Mirror     = root + "guides/mirror.md"
+	Warehouses = root + "guides/warehouses.md"
+
+	columns = root + "guides/columns.md"
+	TypeMap = columns + "#mapping-types"
 
 	OtherSources  = root + "guides/other-sources.md"
 	ADBCSource    = OtherSources + "#any-database"

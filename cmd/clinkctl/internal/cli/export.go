@@ -53,7 +53,7 @@ func newMirrorCommand(a *app) *cobra.Command {
 		"The first run copies the tables. Each later run applies the inserts, updates, deletes and schema changes since the last, " +
 		"from the source's log (change data capture), so schedule the command. After a crash, repeat it. PostgreSQL needs " +
 		"wal_level = logical, and keeps its log until the job has read it or is retired.\n\n" +
-		"The other commands take the same arguments with --mirror. Guide: " + manual.ChangeCapture
+		"The other commands take the same arguments with --mirror. Guide: " + manual.Mirror
 	cmd.Example = `  # With SHOP=postgres://user@host/shop and REPORTS=postgres://user@bi/reports
   clinkctl mirror env:SHOP env:REPORTS
   clinkctl mirror env:SHOP env:REPORTS --table orders,customers

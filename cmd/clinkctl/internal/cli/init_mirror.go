@@ -8,7 +8,7 @@ import (
 )
 
 const mirrorTemplate = `# Keeps a copy of a PostgreSQL, MySQL or MariaDB database current.
-# On a hosted service, start with ` + manual.HostedServices + `
+# To prepare the server or hosted service, start with ` + manual.Mirror + `
 #
 #   clinkctl doctor %[1]s    checks both servers and roles
 #   clinkctl run %[1]s       copies the tables, and later applies their changes; schedule it

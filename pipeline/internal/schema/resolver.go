@@ -1,14 +1,3 @@
-// Package schema resolves a job's columns. A column's type comes from the first of these that has it:
-// the job's declarations, the destination table, the job's history, and a sample of the source.
-//
-// It also alters destination tables, as package tablechange decides. A table is loosened before the run
-// begins, and tightened between the run's rows and its manifests, so that any process that finishes the
-// run does that too. Iceberg cannot convert stored values, so a replace changes the definition in its
-// own commit (features.CommitRedefiner). A table may have been altered for a run that then failed, so
-// origin.Written carries the previous columns.
-//
-// With keep_definitions, definitions.go asks a features.DefinitionKeeper which types the columns can
-// keep, before they are compared.
 package schema
 
 import (

@@ -1,4 +1,3 @@
-// Package transform applies a job's filter and select list to batches, a column at a time.
 package transform
 
 import (

@@ -1,18 +1,5 @@
 //go:build !slim
 
-// Package iceberg writes to an Apache Iceberg table, one snapshot per run.
-//
-// An artifact is the Parquet files of one checkpoint, staged by a file backend in the table's data
-// directory. After the commit decision they are published there and added to the table. The same
-// catalog commit sets a table property as the run's receipt, which outlives the snapshot.
-//
-// Commit records and manifests are in a directory outside the table, because table properties have no
-// compare-and-set and orphan cleanup deletes unknown files inside it. The code calls the files in that
-// directory notes. Each run stores a base note there before it commits. A replace or an upsert records
-// in it which version of the table it has seen, so that a late commit cannot undo a newer one.
-//
-// Upserts start at upsert.go, and maintenance at maintain.go. intent.go explains how maintenance
-// survives a crash.
 package iceberg
 
 import (

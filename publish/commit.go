@@ -1,6 +1,3 @@
-// Package publish implements the second phase of the two-phase commit for every backend: it checks
-// that the staged output covers the source, records the decision, publishes each artifact and
-// writes the manifests. Nothing else in clinkctl publishes.
 package publish
 
 import (

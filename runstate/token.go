@@ -1,5 +1,3 @@
-// Package runstate is what survives a crash: the tokens and names of runs, the handles of what they staged, and the
-// journal whose fold is the whole state of a run.
 package runstate
 
 import (

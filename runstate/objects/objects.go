@@ -1,17 +1,3 @@
-// Package objects is the state directory in an object store: a vfs.FS of two levels of folders, jobs and runs, that any host
-// can work on. It rests on one thing, that an object is created only if its name is free:
-//
-//	<job>/keys/<digest>/000001             claims: the first line of the run that a key has
-//	<job>/<run>/journal-1/000001           lines of the journal, an object for each append
-//	<job>/<run>/journal-1/whole-000017     the first 17 of them again, put together for readers
-//	<job>/<run>/journal-2/000001           another journal in its place; 000000 says that there is none any more
-//	<job>/<run>/owner/000001               who works on the run, and owner/000001.beat, which it renews
-//	<job>/<run>/progress.json              for people
-//	<job>/aside-<run>/moved                the run is put aside
-//
-// An append is durable when its object is made. Of two processes that append, the second finds the number taken by bytes that
-// are not its own, and is fenced: vfs.ErrFenced. So a lock is no more than a courtesy: it is taken from a holder whose beat
-// has stood still for several periods, by the taker's own clock.
 package objects
 
 import (

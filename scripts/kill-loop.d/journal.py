@@ -1,4 +1,4 @@
-"""Reads journals as docs/internals/protocol.md draws them, `crc SP json LF` a record, to know where an export was when it was killed."""
+"""Reads journals as runstate/line.go defines them, `crc SP json LF` a record, to know where an export was when it was killed."""
 
 import json
 import os

@@ -1,6 +1,10 @@
 // Package cassandra upserts into a Cassandra table, through package upsert. Every row has a write
 // timestamp that is fixed by its run and position, so a late replay cannot overwrite newer data.
 // Metadata records change by lightweight transactions.
+//
+// Those records are in clinkctl_metadata. A run fixes a base timestamp above both its clock and the
+// previous run's writes, and writes row N with USING TIMESTAMP base+N, in unlogged batches of one
+// partition each.
 package cassandra
 
 import (

@@ -1,22 +1,3 @@
-// Package file is the backend of the local file system. A destination is a folder:
-//
-//	<to>/sub0-<run>-000001.csv              published artifacts, manifests, the user's own files
-//	<to>/.clinkctl/id                       128 random bits: which destination this is
-//	<to>/dt=2026-11-30/sub0-<run>-000001.csv    the same, where rows are in folders by the values of columns
-//	<to>/.clinkctl/<run>/sub0-<run>-000001.a<attempt>    what is staged; dt=2026-11-30^sub0-... of what goes to a folder
-//	<to>/.clinkctl/<run>/sub0-<run>-000001.a<attempt>.out-<random>    what was replaced by it, for a moment
-//	<to>/.clinkctl/key-<digest>.json        notes that only clinkctl reads
-//	<to>/.clinkctl/tmp-<note>/<random>      a note that is being written
-//	<to>/.clinkctl/probe-<run>/             what a probe tries, for a moment
-//
-// Of a set, which appears at once, what is hidden lies beside the folder, and all that is published waits there:
-//
-//	<parent>/.clinkctl/set-<name>/          id, staged artifacts and so on, as above
-//	<parent>/.clinkctl/set-<name>/whole-<run>/    becomes <to> by one rename
-//
-// An artifact is published by a second name for the same file, so that a reader sees all of it or nothing, and a name that
-// is taken is never replaced. The destination's folder is synced before the staged name is taken away: at every instant
-// at least one of the two names is durable.
 package file
 
 import (

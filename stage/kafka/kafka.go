@@ -4,6 +4,8 @@
 // stalls consumers meanwhile. Records are therefore staged in a local spool and produced after the
 // commit decision. Each transaction also writes receipts to a metadata topic, which tell the next
 // publisher where to continue.
+//
+// After a failure, that publisher first fences the previous producer, and then reads the receipts.
 package kafka
 
 import (

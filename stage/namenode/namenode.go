@@ -1,22 +1,3 @@
-// Package namenode is what the backends of HDFS have in common, whatever protocol they speak. A destination is a folder:
-//
-//	<to>/sub0-<run>-000001.parquet                      published artifacts, manifests, the user's own files
-//	<to>/.clinkctl/id                                   128 random bits: which destination this is
-//	<to>/dt=2026-11-30/sub0-<run>-000001.parquet        the same, where rows are in folders by the values of columns
-//	<to>/.clinkctl/<run>/sub0-<run>-000001.a<attempt>-<random>/file    what is staged, in a folder of its own; dt=2026-11-30^sub0-...
-//	<to>/.clinkctl/key-<digest>.json                    notes that only clinkctl reads
-//	<to>/.clinkctl/tmp-<note>-<random>/file             a note that is being written, for a moment
-//
-// Of a set, which appears at once, what is hidden lies beside the folder, and all that is published waits there:
-//
-//	<parent>/.clinkctl/set-<name>/                      id, staged artifacts and so on, as above
-//	<parent>/.clinkctl/set-<name>/whole-<run>/          becomes <to> by one rename
-//
-// An artifact is a file in a folder that nobody else has ever used, and is published by a rename that replaces nothing. What
-// a NameNode answers proves little: a rename that was not answered may have been done, or may yet be; a file whose upload was
-// cut is closed and looks finished; one that was given up may appear when it is long deleted. So a file has its place in a
-// handle only when its length and checksum were found to be those that were sent, and it is known again by the number that
-// HDFS gives every file, which a rename keeps: what has our number at the destination is ours, and what has another is not.
 package namenode
 
 import (

@@ -1,5 +1,7 @@
 // Package redis upserts rows as Redis strings or hashes, or appends them to a stream, through package
 // upsert. Each batch is one Lua script that also advances the run's receipt.
+//
+// The hash _clinkctl:TABLE holds the commit records, the receipts and the table's claim.
 package redis
 
 import (

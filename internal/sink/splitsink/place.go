@@ -4,6 +4,13 @@
 //
 // The data directory's own ID is a link: a fixed prefix and a digest of the records' ID. A job that
 // looks for the records in the wrong place is therefore refused, even without its state.
+//
+// The link is 6d65746164617461 and the first 16 hex digits of the SHA-256 of the records' ID. It is
+// written after the records directory has passed its probe. Every writer stores the same bytes, so
+// only the records directory needs put-if-absent, and a new run restores a lost link. A destination
+// does not open if its link belongs to other records, if it has a link and the job has no
+// metadata_to, or if it has records of its own and the job has one. The sink's identity is the data
+// directory's backend with the records' ID, so records can move between backends.
 package splitsink
 
 import (

@@ -8,6 +8,17 @@
 // (GCS) or a record of data that is stored elsewhere (Azure). A file can be published only while
 // that object exists. The proof of publication is an object at the final key with the file's random
 // token, size and checksum; the reply to a commit is never trusted.
+//
+// The token is in the object's metadata: clinkctl-token on S3, and clinkctl_token elsewhere. The
+// checksum is compared on GCS, and where an S3 server reports one. A file counts as gone if neither
+// its staged data nor the object is found for ten seconds. Up to 16 files are published
+// concurrently, or a sixteenth of a larger run's, up to 256 on S3 and 64 elsewhere.
+//
+// A probe before each run checks the server's behavior, including that it enforces preconditions.
+// The tables of a run share the probe of their bucket, and the listings that find new directories
+// and open uploads. Permissions can differ by prefix, so each directory is still read and written
+// before the decision. For an Iceberg table's metadata directory, that write is a conditional one
+// of its existing ID, which changes nothing.
 package blob
 
 import (

@@ -10,6 +10,12 @@
 // add itself to a later one, and can replace that version if it is empty, torn or stale.
 //
 // The index is derived from the journals and may be deleted while the job is idle.
+//
+// A job gets one at about 32 runs or tables. A committed run leaves the working set only after it
+// is recorded under exports, by its key or source fingerprint. A damaged version, or an outside
+// change to a local job directory, causes full listings until the next new run. gc deletes the old
+// versions of a local index. resume RUN and status --all still read every journal, and forget and
+// gc do so through package objectcache.
 package runindex
 
 import (

@@ -17,6 +17,27 @@
 //     mirror's run is retracted.
 //   - The run is unwanted, because it was abandoned or its command was corrected. It is retracted if its
 //     tables prove that they have none of its writes.
+//
+// A retraction makes the receipt of an incomplete table final, stores which rows were applied,
+// deletes the staged data, and replaces the commit record by a tombstone. A run cannot be retracted
+// once another kind of sink has any of its data, or if its commit record is in a directory. A
+// suspended run that has written rows is retracted only by a command that repeats it with another
+// source or job.
+//
+// To fence a mirror's run, each table without a receipt gets one that forbids applying the run.
+// That waits for any open transaction of the run, so the receipts are then final:
+//
+//   - If all tables have applied the run, it ends normally.
+//   - If none has, its commit record is replaced by a tombstone with unapplied set. That flag keeps
+//     the copy of the commit at a second destination from passing for evidence that the first was
+//     restored.
+//   - If only some destinations have, the rest is declared lost, and the next run copies those
+//     tables. So it is for a run with --resync, whose commit record alone records that request and
+//     any new replication slot.
+//
+// An unwanted run is read, fenced and read again; see take_back.go in package run. If another
+// process publishes it at the same time, each table ends up either written or revoked. The commit
+// record then stays, and the revoked artifacts are reported as lost.
 package recovery
 
 // Facts describes a decided run that is unwanted, or whose publication has failed.

@@ -21,4 +21,20 @@
 //   - A position has passed the rows and files that the job will not read again.
 //   - A loss records that a destination lacks rows which the position has passed.
 //   - A remainder is the rest of a file that an abandoned export has published in part.
+//
+// # Evidence of losses
+//
+// A cursor that is behind its position has lost nothing unless its values are used again. There are
+// three signs of that (missed_rows.go): a row appears between the highest remaining value and the
+// position, the column's counter is below the position, or the lowest value has dropped. Late rows
+// are found by counting the last commit's range again, so those in older ranges go unnoticed.
+//
+// An integer cursor on a table, but not on a query, also stores the table's ID and a sample of the
+// last exported row (replaced_source.go). DELETE leaves the ID as it is. TRUNCATE changes it, and
+// so do PostgreSQL's VACUUM FULL and MySQL's ALTER TABLE. Those two therefore cause a false alarm if
+// the sampled row was updated.
+//
+// Maintenance can likewise resemble a migration, and make an upsert read its table again (copies.go).
+// Examples are the first VACUUM FULL after a column with a default was added, and, with
+// on_schema_change: follow, sometimes VACUUM in SQLite.
 package position

@@ -1,4 +1,5 @@
 # Appends every change of the table orders in SHOP to a table in REPORTS, for the view in history.sql.
+defaults: 2
 name: history
 incremental: changes
 create_slot: true
@@ -7,4 +8,4 @@ source:
   path: env:SHOP
   table: public.orders
 sinks:
-  - {to: env:REPORTS, table: orders_changes, mode: append, create_table: true}
+  - {to: env:REPORTS, table: orders_changes, mode: append}

@@ -1,4 +1,5 @@
 # Keeps a table in REPORTS equal to the collection shop.customers of the server in MONGODB_URL.
+defaults: 2
 name: customers
 source:
   command: [configs/sources/from-mongodb.py, shop, customers]
@@ -8,4 +9,4 @@ source:
     - {name: document, type: json}
 incremental: bookmark
 sinks:
-  - {to: env:REPORTS, table: customers, mode: upsert, primary_key: [id], create_table: true}
+  - {to: env:REPORTS, table: customers, mode: upsert, primary_key: [id]}

@@ -1,6 +1,6 @@
 //go:build integration
 
-// Package bookmarks_test runs the script of docs/guides/scripts.md.
+// Package bookmarks_test runs the script of docs/guides/other-sources.md.
 package bookmarks_test
 
 import (
@@ -47,7 +47,7 @@ func newAPI(t *testing.T) *api {
 		_ = json.NewEncoder(w).Encode(map[string]any{"tickets": page}) // the client may have been killed
 	}))
 	t.Cleanup(server.Close)
-	guide, err := os.ReadFile("../../../../../docs/guides/scripts.md")
+	guide, err := os.ReadFile("../../../../../docs/guides/other-sources.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -4,7 +4,17 @@
 // to package csv. Journals hold positions in that CSV text, so the conversion must not change between
 // releases.
 //
-// The writer, which starts in write.go, streams a workbook of one sheet.
+// The file and the cells of one sheet are held in memory. Only that sheet, the shared strings, the
+// styles and the list of sheets are decompressed. If the job names no sheet, the others are read up
+// to their first value. For January and February 1900, where Excel and LibreOffice show different
+// days for one cell, the reader follows Excel. results.go decides which saved formula results can be
+// trusted.
+//
+// Options can also be given under csv, which takes precedence. In a range that is merged across a row,
+// only the first column has the value. Without a header, empty columns stay, so that column3 is C.
+//
+// The writer, which starts in write.go, streams a workbook of one sheet. Each column is as wide as
+// its name and its first rows need, from 12 to 60 characters.
 package xlsx
 
 import (

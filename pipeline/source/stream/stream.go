@@ -1,5 +1,13 @@
 // Package stream provides the pipe and command sources. Both are read once, and are decoded by
 // package files.
+//
+// A command given as a string runs in bash, or in sh if there is no bash, with pipefail. Its process
+// group is killed when reading stops. If its key is already committed or can be finished, a command
+// is not started, and a pipe is read to its end, so that the producer does not fail with SIGPIPE.
+//
+// Parquet files and workbooks keep their metadata at the end, so they are buffered whole, in a
+// temporary file above 8 MiB. /dev/stdin or /dev/fd/N that is redirected from a regular file is read
+// as that file, but - is always a stream.
 package stream
 
 import (

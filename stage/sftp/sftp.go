@@ -8,7 +8,30 @@
 // For a server that cannot rename, a file waits in the records directory and is then uploaded under
 // its final name.
 //
+// After a broken connection, requests are repeated on a new one. So is an upload that breaks in its
+// first MiB; a later break fails the run. If a direct upload was interrupted, the next run compares
+// the file on the server. A whole file counts as delivered, and the start of one is uploaded again.
+// Another file stays, and a missing or unreadable one leaves the delivery in doubt.
+//
+// The server is probed before each run, and always by doctor. Runs probe only once a month if it
+// forbids deleting, and once a day if the receiver collects temporary files. If it forbids renaming,
+// a job with metadata_to tries the same probe file each time, so that at most one remains.
+//
+// Records in metadata_to are filed under the destination's path, without its host. The file
+// sftp-account there names the host, port and user, so that another account cannot share them.
+//
 // The protocol is version 3 of draft-ietf-secsh-filexfer, with OpenSSH's fsync extension.
+//
+// # Evidence
+//
+// Only one rename of a temporary name can succeed, so a retry cannot deliver a file twice. After
+// the rename, the directory is synced, and the note delivered-<digest> is stored as the receipt.
+// Without a receipt, a file is staged while its temporary name exists. After that, it is published
+// if the final name has its size and digest. With neither name, it is in doubt.
+//
+// With upload: direct, the note sending-<digest> is stored after the decision and before the
+// upload. Without that note or a receipt, the file was never sent, so a lost spool file is rebuilt
+// automatically.
 package sftp
 
 import (

@@ -18,4 +18,22 @@
 //
 // Start reading at [Run] in task.go, and continue with subtask.go, worker.go and unit.go. [Replay]
 // stages a unit again to rebuild lost files, and [Preview] encodes rows without staging them.
+//
+// # Memory and speed
+//
+// A source is read in blocks of about 256 KiB of whole records. The output does not depend on the
+// number of workers. Each worker holds the source of one part: at most row_group_bytes for Parquet,
+// or a few MiB for text. A single worker holds one block. The formats and sources add these
+// techniques:
+//
+//   - CSV is scanned 32 bytes at a time, and values are parsed by column. Unusual input takes a
+//     slower path.
+//   - Parquet encodings are chosen per column, and pages that do not shrink stay uncompressed. Text
+//     is compressed in parallel, as separate frames.
+//   - The first pages of a large Parquet row group are decompressed on up to four cores, whatever
+//     the number of workers. A filter's columns are decoded first, and the others only for the rows
+//     that pass.
+//   - Beyond four partitions, package regroup sorts rows by partition in runs of 4 MiB, which spill
+//     to disk.
+//   - Values keep their binary form between PostgreSQL tables.
 package task

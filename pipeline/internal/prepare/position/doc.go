@@ -22,6 +22,17 @@
 //   - A loss records that a destination lacks rows which the position has passed.
 //   - A remainder is the rest of a file that an abandoned export has published in part.
 //
+// # Sequences
+//
+// A job's sequence is named after its source. If a job with another filter has that one, the name
+// also includes the job's name, variables and sinks. A mark holds the cursor's window or the files
+// that were consumed, and its plan lists the published ranges of partly read files. In a job of
+// many tables, the plan records every table that the job has had, with its position and the
+// identities of its sinks. A command that finds no new data takes no slot.
+//
+// position --move-to and --skip-file commit an empty run that holds the new position, so they
+// compete for a slot like any run. publish/move.go moves a position to another sequence.
+//
 // # Evidence of losses
 //
 // A cursor that is behind its position has lost nothing unless its values are used again. There are

@@ -33,7 +33,7 @@ func TestSchedulingPage(t *testing.T) {
 				sh(uploadSource)
 				command = `HOME=$(mktemp -d -p "$PWD"); ` + command
 			}
-			for _, want := range []string{`committed by run.* 20 rows`, "nothing to do| 0 committed, 7 already"} {
+			for _, want := range []string{"[0-9]: exported 20 rows", "nothing to do| 0 committed, 7 already"} {
 				if out := sh(command); !regexp.MustCompile(want).MatchString(out) {
 					t.Errorf("want %q in:\n%s", want, out)
 				}
@@ -79,10 +79,15 @@ func schedulerShell(t *testing.T) func(script string) string {
 	return sh
 }
 
-// schedulingSnippet returns the page's code block with the given info string.
+// schedulingSnippet returns the first code block with the given info string after the page's heading
+// "Scheduling".
 func schedulingSnippet(t *testing.T, info string) string {
-	for _, s := range readPage(t, "docs/operations/scheduling.md").snippets {
-		if s.info == info {
+	p := readPage(t, "docs/nightly.md")
+	before, _, _ := strings.Cut(p.text, "\n## Scheduling\n")
+	headingLine := strings.Count(before, "\n")
+
+	for _, s := range p.snippets {
+		if s.info == info && s.line > headingLine {
 			return s.text
 		}
 	}

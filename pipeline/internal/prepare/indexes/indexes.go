@@ -2,6 +2,17 @@
 // ends by comparing those of its complete tables. Nothing records that work, so whatever interrupts
 // it, the next command continues. Obsolete indexes are also dropped before each load, because they
 // could reject its rows. Start reading at [Builder.Build].
+//
+// The new indexes are nonunique and ascending, without INCLUDE columns or operator classes. An
+// index ends before the first column that the job leaves out or changes. A partitioned table also
+// gets the indexes of its partitions. An index that cannot be built is a warning, and every later
+// command tries it again.
+//
+// At a PostgreSQL destination, an index ends before a column of which MySQL indexes only a prefix,
+// and becomes a hash index if that column is the first. GIN, GiST and other methods are kept if
+// they use the default operator classes. At a MySQL destination, a hash index becomes a B-tree,
+// long strings are indexed by a prefix, an index ends before its first JSON column, and FULLTEXT is
+// kept.
 package indexes
 
 import (

@@ -17,6 +17,41 @@
 //
 // Nothing records that a mirror was altered. After an interruption, the mirror's origin.Stamp shows a
 // rename, and a scan shows that a new column has its value.
+//
+// # What can be repeated
+//
+// Every shortcut needs a table that has a key and goes only to SQL mirrors, and a column that the
+// job neither converts nor uses in a filter or expression.
+//
+// A new column from PostgreSQL needs a default that the server evaluates once for all rows, such as
+// now(). The table is copied if the default is a bytea, a money value or an array with elements, if
+// the type contains a composite type, if other tables inherit from the table, or if it was also
+// rewritten or truncated.
+//
+// A new column from MySQL needs a default that is an integer, DECIMAL, DOUBLE, DATE or DATETIME, or
+// a string or ENUM label in printable ASCII without a backslash or trailing space. The implicit 0
+// or empty string of a NOT NULL column counts too. The table is copied after ADD COLUMN IF NOT
+// EXISTS, and if the column is part of a key or of a foreign key that cascades.
+//
+// A rename needs a new name that no other column has or had, an old name that no other column has
+// taken, and unchanged values. From MySQL, the column must not also be moved, modified or renamed
+// again in the window, nor be at either end of a cascading foreign key. From PostgreSQL, the
+// mirror's column is renamed where possible even if the table is copied, so that its views keep
+// working.
+//
+// A removed partition needs a partition key of one column:
+//
+//   - In PostgreSQL, an integer, date or timestamp. A list partition may also have text, an enum, a
+//     boolean or a uuid. A default or hash partition needs a copy, unless its whole parent is
+//     removed.
+//   - In MySQL, an integer, DATE or DATETIME. A range partition may also use TO_DAYS, YEAR or
+//     UNIX_TIMESTAMP. A subpartition, an exchange, and a partition that was added or reorganized in
+//     the window need a copy.
+//
+// Ranges of strings are excluded because the mirror may sort them differently. The table is also
+// copied if the mirror's column has another kind of type, if it holds instants in a MySQL mirror
+// with time_zone, if a foreign key refers to the mirror and is not deferrable without an action, or
+// if a truncated partition is not listed by name in an administrator's publication.
 package migration
 
 import (

@@ -32,4 +32,42 @@
 //   - A column of numbers or booleans that turns into text is not a schema change if the job uses
 //     it only in TRY_CAST, or uses its integers only in a cast to text. It is read as text from
 //     then on. With on_bad_row: reject, it keeps its type, and the odd rows are rejected.
+//
+// # Changes in text sources
+//
+// Under evolve and extend, any row of a file can widen or add a column; see one_pass.go. A later
+// value that fits keeps the sampled type, so 1.0 among integers is exported as 1. A new column that
+// is all NULL has no evident type, so evolve leaves it out of a table or Parquet file until it has
+// values, unless the job has where or select, or lists the column. extend keeps such a column. The
+// same deferral applies to a new field of a struct.
+//
+// With on_bad_row: reject, a column keeps its type, and the rows that do not fit are rejected. It
+// counts as changed only if more than 10 values and most of the sample do not fit.
+//
+// With select, the source's types are inferred instead of taken from the destination table. A
+// column that select only passes on to a text column is still read as text. An empty source has no
+// rows to infer from, so no table is created for it.
+//
+// # Changes in a directory
+//
+// Data that merely shows less does not change a directory's columns: an empty source, a column that
+// is all NULL, only integers in a decimal column, or only numbers in a string column. For Parquet,
+// an inferred decimal gets a precision of 18 or 38, and a scale of 4, 9 or 20, because its type
+// cannot change later.
+//
+// Without an earlier run in the state, the columns come from the job's latest manifest. If it has
+// none, a job that writes Parquet is compared with the latest manifest of another job; see
+// compareWithManifest. A job of one table without a key or position knows its earlier columns only
+// from its state. If that is lost, follow leaves a column that the source has dropped.
+//
+// # Kept types
+//
+// With keep_definitions, a column gets the usual type if the job declares or computes it, or also
+// uses it in an expression. json becomes jsonb in a primary key. A change to or from a kept type
+// causes a copy, during which the column is text. A changed collation follows at the next copy, and
+// causes one only if the old collation was nondeterministic.
+//
+// An enum is created in its source's schema if the table keeps its schema too, and otherwise in the
+// table's. A column falls back to text if the destination has an enum of that name with its labels
+// in another order, or one that is not the job's and lacks a label.
 package schema

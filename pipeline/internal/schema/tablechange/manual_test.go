@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var update = flag.Bool("update", false, "regenerate the table in docs/reference/table-changes.md")
+var update = flag.Bool("update", false, "regenerate the table in docs/guides/schema-changes.md")
 
 // describe returns the manual's words for the verdict on an input.
 func describe(in Input) string {
@@ -77,7 +77,7 @@ func rowsOf(c change) (rows string) {
 }
 
 func TestPlanIsTheManual(t *testing.T) {
-	const page, header = "../../../../docs/reference/table-changes.md", "| Change at the source | Table | `fail` | `add` | `evolve` | `follow` |\n"
+	const page, header = "../../../../docs/guides/schema-changes.md", "| Change at the source | Table | `fail` | `add` | `evolve` | `follow` |\n"
 	table := header + "|---|---|---|---|---|---|\n"
 	for _, c := range changes {
 		table += rowsOf(c)

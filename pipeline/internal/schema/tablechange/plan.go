@@ -3,7 +3,7 @@
 // again with what the server has refused.
 //
 // [Plan] maps the facts to a verdict (keep, alter, copy or refuse) and its edits. Its test generates the
-// table in docs/reference/table-changes.md. [Recover] chooses what follows a table's failure: a copy, a
+// table in docs/guides/schema-changes.md. [Recover] chooses what follows a table's failure: a copy, a
 // wait for a lock, a postponement or a stop. views.go defers the widenings that views block.
 //
 // Other packages supply the facts and act on the verdict:
@@ -16,6 +16,24 @@
 //   - schema/verdict.go turns a verdict into edits, warnings and errors.
 //   - The step replan of export's loop begins again, with request.Exceptions that copy or postpone
 //     tables. export/locks.go waits for a lock.
+//
+// # Following a source
+//
+// Under follow, a replaced table or a mirror changes in three steps, so that readers see the old
+// rows until the new ones commit. Suppose that the source has changed code from text to integer,
+// and has dropped NOT NULL from note:
+//
+//   - Verdict.Before loosens the table, so that it can hold both the old and the new rows. note
+//     loses NOT NULL, and code stays text. A narrow column is widened here, and a primary key that
+//     the source has lost is dropped. These edits stay if the run fails. If the server refuses
+//     them, so does the job.
+//   - The run replaces the rows, in one transaction.
+//   - Verdict.After tightens the table to the source's definition: code becomes an integer. If the
+//     server refuses that, the rows are still correct, so each run only warns.
+//
+// Under evolve, a refused widening is only a warning, and a value that does not fit fails the run.
+// From CSV or NDJSON, follow acts like evolve, except that an inferred column of a replaced table
+// becomes text if its new values need that.
 package tablechange
 
 import (

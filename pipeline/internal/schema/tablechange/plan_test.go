@@ -80,7 +80,7 @@ var changes = []change{
 	{"A new column", func(in *Input) {
 		in.Source, in.New = append(in.Source, columnar.Column{Name: "x", Type: int32Type}), []string{"x"}
 	}, [4]string{"RAAA", "RAAA", "RCCC", "RAAA"}},
-	{"A new column with a [constant default](routine-migrations.md#new-columns)", func(in *Input) {
+	{"A new column with a [constant default](#new-columns)", func(in *Input) {
 		in.Source, in.New = append(in.Source, columnar.Column{Name: "x", Type: int32Type}), []string{"x"}
 		if in.Job.onlyMirrors {
 			in.Job.shortcuts = migration.Shortcuts{KeepsRows: true, Defaults: in.Job.Policy >= Add}
@@ -113,7 +113,7 @@ var changes = []change{
 			in.Table.Key = []string{"x"}
 		}
 	}, [4]string{"RAAA", "RAAA", "RRRR", "RRRC"}},
-	{"Values are [rewritten](#when-earlier-rows-are-stale), or the log has a gap", func(in *Input) {
+	{"Values are [rewritten](#stale-rows), or the log has a gap", func(in *Input) {
 		if in.Table.Sink.Upserts() { // only then does a job look for that
 			in.Evidence = "the values were converted"
 		}

@@ -32,4 +32,52 @@
 // that a mirror's own foreign keys change only rows that the source has changed too.
 // mirror_early.go loads a slice of a mirror while it is staged, and mirror_pace.go chooses on how many
 // connections.
+//
+// # Batches
+//
+// A batch ends at 4 MiB, or at the option batch_rows. Its size can change which triggers fire and
+// which values the server generates, but nothing else in the final table. It can also decide
+// whether a changelog loads: a row that violates a CHECK is skipped only if a later row of the same
+// batch overwrites it.
+//
+// A SQL table gets updates for the rows that exist, and inserts for the others. An export that only
+// updates may therefore leave out NOT NULL columns, and uses up no sequence values. If a foreign
+// key's action leads back to the table, or refers to an exported column outside the primary key,
+// nothing is netted, and each unbroken series of upserts or of deletes is one statement.
+//
+// A delete or update_before needs only its key and its version, so an invalid value in another
+// column counts as NULL.
+//
+// # Parallel slices of a mirror
+//
+// Only the slices of a copy in steps are loaded on several connections, each with its own
+// transaction. Readers may therefore see part of a slice just before its step commits. One
+// connection loads the first slice of a table or partition, a mirror with a second unique index, a
+// table that MySQL's SET NULL or ON UPDATE CASCADE can reach, and a step that is finished after a
+// crash. It also repeats a parallel load that has failed, as when the job's own connections block
+// each other.
+//
+// # Repeating a retracted run
+//
+// A suspended run's receipt records a digest of the applied rows, for up to 256 blocks. The next
+// run of that key skips the leading blocks that match, if an upserted table still has their result,
+// or an appended one has not shrunk. It applies the rest again, unless that would repeat an
+// appended row or a move.
+//
+// # Mirrors
+//
+// A mirror's spool record starts with the log position, the sequence number and the unchanged
+// columns. The mirror merges its tables' changes into the source's order, and writes each batch
+// table by table, parents first. A change that could set off a foreign key shares its batch only
+// with its own table. A batch that the server refuses is halved, down to single changes.
+//
+// Beside the run's transaction, loaders insert parts of a slice in transactions of their own. All
+// stay open until the decision. The loaders commit first, so the run's receipt proves their rows
+// too. Two rules cover a crash in between:
+//
+//   - A loader gets only rows that the run's changes leave alone. They are right at the previous
+//     position too, so the run can still be retracted.
+//   - No loader commits after a later run. A replay writes the same keys, and so waits for it. A
+//     fence increments the table's record upsert/loaders, which each loader's commit compares and
+//     swaps.
 package upsert

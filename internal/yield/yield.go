@@ -5,6 +5,11 @@
 // that wait for them, and releases them if one has waited too long, or if the command itself would have to
 // wait for a lock. The command's attempt then fails, and StartOver decides about the next.
 //
+// The Guard looks for waiting sessions about once a second. A statement that blocks nobody while it waits,
+// such as CREATE INDEX CONCURRENTLY, causes only a warning, unless a migration queues behind it. The pause
+// before the next attempt starts at the job's yield_after, and doubles each time. A run to standard output
+// cannot start over, because it has already printed rows.
+//
 // A Guard travels in a context. The functions of this package do nothing without one.
 //
 // Code that is about to wait for a lock says so through BeforeWait, During or LockTimeout. The loop of

@@ -9,6 +9,29 @@
 // run/key_ranges.go ends the snapshot that has prepared the run, and stages the run in the same rounds as
 // files. sqldb/key_reader.go presents each range as an indivisible group of blocks, so that checkpoints
 // end only between ranges. A connector only describes its key, as a sqldb.Keyed.
+//
+// # Ranges
+//
+// A range holds at most about 64 MiB. A table is divided by the leading columns of its primary key,
+// up to the first whose type cannot bound a range. With the key (tenant_id integer, score float8),
+// all rows of a tenant are therefore in one range. The first snapshot, which describes all tables,
+// cannot be resumed. The smallest tables are read first.
+//
+// A checkpoint has the keys above its first boundary, up to and including its last. A gap between
+// checkpoints takes its bounds from its neighbours, so the checkpoints partition the keys even
+// after one was dropped. Only the server compares keys. Each range's snapshot first checks the
+// table's definition against the digest in the plan.
+//
+// # Changes between two ranges
+//
+// If a table that is not fully read is dropped, redefined or reloaded, the run is aborted and the
+// export starts again. The fourth such restart fails the command. A new table waits for the next export.
+//
+// A reload shows as new storage of the table or of a partition, so a rebuild such as VACUUM FULL or
+// OPTIMIZE TABLE is taken for one too. MySQL shows the storage only to a user with PROCESS. Without
+// that, a swap is noticed if the two tables were created in different seconds, a TRUNCATE only like
+// a DELETE, and a change of partitions not always. A DELETE of all rows is noticed if the table lacks
+// every key that was read when the run reaches its end. See sqldb/key_reload.go.
 package keyranges
 
 import (

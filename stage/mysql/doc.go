@@ -23,5 +23,13 @@
 // scripts, a statement with any text but quoted names, hexadecimal literals and the escaped results
 // of constant must be prepared, or be run by execSingle.
 //
+// A replace changes nothing, and fails, if a newer replace of overlapping rows has committed first. So does
+// a resumed replace after any newer append or upsert. The replay of a table set skips a member that a newer
+// replace has covered. If the process stalls, the server rolls its transaction back after half of
+// lock_timeout, or after network_timeout if that is shorter.
+//
+// The rows of a table that refers to itself are sorted so that parents come first; an upsert sorts only
+// within each batch. Two rows that refer to each other cannot be inserted.
+//
 // Start reading at [Backend] and open, then follow store.Layout and transaction.Upsert.
 package mysql

@@ -36,6 +36,43 @@
 //     until the decision. upsert.Mirror drives it, and mirror*.go adds to the upserts' statements.
 //     search.go finds a mirror's rows for change capture.
 //
+// # Transactions and receipts
+//
+// An append or replace inserts a receipt, copies the rows and checks deferred constraints in one
+// transaction. The receipt proves the commit even if the reply is lost, and its primary key keeps a
+// replay from making a second copy.
+//
+// The spool file and the digest have the rows as binary COPY tuples, whose types are in the handle,
+// or as lines of text if a column has no binary form. A replay converts tuples to text if the
+// table's types have changed.
+//
+// The receipt of a scoped replace has the mode "replace where SCOPE". Its handle holds a hash of
+// the transaction IDs of the rows that it has deleted, and a replay fails if it would delete
+// others. The count of removed rows is the note removed/RUN.
+//
+// A prepared transaction holds locks, so a run does not end while it has one. Before staging, a run
+// records its slot and a heartbeat on the server. Another run on that table that finds its
+// transaction, and no heartbeat for 8 seconds, tries to fence that slot. It then finishes the run
+// if the slot holds its mark, and otherwise rolls the transaction back. The heartbeat only selects
+// candidates; the slot decides. Transactions of live runs, other tables and other software are left
+// alone.
+//
+// # Replaying a replace
+//
+// A replay must never delete rows that are newer than its own. What has been committed since the
+// transaction was lost decides (replace.go):
+//
+//   - After only rows outside its scope, the replay proceeds.
+//   - After a newer replace that covers all its rows, it succeeds without changing the table.
+//   - After a newer replace that may overlap it in part, it fails, and the run must be resolved as lost.
+//     So does the replay of a whole table after any append or upsert.
+//   - After any writer's changes within its scope, or a rewrite of the table, it fails until the
+//     matching rows are deleted or the run is resolved.
+//
+// A joint transaction is replayed only if every member can be. A replace that was still loading is not
+// replayed: it is aborted if a run that began later, by the clients' clocks, has committed. If a column
+// was narrowed meanwhile, the server rounds the replayed values, as it has rounded the table's rows.
+//
 // # Shared code
 //
 //   - Options and connections: backend.go, client.go, pool.go and turns.go.

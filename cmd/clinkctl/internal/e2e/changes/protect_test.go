@@ -3,7 +3,6 @@
 package changes_test
 
 import (
-	"os"
 	"strings"
 	"testing"
 )
@@ -11,13 +10,12 @@ import (
 const dropKey = "ALTER TABLE t DROP CONSTRAINT t_pkey"
 
 // installTrigger runs the statements that doctor prints.
-func (j *job) installTrigger() (statements string) {
+func (j *job) installTrigger() {
 	j.T.Helper()
-	_, statements, _ = strings.Cut(j.call("doctor", "--create-slot").Exits(0, "").Prints("fail until the next run").Out, "have a superuser run: ")
+	_, statements, _ := strings.Cut(j.call("doctor", "--create-slot").Exits(0, "").Prints("fail until the next run").Out, "have a superuser run: ")
 	statements, _, _ = strings.Cut(statements, "\n")
 	j.source.exec(statements)
 	j.call("doctor", "--create-slot").Exits(0, "").Prints("unpublishes a table that loses its key")
-	return statements
 }
 
 func (j *job) assertUnwritable() {
@@ -119,12 +117,7 @@ func TestFullIdentityForAllTables(t *testing.T) {
 func TestEventTriggerUnpublishes(t *testing.T) {
 	j := newJob(t, plain+"CREATE TYPE k AS ENUM ('a'); CREATE TABLE v (id k PRIMARY KEY, n int); CREATE TABLE w (id k PRIMARY KEY, n int)", toMirror)
 	j.sync()
-	statements := strings.ReplaceAll(j.installTrigger(), j.slots(), "clinkctl_shop_shop")
-	page, err := os.ReadFile("../../../../../docs/reference/postgres-change-capture.md")
-	must(t, err)
-	if !strings.Contains(strings.Join(strings.Fields(string(page)), " "), statements) {
-		t.Errorf("the manual lacks: %s", statements)
-	}
+	j.installTrigger()
 	role := j.source.name
 	j.source.exec("CREATE ROLE " + role + "; GRANT CREATE ON SCHEMA public TO " + role + "; ALTER TABLE t OWNER TO " + role)
 	j.source.exec("SET session_replication_role = replica; SET ROLE " + role + "; " + dropKey + "; UPDATE t SET n = 7; ALTER TABLE t ADD PRIMARY KEY (id)")

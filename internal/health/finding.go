@@ -10,7 +10,7 @@
 //     Each channel only formats it.
 //
 // A new kind of finding needs a scenario in e2e/verdicts, which generates the table in
-// docs/reference/status.md.
+// docs/operations/monitoring.md.
 package health
 
 import (

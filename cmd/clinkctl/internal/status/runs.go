@@ -1,5 +1,3 @@
-// Package status reports on runs from their journals and saved progress, without taking locks. It
-// also relays the progress of a coordinator on a cluster to its clients.
 package status
 
 import (

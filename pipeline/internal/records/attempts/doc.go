@@ -20,4 +20,8 @@
 //
 // [Log] gives access to the records, and [Attempt] is the content of one. Start reading at
 // [Log.Requested], which writes them, and [Log.Read], which reads them for monitoring.
+//
+// A record holds no secrets or row values. It has the failure's cause and, unless the exit code was
+// 64, its message. Exit code 5 and a lost race are not recorded. The failure of an invalid job is
+// recorded only under a name that already has runs in the state.
 package attempts

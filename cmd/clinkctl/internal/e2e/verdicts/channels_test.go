@@ -16,7 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/health"
 )
 
-var update = flag.Bool("update", false, "regenerate the table in docs/reference/status.md")
+var update = flag.Bool("update", false, "regenerate the table in docs/operations/monitoring.md")
 
 // codes are the exit codes of run, status --check and verify for a finding.
 type codes struct{ run, check, verify int }
@@ -37,6 +37,21 @@ func (s scenario) codes(policy string) codes {
 		return codes{0, 0, 4}
 	}
 	return codes{}
+}
+
+// failing lists the commands whose exit code is not 0, for the manual.
+func (c codes) failing() string {
+	var commands []string
+	if c.run != 0 {
+		commands = append(commands, "`run`")
+	}
+	if c.check != 0 {
+		commands = append(commands, "`status --check`")
+	}
+	if c.verify != 0 {
+		commands = append(commands, "`verify`")
+	}
+	return cmp.Or(strings.Join(commands, ", "), "-")
 }
 
 func TestEveryKindInEveryChannel(t *testing.T) {
@@ -169,17 +184,12 @@ func (j *job) assertGauges(file, prefix string, found health.Kind, code int) {
 }
 
 func TestManualListsEveryKind(t *testing.T) {
-	const page, header = "../../../../../docs/reference/status.md", "| Kind | Meaning | Repair | Accept | Exit codes with `warn` |\n"
+	const page, header = "../../../../../docs/operations/monitoring.md", "| Kind | Meaning | Repair | Accept | Fails even with `warn` |\n"
 	table := header + "|---|---|---|---|---|\n"
 	var kinds []health.Kind
 	for _, s := range scenarios {
 		kinds = append(kinds, s.kind)
-		c := s.codes("warn")
-		codes := fmt.Sprintf("%d, %d, %d", c.run, c.check, c.verify)
-		if s.kind == health.Error {
-			codes = "Its own"
-		}
-		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", s.kind, s.meaning, s.repair.text, cmp.Or(s.accept.text, "-"), codes)
+		table += fmt.Sprintf("| `%s` | %s | %s | %s | %s |\n", s.kind, s.meaning, s.repair.text, cmp.Or(s.accept.text, "-"), s.codes("warn").failing())
 	}
 	if !slices.Equal(kinds, health.Kinds()) {
 		t.Errorf("the scenarios cover %q, want %q", kinds, health.Kinds())

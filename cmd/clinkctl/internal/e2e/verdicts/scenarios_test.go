@@ -95,7 +95,7 @@ var scenarios = []scenario{
 		}},
 	},
 	{
-		kind: health.PostponedTable, meaning: "One of many tables fails, so the job [exports the others without it](many-tables.md#postponed-tables)", subject: "public.b", isFoundAgain: true,
+		kind: health.PostponedTable, meaning: "One of many tables fails, so the job [exports the others without it](../guides/many-tables.md#postponed-tables)", subject: "public.b", isFoundAgain: true,
 		setUp: cursorJob("id", upserted),
 		cause: func(j *job) {
 			j.exec("TARGET", "ALTER TABLE b ADD CONSTRAINT small CHECK (id < 80000)")
@@ -104,12 +104,12 @@ var scenarios = []scenario{
 		repair: wayOut{"Remove the cause", inTarget("ALTER TABLE b DROP CONSTRAINT small")}, accept: excluding,
 	},
 	{
-		kind: health.MissedRows, meaning: "An incremental job [knows that it has missed rows](../guides/cursors.md#known-losses), or the source's change log [was lost](change-capture.md#gaps-in-the-log) during a run", subject: "public.a", isFoundAgain: true,
+		kind: health.MissedRows, meaning: "An incremental job [knows that it has missed rows](../guides/incremental.md#known-losses), or the source's change log [was lost](../guides/mirror.md#gaps-in-the-log) during a run", subject: "public.a", isFoundAgain: true,
 		setUp: cursorJob("id", upserted), cause: inSource("INSERT INTO a VALUES (2)"),
 		repair: wayOut{"Move the position back", pasting(0)}, accept: byMoving,
 	},
 	{
-		kind: health.LostExport, meaning: "A destination [has lost](errors.md#stale-keys) a committed export, as when its table was dropped", subject: "k1",
+		kind: health.LostExport, meaning: "A destination [has lost](recovery.md#lost-exports) a committed export, as when its table was dropped", subject: "k1",
 		setUp: keyedJob("{to: env:TARGET, table: t, create_table: true}"),
 		cause: func(j *job) {
 			j.exec("TARGET", "DROP TABLE t")
@@ -118,7 +118,7 @@ var scenarios = []scenario{
 		repair: wayOut{"Run the key with `--overwrite`", pasting(0)}, accept: wayOut{byAbandon, pasting(1)},
 	},
 	{
-		kind: health.MissingFile, meaning: "An incremental job [skips a source file](positions.md#files-that-are-passed-over), such as one that stays empty. Or a download from an [SFTP mailbox](../connectors/sftp.md) broke off", subject: "b.csv", isFoundAgain: true,
+		kind: health.MissingFile, meaning: "An incremental job [skips a source file](../guides/incremental.md#skipped-files), such as one that stays empty. Or a download from an [SFTP mailbox](../connectors/sftp.md) broke off", subject: "b.csv", isFoundAgain: true,
 		setUp: mailboxJob,
 		cause: func(j *job) {
 			must(j.T, os.MkdirAll(filepath.Dir(j.Path(j.Env["PART"])), 0o755))
@@ -131,7 +131,7 @@ var scenarios = []scenario{
 		accept: wayOut{"Delete the file or the partial download", func(j *job) { must(j.T, os.Remove(j.remedy[strings.LastIndexByte(j.remedy, ' ')+1:])) }},
 	},
 	{
-		kind: health.MissingTable, meaning: "A table has [left the source](many-tables.md#renamed-and-dropped-tables), or the role cannot see it. Or it has returned, and the keys of that time lack it", subject: "public.b", isFoundAgain: true,
+		kind: health.MissingTable, meaning: "A table has [left the source](../guides/many-tables.md#renamed-and-dropped-tables), or the role cannot see it. Or it has returned, and the keys of that time lack it", subject: "public.b", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
 			j.keyed, j.settings = true, "source: {path: env:SOURCE, tables: ['*']}\nsinks: [{to: 'DIR/out/{table}/'}]"
@@ -145,7 +145,7 @@ var scenarios = []scenario{
 		accept: wayOut{byAbandon + ", or exclude the table", pasting(0)},
 	},
 	{
-		kind: health.MissingKey, meaning: "A key has failed, was [skipped](runs.md#relative-ranges) or was [never reached](runs.md#ranges-of-keys), and later keys do not make up for it", subject: "k0",
+		kind: health.MissingKey, meaning: "A key has failed, was [skipped](../nightly.md#relative-ranges) or was [never reached](../nightly.md#ranges-of-keys), and later keys do not make up for it", subject: "k0",
 		setUp: keyedFiles, cause: withKey("k0"),
 		repair: wayOut{"Export the key", func(j *job) {
 			j.deliver(0, 1)
@@ -177,12 +177,12 @@ var scenarios = []scenario{
 		accept: wayOut{"Set `on_empty: skip`", setting("on_empty: skip")},
 	},
 	{
-		kind: health.StaleRows, meaning: "A schema change has altered rows that a cursor job has already exported, and the job [is not allowed to export them again](table-changes.md)", subject: "public.a", isFoundAgain: true,
+		kind: health.StaleRows, meaning: "A schema change has altered rows that a cursor job has already exported, and the job [is not allowed to export them again](../guides/schema-changes.md#stale-rows)", subject: "public.a", isFoundAgain: true,
 		setUp: cursorJob("id", upserted, "{to: 'DIR/out/{table}/'}"), cause: inSource("ALTER TABLE a ADD n int DEFAULT 1; INSERT INTO a VALUES (88888)"),
 		repair: wayOut{"Move the position back", pasting(0)}, accept: byMoving,
 	},
 	{
-		kind: health.LeftoverColumn, meaning: "A destination table has a [column that no longer gets values](table-changes.md#leftover-columns), and `on_schema_change: follow` could not drop it", subject: "public.a", isFoundAgain: true,
+		kind: health.LeftoverColumn, meaning: "A destination table has a [column that no longer gets values](../guides/schema-changes.md#leftover-columns), and `on_schema_change: follow` could not drop it", subject: "public.a", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
 			j.settings = "mirror: true\nsource: {path: env:SOURCE}\nsinks: [{to: env:TARGET}]"
@@ -196,7 +196,7 @@ var scenarios = []scenario{
 		accept: wayOut{byAbandon, pasting(0)},
 	},
 	{
-		kind: health.HeldRows, meaning: "A [long-open transaction](positions.md#open-transactions) at the source keeps a cursor job from exporting newer rows", subject: "public.a", isFoundAgain: true,
+		kind: health.HeldRows, meaning: "A [long-open transaction](../guides/incremental.md#open-transactions) at the source keeps a cursor job from exporting newer rows", subject: "public.a", isFoundAgain: true,
 		setUp: cursorJob("at", upserted),
 		cause: func(j *job) {
 			j.undo = j.session("SOURCE", "BEGIN; INSERT INTO a VALUES (2, now())")
@@ -207,7 +207,7 @@ var scenarios = []scenario{
 		accept: wayOut{"Increase `lag`", func(j *job) { j.settings = strings.Replace(j.settings, "lag: 0s", "lag: 1h", 1) }},
 	},
 	{
-		kind: health.UnfinishedCopy, meaning: "A table is being [copied in several commits](large-copies.md), and the copy is running, interrupted or paused. The exit codes are for a paused copy", subject: "public.c", isFoundAgain: true,
+		kind: health.UnfinishedCopy, meaning: "A table is being [copied in several commits](../guides/mirror.md#large-databases), and the copy is running, interrupted or paused. Only a paused copy fails with `warn`", subject: "public.c", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
 			j.settings = "mirror: true\ncommit: checkpoint\nstep_bytes: 64KiB\nsource: {path: env:SOURCE}\nsinks: [{to: env:TARGET}]"

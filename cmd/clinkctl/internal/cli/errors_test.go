@@ -9,9 +9,10 @@ import (
 	"testing"
 )
 
-// Every message quoted in docs/reference/errors.md must occur in the source or in a script.
+// Every message quoted in docs/operations/recovery.md must occur in the source or in a script, and
+// the page must explain every exit code.
 func TestErrorsPage(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/reference/errors.md")
+	page, err := os.ReadFile("../../../../docs/operations/recovery.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -19,7 +20,7 @@ func TestErrorsPage(t *testing.T) {
 	row := regexp.MustCompile("(?m)^\\| `([^`]+)` \\|")
 	open := regexp.MustCompile(`\.\.\.|FILE|LINE`) // placeholders
 	messages := row.FindAllStringSubmatch(string(page), -1)
-	if len(messages) < 30 {
+	if len(messages) < 5 {
 		t.Fatalf("there are %d messages", len(messages))
 	}
 	for _, m := range messages {
@@ -35,8 +36,8 @@ func TestErrorsPage(t *testing.T) {
 			t.Errorf("%q says too little to be found", m[1])
 		}
 	}
-	for _, code := range []string{"1", "3", "4", "5", "64", "65"} {
-		if !strings.Contains(string(page), "\n## "+code+": ") {
+	for _, code := range []string{"0", "1", "3", "4", "5", "64", "65", "141"} {
+		if !strings.Contains(string(page), "\n| "+code+" | ") {
 			t.Errorf("exit code %s is missing", code)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-var update = flag.Bool("update", false, "regenerate the table in docs/reference/errors.md")
+var update = flag.Bool("update", false, "regenerate the table in docs/operations/recovery.md")
 
 // cell is the expected action, and what the manual adds to it.
 type cell struct {
@@ -44,12 +44,12 @@ var situations = []struct {
 	{"One of the job's several destinations was restored", anyKind, []State{Restored, Recreated},
 		cell{Refuse, "`--overwrite` reloads that destination, and adds no duplicates to the others"}, cell{Refuse, "move the position back, which **duplicates rows in the others** unless they are upserted or restored too"}},
 	{"A table was dropped, and its metadata is left", []Kind{Table}, []State{Dropped},
-		cell{Refuse, "run each lost key with `--overwrite`. One key is enough if it [reloads the whole table](upserts.md#reloaded-tables)"}, cell{Refuse, "move the position to the beginning"}},
+		cell{Refuse, "run each lost key with `--overwrite`. One key is enough if it reloads the whole table"}, cell{Refuse, "move the position to the beginning"}},
 	{"In a job of many tables, one table has lost both rows and metadata, as a recreated Iceberg table has", []Kind{Table}, []State{Replaced},
 		overwrite, moveBack},
 	{"In a job of many tables, one table's directory was deleted or replaced", []Kind{Directory, Receiver}, []State{Replaced},
 		cell{Warn, "`--overwrite` exports the key again"}, moveBack},
-	{"Someone else has [changed a mirror](change-capture.md#changes-at-the-mirror), or a table lost its earlier rows while a run was unfinished", []Kind{Table}, []State{Altered},
+	{"Someone else has [changed a mirror](../guides/mirror.md#changes-at-the-mirror), or a table lost its earlier rows while a run was unfinished", []Kind{Table}, []State{Altered},
 		cell{}, moveBack},
 	{"An Iceberg table was rolled back, or its catalog was restored", []Kind{Table}, []State{RolledBack},
 		cell{Warn, "`--overwrite` loads the key again"}, cell{Refuse, "move the position to the last surviving run"}},
@@ -83,7 +83,7 @@ func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) str
 }
 
 func TestDecideIsTheManual(t *testing.T) {
-	const page, header = "../../../../docs/reference/errors.md", "| What happened | Repeating a key | An incremental job |\n"
+	const page, header = "../../../../docs/operations/recovery.md", "| What happened | Repeating a key | An incremental job |\n"
 	table := header + "|---|---|---|\n"
 	covered := map[State]bool{Unlisted: true, Displaced: true} // see TestDecideWithoutTheKey
 	for _, s := range situations {

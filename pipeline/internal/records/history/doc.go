@@ -18,7 +18,7 @@
 // manifests stand in for a commit record, and a new key checks the previous one. A mirror is [Altered]
 // if it no longer matches the origin.Stamp of its last commit, and [Ledger.CheckRows] finds upserted
 // tables that were emptied. output.go checks the destinations of a single run, as when it is resumed.
-// The test of Decide generates the table in docs/reference/errors.md.
+// The test of Decide generates the table in docs/operations/recovery.md.
 //
 // In a survey, file_lists.go merges a position's file records, recent.go selects recent runs, and
 // intact.go skips the tables that show no loss. preload.go saves the requests for each directory of a
@@ -37,4 +37,52 @@
 //   - A mirror is a table to which a job applies captured changes.
 //
 // A plan.Sink whose Records field is set is a table or topic. Any other sink receives files.
+//
+// # Notes that reveal a restore or a loss
+//
+// Only one sink has a run's commit record, and consumers take files and manifests. Package publish
+// therefore writes next and done notes. A next note at another sink shows that the sink with the
+// commit records was restored. A done note shows that missing files were consumed, and its absence
+// at only some sinks shows their restore. Tables have these notes too, all created with
+// put-if-absent:
+//
+//   - missing-<run> is written when a run finds its table missing. If the table is empty later, it
+//     was recreated.
+//   - dropped-<run> is written before a missing or recreated table is loaded again. It shows that
+//     the table lacks the run's rows.
+//   - emptied-<export> is written when a resumed export finds its table empty, and
+//     consumed-<export> when an operator lets it continue.
+//   - left-empty-<run> precedes the manifest if an incremental run's deletes have left an upserted
+//     table without rows. It shows that the empty table is no loss.
+//   - found-empty-<run> is written when a later run finds such a table empty without that note,
+//     unless it is a mirror. It shows that the table was emptied, even if it has rows again.
+//   - takeover-<n> is written before a job changes the mirror of another. Commits store the last
+//     number that their job has seen. Without a note, the newest manifest says which job owns the
+//     mirror.
+//
+// # Shortcuts
+//
+// Neither the job's index nor a position list decides anything.
+//
+// An index note, index-<job>-<n>, has the job's unfinished keys, its last export and its positions.
+// It is written before a run begins, at the first sink's path up to its first {key}, {date} or
+// {run}. A run finds the last note by a hint or a doubling search, so it lists a destination only
+// if the job has no index or no position. A run that cannot write the note warns and continues.
+//
+// A position list, files-<run>, merges the records of the preceding 8, 64, 512, 4,096 or 32,768
+// commits; file_lists.go has its format. In a directory or bucket, a run that finds the oldest of a
+// position's records three days old merges them all.
+//
+// # Pruning
+//
+// gc --prune deletes a mirror's oldest slots in ascending order, then their base plans, then the
+// tables' receipts and manifests. It deletes the root's manifests last, because an interrupted gc
+// finds the rest from them. A run that is resumed or an hour old therefore also looks for later
+// slots:
+//
+//   - If its slot is free and later ones exist, an undecided run has lost its slot, and a decided
+//     one ends without publishing.
+//   - If it has created its mark, but the previous slot is gone and the next does not follow it, it
+//     deletes the mark, and has lost its slot.
+//   - If it finds a later commit while its SQL transaction holds the receipts, it rolls back.
 package history

@@ -1,4 +1,3 @@
-// Package doctor checks everything that a run would need, without starting one.
 package doctor
 
 import (

@@ -1,10 +1,3 @@
-// Package verify compares destinations with what was committed to them. It has two entry points:
-//
-//   - [Verify] checks each export against its manifests and commit records and, on request, against
-//     its source. It works through one site at a time, which is a directory, table or topic. Start
-//     with verifySite.
-//   - [CompareTables] compares the tables that a mirror or a cursor job upserts with the current
-//     rows of the source database. Start with upserted.go.
 package verify
 
 import (

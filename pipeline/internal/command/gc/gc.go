@@ -1,4 +1,3 @@
-// Package gc removes the invisible files and old journals that runs leave behind.
 package gc
 
 import (

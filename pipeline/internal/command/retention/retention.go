@@ -1,4 +1,3 @@
-// Package retention implements forget, which deletes a job's old exports.
 package retention
 
 import (

@@ -1,7 +1,21 @@
 //go:build !slim
 
 // Package azure is the backend for Azure Blob Storage (az://). A file is staged as uncommitted blocks
-// of its final blob and published by a conditional Put Block List. See docs/connectors/azure.md.
+// of its final blob and published by a conditional Put Block List.
+//
+//  1. The block IDs are unique to the upload, and the server verifies each block's CRC64. An empty
+//     blob in .clinkctl/staged/ records the finished upload.
+//  2. After the decision, the backend flags that record, and sends Put Block List with
+//     If-None-Match: *, so it overwrites nothing. With replace: ours, the precondition is the ETag
+//     of the earlier export.
+//  3. Once the blob is confirmed, the record is deleted.
+//
+// If blocks are missing and the record is not flagged, they have expired or a write to the same
+// blob has discarded them, and the file is rebuilt. If the record is flagged or missing, the file
+// may have been published.
+//
+// An abort deletes the record, after which those blocks are never committed. All block IDs of a
+// blob must have one length, so another program's uncommitted blocks can prevent staging.
 package azure
 
 import (

@@ -1,7 +1,19 @@
 //go:build !slim
 
 // Package gcs is the backend for Google Cloud Storage (gs://). A file is uploaded to a staging object
-// and published by an atomic move with a generation precondition. See docs/connectors/gcs.md.
+// and published by an atomic move with a generation precondition.
+//
+//  1. Each file is uploaded to .clinkctl/staged/, under a unique name without an extension, with
+//     its final metadata and storage class. Its CRC32C is compared with the server's.
+//  2. After the decision, objects.move renames it with ifGenerationMatch=0, so it overwrites
+//     nothing and cannot be published twice. With replace: ours, the precondition is the generation
+//     of the earlier export.
+//  3. The manifest records the confirmed object's generation.
+//
+// If a staged object lacks the token or the server refuses moves, it is instead copied by a
+// rewrite, with the same precondition, and deleted once the copy is confirmed. A refusal is a 400,
+// 403, 404, 405 or 501 after which the staged object still exists. The first answer that a process
+// gets, normally in the probe, holds for the rest of its run.
 package gcs
 
 import (

@@ -1,14 +1,3 @@
-// Package s3 is the backend of object stores that speak the protocol of Amazon S3. A destination is a prefix of a bucket:
-//
-//	<prefix>/sub0-<run>-000001.parquet     published artifacts, manifests, the user's own objects
-//	<prefix>/.clinkctl/id                  128 random bits: which destination this is
-//	<prefix>/.clinkctl/key-<digest>.json   notes that only clinkctl reads
-//	<prefix>/.clinkctl/probe-<run>         what a probe tries, for a moment
-//
-// An artifact is staged as a multipart upload to its own key: its parts are durable and nobody sees them. To complete the
-// upload is to publish it. What a store answers proves little: a 200 may be a lie, a 404 may mean success, a 412 may be
-// our own object. The only proof that an artifact is published is an object under its key that shows the token, of 128
-// random bits, that the upload was created with, its size, and its checksum where it has one.
 package s3
 
 import (

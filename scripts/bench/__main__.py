@@ -1,7 +1,7 @@
 """Compares clinkctl with other tools. Needs Linux, Go, apt and two idle cores.
 
 Without names, runs those benchmarks of the release set that have no result for this commit yet,
-which takes up to an hour, and then rewrites the table and the chart in docs/internals.
+which takes up to an hour, and then rewrites the table and the chart of docs/performance.md.
 With names, runs these and stores their results for --report.
 Fails on wrong output or excessive memory, never on time.
 """

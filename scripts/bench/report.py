@@ -7,7 +7,7 @@ from statistics import median
 from .programs import ROOT, Failure
 from .results import MIB, Origin, Ratio, Result, Row
 
-PAGE = ROOT / "docs/internals/performance.md"
+PAGE = ROOT / "docs/performance.md"
 BEGIN, END = "<!-- begin scripts/bench/run -->", "<!-- end scripts/bench/run -->"
 HEADER = "| Task | Wall s | CPU s | Peak MiB | Peer | Wall ratio | CPU ratio | Runs | Notes |\n|---|--:|--:|--:|---|---|---|--:|---|"
 METHOD = """Measured at commit {0.commit} on {0.cores} cores ({0.processor}), which any server shares.

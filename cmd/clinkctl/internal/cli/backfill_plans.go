@@ -23,6 +23,12 @@ type keyPlan struct {
 	Interrupted []pipeline.InterruptedRun `json:"interrupted,omitempty"` // each is listed under the first key that acts on it
 }
 
+// dryRunJSON is the output of run --dry-run --json.
+type dryRunJSON struct {
+	Plans []keyPlan     `json:"plans"`
+	Code  pipeline.Code `json:"code"`
+}
+
 // printPlans is --dry-run: it says what each key would do.
 func (b *backfill) printPlans() error {
 	a := b.app
@@ -60,10 +66,7 @@ func (b *backfill) printPlans() error {
 	if !wantsJSON(b.cmd) {
 		return nil
 	}
-	return a.printJSON(struct {
-		Plans []keyPlan     `json:"plans"`
-		Code  pipeline.Code `json:"code"`
-	}{plans, a.code})
+	return a.printJSON(dryRunJSON{plans, a.code})
 }
 
 // planKey returns what one key would do. If it would fail, planKey prints the error and sets the exit code.

@@ -27,7 +27,7 @@ func newDoctorCommand(a *app) *cobra.Command {
 			"For each destination, doctor shows the delivery guarantee. It also checks that nothing there, such as a bucket's " +
 			"lifecycle rule, deletes unpublished files before an interrupted run can be resumed (max_run plus max_downtime " +
 			"plus one hour). The exit code is 0 if there are at most warnings, and 4 otherwise.",
-		Example: "  clinkctl doctor orders.yaml --key '{date-1}'\n  clinkctl doctor --from 'orders-*.csv' --to out/",
+		Example: "  clinkctl doctor orders.yaml --key '{date-1}'\n  clinkctl doctor 'orders-*.csv' out/",
 		Args:    usageArgs(cobra.MaximumNArgs(1)),
 		RunE:    func(cmd *cobra.Command, args []string) error { return runDoctor(a, cmd, args) },
 	}
@@ -36,7 +36,15 @@ func newDoctorCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-// doctorSection is one element of the output of doctor --json.
+// doctorJSON is the output of doctor --json.
+type doctorJSON struct {
+	Code     pipeline.Code   `json:"code"`
+	Problems int             `json:"problems"`
+	Sections []doctorSection `json:"sections"`
+	Warnings int             `json:"warnings"`
+}
+
+// doctorSection has the checks of one part of the job.
 type doctorSection struct {
 	Role      string         `json:"role"`
 	At        string         `json:"at"`
@@ -101,7 +109,7 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 	printConclusion := a.concludeChecks(counts["fail"])
 	defer printConclusion()
 	if wantsJSON(cmd) {
-		return a.printJSON(map[string]any{"code": a.code, "problems": counts["fail"], "warnings": counts["warn"], "sections": sections})
+		return a.printJSON(doctorJSON{Code: a.code, Problems: counts["fail"], Sections: sections, Warnings: counts["warn"]})
 	}
 	if counts["fail"] == 0 {
 		if a.quiet {

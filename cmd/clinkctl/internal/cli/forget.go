@@ -211,13 +211,16 @@ func parseDays(text string) (time.Duration, error) {
 	return 0, config.UsageErrorf("--keep-within must be a duration such as 30d, 2w or 36h, got %q", text)
 }
 
+// forgetJSON is the output of forget --json.
+type forgetJSON struct {
+	Sets []pipeline.Export `json:"sets"`
+	Done bool              `json:"done"` // false for a dry run
+}
+
 // printRetention lists each export and whether it is kept.
 func printRetention(a *app, cmd *cobra.Command, sets []pipeline.Export, done bool) error {
 	if wantsJSON(cmd) {
-		return a.printJSON(struct {
-			Sets []pipeline.Export `json:"sets"`
-			Done bool              `json:"done"` // false for a dry run
-		}{sets, done})
+		return a.printJSON(forgetJSON{sets, done})
 	}
 
 	var text errWriter

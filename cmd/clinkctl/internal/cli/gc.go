@@ -49,6 +49,14 @@ func newGCCommand(a *app) *cobra.Command {
 	return cmd
 }
 
+// gcJSON is the output of gc --json.
+type gcJSON struct {
+	Code      pipeline.Code       `json:"code"`
+	Done      bool                `json:"done"` // false for a dry run
+	Error     string              `json:"error,omitempty"`
+	Leftovers []pipeline.Leftover `json:"leftovers"`
+}
+
 func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) error {
 	scope, w, err := a.parseScope(cmd, arg, "", false)
 	if err != nil {
@@ -64,12 +72,13 @@ func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) erro
 	}
 
 	if wantsJSON(cmd) {
-		report := map[string]any{"leftovers": found, "done": opts.Remove, "code": &a.code}
+		report := gcJSON{Done: opts.Remove, Leftovers: found}
 		if err != nil {
 			a.code = exitCode(err)
-			report["error"] = err.Error()
+			report.Error = err.Error()
 			a.printError(err.Error(), pipeline.Result{Code: a.code})
 		}
+		report.Code = a.code
 		return a.printJSON(report)
 	}
 

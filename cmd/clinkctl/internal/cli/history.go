@@ -30,6 +30,13 @@ func newHistoryCommand(a *app) *cobra.Command {
 	return cmd
 }
 
+// historyJSON is the output of history --json.
+type historyJSON struct {
+	Code  pipeline.Code `json:"code"`
+	Error string        `json:"error,omitempty"`
+	status.History
+}
+
 func runHistory(a *app, cmd *cobra.Command, arg string) error {
 	scope, w, err := a.parseScope(cmd, arg, "", true)
 	if err != nil {
@@ -55,11 +62,7 @@ func runHistory(a *app, cmd *cobra.Command, arg string) error {
 		return errors.Join(ui.WriteAll(a.streams.Out, h.Text()), err)
 	}
 
-	out := struct {
-		Code  pipeline.Code `json:"code"`
-		Error string        `json:"error,omitempty"`
-		status.History
-	}{Code: pipeline.CodeOf(err), History: h}
+	out := historyJSON{Code: pipeline.CodeOf(err), History: h}
 	a.code = out.Code
 	if err != nil {
 		out.Error = err.Error()

@@ -13,15 +13,18 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
+// loadJSON is the output of load --json.
+type loadJSON struct {
+	Code  pipeline.Code `json:"code"`
+	Error string        `json:"error,omitempty"`
+	Done  bool          `json:"done"` // false for a dry run
+	pipeline.LoadReport
+}
+
 // printLoadReport prints what a call of a loader has done, and returns its error unless the report has it.
 func (a *app) printLoadReport(cmd *cobra.Command, report pipeline.LoadReport, opts pipeline.LoadOptions, err error) error {
 	if wantsJSON(cmd) {
-		out := struct {
-			Code  pipeline.Code `json:"code"`
-			Error string        `json:"error,omitempty"`
-			Done  bool          `json:"done"` // false for a dry run
-			pipeline.LoadReport
-		}{Done: !opts.DryRun, LoadReport: report}
+		out := loadJSON{Done: !opts.DryRun, LoadReport: report}
 		if err != nil {
 			a.code = exitCode(err)
 			out.Code = a.code

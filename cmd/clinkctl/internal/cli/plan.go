@@ -89,6 +89,12 @@ type plannedFile struct {
 	Size int64  `json:"size"` // bytes
 }
 
+// planJSON is the output of plan --json.
+type planJSON struct {
+	planReport
+	Messages []message.Message `json:"messages,omitempty"`
+}
+
 func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	o, err := a.parseRequest(cmd, args)
 	if err != nil {
@@ -115,10 +121,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 	p.Job = displayedPlan(p.Job)
 
 	if wantsJSON(cmd) {
-		return a.printJSON(struct {
-			planReport
-			Messages []message.Message `json:"messages,omitempty"`
-		}{p, p.Warnings})
+		return a.printJSON(planJSON{p, p.Warnings})
 	}
 
 	wantsSummary, _ := cmd.Flags().GetBool(summaryFlag) // the command has that flag

@@ -43,16 +43,17 @@ type report struct {
 // resultList adds to the JSON of each result its messages, which have codes.
 type resultList []pipeline.Result
 
+// resultJSON is the encoded form of an element of a resultList.
+type resultJSON struct {
+	pipeline.Result
+	Messages []message.Message `json:"messages,omitempty"`
+}
+
 // MarshalJSON implements json.Marshaler.
 func (l resultList) MarshalJSON() ([]byte, error) {
-	type withMessages struct {
-		pipeline.Result
-		Messages []message.Message `json:"messages,omitempty"`
-	}
-
-	results := []withMessages{}
+	results := []resultJSON{}
 	for _, r := range l {
-		results = append(results, withMessages{r, r.Messages()})
+		results = append(results, resultJSON{r, r.Messages()})
 	}
 	return message.Marshal(results)
 }

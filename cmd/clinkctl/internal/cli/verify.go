@@ -90,6 +90,13 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 	return printVerification(a, cmd, v)
 }
 
+// verifyJSON is the output of verify --json.
+type verifyJSON struct {
+	Code    pipeline.Code  `json:"code"`
+	Verdict health.Verdict `json:"verdict"`
+	pipeline.Verification
+}
+
 func printVerification(a *app, cmd *cobra.Command, v pipeline.Verification) error {
 	printConclusion := a.concludeChecks(len(v.Problems))
 	defer printConclusion()
@@ -97,11 +104,7 @@ func printVerification(a *app, cmd *cobra.Command, v pipeline.Verification) erro
 	a.warnOfFindings(nil)
 
 	if wantsJSON(cmd) {
-		return a.printJSON(struct {
-			Code    pipeline.Code  `json:"code"`
-			Verdict health.Verdict `json:"verdict"`
-			pipeline.Verification
-		}{a.code, a.verdict, v})
+		return a.printJSON(verifyJSON{a.code, a.verdict, v})
 	}
 	if a.quiet && a.verdict.State == health.OK {
 		return nil

@@ -17,9 +17,9 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// event is one line of --events, as described in docs/reference/json.md. It is derived from the
+// Event is one line of --events, as described in docs/reference/json.md. It is derived from the
 // journal and so contains no secrets.
-type event struct {
+type Event struct {
 	At        time.Time         `json:"at"`
 	Event     string            `json:"event"`
 	Job       string            `json:"job,omitempty"`
@@ -140,7 +140,7 @@ func (e *EventWriter) write(line []byte) {
 	}
 }
 
-func (e *EventWriter) add(v event) {
+func (e *EventWriter) add(v Event) {
 	var line bytes.Buffer
 	encoder := json.NewEncoder(&line)
 	encoder.SetEscapeHTML(false)
@@ -157,7 +157,7 @@ func (e *EventWriter) Record(s *runstate.State, r runstate.Record) {
 		return
 	}
 	b := s.Begun
-	v := event{At: r.At, Job: b.Job, Run: b.Run, Key: b.Key}
+	v := Event{At: r.At, Job: b.Job, Run: b.Run, Key: b.Key}
 	if s.Begun.Chain != nil {
 		v.Export, v.Final = s.Begun.Export(), s.Decision == runstate.Commit && s.Final()
 	}
@@ -204,7 +204,7 @@ func (e *EventWriter) Results(at time.Time, results []pipeline.Result) {
 		return
 	}
 	for _, r := range results {
-		v := event{At: at.UTC(), Job: r.Job, Run: r.Run, Key: r.Key}
+		v := Event{At: at.UTC(), Job: r.Job, Run: r.Run, Key: r.Key}
 		switch {
 		case r.Code != pipeline.Done:
 			v.Event, v.Code, v.Error, v.Next = "failed", r.Code, r.WithoutValues().Error, r.Next

@@ -21,15 +21,8 @@ const commandsIntro = `# Commands
 ` + generatedNote + `
 
 ` + "`clinkctl COMMAND --help`" + ` prints the same for one command, and ` + "`clinkctl help flags`" + ` every flag of a job. A flag that several commands take is described
-once, under [Shared flags](#shared-flags). For the exit codes, see [Recovery](../operations/recovery.md).
-
-The descriptions use these terms, which [Concepts](../concepts.md) explains further:
-
-- A *job* reads one source and writes to one or more destinations. A *run* is one export of a job, and its *key* names the batch, such as a date.
-- A run first *stages* its output where readers cannot see it. It then *commits*, which decides that the export counts, and *publishes* the output.
-- A *manifest* at the destination lists the files of one run. A *commit record* there shows that a key or position has been exported.
-- The *state* is the directory that holds each run's *journal*, the log from which an interrupted run resumes.
-- A *mirror* is a job that keeps copies of a database's tables current with change data capture (CDC).
+once, under [Shared flags](#shared-flags). For the exit codes, see [Recovery](../operations/recovery.md#exit-codes).
+The [glossary](../concepts.md#glossary) defines the terms that the descriptions use.
 `
 
 // flagUse is a flag with the commands in which it has the same meaning.

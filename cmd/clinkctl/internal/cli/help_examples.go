@@ -24,20 +24,15 @@ const rootExamples = `  # Look at a file, or list a database's tables; DB=postgr
   clinkctl forget orders.yaml --keep-within 30d --by-key-date`
 
 // runExamples begins with the two lines that -h shows.
-const runExamples = `  clinkctl run orders.yaml --key '{date-1}'
-  clinkctl run --from orders.csv --to orders.parquet
-  clinkctl run --from orders.csv --format parquet --to - > copy.parquet
+const runExamples = `  clinkctl run orders.yaml
+  clinkctl run orders.yaml --key '{date-1}'
 
-  # With DB=postgres://user@host/shop: load a table, print a query, mirror all
-  clinkctl run --from orders.csv --to env:DB --table orders --create-table
-  clinkctl run --from env:DB --query 'SELECT * FROM orders' --to -
-  clinkctl run --name shop --from env:DB --to env:REPORTS --mirror
-
-  # Nightly: yesterday and any missed day, with a call to a webhook on failure
-  clinkctl run --name orders --keys '{date-7}..{date-1}' --quiet \
-    --from env:DB --query 'SELECT * FROM orders WHERE day = {key}' \
-    --to 's3://lake/orders/dt={key}/' --set notify.failure=env:HOOK
+  # Nightly: yesterday and any missed day of the last week, within two hours
+  clinkctl run orders.yaml --keys '{date-7}..{date-1}' --timeout 2h --quiet
 
   # Backfill three days; redo yesterday
   clinkctl run orders.yaml --keys 2026-01-01..2026-01-03
-  clinkctl run orders.yaml --key '{date-1}' --overwrite`
+  clinkctl run orders.yaml --key '{date-1}' --overwrite
+
+  # Without a job file, use export or mirror
+  clinkctl export orders.csv orders.parquet`

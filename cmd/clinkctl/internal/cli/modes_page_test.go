@@ -19,10 +19,11 @@ const modesIntro = `# Modes, sinks and sources
 
 ## Sinks
 
-This table shows which ways of writing each kind of destination (sink) supports. If a cell is empty, a job that asks for that combination exits with
-code 64, and the message names an alternative. If a cell says "ignored", the option has no effect there, and the run warns.
+This table shows which ways of writing each kind of destination (sink) supports. Add the flags to ` + "`clinkctl export`" + `, or use the
+[matching settings](job-file.md) in a job file. If a cell is empty, a job that asks for that combination exits with code 64, and the message names an
+alternative. If a cell says "ignored", the option has no effect there, and the run warns.
 
-The first three rows give the [delivery guarantee](../concepts.md) of a run that has an idempotency key (--key). Some guarantees have conditions,
+The first three rows give the [delivery guarantee](../concepts.md#the-guarantee) of a run that has a key. Some guarantees have conditions,
 which ` + "`clinkctl backends`" + ` lists.
 
 `
@@ -123,7 +124,7 @@ func modeCell(m modetest.Mode, b stage.Backend) string {
 		c := b.InMode(m.Writes)
 		cell := strings.ReplaceAll(c.Guarantee.String(), "_", " ")
 		if c.ExactOption != "" {
-			cell += ", or exactly once with `--guarantee exactly_once`"
+			cell = "exactly once, or " + cell + " without `" + c.ExactOption + "`"
 		}
 		return cell
 	}

@@ -82,6 +82,7 @@ const jobFileIntro = `# Job file reference
 
 ` + "```yaml" + `
 # yaml-language-server: $schema=` + manual.JobSchema + `
+defaults: 2
 source:
   path: in/orders-*.csv
 sinks:
@@ -101,14 +102,9 @@ Sizes are in bytes, KiB, MiB, GiB or TiB. Durations need a unit: 500ms, 30s, 1h3
 
 A YAML job file can have 8 MiB, 64 levels of nesting, 500,000 values and 1,000 keys per mapping, with aliases expanded.
 
-The descriptions use these terms, which [Concepts](../concepts.md) explains further:
+The Default column applies to a job without ` + "`defaults: 2`" + `. That setting, which ` + "`export`" + ` and ` + "`mirror`" + ` imply, [changes some defaults](../upgrading.md#released-defaults).
 
-- A *sink* is a destination. A *run* is one export of the job, and its *key* (--key) names the batch, such as a date; each key is exported once.
-- A run first *stages* its output where readers cannot see it. It then *commits*, which decides that the export counts, and *publishes* the output.
-- The *state* is the directory that holds each run's *journal*, the log from which an interrupted run resumes.
-- A *subtask* is one of a run's parallel writers.
-- A *change data capture (CDC)* job reads inserts, updates and deletes from PostgreSQL's write-ahead log (WAL) or MySQL's binlog. A *mirror* is such a
-  job that applies them to copies of the tables.
+A *sink* is a destination. The [glossary](../concepts.md#glossary) defines the other terms that the descriptions use.
 `
 
 // jobFilePage renders the job file reference.

@@ -46,7 +46,7 @@ func newPreviewCommand(a *app) *cobra.Command {
 		Example: "  clinkctl preview orders-1.csv\n" +
 			"  clinkctl preview orders.yaml\n" +
 			"  clinkctl preview sqlite://shop.db\n" +
-			"  clinkctl preview --from 'orders-*.csv' --format ndjson -n 3",
+			"  clinkctl preview 'orders-*.csv' --format ndjson -n 3",
 		Args: usageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return runPreview(a, cmd, opts, args) },
 	}

@@ -26,6 +26,11 @@ import (
 // A database snapshot is staged in two phases, each with at most Plan.Subtasks connections. First the
 // coordinator, on the connection that holds the snapshot, and remote tasks take its large splits from
 // one queue. Then the coordinator stages whatever is left, as a local run would.
+//
+// A task reads one split in the coordinator's exported snapshot. After locking the table, it compares
+// the server's start time, the visible transactions, the table's OID and its output settings with the
+// coordinator's, and checks that the coordinator's transaction is still open. Its units are journaled
+// only once it has read the whole split, because a query's row order cannot be repeated.
 
 // splitsPerConnection limits how finely a table is divided. Having more than one split per
 // connection lets a fast worker take more of the table.

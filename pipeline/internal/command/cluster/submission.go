@@ -30,6 +30,11 @@ import (
 //	.submissions/<id>/stop         written by abandon
 //	.submissions/<id>/full-<id>    the results of one execution of the coordinator
 //	.submissions/<id>/result-<id>  the same for clients before 0.6.0; it ends the submission
+//	.submissions/<id>/tasks/<n>/   the task, claim and result of a step of planning
+//
+// A run is bound to its submission with put-if-absent before its journal is created. A repeated
+// coordinator finishes the bound run, so it neither exports a keyless source twice nor restarts an
+// abandoned export. <job>/monitoring/submitted lists the submissions without a run, and is advisory.
 const SubmissionsDir = ".submissions"
 
 // clusterState is a state location that several hosts can use.

@@ -40,6 +40,9 @@ import (
 //	unit-<n>  a prepared checkpoint, for the coordinator to journal
 //	progress  advisory
 //	result    how the execution ended
+//
+// The coordinator gives what a lost task has left undone to a new number, and never reads the old
+// task's later units.
 const TasksDir = "tasks"
 
 // TaskRef identifies a remote task in the shared state.

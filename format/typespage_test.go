@@ -63,7 +63,7 @@ Use these types in 'source.columns' or '--columns'. A '!' after a type means tha
 allowed, as in '--columns id:int64!' or 'list<int32!>'. See [Columns](../guides/columns.md) for inference
 and casts, and [Formats](formats.md) for format options.
 
-To find what a database's type becomes, or which type a new table gets, see the connector's page:
+To find what a column type of a database becomes, or which type a new table gets, see the page of its connector:
 [PostgreSQL](../connectors/postgres.md#types), [MySQL and MariaDB](../connectors/mysql.md#types),
 [SQLite](../connectors/sqlite.md), [Iceberg](../connectors/iceberg.md) or [Cassandra](../connectors/cassandra.md).
 
@@ -150,8 +150,8 @@ If two readings fit, as for '3/4/09' or '$1,200', it has a flag for each.
 | '1e3' or '12E+3' among numbers | 'decimal(38,0)' | IDs such as '1e3a' and '12e45' |
 | '9999-12-31 23:59:59.9999999', whose year is beyond 'timestamp_ns' | 'timestamp cast=lossy' | |
 
-If a few values fit no declaration of the others, the warning quotes one of them instead. The code is 'text_notation'.
-A run gives only a notice if the previous export had the column as a string too.
+If most values have such a notation but a few do not, as with 'n/a' among prices, no flag would read them all. The warning then quotes one of
+those few. Its [message code](messages.md) is 'text_notation'. Once a job has exported the column as a string, later runs log a notice instead of a warning.
 
 ### Local times
 

@@ -40,4 +40,5 @@ package csv
 // the columns or gives the sink a dialect. It does not inherit a delimiter that was only detected.
 //
 // A record that consists of \. is quoted even in passthrough; see end_marker.go. Quoting cannot
-// protect such a line inside a multi-line value, on which \copy in psql 15 fails.
+// protect such a line inside a multi-line value, on which \copy in psql 15 fails. The record
+// also stays unquoted if the source is read as lines.

@@ -7,6 +7,8 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 
+// MySQL does not show the instant between assigning an ID and writing its row. A row that is missed
+// then is normally reported by the next run as a late row.
 var _ sqldb.DirtyIDReader = (*database)(nil)
 
 // CheckDirtyIDs implements sqldb.DirtyIDReader. It refuses a source whose rows may be written on another

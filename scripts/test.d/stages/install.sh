@@ -65,7 +65,7 @@ check_package() (
   cd "$root/srv" || return
   cp -r "$root/usr/share/doc/clinkctl/configs" .
   clinkctl version | grep "${commit:0:12}"
-  clinkctl "${nightly[@]}" | grep 'committed by run'
+  clinkctl "${nightly[@]}" | grep ': exported 20 rows'
   clinkctl "${nightly[@]}" | grep 'nothing to do'
   clinkctl verify lake/orders/dt=2026-11-30 --key 2026-11-30 --deep
   clinkctl run --from 'lake/orders/dt=2026-11-30/*.parquet' --to back/ --format csv --key k

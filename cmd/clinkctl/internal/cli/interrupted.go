@@ -46,9 +46,9 @@ func (b *backfill) assignUnwanted() {
 			continue
 		}
 
-		for i := range b.keys {
-			if p := &b.keys[i].job.Plan; i != owner {
-				p.IgnoredRuns = append(p.IgnoredRuns, r.Run)
+		for i, o := range b.keys {
+			if i != owner && o.err == nil { // a key with an error has no job
+				o.job.Plan.IgnoredRuns = append(o.job.Plan.IgnoredRuns, r.Run)
 			}
 		}
 	}

@@ -111,9 +111,9 @@ func (a *app) describeEnds(s *config.Settings) (e ends) {
 
 	to := a.fileLocation(a.shorthand.destination())
 	isVariable := envlocation.Reference.MatchString(to) // that holds no location of files
-	scheme, _, _ := strings.Cut(to, "://")
+	scheme, _, isURL := strings.Cut(to, "://")
 	e.toRecords = isVariable || slices.ContainsFunc(a.backends, func(b stage.Backend) bool {
-		return b.Capabilities != nil && (b.Scheme == scheme || slices.Contains(b.Aliases, scheme))
+		return isURL && b.Capabilities != nil && (b.Scheme == scheme || slices.Contains(b.Aliases, scheme))
 	})
 
 	if !e.toRecords {

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/charset"
+	"github.com/clinkctl/clinkctl/internal/text/timestamps"
 )
 
 // output holds the options that apply only to writing.
@@ -18,7 +19,7 @@ type output struct {
 	charset  *charset.Output // nil for UTF-8
 	display  bool            // see ForDisplay
 
-	timestamps format.TimestampFormat
+	timestamps timestamps.Format
 }
 
 // SinkOptions returns the names of the options that have no meaning for a source.
@@ -39,7 +40,7 @@ func (d *dialect) readOutput(o *format.Options) {
 		o.Refuse("quoting", "cannot be all with quote: none; set the destination's quote character")
 	}
 
-	d.timestamps = format.ReadTimestampFormat(o)
+	d.timestamps = timestamps.ReadFormat(o)
 
 	var err error
 	d.charset, err = charset.ForOutput(o.String("encoding", "encoding to write, such as windows-1252 or utf-16le; a character that it lacks is an error", "utf-8"))

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/timestamps"
 )
 
 // Encoder writes values as JSON. It is used by one goroutine at a time.
@@ -17,7 +18,7 @@ type Encoder struct {
 	Depth     int               // how many objects and arrays the values stand in
 	Format    string            // whose options advice is about; "" for none
 
-	Timestamps format.TimestampFormat // applies at any depth, but not inside a value of type json
+	Timestamps timestamps.Format // applies at any depth, but not inside a value of type json
 
 	Nulled int64 // how many values were written as null because NonFinite says so
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
+	"github.com/clinkctl/clinkctl/internal/text/timestamps"
 )
 
 // Kind is the format's entry in the list of formats.
@@ -38,7 +39,7 @@ type Format struct {
 	parsed      bool
 	keepStrings bool
 	recordsPath string // the source applies it before decoding
-	timestamps  format.TimestampFormat
+	timestamps  timestamps.Format
 	array       bool // a written file is one JSON array
 }
 
@@ -64,7 +65,7 @@ func read(o *format.Options) Format {
 		defaultMaxElements, 1, 1<<40)
 	f.keepStrings = o.Choice("strings", "inferred type of strings that hold dates or times; keep leaves them as they are written", "infer", "keep") == "keep"
 	f.recordsPath = o.String(textinput.RecordsOption, "path of the array of records in each JSON document of a source, such as data or result.items", "")
-	f.timestamps = format.ReadTimestampFormat(o)
+	f.timestamps = timestamps.ReadFormat(o)
 	f.array = o.Bool("array", "write each file as one JSON array, with the extension .json; format: json sets this")
 	f.parsed = f.policy.Duplicates != jsontext.DuplicatesFail || f.policy.Surrogates == jsontext.TextReplace || f.policy.InvalidUTF8 == jsontext.TextReplace
 	return f

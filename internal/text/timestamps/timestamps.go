@@ -1,4 +1,5 @@
-package format
+// Package timestamps implements the option timestamp_format of the text formats.
+package timestamps
 
 import (
 	"bytes"
@@ -9,25 +10,26 @@ import (
 	"github.com/ncruces/go-strftime"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 )
 
-// TimestampFormat is how a text format writes timestamps: ISO8601 or a strftime pattern. The empty
+// Format is how a text format writes timestamps: iso8601 or a strftime pattern. The empty
 // format leaves them as package columnar writes them, such as 2026-11-30 13:30:00Z.
-type TimestampFormat string
+type Format string
 
-// ISO8601 separates the date and the time with a T, as in 2026-11-30T13:30:00Z.
-const ISO8601 TimestampFormat = "iso8601"
+// iso8601 separates the date and the time with a T, as in 2026-11-30T13:30:00Z.
+const iso8601 Format = "iso8601"
 
-// ReadTimestampFormat reads the option timestamp_format.
-func ReadTimestampFormat(o *Options) TimestampFormat {
+// ReadFormat reads the option timestamp_format.
+func ReadFormat(o *format.Options) Format {
 	const name = "timestamp_format"
 	given := o.String(name, "how to write timestamps: iso8601, or a strftime pattern such as %d.%m.%Y %H:%M; by default, a space separates the date and the time", "")
 	if given == "" {
 		return ""
 	}
-	if strings.EqualFold(given, string(ISO8601)) {
-		return ISO8601
+	if strings.EqualFold(given, string(iso8601)) {
+		return iso8601
 	}
 
 	hasDirective := strings.Contains(strings.ReplaceAll(given, "%%", ""), "%")
@@ -35,18 +37,18 @@ func ReadTimestampFormat(o *Options) TimestampFormat {
 		o.Refuse(name, "must be iso8601, or a pattern of strftime directives such as %Y-%m-%dT%H:%M:%S.%f%z")
 		return ""
 	}
-	return TimestampFormat(given)
+	return Format(given)
 }
 
 // Changes reports whether the format changes the text of values of a kind.
-func (f TimestampFormat) Changes(k columnar.Kind) bool {
+func (f Format) Changes(k columnar.Kind) bool {
 	return f != "" && (k.Micros() == columnar.Timestamp || k.Micros() == columnar.TimestampTZ)
 }
 
 // Append appends a timestamp in the format, which must not be empty. text is the result of
 // columnar.Vector.Append for the timestamp, and must not overlap dst.
-func (f TimestampFormat) Append(dst, text []byte) []byte {
-	if f != ISO8601 {
+func (f Format) Append(dst, text []byte) []byte {
+	if f != iso8601 {
 		return strftime.AppendFormat(dst, string(f), timeOf(text))
 	}
 

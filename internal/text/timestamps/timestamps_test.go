@@ -1,9 +1,10 @@
-package format_test
+package timestamps_test
 
 import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/text/timestamps"
 )
 
 func TestTimestampFormats(t *testing.T) {
@@ -17,7 +18,7 @@ func TestTimestampFormats(t *testing.T) {
 		{"%s", "1969-12-31 23:59:59", "-1"},
 	} {
 		o := format.ReadOptions("csv", map[string]any{"timestamp_format": c.option})
-		f := format.ReadTimestampFormat(o)
+		f := timestamps.ReadFormat(o)
 		if err := o.Err(); err != nil {
 			t.Fatal(err)
 		}
@@ -31,7 +32,7 @@ func TestTimestampFormats(t *testing.T) {
 func TestInvalidTimestampFormats(t *testing.T) {
 	for _, option := range []string{"iso", "yyyy-MM-dd", "100%%", "%Y-%q", "%Y%", "%Y\xff"} {
 		o := format.ReadOptions("csv", map[string]any{"timestamp_format": option})
-		format.ReadTimestampFormat(o)
+		timestamps.ReadFormat(o)
 		if o.Err() == nil {
 			t.Errorf("%q is accepted", option)
 		}

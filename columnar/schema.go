@@ -120,7 +120,8 @@ type Native struct {
 	// Definition, from a source, describes an enum, extension type or collation that Type leaves out.
 	// In a sink's schema, it names those that the column keeps. Its format is internal.
 	Definition string
-	// Number, in a sink's schema, means that the column's strings are numbers; see Column.IsNumberText.
+	// Number, in a sink's schema, means that the column's strings are a database's numbers, which have no
+	// precision or a higher one than a decimal can have. Some may not be numbers, such as NaN.
 	Number bool
 }
 

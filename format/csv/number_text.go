@@ -5,12 +5,13 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/text/plainnumber"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
 // writesAsNumber reports whether a column of strings holds numbers, and the dialect writes those
 // differently from other strings.
 func (d *dialect) writesAsNumber(column *columnar.Column) bool {
-	return (d.excel || d.comma) && column.IsNumberText()
+	return (d.excel || d.comma) && spelling.IsNumberText(column)
 }
 
 // asNumber returns the field for a value of such a column, which is valid until e.scratch is used

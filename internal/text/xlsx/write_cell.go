@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/plainnumber"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
 // Excel's limits for a cell.
@@ -52,7 +53,7 @@ func (p *part) cell(c int, b *columnar.Batch, cursor *columnar.Cursor) (err erro
 	case kind == columnar.Binary:
 		p.scratch = p.output.binary.Append(p.scratch[:0], b.Bytes(v.Str[i]))
 		return p.textCell(c, textStyle, p.scratch)
-	case column.IsNumberText():
+	case spelling.IsNumberText(column):
 		return p.decimalCell(c, b.Bytes(v.Str[i]))
 	case kind.Spans():
 		return p.textCell(c, textStyle, b.Bytes(v.Str[i]))

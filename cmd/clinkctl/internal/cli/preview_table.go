@@ -41,7 +41,7 @@ func (e *tableEncoder) Append(p format.Part) error {
 func (e *tableEncoder) Close() error {
 	var columns []ui.Column
 	for _, c := range e.columns {
-		column := ui.Column{Header: ui.EscapeLine(c.Name), Right: spelling.IsNumber(c.Type.Kind) || c.IsNumberText()}
+		column := ui.Column{Header: ui.EscapeLine(c.Name), Right: spelling.IsNumber(c.Type.Kind) || spelling.IsNumberText(&c)}
 		if kind := c.Type.Kind.Micros(); columnar.Date <= kind && kind <= columnar.TimestampTZ {
 			column.MinWidth = e.width // a part of a time is of little use
 		}

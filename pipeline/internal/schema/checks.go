@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/rowchecks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -21,7 +22,7 @@ func (r *resolution) resolveChecks(ctx context.Context) (err error) {
 
 	isPassthrough := !p.Infer && len(p.Columns) == 0
 	switch {
-	case len(p.Checks.ColumnNames()) == 0:
+	case len(rowchecks.ColumnNames(p.Checks)) == 0:
 	case isPassthrough:
 		err = r.inferCheckColumns(ctx)
 	case !p.Transforms(): // otherwise the traits are known
@@ -43,7 +44,7 @@ func (r *resolution) findStoredTypes() {
 		return
 	}
 
-	isChecked := p.Checks.Reader()
+	isChecked := rowchecks.Reader(p.Checks)
 	stored := map[string]string{}
 	for _, c := range p.Columns {
 		read, err := plan.ParseColumn(c)
@@ -84,7 +85,7 @@ func validateChecks(p plan.Plan) error {
 	if _, err := p.Schema(); err != nil {
 		return nil // the select list is invalid, which is reported as such
 	}
-	if _, err := p.CompileChecks(); err != nil {
+	if _, err := rowchecks.Compile(p); err != nil {
 		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidCheck)
 	}
 	return nil
@@ -121,7 +122,7 @@ func (r *resolution) inferCheckColumns(ctx context.Context) (err error) {
 	// Without a header, the columns are matched by position. Those that no check reads stay, as text.
 	header, err := decode.Bool(p.Source.EffectiveOptions()["header"])
 	byPosition := err == nil && !header
-	all, isChecked := checks.Columns, checks.Reader()
+	all, isChecked := checks.Columns, rowchecks.Reader(*checks)
 	checks.Columns = nil
 	for _, c := range all {
 		if !isChecked(c.Name) {

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/rowchecks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -95,7 +96,7 @@ func (r *resolution) nativeColumns(ctx context.Context) (columns []nativeColumn,
 	untouched := p.Forwarded(all.Columns)
 	p.Where = ""
 	outputs := p.Forwarded(all.Columns)
-	isChecked := p.Checks.Reader()
+	isChecked := rowchecks.Reader(p.Checks)
 
 	for i, c := range all.Columns {
 		c.Native = types[cmp.Or(p.Columns[i].From, c.Name)]

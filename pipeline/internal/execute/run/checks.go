@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/rowchecks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -68,7 +69,7 @@ func (ar *Active) evaluateChecks(ctx context.Context) (lacking []runstate.Unit, 
 			return nil, err
 		}
 		lacking = append(lacking, missing...)
-		all = append(all, checkedTable{s.Table, s.Plan.CheckVars(), results})
+		all = append(all, checkedTable{s.Table, rowchecks.Vars(s.Plan), results})
 	}
 	if len(lacking) > 0 {
 		return wholeUnits(ar.State(), lacking), nil
@@ -90,7 +91,7 @@ func (ar *Active) checkStream(ctx context.Context, s *streams.Stream, view *runs
 		return nil, nil, nil
 	}
 
-	checks, err := s.Plan.CompileChecks()
+	checks, err := rowchecks.Compile(s.Plan)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -131,7 +132,7 @@ func CheckPrinted(log *slog.Logger, p plan.Plan, rows int64, partials transform.
 	if !p.Checks.Any() {
 		return nil
 	}
-	checks, err := p.CompileChecks()
+	checks, err := rowchecks.Compile(p)
 	if err != nil {
 		return err
 	}
@@ -139,7 +140,7 @@ func CheckPrinted(log *slog.Logger, p plan.Plan, rows int64, partials transform.
 	if !p.AggregatesRows() {
 		partials = checks.OfCount(rows)
 	}
-	return reportChecks(log, []checkedTable{{vars: p.CheckVars(), results: checks.Evaluate(partials, 0)}})
+	return reportChecks(log, []checkedTable{{vars: rowchecks.Vars(p), results: checks.Evaluate(partials, 0)}})
 }
 
 // checkedTable has the results of one table's checks.

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/streams"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/rowchecks"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -28,7 +29,7 @@ func (ar *Active) warnIfShrunk(r *outcome.Result) (warnings []message.Message) {
 	removed := removedRows(r)
 	views := history.Views(ar.State())
 	for _, s := range ar.streams() {
-		if s.Plan.Incremental != nil || s.Plan.Checks.Skipped || s.Plan.Checks.UsesPrevious() {
+		if s.Plan.Incremental != nil || s.Plan.Checks.Skipped || rowchecks.UsesPrevious(s.Plan.Checks) {
 			continue
 		}
 

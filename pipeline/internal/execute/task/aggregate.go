@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/rowchecks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -29,11 +30,11 @@ func newAggregator(ctx context.Context, p plan.Plan) (*aggregator, error) {
 	if !p.AggregatesRows() {
 		return nil, nil
 	}
-	checks, err := p.CompileChecks()
+	checks, err := rowchecks.Compile(p)
 	if err != nil {
 		return nil, err
 	}
-	return &aggregator{checks: checks, undecoded: p.UndecodedCheckColumns(), ctx: ctx}, nil
+	return &aggregator{checks: checks, undecoded: rowchecks.UndecodedColumns(p), ctx: ctx}, nil
 }
 
 // startAggregators gives each worker an aggregator, if anyone wants the aggregates.

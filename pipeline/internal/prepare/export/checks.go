@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/rowchecks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -19,7 +20,7 @@ func (o *opened) prepareChecks(ctx context.Context) error {
 		if isRepair {
 			t.Plan.Checks = plan.Checks{}
 		}
-		if t.Plan.Checks.UsesPrevious() {
+		if rowchecks.UsesPrevious(t.Plan.Checks) {
 			names = append(names, t.Name)
 		}
 	}

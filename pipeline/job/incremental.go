@@ -95,6 +95,9 @@ func incrementalMode(top *section, database bool) string {
 // autoLag is the value of lag that chooses the wait by the cursor's type.
 const autoLag = "auto"
 
+// autoTimeLag is the lag that it gives a date or time.
+const autoTimeLag = plan.Duration(5 * time.Minute)
+
 // lagKinds are the kinds of values that lag takes.
 var lagKinds = []setting.Kind{setting.Duration, setting.Text}
 
@@ -102,7 +105,7 @@ var lagKinds = []setting.Kind{setting.Duration, setting.Text}
 func cursorLag(top *section) (lag plan.Duration, auto bool) {
 	lag = decode.Get(top.mapping(), setting.Key{Path: "lag", Takes: lagKinds}, 0, func(v any) (plan.Duration, error) {
 		if v == autoLag {
-			return plan.AutoTimeLag, nil
+			return autoTimeLag, nil
 		}
 		d, err := decode.Duration(v)
 		if err != nil {

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/table/access"
@@ -177,9 +176,6 @@ type Cursor struct {
 	// transactions instead.
 	AutoLag bool `json:"auto_lag,omitempty"`
 }
-
-// AutoTimeLag is the lag of a date or time cursor with lag: auto.
-const AutoTimeLag = Duration(5 * time.Minute)
 
 // DefaultSampleRows is the default number of rows sampled to infer columns.
 const DefaultSampleRows = 20_000

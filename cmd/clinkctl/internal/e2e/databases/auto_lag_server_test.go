@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
@@ -15,7 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
-var autoCursor = &plan.Cursor{Column: "id", Lag: plan.AutoTimeLag, AutoLag: true}
+var autoCursor = &plan.Cursor{Column: "id", Lag: plan.Duration(5 * time.Minute), AutoLag: true}
 
 // onWrite is a log's output that calls a function.
 type onWrite func()

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/table/rowsums"
@@ -34,19 +33,7 @@ func (c *column) hashesLike(source nativeType) bool {
 
 // SumRows implements upsert.Summer.
 func (t *table) SumRows(ctx context.Context, q rowsums.Query) (rowsums.Sums, error) {
-	query := q.SQL(func(expressions ...string) string {
-		return "SELECT " + strings.Join(expressions, ", ") + t.scannedRows()
-	})
-
-	var result [][]string
-	err := t.scan(ctx, query, func(row [][]byte) error {
-		result = append(result, []string{string(row[0]), string(row[1]), string(row[2]), string(row[3])})
-		return nil
-	})
-	if err != nil {
-		return rowsums.Sums{}, err
-	}
-	return rowsums.Parse(result)
+	return q.Scan(ctx, t.scannedRows(), t.scan)
 }
 
 // LimitScans implements upsert.Summer.

@@ -56,19 +56,7 @@ func (c column) sumForm(source columnar.Native) (rowsums.Form, bool) {
 
 // SumRows implements upsert.Summer.
 func (t *keyedTable) SumRows(ctx context.Context, q rowsums.Query) (rowsums.Sums, error) {
-	sql := q.SQL(func(expressions ...string) string {
-		return "SELECT " + strings.Join(expressions, ", ") + t.scannedRows()
-	})
-
-	var result [][]string
-	err := t.scan(ctx, sql, func(row [][]byte) error {
-		result = append(result, []string{string(row[0]), string(row[1]), string(row[2]), string(row[3])})
-		return nil
-	})
-	if err != nil {
-		return rowsums.Sums{}, err
-	}
-	return rowsums.Parse(result)
+	return q.Scan(ctx, t.scannedRows(), t.scan)
 }
 
 // LimitScans implements upsert.Summer.

@@ -1,6 +1,7 @@
 package rowsums
 
 import (
+	"context"
 	"fmt"
 	"strings"
 )
@@ -56,6 +57,22 @@ func (q Query) SQL(selectFrom func(expressions ...string) string) string {
 		q.Dialect.subquery(hashes) + " hashes GROUP BY bucket"
 
 	return "SELECT mod(bucket, buckets), buckets, sum(row_count), sum(hash_sum) FROM (" + sums + ") sums GROUP BY 1, 2"
+}
+
+// Scan runs the query on the rows of from, which is a FROM clause with any conditions. scan must call visit
+// for each row of a statement's result.
+func (q Query) Scan(ctx context.Context, from string, scan func(ctx context.Context, sql string, visit func(row [][]byte) error) error) (Sums, error) {
+	sql := q.SQL(func(expressions ...string) string { return "SELECT " + strings.Join(expressions, ", ") + from })
+
+	var result [][]string
+	err := scan(ctx, sql, func(row [][]byte) error {
+		result = append(result, []string{string(row[0]), string(row[1]), string(row[2]), string(row[3])})
+		return nil
+	})
+	if err != nil {
+		return Sums{}, err
+	}
+	return Parse(result)
 }
 
 // Condition returns the SQL condition for the rows of a selection.

@@ -27,7 +27,6 @@ type keyedTable struct {
 	key             []keyColumn
 	written         []column // the key, then the values
 	arrays          []array  // one for each written column, and then for the old key in Op.From
-	input           []byte   // the reused buffer of InsertBulk
 	traits          upsert.Traits
 	avoidsConflicts bool // update first, since ON CONFLICT would fail or use up a sequence value
 	rowSecurity     bool // row-level security applies to this role
@@ -67,7 +66,6 @@ func (s store) keyedTable(ctx context.Context, names upsert.Columns, written []c
 
 // Release implements upsert.Releaser. It frees the buffers, which would add up over many tables.
 func (t *keyedTable) Release() {
-	t.input = nil
 	for i := range t.arrays {
 		t.arrays[i].data = nil
 	}

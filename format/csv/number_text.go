@@ -20,7 +20,12 @@ func (e *rows) asNumber(text []byte) []byte {
 	if _, _, isPlain := plainnumber.Split(text); !isPlain {
 		return e.asText(text)
 	}
+	return e.withSeparator(text)
+}
 
+// withSeparator gives a number the dialect's decimal separator. The result is valid until e.scratch
+// is used again.
+func (e *rows) withSeparator(text []byte) []byte {
 	point := bytes.IndexByte(text, '.')
 	if !e.comma || point < 0 {
 		return text

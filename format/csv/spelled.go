@@ -1,8 +1,6 @@
 package csv
 
 import (
-	"bytes"
-
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/rowtext"
@@ -16,7 +14,7 @@ import (
 func (e *rows) spelled(c int, text []byte) error {
 	t := e.columns[c].Type
 	if !e.overrides(t.Spells, text) {
-		return e.text(c, e.withSeparator(t.Spells, text))
+		return e.text(c, e.asSpelled(t.Spells, text))
 	}
 
 	v, err := e.parser.Parse(t, text)
@@ -40,7 +38,7 @@ func (e *rows) spelledText(kind columnar.Kind, first bool) (rowtext.Plain, func(
 		if e.overrides(kind, text) {
 			return -1
 		}
-		return e.put(b, e.withSeparator(kind, text), rowtext.Room(len(text)), first)
+		return e.put(b, e.asSpelled(kind, text), rowtext.Room(len(text)), first)
 	}
 }
 
@@ -49,16 +47,10 @@ func (e *rows) overrides(kind columnar.Kind, text []byte) bool {
 	return e.timestamps.Changes(kind) || e.nonFinite != format.NonFiniteString && spelling.IsNonFinite(kind, text)
 }
 
-// withSeparator gives a number the dialect's decimal separator. The result is valid until e.scratch
-// is used again.
-func (e *rows) withSeparator(kind columnar.Kind, text []byte) []byte {
-	point := bytes.IndexByte(text, '.')
-	if !e.comma || !spelling.IsNumber(kind) || point < 0 {
-		return text
+// asSpelled returns the field for a value that no option overrides.
+func (e *rows) asSpelled(kind columnar.Kind, text []byte) []byte {
+	if spelling.IsNumber(kind) {
+		return e.withSeparator(text)
 	}
-
-	// The text belongs to the batch, which other destinations read too.
-	e.scratch = append(e.scratch[:0], text...)
-	e.scratch[point] = ','
-	return e.scratch
+	return text
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clinkctl/clinkctl/internal/atomicfile"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
 )
 
@@ -37,8 +35,5 @@ func WriteLoaderMetrics(e *pipeline.Engine, pattern string, s pipeline.LoaderSta
 		timestamp("clinkctl_loader_last_failure_timestamp_seconds", "Time of the loader's last failure. Absent once it has got past it.", s.Failure.At)
 	}
 
-	name := strings.TrimSuffix(strings.ReplaceAll(pattern, "{job}", job), ".prom") + ".loader-" + s.Loader + ".prom"
-	if err := atomicfile.Write(name, text.String()); err != nil {
-		message.Warnf("not_recorded", "cannot write the metrics").Log(e.Log, "file", name, "error", err)
-	}
+	writeBeside(e, pattern, job, "loader-"+s.Loader, text.String())
 }

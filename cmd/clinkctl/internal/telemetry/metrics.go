@@ -123,12 +123,11 @@ const failedChecksGauge = "clinkctl_failed_checks"
 
 // failedCheckSamples renders a sample for each job whose checks have failed, or "" if there is none.
 func failedCheckSamples(jobs []jobMetrics) string {
-	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 	var lines strings.Builder
 	for _, m := range jobs {
 		if m.failedChecks != "" {
 			prefix := strings.TrimSuffix(samplePrefix(failedChecksGauge, m.job), "} ")
-			fmt.Fprintf(&lines, "%s,checks=\"%s\"} 1\n", prefix, escape.Replace(m.failedChecks))
+			fmt.Fprintf(&lines, "%s,checks=\"%s\"} 1\n", prefix, labelEscaper.Replace(m.failedChecks))
 		}
 	}
 	if lines.Len() == 0 {

@@ -35,8 +35,14 @@ func WriteVerifyMetrics(e *pipeline.Engine, pattern, job string, code pipeline.C
 			fmt.Fprintf(&text, "%s,table=\"%s\",destination=\"%s\",result=%q} %d\n", prefix, labelEscaper.Replace(t.Table), labelEscaper.Replace(t.To), result, rows[result])
 		}
 	}
-	name := strings.TrimSuffix(strings.ReplaceAll(pattern, "{job}", job), ".prom") + ".verify.prom"
-	if err := atomicfile.Write(name, text.String()); err != nil {
+	writeBeside(e, pattern, job, "verify", text.String())
+}
+
+// writeBeside writes a command's metrics to a file that is named like the job's, with the command's kind
+// before the extension. It only logs a failure.
+func writeBeside(e *pipeline.Engine, pattern, job, kind, text string) {
+	name := strings.TrimSuffix(strings.ReplaceAll(pattern, "{job}", job), ".prom") + "." + kind + ".prom"
+	if err := atomicfile.Write(name, text); err != nil {
 		message.Warnf("not_recorded", "cannot write the metrics").Log(e.Log, "file", name, "error", err)
 	}
 }

@@ -22,12 +22,6 @@ import (
 // before its unit is journaled, and is deleted once the run is decided.
 const aggregatesPrefix = "aggregates-"
 
-// objectFiles is a state in an object store, which has its own ways to overwrite and delete.
-type objectFiles interface {
-	Replace(name string, data []byte) error
-	Delete(ctx context.Context, name string) error
-}
-
 // AggregateFiles are those files of one run.
 type AggregateFiles struct {
 	FS  vfs.FS
@@ -73,7 +67,7 @@ func (f AggregateFiles) HasPassed(s *runstate.State) (bool, error) {
 
 // write creates a file. It replaces one of the same name, which a journal from a backup does not know.
 func (f AggregateFiles) write(name string, data []byte) error {
-	if objects, ok := f.FS.(objectFiles); ok {
+	if objects, ok := f.FS.(replacer); ok {
 		return objects.Replace(name, data)
 	}
 
@@ -99,12 +93,7 @@ func (f AggregateFiles) DeleteAll(ctx context.Context) error {
 
 	errs := make([]error, len(names))
 	batch.Each(ctx, len(names), batch.Width, func(ctx context.Context, i int) {
-		name := path.Join(f.Dir, names[i])
-		if objects, ok := f.FS.(objectFiles); ok {
-			errs[i] = objects.Delete(ctx, name)
-		} else {
-			errs[i] = f.FS.Remove(name)
-		}
+		errs[i] = removeFile(ctx, f.FS, path.Join(f.Dir, names[i]))
 	})
 	return errors.Join(append(errs, f.FS.SyncDir(f.Dir))...)
 }

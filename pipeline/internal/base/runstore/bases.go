@@ -87,12 +87,8 @@ func (store *Store) RemoveUnusedBases(ctx context.Context, job string) (err erro
 		return err
 	}
 
-	remove := store.FS.Remove
-	if objects, ok := store.FS.(pruner); ok {
-		remove = func(name string) error { return objects.Delete(ctx, name) }
-	}
 	for _, id := range unused {
-		if err := remove(path.Join(store.Dir, job, runstate.BasesDir, string(id))); err != nil {
+		if err := removeFile(ctx, store.FS, path.Join(store.Dir, job, runstate.BasesDir, string(id))); err != nil {
 			return err
 		}
 	}

@@ -2,8 +2,6 @@ package runstore
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"path"
 
 	"github.com/clinkctl/clinkctl/internal/objectcache"
@@ -32,19 +30,7 @@ func (store *Store) SaveCache(job string, cache *objectcache.Cache) error {
 	if data == nil || err != nil {
 		return err
 	}
-
-	name := store.cachePath(job)
-	if objects, ok := store.FS.(objectFiles); ok {
-		return objects.Replace(name, data)
-	}
-
-	if _, err := vfs.MkdirAll(store.FS, path.Dir(name)); err != nil {
-		return err
-	}
-	if err := store.FS.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return vfs.WriteNew(store.FS, name, data)
+	return store.ReplaceAdvisory(store.cachePath(job), data)
 }
 
 // snapshotter is a state in an object store. Package objects documents the method.

@@ -150,6 +150,14 @@ type pruner interface {
 	Delete(ctx context.Context, name string) error
 }
 
+// removeFile deletes a file of the state, wherever that is stored.
+func removeFile(ctx context.Context, fsys vfs.FS, name string) error {
+	if objects, ok := fsys.(pruner); ok {
+		return objects.Delete(ctx, name)
+	}
+	return fsys.Remove(name)
+}
+
 // pruned reports whether a run has ended and its journal was removed from an object store.
 func (store *Store) pruned(job string, run runstate.Token) (bool, error) {
 	if objects, ok := store.FS.(pruner); ok {

@@ -134,10 +134,8 @@ func (store *Store) create(name string, data []byte) error {
 // failure is merely logged.
 func (store *Store) discard(ctx context.Context, name string) {
 	_, err := store.FS.Stat(name)
-	if objects, ok := store.FS.(pruner); ok && err == nil {
-		err = objects.Delete(context.WithoutCancel(ctx), name)
-	} else if err == nil {
-		err = store.FS.Remove(name)
+	if err == nil {
+		err = removeFile(context.WithoutCancel(ctx), store.FS, name)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		store.Log.Debug("could not remove a note about a run", "file", name, "error", err)

@@ -70,7 +70,7 @@ func (r *resolution) refuse(c *comparison) error {
 	if len(types) > 0 { // a type is always given as a flag, and a mixture could not be pasted
 		accept = advice.Verbatim(strings.Join(slices.Concat(policy, types), " "))
 	}
-	switch ofMany := len(types) > 0 && r.Plan.Sinks[0].Under != ""; {
+	switch ofMany := len(types) > 0 && isOneOfMany(r.Plan); {
 	case ofMany && !r.Plan.CapturesChanges() && r.exportsAllRows() && !r.startsAfresh(): // --type would apply to every table
 		accept = advice.Flags("--on-schema-change follow")
 	case ofMany:

@@ -37,8 +37,7 @@ func (r *resolution) findCascades(ctx context.Context) error {
 		p.Resolved.Cascades = append(p.Resolved.Cascades, c)
 	}
 
-	isOneOfMany := len(p.Sinks) > 0 && p.Sinks[0].Under != ""
-	if isOneOfMany {
+	if isOneOfMany(*p) {
 		return nil
 	}
 	return CheckCascades(p)

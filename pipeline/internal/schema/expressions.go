@@ -157,7 +157,7 @@ func (r *resolution) findTraits(ctx context.Context) (err error) {
 		}
 
 		switch {
-		case !p.Infer || !p.Infers(c.Name) || slices.ContainsFunc(p.Types, named(c.Name)):
+		case r.declares(c.Name):
 			if trait == transform.Padded {
 				p.Resolved.Traits[c.Name] = transform.DeclaredPadded
 			}

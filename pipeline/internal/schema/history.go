@@ -231,7 +231,7 @@ func wroteNothing(s *runstate.State, p plan.Plan) bool {
 	}
 
 	hasInferredType := slices.ContainsFunc(p.Columns, func(c runstate.Column) bool {
-		return !c.Unseen && p.Infers(c.Name) && !slices.ContainsFunc(p.Types, named(c.Name))
+		return !c.Unseen && !declaresType(p, c.Name)
 	})
 	return totals.Rejected+totals.Filtered > 0 || !hasInferredType
 }

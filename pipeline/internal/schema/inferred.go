@@ -188,8 +188,11 @@ func (r *resolution) convertInferred(ctx context.Context) error {
 }
 
 // declares reports whether the job declares a column's type, instead of leaving it to inference.
-func (r *resolution) declares(name string) bool {
-	return !r.Plan.Infer || !r.Plan.Infers(name) || slices.ContainsFunc(r.Plan.Types, named(name))
+func (r *resolution) declares(name string) bool { return declaresType(r.Plan, name) }
+
+// declaresType is resolution.declares for any plan.
+func declaresType(p plan.Plan, name string) bool {
+	return !p.Infer || !p.Infers(name) || slices.ContainsFunc(p.Types, named(name))
 }
 
 func (r *resolution) refuseText(ctx context.Context, x inferredTarget) error {

@@ -143,8 +143,7 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 	missing, appeared := outcome.Abbreviate(slices.Compact(gone)), outcome.Abbreviate(slices.Compact(added))
 	if p.Follow || p.Extend {
 		fix := "If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there"
-		isOneOfMany := len(p.Sinks) > 0 && p.Sinks[0].Under != ""
-		if isOneOfMany {
+		if isOneOfMany(p) {
 			fix = "If so, add the new name to EXCLUDE or REPLACE; if not, give the table its own select list in an entry of tables. " +
 				"Keep the old name only where it masks other tables"
 		}

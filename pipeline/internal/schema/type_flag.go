@@ -112,8 +112,7 @@ func roundedType(p plan.Plan, column runstate.Column, value string) (_ columnar.
 		text, _ = spelling.Apply(&notation, kind, text, decimal) // the result of a failure is not a value
 	}
 
-	r := resolution{Resolution: Resolution{Plan: p}}
-	mayRound := kind.Temporal() || r.declares(column.Name)
+	mayRound := kind.Temporal() || declaresType(p, column.Name)
 	return c.Type, mayRound && spelling.NeedsRounding(c.Type, text)
 }
 

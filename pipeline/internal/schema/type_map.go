@@ -11,7 +11,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
@@ -110,15 +109,14 @@ func (r *resolution) isRetypedAtSource(d runstate.Column) bool {
 	if wasMapped {
 		return earlier != mapped
 	}
-	wasDeclared := !then.Infer || !then.Infers(d.Name) || slices.ContainsFunc(then.Types, named(d.Name))
-	return !wasDeclared
+	return !declaresType(*then, d.Name)
 }
 
 // remapped returns the columns to which the type map gives another type than they have in earlier files,
 // if the job has on_schema_change: extend. A running job may have got both from defaults: 2.
 func (r *resolution) remapped(c *comparison) (changed []Difference) {
 	p := r.Plan
-	if !p.Extend || !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Records == nil }) {
+	if !p.Extend || len(fileSinks(p)) == 0 {
 		return nil
 	}
 
@@ -134,7 +132,7 @@ func (r *resolution) remapped(c *comparison) (changed []Difference) {
 func (r *resolution) refuseRemapped(c *comparison) error {
 	changed := r.remapped(c)
 	first := changed[0]
-	keep := "--set " + shell.Quote("source.type_map."+r.Plan.Resolved.Mapped[first.Column].Key+"="+first.From)
+	keep := typemap.Flag(r.Plan.Resolved.Mapped[first.Column].Key, first.From)
 	return outcome.Failf(outcome.Usage, "",
 		"source.type_map gives columns other types than they have in the files of run %s: %s\n  to keep their types, add: %s%s%s",
 		c.run, strings.Join(Diff{Incompatible: changed}.Lines(), "; "), advice.Verbatim(keep), acceptLine, advice.Flags("--on-schema-change add")).

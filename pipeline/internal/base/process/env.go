@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
@@ -14,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -75,6 +78,14 @@ func (env *Env) Command(text string, args ...any) string {
 		return c.RespellCommand(command)
 	}
 	return command
+}
+
+// OverwriteCommand returns the command that overwrites a job's output. It has the given flags,
+// and lacks the settings in without.
+func (env *Env) OverwriteCommand(p plan.Plan, without []string, flags ...string) string {
+	removed, overwrite := advice.Overwriting(p.CommitCheckpoints)
+	words := []string{env.Job(slices.Concat(without, removed)...) + overwrite}
+	return env.Command("run %s", strings.Join(append(words, flags...), " "))
 }
 
 // Job implements advice.Job. Unless the catalog comes from a command line that gave the job, it returns

@@ -3,7 +3,6 @@ package run
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -57,13 +56,5 @@ func FewerRows(env *process.Env, p plan.Plan, table string, now, before int64) e
 
 // ClaimCommand returns the command that overwrites an incremental job's output even if rows are lost.
 func ClaimCommand(env *process.Env, p plan.Plan) string {
-	return OverwriteCommand(env, p, nil, "--owns "+shell.Quote(p.Name))
-}
-
-// OverwriteCommand returns the command that overwrites a job's output. It has the given flags,
-// and lacks the settings in without.
-func OverwriteCommand(env *process.Env, p plan.Plan, without []string, flags ...string) string {
-	removed, overwrite := advice.Overwriting(p.CommitCheckpoints)
-	words := []string{env.Job(slices.Concat(without, removed)...) + overwrite}
-	return env.Command("run %s", strings.Join(append(words, flags...), " "))
+	return env.OverwriteCommand(p, nil, "--owns "+shell.Quote(p.Name))
 }

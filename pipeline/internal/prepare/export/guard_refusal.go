@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -103,9 +102,9 @@ func (req guard) offerOverwrite(found []history.Contents) string {
 		return ""
 	}
 
-	without, flags := advice.Overwriting(p.CommitCheckpoints)
+	var claims []string
 	for _, id := range exportIDs(blocking) {
-		flags += " --owns " + id
+		claims = append(claims, "--owns "+id)
 	}
 
 	var deleted []string
@@ -117,7 +116,7 @@ func (req guard) offerOverwrite(found []history.Contents) string {
 	} else if anyTableSink(p, func(s plan.Sink) bool { return s.Records == nil }) {
 		deleted = append(deleted, "this source's earlier files")
 	}
-	return fmt.Sprintf("\n  to replace, which deletes %s: `%s`", strings.Join(deleted, " and "), req.Command("run %s%s", req.Job(without...), flags))
+	return fmt.Sprintf("\n  to replace, which deletes %s: `%s`", strings.Join(deleted, " and "), req.OverwriteCommand(p, nil, claims...))
 }
 
 // offerTracked takes the place of offerOverwrite for a table whose latest export has a key or a position.

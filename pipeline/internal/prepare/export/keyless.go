@@ -8,7 +8,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -217,12 +216,12 @@ func (req keyless) repetition(again int) (command, effect string) {
 	if req.Plan.AppendsRows() && !overwritesTables || req.Again > 0 {
 		return req.Command("run %s --again %d", req.Job(), again), "exports it again, and duplicates the rows that remain"
 	}
-	without, flags := advice.Overwriting(req.Plan.CommitCheckpoints)
+
 	effect = "exports it again, and deletes what remains of it"
 	if req.Plan.AppendsRows() {
 		effect = "exports it again, and deletes all other rows of the table"
 	}
-	return req.Command("run %s%s", req.Job(without...), flags), effect
+	return req.OverwriteCommand(req.Plan, nil), effect
 }
 
 // compare reports in r what the command has not exported because it has only finished an earlier

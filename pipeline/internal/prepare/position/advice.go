@@ -14,7 +14,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
-	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -128,7 +127,7 @@ func (s *search) offerToOverwrite(ctx context.Context) string {
 	if err != nil || len(earlier.doubtful) > 0 || earlier.totalRows() == 0 || earlier.precedesStart(s.Plan) != "" {
 		return "" // the other offers remain
 	}
-	return fmt.Sprintf("\n  to export everything, and then delete the job's earlier output: `%s`", run.OverwriteCommand(s.Env, s.Plan, nil))
+	return fmt.Sprintf("\n  to export everything, and then delete the job's earlier output: `%s`", s.OverwriteCommand(s.Plan, nil))
 }
 
 // orOverwrite returns a further sentence for advice that moves a position, or "" if the job cannot
@@ -137,7 +136,7 @@ func (j *Job) orOverwrite() string {
 	if !j.Plan.CanOverwritePosition() || j.Again > 0 {
 		return ""
 	}
-	return fmt.Sprintf(". To export everything again, and then delete the job's earlier output, run `%s`", run.OverwriteCommand(j.Env, j.Plan, nil))
+	return fmt.Sprintf(". To export everything again, and then delete the job's earlier output, run `%s`", j.OverwriteCommand(j.Plan, nil))
 }
 
 // offerToContinue returns a line of advice with the command that moves the position to the commit

@@ -8,7 +8,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
-	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -149,5 +148,5 @@ func (s *search) unclaimedError(runs []*storedRun) error {
 	return outcome.Failf(outcome.Usage, "",
 		"--overwrite may duplicate the rows of exports that it does not replace, such as run %s of job %s, which %s. Nothing was changed."+
 			"\n  to delete those exports too (a job's name claims all of its exports): `%s`%s",
-		first.Run, first.Name, why, run.OverwriteCommand(s.Env, s.Plan, nil, s.claimFlags(runs)[1:]), keep).Because(cause.ForeignExport)
+		first.Run, first.Name, why, s.OverwriteCommand(s.Plan, nil, s.claimFlags(runs)[1:]), keep).Because(cause.ForeignExport)
 }

@@ -106,7 +106,7 @@ func (s *search) overwriteFrom(ctx context.Context, earlier *earlierOutput) (his
 	if whole := earlier.precedesStart(s.Plan); whole != "" {
 		return history.Position{}, outcome.Failf(outcome.Usage, "",
 			"--overwrite would delete the export of run %s, but not export the rows before %s again. Nothing was changed. To export every row, run `%s`",
-			whole, advice.Key("start_from"), run.OverwriteCommand(s.Env, s.Plan, []string{"start_from"}, "--start-from "+plan.StartBeginning)).
+			whole, advice.Key("start_from"), s.OverwriteCommand(s.Plan, []string{"start_from"}, "--start-from "+plan.StartBeginning)).
 			Because(cause.Irreplaceable)
 	}
 

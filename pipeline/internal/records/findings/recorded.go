@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
@@ -128,9 +127,8 @@ func ofLosses(env *process.Env, p plan.Plan, member string, losses []cursorcheck
 		case cursorcheck.LateRows, cursorcheck.DeclaredLost:
 			// After the other losses, the source is unlikely to have the earlier rows.
 			if p.CanOverwritePosition() {
-				without, flags := advice.Overwriting(p.CommitCheckpoints)
 				repair = fmt.Sprintf("To export everything again, and then delete the job's earlier output, run `%s`. %s",
-					env.Command("run %s%s", env.Job(without...), flags), repair)
+					env.OverwriteCommand(p, nil), repair)
 			}
 		case cursorcheck.StaleRows:
 			f.Kind = health.StaleRows

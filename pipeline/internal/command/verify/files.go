@@ -129,7 +129,7 @@ func (v *verifier) checkUnlisted(ctx context.Context, s *history.Site, l *listin
 		for _, a := range m.Artifacts {
 			delete(unlisted, a.Final())
 			if _, present := l.sizes[a.Final()]; present && v.Selects(s, m) {
-				bySize[a.Bytes] = append(bySize[a.Bytes], original{a, cmp.Or(m.Export, m.Run)})
+				bySize[a.Bytes] = append(bySize[a.Bytes], original{a, exportID(m)})
 			}
 		}
 	}

@@ -153,12 +153,8 @@ func (req guard) overwrite(pl *placer, found []history.Contents, known []*runsta
 	for _, c := range found {
 		r := req.planRedo(c)
 		for _, m := range r.replaced {
-			files := pl.supersedeFiles(c.Identity, m.Run, m.Artifacts)
-			if c.Sink.Layout == plan.LayoutDir && c.Sink.Marker != "" {
-				files[c.Identity] = append(files[c.Identity], c.Sink.Marker)
-			}
+			pl.supersedeAt(c.Sink, c.Identity, m)
 			jobs[m.Run] = m.Job
-			pl.replacedFiles = append(pl.replacedFiles, m)
 		}
 		if len(r.kept) > 0 {
 			message.Warnf("not_deleted", "--overwrite keeps the exports of other sources, so the directory will hold them too").

@@ -1,7 +1,6 @@
 package export
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -174,7 +173,7 @@ func (o overlapSearch) atDestinations(ctx context.Context, runs []runstore.Entry
 			files, all := o.compareManifest(m)
 			if len(files) > 0 && ledger.MayHold(ctx, i, m) {
 				replaceable := all && m.Position == ""
-				found = append(found, overlap{run: cmp.Or(m.Export, m.Run), job: m.Job, key: m.Key, files: files, replaceable: replaceable})
+				found = append(found, overlap{run: exportID(m), job: m.Job, key: m.Key, files: files, replaceable: replaceable})
 			}
 		}
 	}

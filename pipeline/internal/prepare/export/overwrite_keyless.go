@@ -148,7 +148,7 @@ func (pl *placer) supersedeKeyless(bySink [][]*publish.Manifest, exports []strin
 	jobs := map[runstate.Token]string{}
 	for i, manifests := range bySink {
 		for _, m := range manifests {
-			if slices.Contains(exports, string(cmp.Or(m.Export, m.Run))) {
+			if slices.Contains(exports, string(exportID(m))) {
 				pl.supersedeManifest(i, m)
 				jobs[m.Run] = m.Job
 			}
@@ -210,7 +210,7 @@ func (req keylessOverwrite) warnAboutKept(ctx context.Context, pl *placer) error
 
 		var kept []string
 		for _, m := range manifests {
-			kept = append(kept, string(cmp.Or(m.Export, m.Run)))
+			kept = append(kept, string(exportID(m)))
 		}
 		slices.Sort(kept)
 		kept = slices.Compact(kept)

@@ -134,7 +134,7 @@ func (u unwanted) leave(ctx context.Context) (*outcome.Result, error) {
 
 	// Its rows may have been in a transaction, and its source may not yield them again.
 	s := ar.State()
-	if s.Decision == runstate.Undecided && !ar.Plan.Source.Traits().Resumable && s.Tiled() != nil {
+	if s.Decision == runstate.Undecided && isHopeless(ar.Plan, s) {
 		return u.discard(ctx)
 	}
 

@@ -58,11 +58,15 @@ func (pl *placer) supersedeUnrecorded(ctx context.Context) error {
 
 // supersedeManifest makes the run delete what a manifest lists at one of the ledger's sinks.
 func (pl *placer) supersedeManifest(sink int, m *publish.Manifest) {
+	pl.supersedeAt(pl.ledger.Plans[sink], pl.ledger.Open[sink].Identity(), m)
+}
+
+// supersedeAt is supersedeManifest for any sink, which has the given identity.
+func (pl *placer) supersedeAt(s plan.Sink, identity string, m *publish.Manifest) {
 	pl.replacedFiles = append(pl.replacedFiles, m)
 
-	identity := pl.ledger.Open[sink].Identity()
 	files := pl.supersedeFiles(identity, m.Run, m.Artifacts)
-	if s := pl.ledger.Plans[sink]; s.Layout == plan.LayoutDir && s.Marker != "" {
+	if s.Layout == plan.LayoutDir && s.Marker != "" {
 		files[identity] = append(files[identity], s.Marker)
 	}
 	for _, t := range m.Tables {

@@ -34,7 +34,7 @@ const (
 type situation struct {
 	decided     bool
 	onlyTables  bool // no destination is a directory
-	hopeless    bool // it is partly staged, and its source cannot be resumed
+	hopeless    bool // see isHopeless
 	hadBadRow   bool // it has stopped at a bad row, which the changed job is taken to answer
 	otherKey    bool // it belongs to a key that the command does not export
 	replaced    bool // the command exports the same key or position to the same destinations
@@ -68,7 +68,7 @@ func (c *command) situationOf(ctx context.Context, s *runstate.State, p plan.Pla
 	at := situation{
 		decided:     s.Decision == runstate.Commit,
 		onlyTables:  run.MayTakeBack(p),
-		hopeless:    !p.Source.Traits().Resumable && s.Tiled() != nil,
+		hopeless:    isHopeless(p, s),
 		hadBadRow:   p.Source.ByRanges && c.Store.HadBadRow(b),
 		otherKey:    b.Key != "" && b.Key != c.req.Key,
 		replaced:    c.takesPlaceOf(b),
@@ -85,6 +85,11 @@ func (c *command) situationOf(ctx context.Context, s *runstate.State, p plan.Pla
 		at.onlyCopy = at.onlyCopy || !c.sourceIntact(ctx, s)
 	}
 	return at
+}
+
+// isHopeless reports whether a run of the plan p is partly staged, and its source cannot be resumed.
+func isHopeless(p plan.Plan, s *runstate.State) bool {
+	return !p.Source.Traits().Resumable && s.Tiled() != nil
 }
 
 // takesPlaceOf reports whether the request exports a run's key or position to the same destinations.
@@ -218,7 +223,7 @@ func (c *command) foresee(ctx context.Context, s *runstate.State) (_ Action, dif
 	p, _ := plan.Decode(s.Begun.Plan) // Run reports an unreadable plan
 	differences = c.differences(s)
 
-	hopeless := s.Decision == runstate.Undecided && !p.Source.Traits().Resumable && s.Tiled() != nil
+	hopeless := s.Decision == runstate.Undecided && isHopeless(p, s)
 	switch {
 	case hopeless || s.Decision == runstate.Abort:
 		return Discard, differences

@@ -239,7 +239,7 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 		if kept, ok := errors.AsType[*KeptError](err); ok {
 			warning += "; it cannot be taken back, because " + kept.Why
 		}
-		message.Warnf("changed_source", "%s", warning).Log(ar.runner.Log, "run", ar.ID())
+		message.Warnf("recovering", "%s", warning).Log(ar.runner.Log, "run", ar.ID())
 		err = ar.twoPhaseCommit(ctx, ResumeOptions{})
 	}
 

@@ -21,13 +21,13 @@ const Negligible = 1 << 20
 // Risk is a limit that a run may exceed.
 type Risk struct {
 	Check   string // the name of doctor's check
-	Problem string
-	Fix     advice.Text
+	problem string
+	fix     advice.Text
 }
 
 // Warning returns the risk as a message.
 func (r Risk) Warning() message.Message {
-	return message.Warnf("capacity", "%s", r.Problem).WithFix("%s", r.Fix)
+	return message.Warnf("capacity", "%s", r.problem).WithFix("%s", r.fix)
 }
 
 // Demand is the most that one run of a command reads. Sizes are in bytes.
@@ -109,8 +109,8 @@ func (d Demand) Undivided() []Risk {
 	}
 	return []Risk{{
 		Check:   "copy",
-		Problem: fmt.Sprintf("the copy has about %s, and starts over if it is interrupted", size(d.Bytes)),
-		Fix:     advice.Textf("to copy in resumable steps, between which readers see partial tables, %s", stepsOption.Set()),
+		problem: fmt.Sprintf("the copy has about %s, and starts over if it is interrupted", size(d.Bytes)),
+		fix:     advice.Textf("to copy in resumable steps, between which readers see partial tables, %s", stepsOption.Set()),
 	}}
 }
 
@@ -123,9 +123,9 @@ func (d Demand) Log(name string, limit int64) []Risk {
 	}
 	return []Risk{{
 		Check: "log limit",
-		Problem: fmt.Sprintf("%s has about %s, and must be repeated if the source writes more than %s of log meanwhile",
+		problem: fmt.Sprintf("%s has about %s, and must be repeated if the source writes more than %s of log meanwhile",
 			d.subject, size(d.Bytes), size(limit)),
-		Fix: d.stepsOr(limit, advice.Plain("raise "+name)),
+		fix: d.stepsOr(limit, advice.Plain("raise "+name)),
 	}}
 }
 
@@ -137,8 +137,8 @@ func (d Demand) Transaction(to, name string, limit int64) []Risk {
 	}
 	return []Risk{{
 		Check:   "transaction size",
-		Problem: fmt.Sprintf("%s may need a transaction of %s, but %s allows %s", d.subject, size(d.Bytes+d.changes), to, size(limit)),
-		Fix:     d.stepsOr(limit/4, advice.Plain("raise "+name)), // the log can be twice as large as the rows
+		problem: fmt.Sprintf("%s may need a transaction of %s, but %s allows %s", d.subject, size(d.Bytes+d.changes), to, size(limit)),
+		fix:     d.stepsOr(limit/4, advice.Plain("raise "+name)), // the log can be twice as large as the rows
 	}}
 }
 

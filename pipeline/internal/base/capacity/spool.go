@@ -54,8 +54,8 @@ func (d Demand) spool(dir string, sinks, free int64) []Risk {
 	}
 	return []Risk{{
 		Check:   SpoolCheck,
-		Problem: fmt.Sprintf("%s may need %s of spool space, but %s has %s free", d.subject, size(need), dir, size(free)),
-		Fix:     d.stepsOr(free/(2*sinks+1), moreSpace()),
+		problem: fmt.Sprintf("%s may need %s of spool space, but %s has %s free", d.subject, size(need), dir, size(free)),
+		fix:     d.stepsOr(free/(2*sinks+1), moreSpace()),
 	}}
 }
 

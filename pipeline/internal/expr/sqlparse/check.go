@@ -42,9 +42,6 @@ type Aggregate struct {
 // String returns the canonical text, as it was when the aggregate was parsed.
 func (a Aggregate) String() string { return a.text }
 
-// CountsAllRows reports whether the aggregate is count(*) without a filter.
-func (a Aggregate) CountsAllRows() bool { return a.Argument == nil && a.Filter == nil }
-
 // ParseCheck parses a check. The grammar of expressions has no aggregates, because a query that has
 // one belongs to DuckDB. They are therefore parsed first, and each is replaced by a name.
 func ParseCheck(text string) (Check, *Error) {

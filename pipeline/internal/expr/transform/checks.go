@@ -29,20 +29,12 @@ type check struct {
 // Partials is the state of each aggregate after some rows. It is nil before the first row.
 type Partials []Partial
 
-// CheckError is a mistake in the text of a check.
-type CheckError struct {
-	Check string
-	Err   *sqlparse.Error
-}
-
-func (e *CheckError) Error() string { return fmt.Sprintf("check `%s`: %v", e.Check, e.Err) }
-
-// CompileChecks compiles checks over the rows of a scope. stored may be nil. Its error is a *CheckError.
+// CompileChecks compiles checks over the rows of a scope. stored may be nil.
 func CompileChecks(texts []string, scope Scope, stored StoredTypes) (*Checks, error) {
 	all := &Checks{}
 	for _, text := range texts {
 		if err := all.compile(text, scope, stored); err != nil {
-			return nil, &CheckError{text, err}
+			return nil, fmt.Errorf("check `%s`: %v", text, err)
 		}
 	}
 	return all, nil

@@ -52,8 +52,8 @@ type Lease struct {
 	stop     func()
 }
 
-// ActiveOwner returns the process that has the lease, or nil.
-func (p *Progress) ActiveOwner(ctx context.Context, env *process.Env) (*Owner, error) {
+// activeOwner returns the process that has the lease, or nil.
+func (p *Progress) activeOwner(ctx context.Context, env *process.Env) (*Owner, error) {
 	if p.lastLease() == 0 {
 		return nil, nil
 	}
@@ -87,7 +87,7 @@ func (p *Progress) lastLease() (last int) {
 // Acquire takes the lease, and renews it until Release. It returns a *BusyError if another process has it.
 // The progress must be listed again afterwards.
 func (p *Progress) Acquire(ctx context.Context, env *process.Env) (*Lease, error) {
-	owner, err := p.ActiveOwner(ctx, env)
+	owner, err := p.activeOwner(ctx, env)
 	if err != nil {
 		return nil, err
 	}

@@ -244,8 +244,12 @@ func (d *detection) checkShape() {
 	g, f := d.grid, d.format
 	if d.Passthrough && !f.looks {
 		if i := slices.IndexFunc(g.body(), func(r gridRow) bool { return !r.malformed && !r.empty && len(r.cells) != g.width() }); i >= 0 {
-			d.warn("a record has %s instead of %d, but passthrough copies records unchecked; %s to check them all",
-				count(len(g.body()[i].cells), "field"), g.width(), set("short_rows: fail"))
+			r := g.body()[i]
+			fix := advice.Textf("%s to check them all", set("short_rows: fail"))
+			if d.endsIn(r) {
+				fix = textinput.AdviseCutShort(fix)
+			}
+			d.warn("a record has %s instead of %d, but passthrough copies records unchecked; %s", count(len(r.cells), "field"), g.width(), fix)
 		}
 	}
 	names := g.header().cells
@@ -259,6 +263,12 @@ func (d *detection) checkShape() {
 	if i := slices.IndexFunc(names, padded); i >= 0 && !d.Passthrough && !f.given("trim") {
 		d.warn("the header name %q has surrounding spaces; %s to remove them from names and values", names[i], set("trim: true"))
 	}
+}
+
+// endsIn reports whether a row of the grid is the file's last, and has no line break.
+func (d *detection) endsIn(r gridRow) bool {
+	isLast := d.Whole && d.format.skipFooter == 0 && r.end == len(d.grid.text)
+	return isLast && len(bytes.TrimRight(d.Start, "\r\n")) == len(d.Start)
 }
 
 // checkDoubledDelimiter warns if every second field is empty, as with the delimiter ||.

@@ -359,6 +359,7 @@ func (s splitter) unfinished(b []byte, whole, all bool) (err *format.DataError) 
 			continue
 		case how == cutOff && f.quoted && whole:
 			err = s.unmatched(b, f, start)
+			advise(err, textinput.AdviseCutShort(advice.Of(err, err.Advice)))
 		case (how == bareQuote || how == afterQuote) && all:
 			err = s.fault(b, f, how, start, next)
 		default:

@@ -388,7 +388,8 @@ func (t text) sample(ctx context.Context, f file, sampler format.Sampler, rows i
 			}
 		}
 		if err != nil {
-			return n, t.located(ctx, f, err)
+			reread := func(ctx context.Context) (io.ReadCloser, error) { return t.stream(ctx, f, chunk.At) }
+			return n, t.suggestRefetch(ctx, t.located(ctx, f, err), chunk, reread)
 		}
 		buf = chunk.Data
 		n += chunk.Rows

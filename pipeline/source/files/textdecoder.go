@@ -127,7 +127,8 @@ func (d *textDecoder) Decode(ctx context.Context, block source.Block, b *columna
 	}
 	d.spellings.save(chunk.Data)
 	if err := d.decoder.Decode(chunk.Data, chunk.At, &d.batch); err != nil {
-		return nil, d.changedWhileRead(ctx, d.f.Path, d.locatedIn(ctx, err, d.raw, d.at, d.passed))
+		err = d.locatedIn(ctx, err, d.raw, d.at, d.passed)
+		return nil, d.changedWhileRead(ctx, d.f.Path, d.suggestRefetch(ctx, err, chunk.Chunk, d.reread))
 	}
 	if err := d.spellings.appendTo(&d.batch, chunk.At, d.rejected); err != nil {
 		return nil, d.inFile(d.f.Path, err)

@@ -163,7 +163,7 @@ func JobOptions() []Option {
 		Option{"source.ndjson.records", "json-records", "Path of the array that holds the records in each JSON document, such as data or result.items"},
 		Option{"source.xlsx.sheet", "sheet", "Sheet to read from an XLSX workbook (default: the only visible one with data)"},
 		Option{"source.csv.delimiter", "delimiter", "Field delimiter of a CSV source, such as ';' or tab (default: detected)"},
-		Option{"sinks.0.csv.delimiter", "output-delimiter", "Field delimiter of CSV output (default: that of a CSV source, or else a comma)"},
+		Option{"sinks.0.csv.delimiter", "output-delimiter", "Field delimiter of CSV output (default: a comma, or that of a CSV source if the job sets neither source.columns nor another output dialect; a detected one is kept only if records are copied without parsing)"},
 		Option{"source.csv.skip", "skip", "Lines to skip above the header of a CSV source (default: detected)"},
 		Option{"source.csv.header", NoHeaderFlag, "Read the first line of a CSV source as a record; --columns names the fields"},
 		Option{"source.csv.skip_after_header", "skip-after-header", "Lines to skip below the header of a CSV source, such as an underline or units"},

@@ -41,11 +41,19 @@ func (j *draft) newSink(s *section) *draftSink {
 	return sink
 }
 
+// plainName returns the destination without the extension of an OpenPGP message, if the sink writes one.
+func (s *draftSink) plainName() string {
+	if !s.has("pgp") {
+		return s.files
+	}
+	name, _ := pgp.CutExtension(s.files)
+	return name
+}
+
 // extensionOf returns the extension that would tell a file's format, or "" if the location has none or
 // ends in a slash.
 func extensionOf(at string) string {
-	name, _ := pgp.CutExtension(strings.TrimPrefix(at, storeOf(at)))
-	name, _ = format.CutCompression(name)
+	name, _ := format.CutCompression(strings.TrimPrefix(at, storeOf(at)))
 	if !likeFile.MatchString(name) {
 		return ""
 	}
@@ -61,14 +69,13 @@ func (s *draftSink) isPerTable() bool {
 
 // isFile reports whether the destination is a single file.
 func (s *draftSink) isFile() bool {
-	name, _ := pgp.CutExtension(s.files)
-	return s.files != "" && (s.values["layout"] == layoutFile || s.d.fileKind(name) != "")
+	return s.files != "" && (s.values["layout"] == layoutFile || s.d.fileKind(s.plainName()) != "")
 }
 
 // isNamedLikeFile reports whether the destination has an extension, but needs layout: file to be a file.
 // A directory that exists stays one, because the job may have been writing to it.
 func (s *draftSink) isNamedLikeFile() bool {
-	return extensionOf(s.files) != "" && !s.isFile() && !s.isDirectory()
+	return extensionOf(s.plainName()) != "" && !s.isFile() && !s.isDirectory()
 }
 
 // isDirectory reports whether the destination is an existing directory. Opening the sink reports any error.
@@ -104,7 +111,7 @@ func (s *draftSink) isDirectory() bool {
 // checkExtension refuses a name that has made the destination a file, but does not tell its format.
 func (s *draftSink) checkExtension() {
 	_, isImplied := s.d.supplied(s.at("layout"))
-	ext := extensionOf(s.files)
+	ext := extensionOf(s.plainName())
 	isKnown := s.d.outputFormatOf(ext) != "" || slices.Contains(otherFormatExtensions, ext) // decoding refuses the latter
 	if !isImplied || isKnown || s.has("format") || s.d.env.Loose {
 		return
@@ -112,6 +119,13 @@ func (s *draftSink) checkExtension() {
 
 	if needsLoader := s.d.sinkRecipe(ext + "://"); needsLoader != "" { // as for warehouse.duckdb
 		s.problem("to", "%s", needsLoader)
+		return
+	}
+
+	// Alone, .asc also stands for plain ASCII.
+	isArmored := ext == "asc" && s.d.outputFormatOf(extensionOf(strings.TrimSuffix(s.files, path.Ext(s.files)))) != ""
+	if isArmored || slices.Contains(encryptedExtensions, ext) {
+		s.refuseEncryptedName("to", ext, advice.Textf("%s and %s", advice.Key(s.at("format")), s.confirmName()))
 		return
 	}
 	s.problem("to", ".%s is not an output format; use the extension of one (%s), name one with %s, or add a trailing slash for a directory",
@@ -176,11 +190,11 @@ func (s *draftSink) derivedTable() any {
 // tableOfFile returns the table that is named after a single file, or "". A name with digits or
 // variables is probably one of a series, whose files belong in one table.
 func tableOfFile(at string) string {
-	name, _ := pgp.CutExtension(path.Base(at))
-	name, _ = format.CutCompression(name)
+	plain, _ := pgp.CutExtension(at)
+	name, _ := format.CutCompression(path.Base(plain))
 	name = strings.TrimSuffix(name, path.Ext(name))
 
-	isOneFile := extensionOf(at) != "" && !strings.ContainsAny(at, wildcards)
+	isOneFile := extensionOf(plain) != "" && !strings.ContainsAny(at, wildcards)
 	if !isOneFile || strings.ContainsFunc(name, unicode.IsDigit) || len(plan.VariablesOf(name)) > 0 {
 		return ""
 	}

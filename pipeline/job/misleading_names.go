@@ -24,6 +24,12 @@ func (d *decoding) checkExtension(s *sink, out plan.Sink) {
 		return
 	}
 
+	// defaults: 2 has checked the name for which it implies a single file, and one error is enough.
+	_, isImplied := d.supplied(s.at("layout"))
+	if isImplied && slices.ContainsFunc(d.problems, func(p Problem) bool { return p.Path == s.at("to") }) {
+		return
+	}
+
 	setting, name := "to", strings.TrimPrefix(s.filled, storeOf(s.filled))
 	if out.Named() {
 		setting, name = "file_name", d.sampleName(out.Naming.File)
@@ -32,18 +38,32 @@ func (d *decoding) checkExtension(s *sink, out plan.Sink) {
 	ext := format.Extension(s.plainName(name))
 	encrypted := slices.Contains(encryptedExtensions, ext)
 	mayBeArmored := s.name == copied || d.kindOf("x."+out.Ext) == copied
-	alternative := advice.Textf("To encrypt with OpenPGP, set %s in a job file", advice.Key(s.at("pgp.encrypt_to")))
 
 	isDirectory := !s.isFile() && !out.Named()
 	switch {
 	case isDirectory && encrypted && !d.isDirectory(plan.ExpandRun(d.absolute(s.filled), d.next)):
 		s.problem(setting, "%s would be a directory of plain files, because a name does not turn encryption on. %s. If a directory is intended, add a trailing slash",
-			s.written, alternative)
+			s.written, s.adviseEncryption())
 	case isDirectory:
 	case encrypted && !mayBeArmored:
-		s.problem(setting, "the extension .%s promises encryption, but a name does not turn it on. %s. To write unencrypted data under this name, set %s",
-			ext, alternative, advice.Value(s.at("compression"), string(format.Uncompressed)))
+		s.refuseEncryptedName(setting, ext, s.confirmName())
 	case encrypted || slices.Contains(misleadingExtensions, ext):
 		d.warn(s.at(setting), "the extension .%s has no effect, so clinkctl neither encrypts nor compresses for it; to confirm the name, set compression: none (--output-compression none)", ext)
 	}
+}
+
+// refuseEncryptedName reports a sink's file name that promises encryption. confirm names the settings
+// that keep the name for plain data.
+func (s *section) refuseEncryptedName(setting, ext string, confirm advice.Text) {
+	s.problem(setting, "the extension .%s promises encryption, but a name does not turn it on. %s. To write unencrypted data under this name, set %s",
+		ext, s.adviseEncryption(), confirm)
+}
+
+func (s *section) adviseEncryption() advice.Text {
+	return advice.Textf("To encrypt with OpenPGP, set %s in a job file", advice.Key(s.at("pgp.encrypt_to")))
+}
+
+// confirmName returns the setting with which a sink confirms a misleading name.
+func (s *section) confirmName() advice.Text {
+	return advice.Textf("%s", advice.Value(s.at("compression"), string(format.Uncompressed)))
 }

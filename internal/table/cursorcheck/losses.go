@@ -37,7 +37,7 @@ func (l Loss) String() string {
 	}
 	switch l.Kind {
 	case Regressed:
-		return fmt.Sprintf("the cursor went back, as after a restore or a restarted counter: its highest value was %s, below the position %s, and new rows up to that position are not exported",
+		return fmt.Sprintf("the cursor's highest value was %s, below the position %s, as after a restore or a restarted counter, and new rows up to that position are not exported",
 			l.Highest, l.Through)
 	case LostFiles:
 		return fmt.Sprintf("the destination was restored to before run %s, and lacks the rows of files that the source no longer had: %s", l.Through, l.Files)

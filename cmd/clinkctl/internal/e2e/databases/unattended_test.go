@@ -266,5 +266,5 @@ func testCounter(_ *testing.T, db *database) {
 	db.exec("TRUNCATE t"+restart, "INSERT INTO t (v) VALUES (0)")
 	j.run("1 2 3")
 	j.reports(0, cursorcheck.Regressed)
-	db.call(0, many...).Says("the cursor went back")
+	db.call(0, many...).Says("below the position")
 }

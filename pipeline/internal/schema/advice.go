@@ -47,7 +47,8 @@ func (r *resolution) refuse(c *comparison) error {
 	} else if len(d.Added)+len(newFieldsOf(d.Incompatible)) > 0 {
 		policy = []string{"--on-schema-change add"}
 	}
-	caveats := r.maskCaveat(d)
+	maskFirst, caveats := r.maskAdvice(c)
+	text = advice.Textf("%s%s", text, maskFirst)
 
 	for _, d := range d.Incompatible {
 		if d.NewFields != nil { // the policy accepts it

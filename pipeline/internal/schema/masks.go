@@ -166,14 +166,24 @@ func (r *resolution) isNew(now []columnar.Column, masked, other runstate.Column)
 	return sampled && r.Plan.AddColumns && !r.oneHeader() && int64(now[i].Sample.Values) < r.rows && now[j].Sample.Values > 0
 }
 
-// maskCaveat returns a line to follow the advice to accept a change, if that may publish a masked column.
-func (r *resolution) maskCaveat(d Diff) string {
+// maskAdvice returns the lines that precede and follow the flags that accept a change, if those may
+// publish a masked column under a new name.
+func (r *resolution) maskAdvice(c *comparison) (before, after string) {
 	masks := lineage.Masks(r.Plan.Select)
-	masked := slices.DeleteFunc(columnsOf(d.Missing), func(name string) bool { return sqlparse.Lookup(masks, name) < 0 })
-	if len(masked) == 0 {
-		return ""
+	isUnmasked := func(name string) bool { return sqlparse.Lookup(masks, name) < 0 }
+	missing := slices.DeleteFunc(columnsOf(c.refused.Missing), isUnmasked)
+	if len(missing) == 0 {
+		return "", ""
 	}
-	return "\n  the job masks " + outcome.Abbreviate(masked) + "; if that was renamed, first add the new name to EXCLUDE or REPLACE, or it will be published"
+
+	before = "\n  the job masks " + outcome.Abbreviate(missing) + "; if that was renamed, first add the new name to EXCLUDE or REPLACE, or it will be published"
+
+	// The new name may also have appeared in an earlier run, so there need not be a new column.
+	exposed := slices.DeleteFunc(columnsOf(c.diff.Added), func(name string) bool { return !isUnmasked(name) })
+	if len(exposed) > 0 {
+		after = "\n  accepting the change publishes " + outcome.Abbreviate(exposed) + " unmasked"
+	}
+	return before, after
 }
 
 // sideBySide reports whether some record of the source is known to have both columns. Inference merges

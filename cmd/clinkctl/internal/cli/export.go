@@ -76,7 +76,7 @@ var shorthandFlags = map[string][]flagSummary{
 		{"from-format", "FORMAT", "Of a source whose name has none; a pipe's is csv"},
 		{"format", "FORMAT", "Of the output, to a directory or a pipe"},
 		{"partition-by", "COLUMNS", "Write Hive partitions, such as region,date(ts)"},
-		{"output-delimiter", "CHAR", "Such as ',' or ';'; CSV keeps its own by default"},
+		{"output-delimiter", "CHAR", "Such as ';'; by default a comma, or --delimiter"},
 		{"rejects-to", "DIR", "With --on-bad-row reject, where bad rows go"},
 		{"check", "CONDITION", "Publish only if true, such as 'sum(amount) > 0'"},
 		{"overwrite", "", "Redo this export, and replace its earlier rows"},

@@ -180,7 +180,8 @@ func (d *decompressor) failed(err error) error {
 		e.Advice = "compress it again without --long or --ultra"
 	case d.at == 0:
 		e.Reason = fmt.Sprintf("the file is not %s: %v", d.as, err)
-		e.Advice = "set the format's compression option to none, gzip, zstd or bzip2 (--compression describes the source, not the output)"
+		e.Advice = advice.Attach(e, advice.Textf("set the source's compression option to none, gzip, zstd or bzip2, as in %s; for the output, use %s",
+			advice.Flags("--compression none"), advice.Flags("--output-compression")))
 	}
 	return e
 }

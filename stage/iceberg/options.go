@@ -288,7 +288,7 @@ func (c connector) readSettings(to string, given map[string]any) (settings, map[
 
 func (s settings) validate(given map[string]any) error {
 	if name := s.identifier(); len(name) < 2 || slices.Contains(name, "") || strings.Contains(s.table, "/") {
-		return errors.New("an Iceberg table needs a name of the form NAMESPACE.TABLE; set `table` (--table)")
+		return advice.Errorf("an Iceberg table needs a name with a namespace; use %s", advice.Flags("--table NAMESPACE.TABLE"))
 	}
 
 	// A rule rejects each of its options that was given, if its condition holds.

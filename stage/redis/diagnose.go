@@ -52,7 +52,8 @@ func diagnose(ctx context.Context, at stage.Place, schema *columnar.Schema) (d s
 func (s *store) checkTopology() error {
 	switch {
 	case s.server["cluster_enabled"] == "1" && !hasHashTag(s.settings.Table):
-		return errors.New("the server is part of a Redis Cluster, where a batch and its receipt must be in one slot; give the table a hash tag, as in --table '{customers}', or use a standalone server")
+		return advice.Errorf("the server is part of a Redis Cluster, where a batch and its receipt must be in one slot; give the table a hash tag, as in %s, or use a standalone server",
+			advice.Flags("--table '{customers}'"))
 	case s.server["role"] == "slave" || s.server["sentinel_masters"] != "":
 		return errors.New("the server is a replica or a Sentinel; connect to the primary")
 	}

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
@@ -253,11 +254,11 @@ func Misfit(table string, err error, statements []string) error {
 // SimilarTable refuses a missing table because the table other differs from it only in case. Both names are
 // quoted as --table takes them. isMember means that the job has many tables.
 func SimilarTable(name, other string, isMember bool) error {
-	fix := "use --table " + shell.Quote(other)
+	fix := advice.Textf("use %s", advice.Flags("--table "+shell.Quote(other)))
 	if isMember {
-		fix = "rename it, or name it in an entry under tables"
+		fix = advice.Plain("rename it, or name it in an entry under tables")
 	}
-	return stage.Refuse(fmt.Errorf("table %s does not exist, but %s does, which differs only in case; to load that one, %s. To have both, create the new one yourself",
+	return stage.Refuse(advice.Errorf("table %s does not exist, but %s does, which differs only in case; to load that one, %s. To have both, create the new one yourself",
 		name, other, fix))
 }
 

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,7 +31,7 @@ func (c *console) spell(s advice.Setting) string {
 	case s.Owner != "" && s.Name != "":
 		words = c.asConnectorPath(s)
 	case c.flagsOnly:
-		words, verb = c.asFlags(s), "use "
+		words, verb = cmp.Or(c.shorthand.asSetFlags(s), c.asFlags(s)), "use "
 	case c.jobFile:
 		words, verb = c.asKeys(s.Flags), "set "
 	}

@@ -29,6 +29,9 @@ type shorthand struct {
 	mirror bool
 
 	mayBeMirror bool // it names two whole databases, without --mirror
+
+	// movesFlag reports whether the flag of a path would apply at the other end; see flagMoves.
+	movesFlag func(path, value string) bool
 }
 
 var (
@@ -220,9 +223,13 @@ func (a *app) readShorthand(flags *pflag.FlagSet, options []config.Option) (*con
 	if err != nil {
 		return s, err
 	}
+
+	s.Reassign(func(s *config.Settings) {
+		a.shorthand.movesFlag = a.flagMoves(s.Clone())
+		a.assignSides(s)
+	})
 	s.Attribute("source.path", "the source")
 	s.Attribute(firstDestination, "the destination")
-	a.assignSides(s)
 	return s, nil
 }
 

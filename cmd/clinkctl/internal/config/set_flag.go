@@ -39,10 +39,14 @@ func (s *Settings) readSets(flags *pflag.FlagSet) error {
 		if err != nil {
 			return UsageErrorf("--set %.80s: %w", path, err)
 		}
+
+		at := strings.ToLower(path)
+		earlier := s.givenAt(at)
 		if err := s.Set(path, value); err != nil {
 			return UsageErrorf("--set %s: %w", path, err)
 		}
 		s.placeSet(path, text, node)
+		s.recordOverride(at, earlier)
 	}
 	return nil
 }
@@ -50,7 +54,7 @@ func (s *Settings) readSets(flags *pflag.FlagSet) error {
 // placeSet attributes a setting and everything below it to --set. A setting that takes only a string
 // gets the text as it was written, even if that is a valid mapping, as {key} is.
 func (s *Settings) placeSet(path, text string, node *yaml.Node) {
-	at, place := strings.ToLower(path), job.Place{Name: "--set " + path}
+	at, place := strings.ToLower(path), job.Place{Name: setPrefix + path}
 	s.clearPlaces(at)
 	l := &positionReader{places: map[string]job.Place{}}
 	if node != nil {

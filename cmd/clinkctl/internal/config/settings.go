@@ -28,6 +28,8 @@ type Settings struct {
 	places map[string]job.Place // where each setting was given, by path
 	file   string               // base name of the job file, or ""
 	viper  *viper.Viper
+
+	overrides []override
 }
 
 // Load reads the job file name, or none if it is "", and applies the variables and flags of

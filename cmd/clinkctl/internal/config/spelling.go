@@ -32,11 +32,19 @@ func Arguments(flags *pflag.FlagSet, section, mapping string) string {
 		path := strings.TrimPrefix(section+"."+pair[0].Value, ".")
 		own := flagWords(flags, path, value)
 		if own == nil {
-			own = []string{"--set", ui.ShellQuote(path + "=" + setText(value))}
+			own = []string{SetFlag(path, value)}
 		}
 		words = append(words, own...)
 	}
 	return strings.Join(words, " ")
+}
+
+// SetFlag returns the shell words that give a setting with --set. A nil value is one that the user chooses.
+func SetFlag(path string, value any) string {
+	if value == nil {
+		value = ellipsis
+	}
+	return setPrefix + ui.ShellQuote(path+"="+setText(value))
 }
 
 // flagWords returns a setting as its own flag, or nil if there is none that takes the value.

@@ -32,10 +32,14 @@ func (s *Settings) SetDefault(path, value string) error {
 	return nil
 }
 
-// Move gives the value at a path to another, unless that has one. Errors still cite its origin.
+// Move gives the value at a path to another, unless that has one. Errors still cite its origin. A value
+// of --set stays, because the user has named its path.
 func (s *Settings) Move(from, to string) {
 	value := ValueAt(s.Values, from)
-	if value == nil || ValueAt(s.Values, to) != nil || s.Set(to, value) != nil {
+	if value == nil || isFromSet(s.where(from)) {
+		return
+	}
+	if ValueAt(s.Values, to) != nil || s.Set(to, value) != nil {
 		return
 	}
 	s.places[to] = s.where(from)

@@ -118,9 +118,15 @@ func (a *app) parsePreview(cmd *cobra.Command, args []string) (o previewRequest,
 	if err != nil {
 		return o, err
 	}
+
+	hasDestination := !toStdout(s) && config.ValueAt(s.Values, firstDestination) != nil
+	if !hasDestination && namesOnlyDatabase(a, s) {
+		s.Reassign(assignPreviewedTables)
+	}
+
 	sink, _ := config.ValueAt(s.Values, "sinks.0").(map[string]any)
 	o.describesOutput = len(sink) > 0
-	if !toStdout(s) && config.ValueAt(s.Values, firstDestination) != nil {
+	if hasDestination {
 		o.request, err = a.decodeRequest(cmd, s, w)
 		return o, err
 	}

@@ -17,6 +17,12 @@ func namesOnlyDatabase(a *app, s *config.Settings) bool {
 	return source["table"] == nil && source["tables"] == nil && source["query"] == nil && a.jobEnv().IsDatabase(path)
 }
 
+// assignPreviewedTables makes --table select the source's tables, as it does in an export to standard output.
+func assignPreviewedTables(s *config.Settings) {
+	printed := &shorthand{ends: []string{"-"}}
+	printed.assignTables(s, ends{fromDatabase: true})
+}
+
 // listTables prints the tables and views of a request's database.
 func listTables(a *app, o request) error {
 	ctx, cancel := samplingContext(false)
@@ -45,6 +51,6 @@ func listTables(a *app, o request) error {
 	}
 	_ = w.Flush() // a strings.Builder does not fail
 
-	a.log.Info("to see the rows of one, add --from-table NAME")
+	a.log.Info("to see the rows of one, add --table NAME")
 	return ui.WriteAll(a.streams.Out, text.String())
 }

@@ -111,6 +111,11 @@ func flagError(cmd *cobra.Command, err error) error {
 		return config.UsageErrorf("%w; there is a setting for that, as in --set %s", err, setting)
 	}
 
+	// guess has no table to load, and its --from-table is the --table of export and preview.
+	if unknown.GetSpecifiedName() == "table" && cmd.Flags().Lookup("from-table") != nil {
+		return config.UsageErrorf("%w; did you mean --from-table?", err)
+	}
+
 	near := nearestFlag(cmd.Flags(), unknown.GetSpecifiedName())
 	ours, known := flagSynonyms[unknown.GetSpecifiedName()]
 	switch {

@@ -141,7 +141,7 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 	}
 
 	missing, appeared := outcome.Abbreviate(slices.Compact(gone)), outcome.Abbreviate(slices.Compact(added))
-	if p.Follow || p.Extend {
+	if r.stopsAtRename() {
 		fix := "If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there"
 		if isOneOfMany(p) {
 			fix = "If so, add the new name to EXCLUDE or REPLACE; if not, give the table its own select list in an entry of tables. " +
@@ -155,15 +155,25 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 	return nil
 }
 
+// stopsAtRename reports whether a possible rename of a masked column fails the run. Within one JSON file,
+// it cannot be told from two optional keys, so a first run only warns about that.
+func (r *resolution) stopsAtRename() bool {
+	isWithinFile := r.first && r.oneHeader()
+	return (r.Plan.Follow || r.Plan.Extend) && !isWithinFile
+}
+
 // isNew reports whether other has appeared later than masked. In a job's first run, the columns of later
-// files follow those of the first, and the sample shows whether some records lack masked.
+// files or JSON records follow those of the first, and the sample shows whether some records lack
+// masked.
 func (r *resolution) isNew(now []columnar.Column, masked, other runstate.Column) bool {
 	if !r.first {
 		return slices.Contains(r.added, other.Name)
 	}
 	i, j := indexOf(now, masked.Name), indexOf(now, other.Name)
 	sampled := r.rules.text && i >= 0 && j > i && now[i].Sample != nil && now[j].Sample != nil
-	return sampled && r.Plan.AddColumns && !r.oneHeader() && int64(now[i].Sample.Values) < r.rows && now[j].Sample.Values > 0
+	hasOwnKeys := !r.rules.untyped
+	mayDiffer := hasOwnKeys || r.Plan.AddColumns && !r.oneHeader()
+	return sampled && mayDiffer && int64(now[i].Sample.Values) < r.rows && now[j].Sample.Values > 0
 }
 
 // maskAdvice returns the lines that precede and follow the flags that accept a change, if those may

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/doctor"
@@ -156,7 +157,7 @@ func (e *Engine) Guarantee(p plan.Plan, key string) (string, error) {
 // Warnings describes the columns of a plan that common readers of its output formats reject, and the other
 // tables that its deletes change.
 func (e *Engine) Warnings(p plan.Plan) []string {
-	return append(e.parts().Sinks.Warnings(p), p.CascadeWarnings()...)
+	return append(e.parts().Sinks.Warnings(p), cascade.Warnings(p.Resolved.Cascades)...)
 }
 
 // UseCredentials makes later calls use a plan's passwords and connection options for its tables and topics.

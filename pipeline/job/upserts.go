@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -15,7 +16,7 @@ import (
 )
 
 // upsertKeys are the sink keys that need mode: upsert. The first also applies to a new SQL table.
-var upsertKeys = []string{"primary_key", "delete_missing", "version_column", "queue", plan.OnCascade}
+var upsertKeys = []string{"primary_key", "delete_missing", "version_column", "queue", cascade.Option}
 
 // checkMode validates a sink's mode and adds the upsert settings to the backend's options. The
 // capabilities that it returns let the job be checked even if the URL is invalid.
@@ -76,9 +77,9 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	c.PrimaryKey = key
 	c.DeleteMissing = deleteMissing
 
-	if options[plan.OnCascade] != nil && !isSQL {
-		s.problem(plan.OnCascade, "the %s backend has no foreign keys; remove it", backend.Name)
-		delete(options, plan.OnCascade)
+	if options[cascade.Option] != nil && !isSQL {
+		s.problem(cascade.Option, "the %s backend has no foreign keys; remove it", backend.Name)
+		delete(options, cascade.Option)
 	}
 	if options["version_column"] != nil && !comparesVersions(*backend) {
 		s.problem("version_column", "the %s backend cannot compare versions; remove it and sort the source so that a key's newest row comes last, or write to %s",

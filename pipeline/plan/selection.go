@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -61,7 +62,7 @@ type Resolved struct {
 	Tighten map[string]features.Edits `json:"tighten,omitempty"`
 	Written *origin.Written           `json:"written,omitempty"` // a member's is in its TableRecord
 
-	Cascades []Cascade `json:"-"` // of each SQL table with delete_missing; not journaled
+	Cascades []cascade.Cascade `json:"-"` // of each SQL table with delete_missing; not journaled
 }
 
 // MappedType says how Source.TypeMap applies to a column.

@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -23,15 +24,15 @@ func (r *resolution) findCascades(ctx context.Context) error {
 			continue
 		}
 
-		var c plan.Cascade
+		var c cascade.Cascade
 		var err error
-		c.Setting, _ = s.Reach[plan.OnCascade].(string)
+		c.Setting, _ = s.Reach[cascade.Option].(string)
 		done := stall.Wait(ctx, "read the foreign keys of destination", s.To)
 		c.Table, c.Reached, err = finder.FindCascades(ctx, r.Sinks.Localize(s.Place()))
 		done()
 
 		// A plan that can do without the answer is still shown. Its run reports the error.
-		if err != nil && c.Setting == plan.CascadeFail {
+		if err != nil && c.Setting == cascade.Fail {
 			return outcome.DestinationFailure(s.To, err)
 		}
 		p.Resolved.Cascades = append(p.Resolved.Cascades, c)
@@ -57,9 +58,9 @@ func CheckCascades(tables ...*plan.Plan) error {
 		for i := range p.Resolved.Cascades {
 			c := &p.Resolved.Cascades[i]
 			c.Reached = slices.DeleteFunc(c.Reached, func(name string) bool { return isOwn[name] })
-			if len(c.Reached) > 0 && c.Setting == plan.CascadeFail {
+			if len(c.Reached) > 0 && c.Setting == cascade.Fail {
 				return outcome.Failf(outcome.Usage, "", "%s, and the job has on_cascade: fail; nothing was changed. "+
-					"Remove ON DELETE from those keys, or accept it with on_cascade: allow", c.Problem()).Because(cause.Unpublishable)
+					"Remove ON DELETE from those keys, or accept it with on_cascade: allow", cascade.Problem(*c)).Because(cause.Unpublishable)
 			}
 		}
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/sink/rehearse"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
+	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/capacity"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -235,8 +236,8 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 }
 
 func checkCascades(d *stage.Diagnosis, p plan.Plan) {
-	for _, problem := range p.CascadeProblems() {
-		d.Warn("deletes", problem, plan.CascadeFix)
+	for _, problem := range cascade.Problems(p.Resolved.Cascades) {
+		d.Warn("deletes", problem, cascade.Fix)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -24,7 +25,7 @@ func (o *opened) warn(ctx context.Context) error {
 	own := sinkWarnings(slices.Concat(o.root.Open, o.root.manifests))
 	req.WarnList(message.OfDestination, own)
 	for _, t := range o.tables {
-		req.WarnList("cascade", t.Plan.CascadeWarnings())
+		req.WarnList("cascade", cascade.Warnings(t.Plan.Resolved.Cascades))
 	}
 	o.warnOfNewRisks()
 	o.warnOfSpoolSpace()

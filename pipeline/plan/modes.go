@@ -100,15 +100,6 @@ func (p Plan) positionOverwriteRefusal() advice.Text {
 		"to load them again, empty the destination unless it is upserted, and use clinkctl position --move-to beginning")
 }
 
-// ClaimsItself reports whether --owns names the job itself, which lets --overwrite delete rows that it
-// does not export again.
-func (p Plan) ClaimsItself() bool { return slices.Contains(p.Owns, p.Name) }
-
-// SkipsFirstRows reports whether an incremental plan starts after the beginning of its source.
-func (p Plan) SkipsFirstRows() bool {
-	return p.Incremental.Start != "" && p.Incremental.Start != StartBeginning
-}
-
 // catchesUp reports whether the job's next run makes up for a table that an export of a key leaves out.
 func (p Plan) catchesUp(key string) bool {
 	for i, s := range p.Sinks {

@@ -69,7 +69,7 @@ func (e *earlierOutput) totalRows() (total int64) {
 // It returns "" if there is none.
 func (e *earlierOutput) precedesStart(p plan.Plan) runstate.Token {
 	for _, x := range e.exports {
-		if p.SkipsFirstRows() && !x.incremental && len(x.rows) > 0 {
+		if skipsFirstRows(p) && !x.incremental && len(x.rows) > 0 {
 			return x.Run
 		}
 	}

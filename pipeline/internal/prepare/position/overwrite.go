@@ -49,7 +49,7 @@ func (j *Job) Overwrite(ctx context.Context, tracker Tracker) (_ Placement, unre
 
 	step.Supersedes = earlier.recordedFiles()
 	step.History.Overwrite = &plan.Overwrite{}
-	if !j.Plan.ClaimsItself() {
+	if !claimsItself(j.Plan) {
 		step.History.Overwrite.Rows = earlier.rows()
 	}
 	return j.place(s.Start, step), earlier.unrecorded, nil
@@ -149,7 +149,7 @@ func (s *search) keepPassedFiles(ctx context.Context, at *history.Position, earl
 
 	// "now" and the files' times have moved on since the first run, which has recorded the files before
 	// its start without digests.
-	keepsStart := at.Start == current.Start && s.Plan.SkipsFirstRows()
+	keepsStart := at.Start == current.Start && skipsFirstRows(s.Plan)
 	if keepsStart {
 		clear(at.Files)
 	}
@@ -174,7 +174,7 @@ func (j *Job) checkReplacement(step *Step, earlier *earlierOutput) error {
 	step.History.Skipped = earlier.skipped
 	rows := earlier.rows()
 
-	if gone := j.goneFiles(step, earlier); len(gone) > 0 && !j.Plan.ClaimsItself() {
+	if gone := j.goneFiles(step, earlier); len(gone) > 0 && !claimsItself(j.Plan) {
 		return outcome.Failf(outcome.Usage, "",
 			"--overwrite would delete the rows of source files that are gone or cannot be exported now: %s. Nothing was changed. "+
 				"Restore the files or, to delete their rows, run `%s`", outcome.Abbreviate(gone), run.ClaimCommand(j.Env, j.Plan)).
@@ -199,7 +199,7 @@ func (j *Job) checkReplacement(step *Step, earlier *earlierOutput) error {
 		return ErrUpToDate
 	case len(rows) == 0:
 		return nil
-	case !j.Plan.ClaimsItself():
+	case !claimsItself(j.Plan):
 		return run.FewerRows(j.Env, j.Plan, "", 0, earlier.totalRows())
 	}
 	if err := run.CheckRowCount(j.Plan, runstate.Chain{}, true); err != nil {
@@ -247,4 +247,13 @@ func (s *search) closeReplaced(ctx context.Context, earlier *earlierOutput) erro
 		}
 	}
 	return nil
+}
+
+// claimsItself reports whether --owns names the job itself, which lets --overwrite delete rows that it
+// does not export again.
+func claimsItself(p plan.Plan) bool { return slices.Contains(p.Owns, p.Name) }
+
+// skipsFirstRows reports whether an incremental plan starts after the beginning of its source.
+func skipsFirstRows(p plan.Plan) bool {
+	return p.Incremental.Start != "" && p.Incremental.Start != plan.StartBeginning
 }

@@ -3,7 +3,6 @@
 package upserts
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -83,17 +82,23 @@ func TestMySQLAtomicAppendOption(t *testing.T) {
 	}
 }
 
-func TestPreferredOptionsWithManyTables(t *testing.T) {
+func TestPostgresPreferredOptionWithManyTables(t *testing.T) {
+	testOptionWithManyTables(t, postgres, advanceSequences)
+}
+
+func TestMySQLPreferredOptionWithManyTables(t *testing.T) {
+	testOptionWithManyTables(t, mysql, atomicAppend)
+}
+
+func testOptionWithManyTables(t *testing.T, server func(*testing.T) sqlServer, option string) {
 	t.Parallel()
-	for option, server := range map[string]func(*testing.T) sqlServer{advanceSequences: postgres, atomicAppend: mysql} {
-		for _, mode := range []string{"append", "replace", "upsert"} {
-			t.Run(fmt.Sprint(strings.Split(option, ".")[2], "/", mode), func(t *testing.T) {
-				m := newMirror(t, server, "CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1), (2)")
-				job := m.command("a", "mode: "+mode, "")
-				m.exits(0, append(job, option)...)
-				m.exits(0, job...).Prints("already")
-				m.assert("SELECT sum(id) FROM t", "3")
-			})
-		}
+	for _, mode := range []string{"append", "replace", "upsert"} {
+		t.Run(mode, func(t *testing.T) {
+			m := newMirror(t, server, "CREATE TABLE t (id int PRIMARY KEY)", "INSERT INTO t VALUES (1), (2)")
+			job := m.command("a", "mode: "+mode, "")
+			m.exits(0, append(job, option)...)
+			m.exits(0, job...).Prints("already")
+			m.assert("SELECT sum(id) FROM t", "3")
+		})
 	}
 }

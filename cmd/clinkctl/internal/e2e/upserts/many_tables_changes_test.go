@@ -102,7 +102,7 @@ func changesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	})
 }
 
-func TestDoctorShowsEachFixOnce(t *testing.T) {
+func TestPostgresDoctorShowsEachFixOnce(t *testing.T) {
 	var tables []string
 	for i := range 6 {
 		tables = append(tables, fmt.Sprintf("CREATE TABLE t%d (id int)", i))

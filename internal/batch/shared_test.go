@@ -2,6 +2,7 @@ package batch_test
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -60,6 +61,7 @@ func TestLimitWidth(t *testing.T) {
 			if working.Add(1) > 1 {
 				t.Error("two calls work at once")
 			}
+			runtime.Gosched() // so that another call would start, if it could
 			working.Add(-1)
 			server.ask(ctx, t, i)
 		}

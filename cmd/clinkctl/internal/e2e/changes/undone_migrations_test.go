@@ -3,7 +3,6 @@
 package changes_test
 
 import (
-	"os"
 	"strings"
 	"testing"
 )
@@ -19,7 +18,7 @@ func (c *copier) failAfterAltering() {
 
 	c.to.query("ALTER TABLE t DROP CONSTRAINT small")
 	c.from.query("DELETE FROM t WHERE id = 100")
-	must(c.T, os.RemoveAll(c.Path("state")))
+	c.LoseState()
 }
 
 func undoMigrations(t *testing.T, from, to, mode string) {

@@ -3,7 +3,6 @@
 package databases
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -36,7 +35,7 @@ func TestPostgresNewPolicyStopsAKey(t *testing.T) {
 	db.exec("ALTER TABLE t ENABLE ROW LEVEL SECURITY")
 	runAll(0, "", "2026-11-01")
 	runAll(64, "would leave out the rows", "2026-11-02")
-	check(t, os.RemoveAll(db.Path("state")))
+	db.LoseState()
 	runAll(64, policyRefusal, "2026-11-02")
 
 	db.exec("ALTER ROLE " + role + " BYPASSRLS")
@@ -72,7 +71,7 @@ func TestMySQLKeysThatLackATable(t *testing.T) {
 	db.call(4, "status", "--check", job).Prints(finding)
 	db.call(4, "verify", job)
 
-	check(t, os.RemoveAll(db.Path("state")))
+	db.LoseState()
 	r := db.call(4, "run", job, "--key", "2026-11-05").Says(finding)
 	repair := regexp.MustCompile("run `(clinkctl run [^`]*)`").FindStringSubmatch(r.Err)[1]
 	db.Wait(db.Start("sh", "-c", repair)).Exits(0, "")

@@ -2,7 +2,6 @@ package databases
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -33,7 +32,7 @@ func testOverwritePosition(t *testing.T, db *database) {
 	j.reports(0)
 
 	db.exec("ALTER TABLE t DROP COLUMN v", "DELETE FROM t WHERE id > 2")
-	check(t, os.RemoveAll(db.Path("state")))
+	db.LoseState()
 	before := db.glob(j.out + "*.ndjson")
 	refusal := db.call(64, append(j.args, "--overwrite")...)
 	refusal.Says("would leave 2 rows where the job's output has 4")
@@ -66,7 +65,7 @@ func testKilledOverwrites(t *testing.T, db *database) {
 		}
 
 		if n%2 == 0 {
-			check(t, os.RemoveAll(db.Path("state")))
+			db.LoseState()
 		}
 		db.exec(fmt.Sprintf("INSERT INTO a VALUES (%d)", 2+n))
 		db.call(0, args...)

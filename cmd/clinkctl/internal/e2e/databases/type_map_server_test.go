@@ -56,7 +56,6 @@ func (db *database) night(code int, command, key string, flags ...string) harnes
 }
 
 func testNumbersWithConvertedNames(t *testing.T, db *database) {
-	const snakeCase = "--set=source.column_names=snake_case"
 	name := "NetAmount"
 	if db.isPostgres() {
 		name = `"NetAmount"`

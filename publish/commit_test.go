@@ -231,6 +231,48 @@ func TestStopBetweenHandles(t *testing.T) {
 	b.ok(b.settler().Finish(t.Context()))
 }
 
+// TestStopWhileClaiming stops a run at each request that it sends before its mark. It must not commit,
+// because the command may have been wrong, and a later process can still do so.
+func TestStopWhileClaiming(t *testing.T) {
+	for last := 1; ; last++ {
+		b := newBench(t, "k", 1, "a", "b")
+		s := b.settler()
+		b.ok(s.Survey(t.Context()))
+
+		requests, isPastClaims := 0, false
+		count := func(int, string) (error, bool) {
+			requests++
+			if requests == last && !isPastClaims {
+				close(b.stop)
+			}
+			return nil, false
+		}
+		for _, sink := range b.sinks {
+			sink.onNote = count
+			sink.onPutNote = count
+		}
+		s.BeforeMark = func(context.Context) error {
+			count(0, "")
+			isPastClaims = true
+			return nil
+		}
+
+		err := s.Decide(t.Context())
+		select {
+		case <-b.stop:
+		default:
+			b.ok(err)
+			return
+		}
+		if !errors.Is(err, publish.ErrStopped) || b.journal.State().Decision != runstate.Undecided {
+			t.Fatalf("stopped at request %d: error %v, decision %q", last, err, b.journal.State().Decision)
+		}
+
+		b.stop = make(chan struct{})
+		b.ok(b.decide().Finish(t.Context()))
+	}
+}
+
 func TestMissingFileIsLoggedOnce(t *testing.T) {
 	b := newBench(t, "", 1, "a")
 	b.wrap = func(l *liar) stage.Sink { return lateLiar{l} }

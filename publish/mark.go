@@ -169,6 +169,9 @@ func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifest
 		return nil, nil, err
 	}
 	size, digest := len(data), runstate.DigestOf(data)
+	if s.stopped() { // the claims may have taken long, and this is the last chance
+		return nil, nil, ErrStopped
+	}
 	if err := q.home.PutNote(ctx, q.name(b.Slot), data); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, nil, fmt.Errorf("write the commit record: %w", err)
 	}

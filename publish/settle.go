@@ -384,6 +384,9 @@ func (s *Settler) Decide(ctx context.Context) error {
 	if err := s.readySets(ctx); err != nil {
 		return err
 	}
+	if s.stopped() { // readySets has waited for the destinations
+		return ErrStopped
+	}
 	b := s.state().Begun
 	if b.MarkKey() == "" {
 		return s.decide(nil)

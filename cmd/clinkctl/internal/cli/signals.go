@@ -106,15 +106,23 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 }
 
 // explain adds the signal or timeout to the reason of each result that it has stopped. After Ctrl-C,
-// it also says how to discard an uncommitted run.
+// it also says how to discard an uncommitted run, or that the stop has come too late.
 func (s *signalHandler) explain(results []pipeline.Result) {
 	why := context.Cause(s.stopping)
 	for i, r := range results {
 		if why != nil && cause.Cause(r.Reason) == cause.Stopped {
 			results[i].Reason = string(cause.Stopped.With(why.Error()))
 		}
-		if s.interrupted() && r.Outcome == "" && r.State() != nil && r.State().Decision == runstate.Undecided {
+
+		isUnfinished := r.Outcome == "" && r.State() != nil
+		if !s.interrupted() || !isUnfinished {
+			continue
+		}
+		switch r.State().Decision {
+		case runstate.Undecided:
 			results[i].Warn(s.discardAdvice(string(r.Run)))
+		case runstate.Commit:
+			results[i].Warn(message.Warnf("stopping", "the run had already started to commit, so readers may see its rows"))
 		}
 	}
 }

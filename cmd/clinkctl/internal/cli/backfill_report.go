@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -94,6 +95,10 @@ func (b *backfill) printKey(results []pipeline.Result) {
 	a := b.app
 	var text strings.Builder
 	for _, r := range results {
+		if b.willRestart(r) {
+			continue
+		}
+
 		a.printErrors([]pipeline.Result{r})
 		a.printNext(a.next)
 		a.next = ""
@@ -104,6 +109,15 @@ func (b *backfill) printKey(results []pipeline.Result) {
 	if !wantsJSON(b.cmd) {
 		_ = a.logWriteError(ui.WriteAll(a.streams.Out, text.String())) // always nil
 	}
+}
+
+// willRestart reports whether r is an interrupted run that could not be resumed, and whose key is still to
+// come. The command then exports that key from the start, so there is no failure and nothing to type.
+func (b *backfill) willRestart(r pipeline.Result) bool {
+	_, isStarted := b.own[r.Key]
+	isRequested := slices.ContainsFunc(b.keys, func(o keyRequest) bool { return o.key == r.Key })
+	isUnresumable := r.Outcome == runstate.Aborted && cause.Cause(r.Reason) == cause.Unresumable
+	return isUnresumable && isRequested && !isStarted
 }
 
 // printSummary reports every key, and suggests the command for those that are not committed.

@@ -88,6 +88,9 @@ func usageHint(cmd *cobra.Command, err error) string {
 	return ""
 }
 
+// storedCommand begins a suggestion that an earlier command has stored, along with its directory.
+const storedCommand = "`cd "
+
 // warningText returns a warning in the terms of the command line, and the parts of it to paste.
 func (c *console) warningText(ctx context.Context, plain string) (text string, toPaste []string) {
 	whole := advice.Plain(plain)
@@ -105,6 +108,9 @@ func (c *console) warningText(ctx context.Context, plain string) (text string, t
 	}
 	if c.jobText != "" {
 		toPaste = append(toPaste, c.jobText)
+	}
+	if strings.Contains(text, storedCommand) {
+		toPaste = append(toPaste, storedCommand)
 	}
 	return text, toPaste
 }

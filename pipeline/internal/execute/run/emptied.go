@@ -263,7 +263,7 @@ func (ar *Active) emptiedFailure(sink int) error {
 
 	reload := fmt.Sprintf("repeat the export with --again %d", b.Again+1)
 	if b.Position != nil {
-		reload = "move the job's position back with `" + runner.Command("position %s --move-to beginning --yes", runner.Job()) + "`"
+		reload = "move the job's position back with `" + runner.positionCommand(b, "--move-to beginning") + "`"
 	}
 	if len(ar.Plan.RowSinks()) > 1 {
 		reload += ", which also writes to the job's other destinations again"

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -53,10 +55,29 @@ func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle, la
 	}
 
 	for i, move := range moves {
-		moves[i] = "`" + runner.Command("position %s %s --yes", runner.Job(), move) + "`"
+		moves[i] = "`" + runner.positionCommand(b, move) + "`"
 	}
 	return "later runs skip the rows that are declared lost. To export them again, move the position back, which repeats the other rows " +
 		"after that position in every destination that is not upserted: " + strings.Join(moves, " and ")
+}
+
+// positionCommand returns the command that changes the position of a run's job with the given flags.
+// Commands such as resume and resolve are not given the job, so they take it from the command that has
+// begun the run, if that is stored and has no flag that position would obey too.
+func (runner *Runner) positionCommand(b *runstate.Begun, flags string) string {
+	p, _ := plan.Decode(b.Plan) // an unreadable plan has no Rerun
+	directory, rerun, isStored := strings.Cut(p.Rerun, " && clinkctl ")
+	words := message.ParseCommand(rerun)
+	isPlain := !slices.ContainsFunc([]string{"--overwrite", "--resync", "--owns"}, words.Has)
+	if runner.Job() != outcome.JobArguments || !isStored || !isPlain {
+		return runner.Command("position %s %s --yes", runner.Job(), flags)
+	}
+
+	name, job, _ := strings.Cut(rerun, " ")
+	if name == "mirror" {
+		job += " --mirror"
+	}
+	return directory + " && " + runner.Command("position %s %s --yes", job, flags)
 }
 
 // lacksEarlierRows reports whether a table is known to have lost more than the run's own rows.

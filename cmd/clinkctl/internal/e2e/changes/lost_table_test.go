@@ -198,10 +198,10 @@ func (f failingFile) Write(p []byte) (int, error) {
 
 var (
 	nextCommand = regexp.MustCompile(`(?m)^next: (clinkctl .*)$`)
-	moveCommand = regexp.MustCompile("`(clinkctl position [^`]*)`")
+	moveCommand = regexp.MustCompile("`((?:cd [^`]* && )?clinkctl position [^`]*)`")
 )
 
-// paste runs a printed command. Only run knows the job's file, so the others print a placeholder.
+// paste runs a printed command. One that cannot know the job's file has a placeholder.
 func (j *tablePair) paste(command string) harness.Result {
 	r := j.Wait(j.Start("sh", "-c", strings.ReplaceAll(command, "JOB.yaml", j.Path("job.yaml"))))
 	j.T.Logf("%s\nexit %d: %s%s", command, r.Code, r.Out, r.Err)

@@ -260,10 +260,13 @@ func (l *life) follow(j *job, f *file, failure result, args []string) result {
 	return r
 }
 
+var changeOfDirectory = regexp.MustCompile("`cd [^`]* && ")
+
 // rewinds returns the commands with which a message offers to export the rows that are declared lost.
 func rewinds(failure result) (commands [][]string) {
 	_, advice, _ := strings.Cut(failure.text, "later runs skip the rows that are declared lost")
 	advice, _, _ = strings.Cut(advice, "\n")
+	advice = changeOfDirectory.ReplaceAllString(advice, "`")
 	for _, offer := range offered.FindAllStringSubmatch(advice, -1) {
 		commands = append(commands, words(offer[2]))
 	}

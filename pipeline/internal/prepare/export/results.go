@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/capacity"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -44,6 +45,9 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	}
 	if r.Err() != nil && c.tables != nil {
 		r.Failed(c.tables.Advise(c.explainViews(r.Err())))
+	}
+	if isPartialKey(r) && r.Next == "" && outcome.OverwriteRedoes(r.State().Begun) {
+		r.Next = overwriteCommand(req)
 	}
 
 	r = c.includeEarlierParts(r)
@@ -87,6 +91,11 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	reportBackfill(req.Plan, r)
 	r.Warn(c.warnings...)
 	return append(c.others, *r)
+}
+
+// isPartialKey reports whether a request has failed because some rows of its key were declared lost.
+func isPartialKey(r *outcome.Result) bool {
+	return r.Key != "" && r.Cause() == cause.Partial && r.State() != nil
 }
 
 // warnOfPeriod warns if a database's rows for a date key were exported before that date had ended,

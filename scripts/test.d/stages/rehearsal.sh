@@ -28,3 +28,11 @@ long:rehearsal-s3() {
   serve minio
   rehearse TestExportInRanges
 }
+
+# The Iceberg readers include the release of DuckDB whose extension for S3 can be installed with pip.
+long:careless-month() {
+  use_python scripts/judges/iceberg-requirements.txt
+  serve postgres
+  serve versitygw
+  integration_long ./cmd/clinkctl/internal/e2e/month -seed "${seed:-1}"
+}

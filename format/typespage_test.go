@@ -150,8 +150,11 @@ If two readings fit, as for '3/4/09' or '$1,200', it has a flag for each.
 | '1e3' or '12E+3' among numbers | 'decimal(38,0)' | IDs such as '1e3a' and '12e45' |
 | '9999-12-31 23:59:59.9999999', whose year is beyond 'timestamp_ns' | 'timestamp cast=lossy' | |
 
-If most values have such a notation but a few do not, as with 'n/a' among prices, no flag would read them all. The warning then quotes one of
-those few. Its [message code](messages.md) is 'text_notation'. Once a job has exported the column as a string, later runs log a notice instead of a warning.
+If a few values are not in the notation of the rest, as with 'n/a' among prices, the warning quotes one of them instead of suggesting a type.
+Correct those values, or read them as NULL with '--null n/a'.
+
+All these warnings have the [message code](messages.md) 'text_notation'. Once a job has exported the column as a string, its later runs log the
+message at a lower level, as a notice.
 
 ### Local times
 

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/indexes"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -46,7 +47,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	if r.Err() != nil && c.tables != nil {
 		r.Failed(c.tables.Advise(c.explainViews(r.Err())))
 	}
-	if isPartialKey(r) && r.Next == "" && outcome.OverwriteRedoes(r.State().Begun) {
+	if r.Next == "" && c.needsOverwrite(r) {
 		r.Next = overwriteCommand(req)
 	}
 
@@ -93,9 +94,15 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	return append(c.others, *r)
 }
 
-// isPartialKey reports whether a request has failed because some rows of its key were declared lost.
-func isPartialKey(r *outcome.Result) bool {
-	return r.Key != "" && r.Cause() == cause.Partial && r.State() != nil
+// needsOverwrite reports whether a request has failed because rows of its key were declared lost, and
+// --overwrite is sure to repair that. Not every destination can replace a single file.
+func (c *command) needsOverwrite(r *outcome.Result) bool {
+	if r.Key == "" || r.Cause() != cause.Partial || r.State() == nil {
+		return false
+	}
+
+	isSingleFile := func(s plan.Sink) bool { return s.Place().File != "" }
+	return outcome.OverwriteRedoes(r.State().Begun) && !slices.ContainsFunc(c.req.Plan.Sinks, isSingleFile)
 }
 
 // warnOfPeriod warns if a database's rows for a date key were exported before that date had ended,

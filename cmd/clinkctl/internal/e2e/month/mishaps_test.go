@@ -48,7 +48,7 @@ func (m *month) planMishaps(j *job) {
 
 // runCarelessly runs a job with its next mishap.
 func (m *month) runCarelessly(j *job) {
-	_, mustRefuse := m.refusals[j]
+	mustRefuse := m.readsCutFile(j)
 	if len(j.mishaps) == 0 || mustRefuse && m.random.IntN(2) == 0 {
 		m.finish(j, m.line(j))
 		return

@@ -56,7 +56,7 @@ func (m *month) finish(j *job, line string) {
 		m.discardLeftRuns(r)
 
 		if m.isRefusal(j, r) {
-			m.refusals[j]++
+			m.hasRefused[j] = true
 			return
 		}
 		if r.Code != 0 {
@@ -75,8 +75,13 @@ func (m *month) finish(j *job, line string) {
 
 // isRefusal reports whether a command has failed because its source file is cut short.
 func (m *month) isRefusal(j *job, r harness.Result) bool {
-	_, isCut := m.refusals[j]
-	return isCut && r.Code == exitBadData
+	// What is left of a header may name none of the columns.
+	hasOtherColumns := m.cut == withinTheHeader && r.Code == exitUsage && strings.Contains(r.Err, "columns differ")
+	return m.readsCutFile(j) && (r.Code == exitBadData || hasOtherColumns)
+}
+
+func (m *month) readsCutFile(j *job) bool {
+	return m.cut != "" && j.feed == m.payments
 }
 
 var (

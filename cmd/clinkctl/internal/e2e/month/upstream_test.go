@@ -16,8 +16,9 @@ type upstream struct {
 
 	statements map[int]statement // by day
 	hasFees    bool
-	// refusals counts the commands that have refused a file that is cut short. It is nil without such a file.
-	refusals map[*job]int
+
+	cut        cut           // of the latest file, or "" if it is whole
+	hasRefused map[*job]bool // that file
 }
 
 // statement is a file of the bank. Its last row is the payout, so only the whole file sums to zero.
@@ -89,12 +90,11 @@ func (m *month) correct(day int) {
 
 // deliver writes a day's whole file to the inbox.
 func (m *month) deliver(day int) {
-	for j, count := range m.refusals {
-		if count == 0 {
-			m.T.Fatalf("%s has not refused the file that was cut short", j.name)
-		}
+	hadRows := m.cut == afterALine || m.cut == withinALine
+	if hadRows && len(m.hasRefused) != 2 {
+		m.T.Fatal("both jobs for payments should have refused the file that was cut short")
 	}
-	m.refusals = nil
+	m.cut = ""
 	m.WriteFile(statementPath(day), m.statementText(day))
 
 	var rows []row
@@ -118,10 +118,12 @@ func (m *month) deliverCutShort(where cut) {
 	m.T.Logf("-------- today's payments are cut short %s", where)
 	lines := strings.SplitAfter(m.statementText(m.today), "\n")
 
+	m.cut = where
+	m.hasRefused = map[*job]bool{}
+
 	last := 0
 	if where != withinTheHeader {
 		last = 1 + m.random.IntN(len(lines)/2-1)
-		m.refusals = map[*job]int{m.job("payments to the lake"): 0, m.job("payments to the table"): 0}
 	}
 	if where != afterALine {
 		lines[last] = lines[last][:1+m.random.IntN(len(lines[last])-2)]

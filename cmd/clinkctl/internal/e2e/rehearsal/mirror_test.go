@@ -13,12 +13,10 @@ import (
 )
 
 // mirrorJob is the job of init --mirror, with a step of a quarter of the disk.
-const mirrorJob = `mirror: true
+const mirrorJob = `defaults: 2
+mirror: true
 source: {path: "env:SOURCE"}
 sinks: [{to: "env:MIRROR"}]
-commit: checkpoint
-keep_definitions: true
-postpone_after: 1h
 step_bytes: %d
 `
 

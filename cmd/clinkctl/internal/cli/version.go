@@ -12,7 +12,7 @@ import (
 )
 
 // release is the version of the changelog's first entry.
-const release = "v0.6.0"
+const release = "v0.7.0"
 
 // versionOf returns the version to report, given the module version that Go has recorded. If no tag
 // precedes the commit, Go records v0.0.0-TIME-COMMIT, whose time and commit become build metadata.

@@ -228,7 +228,7 @@ func (l Log) interruptedKeys(d *directory, q Query) (found []Attempt, _ error) {
 			Job:    a.Job,
 			Keys:   keys,
 			Count:  int64(len(keys)),
-			Cause:  "not exported, because a command with --keys was interrupted",
+			Cause:  "not exported, because a command with --keys ended early",
 			Remedy: "Run `" + command + l.Store.Flags + "`",
 		}
 		a.Key = "" // the finding belongs to the job

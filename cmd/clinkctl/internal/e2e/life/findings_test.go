@@ -15,7 +15,7 @@ var reasons = []struct {
 	{regexp.MustCompile("the export failed and was never committed"),
 		append([]string{"bad file", "unfinished file", "killed run", "released run", "abandon", "edit", "corrected file", "interrupted correction", "archived file", "lost key"}, damage...)},
 	// A key of a backfill stays pending if its interrupted run cannot be finished.
-	{regexp.MustCompile("a command with --keys was interrupted"), []string{"killed run"}},
+	{regexp.MustCompile("a command with --keys ended early"), []string{"killed run"}},
 	{regexp.MustCompile("the source has changed since this key"), []string{"corrected file", "interrupted correction", "unfinished file"}},
 	{regexp.MustCompile("has lost the exported rows|its manifest is gone|before the run had finished|a restored destination lacks"), append([]string{"lost key"}, damage...)},
 	{regexp.MustCompile("behind the job's position|the cursor has gone back"), []string{"restarted source"}},

@@ -79,6 +79,56 @@ func TestInterruptedRunYieldsToLaterExport(t *testing.T) {
 	}
 }
 
+// An interrupted incremental run yields to a later export of one of its files, and to no other.
+func TestInterruptedIncrementYieldsToExportOfItsFiles(t *testing.T) {
+	t.Parallel()
+	for _, to := range []string{outA, "north"} {
+		stopped := commandLine{guarded: true, incremental: true, from: "/src/2.csv", to: to}
+
+		t.Run("wider pattern to "+path.Base(to), func(t *testing.T) {
+			w := newDesk(t, *seed)
+			wider := stopped
+			wider.from = "/src/*.csv"
+
+			stopped.stoppedAt(w, aCheckpoint, false)
+			must(t, w.clock.Sleep(t.Context(), time.Minute))
+			later := wider.run(w, pipeline.Done)
+
+			stopped.run(w, pipeline.Usage, "earlier exports that may be its own")
+			w.checkRuns(to, map[runstate.Token]int{later.Run: 2 * personRows})
+		})
+
+		t.Run("other file to "+path.Base(to), func(t *testing.T) {
+			w := newDesk(t, *seed)
+			other := stopped
+			other.from = "/src/1.csv"
+
+			id := stopped.stoppedAt(w, aCheckpoint, false)
+			must(t, w.clock.Sleep(t.Context(), time.Minute))
+			later := other.run(w, pipeline.Done)
+
+			stopped.run(w, pipeline.Done)
+			w.checkRuns(to, map[runstate.Token]int{id: personRows, later.Run: personRows})
+		})
+
+		t.Run("backfill to "+path.Base(to), func(t *testing.T) {
+			w := newDesk(t, *seed)
+			nightly := commandLine{guarded: true, incremental: true, name: "job", from: "/src/*.csv", to: to}
+			backfill := commandLine{guarded: true, name: "job", key: "1", from: "/src/3.csv", to: to}
+
+			first := nightly.run(w, pipeline.Done)
+			must(t, write(w.mem.Outside(), "/src/3.csv", "id,name\n20,a\n21,b\n22,c\n23,d\n24,e\n25,f\n26,g\n"))
+			must(t, w.clock.Sleep(t.Context(), time.Minute))
+			nightly.stoppedAt(w, aCheckpoint, false)
+			must(t, w.clock.Sleep(t.Context(), time.Minute))
+			later := backfill.run(w, pipeline.Done)
+
+			nightly.run(w, pipeline.Done)
+			w.checkRuns(to, map[runstate.Token]int{first.Run: 2 * personRows, later.Run: 7})
+		})
+	}
+}
+
 // act changes the command or its surroundings, runs a command, and checks the destination's rows.
 func (r *repeater) act() {
 	must(r.w.t, r.w.clock.Sleep(r.w.t.Context(), time.Minute))

@@ -70,7 +70,7 @@ func (exporter *Exporter) findKeyless(ctx context.Context, req *request.Request,
 		return s.Begun, ledger.Plans[0].To, nil
 	}
 
-	to, err = exporter.findContents(ctx, req, s, func(c history.Contents) bool {
+	to, err = exporter.findContents(ctx, req, s, "", func(c history.Contents) bool {
 		return slices.ContainsFunc(c.Exports, func(m *publish.Manifest) bool { return exportID(m) == s.Begun.Export() })
 	})
 	if to == "" {
@@ -80,8 +80,8 @@ func (exporter *Exporter) findKeyless(ctx context.Context, req *request.Request,
 }
 
 // findContents returns the first destination of a run whose contents match, or "". It skips those to
-// which the request does not add rows.
-func (exporter *Exporter) findContents(ctx context.Context, req *request.Request, s *runstate.State, match func(history.Contents) bool) (string, error) {
+// which the request does not add rows. after is as in history.ContentsQuery.
+func (exporter *Exporter) findContents(ctx context.Context, req *request.Request, s *runstate.State, after runstate.Token, match func(history.Contents) bool) (string, error) {
 	b := s.Begun
 	destinations := req.Plan.Of(b.Export()).RowSinks()
 	if req.Plan.ManyTables() {
@@ -95,7 +95,7 @@ func (exporter *Exporter) findContents(ctx context.Context, req *request.Request
 		}
 	}
 
-	var query history.ContentsQuery
+	query := history.ContentsQuery{After: after}
 	if s.Decision == runstate.Commit {
 		query.Known = []*runstate.State{s}
 	}
@@ -133,18 +133,45 @@ func (c *command) isPreempted(ctx context.Context, s *runstate.State) (bool, err
 	if b.Key != "" || b.Position != nil {
 		ofRun := req.WithSinks(req.Plan.ForKey(b.Key).Sinks)
 		later, _, err := c.findKeyless(ctx, ofRun, func(o *runstate.Begun) bool { return o.Run > b.Export() && shareSource(req, b, o) })
-		return later != nil, err
+		if later != nil || err != nil || b.Position == nil {
+			return later != nil, err
+		}
+
+		to, err := c.findContents(ctx, req, s, b.Run, func(at history.Contents) bool {
+			return slices.ContainsFunc(at.Exports, func(m *publish.Manifest) bool { return overtakes(at, m, b) })
+		})
+		return to != "", err
 	}
 	if b.Continues() { // the destination has its own earlier checkpoints, and its slot protects it
 		return false, nil
 	}
 
 	// An overwrite has accepted the rows that were there before it.
-	to, err := c.findContents(ctx, req, s, func(at history.Contents) bool {
+	to, err := c.findContents(ctx, req, s, "", func(at history.Contents) bool {
 		isLater := func(m *publish.Manifest) bool { return m.Run > b.Run }
 		return slices.ContainsFunc(at.Exports, isLater) || at.HasRows && len(b.Supersedes) == 0
 	})
 	return to != "", err
+}
+
+// overtakes reports whether a manifest is that of a later export which may have the rows of an incremental
+// run. The job's own incremental runs do not count, because they compete with the run for its slot.
+func overtakes(at history.Contents, m *publish.Manifest, b *runstate.Begun) bool {
+	isOwn := m.Job == b.Job && m.Origin == b.Origin && m.Position != ""
+	if m.Run <= b.Run || isOwn {
+		return false
+	}
+
+	// Once a cursor has a position, a new run would read the same rows whatever else was exported.
+	if b.Position.Cursor != "" {
+		return b.Follows == "" && m.Origin == b.Origin
+	}
+
+	paths := slices.Sorted(slices.Values(describeExport(at, m).Sources))
+	return slices.ContainsFunc(describeRun(b).Sources, func(path string) bool {
+		_, shared := slices.BinarySearch(paths, path)
+		return shared
+	})
 }
 
 // shareSource reports whether two runs have read the same source, or one of the same files.

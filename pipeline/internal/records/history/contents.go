@@ -36,6 +36,8 @@ type ContentsQuery struct {
 	Known []*runstate.State
 	// All asks for every export to a directory. Otherwise an empty one costs only its latest manifests.
 	All bool
+	// After lets the search end without any export, unless the latest manifests include a later run's.
+	After runstate.Token
 }
 
 // ReadContents looks into a destination, and modifies nothing. One that does not exist is empty.
@@ -89,7 +91,7 @@ func (l *Ledger) addExports(ctx context.Context, c *Contents, q ContentsQuery) (
 	if q.All && isDirectory {
 		manifests, err = l.Manifests(ctx, c.Sink)
 	} else {
-		manifests, err = l.LatestManifests(ctx, 0, func(runstate.Token) bool { return true })
+		manifests, err = l.LatestManifests(ctx, 0, func(run runstate.Token) bool { return run > q.After })
 	}
 	if err != nil {
 		return err

@@ -129,6 +129,52 @@ func TestInterruptedIncrementYieldsToExportOfItsFiles(t *testing.T) {
 	}
 }
 
+// The first run of a cursor reads the whole table, so it yields to a later export of that table. Later runs
+// read the same rows whatever else was exported, and are finished.
+func TestInterruptedCursorYieldsOnlyInItsFirstRun(t *testing.T) {
+	t.Parallel()
+	newCursorJob := func() *mirrorWorld {
+		w := newShop(t, load{job: byCursor.job})
+		w.onlyTable("items")
+		w.job["on_existing"] = "fail"
+		delete(w.job, "on_schema_change")
+		return w
+	}
+	interrupt := func(w *mirrorWorld) {
+		w.stopAt(aCheckpoint, false)
+		must(t, w.clock.Sleep(t.Context(), time.Minute))
+	}
+	exportWholeTable := func(w *mirrorWorld) {
+		job := w.job
+		w.job, w.fixedKey = settings{"name": "backfill"}, "1"
+		w.run(pipeline.Done)
+		w.job, w.fixedKey = job, ""
+	}
+	checkRows := func(w *mirrorWorld, want int) {
+		t.Helper()
+		if got := len(w.published("items")); got != want {
+			t.Errorf("the table has %d rows, want %d:\n%s", got, want, w.log)
+		}
+	}
+
+	first := newCursorJob()
+	interrupt(first)
+	exportWholeTable(first)
+	first.run(pipeline.Usage, "may be its own")
+	checkRows(first, 2)
+
+	second := newCursorJob()
+	second.run(pipeline.Done)
+	trade(second)
+	interrupt(second)
+	exportWholeTable(second)
+	interrupted := second.incomplete()
+	if finished := second.try()[0]; finished.Run != interrupted[0] || finished.Code != pipeline.Done {
+		t.Errorf("the run %s has ended with %d, want %s to be finished", finished.Run, finished.Code, interrupted[0])
+	}
+	checkRows(second, 6)
+}
+
 // act changes the command or its surroundings, runs a command, and checks the destination's rows.
 func (r *repeater) act() {
 	must(r.w.t, r.w.clock.Sleep(r.w.t.Context(), time.Minute))

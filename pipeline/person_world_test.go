@@ -88,9 +88,15 @@ func (c commandLine) run(w *mirrorWorld, code pipeline.Code, phrases ...string) 
 
 // stoppedAt runs the command until it has journaled a kind of record, and stops it there. With ctrlC, a
 // person does that. It returns the run.
-func (c commandLine) stoppedAt(w *mirrorWorld, is func(runstate.Record) bool, ctrlC bool) (id runstate.Token) {
+func (c commandLine) stoppedAt(w *mirrorWorld, is func(runstate.Record) bool, ctrlC bool) runstate.Token {
 	w.t.Helper()
-	c.enter(w).command(func(e *pipeline.Engine, p pipeline.Plan) {
+	return c.enter(w).stopAt(is, ctrlC)
+}
+
+// stopAt is like commandLine.stoppedAt, for the world's current job.
+func (w *mirrorWorld) stopAt(is func(runstate.Record) bool, ctrlC bool) (id runstate.Token) {
+	w.t.Helper()
+	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
 		stop := listenForStop(e, ctrlC)
 		e.OnRecord = func(s *runstate.State, r runstate.Record) {
 			if id == "" && is(r) {

@@ -1,3 +1,3 @@
 module github.com/clinkctl/clinkctl/model
 
-go 1.26
+go 1.27

@@ -67,8 +67,8 @@ func (e *expansions) addPath(resolved, written string) {
 func (e *expansions) addURL(shown, written string, values map[string]string) {
 	template := shown
 	for _, name := range userVariables(plan.VariablesOf(redact.Passwords(written))) {
-		if i := strings.LastIndex(template, values[name]); values[name] != "" && i >= 0 {
-			template = template[:i] + "{" + name + "}" + template[i+len(values[name]):]
+		if before, after, found := strings.CutLast(template, values[name]); found && values[name] != "" {
+			template = before + "{" + name + "}" + after
 		}
 	}
 	e.add(shown, template)

@@ -12,10 +12,10 @@ import (
 	"fmt"
 	"strconv"
 	"time"
+	"uuid"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
-	"github.com/google/uuid"
 )
 
 // rewrite builds a snapshot that has the same rows as its parent in other files. The library's

@@ -17,8 +17,8 @@ func (p *pool) grantStatement(ctx context.Context, privileges, object string) (s
 	}
 
 	account := quoteName(rows.Value())
-	if at := strings.LastIndex(rows.Value(), "@"); at >= 0 {
-		account = quoteName(rows.Value()[:at]) + "@" + quoteName(rows.Value()[at+1:])
+	if user, host, found := strings.CutLast(rows.Value(), "@"); found {
+		account = quoteName(user) + "@" + quoteName(host)
 	}
 	return fmt.Sprintf("GRANT %s ON %s TO %s;", privileges, object, account), nil
 }

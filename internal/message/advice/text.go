@@ -124,9 +124,9 @@ func RenderCause(message string, cause error, style Style) string {
 
 // replaceLast replaces the last occurrence of old, because a cause or advice follows any data.
 func replaceLast(message, old, with string) string {
-	at := strings.LastIndex(message, old)
-	if at < 0 {
+	before, after, found := strings.CutLast(message, old)
+	if !found {
 		return message
 	}
-	return message[:at] + with + message[at+len(old):]
+	return before + with + after
 }

@@ -185,7 +185,6 @@ func (l *changeLog) needsGrant(action, privileges string) error {
 
 // grant returns the statement that gives the user some privileges, such as "SELECT ON shop.orders".
 func (l *changeLog) grant(privileges string) string {
-	at := strings.LastIndex(l.account, "@")
-	user, host := l.account[:at], l.account[at+1:]
+	user, host, _ := strings.CutLast(l.account, "@")
 	return fmt.Sprintf("GRANT %s TO %s@%s;", privileges, sqldb.MySQL.Quote(user), sqldb.MySQL.Quote(host))
 }

@@ -42,6 +42,7 @@ func setHelp(a *app, root *cobra.Command) {
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		width := a.helpWidth()
 		describeCommand(cmd, a.wiring)
+		hideBoolValues(cmd.Flags())
 		if shorthandFlags[cmd.Name()] != nil {
 			_ = a.logWriteError(ui.WriteAll(a.streams.Out, shorthandHelp(cmd, width))) // always nil
 			return
@@ -62,6 +63,15 @@ func setHelp(a *app, root *cobra.Command) {
 			text += "\nExamples:\n" + cmd.Example + "\n"
 		}
 		_ = a.logWriteError(ui.WriteAll(a.streams.Out, text+flagHelp(cmd.Flags(), width))) // always nil
+	})
+}
+
+// hideBoolValues makes pflag list a boolean flag as --json instead of --json[=true|false].
+func hideBoolValues(flags *pflag.FlagSet) {
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Value.Type() == "bool" {
+			f.Value = struct{ pflag.Value }{f.Value} // without the method IsBoolFlag
+		}
 	})
 }
 
@@ -87,6 +97,8 @@ func flagHelp(flags *pflag.FlagSet, width int) string {
 
 // topicHelp lists the flags of a topic.
 func topicHelp(flags *pflag.FlagSet, topic string, width int) string {
+	hideBoolValues(flags)
+
 	var text strings.Builder
 	for _, g := range flagGroups {
 		if g.topic == topic || topic == allTopics {

@@ -42,3 +42,12 @@ func TestBriefAndFullHelp(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpListsBooleanFlagsWithoutValues(t *testing.T) {
+	for _, args := range [][]string{{"--help"}, {"status", "--help"}, {"export", "--help"}, {"run", "--help"}, {"help", allTopics}} {
+		code, text, _ := call(args...)
+		if code != 0 || strings.Contains(text, "[=true") || strings.Contains(text, "(default false)") {
+			t.Errorf("%s: exit %d:\n%s", args, code, text)
+		}
+	}
+}

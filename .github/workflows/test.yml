@@ -37,7 +37,7 @@ jobs:
     # The stages install their servers from Debian 12's packages. The init process reaps the servers
     # that tests kill.
     container:
-      image: buildpack-deps:bookworm
+      image: python:3.14-bookworm # as in .python-version
       options: --init --shm-size 1g
       volumes:
         - /tmp:/tmp # atomic directories need the host's file system, not the container's overlay
@@ -54,7 +54,11 @@ jobs:
           go-version-file: go.mod # its toolchain line is the version that builds releases
       - uses: actions/setup-node@v5 # for the Azure emulator
         with:
-          node-version: 20
+          node-version: 26
+      - uses: actions/setup-java@v5 # for Hadoop, Kafka and the Iceberg catalog
+        with:
+          distribution: temurin
+          java-version: 25
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
@@ -79,4 +83,4 @@ jobs:
         with:
           go-version-file: go.mod
           cache: false # this job ends first, and would save a cache without the compiled tests
-      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
+      - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...

@@ -2,6 +2,7 @@
 # Installs test tools on first use, outside the repository.
 
 cache=${CLINKCTL_TEST_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/clinkctl-test}
+python_version=$(cat "$(dirname "${BASH_SOURCE[0]}")/../../.python-version")
 
 # exclusively COMMAND... runs a command or function that may install something, while no other stage
 # does. The command does not inherit the lock's descriptor, because it may leave a server running.
@@ -47,8 +48,10 @@ need() { command -v "$1" >/dev/null || exclusively apt_install "${2:-$1}"; }
 create_venv() {
   local files=("${@:2}")
   [ ! -e "$1/ready" ] || return 0 # another stage has created it meanwhile
-  python3 -c 'import ensurepip' 2>/dev/null || apt_install python3-venv
-  python3 -m venv --clear "$1"
+  if ! "python$python_version" -m venv --clear "$1"; then
+    echo "The tests need python$python_version, with its venv module, on the PATH." >&2
+    return 1
+  fi
   "$1/bin/pip" install --quiet --disable-pip-version-check "${files[@]/#/--requirement=}"
   touch "$1/ready"
 }
@@ -56,9 +59,16 @@ create_venv() {
 # use_python REQUIREMENTS... puts a virtual environment with these packages first on the PATH.
 use_python() {
   local venv
-  venv=$cache/venv-$(cat "$@" | cksum | cut -d' ' -f1)
+  venv=$cache/venv-$python_version-$(cat "$@" | cksum | cut -d' ' -f1)
   [ -e "$venv/ready" ] || exclusively create_venv "$venv" "$@"
   export PATH=$venv/bin:$PATH CLINKCTL_TEST_PYTHON=$venv/bin/python
+}
+
+# use_java_17 selects Debian's Java 17, for programs that do not run on Java 25.
+use_java_17() {
+  JAVA_HOME=/usr/lib/jvm/java-17-openjdk-$(dpkg --print-architecture)
+  [ -x "$JAVA_HOME/bin/java" ] || exclusively apt_install openjdk-17-jre-headless
+  export JAVA_HOME PATH=$JAVA_HOME/bin:$PATH
 }
 
 # use_conda NAME PACKAGE... installs conda-forge packages and puts them first on the PATH.

@@ -12,7 +12,7 @@ from .sources import postgres_with
 
 
 def pyiceberg(b: Bench) -> tuple[str, Command]:
-    packages = Packages("pyarrow==26.0.1", "pyiceberg[sql-sqlite]==0.12.0")
+    packages = Packages("pyarrow==27.0.0", "pyiceberg[sql-sqlite]==0.12.0")
     return packages.label("pyiceberg"), [packages.python, "-B", PEERS / "iceberg.py", b.out]
 
 

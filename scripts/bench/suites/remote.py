@@ -26,7 +26,7 @@ def table_of_size(b: Bench, form: str, size: int) -> Table:
 
 def convert(form: str, b: Bench) -> Iterator[Row]:
     """clinkctl copies Parquet row groups by default, which the peers cannot, so it is also measured with declared columns."""
-    packages = Packages("duckdb==1.5.5", "duckdb-extension-httpfs==1.5.5", "polars==2.2.0", "s5cmd==0.3.3")  # PyPI has no later httpfs
+    packages = Packages("duckdb==2.0.0", "duckdb-extension-httpfs==2.0.0", "polars==2.2.0", "s5cmd==0.3.3")  # PyPI has no later httpfs
     data = table_of_size(b, form, b.size(SOURCE_BYTES))
     source, target = f"s3://bench/source.{form}", f"s3://bench/out/{RUN}"
 

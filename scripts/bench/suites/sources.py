@@ -29,7 +29,7 @@ def postgres_with(b: Bench, sizes: list[int]) -> tuple[Postgres, Table]:
 
 
 def duckdb(b: Bench, pg: Postgres, tuned: bool = False) -> dict[str, Command]:
-    packages = Packages("duckdb==1.5.5", "duckdb-extension-postgres-scanner==1.5.5")
+    packages = Packages("duckdb==2.0.0", "duckdb-extension-postgres-scanner==2.0.0")
     options = "COMPRESSION zstd" + ", COMPRESSION_LEVEL 1, PARQUET_VERSION v2" * tuned
     return {packages.label("DuckDB") + ", tuned" * tuned: [packages.python, PEERS / "postgres.py", "DuckDB", pg.url, "public", b.out, options]}
 
@@ -125,7 +125,7 @@ def large_tables(b: Bench) -> Iterator[Row]:
 def small_tables(b: Bench, tables: int, rounds: int) -> Iterator[Row]:
     tables = b.size(tables)
     pg, data = postgres_with(b, [100] * tables)
-    packages = Packages("dlt==1.31.0", "psycopg2-binary==2.9.13", "pyarrow==27.0.0", "SQLAlchemy==2.1.10")
+    packages = Packages("dlt==1.34.0", "psycopg2-binary==2.9.13", "pyarrow==27.0.0", "SQLAlchemy==2.1.11")
     dlt: Command = [packages.python, PEERS / "postgres.py", "dlt", pg.url, "public", b.out, b.state]
     metadata = {}
 

@@ -40,7 +40,7 @@ def start_s3(b: Bench) -> Path:
 
 def s3(b: Bench) -> Iterator[Row]:
     """With a custom endpoint, clinkctl's default is checksum: none."""
-    packages = Packages("awscli==1.46.3", "boto3==1.44.8", "s5cmd==0.3.3")
+    packages = Packages("awscli==1.46.3", "boto3==1.45.14", "s5cmd==0.3.3")
     bucket, mib = start_s3(b), b.size(512)
     source, endpoint, target = text_file(b, mib), b.env["AWS_ENDPOINT_URL"], f"s3://bench/out/{RUN}"
     upload = f"import boto3; boto3.client('s3', endpoint_url='{endpoint}').upload_file('{source}', 'bench', 'out/{RUN}')"

@@ -17,7 +17,7 @@ long:readers() { with_binary scripts/judges/readers; }
 long:values() { with_binary scripts/judges/values --all --table; }
 
 long:spark() {
-  need java openjdk-17-jre-headless
+  use_java_17
   with_binary scripts/judges/spark
 }
 

@@ -65,9 +65,9 @@ long:garage-iceberg() {
 
 # SPARK_CHECKS selects checks by name, such as "filters repair".
 long:spark-iceberg() {
-  local runtime=iceberg-spark-runtime-4.0_2.13 version=1.10.1 jar release
+  local runtime=iceberg-spark-runtime-4.1_2.13 version=1.12.0 jar release
   jar=${cache:?}/$runtime-$version.jar
-  serve iceberg # which also installs Java
+  serve iceberg
   serve trino
   if [ ! -e "$jar" ]; then
     need mvn maven
@@ -75,6 +75,7 @@ long:spark-iceberg() {
     mkdir -p "$cache"
     mv "$work/${jar##*/}" "$jar"
   fi
+  use_java_17
   use_python scripts/judges/spark-iceberg-requirements.txt
   release=$(scripts/compat-binary 641c604)
   go build -o "$work/clinkctl" ./cmd/clinkctl

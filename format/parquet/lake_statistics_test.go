@@ -49,7 +49,7 @@ func TestOnlyPlainFilesHaveUUIDBounds(t *testing.T) {
 		}
 		c := m.RowGroups[0].Columns[0]
 		if s := c.MetaData.Statistics; (s.MinValue != nil) != want || (s.MaxValue != nil) != want || (c.ColumnIndexLength > 0) != want {
-			t.Errorf("with %d field IDs: got the statistics %x and a column index of %d bytes", ids, s, c.ColumnIndexLength)
+			t.Errorf("with %d field IDs: got the statistics %+v and a column index of %d bytes", ids, s, c.ColumnIndexLength)
 		}
 	}
 }

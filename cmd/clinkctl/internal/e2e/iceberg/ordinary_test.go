@@ -53,19 +53,26 @@ func TestReceiptsAreBounded(t *testing.T) {
 	f.expect(receipts+", "+version+", len(t.scan().to_arrow())", fmt.Sprint("1 ", before, " ", loads))
 }
 
-// The catalog answers 400 when a commit to another branch has taken the sequence number.
+// The catalog answers 409 when a commit to another branch has taken the sequence number.
+// Its version 1.10 answers 400.
 func TestRaceWithAnotherBranch(t *testing.T) {
-	f := newFixture(t, "rest")
-	f.run(0, f.other(7)...)
-	f.python(`t.manage_snapshots().create_branch(t.current_snapshot().snapshot_id, "audit").commit()`)
-	status := 0
-	f.onCommit(func(w http.ResponseWriter, send func() int) {
-		f.python(strings.Replace(appendRow, "}))", `}), branch="audit")`, 1))
-		status = send()
-		w.WriteHeader(status)
-	})
-	f.run(0)
-	f.expect(fmt.Sprint(status, ", ", ids), "400 [0, 1, 2, 3, 4, 5, 7]")
+	for _, answer := range []int{http.StatusConflict, http.StatusBadRequest} {
+		t.Run(fmt.Sprint(answer), func(t *testing.T) {
+			f := newFixture(t, "rest")
+			f.run(0, f.other(7)...)
+			f.python(`t.manage_snapshots().create_branch(t.current_snapshot().snapshot_id, "audit").commit()`)
+
+			status := 0
+			f.onCommit(func(w http.ResponseWriter, send func() int) {
+				f.python(strings.Replace(appendRow, "}))", `}), branch="audit")`, 1))
+				status = send()
+				w.WriteHeader(answer)
+			})
+
+			f.run(0)
+			f.expect(fmt.Sprint(status, ", ", ids), "409 [0, 1, 2, 3, 4, 5, 7]")
+		})
+	}
 }
 
 func TestGatewayErrors(t *testing.T) {

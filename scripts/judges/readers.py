@@ -19,6 +19,7 @@ import polars
 import pyarrow as pa
 import pyarrow.csv
 import pyarrow.dataset
+import pyarrow.json
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(os.path.dirname(HERE), name) for name in ("kill-loop.d", "oracle")]
@@ -36,9 +37,9 @@ FORMATS = {"parquet": "csv-parquet", "csv": "csv-csv", "ndjson": "csv-ndjson"}
 PATTERNS = ("*", "**/*")
 COLUMNS = ", ".join(f'"{name}"' for name in truth.NAMES)
 TRIES = 20
-# What pyarrow makes of JSON; it takes decimals from strings only.
+# What pyarrow makes of JSON; it takes decimals from strings only. It skips ratio, which has whole numbers beyond 64 bits.
 JSON = pa.schema([("id", pa.string()), ("n", pa.int64()), ("amount", pa.float64()), ("day", pa.string()), ("at", pa.string()),
-                  ("ratio", pa.float64()), ("ok", pa.bool_()), ("note", pa.string())])
+                  ("ok", pa.bool_()), ("note", pa.string())])
 
 
 def by_duckdb(pattern, ext):
@@ -81,7 +82,11 @@ def pyarrow_options(ext):
 
 
 def rows_of_dataset(dataset):
-    table = dataset.to_table(columns=truth.NAMES)
+    if dataset.schema == JSON:  # the dataset's own scan would parse every field
+        parse = pa.json.ParseOptions(JSON, unexpected_field_behavior="ignore")
+        table = pa.concat_tables(pa.json.read_json(file, parse_options=parse) for file in dataset.files)
+    else:
+        table = dataset.to_table(columns=truth.NAMES)
     return list(zip(*(column.to_pylist() for column in table.columns)))
 
 

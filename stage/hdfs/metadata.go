@@ -38,8 +38,8 @@ func infoOf(info fs.FileInfo) namenode.Info {
 	}
 }
 
-// CheckSupported rejects encryption zones and erasure coding. Both are the client's job in HDFS, and
-// the library ignores them: it would read ciphertext and write files without parity blocks.
+// CheckSupported rejects encryption zones and erasure coding. Both are the client's job in HDFS.
+// The library has no erasure coding, and would ask a key server outside the guard of its connections.
 func (c *client) CheckSupported(name string, info namenode.Info) error {
 	const fix = "which hdfs:// does not support; use webhdfs:// (with checksum: false for a destination)"
 	switch {

@@ -293,11 +293,6 @@ func (s *Sink) readID(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if is.Encrypted { // data may be ciphertext
-		if err := checkSupported(s.Client, s.Dir, is); err != nil {
-			return err
-		}
-	}
 	id, ok := strings.CutSuffix(string(data), "\n")
 	if !ok || !isID(id) {
 		return fmt.Errorf("%s/%s does not contain a valid destination ID; restore it from a backup or from the \"id\" field in `clinkctl journal show`", s.At, idNote)

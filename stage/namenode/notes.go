@@ -198,6 +198,9 @@ func (s *Sink) getOnce(ctx context.Context, name string) (data []byte, is Info, 
 	if is.Dir || is.Size > maxNote {
 		return nil, is, fmt.Errorf("%s is not a clinkctl metadata file", at)
 	}
+	if err := checkSupported(s.Client, s.Dir, is); err != nil {
+		return nil, is, err
+	}
 	if is.Size == 0 {
 		return []byte{}, is, nil
 	}

@@ -12,7 +12,7 @@ import (
 func TestConnectionEndsInRead(t *testing.T) {
 	t.Parallel()
 	w := newRealHDFS(t).world(t)
-	w.proxy.set(loss{from: 1, once: true, of: naming("getBlockLocations", "/.clinkctl/id")})
+	w.proxy.set(loss{from: 1, of: naming("getBlockLocations", "/.clinkctl/id")}) // the library repeats the call
 	w.run().Exits(1, "").Says("no response from the server")
 	w.wasLost()
 	w.run().Exits(0, "")

@@ -33,6 +33,8 @@ long:ha() {
 }
 
 long:router() {
+  export HADOOP_VERSION=3.4.2 # the latest with all of the Router's jars in the Maven repository
+  use_java_17
   local variables
   serve hdfs
   variables=$(scripts/services/hdfs router "$CLINKCTL_TEST_HDFS_DIR")

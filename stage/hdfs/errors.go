@@ -21,6 +21,9 @@ type brokenError struct{ err error }
 func (e *brokenError) Error() string { return e.err.Error() }
 func (e *brokenError) Unwrap() error { return e.err }
 
+// standbyException makes the library avoid a NameNode for a while, so its client must be replaced.
+const standbyException = "org.apache.hadoop.ipc.StandbyException"
+
 // sort makes an error of ours of one of the library's.
 func sort(ctx context.Context, err error) error {
 	var path *fs.PathError
@@ -33,7 +36,7 @@ func sort(ctx context.Context, err error) error {
 		return namenode.Exception{Class: "AccessControlException", Message: err.Error()}
 	}
 	var remote colinmarc.Error
-	if errors.As(err, &remote) {
+	if errors.As(err, &remote) && remote.Exception() != standbyException {
 		e := namenode.NewException(remote.Exception(), remote.Message())
 		e.Message = strings.TrimPrefix(e.Message, remote.Exception()+": ")
 		return e
@@ -41,8 +44,7 @@ func sort(ctx context.Context, err error) error {
 	if errors.As(err, &path) {
 		err = path.Err
 	}
-	// The library handles this exception itself and keeps only its Java class name, as text.
-	if strings.Contains(err.Error(), "org.apache.hadoop.ipc.StandbyException") {
+	if strings.Contains(err.Error(), standbyException) {
 		err = standbyError{err}
 	}
 	if cause := context.Cause(ctx); cause != nil {

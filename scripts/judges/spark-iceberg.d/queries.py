@@ -56,7 +56,7 @@ def aggregates(lake: Lake) -> None:
             name, present = column.partition(":")[0], [v for v in values[::2] + values[1:] if v is not None]
             query = f"SELECT min({name}), max({name}), count({name}), count(*) FROM {table}"
             lake.expect(query, [(min(present, default=None), max(present, default=None), len(present), 4)])
-            if mode == {"default": "full"} and name in ("id", "short", "d"):
+            if mode == {"default": "full"} and name in ("id", "d"):  # Spark reads the files for a string
                 expect(f"{query} reads no file", "LocalTableScan" in lake.sql("EXPLAIN " + query)[0][0], True)
         lake.expect(f"SELECT min(nan), isnan(max(nan)) FROM {table}", [(1.5, True)])
 

@@ -25,7 +25,8 @@ def repair(lake: Lake) -> None:
     section = PAGE.read_text().partition("## Repairing")[2].replace("shop.orders", table.name)
     find, rewrite = re.findall(r"```sql\n(.*?)```", section, re.DOTALL)
     find = re.sub(r"'\d{8}t\d{6}'", f"'{dt.datetime.now(dt.UTC):%Y%m%dt%H%M%S}'", find)
-    expect("before the repair", (works(), len(lake.sql(find))), ([False] * 3, 1))
+    # The first two queries fail with Iceberg 1.10, but not with 1.12.
+    expect("before the repair", (works(), len(lake.sql(find))), ([True, True, False], 1))
     for statement in rewrite.split(";")[:-1]:
         lake.sql(statement)
     expect("after the repair", (works(), lake.sql(find)), ([True] * 3, []))

@@ -107,6 +107,9 @@ func (s *sink) get(ctx context.Context, name string) (data []byte, err error) {
 		return nil, s.objects.wrap(err, "get", key)
 	}
 	defer func() { err = errors.Join(err, out.Body.Close()) }()
+	if aws.ToString(out.ETag) == `""` && aws.ToInt64(out.ContentLength) == 0 { // SeaweedFS answers so for a folder
+		return nil, &fs.PathError{Op: "get", Path: key, Err: fs.ErrNotExist}
+	}
 	if name == idNote && out.Expiration != nil {
 		s.expiring.Store(true)
 	}

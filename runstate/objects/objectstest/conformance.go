@@ -15,7 +15,23 @@ import (
 // same, initially empty location.
 func Conformance(t *testing.T, open func() runstate.Objects) {
 	checkObjects(t, open)
+	checkFolders(t, open())
 	checkCreateRace(t, open)
+}
+
+// A folder is not an object, but an empty object is one.
+func checkFolders(t *testing.T, s runstate.Objects) {
+	ctx := t.Context()
+	if err := s.Create(ctx, "job/folder/empty", nil); err != nil {
+		t.Fatal(err)
+	}
+
+	if data, err := s.Get(ctx, "job/folder/empty"); err != nil || len(data) > 0 {
+		t.Errorf("an empty object: %q, %v", data, err)
+	}
+	if _, err := s.Get(ctx, "job/folder"); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a folder: %v", err)
+	}
 }
 
 // An object is created once, and every later read or listing sees it.

@@ -31,7 +31,7 @@ const (
 	repetitions = 8 // a cycle of position lists
 	recentRuns  = 20
 
-	maxBytesPerRun = 8 << 10
+	maxBytesPerRun = 9 << 10
 	maxMemoryKiB   = 256 << 10
 )
 

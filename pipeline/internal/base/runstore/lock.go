@@ -63,9 +63,18 @@ func (store *Store) openLocked(dir string, lock *runstate.Lock) (*Locked, error)
 		journal, err = runstate.Open(store.FS, dir, store.Spent())
 	}
 	if err != nil {
-		return nil, err
+		return nil, lockedIfFenced(err)
 	}
 	return store.withPlan(dir, lock, journal)
+}
+
+// lockedIfFenced makes the error of opening a journal match vfs.ErrLocked if another process is
+// writing that journal. In an object store, the lease alone does not exclude other writers.
+func lockedIfFenced(err error) error {
+	if errors.Is(err, vfs.ErrFenced) {
+		return fmt.Errorf("%w: %w", vfs.ErrLocked, err)
+	}
+	return err
 }
 
 // withPlan completes a locked run. After an error it closes the journal.
@@ -116,7 +125,7 @@ func (store *Store) LockAdopted(ctx context.Context, mark *publish.Mark) (l *Loc
 func (store *Store) ImportMark(dir string, lock *runstate.Lock, mark *publish.Mark) (*Locked, error) {
 	journal, err := runstate.Import(store.FS, dir, []byte(mark.Journal), store.options())
 	if err != nil {
-		return nil, err
+		return nil, lockedIfFenced(err)
 	}
 	return store.withPlan(dir, lock, journal)
 }
@@ -259,9 +268,6 @@ func (store *Store) Lock(r Entry) (*Locked, error) {
 		return nil, err
 	}
 	l, err := store.openLocked(r.Dir, lock)
-	if errors.Is(err, vfs.ErrFenced) { // another process is still writing
-		err = vfs.ErrLocked
-	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Release())
 	}

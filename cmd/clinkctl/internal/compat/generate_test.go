@@ -50,6 +50,11 @@ func recorders() map[string]recorder {
 	if offers(sixth) {
 		maps.Copy(all, packedRecorders())
 	}
+	if offers(seventh) {
+		maps.Copy(all, checksRecorders())
+		maps.Copy(all, loaderRecorders())
+		maps.Copy(all, defaultsRecorders())
+	}
 	return all
 }
 

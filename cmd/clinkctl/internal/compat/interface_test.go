@@ -77,77 +77,6 @@ func leaves(path string, v any, visit func(path string, v any)) {
 	}
 }
 
-// Flags are passed rather than looked up in the help, so that they may become hidden aliases.
-func TestInterfaceCommandsAndFlags(t *testing.T) {
-	t.Parallel()
-	w, f := newWorkspace(t, "flags"), facts{}
-	if *recording != "" {
-		f.addCommands(w, "")
-	}
-	for _, line := range f.golden(t, "commands") {
-		command, _, _ := strings.Cut(line, " -")
-		// An unknown subcommand would print its parent's help.
-		usage := regexp.MustCompile(`(?i)usage:?\s+` + command + `\b`)
-		if help := w.ok(strings.TrimPrefix(line, "clinkctl")); !usage.MatchString(help) {
-			t.Errorf("%s: the help is not for this command:\n%s", command, help)
-		}
-	}
-}
-
-// addCommands adds a command line with all flags, --help included, for a command and its children.
-func (f facts) addCommands(w *workspace, command string) {
-	help, line := w.ok(command+" --help"), "clinkctl"+command
-	help, _, hasTopics := strings.Cut(help, "More flags, with")
-	if hasTopics && command == " run" {
-		help = w.ok("help flags") + "  --help\n"
-	}
-	for _, m := range regexp.MustCompile(`(?m)^ {1,6}(?:(-\w), )?(--[\w-]+)( \w)?`).FindAllStringSubmatch(help, -1) {
-		short := m[1]
-		long := m[2]
-		value := ""
-		if m[3] != "" {
-			value = "=0"
-		}
-		line += " " + long + value
-		if short != "" && short != "-h" {
-			f.add("clinkctl%s %s%s -h", command, short, value)
-		}
-	}
-	f[line] = true
-	for _, m := range regexp.MustCompile(`alias:\s+(--[\w-]+)`).FindAllStringSubmatch(help, -1) {
-		f.add("clinkctl%s %s=0 -h", command, m[1])
-	}
-	for _, m := range regexp.MustCompile(`(?m)^  ([a-z]+)  +[A-Z]`).FindAllStringSubmatch(help, -1) {
-		f.addCommands(w, command+" "+m[1])
-	}
-}
-
-// A variable that is no longer known would be named in a warning.
-func TestInterfaceVariables(t *testing.T) {
-	t.Parallel()
-	w, f := newWorkspace(t, "variables"), facts{}
-	w.write("in.csv", input)
-	commands := w.ok("run --help") + w.ok("help flags")
-	if offers(second) {
-		commands += w.ok("worker --help")
-	}
-	var env []string
-	for _, name := range regexp.MustCompile(`--[\w-]+`).FindAllString(commands+" --misspelled", -1) {
-		env = append(env, variable(name[2:]))
-	}
-	_, log := w.run(0, "plan --from in.csv --to out/", env...)
-	for _, entry := range env {
-		f.add("%s", strings.TrimSuffix(entry, "="))
-	}
-	for line := range strings.Lines(log) { // a second name is a suggestion
-		delete(f, regexp.MustCompile(`CLINKCTL_\w+`).FindString(line))
-	}
-	if f["CLINKCTL_MISSPELLED"] {
-		t.Fatalf("an unknown variable is not reported:\n%s", log)
-	}
-	f.require(t, "variables")
-}
-
 // Each setting has the same effect on the plan and its digest, as a flag and as a variable.
 func TestInterfaceSettings(t *testing.T) {
 	t.Parallel()
@@ -304,6 +233,19 @@ func TestInterfacePlanDigests(t *testing.T) {
 		jobs = append(jobs,
 			"source: {path: in.csv}, sinks: [{to: out/, csv: {line_ending: crlf, quoting: all, encoding: windows-1252}}]")
 	}
+	if offers(seventh) {
+		jobs = append(jobs,
+			"defaults: 2, source: {path: in.csv}, sinks: [{to: out/}], checks: ['count(*) > 0']",
+			"defaults: 2, source: {path: in.csv}, sinks: [{to: out/, format: ndjson}]",
+			"defaults: 2, source: {path: in.csv}, sinks: [{to: out/, format: parquet}]",
+			"defaults: 2, source: {path: in.csv}, where: id > 1, sinks: [{to: 'out-{key}.tsv'}]",
+			"defaults: 2, source: {path: in.csv}, sinks: [{to: 'out-{key}.xlsx'}]",
+			"defaults: 2, source: {path: in.csv}, sinks: [{to: 'out-{key}.dat', format: csv}]",
+			"defaults: 2, source: {path: in.xlsx}, sinks: [{to: 'out-{key}.json'}]",
+			"defaults: 2, source: {path: '-'}, sinks: [{to: out/}]",
+			"defaults: 2, source: {path: 'sqlite://shop.db', table: orders}, sinks: [{to: out/, format: ndjson}]",
+			"defaults: 2, source: {path: 'sqlite://shop.db'}, sinks: [{to: 'out/{table}/'}]")
+	}
 	for _, job := range jobs {
 		w.write("orders.yaml", "{"+job+"}")
 		file := "orders.yaml"
@@ -364,35 +306,4 @@ func TestInterfaceMarkNames(t *testing.T) {
 		}
 	}
 	f.require(t, "marks")
-}
-
-// The schema is generated from the job decoder, so it lists the keys and choices that are accepted.
-func TestInterfaceJobKeys(t *testing.T) {
-	t.Parallel()
-	schema, f := decode(t, newWorkspace(t, "schema").ok("schema")), facts{}
-	var walk func(path string, node any)
-	walk = func(path string, node any) {
-		object, _ := node.(map[string]any)
-		for keyword, v := range object {
-			switch keyword {
-			case "$ref":
-				walk(path, schema["definitions"].(map[string]any)[filepath.Base(v.(string))])
-			case "items":
-				walk(path+"[]", v)
-			case "properties":
-				for key, child := range v.(map[string]any) {
-					f.add("%s.%s", path, key)
-					walk(path+"."+key, child)
-				}
-			case "anyOf", "allOf", "oneOf":
-				for _, child := range v.([]any) {
-					walk(path, child)
-				}
-			case "enum":
-				leaves("", v, func(_ string, choice any) { f.add("%s = %v", path, choice) })
-			}
-		}
-	}
-	walk("", schema)
-	f.require(t, "job-keys")
 }

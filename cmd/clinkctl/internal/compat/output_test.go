@@ -245,6 +245,18 @@ func TestInterfaceOutput(t *testing.T) {
 			observe(0, "journal show "+strings.Split(w.glob("state/orders/*/journal")[0], "/")[2])
 		})
 	}
+	if offers(seventh) {
+		t.Run("checks", func(t *testing.T) {
+			w = restore(t, seventh, "checked-committed")
+			w.write("in.csv", ids(1, 2))
+			observe(65, "run orders.yaml --key next")
+		})
+		t.Run("loaders", func(t *testing.T) {
+			w = restore(t, seventh, "loader-failed")
+			observe(0, "status orders.yaml")
+			observe(0, "load orders.yaml --loader warehouse --dry-run")
+		})
+	}
 	if !t.Failed() {
 		f.require(t, "output")
 	}

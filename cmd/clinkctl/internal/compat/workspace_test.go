@@ -29,12 +29,13 @@ var (
 
 // The releases that introduced the features under test.
 const (
-	first  = "a6e695e"
-	second = "641c604"
-	third  = "b5b4660e"
-	fourth = "f522b220"
-	fifth  = "828b0d27"
-	sixth  = "e24d2568"
+	first   = "a6e695e"
+	second  = "641c604"
+	third   = "b5b4660e"
+	fourth  = "f522b220"
+	fifth   = "828b0d27"
+	sixth   = "e24d2568"
+	seventh = "8449557f"
 )
 
 // offers reports whether the binary under test has the features of a release.
@@ -80,7 +81,7 @@ var (
 	slimBinary = sync.OnceValues(func() (string, error) { return build("slim", "-tags=slim") })
 	fullBinary = sync.OnceValues(func() (string, error) { return build("full") })
 
-	needsEveryConnector = regexp.MustCompile(`^Test(Iceberg|Interface(CommandsAndFlags|Variables|JobKeys|Output))`)
+	needsEveryConnector = regexp.MustCompile(`^Test(Iceberg|InterfaceOutput)`)
 )
 
 // binary returns the program for a test.

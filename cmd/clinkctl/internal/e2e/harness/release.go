@@ -28,6 +28,7 @@ const (
 	Version040 = "f522b220"
 	Version050 = "828b0d27"
 	Version060 = "e24d2568"
+	Version070 = "8449557f"
 )
 
 // EachRelease runs a test for each release that can export to servers. The binaries are built from

@@ -2,7 +2,6 @@
 #
 #   clinkctl run configs/container.yaml --key 2026-11-30
 name: container
-defaults: 2
 source: {path: "configs/data/daily/{key}.csv"}
 sinks:
   - to: s3://lake/orders   # use your own bucket; set AWS_ENDPOINT_URL if it is not on AWS

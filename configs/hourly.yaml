@@ -3,7 +3,6 @@
 #
 #   clinkctl run configs/hourly.yaml
 name: hourly
-defaults: 2
 source:
   path: configs/data/events*.ndjson
   columns:

@@ -3,7 +3,6 @@
 #
 #   clinkctl run configs/nightly.yaml --key 2026-11-30
 name: nightly
-defaults: 2
 source:
   path: configs/data/daily/{key}.csv
   columns:

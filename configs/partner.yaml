@@ -2,7 +2,6 @@
 #
 #   clinkctl run configs/partner.yaml --key 2026-11-30
 name: partner
-defaults: 2
 source: {path: configs/data/orders.csv}
 sinks:
   - to: partner/orders.csv

@@ -3,7 +3,6 @@
 #
 #   clinkctl run configs/quickstart.yaml
 name: quickstart
-defaults: 2
 source:
   path: configs/data/orders.csv
   columns:

@@ -2,7 +2,6 @@
 #
 #   clinkctl run configs/sqlite.yaml --key 2026-11-30
 name: shop
-defaults: 2
 source:
   path: sqlite://configs/data/shop.db
   query: SELECT * FROM orders WHERE date(ordered_at) = {key}   # {key} is a bound parameter

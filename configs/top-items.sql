@@ -9,7 +9,7 @@ WITH (connector = 'file', path = 'configs/data/daily/*.csv');
 
 -- delete_missing removes an item that has dropped out of the top three.
 CREATE TABLE top_items (item VARCHAR PRIMARY KEY, place INT, revenue DECIMAL(18,2))
-WITH (connector = 'postgres', path = 'env:DATABASE_URL', create_table = true, mode = 'upsert', delete_missing = true);
+WITH (connector = 'postgres', path = 'env:DATABASE_URL', mode = 'upsert', delete_missing = true);
 
 INSERT INTO top_items
 SELECT item, ROW_NUMBER() OVER (ORDER BY revenue DESC, item) AS place, revenue

@@ -315,8 +315,8 @@ func TestWorkerRefusesSubmission(t *testing.T) {
 func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 	handled := []string{
 		"Origin", "Overwrite", "FailOnSourceChange", "Former", "URL", "URLEnv", // in storedSubmission
-		"Amendment",                                             // position runs locally
-		"OtherSinks", "Strict", "Views", "Printed", "Previewed", // set on local copies of a plan
+		"Amendment",                                // position runs locally
+		"OtherSinks", "Strict", "Views", "Printed", // set on local copies of a plan
 		"Vars", "Only", // set by the coordinator
 		"Env",                           // each worker reads its own
 		"Command", "WorkDir", "Literal", // only in plans that a cluster rejects

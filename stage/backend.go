@@ -27,9 +27,6 @@ type Backend struct {
 	Expand func(to string, options map[string]any, checkpoint int64) (Place, error)
 	// Options documents the options that Expand accepts.
 	Options []setting.Key
-	// Preferred has the backend's options that a job with defaults: 2 gets unless it sets them. They
-	// must be accepted in every mode, and belong to Place.Reach, so that they change no digest.
-	Preferred map[string]any
 	// Open opens a destination. An absent one is created if create is set, and is fs.ErrNotExist
 	// otherwise.
 	Open func(ctx context.Context, at Place, create bool) (Sink, error)

@@ -45,9 +45,6 @@ type Capabilities struct {
 	// WholeRows means that an upsert replaces the row, so it cannot keep a value that the update lacks.
 	// Such a sink needs no index on its key, which cannot have floating-point or nested columns.
 	WholeRows bool `json:"whole_rows,omitempty"`
-	// ExactOption, if set, names an option of Place.Reach that raises Guarantee to ExactlyOnce when it is
-	// true, and changes no other capability. It is set for a job that requires that guarantee.
-	ExactOption string `json:"-"`
 	// Sifts means that the sink's writers implement Sifter.
 	Sifts bool `json:"-"`
 	// Modes lists every mode of the backend, whichever is configured; nil means only append.

@@ -1,5 +1,4 @@
 # Exports the new rows of the database in DATABASE_URL through its ADBC driver.
-defaults: 2
 name: adbc-orders
 source:
   command:

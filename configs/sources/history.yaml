@@ -1,5 +1,4 @@
 # Appends every change of the table orders in SHOP to a table in REPORTS, for the view in history.sql.
-defaults: 2
 name: history
 incremental: changes
 create_slot: true

@@ -1,5 +1,4 @@
 # Keeps a table in REPORTS equal to the collection shop.customers of the server in MONGODB_URL.
-defaults: 2
 name: customers
 source:
   command: [configs/sources/from-mongodb.py, shop, customers]

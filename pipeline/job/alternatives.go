@@ -54,7 +54,7 @@ func (s *section) forbidFileKeys(backend stage.Backend) {
 	}
 }
 
-// warnIgnored warns about the options that a table accepts, as it did in earlier releases, but cannot apply.
+// warnIgnored warns about the options that a table accepts but cannot apply.
 func (d *decoding) warnIgnored(p *plan.Plan) {
 	for i, s := range p.Sinks {
 		backend := d.recordBackend(s.URL)

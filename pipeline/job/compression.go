@@ -53,11 +53,10 @@ func (s *sink) applyCompression(formatName string) string {
 		return ""
 	}
 
-	// The caller's settings must not change, so both maps are copied.
+	// The caller's settings must not change, so the options are copied.
 	options := map[string]any{}
 	maps.Copy(options, given)
 	options["compression"] = codec
-	s.values = maps.Clone(s.values)
 	s.values[formatName] = options
 	return codec
 }

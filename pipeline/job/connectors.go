@@ -29,6 +29,8 @@ var (
 	plainValue = regexp.MustCompile(`^[\pL\pN_-]*$`)
 )
 
+const skipWorkTablesKey = "skip_work_tables"
+
 // databaseOutput is the default output format of a database source.
 const databaseOutput = "parquet"
 
@@ -39,8 +41,9 @@ func (d *decoding) connector(s *section, p *plan.Plan, at string) (handled, data
 	p.Source.Query = s.text("query", "")
 	p.Source.Tables = s.tablePatterns("tables")
 	p.Source.ExcludeTables = s.tablePatterns("exclude_tables")
+	p.Source.SkipWorkTables = s.truth(skipWorkTablesKey)
 	if !d.many {
-		s.forbid([]string{"exclude_tables"}, advice.Textf("requires %s", advice.Key("source.tables")))
+		s.forbid([]string{"exclude_tables", skipWorkTablesKey}, advice.Textf("requires %s", advice.Key("source.tables")))
 	}
 
 	selects := s.values["table"] != nil || s.values["query"] != nil || d.many

@@ -4,11 +4,23 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/stage"
 )
+
+const keepDefinitionsKey = "keep_definitions"
+
+// keepsDefinitions reports whether a backend, which may be nil, can create tables as their source has them.
+func keepsDefinitions(backend *stage.Backend) bool {
+	if backend == nil {
+		return false
+	}
+	_, keeps := backend.Tables.(features.DefinitionKeeper)
+	return keeps
+}
 
 // decodeKeepDefinitions decodes keep_definitions for a plan that has its source and sinks.
 func decodeKeepDefinitions(top *section, p *plan.Plan) {
-	const key = "keep_definitions"
+	const key = keepDefinitionsKey
 	p.KeepDefinitions = top.truth(key)
 	if !p.KeepDefinitions || len(top.d.problems) > 0 {
 		return
@@ -16,11 +28,7 @@ func decodeKeepDefinitions(top *section, p *plan.Plan) {
 
 	var databases []plan.Sink
 	for _, s := range p.RowSinks() {
-		backend := top.d.recordBackend(s.URL)
-		if backend == nil {
-			continue
-		}
-		if _, ok := backend.Tables.(features.DefinitionKeeper); ok {
+		if keepsDefinitions(top.d.recordBackend(s.URL)) {
 			databases = append(databases, s)
 		}
 	}

@@ -103,7 +103,8 @@ var lagKinds = []setting.Kind{setting.Duration, setting.Text}
 
 // cursorLag reads the setting lag, which is a duration or auto.
 func cursorLag(top *section) (lag plan.Duration, auto bool) {
-	lag = decode.Get(top.mapping(), setting.Key{Path: "lag", Takes: lagKinds}, 0, func(v any) (plan.Duration, error) {
+	key := setting.Key{Path: "lag", Takes: lagKinds, Default: autoLag}
+	lag = decode.Get(top.mapping(), key, autoTimeLag, func(v any) (plan.Duration, error) {
 		if v == autoLag {
 			return autoTimeLag, nil
 		}
@@ -113,7 +114,7 @@ func cursorLag(top *section) (lag plan.Duration, auto bool) {
 		}
 		return plan.Duration(d), err
 	})
-	return lag, top.values["lag"] == autoLag
+	return lag, !top.has("lag") || top.values["lag"] == autoLag
 }
 
 // changeSettings reads the settings of incremental: changes.
@@ -187,10 +188,6 @@ func checkCursor(top *section, cursor *plan.Cursor, database bool) {
 
 	if top.values["cursor"] == nil {
 		top.problem("cursor", "is required; name a column that increases with every new row, such as id or created_at")
-	}
-	if top.values["lag"] == nil {
-		top.problem("lag", "is required with a cursor, so that rows which commit late are not missed; set it to %s, "+
-			"or above the duration of the longest write transaction, such as 5m", autoLag)
 	}
 	if _, err := time.LoadLocation(cursor.Zone); err != nil || cursor.Zone == "Local" {
 		top.problem("cursor_zone", "unknown time zone %q; use an IANA name such as Europe/Berlin or UTC", cursor.Zone)

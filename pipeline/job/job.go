@@ -3,10 +3,14 @@
 package job
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/message/manual"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -27,7 +31,7 @@ type Job struct {
 	Lease time.Duration
 	// Mirror has the settings that mirror: true has supplied. They are not part of the plan.
 	Mirror []Default
-	// Defaults has those that defaults: 2 has supplied.
+	// Defaults has the other defaults that are derived from the job, such as the name of a table.
 	Defaults []Default
 	// Brief is report: brief.
 	Brief bool
@@ -94,13 +98,12 @@ func Decode(settings map[string]any, where func(path string) Place, env Env) (*J
 		return nil, fmt.Errorf("find the working directory: %w", err)
 	}
 	settings = env.withEnvLocations("", settings).(map[string]any)
-	settings = d.withMirrorDefaults(d.chooseEngine(settings))
+	settings = d.withMirrorDefaults(d.withAzureURLs(d.chooseEngine(settings)))
 	if len(d.problems) > 0 && settings[mirrorKey] != nil { // any others would be about its defaults
 		return nil, d.err()
 	}
 	d.ofMirror = d.defaults
-	settings = d.withDefaults(d.withAzureURLs(settings))
-	job := d.anyJob(settings)
+	job := d.anyJob(d.withImpliedTables(settings))
 	job.Mirror, job.Defaults = d.ofMirror, d.defaults[len(d.ofMirror):]
 	job.HasEmptyInbox = d.hasEmptyInbox
 	d.readEnv(&job.Plan)
@@ -130,8 +133,8 @@ type decoding struct {
 	many     bool      // the job has source.tables
 	captures bool      // it has incremental: changes
 	oneTable bool      // it has source.table
-	defaults []Default // that mirror: true and defaults: 2 have supplied
-	ofMirror []Default // the first of those
+	defaults []Default // that are derived from other settings
+	ofMirror []Default // the first of those, which mirror: true has supplied
 	literals []literal // the unexpanded texts that have had their warning
 	problems []Problem
 	keys     []setting.Key // that were asked for
@@ -176,15 +179,16 @@ func (d *decoding) job(top *section) *Job {
 	d.named = d.name(top)
 	d.vars(top)
 	top.truth(mirrorKey) // withMirrorDefaults has applied it
-	decodeDefaults(top, job)
+	checkDefaultsVersion(top)
+	job.Brief = top.choice("report", "brief", "full") == "brief"
 	if p.Subtasks = subtasks(top, 1); d.many {
 		p.Subtasks = 1 // the setting counts the readers of all tables
 	}
 	p.OnPending = plan.OnPending(top.choice("on_pending", string(plan.PendingResume), string(plan.PendingAbort)))
 	p.OnEmpty = plan.OnEmpty(top.choice("on_empty", string(plan.EmptySkip), string(plan.EmptyWrite), string(plan.EmptyFail)))
 	p.AcceptsEmpty = top.values["on_empty"] == string(plan.EmptySkip)
-	p.FailIncomplete = top.choice("on_incomplete", "warn", "fail") == "fail"
-	p.FailExisting = top.choice(onExistingKey, "add", "fail") == "fail"
+	p.FailIncomplete = top.choice("on_incomplete", "fail", "warn") == "fail"
+	p.FailExisting = top.choice("on_existing", "fail", "add") == "fail"
 	d.rowCounts(top, p)
 	p.CommitWait = plan.Duration(top.duration("commit_wait", defaultWait))
 	p.MaxRun = plan.Duration(top.duration("max_run", plan.DefaultMaxRun))
@@ -193,11 +197,7 @@ func (d *decoding) job(top *section) *Job {
 	job.Grace = top.duration("grace", defaultGrace)
 	job.Lease = top.duration("lease", 0)
 	p.FailOnSourceChange = top.choice("on_source_change", "warn", "fail") == "fail"
-	onSchemaChange := top.choice("on_schema_change", "fail", "add", "extend", "evolve", "follow")
-	p.Follow = onSchemaChange == "follow"
-	p.Extend = onSchemaChange == "extend"
-	p.Evolve = onSchemaChange == "evolve" || p.Extend || p.Follow
-	p.AddColumns = onSchemaChange == "add" || p.Evolve
+	d.onSchemaChange(top, p)
 	d.onTableError(top, p)
 	job.Workers = int(top.whole("workers", 0, 1, maxWorkers))
 	if state := top.text("state", ""); state != "" {
@@ -214,7 +214,7 @@ func (d *decoding) job(top *section) *Job {
 	d.incremental(top, p, from.database)
 	copyInSteps(p)
 	d.sinks(top, p, from)
-	d.completeSource(p)
+	d.completeSource(top, p)
 	violations := d.onConstraint(top, p)
 	d.oneUnit(p, checkpoint)
 	if !d.many {
@@ -240,4 +240,32 @@ func (d *decoding) job(top *section) *Job {
 	d.notify(top)
 	top.close()
 	return job
+}
+
+// checkDefaultsVersion reads the setting defaults, which job files may still have.
+func checkDefaultsVersion(top *section) {
+	key := setting.Key{Path: "defaults", Takes: []setting.Kind{setting.Whole}, Least: 2, Most: 2}
+	decode.Get(top.mapping(), key, 0, func(v any) (int64, error) {
+		version, err := decode.Int(2, 2)(v)
+		if err != nil {
+			err = errors.New("there is only one set of defaults now; remove this setting. To keep an earlier default, see " + manual.OldDefaults)
+		}
+		return version, err
+	})
+}
+
+// onSchemaChange reads on_schema_change. Its default is fail if a destination cannot be altered.
+func (d *decoding) onSchemaChange(top *section, p *plan.Plan) {
+	const key = "on_schema_change"
+	policy := top.choice(key, "extend", "fail", "add", "evolve", "follow")
+
+	isFixed := func(s sinkOutline) bool { return s.backend != nil && s.backend.NoAlter != "" }
+	if !top.has(key) && slices.ContainsFunc(d.outlineSinks(top.values), isFixed) {
+		policy = "fail"
+	}
+
+	p.Follow = policy == "follow"
+	p.Extend = policy == "extend"
+	p.Evolve = policy == "evolve" || p.Extend || p.Follow
+	p.AddColumns = policy == "add" || p.Evolve
 }

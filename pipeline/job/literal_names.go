@@ -1,17 +1,13 @@
 package job
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
-	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/names/template"
-	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -73,42 +69,4 @@ func (d *decoding) checkUnexpandedPath(at, written, fix string) {
 	}
 	d.warnUnexpanded(at, prefix, template.InValue)
 	d.warnUnexpanded(at, strings.TrimPrefix(written, prefix), template.InPath)
-}
-
-// likeFile matches a path whose last extension starts with a letter.
-var likeFile = regexp.MustCompile(`[^/]\.(\pL[\pL\pN]*)$`)
-
-// warnAboutDirectory warns about a new directory that is named like a file. name is the sink's format.
-func (d *decoding) warnAboutDirectory(s *sink, name string) {
-	at := strings.TrimPrefix(s.filled, storeOf(s.filled))
-	m := likeFile.FindStringSubmatch(at)
-	if m == nil || !likeFile.MatchString(s.written) {
-		return
-	}
-	if s.isFile() || d.many || d.env.Existing {
-		return
-	}
-
-	ext := cmp.Or(format.Extension(at), m[1])
-	promised := d.outputFormatOf(ext)
-	if d.isDirectory(d.absolute(s.filled)) {
-		// An earlier run without the format may have created it.
-		if mustBeNamed(promised) && promised == s.formatName() {
-			d.warn(s.at("to"), "%s is a directory, so the files are written into it; add a trailing slash if that is intended, or delete it to write a single file", s.written)
-		}
-		return
-	}
-
-	const text = "%s will be a directory; add a trailing slash if that is intended"
-	switch implied := textinput.FormatOf(ext); {
-	case s.name != "":
-		d.warn(s.at("to"), text+", or delete any such directory and write a single file with layout: file (--layout file)", s.written)
-	case name == "": // the source's format is unknown, which is reported
-	case mustBeNamed(promised):
-		d.warn(s.at("to"), "%s will be a directory of %s files, because no format is set; for a single .%s file, delete any such directory and add format: %s (--format %[4]s); for a directory, add a trailing slash", s.written, name, ext, promised)
-	case implied != ext && implied != textinput.Workbook:
-		d.warn(s.at("to"), text+", or delete any such directory and write a single file with layout: file and format: %s (--layout file --format %[2]s)", s.written, implied)
-	default:
-		d.warn(s.at("to"), "%s will be a directory, because .%s is not an output format; for a single file, delete any such directory and use layout: file and format: %s (--layout file --format %[3]s)", s.written, ext, name)
-	}
 }

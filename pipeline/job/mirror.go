@@ -20,8 +20,9 @@ import (
 // the same as one that spells them out.
 
 const (
-	mirrorKey        = "mirror"
-	mirrorYieldAfter = "5s"
+	mirrorKey           = "mirror"
+	mirrorYieldAfter    = "5s"
+	mirrorPostponeAfter = "1h"
 )
 
 // withMirrorDefaults returns the settings with those that mirror: true stands for, and records them. It
@@ -47,9 +48,47 @@ func (d *decoding) withMirrorDefaults(settings map[string]any) map[string]any {
 	if top.values["on_schema_change"] == "follow" && from.values["tables"] != nil {
 		top.supply("on_table_error", "postpone")
 	}
-	top.supply("on_incomplete", "fail")
 	top.supply("yield_after", mirrorYieldAfter)
+
+	if from.has("tables") {
+		from.supply(skipWorkTablesKey, true)
+	}
+	if from.has("tables") && d.env.File == "" && !top.has("name") {
+		top.supply("name", d.mirrorName(top, server))
+	}
+
+	if top.values["incremental"] == byChanges {
+		top.supply("commit", "checkpoint")
+	}
+	if top.values["incremental"] == byChanges && top.values["on_table_error"] == "postpone" {
+		top.supply("postpone_after", mirrorPostponeAfter)
+	}
+	if top.values["on_schema_change"] == "follow" && server.can.Definitions && d.createsOneDatabase(top) {
+		top.supply(keepDefinitionsKey, true)
+	}
 	return top.values
+}
+
+// mirrorName returns the generated name of a mirror of all tables. A mirror that has it stays the same job,
+// with the same replication slot, when its choice of tables changes.
+func (d *decoding) mirrorName(top *section, server databaseAddress) string {
+	whole := &section{d: d, values: without(top.values, "tables")}
+	from := whole.editable("source")
+	from.values["tables"] = server.allTables()
+	delete(from.values, "exclude_tables")
+	return d.fork(d.where).anyJob(whole.values).Plan.Name
+}
+
+// createsOneDatabase reports whether exactly one destination can keep the source's definitions, and the job
+// creates its tables.
+func (d *decoding) createsOneDatabase(top *section) bool {
+	databases := slices.DeleteFunc(d.outlineSinks(top.values), func(s sinkOutline) bool { return !keepsDefinitions(s.backend) })
+	if len(databases) != 1 {
+		return false
+	}
+
+	creates, err := decode.Bool(databases[0].values["create_table"])
+	return creates || err != nil // it is not set, or decoding reports it
 }
 
 // refuseMirror reports why the defaults do not fit the job, unless that is only read for its name and state.
@@ -154,7 +193,6 @@ func (d *decoding) mirrorSinks(top, from *section, server databaseAddress) (repl
 		d.mirrorTable(s, from, backend, url)
 		d.checkOwnDatabase(s, url, server)
 		s.supply("mode", "upsert")
-		s.supply("create_table", true)
 		replaces = replaces || s.values["mode"] == "replace"
 	}
 

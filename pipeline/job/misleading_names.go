@@ -24,7 +24,7 @@ func (d *decoding) checkExtension(s *sink, out plan.Sink) {
 		return
 	}
 
-	// defaults: 2 has checked the name for which it implies a single file, and one error is enough.
+	// checkImpliedFormat has checked a name that implies a single file, and one error is enough.
 	_, isImplied := d.supplied(s.at("layout"))
 	if isImplied && slices.ContainsFunc(d.problems, func(p Problem) bool { return p.Path == s.at("to") }) {
 		return

@@ -2,123 +2,21 @@ package job
 
 import (
 	"cmp"
-	"context"
-	"io"
 	"maps"
-	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// layoutFile is the layout that makes a destination a single file whatever its name. The plan has only
-// Sink.File for it, so that adding it to a job that writes orders.csv changes no digest.
-const layoutFile = "file"
-
-// statTimeout bounds fileExists.
-const statTimeout = 30 * time.Second
-
-func (t target) isFile() bool { return t.declaredFile || t.kind != "" }
-
 // replacesFile reports whether the sink spells replace: ours as a table would.
 func (s *sink) replacesFile() bool { return s.isFile() && s.values["mode"] == "replace" }
-
-// declareFile applies layout: file.
-func (d *decoding) declareFile(s *sink) {
-	if s.filled == "" {
-		return // already reported
-	}
-	_, name := path.Split(strings.TrimPrefix(s.filled, storeOf(s.filled)))
-	if name == "" || name == "~" || d.isDirectory(plan.ExpandRun(d.absolute(s.filled), d.next)) {
-		s.problem("to", "%s is a directory, but %s needs the name of a file; add one, or move the directory away", s.written, advice.Value("layout", layoutFile))
-		return
-	}
-	if err := stage.CheckFinal(name); err != nil {
-		s.problem("to", "%v; choose another", err)
-	}
-	s.declaredFile = true
-	d.formatByExtension(s, s.plainName(name))
-}
-
-// otherFormatExtensions promise a format that is not written, unless the job names one.
-var otherFormatExtensions = []string{"psv", "xls", "ods", "xml", "avro", "orc", "arrow", "pq", "sql", "sqlite", "zip"}
-
-// formatByExtension handles the extensions of a file's name for which fileKind returns no format.
-func (d *decoding) formatByExtension(s *sink, name string) {
-	switch ext := format.Extension(name); {
-	case textinput.TabSeparated(ext) && cmp.Or(s.name, "csv") == "csv":
-		s.name = "csv"
-		s.defaultOption("delimiter", "\t")
-	case s.name != "" || d.env.Existing:
-	case mustBeNamed(d.outputFormatOf(ext)):
-		s.useFormat(d.outputFormatOf(ext))
-	case slices.Contains(otherFormatExtensions, ext):
-		s.problem("format", "is missing, and .%s is not an output format; use one of %s", ext, d.writers())
-	}
-}
-
-// fileExists reports whether there is a file at a sink's location. Opening the sink reports any error.
-func (d *decoding) fileExists(s *sink) bool {
-	if !scheme.MatchString(s.filled) {
-		info, err := d.env.Stat(d.absolute(s.filled))
-		return err == nil && info.Regular
-	}
-	i := d.env.storeIndex(s.filled)
-	if i < 0 || d.isDirectory(s.filled) {
-		return false
-	}
-	backend := d.env.Backends[i]
-	options, _ := s.values[backend.Name].(map[string]any)
-	place, err := backend.Expand(s.filled, options, 0)
-	if err != nil {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), statTimeout)
-	defer cancel()
-	store, err := backend.Store(ctx, splitsink.Data(place))
-	if err != nil {
-		return false
-	}
-	if closer, ok := store.(io.Closer); ok {
-		defer closer.Close() // it has only read
-	}
-	found, err := store.Stat(ctx, place.To)
-	return err == nil && found.Size > 0 // an empty object may stand for a directory
-}
-
-// fileKind is fileFormat for the extensions that make a destination a single file by themselves.
-func (d *decoding) fileKind(at string) string {
-	if name := d.fileFormat(at); !mustBeNamed(name) {
-		return name
-	}
-	return ""
-}
-
-// fileFormat gives the format that a destination's name says, where that is the name of one file: it ends in a format's extension, and
-// not in a slash, and no folder is called so. Otherwise it is "".
-func (d *decoding) fileFormat(at string) string {
-	name, start := at, scheme.FindString(at)
-	if start != "" {
-		_, name, _ = strings.Cut(at[len(start):], "/") // behind the bucket or host
-	}
-	implied := d.outputFormatOf(format.Extension(name))
-	if implied == "" {
-		return ""
-	}
-	if start == "" {
-		if info, err := d.env.Stat(plan.ExpandRun(d.absolute(at), d.next)); err == nil && info.Dir {
-			return ""
-		}
-	}
-	return implied
-}
 
 // goByName takes from the name of one file what the job does not say: format and compression.
 func (s *sink) goByName() {
@@ -129,34 +27,42 @@ func (s *sink) goByName() {
 	switch {
 	case compression == format.Uncompressed:
 	case s.name != "" && s.name != textinput.Workbook:
-		s.defaultOption("compression", string(compression))
+		s.defaultOption(s.name, "compression", string(compression))
 	case s.values["compression"] == nil: // the format will be the source's, or has no such option
-		s.values = maps.Clone(s.values)
 		s.values["compression"] = string(compression)
 	}
 }
 
-// defaultOption sets an option of the sink's format, unless the job has set it.
-func (s *sink) defaultOption(name string, value any) {
-	options, ok := s.values[s.name].(map[string]any)
-	if s.values[s.name] != nil && !ok || options[name] != nil {
-		return
+// defaultOption sets an option of a format, unless the job has set it.
+func (s *sink) defaultOption(formatName, name string, value any) {
+	options := s.editable(formatName)
+	if options.values[name] == nil {
+		options.values[name] = value
 	}
-	s.values = maps.Clone(s.values)
-	options = maps.Clone(options)
-	if options == nil {
-		options = map[string]any{}
+}
+
+// replacePolicy reads replace. By default, a job that writes the same file in each run replaces it, if
+// the destination allows that.
+func (d *decoding) replacePolicy(s *sink) string {
+	const key, ours, never = "replace", string(plan.ReplaceOurs), "never"
+	choices := []string{ours, never}
+	policy := decode.Get(s.mapping(), setting.Key{Path: key, Choices: choices}, never, decode.Choice(choices...))
+	if s.replacesFile() {
+		return ours
 	}
-	options[name] = value
-	s.values[s.name] = options
+
+	i := d.env.storeIndex(s.filled)
+	canReplace := i >= 0 && d.env.Backends[i].Keeps == "" && s.manifestTo == ""
+	if s.isFile() && s.repeats && canReplace && !s.has(key) && !s.has("mode") {
+		s.noteDefault(key, ours)
+		return ours
+	}
+	return policy
 }
 
 // oneFile plans a destination of one file, or refuses it. name is the format of what is written to it.
 func (d *decoding) oneFile(s *sink, name string, out *plan.Sink) {
-	replace := s.choice("replace", "never", string(plan.ReplaceOurs))
-	if s.replacesFile() {
-		replace = string(plan.ReplaceOurs)
-	}
+	replace := d.replacePolicy(s)
 	if !s.isFile() || out.To == "" {
 		if replace != "never" && out.To != "" {
 			s.problem("replace", "requires a single-file destination, such as orders.csv; files in a directory are never replaced")

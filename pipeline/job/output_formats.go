@@ -67,13 +67,6 @@ func (d *decoding) outputFormatOf(ext string) string {
 	return ""
 }
 
-// mustBeNamed reports whether a format's extension makes a destination a single file only if the job
-// also names the format. Released jobs write a directory of another format under such a name.
-func mustBeNamed(formatName string) bool {
-	_, isVariant := variantNamed(formatName)
-	return isVariant || formatName == textinput.Workbook
-}
-
 // useFormat sets the sink's format, which may be a variant.
 func (s *sink) useFormat(name string) {
 	// An array is not NDJSON, however the job asks for it.
@@ -93,7 +86,7 @@ func (s *sink) useFormat(name string) {
 	if given := options[v.option]; given != nil && !v.isValue(given) {
 		s.problem(v.base, "the option %s contradicts the format %s; remove it, or use %s", v.option, v.name, advice.Value(s.at("format"), v.base))
 	}
-	s.defaultOption(v.option, v.values[0])
+	s.defaultOption(v.base, v.option, v.values[0])
 }
 
 func (v variant) isValue(given any) bool { return slices.Contains(v.values, given) }

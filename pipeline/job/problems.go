@@ -45,7 +45,11 @@ func (p *Problems) Error() string {
 func (d *decoding) problem(path, text string, args ...any) {
 	message := advice.Textf(text, args...)
 	if x, ok := d.supplied(path); ok { // the user has not written it
-		path, message = d.supplier(path), advice.Textf("with its default %s: %v: %s", x.Path, x.Value, message)
+		if slices.ContainsFunc(d.ofMirror, func(x Default) bool { return x.Path == path }) {
+			path, message = mirrorKey, advice.Textf("with its default %s: %v: %s", x.Path, x.Value, message)
+		} else {
+			message = advice.Textf("with its default %v: %s", x.Value, message)
+		}
 	}
 	p := Problem{Place: d.where(path), Path: path}
 	p.Text = advice.Attach(&p, message)

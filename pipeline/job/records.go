@@ -39,13 +39,14 @@ func (d *decoding) recordSink(s *section, to string, redoes bool) *plan.Sink {
 	options := map[string]any{
 		"table":          d.fillName(s.at("table"), table),
 		"mode":           s.choice("mode", "append", "replace", "upsert"),
-		"create_table":   s.truth("create_table"),
 		"version_column": s.text("version_column", ""),
 		"queue":          s.truth("queue"),
 		"replace_where":  s.text("replace_where", ""),
 		cascade.Option:   s.choice(cascade.Option, "warn", cascade.Fail, cascade.Allow),
 	}
 	maps.DeleteFunc(options, func(name string, _ any) bool { return s.values[name] == nil })
+
+	creates := s.truthOr("create_table", true)
 
 	// With many tables, the table is a template. The backend checks a placeholder instead.
 	filled, _ := options["table"].(string)
@@ -82,6 +83,9 @@ func (d *decoding) recordSink(s *section, to string, redoes bool) *plan.Sink {
 		return nil
 	}
 
+	if backend.NoCreate == "" || s.has("create_table") {
+		options["create_table"] = creates
+	}
 	out.Staging = d.staging(s)
 	for _, name := range backend.SinkKeys {
 		if v := s.value(name); v != nil {

@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"errors"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -71,7 +72,7 @@ func (d *decoding) sectionOf(path string, value any) *section {
 		s.broken = true
 		d.problem(path, "%v", decode.Mismatch("a mapping (key: value)", value))
 	}
-	s.values = m
+	s.values = maps.Clone(m) // decoding adds defaults, and the caller's settings must not change
 	return s
 }
 
@@ -115,9 +116,12 @@ func (s *section) duration(name string, fallback time.Duration) time.Duration {
 }
 
 // truth returns a boolean that defaults to false.
-func (s *section) truth(name string) bool {
-	k := setting.Key{Path: name, Takes: []setting.Kind{setting.Truth}, Default: "false"}
-	return decode.Get(s.mapping(), k, false, decode.Bool)
+func (s *section) truth(name string) bool { return s.truthOr(name, false) }
+
+// truthOr returns a boolean.
+func (s *section) truthOr(name string, fallback bool) bool {
+	k := setting.Key{Path: name, Takes: []setting.Kind{setting.Truth}, Default: setting.Shown(fallback)}
+	return decode.Get(s.mapping(), k, fallback, decode.Bool)
 }
 
 // close reports the keys that were never requested as unknown.

@@ -6,10 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -36,7 +38,9 @@ func (s *sink) marker(ext string) string {
 
 // layout reads how a sink's artifacts appear.
 func (d *decoding) layout(s *sink) plan.Layout {
-	if s.choice("layout", "files", string(plan.LayoutDir), layoutFile) != string(plan.LayoutDir) {
+	choices := []string{"files", string(plan.LayoutDir), layoutFile}
+	layout := decode.Get(s.mapping(), setting.Key{Path: "layout", Choices: choices}, "", decode.Choice(choices...))
+	if layout != string(plan.LayoutDir) {
 		return plan.LayoutFiles
 	}
 	for _, b := range d.env.Backends {

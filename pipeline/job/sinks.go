@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
@@ -11,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
+	"github.com/clinkctl/clinkctl/internal/text/timestamps"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
 )
@@ -28,10 +30,10 @@ func (d *decoding) sinks(top *section, p *plan.Plan, from sourceFormat) {
 			top.problem("sinks", "is empty; set a destination with --to, or sinks: [{to: ...}] in the job file")
 		}
 		var wanted []*sink
-		redoes := d.redoesTables(p)
+		appends := slices.ContainsFunc(v, func(x any) bool { return valueAt(x, "mode") == "append" })
+		p.FailExisting = p.FailExisting && !appends && !d.captures
 		for i, x := range v {
-			s := d.readSink(d.sectionOf(fmt.Sprintf("sinks.%d", i), x), redoes)
-			p.FailExisting = p.FailExisting && s.values["mode"] != "append"
+			s := d.readSink(top, d.sectionOf(fmt.Sprintf("sinks.%d", i), x), p)
 			from.typed = from.typed || s.needsColumns(from)
 			wanted = append(wanted, s)
 		}
@@ -69,28 +71,23 @@ type sink struct {
 	fileName   string
 	manifestTo string
 	partition  dividing
+	repeats    bool // the job has neither a key nor a position, so each run exports the same thing
 	pgp        *pgp.Settings
 	records    *plan.Sink // set for a table or topic
 }
 
-// readSink reads the section of a sink. redoes is the result of redoesTables.
-func (d *decoding) readSink(s *section, redoes bool) *sink {
+// readSink reads the section of a sink. p has the job's source and mode.
+func (d *decoding) readSink(top, s *section, p *plan.Plan) *sink {
 	to := s.text("to", "")
-	if records := d.recordSink(s, to, redoes); records != nil {
+	d.deriveTable(top, s)
+	if records := d.recordSink(s, to, d.redoesTables(p)); records != nil {
 		return &sink{section: s, records: records}
 	}
 	k := &sink{section: s, target: d.target(s.at("to"), to), manifestTo: s.text("manifest_to", ""),
-		partition: s.dividing()}
+		partition: s.dividing(), repeats: d.env.Key == "" && p.Incremental == nil}
 	k.useFormat(s.namedFormat())
-	if named := k.formatName(); mustBeNamed(named) && d.fileFormat(k.filled) == named {
-		k.kind = named
-	}
 	d.readPGP(k)
-	if s.values["layout"] == layoutFile {
-		d.declareFile(k)
-	} else if d.env.Existing && !k.isFile() {
-		k.declaredFile = d.fileExists(k)
-	}
+	d.findFile(k)
 	if k.isFile() {
 		k.goByName()
 	}
@@ -135,8 +132,25 @@ func (s *sink) likeSource(from sourceFormat) {
 	options := source.Likewise(from.options)
 	maps.Copy(options, own)
 	if len(options) > 0 {
-		s.values = maps.Clone(s.values)
 		s.values[from.name] = options
+	}
+}
+
+// deriveTimestampFormat makes JSON from a source with types have the timestamps that its readers expect.
+// name is the sink's format.
+func (s *sink) deriveTimestampFormat(name string, from sourceFormat) {
+	const option = "timestamp_format"
+	hasTypes := from.typed && from.name != "csv" && from.name != "ndjson"
+	if name != "ndjson" || !hasTypes {
+		return
+	}
+
+	options := s.editable(name)
+	options.supply(option, timestamps.ISO8601)
+
+	// A plan has the standard form by omission, so that naming it changes no digest.
+	if options.values[option] == timestamps.Standard {
+		delete(options.values, option)
 	}
 }
 
@@ -163,11 +177,11 @@ func (d *decoding) sink(s *sink, from sourceFormat, largest int64) plan.Sink {
 	if name == "" {
 		name = from.name
 	}
-	d.warnAboutDirectory(s, name)
 	codec := s.applyCompression(name)
 	if from.typed && !from.declared && name == from.name {
 		s.likeSource(from)
 	}
+	s.deriveTimestampFormat(name, from)
 	made, options := d.format(s.section, name)
 	if f, ok := made.(interface{ SourceOnly() []string }); ok && len(f.SourceOnly()) > 0 {
 		s.problem(name, "options that apply only to sources: %s", strings.Join(f.SourceOnly(), ", "))

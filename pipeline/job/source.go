@@ -15,6 +15,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// streamFormat is the default format of a pipe or command.
+const streamFormat = "csv"
+
 // sourceFormat is what sinks have to know of the source.
 type sourceFormat struct {
 	name     string
@@ -69,15 +72,19 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	p.Source.ByRanges = s.choice("consistency", "snapshot", "range") == "range"
 	d.typeMap(s, p)
 	from.typed = from.typed || len(p.Source.TypeMap) > 0
-	d.keepSpelling(s, p)
+	p.Source.KeepSpelling = s.truthOr("keep_spelling", true)
 	if database {
 		p.Source.SampleRows = sample
 		return d.databaseColumns(s, p, from)
 	}
-	if from.name == "" && handled && s.impliedFormat() != "" {
+	isStream := handled || descriptor.MatchString(at)
+	if from.name == "" && isStream && !slices.ContainsFunc(d.kindNames(), s.has) {
+		from.name = streamFormat
+		s.noteDefault("format", streamFormat)
+	} else if from.name == "" && handled && s.impliedFormat() != "" {
 		from.name = s.impliedFormat()
 	} else if from.name == "" && handled {
-		s.problem("format", "is required for a pipe or command; use one of %s", d.formatsThat(isRead))
+		s.problem("format", "is required for a pipe or command that is not CSV; use one of %s", d.formatsThat(isRead))
 	} else if from.name == "" && p.Source.Path != "" {
 		var tabs bool
 		from.name, tabs = d.formatOf(top, s, p.Source)
@@ -116,10 +123,13 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 }
 
 // completeSource applies the source's settings that depend on the job's mode or sinks.
-func (d *decoding) completeSource(p *plan.Plan) {
+func (d *decoding) completeSource(top *section, p *plan.Plan) {
 	d.checkRowVariables(p)
 	d.completeColumnNames(p)
-	limitSpelling(p)
+	d.mapWideDecimals(top, p)
+
+	// Where the setting does not apply, it must not change the job's digest.
+	p.Source.KeepSpelling = p.Source.KeepSpelling && p.IsTextToText()
 }
 
 // store checks the options of the store that a source is read from, and gives them.

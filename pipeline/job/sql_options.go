@@ -398,11 +398,7 @@ func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector, at string) {
 	barring := ""
 	if c.backend != nil {
 		barring = c.backend.Barring
-		offered := c.backend.InMode(t.option("mode").Text)
-		turnsOnExact := exact && offered.ExactOption != ""
-		if !turnsOnExact {
-			provided = offered.Guarantee
-		}
+		provided = c.backend.InMode(t.option("mode").Text).Guarantee
 	}
 
 	switch {

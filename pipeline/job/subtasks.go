@@ -23,7 +23,7 @@ func subtasks(top *section, fallback int64) int {
 		Path:    subtasksKey,
 		Takes:   []setting.Kind{setting.Whole},
 		Choices: []string{autoSubtasks},
-		Default: setting.Shown(fallback),
+		Default: autoSubtasks,
 		Least:   1,
 		Most:    maxSubtasks,
 	}
@@ -43,7 +43,7 @@ func hasNumberOfSubtasks(top *section) bool {
 // decodeAutoSubtasks applies subtasks: auto to a job whose source and sinks are decoded. Each subtask
 // has at least one worker, so a limit on the workers also limits the subtasks.
 func decodeAutoSubtasks(top *section, job *Job) {
-	if top.values[subtasksKey] == autoSubtasks && suitsAutoSubtasks(job.Plan) {
+	if !hasNumberOfSubtasks(top) && suitsAutoSubtasks(job.Plan) {
 		job.Plan.AutoSubtasks = min(maxAutoSubtasks, cmp.Or(job.Workers, maxAutoSubtasks))
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Default is a setting that mirror: true or defaults: 2 has supplied.
+// Default is a setting whose value is derived from other settings, so plan shows it.
 type Default struct {
 	Path  string // such as "sinks.0.mode"
 	Value any    // a string, a boolean or a list of strings
@@ -26,17 +26,13 @@ func (s *section) editable(name string) *section {
 func (s *section) supply(name string, value any) {
 	if s.values[name] == nil {
 		s.values[name] = value
-		s.d.defaults = append(s.d.defaults, Default{s.at(name), value})
+		s.noteDefault(name, value)
 	}
 }
 
-// supplyAt is supply for a dotted path.
-func (s *section) supplyAt(path string, value any) {
-	if name, rest, isNested := strings.Cut(path, "."); isNested {
-		s.editable(name).supplyAt(rest, value)
-	} else {
-		s.supply(name, value)
-	}
+// noteDefault records the value that decoding has derived for a setting which is not given.
+func (s *section) noteDefault(name string, value any) {
+	s.d.defaults = append(s.d.defaults, Default{s.at(name), value})
 }
 
 // has reports whether the setting at a dotted path is given.
@@ -58,12 +54,4 @@ func (d *decoding) supplied(path string) (Default, bool) {
 		return Default{}, false
 	}
 	return d.defaults[i], true
-}
-
-// supplier returns the setting that has supplied the default at a path.
-func (d *decoding) supplier(path string) string {
-	if slices.ContainsFunc(d.ofMirror, func(x Default) bool { return x.Path == path }) {
-		return mirrorKey
-	}
-	return defaultsKey
 }

@@ -18,6 +18,9 @@ import (
 
 const typeMapKey = "type_map"
 
+// wideDecimalType is the default type of a decimal without a precision in files that have types.
+const wideDecimalType = "decimal(38,9)"
+
 // typeMap reads source.type_map. checkTypeMap validates it further once the source's format is known.
 func (d *decoding) typeMap(s *section, p *plan.Plan) {
 	entries := s.section(typeMapKey)
@@ -32,6 +35,23 @@ func (d *decoding) typeMap(s *section, p *plan.Plan) {
 		if value := typeMapValue(entries, written); value != "" {
 			p.Source.TypeMap = merged(p.Source.TypeMap, map[string]string{key: value})
 		}
+	}
+}
+
+// mapWideDecimals gives the decimals without a precision a type, if they would be strings in the files of a
+// destination or of its table. CSV has no types, and keeps the digits that the server prints.
+func (d *decoding) mapWideDecimals(top *section, p *plan.Plan) {
+	hasTypedFiles := func(s plan.Sink) bool {
+		if s.Records != nil {
+			return d.takes(s, "partition_by")
+		}
+		return s.Format != "csv"
+	}
+
+	isMapped := p.Source.TypeMap["numeric"] != "" || p.Source.TypeMap["decimal"] != ""
+	if p.Source.Capabilities().WideDecimals && !isMapped && slices.ContainsFunc(p.Sinks, hasTypedFiles) {
+		p.Source.TypeMap = merged(p.Source.TypeMap, map[string]string{"numeric": wideDecimalType})
+		top.noteDefault("source.type_map.numeric", wideDecimalType)
 	}
 }
 

@@ -105,10 +105,9 @@ func (d *decoding) guarantee(top *section) stage.Guarantee {
 }
 
 // checkDelivery compares each table or topic with the job's guarantee, columns and commit mode.
-// It turns on exactly-once delivery where that is optional.
 func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
-	required := d.guarantee(top)
-	p.ExactlyOnce = required == stage.ExactlyOnce
+	ofJob := d.guarantee(top)
+	p.ExactlyOnce = ofJob == stage.ExactlyOnce
 	if !p.Infer {
 		p.AddRowKind()
 	}
@@ -121,18 +120,10 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 			continue
 		}
 
-		asksExact := p.ExactlyOnce || sql != nil && slices.Contains(sql.exactSinks, path)
-		if asksExact && c.ExactOption != "" {
-			if s.Reach[c.ExactOption] == false {
-				top.problem("guarantee", "exactly_once needs %s (%s), which the job turns off; remove one of the two", c.ExactOption, path)
-			}
-
-			// Reach is in no digest, so the job's committed keys and its position stay its own.
-			p.Sinks[i].Reach = maps.Collect(maps.All(s.Reach))
-			p.Sinks[i].Reach[c.ExactOption] = true
-			c.Guarantee = ""
+		required := ofJob
+		if sql != nil && slices.Contains(sql.exactSinks, path) {
+			required = stage.ExactlyOnce
 		}
-
 		if !c.Guarantee.Meets(required) {
 			var what any = "appending to this destination"
 			if c.Guarantee == stage.EffectivelyOnce {

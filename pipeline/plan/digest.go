@@ -54,6 +54,7 @@ func (p Plan) withoutRunSettings() Plan {
 	p.YieldAfter = 0
 	p.KeepDefinitions = false
 	p.Source.ByRanges = false
+	p.Source.SkipWorkTables = false
 	p.Source.Layout = nil
 	p.Source.Declared = nil
 	p.Requested = nil

@@ -27,6 +27,8 @@ type Source struct {
 	// Tables holds the patterns that select many tables, instead of Table or Query.
 	Tables        []string `json:"tables,omitempty"`
 	ExcludeTables []string `json:"exclude_tables,omitempty"`
+	// SkipWorkTables leaves out the work tables of online migrations. It does not affect digests.
+	SkipWorkTables bool `json:"skip_work_tables,omitempty"`
 	// Declared holds the connector's capabilities, unless its name implies them. It does not affect
 	// digests. WithConnector sets it, and Capabilities reads it.
 	Declared *Capabilities `json:"capabilities,omitempty"`
@@ -82,8 +84,6 @@ type Source struct {
 	PGP *pgp.Settings `json:"pgp,omitempty"`
 	// Printed means that the rows go to standard output, from which they cannot be taken back.
 	Printed bool `json:"-"`
-	// Previewed means that the rows are a preview, which no program reads.
-	Previewed bool `json:"-"`
 
 	// Only, if not nil, replaces the files that Path matches.
 	Only []string `json:"-"`

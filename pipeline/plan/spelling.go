@@ -25,11 +25,6 @@ func (p Plan) IsTextToText() bool {
 	return p.Infer && isText(p.Source.Format) && !slices.ContainsFunc(p.Sinks, isOther)
 }
 
-// WarnsAboutSpelling reports whether the plan exports text whose spelling KeepSpelling could keep.
-func (p Plan) WarnsAboutSpelling() bool {
-	return p.IsTextToText() && !p.Source.KeepSpelling && !p.Source.Previewed
-}
-
 // spelledColumn is a source column whose spelling the output keeps.
 type spelledColumn struct {
 	index int           // in Plan.Columns
@@ -141,27 +136,4 @@ func (pr *Projection) addSpellings(spelled []spelledColumn) {
 		})
 		pr.columns = append(pr.columns, projected{from: len(pr.Read.Columns) + from})
 	}
-}
-
-// Respellable returns a plan that keeps spellings, has no filter, and outputs only the columns and fields
-// that p copies into its files. It reports whether any of those can have more than one spelling.
-func (p Plan) Respellable() (Plan, bool) {
-	p.Source.KeepSpelling = true
-	scope, err := p.Scope()
-	if err != nil || len(p.spelledColumns(scope.Columns)) == 0 {
-		return p, false
-	}
-
-	names := transform.Names(scope.Columns)
-	items, _ := p.items() // Program reports the error
-	var copies []sqlparse.Item
-	for _, item := range transform.ExpandStars(items, scope.Columns) {
-		if copiedColumn(item.Expr, names) >= 0 {
-			copies = append(copies, sqlparse.Item{Expr: item.Expr, Name: item.Name})
-		}
-	}
-
-	p.Where = ""
-	p.Select = sqlparse.FormatItems(copies)
-	return p, true
 }

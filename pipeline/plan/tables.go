@@ -76,6 +76,7 @@ func (p Plan) WithRule(rule TableRule) Plan {
 	p.Rules = nil
 	p.Source.Tables = nil
 	p.Source.ExcludeTables = nil
+	p.Source.SkipWorkTables = false
 	p.History = nil
 	if rule.Cursor != nil {
 		p.Incremental = &Incremental{Start: rule.StartFrom}

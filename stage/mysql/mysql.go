@@ -34,13 +34,13 @@ func common(s *settings) *upsert.Settings { return &s.Settings }
 
 var (
 	modes      = []string{"append", "replace", "upsert"}
-	defaults   = settings{Settings: upsert.Settings{Mode: "append", BatchRows: 16384}, lockTimeout: 30 * time.Second}
+	defaults   = settings{Settings: upsert.Settings{Mode: "append", BatchRows: 16384, AtomicAppend: true}, lockTimeout: 30 * time.Second}
 	ownOptions = []options.Option[settings]{
 		{Name: "lock_timeout", Help: "maximum time to wait for a lock that another transaction holds",
 			Read: options.Duration(func(s *settings) *time.Duration { return &s.lockTimeout })},
 		{Name: "time_zone", Shape: true, Help: "time zone of the session, for times without an offset and for defaults such as CURRENT_TIMESTAMP; default: UTC",
 			Read: options.Text(func(s *settings) *string { return &s.timeZone }, checkZone)},
-		{Name: atomicOption, Help: "append all rows of a commit in one transaction, which is exactly_once; other modes ignore it",
+		{Name: atomicOption, Help: "append all rows of a commit in one transaction, which is exactly_once; false appends in batches, at least once; other modes ignore it",
 			Read: options.Truth(func(s *settings) *bool { return &s.AtomicAppend })},
 		upsert.BatchOption(common),
 	}
@@ -61,7 +61,6 @@ func Backend(random io.Reader) stage.Backend {
 		NoSets:       "a table has no directories",
 		Keeps:        "use mode: replace for a table",
 		Options:      options.Known(ownOptions, defaults),
-		Preferred:    map[string]any{atomicOption: true},
 		Expand:       expand,
 		Columns:      shared.sourceColumns,
 		Tables:       tables{shared},
@@ -116,9 +115,12 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 
 	_, address, _ := strings.Cut(redacted, "://")
 	at, err := upsert.Place(to, "mysql://"+address, &s.Settings, allOptions, given)
-	if err == nil {
-		_, _, err = splitName(s.Table)
+	if err != nil {
+		return at, err
 	}
+
+	at.Reach[atomicOption] = s.AtomicAppend
+	_, _, err = splitName(s.Table)
 	return at, err
 }
 

@@ -71,6 +71,7 @@ const (
 // close. The table need not exist.
 func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error) {
 	s := &store{settings: defaults, to: at.To}
+	s.AtomicAppend = false // expand stores the option, so a run that lacks it has begun to append in batches
 	_, s.settings.Table = upsert.CutTable(at.To)
 	to, err := dbconn.Connection(at)
 	if err != nil {

@@ -187,12 +187,9 @@ func capabilities(at stage.Place) stage.Capabilities {
 		c.Sifts = false
 	}
 
-	// An append in batches becomes exactly once if atomicOption puts it into one transaction.
-	if c.Guarantee == stage.AtLeastOnce {
-		c.ExactOption = atomicOption
-		if at.Reach[atomicOption] == true {
-			c.Guarantee = ""
-		}
+	// An append in one transaction is exactly once.
+	if c.Guarantee == stage.AtLeastOnce && at.Reach[atomicOption] != false {
+		c.Guarantee = ""
 	}
 	return c
 }

@@ -54,6 +54,7 @@ var defaults = settings{
 	twoPhase:    "auto",
 	nul:         "fail",
 	lockTimeout: 30 * time.Second,
+	advances:    true,
 }
 
 // ownOptions are the options that this backend adds to those of all SQL destinations.
@@ -98,7 +99,6 @@ func Backend(env Env) stage.Backend {
 		Columns: b.sourceColumns,
 		Tables:  tables{b},
 
-		Preferred:    map[string]any{advanceOption: true},
 		TableSets:    tableSets{},
 		Namespaces:   stage.NamespaceOptional,
 		ParseURL:     upsert.URLParser(dbconn.PostgresServer),

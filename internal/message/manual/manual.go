@@ -15,6 +15,8 @@ const (
 	Mirror     = root + "guides/mirror.md"
 	Warehouses = root + "guides/warehouses.md"
 
+	OldDefaults = root + "upgrading.md#one-set-of-defaults"
+
 	columns = root + "guides/columns.md"
 	TypeMap = columns + "#mapping-types"
 

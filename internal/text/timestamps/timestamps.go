@@ -18,23 +18,26 @@ import (
 // format leaves them as package columnar writes them, such as 2026-11-30 13:30:00Z.
 type Format string
 
-// iso8601 separates the date and the time with a T, as in 2026-11-30T13:30:00Z.
-const iso8601 Format = "iso8601"
+// The named values of the option timestamp_format.
+const (
+	Standard = "standard" // the empty Format
+	ISO8601  = "iso8601"  // separates the date and the time with a T, as in 2026-11-30T13:30:00Z
+)
 
 // ReadFormat reads the option timestamp_format.
 func ReadFormat(o *format.Options) Format {
 	const name = "timestamp_format"
-	given := o.String(name, "how to write timestamps: iso8601, or a strftime pattern such as %d.%m.%Y %H:%M; by default, a space separates the date and the time", "")
-	if given == "" {
+	given := o.String(name, "how to write timestamps: standard has a space between the date and the time, and iso8601 a T; or a strftime pattern such as %d.%m.%Y %H:%M; defaults to iso8601 for JSON from a source with types, and otherwise to standard", "")
+	if given == "" || given == Standard {
 		return ""
 	}
-	if strings.EqualFold(given, string(iso8601)) {
-		return iso8601
+	if strings.EqualFold(given, ISO8601) {
+		return ISO8601
 	}
 
 	hasDirective := strings.Contains(strings.ReplaceAll(given, "%%", ""), "%")
 	if !hasDirective || !template.ValidFormat(given) || !utf8.ValidString(given) {
-		o.Refuse(name, "must be iso8601, or a pattern of strftime directives such as %Y-%m-%dT%H:%M:%S.%f%z")
+		o.Refuse(name, "must be standard, iso8601, or a pattern of strftime directives such as %Y-%m-%dT%H:%M:%S.%f%z")
 		return ""
 	}
 	return Format(given)
@@ -48,7 +51,7 @@ func (f Format) Changes(k columnar.Kind) bool {
 // Append appends a timestamp in the format, which must not be empty. text is the result of
 // columnar.Vector.Append for the timestamp, and must not overlap dst.
 func (f Format) Append(dst, text []byte) []byte {
-	if f != iso8601 {
+	if f != ISO8601 {
 		return strftime.AppendFormat(dst, string(f), timeOf(text))
 	}
 

@@ -266,7 +266,6 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err := p.CheckPartitions(); err != nil {
 		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidPartitions)
 	}
-	r.findRespelled()
 
 	if p.MayCopy(now) && !r.hasConvertedNames() {
 		if p.Copied, err = r.Source.Copies(ctx); err != nil {

@@ -113,7 +113,7 @@ func (r *resolution) isRetypedAtSource(d runstate.Column) bool {
 }
 
 // remapped returns the columns to which the type map gives another type than they have in earlier files,
-// if the job has on_schema_change: extend. A running job may have got both from defaults: 2.
+// if the job has on_schema_change: extend. Both are defaults, which an upgrade can bring to a running job.
 func (r *resolution) remapped(c *comparison) (changed []Difference) {
 	p := r.Plan
 	if !p.Extend || len(fileSinks(p)) == 0 {

@@ -80,7 +80,6 @@ type fileSource struct {
 	cache      *cache                  // shared by the sources of one export
 	exporting  atomic.Bool             // a subtask has begun to read
 	buffers    buffers
-	sampled    *keptSample                    // set by Infer if the plan may respell values
 	decrypter  func() (*pgp.Decrypter, error) // loads the keys once they are needed
 	converted  *conversions                   // nil unless the format is a textinput.Converter
 	layout

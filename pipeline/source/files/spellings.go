@@ -1,14 +1,12 @@
 package files
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
 // spellingDecoder decodes a chunk for the second time, with the columns of plan.Projection.Spelled.
@@ -104,90 +102,4 @@ func moveSpans(v *columnar.Vector, by uint32) {
 	for i := range v.Kids {
 		moveSpans(&v.Kids[i], by)
 	}
-}
-
-// maxKeptSample bounds the bytes that DecodeSample decodes, which every text conversion pays for.
-const maxKeptSample = 1 << 20
-
-// keptSample is the start of the sample from which the types were inferred.
-type keptSample struct {
-	files []sampledFile
-	bytes int
-}
-
-type sampledFile struct {
-	path   string
-	format format.Text
-	head   []byte
-	chunks [][]byte
-}
-
-// add keeps a copy of a chunk of a file if there is room. A nil sample keeps nothing.
-func (k *keptSample) add(path string, f format.Text, head, chunk []byte) {
-	if k == nil || k.bytes+len(chunk) > maxKeptSample {
-		return
-	}
-
-	if len(k.files) == 0 || k.files[len(k.files)-1].path != path {
-		k.files = append(k.files, sampledFile{path: path, format: f, head: bytes.Clone(head)})
-	}
-	last := &k.files[len(k.files)-1]
-	last.chunks = append(last.chunks, bytes.Clone(chunk))
-	k.bytes += len(chunk)
-}
-
-// DecodeSample implements sourcefiles.SampleDecoder.
-func (s *fileSource) DecodeSample(p plan.Plan, visit func(*columnar.Batch)) error {
-	if s.sampled == nil {
-		return nil
-	}
-
-	pr, err := newProjection(p)
-	if err != nil {
-		return err
-	}
-	for _, f := range s.sampled.files {
-		if err := f.decode(pr, visit); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// decode passes the rows of each chunk to visit. It leaves out bad records.
-func (f sampledFile) decode(pr *projection, visit func(*columnar.Batch)) error {
-	var rejected []format.Rejected
-	reject := func(r format.Rejected) error {
-		if len(rejected) == 0 || rejected[len(rejected)-1].Record != r.Record {
-			rejected = append(rejected, r)
-		}
-		return nil
-	}
-
-	decoder, err := f.format.NewDecoder(format.Reading{Schema: pr.Read, Head: f.head, Reject: reject})
-	if err != nil {
-		return err
-	}
-	spellings, err := newSpellingDecoder(f.format, pr, f.head)
-	if err != nil {
-		return err
-	}
-
-	var decoded, projected columnar.Batch
-	at := int64(len(f.head))
-	for _, chunk := range f.chunks {
-		rejected = rejected[:0]
-		spellings.save(chunk)
-		if err := decoder.Decode(append(decoded.Data[:0], chunk...), at, &decoded); err != nil {
-			return err
-		}
-		if err := spellings.appendTo(&decoded, at, rejected); err != nil {
-			return err
-		}
-		if err := pr.Apply(&decoded, &projected, plan.Position{Path: f.path, Row: 1}); err != nil {
-			return err
-		}
-		visit(&projected)
-	}
-	return nil
 }

@@ -329,9 +329,6 @@ func (t text) infer(ctx context.Context) ([]columnar.Column, error) {
 	if !ok {
 		return nil, nil
 	}
-	if t.plan.WarnsAboutSpelling() {
-		t.sampled = &keptSample{}
-	}
 	sampler := inferrer.NewSampler()
 	rows := t.plan.SampleLimit()
 	for _, f := range t.withColumns() {
@@ -381,7 +378,6 @@ func (t text) sample(ctx context.Context, f file, sampler format.Sampler, rows i
 			break
 		}
 		if err == nil {
-			t.sampled.add(f.Path, t.format, head, chunk.Data)
 			err = sampler.Sample(chunk.Data, chunk.At)
 			if _, refused := errors.AsType[*format.DataError](err); refused && t.plan.RejectsBadRows() {
 				err = nil // the record will be rejected, and those around it were looked at

@@ -88,11 +88,6 @@ func (s *snapshot) Infer(ctx context.Context) ([]columnar.Column, error) {
 	return s.Source.Infer(ctx)
 }
 
-// DecodeSample implements sourcefiles.SampleDecoder.
-func (s *snapshot) DecodeSample(p plan.Plan, visit func(*columnar.Batch)) error {
-	return s.Source.(sourcefiles.SampleDecoder).DecodeSample(p, visit)
-}
-
 // Check fails once the input is cancelled, because whatever stopped this process may also have cut
 // the producer's output short.
 func (s *snapshot) Check(context.Context, []runstate.Range) ([]string, error) {

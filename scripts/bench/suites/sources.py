@@ -40,7 +40,7 @@ def count_lines(command: Command, pattern: str) -> int:
 
 def postgres_parquet(b: Bench) -> Iterator[Row]:
     pg, data = postgres_with(b, [b.size(1_000_000)])
-    ours = b.export("--from", pg.url, "--from-table=t0", "--to", f"{b.out}/", "--defaults=2")
+    ours = b.export("--from", pg.url, "--from-table=t0", "--to", f"{b.out}/")
     tools = {OURS: ours, "clinkctl --subtasks 1": [*ours, "--subtasks=1"], **duckdb(b, pg), **duckdb(b, pg, tuned=True)}
     samples = b.compare(tools, lambda _: data.matches(data_files(b.out)), 5)
     task = f"PostgreSQL {pg.version} to Parquet, {data.rows:,} mixed rows"

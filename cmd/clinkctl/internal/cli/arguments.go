@@ -45,7 +45,7 @@ func (a *app) argumentsWith(args []string, cmd *cobra.Command, p plan.Plan, with
 	for _, o := range config.JobOptions() {
 		f := cmd.Flags().Lookup(o.Name())
 		isJobFlag := f != nil && config.IsOptionFlag(f) // status has a --check of its own
-		if isJobFlag && o != config.StateOption() && !slices.Contains(without, o.Path) {
+		if isJobFlag && o != config.StateOption() && o.Path != config.DefaultsKey && !slices.Contains(without, o.Path) {
 			names = append(names, o.Name())
 		}
 	}

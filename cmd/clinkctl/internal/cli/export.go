@@ -91,7 +91,7 @@ var shorthandFlags = map[string][]flagSummary{
 	},
 	mirrorCommand: {
 		{"table", "PATTERNS", "Tables to mirror, such as 'sales.*'; default: all"},
-		{"exclude-tables", "PATTERNS", "Tables to leave out; default: gh-ost's and pt-osc's"},
+		{"exclude-tables", "PATTERNS", "Tables to leave out, such as '*.tmp_*'"},
 		{"resync", "PATTERN", "Copy these tables again"},
 		{"name", "NAME", "Needed for a second mirror between two databases"},
 		{"timeout", "DURATION", "Stop after this time; the next run continues"},

@@ -57,9 +57,8 @@ func settingsOf(defaults []job.Default) (settings []string) {
 
 var generatedName = regexp.MustCompile(`-[0-9a-f]{8}\b`)
 
-// A released set of defaults is fixed, so these values must not change. Each job must also have the plan
-// of the one that spells its defaults out.
-func TestSecondDefaults(t *testing.T) {
+// Each job must also have the plan of the one that spells its derived defaults out.
+func TestDerivedDefaults(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, dir := range []string{"old.json", "lake"} {
 		if err := os.Mkdir(dir, 0o700); err != nil {
@@ -71,45 +70,34 @@ func TestSecondDefaults(t *testing.T) {
 	}
 
 	const (
-		every    = "report=brief on_existing=fail on_incomplete=fail on_schema_change=extend "
-		adds     = "report=brief on_incomplete=fail on_schema_change=extend "
-		file     = "sinks.0.layout=file "
-		ours     = "sinks.0.replace=ours "
-		numeric  = "source.type_map.numeric=decimal(38,9) "
-		spelling = "source.keep_spelling=true "
-		iso      = "sinks.0.ndjson.timestamp_format=iso8601"
-		postgres = "sinks.0.create_table=true sinks.0.postgres.advance_sequences=true "
-		mysql    = "sinks.0.create_table=true sinks.0.mysql.atomic_append=true "
-		excludes = `source.exclude_tables=["_*_gho","_*_ghc","_*_del","_*_new","_*_old"] `
-		steps    = "commit=checkpoint keep_definitions=true "
+		file    = "sinks.0.layout=file "
+		ours    = "sinks.0.replace=ours "
+		numeric = "source.type_map.numeric=decimal(38,9) "
+		iso     = "sinks.0.ndjson.timestamp_format=iso8601 "
 	)
 	for flags, want := range map[string]string{
-		"--from a.csv --to b.csv":                            every + ours,
-		"--from a.csv --to b.parquet":                        every + ours,
-		"--from a.csv --to b-{key}.parquet --key 1":          every,
-		"--from a.csv --to b.parquet --replace never":        every,
-		"--from a.csv --to b.json":                           every + file + ours + spelling,
-		"--from a.csv --to b.dat --format parquet":           every + file + ours,
-		"--from a.csv --to old.json":                         every,
-		"--from a.csv --to out/ --mode append":               adds,
-		"--from - --to b.parquet":                            every + "source.format=csv " + ours,
-		"--from lake --to b.json":                            every + file + ours + iso,
-		"--from Order-Items.csv.gz --to env:PG2":             every + "sinks.0.table=order_items " + postgres,
-		"--from a1.csv --to env:MY2 --table t":               every + mysql,
-		"--from env:PG --from-table s.t --to env:PG2":        every + "sinks.0.table=s.t " + postgres,
-		"--from env:PG --from-table s.t --to env:MY2":        every + "sinks.0.table=t " + mysql,
-		"--from env:PG --from-table t --to b.csv":            every + ours,
-		"--from env:PG --from-table t --to b.ndjson":         every + ours + numeric + iso,
-		"--from env:PG --from-table t --to o/":               every + numeric + "subtasks=auto",
-		"--from env:PG --from-table t --to o/ --subtasks 1":  every + numeric,
-		"--from env:PG --query q --to o/":                    every + numeric,
-		"--from env:MY --from-table t --to o/ --cursor i":    every + "lag=auto " + numeric,
-		"--from sqlite://a.db --from-table t --to o/":        every,
-		"--from sqlite://a.db --to env:PG2":                  every + "source.tables=*.* " + postgres,
-		"--from env:PG --to o/{table}/":                      every + "source.tables=*.* " + numeric,
-		"--from env:MY --to o/{table}.csv":                   every + "source.tables=* " + ours,
-		"--from env:PG --to env:PG2 --mirror":                "report=brief name=tables-NAME " + excludes + steps + "postpone_after=1h sinks.0.postgres.advance_sequences=true",
-		"--from env:MY --to env:PG2 --mirror --from-table t": "report=brief " + steps + "sinks.0.postgres.advance_sequences=true",
+		"--from a.csv --to b.csv":                     ours,
+		"--from a.csv --to b.parquet":                 ours,
+		"--from a.csv --to b-{key}.parquet --key 1":   "",
+		"--from a.csv --to b.parquet --replace never": "",
+		"--from a.csv --to b.json":                    file + ours,
+		"--from a.csv --to b.dat --format parquet":    file + ours,
+		"--from a.csv --to old.json":                  "",
+		"--from a.csv --to {key}.json --key old":      "",
+		"--from a.csv --to b.json --layout files":     "",
+		"--from - --to b.parquet":                     "source.format=csv " + ours,
+		"--from lake --to b.json":                     file + iso + ours,
+		"--from Order-Items.csv.gz --to env:PG2":      "sinks.0.table=order_items",
+		"--from a1.csv --to env:MY2 --table t":        "",
+		"--from env:PG --from-table s.t --to env:PG2": "sinks.0.table=s.t",
+		"--from env:PG --from-table s.t --to env:MY2": "sinks.0.table=t",
+		"--from env:PG --from-table t --to b.csv":     ours,
+		"--from env:PG --from-table t --to b.ndjson":  iso + ours + numeric,
+		"--from env:PG --query q --to o/":             numeric,
+		"--from sqlite://a.db --from-table t --to o/": "",
+		"--from sqlite://a.db --to env:PG2":           "source.tables=*.*",
+		"--from env:PG --to o/{table}/":               "source.tables=*.* " + numeric,
+		"--from env:MY --to o/{table}.csv":            "source.tables=* " + ours,
 	} {
 		_, _, o, err := parseLine(t, "export "+flags)
 		if err != nil {
@@ -117,13 +105,31 @@ func TestSecondDefaults(t *testing.T) {
 			continue
 		}
 		got := settingsOf(o.job.Defaults)
-		if generatedName.ReplaceAllString(strings.Join(got, " "), "-NAME") != strings.TrimSpace(want) {
+		if strings.Join(got, " ") != strings.TrimSpace(want) {
 			t.Errorf("%s:\n got %s\nwant %s", flags, strings.Join(got, " "), want)
 		}
 
-		_, _, spelled, err := parseLine(t, "export "+flags+" --defaults 1 --set "+strings.Join(got, " --set "))
+		_, _, spelled, err := parseLine(t, "export "+strings.Join(append([]string{flags}, got...), " --set "))
 		if err != nil || !reflect.DeepEqual(spelled.job.Plan, o.job.Plan) {
 			t.Errorf("%s: the plan differs from that of its settings: %v", flags, err)
+		}
+	}
+}
+
+// A job that gets no setting from its source or destination has these.
+func TestFixedDefaults(t *testing.T) {
+	const job = "--from env:MY --from-table t --cursor id --to env:MY2"
+	const spelled = " --set on_existing=fail --set on_incomplete=fail --on-schema-change extend --lag auto --subtasks auto" +
+		" --create-table --set sinks.0.mysql.atomic_append=true"
+
+	_, _, want, err := parseLine(t, "export "+job+spelled)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, flags := range []string{"", " --defaults 2"} {
+		_, _, got, err := parseLine(t, "export "+job+flags)
+		if err != nil || !reflect.DeepEqual(got.job.Plan, want.job.Plan) {
+			t.Errorf("with %q, the plan differs from that of its settings: %v", flags, err)
 		}
 	}
 }
@@ -195,7 +201,7 @@ func TestFlagsApplyAtTheEndThatTheyCanMean(t *testing.T) {
 		}
 
 		ends := strings.Fields(line)
-		want, err := decodeFlags(t, "", "--defaults 2 --from="+ends[0]+" --to "+ends[1]+" "+same, false)
+		want, err := decodeFlags(t, "", "--from="+ends[0]+" --to "+ends[1]+" "+same, false)
 		if err != nil || !reflect.DeepEqual(got.job.Plan, want.Plan) {
 			t.Errorf("%s is not the job of %s: %v", line, same, err)
 		}

@@ -30,7 +30,7 @@ func TestBriefAndFullHelp(t *testing.T) {
 			_, completions, _ := call("__complete", cmd.Name(), "--")
 			for _, name := range flagNames(cmd.Flags()) {
 				listed := regexp.MustCompile(`(?m)^ {2,6}(-\w, )?--`+name+" ").MatchString(full) && strings.Contains(completions, "--"+name+"\t")
-				if !listed && (cmd.Name() == "run" || !cmd.Flags().Lookup(name).Hidden) {
+				if !listed && (cmd.Name() == "run" && name != "defaults" || !cmd.Flags().Lookup(name).Hidden) {
 					t.Errorf("%s or completion lacks --%s", args, name)
 				}
 			}

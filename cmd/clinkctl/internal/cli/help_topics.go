@@ -29,7 +29,7 @@ var flagGroups = []flagGroup{
 	{"tables", "Database and upsert", "exclude-tables accept-row-security zero-dates replace-where delete-missing version-column queue staging"},
 	{"incremental", "Position and change data capture (CDC)", "start-from cursor-zone min-age on-changed-file create-slot slot step-bytes resync"},
 	{"validation", "Data check and invalid input", "check skip-checks on-bad-row on-constraint rejects-to max-rejects on-empty expect-rows min-rows on-source-change"},
-	{"recovery", "Commit and recovery", "defaults guarantee commit again owns on-pending wait lease grace commit-wait max-run max-downtime"},
+	{"recovery", "Commit and recovery", "guarantee commit again owns on-pending wait lease grace commit-wait max-run max-downtime"},
 	{"monitoring", "Progress, log and metrics", "progress log-format events metrics-file"},
 	{"tuning", "Parallelism and checkpoint", "subtasks workers checkpoint-bytes checkpoint-rows checkpoint-interval source-split-bytes max-folders sample-rows"},
 	{"cluster", "Temporal cluster", "temporal detach temporal-namespace temporal-task-queue temporal-api-key " +

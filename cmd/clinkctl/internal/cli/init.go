@@ -72,7 +72,6 @@ const starterHeader = `# A clinkctl job. All settings: ` + manual.JobFile + `
 #   clinkctl preview %[1]s    shows the first rows
 #   clinkctl run %[1]s --key '{date-1}'
 
-defaults: 2                      # those of clinkctl export: a repeated command never duplicates rows
 source:
   path: in/*.csv                 # s3://bucket/in/*.csv, gs://..., az://..., hdfs://..., sftp://user@host/...
   # columns:                     # default: inferred from a sample; clinkctl guess 'in/*.csv' prints them
@@ -103,12 +102,11 @@ func (a *app) starterJob(name string) string {
 
 	// List the top-level and checkpoint settings that take a single value.
 	keys := config.DescribedKeys(a.wiring)
-	supplied := a.starterDefaults()
 	section := ""
 	for _, o := range config.JobKeys() {
 		i := slices.IndexFunc(keys, func(k setting.Key) bool { return k.Path == o.Path })
 		above, key := config.SplitPath(o.Path)
-		if strings.Contains(starterHeader, "\n"+o.Path+": ") { // it is set already
+		if o.Path == config.DefaultsKey {
 			continue
 		}
 		isInShownSection := above == "" || above == "checkpoint"
@@ -129,9 +127,7 @@ func (a *app) starterJob(name string) string {
 		}
 
 		value := "..."
-		if supplied[o.Path] != nil {
-			value = flowYAML(supplied[o.Path])
-		} else if described.Default != "" {
+		if described.Default != "" {
 			value = flowYAML(config.TypedDefault(described.Default))
 		} else if len(described.Choices) == 1 {
 			value = flowYAML(config.TypedDefault(described.Choices[0]))
@@ -139,21 +135,4 @@ func (a *app) starterJob(name string) string {
 		fmt.Fprintf(&text, "# %-26s # %s\n", key+": "+value, config.UsageOf(setting.Key{Help: o.Help, Takes: described.Takes, Choices: described.Choices}))
 	}
 	return text.String()
-}
-
-// starterDefaults returns the settings that defaults: 2 gives a job like that of init, by path.
-func (a *app) starterDefaults() map[string]any {
-	s := config.Settings{Values: map[string]any{
-		"defaults": 2,
-		"source":   map[string]any{"path": "-", "format": "csv"},
-		"sinks":    []any{map[string]any{"to": unusedDirectory, "format": "parquet"}},
-	}}
-	env := a.jobEnv()
-	env.Loose = true
-
-	j, err := s.Decode(env)
-	if err != nil { // without a working directory, creating the file fails too
-		return nil
-	}
-	return byPath(j.Defaults)
 }

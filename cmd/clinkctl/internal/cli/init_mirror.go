@@ -13,12 +13,10 @@ const mirrorTemplate = `# Keeps a copy of a PostgreSQL, MySQL or MariaDB databas
 #   clinkctl doctor %[1]s    checks both servers and roles
 #   clinkctl run %[1]s       copies the tables, and later applies their changes; schedule it
 
-defaults: 2
 mirror: true
 source:
   path: env:SOURCE_URL       # this variable has postgres://USER:PASSWORD@HOST/DATABASE, or mysql://...
-  # The temporary tables of gh-ost and pt-online-schema-change are left out. To add others, extend this list.
-  # exclude_tables: ["_*_gho", "_*_ghc", "_*_del", "_*_new", "_*_old"]
+  # exclude_tables: ["*.tmp_*"]
 sinks:
   - to: env:MIRROR_URL       # another database, in the same form
 

@@ -121,12 +121,7 @@ func modeCell(m modetest.Mode, b stage.Backend) string {
 	case !m.Supports(b):
 		return ""
 	case m.Name == m.Writes:
-		c := b.InMode(m.Writes)
-		cell := strings.ReplaceAll(c.Guarantee.String(), "_", " ")
-		if c.ExactOption != "" {
-			cell = "exactly once, or " + cell + " without `" + c.ExactOption + "`"
-		}
-		return cell
+		return strings.ReplaceAll(b.InMode(m.Writes).Guarantee.String(), "_", " ")
 	}
 	return "yes"
 }

@@ -82,7 +82,6 @@ const jobFileIntro = `# Job file reference
 
 ` + "```yaml" + `
 # yaml-language-server: $schema=` + manual.JobSchema + `
-defaults: 2
 source:
   path: in/orders-*.csv
 sinks:
@@ -101,8 +100,6 @@ Any setting can be given by its path, with lists indexed from 0: ` + "`--set sin
 Sizes are in bytes, KiB, MiB, GiB or TiB. Durations need a unit: 500ms, 30s, 1h30m.
 
 A YAML job file can have 8 MiB, 64 levels of nesting, 500,000 values and 1,000 keys per mapping, with aliases expanded.
-
-The Default column applies to a job without ` + "`defaults: 2`" + `. That setting, which ` + "`export`" + ` and ` + "`mirror`" + ` imply, [changes some defaults](../upgrading.md#released-defaults).
 
 A *sink* is a destination. The [glossary](../concepts.md#glossary) defines the other terms that the descriptions use.
 `

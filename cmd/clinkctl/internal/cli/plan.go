@@ -54,7 +54,7 @@ type planReport struct {
 	Interrupted []pipeline.InterruptedRun `json:"interrupted,omitempty"`
 	Job         plan.Plan                 `json:"job"`
 	Mirror      map[string]any            `json:"mirror,omitempty"`   // the settings that --mirror has supplied, by path
-	Defaults    map[string]any            `json:"defaults,omitempty"` // and those of defaults: 2
+	Defaults    map[string]any            `json:"defaults,omitempty"` // the other defaults that are derived from the job
 	State       string                    `json:"state"`
 	Grace       string                    `json:"grace"`
 	Guarantee   string                    `json:"guarantee"`

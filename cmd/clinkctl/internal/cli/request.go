@@ -160,7 +160,7 @@ func (a *app) applyModes(cmd *cobra.Command, s *config.Settings, o *request) (er
 // describeJob lets messages, suggested commands and alerts name a request's job.
 func (a *app) describeJob(cmd *cobra.Command, o request) {
 	a.jobName = o.job.Plan.Name
-	a.hasGeneratedName = o.job.Plan.Identity.GeneratedName || byPath(o.job.Defaults)["name"] != nil
+	a.hasGeneratedName = o.job.Plan.Identity.GeneratedName || byPath(o.job.Mirror)["name"] != nil
 	a.brief = o.job.Brief && startsRuns(cmd)
 	a.locateConnectors(o.job.Plan)
 

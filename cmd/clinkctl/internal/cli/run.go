@@ -31,7 +31,7 @@ func newRunCommand(a *app) *cobra.Command {
 		Use:   "run [JOB.yaml|JOB.sql]",
 		Short: "Run the export that a job file or flags describe",
 		Long: "Export a source to one or more destinations. Describe the job with flags, a job file, or " +
-			"both. Unless the job has defaults: 2, as that of `clinkctl export` does, a repeated run without a key can duplicate rows.\n\n" +
+			"both.\n\n" +
 			"An interrupted run of the job is finished first, but only if this command still describes it. If you stop a " +
 			"wrong command and correct it, the wrong run is discarded or left unpublished. A command with another key, " +
 			"--var or --name is no correction, so abandon the wrong run first.\n\n" +

@@ -16,7 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// A shorthand gives a job with defaults: 2 as SOURCE... DESTINATION and flags. Before the command line is
+// A shorthand gives a job as SOURCE... DESTINATION and flags. Before the command line is
 // parsed, those arguments are replaced with shorthandFile. Every command that takes a job file thus takes a
 // shorthand too, and only the code that reads or prints the file's name tells them apart.
 
@@ -163,7 +163,7 @@ func (s *shorthand) complete(cmd *cobra.Command) error {
 		return err
 	}
 
-	given := map[string][]string{"from": s.sources(), "to": {s.destination()}, "defaults": {"2"}}
+	given := map[string][]string{"from": s.sources(), "to": {s.destination()}}
 	if cmd.Name() == mirrorCommand {
 		given["mirror"] = []string{"true"}
 	}
@@ -255,7 +255,7 @@ func (s *shorthand) words() string {
 
 // includes reports whether words stands for a flag with this value.
 func (s *shorthand) includes(flag, value string) bool {
-	return s != nil && (flag == "from" || flag == "to" || flag == "defaults" && value == "2" || flag == "mirror" && s.mirror)
+	return s != nil && (flag == "from" || flag == "to" || flag == "mirror" && s.mirror)
 }
 
 // respell turns each `clinkctl run` of the shorthand in a text into export or mirror. s may be nil.

@@ -60,7 +60,7 @@ func TestSuggestedFlagsKeepTheirEnd(t *testing.T) {
 			continue
 		}
 		ends := strings.Fields(c.line)
-		want, err := decodeFlags(t, "", "--defaults 2 --from="+ends[0]+" --to "+ends[1]+" "+c.same, false)
+		want, err := decodeFlags(t, "", "--from="+ends[0]+" --to "+ends[1]+" "+c.same, false)
 		if err != nil || !reflect.DeepEqual(pasted.job.Plan, want.Plan) {
 			t.Errorf("%s %s is not the job of %s: %v", c.line, words, c.same, err)
 		}

@@ -90,8 +90,9 @@ var booleanFlags = []string{"accept-row-security", "temporal-tls", "create-table
 func AddFlags(flags *pflag.FlagSet, options ...Option) {
 	for _, o := range options {
 		flags.Var(&onceValue{repeats: slices.Contains(listFlags, o.Path)}, o.Name(), o.Help)
+		f := flags.Lookup(o.Name())
+		f.Hidden = o.Path == DefaultsKey
 		if slices.Contains(booleanFlags, o.Name()) {
-			f := flags.Lookup(o.Name())
 			f.Value = &onceValue{kind: "bool"}
 			f.NoOptDefVal = "true"
 			f.DefValue = ""

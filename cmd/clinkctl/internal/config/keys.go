@@ -6,6 +6,9 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/manual"
 )
 
+// DefaultsKey is a setting that existing jobs have, and that nothing writes or recommends.
+const DefaultsKey = "defaults"
+
 // JobKeys lists every job file setting. Flags, variables, help, docs/reference/job-file.md
 // and docs/job.schema.json are generated from it. Sink flags apply to the first sink.
 //
@@ -15,7 +18,7 @@ import (
 func JobKeys() []Option {
 	return []Option{
 		{"name", "", "Job name, which status, history and forget use (default: the job file's name)"},
-		{"defaults", "", "Set of defaults: 2 is that of clinkctl export, under which a repeated command never duplicates rows; plan shows the settings that this implies"},
+		{DefaultsKey, "", "Has no effect"},
 		{"report", FileOnly, "What a successful run prints: brief leaves the guarantee and the protocol's steps to --verbose and --json"},
 		{"owns", FileOnly, "Earlier names of this job, after you have renamed it. forget and --overwrite may then delete the exports made under those names, even from another source. --owns adds to the list"},
 		{"guarantee", "", "Delivery guarantee that the job requires; the run fails before it writes if a destination cannot provide it"},
@@ -26,12 +29,13 @@ func JobKeys() []Option {
 		{"vars", FileOnly, "Template variables: {day: 2026-11-30} defines {day}, as does --var day=2026-11-30"},
 		{"source.path", "from", "Source: a file, directory, glob or URL (repeat it for several), a database URL, env:NAME for a URL in a variable, or - for stdin"},
 		{"source.table", "from-table", "Database table or view to export"},
-		{"source.tables", "from-tables", "Tables to export from one snapshot, as patterns such as 'public.*'; repeat it or use commas, and put {table} in the destination"},
+		{"source.tables", "from-tables", "Tables to export from one snapshot, as patterns such as 'public.*'; repeat it or use commas, and put {table} in the destination (default: all, if the destination has {table} or is a database without a table)"},
 		{"source.exclude_tables", "exclude-tables", "Tables to leave out of --from-tables, such as '*.tmp_*'"},
+		{"source.skip_work_tables", FileOnly, "Leave out a table such as _orders_gho or _orders_old beside orders, as gh-ost and pt-online-schema-change create them, unless the job already has it or source.tables spells out its name. A mirror sets this"},
 		{"source.query", "query", "SQL query to export; template variables such as {key} become bound parameters"},
 		{"source.accept_row_security", "accept-row-security", "Accept that PostgreSQL's row-level security hides some rows from the role, and export the visible rows without a warning. A job that replaces or deletes rows then removes the hidden rows from the destination"},
 		{"source.command", "from-command", "Shell command whose output is exported if it exits with status 0; a list in a job file runs without a shell"},
-		{"source.format", "from-format", "Source format (default: from the file extension)"},
+		{"source.format", "from-format", "Source format (default: from the file extension, and csv for a pipe or command)"},
 		{"source.encoding", "encoding", "Encoding of a text source, such as windows-1252 (default: UTF-8, or as a byte order mark says)"},
 		{"source.compression", "compression", "Compression of a text source whose extension does not show it; for the output, see --output-compression"},
 		{"source.download_to", FileOnly, "Durable local directory that keeps a copy of each downloaded file. Set it if an SFTP server deletes a file once it has been read; implies incremental: files"},
@@ -42,10 +46,10 @@ func JobKeys() []Option {
 		{"source.pgp.legacy_algorithms", FileOnly, "Accept DSA, ElGamal, 1024-bit RSA and SHA-1"},
 		{"source.detect", FileOnly, "Detect the CSV dialect, such as the delimiter, and the columns in name=value directories (default: true, unless the job's previous export had detection off)"},
 		{"source.hive_partitioning", "hive-partitioning", "Read directories such as dt=2026-11-30 in the source's paths as columns (default: true for a new job)"},
-		{"on_schema_change", "", "Schema evolution, if the source's columns differ from the table or previous export: add accepts new columns; extend also wider types; evolve also missing columns; follow also drops and retypes columns, copying a table again if needed"},
+		{"on_schema_change", "", "Schema evolution, if the source's columns differ from the table or previous export: add accepts new columns; extend also wider types; evolve also missing columns; follow also drops and retypes columns, copying a table again if needed. Cassandra allows only fail"},
 		{"source.columns", "columns", "Column names with optional types, such as id,amount:decimal(18,2)! where ! means NOT NULL"},
 		{"source.types", "type", "Type of one column, such as zip:string, 'day:date format=%d.%m.%Y' or 'ts:timestamp cast=lossy'; repeat it for several, and the others are still inferred"},
-		{"source.type_map", FileOnly, "Types for all columns of a source type, in every table, such as {numeric: \"decimal(38,9)\", uuid: string}"},
+		{"source.type_map", FileOnly, "Types for all columns of a source type, in every table, such as {numeric: \"decimal(38,9)\", uuid: string} (default: that type for a numeric without a precision, in Iceberg and in files other than CSV)"},
 		{"source.column_names", FileOnly, "Style of the column names: snake_case turns Order ID and orderId into order_id"},
 		{"source.keep_spelling", FileOnly, "From text to text, write each column that no expression changes as the source spells it"},
 		{"source.columns.0.name", FileOnly, "Column name"},
@@ -65,7 +69,7 @@ func JobKeys() []Option {
 		{"select", "", "Output columns as a SQL select list, such as \"id, CAST(ts AS DATE) AS day\" (default: all)"},
 		{"source.split_bytes", "", "Split source files larger than this, such as 256MiB, so that several subtasks can read one file (default: based on the number of subtasks)"},
 		{"sinks.0.to", "to", "Destination path or URL: a directory, a single file such as orders.csv, a database, a topic, env:NAME, or - for stdout"},
-		{"sinks.0.table", "table", "Table to load, if the destination is a database"},
+		{"sinks.0.table", "table", "Table to load, if the destination is a database (default: the source's table, or the name of a single source file without digits, in snake_case)"},
 		{"sinks.0.mode", "mode", "How to load a table: append adds rows, replace swaps all rows atomically, upsert inserts, updates and deletes by primary key"},
 		{"sinks.0.primary_key", "primary-key", "Primary key for an upsert or a new SQL table, such as region,id (default for an upsert: the source table's)"},
 		{"sinks.0.delete_missing", "delete-missing", "With mode upsert, also delete the rows whose primary key is absent from this export"},
@@ -77,7 +81,7 @@ func JobKeys() []Option {
 		{"sinks.0.staging", "staging", "Directory or URL for the spool, the files in which rows wait until they are written to a table or topic (default: in the state directory). A local directory is also used for the job's temporary files"},
 		{"sinks.0.format", "format", "Output format; json is one array, and ndjson an object per line (default: the source format, parquet for a database or workbook, and csv with --to -)"},
 		{"sinks.0.compression", "output-compression", "Compression of the output files; snappy and lz4_raw are for Parquet only (default: zstd for Parquet, otherwise none or as a single file's extension says)"},
-		{"sinks.0.layout", "layout", "How output appears: files publishes each file on its own, dir publishes the whole directory atomically, and file writes a single file, whatever its extension"},
+		{"sinks.0.layout", "layout", "How output appears: files publishes each file on its own, dir publishes the whole directory atomically, and file writes a single file, whatever its extension (default: file for a name with an extension, unless it is an existing directory, and otherwise files)"},
 		{"sinks.0.marker", "marker", "Name of an empty file that is published last to tell readers that the export is complete, such as _SUCCESS or orders-{key}.done"},
 		{"sinks.0.file_name", FileOnly, "Template for the names of the output files in a directory, such as ORDERS_{date}_{part:4}.dat. {part} is a sequence number that continues across runs"},
 		{"sinks.0.first_part", FileOnly, "Lowest number for {part}, to continue an existing sequence"},
@@ -93,7 +97,7 @@ func JobKeys() []Option {
 		{"sinks.0.partition_by", "partition-by", "Columns for Hive partitioning, such as dt,region. year(ts), month(ts), date(ts) and hour(ts) use part of a time; Iceberg also takes bucket(16, id) and truncate(2, name)"},
 		{"sinks.0.max_folders", "max-folders", "With partition_by, the number of partitions for which each subtask keeps a file open; more partitions than this can produce extra small files"},
 		{"sinks.0.max_file_bytes", "max-file-bytes", "Maximum output file size, such as 256MiB (default: one file per checkpoint)"},
-		{"sinks.0.replace", "replace", "Action if the destination is a single file that already exists: never fails; ours replaces the file atomically, provided that clinkctl wrote it"},
+		{"sinks.0.replace", "replace", "Action if the destination is a single file that already exists: never fails; ours replaces the file atomically, provided that clinkctl wrote it (default: ours for a job without a key, if the destination allows it, and otherwise never)"},
 		{"tables", FileOnly, "Settings for individual tables of source.tables. The first entry that matches a table overrides the job's settings for that table; a value of null turns a setting off"},
 		{"tables.0.match", FileOnly, "Tables that the entry applies to, as names or patterns such as 'public.log_*'"},
 		{"tables.0.columns", FileOnly, "Value of source.columns for these tables, in place of the job's"},
@@ -126,13 +130,13 @@ func JobKeys() []Option {
 		{"keep_dropped_partitions", FileOnly, "If a change data capture (CDC) job writes change files and a partition is dropped or detached at the source, keep treating its rows as current. By default, the job copies the whole table again"},
 		{"postpone_after", FileOnly, "How long a job of many tables keeps trying a locked table before it postpones the table, that is, goes on without it. A change data capture (CDC) job must later copy a postponed table again (default: 1h for a table that is copied in steps, otherwise 0s)"},
 		{"cursor", "", "Watermark column that increases with each new row, such as id or created_at; each run exports the rows above the last value. Implies incremental: cursor"},
-		{"lag", "", "Longest time from a row getting its cursor value to its commit, such as 5m; newer rows wait for a later run. auto is 5m for a time, and waits for open transactions for an ID. A cursor needs it without defaults: 2"},
+		{"lag", "", "Longest time from a row getting its cursor value to its commit, such as 5m; newer rows wait for a later run. auto is 5m for a time, and waits for open transactions for an ID"},
 		{"cursor_zone", "", "Time zone of the values in a cursor column of a type without a zone, such as Europe/Berlin"},
 		{"start_from", "", "Where an incremental job's first run starts: beginning; the last cursor value or bookmark that is already exported; or, for files, now or a modification time"},
 		{"min_age", "", "With incremental files, leave a file for a later run if it was modified more recently than this, because it may still be being written"},
 		{"on_changed_file", "", "Action for a source file that has changed since an incremental job exported it: fail exits with code 4, skip only warns, and export exports the whole file again and keeps its earlier rows"},
 		{"on_pending", "", "Action for the job's interrupted runs that have not begun to commit: resume first finishes those that the command still describes; abort discards them"},
-		{"on_existing", FileOnly, "Action if a run without a key or position would add to a directory that has such an export, or to a table with rows: fail exits with code 64, unless --overwrite asks to replace them"},
+		{"on_existing", FileOnly, "Action if a run without a key or position would add to a directory that has such an export, or to a table with rows: fail exits with code 64, unless --overwrite asks to replace them. mode: append implies add"},
 		{"on_source_change", "", "Action if you repeat a key that is already exported and its source has changed since. Nothing is exported in either case; fail exits with code 4"},
 		{"on_incomplete", FileOnly, "Action on every run while the job knows that exported data is missing or stale, as after a failed day or with a postponed table; fail exits with code 4"},
 		{"on_empty", "", "Action if the source has no rows: skip writes no file, write writes an empty output, and both mark the key as exported; fail leaves the key unused. With mode replace, only write empties the table; set skip to confirm that the old rows should stay"},

@@ -20,8 +20,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// guard is the planner of an export that has on_existing: fail, but neither a key nor a position. It lets
-// a run begin only if its destinations have no rows, or --overwrite replaces them.
+// guard is the planner of an export that has on_existing: fail or --overwrite, but neither a key nor a
+// position. It lets a run begin only if its destinations have no rows, or --overwrite replaces them.
 //
 // Such runs share one sequence of commit records (history.Ledger.KeylessKey). A run looks at its
 // destinations after the sequence's last commit has ended, and can commit only in the next slot. What it
@@ -35,7 +35,8 @@ type guard struct{ *request.Request }
 // replacement makes none. An overwrite of a table takes a slot too, which stops any earlier append.
 func isGuarded(req *request.Request) bool {
 	p := req.Plan
-	if !p.FailExisting || req.Key != "" || p.Incremental != nil || req.Again > 0 {
+	mayAppend := !p.FailExisting && !p.Overwrite
+	if mayAppend || req.Key != "" || p.Incremental != nil || req.Again > 0 {
 		return false
 	}
 	return anyTableSink(p, addsRows) || p.Overwrite && anyTableSink(p, plan.Sink.ReplacesAll)
@@ -157,7 +158,7 @@ func (req guard) checkTables(ctx context.Context, pl *placer, known []*runstate.
 	}
 
 	if req.Plan.Overwrite {
-		if err := req.checkReplacedTables(ctx, pl); err != nil {
+		if err := req.checkReplacedTables(ctx, pl, known); err != nil {
 			return err
 		}
 		return req.overwrite(pl, found, known)

@@ -62,13 +62,17 @@ func overlaps(req *request.Request, x ownership.Export) bool {
 	})
 }
 
-// redoes reports whether --overwrite replaces an export without a key. It must be claimed with --owns,
-// or be of the same source, whatever its settings.
+// redoes reports whether --overwrite may replace an export without a key.
 func (req guard) redoes(x ownership.Export) bool {
-	if slices.Contains(req.Plan.Owns, string(x.Run)) {
-		return true
-	}
+	return req.names(string(x.Run)) || req.isRedoOf(x)
+}
 
+// names reports whether --owns has the ID of an export.
+func (req guard) names(id string) bool { return slices.Contains(req.Plan.Owns, id) }
+
+// isRedoOf reports whether an export is of the request's source, whatever its settings, or of a job
+// that the request's job owns.
+func (req guard) isRedoOf(x ownership.Export) bool {
 	// Files that are spelled differently are the same source if the request reads all of them.
 	unread := map[string]bool{}
 	for _, name := range x.Sources {
@@ -118,7 +122,8 @@ func (req guard) planRedo(c history.Contents) (r redo) {
 
 // checkReplacedTables fails if the overwrite would empty a table that a job fills by keys or from a
 // position. That job would not export its rows again, or would add some of the new ones a second time.
-func (req guard) checkReplacedTables(ctx context.Context, pl *placer) error {
+// It also fails if a table has several appended exports, unless --owns names them all.
+func (req guard) checkReplacedTables(ctx context.Context, pl *placer, known []*runstate.State) error {
 	tables, err := pl.readContents(ctx, pl.Tables.All, history.ContentsQuery{}, plan.Sink.ReplacesAll)
 	if err != nil {
 		return err
@@ -129,6 +134,11 @@ func (req guard) checkReplacedTables(ctx context.Context, pl *placer) error {
 			problem := fmt.Sprintf("%s has %s, which --overwrite does not delete because it has a key or a position", c.Sink.To, nameExport(m))
 			return occupied(problem, req.offerTracked(m))
 		}
+	}
+
+	isUnnamed := func(id string) bool { return !req.names(id) }
+	if slices.ContainsFunc(req.appendedExports(tables, known), isUnnamed) {
+		return req.refuseAppended(tables, known)
 	}
 	return nil
 }
@@ -146,13 +156,22 @@ func trackedExport(c history.Contents) *publish.Manifest {
 func (req guard) overwrite(pl *placer, found []history.Contents, known []*runstate.State) error {
 	isBlocked := func(c history.Contents) bool { return len(req.planRedo(c).blocking) > 0 }
 	if slices.ContainsFunc(found, isBlocked) {
-		return req.refuseOverwrite(found)
+		return req.refuseOverwrite(found, known)
+	}
+
+	// Of several appended exports, only those that --owns names are deleted.
+	appended := req.appendedExports(found, known)
+	if len(appended) > 0 && !slices.ContainsFunc(appended, req.names) {
+		return req.refuseAppended(found, known)
 	}
 
 	jobs := map[runstate.Token]string{}
 	for _, c := range found {
 		r := req.planRedo(c)
 		for _, m := range r.replaced {
+			if len(appended) > 0 && !req.names(string(exportID(m))) {
+				continue
+			}
 			pl.supersedeAt(c.Sink, c.Identity, m)
 			jobs[m.Run] = m.Job
 		}

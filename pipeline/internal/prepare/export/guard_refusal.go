@@ -29,12 +29,12 @@ func (req guard) refuse(found []history.Contents, known []*runstate.State) error
 		problem += ", and " + outcome.Count(others, "more destination has", "more destinations have") + " rows"
 	}
 
-	offers := req.offerOverwrite(found) + req.offerNewFiles(known) + req.offerCursor(found) + req.offerKey(found) + offerAppend(req.Request)
+	offers := req.offerOverwrite(found, known) + req.offerNewFiles(known) + req.offerCursor(found) + req.offerKey(found) + offerAppend(req.Request)
 	return occupied(problem, offers)
 }
 
 // refuseOverwrite returns the failure of an overwrite that some exports in found are blocking.
-func (req guard) refuseOverwrite(found []history.Contents) error {
+func (req guard) refuseOverwrite(found []history.Contents, known []*runstate.State) error {
 	var problem string
 	for _, c := range slices.Backward(found) {
 		for _, m := range req.planRedo(c).blocking {
@@ -45,14 +45,14 @@ func (req guard) refuseOverwrite(found []history.Contents) error {
 			problem = fmt.Sprintf("%s has %s, which --overwrite does not delete because it %s", c.Sink.To, nameExport(m), why)
 		}
 	}
-	return occupied(problem, req.offerOverwrite(found)+offerAppend(req.Request))
+	return occupied(problem, req.offerOverwrite(found, known)+offerAppend(req.Request))
 }
 
 // refuseUnfinished returns the failure of a run that comes after a commit which it cannot finish.
 func (req guard) refuseUnfinished(b *runstate.Begun) error {
 	problem := fmt.Sprintf("%s is receiving the rows of run %s, which has another state", b.Sinks[0].To, b.Export())
 	offers := "\n  to keep those rows: let that run end or, if it has stopped, resume it where it began"
-	return occupied(problem, offers+req.offerOverwrite(nil)+offerAppend(req.Request))
+	return occupied(problem, offers+req.offerOverwrite(nil, nil)+offerAppend(req.Request))
 }
 
 // occupied returns a refusal with its offers.
@@ -83,7 +83,7 @@ func (req guard) canOverwrite() bool {
 }
 
 // offerOverwrite offers to replace what the destinations have, and claims the exports that are in the way.
-func (req guard) offerOverwrite(found []history.Contents) string {
+func (req guard) offerOverwrite(found []history.Contents, known []*runstate.State) string {
 	p := req.Plan
 	if !req.canOverwrite() {
 		return ""
@@ -102,19 +102,23 @@ func (req guard) offerOverwrite(found []history.Contents) string {
 		return ""
 	}
 
+	appended := req.appendedExports(found, known)
 	var claims []string
-	for _, id := range exportIDs(blocking) {
+	for _, id := range append(exportIDs(blocking), appended...) {
 		claims = append(claims, "--owns "+id)
 	}
 
 	var deleted []string
-	if p.AppendsRows() {
+	if p.AppendsRows() || p.Overwrite && anyTableSink(p, plan.Sink.ReplacesAll) {
 		deleted = append(deleted, "all rows of "+req.nameTables())
 	}
 	if len(blocking) > 0 {
 		deleted = append(deleted, "the earlier files, although they are of another source or job")
 	} else if anyTableSink(p, func(s plan.Sink) bool { return s.Records == nil }) {
 		deleted = append(deleted, "this source's earlier files")
+	}
+	if len(appended) > 0 {
+		deleted[len(deleted)-1] += fmt.Sprintf(" (%d exports)", len(appended))
 	}
 	return fmt.Sprintf("\n  to replace, which deletes %s: `%s`", strings.Join(deleted, " and "), req.OverwriteCommand(p, nil, claims...))
 }

@@ -1,11 +1,9 @@
 package export
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
@@ -17,7 +15,8 @@ import (
 )
 
 // keylessOverwrite is the policy of --overwrite without a key. It exports a source again, and
-// deletes (supersedes) the job's latest export of that source.
+// deletes (supersedes) the earlier export. If a destination accumulates rows, guard finds that export.
+// Otherwise each run has replaced the one before, so it is the latest.
 type keylessOverwrite struct{ overwrite }
 
 func (keylessOverwrite) commits() commits { return commits{} }
@@ -104,9 +103,11 @@ func (req keylessOverwrite) supersedeLatest(ctx context.Context, pl *placer) err
 		return err
 	}
 
-	latest := req.latest(pl, slices.Concat(bySink...))
-	if latest == "" {
-		return req.warnAboutKept(ctx, pl)
+	var latest runstate.Token
+	for _, m := range slices.Concat(bySink...) {
+		if x := history.Describe(m, req.Plan.Sinks[0].To); req.ofSource(x) {
+			latest = max(latest, x.Run)
+		}
 	}
 	pl.supersedeKeyless(bySink, append([]string{string(latest)}, req.Plan.Owns...))
 	return nil
@@ -173,52 +174,4 @@ func (pl *placer) preferJournals(jobs map[runstate.Token]string) {
 			}
 		}
 	}
-}
-
-// latest returns the ID of the newest export of the request's source among manifests, or "". It
-// sorts manifests in place.
-func (req keylessOverwrite) latest(pl *placer, manifests []*publish.Manifest) runstate.Token {
-	slices.SortFunc(manifests, func(a, b *publish.Manifest) int { return cmp.Compare(a.Run, b.Run) })
-	for _, m := range slices.Backward(manifests) {
-		x := history.Describe(m, req.Plan.Sinks[0].To)
-
-		// Only the last checkpoint's manifest lists the source files, so check the journal of an
-		// earlier one.
-		if m.Export != "" && !m.Final {
-			link := pl.Store.Entry(m.Job, m.Run).Begun()
-			if link == nil || !req.resumes(link) {
-				continue
-			}
-		}
-		if req.ofSource(x) {
-			return x.Run
-		}
-	}
-	return ""
-}
-
-// warnAboutKept names the exports that stay in the directories of an overwrite that replaces nothing.
-func (req keylessOverwrite) warnAboutKept(ctx context.Context, pl *placer) error {
-	for _, s := range pl.ledger.Plans {
-		if s.File || s.Records != nil {
-			continue
-		}
-		manifests, err := pl.ledger.Manifests(ctx, s)
-		if err != nil {
-			return err
-		}
-
-		var kept []string
-		for _, m := range manifests {
-			kept = append(kept, string(exportID(m)))
-		}
-		slices.Sort(kept)
-		kept = slices.Compact(kept)
-		if len(kept) > 0 {
-			message.Warnf("not_deleted", "--overwrite keeps an earlier export, because it has a key, other files, another filter or other variables, or is another job's; "+
-				"the directory will hold both").
-				Log(pl.Log, "destination", s.To, "runs", outcome.Abbreviate(kept))
-		}
-	}
-	return nil
 }

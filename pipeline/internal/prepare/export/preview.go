@@ -31,7 +31,6 @@ type TablePreview struct {
 // PreviewTables writes the first rows of each table's output, and modifies nothing. It returns the records
 // that a run would reject, and continues after a table that fails.
 func (exporter *Exporter) PreviewTables(ctx context.Context, spec plan.Plan, key string, v TablePreview) (rejected []source.Rejected, _ error) {
-	spec.Source.Previewed = true
 	err := exporter.withTables(ctx, spec, key, v.Patterns, func(tables []*table) error {
 		if err := request.Each(ctx, tables, resolveColumns); err != nil {
 			return err

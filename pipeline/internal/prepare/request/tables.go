@@ -9,6 +9,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -142,7 +144,29 @@ func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *ru
 		return outcome.SourceFailure(err)
 	}
 
+	listing.Tables = ts.withoutWorkTables(listing.Tables)
 	return ts.plan(listing, last)
+}
+
+// withoutWorkTables leaves out the work tables of online migrations, if the job skips those. A table
+// that the job already has is never one, because its copy would silently become stale.
+func (ts *Tables) withoutWorkTables(listed []tableset.Table) (kept []tableset.Table) {
+	var skipped []string
+	for _, t := range listed {
+		_, isKnown := ts.Known[t.Ref]
+		if t.IsWorkTable && ts.Root.Plan.Source.SkipWorkTables && !isKnown {
+			skipped = append(skipped, t.Ref)
+		} else {
+			kept = append(kept, t)
+		}
+	}
+
+	if len(skipped) > 0 {
+		message.Notef("work_table", "left out %s, named like the work tables of gh-ost or pt-online-schema-change", outcome.Abbreviate(skipped)).
+			WithFix("to include such tables, use %s", advice.Flags("--set source.skip_work_tables=false")).
+			Log(ts.Root.Log)
+	}
+	return kept
 }
 
 // plan gives each listed table its plan and its record, and fills in All, Absent and Dropped. last

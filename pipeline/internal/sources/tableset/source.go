@@ -36,6 +36,10 @@ type Table struct {
 	MayFilter  bool  // it is a view, or row-level security applies to it
 	Unreadable error // why the role cannot read it, and the fix; nil if it can
 
+	// IsWorkTable means that only a wildcard selects it, and that it is named after another table of its
+	// schema as gh-ost and pt-online-schema-change name their work tables.
+	IsWorkTable bool
+
 	Indexes       []tabledef.Index // listed only for keep_definitions
 	Partitions    []string         // the IDs of those that could be listed as tables if they were detached
 	OmitsChildren bool             // a query of it also returns the rows of inheriting tables, but its export does not

@@ -122,6 +122,8 @@ func (s *Selector) Choose(e Entry) (choice Choice) {
 func (s *Selector) complete(l *tableset.Listing) {
 	slices.SortFunc(l.Tables, func(a, b tableset.Table) int { return strings.Compare(a.Ref, b.Ref) })
 
+	s.markWorkTables(l.Tables)
+
 	for i, p := range s.include {
 		if !s.matched[i] || len(l.Tables) == 0 {
 			l.Unmatched = append(l.Unmatched, p.String())

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -20,7 +21,7 @@ var keys = []string{"", "k"}
 const smallRows = 6
 
 // small is a world whose runs have one subtask, three checkpoints and two sinks.
-func small(t *testing.T, seed uint64) (*world, pipeline.Plan) {
+func small(t *testing.T, seed uint64) (*world, plan.Plan) {
 	t.Helper()
 	w := newWorld(t, seed, smallRows)
 	p := w.plan()
@@ -29,7 +30,7 @@ func small(t *testing.T, seed uint64) (*world, pipeline.Plan) {
 }
 
 // run runs the job in a process of its own, and expects an exit code.
-func (w *world) run(t *testing.T, p pipeline.Plan, key string, want pipeline.Code) []pipeline.Result {
+func (w *world) run(t *testing.T, p plan.Plan, key string, want pipeline.Code) []pipeline.Result {
 	t.Helper()
 	e, _ := w.process()
 	return w.expect(t, e.Run(t.Context(), p, key, 0), want)
@@ -38,7 +39,7 @@ func (w *world) run(t *testing.T, p pipeline.Plan, key string, want pipeline.Cod
 func (w *world) resume(t *testing.T, want pipeline.Code) []pipeline.Result {
 	t.Helper()
 	e, _ := w.process()
-	return w.expect(t, e.Resume(t.Context(), nil, pipeline.Carry{}), want)
+	return w.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{}), want)
 }
 
 func (w *world) expect(t *testing.T, r []pipeline.Result, want pipeline.Code) []pipeline.Result {
@@ -50,7 +51,7 @@ func (w *world) expect(t *testing.T, r []pipeline.Result, want pipeline.Code) []
 }
 
 // dieAt runs the job in a process that dies before the n-th operation that is, and expects it to come so far.
-func (w *world) dieAt(t *testing.T, p pipeline.Plan, key string, n int, is func(vfs.Op) bool) {
+func (w *world) dieAt(t *testing.T, p plan.Plan, key string, n int, is func(vfs.Op) bool) {
 	t.Helper()
 	seen := 0
 	w.mem.OnOp(func(op vfs.Op) vfs.Fault {
@@ -118,7 +119,7 @@ func (w *world) replace(t *testing.T, name string, text []byte) {
 
 // worlds runs the job and gives the machine as a kill right after each record of the journal would leave it: the first
 // after begun.
-func worlds(t *testing.T, w *world, p pipeline.Plan, key string) []*world {
+func worlds(t *testing.T, w *world, p plan.Plan, key string) []*world {
 	t.Helper()
 	var all []*world
 	w.mem.OnOp(func(op vfs.Op) vfs.Fault {
@@ -206,12 +207,12 @@ func (w *world) wholeRows(t *testing.T, rows []string) {
 
 // obey does what a user does who types what he is told, until the job's run exits 0, and fails if that does not lead out.
 // Where he is told to delete those files, he removes it.
-func obey(t *testing.T, w *world, p pipeline.Plan, key string) {
+func obey(t *testing.T, w *world, p plan.Plan, key string) {
 	t.Helper()
 	var said []string
 	for range 12 {
 		e, _ := w.process()
-		r := append(e.Resume(t.Context(), nil, pipeline.Carry{}), e.Run(t.Context(), p, key, 0)...)
+		r := append(e.Resume(t.Context(), nil, pipeline.ResumeOptions{}), e.Run(t.Context(), p, key, 0)...)
 		w.neverTwice(t)
 		code := pipeline.WorstOf(r)
 		if code == pipeline.Done {

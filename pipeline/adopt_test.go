@@ -28,7 +28,7 @@ func TestConcurrentAdoption(t *testing.T) {
 
 		stalled := w.elsewhere(stalling).Run(t.Context(), p, "k", 0)
 		switch pipeline.WorstOf(stalled) {
-		case pipeline.Held:
+		case pipeline.Locked:
 			locked++
 		case pipeline.Done:
 		default:

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -19,10 +20,10 @@ func oneFilePerRow(n int) *shape {
 	for i := range n {
 		fmt.Fprintf(&text, "%d,name-%d,%d\n", i, i, i)
 	}
-	return &shape{files: map[string]string{"1.csv": text.String()}, rows: sourceRows(n), plan: func(p *pipeline.Plan) {
+	return &shape{files: map[string]string{"1.csv": text.String()}, rows: sourceRows(n), plan: func(p *plan.Plan) {
 		p.Columns = []runstate.Column{idName[0], idName[1], {Name: "part", Type: "string"}}
 		p.Subtasks, p.Checkpoint.Bytes = 1, 1<<20
-		p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "csv", Ext: "csv", PartitionBy: []string{"part"}, MaxFolders: 100}}
+		p.Sinks = []plan.Sink{{To: outA, Format: "csv", Ext: "csv", PartitionBy: []string{"part"}, MaxFolders: 100}}
 	}}
 }
 
@@ -77,7 +78,7 @@ func TestPowerLossInBatches(t *testing.T) {
 	for k, w := range all {
 		w.mem.PowerLoss()
 		e, _ := w.process()
-		results := e.Resume(t.Context(), nil, pipeline.Carry{})
+		results := e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
 		if results = append(results, e.Run(t.Context(), w.plan(), "k", 0)...); pipeline.WorstOf(results) != pipeline.Done {
 			t.Fatalf("at operation %d: %s", k*stride, show(results))
 		}

@@ -45,7 +45,7 @@ func (w *world) checkNoAggregates(t *testing.T, dir string) {
 // recoverChecked resumes whatever a crash has left, repeats the command, and returns its results.
 func recoverChecked(t *testing.T, w *world, checks plan.Checks, key string, subtasks int) []pipeline.Result {
 	e, _ := w.process()
-	resumed := e.Resume(t.Context(), nil, pipeline.Carry{Subtasks: subtasks})
+	resumed := e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: subtasks})
 	return append(resumed, e.Run(t.Context(), w.checkedPlan(checks), key, 0)...)
 }
 
@@ -124,7 +124,7 @@ func TestCheckpointsWithoutAggregatesAreStagedAgain(t *testing.T) {
 	must(t, w.mem.Outside().Remove(dir+"/"+names[lost]))
 
 	e, _ := w.process()
-	if r := e.Resume(t.Context(), nil, pipeline.Carry{}); pipeline.WorstOf(r) != pipeline.Done {
+	if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{}); pipeline.WorstOf(r) != pipeline.Done {
 		t.Fatal(show(r))
 	}
 	w.checkWhole(t, sourceRows(sweepRows))

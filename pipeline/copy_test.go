@@ -16,26 +16,27 @@ import (
 	"github.com/clinkctl/clinkctl/format/formattest"
 	"github.com/clinkctl/clinkctl/format/parquet"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
 // tables makes a machine whose source is parquet files with row groups of some megabytes, and a plan that copies them.
-func tables(t *testing.T) (*world, pipeline.Plan) {
+func tables(t *testing.T) (*world, plan.Plan) {
 	t.Helper()
 	w := newWorld(t, *seed, 2)
 	must(t, write(w.mem.Outside(), "/src/typed.csv", typedRows(300_000)))
 	p := w.copied()
-	p.Source, p.Columns = pipeline.SourcePlan{Path: "/src/typed.csv", Format: "csv"}, typedColumns
+	p.Source, p.Columns = plan.Source{Path: "/src/typed.csv", Format: "csv"}, typedColumns
 	p.Checkpoint.Bytes, p.Subtasks = 8<<20, 1
-	p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "parquet", Ext: "parquet", Options: map[string]any{"row_group_bytes": "6MiB", "compression": "none"}}}
+	p.Sinks = []plan.Sink{{To: outA, Format: "parquet", Ext: "parquet", Options: map[string]any{"row_group_bytes": "6MiB", "compression": "none"}}}
 	made := w.fork()
 	e, _ := made.process()
 	made.expect(t, e.Run(t.Context(), p, "", 0), pipeline.Done)
 	for name, data := range made.exports(t) {
 		must(t, write(w.mem.Outside(), "/src/"+name, string(data)))
 	}
-	p.Source, p.Columns, p.Infer = pipeline.SourcePlan{Path: "/src/*.parquet", Format: "parquet"}, nil, true
-	p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "parquet", Ext: "parquet"}}
+	p.Source, p.Columns, p.Infer = plan.Source{Path: "/src/*.parquet", Format: "parquet"}, nil, true
+	p.Sinks = []plan.Sink{{To: outA, Format: "parquet", Ext: "parquet"}}
 	p.Checkpoint.Bytes = 3 << 20
 	w.clock.now = time.Date(2026, 11, 30, 2, 0, 0, 0, time.UTC)
 	return w, p
@@ -152,7 +153,7 @@ func TestTablesAreCopied(t *testing.T) {
 		if writes < k {
 			break
 		}
-		if code == pipeline.Open && len(f.view(t).State.Units) > 0 {
+		if code == pipeline.Incomplete && len(f.view(t).State.Units) > 0 {
 			stopped++
 			f.readAgain(t)
 		}
@@ -178,28 +179,28 @@ func (w *world) readAgain(t *testing.T) {
 	bad := bytes.Clone(data)
 	bad[1<<20] ^= 1
 	changed.replace(t, name, bad)
-	changed.resume(t, pipeline.Person)
+	changed.resume(t, pipeline.NeedsIntervention)
 	w.replace(t, name, data)
 }
 
 // TestTablesThatAreRead: what copies cannot give makes that rows are read and written anew, as ever.
 func TestTablesThatAreRead(t *testing.T) {
-	one := func(p *pipeline.Plan) *pipeline.SinkPlan { return &p.Sinks[0] }
+	one := func(p *plan.Plan) *plan.Sink { return &p.Sinks[0] }
 	for name, test := range map[string]struct {
-		change func(p *pipeline.Plan)
+		change func(p *plan.Plan)
 		copied bool
 	}{
-		"nothing asked":         {func(*pipeline.Plan) {}, true},
-		"options of the source": {func(p *pipeline.Plan) { p.Source.Options = map[string]any{"case": "ignore"} }, true},
-		"an option of the sink": {func(p *pipeline.Plan) { one(p).Options = map[string]any{"compression": "zstd"} }, false},
-		"one sink of another": {func(p *pipeline.Plan) {
-			p.Sinks = append(p.Sinks, pipeline.SinkPlan{To: outB, Format: "csv", Ext: "csv"})
+		"nothing asked":         {func(*plan.Plan) {}, true},
+		"options of the source": {func(p *plan.Plan) { p.Source.Options = map[string]any{"case": "ignore"} }, true},
+		"an option of the sink": {func(p *plan.Plan) { one(p).Options = map[string]any{"compression": "zstd"} }, false},
+		"one sink of another": {func(p *plan.Plan) {
+			p.Sinks = append(p.Sinks, plan.Sink{To: outB, Format: "csv", Ext: "csv"})
 		}, false},
-		"a checkpoint by rows":   {func(p *pipeline.Plan) { p.Checkpoint.Rows = 10 }, false},
-		"checkpoints in a group": {func(p *pipeline.Plan) { p.Checkpoint.Bytes = 100 }, false},
-		"files of other columns": {func(p *pipeline.Plan) { p.Source.Path = "/src/*/*.parquet" }, false},
-		"rows that are put aside": {func(p *pipeline.Plan) {
-			p.Sinks = append(p.Sinks, pipeline.SinkPlan{To: outBad, Format: pipeline.RejectsFormat, Ext: pipeline.RejectsExt, Rejects: true})
+		"a checkpoint by rows":   {func(p *plan.Plan) { p.Checkpoint.Rows = 10 }, false},
+		"checkpoints in a group": {func(p *plan.Plan) { p.Checkpoint.Bytes = 100 }, false},
+		"files of other columns": {func(p *plan.Plan) { p.Source.Path = "/src/*/*.parquet" }, false},
+		"rows that are put aside": {func(p *plan.Plan) {
+			p.Sinks = append(p.Sinks, plan.Sink{To: outBad, Format: plan.RejectsFormat, Ext: plan.RejectsExt, Rejects: true})
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -212,8 +213,8 @@ func TestTablesThatAreRead(t *testing.T) {
 			must(t, write(out, "/src/a/1.parquet", parquetOf(t, 0, 25, 10)))
 			must(t, write(out, "/src/b/2.parquet", othersOf(t, 25, 50)))
 			p := w.copied()
-			p.Source, p.Columns, p.Infer, p.Checkpoint.Bytes = pipeline.SourcePlan{Path: "/src/1.parquet", Format: "parquet"}, nil, true, 1<<20
-			p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "parquet", Ext: "parquet"}}
+			p.Source, p.Columns, p.Infer, p.Checkpoint.Bytes = plan.Source{Path: "/src/1.parquet", Format: "parquet"}, nil, true, 1<<20
+			p.Sinks = []plan.Sink{{To: outA, Format: "parquet", Ext: "parquet"}}
 			test.change(&p)
 			w.run(t, p, "", pipeline.Done)
 			if copied := bytes.Contains(w.view(t).State.Begun.Plan, []byte(`"copied":true`)); copied != test.copied {
@@ -249,8 +250,8 @@ func TestEmptyTablesAreCopied(t *testing.T) {
 			must(t, write(w.mem.Outside(), name, parquetOf(t, 0, n, 2)))
 		}
 		p := w.copied()
-		p.Source, p.Columns, p.Infer, p.Checkpoint.Bytes = pipeline.SourcePlan{Path: "/src/*.parquet", Format: "parquet"}, nil, true, 1<<20
-		p.Sinks, p.OnEmpty = []pipeline.SinkPlan{{To: outA, Format: "parquet", Ext: "parquet"}}, pipeline.EmptyWrite
+		p.Source, p.Columns, p.Infer, p.Checkpoint.Bytes = plan.Source{Path: "/src/*.parquet", Format: "parquet"}, nil, true, 1<<20
+		p.Sinks, p.OnEmpty = []plan.Sink{{To: outA, Format: "parquet", Ext: "parquet"}}, plan.EmptyWrite
 		w.run(t, p, "", pipeline.Done)
 		w.hasCopied(t, 1)
 		all := w.exports(t)

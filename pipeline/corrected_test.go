@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
 )
@@ -33,7 +34,7 @@ var (
 
 // foreseen returns what plan says about an interrupted run.
 func (w *mirrorWorld) foreseen(id runstate.Token) (action string) {
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		_, found, err := e.Catalog.Sources().Find(w.context(), p)
 		must(w.t, err)
 		runs, err := e.Interrupted(w.context(), p, w.key(), 0, &found)
@@ -199,7 +200,7 @@ func TestCorrectedCommandAfterPublishedCheckpoints(t *testing.T) {
 
 func TestStoppedCommandDecidesNothing(t *testing.T) {
 	w := newShop(t, byReplace)
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		stop := listenForStop(e, true)
 		e.OnRecord = func(s *runstate.State, r runstate.Record) {
 			if r.Prepared != nil && s.Tiled() == nil {
@@ -221,8 +222,8 @@ func TestStoppedCommandDecidesNothing(t *testing.T) {
 
 // The scheduler executes a submission's coordinator again, however its job has changed since.
 func TestClusterLeavesTheRunOfAWrongSubmission(t *testing.T) {
-	var corrected pipeline.Plan
-	c := newCluster(t, newWorld(t, 1, clusterRows), "k", func(p *pipeline.Plan) {
+	var corrected plan.Plan
+	c := newCluster(t, newWorld(t, 1, clusterRows), "k", func(p *plan.Plan) {
 		corrected = *p
 		corrected.Sinks = p.Sinks[1:]
 		p.Sinks = p.Sinks[:1]

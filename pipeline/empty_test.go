@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -19,14 +20,14 @@ func TestOnEmpty(t *testing.T) {
 		"one of each":      {header, header + "\n\n\n"},
 		"no line end":      {"id,name", "id,name"},
 	}
-	tests := map[pipeline.OnEmpty]struct {
+	tests := map[plan.OnEmpty]struct {
 		code      pipeline.Code
 		artifacts int
 		manifest  bool
 	}{
-		pipeline.EmptySkip:  {pipeline.Done, 0, true},
-		pipeline.EmptyWrite: {pipeline.Done, 1, true},
-		pipeline.EmptyFail:  {pipeline.BadData, 0, false},
+		plan.EmptySkip:  {pipeline.Done, 0, true},
+		plan.EmptyWrite: {pipeline.Done, 1, true},
+		plan.EmptyFail:  {pipeline.BadData, 0, false},
 	}
 	for name, source := range sources {
 		for value, test := range tests {
@@ -90,7 +91,7 @@ func (w *world) empty(t *testing.T, artifacts int, manifest bool) {
 }
 
 // typed is a plan that parses, so that data can be refused.
-func typed(p pipeline.Plan) pipeline.Plan {
+func typed(p plan.Plan) plan.Plan {
 	p.Columns = []runstate.Column{{Name: "id", Type: "int64", Required: true}, {Name: "name", Type: "string"}}
 	for i := range p.Sinks {
 		p.Sinks[i].Format = "csv"
@@ -134,10 +135,10 @@ func TestBadLastRow(t *testing.T) {
 			if !met() {
 				break
 			}
-			if code != pipeline.BadData && code != pipeline.World && code != pipeline.Open {
+			if code != pipeline.BadData && code != pipeline.Unavailable && code != pipeline.Incomplete {
 				t.Fatalf("full disk from operation %d on: exit %d", n, code)
 			}
-			if begun := len(full.journals(state)) > len(w.journals(state)); begun == (code == pipeline.World) {
+			if begun := len(full.journals(state)) > len(w.journals(state)); begun == (code == pipeline.Unavailable) {
 				t.Fatalf("full disk from operation %d on: exit %d, begun: %v", n, code, begun)
 			}
 			full.run(t, p, key, pipeline.BadData)

@@ -63,21 +63,21 @@ func TestStageDeletedAfterTheDecision(t *testing.T) {
 		at := stateOf(t, worlds(t, w, p, key), decided)
 		name, lost := at.stagedFile(t, 0, 2)
 		must(t, at.mem.Outside().Remove(name))
-		r := at.resume(t, pipeline.Person)
+		r := at.resume(t, pipeline.NeedsIntervention)
 		if !strings.Contains(r[0].Error, "LOST: "+lost.Name) || !strings.Contains(r[0].Error, "2 rows") {
 			t.Fatal(show(r))
 		}
 		if got := len(at.visibleRows(t, outB)); got != smallRows {
 			t.Fatalf("%d rows at the other sink", got)
 		}
-		at.run(t, p, key, pipeline.Person)
+		at.run(t, p, key, pipeline.NeedsIntervention)
 		e, _ := at.process()
 		run := r[0].Run
 		for _, refused := range []pipeline.Result{
 			e.Resolve(t.Context(), run, lost.Name, "", runstate.AsLost, ""),
 			e.Resolve(t.Context(), run, "sub0-"+string(run)+"-000009.csv", "", runstate.AsLost, "no such thing"),
 		} {
-			if refused.Code != pipeline.Person && refused.Code != pipeline.Usage {
+			if refused.Code != pipeline.NeedsIntervention && refused.Code != pipeline.Usage {
 				t.Fatalf("not refused: %+v", refused)
 			}
 		}
@@ -94,7 +94,7 @@ func TestStageDeletedAfterTheDecision(t *testing.T) {
 				t.Fatalf("%s", text)
 			}
 		}
-		at.run(t, p, key, pipeline.Person) // whoever asks for the key is told
+		at.run(t, p, key, pipeline.NeedsIntervention) // whoever asks for the key is told
 		at.neverTwice(t)
 	}
 }
@@ -115,10 +115,10 @@ func TestUnmountedDestination(t *testing.T) {
 					ended := at.view(t).State.Ended != nil
 					before, _ := vfs.ReadFile(at.mem.Outside(), at.journals(state)[0])
 					if !ended {
-						at.resume(t, pipeline.Open)
+						at.resume(t, pipeline.Incomplete)
 						e, _ := at.process()
 						run := at.view(t).State.Begun.Run
-						at.expect(t, []pipeline.Result{e.Abandon(t.Context(), run, "why")}, pipeline.Open)
+						at.expect(t, []pipeline.Result{e.Abandon(t.Context(), run, "why")}, pipeline.Incomplete)
 					}
 					after, _ := vfs.ReadFile(at.mem.Outside(), at.journals(state)[0])
 					if string(before) != string(after) {
@@ -152,11 +152,11 @@ func TestForeignFileInTheWay(t *testing.T) {
 					continue // published, and not finished yet
 				}
 				must(t, write(w.mem.Outside(), name, "not ours\n"))
-				r := w.resume(t, pipeline.Person)
+				r := w.resume(t, pipeline.NeedsIntervention)
 				if !strings.Contains(r[0].Error, h.Name) || !strings.HasPrefix(r[0].Next, "clinkctl resume ") {
 					t.Fatal(show(r))
 				}
-				w.run(t, p, key, pipeline.Person)
+				w.run(t, p, key, pipeline.NeedsIntervention)
 				text, err := vfs.ReadFile(w.mem.Outside(), name)
 				must(t, err)
 				if string(text) != "not ours\n" {
@@ -176,7 +176,7 @@ func TestForeignManifest(t *testing.T) {
 	at := stateOf(t, worlds(t, w, p, "k"), halfFinished)
 	name := path.Join(outA, runstate.ManifestName(at.view(t).State.Begun.Run))
 	must(t, write(at.mem.Outside(), name, "{}"))
-	at.resume(t, pipeline.Person)
+	at.resume(t, pipeline.NeedsIntervention)
 	must(t, at.mem.Outside().Remove(name))
 	at.resume(t, pipeline.Done)
 	at.checkWhole(t, sourceRows(smallRows))
@@ -189,7 +189,7 @@ func TestUnknownArtifact(t *testing.T) {
 	run := at.view(t).State.Begun.Run
 	name := path.Join(outA, "sub7-"+string(run)+"-000001.csv")
 	must(t, write(at.mem.Outside(), name, header))
-	r := at.resume(t, pipeline.Person)
+	r := at.resume(t, pipeline.NeedsIntervention)
 	if !strings.Contains(r[0].Next, "abandon --damaged") {
 		t.Fatal(show(r))
 	}
@@ -199,7 +199,7 @@ func TestUnknownArtifact(t *testing.T) {
 	if len(aside.Visible) != 1 || aside.Visible[0].Names[0] != path.Base(name) {
 		t.Fatalf("%+v", aside)
 	}
-	at.run(t, p, "", pipeline.Person) // while something of it is visible, its key is not free
+	at.run(t, p, "", pipeline.NeedsIntervention) // while something of it is visible, its key is not free
 	must(t, at.mem.Outside().Remove(name))
 	at.run(t, p, "", pipeline.Done)
 	at.wholeRows(t, sourceRows(smallRows))

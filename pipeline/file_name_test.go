@@ -9,13 +9,14 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/names/filename"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
-func (w *world) numberedPlan() pipeline.Plan {
+func (w *world) numberedPlan() plan.Plan {
 	p := w.onePlan()
 	naming := filename.Naming{File: "{part:2}.dat", Series: ".dat", FirstPart: 1, Trigger: "{part:2}.ok"}
-	p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "lines", Ext: "csv", Naming: naming}}
+	p.Sinks = []plan.Sink{{To: outA, Format: "lines", Ext: "csv", Naming: naming}}
 	return p
 }
 
@@ -97,7 +98,7 @@ func TestRebuildOnLaterDayKeepsName(t *testing.T) {
 		lost++
 		w.clock.now = w.clock.now.Add(48 * time.Hour)
 		e, _ := w.process()
-		w.expect(t, e.Resume(t.Context(), nil, pipeline.Carry{Rebuild: true}), pipeline.Done)
+		w.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{Rebuild: true}), pipeline.Done)
 		if got := w.delivered(); !slices.Equal(got, want) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
@@ -128,7 +129,7 @@ func TestPartCounterCostIgnoresAge(t *testing.T) {
 func TestClusterNamesFilesOnOneWorker(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, *seed, clusterRows)
-	c := newCluster(t, w, "k", func(p *pipeline.Plan) {
+	c := newCluster(t, w, "k", func(p *plan.Plan) {
 		from := p.Source.Path
 		*p = w.numberedPlan()
 		p.Source.SplitBytes = 0 // or tasks would scan the files

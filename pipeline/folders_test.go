@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -30,11 +31,11 @@ func (w *world) published(t *testing.T) map[string][]byte {
 }
 
 // divided is a job whose rows go to folders by their day, in files of a few KiB.
-func (w *world) divided(format string) pipeline.Plan {
+func (w *world) divided(format string) plan.Plan {
 	p := w.copied()
-	p.Source, p.Columns, p.Subtasks = pipeline.SourcePlan{Path: "/src/typed.csv", Format: "csv"}, typedColumns, 1
+	p.Source, p.Columns, p.Subtasks = plan.Source{Path: "/src/typed.csv", Format: "csv"}, typedColumns, 1
 	p.Checkpoint.Bytes = 6 << 20
-	p.Sinks = []pipeline.SinkPlan{{To: outA, Format: format, Ext: format, PartitionBy: []string{"day"}, MaxFolders: 100, MaxFileBytes: 4 << 10}}
+	p.Sinks = []plan.Sink{{To: outA, Format: format, Ext: format, PartitionBy: []string{"day"}, MaxFolders: 100, MaxFileBytes: 4 << 10}}
 	if format == "parquet" {
 		p.Sinks[0].Options = map[string]any{"row_group_bytes": "1MiB"}
 	}
@@ -118,7 +119,7 @@ func TestResumeDividesAlike(t *testing.T) {
 	w := newWorld(t, *seed, sweepRows)
 	p := w.copied()
 	p.Columns, p.Subtasks, p.Checkpoint.Bytes = idName, 1, 90
-	p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "parquet", Ext: "parquet", PartitionBy: []string{"id"}, MaxFolders: 100, MaxFileBytes: 10}}
+	p.Sinks = []plan.Sink{{To: outA, Format: "parquet", Ext: "parquet", PartitionBy: []string{"id"}, MaxFolders: 100, MaxFileBytes: 10}}
 	all := w.atEveryOperation(func(e *pipeline.Engine) {
 		if r := e.Run(t.Context(), p, "k", 0); pipeline.WorstOf(r) != pipeline.Done {
 			t.Fatal(show(r))
@@ -129,7 +130,7 @@ func TestResumeDividesAlike(t *testing.T) {
 		w := all[k]
 		w.mem.ProcessDeath(false)
 		e, _ := w.process()
-		r := e.Resume(t.Context(), nil, pipeline.Carry{})
+		r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
 		if pipeline.WorstOf(r) != pipeline.Done {
 			t.Fatal(show(r))
 		}
@@ -160,7 +161,7 @@ func TestFoldersRefused(t *testing.T) {
 			must(t, write(w.mem.Outside(), "/src/1.csv", header+c.rows))
 			p := w.copied()
 			p.Columns, p.Subtasks, p.Checkpoint.Bytes = c.columns, 1, 1<<20
-			p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "csv", Ext: "csv", PartitionBy: []string{"name"}, MaxFolders: 3}}
+			p.Sinks = []plan.Sink{{To: outA, Format: "csv", Ext: "csv", PartitionBy: []string{"name"}, MaxFolders: 3}}
 			e, _ := w.process()
 			r := e.Run(t.Context(), p, "k", 0)
 			if pipeline.WorstOf(r) != pipeline.BadData || !strings.Contains(r[0].Error, c.want) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -55,7 +56,7 @@ func TestFullDiskUnderTheState(t *testing.T) {
 					t.Fatalf("full from operation %d on, exit %d", n, code)
 				}
 			}
-			if codes[pipeline.Done] == 0 || codes[pipeline.World] == 0 || codes[pipeline.Open] == 0 {
+			if codes[pipeline.Done] == 0 || codes[pipeline.Unavailable] == 0 || codes[pipeline.Incomplete] == 0 {
 				t.Fatalf("the exits were %v", codes)
 			}
 			t.Logf("exits %v", codes)
@@ -63,17 +64,17 @@ func TestFullDiskUnderTheState(t *testing.T) {
 	}
 }
 
-func (w *world) afterFullDisk(t *testing.T, p pipeline.Plan, key string, code pipeline.Code) {
+func (w *world) afterFullDisk(t *testing.T, p plan.Plan, key string, code pipeline.Code) {
 	t.Helper()
 	open := w.openRuns(t)
 	switch code {
 	case pipeline.Done:
 		w.checkWhole(t, sourceRows(smallRows))
-	case pipeline.World:
+	case pipeline.Unavailable:
 		if len(open) > 0 {
 			t.Fatalf("exit 1, and %d runs are open", len(open))
 		}
-	case pipeline.Open:
+	case pipeline.Incomplete:
 		if len(open) != 1 {
 			t.Fatalf("exit 3, and %d runs are open", len(open))
 		}
@@ -87,7 +88,7 @@ func (w *world) afterFullDisk(t *testing.T, p pipeline.Plan, key string, code pi
 		if run.View.State.Decision == runstate.Undecided {
 			f.expect(t, []pipeline.Result{e.Abandon(t.Context(), run.Run, "the disk is full")}, pipeline.Done)
 		} else {
-			f.expect(t, e.Resume(t.Context(), nil, pipeline.Carry{}), pipeline.Done)
+			f.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{}), pipeline.Done)
 			f.checkWhole(t, sourceRows(smallRows))
 		}
 	}
@@ -148,8 +149,8 @@ func TestFullDiskOfTheDestination(t *testing.T) {
 		for _, at := range worlds(t, w, p, key) {
 			at.mem.SetCapacity(at.mem.Used())
 			e, _ := at.process()
-			code := pipeline.WorstOf(e.Resume(t.Context(), nil, pipeline.Carry{}))
-			if code != pipeline.Done && code != pipeline.Open {
+			code := pipeline.WorstOf(e.Resume(t.Context(), nil, pipeline.ResumeOptions{}))
+			if code != pipeline.Done && code != pipeline.Incomplete {
 				t.Fatalf("exit %d", code)
 			}
 			at.mem.SetCapacity(-1)

@@ -175,7 +175,7 @@ func TestBadMark(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := at.fork()
 			w.replace(t, mark, []byte(bad))
-			r := w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.Person)
+			r := w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.NeedsIntervention)
 			if !strings.Contains(r[0].Error, "commit record") {
 				t.Fatal(show(r))
 			}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -40,7 +41,7 @@ func TestHoldIsCompared(t *testing.T) {
 				return forgetful{s, s.(stage.Bytes), stage.Limits{Hold: test.hold, HoldBy: "a rule"}}
 			}
 			p := w.plan()
-			p.MaxRun, p.MaxDowntime = pipeline.Duration(test.run), pipeline.Duration(test.downtime)
+			p.MaxRun, p.MaxDowntime = plan.Duration(test.run), plan.Duration(test.downtime)
 			results := w.engine(w.mem.Process()).Run(t.Context(), p, "k", 0)
 			r := results[len(results)-1]
 			if refused := r.Code == pipeline.Usage; refused != strings.HasPrefix(test.want, "deletes") {

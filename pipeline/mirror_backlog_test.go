@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runindex"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
@@ -31,7 +32,7 @@ func TestLaterStepsOfABacklogCostNoMore(t *testing.T) {
 
 	type cost struct{ operations, journals int }
 	var steps []cost
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		e.OnRun = func(string) { steps = append(steps, cost{int(operations.Swap(0)), pipeline.CachedRuns(e)}) }
 		w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
 	})

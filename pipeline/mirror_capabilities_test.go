@@ -10,7 +10,7 @@ import (
 // The coordinator has never heard of this connector's name.
 func TestMirrorOfANewConnector(t *testing.T) {
 	w := newShop(t, byLog)
-	run := func(e *pipeline.Engine, _ pipeline.Plan) {
+	run := func(e *pipeline.Engine, _ plan.Plan) {
 		c := e.Catalog.(tableCatalog)
 		c.connector.Name = "newdb"
 		c.connector.Capabilities = &plan.Capabilities{ChangeLog: true, ReplicationSlots: true}

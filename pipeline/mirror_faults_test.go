@@ -53,7 +53,7 @@ func readsDatabase(op vfs.Op) bool { return strings.HasPrefix(op.Path, readingCa
 // killedAfter returns the world as a kill leaves it once a run has journaled a kind of record.
 func (w *mirrorWorld) killedAfter(is func(runstate.Record) bool) (killed *mirrorWorld) {
 	w.t.Helper()
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		e.OnRecord = func(_ *runstate.State, r runstate.Record) {
 			if killed == nil && is(r) {
 				killed = w.fork()
@@ -70,7 +70,7 @@ func (w *mirrorWorld) killedAfter(is func(runstate.Record) bool) (killed *mirror
 // declareLost does what an operator is told to do about a run whose decided rows cannot be applied.
 func (w *mirrorWorld) declareLost(stopped pipeline.Result) {
 	w.t.Helper()
-	w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, _ plan.Plan) {
 		if r := e.ResolveAll(w.context(), stopped.Run, "", runstate.AsLost, "test"); r.Pending > 0 {
 			w.t.Fatalf("resolve has left %d artifacts pending: %s", r.Pending, r.Error)
 		}
@@ -83,7 +83,7 @@ func (w *mirrorWorld) declareLost(stopped pipeline.Result) {
 // moveTo sets the position of a cursor job.
 func (w *mirrorWorld) moveTo(position string) {
 	w.t.Helper()
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		p.Amendment = &plan.Amendment{MoveTo: position}
 		w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
@@ -146,7 +147,7 @@ func TestStoppedWaitForALockKeepsTheChanges(t *testing.T) {
 		w.lock("orders", allDay)
 
 		var results []pipeline.Result
-		w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+		w.command(func(e *pipeline.Engine, p plan.Plan) {
 			stopped, stop := context.WithCancel(w.context())
 			defer stop()
 			e.Stop = stopped.Done()
@@ -194,7 +195,7 @@ func TestComparisonDoesNotWaitForALockedTable(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		_, err := e.CompareTables(ctx, p, 0, &pipeline.Activity{})
 		if ctx.Err() != nil {
 			t.Errorf("the comparison has kept trying the locked table: %v", err)

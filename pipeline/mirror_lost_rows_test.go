@@ -48,7 +48,7 @@ func TestEmptiedMirrorIsCopied(t *testing.T) {
 	eachLayout(t, byLog, "while a run reads", func(w *mirrorWorld) {
 		w.sync()
 		trade(w)
-		w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+		w.command(func(e *pipeline.Engine, p plan.Plan) {
 			e.OnRecord = func(_ *runstate.State, r runstate.Record) {
 				if r.Begun != nil {
 					w.editMirror("orders", truncate)
@@ -156,7 +156,7 @@ func TestRowsDeclaredLostStayAFinding(t *testing.T) {
 
 		stopped := w.run(pipeline.NeedsIntervention, "--as lost")
 		run := runstate.Token(strings.Fields(stopped.Next)[2])
-		w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
+		w.command(func(e *pipeline.Engine, _ plan.Plan) {
 			e.ResolveAll(w.context(), run, "", runstate.AsLost, "test")
 		})
 

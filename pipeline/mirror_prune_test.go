@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
@@ -15,7 +16,7 @@ import (
 // tryPrune lets two hours pass, and runs gc --prune --yes --keep-journals 0.
 func (w *mirrorWorld) tryPrune() (found []pipeline.Leftover, err error) {
 	must(w.t, w.clock.Sleep(w.context(), 2*time.Hour))
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		found, err = e.GC(w.context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.GCOptions{Remove: true, Prune: true}, &pipeline.Activity{})
 	})
 	return found, err
@@ -36,7 +37,7 @@ func (w *mirrorWorld) prune() {
 		w.t.Errorf("%d bytes of records are left, but gc's report leaves %d", left, unreported)
 	}
 
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		v, err := e.Verify(w.context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.VerifyOptions{}, &pipeline.Activity{})
 		if err != nil || len(v.Problems) > 0 {
 			w.t.Errorf("verify: %+v, %v", v.Problems, err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
@@ -44,7 +45,7 @@ func (w *mirrorWorld) syncCopying(tables int, phrases ...string) {
 func (w *mirrorWorld) killAfterAltering() {
 	w.t.Helper()
 	var altered *mirrorWorld
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		e.OnRun = func(string) { altered = w.fork() }
 		w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
 	})

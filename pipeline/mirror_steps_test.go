@@ -44,7 +44,7 @@ func newLargeShop(t *testing.T) *mirrorWorld {
 // checks that the tables which a step records as complete equal the source at its position.
 func (w *mirrorWorld) trySteps(after func(step int), resync ...string) (results []pipeline.Result, steps int) {
 	w.t.Helper()
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		p.Incremental.Changes.Resync = resync
 		e.OnRecord = func(s *runstate.State, r runstate.Record) {
 			if r.Ended == nil || r.Ended.Outcome != runstate.Done {

@@ -22,6 +22,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -169,12 +170,12 @@ func (c tableCatalog) Backend(to string) (stage.Backend, error) {
 	return c.catalog.Backend(to)
 }
 
-func (c tableCatalog) Sources() pipeline.Sources {
+func (c tableCatalog) Sources() source.Opener {
 	return source.Registry{Default: c.catalog.Sources(), Connectors: []source.Connector{c.connector}, Random: c.random}
 }
 
 // command calls f with the job's plan and an engine in a new process, and keeps what that logs.
-func (w *mirrorWorld) command(f func(*pipeline.Engine, pipeline.Plan)) {
+func (w *mirrorWorld) command(f func(*pipeline.Engine, plan.Plan)) {
 	w.t.Helper()
 	e, process := w.process()
 	defer process.Kill() // its exit frees a lock that a fault has kept it from releasing
@@ -205,7 +206,7 @@ func (w *mirrorWorld) command(f func(*pipeline.Engine, pipeline.Plan)) {
 	w.scans = int(scans.Load())
 }
 
-func (w *mirrorWorld) decode(c tableCatalog) pipeline.Plan {
+func (w *mirrorWorld) decode(c tableCatalog) plan.Plan {
 	w.t.Helper()
 	sinks := []any{maps.Clone(w.to)}
 	if w.alsoTo != nil {
@@ -242,7 +243,7 @@ func (w *mirrorWorld) key() string {
 // try runs the job once, with some tables copied again as by --resync.
 func (w *mirrorWorld) try(resync ...string) (results []pipeline.Result) {
 	w.t.Helper()
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		if resync != nil {
 			p.Incremental.Changes.Resync = resync
 		}

@@ -65,7 +65,7 @@ func TestStateAtAStore(t *testing.T) {
 					if !met && pipeline.WorstOf(r) != pipeline.Done {
 						t.Fatalf("without a fault: %s", show(r))
 					}
-					if r := w.elsewhere(store).Resume(t.Context(), nil, pipeline.Carry{Subtasks: 1 + k%3}); pipeline.WorstOf(r) != pipeline.Done {
+					if r := w.elsewhere(store).Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: 1 + k%3}); pipeline.WorstOf(r) != pipeline.Done {
 						t.Fatalf("at %d, resume: %s\n%s", k, show(r), strings.Join(store.Names(), "\n"))
 					}
 					if r := w.elsewhere(store).Run(t.Context(), w.plan(), key, 0); pipeline.WorstOf(r) != pipeline.Done {
@@ -99,11 +99,11 @@ func TestTakenOver(t *testing.T) {
 				}}
 				sleeper = w.elsewhere(stopped)
 				r := sleeper.Run(t.Context(), w.plan(), key, 0)
-				if code := pipeline.WorstOf(other); met && code != pipeline.Done && code != pipeline.Held {
+				if code := pipeline.WorstOf(other); met && code != pipeline.Done && code != pipeline.Locked {
 					t.Fatalf("at %d, the other one: %s", k, show(other))
 				}
 				switch code := pipeline.WorstOf(r); code {
-				case pipeline.Held:
+				case pipeline.Locked:
 					fenced++
 				case pipeline.Done:
 				default:
@@ -175,7 +175,7 @@ func TestOneKeyOneStore(t *testing.T) {
 			switch pipeline.WorstOf(r) {
 			case pipeline.Done:
 				done++
-			case pipeline.Held:
+			case pipeline.Locked:
 			default:
 				t.Errorf("key %q: %s", key, show(r))
 			}
@@ -204,8 +204,8 @@ func TestDamagedAtAStore(t *testing.T) {
 		}
 		must(t, store.Replace(t.Context(), part, []byte("00000000 {}\n")))
 		e := w.elsewhere(store)
-		r := e.Resume(t.Context(), nil, pipeline.Carry{})
-		if len(r) != 1 || r[0].Code != pipeline.Person {
+		r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
+		if len(r) != 1 || r[0].Code != pipeline.NeedsIntervention {
 			t.Fatalf("key %q: %s", key, show(r))
 		}
 		entries, err := e.Runs("job")

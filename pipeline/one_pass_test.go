@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
 // evolving returns a job on a source of 40,000 rows whose column v has one value, except in the last row.
-func evolving(t *testing.T, usual, last string) (_ *world, _ pipeline.Plan, size int) {
+func evolving(t *testing.T, usual, last string) (_ *world, _ plan.Plan, size int) {
 	w := newWorld(t, *seed, 0)
 	var text strings.Builder
 	text.WriteString("id,v\n")
@@ -21,8 +22,8 @@ func evolving(t *testing.T, usual, last string) (_ *world, _ pipeline.Plan, size
 	text.WriteString("0," + last + "\n")
 	must(t, write(w.mem.Outside(), "/src/late.csv", text.String()))
 	p := w.copied()
-	p.Source = pipeline.SourcePlan{Path: "/src/late.csv", Format: "csv", SampleRows: 100}
-	p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "parquet", Ext: "parquet"}}
+	p.Source = plan.Source{Path: "/src/late.csv", Format: "csv", SampleRows: 100}
+	p.Sinks = []plan.Sink{{To: outA, Format: "parquet", Ext: "parquet"}}
 	p.Infer = true
 	p.Evolve = true
 	p.AddColumns = true
@@ -86,7 +87,7 @@ func TestInterruptedRunFromASample(t *testing.T) {
 
 	resumed := w.fork()
 	e, _ = resumed.process()
-	if r := e.Resume(t.Context(), nil, pipeline.Carry{}); pipeline.WorstOf(r) != pipeline.Done || r[0].Rows != 40_000 {
+	if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{}); pipeline.WorstOf(r) != pipeline.Done || r[0].Rows != 40_000 {
 		t.Fatal(show(r))
 	}
 	for _, w := range []*world{w, resumed} {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -15,10 +16,10 @@ import (
 const oneFile = outA + "/orders.csv"
 
 // onePlan writes all rows into one file, in the place of the one before.
-func (w *world) onePlan() pipeline.Plan {
+func (w *world) onePlan() plan.Plan {
 	p := w.copied()
-	p.Sinks = []pipeline.SinkPlan{{To: oneFile, File: true, Replace: pipeline.ReplaceOurs, Format: "lines", Ext: "csv"}}
-	p.Subtasks, p.Checkpoint = 1, pipeline.Checkpoint{}
+	p.Sinks = []plan.Sink{{To: oneFile, File: true, Replace: plan.ReplaceOurs, Format: "lines", Ext: "csv"}}
+	p.Subtasks, p.Checkpoint = 1, plan.Checkpoint{}
 	return p
 }
 
@@ -41,7 +42,7 @@ func TestReplaceAtEveryOperation(t *testing.T) {
 				c.apply(w)
 				w.isFile(t, old, today)
 				e, _ := w.process()
-				if r := e.Resume(t.Context(), nil, pipeline.Carry{Subtasks: 1 + k%3}); pipeline.WorstOf(r) != pipeline.Done {
+				if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: 1 + k%3}); pipeline.WorstOf(r) != pipeline.Done {
 					t.Fatalf("operation %d: resume: %s\n%s", k+1, show(r), w.tree())
 				}
 				if r := e.Run(t.Context(), w.onePlan(), "today", 0); pipeline.WorstOf(r) != pipeline.Done {
@@ -97,7 +98,7 @@ func TestOvertaken(t *testing.T) {
 	w.run(t, w.onePlan(), "second", pipeline.Done)
 	w.isFile(t, second)
 	w.clock.now = began.Add(-time.Hour)
-	if r := w.run(t, w.onePlan(), "third", pipeline.World); !strings.Contains(r[0].Error, "clocks") {
+	if r := w.run(t, w.onePlan(), "third", pipeline.Unavailable); !strings.Contains(r[0].Error, "clocks") {
 		t.Error(show(r))
 	}
 	w.isFile(t, second)
@@ -141,11 +142,11 @@ func TestStoppedFileIsReadAgain(t *testing.T) {
 	})
 	r := e.Run(t.Context(), w.onePlan(), "k", 0)
 	w.mem.OnOp(nil)
-	if !stopped || pipeline.WorstOf(r) != pipeline.Open || r[0].Pending != 0 {
+	if !stopped || pipeline.WorstOf(r) != pipeline.Incomplete || r[0].Pending != 0 {
 		t.Fatal(stopped, show(r))
 	}
 	e, _ = w.process()
-	if r := e.Resume(t.Context(), nil, pipeline.Carry{}); pipeline.WorstOf(r) != pipeline.Done {
+	if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{}); pipeline.WorstOf(r) != pipeline.Done {
 		t.Fatal(show(r))
 	}
 	w.isFile(t, header+strings.Join(sourceRows(sweepRows), ""))

@@ -27,7 +27,7 @@ func TestConsumedAndAnOlderJournal(t *testing.T) {
 				}
 			}
 			w.replace(t, old, text)
-			want := pipeline.Person
+			want := pipeline.NeedsIntervention
 			if key != "" { // its done notes prove that the files were published
 				want = pipeline.Done
 			}
@@ -97,7 +97,7 @@ func TestDestinationGoneForGood(t *testing.T) {
 			for _, dir := range []string{outA, outB} {
 				wipe(at.mem.Outside(), dir)
 			}
-			at.resume(t, pipeline.Open)
+			at.resume(t, pipeline.Incomplete)
 			e, _ := at.process()
 			r, aside := e.AbandonDamaged(t.Context(), s.Begun.Run, "the disk is gone")
 			if r.Code != pipeline.Done || aside == nil || aside.Unseen == "" {

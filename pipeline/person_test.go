@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -105,7 +106,7 @@ func (p *person) act() {
 func (p *person) decided(open []runstate.Token) map[runstate.Token]bool {
 	decided := map[runstate.Token]bool{}
 	for _, id := range open {
-		p.w.fork().command(func(e *pipeline.Engine, _ pipeline.Plan) {
+		p.w.fork().command(func(e *pipeline.Engine, _ plan.Plan) {
 			r := e.Resume(p.w.context(), []string{string(id)}, pipeline.ResumeOptions{CommitOnly: true})[0]
 			decided[id] = r.Run == id && r.State().Decision == runstate.Commit
 		})
@@ -164,7 +165,7 @@ func (p *person) run(open []runstate.Token) (asked func(runstate.Token) bool) {
 func (p *person) runUntil(ending string, at int, begun func(*runstate.Begun)) (own pipeline.Result, stopped bool) {
 	var killed *mirrorWorld
 	var results []pipeline.Result
-	p.cmd.enter(p.w).command(func(e *pipeline.Engine, plan pipeline.Plan) {
+	p.cmd.enter(p.w).command(func(e *pipeline.Engine, plan plan.Plan) {
 		stop := listenForStop(e, ending == "Ctrl-C")
 		e.OnRecord = func(s *runstate.State, r runstate.Record) {
 			if _, known := p.begunBy[s.Begun.Export()]; !known {

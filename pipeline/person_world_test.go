@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
@@ -96,7 +97,7 @@ func (c commandLine) stoppedAt(w *mirrorWorld, is func(runstate.Record) bool, ct
 // stopAt is like commandLine.stoppedAt, for the world's current job.
 func (w *mirrorWorld) stopAt(is func(runstate.Record) bool, ctrlC bool) (id runstate.Token) {
 	w.t.Helper()
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		stop := listenForStop(e, ctrlC)
 		e.OnRecord = func(s *runstate.State, r runstate.Record) {
 			if id == "" && is(r) {
@@ -165,7 +166,7 @@ func (w *mirrorWorld) checkRuns(at string, want map[runstate.Token]int) {
 
 // incomplete returns the exports of all jobs that have not ended.
 func (w *mirrorWorld) incomplete() (open []runstate.Token) {
-	w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, _ plan.Plan) {
 		jobs, err := e.Jobs()
 		must(w.t, err)
 		for _, job := range jobs {
@@ -180,14 +181,14 @@ func (w *mirrorWorld) incomplete() (open []runstate.Token) {
 }
 
 func (w *mirrorWorld) resume(names ...string) (results []pipeline.Result) {
-	w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, _ plan.Plan) {
 		results = e.Resume(w.context(), names, pipeline.ResumeOptions{})
 	})
 	return results
 }
 
 func (w *mirrorWorld) abandon(id runstate.Token) (results []pipeline.Result) {
-	w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, _ plan.Plan) {
 		results = []pipeline.Result{e.Abandon(w.context(), id, "test")}
 	})
 	return results

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
 
@@ -25,7 +26,7 @@ func newWorldOfRows(t *testing.T, l load, tables ...string) *mirrorWorld {
 // watchOverall runs the job, and returns its progress at each write to the mirror and in the end. If
 // steps is not 0, it stops the command after that many runs.
 func watchOverall(w *mirrorWorld, steps int) (seen []pipeline.Overall) {
-	w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		var mu sync.Mutex
 		sample := func() {
 			mu.Lock()

@@ -37,7 +37,7 @@ func TestProgress(t *testing.T) {
 	p.Subtasks = 1
 	first, _ := w.process()
 	first.OnRecord = follow
-	w.expect(t, first.Run(t.Context(), p, "k", 0), pipeline.Open)
+	w.expect(t, first.Run(t.Context(), p, "k", 0), pipeline.Incomplete)
 	kept := w.view(t).State
 	then := first.Progress.Snapshot()
 	if then.Units != int64(len(kept.Units)) || then.Bytes < 1 || then.Bytes >= then.Total || then.Decision != runstate.Undecided || then.Artifacts != 0 {

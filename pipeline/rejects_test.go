@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
@@ -41,7 +42,7 @@ func TestTooManyRejects(t *testing.T) {
 	t.Parallel()
 	s := shapes(t)["rejects"]
 	few := *s
-	few.plan = func(p *pipeline.Plan) {
+	few.plan = func(p *plan.Plan) {
 		s.plan(p)
 		p.MaxRejects = 2
 	}
@@ -55,7 +56,7 @@ func TestTooManyRejects(t *testing.T) {
 		w.mem.ProcessDeath(false)
 		w.mem.OnOp(nil)
 		e, _ := w.process()
-		e.Resume(t.Context(), nil, pipeline.Carry{})
+		e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
 		if r := e.Run(t.Context(), w.plan(), "k", 0); pipeline.WorstOf(r) != pipeline.BadData {
 			t.Fatal(show(r))
 		}
@@ -135,7 +136,7 @@ func TestRejectsRescale(t *testing.T) {
 			for _, at := range worlds(t, w, p, key) {
 				before := kept(at.view(t).State)
 				e, _ := at.process()
-				if r := e.Resume(t.Context(), nil, pipeline.Carry{Subtasks: n[1]}); pipeline.WorstOf(r) != pipeline.Done {
+				if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: n[1]}); pipeline.WorstOf(r) != pipeline.Done {
 					t.Fatal(show(r))
 				}
 				if r := at.run(t, p, key, pipeline.Done); r[0].Rejected != 3 || r[0].Rows != sweepRows {
@@ -206,11 +207,11 @@ func TestFaultAmongRejects(t *testing.T) {
 // TestAllRefused: a source whose records are all refused holds no row, and on_empty says what that means.
 func TestAllRefused(t *testing.T) {
 	t.Parallel()
-	for value, test := range map[pipeline.OnEmpty]struct {
+	for value, test := range map[plan.OnEmpty]struct {
 		code      pipeline.Code
 		artifacts int
 	}{
-		pipeline.EmptySkip: {pipeline.Done, 0}, pipeline.EmptyWrite: {pipeline.Done, 1}, pipeline.EmptyFail: {pipeline.BadData, 0},
+		plan.EmptySkip: {pipeline.Done, 0}, plan.EmptyWrite: {pipeline.Done, 1}, plan.EmptyFail: {pipeline.BadData, 0},
 	} {
 		s := *shapes(t)["rejects"]
 		s.files = map[string]string{"1.csv": header + "x,bad\n7\n", "2.csv": header}
@@ -285,7 +286,7 @@ func TestRejectsDiscarded(t *testing.T) {
 		met = true
 		return vfs.Fail(syscall.EIO)
 	})
-	w.run(t, p, "k", pipeline.Open)
+	w.run(t, p, "k", pipeline.Incomplete)
 	w.mem.OnOp(nil)
 	if !met {
 		t.Fatal("nothing was put aside")
@@ -318,7 +319,7 @@ func TestRejectsGone(t *testing.T) {
 		switch pipeline.WorstOf(r) {
 		case pipeline.Done:
 			again++
-		case pipeline.Person:
+		case pipeline.NeedsIntervention:
 			lost++
 			w.resumeWith(t, rebuild, pipeline.Done)
 		default:

@@ -30,7 +30,7 @@ func TestRescale(t *testing.T) {
 						// Die again on the way, so that many attempts come together.
 						base := at.mem.Ops()
 						at.mem.OnOp(vfs.DieAt(base + 20 + sample.IntN(60)))
-						e.Resume(t.Context(), nil, pipeline.Carry{Subtasks: n[1]})
+						e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: n[1]})
 						at.mem.OnOp(nil)
 						at.mem.ProcessDeath(false)
 						for id, digest := range before {
@@ -105,7 +105,7 @@ func TestWipedState(t *testing.T) {
 				if w.mem.Ops() < k {
 					break
 				}
-				if begun && !decided && code == pipeline.World && len(w.visibleRows(t, outA)) == 0 {
+				if begun && !decided && code == pipeline.Unavailable && len(w.visibleRows(t, outA)) == 0 {
 					noticed++ // run it again, says exit 1: so nothing may be left
 					if left := w.staged(); len(left) > 0 {
 						t.Fatalf("at operation %d: left staged: %v", k, left)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -17,7 +18,7 @@ import (
 
 // olderRuns is a world in which a job has exported under some keys, an hour apart: into a folder of their own that appears at once, and
 // into one that they share.
-func olderRuns(t *testing.T, keys ...string) (*world, pipeline.Plan) {
+func olderRuns(t *testing.T, keys ...string) (*world, plan.Plan) {
 	w, p := nightly(t, *seed)
 	for _, key := range keys {
 		p.Sinks[0].To = "/out/" + key
@@ -27,13 +28,13 @@ func olderRuns(t *testing.T, keys ...string) (*world, pipeline.Plan) {
 	return w, p
 }
 
-func (w *world) forget(t *testing.T, p pipeline.Plan, keep pipeline.Retention) ([]pipeline.OldSet, error) {
+func (w *world) forget(t *testing.T, p plan.Plan, keep pipeline.Retention) ([]pipeline.Export, error) {
 	e, _ := w.process()
 	return e.Forget(t.Context(), "job", eachKey(p), keep, true)
 }
 
 // eachKey is the plan as its file has it, with a folder for each key.
-func eachKey(p pipeline.Plan) *pipeline.Plan {
+func eachKey(p plan.Plan) *plan.Plan {
 	p.Sinks = slices.Clone(p.Sinks)
 	p.Sinks[0].To = "/out/{key}"
 	return &p
@@ -122,7 +123,7 @@ func TestForgetKeeps(t *testing.T) {
 		{pipeline.Retention{Within: time.Minute}, 2}, {pipeline.Retention{Last: 2, Within: time.Minute}, 1}} {
 		sets, err := w.fork().forget(t, p, test.keep)
 		must(t, err)
-		gone := len(slices.DeleteFunc(slices.Clone(sets), func(s pipeline.OldSet) bool { return !s.Forgotten }))
+		gone := len(slices.DeleteFunc(slices.Clone(sets), func(s pipeline.Export) bool { return !s.Forgotten }))
 		if gone != test.gone || len(sets) != 3 || sets[0].Key != "z" || sets[0].Forgotten {
 			t.Errorf("%+v: %d of %d are gone: %+v", test.keep, gone, len(sets), sets)
 		}
@@ -195,7 +196,7 @@ func TestForgetUnderOtherRules(t *testing.T) {
 func TestForgetManifestsApart(t *testing.T) {
 	w, p := small(t, *seed)
 	p.Sinks = p.Sinks[:1]
-	p.Sinks[0].ManifestTo = &pipeline.PlacePlan{To: "/out/manifests"}
+	p.Sinks[0].ManifestTo = &plan.Location{To: "/out/manifests"}
 	for _, key := range []string{"x", "y", "z"} {
 		p.Sinks[0].To = "/out/" + key
 		w.run(t, p, key, pipeline.Done)
@@ -242,7 +243,7 @@ func TestForgetNamesake(t *testing.T) {
 	p.Origin = "ours"
 	for name, at := range map[string]struct {
 		state string
-		plan  *pipeline.Plan
+		plan  *plan.Plan
 	}{"its state": {"", nil}, "its file": {"/state3", &p}} {
 		w := w.fork()
 		e, _ := w.process()
@@ -276,7 +277,7 @@ func TestForgetThatKeeps(t *testing.T) {
 		w.mem.ProcessDeath(false)
 		sets, err := w.forget(t, p, pipeline.Retention{Last: 3})
 		must(t, err)
-		if !slices.ContainsFunc(sets, func(s pipeline.OldSet) bool { return s.Key == "x" && s.Kept != "" }) {
+		if !slices.ContainsFunc(sets, func(s pipeline.Export) bool { return s.Key == "x" && s.Kept != "" }) {
 			continue
 		}
 		kept++

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/stagetest"
@@ -19,11 +20,11 @@ const (
 
 // nightly is a small world and a job with a folder that appears at once, with a marker, and a plain folder whose manifest goes
 // elsewhere.
-func nightly(t *testing.T, seed uint64) (*world, pipeline.Plan) {
+func nightly(t *testing.T, seed uint64) (*world, plan.Plan) {
 	w, p := small(t, seed)
-	p.Sinks[0] = pipeline.SinkPlan{To: outSet, Format: "lines", Ext: "csv", Layout: pipeline.LayoutDir, Marker: "_SUCCESS"}
+	p.Sinks[0] = plan.Sink{To: outSet, Format: "lines", Ext: "csv", Layout: plan.LayoutDir, Marker: "_SUCCESS"}
 	p.Sinks[1].Marker = "done"
-	p.Sinks[1].ManifestTo = &pipeline.PlacePlan{To: "/out/manifests"}
+	p.Sinks[1].ManifestTo = &plan.Location{To: "/out/manifests"}
 	return w, p
 }
 
@@ -98,7 +99,7 @@ func TestSetAtEveryOperation(t *testing.T) {
 					w.checkSet(t, false)
 					lost := w.fork()
 					again := w.atEveryOperation(func(e *pipeline.Engine) {
-						w.expect(t, e.Resume(t.Context(), nil, pipeline.Carry{}), pipeline.Done)
+						w.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{}), pipeline.Done)
 					})
 					w.run(t, p, key, pipeline.Done)
 					w.checkNight(t)
@@ -136,7 +137,7 @@ func TestSetFinishedByTwo(t *testing.T) {
 			w := at.fork()
 			a, _ := w.process()
 			b := w.other()
-			x, y := both(func() []pipeline.Result { return a.Resume(t.Context(), nil, pipeline.Carry{}) },
+			x, y := both(func() []pipeline.Result { return a.Resume(t.Context(), nil, pipeline.ResumeOptions{}) },
 				func() []pipeline.Result { return b.Run(t.Context(), p, "k", 0) })
 			w.expect(t, append(x, y...), pipeline.Done)
 			w.checkNight(t)
@@ -165,7 +166,7 @@ func TestSetTaken(t *testing.T) {
 		for _, w := range at {
 			must(t, mkdirAll(w.mem.Outside(), outSet))
 			must(t, write(w.mem.Outside(), outSet+"/theirs", "theirs"))
-			if r := w.resume(t, pipeline.Person); !strings.Contains(r[0].Error, "move the existing directory away") {
+			if r := w.resume(t, pipeline.NeedsIntervention); !strings.Contains(r[0].Error, "move the existing directory away") {
 				t.Fatal(show(r))
 			}
 			if names := w.names(t, outSet); len(names) != 1 {
@@ -233,7 +234,7 @@ func TestMarkerOfTheDead(t *testing.T) {
 // TestSetsBeside: two sets in one folder are two places, and a key of one has nothing to do with the same key of another.
 func TestSetsBeside(t *testing.T) {
 	w, p := nightly(t, *seed)
-	p.Sinks[1] = pipeline.SinkPlan{To: "/out/more", Format: "lines", Ext: "csv", Layout: pipeline.LayoutDir}
+	p.Sinks[1] = plan.Sink{To: "/out/more", Format: "lines", Ext: "csv", Layout: plan.LayoutDir}
 	w.run(t, p, "k", pipeline.Done)
 	p.Sinks = p.Sinks[:1]
 	p.Sinks[0].To = "/out/other"

@@ -16,13 +16,14 @@ import (
 	"github.com/clinkctl/clinkctl/format/formattest"
 	"github.com/clinkctl/clinkctl/format/parquet"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // shape is a job in other formats than csv that is copied, with what must come of it.
 type shape struct {
 	files map[string]string
-	plan  func(p *pipeline.Plan)
+	plan  func(p *plan.Plan)
 	rows  []string // of each destination
 	bad   []string // what is put aside; nil: nothing may be
 	empty bool     // there is a checkpoint without rows and one without a record
@@ -171,11 +172,11 @@ func shapes(t *testing.T) map[string]*shape {
 	for i := range rows {
 		objects = append(objects, fmt.Sprintf("{\"id\":%d,\"name\":\"name-%d\"}\n", i, i))
 	}
-	reject := func(p *pipeline.Plan, most int64) {
+	reject := func(p *plan.Plan, most int64) {
 		p.MaxRejects = most
-		p.Sinks = append(p.Sinks, pipeline.SinkPlan{To: outBad, Format: pipeline.RejectsFormat, Ext: pipeline.RejectsExt, Rejects: true})
+		p.Sinks = append(p.Sinks, plan.Sink{To: outBad, Format: plan.RejectsFormat, Ext: plan.RejectsExt, Rejects: true})
 	}
-	sinks := func(p *pipeline.Plan, f, ext string, options map[string]any) {
+	sinks := func(p *plan.Plan, f, ext string, options map[string]any) {
 		for i := range p.Sinks {
 			p.Sinks[i].Format, p.Sinks[i].Ext, p.Sinks[i].Options = f, ext, options
 		}
@@ -183,7 +184,7 @@ func shapes(t *testing.T) map[string]*shape {
 	return map[string]*shape{
 		"rejects": {
 			files: map[string]string{"1.csv": text(rows[:5]) + "x,bad\n" + strings.Join(rows[5:half], "") + "7\n", "2.csv": header + "y\"\",bad\n" + strings.Join(rows[half:], "")},
-			plan: func(p *pipeline.Plan) {
+			plan: func(p *plan.Plan) {
 				p.Columns = idName
 				sinks(p, "csv", "csv", nil)
 				reject(p, 3)
@@ -193,8 +194,8 @@ func shapes(t *testing.T) map[string]*shape {
 		},
 		"rejects of records that are copied": {
 			files: map[string]string{"1.ndjson": "{\"id\":\n" + strings.Join(objects[:half], "") + "oops\n{}}\n" + strings.Join(objects[half:], "")},
-			plan: func(p *pipeline.Plan) {
-				p.Source = pipeline.SourcePlan{Path: "/src/*.ndjson", Format: "ndjson"}
+			plan: func(p *plan.Plan) {
+				p.Source = plan.Source{Path: "/src/*.ndjson", Format: "ndjson"}
 				sinks(p, "lines", "ndjson", nil)
 				reject(p, 1000)
 			},
@@ -203,9 +204,9 @@ func shapes(t *testing.T) map[string]*shape {
 		},
 		"rejects of parquet": {
 			files: map[string]string{"1.parquet": parquetOf(t, 127-sweepRows+1, 130, 5), "2.parquet": parquetOf(t, 200, 202, 1)},
-			plan: func(p *pipeline.Plan) {
-				p.Source = pipeline.SourcePlan{Path: "/src/*.parquet", Format: "parquet"}
-				p.Checkpoint = pipeline.Checkpoint{Bytes: 1 << 30, Rows: 4}
+			plan: func(p *plan.Plan) {
+				p.Source = plan.Source{Path: "/src/*.parquet", Format: "parquet"}
+				p.Checkpoint = plan.Checkpoint{Bytes: 1 << 30, Rows: 4}
 				p.Columns = []runstate.Column{{Name: "id", Type: "int8", Cast: "exact"}, {Name: "name", Type: "string"}}
 				sinks(p, "csv", "csv", nil)
 				reject(p, 4)
@@ -217,7 +218,7 @@ func shapes(t *testing.T) map[string]*shape {
 		"checkpoints without rows": {
 			files: map[string]string{"1.csv": text(rows[:4]) + strings.Repeat("\n", 200) + strings.Join(rows[4:half], ""), "2.csv": header,
 				"3.csv": text(rows[half:half+3]) + strings.Repeat("x,bad\n", 30) + strings.Join(rows[half+3:], "")},
-			plan: func(p *pipeline.Plan) {
+			plan: func(p *plan.Plan) {
 				p.Columns = idName
 				p.Checkpoint.Bytes = 90
 				sinks(p, "parquet", "parquet", nil)
@@ -229,7 +230,7 @@ func shapes(t *testing.T) map[string]*shape {
 		},
 		"compressed csv": {
 			files: map[string]string{"1.csv.gz": compressed(t, format.Gzip, text(rows[:half])), "2.csv.gz": compressed(t, format.Gzip, text(rows[half:]))},
-			plan: func(p *pipeline.Plan) {
+			plan: func(p *plan.Plan) {
 				p.Source.Path = "/src/*.csv.gz"
 				p.Columns = idName
 				sinks(p, "csv", "csv.zst", map[string]any{"compression": "zstd"})
@@ -238,7 +239,7 @@ func shapes(t *testing.T) map[string]*shape {
 		},
 		"csv inferred to ndjson": {
 			files: map[string]string{"1.csv": text(rows[:half]), "2.csv": text(rows[half:])},
-			plan: func(p *pipeline.Plan) {
+			plan: func(p *plan.Plan) {
 				p.Infer = true
 				sinks(p, "ndjson", "ndjson", nil)
 			},
@@ -246,8 +247,8 @@ func shapes(t *testing.T) map[string]*shape {
 		},
 		"compressed ndjson to csv": {
 			files: map[string]string{"1.ndjson.zst": compressed(t, format.Zstd, strings.Join(objects, ""))},
-			plan: func(p *pipeline.Plan) {
-				p.Source = pipeline.SourcePlan{Path: "/src/*.ndjson.zst", Format: "ndjson"}
+			plan: func(p *plan.Plan) {
+				p.Source = plan.Source{Path: "/src/*.ndjson.zst", Format: "ndjson"}
 				p.Columns = idName
 				sinks(p, "csv", "csv", nil)
 			},
@@ -255,7 +256,7 @@ func shapes(t *testing.T) map[string]*shape {
 		},
 		"csv to parquet": {
 			files: map[string]string{"1.csv": text(rows[:half]), "2.csv": text(rows[half:])},
-			plan: func(p *pipeline.Plan) {
+			plan: func(p *plan.Plan) {
 				p.Columns = idName
 				p.Checkpoint.Bytes = 90
 				sinks(p, "parquet", "parquet", nil)
@@ -264,7 +265,7 @@ func shapes(t *testing.T) map[string]*shape {
 		},
 		"csv in folders": {
 			files: map[string]string{"1.csv": inRegions(rows[:half]), "2.csv": inRegions(rows[half:])},
-			plan: func(p *pipeline.Plan) {
+			plan: func(p *plan.Plan) {
 				p.Columns = append(slices.Clip(idName), runstate.Column{Name: "region", Type: "string"}, runstate.Column{Name: "dt", Type: "date", Value: "2026-11-30"})
 				p.Checkpoint.Bytes = 120
 				sinks(p, "csv", "csv", nil)
@@ -275,7 +276,7 @@ func shapes(t *testing.T) map[string]*shape {
 		},
 		"csv in several files": {
 			files: map[string]string{"1.csv": text(rows[:3]), "2.csv": text(rows[3:half]), "3.csv": text(rows[half : half+3]), "4.csv": text(rows[half+3:])},
-			plan: func(p *pipeline.Plan) {
+			plan: func(p *plan.Plan) {
 				p.Columns = idName
 				p.Checkpoint.Bytes = 1 << 20
 				sinks(p, "csv", "csv", nil)
@@ -285,8 +286,8 @@ func shapes(t *testing.T) map[string]*shape {
 		},
 		"parquet copied": {
 			files: map[string]string{"1.parquet": parquetOf(t, 0, half, 2), "2.parquet": parquetOf(t, half, half, 1), "3.parquet": parquetOf(t, half, sweepRows, 3)},
-			plan: func(p *pipeline.Plan) {
-				p.Source = pipeline.SourcePlan{Path: "/src/*.parquet", Format: "parquet"}
+			plan: func(p *plan.Plan) {
+				p.Source = plan.Source{Path: "/src/*.parquet", Format: "parquet"}
 				p.Infer, p.Checkpoint.Bytes = true, 600
 				sinks(p, "parquet", "parquet", nil)
 			},
@@ -295,9 +296,9 @@ func shapes(t *testing.T) map[string]*shape {
 		},
 		"parquet to csv": {
 			files: map[string]string{"1.parquet": parquetOf(t, 0, half, 5), "2.parquet": parquetOf(t, half, sweepRows, 100)},
-			plan: func(p *pipeline.Plan) {
-				p.Source = pipeline.SourcePlan{Path: "/src/*.parquet", Format: "parquet"}
-				p.Checkpoint = pipeline.Checkpoint{Bytes: 1 << 30, Rows: 4}
+			plan: func(p *plan.Plan) {
+				p.Source = plan.Source{Path: "/src/*.parquet", Format: "parquet"}
+				p.Checkpoint = plan.Checkpoint{Bytes: 1 << 30, Rows: 4}
 				p.Columns = idName
 				sinks(p, "csv", "csv", nil)
 			},

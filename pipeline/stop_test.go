@@ -37,12 +37,12 @@ func TestStopAtEveryOperation(t *testing.T) {
 					break
 				}
 				codes[code]++
-				if code != pipeline.Done && code != pipeline.Open {
+				if code != pipeline.Done && code != pipeline.Incomplete {
 					t.Fatalf("stopped at operation %d: exit %d", k, code)
 				}
 				recoverWorld(t, w, key, 1+k%3)
 			}
-			if codes[pipeline.Open] < 20/stride {
+			if codes[pipeline.Incomplete] < 20/stride {
 				t.Fatalf("the exits were %v", codes)
 			}
 		})
@@ -67,7 +67,7 @@ func TestStopPreparesTheUnitAtHand(t *testing.T) {
 	})
 	e, _ := w.process()
 	e.Stop = stop
-	w.expect(t, e.Run(t.Context(), p, "k", 0), pipeline.Open)
+	w.expect(t, e.Run(t.Context(), p, "k", 0), pipeline.Incomplete)
 	s := w.view(t).State
 	if len(s.Units) != 2 || s.Rows() != e.Progress.Snapshot().Rows {
 		t.Fatalf("%d units of %d rows, and %d rows were read", len(s.Units), s.Rows(), e.Progress.Snapshot().Rows)
@@ -100,7 +100,7 @@ func TestCancelAtEveryOperation(t *testing.T) {
 		if !done {
 			return
 		}
-		if code != pipeline.Done && code != pipeline.Open && code != pipeline.World {
+		if code != pipeline.Done && code != pipeline.Incomplete && code != pipeline.Unavailable {
 			t.Fatalf("cancelled at operation %d: exit %d", k, code)
 		}
 		if len(after) > 4 { // what every subtask and the settler had in hand
@@ -142,13 +142,13 @@ func TestLockOfALiveRun(t *testing.T) {
 		_, err := runstate.TakeLock(owner, strings.TrimSuffix(at.journals(state)[0], "/journal"))
 		must(t, err)
 		start := at.clock.Now()
-		r := at.run(t, p, key, pipeline.Held)
+		r := at.run(t, p, key, pipeline.Locked)
 		if !strings.Contains(r[0].Error, "another process") || at.clock.Now().Sub(start) > time.Second {
 			t.Fatal(show(r))
 		}
 		e, _ := at.process()
 		e.Wait = time.Minute
-		at.expect(t, e.Run(t.Context(), p, key, 0), pipeline.Held)
+		at.expect(t, e.Run(t.Context(), p, key, 0), pipeline.Locked)
 		if waited := at.clock.Now().Sub(start); waited < time.Minute {
 			t.Fatalf("waited %v", waited)
 		}

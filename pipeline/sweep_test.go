@@ -49,7 +49,7 @@ func recoverWorld(t *testing.T, w *world, key string, subtasks int) {
 	t.Helper()
 	w.mem.OnOp(nil)
 	e, _ := w.process()
-	if r := e.Resume(t.Context(), nil, pipeline.Carry{Subtasks: subtasks}); pipeline.WorstOf(r) != pipeline.Done {
+	if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: subtasks}); pipeline.WorstOf(r) != pipeline.Done {
 		t.Fatalf("resume: %s\n%s", show(r), w.tree())
 	}
 	if r := e.Run(t.Context(), w.plan(), key, 0); pipeline.WorstOf(r) != pipeline.Done {
@@ -151,7 +151,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 func crashRecovery(t *testing.T, w *world, key string, subtasks int, sample *rand.Rand) (pairs int) {
 	t.Helper()
 	f := w.fork()
-	all := f.atEveryOperation(func(e *pipeline.Engine) { e.Resume(t.Context(), nil, pipeline.Carry{Subtasks: subtasks}) })
+	all := f.atEveryOperation(func(e *pipeline.Engine) { e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: subtasks}) })
 	for j, f := range all {
 		if !*long && sample.IntN(16) > 0 {
 			continue

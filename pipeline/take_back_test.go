@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
@@ -231,7 +232,7 @@ func TestResolveAsLostDeletesNoRows(t *testing.T) {
 			w, id := decidedInShop(t, l)
 			before := w.shopTables()
 			resolve := func(sink string) (results []pipeline.Result) {
-				w.command(func(e *pipeline.Engine, _ pipeline.Plan) {
+				w.command(func(e *pipeline.Engine, _ plan.Plan) {
 					results = append(results, e.ResolveAll(w.context(), id, sink, runstate.AsLost, "test"))
 				})
 				if !reflect.DeepEqual(w.shopTables(), before) {

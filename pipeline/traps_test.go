@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -17,7 +18,7 @@ const trapRows = 4000
 
 // trapped is a machine whose run died after its first unit, in the middle of the first file, and one whose clock of files
 // can be set back.
-func trapped(t *testing.T) (*world, pipeline.Plan, *time.Time) {
+func trapped(t *testing.T) (*world, plan.Plan, *time.Time) {
 	t.Helper()
 	w := newWorld(t, *seed, trapRows)
 	hands := time.Date(2026, 11, 30, 0, 0, 0, 0, time.UTC)
@@ -44,7 +45,7 @@ func trapped(t *testing.T) (*world, pipeline.Plan, *time.Time) {
 }
 
 // resumeUntil resumes in a process that dies when it syncs the n-th staged file.
-func (w *world) resumeUntil(t *testing.T, p pipeline.Plan, n int) {
+func (w *world) resumeUntil(t *testing.T, p plan.Plan, n int) {
 	t.Helper()
 	seen := 0
 	w.mem.OnOp(func(op vfs.Op) vfs.Fault {
@@ -96,7 +97,7 @@ func TestSourceTraps(t *testing.T) {
 		{"changed in a kept range, mtime put back", func(t *testing.T, w *world) {
 			*hands = written
 			w.replace(t, "/src/1.csv", middle(6000))
-		}, pipeline.Person, keptBytes},
+		}, pipeline.NeedsIntervention, keptBytes},
 		{"the same bytes, in another file", func(t *testing.T, w *world) { w.replace(t, "/src/1.csv", text) }, pipeline.Done, keptBytes},
 		{"hard-linked", func(t *testing.T, w *world) { must(t, w.mem.Outside().Link("/src/1.csv", "/src/other.name")) }, pipeline.Done, keptBytes},
 		{"moved to another device", func(t *testing.T, w *world) {
@@ -110,11 +111,11 @@ func TestSourceTraps(t *testing.T) {
 		{"grown", func(t *testing.T, w *world) {
 			w.replace(t, "/src/1.csv", append(bytes.Clone(text), "9999,late\n"...))
 		}, pipeline.Done, keptBytes},
-		{"shrunk", func(t *testing.T, w *world) { w.replace(t, "/src/1.csv", text[:len(text)-10]) }, pipeline.Person, 0},
-		{"removed", func(t *testing.T, w *world) { must(t, w.mem.Outside().Remove("/src/2.csv")) }, pipeline.Person, 0},
+		{"shrunk", func(t *testing.T, w *world) { w.replace(t, "/src/1.csv", text[:len(text)-10]) }, pipeline.NeedsIntervention, 0},
+		{"removed", func(t *testing.T, w *world) { must(t, w.mem.Outside().Remove("/src/2.csv")) }, pipeline.NeedsIntervention, 0},
 		{"another header", func(t *testing.T, w *world) {
 			w.replace(t, "/src/2.csv", []byte(strings.Replace(string(text), "id", "di", 1)))
-		}, pipeline.Person, 0},
+		}, pipeline.NeedsIntervention, 0},
 		{"a new file", func(t *testing.T, w *world) { must(t, write(w.mem.Outside(), "/src/3.csv", header+"9999,new\n")) }, pipeline.Done, 0},
 	}
 	for _, test := range tests {
@@ -125,7 +126,7 @@ func TestSourceTraps(t *testing.T) {
 			before := w.mem.BytesRead("/src/1.csv")
 			first := kept(w.view(t).State)
 			e, _ := w.process()
-			w.expect(t, e.Resume(t.Context(), nil, pipeline.Carry{}), test.want)
+			w.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{}), test.want)
 			read := w.mem.BytesRead("/src/1.csv") - before
 			if most := int64(len(text)) - keptBytes + test.rest + lowSlack; read > most {
 				t.Errorf("%d bytes read of the first file, at most %d are needed", read, most)
@@ -146,7 +147,7 @@ func TestSourceTraps(t *testing.T) {
 }
 
 // putBack is the way out of a changed source: the files are put back. The other way is to abandon the run.
-func (w *world) putBack(t *testing.T, original *world, p pipeline.Plan) {
+func (w *world) putBack(t *testing.T, original *world, p plan.Plan) {
 	t.Helper()
 	abandoned := w.fork()
 	e, _ := abandoned.process()
@@ -173,11 +174,11 @@ func TestSourceChangesWhileRead(t *testing.T) {
 		now  []byte
 		want pipeline.Code
 	}{
-		{"replaced by other bytes", changed, pipeline.Person},
+		{"replaced by other bytes", changed, pipeline.NeedsIntervention},
 		{"replaced by the same bytes", text, pipeline.Done},
 		{"grown", append(bytes.Clone(text), "9999,late\n"...), pipeline.Done},
-		{"shrunk", text[:len(text)-30], pipeline.Person},
-		{"removed", nil, pipeline.Person},
+		{"shrunk", text[:len(text)-30], pipeline.NeedsIntervention},
+		{"removed", nil, pipeline.NeedsIntervention},
 	}
 	for _, test := range tests {
 		for _, key := range keys {
@@ -251,7 +252,7 @@ func TestRecordEndsMove(t *testing.T) {
 	}
 	text[at-1], text[at+1] = 'x', '\n'
 	w.replace(t, "/src/1.csv", text)
-	w.resume(t, pipeline.Person)
+	w.resume(t, pipeline.NeedsIntervention)
 	if rows := w.visibleRows(t, outA); len(rows) > 0 {
 		t.Fatalf("%d rows are visible", len(rows))
 	}

@@ -109,7 +109,7 @@ func TestTwoProcesses(t *testing.T) {
 				codes := [2]pipeline.Code{pipeline.WorstOf(x), pipeline.WorstOf(y)}
 				seen[codes]++
 				for _, c := range codes {
-					if c != pipeline.Done && (c != pipeline.Held || !test.one || test.second != state) {
+					if c != pipeline.Done && (c != pipeline.Locked || !test.one || test.second != state) {
 						t.Fatalf("round %d: exits %v\n%s\n%s", round, codes, show(x), show(y))
 					}
 				}
@@ -152,7 +152,7 @@ func TestAdoptedWhileFinished(t *testing.T) {
 			w := at.fork()
 			a, _ := w.process()
 			b := w.other()
-			x, y := both(func() []pipeline.Result { return a.Resume(t.Context(), nil, pipeline.Carry{}) },
+			x, y := both(func() []pipeline.Result { return a.Resume(t.Context(), nil, pipeline.ResumeOptions{}) },
 				func() []pipeline.Result { return b.Run(t.Context(), p, "k", 0) })
 			w.expect(t, append(x, y...), pipeline.Done)
 			w.wholeRows(t, sourceRows(smallRows))

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -131,7 +132,7 @@ func TestVanishedSourceFile(t *testing.T) {
 		t.Run(tt.name+" during the run", func(t *testing.T) {
 			w := inbox.enter(newDesk(t, *seed))
 			var results []pipeline.Result
-			w.command(func(e *pipeline.Engine, p pipeline.Plan) {
+			w.command(func(e *pipeline.Engine, p plan.Plan) {
 				vanished := false
 				e.OnRecord = func(_ *runstate.State, r runstate.Record) {
 					isTime := r.Prepared != nil || r.Attempt != nil && tt.file == "/src/2.csv"

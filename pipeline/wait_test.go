@@ -20,7 +20,7 @@ func begin(t *testing.T, w *world) (runstate.Token, chan struct{}) {
 	close(stop)
 	e.Stop = stop
 	first := e.Run(t.Context(), w.plan(), "k", 0)
-	if first[0].Code != pipeline.Open {
+	if first[0].Code != pipeline.Incomplete {
 		t.Fatal(show(first))
 	}
 	return first[0].Run, stop
@@ -37,8 +37,8 @@ func TestAStopEndsTheWaitForALock(t *testing.T) {
 
 	other.Wait, other.Stop = time.Hour, stop
 	before := w.clock.Now()
-	for _, r := range [][]pipeline.Result{other.Run(t.Context(), w.plan(), "k", 0), other.Resume(t.Context(), nil, pipeline.Carry{})} {
-		if pipeline.WorstOf(r) != pipeline.Held {
+	for _, r := range [][]pipeline.Result{other.Run(t.Context(), w.plan(), "k", 0), other.Resume(t.Context(), nil, pipeline.ResumeOptions{})} {
+		if pipeline.WorstOf(r) != pipeline.Locked {
 			t.Error(show(r))
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -24,7 +25,7 @@ func TestAbandon(t *testing.T) {
 			r := e.Abandon(t.Context(), run, "a test")
 			switch {
 			case s.Decision == runstate.Commit:
-				f.expect(t, []pipeline.Result{r}, pipeline.Open)
+				f.expect(t, []pipeline.Result{r}, pipeline.Incomplete)
 				f.resume(t, pipeline.Done)
 			case r.Outcome == runstate.Done: // the mark was there
 				f.expect(t, []pipeline.Result{r}, pipeline.Done)
@@ -63,7 +64,7 @@ func TestAbandonDamagedWithMark(t *testing.T) {
 	journal, text := at.journal(t)
 	text[len(text)/3] ^= 1
 	at.replace(t, journal, text)
-	at.resume(t, pipeline.Person)
+	at.resume(t, pipeline.NeedsIntervention)
 	e, _ := at.process()
 	run := runstate.Token(strings.Split(journal, "/")[3])
 	r, aside := e.AbandonDamaged(t.Context(), run, "bit rot")
@@ -84,7 +85,7 @@ func TestAbandonDamagedUnreadable(t *testing.T) {
 		journal, text := at.journal(t)
 		text[10] ^= 1
 		at.replace(t, journal, text)
-		at.run(t, p, key, pipeline.Person)
+		at.run(t, p, key, pipeline.NeedsIntervention)
 		e, _ := at.process()
 		r, aside := e.AbandonDamaged(t.Context(), runstate.Token(strings.Split(journal, "/")[3]), "bit rot")
 		at.expect(t, []pipeline.Result{r}, pipeline.Done)
@@ -102,7 +103,7 @@ func TestOnPendingAbort(t *testing.T) {
 		w, p := small(t, *seed)
 		at := stateOf(t, worlds(t, w, p, first), allPrepared)
 		dead := at.view(t).State.Begun.Run
-		p.OnPending = pipeline.PendingAbort
+		p.OnPending = plan.PendingAbort
 		at.run(t, p, "j", pipeline.Done)
 		at.wholeRows(t, sourceRows(smallRows))
 		e := at.engine(at.mem.Outside())
@@ -142,8 +143,8 @@ func TestOtherRunsOfTheJob(t *testing.T) {
 	must(t, err)
 	alive.run(t, p, "tuesday", pipeline.Done)
 	alive.eachRow(t, 1)
-	alive.run(t, p, "monday", pipeline.Held)
-	alive.resume(t, pipeline.Held)
+	alive.run(t, p, "monday", pipeline.Locked)
+	alive.resume(t, pipeline.Locked)
 	must(t, lock.Release())
 	alive.resume(t, pipeline.Done)
 	alive.eachRow(t, 2)
@@ -159,11 +160,11 @@ func TestCommitOnly(t *testing.T) {
 		}
 		before := at.mem.BytesRead("/src/1.csv")
 		e, _ := at.process()
-		want := pipeline.Open
+		want := pipeline.Incomplete
 		if s.Decision == runstate.Commit {
 			want = pipeline.Done
 		}
-		at.expect(t, e.Resume(t.Context(), nil, pipeline.Carry{CommitOnly: true}), want)
+		at.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{CommitOnly: true}), want)
 		if read := at.mem.BytesRead("/src/1.csv") - before; read > 0 {
 			t.Fatalf("%d bytes were read", read)
 		}
@@ -179,10 +180,10 @@ func TestResumeNamed(t *testing.T) {
 	r := w.run(t, p, "k", pipeline.Done)
 	e, _ := w.process()
 	for name, want := range map[string]int{string(r[0].Run): 1, "job": 0} {
-		if got := w.expect(t, e.Resume(t.Context(), []string{name}, pipeline.Carry{}), pipeline.Done); len(got) != want {
+		if got := w.expect(t, e.Resume(t.Context(), []string{name}, pipeline.ResumeOptions{}), pipeline.Done); len(got) != want {
 			t.Fatal(show(got))
 		}
 	}
-	w.expect(t, e.Resume(t.Context(), []string{"nothing"}, pipeline.Carry{}), pipeline.Usage)
+	w.expect(t, e.Resume(t.Context(), []string{"nothing"}, pipeline.ResumeOptions{}), pipeline.Usage)
 	w.checkWhole(t, sourceRows(smallRows))
 }

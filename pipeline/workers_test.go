@@ -12,6 +12,7 @@ import (
 	"github.com/parquet-go/parquet-go"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -40,11 +41,11 @@ func typedRows(n int) string {
 }
 
 // exported runs a job whose only destination has a format, with so many workers, and gives the artifacts with their names.
-func (w *world) exported(t *testing.T, source pipeline.SourcePlan, columns []runstate.Column, format string, workers int) map[string][]byte {
+func (w *world) exported(t *testing.T, source plan.Source, columns []runstate.Column, format string, workers int) map[string][]byte {
 	t.Helper()
 	p := w.copied()
 	p.Source, p.Columns, p.Checkpoint.Bytes, p.Subtasks = source, columns, 5<<20, 1
-	p.Sinks = []pipeline.SinkPlan{{To: outA, Format: format, Ext: format}}
+	p.Sinks = []plan.Sink{{To: outA, Format: format, Ext: format}}
 	if format == "parquet" {
 		p.Sinks[0].Options = map[string]any{"row_group_bytes": "1MiB"}
 	}
@@ -69,13 +70,13 @@ func (w *world) exported(t *testing.T, source pipeline.SourcePlan, columns []run
 func TestWorkersMakeNoDifference(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	must(t, write(w.mem.Outside(), "/src/typed.csv", typedRows(150_000/stride)))
-	sources := map[string]pipeline.SourcePlan{"csv": {Path: "/src/typed.csv", Format: "csv"}}
+	sources := map[string]plan.Source{"csv": {Path: "/src/typed.csv", Format: "csv"}}
 	for _, format := range []string{"ndjson", "parquet"} {
 		must(t, mkdirAll(w.mem.Outside(), "/src/"+format))
 		for name, data := range w.fork().exported(t, sources["csv"], typedColumns, format, 1) {
 			must(t, write(w.mem.Outside(), "/src/"+format+"/"+name, string(data)))
 		}
-		sources[format] = pipeline.SourcePlan{Path: "/src/" + format + "/*", Format: format}
+		sources[format] = plan.Source{Path: "/src/" + format + "/*", Format: format}
 	}
 	for from, source := range sources {
 		for _, to := range []string{"csv", "ndjson", "parquet"} {
@@ -106,7 +107,7 @@ func TestWorkersMakeNoDifference(t *testing.T) {
 func TestEvenRowGroups(t *testing.T) {
 	w := newWorld(t, 1, 2)
 	must(t, write(w.mem.Outside(), "/src/typed.csv", typedRows(150_000)))
-	artifacts := w.exported(t, pipeline.SourcePlan{Path: "/src/typed.csv", Format: "csv"}, typedColumns, "parquet", 2)
+	artifacts := w.exported(t, plan.Source{Path: "/src/typed.csv", Format: "csv"}, typedColumns, "parquet", 2)
 	if len(artifacts) < 2 {
 		t.Fatalf("%d artifacts", len(artifacts))
 	}
@@ -131,11 +132,11 @@ func TestWorkersKeepTheOrderOfErrors(t *testing.T) {
 	lines[first], lines[last] = "x1,1.00,2026-01-01,1,\n", "x2,1.00,2026-01-01,1,\n"
 	must(t, write(w.mem.Outside(), "/src/typed.csv", strings.Join(lines, "")))
 	p := w.copied()
-	p.Source, p.Columns, p.Checkpoint.Bytes, p.Subtasks = pipeline.SourcePlan{Path: "/src/typed.csv", Format: "csv"}, typedColumns, 1<<30, 1
-	p.Sinks = []pipeline.SinkPlan{{To: outA, Format: "csv", Ext: "csv"}}
+	p.Source, p.Columns, p.Checkpoint.Bytes, p.Subtasks = plan.Source{Path: "/src/typed.csv", Format: "csv"}, typedColumns, 1<<30, 1
+	p.Sinks = []plan.Sink{{To: outA, Format: "csv", Ext: "csv"}}
 	rejecting := p
 	rejecting.MaxRejects = 2
-	rejecting.Sinks = append(slices.Clone(p.Sinks), pipeline.SinkPlan{To: outBad, Format: pipeline.RejectsFormat, Ext: pipeline.RejectsExt, Rejects: true})
+	rejecting.Sinks = append(slices.Clone(p.Sinks), plan.Sink{To: outBad, Format: plan.RejectsFormat, Ext: plan.RejectsExt, Rejects: true})
 	for _, workers := range []int{1, 2, 8} {
 		told := w.fork()
 		e, _ := told.process()

@@ -22,6 +22,8 @@ import (
 	"github.com/clinkctl/clinkctl/format/ndjson"
 	"github.com/clinkctl/clinkctl/format/parquet"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -157,7 +159,7 @@ func (c *clock) Sleep(ctx context.Context, d time.Duration) error {
 }
 
 // plan is two subtasks, three checkpoints each, two sinks.
-func (w *world) plan() pipeline.Plan {
+func (w *world) plan() plan.Plan {
 	p := w.copied()
 	if w.shape != nil {
 		w.shape.plan(&p)
@@ -165,18 +167,18 @@ func (w *world) plan() pipeline.Plan {
 	return p
 }
 
-func (w *world) copied() pipeline.Plan {
-	return pipeline.Plan{
+func (w *world) copied() plan.Plan {
+	return plan.Plan{
 		Name:    "job",
-		Source:  pipeline.SourcePlan{Path: "/src/*.csv", Format: "csv"},
+		Source:  plan.Source{Path: "/src/*.csv", Format: "csv"},
 		Columns: []runstate.Column{},
-		Sinks: []pipeline.SinkPlan{{To: outA, Format: "lines", Ext: "csv"},
+		Sinks: []plan.Sink{{To: outA, Format: "lines", Ext: "csv"},
 			{To: outB, Format: "lines", Ext: "csv"}},
 		Subtasks:   2,
-		Checkpoint: pipeline.Checkpoint{Bytes: 45},
-		OnEmpty:    pipeline.EmptySkip,
-		OnPending:  pipeline.PendingResume,
-		CommitWait: pipeline.Duration(time.Second),
+		Checkpoint: plan.Checkpoint{Bytes: 45},
+		OnEmpty:    plan.EmptySkip,
+		OnPending:  plan.PendingResume,
+		CommitWait: plan.Duration(time.Second),
 	}
 }
 
@@ -237,7 +239,7 @@ func (c catalog) store(context.Context, stage.Place) (stage.Store, error) {
 	return file.NewStore(c.fsys), nil
 }
 
-func (c catalog) Sources() pipeline.Sources {
+func (c catalog) Sources() source.Opener {
 	return files.Sources{Stores: c.store, Formats: c.Format}
 }
 

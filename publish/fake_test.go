@@ -285,7 +285,7 @@ func (b *bench) ok(err error) {
 // settler settles the run with a minute's patience.
 func (b *bench) settler() *publish.Settler {
 	s := &publish.Settler{Journal: b.journal, Here: func() error { return b.here }, Log: slog.New(slog.DiscardHandler), Stop: b.stop,
-		Patience: publish.Patience{Wait: time.Minute, First: time.Second, Most: 10 * time.Second, Now: b.clock, Random: func() float64 { return 0.5 },
+		Patience: publish.RetryPolicy{Wait: time.Minute, First: time.Second, Most: 10 * time.Second, Now: b.clock, Random: func() float64 { return 0.5 },
 			Sleep: func(ctx context.Context, d time.Duration) error {
 				b.now, b.slept = b.now.Add(d), append(b.slept, d)
 				return ctx.Err()

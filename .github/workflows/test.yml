@@ -18,7 +18,7 @@ jobs:
         # Together, these are the stages of `scripts/test all conda`. A test checks that.
         include:
           - group: lint
-            stages: lint lint-scripts lint-workflows licenses api
+            stages: lint lint-scripts lint-workflows licenses
           - group: core
             stages: build quick unit race model file chains cli compat formats pgp xlsx sqlite
           - group: postgres

@@ -1,12 +1,17 @@
 // Command clinkctl exports batches exactly once.
 package main
 
-import "os"
+import (
+	"os"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/cli"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
+)
 
 func main() {
-	w := Production()
+	w := production.Wiring()
 	if os.Getenv("GOGC") == "" {
 		w.RelaxGC = tuneGC()
 	}
-	os.Exit(Main(os.Args[1:], w, Streams{Out: os.Stdout, Err: os.Stderr}))
+	os.Exit(cli.Main(os.Args[1:], w, cli.Streams{Out: os.Stdout, Err: os.Stderr}))
 }

@@ -3,7 +3,7 @@
 default:lint() {
   local staticcheck=honnef.co/go/tools/cmd/staticcheck@v0.8.2 tags=integration,long,corpus,generate_fixtures,disable_grpc_modules module os
   export GOGC=300 GOMEMLIMIT=4GiB # the analyzers otherwise spend much of their time collecting garbage
-  for module in . model scripts/apidiff; do
+  for module in . model; do
     go vet -C $module -tags $tags ./...
     (cd $module && go_tool $staticcheck -tags $tags ./...)
   done

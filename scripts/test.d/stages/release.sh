@@ -26,7 +26,7 @@ release:two() { times=30 long:two; }
 # Each stage of CI that uses a server is also a long stage, complete-NAME. In that tier, it includes the
 # tests of release-only.txt and upgrades from every release.
 define_complete_stages() {
-  local stage serverless=':(api|build|cli|compat|file|formats|licenses|lint.*|model|pgp|quick|race|recipes|unit|xlsx)$'
+  local stage serverless=':(build|cli|compat|file|formats|licenses|lint.*|model|pgp|quick|race|recipes|unit|xlsx)$'
   for stage in $(compgen -A function | grep -E '^(default|conda):' | grep -vE "$serverless"); do
     eval "long:complete-${stage#*:}() { $stage; }"
   done

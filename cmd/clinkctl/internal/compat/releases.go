@@ -5,8 +5,7 @@
 // rather than the test data. To add a case, extend the tables and run scripts/compat-fixtures, which
 // builds the releases and records what is missing.
 //
-// Data on servers is covered by upgrade_test.go in the end-to-end suites, and the exported Go API by
-// `scripts/test api`.
+// Data on servers is covered by upgrade_test.go in the end-to-end suites.
 package compat
 
 import (

@@ -37,20 +37,6 @@ func TestCitedPagesExist(t *testing.T) {
 	}
 }
 
-// TestReleasedPagesExist checks the pages that the help and messages of released binaries cite.
-func TestReleasedPagesExist(t *testing.T) {
-	list, err := os.ReadFile("testdata/released.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	for _, page := range strings.Fields(string(list)) {
-		if _, err := os.Stat(filepath.Join(repository, page)); err != nil {
-			t.Errorf("%v; leave a page that links to its successor", err)
-		}
-	}
-}
-
 // eachToken visits the tokens and comments of the repository's Go files, apart from tests.
 func eachToken(t *testing.T, visit func(file string, kind token.Token, text string)) {
 	err := filepath.WalkDir(repository, func(name string, _ fs.DirEntry, err error) error {

@@ -16,12 +16,8 @@ import (
 
 // flagAliases maps alternative flag names to the names that the flags are registered under.
 var flagAliases = map[string]string{
-	"because":             "reason",
-	"exclude":             "exclude-tables",
-	"tables":              "from-tables",
-	"max-open-partitions": "max-folders",
-	"parallelism":         "subtasks",
-	"success-marker":      "marker",
+	"because":     "reason",
+	"parallelism": "subtasks",
 }
 
 func resolveAlias(_ *pflag.FlagSet, name string) pflag.NormalizedName {

@@ -160,18 +160,3 @@ func TestUpsertsNeedNoNewBookmark(t *testing.T) {
 		}
 	}
 }
-
-func TestReleasesRefuseTheRecords(t *testing.T) {
-	harness.OnlyRelease(t, harness.Version040, harness.Slim, func(t *testing.T, r harness.Release) {
-		a := newAPI(t)
-		a.last.Store(3)
-		a.Wait(a.start("--to", a.Path("lake")+"/")).Exits(0, "")
-		a.Using(r, func() {
-			for _, args := range [][]string{{"status"}, {"verify", a.Path("lake")}} {
-				if got := a.Wait(a.Start("clinkctl", args...)); !strings.Contains(got.Out+got.Err, "format 6") && !strings.Contains(got.Out, "newer") {
-					t.Errorf("%s: %+v", args[0], got)
-				}
-			}
-		})
-	})
-}

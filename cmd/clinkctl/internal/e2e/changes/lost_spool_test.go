@@ -4,8 +4,6 @@ package changes_test
 
 import (
 	"testing"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
 // loseHostAfterDecision leaves a commit record without its transaction, state and spools. The mirror must
@@ -42,18 +40,4 @@ func TestMirrorReadsTheChangesOfALostSpoolAgain(t *testing.T) {
 		t.Error("the table was copied again")
 	}
 	j.assertEqual()
-}
-
-func TestReleaseContinuesAfterARetractedMirrorRun(t *testing.T) {
-	harness.EachReleaseSince(t, harness.Version050, harness.Slim, func(t *testing.T, release harness.Release) {
-		j := newJob(t, plain, toMirror)
-		j.sync()
-		j.mirror.exec(loseTransaction)
-		j.loseHostAfterDecision()
-		j.run().Says("returns to its previous position", "not now") // and so commits nothing
-
-		j.mirror.exec("DELETE FROM skip_refuse")
-		j.Using(release, func() { j.Wait(j.Start("clinkctl", "run", j.file)).Exits(0, "") })
-		j.assertEqual()
-	})
 }

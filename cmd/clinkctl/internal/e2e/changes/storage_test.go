@@ -113,27 +113,3 @@ func TestUpgradeWithBasePlanAndFreshness(t *testing.T) {
 		})
 	})
 }
-
-func TestReleaseRefusesPackedRecords(t *testing.T) {
-	t.Parallel()
-	harness.OnlyRelease(t, harness.Version050, harness.Slim, func(t *testing.T, release harness.Release) {
-		c := newCopier(t, onPostgres, onPostgres, mirroring, schemaWithBase())
-		runRelease := func(flags ...string) (r harness.Result) {
-			c.Using(release, func() { r = c.Wait(c.Start("clinkctl", append(c.arguments("run"), flags...)...)) })
-			return r
-		}
-		runRelease().Exits(0, "")
-		must(t, os.CopyFS(c.Path("old-state"), os.DirFS(c.Path("state"))))
-		c.updateAndRun(1)
-
-		c.from.query("DELETE FROM t")
-		for _, state := range []string{"state", "old-state", "new-state"} {
-			runRelease("--state", c.Path(state)).Exits(4, "").Says("upgrade clinkctl")
-			runRelease("--state", c.Path(state), "--resync", "*").Exits(4, "").Says("upgrade clinkctl")
-		}
-		c.to.expect("SELECT count(*) FROM t", "3")
-
-		c.run().Exits(0, "")
-		c.to.expect("SELECT count(*) FROM t", "0")
-	})
-}

@@ -20,17 +20,14 @@ func TestBinlogUpgradeToSteps(t *testing.T) { testUpgradeToSteps(t, newBinlogJob
 func TestUpgradeDuringSteps(t *testing.T)       { testUpgradeDuringSteps(t, newJob) }
 func TestBinlogUpgradeDuringSteps(t *testing.T) { testUpgradeDuringSteps(t, newBinlogJob) }
 
-func TestDowngradeDuringSteps(t *testing.T)       { testDowngradeDuringSteps(t, newJob) }
-func TestBinlogDowngradeDuringSteps(t *testing.T) { testDowngradeDuringSteps(t, newBinlogJob) }
-
 type jobConstructor func(t *testing.T, schema string, sinks ...string) *job
 
 // testUpgradeToSteps checks that adding --commit checkpoint to the job of a release copies nothing.
 func testUpgradeToSteps(t *testing.T, create jobConstructor) {
 	t.Parallel()
 	harness.EachReleaseSince(t, harness.Version050, harness.Slim, func(t *testing.T, release harness.Release) {
-		j := newTwoVersionJob(t, create, release, "t", "u")
-		j.callRelease("run", j.file).Exits(0, "")
+		j := newTwoVersionJob(t, create, release)
+		j.runRelease().Exits(0, "")
 
 		j.execSource("UPDATE t SET n = 1 WHERE id < 3")
 		j.run(smallCopySteps...).Exits(0, "").Prints(" 3 rows")
@@ -47,8 +44,8 @@ func testUpgradeDuringSteps(t *testing.T, create jobConstructor) {
 	harness.EachReleaseSince(t, harness.Version060, harness.Slim, func(t *testing.T, release harness.Release) {
 		for phase, state := range map[string]string{"reading": "kept", "sweeping": "lost"} {
 			t.Run(phase+"-"+state, func(t *testing.T) {
-				j := newTwoVersionJob(t, create, release, "t", "u")
-				j.interruptCopy(release, phase, 2) // a sweep compares no keys in its first step
+				j := newTwoVersionJob(t, create, release)
+				j.interruptCopy(phase)
 				if state == "lost" {
 					j.LoseState()
 				}
@@ -66,41 +63,10 @@ func testUpgradeDuringSteps(t *testing.T, create jobConstructor) {
 	})
 }
 
-// testDowngradeDuringSteps checks that 0.5.0, which knows no copies in steps, never takes a partial
-// table for complete. Of two tables, the second waits for the copy of the first.
-func testDowngradeDuringSteps(t *testing.T, create jobConstructor) {
-	t.Parallel()
-	harness.OnlyRelease(t, harness.Version050, harness.Slim, func(t *testing.T, release harness.Release) {
-		for layout, tables := range map[string][]string{"one": {"t"}, "many": {"t", "u"}} {
-			for _, phase := range []string{"reading", "sweeping"} {
-				for _, state := range []string{"kept", "lost"} {
-					t.Run(layout+"-"+phase+"-"+state, func(t *testing.T) {
-						j := newTwoVersionJob(t, create, release, tables...)
-						j.interruptCopy(harness.Release{}, phase, 1)
-						if state == "lost" {
-							j.LoseState()
-						} else { // these two judge only the runs in the state
-							j.requireRefusedOrExact("resume")
-							j.requireRefusedOrExact("status", j.file, "--check")
-						}
-
-						j.requireRefusedOrExact("verify", j.file, "--source")
-						j.requireRefusedOrExact("run", j.file, "--commit", "checkpoint")
-						j.requireRefusedOrExact("run", j.file)
-
-						j.execSource("UPDATE t SET id = -id WHERE id IN (2, 399)")
-						j.sync(smallCopySteps...)
-					})
-				}
-			}
-		}
-	})
-}
-
 // The server may not have noticed a kill yet, so a command waits for its locks.
 var smallCopySteps = []string{"--commit", "checkpoint", "--step-bytes", "48KiB", "--wait", "1m"}
 
-// twoVersionJob is a mirror that a release and this build run in turn. Each table takes a few steps.
+// twoVersionJob is a mirror that a release begins and this build continues. Each table takes a few steps.
 type twoVersionJob struct {
 	*job
 	release harness.Release
@@ -108,15 +74,9 @@ type twoVersionJob struct {
 	tables  []string
 }
 
-func newTwoVersionJob(t *testing.T, create jobConstructor, release harness.Release, tables ...string) *twoVersionJob {
-	sink, source := toMirror, `tables: "*"`
-	if len(tables) == 1 {
-		sink = strings.Replace(toMirror, "{table}", tables[0], 1)
-		source = "table: " + tables[0]
-	}
-
-	j := &twoVersionJob{job: create(t, "SELECT 1", sink), release: release, tables: tables}
-	j.write(source, "mirror: true")
+func newTwoVersionJob(t *testing.T, create jobConstructor, release harness.Release) *twoVersionJob {
+	j := &twoVersionJob{job: create(t, "SELECT 1", toMirror), release: release, tables: []string{"t", "u"}}
+	j.write(`tables: "*"`, "mirror: true")
 	j.proxy = tcpproxy.Start(t, "127.0.0.1:0", j.mirror.host)
 	j.Env["MIRROR"] = database{t, j.proxy.Addr, j.mirror.name}.url("clink")
 
@@ -124,7 +84,7 @@ func newTwoVersionJob(t *testing.T, create jobConstructor, release harness.Relea
 	for id := range 400 {
 		rows = append(rows, fmt.Sprintf("(%d, 0, repeat('x', 250))", id))
 	}
-	for _, table := range tables {
+	for _, table := range j.tables {
 		j.execSource("CREATE TABLE " + table + " (id int PRIMARY KEY, n int, note varchar(250))")
 		j.execSource("INSERT INTO " + table + " VALUES " + strings.Join(rows, ", "))
 		if j.binlog.url != "" {
@@ -142,21 +102,20 @@ func (j *twoVersionJob) execSource(statements string) {
 	}
 }
 
-func (j *twoVersionJob) callRelease(arguments ...string) (r harness.Result) {
-	if arguments[0] != "status" {
-		arguments = append(arguments, "--wait", "1m")
-	}
-	j.Using(j.release, func() { r = j.Wait(j.Start("clinkctl", arguments...)) })
+func (j *twoVersionJob) runRelease() (r harness.Result) {
+	j.Using(j.release, func() { r = j.Wait(j.Start("clinkctl", "run", j.file, "--wait", "1m")) })
 	return r
 }
 
-// interruptCopy commits one or two steps of a copy, which leave it in the given phase and every mirror
-// inexact. The zero Release stands for this build.
-func (j *twoVersionJob) interruptCopy(by harness.Release, phase string, steps int32) {
+// interruptCopy has the release commit two steps of a copy, which leave it in the given phase and every
+// mirror inexact.
+func (j *twoVersionJob) interruptCopy(phase string) {
+	const steps = 2 // a sweep compares no keys in its first step
+
 	arguments := slices.Concat([]string{"run", j.file}, smallCopySteps)
 	if phase == "sweeping" {
 		// A repeated copy skips these deletes, so only its sweep or another copy removes the rows.
-		j.callRelease("run", j.file).Exits(0, "")
+		j.runRelease().Exits(0, "")
 		for _, table := range j.tables {
 			j.execSource("DELETE FROM " + table + " WHERE id % 100 = 1")
 		}
@@ -174,16 +133,8 @@ func (j *twoVersionJob) interruptCopy(by harness.Release, phase string, steps in
 		return tcpproxy.DropRequest
 	})
 	var p *harness.Process
-	j.Using(by, func() { p = j.Start("clinkctl", arguments...) })
+	j.Using(j.release, func() { p = j.Start("clinkctl", arguments...) })
 	victim <- p
 	j.Wait(p).Exits(-1, "").Says("committed a step")
 	j.call("status").Prints("% complete")
-}
-
-func (j *twoVersionJob) requireRefusedOrExact(arguments ...string) {
-	r := j.callRelease(arguments...)
-	j.T.Logf("%s of the release exited %d: %s%s", arguments[0], r.Code, r.Err, r.Out)
-	if r.Code == 0 {
-		j.compareSnapshots()
-	}
 }

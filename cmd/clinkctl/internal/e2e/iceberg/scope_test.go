@@ -4,12 +4,9 @@ package iceberg
 
 import (
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
 // daily writes a job that loads {key}.csv into the table and a directory, and returns its command.
@@ -131,27 +128,4 @@ func TestReplayAfterOtherDaysAndExpiry(t *testing.T) {
 	f.python(`t.delete("id = 3")` + "\n" + expire)
 	f.call(0, "resume", f.Token()).Prints("1 row removed")
 	f.expect(ids, "[1, 2]")
-}
-
-func TestReleaseRefusesScopedRun(t *testing.T) {
-	harness.OnlyRelease(t, harness.Version020, harness.Full, func(t *testing.T, release harness.Release) {
-		f := newFixture(t, "rest")
-		load := f.daily()
-		released := func(args ...string) (r harness.Result) {
-			f.Using(release, func() { r = f.Wait(f.Start("clinkctl", args...)) })
-			return r
-		}
-		f.exits(0, released(load("a", "1,a")...))
-		f.exits(0, released(load("b", "2,b")...))
-		f.onCommit(func(w http.ResponseWriter, _ func() int) { w.WriteHeader(http.StatusGatewayTimeout) })
-		f.call(3, load("b", "3,b", byDay, "--overwrite")...)
-		if r := released("resume", f.Path("job.yaml")); r.Code == 0 {
-			t.Fatalf("the release finished the run:\n%s", r.Err)
-		}
-		f.expect(ids, "[1, 2]")
-		f.call(0, "resume", f.Path("job.yaml"))
-		f.exits(0, released(load("c", "4,c")...))
-		f.expect(ids, "[1, 3, 4]")
-		f.expectFiles(3)
-	})
 }

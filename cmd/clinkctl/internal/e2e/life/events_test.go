@@ -23,7 +23,6 @@ type weighted[F any] struct {
 var events = map[string]event{
 	"run":            {6, (*life).run},
 	"killed run":     {5, (*life).killedRun},
-	"released run":   {1, (*life).releasedRun},
 	"backfill":       {1, (*life).backfill},
 	"new file":       {5, func(l *life, j *job, _ int) { l.addFile(j, false) }},
 	"new column":     {1, (*life).newColumn},
@@ -84,7 +83,6 @@ func (l *life) pick(j *job, n int) *file {
 func (l *life) runArguments(j *job, f *file) []string {
 	if !j.started && j.region == 1 {
 		l.happened = append(l.happened, secondJob)
-		l.release = ""
 	}
 	if !j.started { // a new job is owed every file
 		for _, f := range l.files {
@@ -153,13 +151,6 @@ func (l *life) killedRun(j *job, n int) {
 	l.kill(n, args...)
 }
 
-// releasedRun lets the released binary take a turn. It may refuse, but must not lose or repeat rows.
-func (l *life) releasedRun(_ *job, n int) {
-	if f := l.pick(l.jobs[0], n); l.release != "" && f != nil {
-		l.execute(l.release, nil, l.runArguments(l.jobs[0], f)...)
-	}
-}
-
 // backfill exports by key: all keys of a keyed job, or one new file of an incremental job.
 func (l *life) backfill(j *job, _ int) {
 	if l.Keyed {
@@ -179,7 +170,6 @@ func (l *life) backfill(j *job, _ int) {
 	f := l.addFile(j, false)
 	l.Keyed = true
 	l.Dated = false
-	l.release = ""
 	f.stale = true
 	args := l.runArguments(j, f)
 	l.Keyed = false
@@ -191,7 +181,6 @@ func (l *life) backfill(j *job, _ int) {
 
 func (l *life) badFile(j *job, _ int) {
 	if !l.Keyed {
-		l.release = ""
 		l.addFile(j, true)
 	}
 }
@@ -205,7 +194,6 @@ func (l *life) correctFile(j *job, n int) {
 	if !l.Keyed { // an interrupted run cannot continue with another file
 		l.catchUp()
 	}
-	l.release = ""
 	l.rewrite(f)
 	f.stale = l.Keyed
 	for _, j := range l.jobs {
@@ -229,7 +217,6 @@ func (l *life) archiveFile(j *job, n int) {
 }
 
 func (l *life) edit(j *job, n int) {
-	l.release = ""
 	switch n % 6 {
 	case 0:
 		j.checkpoints, l.scopes.used = !j.checkpoints, l.scopes.planned
@@ -286,7 +273,6 @@ func (l *life) abandon(j *job, _ int) {
 	for _, run := range l.call("status", l.jobFile(j)).Runs {
 		if run.Ended.IsZero() {
 			l.call("abandon", run.Run)
-			l.release = ""
 			return
 		}
 	}

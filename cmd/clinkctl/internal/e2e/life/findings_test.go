@@ -13,7 +13,7 @@ var reasons = []struct {
 	after []string
 }{
 	{regexp.MustCompile("the export failed and was never committed"),
-		append([]string{"bad file", "unfinished file", "killed run", "released run", "abandon", "edit", "corrected file", "interrupted correction", "archived file", "lost key"}, damage...)},
+		append([]string{"bad file", "unfinished file", "killed run", "abandon", "edit", "corrected file", "interrupted correction", "archived file", "lost key"}, damage...)},
 	// A key of a backfill stays pending if its interrupted run cannot be finished.
 	{regexp.MustCompile("a command with --keys ended early"), []string{"killed run"}},
 	{regexp.MustCompile("the source has changed since this key"), []string{"corrected file", "interrupted correction", "unfinished file"}},

@@ -37,7 +37,6 @@ func (l *life) manyRuns(j *job, _ int) {
 }
 
 func (l *life) prune(j *job, _ int) {
-	l.release = ""
 	l.countStop(l.call("gc", l.jobFile(j), "--prune", "--keep-journals", "0", "--yes"))
 }
 

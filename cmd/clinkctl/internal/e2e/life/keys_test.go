@@ -19,7 +19,6 @@ func (l *life) unattended(args ...string) result {
 func (l *life) namesake(j *job, n int) {
 	if f := l.pick(j, n); l.Keyed && f != nil {
 		l.export(j, f)
-		l.release = ""
 		l.must(os.WriteFile(l.path("users.csv"), []byte("name\nann\n"), 0o600))
 		l.succeed(j, f, "run", "--name", j.name(), "--from", l.path("users.csv"), "--to", l.path("users/"), "--format", "ndjson", "--key", f.name)
 	}
@@ -44,7 +43,6 @@ func (l *life) interruptedCorrection(j *job, _ int) {
 	if !l.Keyed {
 		l.export(j, nil)
 	}
-	l.release = ""
 	f := l.addFile(j, false)
 	l.execute("clinkctl-mortal", []string{"LIFE_KILL_AT=" + `"event":"attempt"`}, append(l.runArguments(j, f), "--events", "-")...)
 	l.rewrite(f)
@@ -57,7 +55,6 @@ func (l *life) unfinishedFile(j *job, _ int) {
 	if !l.Keyed || !l.sinks[0].deletes() {
 		return
 	}
-	l.release = ""
 	f := l.addFile(j, false)
 	l.must(os.Truncate(l.sourcePath(f), 0))
 	l.succeed(j, f, l.runArguments(j, f)...)

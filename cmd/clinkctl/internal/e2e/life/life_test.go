@@ -62,7 +62,7 @@ type life struct {
 	checkout string // holds the source
 	host     int
 	rotated  bool   // the jobs connect to PostgreSQL as the second user
-	release  string // a released binary, until something happens that it cannot cope with
+	release  string // a released binary that begins the life, if any
 	commands int
 	happened []string // the names of the steps so far
 	stops    int      // how often a job has needed manual intervention
@@ -146,12 +146,18 @@ func (l *life) begin(open func(*life, string) destination) {
 	}
 }
 
+// addFirstFiles gives the first job a new file. Before that, a release runs the job for a few nights.
 func (l *life) addFirstFiles() {
-	l.addFile(l.jobs[0], false)
+	const releasedNights = 3
+
+	first := l.jobs[0]
 	if l.release != "" {
-		l.releasedRun(nil, 0)
-		l.addFile(l.jobs[0], false)
+		for range releasedNights {
+			f := l.addFile(first, false)
+			l.execute(l.release, nil, l.runArguments(first, f)...)
+		}
 	}
+	l.addFile(first, false)
 }
 
 func (l *life) path(format string, args ...any) string {

@@ -147,7 +147,6 @@ func (l *life) wentBack(s *sink) {
 		}
 		f.stale = f.stale || len(f.replaced) > 0
 	}
-	l.release = ""
 }
 
 func (l *life) archive(f *file) {

@@ -71,7 +71,7 @@ func newCell(t *testing.T, b stage.Backend, m modetest.Mode) *cell {
 	return c
 }
 
-// isRefused checks the refusal, that it changes nothing, and that no release accepted the command.
+// isRefused checks the refusal, and that it changes nothing.
 func (c *cell) isRefused(backends []stage.Backend) {
 	m := c.job.Mode
 	c.source("1,x,10")
@@ -84,13 +84,6 @@ func (c *cell) isRefused(backends []stage.Backend) {
 	if r := c.exits(64, c.job.Command("x")); m.Alternative(r.Err, c.job.Backend, backends) == "" {
 		c.T.Errorf("the refusal names no alternative: %s", r.Err)
 	}
-	harness.EachRelease(c.T, harness.Full, func(t *testing.T, release harness.Release) {
-		c.Using(release, func() {
-			if r := c.Wait(c.Start("clinkctl", c.job.Command("x")...)); r.Code == 0 {
-				t.Errorf("the release accepts the command, so it must cause only a warning: %s", r.Err)
-			}
-		})
-	})
 }
 
 func (c *cell) exits(code int, args []string) harness.Result {

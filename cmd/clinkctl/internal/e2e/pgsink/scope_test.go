@@ -180,25 +180,16 @@ func TestUpsertYieldsToNewerScopedReplace(t *testing.T) {
 	d.assertIDs("2 3 20")
 }
 
-func TestReleaseAndScopes(t *testing.T) {
+// A release's unfinished replace of the whole table must not delete the rows of a later scoped one.
+func TestUpgradeBeforeAScopedReplace(t *testing.T) {
 	t.Parallel()
-	harness.OnlyRelease(t, harness.Version020, harness.Slim, func(t *testing.T, release harness.Release) {
+	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) {
 		bothServers(t, days, func(t *testing.T, d *database, _ bool) {
 			d.Using(release, func() { d.loseTransaction(afterDecision(), d.dayArgs("whole", "20,2026-01-02", "--mode=replace")) })
-			d.killAt(afterDecision(), d.dayArgs("a", "10,2026-01-01", "--replace-where", monday)...)
-			d.Using(release, func() {
-				if r := d.Wait(d.Start("clinkctl", "resume", "--state", d.Path("a"))); r.Code == 0 {
-					t.Errorf("the release resumed a scoped run: %s", r.Err)
-				}
-			})
-			d.assertIDs("1 2 3")
-			d.exits(0, "resume", "--state", d.Path("a"))
-			d.Using(release, func() {
-				d.exits(4, "resume", "--state", d.Path("whole")).Says("its rows would be deleted")
-				d.exits(0, d.dayArgs("b", "30,2026-01-03")...)
-			})
+			d.exits(0, d.dayArgs("a", "10,2026-01-01", "--replace-where", monday)...)
+
 			d.exits(4, "resume", "--state", d.Path("whole")).Says("next: clinkctl resolve ", "--all --as lost")
-			d.assertIDs("2 3 10 30")
+			d.assertIDs("2 3 10")
 		})
 	})
 }

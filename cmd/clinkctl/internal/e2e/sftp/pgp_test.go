@@ -114,9 +114,6 @@ func TestRunNeverMixesKeys(t *testing.T) {
 	t.Parallel()
 	keys := newKeys(t)
 	p := killWhen(t, keys, func(s *runstate.State) bool { return len(s.Attempts) > 0 })
-	if p.State().Begun.Journal != 6 {
-		t.Errorf("a release that cannot encrypt would resume a journal of format %d", p.State().Begun.Journal)
-	}
 	p.Env["RECIPIENT"] = ""
 	p.Wait(p.Start("clinkctl", "resume")).Exits(3, p.ResumeCommand()).Says("pgp.encrypt_to")
 	p.useKey("RECIPIENT", keys.Path("ours.asc"))

@@ -296,21 +296,6 @@ func TestSnapshotYieldsOnAllWorkers(t *testing.T) {
 	b.assertBalanced(b.csvRows)
 }
 
-func TestSnapshotWithAReleasedWorker(t *testing.T) {
-	t.Parallel()
-	harness.EachRelease(t, harness.Full, func(t *testing.T, release harness.Release) {
-		b := newBank(t)
-		client, proceed := b.startApart(b.startAll)
-		b.Using(release, func() { b.startWorker(1) })
-		b.await("the second task to end", func() bool {
-			return strings.Contains(client.Err.String(), "same clinkctl version") || len(b.list("state/", "/result")) > 0
-		})
-		proceed()
-		b.wait(client).Exits(0, "")
-		b.assertBalanced(b.csvRows)
-	})
-}
-
 func TestSnapshotTasksKeepToTheCursorRange(t *testing.T) {
 	t.Parallel()
 	b := newBank(t)

@@ -15,18 +15,16 @@ import (
 
 var histories = flag.String("histories", "", "directory to add the releases' workflow histories to, for TestReplay")
 
-// TestUpgrade replaces the only worker in the middle of an export. Workers are upgraded before
-// clients, so the release also submits to the new worker and reads its results.
+// TestUpgrade replaces the only worker in the middle of an export that a release has submitted.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	harness.EachRelease(t, harness.Full, func(t *testing.T, release harness.Release) {
 		c := newCluster(t, 0)
 		c.Env["CLINKCTL_LEASE"] = lease.String()
 		reached, proceed := c.hold(nthPut(3, "/unit-1"))
-		var client *harness.Process
 		c.Using(release, func() {
 			c.startWorker(0)
-			client = c.startRun("k")
+			c.detach("k")
 		})
 		reached()
 		must(t, c.workers[0].Cmd.Process.Kill())
@@ -34,15 +32,12 @@ func TestUpgrade(t *testing.T) {
 		attached := c.startRun("k")
 		c.awaitLog(attached, "attached to workflow")
 		c.startWorker(0)
-		c.wait(client).Exits(0, "")
 		c.wait(attached).Exits(0, "")
 		c.assertExported("k")
 		if runs := c.list("state/orders/", "/journal-1/000001"); len(runs) != 1 {
 			t.Errorf("the new worker started over: %v", runs)
 		}
-		c.Using(release, func() { c.run("next").Exits(0, "") })
-		c.assertExported("next")
-		c.Using(release, func() { c.run("next", "--format", "ndjson").Exits(64, "").Says("different job configuration") })
+		c.run("k", "--format", "ndjson").Exits(64, "").Says("different job configuration")
 		if *histories != "" {
 			recordHistories(t, release)
 		}

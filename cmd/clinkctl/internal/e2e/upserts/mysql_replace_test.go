@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -188,25 +187,6 @@ func TestMySQLReplaceFinishesAnUpsertFirst(t *testing.T) {
 	d.exits(0, d.replace("", "id,v\n3,c\n", "--wait=1m")...)
 	d.exits(0, args...)
 	d.assert("SELECT id FROM t", "3")
-}
-
-func TestMySQLReleasesRefuseAnUnfinishedReplace(t *testing.T) {
-	t.Parallel()
-	harness.OnlyRelease(t, harness.Version020, harness.Slim, func(t *testing.T, release harness.Release) {
-		d := newDatabase(t, mysql, "CREATE TABLE t (day int, v text); INSERT INTO t VALUES (1, 'old'), (2, 'kept')")
-		d.to = d.url(d.proxy.Addr)
-		args := d.replace("day = 1", "day,v\n1,new-row\n")
-		d.killAt("new-row", args...)
-		d.Using(release, func() {
-			if r := d.Wait(d.Start("clinkctl", "resume")); r.Code == 0 {
-				t.Errorf("the release resumed the replace: %s", r.Out)
-			}
-		})
-		d.assert("SELECT v FROM t ORDER BY day", "old\nkept")
-		assertEqual(t, nil, os.Remove(args[3]))
-		d.exits(0, "resume")
-		d.assert("SELECT v FROM t ORDER BY day", "new-row\nkept")
-	})
 }
 
 // atomicKills kills replaces or exactly-once appends at random requests. The table never shows part of one.

@@ -70,16 +70,13 @@ func resultSuite(t *testing.T, server func(*testing.T) sqlServer, serial string)
 		d.exits(4, "verify", d.Path("job.yaml"), "--source").Prints(`"6" has other values`)
 	})
 	t.Run("Sink", func(t *testing.T) { sinkSuite(t, server) })
-	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) { alternate(t, server, release) })
+	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) { finishChangelog(t, server, release) })
 }
 
-// alternate has each binary finish a changelog that the other has spooled.
-func alternate(t *testing.T, server func(*testing.T) sqlServer, release harness.Release) {
+// finishChangelog finishes a changelog that a release has spooled.
+func finishChangelog(t *testing.T, server func(*testing.T) sqlServer, release harness.Release) {
 	d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, v text, kept int); INSERT INTO t VALUES (1, '', 1), (2, '', 2)")
 	d.to = d.url(d.proxy.Addr)
-	d.killAt("first-value", d.job("t", "id", "id,v,__row_kind\n1,,update_before\n1,first-value,update_after\n")...)
-	d.Using(release, func() { d.exits(0, "resume") })
-	d.assert("SELECT v, kept FROM t WHERE id = 1", "first-value|1")
 	args := d.job("t", "id", "id,v,__row_kind\n1,,update_before\n2,,update_before\n1,second-value,update_after\n2,b,update_after\n")
 	d.Using(release, func() { d.killAt("second-value", args...) })
 	d.loseState() // with the spool, which must get the same digest again

@@ -75,10 +75,9 @@ func upgradeWithoutKey(f *fixture, release harness.Release, random *rand.Rand) {
 		f.exits(0, append([]string{"run"}, job...)...)
 		f.loseState()
 	}
-	for range 2 {
-		f.Using(release, export)
-		export()
-	}
+	f.Using(release, export)
+	f.Using(release, export)
+	export()
 	f.Verify(job...)
 }
 

@@ -1,6 +1,7 @@
 package pipeline_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -156,31 +157,38 @@ func TestClusterNamesTheManifestsOfAPartialRun(t *testing.T) {
 	}
 }
 
-// Clients of 0.2.0 and 0.3.0 reject a result that has a reason, and their workers store only that file.
-func TestClusterReportsAFailureToEveryRelease(t *testing.T) {
+// Workers before 0.6.0 stored results without a reason. Those of 0.6.0 and 0.7.0 added a complete file.
+func TestClusterReadsTheResultsOfEveryRelease(t *testing.T) {
 	c := newCluster(t, newWorld(t, 1, clusterRows), "k", func(p *plan.Plan) { p.MinRows = clusterRows + 1 })
 	name, err := c.coordinate(c.worker())
 	must(t, err)
 
-	current, err := c.worker().SubmissionResults(c.id, name)
-	must(t, err)
-	c.expect(t, current, pipeline.BadData)
-
-	for _, object := range c.store.Names() {
-		if strings.HasPrefix(path.Base(object), "full-") {
-			must(t, c.store.Delete(t.Context(), object))
-		}
+	reason := func(name string) string {
+		results, err := c.worker().SubmissionResults(c.id, name)
+		must(t, err)
+		c.expect(t, results, pipeline.BadData)
+		return results[0].Reason
 	}
-	older, err := c.worker().SubmissionResults(c.id, name)
-	must(t, err)
-	c.expect(t, older, pipeline.BadData)
-
 	const unknown = "did not report the cause"
-	if strings.Contains(current[0].Reason, unknown) || !strings.Contains(older[0].Reason, unknown) {
-		t.Errorf("the full result has the reason %q, and the one for older clients %q", current[0].Reason, older[0].Reason)
+	want := reason(name)
+	if strings.Contains(want, unknown) {
+		t.Fatalf("the current result has the reason %q", want)
 	}
-	if older[0].Error != current[0].Error {
-		t.Errorf("older clients get the error %q, want %q", older[0].Error, current[0].Error)
+
+	objects := c.store.Names()
+	object := objects[slices.IndexFunc(objects, func(object string) bool { return path.Base(object) == name })]
+	complete, err := c.store.Get(t.Context(), object)
+	must(t, err)
+	abridged := bytes.Replace(complete, []byte(`"reason":`), []byte(`"omitted":`), 1)
+
+	must(t, c.store.Create(t.Context(), path.Join(path.Dir(object), "result-old"), abridged))
+	if got := reason("result-old"); !strings.Contains(got, unknown) {
+		t.Errorf("an abridged result has the reason %q", got)
+	}
+
+	must(t, c.store.Create(t.Context(), path.Join(path.Dir(object), "full-old"), complete))
+	if got := reason("result-old"); got != want {
+		t.Errorf("beside a complete result, the reason is %q, want %q", got, want)
 	}
 }
 

@@ -218,7 +218,6 @@ func submitExport(a *app, e *pipeline.Engine, o request) (export wiring.Export, 
 	}
 
 	export.Lease = cmp.Or(o.job.Lease, defaultLease)
-	export.FailWorkflow = true
 	export.Submission, err = e.Submit(o.submission())
 	return export, err
 }

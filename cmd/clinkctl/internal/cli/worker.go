@@ -133,7 +133,7 @@ func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pi
 
 	results, err := e.SubmissionResults(export.Submission, name)
 	status.NoteUpToDate(e, results, w.log)
-	if err != nil || !export.FailWorkflow {
+	if err != nil {
 		return name, err
 	}
 	if own := results[len(results)-1]; own.Code != pipeline.Done {

@@ -39,9 +39,6 @@ type Export struct {
 	State      json.RawMessage `json:"state"` // a plan.Location
 	Lease      time.Duration   `json:"lease_ns"`
 	Submission runstate.Token  `json:"submission"`
-	// FailWorkflow makes a failed export fail its workflow. Released clients do not set it, because
-	// they read results only from a completed one.
-	FailWorkflow bool `json:"fail_workflow,omitempty"`
 	// MayDecline is set by a workflow that will offer the export again. See pipeline.Coordination.
 	MayDecline bool `json:"may_decline,omitempty"`
 }

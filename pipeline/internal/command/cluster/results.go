@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message"
@@ -14,13 +13,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
-// Each execution of the coordinator stores its results in two files, whose names have these prefixes.
-// Clients before 0.6.0 read only the second, and fail if it has a field that they do not know. Later
-// clients read the first, and ignore such fields.
-const (
-	fullResultPrefix = "full-"
-	resultPrefix     = "result-"
-)
+// resultPrefix starts the name of the file in which an execution of the coordinator stores its results.
+const resultPrefix = "result-"
 
 // storedResult is a Result with what is needed to restore its unexported fields.
 type storedResult struct {
@@ -31,28 +25,10 @@ type storedResult struct {
 	Messages []message.Message `json:"messages,omitempty"` // the values of Warnings
 }
 
-// forOlderClients returns s without the optional fields that some clients before 0.6.0 reject.
-func (s storedResult) forOlderClients() storedResult {
-	s.Manifests = nil
-	s.Messages = nil
-
-	// Clients of 0.4.0 and 0.5.0 replace a missing reason with the meaning of the exit code. They need
-	// it only to recognize a run that has completed without some tables.
-	if !s.Completed() {
-		s.Reason = ""
-	}
-
-	s.Losses = slices.Clone(s.Losses)
-	for i := range s.Losses {
-		s.Losses[i].To = ""
-	}
-	return s
-}
-
 // storeResults logs the results of a submission, and stores them for the client. It returns the
 // name to pass to SubmissionResults, which is unique to this execution of the coordinator.
 func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (string, error) {
-	var full, reduced []storedResult
+	var stored []storedResult
 	for _, r := range results {
 		// The log must not show values of rows. They can be removed from the error only here,
 		// because a stored result has just the error's text.
@@ -63,8 +39,7 @@ func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (str
 		if r.State() != nil {
 			s.Journal = path.Join(r.State().Begun.Job, string(r.State().Begun.Run))
 		}
-		full = append(full, s)
-		reduced = append(reduced, s.forOlderClients())
+		stored = append(stored, s)
 	}
 
 	execution, err := runstate.NewToken(node.Retry.Now(), node.Random)
@@ -72,13 +47,8 @@ func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (str
 		return "", err
 	}
 
-	// The reduced file ends the submission, so it is written last.
-	dir := node.SubmissionDir(id)
-	if err := node.putJSON(path.Join(dir, fullResultPrefix+string(execution)), full); err != nil {
-		return "", err
-	}
 	name := resultPrefix + string(execution)
-	return name, node.putJSON(path.Join(dir, name), reduced)
+	return name, node.putJSON(path.Join(node.SubmissionDir(id), name), stored)
 }
 
 // SubmissionResults reads the results that Coordinate stored under name.
@@ -114,12 +84,13 @@ func (node *Node) SubmissionResults(id runstate.Token, name string) (results []o
 	return results, nil
 }
 
-// readResults decodes the full results, or the only file that a worker before 0.6.0 has stored.
+// readResults decodes a file of results. Workers of 0.6.0 and 0.7.0 stored an abridged copy under that
+// name, and the complete results beside it.
 func (node *Node) readResults(id runstate.Token, name string) (stored []storedResult, err error) {
 	dir := node.SubmissionDir(id)
 	execution := strings.TrimPrefix(name, resultPrefix)
 
-	text, err := vfs.ReadFile(node.Store.FS, path.Join(dir, fullResultPrefix+execution))
+	text, err := vfs.ReadFile(node.Store.FS, path.Join(dir, "full-"+execution))
 	if errors.Is(err, fs.ErrNotExist) {
 		text, err = vfs.ReadFile(node.Store.FS, path.Join(dir, name))
 	}

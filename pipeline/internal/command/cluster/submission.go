@@ -28,8 +28,7 @@ import (
 //	.submissions/<id>/run-<n>      the runs that were begun or resumed for it
 //	.submissions/<id>/status       progress for clients; advisory
 //	.submissions/<id>/stop         written by abandon
-//	.submissions/<id>/full-<id>    the results of one execution of the coordinator
-//	.submissions/<id>/result-<id>  the same for clients before 0.6.0; it ends the submission
+//	.submissions/<id>/result-<id>  the results of one execution of the coordinator; it ends the submission
 //	.submissions/<id>/tasks/<n>/   the task, claim and result of a step of planning
 //
 // A run is bound to its submission with put-if-absent before its journal is created. A repeated

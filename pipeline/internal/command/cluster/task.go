@@ -77,7 +77,6 @@ type taskSpec struct {
 	Source     json.RawMessage   `json:"source"`           // the fingerprint of Splits
 	Probes     map[int]string    `json:"probes,omitempty"` // the coordinator's probe results, by sink index
 
-	// A worker of a release that lacks these fields refuses the task, and the coordinator does its work.
 	Snapshot json.RawMessage `json:"snapshot,omitempty"` // a split for remote.Importer, instead of Source
 	Scan     *remote.Scan    `json:"scan,omitempty"`     // scan source files instead of staging
 	Check    bool            `json:"check,omitempty"`    // test access instead of staging; see AskWorker
@@ -105,7 +104,6 @@ var permanentErrors = map[string]error{
 }
 
 // declarationPrefix starts an entry of taskResult.Causes that holds a declaration from the advice of Data.
-// A released coordinator ignores such an entry, but would refuse a new field.
 const declarationPrefix = "declare:"
 
 // setError stores an error in a form that survives JSON. The method err restores it.

@@ -79,10 +79,9 @@ type Backend struct {
 // Namespaces is the meaning of the first part of a table name such as shop.orders.
 type Namespaces string
 
-// The kinds of namespace. The zero value declares none, and then the backend's name decides: mysql and
-// iceberg have their own kinds, and any other backend has NamespaceOptional.
+// The kinds of namespace.
 const (
-	NamespaceOptional   Namespaces = "optional" // a schema, which has a default
+	NamespaceOptional   Namespaces = ""         // a schema, which has a default
 	NamespaceRequired   Namespaces = "required" // it has no default
 	NamespaceIsDatabase Namespaces = "database" // it replaces the database that the URL names
 )

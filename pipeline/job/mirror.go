@@ -213,7 +213,7 @@ func (d *decoding) mirrorTable(s, from *section, backend *stage.Backend, url str
 		return
 	}
 
-	namespaces := features.NamespacesOf(*backend)
+	namespaces := backend.Namespaces
 	schema, table := "{schema}", "{table}"
 	if name, ok := from.values["table"].(string); ok {
 		parts := plainTable.FindStringSubmatch(name)

@@ -12,7 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/snake"
 	"github.com/clinkctl/clinkctl/internal/pgp"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -85,7 +84,7 @@ func (d *decoding) deriveTable(top, s *section) {
 	}
 
 	server, isDatabase := d.sourceDatabase(top.values)
-	name := d.suggestedTable(top, isDatabase, features.NamespacesOf(*outline.backend))
+	name := d.suggestedTable(top, isDatabase, outline.backend.Namespaces)
 	if name != "" {
 		s.supply("table", name)
 	}

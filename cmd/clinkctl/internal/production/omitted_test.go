@@ -16,7 +16,7 @@ func TestPlaceholdersMatchTheOptionalBackends(t *testing.T) {
 	addOptional(&optional)
 	omitOptional(&omitted)
 	describe := func(b stage.Backend) string {
-		return fmt.Sprint(b.Name, " ", b.Scheme, b.Aliases, slices.Sorted(slices.Values(b.SinkKeys)), b.Capabilities != nil, b.Store != nil, b.State != nil)
+		return fmt.Sprint(b.Name, " ", b.Scheme, b.Aliases, b.Namespaces, slices.Sorted(slices.Values(b.SinkKeys)), b.Capabilities != nil, b.Store != nil, b.State != nil)
 	}
 	var got, want []string
 	for _, b := range Wiring().Backends {

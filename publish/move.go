@@ -15,7 +15,7 @@ import (
 // position after it has been read. The run that commits at the successor holds the whole position.
 // Until it does, the successor holds a promise, and can be closed in favour of a third sequence.
 
-// successorFormat is the mark format of such a tombstone. Releases that cannot follow it reject it.
+// successorFormat is the mark format of such a tombstone.
 const successorFormat = 3
 
 // Successor is the slot that a position has moved to.

@@ -28,8 +28,7 @@ import (
 //
 // More marks can follow the first: one per checkpoint, incremental run or overwrite.
 
-// fenceFormat is the mark format of tombstones and claims. Releases that know only commit marks
-// reject it instead of exporting the key again.
+// fenceFormat is the mark format of tombstones and claims.
 const fenceFormat = 2
 
 // fence is a tombstone or a claim.

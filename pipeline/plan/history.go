@@ -8,8 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// History relates a run to the job's earlier ones. It is part of the plan because released readers
-// reject unknown fields elsewhere in a journal. It does not affect digests.
+// History relates a run to the job's earlier ones. It does not affect digests.
 type History struct {
 	Index int `json:"index,omitempty"` // the number of the job's last index note, as a hint
 

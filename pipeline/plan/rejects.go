@@ -16,8 +16,7 @@ const (
 	RejectsFormat = "ndjson"
 )
 
-// OnConstraint is the job key that is also an option of the table, so that a release that does not
-// know it refuses to continue the run.
+// OnConstraint is the job key that is also an option of the table.
 const OnConstraint = "on_constraint"
 
 // RejectsBadRows reports whether invalid records go to the rejects sink instead of failing the run.

@@ -29,8 +29,7 @@ const (
 	summarySource = "source-snapshot-id" // of a cherry-pick
 	summaryScope  = "clinkctl.replace-where"
 
-	// modeScoped is the summaryMode of a scoped replace. Older releases would take modeReplace for an
-	// older run's, and remove its rows when they replay a replace.
+	// modeScoped is the summaryMode of a scoped replace.
 	modeScoped = "replace_where"
 )
 

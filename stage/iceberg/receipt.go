@@ -11,8 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// replaceReceipt is the value of a replace's receipt. Other receipts are one word, and older releases
-// never read the value.
+// replaceReceipt is the value of a replace's receipt. Other receipts are one word.
 type replaceReceipt struct {
 	Removed *int64 `json:"removed"` // rows
 	Scope   string `json:"replace_where,omitempty"`

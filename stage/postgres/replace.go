@@ -21,8 +21,7 @@ import (
 )
 
 // scopedMode starts the mode that clinkctl_commits records for a scoped replace, which deletes only
-// the rows that match replace_where. That condition, the scope, follows. Releases without scopes
-// treat such a receipt like that of an append.
+// the rows that match replace_where. That condition, the scope, follows.
 const scopedMode = "replace where "
 
 // replacedScope parses a mode from clinkctl_commits, and reports whether it is a replace. The scope

@@ -15,7 +15,6 @@ const (
 )
 
 // Cascade is a table with delete_missing, and the tables into which its foreign keys pass those deletes on.
-// It has no methods, because plan.Resolved exposes it and so makes them part of the released API.
 type Cascade struct {
 	Table   string
 	Reached []string

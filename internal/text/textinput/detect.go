@@ -21,8 +21,7 @@ type Dialect struct {
 	Options  map[string]string // format options to add to the job's
 	Warnings []string          // ambiguities, each with the option that resolves it
 	Advice   []advice.Text     // the same, with those options as data; Warnings is for callers of csv.Format.Detect
-	// LooseQuotes means that a quote inside an unquoted field is text. It is not an option, so that
-	// earlier releases can resume the run.
+	// LooseQuotes means that a quote inside an unquoted field is text.
 	LooseQuotes bool
 }
 

@@ -56,8 +56,7 @@ type detected struct {
 	warnings []advice.Text
 }
 
-// headDigest covers Compression, so that a release that ignores this field refuses to resume
-// instead of reading compressed bytes as text.
+// headDigest identifies the start of a file and its compression. Fingerprints store it.
 func (d detected) headDigest(head []byte) string {
 	return runstate.DigestOf(append([]byte(d.Compression), head...))
 }

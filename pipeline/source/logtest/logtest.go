@@ -2,7 +2,7 @@
 // passes it, for tests of the coordinator.
 //
 // The database serves snapshots of one or many tables, integer cursors, and change capture with a slot,
-// all through the code that the real connectors share. Its API may change in any release.
+// all through the code that the real connectors share.
 package logtest
 
 import (

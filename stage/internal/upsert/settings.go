@@ -28,8 +28,7 @@ type Settings struct {
 	Changes       bool   // the rows are captured changes; see Mirror
 	AtomicAppend  bool   // an append is one transaction, instead of one per batch
 
-	// newKey is the job's primary_key in modes other than upsert. Its option has a name of its own,
-	// which release 641c604 refuses.
+	// newKey is the job's primary_key in modes other than upsert. Unlike PrimaryKey, it is not part of the Shape.
 	newKey []string
 }
 

@@ -101,8 +101,8 @@ const (
 )
 
 // markAfter marks the upsert record at data[start:] as an update_after. It pads the uvarint of the
-// key's length with a zero byte, which keeps its value: 0x05 becomes 0x85 0x00. Older releases read
-// that correctly, whereas they would take a new stage.Change for a delete.
+// key's length with a zero byte, which keeps its value: 0x05 becomes 0x85 0x00. A lost spool
+// file is rebuilt byte for byte, so this encoding must not change.
 func markAfter(data []byte, start int) []byte {
 	_, n := binary.Uvarint(data[start+1:])
 	data[start+n] |= 0x80

@@ -2,7 +2,7 @@
 // and mirror run above it, and it passes the same contract suites as the SQL connectors.
 //
 // It has transactions, primary keys, NOT NULL, and foreign keys that are checked after each statement.
-// Values are stored as text, which must suit their column's scalar type. Its API may change in any release.
+// Values are stored as text, which must suit their column's scalar type.
 package memtable
 
 import (

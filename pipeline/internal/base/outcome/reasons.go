@@ -9,8 +9,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Journals store an abort's reason only as text. Released versions write these phrases and search
-// for them, so they must never be reworded.
+// Journals store an abort's reason only as text. Later runs search for these phrases, so they
+// must never be reworded.
 const (
 	whyPartialRead = cause.RerunAdvice
 	whySlotLost    = "another process with the same key superseded this run" // from publish.ErrSlotLost

@@ -12,7 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
-// Three facts about an incomplete run are kept beside its journal, where older releases ignore them:
+// Three facts about an incomplete run are kept beside its journal:
 //
 //	<state>/.interrupted/runs/<run>.<job>   SIGINT has stopped it; the file is empty
 //	<state>/<job>/<run>/left.json           a command that did not describe it has left it

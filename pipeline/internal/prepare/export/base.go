@@ -10,7 +10,6 @@ import (
 )
 
 // minTablesForBase is the number of tables from which an incremental job stores its plans as deltas.
-// Smaller jobs keep the format that earlier releases read.
 const minTablesForBase = 16
 
 // maxBaseAge is how long new runs refer to a base that a lifecycle rule might delete. A commit is needed

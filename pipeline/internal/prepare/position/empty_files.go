@@ -15,8 +15,7 @@ import (
 // other, so that no later run reads it. Its entry is marked as empty, so that a later file of the
 // same name counts as new instead of changed.
 
-// emptyMark precedes the recorded digest of a file without records. It is not a separate field,
-// because released versions reject unknown fields.
+// emptyMark precedes the recorded digest of a file without records.
 const emptyMark = "empty-"
 
 func isMarkedEmpty(f runstate.SourceFile) bool { return strings.HasPrefix(f.Digest, emptyMark) }

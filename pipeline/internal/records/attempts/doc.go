@@ -2,8 +2,7 @@
 // without a run, findings (data that is known to be missing or stale), and retries that found their
 // key committed from another state. No export depends on these records.
 //
-// The records are immutable files in <state>/<job>/monitoring/attempts/, which released versions
-// ignore:
+// The records are immutable files in <state>/<job>/monitoring/attempts/:
 //
 //	<time>-<series>-<key>           the last failure of a key, or of the exports without a key
 //	<time>-<series>-ok              a success since the failures of other keys

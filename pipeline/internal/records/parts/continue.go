@@ -22,8 +22,8 @@ func (c *Counter) Continue(ctx context.Context, other *Counter) error {
 			return nil
 		}
 
-		// Append a reservation that covers no numbers, and only sets the next one. It starts as a
-		// copy of the other counter's, because released versions need a run and an owner.
+		// Append a reservation that covers no numbers, and only sets the next one. It is otherwise
+		// a copy of the other counter's.
 		empty := other.last
 		empty.Next = max(other.last.Next, c.last.Next)
 		empty.First = empty.Next

@@ -104,7 +104,7 @@ func (w *world) journal(t *testing.T) (string, []byte) {
 func (w *world) view(t *testing.T) *runstate.View {
 	t.Helper()
 	at, _ := w.journal(t)
-	v, err := runstate.Read(w.mem.Outside(), path.Dir(at), runstate.Format)
+	v, err := runstate.Read(w.mem.Outside(), path.Dir(at))
 	must(t, err)
 	return v
 }

@@ -94,7 +94,7 @@ func TestWipedState(t *testing.T) {
 					if begun = len(journals) > 0; !begun {
 						return vfs.Fault{}
 					}
-					v, err := runstate.Read(w.mem.Outside(), path.Dir(journals[0]), runstate.Format)
+					v, err := runstate.Read(w.mem.Outside(), path.Dir(journals[0]))
 					decided = err == nil && v.State.Decision != runstate.Undecided || w.marked(t)
 					wipe(w.mem.Outside(), state)
 					return vfs.Fault{}

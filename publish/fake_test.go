@@ -210,7 +210,7 @@ func (b *bench) close() {
 	if err := b.journal.Close(); err != nil {
 		b.t.Error(err)
 	}
-	v, err := runstate.Read(b.fsys, b.journal.Dir(), runstate.Format)
+	v, err := runstate.Read(b.fsys, b.journal.Dir())
 	if err != nil {
 		b.t.Error(err)
 		return

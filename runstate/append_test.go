@@ -50,7 +50,7 @@ func TestPowerLossTearsOnlyTheLastLineOfABatch(t *testing.T) {
 			lost := before.Clone()
 			lost.Reseed(seed)
 			lost.PowerLoss()
-			if _, err := runstate.Read(lost.Process(), dir, runstate.Format); err != nil {
+			if _, err := runstate.Read(lost.Process(), dir); err != nil {
 				t.Fatalf("sync %d, seed %d: %v", i, seed, err)
 			}
 		}
@@ -110,7 +110,7 @@ func TestOneRequestCarriesAllWaitingRecords(t *testing.T) {
 				t.Errorf("%d requests for %d records", store.created, len(records))
 			}
 		}
-		view, err := runstate.Read(fsys, dir, runstate.Format)
+		view, err := runstate.Read(fsys, dir)
 		ok(t, err)
 		if got := len(view.State.Finished); got != len(finishes) {
 			t.Errorf("%d of %d files are finished", got, len(finishes))

@@ -48,9 +48,6 @@
 // offset. After a failed write or fsync, the journal accepts no more records. Opening it copies the
 // valid prefix to a new synced file, because a failed fsync may have lost pages silently.
 //
-// A journal of format 3 can gain a restaged record, an attempt on Temporal or a superseded ended,
-// which releases that predate those report as damage.
-//
 // # Base plans
 //
 // The plan of an incremental job has the definition and position of every table, and each run
@@ -64,9 +61,8 @@
 // Both hold the plan's JSON, compressed with gzip. The ID is <run>-<slot>-<digest>, where the
 // digest is the XXH128 of the stored bytes, which every reader checks.
 //
-// Such a run has a journal of [PackedFormat]. So does, without a base, any other run that has 256
-// tables or leaves a copy in steps unfinished. Only the first record differs, and the commit record
-// embeds it as it is. Its object packed has these fields:
+// The first record of such a run is packed. So is, without a base, that of any other run that has 256
+// tables. The commit record embeds it as it is. Its object packed has these fields:
 //
 //   - base is the base's ID. If it is absent, the base is the empty text.
 //   - plan is a delta against the base, in gzip and base64; see package delta.

@@ -3,6 +3,7 @@ package runstate_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"strings"
 	"syscall"
 	"testing"
@@ -11,57 +12,52 @@ import (
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
-// TestFormats: a journal of an older format is continued as it is; a newer one is refused, naming both.
-func TestFormats(t *testing.T) {
-	m := machine(t)
-	ok(t, tell(t, m, reading).Close())
-	before := read(t, m, dir+"/journal")
-	j, err := runstate.Open(m, dir, runstate.Options{Now: clock, Newest: 7})
-	ok(t, err)
-	ok(t, j.Append(attempt(2, 1)))
-	if j.State().Begun.Journal != 3 || !bytes.HasPrefix(read(t, m, dir+"/journal"), before) {
-		t.Fatal("an older journal was made another one")
-	}
-	ok(t, j.Close())
+// firstLineAs returns the JSON of a journal's first line, with another format and more fields.
+func firstLineAs(journal []byte, format int, fields string) string {
+	first, _, _ := strings.Cut(string(journal), "\n")
+	_, line, _ := strings.Cut(first, " ")
+	return strings.Replace(line, fmt.Sprintf(`"journal":%d,`, runstate.Format), fmt.Sprintf(`"journal":%d,%s`, format, fields), 1)
+}
 
-	newer := machine(t)
-	text := read(t, m, dir+"/journal")
-	_, line, _ := bytes.Cut(text[:bytes.IndexByte(text, '\n')], []byte(" "))
-	line = bytes.Replace(line, []byte(`"journal":3`), []byte(`"journal":9`), 1)
-	line = bytes.Replace(line, []byte(`"job"`), []byte(`"of_the_future":{},"job"`), 1)
-	put(t, newer, dir+"/journal", chained(string(line), `{"also":"of the future"}`))
-	for what, err := range map[string]error{"read": readErr(newer), "open": openErr(newer)} {
-		n, is := errors.AsType[*runstate.NewerError](err)
-		if !is || n.Has != 9 || n.Ours != runstate.Format || !strings.Contains(err.Error(), "format 9") || !strings.Contains(err.Error(), "up to 8") {
-			t.Fatalf("%s: %v", what, err)
+func TestOlderFormatsAreContinued(t *testing.T) {
+	current := machine(t)
+	ok(t, tell(t, current, reading).Close())
+	journal := read(t, current, dir+"/journal")
+
+	for format, fields := range map[int]string{3: "", 6: `"openpgp":true,`, 8: `"partial_copy":true,"checked":true,`} {
+		m := machine(t)
+		before := chained(firstLineAs(journal, format, fields))
+		put(t, m, dir+"/journal", before)
+
+		j, err := runstate.Open(m, dir, options)
+		ok(t, err)
+		ok(t, j.Append(attempt(1, 1)))
+		if j.State().Begun.Journal != format || !bytes.HasPrefix(read(t, m, dir+"/journal"), before) {
+			t.Errorf("a journal of format %d was rewritten", format)
 		}
-	}
-	if len(m.Log()) == 0 {
-		t.Fatal("no operations")
+		ok(t, j.Close())
 	}
 }
 
-// Releases that know only format 7 would commit a run without its checks.
-func TestChecksNeedFormat8(t *testing.T) {
-	for _, packed := range []bool{false, true} {
-		b := runstate.Begun{Run: "20261130t013000z7f3a9c1e", Plan: []byte("{}"), Sinks: []runstate.SinkID{{To: "/out"}}, Checked: true, PartialCopy: packed}
-		line, err := runstate.FirstLine(b, options)
-		ok(t, err)
-		m := machine(t)
-		put(t, m, dir+"/journal", line)
+func TestNewerFormatIsRefused(t *testing.T) {
+	const newer = runstate.Format + 1
+	current := machine(t)
+	ok(t, tell(t, current, reading).Close())
 
-		v, err := runstate.Read(m, dir, runstate.Format)
-		if err != nil || !v.State.Begun.Checked || string(v.State.Begun.Plan) != "{}" {
-			t.Errorf("packed is %v: the journal was not read back: %v", packed, err)
-		}
-		if _, err := runstate.Read(m, dir, 7); !errors.As(err, new(*runstate.NewerError)) {
-			t.Errorf("packed is %v: format 7 gives %v", packed, err)
+	m := machine(t)
+	line := firstLineAs(read(t, current, dir+"/journal"), newer, `"of_the_future":{},`)
+	put(t, m, dir+"/journal", chained(line, `{"also":"of the future"}`))
+
+	want := fmt.Sprintf("has format %d, but this clinkctl supports up to %d", newer, runstate.Format)
+	for what, err := range map[string]error{"read": readErr(m), "open": openErr(m)} {
+		if !errors.As(err, new(*runstate.NewerError)) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", what, err)
 		}
 	}
 }
 
 func readErr(fsys vfs.FS) error {
-	_, err := runstate.Read(fsys, dir, runstate.Format)
+	_, err := runstate.Read(fsys, dir)
 	return err
 }
 
@@ -89,7 +85,7 @@ func TestForeignRecords(t *testing.T) {
 				t.Fatalf("%s of %q: %v", what, bad, err)
 			}
 		}
-		v, _ := runstate.Read(m, dir, runstate.Format)
+		v, _ := runstate.Read(m, dir)
 		if v == nil || len(v.Records) != 2 {
 			t.Fatalf("%q: what stands before is not given", bad)
 		}
@@ -224,7 +220,7 @@ func TestReadersChangeNothing(t *testing.T) {
 		lock, err := runstate.TakeLock(m, dir)
 		ok(t, err)
 		before := m.Ops()
-		v, err := runstate.Read(m, dir, runstate.Format)
+		v, err := runstate.Read(m, dir)
 		ok(t, err)
 		if v.Torn != int64(len(end)) || m.Ops() != before {
 			t.Fatalf("%d operations that modify", m.Ops()-before)
@@ -296,7 +292,7 @@ func FuzzParseLines(f *testing.F) {
 			t.Fatal("a run that was not begun")
 		}
 		put(t, m, dir+"/journal", data)
-		v, readErr := runstate.Read(m, dir, runstate.Format)
+		v, readErr := runstate.Read(m, dir)
 		if err == nil && (readErr != nil || v.Size != int64(len(data))) {
 			t.Fatalf("as lines it is good, as a journal it is not: %v", readErr)
 		}

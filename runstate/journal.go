@@ -59,21 +59,13 @@ type Journal struct {
 
 // Options are what a journal is opened with.
 type Options struct {
-	Now    func() time.Time
-	Newest int // newest format to accept; 0 is Format
+	Now func() time.Time
 	// Spent says that the reserve was given up for the records that are still to come: it is not made again, which would
 	// take the space that was made for them.
 	Spent bool
 	// Appended is called after each record that Append has made durable, in their order, with the state that it led to. It reads the
 	// state until it returns, and uses the journal in no way. nil: nobody follows.
 	Appended func(*State, Record)
-}
-
-func (o Options) newest() int {
-	if o.Newest == 0 {
-		return Format
-	}
-	return o.Newest
 }
 
 // Begin makes a run's journal in its folder, which exists, with its first record. The journal is durable, and has its
@@ -91,9 +83,9 @@ func Begin(fsys vfs.FS, dir string, b Begun, o Options) (*Journal, error) {
 
 // FirstLine is the line that a run's journal begins with.
 func FirstLine(b Begun, o Options) ([]byte, error) {
-	b.Journal = b.format()
+	b.Journal = Format
 	r := Record{At: o.Now().UTC(), Begun: &b}
-	if b.needsPacking() {
+	if b.Base != nil || len(b.Streams) >= manyStreams {
 		return packedLine(r)
 	}
 	return begunLine(r)
@@ -126,7 +118,7 @@ func Open(fsys vfs.FS, dir string, o Options) (*Journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := parse(at, data, o.newest(), nil) // install reads the plan
+	c, err := parse(at, data, nil) // install reads the plan
 	if err != nil {
 		return nil, err
 	}
@@ -169,7 +161,7 @@ func keepTorn(fsys vfs.FS, dir string, c *content) error {
 // install makes lines the journal of a folder, durably, and opens it.
 func install(fsys vfs.FS, dir string, lines []byte, o Options) (*Journal, error) {
 	at := path.Join(dir, newFile)
-	c, state, err := fold(path.Join(dir, journalFile), lines, o.newest(), BasesOf(fsys, path.Dir(dir)))
+	c, state, err := fold(path.Join(dir, journalFile), lines, BasesOf(fsys, path.Dir(dir)))
 	if err != nil {
 		return nil, err
 	}
@@ -216,8 +208,8 @@ func markEnd(c *content) int64 {
 }
 
 // fold replays a journal's bytes. With a *DamageError it gives what stands before the damage.
-func fold(at string, data []byte, newest int, bases BaseReader) (*content, *State, error) {
-	c, damage := parse(at, data, newest, bases)
+func fold(at string, data []byte, bases BaseReader) (*content, *State, error) {
+	c, damage := parse(at, data, bases)
 	state := NewState()
 	for i, r := range c.records {
 		if err := state.Apply(r); err != nil {

@@ -94,14 +94,14 @@ func TestOneAppendOneLine(t *testing.T) {
 		}
 		lost := m.Clone()
 		lost.LoseUnsynced()
-		v, err := runstate.Read(lost, dir, runstate.Format)
+		v, err := runstate.Read(lost, dir)
 		ok(t, err)
 		if len(v.Records) != i+2 || bytes.Count(read(t, lost, dir+"/journal"), []byte("\n")) != i+2 {
 			t.Fatalf("%d records are durable after %d", len(v.Records), i+2)
 		}
 		same(t, j.State(), v.State)
 	}
-	if v, err := runstate.Read(m, dir, runstate.Format); err != nil || v.Torn != 0 || v.Offsets[0] != 0 || len(v.Offsets) != len(done) || v.Size != int64(len(read(t, m, dir+"/journal"))) {
+	if v, err := runstate.Read(m, dir); err != nil || v.Torn != 0 || v.Offsets[0] != 0 || len(v.Offsets) != len(done) || v.Size != int64(len(read(t, m, dir+"/journal"))) {
 		t.Fatalf("%+v, %v", v, err)
 	}
 	ok(t, j.Close())
@@ -119,7 +119,7 @@ func TestAppended(t *testing.T) {
 		told = append(told, r)
 		lost := m.Clone()
 		lost.LoseUnsynced()
-		v, err := runstate.Read(lost, dir, runstate.Format)
+		v, err := runstate.Read(lost, dir)
 		ok(t, err)
 		same(t, s, v.State)
 	}
@@ -165,7 +165,7 @@ func TestEveryByte(t *testing.T) {
 	check := func(what string, damaged []byte) {
 		t.Helper()
 		put(t, m, dir+"/journal", damaged)
-		v, err := runstate.Read(m, dir, runstate.Format)
+		v, err := runstate.Read(m, dir)
 		if v != nil {
 			same(t, prefixes[len(v.Records)], v.State)
 		}
@@ -229,7 +229,7 @@ func TestLines(t *testing.T) {
 		}
 		for what, text := range damaged {
 			put(t, m, dir+"/journal", text)
-			v, err := runstate.Read(m, dir, runstate.Format)
+			v, err := runstate.Read(m, dir)
 			if _, is := errors.AsType[*runstate.DamageError](err); !is {
 				// Of the last line a copy behind it looks like an append that was cut.
 				if what == "twice" && i == len(lines)-1 && err == nil && len(v.Records) == len(lines) || what == "lost" && i == len(lines)-2 && err == nil ||
@@ -272,7 +272,7 @@ func TestTornPages(t *testing.T) {
 		}
 		f := m.Clone()
 		put(t, f, dir+"/journal", torn)
-		v, err := runstate.Read(f, dir, runstate.Format)
+		v, err := runstate.Read(f, dir)
 		ok(t, err)
 		if len(v.Records) != len(reading) || v.Torn != int64(len(text))-whole {
 			t.Fatalf("pages %b: %d records, %d bytes torn", subset, len(v.Records), v.Torn)
@@ -286,7 +286,7 @@ func TestTornPages(t *testing.T) {
 		if got := read(t, f, fmt.Sprintf("%s/journal.torn-%d", dir, whole)); !bytes.Equal(got, torn[whole:]) {
 			t.Fatalf("pages %b: what was torn is not kept", subset)
 		}
-		v, err = runstate.Read(f, dir, runstate.Format)
+		v, err = runstate.Read(f, dir)
 		ok(t, err)
 		if len(v.Records) != len(reading)+1 || v.Torn != 0 {
 			t.Fatalf("pages %b: %d records, %d bytes torn", subset, len(v.Records), v.Torn)
@@ -359,7 +359,7 @@ func TestCopyOnOpening(t *testing.T) {
 		want := j.State()
 		f.Evict()
 		f.LoseUnsynced()
-		v, err := runstate.Read(f, dir, runstate.Format)
+		v, err := runstate.Read(f, dir)
 		ok(t, err)
 		same(t, want, v.State)
 	}

@@ -81,8 +81,8 @@ func (c *content) cut(n int) {
 	c.records, c.ends, c.sums, c.torn = c.records[:n], c.ends[:n], c.sums[:n], nil
 }
 
-// parse takes a journal's bytes apart. newest is the newest format to accept. What stands before an error is given with it.
-func parse(path string, data []byte, newest int, bases BaseReader) (*content, error) {
+// parse takes a journal's bytes apart. What stands before an error is given with it.
+func parse(path string, data []byte, bases BaseReader) (*content, error) {
 	c := &content{}
 	for rest := data; len(rest) > 0; {
 		n := bytes.IndexByte(rest, '\n') + 1
@@ -90,7 +90,7 @@ func parse(path string, data []byte, newest int, bases BaseReader) (*content, er
 		if !ok {
 			return c, c.tail(path, rest, n)
 		}
-		r, err := decodeLine(path, text, len(c.records) == 0, newest, bases)
+		r, err := decodeLine(path, text, len(c.records) == 0, bases)
 		if err != nil {
 			return c, damagedAt(err, path, c.size())
 		}
@@ -109,7 +109,7 @@ func damagedAt(err error, path string, at int64) error {
 	return &DamageError{Path: path, Offset: at, Why: "its checksum is valid, but " + err.Error()}
 }
 
-func decodeLine(path string, text []byte, first bool, newest int, bases BaseReader) (Record, error) {
+func decodeLine(path string, text []byte, first bool, bases BaseReader) (Record, error) {
 	if first {
 		var peek struct {
 			Begun struct {
@@ -119,10 +119,10 @@ func decodeLine(path string, text []byte, first bool, newest int, bases BaseRead
 			Packed *struct{}
 		}
 		peek.Begun.Source.text = text
-		if err := json.Unmarshal(text, &peek); err == nil && peek.Begun.Journal > newest {
-			return Record{}, &NewerError{Path: path, Has: peek.Begun.Journal, Ours: newest}
+		if err := json.Unmarshal(text, &peek); err == nil && peek.Begun.Journal > Format {
+			return Record{}, &NewerError{Path: path, Has: peek.Begun.Journal, Ours: Format}
 		}
-		if peek.Begun.Journal == PackedFormat || peek.Begun.Journal > PackedFormat && peek.Packed != nil {
+		if peek.Packed != nil {
 			return decodePacked(text, bases)
 		}
 		return peek.Begun.Source.decode()

@@ -12,13 +12,10 @@ import (
 	"github.com/clinkctl/clinkctl/runstate/internal/delta"
 )
 
-// In a journal of PackedFormat, the first record has the two fields that grow with a job's tables in a
-// form of their own. That form is optional in later formats. Readers get an ordinary Begun.
+// A packed first record has the two fields that grow with a job's tables in a compressed form. Readers
+// get an ordinary Begun.
 //
-//	{"at":…,"begun":{"journal":7,…,"plan":null,…},"packed":{"base":…,"plan":…,"streams":…}}
-
-// PackedFormat is the format of a journal whose plan and streams are compressed.
-const PackedFormat = 7
+//	{"at":…,"begun":{"journal":9,…,"plan":null,…},"packed":{"base":…,"plan":…,"streams":…}}
 
 // manyStreams is the number of streams from which a record is packed even without a base.
 const manyStreams = 256
@@ -33,7 +30,7 @@ type packedRecord struct {
 	} `json:"packed"`
 }
 
-// packedLine returns the first line of a journal of PackedFormat.
+// packedLine returns the first line of a journal in its packed form.
 func packedLine(r Record) (_ []byte, err error) {
 	b := *r.Begun
 	stored := packedRecord{Record: Record{At: r.At, Begun: &b}}

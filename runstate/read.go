@@ -19,7 +19,7 @@ type View struct {
 
 // Read reads the journal in a run's folder. While somebody appends to it, its last line may be seen torn. Of a damaged
 // journal it gives, with the *DamageError, what stands before the damage, if that is anything.
-func Read(fsys vfs.FS, dir string, newest int) (*View, error) {
+func Read(fsys vfs.FS, dir string) (*View, error) {
 	at := path.Join(dir, journalFile)
 	data, err := vfs.ReadFile(fsys, at)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -28,7 +28,7 @@ func Read(fsys vfs.FS, dir string, newest int) (*View, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, state, err := fold(at, data, newest, BasesOf(fsys, path.Dir(dir)))
+	c, state, err := fold(at, data, BasesOf(fsys, path.Dir(dir)))
 	if c == nil || len(c.records) == 0 {
 		if err == nil {
 			err = noBegun(at)
@@ -65,7 +65,7 @@ func ParseLines(name string, lines []byte) (*State, error) {
 // ParseLinesWith is ParseLines with access to bases. A caller that does not need Begun.Plan and Begun.Base
 // passes nil, and must not use those fields.
 func ParseLinesWith(name string, lines []byte, bases BaseReader) (*State, error) {
-	c, state, err := fold(name, lines, Format, bases)
+	c, state, err := fold(name, lines, bases)
 	if err != nil {
 		return nil, err
 	}

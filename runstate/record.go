@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// Format is the newest format of journals that this version writes and reads. A journal of an older format is continued in
-// its own.
+// Format is the format of every new journal, and the newest that this version reads. A journal of an
+// older format keeps its number when it is continued. Raise Format whenever an earlier release would
+// misread anything in a journal or commit record, including plans, positions and handles.
 //
 //	1  the first
 //	2  records that are refused can be put aside; columns can be renamed, cast and made; the positions of a split can be rows, and
@@ -21,11 +22,9 @@ import (
 //	5  a run can have streams
 //	6  a run can encrypt and decrypt, and its position can be a bookmark
 //	7  the plan and streams are compressed, and the plan can be a delta against a base; a run can leave a copy unfinished
-//	8  a run can have checks; the plan and streams are compressed only if format 7 would do that
-//
-// A journal declares a format above 3 only if its begun record needs it. A restaged record may follow in a
-// journal of format 3 too, so that runs of earlier releases can be rebuilt.
-const Format = 8
+//	8  a run can have checks; compression is optional
+//	9  handles have no wrappers, and the shapes in a log's position have no prefixes
+const Format = 9
 
 // Record is one line of a journal: when it was written, and exactly one of the others.
 type Record struct {
@@ -72,14 +71,11 @@ type Begun struct {
 
 	Streams []Stream `json:"streams,omitempty"` // set if the run exports many tables
 
-	OpenPGP bool `json:"openpgp,omitempty"` // the plan has keys, which a reader must not ignore
+	Checked bool `json:"checked,omitempty"` // the plan has checks
 
-	// PartialCopy means that the run is a step after which a table lacks rows. Releases that would report
-	// the job as complete must refuse its records.
+	// Only journals of formats 6 to 8 have these fields. They are decoded, and have no effect.
+	OpenPGP     bool `json:"openpgp,omitempty"`
 	PartialCopy bool `json:"partial_copy,omitempty"`
-
-	// Checked means that the plan has checks. Releases that would commit without them must refuse the run.
-	Checked bool `json:"checked,omitempty"`
 
 	// Base, if set, is the earlier plan against which the journal stores Plan. Plan is complete either way.
 	Base *Base `json:"-"`
@@ -89,30 +85,6 @@ type Begun struct {
 type Workflow struct {
 	ID         string `json:"id"`
 	Submission Token  `json:"submission"` // names the request in the state
-}
-
-// format returns the oldest journal format that can hold the record.
-func (b *Begun) format() int {
-	if b.Checked {
-		return 8
-	}
-	if b.needsPacking() {
-		return PackedFormat
-	}
-	if b.OpenPGP || b.Position != nil && b.Position.Cursor == BookmarkCursor {
-		return 6
-	}
-	if len(b.Streams) > 0 {
-		return 5
-	}
-	if b.Slot > 0 || b.Sequence != "" || b.Chain != nil || len(b.Supersedes) > 0 || b.Workflow != nil {
-		return 4
-	}
-	return 3
-}
-
-func (b *Begun) needsPacking() bool {
-	return b.Base != nil || len(b.Streams) >= manyStreams || b.PartialCopy
 }
 
 // Versions names what wrote a journal.

@@ -50,8 +50,8 @@ func (s Source) WithConnector(name string, declared *Capabilities) Source {
 	s.Connector = name
 	s.Declared = nil
 
-	// Only what the name does not imply is stored, so that earlier releases can still read the plans
-	// of the connectors that they have.
+	// Only what the name does not imply is stored, because a run repeats its source in the plan of
+	// every table.
 	if declared != nil && *declared != impliedCapabilities(name) {
 		s.Declared = new(*declared)
 	}

@@ -27,31 +27,18 @@ type payload struct {
 	Deleted string     `json:"deleted,omitempty"`  // identifies the rows that the original found in Scope
 }
 
-// envelope wraps a payload that an earlier release would misread, by ignoring the scope and
-// replacing the whole table, or by taking spooled binary rows for text. Such a release finds no
-// receipt in an envelope, and so refuses the handle.
-type envelope struct {
-	Scoped *payload `json:"scoped,omitempty"`
-	Binary *payload `json:"binary,omitempty"`
-}
-
-// encode returns the payload as JSON, in an envelope if it needs one.
-func (p payload) encode() ([]byte, error) {
-	switch {
-	case p.Spooled && p.Types != nil:
-		return json.Marshal(envelope{Binary: &p})
-	case p.Scope != "":
-		return json.Marshal(envelope{Scoped: &p})
-	}
-	return json.Marshal(p)
-}
-
-// decode reads a payload from JSON, with or without an envelope.
+// decode reads a payload from JSON. Up to journal format 8, that of a scoped replace or of spooled
+// binary rows is wrapped in another object.
 func (p *payload) decode(data []byte) error {
 	if err := json.Unmarshal(data, p); err != nil {
 		return err
 	}
-	return json.Unmarshal(data, &envelope{Scoped: p, Binary: p})
+
+	wrapper := struct {
+		Scoped *payload `json:"scoped"`
+		Binary *payload `json:"binary"`
+	}{p, p}
+	return json.Unmarshal(data, &wrapper)
 }
 
 // receiptMode returns the value for the column mode of clinkctl_commits, which includes a replace's

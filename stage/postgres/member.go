@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -144,7 +145,7 @@ func (w *spoolWriter) Prepare(context.Context) (runstate.Handle, error) {
 	}
 
 	h.Place, h.Backend = t.to, backendName
-	h.Payload, err = p.encode()
+	h.Payload, err = json.Marshal(p)
 	return h, err
 }
 

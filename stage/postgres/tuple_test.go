@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"bytes"
-	"encoding/json"
 	"strings"
 	"sync"
 	"testing"
@@ -84,16 +83,5 @@ func TestTupleKeepsTextThatOnlyTheServerParses(t *testing.T) {
 	types, tuple := encodeRow(t, []string{"int4", "date", "text"}, []string{"int32", "string", "string"}, []string{"7", "Jan\t2 2026", "NULL"}, true)
 	if line := string(types.appendLine(nil, tuple)); !hasText(tuple) || line != "7\tJan\\t2 2026\t\\N\n" {
 		t.Errorf("the tuple %x gives %q", tuple, line)
-	}
-}
-
-// A prepared transaction needs no spool, so a release can still finish it.
-func TestOldReadersRefuseOnlySpooledTuples(t *testing.T) {
-	for _, spooled := range []bool{false, true} {
-		data, err := payload{Receipt: "r", Types: tupleTypes{"int4"}, Spooled: spooled}.encode()
-		var old struct{ Receipt string }
-		if err != nil || json.Unmarshal(data, &old) != nil || (old.Receipt == "") != spooled {
-			t.Errorf("spooled is %t, and a release reads %+v from %s: %v", spooled, old, data, err)
-		}
 	}
 }

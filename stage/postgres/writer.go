@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -168,7 +169,7 @@ func (w *writer) Prepare(ctx context.Context) (_ runstate.Handle, err error) {
 	}
 
 	if err == nil {
-		w.handle.Payload, err = w.payload.encode()
+		w.handle.Payload, err = json.Marshal(w.payload)
 	}
 	if err == nil {
 		err = w.prepare(ctx)

@@ -46,7 +46,7 @@ func (t *followed) compare(old tableState, defaults map[int]string) (reason stri
 	for _, c := range t.state.Columns {
 		reason = cmp.Or(reason, t.compareColumn(old, c, defaults))
 	}
-	if old.Copy.Shape(t.FormerShape()) != old.Shape {
+	if !t.HadShape(old.Shape) {
 		reason = cmp.Or(reason, "its key has changed, or the job's columns or filter for it")
 	}
 	return reason
@@ -317,7 +317,6 @@ func (b *batch) describeWindow(to position) (err error) {
 		hasOtherColumns := !slices.Equal(t.state.Columns, b.from.Tables[ref].Columns)
 		b.window.Changed[ref] = !t.follows || t.HasChanges() || hasOtherColumns
 		t.state.Copy = t.Progress()
-		t.state.Shape = t.state.Copy.Shape(t.state.Shape)
 		if !t.Waits() {
 			to.Tables[ref] = t.state
 		}

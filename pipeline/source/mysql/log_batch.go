@@ -275,7 +275,6 @@ func (b *batch) describeWindow(to position) (err error) {
 			t.state.Former = slices.Concat(old.Former, old.namesNotIn(t.state))
 		}
 		t.state.Copy = t.Progress()
-		t.state.Shape = t.state.Copy.Shape(t.state.Shape)
 		to.Tables[t.Table.Ref] = t.state
 
 		isRedefined := !reflect.DeepEqual(t.state.Definition, old.Definition) || !reflect.DeepEqual(t.state.Partitions, old.Partitions)

@@ -301,7 +301,7 @@ func (t *followed) compare(old tableState) string {
 		}
 	}
 
-	if old.Shape != old.Copy.Shape(t.FormerShape()) {
+	if !t.HadShape(old.Shape) {
 		return "its key has changed, or the job's columns or filter for it"
 	}
 	return ""

@@ -97,7 +97,6 @@ func (t *followed) readsSnapshot() bool { return t.IsCopied() || t.IsUnfinished(
 func (t *followed) nextState() tableState {
 	state := t.state
 	state.Copy = t.Progress()
-	state.Shape = state.storedShape(state.Shape)
 
 	// New leaves stay unknown until a window works on the table's copy.
 	state.Leaves = map[string]leafState{}

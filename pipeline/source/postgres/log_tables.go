@@ -262,7 +262,7 @@ func (t *followed) compare(old tableState) string {
 	switch {
 	case old.OID != now.OID:
 		return "it was dropped and created again, or replaced by another table"
-	case old.Shape != old.storedShape(t.FormerShape()):
+	case !t.HadShape(old.Shape):
 		return "its key has changed, or the job's columns or filter for it"
 	case indexReplaced && slices.ContainsFunc(t.leaves, func(leaf relationInfo) bool { return leaf.Full }):
 		return "the unique index of its key was replaced, so the log may have duplicates"
@@ -354,15 +354,6 @@ func sameValues(a, b uint32) bool {
 	isText := func(oid uint32) bool { return oid == pgtype.TextOID || oid == pgtype.VarcharOID }
 	bothText := isText(a) && isText(b)
 	return a == b || bothText
-}
-
-// storedShape returns what a position with this state stores for a shape. Releases up to 0.5.0 ignore
-// Migration, but copy a table whose shape differs.
-func (s tableState) storedShape(shape string) string {
-	if !s.Migration.IsZero() {
-		shape = "migrating " + shape
-	}
-	return s.Copy.Shape(shape)
 }
 
 // column returns the index of the named column in s.Columns, or -1.

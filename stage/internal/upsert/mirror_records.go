@@ -146,7 +146,6 @@ func (p *part) appendTruncate(encodedRange []byte) {
 	kind := truncateRow
 	if len(encodedRange) > 0 {
 		kind = rangeRow
-		p.hasRanges = true
 	}
 
 	p.out.Data = append(p.out.Data, byte(kind), 0)

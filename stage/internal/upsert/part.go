@@ -46,7 +46,6 @@ type part struct {
 	allowsBulk bool // the rows of a mirror's copy are encoded with Field.EncodeBulk
 	inBulk     bool // the current row is encoded that way
 	hasBulk    bool // some row of the part is encoded that way
-	hasRanges  bool // some record is a rangeRow
 }
 
 // input reads one field's column of a batch, and collects the values that only the server can

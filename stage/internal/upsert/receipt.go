@@ -159,22 +159,10 @@ type payload struct {
 	Columns
 	MarksUpdates bool     `json:"marks_updates,omitempty"` // the records distinguish update_after from insert
 	BulkTypes    []string `json:"bulk_types,omitempty"`    // set if the rows of a mirror's copy are in bulk form
-	Ranges       bool     `json:"ranges,omitempty"`        // some record is a rangeRow
 }
 
-// encode returns the payload as JSON. Each addition to the records' format wraps it in another array,
-// so that an earlier release refuses the handle instead of misreading them.
-func (p payload) encode() []byte {
-	switch {
-	case p.Ranges:
-		return marshal([1][1]payload{{p}})
-	case p.BulkTypes != nil:
-		return marshal([1]payload{p})
-	}
-	return marshal(p)
-}
-
-// decodePayload reads a handle's payload in any of the forms that encode writes.
+// decodePayload reads a handle's payload. Up to journal format 8, it is wrapped in one array if the
+// file has bulk rows, and in two if it has a rangeRow.
 func decodePayload(h runstate.Handle) (payload, error) {
 	const maxArrays = 2
 

@@ -209,8 +209,6 @@ type writer struct {
 	bulkTypes []string
 	hasBulk   bool
 
-	hasRanges bool // some record is a rangeRow
-
 	pairs   pairing // finds the update_before rows that still wait for their update_after
 	tracked int64   // the number of rows that pairs has seen
 	trial   *trial  // the transaction in which Sift tries rows; nil until its first call
@@ -236,7 +234,6 @@ func (w *writer) NewPart() format.Part {
 	p.allowsBulk = w.bulkTypes != nil
 	p.inBulk = false
 	p.hasBulk = false
-	p.hasRanges = false
 	return p
 }
 
@@ -247,7 +244,6 @@ func (w *writer) Append(ctx context.Context, encoded format.Part) error {
 
 	p := encoded.(*part)
 	w.hasBulk = w.hasBulk || p.hasBulk
-	w.hasRanges = w.hasRanges || p.hasRanges
 	if err := w.track(p); err != nil {
 		return err
 	}
@@ -280,13 +276,13 @@ func (w *writer) Prepare(ctx context.Context) (h runstate.Handle, err error) {
 
 	// Another process may apply the file, so the handle says which table the records are for and how
 	// they are encoded.
-	p := payload{Identity: s.Identity(), Columns: w.encoding.Columns, MarksUpdates: w.marksUpdates, Ranges: w.hasRanges}
+	p := payload{Identity: s.Identity(), Columns: w.encoding.Columns, MarksUpdates: w.marksUpdates}
 	if w.hasBulk {
 		p.BulkTypes = w.bulkTypes
 	}
 	h.Place = s.cfg.Place.To
 	h.Backend = s.cfg.Backend
-	h.Payload = p.encode()
+	h.Payload = marshal(p)
 
 	w.early.prepared(h)
 	return h, err

@@ -98,14 +98,12 @@ func showRawRecords(out io.Writer, r pipeline.Entry, e *pipeline.Engine) error {
 	}
 	data = data[:min(r.View.Size, int64(len(data)))]
 
-	if r.Begun().Journal >= runstate.PackedFormat {
-		encoder := json.NewEncoder(out)
-		encoder.SetEscapeHTML(false)
-		if err := encoder.Encode(r.View.Records[0]); err != nil {
-			return err
-		}
-		_, data, _ = bytes.Cut(data, []byte("\n"))
+	encoder := json.NewEncoder(out)
+	encoder.SetEscapeHTML(false)
+	if err := encoder.Encode(r.View.Records[0]); err != nil {
+		return err
 	}
+	_, data, _ = bytes.Cut(data, []byte("\n"))
 
 	for line := range bytes.Lines(data) {
 		_, text, _ := bytes.Cut(line, []byte(" ")) // after the checksum

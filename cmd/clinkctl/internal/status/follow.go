@@ -77,7 +77,7 @@ func (f *follower) replay(dir string) {
 	if c.state.Ended != nil {
 		return
 	}
-	view, err := runstate.Read(f.engine.FS, dir, runstate.Format)
+	view, err := runstate.Read(f.engine.FS, dir)
 	if err != nil {
 		return // the next poll tries again
 	}

@@ -135,7 +135,7 @@ func (store *Store) Complete(job string, line []byte) error {
 		return err
 	}
 	dir := path.Join(store.Dir, job, string(s.Begun.Run))
-	if _, err := runstate.Read(store.FS, dir, runstate.Format); !errors.Is(err, runstate.ErrNoRun) {
+	if _, err := runstate.Read(store.FS, dir); !errors.Is(err, runstate.ErrNoRun) {
 		return store.register(s.Begun, "") // a damaged journal is reported when the run is resumed
 	}
 	// A directory of objects is listed only once it has one, and the run may not have a lease yet.

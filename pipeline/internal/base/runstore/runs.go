@@ -247,7 +247,7 @@ func (store *Store) Entry(job string, run runstate.Token) Entry {
 	if ended, ok := store.Ended.Load(r.Dir); ok {
 		return ended.(Entry)
 	}
-	r.View, r.Err = runstate.Read(store.FS, r.Dir, runstate.Format)
+	r.View, r.Err = runstate.Read(store.FS, r.Dir)
 	if !r.Open() {
 		if previous, ok := store.Ended.Load(path.Join(store.Dir, job, string(r.Begun().Follows))); ok {
 			streams.ShareMemory(r.Begun(), previous.(Entry).Begun())

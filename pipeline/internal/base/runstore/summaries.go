@@ -76,7 +76,7 @@ func (store *Store) summary(job string, run runstate.Token) Entry {
 			return ended.(Entry)
 		}
 	}
-	r.View, r.Err = runstate.Read(store.FS, r.Dir, runstate.Format)
+	r.View, r.Err = runstate.Read(store.FS, r.Dir)
 	if r.Open() {
 		return r
 	}

@@ -62,7 +62,7 @@ func (node *Node) SubmissionResults(id runstate.Token, name string) (results []o
 		// An unreadable journal is ignored, because only the wording of the summary depends on it.
 		var state *runstate.State
 		if s.Journal != "" {
-			if view, err := runstate.Read(node.Store.FS, path.Join(node.Store.Dir, s.Journal), runstate.Format); err == nil {
+			if view, err := runstate.Read(node.Store.FS, path.Join(node.Store.Dir, s.Journal)); err == nil {
 				state = view.State
 			}
 		}

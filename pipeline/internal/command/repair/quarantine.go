@@ -51,7 +51,7 @@ func (operator *Operator) quarantine(ctx context.Context, r runstore.Entry, lock
 		}
 	}()
 	res = outcome.Result{Run: r.Run, Job: r.Job}
-	r.View, r.Err = runstate.Read(operator.Store.FS, r.Dir, runstate.Format) // reread under the lock
+	r.View, r.Err = runstate.Read(operator.Store.FS, r.Dir) // reread under the lock
 	if err := operator.checkQuarantine(r); err != nil {
 		return res, nil, err
 	}

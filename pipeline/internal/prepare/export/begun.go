@@ -76,9 +76,7 @@ func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 		p.History = &h
 	}
 
-	// A cluster has its submission instead, and older workers would reject the field in their tasks.
-	mayHaveTasks := o.Runner.Workflow != nil && !p.Source.ByRanges
-	if mayNeedNewRun(p) && !mayHaveTasks {
+	if mayNeedNewRun(p) {
 		p.Requested, err = savedrequest.Encode(o.Catalog, o.requested)
 		if err != nil {
 			return nil, err
@@ -89,10 +87,6 @@ func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 		return nil, err
 	}
 
-	b.PartialCopy = slices.ContainsFunc(h.Unfinished, func(c plan.TableCopy) bool {
-		hasBegun := c.Done > 0 || c.Phase == plan.CopySweeping
-		return hasBegun || p.Incremental.Changes.CopyInSteps
-	})
 	b.Base = baseFor(b, len(h.Tables), o.Previous)
 	return b, nil
 }
@@ -122,7 +116,6 @@ func (o *opened) begun() (_ *runstate.Begun, err error) {
 	b.PlanDigest = req.Digest
 	b.Columns = p.OutputColumns()
 	b.Made = o.Process.Versions
-	b.OpenPGP = p.Encrypts() || p.Source.PGP != nil
 	b.Checked = o.hasChecks()
 
 	// The run's delivery guarantee has the conditions of all tables, and their earliest deadline.

@@ -61,15 +61,6 @@ type Progress struct {
 	Rest     json.RawMessage `json:"rest,omitempty"`     // where Slicer.Slice continues
 }
 
-// Shape returns what a position stores for a table's changes.Needs.Shape, given the progress of its
-// copy or nil. Releases up to 0.5.0 ignore Progress, but copy a table whose shape differs.
-func (p *Progress) Shape(shape string) string {
-	if p != nil {
-		return "unfinished " + shape
-	}
-	return shape
-}
-
 // Slicer reads parts of one table from the window's snapshot.
 type Slicer interface {
 	// Slice chooses the next rows to copy, which have about the given size. rest comes from the previous

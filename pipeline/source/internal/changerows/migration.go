@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -35,12 +36,17 @@ func (t *Captured) CanDelete(r migration.Range) bool {
 	return t.shortcuts.KeepsRows && len(r) > 0 && !slices.ContainsFunc(r, isTransformed)
 }
 
-// FormerShape returns what changes.Needs.Shape was at the window's start, if the job is the same.
-func (t *Captured) FormerShape() string {
+// HadShape reports whether the shape that a position has stored for the table is what changes.Needs.Shape
+// was at the window's start. If not, the table's key or the job has changed.
+func (t *Captured) HadShape(stored string) bool {
+	// Up to journal format 8, prefixes repeat what other fields of the position say.
+	stored = strings.TrimPrefix(stored, "unfinished ")
+	stored = strings.TrimPrefix(stored, "migrating ")
+
 	if t.Migrated {
-		return t.Needs.Shape()
+		return stored == t.Needs.Shape()
 	}
-	return t.Needs.ShapeBefore(t.Migration)
+	return stored == t.Needs.ShapeBefore(t.Migration)
 }
 
 // DeleteRange adds the removal of a partition's rows, which CanDelete must allow. Before the first

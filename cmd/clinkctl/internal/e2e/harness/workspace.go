@@ -189,7 +189,7 @@ func (w *Workspace) State() *runstate.State {
 // StateOf reads the journal in a run directory.
 func (w *Workspace) StateOf(dir string) *runstate.State {
 	w.T.Helper()
-	view, err := runstate.Read(vfs.OS(), dir, runstate.Format)
+	view, err := runstate.Read(vfs.OS(), dir)
 	if err != nil {
 		w.T.Fatal(err)
 	}

@@ -167,7 +167,7 @@ func (m *month) describeRun() func(request) request {
 				continue
 			}
 
-			view, err := runstate.Read(vfs.OS(), dir, runstate.Format)
+			view, err := runstate.Read(vfs.OS(), dir)
 			if err != nil || view.State.Begun == nil || view.State.Ended != nil {
 				continue
 			}

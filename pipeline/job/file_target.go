@@ -70,7 +70,7 @@ func (d *decoding) findFile(s *sink) {
 // checkImpliedFormat refuses an extension that has made the destination a file, but does not tell its format.
 func (d *decoding) checkImpliedFormat(s *sink, ext string) {
 	isKnown := d.outputFormatOf(ext) != "" || slices.Contains(otherFormatExtensions, ext) // formatByExtension refuses the latter
-	if isKnown || s.has("format") || d.env.Loose {
+	if isKnown || s.has("format") || d.env.Loose || d.env.Existing {
 		return
 	}
 

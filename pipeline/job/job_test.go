@@ -112,7 +112,7 @@ func TestDefaults(t *testing.T) {
 	if problems != nil {
 		t.Fatal(problems)
 	}
-	want := &job.Job{Grace: 8 * time.Second, Plan: plan.Plan{
+	want := &job.Job{Grace: 8 * time.Second, Brief: true, Plan: plan.Plan{
 		Name:       "orders",
 		Origin:     runstate.DigestOf([]byte("/home/ann/in/*.csv")),
 		Identity:   &runstate.JobIdentity{Variables: map[string]string{}},
@@ -123,6 +123,7 @@ func TestDefaults(t *testing.T) {
 		Checkpoint: plan.Checkpoint{Bytes: 512 << 20},
 		OnEmpty:    plan.EmptySkip, OnPending: plan.PendingResume, CommitWait: plan.Duration(30 * time.Second),
 		MaxRun: plan.Duration(6 * time.Hour), MaxDowntime: plan.Duration(12 * time.Hour),
+		AddColumns: true, Evolve: true, Extend: true, FailIncomplete: true, FailExisting: true,
 	}}
 	if diff := cmp.Diff(want, j); diff != "" {
 		t.Error(diff)
@@ -141,7 +142,7 @@ func TestEverythingGiven(t *testing.T) {
 	if problems != nil {
 		t.Fatal(problems)
 	}
-	want := &job.Job{Grace: 2 * time.Second, State: "/home/ann/st", Plan: plan.Plan{
+	want := &job.Job{Grace: 2 * time.Second, State: "/home/ann/st", Brief: true, Plan: plan.Plan{
 		Name:    "nightly",
 		Origin:  runstate.DigestOf([]byte("/data/o.tsv")),
 		Source:  plan.Source{Path: "/data/o.tsv", Format: "csv", Options: m{"delimiter": ";"}, SplitBytes: 4096},
@@ -152,6 +153,7 @@ func TestEverythingGiven(t *testing.T) {
 		Subtasks: 4, Checkpoint: plan.Checkpoint{Bytes: 3 << 20, Rows: 1000}, ExactlyOnce: true,
 		OnEmpty: plan.EmptyFail, OnPending: plan.PendingAbort, CommitWait: plan.Duration(time.Minute),
 		MaxRun: plan.Duration(time.Hour), MaxDowntime: plan.Duration(48 * time.Hour),
+		AddColumns: true, Evolve: true, Extend: true, FailIncomplete: true, FailExisting: true,
 	}}
 	if diff := cmp.Diff(want, j); diff != "" {
 		t.Error(diff)

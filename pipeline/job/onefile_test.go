@@ -19,13 +19,13 @@ func TestOneFile(t *testing.T) {
 		want  plan.Sink
 		place stage.Place
 	}{
-		{m{"to": "out/orders.csv"}, plan.Sink{To: "/home/ann/out/orders.csv", File: true, Format: "lines", Ext: "csv"},
-			stage.Place{To: "/home/ann/out", File: "orders.csv"}},
-		{m{"to": "/link/partner/orders.csv.gz"}, plan.Sink{To: "/srv/partner/orders.csv.gz", File: true, Format: "lines", Ext: "csv.gz", Options: gzip},
-			stage.Place{To: "/srv/partner", File: "orders.csv.gz"}},
+		{m{"to": "out/orders.csv"}, plan.Sink{To: "/home/ann/out/orders.csv", File: true, Replace: "ours", Format: "lines", Ext: "csv"},
+			stage.Place{To: "/home/ann/out", File: "orders.csv", Ours: true}},
+		{m{"to": "/link/partner/orders.csv.gz"}, plan.Sink{To: "/srv/partner/orders.csv.gz", File: true, Replace: "ours", Format: "lines", Ext: "csv.gz", Options: gzip},
+			stage.Place{To: "/srv/partner", File: "orders.csv.gz", Ours: true}},
 		{m{"to": "/srv/partner/now.csv", "replace": "ours"}, plan.Sink{To: "/srv/partner/now.csv", File: true, Replace: "ours", Format: "lines", Ext: "csv"},
 			stage.Place{To: "/srv/partner", File: "now.csv", Ours: true}},
-		{m{"to": "/orders.ndjson"}, plan.Sink{To: "/orders.ndjson", File: true, Format: "ndjson", Ext: "ndjson"}, stage.Place{To: "/", File: "orders.ndjson"}},
+		{m{"to": "/orders.ndjson", "replace": "never"}, plan.Sink{To: "/orders.ndjson", File: true, Format: "ndjson", Ext: "ndjson"}, stage.Place{To: "/", File: "orders.ndjson"}},
 		{m{"to": "mem://lake/a/orders-{date:%Y}.csv"}, plan.Sink{To: "mem://lake/a/orders-{date:%Y}.csv", File: true, Format: "lines", Ext: "csv"},
 			stage.Place{To: "mem://lake/a", File: "orders-{date:%Y}.csv"}},
 		{m{"to": "out/orders.csv/"}, plan.Sink{To: "/home/ann/out/orders.csv", Format: "lines", Ext: "csv"}, stage.Place{To: "/home/ann/out/orders.csv"}},

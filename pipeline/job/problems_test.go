@@ -134,7 +134,7 @@ func TestProblems(t *testing.T) {
 		{"sinks.0.to", "out/x.csv", "the extension implies csv but the format is ndjson; change the extension, keep it with layout: file, or add a trailing slash for a directory"},
 		{"sinks.0.to", "afile/x.ndjson", "/home/ann/afile is a file; expected a directory"},
 		{"sinks.0.replace", "ours", "requires a single-file destination, such as orders.csv; files in a directory are never replaced"},
-		{"sinks.0.replace", "all", `must be never or ours, got "all"`},
+		{"sinks.0.replace", "all", `must be ours or never, got "all"`},
 		{"sinks.0.to", "afile", "/home/ann/afile is a file; expected a directory"},
 		{"sinks.0.format", "lines", "lines cannot be used with declared columns; use one of csv, ndjson, written, tsv, json, or remove the columns"},
 		{"sinks.0.format", "parquet", `must be csv, ndjson, lines, written, tsv or json, got "parquet"`},

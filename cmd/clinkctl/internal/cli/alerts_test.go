@@ -44,7 +44,8 @@ func TestAlerts(t *testing.T) {
 		{65, "run --from bad.csv --columns id:int64 --to -", "invalid data"},
 		{1, job + "--key missing", "j failed with exit code 1: key missing: source: file does not exist"},
 		{1, job + "--keys x,y,z", "keys x, y, z: source: file does not exist"},
-		{0, job + "--key b", "j is incomplete: keys bad, header, missing, x, y, z: the export failed"},
+		{4, job + "--key b", "keys bad, header, missing, x, y, z: the export failed"},
+		{0, job + "--key b --set on_incomplete=warn", "j is incomplete: keys bad, header, missing, x, y, z: the export failed"},
 		{65, "run --from <!channel>@everyone.csv --columns id:int64 --to chat/ --set notify.body=text", "/‹!channel›@ everyone.csv"},
 		{64, "run --from a.csv --to env:LAKE/orders", "env:NAME takes the whole location"},
 		{1, "run --from-command cat<bad.csv>&2;false --from-format csv --to c/", "exit code 1"},
@@ -82,7 +83,7 @@ func TestFailedAlertsWarnWithoutTheirURL(t *testing.T) {
 	defer server.Close()
 	url := server.URL + "/SECRET"
 	run := nightly(t, map[string]string{"a.csv": "id\n1\n"})
-	const job = "run --from-command cat<a.csv --from-format csv --to out/ --state state --set notify"
+	const job = "run --from-command cat<a.csv --to out.csv --state state --set notify"
 	text := run(0, job+".success="+url, "cannot send an alert", "302")
 	text += run(0, job+".failure=env:UNSET_HOOK", "ignoring an alert")
 	text += run(64, job+"="+url, "set notify.failure")
@@ -127,7 +128,7 @@ func TestAlertsAndStatusNameTheSameCause(t *testing.T) {
 		{1, "--from-command sh<fails --from-format csv --to o/", "the command failed: exit status 22"},
 		{1, "--from " + database + " --from-table t --to o/", "the password_command has failed"},
 		{1, "--from-command sh<hangs --from-format csv --to o/ --timeout 1s", "the command was stopped: --timeout expired"},
-		{64, "--from a.csv --to taken.csv", "the output file already exists"},
+		{64, "--from a.csv --to taken.csv --key k", "the output file already exists"},
 		{64, "--from a.csv --to o/ --type other:int64", "the columns have changed or do not match"},
 	} {
 		run(c.code, fmt.Sprintf("run --name j%d %s --set notify.failure=%s", i, c.flags, server.URL))

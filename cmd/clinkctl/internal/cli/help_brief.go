@@ -20,7 +20,7 @@ var commonFlags = []flagSummary{
 	{"format", "FORMAT", "csv, tsv, json, ndjson, parquet, xlsx or lines"},
 	{"table", "NAME", "Table to load, if the destination is a database"},
 	{"mode", "MODE", "How to load it: append, replace or upsert"},
-	{"on-schema-change", "ACTION", "If columns change: extend, fail, add, evolve, follow"},
+	{"on-schema-change", "ACTION", "On change: extend, fail, add, evolve or follow"},
 	{"name", "NAME", "Job name, for status, history and forget"},
 	{"key", "KEY", "Export this batch once; '{date-1}' is yesterday"},
 	{"keys", "FIRST..LAST", "Backfill a range, such as '{date-7}..{date-1}'"},

@@ -23,8 +23,8 @@ func TestInitShowsDefaults(t *testing.T) {
 		t.Fatal(text)
 	}
 	_, keys, _ = strings.Cut(keys, "\n")
-	said := regexp.MustCompile(`(?m)^# .*: \.\.\. .*\n`).ReplaceAllString(keys, "")                                                                                                                      // without a value
-	said = regexp.MustCompile(`(?m)^# (guarantee|on_empty|max_rejects|on_changed_file|create_slot|step_bytes|set_replica_identity|keep_dropped_partitions|on_log_gap): .*\n`).ReplaceAllString(said, "") // not defaults
+	said := regexp.MustCompile(`(?m)^# .*: \.\.\. .*\n`).ReplaceAllString(keys, "")                                                                                                                          // without a value
+	said = regexp.MustCompile(`(?m)^# (guarantee|on_empty|max_rejects|on_changed_file|create_slot|step_bytes|set_replica_identity|keep_dropped_partitions|on_log_gap|lag): .*\n`).ReplaceAllString(said, "") // not defaults
 	said = regexp.MustCompile(`(?m)^# `).ReplaceAllString(said, "")
 	if strings.Count(said, "\n") < 10 {
 		t.Fatalf("there are only\n%s", said)
@@ -37,7 +37,7 @@ func TestInitShowsDefaults(t *testing.T) {
 		if code != 0 {
 			t.Fatalf("exit %d\n%s\n%s", code, stderr, text)
 		}
-		return regexp.MustCompile(`(?m)^defaults:\n( .*\n)*`).ReplaceAllString(stdout, "") // those that are not spelled out
+		return stdout
 	}
 	if bare, all := plan("bare.yaml", begin), plan("all.yaml", begin+said); bare != all {
 		t.Errorf("the plan is\n%s\nand with what is said in comments\n%s", bare, all)

@@ -46,10 +46,10 @@ var threeDays = map[string]string{"2026-02-26.csv": "id\n26\n", "2026-02-27.csv"
 func TestRelativeKeys(t *testing.T) {
 	run := nightly(t, threeDays)
 	const job = "run --name j --from {key}.csv --to out/{key}/ "
-	run(0, job+"--key {date-1}", "j 2026-02-28: committed")
+	run(0, job+"--key {date-1}", "j 2026-02-28: exported 1 row")
 	run(0, job+"--keys {date-3}..{date-1}", "2 committed, 1 already")
 	run(0, job+"--key {date-2}", "nothing to do")
-	run(0, job+"--key {date-1} --overwrite", "replaced the output")
+	run(0, job+"--key {date-1} --overwrite", "replaced 1 earlier export")
 	run(64, job+"--keys 2026-02-26..{date-1} --overwrite", "relative range")
 	run(0, "verify j --key {date-1}", "2026-02-28  ok")
 	run(0, "preview {key}.csv --key {date-2}", "id\n27\n")

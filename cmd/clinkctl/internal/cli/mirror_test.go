@@ -38,31 +38,36 @@ func TestMirrorDefaults(t *testing.T) {
 	const (
 		all      = "source.tables=*.* "
 		named    = "sinks.0.table={schema}.{table} "
-		upserts  = "sinks.0.mode=upsert sinks.0.create_table=true "
+		upserts  = "sinks.0.mode=upsert "
 		log      = "incremental=changes "
 		slot     = log + "create_slot=true "
 		follow   = "on_schema_change=follow "
 		postpone = follow + "on_table_error=postpone "
-		fail     = "on_incomplete=fail "
-		yield    = fail + "yield_after=5s"
+		yield    = "yield_after=5s "
+		many     = "source.skip_work_tables=true name=tables-NAME "
+		steps    = "commit=checkpoint "
+		patient  = steps + "postpone_after=1h "
+		keep     = "keep_definitions=true"
+		rest     = postpone + yield + many + patient + keep
 		postgres = "--from env:PG --to env:PG2 "
 	)
 	for flags, want := range map[string]string{
-		postgres:                                                                all + named + upserts + slot + postpone + yield,
-		"--from env:PG --to env:MY2":                                            all + "sinks.0.table={table} " + upserts + slot + postpone + yield,
-		"--from env:MY --to env:PG2":                                            "source.tables=* " + named + upserts + log + postpone + yield,
-		"--from env:MY --to mysql://db/reports":                                 "source.tables=* sinks.0.table={table} " + upserts + log + postpone + yield,
-		postgres + "--exclude-tables tmp_*":                                     all + named + upserts + slot + postpone + yield,
-		postgres + "--set sinks.1.to=env:DIR":                                   all + named + upserts + slot + postpone + yield,
-		postgres + "--from-table sales.orders":                                  "sinks.0.table=sales.orders " + upserts + slot + follow + yield,
-		postgres + "--on-schema-change add":                                     all + named + upserts + slot + yield,
-		postgres + "--cursor id --lag 1m":                                       all + named + upserts + postpone + yield,
-		postgres + "--mode replace":                                             all + named + "sinks.0.create_table=true " + postpone + yield,
-		postgres + "--create-slot=false":                                        all + named + upserts + log + postpone + yield,
-		postgres + "--create-table=false":                                       all + named + "sinks.0.mode=upsert " + slot + postpone + yield,
-		postgres + "--set on_table_error=fail":                                  all + named + upserts + slot + follow + yield,
-		postgres + "--set yield_after=0s":                                       all + named + upserts + slot + postpone + fail,
-		"--from env:PG --to env:PG --from-tables public.* --table copy.{table}": upserts + slot + postpone + yield,
+		postgres:                                all + named + upserts + slot + rest,
+		"--from env:PG --to env:MY2":            all + "sinks.0.table={table} " + upserts + slot + rest,
+		"--from env:MY --to env:PG2":            "source.tables=* " + named + upserts + log + rest,
+		"--from env:MY --to mysql://db/reports": "source.tables=* sinks.0.table={table} " + upserts + log + rest,
+		postgres + "--exclude-tables tmp_*":     all + named + upserts + slot + rest,
+		postgres + "--set sinks.1.to=env:DIR":   all + named + upserts + slot + rest,
+		postgres + "--from-table sales.orders":  "sinks.0.table=sales.orders " + upserts + slot + follow + yield + steps + keep,
+		postgres + "--on-schema-change add":     all + named + upserts + slot + yield + many + steps,
+		postgres + "--cursor id --lag 1m":       all + named + upserts + postpone + yield + many + keep,
+		postgres + "--mode replace":             all + named + postpone + yield + many + keep,
+		postgres + "--create-slot=false":        all + named + upserts + log + rest,
+		postgres + "--create-table=false":       all + named + upserts + slot + postpone + yield + many + patient,
+		postgres + "--set on_table_error=fail":  all + named + upserts + slot + follow + yield + many + steps + keep,
+		postgres + "--set yield_after=0s":       all + named + upserts + slot + postpone + many + patient + keep,
+
+		"--from env:PG --to env:PG --from-tables public.* --table copy.{table}": upserts + slot + rest,
 	} {
 		mirror, err := decodeFlags(t, "", flags+" --mirror", false)
 		if err != nil {
@@ -73,7 +78,7 @@ func TestMirrorDefaults(t *testing.T) {
 		for _, d := range mirror.Mirror {
 			got = append(got, fmt.Sprintf("%s=%v", d.Path, d.Value))
 		}
-		if strings.Join(got, " ") != strings.TrimSpace(want) {
+		if generatedName.ReplaceAllString(strings.Join(got, " "), "-NAME") != strings.TrimSpace(want) {
 			t.Errorf("%s:\n got %s\nwant %s", flags, got, want)
 		}
 		spelled, err := decodeFlags(t, "", flags+" --set "+strings.Join(got, " --set "), false)
@@ -127,7 +132,7 @@ func TestMirrorInJobFile(t *testing.T) {
 	if _, err := decodeFlags(t, file, "--from env:UNSET --to env:UNSET", true); err != nil {
 		t.Error(err)
 	}
-	if _, err := decodeFlags(t, file, "--mirror=false", false); err == nil {
-		t.Error("--mirror=false has kept the defaults")
+	if plain, err := decodeFlags(t, file, "--mirror=false", false); err != nil || plain.Plan.CapturesChanges() {
+		t.Errorf("--mirror=false has kept the defaults: %v", err)
 	}
 }

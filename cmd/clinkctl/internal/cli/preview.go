@@ -131,6 +131,11 @@ func (a *app) parsePreview(cmd *cobra.Command, args []string) (o previewRequest,
 		return o, err
 	}
 
+	// Without any destination, a preview shows how the values are understood, not how they are spelled.
+	if !toStdout(s) {
+		_ = s.SetDefault("source.keep_spelling", "false") // decoding reports a source that is no mapping
+	}
+
 	o.listsTables = namesOnlyDatabase(a, s)
 	if o.listsTables {
 		_ = s.Set("source.tables", "*.*") // source is a mapping

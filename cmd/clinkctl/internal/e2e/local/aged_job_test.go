@@ -77,7 +77,7 @@ func TestSinceReadsOnlyRecentRecords(t *testing.T) {
 			since, last := j.runID(12), j.runID(14)
 			j.prints(0, 3, " ok: ", "verify", j.Path("out"), "--since", since)
 			j.prints(0, 14, " done ", "history", j.file, "--since", "1d")
-			j.prints(0, 0, " ok: ", "verify", j.file, "--since", "2999-01-01")
+			j.prints(4, 0, " ok: ", "verify", j.file, "--since", "2999-01-01")
 			j.call("history", j.file, "--since", "yesterday").Says("--since must be")
 
 			j.damage("*.json", j.runID(1))

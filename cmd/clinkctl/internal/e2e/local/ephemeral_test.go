@@ -28,7 +28,7 @@ func TestEphemeralStateWarning(t *testing.T) {
 		w.FS = kindFS{vfs.OS(), kind}
 		for _, command := range []string{"plan", "run"} {
 			var out, err strings.Builder
-			code := cli.Main([]string{command, "--from", "configs/data/orders.csv", "--to", t.TempDir(), "--key", kind}, w, cli.Streams{Out: &out, Err: &err})
+			code := cli.Main([]string{command, "--from", "configs/data/orders.csv", "--to", t.TempDir(), "--key", kind, "--verbose"}, w, cli.Streams{Out: &out, Err: &err})
 			said := out.String() + err.String()
 			if code != 0 || !strings.Contains(said, want) || want == "" && strings.Contains(said, "may duplicate rows") {
 				t.Errorf("%s on %s: exit %d\n%s", command, kind, code, said)

@@ -62,7 +62,7 @@ func TestMetadataToIsAddedChangedAndRemoved(t *testing.T) {
 				case "keyed":
 					return s.Exec(code, "run", s.Job("job", "in-{key}.csv", "/dt={key}/"), "--key", key)
 				case "keyless":
-					return s.Exec(code, "run", s.Job("job", "in-"+key+".csv", "/"))
+					return s.Exec(code, "run", s.Job("job", "in-"+key+".csv", "/"), "--mode", "append")
 				}
 				return s.Exec(code, "run", s.Job("job", "in-*.csv", "/", "incremental: files"))
 			}

@@ -70,7 +70,7 @@ func TestGCSWithoutMove(t *testing.T) {
 			})
 			to := []string{"--to", b.url + "/o.csv", "--key", "k"}
 			b.command(w, "run", append(to, "--set", "guarantee=exactly_once")...).Exits(64, "").Says(guarantee)
-			b.command(w, "run", to...).Exits(0, "").Prints(guarantee).Says("lacks or denies objects.move")
+			b.command(w, "run", append(to, "--verbose")...).Exits(0, "").Prints(guarantee).Says("lacks or denies objects.move")
 			if got, left := string(b.get("o.csv")), b.keys(".clinkctl/staged/"); got != w.ReadFile("orders.csv") || len(left) > 0 {
 				t.Errorf("o.csv holds %q; still staged: %q", got, left)
 			}

@@ -99,7 +99,7 @@ func (k kind) age(t *testing.T, dir string, runs int) *job {
 	j := &job{Workspace: harness.NewWorkspace(t), file: filepath.Join(dir, "job.yaml")}
 	j.Dir = dir
 	j.Env["CLINKCTL_STATE"] = j.Path("state")
-	j.WriteFile("job.yaml", strings.ReplaceAll(k.file, "DIR", dir)+"\non_incomplete: fail\n")
+	j.WriteFile("job.yaml", strings.ReplaceAll(k.file, "DIR", dir)+"\n")
 	j.runs, _ = j.stored("out")
 	j.add = k.open(j)
 	for wiring := production.Wiring(); j.runs < runs; {

@@ -28,7 +28,8 @@ func rowsOf(columns string) string {
 func TestFeed(t *testing.T) {
 	for _, format := range []string{"csv", "ndjson"} {
 		f, nights := newFixture(t, "sqlite"), harness.Feed(format)
-		f.load(64, nights[0].Name, nights[0].Text).Says("the source is empty") // a commit needs a table
+		// A commit needs a table. The next night takes the key, which would otherwise stay missing.
+		f.load(64, nights[0].Name, nights[0].Text, "--key", nights[1].Name).Says("the source is empty")
 		for _, n := range nights[1:] {
 			f.load(0, n.Name, n.Text, f.rejecting("--on-schema-change", "evolve", "--type", "kg:decimal(18,6)")...)
 		}
@@ -50,11 +51,11 @@ func TestImpossibleWidening(t *testing.T) {
 func TestAddedColumn(t *testing.T) {
 	f := newFixture(t, "rest")
 	f.load(0, "a.csv", "id,c\n1,x\n")
-	f.load(64, "b.csv", "id,c,n\n2,y,7\n").Says("--on-schema-change add")
-	plan := f.command("--name", "job", "--from", f.Path("b.csv"), "--on-schema-change", "add")
+	f.load(64, "b.csv", "id,c,n\n2,y,7\n", "--on-schema-change", "fail").Says("--on-schema-change add")
+	plan := f.command("--name", "job", "--from", f.Path("b.csv"))
 	f.call(0, slices.Replace(plan, 0, 1, "plan")...).Prints("ADD COLUMN `n` bigint")
 	f.expect("t.schema().column_names", "['id', 'c']")
-	f.load(0, "b.csv", "id,c,n\n2,y,7\n", "--on-schema-change", "add")
+	f.load(0, "b.csv", "id,c,n\n2,y,7\n")
 	f.load(0, "c.csv", "id,c\n3,z\n")
 	f.expect(rowsOf("'c', 'n'"), "[('x', 'None'), ('y', '7'), ('z', 'None')]")
 	f.load(0, "d.csv", "id,m\n4,8\n", "--on-schema-change", "add", "--mode", "replace")

@@ -190,7 +190,7 @@ func TestRejectsBeforeReading(t *testing.T) {
 		"only Parquet":        {alter: `t.transaction().set_properties({"write.format.default": "orc"}).commit_transaction()`},
 		"unsupported storage": {alter: `t.transaction().set_properties({"write.data.path": "oss://bucket/data"}).commit_transaction()`},
 		"records of table":    {alter: `import shutil; shutil.rmtree(t.properties["clinkctl.metadata-to"].removeprefix("file:"))`},
-		"--create-table":      {alter: `catalog.drop_table(name)`},
+		"--create-table":      {alter: `catalog.drop_table(name)`, flags: "--create-table=false"},
 		"special characters":  {alter: `catalog.drop_table(name)`, flags: "--set sinks.0.iceberg.location=" + t.TempDir() + "/é"},
 		"does not apply":      {alter: `catalog.drop_table(name)`, flags: "--partition-by day(id)"},
 		"scale 0":             {alter: `catalog.drop_table(name)`, flags: "--partition-by id --columns id:uint64,name:string"},
@@ -204,7 +204,6 @@ func TestRejectsBeforeReading(t *testing.T) {
 			f := newFixture(t, "rest")
 			f.run(0, f.other(7)...)
 			f.python(c.alter)
-			f.mustExist = message == "--create-table"
 			f.run(64, strings.Fields(c.flags)...).Says(message)
 			if len(f.RunDirs()) > 0 {
 				t.Error("a run was started")
@@ -222,7 +221,7 @@ func TestMorePartitionsThanOpenFiles(t *testing.T) {
 
 func TestIncrementalAndCheckpointCommits(t *testing.T) {
 	f := newFixture(t, "sqlite")
-	args := []string{"run", "--from", f.Path("*.csv"), "--to", f.to, "--table", f.name, "--create-table", "--incremental", "files", "--min-age", "0s",
+	args := []string{"run", "--from", f.Path("*.csv"), "--to", f.to, "--table", f.name, "--incremental", "files", "--min-age", "0s",
 		"--commit", "checkpoint", "--checkpoint-rows", "3"}
 	f.call(0, args...)
 	f.other(7)

@@ -64,7 +64,6 @@ type fixture struct {
 	*harness.Workspace
 	to, name   string
 	flags      []string
-	mustExist  bool
 	sink       string            // further settings in a job file
 	properties map[string]string // of the catalog, for pyiceberg
 	intercept  atomic.Pointer[interceptor]
@@ -155,7 +154,7 @@ func (f *fixture) onCommit(handle func(w http.ResponseWriter, send func() int)) 
 func (f *fixture) command(flags ...string) []string {
 	flags = slices.Concat([]string{"--from", f.Path("orders.csv"), "--to", f.to, "--table", f.name,
 		"--key", "k", "--checkpoint-rows", "3", "--commit-wait", "0s"}, f.flags, flags)
-	args := []string{"run", fmt.Sprint("--create-table=", !f.mustExist)}
+	args := []string{"run"}
 	for i := 0; i < len(flags); i++ {
 		if strings.HasPrefix(flags[i], "--") && flags[i] != "--set" && slices.Contains(flags[i+1:], flags[i]) {
 			i++

@@ -32,7 +32,7 @@ func newMirror(t *testing.T, kind string, many bool, flags ...string) *mirror {
 	if many {
 		tables = []string{"--from-tables", "*", "--table", namespace + ".{table}"}
 	}
-	common := []string{"run", "--from", "sqlite://" + f.Path("shop.db"), "--to", f.to, "--create-table", "--commit-wait=0s"}
+	common := []string{"run", "--from", "sqlite://" + f.Path("shop.db"), "--to", f.to, "--commit-wait=0s"}
 	return &mirror{fixture: f, args: slices.Concat(common, tables, f.flags, flags)}
 }
 

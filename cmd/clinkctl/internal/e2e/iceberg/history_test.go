@@ -14,7 +14,7 @@ func TestRollbackStopsIncrementalJob(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, "sqlite")
 	job := f.Path("job.yaml")
-	f.WriteFile("job.yaml", fmt.Sprintf("source: {path: '%s'}\nsinks: [{to: '%s', table: %s, create_table: true}]\nincremental: files\n", f.Path("in*.csv"), f.to, f.name))
+	f.WriteFile("job.yaml", fmt.Sprintf("source: {path: '%s'}\nsinks: [{to: '%s', table: %s}]\nincremental: files\n", f.Path("in*.csv"), f.to, f.name))
 	for id := range 2 {
 		f.WriteFile(fmt.Sprint("in", id, ".csv"), fmt.Sprintf("id\n%d\n", id))
 		f.call(0, "run", job)
@@ -34,7 +34,7 @@ func TestKeyAfterRollbackAndDrop(t *testing.T) {
 	f.run(0, f.other(9)...)
 	f.run(0)
 	f.python(rollBack)
-	f.run(0).Says("stays committed", "--overwrite")
+	f.run(4).Says("stays committed", "--overwrite")
 	f.expect(ids, "[9]")
 	f.run(0, "--overwrite")
 	f.expect(ids, "[0, 1, 2, 3, 4, 5, 9]")
@@ -49,7 +49,7 @@ func TestRollbackOfBackfillStopsIncrementalJob(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, "sqlite")
 	for name, source := range map[string]string{"job.yaml": "in*.csv'}\nincremental: files", "backfill.yaml": "in{key}.csv'}"} {
-		f.WriteFile(name, fmt.Sprintf("name: j\nsource: {path: '%s/%s\nsinks: [{to: '%s', table: %s, create_table: true}]\n", f.Dir, source, f.to, f.name))
+		f.WriteFile(name, fmt.Sprintf("name: j\nsource: {path: '%s/%s\nsinks: [{to: '%s', table: %s}]\n", f.Dir, source, f.to, f.name))
 	}
 	job := f.Path("job.yaml")
 	f.WriteFile("in0.csv", "id\n0\n")
@@ -71,7 +71,7 @@ func TestBadFileInFirstIncrementalRun(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, "sqlite")
 	job := f.Path("job.yaml")
-	f.WriteFile("job.yaml", fmt.Sprintf("source: {path: '%s'}\nsinks: [{to: '%s', table: %s, create_table: true}]\nincremental: files\n", f.Path("in?.csv"), f.to, f.name))
+	f.WriteFile("job.yaml", fmt.Sprintf("source: {path: '%s'}\nsinks: [{to: '%s', table: %s}]\nincremental: files\n", f.Path("in?.csv"), f.to, f.name))
 	f.WriteFile("in0.csv", "id\n0\n")
 	f.WriteFile("in1.csv", "id\n1\n\"")
 	f.call(65, "run", job).Says("--skip-file")

@@ -12,7 +12,7 @@ func TestInferredTypes(t *testing.T) {
 		f.LoseState()
 		const codes = "id,zip\n5,10001\n6,02134\n"
 		f.load(65, "c.csv", codes, "--sample-rows", "1").Says("a new table", "add: --type zip:string")
-		f.load(65, "d.csv", "id,n,zip\n0123,1,10001\n", "--select", "id").Says("--type id:string")
+		f.load(65, "c.csv", "id,n,zip\n0123,1,10001\n", "--select", "id").Says("--type id:string")
 		f.load(64, "c.csv", codes, "--type", "zip:string").Says("a new table")
 		f.expect(rowsOf("'id', 'n', 'zip'"), "[('4', '7', '10001'), ('123', '1', 'None')]")
 		f.name += "2"

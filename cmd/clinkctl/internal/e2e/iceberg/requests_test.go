@@ -50,7 +50,7 @@ func (l lake) update() { l.inEachTable("update NAME set v = 5 where id = 1") }
 
 func (l lake) doctor(code int) harness.Result {
 	l.T.Helper()
-	return l.call(code, slices.Concat([]string{"doctor", "--to", l.to, "--table", l.namespace + ".{table}", "--create-table"}, l.ShopFlags(), l.flags)...)
+	return l.call(code, slices.Concat([]string{"doctor", "--to", l.to, "--table", l.namespace + ".{table}"}, l.ShopFlags(), l.flags)...)
 }
 
 // costs returns the number of requests of some commands.

@@ -12,7 +12,7 @@ import (
 // daily writes a job that loads {key}.csv into the table and a directory, and returns its command.
 func (f *fixture) daily() func(key, rows string, flags ...string) []string {
 	f.WriteFile("job.yaml", fmt.Sprintf("commit_wait: 0s\nsource: {path: %q, columns: 'id:int64,day:string'}\n"+
-		"sinks: [{to: %q, table: %s, create_table: true, partition_by: day}, {to: %q}]\n", f.Path("{key}.csv"), f.to, f.name, f.Path("out")))
+		"sinks: [{to: %q, table: %s, partition_by: day}, {to: %q}]\n", f.Path("{key}.csv"), f.to, f.name, f.Path("out")))
 	return func(key, rows string, flags ...string) []string {
 		if rows != "" {
 			f.WriteFile(key+".csv", "id,day\n"+strings.Join(strings.Fields(rows), "\n")+"\n")
@@ -37,14 +37,14 @@ func TestCorrectingOneDay(t *testing.T) {
 	f.call(0, load("b", "2,b 3,b")...)
 	f.call(64, load("b", "4,b", "--overwrite")...).Says("--replace-where 'day = {key}'")
 	f.call(64, load("b", "", byDay)...).Says("use --overwrite")
-	f.call(0, load("b", "", byDay, "--overwrite")...).Prints("replaced the rows where day = 'b': 2 rows removed")
+	f.call(0, load("b", "", byDay, "--overwrite", "--verbose")...).Prints("replaced the rows where day = 'b': 2 rows removed")
 	f.call(0, load("b", "", byDay)...).Prints("nothing to do")
 	f.call(0, load("it's c", "", byDay, "--from", f.Path("b.csv"), "--where", "false", "--dry-run")...).Prints("day = ")
 	f.expect(ids+", "+operations, "[1, 4] append append overwrite")
 	f.expectFiles(2)
 
 	f.call(65, load("c", "5,c 6,a 7,", byDay)...).Says("c.csv:3: column day", "is outside replace_where (day = 'c')")
-	f.call(0, load("c", "", byDay, "--on-bad-row", "reject", "--rejects-to", f.Path("rejects"))...).Prints("2 rows rejected")
+	f.call(0, load("c", "", byDay, "--on-bad-row", "reject", "--rejects-to", f.Path("rejects"))...).Prints("rejected 2 rows")
 	f.Verify(job, "--source")
 
 	f.call(0, "forget", job, "--key", "b", "--yes").Says("keep their rows")
@@ -60,14 +60,14 @@ func TestCorrectingOneDay(t *testing.T) {
 	f.expect(ids, "[1, 5, 8]")
 
 	// An empty source has kept old rows only if its scope has some.
-	f.call(0, load("y", " ", byDay, "--set=on_incomplete=fail")...)
-	f.call(0, load("z", " ", "--replace-where=day = d")...).Says("the old rows were kept")
-	f.call(0, load("z", "", "--replace-where=day = d", "--on-empty=skip", "--set=on_incomplete=fail")...)
+	f.call(0, load("y", " ", byDay)...)
+	f.call(4, load("z", " ", "--replace-where=day = d")...).Says("the old rows were kept")
+	f.call(0, load("z", "", "--replace-where=day = d", "--on-empty=skip")...)
 
 	// Other keys replace an appended day, and then the table.
 	f.call(0, load("e", "9,a", "--replace-where=day = a")...)
 	f.Verify(job, "--source").Prints("only their commits were checked")
-	f.call(0, load("f", "10,f", "--mode", "replace")...).Prints("replaced the whole table: 3 rows removed")
+	f.call(0, load("f", "10,f", "--mode", "replace")...).Prints("replaced 3 rows")
 	f.Verify(job, "--source", "--json").Prints(`"replaced"`, `"by"`)
 	f.call(64, load("f", "", byDay, "--overwrite")...).Says("replaced all of")
 }
@@ -98,7 +98,7 @@ func TestScopeOnEachPartitionType(t *testing.T) {
 			f.WriteFile("orders.csv", "id,c\n1,"+c.in+"\n2,"+c.out+"\n3,\n")
 			f.run(0)
 			f.WriteFile("orders.csv", "id,c\n4,"+c.in+"\n")
-			f.run(0, "--key", "2", "--replace-where", c.where).Prints("1 row removed")
+			f.run(0, "--key", "2", "--replace-where", c.where).Prints("replaced 1 row")
 			f.expect(ids, "[2, 3, 4]")
 		})
 	}
@@ -114,7 +114,7 @@ func TestScopeMustCoverWholePartitions(t *testing.T) {
 	f.python(`t.update_spec().add_identity("name").commit()`)
 	f.run(64, scoped...).Says("rewrite the table's older files")
 	f.python("t.overwrite(t.scan().to_arrow())\n" + appendRow)
-	f.run(0, scoped...).Prints("1 row removed")
+	f.run(0, scoped...).Prints("replaced 1 row")
 	f.expect(ids, "[0, 1, 2, 3, 4, 5, 7]")
 }
 

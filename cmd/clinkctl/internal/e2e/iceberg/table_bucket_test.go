@@ -44,10 +44,10 @@ func (f *fixture) useTableBucket() {
 // TestBucket runs only with -table-bucket; scripts/test selects it by name.
 func TestBucket(t *testing.T) {
 	f := newFixture(t, "bucket")
-	f.call(64, "run", "--from", f.Path("orders.csv"), "--to", f.to, "--table", f.name, "--create-table", "--set", "sinks.0.iceberg.sigv4=s3tables").Says("metadata_to")
+	f.call(64, "run", "--from", f.Path("orders.csv"), "--to", f.to, "--table", f.name, "--set", "sinks.0.iceberg.sigv4=s3tables").Says("metadata_to")
 	f.run(64, "--table", "shop.Orders").Says(`refuses the name "Orders"`)
 	const condition = "barring another writer's concurrent commit"
-	f.run(0, "--partition-by", "name").Prints(condition)
+	f.run(0, "--partition-by", "name", "--verbose").Prints(condition)
 	f.expect(ids, allIDs)
 	f.run(64, "--key", "strict", "--set", "guarantee=exactly_once").Says(condition)
 	f.call(0, "doctor", f.jobFile(), "--key", "next").Prints("a table bucket takes no test file", condition)

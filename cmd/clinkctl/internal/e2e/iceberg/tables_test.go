@@ -28,7 +28,7 @@ func newShop(t *testing.T, kind string) shop {
 
 func (s shop) run(code int, flags ...string) harness.Result {
 	s.T.Helper()
-	return s.call(code, slices.Concat([]string{"run", "--to", s.to, "--table", s.namespace + ".{table}", "--create-table"}, s.ShopFlags(), s.flags, flags)...)
+	return s.call(code, slices.Concat([]string{"run", "--to", s.to, "--table", s.namespace + ".{table}"}, s.ShopFlags(), s.flags, flags)...)
 }
 
 // holds checks the IDs in every table of the namespace.
@@ -97,7 +97,7 @@ func TestManyTablesRolledBack(t *testing.T) {
 	s.run(0, "--key", "2")
 	s.name = s.namespace + ".orders"
 	s.python(rollBack)
-	s.run(0, "--key", "2").Says("stays committed", "orders was rolled back", "--overwrite")
+	s.run(4, "--key", "2").Says("stays committed", "orders was rolled back", "--overwrite")
 	s.holds("a_x2Eb_x20c=[7, 7] empty=[] orders=[1]")
 	s.run(0, "--key", "2", "--overwrite")
 	s.holds("a_x2Eb_x20c=[7, 7] empty=[] orders=[1, 1]")

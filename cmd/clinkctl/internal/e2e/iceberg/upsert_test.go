@@ -55,7 +55,7 @@ func TestUpsertThenReplace(t *testing.T) {
 		f.run(0, f.batch("a", "id,name\n1,x\n2,x\n3,y\n4,y\n1,y\n5,x\n6,y\n", "--partition-by", "name")...)
 		f.run(0, f.batch("b", "__row_kind,id,name\ndelete,2,\ndelete,9,\n")...)
 		f.run(0, f.batch("empty", "id,name\n")...)
-		f.mentions(f.run(0, f.batch("c", "id,name\n7,x\n7,x\n3,x\n8,y\n", "--commit", "checkpoint")...), "3 upserts")
+		f.mentions(f.run(0, f.batch("c", "id,name\n7,x\n7,x\n3,x\n8,y\n", "--commit", "checkpoint", "--verbose")...), "3 upserts")
 		f.expectRows("1,y 3,x 4,y 5,x 6,y 7,x 8,y")
 		f.expect("t.schema().identifier_field_names(), "+upsertSnapshots, "{'id'} 4")
 		if left := f.dataFiles("*.keys"); left != nil {
@@ -63,9 +63,9 @@ func TestUpsertThenReplace(t *testing.T) {
 		}
 
 		f.flags = []string{"--mode", "replace"}
-		f.mentions(f.run(0, f.batch("d", "id,name\n2,x\n", "--replace-where", "name = x")...), "3 rows")
+		f.mentions(f.run(0, f.batch("d", "id,name\n2,x\n", "--replace-where", "name = x")...), "replaced 3 rows")
 		f.expectRows("1,y 2,x 4,y 6,y 8,y")
-		f.mentions(f.run(0, f.batch("e", "id,name\n3,y\n")...), "5 rows")
+		f.mentions(f.run(0, f.batch("e", "id,name\n3,y\n")...), "replaced 5 rows")
 		f.expectRows("3,y")
 		f.expect(`t.current_snapshot().summary["total-delete-files"]`, "0")
 	}
@@ -111,7 +111,7 @@ func TestUpsertRefusals(t *testing.T) {
 	f.mentions(f.run(64, f.batch("b", "id\n1\n", "--name", "narrow", "--columns", "id:int64")...), `lacks column "name"`)
 	f.run(0, f.batch("second", "id,name\n2,x\n")...)
 	f.mentions(f.run(65, f.batch("keys", "__row_kind,id\ninsert,1\n", "--name", "keys")...), `lacks column "name"`)
-	f.run(0, f.batch("deletes", "__row_kind,id\ndelete,2\n", "--name", "keys")...)
+	f.run(0, f.batch("keys", "__row_kind,id\ndelete,2\n", "--name", "keys")...)
 	for i, bad := range []string{"delete,,", "insert,,x", "truncate,1,x"} {
 		f.mentions(f.run(65, f.batch(fmt.Sprint("bad", i), "__row_kind,id,name\ndelete,1,\n"+bad+"\n")...), ".csv:3:")
 	}
@@ -124,7 +124,7 @@ func TestUpsertRejectsBadRows(t *testing.T) {
 	f := newUpsertFixture(t, "sqlite", 2)
 	f.python(`catalog.create_namespace("shop")
 catalog.create_table(name, pa.schema([("id", pa.int64()), pa.field("name", pa.string(), False)]), "` + f.Path("lake/t") + `")`)
-	f.mentions(f.run(65, f.batch("null", "__row_kind,id,name\ndelete,1,\ninsert,2,\n")...), ".csv:3:")
+	f.mentions(f.run(65, f.batch("a", "__row_kind,id,name\ndelete,1,\ninsert,2,\n")...), ".csv:3:")
 	f.run(0, f.batch("a", "__row_kind,id,name\ninsert,4,x\ndelete,4,\ninsert,5,\ninsert,1,x\ndelete,,\ninsert,,x\ninsert,3,x\n",
 		"--on-bad-row", "reject", "--rejects-to", f.Path("rejects"), "--max-rejects", "3")...)
 	f.expectRows("1,x 3,x")

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Every run has on_incomplete: fail. reasons lists the findings that it may report, and the events of which
-// one must have happened before. Any other finding is a false alarm.
+// reasons lists the findings that a run may report, and the events of which one must have happened
+// before. Any other finding is a false alarm.
 var reasons = []struct {
 	cause *regexp.Regexp
 	after []string

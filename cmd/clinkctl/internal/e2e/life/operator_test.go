@@ -59,9 +59,6 @@ func (l *life) call(args ...string) (r result) {
 	if args[0] == "status" {
 		args = append(args, "--json")
 	}
-	if args[0] == "run" && !slices.Contains(args, "on_incomplete=fail") {
-		args = append(slices.Clip(args), "--set", "on_incomplete=fail")
-	}
 	r.Code = cli.Main(args, seeded(l.environment()), cli.Streams{Out: &out, Err: &errs})
 	if args[0] == "status" {
 		l.must(json.Unmarshal(out.Bytes(), &r))
@@ -76,7 +73,7 @@ func (l *life) call(args ...string) (r result) {
 	return r
 }
 
-var noise = regexp.MustCompile(`(?m)^(.*level=INFO.*|  (to|guarantee:) .*|.*filtered out|.*tmpfs.*|.*\(overlay\).*)\n|time=\S+ level=`)
+var noise = regexp.MustCompile(`(?m)^(.*level=(DEBUG|INFO).*|  (to|guarantee:) .*|.*filtered out|.*tmpfs.*|.*\(overlay\).*)\n|time=\S+ level=`)
 
 func (l *life) log(args []string, code int, text string) {
 	l.t.Log(strings.ReplaceAll(fmt.Sprintf("host %d: %s: exit %d\n%s", l.host, strings.Join(args, " "), code, noise.ReplaceAllString(text, "")), l.dir, ""))

@@ -138,7 +138,7 @@ func (p *postgresTable) settings(bool) string {
 	if p.upserts() {
 		mode = "mode: upsert, primary_key: [item]"
 	}
-	return fmt.Sprintf("to: '%s&connect_timeout=%d', table: t, create_table: true, %s", p.url(), 30+p.moves, mode)
+	return fmt.Sprintf("to: '%s&connect_timeout=%d', table: t, %s", p.url(), 30+p.moves, mode)
 }
 
 // postgresSource is a database of its own, which the destination's backups do not include.
@@ -211,7 +211,7 @@ func newIcebergTable(l *life, name string) destination {
 
 func (i *icebergTable) settings(bool) string {
 	warehouse := url.QueryEscape(i.root + "/warehouse" + strings.Repeat("/", i.moves%2))
-	settings := fmt.Sprintf("to: 'iceberg+sqlite://%s/catalog.db?warehouse=%s', table: shop.t, create_table: true", i.root, warehouse)
+	settings := fmt.Sprintf("to: 'iceberg+sqlite://%s/catalog.db?warehouse=%s', table: shop.t", i.root, warehouse)
 	if i.scopes.planned {
 		settings += ", partition_by: [batch, region]"
 	}

@@ -29,7 +29,11 @@ var (
 func (l *tablesLife) export(x *export, flags ...string) {
 	const patience = 12
 	for range patience {
-		r := l.call(l.reading(x, l.runArguments(x, flags...))...)
+		args := l.runArguments(x, flags...)
+		if l.Keyed {
+			args = append(args, "--verbose") // for the ID of the key's run
+		}
+		r := l.call(l.reading(x, args)...)
 		l.check()
 		l.countStop(r)
 		switch overwrites := len(flags) > 0; {

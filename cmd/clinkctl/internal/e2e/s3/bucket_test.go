@@ -1,8 +1,10 @@
 package s3_test
 
 import (
+	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
@@ -158,13 +160,22 @@ func TestRegionOfTheReplyChoosesTheHost(t *testing.T) {
 		r.URL.Scheme = "http"
 		r.URL.Host = strings.TrimPrefix(w.server.URL, "http://")
 	})
-	w.set(s3test.Redirect, s3test.On{Status: http.StatusMovedPermanently, Region: "eu-north-1", Times: 1})
+	var redirects atomic.Int64
+	w.handle.Store(new(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.Host, bucket+".s3.eu-north-1.") {
+			w.store.ServeHTTP(rw, r)
+			return
+		}
+		redirects.Add(1)
+		rw.Header().Set("X-Amz-Bucket-Region", "eu-north-1")
+		rw.WriteHeader(http.StatusMovedPermanently)
+		fmt.Fprint(rw, "<Error><Code>PermanentRedirect</Code></Error>")
+	})))
 
 	w.run().Exits(0, "")
 	w.exactlyOnce()
-	requests := w.store.Requests()
-	if host := requests[len(requests)-1].Host; !strings.HasPrefix(host, bucket+".s3.eu-north-1.") {
-		t.Errorf("the last request went to %s", host)
+	if redirects.Load() == 0 {
+		t.Error("no request was redirected")
 	}
 }
 

@@ -23,5 +23,5 @@ func TestExpiredTablesDoNotStopTheJob(t *testing.T) {
 
 	w.call("run", job).Exits(0, "").Prints("up to date")
 	w.ExecShop("insert into busy values (3); insert into quiet values (2)")
-	w.call("run", job).Exits(0, "").Prints(": 2 rows")
+	w.call("run", job).Exits(0, "").Prints("exported 2 rows")
 }

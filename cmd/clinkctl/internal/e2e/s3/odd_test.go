@@ -59,6 +59,9 @@ func TestMissingIs403(t *testing.T) {
 	w.decided()
 	w.store.ForgetUpload(bucket, prefix+"/"+w.FirstHandle().Name)
 	w.set(s3test.MissingIs403, s3test.On{})
+	w.resume().Exits(3, w.ResumeCommand()).Says("s3:ListBucket")
+	w.unset()
+	w.set(s3test.MissingIs403, s3test.On{Verb: s3test.HeadObject}) // so that the run gets as far as its files
 	w.resume().Exits(3, w.ResumeCommand()).Says("UNKNOWN")
 	w.AssertOutstanding(2)
 }

@@ -124,7 +124,7 @@ func TestOptionTagsAreKept(t *testing.T) {
 	t.Parallel()
 	w := newS3World(t)
 	w.Options["tags"], w.Options["metadata"] = "[Team=data]", "[owner=nightly]"
-	w.run().Exits(0, "")
+	w.run("--key", "tagged").Exits(0, "")
 	o, _ := w.store.Object(bucket, prefix+"/"+w.FirstHandle().Name)
 	if o.Tags.Get("Team") != "data" || o.Metadata["owner"] != "nightly" {
 		t.Errorf("the object has the tags %v and the metadata %v", o.Tags, o.Metadata)

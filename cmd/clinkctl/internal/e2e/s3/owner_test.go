@@ -73,7 +73,7 @@ func TestNeighbourUnderOnePrefix(t *testing.T) {
 	w.WriteFile("more.csv", harness.Header+"100,other\n")
 	text := strings.Replace(w.ReadFile(filepath.Base(w.job())), "orders.csv", "more.csv", 1)
 	w.WriteFile("other.yaml", text)
-	w.call("run", w.Path("other.yaml")).Exits(0, "")
+	w.call("run", w.Path("other.yaml"), "--key", "more").Exits(0, "")
 	after := w.uploadsBy()
 	for key, id := range before {
 		if after[key] != id {

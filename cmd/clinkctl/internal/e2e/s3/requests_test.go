@@ -54,12 +54,12 @@ func TestRequestsOfRun(t *testing.T) {
 // othersOfRun are the requests of a first run that are about no artifact.
 func othersOfRun() map[s3test.Verb]int {
 	return map[s3test.Verb]int{
-		s3test.GetObject:             6,                                                                            // the id before and after it is made and to find the previous export, the manifest before the decision and read back
-		s3test.PutObject:             3,                                                                            // the id, the same again to see that it is not replaced, the manifest
+		s3test.GetObject:             16,                                                                           // the id before and after it is made and to find the previous export, the manifest before the decision and read back, and the commit records
+		s3test.PutObject:             5,                                                                            // the id, the same again to see that it is not replaced, the manifest, the commit record and its completion
 		s3test.HeadObject:            2,                                                                            // the probe's: one object that is there, and one that is not
 		s3test.CreateMultipartUpload: 1, s3test.UploadPart: 2, s3test.ListParts: 2, s3test.AbortMultipartUpload: 1, // the probe's
-		s3test.ListMultipartUploads:            2, // the probe's, and the sweep
-		s3test.ListObjectsV2:                   5, // marks, before an ID is generated; manifests and forget notes, for the previous export and for duplicates
+		s3test.ListMultipartUploads:            2,  // the probe's, and the sweep
+		s3test.ListObjectsV2:                   10, // marks, before an ID is generated; manifests and forget notes, for the previous export, for duplicates and for existing rows
 		s3test.GetBucketLifecycleConfiguration: 1,
 	}
 }

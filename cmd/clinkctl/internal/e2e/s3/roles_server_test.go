@@ -61,7 +61,7 @@ func TestServerConfinedRole(t *testing.T) {
 	s.Deliver(2, 3)
 
 	s.Exec(0, "doctor", job, "--key", "1").Prints("warn  lifecycle rules", "warn  list uploads", assumption)
-	first := s.Exec(0, "run", job, "--key", "1", "--state", "sink").Prints(assumption)
+	first := s.Exec(0, "run", job, "--key", "1", "--state", "sink", "--verbose").Prints(assumption)
 	if strings.Contains(first.Err, "WARN") {
 		t.Errorf("an ordinary run has warnings:\n%s", first.Err)
 	}
@@ -93,7 +93,7 @@ func TestServerConfinedRoleAndManyTables(t *testing.T) {
 	s := newConfinedStore(t)
 	s.ExecShop("create table a(id int); create table b(id int); insert into a values (1); insert into b values (2);")
 
-	r := s.Exec(0, append(append([]string{"run"}, s.ShopFlags()...), "--to", s.To+"/team/{table}/", "--key", "1")...)
+	r := s.Exec(0, append(append([]string{"run"}, s.ShopFlags()...), "--to", s.To+"/team/{table}/", "--key", "1", "--verbose")...)
 	if strings.Count(r.Out, "assuming") != 1 {
 		t.Errorf("the guarantee should name the assumption once:\n%s", r.Out)
 	}
@@ -112,7 +112,7 @@ func TestServerJobsThatNeedHolds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newConfinedStore(t)
 			args := append(strings.Fields(strings.ReplaceAll(c.flags, "BUCKET", s.To)), s.Job("job", "in-*.csv", "/team/out/"))
-			run := append([]string{"run"}, args...)
+			run := append([]string{"run", "--verbose"}, args...)
 
 			refusal := s.Exec(64, run...).Says(c.reason, "s3:GetLifecycleConfiguration")
 			remedy := regexp.MustCompile(`( --set \S+holds=\w+)+`).FindString(refusal.Err)
@@ -130,5 +130,5 @@ func TestServerConfinedRoleAndRecordsElsewhere(t *testing.T) {
 	t.Parallel()
 	s := newConfinedStore(t)
 	s.Settings = "metadata_to: " + s.Path("records")
-	s.Exec(0, "run", s.Job("job", "in-*.csv", "/team/", "incremental: files")).Prints("assuming that staged files last 24h\n")
+	s.Exec(0, "run", s.Job("job", "in-*.csv", "/team/", "incremental: files"), "--verbose").Prints("assuming that staged files last 24h\n")
 }

@@ -145,7 +145,7 @@ func TestServerRequestsPerCommittedFile(t *testing.T) {
 			log := logRequests(w)
 			w.WriteFile("rows.csv", "id\n"+strings.Repeat("1\n", files))
 
-			store.Run("--from", w.Path("rows.csv"), "--to", store.To+"/team/", "--checkpoint-rows", "1").Exits(0, "").Prints("64 files")
+			store.Run("--from", w.Path("rows.csv"), "--to", store.To+"/team/", "--checkpoint-rows", "1", "--verbose").Exits(0, "").Prints("64 files")
 			log.expect(t, `team/sub`, files*(toStage+toCommit))
 		})
 	}

@@ -104,8 +104,8 @@ func TestServerConditionalCompletion(t *testing.T) {
 	})
 	weak := !p.enforcesOnCompletion()
 	doctor := p.Start("clinkctl", "doctor", "--from", p.Path("orders.csv"), "--to", "s3://"+p.bucket+"/d/", "--state", p.Path("other"))
-	p.prints(p.export("run", "f/a.csv", "--key", "k"), caveat, weak)
-	p.prints(p.export("run", "f/", "--key", "k", "--set", "guarantee=exactly_once"), "barring", false)
+	p.prints(p.export("run", "f/a.csv", "--key", "k", "--verbose"), caveat, weak)
+	p.prints(p.export("run", "f/", "--key", "k", "--set", "guarantee=exactly_once", "--verbose"), "barring", false)
 	if weak { // Ceph ignores If-Match too
 		p.export("run", "f/a.csv", "--key", "next", "--replace", "ours").Exits(64, "").Says("ignores If-Match")
 	}
@@ -125,8 +125,8 @@ func TestRejectedConditionalCompletion(t *testing.T) {
 	}
 	doctor := p.Start("clinkctl", append(tables("doctor", "/d/{table}.csv"), "--state", p.Path("other"))...)
 	p.export("run", "f/a.csv", "--key", "k", "--set", "guarantee=exactly_once").Exits(64, "").Says(caveat)
-	p.prints(p.Wait(p.Start("clinkctl", tables("run", "/files/{table}.csv")...)), caveat, true)
-	p.prints(p.Wait(p.Start("clinkctl", tables("run", "/directories/{table}/")...)), "barring", false)
+	p.prints(p.Wait(p.Start("clinkctl", append(tables("run", "/files/{table}.csv"), "--verbose")...)), caveat, true)
+	p.prints(p.Wait(p.Start("clinkctl", append(tables("run", "/directories/{table}/"), "--verbose")...)), "barring", false)
 	report := p.Wait(doctor)
 	p.prints(report, finding, true)
 	p.prints(report, caveat, true)

@@ -35,7 +35,7 @@ func TestInboxSeesOnlyTemporaryNamesAndTheFile(t *testing.T) {
 	})
 	p.Call(watched, "doctor", p.job, "--key", "1").Exits(0, "")
 	for _, key := range []string{"1", "2", "1"} {
-		p.Call(watched, "run", p.job, "--key", key).Exits(0, "").Prints("guarantee: exactly_once\n")
+		p.Call(watched, "run", p.job, "--key", key, "--verbose").Exits(0, "").Prints("guarantee: exactly_once\n")
 	}
 	var report struct {
 		Results []struct{ Manifests []string }
@@ -47,7 +47,7 @@ func TestInboxSeesOnlyTemporaryNamesAndTheFile(t *testing.T) {
 		t.Errorf("the result does not name the manifest below metadata_to: %v", err)
 	}
 	p.LoseState()
-	p.run("2").Exits(0, "").Prints("already committed")
+	p.run("2").Exits(0, "").Prints("already exported")
 	p.call("history", p.job).Exits(0, "").Prints("orders")
 	p.call("gc", p.job, "--yes").Exits(0, "")
 	p.assertRows(2)
@@ -76,7 +76,7 @@ func TestRecordsBelongToOneAccount(t *testing.T) {
 	p.writeJob("orders-{key}.csv")
 	note := regexp.MustCompile(`only the address has changed, delete (\S+)`).FindStringSubmatch(p.run("1").Exits(64, "").Err)
 	must(t, os.Remove(note[1]))
-	p.run("1").Exits(0, "").Prints("already committed")
+	p.run("1").Exits(0, "").Prints("already exported")
 	p.assertRows(1)
 }
 
@@ -87,7 +87,7 @@ func TestMetadataToDoesNotHideEarlierRecords(t *testing.T) {
 	p.collect()
 	p.LoseState()
 	p.run("1", "--set", "sinks.0.sftp.metadata_to="+p.Path("records")).Exits(64, "").Says("commit records of its own")
-	p.run("1").Exits(0, "").Prints("already committed")
+	p.run("1").Exits(0, "").Prints("already exported")
 	p.assertRows(1)
 }
 
@@ -116,9 +116,9 @@ func TestWeakServers(t *testing.T) {
 		t.Run(fmt.Sprint(test.server, " ", i), func(t *testing.T) {
 			t.Parallel()
 			p := newPartner(t, test.server, test.to, test.elsewhere)
-			p.run("0", "--set", "guarantee=exactly_once").Exits(64, "").Says(test.guarantee)
+			p.run("1", "--set", "guarantee=exactly_once").Exits(64, "").Says(test.guarantee)
 			for _, key := range []string{"1", "2"} {
-				p.run(key).Exits(0, "").Prints("guarantee: " + test.guarantee + "\n").Says(test.warning)
+				p.run(key, "--verbose").Exits(0, "").Prints("guarantee: " + test.guarantee + "\n").Says(test.warning)
 			}
 			p.assertRows(2)
 			if len(p.leftovers()) != test.leftovers {

@@ -42,11 +42,11 @@ func TestDirectUpload(t *testing.T) {
 			t.Parallel()
 			p := newUploader(t, server, to, "direct")
 			p.call("doctor", p.job, "--key", "1").Exits(0, "").Prints(guarantee)
-			p.run("0", "--set", "guarantee=exactly_once").Exits(64, "").Says(guarantee)
-			p.run("0", "--expect-rows", "999999").Says("999")
+			p.run("1", "--set", "guarantee=exactly_once").Exits(64, "").Says(guarantee)
+			p.run("1", "--expect-rows", "999999").Says("999")
 			p.assertInbox()
 			for _, key := range []string{"1", "2", "1"} {
-				p.run(key, "--marker", "READY").Exits(0, "").Prints(guarantee)
+				p.run(key, "--marker", "READY", "--verbose").Exits(0, "").Prints(guarantee)
 				p.LoseState()
 			}
 			p.assertRows(2)

@@ -50,7 +50,7 @@ func TestAnotherNameOfTheInbox(t *testing.T) {
 		for range 2 {
 			run(urls[1]).Exits(64, "").Says("write it as " + urls[0])
 		}
-		run(urls[0]).Exits(0, "").Prints("already committed")
+		run(urls[0]).Exits(0, "").Prints("already exported")
 		p.assertRows(1)
 	}
 }

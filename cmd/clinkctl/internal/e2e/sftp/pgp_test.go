@@ -132,10 +132,10 @@ func TestEncryptingJobAbortsItsPlainRun(t *testing.T) {
 		p.killAtRequest(at, false)
 	}
 	p.WriteFile("job.yaml", encrypting)
-	p.Wait(p.Start("clinkctl", "run", p.job, "--key", "next")).Exits(0, "").Says("the job now encrypts")
+	p.Wait(p.Start("clinkctl", "run", p.job, "--key", "next")).Exits(4, "").Says("the job now encrypts")
 	p.assertDecrypted(keys)
 	check := func() harness.Result { return p.Wait(p.Start("clinkctl", "status", "--check", "--failed-keys", p.job)) }
-	check().Exits(1, "clinkctl history orders").Prints("never committed: orders k")
+	check().Exits(4, "clinkctl status orders").Prints("never committed: orders k")
 	p.Wait(p.Start("clinkctl", "history", "orders")).Exits(0, "").Prints("the job now encrypts")
 	p.Wait(p.Start("clinkctl", "run", p.job, "--key", "k")).Exits(0, "")
 	check().Exits(0, "")

@@ -77,7 +77,7 @@ func TestCursorContinuesFromTheState(t *testing.T) {
 	must(t, os.RemoveAll(p.Path("records")))
 	runAfter("INSERT INTO t VALUES (3)").Exits(4, "").Says("position " + p.job + " --move-to 2 --yes")
 	p.call("position", p.job, "--move-to", "2", "--yes").Exits(0, "")
-	p.call("run", p.job).Exits(0, "").Prints(": 1 row")
+	p.call("run", p.job).Exits(0, "").Prints("exported 1 row ")
 }
 
 func TestKeylessExportOutlastsItsRecords(t *testing.T) {

@@ -22,7 +22,7 @@ func (p *partner) assertFile(name, want string) {
 func (p *partner) restock(key, row string, flags ...string) {
 	p.T.Helper()
 	p.WriteFile("orders.csv", harness.Header+row)
-	p.run(key, append(flags, "--replace", "ours")...).Exits(0, "").Prints("concurrent changes to the file")
+	p.run(key, append(flags, "--replace", "ours", "--verbose")...).Exits(0, "").Prints("concurrent changes to the file")
 	p.assertFile("stock.csv", harness.Header+row)
 }
 

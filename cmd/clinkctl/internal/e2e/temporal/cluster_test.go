@@ -272,6 +272,14 @@ func (c *cluster) assertExported(key string) {
 	c.assertRows(text)
 }
 
+// assertFiles checks the number of data files in a key's directory.
+func (c *cluster) assertFiles(key string, want int) {
+	c.T.Helper()
+	if files := c.list("out/"+key+"/", ".csv"); len(files) != want {
+		c.T.Errorf("key %s has the files %v, want %d", key, files, want)
+	}
+}
+
 func (c *cluster) assertRows(text string) {
 	c.T.Helper()
 	if rows := slices.Sorted(strings.Lines(text)); !slices.Equal(rows, slices.Sorted(slices.Values(c.Rows))) {

@@ -23,14 +23,15 @@ func TestExportFansOut(t *testing.T) {
 	c.await("the other tasks", func() bool { return len(c.list("state/orders/", "/result")) >= 5 })
 	c.clinkctl("status", "--json").Prints(`"id": "clinkctl-orders-`)
 	release()
-	c.wait(client).Exits(0, "").Says(`"source_bytes":12000,"bytes":12000,"rows":600,"units":12`).Prints("600 rows in 12 files")
+	c.wait(client).Exits(0, "").Says(`"source_bytes":12000,"bytes":12000,"rows":600,"units":12`).Prints("exported 600 rows")
 	c.assertExported("k")
+	c.assertFiles("k", 12)
 	c.clinkctl("verify", c.url("out/k/"), "--source").Exits(0, "")
 	contains(t, c.ReadFile("events"), `"begun"`, `"prepared"`, `"published"`, `"ended"`)
 	contains(t, c.ReadFile("metrics"), "} 600\n")
-	c.run("k").Exits(0, "").Prints("already committed")
+	c.run("k").Exits(0, "").Prints("already exported")
 	c.run("k", "--format", "ndjson").Exits(64, "").Says("different job configuration")
-	c.run("k", "--overwrite").Exits(0, "").Prints("replaced the output of 1 earlier run")
+	c.run("k", "--overwrite").Exits(0, "").Prints("replaced 1 earlier export")
 	c.assertExported("k")
 }
 
@@ -43,7 +44,8 @@ func TestTasksUseTheProbedChecksum(t *testing.T) {
 			parts.Add(1)
 		}
 	}))
-	c.run("k").Exits(0, "").Prints("12 files")
+	c.run("k").Exits(0, "")
+	c.assertFiles("k", 12)
 	if parts.Load() < 12 {
 		t.Errorf("%d parts had a CRC32, want all 12", parts.Load())
 	}

@@ -25,7 +25,7 @@ tables: [{match: "*_b", where: id > 1}]
 	}
 	c.clinkctl("run", c.Path("tables.yaml"), "--name=other", shortLease, "--to=s3://another/{table}/").Exits(64, "").Says("does not allow s3://another")
 
-	c.clinkctl("run", c.Path("tables.yaml"), "--name=copy", "--key=k", "--to=env:DATABASE", "--table", c.bucket+"_copy.{table}", "--create-table").Exits(0, "")
+	c.clinkctl("run", c.Path("tables.yaml"), "--name=copy", "--key=k", "--to=env:DATABASE", "--table", c.bucket+"_copy.{table}").Exits(0, "")
 	if got := query(fmt.Sprintf("TABLE %s_copy.%[1]s UNION ALL TABLE %[1]s_copy.%[1]s_b ORDER BY 1", c.bucket)); strings.TrimSpace(got) != "1,a\n2,b\n2,b" {
 		t.Errorf("the copies have %q", got)
 	}

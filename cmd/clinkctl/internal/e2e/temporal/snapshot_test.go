@@ -345,7 +345,7 @@ func TestKeyRangesOutliveTheirWorker(t *testing.T) {
 	b.Env["CLINKCTL_ALLOW"] = "s3://" + b.bucket + ",env:DATABASE"
 	b.startWorker(0)
 	reached, release := b.hold(nthPut(2, "/sub"))
-	client := b.startAll("--set=source.consistency=range", "--lease", lease.String())
+	client := b.startAll("--set=source.consistency=range", "--lease", lease.String(), "--verbose")
 	reached()
 
 	must(t, b.workers[0].Cmd.Process.Kill())

@@ -56,7 +56,7 @@ func TestKafkaKeepsSourceOrderAcrossWorkers(t *testing.T) {
 	c := newCluster(t, 2)
 	broker := server(t, "CLINKCTL_TEST_KAFKA", "kafka")
 	reached, release := c.hold(nthPut(3, "/unit-2"))
-	client := c.startRun("k", "--to=kafka://"+broker+"/"+c.bucket, "--create-table", "--set=sinks.0.kafka.value=raw",
+	client := c.startRun("k", "--to=kafka://"+broker+"/"+c.bucket, "--set=sinks.0.kafka.value=raw",
 		"--set=sinks.0.kafka.partitions=1", "--staging", c.url("spool"), "--lease", lease.String())
 	must(t, c.workers[reached()].Cmd.Process.Kill())
 	release()
@@ -92,10 +92,10 @@ func TestIcebergFansOut(t *testing.T) {
 	c := newCluster(t, 2)
 	catalog := "http://" + server(t, "CLINKCTL_TEST_ICEBERG", "iceberg") // started with ICEBERG_S3=1
 	c.run("k", "--to=iceberg+sqlite://"+c.Path("catalog.db"), "--table=a.b").Exits(64, "").Says("local path")
-	c.run("k", "--to=iceberg+"+catalog, "--table", c.bucket+".local", "--create-table").Exits(64, "").Says("local path")
+	c.run("k", "--to=iceberg+"+catalog, "--table", c.bucket+".local").Exits(64, "").Says("local path")
 
 	reached, release := c.hold(nthPut(3, "/unit-2"))
-	client := c.startRun("k", "--to=iceberg+"+catalog, "--table", c.bucket+".orders", "--create-table",
+	client := c.startRun("k", "--to=iceberg+"+catalog, "--table", c.bucket+".orders",
 		"--set=sinks.0.iceberg.location="+c.url("lake/orders"), "--lease", lease.String())
 	must(t, c.workers[reached()].Cmd.Process.Kill())
 	release()

@@ -86,7 +86,7 @@ class Round:
         return args + rng.choice(names)
 
     def judge(self, *more):
-        args = [*self.truth, *(["--copied"] if self.way.copied else []), *(["--keyed"] if self.shape.key else []), *more]
+        args = [*self.truth, *(["--copied"] if self.way.copied else []), *more]
         if self.rejects:
             args += ["--rejects", self.rejects]
         code, text = product.oracle("judge", "--json", *args, *self.dests[: self.shape.sinks])

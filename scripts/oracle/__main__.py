@@ -2,7 +2,7 @@
 the product.
 
   python3 scripts/oracle make --seed 7 --rows 1000 --files 3 --format csv [--compression gzip] [--bad] --to DIR
-  python3 scripts/oracle judge --seed 7 --rows 1000 --files 3 --format csv [--copied] [--keyed] [--bad --rejects DIR] DESTINATION...
+  python3 scripts/oracle judge --seed 7 --rows 1000 --files 3 --format csv [--copied] [--bad --rejects DIR] DESTINATION...
   python3 scripts/oracle columns           the names and types of the columns, one a line
   python3 scripts/oracle selftest          plants faults of every kind and asserts that each is seen
 
@@ -35,7 +35,6 @@ def arguments():
     make.add_argument("--compression", choices=sorted(source.COMPRESSIONS), default="")
     make.add_argument("--to", required=True, help="folder for the source files")
     judging.add_argument("--copied", action="store_true", help="records were copied unparsed")
-    judging.add_argument("--keyed", action="store_true", help="the destinations together have a key mark for each manifest")
     judging.add_argument("--manifests", type=int, default=1, help="complete exports that each destination must have")
     judging.add_argument("--orphans", action="store_true", help="a state directory was removed, so staged files may be left")
     judging.add_argument("--rejects", help="the destination of records that are refused")
@@ -56,9 +55,9 @@ def judge_all(args):
     if args.rejects:
         total.merge(judge.judge(args.rejects, truth_of(True), args.manifests, args.orphans))
     total.refused = what.refused
-    marks, want = sum(map(judge.key_marks, dests)), args.manifests if args.keyed else 0
-    if marks != want:
-        total.add("faults", f"there are {marks} key marks, and should be {want}")
+    marks = sum(map(judge.key_marks, dests))  # an export without a key has one too
+    if marks != args.manifests:
+        total.add("faults", f"there are {marks} key marks, and should be {args.manifests}")
     if args.json:
         print(json.dumps(total.as_dict(), ensure_ascii=False))
     else:

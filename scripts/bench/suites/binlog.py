@@ -37,7 +37,7 @@ class Source:
         return self.job("lake", f"--to={self.lake}/{{table}}/")
 
     def to_mirror(self, mirror: Postgres) -> Command:
-        return self.job("mirror", "--to", mirror.url, "--mode=upsert", "--create-table")
+        return self.job("mirror", "--to", mirror.url, "--mode=upsert")
 
     def change(self, transactions: int) -> None:
         """Each transaction has 600 inserts, 300 updates and 100 deletes."""

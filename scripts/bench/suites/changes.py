@@ -41,7 +41,7 @@ class Source:
         return self.job("lake", "--incremental=changes", "--create-slot", f"--to={self.lake}/{{table}}/")
 
     def to_mirror(self, mirror: Postgres) -> Command:
-        return self.job("mirror", "--incremental=changes", "--create-slot", "--to", mirror.url, "--mode=upsert", "--create-table")
+        return self.job("mirror", "--incremental=changes", "--create-slot", "--to", mirror.url, "--mode=upsert")
 
     def lake_rows(self) -> object:
         files = data_files(self.lake)
@@ -112,7 +112,7 @@ def verify(b: Bench) -> Iterator[Row]:
     copies, checks = [], []
     for n in range(b.options.repetitions or 3):
         job = [f"--name=m{n}", f"--state={b.work}/state", f"--from={pg.url}", "--from-table=t", "--incremental=changes", "--create-slot"]
-        job += [f"--to={mirror.url}", f"--table=t{n}", "--mode=upsert", "--create-table"]
+        job += [f"--to={mirror.url}", f"--table=t{n}", "--mode=upsert"]
         copies.append(b.measure([b.binary(), "run", *job]))
         mirror.sql("VACUUM ANALYZE", "CHECKPOINT")
         checks.append(b.measure([b.binary(), "verify", "--source", *job]))

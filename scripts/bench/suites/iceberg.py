@@ -17,7 +17,7 @@ def pyiceberg(b: Bench) -> tuple[str, Command]:
 
 
 def export(b: Bench, source: Path | str) -> Command:
-    return b.export("--from", source, "--to", f"iceberg+sqlite://{b.out}/catalog.db", "--table=bench.orders", "--create-table", full=True)
+    return b.export("--from", source, "--to", f"iceberg+sqlite://{b.out}/catalog.db", "--table=bench.orders", full=True)
 
 
 def load(b: Bench) -> Iterator[Row]:
@@ -39,7 +39,7 @@ def load(b: Bench) -> Iterator[Row]:
 
 
 def from_postgres(b: Bench) -> Iterator[Row]:
-    """Shows what the table format costs, by the same export to a directory."""
+    """Shows what the table format costs, by the same export to a directory. Both read on one connection."""
     (pg, data), (_, peer), copy = postgres_with(b, [b.size(1_000_000)]), pyiceberg(b), b.scratch / "copy.parquet"
 
     def correct(tool: str) -> bool:
@@ -49,8 +49,8 @@ def from_postgres(b: Bench) -> Iterator[Row]:
         return data.matches([copy])
 
     tools: dict[str, Command] = {
-        OURS: [*export(b, pg.url), "--from-table=t0"],
-        "the same export to a directory": b.export("--from", pg.url, "--from-table=t0", "--to", f"{b.out}/", full=True),
+        OURS: [*export(b, pg.url), "--from-table=t0", "--subtasks=1"],
+        "the same export to a directory": b.export("--from", pg.url, "--from-table=t0", "--subtasks=1", "--to", f"{b.out}/", full=True),
     }
     yield versus(f"PostgreSQL {pg.version} to Iceberg, {data.rows:,} mixed rows", b.compare(tools, correct, 5, warm_up=True), note="Full build")
 

@@ -51,7 +51,7 @@ def kafka(b: Bench) -> Iterator[Row]:
         "clinkctl raw": b.export("--from", source, "--to", topic, "--set=sinks.0.kafka.value=raw"),
         "`kcat` " + re.findall(r"Version (\S+)", run("kcat", "-V"))[0]: [*kcat, "-t", RUN, "-P", "-zsnappy", f"-Xtransactional.id={RUN}", "-l", source],
     }
-    create = [b.binary(), "run", "--from", first, "--to", topic, "--create-table", "--state", b.state]
+    create = [b.binary(), "run", "--from", first, "--to", topic, "--state", b.state]
     samples = b.compare(tools, correct, 5, warm_up=True, before_run=lambda: b.measure(create))
     yield versus(f"NDJSON to Kafka, {rows:,} records", samples, headline="NDJSON to Kafka")
     yield versus(f"NDJSON to Kafka, {rows:,} records, `value: raw`", samples, "clinkctl raw")

@@ -79,7 +79,7 @@ def postgres_replace(b: Bench) -> Iterator[Row]:
     """Both tools replace the rows of a table that they have loaded before."""
     (pg, data), packages = postgres_with(b, [b.size(1_000_000)]), Packages("apitap==0.63.0")
     transfer = "import apitap, sys; apitap.transfer(sys.argv[1], sys.argv[1], 'public.t0', dest_table='public.peer', mode='replace')"
-    ours = b.export("--from", pg.url, "--from-table=t0", "--to", pg.url, "--table=ours", "--create-table", "--mode=replace")
+    ours = b.export("--from", pg.url, "--from-table=t0", "--to", pg.url, "--table=ours", "--mode=replace")
     tools: dict[str, Command] = {OURS: ours, packages.label("apitap"): [packages.python, "-c", transfer, pg.url]}
     expected = pg.digest("t0")
     samples = b.compare(tools, lambda tool: pg.digest("ours" if tool == OURS else "peer") == expected, 5, warm_up=True, before_run=lambda: pg.sql("CHECKPOINT"))

@@ -95,7 +95,7 @@ def undisturbed(b: Bench) -> Iterator[Row]:
     table = LargeTable(b)
     source = table.source
     pipe_name, pipe = table.pipe()
-    peers = {pipe_name: pipe, "the atomic copy": table.job(source.url)}
+    peers = {pipe_name: pipe, "the atomic copy": table.job(source.url, "--commit=run")}
     ours = table.job(source.url, *table.in_steps)
 
     samples = b.compare(peers | {OURS: ours}, lambda _: table.is_exact(), 1, before_run=table.remove_job)

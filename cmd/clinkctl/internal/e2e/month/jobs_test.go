@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-const ordersJob = `defaults: 2
-source:
+const ordersJob = `source:
   path: env:SHOP
   query: SELECT * FROM orders WHERE day = {key}
 where: status <> 'test'

@@ -13,8 +13,7 @@ import (
 )
 
 // mirrorJob is the job of init --mirror, with a step of a quarter of the disk.
-const mirrorJob = `defaults: 2
-mirror: true
+const mirrorJob = `mirror: true
 source: {path: "env:SOURCE"}
 sinks: [{to: "env:MIRROR"}]
 step_bytes: %d

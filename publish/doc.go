@@ -15,6 +15,9 @@
 //   - Unknown: there is no answer, or the destination has a different ID, as an unmounted volume
 //     does. It stays pending, with exit 3.
 //
+// A rebuilt file can have other bytes than the lost one. The mark is never rewritten, so a note holds
+// the new handle, and the manifest describes that (restage.go).
+//
 // # Keys
 //
 // A mark is a commit record. It holds the run's journal so far and its manifests, so any process

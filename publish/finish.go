@@ -89,6 +89,9 @@ func (s *Settler) publishOne(ctx context.Context, h runstate.Handle) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkNotRebuilt(ctx, h); err != nil {
+		return err
+	}
 	return s.finished(h)
 }
 
@@ -227,8 +230,9 @@ func (e *ManifestConflict) Error() string { return e.Err.Error() }
 
 func (e *ManifestConflict) Unwrap() error { return e.Err }
 
+// manifestFor returns a sink's manifest: the one in the mark, unless files were lost or rebuilt since.
 func (s *Settler) manifestFor(sink int) (runstate.Outcome, []byte, error) {
-	if s.state().Fixed != nil && len(s.state().Lost()) == 0 {
+	if s.state().Fixed != nil && len(s.state().Lost()) == 0 && len(s.state().Replaced) == 0 {
 		return runstate.Done, []byte(s.state().Fixed[sink]), nil
 	}
 	return manifest(s.state(), sink)

@@ -2,12 +2,22 @@ package runstate
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 )
 
 // SameContent reports whether two handles describe the same bytes under the same name.
 func (h Handle) SameContent(o Handle) bool {
-	return h.ID() == o.ID() && h.As == o.As && h.Rows == o.Rows && h.Bytes == o.Bytes && h.Digest == o.Digest
+	return h.sameNameAndRows(o) && h.Bytes == o.Bytes && h.Digest == o.Digest
+}
+
+func (h Handle) sameNameAndRows(o Handle) bool {
+	return h.ID() == o.ID() && h.As == o.As && h.Rows == o.Rows
+}
+
+// Replaces reports whether h can be a rebuilt copy of lost. Its size and digest may differ.
+func (h Handle) Replaces(lost Handle) bool {
+	return h.sameNameAndRows(lost) && h.Attempt > lost.Attempt
 }
 
 func (s *State) checkRestaged(h Handle) error {
@@ -17,10 +27,21 @@ func (s *State) checkRestaged(h Handle) error {
 	if err := s.checkOpen(h.ID()); err != nil {
 		return err
 	}
-	if old, _ := s.Handle(h.ID()); !old.SameContent(h) || h.Attempt <= old.Attempt {
-		return fmt.Errorf("%s is restaged with different content or without a new attempt", h.Name)
+	if old, _ := s.Handle(h.ID()); !h.Replaces(old) {
+		return fmt.Errorf("%s is restaged with another name or number of rows, or without a new attempt", h.Name)
 	}
 	return nil
+}
+
+// WithRestaged returns a copy of s in which rebuilt handles have replaced those that have their IDs.
+func (s *State) WithRestaged(handles []Handle) *State {
+	changed := *s
+	changed.Units = slices.Clone(s.Units)
+	changed.Replaced = maps.Clone(s.Replaced)
+	for _, h := range handles {
+		changed.restage(h)
+	}
+	return &changed
 }
 
 func (s *State) restage(h Handle) {

@@ -39,8 +39,8 @@ type (
 	// its content, such as a random token. Other backends rebuild artifacts with Create.
 	Restager interface {
 		// Restage is Create for a second copy of a lost artifact; a has a new attempt number. Once
-		// either copy is published, Inspect must report Published for both handles. Aborting
-		// the lost handle must not affect the new copy.
+		// either copy is published, Inspect must report Published for both handles, unless their
+		// bytes differ. Publishing or aborting the lost handle must not affect the new copy.
 		Restage(ctx context.Context, a runstate.Artifact, lost runstate.Handle) (ByteWriter, error)
 	}
 	// Recognizer identifies a published file from its metadata, which also works for archived

@@ -69,8 +69,10 @@ type GroupPublisher interface {
 
 // RowRestager is the Restager of a sink that implements Stager.
 type RowRestager interface {
-	// RestageRows is Open for a second copy of a lost artifact, with the same receipt. Prepare must
-	// return ErrNotReproduced, and prepare nothing, unless the digest equals that of lost.
+	// RestageRows is Open for a second copy of a lost artifact, with the same receipt. If a receipt
+	// or a partly applied run depends on the bytes, Prepare must return ErrNotReproduced, and prepare
+	// nothing, unless the digest equals that of lost. Only a table that consists of files (see
+	// FileLocator) may return other bytes, whose rows the caller then checks.
 	RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (Writer, error)
 }
 

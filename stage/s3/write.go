@@ -43,7 +43,7 @@ func (s *sink) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWrite
 }
 
 // Restage implements stage.Restager. The new upload has the token, checksum algorithm and part
-// sizes of the lost one, so both handles describe the same object.
+// sizes of the lost one, so both handles describe the same object if the bytes are the same.
 func (s *sink) Restage(ctx context.Context, a runstate.Artifact, lost runstate.Handle) (stage.ByteWriter, error) {
 	p, err := s.read(lost)
 	if err != nil {
@@ -157,14 +157,22 @@ const equalParts, doublingParts = 5000, 500
 
 // partSize returns the size in bytes of the part with the given index, counted from 0.
 func (w *writer) partSize(index int) int64 {
-	c := w.sink.client
-	switch {
-	case index < len(w.layout):
-		return max(w.layout[index].Size, 1)
-	case index < equalParts || inDomain(c.endpoint, "r2.cloudflarestorage.com"): // R2 requires equal parts
-		return c.partSize
+	last := len(w.layout) - 1
+	if index < last {
+		return w.layout[index].Size
 	}
-	return min(c.partSize<<((index-equalParts)/doublingParts+1), maxPart)
+
+	c := w.sink.client
+	size := c.partSize
+	if index >= equalParts && !inDomain(c.endpoint, "r2.cloudflarestorage.com") { // R2 requires equal parts
+		size = min(size<<((index-equalParts)/doublingParts+1), maxPart)
+	}
+
+	// A rebuilt file can be longer than the lost one, whose last part may be too small to precede another.
+	if last >= 0 {
+		size = max(size, w.layout[last].Size)
+	}
+	return size
 }
 
 // send lets the part at hand travel. It waits until fewer than so many are on their way.

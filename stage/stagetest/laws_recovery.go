@@ -2,6 +2,7 @@ package stagetest
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/runstate"
@@ -10,6 +11,7 @@ import (
 
 var recoveryLaws = []law{
 	{name: "rebuilt artifact satisfies both handles", check: func(k *kit) { rebuild(k, artifact(runA, 0, 1)) }},
+	{name: "rebuilt artifact can have other bytes", check: rebuildLonger},
 	{name: "rebuilt single file satisfies both handles", check: func(k *kit) { rebuild(k, oneFile(runA)) }},
 	{name: "lost ID is recovered from the marks", check: lostID, needs: func(p Place) bool { return p.RemoveID != nil }},
 }
@@ -42,6 +44,39 @@ func rebuild(k *kit, a runstate.Artifact) {
 	}
 	k.sees(map[string][]byte{lost.Final(): data})
 	k.stages(0)
+}
+
+// rebuildLonger stages a copy as another release would. A process that still has the lost handle
+// publishes and aborts it before it adopts the copy.
+func rebuildLonger(k *kit) {
+	a := artifact(runA, 0, 1)
+	lost := k.stage(k.Open(), a, dataOf(a))
+	k.Unstage(lost)
+	s := k.Open()
+
+	a.Attempt++
+	if r, ok := s.(stage.Restager); ok {
+		k.Create = func(_ stage.Sink, a runstate.Artifact) (stage.ByteWriter, error) {
+			return r.Restage(k.Context(), a, lost)
+		}
+	}
+	longer := bytes.Repeat(dataOf(a), 2)
+	rebuilt := k.stage(s, a, longer)
+	k.must(s.Abort(k.Context(), lost))
+	k.must(s.Publish(k.Context(), rebuilt))
+
+	other := k.Open()
+	_ = other.Publish(k.Context(), lost) // only the inspection counts
+	if e, err := other.Inspect(k.Context(), lost); err != nil || e.State == stage.Staged {
+		k.Errorf("inspect the lost handle: %+v, %v", e, err)
+	}
+	if err := other.Abort(k.Context(), lost); !errors.Is(err, stage.ErrPublished) {
+		k.must(err)
+	}
+
+	k.must(other.Publish(k.Context(), rebuilt))
+	k.is(other, rebuilt, stage.Published)
+	k.sees(map[string][]byte{lost.Final(): longer})
 }
 
 // Mark names depend on the identity, so a new ID would export every committed key again.

@@ -15,7 +15,7 @@ import (
 )
 
 // These decide where row groups and files end, as does the size of a stored row. A lost file is
-// rebuilt byte for byte, so a run must keep the values with which it began.
+// rebuilt only if its partition's files end at the same rows, so a change can prevent that.
 const (
 	maxDirect   = 4       // partitions that a part encodes as their rows arrive
 	runBytes    = 4 << 20 // of rows that are sorted at once
@@ -55,7 +55,7 @@ type Config struct {
 	MaxOpen      int   // files that Files keeps open
 	Workers      int   // pieces to encode at once
 	Width        int   // files to finish at once
-	// Unbuffered encodes all rows as they arrive, to reproduce the files of runs that did so.
+	// Unbuffered encodes all rows as they arrive, for a single partition or a run that began that way.
 	Unbuffered bool
 	TempDir    string // see spill.Create
 }

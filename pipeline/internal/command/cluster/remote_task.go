@@ -156,7 +156,7 @@ func (t *remoteTask) collect() error {
 			return err
 		}
 
-		// The first unit lists all ranges of the task, so that a rebuild reproduces the same bytes.
+		// The first unit lists all ranges of the task, so that a rebuild reproduces the same files.
 		if t.units == 0 {
 			u.Assigned = t.assigned
 		}

@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -160,24 +159,19 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 		return outcome.Fail(outcome.NeedsIntervention, runner.Command("resume %s", run), err).Because(cause.Occupied)
 	}
 
-	var unrepeatable error // the first reason why a lost file cannot be rebuilt
-	for _, h := range lost {
-		unrepeatable = cmp.Or(unrepeatable, ar.whyNotRebuilt(h))
-	}
-
 	// A file in doubt may or may not have been delivered, which only its receiver can tell. Status
 	// repeats the last line of this message.
 	if slices.ContainsFunc(u.Problems, publish.Problem.InDoubt) {
 		otherwise := runner.Command("resume %s --rebuild", run)
-		if unrepeatable != nil && !slices.ContainsFunc(u.Problems, ar.canResend) {
+		if !ar.canRebuild() && !slices.ContainsFunc(u.Problems, ar.canResend) {
 			otherwise = ar.skipCommand()
 		}
 		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nNothing is sent again until you decide. If the receiver has the files, run `%s`. If not, run `%s`",
 			err, runner.Command("resolve %s --all --as published --reason '...'", run), otherwise).Because(cause.InDoubt)
 	}
 
-	if unrepeatable != nil {
-		err = fmt.Errorf("%w\nThe files cannot be rebuilt: %v. Declare them lost, or published if a consumer has taken them", err, unrepeatable)
+	if !ar.canRebuild() {
+		err = fmt.Errorf("%w\nThe files cannot be rebuilt: %v. Declare them lost, or published if a consumer has taken them", err, source.ErrNotReplayable)
 		if advice := runner.rewindAdvice(ar.State().Begun, lost, ar.lacksEarlierRows); advice != "" {
 			err = fmt.Errorf("%w\nAfter that, %s", err, advice)
 		}

@@ -59,8 +59,8 @@
 // unknown. An outdated journal's commit is then inferred from the published output if its units
 // cover the source. Otherwise the run exits 4, and needs abandon --damaged.
 //
-// A file that is gone after the decision is encoded again from its unit's ranges, with the run's
-// original encodings, and is used only if it has the journaled digest (rebuild.go). That happens
+// A file that is gone after the decision is encoded again from its unit's ranges, and is used only
+// if it provably has the same rows (checkSameRows in rebuild.go). Its bytes may differ. That happens
 // automatically if the destination proves that the file was never published, as a table without a
 // receipt does. A file that is merely absent may have been consumed, so it needs resume --rebuild.
 //

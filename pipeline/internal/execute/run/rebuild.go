@@ -1,9 +1,12 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"path"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
@@ -41,7 +44,7 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 					return err
 				}
 				resend = true
-			case (requested || p.NeverPublished()) && ar.whyNotRebuilt(p.Handle) == nil:
+			case (requested || p.NeverPublished()) && ar.canRebuild():
 				lost[p.Handle.ID()] = p.Handle
 			}
 		}
@@ -53,6 +56,12 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 		}
 
 		err := ar.rebuild(ctx, settler, lost)
+		if errors.Is(err, errOtherFiles) {
+			return outcome.Failf(outcome.NeedsIntervention, ar.skipCommand(),
+				"%w\ncannot rebuild from the source: %w. Declare the files lost, and then export their rows again", failed, err).
+				Because(cause.LostFiles)
+		}
+
 		_, badData := errors.AsType[*format.DataError](err)
 		sourceDiffers := badData || errors.Is(err, source.ErrChanged) || errors.Is(err, stage.ErrNotReproduced)
 		sinkRefuses := errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrUnpublishable)
@@ -67,17 +76,8 @@ func (ar *Active) publishAll(ctx context.Context, settler *publish.Settler, opts
 	}
 }
 
-// whyNotRebuilt returns the reason why a staged file cannot be made again with the same bytes, or
-// nil if it can.
-func (ar *Active) whyNotRebuilt(h runstate.Handle) error {
-	if !ar.Plan.Source.Traits().Rereadable {
-		return source.ErrNotReplayable
-	}
-	if h.Sink < len(ar.Plan.Sinks) && ar.Plan.Sinks[h.Sink].PGP != nil {
-		return errors.New("encryption gives other bytes each time")
-	}
-	return nil
-}
+// canRebuild reports whether the run's source can be read again.
+func (ar *Active) canRebuild() bool { return ar.Plan.Source.Traits().Rereadable }
 
 // canResend reports whether a file whose delivery is in doubt can be sent again without the source,
 // because the sink has kept a copy.
@@ -87,7 +87,7 @@ func (ar *Active) canResend(p publish.Problem) bool {
 }
 
 // rebuild stages the lost files again from the source, and removes each from lost. It returns
-// stage.ErrNotReproduced unless all of them come out with their original content.
+// stage.ErrNotReproduced or errOtherFiles unless all of them come out with their original rows.
 func (ar *Active) rebuild(ctx context.Context, settler *publish.Settler, lost map[runstate.HandleID]runstate.Handle) error {
 	if ar.runner.Stopped() {
 		return publish.ErrStopped
@@ -97,7 +97,7 @@ func (ar *Active) rebuild(ctx context.Context, settler *publish.Settler, lost ma
 
 	all := ar.streams()
 	for _, s := range all {
-		// No ranges are compared here: the digest of the output is the stronger check.
+		// No ranges are compared here: checkSameRows does that for the units that are read again.
 		var err error
 		if s.Source, _, err = ar.runner.Catalog.Sources().Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, nil); err != nil {
 			return err
@@ -119,25 +119,34 @@ func (ar *Active) rebuild(ctx context.Context, settler *publish.Settler, lost ma
 		return err
 	}
 
+	// Every unit is tried, so that as few files as possible stay lost.
+	r := &rebuilder{Active: ar, settler: settler, lost: lost}
 	for _, s := range all {
-		if err := ar.replayUnits(ctx, settler, s, lost); err != nil {
+		if err := r.replayUnits(ctx, s); err != nil {
 			return err
 		}
 	}
 	if len(lost) > 0 {
-		return stage.ErrNotReproduced
+		return cmp.Or(r.mismatch, stage.ErrNotReproduced)
 	}
 	return nil
 }
 
-// replayUnits stages again every unit (checkpoint) of a stream that has a lost file. Each copy that
-// matches its original takes the original's place, and is removed from lost.
-func (ar *Active) replayUnits(ctx context.Context, settler *publish.Settler, s *streams.Stream, lost map[runstate.HandleID]runstate.Handle) error {
+// rebuilder replaces the lost files of a run.
+type rebuilder struct {
+	*Active
+	settler  *publish.Settler
+	lost     map[runstate.HandleID]runstate.Handle // the files that are not replaced yet
+	mismatch error                                 // the first reason why one of them cannot be
+}
+
+// replayUnits stages again every unit (checkpoint) of a stream that has a lost file.
+func (r *rebuilder) replayUnits(ctx context.Context, s *streams.Stream) error {
 	var replaying []*features.Sink
 	for _, i := range s.Sinks {
-		replaying = append(replaying, lostOnly(ar.Sinks[i], i, lost))
+		replaying = append(replaying, lostOnly(r.Sinks[i], i, r.lost))
 	}
-	cfg, err := ar.taskConfig(ctx, ar.baseConfig(), s, replaying)
+	cfg, err := r.taskConfig(ctx, r.baseConfig(), s, replaying)
 	if err != nil {
 		return err
 	}
@@ -145,23 +154,12 @@ func (ar *Active) replayUnits(ctx context.Context, settler *publish.Settler, s *
 	// These rows have been counted and their units journaled, so only the new files are recorded.
 	cfg.Rejected = 0
 	cfg.Progress = func(int, int64, int64) {}
-	cfg.Emit = func(u runstate.Unit) error {
-		for _, h := range s.ForJournal(u).Handles {
-			if old, ok := lost[h.ID()]; ok && old.SameContent(h) {
-				if err := settler.Restage(ctx, old, h); err != nil {
-					return err
-				}
-				delete(lost, h.ID())
-			}
-		}
-		return nil
-	}
 
 	isLost := func(h runstate.Handle) bool {
-		_, ok := lost[h.ID()]
+		_, ok := r.lost[h.ID()]
 		return ok
 	}
-	state := ar.State()
+	state := r.State()
 	for _, u := range state.Units {
 		ranges := s.Ranges(u.Ranges)
 		ofOtherStream := len(ranges) < len(u.Ranges)
@@ -169,10 +167,76 @@ func (ar *Active) replayUnits(ctx context.Context, settler *publish.Settler, s *
 			continue
 		}
 
+		original := u.Unit
+		cfg.Emit = func(replayed runstate.Unit) error { return r.replace(ctx, original, s.ForJournal(replayed)) }
+
 		u.Ranges, u.Round = ranges, s.Ranges(u.Round)
 		if err := task.Replay(ctx, cfg, u, state.Attempts[u.Attempt-1].Subtasks); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// replace gives each lost file's place to its copy in a replayed unit, if that has the same rows.
+// It deletes the other copies.
+func (r *rebuilder) replace(ctx context.Context, original, replayed runstate.Unit) error {
+	for _, h := range replayed.Handles {
+		old, ok := r.lost[h.ID()]
+		if !ok {
+			continue
+		}
+
+		if mismatch := checkSameRows(original, replayed, old, h); mismatch != nil {
+			r.mismatch = cmp.Or(r.mismatch, mismatch)
+			_ = r.Sinks[h.Sink].Abort(ctx, h) // nothing refers to it, so the end of the run removes it too
+			continue
+		}
+
+		if err := r.settler.Restage(ctx, old, h); err != nil {
+			return err
+		}
+		delete(r.lost, h.ID())
+	}
+	return nil
+}
+
+// errOtherFiles means that a unit's rows are the same, but its files end at other rows, as when
+// they have a size limit and another release encodes them.
+var errOtherFiles = errors.New("the source is unchanged, but this version of clinkctl divides its rows into other files")
+
+// checkSameRows returns nil if a rebuilt file provably has the rows of a lost one. Equal bytes prove
+// that, but another release, or encryption, gives other bytes.
+//
+// A unit's rows depend only on the journaled plan and on what it reads, of which its ranges have the
+// digests. The files of one directory take its rows in source order, so their row counts then decide
+// which file has which rows.
+func checkSameRows(original, replayed runstate.Unit, lost, rebuilt runstate.Handle) error {
+	if rebuilt.SameContent(lost) {
+		return nil
+	}
+
+	lacksDigest := func(r runstate.Range) bool { return r.Digest == "" }
+	sameInput := slices.Equal(original.Ranges, replayed.Ranges) && !slices.ContainsFunc(original.Ranges, lacksDigest)
+	sameCounts := original.Rows == replayed.Rows && original.Rejected == replayed.Rejected && original.Filtered == replayed.Filtered
+	if !sameInput || !sameCounts {
+		return stage.ErrNotReproduced
+	}
+
+	if !maps.Equal(rowsBeside(original, lost), rowsBeside(replayed, lost)) {
+		return errOtherFiles
+	}
+	return nil
+}
+
+// rowsBeside returns the row counts, by name, of a unit's files that share the sink and directory of file.
+func rowsBeside(u runstate.Unit, file runstate.Handle) map[string]int64 {
+	rows := map[string]int64{}
+	for _, h := range u.Handles {
+		isDroppedTable := h.Name == ""
+		if !isDroppedTable && h.Sink == file.Sink && path.Dir(h.Name) == path.Dir(file.Name) {
+			rows[h.Name] = h.Rows
+		}
+	}
+	return rows
 }

@@ -54,17 +54,16 @@ type restager struct {
 func (r restager) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWriter, error) {
 	old, ok := r.lost[runstate.HandleID{Sink: r.number, Name: a.Name()}]
 	if !ok {
-		return &droppedFile{}, nil
+		return &droppedFile{runstate.Handle{Sink: a.Sink, Name: a.Name()}}, nil
 	}
 
-	var w stage.ByteWriter
-	err := stage.ErrNotReproduced
-	if r.sink.Restager != nil {
-		w, err = r.sink.Restager.Restage(ctx, a, old)
-	} else if r.sink.Bytes != nil {
-		w, err = r.sink.Bytes.Create(ctx, a)
+	switch {
+	case r.sink.Restager != nil:
+		return r.sink.Restager.Restage(ctx, a, old)
+	case r.sink.Bytes != nil:
+		return r.sink.Bytes.Create(ctx, a)
 	}
-	return &rebuiltFile{ByteWriter: w, digest: old.Digest}, err
+	return nil, stage.ErrNotReproduced
 }
 
 // Open implements stage.Stager.
@@ -80,37 +79,18 @@ func (r restager) Open(ctx context.Context, a runstate.Artifact, schema *columna
 	return r.sink.Stager.Open(ctx, a, schema)
 }
 
-// rebuiltFile is the second copy of a lost file. It is kept only if it equals the original.
-type rebuiltFile struct {
-	stage.ByteWriter
-	digest string // the journaled digest of the original
-	size   int64
-}
-
-func (f *rebuiltFile) Write(p []byte) (int, error) {
-	f.size += int64(len(p))
-	return f.ByteWriter.Write(p)
-}
-
-// Prepare makes the file durable if it has the original's digest. Otherwise it discards the file and
-// returns a handle that matches no lost file, so the original stays lost.
-func (f *rebuiltFile) Prepare(ctx context.Context, rows int64, digest string) (runstate.Handle, error) {
-	if digest != f.digest {
-		return runstate.Handle{Bytes: f.size}, f.Discard(ctx)
-	}
-	return f.ByteWriter.Prepare(ctx, rows, digest)
-}
-
 // droppedFile counts its bytes and stores nothing.
-type droppedFile struct{ size int64 }
+type droppedFile struct{ handle runstate.Handle }
 
 func (f *droppedFile) Write(p []byte) (int, error) {
-	f.size += int64(len(p))
+	f.handle.Bytes += int64(len(p))
 	return len(p), nil
 }
 
-func (f *droppedFile) Prepare(context.Context, int64, string) (runstate.Handle, error) {
-	return runstate.Handle{Bytes: f.size}, nil
+// Prepare returns a handle that shows how the unit's rows were divided among its files.
+func (f *droppedFile) Prepare(_ context.Context, rows int64, _ string) (runstate.Handle, error) {
+	f.handle.Rows = rows
+	return f.handle, nil
 }
 
 func (*droppedFile) Discard(context.Context) error { return nil }

@@ -9,7 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Replay stages a journaled unit (one checkpoint of a subtask) again, with the same bytes if the
+// Replay stages a journaled unit (one checkpoint of a subtask) again, with the same rows if the
 // source is unchanged. subtasks is the number of subtasks that the unit's attempt used.
 //
 // Part and block boundaries depend on how much work the subtask had left, so Replay restores that

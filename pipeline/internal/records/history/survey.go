@@ -181,6 +181,7 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 		v.indexCommits()
 		v.findCopies(ctx)
 	}
+	v.adoptRebuilt(ctx)
 
 	for _, s := range v.Sites {
 		if s.ManifestTo != nil && s.Err == nil && !v.deleting {

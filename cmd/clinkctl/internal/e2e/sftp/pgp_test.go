@@ -151,16 +151,15 @@ func TestDecidedRunOfAnEditedJobIsResumed(t *testing.T) {
 	p.assertDecrypted(keys)
 }
 
-func TestLostMessageIsNotRebuilt(t *testing.T) {
+func TestLostMessageIsRebuilt(t *testing.T) {
 	t.Parallel()
-	p := killWhen(t, newKeys(t), func(s *runstate.State) bool { return s.Decision == runstate.Commit })
+	keys := newKeys(t)
+	p := killWhen(t, keys, func(s *runstate.State) bool { return s.Decision == runstate.Commit })
 	for name, data := range p.Files("") {
 		if pgp.IsEncrypted(data) {
 			must(t, os.Remove(p.Local+"/"+name))
 		}
 	}
-	r := p.Wait(p.Start("clinkctl", "resume", p.Token(), "--rebuild"))
-	if r.Code != 4 || strings.Contains(r.Err, "--rebuild") {
-		t.Errorf("exit %d: %s", r.Code, r.Err)
-	}
+	p.Wait(p.Start("clinkctl", "resume", p.Token(), "--rebuild")).Exits(0, "")
+	p.assertDecrypted(keys)
 }

@@ -1,0 +1,125 @@
+package pipeline_test
+
+import (
+	"context"
+	"maps"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// uncompressed stands for another release: it writes the same rows as other, and more, bytes.
+type uncompressed struct{ catalog }
+
+func (c uncompressed) Format(name string, options map[string]any) (format.Format, error) {
+	if name == "parquet" {
+		options = maps.Clone(options)
+		options["compression"] = "none"
+	}
+	return c.catalog.Format(name, options)
+}
+
+func (w *world) otherRelease() *pipeline.Engine {
+	e, _ := w.process()
+	e.Catalog = uncompressed{e.Catalog.(catalog)}
+	return e
+}
+
+// parquetWorld returns a job with a few checkpoints of several row groups each.
+func parquetWorld(t *testing.T) (*world, plan.Plan) {
+	w := newWorld(t, 1, 2)
+	must(t, write(w.mem.Outside(), "/src/typed.csv", typedRows(20_000)))
+
+	p := w.divided("parquet")
+	p.Checkpoint.Bytes = 400 << 10
+	p.Sinks[0].PartitionBy, p.Sinks[0].MaxFolders, p.Sinks[0].MaxFileBytes = nil, 0, 0
+	return w, p
+}
+
+func requireVerified(t *testing.T, e *pipeline.Engine, p plan.Plan) {
+	t.Helper()
+	v, err := e.Verify(t.Context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.VerifyOptions{Source: true}, &pipeline.Activity{})
+	if err != nil || len(v.Problems) > 0 || len(v.Exports) != 1 {
+		t.Fatalf("verify: %+v, %v", v, err)
+	}
+}
+
+func TestPartitionsAreRebuiltWithOtherBytes(t *testing.T) {
+	w, p := parquetWorld(t)
+	p.Sinks[0].PartitionBy, p.Sinks[0].MaxFolders = []string{"day"}, 100
+	w.loseStaged(t, w.interrupt(t, p, "k", isDecision), 3)
+
+	w.expect(t, w.otherRelease().Resume(t.Context(), nil, rebuild), pipeline.Done)
+	requireVerified(t, w.other(), p)
+}
+
+// receiptSink recognizes any copy of a file by its name, as a sink with receipts or tokens does.
+type receiptSink struct {
+	stage.Sink
+	stage.Bytes
+	stage.Sweeper
+}
+
+func (s receiptSink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, error) {
+	e, err := s.Sink.Inspect(ctx, h)
+	if e.State == stage.Foreign {
+		e.State = stage.Published
+	}
+	return e, err
+}
+
+func (s receiptSink) Publish(ctx context.Context, h runstate.Handle) error {
+	if e, err := s.Sink.Inspect(ctx, h); err != nil || e.State == stage.Foreign {
+		return err
+	}
+	return s.Sink.Publish(ctx, h)
+}
+
+// The process that writes the manifest has only the commit record, which describes the lost bytes.
+func TestManifestDescribesAnotherProcessCopy(t *testing.T) {
+	for name, wrap := range map[string]func(stage.Sink) stage.Sink{
+		"by content": nil,
+		"by receipt": func(s stage.Sink) stage.Sink { return receiptSink{s, s.(stage.Bytes), s.(stage.Sweeper)} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, p := parquetWorld(t)
+			w.loseStaged(t, w.interrupt(t, p, "k", isDecision), 1)
+
+			e := w.otherRelease()
+			stopAt(e, func(r runstate.Record) bool { return r.Finished != nil })
+			w.expect(t, e.Resume(t.Context(), nil, rebuild), pipeline.Incomplete)
+
+			w.wrap = wrap
+			w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.Done)
+			w.wrap = nil
+			requireVerified(t, w.other(), p)
+		})
+	}
+}
+
+// Larger files reach their size limit at other rows, so a copy would repeat or omit some.
+func TestFilesThatEndAtOtherRowsAreNotRebuilt(t *testing.T) {
+	w, p := parquetWorld(t)
+	p.Checkpoint.Bytes, p.Sinks[0].MaxFileBytes = 1<<30, 400<<10
+	run := w.interrupt(t, p, "k", isDecision)
+	w.loseStaged(t, run, 1)
+
+	e := w.otherRelease()
+	results := e.Resume(t.Context(), nil, rebuild)
+	w.expect(t, results, pipeline.NeedsIntervention)
+	if r := results[0]; !strings.Contains(r.Error, "into other files") || !strings.Contains(r.Next, "--all --as lost") {
+		t.Fatal(show(results))
+	}
+
+	if r := e.ResolveAll(t.Context(), run, "", runstate.AsLost, "test"); r.Outcome != runstate.Partial {
+		t.Fatalf("%+v", r)
+	}
+	p.Overwrite = true
+	w.expect(t, e.Run(t.Context(), p, "k", 0), pipeline.Done)
+	requireVerified(t, e, p)
+}

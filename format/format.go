@@ -50,14 +50,6 @@ type Writer interface {
 	NewEncoder(w io.Writer, t Target) (Encoder, error)
 }
 
-// Revisioned is a Writer whose output has changed between releases. Recovery uses it to reproduce
-// a file of an earlier release byte for byte. Other Writers have only revision 1.
-type Revisioned interface {
-	// Revision returns a writer with the same options and optional interfaces that writes revision
-	// n, or nil if there is no such revision. The first release wrote revision 1.
-	Revision(n int) Writer
-}
-
 // Warner is a Writer that knows which column types common readers reject.
 type Warner interface {
 	// Warnings returns messages for the user, each with a problem and its fix. schema may be nil.
@@ -304,5 +296,5 @@ type CopiedGroups interface {
 type Portable interface {
 	// Portable reports whether common readers can read the groups as they are. If not, a new run
 	// re-encodes the rows. A run that has already chosen passthrough continues with it.
-	Portable() bool
+	Portable() (bool, error)
 }

@@ -23,7 +23,7 @@ func (f *Format) Check(r io.ReaderAt, size, rows int64, schema *columnar.Schema)
 		if err != nil {
 			return fmt.Errorf("parquet footer: %w", err)
 		}
-		want, err := f.makers.shapes.of(shapeOptions{compat: f.compat, revision1: f.revision1}, schema.Columns)
+		want, err := f.makers.shapes.of(shapeOptions{compat: f.compat}, schema.Columns)
 		if err != nil {
 			return err
 		}

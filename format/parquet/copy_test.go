@@ -24,10 +24,7 @@ import (
 
 // joined copies files into one, in pieces of so many bytes. It gives nil if that cannot be.
 func joined(f *Format, piece int64, files ...[]byte) ([]byte, error) {
-	return joinedWithMeta(f, [][2]string{{"clinkctl.run", "this"}}, piece, files...)
-}
-
-func joinedWithMeta(f *Format, meta [][2]string, piece int64, files ...[]byte) ([]byte, error) {
+	meta := [][2]string{{"clinkctl.run", "this"}}
 	var head []byte
 	var all []format.CopiedGroups
 	var tables []format.TableFile

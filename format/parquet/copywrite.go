@@ -11,7 +11,7 @@ import (
 )
 
 // newCopier begins a file of row groups that are copied, below a head.
-func newCopier(w io.Writer, head fields, meta [][2]string, createdBy string) (format.Encoder, error) {
+func newCopier(w io.Writer, head fields, meta [][2]string) (format.Encoder, error) {
 	pairs, ok := head.list(metaPairs)
 	if !ok {
 		return nil, errors.New("invalid file metadata for passthrough")

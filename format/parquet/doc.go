@@ -21,7 +21,7 @@ package parquet
 //   - The source files differ in a column's name, type or annotation.
 //   - A row group is larger than checkpoint.bytes.
 //   - There are more than 100 row groups, and they average less than 1 MiB.
-//   - A file uses BYTE_STREAM_SPLIT or Brotli, which Spark 3.5 cannot read by default.
+//   - A file has pages or encodings that the default output lacks, or uses Brotli; see portable.go.
 //   - A file has encrypted columns, or a writer with unreliable statistics: parquet-mr before 1.10,
 //     parquet-cpp 1, an unnamed writer, or "clinkctl version 1" if the file contains NaN.
 //

@@ -24,16 +24,17 @@ type file struct {
 	columns bytes.Buffer // column indexes
 	offsets bytes.Buffer // offset indexes
 
-	revision1, iceberg bool
-	statistics         map[chunkPosition]fields // the fields that the library's Statistics struct lacks
+	iceberg    bool
+	statistics map[chunkPosition]fields // the fields that the library's Statistics struct lacks
 }
 
 type chunkPosition struct{ group, column int }
 
 func newFile(options *Format, w io.Writer, schema *parquet.Schema, leaves int, meta [][2]string) *file {
 	elements := schemaElements(make([]pqformat.SchemaElement, 0, 1+leaves), schema.Name(), schema, true)
-	f := &file{w: w, meta: pqformat.FileMetaData{Version: 2, CreatedBy: options.createdBy(), Schema: elements}}
-	f.revision1, f.iceberg, f.statistics = options.revision1, options.iceberg, map[chunkPosition]fields{}
+	f := &file{w: w, meta: pqformat.FileMetaData{Version: 2, CreatedBy: createdBy, Schema: elements}}
+	f.iceberg = options.iceberg
+	f.statistics = map[chunkPosition]fields{}
 	for _, pair := range meta {
 		f.meta.KeyValueMetadata = append(f.meta.KeyValueMetadata, pqformat.KeyValue{Key: pair[0], Value: pair[1]})
 	}
@@ -88,7 +89,7 @@ func (f *file) append(g endedGroup, leaves []*leaf) error {
 		}
 		// No page bounds cover NaN for every reader (Spark sorts it above +Inf), so a chunk with NaN
 		// gets no column index. Index offsets stay relative to their buffer until end.
-		if !unordered && (c.NaNs == 0 || f.revision1) {
+		if !unordered && c.NaNs == 0 {
 			c.Chunk.ColumnIndexOffset = int64(f.columns.Len())
 			if c.Chunk.ColumnIndexLength, err = appendThrift(&f.columns, &c.Column); err != nil {
 				return err
@@ -110,7 +111,7 @@ func (f *file) append(g endedGroup, leaves []*leaf) error {
 // extraStatistics returns a chunk's nan_count, or its is_min_value_exact and is_max_value_exact.
 func (f *file) extraStatistics(c *page.Written) (extra fields) {
 	switch m := &c.Chunk.MetaData; {
-	case isFloat(m.Type) && !f.revision1:
+	case isFloat(m.Type):
 		extra.setNumber(statisticsNaNCount, c.NaNs)
 	case m.Type == pqformat.ByteArray && f.iceberg && m.Statistics.MaxValue != nil:
 		extra.setBool(statisticsMinExact, !c.MinCut)

@@ -20,25 +20,14 @@ import (
 // The files use version 1 pages with PLAIN and dictionary encoding, because Iceberg's vectorized
 // Spark reader has long supported nothing else. Their types are those of icebergType. UUID columns
 // have no bounds, and the bounds of strings and binary values say whether they are exact.
-//
-// The writer is a format.Revisioned. Its revision 1 has the types, statistics and compression of plain
-// files of revision 2. Its revisions 2 and 3 have the compression of revisions 3 and 4.
 func (f *Format) WithFieldIDs(columns []columnar.Column, ids []int) (format.Writer, error) {
-	return f.withFieldIDs(columns, ids, FieldIDRevision)
-}
-
-// FieldIDRevision is the current revision of the writer that WithFieldIDs returns.
-const FieldIDRevision = 3
-
-func (f *Format) withFieldIDs(columns []columnar.Column, ids []int, revision int) (format.Writer, error) {
 	table := *f
-	table.iceberg, table.stockZstd = revision > 1, revision == 1
-	table.oneSample = revision < 3
+	table.iceberg = true
+	table.compact = false
 	m, err := new(makers).of(&table, columns)
 	if err != nil {
 		return nil, err
 	}
-	m.settings.Compat = true
 	elements, n := schemaElements(nil, m.schema.Name(), m.schema, true), 0
 	for i := 1; i < len(elements); i++ {
 		if elements[i].RepetitionType.V == pqformat.Repeated {
@@ -52,7 +41,7 @@ func (f *Format) withFieldIDs(columns []columnar.Column, ids []int, revision int
 	if n != len(ids) {
 		return nil, fmt.Errorf("parquet: got %d IDs for %d fields", len(ids), n)
 	}
-	return &fieldIDWriter{&table, m, elements, columns, ids}, nil
+	return &fieldIDWriter{&table, m, elements}, nil
 }
 
 // icebergType adapts the usual Parquet type of t to Appendix A of the Iceberg table specification.
@@ -72,16 +61,6 @@ type fieldIDWriter struct {
 	*Format
 	maker    *maker
 	elements []pqformat.SchemaElement
-	columns  []columnar.Column
-	ids      []int
-}
-
-func (f *fieldIDWriter) Revision(n int) format.Writer {
-	if n < 1 || n > FieldIDRevision {
-		return nil
-	}
-	w, _ := f.withFieldIDs(f.columns, f.ids, n) // all revisions accept the same columns
-	return w
 }
 
 func (f *fieldIDWriter) NewEncoder(w io.Writer, t format.Target) (format.Encoder, error) {

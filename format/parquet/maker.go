@@ -36,14 +36,14 @@ type makers struct {
 
 // of gives a maker for a format as it is now.
 func (m *makers) of(f *Format, columns []columnar.Column) (*maker, error) {
-	s, err := m.shapes.of(shapeOptions{compat: f.compat, revision1: f.revision1, iceberg: f.iceberg}, columns)
+	s, err := m.shapes.of(shapeOptions{compat: f.compat, iceberg: f.iceberg}, columns)
 	if err != nil {
 		return nil, err
 	}
 	leaves := int64(len(s.leaves))
 	made := &maker{columns: len(columns), schema: s.schema, leaves: s.leaves, maxRows: f.groupRows, maxBytes: f.groupBytes,
-		settings: page.Settings{Codec: f.pageCodec(), Compat: f.compat, Bytes: int(min(f.pageBytes, max(minPage, f.groupBytes/4/leaves))),
-			Rows: int(f.partBytes / fieldBytes / leaves), Portable: !f.compact && !f.revision1, FastZstd: !f.stockZstd, Survey: !f.oneSample}}
+		settings: page.Settings{Codec: f.codec, Compact: f.compact, Bytes: int(min(f.pageBytes, max(minPage, f.groupBytes/4/leaves))),
+			Rows: int(f.partBytes / fieldBytes / leaves)}}
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	if m.last == nil || !m.last.same(made) {

@@ -3,10 +3,11 @@
 //
 // What is written has row groups of bounded size, page indexes, and statistics that hold by the order that the format's
 // specification gives each type. Mapping says which physical and logical type a column's type has. A list is a group of the three
-// levels that the specification asks for. With the option compat files are as old readers take them: data pages of version 1,
-// PLAIN and dictionaries; uuid as plain bytes and time as a string.
+// levels that the specification asks for. By default, files have data pages of version 1 with PLAIN and dictionary encoding,
+// which every reader decodes. With encodings: compact, they have pages of version 2, and also the delta encodings and
+// BYTE_STREAM_SPLIT. The option compat writes uuid as plain bytes and time as a string.
 //
-// The same rows in the same parts give the same bytes.
+// Within a release, the same rows in the same parts give the same bytes.
 package parquet
 
 import (
@@ -38,14 +39,15 @@ const (
 	fieldBytes = 8
 )
 
+// createdBy names the writer in a file's footer. Readers use it to recognize writers with known faults,
+// so the number grows when such a fault is fixed. It is not the program's version.
+const createdBy = "clinkctl version 5"
+
 // Format is the format with its options. It is a format.Writer, a format.Grouped and a format.Checker.
 type Format struct {
 	codec      compress.Codec
 	compat     bool
 	compact    bool // encodings: compact
-	revision1  bool // see Revision
-	stockZstd  bool // see Revision
-	oneSample  bool // see Revision
 	iceberg    bool // see WithFieldIDs
 	groupRows  int64
 	groupBytes int64
@@ -67,15 +69,15 @@ func New(options map[string]any) (*Format, error) {
 
 func readFormat(o *format.Options) *Format {
 	compression := o.Choice("compression", "page compression codec", "zstd", "snappy", "gzip", "lz4_raw", "none")
-	compat := o.Bool("compat", "write for older readers: version 1 data pages, PLAIN and dictionary encodings, uuid as binary and time as string")
-	compact := o.Choice("encodings", "value encodings; compact adds BYTE_STREAM_SPLIT and DELTA_LENGTH_BYTE_ARRAY for smaller files that Spark 3.5 may not read",
+	compat := o.Bool("compat", "write uuid as binary and time as string, for readers that lack these types, such as Spark 3.5")
+	compact := o.Choice("encodings", "compatible writes version 1 data pages with PLAIN and dictionary encoding; compact writes smaller files, with version 2 pages, delta encodings and BYTE_STREAM_SPLIT, which some readers reject or misread",
 		"compatible", "compact") == "compact"
 	if compat && compact {
 		o.Refuse("encodings", "cannot be compact with compat: true; remove one of them")
 	}
 	size := o.Size("row_group_bytes", "approximate maximum amount of source data per row group", partBytes, 1<<20, 1<<30)
 	reading := readReading(o)
-	codecs := map[string]compress.Codec{"zstd": &zstdCodec{}, "snappy": &parquet.Snappy, "gzip": &parquet.Gzip,
+	codecs := map[string]compress.Codec{"zstd": &zstdCodec{}, "snappy": fastSnappy{&parquet.Snappy}, "gzip": &parquet.Gzip,
 		"lz4_raw": &lz4.Codec{Level: lz4.Fastest}, "none": &parquet.Uncompressed}
 	return &Format{codec: codecs[compression], compat: compat, compact: compact, makers: new(makers),
 		groupRows: groupRows, groupBytes: 2 * size, partBytes: size, pageBytes: pageBytes, reading: reading}
@@ -94,7 +96,7 @@ func (f *Format) PartBytes() int64 { return f.partBytes }
 func (f *Format) NewEncoder(w io.Writer, t format.Target) (format.Encoder, error) {
 	if t.Schema == nil || len(t.Schema.Columns) == 0 {
 		if head, ok := readFields(t.Head); ok {
-			return newCopier(w, head, t.Meta, f.createdBy())
+			return newCopier(w, head, t.Meta)
 		}
 		return nil, errors.New("parquet needs columns; declare the source columns")
 	}

@@ -156,6 +156,7 @@ func TestEdgesReadBackEqual(t *testing.T) {
 				schema := &columnar.Schema{Columns: []columnar.Column{{Name: "v", Type: typ, Required: nulls == 0}}}
 				b := repeated(schema, nulls, rows)
 				f := newFormat(t, map[string]any{"compression": "none", "compat": rows%2 == 0})
+				f.compact = !f.compat
 				want := viewBatch(schema, b)
 				for _, f.groupRows = range []int64{groupRows, stripe, stripe - 1} {
 					f.pageBytes = f.groupRows // small ones, and none of a whole group

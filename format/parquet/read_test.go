@@ -98,7 +98,11 @@ func TestReadsItsOwn(t *testing.T) {
 			batches = append(batches, formattest.Batch(schema).Draw(t, "batch"))
 		}
 		compat := rapid.Bool().Draw(t, "compat") && !regexp.MustCompile(`uuid|time\b`).MatchString(columnar.FormatColumns(schema.Columns)) // compat changes these types
-		f, err := New(map[string]any{"compat": compat, "compression": rapid.SampledFrom([]string{"zstd", "snappy", "gzip", "lz4_raw", "none"}).Draw(t, "compression")})
+		encodings := "compatible"
+		if !compat && rapid.Bool().Draw(t, "compact") {
+			encodings = "compact"
+		}
+		f, err := New(map[string]any{"compat": compat, "encodings": encodings, "compression": rapid.SampledFrom([]string{"zstd", "snappy", "gzip", "lz4_raw", "none"}).Draw(t, "compression")})
 		if err != nil {
 			t.Fatal(err)
 		}

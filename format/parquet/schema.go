@@ -141,12 +141,12 @@ func (s *shaper) leafType(t columnar.Type) (own, error) {
 	case columnar.Date:
 		return own{Type: parquet.Date().Type()}, nil
 	case columnar.Time:
-		if s.compat && !s.revision1 {
+		if s.compat {
 			return own{Type: parquet.String().Type()}, nil
 		}
-		return own{Type: parquet.TimeAdjusted(parquet.Microsecond, false).Type(), noConverted: s.revision1 && !s.compat}, nil
+		return own{Type: parquet.TimeAdjusted(parquet.Microsecond, false).Type()}, nil
 	case columnar.Timestamp:
-		return own{Type: parquet.TimestampAdjusted(parquet.Microsecond, false).Type(), noConverted: s.revision1 && !s.compat}, nil
+		return own{Type: parquet.TimestampAdjusted(parquet.Microsecond, false).Type()}, nil
 	case columnar.TimestampTZ:
 		return own{Type: parquet.TimestampAdjusted(parquet.Microsecond, true).Type()}, nil
 	case columnar.TimeNS:

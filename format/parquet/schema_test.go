@@ -83,7 +83,7 @@ func TestSchemaOfTheFile(t *testing.T) {
 		t.Error(diff)
 	}
 	m := f.Metadata()
-	if m.CreatedBy != "clinkctl version 4" {
+	if m.CreatedBy != "clinkctl version 5" {
 		t.Errorf("created by %q", m.CreatedBy)
 	}
 	for key, want := range map[string]string{"zeta": "1", "alpha": "2"} {
@@ -129,17 +129,6 @@ func indexOf(schema *columnar.Schema, name string) (int, bool) {
 		}
 	}
 	return 0, false
-}
-
-func TestPagesOfOldReaders(t *testing.T) {
-	schema := formattest.ParseSchema("a:int64 b:string")
-	for compat, want := range map[bool]string{true: "DATA_PAGE PLAIN", false: "DATA_PAGE_V2 DELTA_BINARY_PACKED"} {
-		file := encode(t, newFormat(t, map[string]any{"compat": compat}), schema, formattest.Of(schema, []string{"1", "x"}))
-		s := open(t, file).Metadata().RowGroups[0].Columns[0].MetaData.EncodingStats[0]
-		if got := s.PageType.String() + " " + s.Encoding.String(); got != want {
-			t.Errorf("compat %v: %s", compat, got)
-		}
-	}
 }
 
 func TestMapping(t *testing.T) {

@@ -21,9 +21,8 @@ type fileShape struct {
 
 // shapeOptions are the settings of a shaper.
 type shapeOptions struct {
-	compat    bool
-	revision1 bool
-	iceberg   bool // see icebergType
+	compat  bool
+	iceberg bool // see icebergType
 }
 
 // shapeCache keeps the latest fileShape, which thousands of small files would otherwise each derive.

@@ -82,7 +82,7 @@ func compareWithStock(t *testing.T, stock func(pages [][]byte) int) {
 			rows[i] = []string{c.value(i)}
 		}
 		batch := formattest.Of(schema, rows...)
-		for _, options := range []map[string]any{nil, {"compat": true}, {"encodings": "compact"}} {
+		for _, options := range []map[string]any{nil, {"encodings": "compact"}} {
 			pages, got := pageBodies(t, encode(t, newFormat(t, options), schema, batch))
 			want := stock(pages)
 			t.Logf("%s %v: %d bytes, ratio %.2f", c.name, options, got, float64(got)/float64(want))

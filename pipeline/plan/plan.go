@@ -43,8 +43,7 @@ type Plan struct {
 	// choice does not affect digests.
 	AutoSubtasks int `json:"auto_subtasks,omitempty"`
 
-	// Revision is the format.Revisioned revision that the run writes. It is set when a run begins;
-	// the first release, which wrote revision 1, left it out.
+	// Revision is set when a run begins; the first release left it out. See LatestRevision.
 	Revision int `json:"revision,omitempty"`
 	// Regroup means that the run sorts rows by partition before it encodes them. It is set when a run
 	// begins; older releases left it out.
@@ -133,8 +132,9 @@ type Plan struct {
 	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed
 }
 
-// LatestRevision is the Revision of new runs.
-const LatestRevision = 4
+// LatestRevision is the Revision of new runs. The releases that wrote 2 to 4 select a Parquet writer by
+// it, and refuse a higher number. A change of the output's bytes needs no new revision.
+const LatestRevision = 5
 
 // Sink describes one destination.
 type Sink struct {

@@ -23,9 +23,7 @@ type payload struct {
 	Schema   int        `json:"schema_id"`
 	Spec     int        `json:"spec_id"`
 	Files    []dataFile `json:"files"`
-	Keys     *keyFile   `json:"keys,omitempty"`     // of an upsert
-	Revision int        `json:"revision,omitempty"` // of the Parquet writer; absent for revision 1
-	Regroup  bool       `json:"regroup,omitempty"`  // rows were sorted by partition; older releases did not
+	Keys     *keyFile   `json:"keys,omitempty"` // of an upsert
 
 	Edits features.Edits `json:"edits,omitzero"` // the schema changes that the commit makes; Schema includes them
 }

@@ -5,7 +5,6 @@ package iceberg
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -20,7 +19,6 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/parquet"
 	"github.com/clinkctl/clinkctl/internal/decode"
-	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -32,8 +30,7 @@ type layout struct {
 	partial      error                 // if set, why the rows can only be deletes: they lack a column of the table
 	partition    []partitionField
 	format       format.Writer
-	revision     int  // of format
-	regroup      bool // see payload
+	regroup      bool // sort rows by partition before they are encoded
 	newPart      func() format.Part
 	maxFileBytes int64
 
@@ -102,43 +99,21 @@ func (s settings) newLayout(m table.Metadata, source []columnar.Column) (*layout
 	if err != nil {
 		return nil, err
 	}
-	w, err := f.WithFieldIDs(l.stored.Columns, fieldIDs(fields))
+	l.format, err = f.WithFieldIDs(l.stored.Columns, fieldIDs(fields))
 	if err != nil {
 		return nil, err
 	}
-	return l.with(w, parquet.FieldIDRevision)
+
+	encoder, err := l.format.NewEncoder(io.Discard, format.Target{Schema: &l.stored})
+	if err != nil {
+		return nil, err
+	}
+	l.newPart = encoder.NewPart
+	return l, nil
 }
 
 func (s settings) targetBytes(m table.Metadata) int64 {
 	return cmp.Or(s.maxFileBytes, int64(m.Properties().GetInt("write.target-file-size-bytes", 512<<20)))
-}
-
-// with returns a copy of l that writes its files with w.
-func (l layout) with(w format.Writer, revision int) (*layout, error) {
-	encoder, err := w.NewEncoder(io.Discard, format.Target{Schema: &l.stored})
-	if err != nil {
-		return nil, err
-	}
-	l.format = w
-	l.revision = revision
-	l.newPart = encoder.NewPart
-	return &l, nil
-}
-
-// reproducing returns a layout that writes the same bytes as the release that staged an artifact.
-func (l layout) reproducing(lost runstate.Handle) (*layout, error) {
-	p := payload{Revision: 1}
-	err := json.Unmarshal(lost.Payload, &p)
-	l.regroup = p.Regroup
-	if err != nil || p.Revision == l.revision {
-		return &l, err
-	}
-
-	w := l.format.(format.Revisioned).Revision(p.Revision)
-	if w == nil {
-		return nil, fmt.Errorf("a newer release staged %s: %w", lost.Name, stage.ErrNotReproduced)
-	}
-	return l.with(w, p.Revision)
 }
 
 // match sets l.stored and returns the table's field for each source column.

@@ -36,9 +36,6 @@ func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *col
 
 func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (*writer, error) {
 	l, err := s.layout(ctx, schema)
-	if err == nil && lost.Digest != "" {
-		l, err = l.reproducing(lost)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +44,7 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 		return nil, err
 	}
 	w := s.writerIn(ctx, l, dir, a)
-	w.digest = lost.Digest
+	w.rebuilds = lost.Digest != ""
 	return w, nil
 }
 
@@ -59,14 +56,14 @@ func (s *sink) writerIn(ctx context.Context, l *layout, dir directory, a runstat
 }
 
 // writer stages the data files of one artifact. Only Append, which runs in source order, starts and
-// ends files, so a rebuild produces the same ones.
+// ends files.
 type writer struct {
 	*layout
 	ctx      context.Context // outlives the uploads
 	sink     *sink
 	dir      directory
 	artifact runstate.Artifact
-	digest   string // that a rebuilt artifact must have
+	rebuilds bool // the artifact replaces a lost copy
 
 	rows  *regroup.Writer
 	files []*openFile          // in order of creation
@@ -168,7 +165,7 @@ func (w *writer) completesEarly(dir directory) bool {
 func (w *writer) extension(plain string) string {
 	// Files of the lost copy, or those that a killed attempt has completed, may have the plain names.
 	mayHaveCompleted := w.artifact.Attempt > 1 && w.completesEarly(w.dir)
-	if w.digest != "" || mayHaveCompleted {
+	if w.rebuilds || mayHaveCompleted {
 		return fmt.Sprintf("r%d.%s", w.artifact.Attempt, plain)
 	}
 	return plain
@@ -260,14 +257,11 @@ func (w *writer) prepare(ctx context.Context, keys *keyFile) (runstate.Handle, e
 	if len(w.files) != 1 {
 		h.Digest = runstate.DigestOf(digests)
 	}
-	if w.digest != "" && w.digest != h.Digest {
-		return runstate.Handle{}, stage.ErrNotReproduced
-	}
 
 	w.sink.artifactCount.Add(1)
 	var err error
 	h.Payload, err = json.Marshal(payload{Identity: w.sink.Identity(), Dir: dataDir(w.sink.opened), Schema: w.schemaID, Spec: w.specID, Files: files,
-		Keys: keys, Revision: w.revision, Regroup: w.regroup, Edits: w.sink.editsFor(w.source)})
+		Keys: keys, Edits: w.sink.editsFor(w.source)})
 	return h, err
 }
 

@@ -19,7 +19,7 @@ func TestDictionaryPaysLater(t *testing.T) {
 		v.I32 = append(v.I32, int32(200*r.IntN(2526)))
 	}
 	for rows, want := range map[int]pqformat.Encoding{6000: pqformat.DeltaBinaryPacked, 200_000: pqformat.RLEDictionary} {
-		s := &Settings{Codec: &parquet.Uncompressed, Bytes: 16 << 10, Rows: rows}
+		s := &Settings{Codec: &parquet.Uncompressed, Bytes: 16 << 10, Rows: rows, Compact: true}
 		n := newNumbers[int32](Column{Type: columnar.Type{Kind: columnar.Int32}, Physical: pqformat.Int32}, s, NewTools(s))
 		if _, err := n.add(nil, &v, 0, len(v.I32)); err != nil {
 			t.Fatal(err)

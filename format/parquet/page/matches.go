@@ -17,10 +17,9 @@ const (
 )
 
 // matcher makes Zstandard frames with a greedy search for matches. It takes about two thirds as long as
-// the library's fastest level, for about the same size. Its output is part of the writer's revision.
+// the library's fastest level, for about the same size.
 type matcher struct {
 	table    [1 << tableLog]uint32 // the latest position of each hash
-	wrap     int                   // bits to clear in a step, so that it starts small again
 	literals []byte
 	coder    sequenceCoder
 	huffman  huff0.Scratch
@@ -85,7 +84,7 @@ func (m *matcher) search(data []byte, from int) {
 func (m *matcher) next(data []byte, from, previous, older int) (at, stop, distance int) {
 	end := len(data) - margin
 	var differing uint64                                      // the bits in which the first eight bytes of the match differ
-	for at = max(from, 1); ; at += 2 + (at-from)>>5&^m.wrap { // faster through data without matches
+	for at = max(from, 1); ; at += 2 + (at-from)>>5&maxSkip { // faster through data without matches
 		if at >= end {
 			return 0, 0, 0
 		}

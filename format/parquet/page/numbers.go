@@ -13,13 +13,12 @@ import (
 
 // numbers is a store of what a file has in 4 or 8 bytes: integers, and floats as their bits.
 type numbers[T int32 | int64] struct {
-	watch  watch
-	compat bool
-	split  bool // BYTE_STREAM_SPLIT is allowed
-	float  bool
-	size   int // 4 or 8
-	load   func(n *numbers[T], v *columnar.Vector, from, to int) []T
-	tools  *Tools
+	watch   watch
+	compact bool // see Settings
+	float   bool
+	size    int // 4 or 8
+	load    func(n *numbers[T], v *columnar.Vector, from, to int) []T
+	tools   *Tools
 
 	coding  pqformat.Encoding // of the pages to come
 	values  []T
@@ -29,7 +28,7 @@ type numbers[T int32 | int64] struct {
 }
 
 func newNumbers[T int32 | int64](c Column, s *Settings, t *Tools) *numbers[T] {
-	n := &numbers[T]{compat: s.Compat, split: !s.Compat && !s.Portable, size: 8, tools: t}
+	n := &numbers[T]{compact: s.Compact, size: 8, tools: t}
 	if c.Physical == pqformat.Int32 || c.Physical == pqformat.Float {
 		n.size = 4
 	}
@@ -134,7 +133,7 @@ func (n *numbers[T]) try(more bool) (e estimate, ok bool) {
 func (n *numbers[T]) estimate() (pqformat.Encoding, float64) {
 	coding := n.otherwise()
 	switch {
-	case n.float && n.split && n.tools.compresses():
+	case n.float && n.compact && n.tools.compresses():
 		planes, mixed := n.entropy()
 		if planes < 0.95*mixed {
 			return pqformat.ByteStreamSplit, planes
@@ -152,7 +151,7 @@ func (n *numbers[T]) estimate() (pqformat.Encoding, float64) {
 
 // otherwise is the coding without a dictionary, but for floats whose bytes are split.
 func (n *numbers[T]) otherwise() pqformat.Encoding {
-	if n.compat || n.float {
+	if !n.compact || n.float {
 		return pqformat.Plain
 	}
 	return pqformat.DeltaBinaryPacked

@@ -22,17 +22,13 @@ type Column struct {
 
 // Settings are the same for all columns of a file.
 type Settings struct {
-	Codec  compress.Codec
-	Compat bool // pages of version 1; dictionaries and PLAIN only
-	Bytes  int  // of a page, after which the next begins, before compression and about
-	Rows   int  // of a row group, about
+	Codec compress.Codec
+	Bytes int // of a page, after which the next begins, before compression and about
+	Rows  int // of a row group, about
 
-	// Portable excludes BYTE_STREAM_SPLIT and DELTA_LENGTH_BYTE_ARRAY. Compat implies it.
-	Portable bool
-	// FastZstd compresses large pages with this package's encoder, if Codec is Zstandard.
-	FastZstd bool
-	// Survey looks for repeats in all of every page, instead of trusting a sample of the first one.
-	Survey bool
+	// Compact selects pages of version 2, and allows the delta encodings and BYTE_STREAM_SPLIT.
+	// Otherwise pages have version 1, and only dictionaries and PLAIN.
+	Compact bool
 }
 
 const (

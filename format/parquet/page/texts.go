@@ -14,12 +14,11 @@ import (
 
 // texts is a store of byte strings.
 type texts struct {
-	kind     columnar.Kind
-	fixed    bool // all have length bytes, and bounds are gathered elsewhere
-	length   int
-	compat   bool
-	portable bool
-	tools    *Tools
+	kind    columnar.Kind
+	fixed   bool // all have length bytes, and bounds are gathered elsewhere
+	length  int
+	compact bool // see Settings
+	tools   *Tools
 
 	coding  pqformat.Encoding // of the pages to come
 	front   bool              // what a text has in common with the one before it is left out, and not only what all have
@@ -32,7 +31,7 @@ type texts struct {
 }
 
 func newTexts(c Column, s *Settings, t *Tools) *texts {
-	return &texts{kind: c.Type.Kind, compat: s.Compat, portable: s.Portable, tools: t}
+	return &texts{kind: c.Type.Kind, compact: s.Compact, tools: t}
 }
 
 func (s *texts) add(b *columnar.Batch, v *columnar.Vector, from, to int) (int, error) {
@@ -131,7 +130,7 @@ func (s *texts) choose(more bool) {
 	each := 4*len(s.data)/len(s.sizes) + 4
 	b, spans := s.batch()
 	if e, ok := s.try(b, spans, more); !ok || e.room(each) > 0.8*float64(e.values*each) {
-		s.front = !s.compat && !s.fixed && s.follows()
+		s.front = s.compact && !s.fixed && s.follows()
 		return
 	}
 	s.coding = pqformat.RLEDictionary
@@ -167,7 +166,7 @@ func (s *texts) try(b *columnar.Batch, spans []columnar.Span, more bool) (e esti
 
 // otherwise is the coding without a dictionary, but for texts that have something in common.
 func (s *texts) otherwise() pqformat.Encoding {
-	if s.compat || s.fixed {
+	if !s.compact || s.fixed {
 		return pqformat.Plain
 	}
 	return pqformat.DeltaLengthByteArray
@@ -206,14 +205,6 @@ func (s *texts) encode(dst []byte) coded {
 		c.data = s.appendPlain(dst)
 	case len(s.sizes) > 1 && (s.front || prefix > 0):
 		c.data, c.encoding = s.appendSuffixes(dst, prefix), pqformat.DeltaByteArray
-	case s.portable && len(s.sizes) == 0:
-		c.data, c.encoding = dst, pqformat.Plain
-	case s.portable:
-		// With all prefixes empty, DELTA_BYTE_ARRAY is DELTA_LENGTH_BYTE_ARRAY after a run of zeros.
-		// PLAIN would interleave lengths and bytes, which is much slower to compress.
-		s.tools.prefixes = append(s.tools.prefixes[:0], make([]int32, len(s.sizes))...)
-		dst, c.encoding = appendDelta(dst, s.tools.prefixes), pqformat.DeltaByteArray
-		fallthrough
 	default:
 		c.data = append(appendDelta(dst, s.sizes), s.data...)
 	}

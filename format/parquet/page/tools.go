@@ -10,8 +10,6 @@ import (
 // Tools is memory that the column chunks of one goroutine share.
 type Tools struct {
 	codec      compress.Codec
-	fastZstd   bool
-	surveys    bool
 	dictionary int // bytes of a dictionary, at most and about
 	rows       int // of a row group, about
 	*Scratch
@@ -39,8 +37,7 @@ type Scratch struct {
 
 // NewTools makes what column chunks need, with no memory yet.
 func NewTools(s *Settings) *Tools {
-	return &Tools{codec: s.Codec, fastZstd: s.FastZstd && s.Codec.CompressionCodec() == pqformat.Zstd,
-		surveys: s.Survey && s.Codec.CompressionCodec() != pqformat.Uncompressed, dictionary: 2 * s.Bytes, rows: s.Rows, Scratch: &Scratch{}}
+	return &Tools{codec: s.Codec, dictionary: 2 * s.Bytes, rows: s.Rows, Scratch: &Scratch{}}
 }
 
 func (t *Tools) compresses() bool { return t.codec.CompressionCodec() != pqformat.Uncompressed }
@@ -129,14 +126,11 @@ func (t *Tools) compress(data []byte, unit int, how packing) (packed []byte, err
 
 // match compresses data into the memory of t.packed. The codec does better on small pages, for which it has predefined tables.
 func (t *Tools) match(data []byte) ([]byte, error) {
-	if !t.fastZstd || len(data) < probe || len(data) > maxFrame {
+	if t.codec.CompressionCodec() != pqformat.Zstd || len(data) < probe || len(data) > maxFrame {
 		return t.codec.Encode(t.packed, data)
 	}
 	if t.matcher == nil {
 		t.matcher = new(matcher)
-	}
-	if t.surveys {
-		t.matcher.wrap = ^maxSkip
 	}
 	return t.matcher.encode(t.packed[:0], data)
 }

@@ -28,7 +28,7 @@ func (c *Chunk) End() error {
 	}
 	h := pqformat.PageHeader{Type: pqformat.DictionaryPage}
 	h.DictionaryPageHeader.Set(pqformat.DictionaryPageHeader{NumValues: int32(c.keys), Encoding: pqformat.Plain})
-	if c.settings.Compat {
+	if !c.settings.Compact {
 		h.DictionaryPageHeader.V.Encoding = plainDictionary
 	}
 	packed := t.raw
@@ -51,9 +51,9 @@ func (c *Chunk) endPage(more bool) error {
 	if !c.chosen {
 		c.choose(more)
 	}
-	write := c.writePage
-	if c.settings.Compat {
-		write = c.writeOldPage
+	write := c.writePageV1
+	if c.settings.Compact {
+		write = c.writePageV2
 	}
 	before := len(c.pages)
 	values, err := write()
@@ -91,7 +91,7 @@ func (c *Chunk) pack(page coded) (how packing, err error) {
 	}
 	huffmanWorth := worth
 	float := c.column.Physical == pqformat.Float || c.column.Physical == pqformat.Double
-	if c.settings.Portable && float && page.encoding == pqformat.Plain {
+	if !c.settings.Compact && float && page.encoding == pqformat.Plain {
 		huffmanWorth = floatWorth
 	}
 	if how, err = c.tools.decide(page.data, page.unit, huffmanWorth); len(page.data) >= probe/4 {
@@ -103,8 +103,8 @@ func (c *Chunk) pack(page coded) (how packing, err error) {
 	return c.tools.review(page.data, how, probe), err
 }
 
-// writePage appends the page at hand, of version 2.
-func (c *Chunk) writePage() (values coded, err error) {
+// writePageV2 appends the page at hand, of version 2.
+func (c *Chunk) writePageV2() (values coded, err error) {
 	t := c.tools
 	t.levels = t.levels[:0]
 	if c.column.Rep > 0 {
@@ -137,8 +137,8 @@ func (c *Chunk) writePage() (values coded, err error) {
 	return values, err
 }
 
-// writeOldPage appends the page at hand, of version 1.
-func (c *Chunk) writeOldPage() (values coded, err error) {
+// writePageV1 appends the page at hand, of version 1.
+func (c *Chunk) writePageV1() (values coded, err error) {
 	t := c.tools
 	t.raw = t.raw[:0]
 	for _, l := range []struct {

@@ -76,11 +76,8 @@ func (t table) footer(ctx context.Context, f file) (footers, error) {
 	if err != nil || c == nil {
 		return footers{}, cmp.Or(err, errMustDecode)
 	}
-	if err := c.closer.Close(); err != nil {
+	if err := cmp.Or(t.checkPortable(c), c.closer.Close()); err != nil {
 		return footers{}, err
-	}
-	if p, ok := c.copied.(format.Portable); ok && !p.Portable() {
-		return footers{}, errMustDecode
 	}
 	own := footers{Head: c.copied.Head(), Groups: int64(len(c.groups))}
 	for _, g := range c.groups {
@@ -90,6 +87,23 @@ func (t table) footer(ctx context.Context, f file) (footers, error) {
 		own.Bytes += g.Bytes
 	}
 	return own, nil
+}
+
+// checkPortable returns errMustDecode unless common readers can read the row groups of an open file.
+func (t table) checkPortable(c *copyReader) error {
+	groups, ok := c.copied.(format.Portable)
+	if !ok {
+		return nil
+	}
+
+	portable, err := groups.Portable()
+	if err != nil {
+		return t.inFile(c.f.Path, err)
+	}
+	if !portable {
+		return errMustDecode
+	}
+	return nil
 }
 
 var errMustDecode = errors.New("the row groups cannot be copied")

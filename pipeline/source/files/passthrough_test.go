@@ -1,6 +1,7 @@
 package files_test
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
 
@@ -11,18 +12,19 @@ import (
 	"github.com/clinkctl/clinkctl/stage/file"
 )
 
-func TestNoPassthroughOfFilesThatSparkMisreads(t *testing.T) {
+func TestNoPassthroughOfFilesThatReadersMisread(t *testing.T) {
+	const current = "clinkctl version 5"
 	schema := formattest.ParseSchema("v:float64")
 	for name, c := range map[string]struct {
-		options  map[string]any
-		revision int
-		first    string
-		want     bool
+		options map[string]any
+		writer  string
+		first   string
+		want    bool
 	}{
-		"default":            {nil, 2, "NaN", true},
-		"BYTE_STREAM_SPLIT":  {map[string]any{"encodings": "compact"}, 2, "1", false},
-		"revision 1":         {map[string]any{"compat": true}, 1, "1", true},
-		"revision 1 and NaN": {map[string]any{"compat": true}, 1, "NaN", false},
+		"default":               {nil, current, "NaN", true},
+		"compact":               {map[string]any{"encodings": "compact"}, current, "1", false},
+		"first release":         {nil, "clinkctl version 1", "1", true},
+		"first release and NaN": {nil, "clinkctl version 1", "NaN", false},
 	} {
 		rows := [][]string{{c.first}}
 		for i := range 3000 {
@@ -32,10 +34,11 @@ func TestNoPassthroughOfFilesThatSparkMisreads(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		data, err := formattest.Encode(f.Revision(c.revision), format.Target{Schema: schema}, formattest.Of(schema, rows...))
+		data, err := formattest.Encode(f, format.Target{Schema: schema}, formattest.Of(schema, rows...))
 		if err != nil {
 			t.Fatal(err)
 		}
+		data = bytes.Replace(data, []byte(current), []byte(c.writer), 1)
 		s := files.Sources{Stores: in(file.NewStore(disk(t, map[string]string{"1": string(data)}))), Formats: formats}
 		src, _, err := s.Find(t.Context(), newPlan("parquet", 1, 0))
 		if err != nil {

@@ -20,6 +20,8 @@ import taken
 MOST_GROUPS = 100  # of small ones that are copied
 # Types that are left out: pyarrow names JSON in metadata that copies do not have, and Polars's times are in nanoseconds, and not copied.
 WITHOUT = {by_pyarrow.NAME: "json", by_polars.NAME: "time"}
+ENCODINGS = {"PLAIN", "PLAIN_DICTIONARY", "RLE_DICTIONARY", "RLE", "BIT_PACKED"}
+DATA_PAGE_V2 = b"\x15\x06"  # how the header of such a page begins
 SOUGHT = 16  # in every so-many-th column a value is looked for
 
 
@@ -34,10 +36,14 @@ def run(runner, board, columns):
 
 
 def portable(path: str) -> bool:
-    """Whether Spark 3.5 can decode every column chunk, which passthrough requires."""
+    """Whether every column chunk has the pages and encodings of the default output, which passthrough requires."""
     meta = pa.parquet.read_metadata(path)
-    chunks = (meta.row_group(g).column(c) for g in range(meta.num_row_groups) for c in range(meta.num_columns))
-    return not any(c.compression == "BROTLI" or "BYTE_STREAM_SPLIT" in c.encodings for c in chunks)
+    chunks = [meta.row_group(g).column(c) for g in range(meta.num_row_groups) for c in range(meta.num_columns)]
+    with open(path, "rb") as file:
+        data = file.read()
+
+    has_v2_pages = any(data.startswith(DATA_PAGE_V2, c.data_page_offset) for c in chunks)
+    return not has_v2_pages and all(c.compression != "BROTLI" and ENCODINGS.issuperset(c.encodings) for c in chunks)
 
 
 def twice(runner, board, what, path):
@@ -52,7 +58,7 @@ def twice(runner, board, what, path):
     at, (outs,) = runner.run({"path": os.path.join(folder, "*.parquet"), "format": "parquet"}, [("parquet", {})])
     groups = [sum(pa.parquet.read_metadata(p).num_row_groups for p in paths) for paths in (sources, outs)]
     if not all(map(portable, outs)):
-        board.fail(f"{what}: the output uses BYTE_STREAM_SPLIT or Brotli")
+        board.fail(f"{what}: the output has version 2 pages, another encoding than PLAIN and dictionary, or Brotli")
     if not portable(path):  # re-encoded, which taken.py checks
         job.remove(at)
         job.remove(folder)

@@ -107,8 +107,13 @@ func rebuild(f *fixture) {
 		}
 		return h, err
 	}
-	_, err := restage(1, 3)
-	f.wantError(err, stage.ErrNotReproduced)
+
+	// The bytes of a table's files can change between releases, so the coordinator compares their rows.
+	if _, hasFiles := f.sink.(stage.FileLocator); !hasFiles {
+		_, err := restage(1, 3)
+		f.wantError(err, stage.ErrNotReproduced)
+	}
+
 	h, err := restage(1, 2)
 	f.check(err)
 	if !h.SameContent(lost) {

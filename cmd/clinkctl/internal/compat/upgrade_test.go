@@ -62,7 +62,7 @@ func (w *workspace) requireRejected() {
 	}
 }
 
-// A rebuilt file must match the journaled digest, which for Parquet takes the release's encodings.
+// A rebuilt Parquet file has other bytes than the release wrote, and the manifest must describe it.
 func TestUpgradeRebuildsLostFiles(t *testing.T) {
 	eachRelease(t, first, func(t *testing.T, release string) {
 		for _, f := range fixtures {

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // CheckWritable fails if a sink's format cannot represent the plan's columns.
@@ -61,10 +62,8 @@ func (opener *Opener) WithStagers(p plan.Plan, run runstate.Token, open []*featu
 		if err != nil {
 			return nil, err
 		}
-		if r, ok := w.(format.Revisioned); ok { // all files of a run are encoded alike, across upgrades
-			if w = r.Revision(max(p.Revision, 1)); w == nil {
-				return nil, fmt.Errorf("run %s was started by a newer clinkctl: resume it with that version", run)
-			}
+		if retypesTimes(p, s) {
+			return nil, fmt.Errorf("%w: clinkctl 0.1.0 began run %s, whose files have time columns that compat now writes as strings", stage.ErrUnpublishable, run)
 		}
 		if s.PGP != nil {
 			if all[i], err = opener.encrypting(p, s, open[i]); err != nil {
@@ -74,6 +73,20 @@ func (opener *Opener) WithStagers(p plan.Plan, run runstate.Token, open []*featu
 		all[i] = all[i].Formatted(w, head)
 	}
 	return all, nil
+}
+
+// retypesTimes reports whether the first release began a run whose Parquet files have other types than
+// it would get now. One export must not have both.
+func retypesTimes(p plan.Plan, s plan.Sink) bool {
+	if p.Revision > 0 || fmt.Sprint(s.Options["compat"]) != "true" {
+		return false
+	}
+	schema, err := p.Schema()
+	return err == nil && slices.ContainsFunc(schema.Columns, hasTime)
+}
+
+func hasTime(c columnar.Column) bool {
+	return c.Type.Kind == columnar.Time || slices.ContainsFunc(c.Type.Fields, hasTime)
 }
 
 // Writer returns a sink's output format.

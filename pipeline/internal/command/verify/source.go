@@ -276,9 +276,6 @@ func (v *verifier) compareFiles(ctx context.Context, x *exportCheck, how readbac
 		if x.site.Records == nil {
 			w, _ = v.Sinks.Writer(r.Plan.Sinks[0]) // nil is reported below
 		}
-		if revisioned, ok := w.(format.Revisioned); ok && v.Commits[x.last().Run] != nil {
-			w = revisioned.Revision(max(r.Plan.Revision, 1))
-		}
 		// All checkpoints go into one file here, which may have more rows than a workbook holds.
 		if limited, ok := w.(interface{ WithoutLimits() format.Writer }); ok {
 			w = limited.WithoutLimits()

@@ -2,60 +2,13 @@ package parquet
 
 import (
 	"fmt"
-	"slices"
 	"strings"
-
-	pqformat "github.com/parquet-go/parquet-go/format"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 )
 
-var (
-	_ format.Revisioned = (*Format)(nil)
-	_ format.Warner     = (*Format)(nil)
-	_ format.Portable   = (*copied)(nil)
-)
-
-// Revision implements format.Revisioned. Revision 4, the current one, chooses the compression of
-// each page, where earlier ones rely on one sample per column chunk. Revision 3 introduced the
-// Zstandard encoder for large pages. Revision 1 differs from revision 2 in these ways:
-//
-//   - It uses the compact encodings unless compat is set.
-//   - It writes no nan_count, and keeps the column index of a chunk that contains NaN.
-//   - Local times and timestamps have a converted type only with compat.
-//   - With compat, time columns are TIME instead of STRING.
-func (f *Format) Revision(n int) format.Writer {
-	if n < 1 || n > 4 {
-		return nil
-	}
-	revised := *f
-	revised.revision1 = n == 1
-	revised.stockZstd = n < 3
-	revised.makers = new(makers)
-	revised.oneSample = n < 4
-	return &revised
-}
-
-// The values of created_by. The number is the writer's revision, not the program's version.
-const (
-	createdByRevision1 = "clinkctl version 1"
-	createdByRevision2 = "clinkctl version 2"
-	createdByRevision3 = "clinkctl version 3"
-	createdByRevision4 = "clinkctl version 4"
-)
-
-func (f *Format) createdBy() string {
-	switch {
-	case f.revision1:
-		return createdByRevision1
-	case f.stockZstd:
-		return createdByRevision2
-	case f.oneSample:
-		return createdByRevision3
-	}
-	return createdByRevision4
-}
+var _ format.Warner = (*Format)(nil)
 
 // Warnings implements format.Warner. It reports the columns whose type makes Spark 3.5 reject the
 // whole file.
@@ -115,25 +68,3 @@ func pathsOfKind(prefix string, columns []columnar.Column, kind columnar.Kind) (
 	}
 	return paths
 }
-
-// Portable implements format.Portable. Spark 3.5 has no decoder for BYTE_STREAM_SPLIT or Brotli,
-// and it misses NaN rows when it filters by a column index of revision 1.
-func (c *copied) Portable() bool {
-	meta := c.file.meta
-	for _, group := range meta.RowGroups {
-		for i := range group.Columns {
-			m := &group.Columns[i].MetaData
-			if m.Codec == pqformat.Brotli || slices.Contains(m.Encoding, pqformat.ByteStreamSplit) {
-				return false
-			}
-			// Revision 1 omits a chunk's bounds only if it is all NULL or contains NaN.
-			hasNaN := isFloat(m.Type) && m.Statistics.MinValue == nil && m.Statistics.NullCount < m.NumValues
-			if hasNaN && meta.CreatedBy == createdByRevision1 {
-				return false
-			}
-		}
-	}
-	return true
-}
-
-func isFloat(t pqformat.Type) bool { return t == pqformat.Float || t == pqformat.Double }

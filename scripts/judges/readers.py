@@ -27,6 +27,7 @@ sys.path[:0] = [os.path.join(os.path.dirname(HERE), name) for name in ("kill-loo
 import hive
 import journal
 import product
+import read_by_fastparquet
 import rounds
 import truth
 from product import Failure
@@ -203,7 +204,7 @@ def main():
         for ext in args.formats.split(","):
             for subtasks in (1, 3):
                 judge_in_time(args, work, ext, subtasks, look)
-        if wrong := hive.judge(args.binary, work):
+        if wrong := hive.judge(args.binary, work) or read_by_fastparquet.judge(args.binary, work):
             raise Failure(wrong)
     except Failure as failure:
         print(f"FAILED: {failure}\n  kept in {work}")

@@ -2,7 +2,10 @@ package pipeline_test
 
 import (
 	"context"
+	"fmt"
+	"hash/crc32"
 	"maps"
+	"path"
 	"strings"
 	"testing"
 
@@ -10,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -121,5 +125,55 @@ func TestFilesThatEndAtOtherRowsAreNotRebuilt(t *testing.T) {
 	}
 	p.Overwrite = true
 	w.expect(t, e.Run(t.Context(), p, "k", 0), pipeline.Done)
+	requireVerified(t, e, p)
+}
+
+// timesWorld returns a job that writes a time column as TIME, in several checkpoints.
+func timesWorld(t *testing.T) (*world, plan.Plan) {
+	w, p := parquetWorld(t)
+	w.replace(t, "/src/typed.csv", []byte("at\n"+strings.Repeat("10:00:00\n11:30:00.5\n", 10)))
+	p.Columns, p.Checkpoint.Bytes = []runstate.Column{{Name: "at", Type: "time"}}, 50
+	p.Sinks[0].Options = map[string]any{"compat": false}
+	return w, p
+}
+
+// asFirstRelease rewrites a run's journal as that of 0.1.0 with compat, which wrote time columns as TIME too.
+func (w *world) asFirstRelease(t *testing.T, run runstate.Token) {
+	name := path.Join(state, "job", string(run), "journal")
+	journal, err := vfs.ReadFile(w.mem.Outside(), name)
+	must(t, err)
+
+	edits := strings.NewReplacer(`"compat":false`, `"compat":true`, fmt.Sprintf(`,"revision":%d`, plan.LatestRevision), "")
+	var edited []byte
+	var sum uint32
+	for line := range strings.Lines(string(journal)) {
+		_, record, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		record = edits.Replace(record)
+		sum = crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), []byte(record))
+		edited = fmt.Appendf(edited, "%08x %s\n", sum, record)
+	}
+	w.replace(t, name, edited)
+}
+
+func TestTimesOfFirstReleaseAreVerified(t *testing.T) {
+	w, p := timesWorld(t)
+	w.asFirstRelease(t, w.interrupt(t, p, "", isDecision))
+
+	w.resumeWith(t, pipeline.ResumeOptions{}, pipeline.Done)
+	e, _ := w.process()
+	requireVerified(t, e, p)
+}
+
+func TestTimesOfFirstReleaseAreNotMixedWithStrings(t *testing.T) {
+	w, p := timesWorld(t)
+	w.asFirstRelease(t, w.interrupt(t, p, "", func(r runstate.Record) bool { return r.Prepared != nil }))
+
+	results := w.resumeWith(t, pipeline.ResumeOptions{}, pipeline.Usage)
+	if r := results[0]; r.Outcome != runstate.Aborted || !strings.Contains(r.Error, "0.1.0") {
+		t.Fatal(show(results))
+	}
+
+	e, _ := w.process()
+	w.expect(t, e.Run(t.Context(), p, "", 0), pipeline.Done)
 	requireVerified(t, e, p)
 }

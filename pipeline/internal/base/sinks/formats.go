@@ -63,7 +63,8 @@ func (opener *Opener) WithStagers(p plan.Plan, run runstate.Token, open []*featu
 			return nil, err
 		}
 		if retypesTimes(p, s) {
-			return nil, fmt.Errorf("%w: clinkctl 0.1.0 began run %s, whose files have time columns that compat now writes as strings", stage.ErrUnpublishable, run)
+			return nil, fmt.Errorf("clinkctl 0.1.0 began run %s with time columns, which compat now writes as strings; export its rows again%.0w",
+				run, stage.ErrUnpublishable)
 		}
 		if s.PGP != nil {
 			if all[i], err = opener.encrypting(p, s, open[i]); err != nil {

@@ -110,11 +110,8 @@ def is_same(name: str, got: Any, want: Any) -> bool:
 
 def compare(path: str, table: pa.Table) -> str | None:
     """Returns the first difference between a table and what fastparquet reads from a file."""
-    # Explicit dtypes select the code that runs without pyarrow. With pyarrow, 2026.11.0 loses the strings
-    # of a column that has both dictionary and PLAIN pages, also in the files of DuckDB and pyarrow.
     with open(path, "rb") as file:
-        parquet = fastparquet.ParquetFile(file)
-        frame = parquet.to_pandas(dtypes=dict(parquet.dtypes))
+        frame = fastparquet.ParquetFile(file).to_pandas()
 
     for name in table.column_names:
         read = frame["struct.a" if name == "struct" else name].tolist()

@@ -114,7 +114,9 @@ func move(to, from []byte, at, size int) {
 func (s *texts) width() (bytes int, full bool) {
 	switch {
 	case s.coding == pqformat.RLEDictionary:
-		return indexBytes, len(s.dict.data)+4*len(s.dict.keys) > s.tools.dictionary
+		// fastparquet loses the strings of a chunk that has both dictionary and PLAIN pages. So by
+		// default, only the row group limits a dictionary.
+		return indexBytes, s.compact && len(s.dict.data)+4*len(s.dict.keys) > s.tools.dictionary
 	case s.fixed:
 		return s.length, false
 	}

@@ -68,7 +68,7 @@ func TestLoaderContinuesWithinARun(t *testing.T) {
 			tables = append(tables, export.Table)
 		}
 		slices.Sort(tables)
-		if want := []string{"main.items", "main.orders"}; !slices.Equal(tables, want) {
+		if want := []string{"items", "orders", "unused"}; !slices.Equal(tables, want) {
 			t.Errorf("the loader got the tables %v, want %v", tables, want)
 		}
 	})

@@ -96,7 +96,7 @@ func (j *steppedJob) copyBesideWriter(minSteps int, flags []string, disturbances
 
 func (j *steppedJob) start(flags ...string) {
 	// The server may not have noticed a kill yet, so the command waits for its locks.
-	command := []string{"run", j.file, "--commit", "checkpoint", "--step-bytes", archiveStep, "--wait", "1m"}
+	command := []string{"run", j.file, "--step-bytes", archiveStep, "--wait", "1m"}
 	j.process = j.Start("clinkctl", slices.Concat(command, flags)...)
 	j.migrated = false
 }

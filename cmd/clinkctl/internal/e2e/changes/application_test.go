@@ -184,7 +184,9 @@ func (a *liveApplication) round(round int, exits map[string]int) {
 	restoreKey()
 	// The job may lose against a migration, or find a table without a key or name. No row may differ.
 	mayFail := command == "kill" || migrates && slices.Contains([]int{1, 5, 64}, r.Code)
-	if r.Code != 0 && !mayFail {
+	if command == "verify" && r.Code == 4 {
+		assertNoDifference(a.T, r)
+	} else if r.Code != 0 && !mayFail {
 		a.T.Errorf("round %d: %s exited %d: %s%s", round, command, r.Code, r.Out, r.Err)
 	}
 	if command == "first copy" && a.binlog.url == "" {
@@ -200,7 +202,7 @@ func (a *liveApplication) arguments(command string, round int) []string {
 		"run":        "run JOB SLOT",
 		"kill":       "run JOB SLOT --resync t1",
 		"resync":     "run JOB SLOT --resync *",
-		"verify":     "verify JOB --source",
+		"verify":     "verify JOB --source --json",
 		"export":     "run --name export# --from env:SOURCE --from-tables t? --to OUT#/{table}/ --subtasks 2",
 		"first copy": "run --name first# --from env:SOURCE --from-tables t? --to OUT#/{table}/ --incremental changes SLOT",
 	}[command] + " --wait 1m" // the server may not have noticed a kill yet

@@ -88,7 +88,7 @@ func TestBinlogCascadesThatNeedCopies(t *testing.T) {
 func TestBinlogCascadesAskForAnIndex(t *testing.T) {
 	j := newBinlogJob(t, `CREATE TABLE p (id int PRIMARY KEY); CREATE TABLE c (id int PRIMARY KEY, p int, FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE)`, toMirror)
 	j.run().Exits(0, "")
-	j.sinks = []string{strings.Replace(toMirror, ", create_table: true", "", 1)}
+	j.sinks = []string{strings.Replace(toMirror, "create_table: true", "create_table: false", 1)}
 	j.writeAll()
 	deletes := strings.Repeat("INSERT INTO p VALUES (1); INSERT INTO c VALUES (1, 1); DELETE FROM p; ", 21) + "DO 0"
 	if j.unlessLogged("c") != nil {

@@ -95,7 +95,7 @@ func TestBinlogNights(t *testing.T) {
 	j := newBinlogJob(t, twoTables, toMirror, toMySQL, toFiles)
 	j.call("run", "--create-slot").Exits(64, "").Says("applies only to a PostgreSQL source")
 	j.call("preview", "--for-table", "t").Exits(0, "").Prints("__row_kind")
-	j.sync().Prints("guarantee: exactly_once")
+	j.sync("--verbose").Prints("guarantee: exactly_once")
 	j.change(everyChange)
 	j.sync()
 	j.LoseState()
@@ -240,7 +240,7 @@ func TestBinlogAppendsToOneTableExactlyOnce(t *testing.T) {
 	j, log := newBinlogJob(t, twoTables, `{to: "env:LOG", table: t, create_table: true}`), newSide(t, onMariaDB)
 	j.Env["LOG"] = log.url
 	j.write("table: t", "guarantee: exactly_once")
-	j.run("--staging", j.Path("staging")).Exits(0, "").Prints("guarantee: exactly_once")
+	j.run("--staging", j.Path("staging"), "--verbose").Exits(0, "").Prints("guarantee: exactly_once")
 	j.change(everyChange)
 	j.LoseState()
 	j.run("--staging", j.Path("staging")).Exits(0, "")

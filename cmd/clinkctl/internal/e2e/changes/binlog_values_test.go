@@ -98,6 +98,8 @@ func TestBinlogValues(t *testing.T) {
 	j := newBinlogJob(t, create+`; CREATE TABLE g (id int PRIMARY KEY, v int AS (id * 2) VIRTUAL, s int AS (id * 3) STORED, h int INVISIBLE, n int)`+
 		forServer("; CREATE INDEX f ON g ((n + 1)); ALTER TABLE g ADD z int", ""), toFiles)
 	j.Env["SOURCE"] += "?time_zone=%2B09:00"
+	j.write(`tables: "*", type_map: {numeric: string}`)
+	j.reading = []string{numbersAsText}
 	j.sync().Says("invisible columns")
 	j.night(insert + "; INSERT INTO g (id, h) VALUES (1, 1), (2, 2)")
 	j.night("UPDATE t SET id = -id; UPDATE g SET n = 5; UPDATE g SET id = 3 WHERE id = 2")

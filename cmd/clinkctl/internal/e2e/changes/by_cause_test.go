@@ -130,7 +130,9 @@ func TestBinlogCrowdIsNotInnoDB(t *testing.T) {
 func TestBinlogCrowdHasZeroDates(t *testing.T) {
 	j := newCrowd(t, onMariaDB)
 	j.Env["COPY"] = newSide(t, onPostgres).url
-	j.from.query("SET sql_mode = '';" + forTables(crowdSize, "ALTER TABLE TABLE_NAME ADD TABLE_NAME_day date DEFAULT '0000-00-00'"))
+
+	// PostgreSQL lacks the collation of label, which is another warning.
+	j.from.query("SET sql_mode = '';" + forTables(crowdSize, "ALTER TABLE TABLE_NAME DROP label, ADD TABLE_NAME_day date DEFAULT '0000-00-00'"))
 	r := j.brief(4, runShop).Prints("it is postponed: a column has the date 0000-00-00")
 	j.brief(0, j.find(r, nextPattern))
 }

@@ -74,6 +74,7 @@ func checkCauses(t *testing.T, s causeFixture) {
 					where = role
 					if f.name == "table" { // the catalog shows that, so the server reports no error
 						want = f.cause
+						args = append(args, "--create-table=false")
 					}
 				}
 				w.Call(production.Wiring(), append([]string{"run", "--name", "job"}, args...)...).Exits(64, "")

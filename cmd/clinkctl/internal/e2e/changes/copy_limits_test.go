@@ -32,12 +32,12 @@ func TestCopyThatExceedsTheSlotLimit(t *testing.T) {
 	job := []string{"--name", "shop", "--from", "env:SOURCE", "--to", "env:MIRROR", "--mirror"}
 
 	report := j.Call(production.Wiring(), append([]string{"doctor"}, job...)...).Exits(0, "")
-	remedy := regexp.MustCompile(`use (--commit checkpoint) and (.*), or raise max_slot_wal_keep_size`).FindStringSubmatch(report.Out)
+	remedy := regexp.MustCompile(`use (.*), or raise max_slot_wal_keep_size`).FindStringSubmatch(report.Out)
 	if remedy == nil {
 		t.Fatalf("no remedy in:\n%s", report.Out)
 	}
 
-	job = append(job, strings.Fields(remedy[1]+" "+remedy[2])...)
+	job = append(job, strings.Fields(remedy[1])...)
 	r := j.Call(production.Wiring(), append([]string{"run"}, job...)...).Exits(0, "").Says("committed a step")
 	if strings.Contains(r.Err, "must be repeated") {
 		t.Errorf("the warning remains:\n%s", r.Err)

@@ -56,10 +56,10 @@ func TestHarmlessDDL(t *testing.T) {
 	j.call("run").Exits(64, "").Says("add --create-slot", "ALTER PUBLICATION")
 	j.sync()
 	j.source.exec("UPDATE p SET n = 5; INSERT INTO v VALUES (2)", "UPDATE t SET n = 3", "ALTER TABLE t ADD c int", "UPDATE t SET c = 1 WHERE id = 1")
-	if r := j.run().Says("to accept the change"); r.Code == 0 {
+	if r := j.run("--on-schema-change", "fail").Says("to accept the change"); r.Code == 0 {
 		t.Error("a new column was accepted")
 	}
-	j.sync("--on-schema-change", "add")
+	j.sync()
 }
 
 func TestTableLeavesAndReturns(t *testing.T) {
@@ -70,7 +70,8 @@ func TestTableLeavesAndReturns(t *testing.T) {
 	j.source.exec("DELETE FROM u WHERE id = 1")
 	j.repair(4, "missing or excluded")
 	j.source.exec("DROP TABLE u")
-	j.sync().Says("the source no longer has it")
+	j.run().Exits(4, "").Says("the source no longer has it")
+	j.compareSnapshots()
 }
 
 func TestTablesThatCannotBeFollowed(t *testing.T) {
@@ -90,6 +91,7 @@ func TestTablesThatCannotBeFollowed(t *testing.T) {
 
 func TestWidenedColumnNamesItsRemedy(t *testing.T) {
 	j := newJob(t, "CREATE TABLE t (id int PRIMARY KEY, code varchar(2)); INSERT INTO t VALUES (1, 'a')", toMirror)
+	j.write(allTables, "on_schema_change: fail")
 	j.sync()
 	j.source.exec("ALTER TABLE t ALTER code TYPE varchar(9)", "INSERT INTO t VALUES (2, 'longer')")
 	if r := j.run().Says("add --on-schema-change evolve"); r.Code != 65 {

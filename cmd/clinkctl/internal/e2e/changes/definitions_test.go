@@ -75,7 +75,7 @@ func (j *job) mysqlMirror() side { return side{t: j.T, kind: onMariaDB, mysql: j
 func TestKeptDefinitionsFollowTheirSource(t *testing.T) {
 	j := newJob(t, tickets+`INSERT INTO ticket (id, doc) VALUES (3, '"\u0000"')`, toMirror)
 	j.mirror.exec(textExtensions)
-	j.writeMirror(keepDefinitions)
+	j.writeMirror()
 	j.call("plan").Exits(0, "")
 	j.runWithout(lossSummary)
 	j.answersAlike(ticketColumns, ticketRows, ticketAnswers)
@@ -111,14 +111,14 @@ func TestKeptDefinitionsFollowTheirSource(t *testing.T) {
 func TestKeptDefinitionsOfAnExistingJob(t *testing.T) {
 	j := newJob(t, tickets+"CREATE TABLE note (id int PRIMARY KEY); CREATE TABLE memo (PRIMARY KEY (id)) INHERITS (note)", toMirror)
 	j.mirror.exec(textExtensions)
-	j.writeMirror()
+	j.writeMirror("keep_definitions: false")
 	j.run().Exits(0, "").Says(lossSummary, "enum order: public.ticket.history, public.ticket.urgency", "type citext", "json as written",
 		"collation: public.ticket.owner", "inheriting tables: public.note;", "keep_definitions")
 	j.source.exec("DROP INDEX ticket_path_idx; UPDATE ticket SET tags = 'a=>2'")
 	j.runWithout(lossSummary)
 	j.hasCopiedIndexes()
 
-	j.writeMirror(keepDefinitions)
+	j.writeMirror()
 	j.source.exec("UPDATE ticket SET tags = 'a=>3'")
 	j.runWithout("copying").Says("--resync converts", "jsonb already")
 	j.hasCopiedIndexes("btree (owner)", "btree (urgency, email)")
@@ -126,7 +126,7 @@ func TestKeptDefinitionsOfAnExistingJob(t *testing.T) {
 	j.answersAlike(ticketAnswers)
 
 	// The types that the table has go on following their source.
-	j.writeMirror()
+	j.writeMirror("keep_definitions: false")
 	j.source.exec("ALTER TYPE urgency ADD VALUE 'none' BEFORE 'low'", "INSERT INTO ticket (id, urgency) VALUES (3, 'none')")
 	j.runWithout("copying", lossSummary)
 	j.answersAlike(ticketAnswers)
@@ -138,7 +138,7 @@ func TestKeptDefinitionsThatTheDestinationRefuses(t *testing.T) {
 	role := j.mirror.name
 	j.mirror.exec("CREATE ROLE "+role+" LOGIN PASSWORD 'test-secret'; GRANT CREATE ON SCHEMA public TO "+role, "CREATE TYPE urgency AS ENUM ('other')")
 	j.Env["MIRROR"] = j.mirror.url(role)
-	j.writeMirror(keepDefinitions)
+	j.writeMirror()
 	j.run().Exits(0, "").Says("has another type public.urgency", "type citext (its extension is not installed", "indexes of public.ticket", "gist")
 	j.hasCopiedIndexes("btree (owner)", "btree (urgency, email)")
 
@@ -160,7 +160,7 @@ func TestKeptEnumsOfSeveralSchemas(t *testing.T) {
 	j := newJob(t, `CREATE TYPE size AS ENUM ('s', 'l'); CREATE DOMAIN fit AS size; CREATE SCHEMA "A"; CREATE TYPE "A".size AS ENUM ('l', 's');
 		CREATE TABLE t (id int PRIMARY KEY, v size); CREATE TABLE "A".t (id int PRIMARY KEY, v size, w "A".size, x fit);
 		INSERT INTO t VALUES (1, 's'), (2, 'l'); INSERT INTO "A".t VALUES (1, 's', 's', 's'), (2, 'l', 'l', 'l')`, `{to: "env:MIRROR"}`)
-	j.write(`tables: "*.*"`, "mirror: true", keepDefinitions)
+	j.write(`tables: "*.*"`, "mirror: true")
 	j.runWithout(lossSummary)
 	j.answersAlike(`SELECT min(v), min(w), min(x::size) FROM t JOIN "A".t a USING (v)`)
 
@@ -178,7 +178,7 @@ func TestKeptKeysAndIndexesInSteps(t *testing.T) {
 		INSERT INTO big SELECT (enum_range(NULL::size))[i % 3 + 1], 'Name' || i, 'a.b', i FROM generate_series(1, 1500) i`, toMirror)
 	j.mirror.exec(textExtensions + `CREATE TYPE size AS ENUM ('s', 'm', 'l');
 		CREATE TABLE big (size size, name citext, path ltree, n int CONSTRAINT pause CHECK (n <> 1400), PRIMARY KEY (size, name, path))`)
-	j.writeMirror(keepDefinitions, "commit: checkpoint", "step_bytes: 64KiB")
+	j.writeMirror("step_bytes: 64KiB")
 	j.run().Exits(4, "").Says("copy is paused")
 	j.hasCopiedIndexes()
 
@@ -238,7 +238,7 @@ func TestKeptIndexesSurviveAKill(t *testing.T) {
 
 func TestKeptIndexesAtMySQL(t *testing.T) {
 	j := newJob(t, tickets+"ALTER TABLE ticket DROP history; CREATE INDEX ON ticket (id, copies); CREATE INDEX ON ticket (email, id, team, owner)", toMySQL)
-	j.writeMirror(keepDefinitions)
+	j.writeMirror()
 	j.runWithout("tries again").Says(lossSummary, "enum order", "collation")
 	j.hasCopiedIndexes("email192,id,team192,owner192", "owner255", "urgency255,email255")
 
@@ -251,7 +251,7 @@ func TestKeptDefinitionsAreRefusedWhereTheyCannotApply(t *testing.T) {
 	j := newJob(t, "CREATE TABLE t (id int PRIMARY KEY)", toMirror)
 	for reason, sink := range map[string]string{
 		"needs exactly one":           toFiles,
-		"tables that the job creates": `{to: "env:MIRROR", table: "{table}", mode: upsert}`,
+		"tables that the job creates": `{to: "env:MIRROR", table: "{table}", mode: upsert, create_table: false}`,
 		"the types can follow":        toMirror,
 	} {
 		j.sinks = []string{sink}
@@ -266,7 +266,7 @@ const mysqlTickets = `CREATE TABLE ticket (id int PRIMARY KEY, urgency enum('low
 
 func TestBinlogKeptDefinitions(t *testing.T) {
 	j := newBinlogJob(t, mysqlTickets, toMySQL)
-	j.writeAll("mirror: true", keepDefinitions)
+	j.writeAll("mirror: true")
 	j.runWithout(lossSummary, "tries again")
 	j.hasCopiedIndexes("body", "body20", "email", "urgency,body9")
 	mirror := j.mysqlMirror()
@@ -287,7 +287,7 @@ func TestBinlogKeptDefinitions(t *testing.T) {
 
 func TestBinlogKeptIndexesAtPostgres(t *testing.T) {
 	j := newBinlogJob(t, mysqlTickets, toMirror)
-	j.writeAll("mirror: true", keepDefinitions, `select: "id, urgency AS level, email, body"`)
+	j.writeAll("mirror: true", `select: "id, urgency AS level, email, body"`)
 	j.runWithout("tries again").Says("collation: ticket.body, ticket.email; enum order: ticket.level")
 	j.hasCopiedIndexes("btree (email)", "btree (level)", "hash (body)")
 }

@@ -11,7 +11,6 @@ import (
 
 func TestBinlogDoctorChecksIndexPrivilege(t *testing.T) {
 	t.Parallel()
-	const keep = "--set=keep_definitions=true"
 	j := newManyTables(t, onMariaDB, 2)
 	j.from.query("CREATE INDEX by_n ON t0 (n)")
 	user := j.restrictDestination()
@@ -26,10 +25,10 @@ func TestBinlogDoctorChecksIndexPrivilege(t *testing.T) {
 		return grants
 	}
 
+	suggestions(0, "--set=keep_definitions=false")
+	j.to.query(suggestions(1)[0])
 	suggestions(0)
-	j.to.query(suggestions(1, keep)[0])
-	suggestions(0, keep)
-	j.run(asMirror+" "+keep).Exits(0, "").Says("created the source's indexes")
+	j.run(asMirror).Exits(0, "").Says("created the source's indexes")
 
 	// The privilege may also come from a role.
 	preposition := "TO"
@@ -38,7 +37,7 @@ func TestBinlogDoctorChecksIndexPrivilege(t *testing.T) {
 	}
 	j.to.query(fmt.Sprintf("REVOKE INDEX ON %[1]s.* FROM %[1]s; CREATE ROLE r%[1]s; GRANT INDEX ON %[1]s.* TO r%[1]s;"+
 		"GRANT r%[1]s TO %[1]s; SET DEFAULT ROLE r%[1]s %s %[1]s", user, preposition))
-	suggestions(0, keep)
+	suggestions(0)
 }
 
 func TestBinlogDoctorChecksAlterPrivilege(t *testing.T) {
@@ -64,7 +63,7 @@ func TestBinlogIndexesNeedNoConnectionPerTable(t *testing.T) {
 	j.from.query(forTables(tables, "CREATE INDEX by_n ON TABLE_NAME (n)"))
 	proxy := j.proxy("COPY")
 
-	j.run(asMirror+" --set=keep_definitions=true").Exits(0, "").Says("indexes=30")
+	j.run(asMirror).Exits(0, "").Says("indexes=30")
 	if got := proxy.Counts().Connections; got >= tables {
 		t.Errorf("%d tables took %d connections", tables, got)
 	}

@@ -33,7 +33,7 @@ type earlyJob struct {
 func startEarlyJob(t *testing.T, beforeSlice func(*job)) *earlyJob {
 	j := &earlyJob{job: newJob(t, `CREATE TABLE big (id int PRIMARY KEY, body text);
 		INSERT INTO big SELECT i, repeat(md5(i::text), 30) FROM generate_series(1, 13000) i`, toMirror)}
-	j.write(`tables: "public.*"`, "mirror: true", "commit: checkpoint", "subtasks: 2", "step_bytes: "+strconv.Itoa(earlyStepBytes))
+	j.write(`tables: "public.*"`, "mirror: true", "subtasks: 2", "step_bytes: "+strconv.Itoa(earlyStepBytes))
 	j.spool = t.TempDir()
 
 	mirror := tcpproxy.Start(t, "127.0.0.1:0", j.mirror.host)

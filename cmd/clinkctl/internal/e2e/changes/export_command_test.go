@@ -45,11 +45,11 @@ func TestMirrorCommand(t *testing.T) {
 	})
 }
 
-// A mirror that is running needs no new copy when it gets the second defaults.
-func TestMirrorAdoptsDefaults(t *testing.T) {
+// The command mirror continues the job of run --mirror, without a new copy.
+func TestMirrorCommandContinuesRun(t *testing.T) {
 	const table = "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 1), (2, 2)"
 	eachMirror(t, func(t *testing.T) *job { return newJob(t, table) }, func(j *job, _, _ string) {
-		j.command("run", "--from", "env:SOURCE", "--to", "env:COPY", "--mirror").Exits(0, "").Prints(": 2 rows")
+		j.command("run", "--from", "env:SOURCE", "--to", "env:COPY", "--mirror").Exits(0, "").Prints("exported 2 rows")
 		j.source.exec("UPDATE t SET n = 5 WHERE id = 1")
 		j.command("mirror", "env:SOURCE", "env:COPY").Exits(0, "").Prints("exported 1 row of 1 table")
 		j.command("verify", "env:SOURCE", "env:COPY", "--mirror", "--source").Exits(0, "")
@@ -78,7 +78,7 @@ func TestExportOfUnconstrainedNumeric(t *testing.T) {
 	}
 }
 
-// The second defaults neither change the types in a running job's files, nor stop its load of a table.
+// The default type of a numeric neither changes the files of a job that has it as text, nor stops a load of a table.
 func TestCursorJobsAdoptDefaults(t *testing.T) {
 	j := newJob(t, "CREATE TABLE t (id int PRIMARY KEY, n numeric); INSERT INTO t VALUES (1, 2.25)")
 	j.createMySQL()
@@ -87,7 +87,7 @@ func TestCursorJobsAdoptDefaults(t *testing.T) {
 		return j.command(append([]string{command, "--from", "env:SOURCE", "--from-table", "t", "--cursor", "id", "--lag", "auto", "--to", to}, flags...)...)
 	}
 	lake := j.Path("lake") + "/"
-	job("run", lake).Exits(0, "")
+	job("run", lake, numbersAsText).Exits(0, "")
 	job("run", "env:MYSQL", "--table", "t").Exits(0, "")
 
 	j.source.exec("INSERT INTO t VALUES (2, 3.125)")

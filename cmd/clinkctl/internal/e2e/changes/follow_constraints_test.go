@@ -12,18 +12,21 @@ const (
 
 func TestFollowDropsObsoleteForeignKeys(t *testing.T) {
 	const newOrder = "; INSERT INTO orders VALUES (2, 2, 2)"
-	for name, c := range map[string]struct{ to, mode, referenced, migration, traffic string }{
-		"renamed parent": {onPostgres, mirroring, "(id)", "ALTER TABLE users RENAME TO people", "INSERT INTO people VALUES (2, 2, 2)" + newOrder},
-		"renamed column": {onMariaDB, replacing, "(code)", "ALTER TABLE users RENAME code TO number", "INSERT INTO users VALUES (2, 2, 2)" + newOrder},
+	for name, c := range map[string]struct {
+		to, mode, referenced, migration, traffic string
+		code                                     int // the mirror of a renamed table's former name is a finding
+	}{
+		"renamed parent": {onPostgres, mirroring, "(id)", "ALTER TABLE users RENAME TO people", "INSERT INTO people VALUES (2, 2, 2)" + newOrder, 4},
+		"renamed column": {onMariaDB, replacing, "(code)", "ALTER TABLE users RENAME code TO number", "INSERT INTO users VALUES (2, 2, 2)" + newOrder, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			j := newCopier(t, onPostgres, c.to, c.mode, versionedCustomers)
 			j.run().Exits(0, "")
 			j.to.query("ALTER TABLE users ADD UNIQUE (code); " + ownerKey + c.referenced)
 			j.from.query(c.migration)
-			j.run().Exits(0, "").Says("DROP", "owner")
+			j.run().Exits(c.code, "").Says("DROP", "owner")
 			j.from.query(c.traffic)
-			j.run().Exits(0, "")
+			j.run().Exits(c.code, "")
 			j.assertRows()
 		})
 	}

@@ -134,7 +134,7 @@ func TestCursorThatAlsoWritesFilesOffersToReadAgain(t *testing.T) {
   sinks: [`+toMirror+", "+strings.ReplaceAll(toFiles, "LAKE", j.Path("lake"))+"]}")
 	j.call("run").Exits(0, "")
 	j.source.exec("ALTER TABLE t ADD status int DEFAULT 1; INSERT INTO t VALUES (3, 3)")
-	_, command, _ := strings.Cut(j.call("run").Exits(0, "").Says("keep their earlier values").Err, "run `")
+	_, command, _ := strings.Cut(j.call("run").Exits(4, "").Says("keep their earlier values").Err, "run `")
 	command, _, _ = strings.Cut(command, "`")
 	j.shell(command).Exits(0, "")
 	j.call("run").Exits(0, "")

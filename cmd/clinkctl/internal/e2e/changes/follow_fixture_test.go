@@ -147,12 +147,14 @@ func (c *copier) arguments(command string) []string {
 }
 
 // run is the next night's run.
-func (c *copier) run() harness.Result {
+func (c *copier) run(flags ...string) harness.Result {
 	c.night++
-	return c.repeat()
+	return c.repeat(flags...)
 }
 
-func (c *copier) repeat() harness.Result { return c.Call(production.Wiring(), c.arguments("run")...) }
+func (c *copier) repeat(flags ...string) harness.Result {
+	return c.Call(production.Wiring(), append(c.arguments("run"), flags...)...)
+}
 
 // fresh returns a first copy of the source.
 func (c *copier) fresh() side {

@@ -77,7 +77,9 @@ func freshnessFollowsTheSource(t *testing.T, kind string) {
 
 func freshnessStopsWithABacklog(t *testing.T, kind string) {
 	j := newManyTables(t, kind, 1)
-	const flags = asMirror + " --set step_bytes=1 --set on_table_error=fail"
+
+	// A job that copies in steps would pass the refused change, and report a paused copy instead.
+	const flags = asMirror + " --commit run --set step_bytes=1 --set on_table_error=fail"
 	j.run(flags).Exits(0, "")
 	j.to.query("ALTER TABLE t0 ADD CHECK (n < 3)")
 

@@ -17,7 +17,7 @@ func TestFaultsOfHostedMirror(t *testing.T) {
 	j := newJobOn(t, s.host, bank, toMirror)
 	j.source.exec("CREATE PUBLICATION everything FOR ALL TABLES; CREATE ROLE etl LOGIN REPLICATION IN ROLE pg_read_all_data")
 	j.Env["SOURCE"] = j.source.url("etl")
-	j.write(`tables: "public.*"`, "mirror: true", "publication: everything", "on_log_gap: copy", "commit: checkpoint", "step_bytes: 32KiB")
+	j.write(`tables: "public.*"`, "mirror: true", "publication: everything", "on_log_gap: copy", "step_bytes: 32KiB")
 	must(t, os.WriteFile(s.dir+"/workload.sql", []byte(workload), 0o644))
 	j.sync()
 

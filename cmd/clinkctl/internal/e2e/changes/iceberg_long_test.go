@@ -15,7 +15,7 @@ import (
 
 func TestToIcebergMirrorOfEveryType(t *testing.T) {
 	columns, values := everyType()
-	c := newIcebergCopier(t, mirroringWholeRows, customTypes+"CREATE TABLE t (id int PRIMARY KEY, "+strings.Join(columns, ", ")+")")
+	c := newIcebergCopier(t, mirroringWholeRows+" "+numbersAsText, customTypes+"CREATE TABLE t (id int PRIMARY KEY, "+strings.Join(columns, ", ")+")")
 	c.sync()
 	for n, row := range values {
 		c.from.query(fmt.Sprintf("INSERT INTO t VALUES (%d, %s)", n, strings.Join(row, ", ")))
@@ -35,7 +35,7 @@ func TestToIcebergMirrorByEveryKey(t *testing.T) {
 		schema += fmt.Sprintf("CREATE TABLE %[1]s (id %s PRIMARY KEY, n int); INSERT INTO %[1]s VALUES (%[3]s, 0), (%s, 1);", name, declared, values[0][i], values[1][i])
 		changes += fmt.Sprintf("DELETE FROM %[1]s WHERE n = 1; UPDATE %[1]s SET n = 2;", name)
 	}
-	c := newIcebergCopier(t, mirroringWholeRows, schema)
+	c := newIcebergCopier(t, mirroringWholeRows+" "+numbersAsText, schema)
 	c.run().Exits(0, "")
 	c.apply(changes)
 }

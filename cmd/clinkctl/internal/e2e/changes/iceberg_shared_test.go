@@ -51,7 +51,8 @@ func TestIcebergRestoredCatalog(t *testing.T) {
 				j.run().Exits(0, "").Says("was rolled back")
 			}
 			if kind == cursorUpsertJob {
-				j.source.query("DROP TABLE a") // one table is enough
+				// One table is enough.
+				j.WriteFile("job.yaml", strings.Replace(j.ReadFile("job.yaml"), allTables, allTables+", exclude_tables: a", 1))
 				j.single = true
 			}
 			j.followAdvice()

@@ -57,20 +57,24 @@ for name in sorted(catalog.list_tables("shop")):
 func (c icebergCopier) assertFollowed() {
 	c.T.Helper()
 	w := harness.NewWorkspace(c.T)
-	w.Call(production.Wiring(), "run", "--from", c.from.url, "--from-tables", "*", "--to", "iceberg+sqlite://"+w.Path("lake/catalog.db"),
-		"--table", "shop.{table}", "--create-table", "--mode", "replace").Exits(0, "")
+	firstCopy := []string{"run", "--from", c.from.url, "--from-tables", "*", "--to", "iceberg+sqlite://" + w.Path("lake/catalog.db"),
+		"--table", "shop.{table}", "--mode", "replace"}
+	if strings.Contains(c.flags, numbersAsText) {
+		firstCopy = append(firstCopy, numbersAsText)
+	}
+	w.Call(production.Wiring(), firstCopy...).Exits(0, "")
 	if diff := cmp.Diff(c.pythonIn(w, "t", printTables), c.python("t", printTables)); diff != "" {
 		c.T.Fatalf("tables (-first copy +followed):\n%s", diff)
 	}
 	assertSettled(c.T, c.verify().Exits(0, ""))
 }
 
-// sync changes the source, which must be no finding, runs the job and checks the tables.
+// sync changes the source, which must not count as a difference, runs the job and checks the tables.
 func (c icebergCopier) sync(statements ...string) harness.Result {
 	c.T.Helper()
 	c.from.pg.exec(statements...)
 	if c.night > 0 {
-		c.verify().Exits(0, "")
+		assertNoDifference(c.T, c.verify())
 	}
 	r := c.run().Exits(0, "")
 	c.assertFollowed()
@@ -99,7 +103,7 @@ func TestIcebergMirror(t *testing.T) {
 	c := newIcebergCopier(t, mirroring, notes)
 	c.run().Exits(64, "").Says("REPLICA IDENTITY FULL")
 	c.flags += " --set set_replica_identity=true"
-	c.run().Exits(0, "").Prints("guarantee: exactly_once")
+	c.run("--verbose").Exits(0, "").Prints("guarantee: exactly_once")
 	c.apply("INSERT INTO t VALUES (7, 7)", "UPDATE t SET n = n + 1", "UPDATE t SET id = 10 WHERE id = 1", "DELETE FROM t WHERE id = 2")
 	c.LoseState()
 	c.sync("ALTER TABLE t RENAME note TO remark; ALTER TABLE t ALTER n TYPE text")
@@ -127,7 +131,7 @@ func TestIcebergMigrations(t *testing.T) {
 	c.flags += " " + postponing
 	for _, change := range []string{"until = 'infinity'", "until = '12000-01-01'", "until = NULL, price = 'NaN'", "price = 1, list = '{{1}}'"} {
 		c.from.query("UPDATE t SET username = username + 1; UPDATE b SET " + change)
-		obstacles{{table: "b"}}.assertPostponed(t, c.run().Prints("committed"))
+		obstacles{{table: "b"}}.assertPostponed(t, c.run().Prints("exported"))
 	}
 	c.sync("UPDATE b SET list = NULL")
 }
@@ -156,7 +160,7 @@ func TestIcebergPostponesWithoutALog(t *testing.T) {
 			c := newIcebergCopier(t, mode+" "+postponing, `CREATE TABLE t (id int PRIMARY KEY, "userName" int); INSERT INTO t VALUES (1, 1);
 				CREATE TABLE point (lat float8 PRIMARY KEY, id int NOT NULL); INSERT INTO point VALUES (1, 1);
 				CREATE TABLE b (id int PRIMARY KEY, until date); INSERT INTO b VALUES (1, 'infinity')`)
-			obstacles{{table: "b"}}.assertPostponed(t, c.run().Prints("committed"))
+			obstacles{{table: "b"}}.assertPostponed(t, c.run().Prints("exported"))
 			c.from.query(`UPDATE b SET until = NULL; ALTER TABLE t RENAME "userName" TO username; INSERT INTO t VALUES (2, 2)`)
 			c.run().Exits(0, "")
 			if got := c.python("t", `print(sorted(t.scan().to_arrow()["username"].to_pylist()))`); strings.TrimSpace(got) != "[1, 2]" {

@@ -43,7 +43,7 @@ func TestMirrorTakesTheKeyThatItsTableHas(t *testing.T) {
 	j.run("--select", "n").Exits(64, "").Says("export the columns id and name them in primary_key")
 	j.run("--primary-key", "id").Exits(0, "")
 	j.source.exec("UPDATE t SET n = 77 WHERE id = 1")
-	j.run().Exits(0, "").Prints(": 1 row")
+	j.run().Exits(0, "").Prints("exported 1 row")
 	if got := j.mirror.value("SELECT n FROM t WHERE id = 1"); got != "77" {
 		t.Errorf("the mirror has %q", got)
 	}

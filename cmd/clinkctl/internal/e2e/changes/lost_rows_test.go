@@ -26,7 +26,7 @@ func TestTruncatedMirror(t *testing.T) {
 		c.run().Exits(0, "")
 
 		c.to.query("TRUNCATE t")
-		c.run().Exits(0, "").Says("emptied or recreated").Prints(": 3 rows")
+		c.run().Exits(0, "").Says("emptied or recreated").Prints("exported 3 rows")
 		c.assertRows()
 	})
 }
@@ -38,7 +38,7 @@ func TestTruncatedUpsert(t *testing.T) {
 
 		c.to.query("TRUNCATE t")
 		c.from.query("INSERT INTO t VALUES (4, 'new', 4)")
-		finding := c.run().Exits(0, "").Says("emptied or recreated")
+		finding := c.run().Exits(4, "").Says("emptied or recreated")
 		c.Call(production.Wiring(), "status", "--check", "copy").Exits(4, "clinkctl status copy")
 
 		pasteContaining(c.Workspace, finding, "beginning")
@@ -50,7 +50,7 @@ func TestTruncatedUpsert(t *testing.T) {
 
 func TestAppendFromAReplacedTable(t *testing.T) {
 	eachServer(t, func(t *testing.T, kind string) {
-		c := newCopier(t, kind, onPostgres, "--cursor id --lag 0s --set on_incomplete=fail", threeRows)
+		c := newCopier(t, kind, onPostgres, "--cursor id --lag 0s", threeRows)
 		c.only("t", "")
 		c.run().Exits(0, "")
 
@@ -97,7 +97,7 @@ func TestCopyThatLosesItsSlot(t *testing.T) {
 		return tcpproxy.Forward
 	})
 
-	finding := j.run("--json").Exits(0, "").Prints(`"incomplete"`, "max_slot_wal_keep_size")
+	finding := j.run("--json").Exits(4, "").Prints(`"incomplete"`, "max_slot_wal_keep_size")
 	j.call("status", "--check").Exits(4, "clinkctl status "+j.file)
 
 	finding.Err = finding.Out

@@ -16,7 +16,7 @@ import (
 func TestAttachedAndRetiredPartitionsAreNoFinding(t *testing.T) {
 	for name, mode := range map[string]string{"mirror": mirroring, "replace": replacing} {
 		t.Run(name, func(t *testing.T) {
-			c := newCopier(t, onPostgres, onPostgres, mode+" --set on_incomplete=fail", `CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id);
+			c := newCopier(t, onPostgres, onPostgres, mode, `CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id);
 				CREATE TABLE old PARTITION OF t FOR VALUES FROM (0) TO (10); INSERT INTO t VALUES (1);
 				CREATE TABLE new (id int PRIMARY KEY); INSERT INTO new VALUES (11); CREATE TABLE other (id int PRIMARY KEY)`)
 			c.run().Exits(0, "")

@@ -88,11 +88,11 @@ func TestRenamedTableAndSchema(t *testing.T) {
 	c.flags = strings.Replace(c.flags, "--from-tables *", "--from-tables *.*", 1)
 	c.run().Exits(0, "")
 	c.from.query("UPDATE a.t SET n = 5; ALTER TABLE a.t RENAME TO t2")
-	c.run().Exits(0, "").Says("a.t: it was renamed to a.t2")
+	c.run().Exits(4, "").Says("a.t: it was renamed to a.t2")
 	c.from.query("UPDATE a.u SET n = 6; ALTER SCHEMA a RENAME TO b")
-	c.run().Exits(0, "").Says("a.u was renamed to b.u")
+	c.run().Exits(4, "").Says("a.u was renamed to b.u")
 	c.to.expect("SELECT max(n) FROM t UNION ALL SELECT max(n) FROM t2 UNION ALL SELECT n FROM u", "2", "5", "6")
-	c.verify().Exits(0, "").Prints("a.t")
+	c.verify().Exits(4, "").Prints("a.t")
 }
 
 func TestPrintedResyncAcceptsANewType(t *testing.T) {

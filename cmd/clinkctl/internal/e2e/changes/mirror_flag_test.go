@@ -48,10 +48,10 @@ func (j *job) switchFlags(spelled string, change func()) {
 	spelled += " --incremental changes --mode upsert --create-table --on-schema-change follow"
 	j.shop("plan", "--mirror --json").Exits(0, "").Prints(`"on_table_error"`, `"yield_after"`)
 	j.shop("doctor", "--mirror").Exits(0, "")
-	j.shop("run", "--mirror").Exits(0, "").Prints(": 3 rows")
+	j.shop("run", "--mirror").Exits(0, "").Prints("exported 3 rows")
 	for _, flags := range []string{spelled, "--mirror"} {
 		change()
-		if r := j.shop("run", flags).Exits(0, "").Prints(": 1 row"); strings.Contains(r.Err, "copying") {
+		if r := j.shop("run", flags).Exits(0, "").Prints("exported 1 row"); strings.Contains(r.Err, "copying") {
 			j.T.Errorf("%s has copied a table: %s", flags, r.Err)
 		}
 	}

@@ -66,7 +66,7 @@ func TestMirrorOwnerReportsATakeover(t *testing.T) {
 
 		// The former owner leaves that table alone, and keeps its other one current.
 		j.source.exec("UPDATE users SET name = 'changed'; INSERT INTO orders VALUES (2)")
-		j.shop("run", "--mirror").Exits(4, "").Says("job crm, which has taken it over").Prints("public.orders")
+		j.shop("run", "--mirror").Exits(4, "").Says("job crm, which has taken it over").Prints("exported 1 row of 1 table")
 		j.LoseState()
 		takenOver := j.shop("run", "--mirror").Exits(4, "").Says("job crm, which has taken it over")
 		crm("verify", "--mirror --source").Exits(0, "")
@@ -87,7 +87,7 @@ func TestMirrorOfOneTableHasAnOwner(t *testing.T) {
 
 	j.shop("run", flags).Exits(0, "")
 	crm("run", flags).Exits(64, "").Says("job shop", "--table crm_users")
-	crm("run", flags+" --resync users").Exits(0, "").Says("taking the table over").Prints(": 2 rows")
+	crm("run", flags+" --resync users").Exits(0, "").Says("taking the table over").Prints("exported 2 rows")
 	j.shop("run", flags).Exits(4, "").Says("job crm, which has taken it over")
 }
 
@@ -100,7 +100,7 @@ func TestRenamedAndMovedJobKeepsItsMirrors(t *testing.T) {
 	pasteContaining(j.Workspace, j.run().Exits(64, ""), "--move-to")
 
 	j.source.exec("DELETE FROM users WHERE id = 1")
-	j.run().Exits(0, "").Prints(": 1 row")
+	j.run().Exits(0, "").Prints("exported 1 row")
 	j.compareSnapshots()
 }
 
@@ -112,5 +112,5 @@ func TestCursorJobsWithOtherTablesShareADestination(t *testing.T) {
 
 	j.shop("run", flags+"*").Exits(0, "")
 	crm("run", flags+"*").Exits(64, "").Says("job shop")
-	crm("run", flags+"leads").Exits(0, "").Prints(": 1 row")
+	crm("run", flags+"leads").Exits(0, "").Prints("exported 1 row")
 }

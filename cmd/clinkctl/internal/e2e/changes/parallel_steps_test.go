@@ -95,6 +95,7 @@ func indexWaitsForAllLoaders(t *testing.T, kind string) {
 	var mirror side
 	if kind == onPostgres {
 		j = newJobInSteps(t, table+pausingRows, toMirror)
+		j.mirror.exec(jsonbMirror)
 		mirror = side{t: t, kind: kind, pg: j.mirror}
 	} else { // only the PostgreSQL mirror pauses the copy
 		j = newJobInSteps(t, table+pausingRows, toMirror, toMySQL)

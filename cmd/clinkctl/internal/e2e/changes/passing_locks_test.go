@@ -12,7 +12,7 @@ import (
 // newWaitingCopier returns a mirror that waits for locked tables, and has changes to export.
 func newWaitingCopier(t *testing.T, kind string) *copier {
 	c := &copier{Workspace: harness.NewWorkspace(t), from: newSide(t, kind), to: newSide(t, kind)}
-	c.flags = "--mirror --set postpone_after=1h --set sinks.0." + c.to.choose("postgres", "mysql") + ".lock_timeout=1s"
+	c.flags = "--mirror --set sinks.0." + c.to.choose("postgres", "mysql") + ".lock_timeout=1s"
 	c.Env["SOURCE"], c.Env["COPY"] = c.from.url, c.to.url
 
 	c.from.query(twoPlainTables)
@@ -68,7 +68,7 @@ func TestBinlogPassingLockAtTheSource(t *testing.T) {
 func TestLastingLockIsPostponedAfterTheWait(t *testing.T) {
 	t.Parallel()
 	c := newWaitingCopier(t, onPostgres)
-	c.flags = strings.Replace(c.flags, "postpone_after=1h", "postpone_after=100ms", 1)
+	c.flags += " --set postpone_after=100ms"
 	c.to.session().run("BEGIN; LOCK b IN SHARE MODE")
 
 	c.run().Exits(4, "").Says("waiting for a locked table", "1 table is postponed")

@@ -122,6 +122,6 @@ func TestEventTriggerUnpublishes(t *testing.T) {
 	j.source.exec("CREATE ROLE " + role + "; GRANT CREATE ON SCHEMA public TO " + role + "; ALTER TABLE t OWNER TO " + role)
 	j.source.exec("SET session_replication_role = replica; SET ROLE " + role + "; " + dropKey + "; UPDATE t SET n = 7; ALTER TABLE t ADD PRIMARY KEY (id)")
 	j.source.exec("DROP TYPE k CASCADE; UPDATE v SET n = 1; UPDATE w SET n = 1; DROP TABLE v, w") // two tables at once
-	j.run().Exits(0, "").Says("removed from the publication")
+	j.run().Exits(4, "").Says("removed from the publication", "public.v: the source no longer has it")
 	j.compareSnapshots()
 }

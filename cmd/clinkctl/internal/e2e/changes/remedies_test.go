@@ -102,12 +102,13 @@ func TestValueThatTheSourceKeeps(t *testing.T) {
 		j, r := stopped(t, toFiles)
 		r.Says("on_bad_row: reject and rejects_to: rejects")
 		j.write(allTables, "on_bad_row: reject", "rejects_to: "+j.Path("rejects"))
-		j.run().Exits(0, "").Prints("1 row rejected")
+		j.run().Exits(0, "").Prints("rejected 1 row")
 	})
 }
 
 func TestMirrorThatCannotHoldACopyIsRenamed(t *testing.T) {
 	j := newJob(t, plain, toMirror)
+	j.write(allTables, "on_schema_change: fail") // the default would widen the column
 	j.mirror.exec("CREATE TABLE u (id int PRIMARY KEY, n smallint)")
 	j.sync()
 	j.source.exec("UPDATE u SET n = 100000")

@@ -13,7 +13,7 @@ import (
 
 func TestRequestsPerTable(t *testing.T) {
 	checkRequestsPerTable(t, onPostgres, map[string]int{
-		"first copy": 7, "idle": 0, "one table changed": 0, "one table migrated": 0, "every table changed": 2,
+		"first copy": 9, "idle": 0, "one table changed": 0, "one table migrated": 0, "every table changed": 2,
 		"verify": 8, "doctor": 0, "status": 0, "status without state": 0, "idle cursor": 0, "verify records": 0, "gc": 0,
 	})
 }

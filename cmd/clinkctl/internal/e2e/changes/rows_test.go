@@ -18,7 +18,7 @@ const (
 
 func TestEveryKindOfChange(t *testing.T) {
 	j := newJob(t, plain+"CREATE TABLE empty (id int PRIMARY KEY)", toMirror, toMySQL, toFiles)
-	j.sync().Prints("guarantee: exactly_once")
+	j.sync("--verbose").Prints("guarantee: exactly_once")
 	j.sync().Prints("up to date")
 	j.source.exec("INSERT INTO t VALUES (6, 6)", "UPDATE t SET n = n + 1", "UPDATE t SET id = 10 WHERE id = 1; INSERT INTO t VALUES (1, NULL)",
 		"DELETE FROM t WHERE id = 2", "BEGIN; DELETE FROM t; ROLLBACK", "INSERT INTO empty VALUES (1)")
@@ -74,18 +74,22 @@ func everyType() (columns []string, values [3][]string) {
 	return columns, values
 }
 
+// numbersAsText is the flag for a test of numbers that no decimal holds.
+const numbersAsText = "--set=source.type_map.numeric=string"
+
 func TestValuesEqualASnapshot(t *testing.T) {
 	columns, values := everyType()
 	j := newJob(t, customTypes+"CREATE TABLE t (id int PRIMARY KEY, "+strings.Join(columns, ", ")+"); ALTER TABLE t REPLICA IDENTITY FULL", toFiles)
+	j.reading = []string{numbersAsText}
 	for _, setting := range []string{"DateStyle = 'SQL, DMY'", "extra_float_digits = 0", "TimeZone = 'Europe/Amsterdam'", "IntervalStyle = sql_standard", "bytea_output = escape"} {
 		j.source.exec("ALTER DATABASE " + j.source.name + " SET " + setting)
 	}
-	j.sync()
+	j.sync(j.reading...)
 	for n, row := range values {
 		j.source.exec(fmt.Sprintf("INSERT INTO t VALUES (%d, %s)", n, strings.Join(row, ", ")))
 	}
 	j.source.exec("INSERT INTO t (id) VALUES (9)")
-	j.sync()
+	j.sync(j.reading...)
 }
 
 func TestMirrorsKeepLargeValues(t *testing.T) {

@@ -19,7 +19,7 @@ const ledger = `CREATE TABLE t (id int PRIMARY KEY, n int, note text); ALTER TAB
 // nights changes the table t of ledger in every way, and checks the destinations after each run.
 func (j *job) nights() {
 	j.T.Helper()
-	j.sync().Prints("guarantee: exactly_once")
+	j.sync("--verbose").Prints("guarantee: exactly_once")
 	j.sync().Prints("up to date")
 	j.source.exec("INSERT INTO t VALUES (6, 6)", "UPDATE t SET n = n + 1", "UPDATE t SET id = 10 WHERE id = 1", "DELETE FROM t WHERE id = 2")
 	j.sync()
@@ -137,7 +137,7 @@ func TestToKafka(t *testing.T) {
 func TestToKafkaFromBinlog(t *testing.T) {
 	j := newBinlogJob(t, twoTables+"; DROP TABLE u")
 	j.writeToKafka()
-	j.sync().Prints("guarantee: exactly_once")
+	j.sync("--verbose").Prints("guarantee: exactly_once")
 	j.LoseState()
 	j.night("UPDATE t SET id = -id; DELETE FROM t WHERE n = 2")
 	j.change("ALTER TABLE t MODIFY n smallint")

@@ -52,7 +52,7 @@ func TestBinlogMigrationBeforeTheSnapshotOfAStep(t *testing.T) {
 func (j *job) migrateInSecondStep(snapshotRequest string, migrate func() error) {
 	proxy := tcpproxy.Start(j.T, "127.0.0.1:0", j.source.host)
 	j.Env["SOURCE"] = strings.Replace(j.Env["SOURCE"], j.source.host, proxy.Addr, 1)
-	j.write(`tables: "*"`, "mirror: true", "commit: checkpoint", "step_bytes: 64KiB")
+	j.write(`tables: "*"`, "mirror: true", "step_bytes: 64KiB")
 
 	var snapshots atomic.Int32
 	proxy.Intercept(func(request []byte) tcpproxy.Action {

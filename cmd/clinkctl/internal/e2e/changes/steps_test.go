@@ -18,13 +18,17 @@ import (
 // newJobInSteps returns a job that copies eight pages at a time.
 func newJobInSteps(t *testing.T, schema string, sinks ...string) *job {
 	j := newJob(t, schema, sinks...)
-	j.write(`tables: "public.*"`, "mirror: true", "commit: checkpoint", "step_bytes: 64KiB")
+	j.write(`tables: "public.*"`, "mirror: true", "step_bytes: 64KiB")
 	return j
 }
 
 func stepsOf(r harness.Result) int { return strings.Count(r.Err, "committed a step") + 1 }
 
-// pausingRows fills the table big, with a row in the middle at which its copy pauses.
+// jsonbMirror is a mirror that refuses a row of pausingRows. A job with two databases creates such a column
+// itself, because it keeps no definitions.
+const jsonbMirror = "CREATE TABLE big (id int PRIMARY KEY, doc jsonb)"
+
+// pausingRows fills the table big, with a row in the middle at which its copy to a jsonb column pauses.
 const pausingRows = `INSERT INTO big (id, doc) SELECT i, CASE i WHEN 3000 THEN json '"\u0000"' END FROM generate_series(1, 6000) i;`
 
 // runUntilPause leaves the copy of a table with pausingRows half done, and lets the next run continue it.
@@ -60,6 +64,7 @@ func TestStepsReadMovedRowsAgain(t *testing.T) {
 func TestStepsSurviveARowThatIsReadAheadOfItsWindow(t *testing.T) {
 	j := newJobInSteps(t, `CREATE TABLE big (id int PRIMARY KEY, doc json, u int UNIQUE, body text);
 		ALTER TABLE big ALTER body SET STORAGE EXTERNAL; INSERT INTO big VALUES (-1, NULL, 1, ''), (-2, NULL, 2, repeat('x', 3000));`+pausingRows, toMirror)
+	j.mirror.exec(jsonbMirror)
 	j.runUntilPause()
 	j.mirror.exec("CREATE UNIQUE INDEX ON big (u)")
 
@@ -73,6 +78,7 @@ func TestStepsFollowPartitionsAndRewrites(t *testing.T) {
 	j := newJobInSteps(t, `CREATE TABLE big (id int PRIMARY KEY, doc json) PARTITION BY RANGE (id);
 		CREATE TABLE small PARTITION OF big FOR VALUES FROM (0) TO (100);
 		CREATE TABLE large PARTITION OF big FOR VALUES FROM (100) TO (10000);`+pausingRows, toMirror)
+	j.mirror.exec(jsonbMirror)
 	attach := func(from int) string {
 		return fmt.Sprintf(`CREATE TABLE p%[1]d (LIKE big); INSERT INTO p%[1]d SELECT generate_series(%[1]d, %[1]d + 2999);
 			ALTER TABLE big ATTACH PARTITION p%[1]d FOR VALUES FROM (%[1]d) TO (%[1]d + 10000)`, from)
@@ -143,6 +149,7 @@ func TestPlanNamesTablesThatAreCopiedWhole(t *testing.T) {
 
 func TestNewForeignKeyStopsAnUnfinishedCopy(t *testing.T) {
 	j := newJobInSteps(t, `CREATE TABLE big (id int PRIMARY KEY, doc json);`+pausingRows, toMirror)
+	j.mirror.exec(jsonbMirror)
 	j.runUntilPause()
 
 	j.mirror.exec("CREATE TABLE notes (id int REFERENCES big)")
@@ -175,6 +182,7 @@ func TestResumedStepLeavesTheJobIncomplete(t *testing.T) {
 
 func TestLockedMirrorKeepsItsUnfinishedCopy(t *testing.T) {
 	j := newJobInSteps(t, `CREATE TABLE other (id int PRIMARY KEY); CREATE TABLE big (id int PRIMARY KEY, doc json);`+pausingRows, toMirror)
+	j.mirror.exec(jsonbMirror)
 	j.runUntilPause()
 	if r := j.call("verify", "--source").Exits(4, ""); !strings.Contains(r.Out, "% complete") {
 		t.Errorf("verify does not report the copy: %s", r.Out)

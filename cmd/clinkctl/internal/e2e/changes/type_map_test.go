@@ -48,7 +48,7 @@ func checkTypeMap(j *job, tables string, change func(string)) {
 
 func TestNumbersAsTextWarnOnce(t *testing.T) {
 	const warning = "are exported as text"
-	j := newJob(t, wideTables, toFiles)
+	j := newJob(t, strings.ReplaceAll(wideTables, "numeric(65,12)", "money"), `{to: "LAKE/{table}/", format: parquet}`)
 	j.run().Exits(0, "").Says(warning)
 
 	// Each commit leaves out one of the tables.

@@ -70,7 +70,7 @@ func TestNewTablesWaitWhileTheOthersAdvance(t *testing.T) {
 		"CREATE TABLE fine (id int PRIMARY KEY); INSERT INTO fine VALUES (1)", "UPDATE t SET n = 0")
 	j.mirror.exec("CREATE TABLE taken (id int PRIMARY KEY); INSERT INTO taken VALUES (1); CREATE TABLE small (id int PRIMARY KEY CHECK (id < 5))")
 	const waiting = "4 tables are postponed: public.nokey, public.scratch, public.small"
-	j.run().Exits(4, "").Says(waiting, "already has rows", "small_id_check").Prints("committed")
+	j.run().Exits(4, "").Says(waiting, "already has rows", "small_id_check").Prints("exported")
 	j.assertMirrorHas("t", "TABLE t")
 	j.assertMirrorHas("fine", "TABLE fine")
 
@@ -91,7 +91,7 @@ func TestNewTableWaitsForAnAdministrator(t *testing.T) {
 	j.source.exec("CREATE TABLE v (id int PRIMARY KEY, b text); INSERT INTO v VALUES (1, 'a')")
 	for i, problem := range []string{"GRANT SELECT", "REPLICA IDENTITY FULL", "not published"} {
 		j.source.exec(fmt.Sprintf("UPDATE u SET n = 1%d; UPDATE v SET b = b || 'a'", i))
-		j.source.execSuggested(j.run().Exits(4, "").Says(problem).Prints("committed").Err)
+		j.source.execSuggested(j.run().Exits(4, "").Says(problem).Prints("exported").Err)
 	}
 	j.sync()
 }

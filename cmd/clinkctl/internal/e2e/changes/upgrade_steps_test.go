@@ -3,11 +3,9 @@
 package changes_test
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
@@ -22,11 +20,11 @@ func TestBinlogUpgradeDuringSteps(t *testing.T) { testUpgradeDuringSteps(t, newB
 
 type jobConstructor func(t *testing.T, schema string, sinks ...string) *job
 
-// testUpgradeToSteps checks that adding --commit checkpoint to the job of a release copies nothing.
+// testUpgradeToSteps checks that the mirror of a release needs no new copy to continue in steps.
 func testUpgradeToSteps(t *testing.T, create jobConstructor) {
 	t.Parallel()
 	harness.EachReleaseSince(t, harness.Version050, harness.Slim, func(t *testing.T, release harness.Release) {
-		j := newTwoVersionJob(t, create, release)
+		j := newTwoVersionJob(t, create, release, "t", "u")
 		j.runRelease().Exits(0, "")
 
 		j.execSource("UPDATE t SET n = 1 WHERE id < 3")
@@ -44,7 +42,7 @@ func testUpgradeDuringSteps(t *testing.T, create jobConstructor) {
 	harness.EachReleaseSince(t, harness.Version060, harness.Slim, func(t *testing.T, release harness.Release) {
 		for phase, state := range map[string]string{"reading": "kept", "sweeping": "lost"} {
 			t.Run(phase+"-"+state, func(t *testing.T) {
-				j := newTwoVersionJob(t, create, release)
+				j := newTwoVersionJob(t, create, release, "t", "u")
 				j.interruptCopy(phase)
 				if state == "lost" {
 					j.LoseState()
@@ -64,7 +62,7 @@ func testUpgradeDuringSteps(t *testing.T, create jobConstructor) {
 }
 
 // The server may not have noticed a kill yet, so a command waits for its locks.
-var smallCopySteps = []string{"--commit", "checkpoint", "--step-bytes", "48KiB", "--wait", "1m"}
+var smallCopySteps = []string{"--step-bytes", "48KiB", "--wait", "1m"}
 
 // twoVersionJob is a mirror that a release begins and this build continues. Each table takes a few steps.
 type twoVersionJob struct {
@@ -74,8 +72,8 @@ type twoVersionJob struct {
 	tables  []string
 }
 
-func newTwoVersionJob(t *testing.T, create jobConstructor, release harness.Release) *twoVersionJob {
-	j := &twoVersionJob{job: create(t, "SELECT 1", toMirror), release: release, tables: []string{"t", "u"}}
+func newTwoVersionJob(t *testing.T, create jobConstructor, release harness.Release, tables ...string) *twoVersionJob {
+	j := &twoVersionJob{job: create(t, "SELECT 1", toMirror), release: release, tables: tables}
 	j.write(`tables: "*"`, "mirror: true")
 	j.proxy = tcpproxy.Start(t, "127.0.0.1:0", j.mirror.host)
 	j.Env["MIRROR"] = database{t, j.proxy.Addr, j.mirror.name}.url("clink")
@@ -102,9 +100,13 @@ func (j *twoVersionJob) execSource(statements string) {
 	}
 }
 
-func (j *twoVersionJob) runRelease() (r harness.Result) {
-	j.Using(j.release, func() { r = j.Wait(j.Start("clinkctl", "run", j.file, "--wait", "1m")) })
+func (j *twoVersionJob) callRelease(arguments ...string) (r harness.Result) {
+	j.Using(j.release, func() { r = j.Run(arguments...) })
 	return r
+}
+
+func (j *twoVersionJob) runRelease() harness.Result {
+	return j.callRelease("run", j.file, "--wait", "1m")
 }
 
 // interruptCopy has the release commit two steps of a copy, which leave it in the given phase and every
@@ -112,7 +114,7 @@ func (j *twoVersionJob) runRelease() (r harness.Result) {
 func (j *twoVersionJob) interruptCopy(phase string) {
 	const steps = 2 // a sweep compares no keys in its first step
 
-	arguments := slices.Concat([]string{"run", j.file}, smallCopySteps)
+	arguments := slices.Concat([]string{"run", j.file, "--commit", "checkpoint"}, smallCopySteps)
 	if phase == "sweeping" {
 		// A repeated copy skips these deletes, so only its sweep or another copy removes the rows.
 		j.runRelease().Exits(0, "")
@@ -123,18 +125,16 @@ func (j *twoVersionJob) interruptCopy(phase string) {
 	}
 
 	// Kill the command when it is about to write the next commit record.
-	var marks atomic.Int32
-	victim := make(chan *harness.Process, 1)
-	j.proxy.Intercept(func(request []byte) tcpproxy.Action {
-		if !bytes.Contains(request, []byte(`"journal"`)) || marks.Add(1) != steps+1 {
-			return tcpproxy.Forward
-		}
-		_ = (<-victim).Cmd.Process.Kill() // the exit code shows a failure
-		return tcpproxy.DropRequest
-	})
-	var p *harness.Process
-	j.Using(j.release, func() { p = j.Start("clinkctl", arguments...) })
-	victim <- p
-	j.Wait(p).Exits(-1, "").Says("committed a step")
+	records := slices.Repeat([]string{commitRecordText(j.release)}, steps+1)
+	j.killReleaseAt(records, arguments...).Says("committed a step")
 	j.call("status").Prints("% complete")
+}
+
+// killReleaseAt kills a command of the release at the last of a sequence of requests.
+func (j *twoVersionJob) killReleaseAt(requests []string, arguments ...string) harness.Result {
+	j.T.Helper()
+	return j.killAt(j.proxy, requests, func() (p *harness.Process) {
+		j.Using(j.release, func() { p = j.Start("clinkctl", arguments...) })
+		return p
+	})
 }

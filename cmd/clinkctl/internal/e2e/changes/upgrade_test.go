@@ -16,11 +16,13 @@ import (
 	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 )
 
+// commitRequest is how a COMMIT statement starts in PostgreSQL's protocol.
+const commitRequest = "Q\x00\x00\x00\x0bCOMMIT"
+
 // TestUpgrade continues the capture jobs of the released binaries, into a mirror and files.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	harness.EachReleaseSince(t, harness.Version030, harness.Slim, func(t *testing.T, release harness.Release) {
-		const commit = "Q\x00\x00\x00\x0bCOMMIT"
 		mark := commitRecordText(release)
 
 		t.Run("committed", func(t *testing.T) { // only the commit record has the position
@@ -37,7 +39,7 @@ func TestUpgrade(t *testing.T) {
 		})
 		t.Run("decided", func(t *testing.T) { // the spools are replayed
 			j := newReleasedJob(t, release)
-			j.killReleaseAt(mark, commit, commit)
+			j.killReleaseAt(mark, commitRequest, commitRequest)
 			j.requireUnfinished(2)
 			j.call("resume").Exits(0, "")
 			j.assertEqual()
@@ -101,12 +103,12 @@ func commitRecordText(release harness.Release) string {
 	return hex.EncodeToString([]byte(text))
 }
 
-// killReleaseAt kills a run at the last of a sequence of requests, which the mirror does not receive.
-func (j *releasedJob) killReleaseAt(requests ...string) {
+// killAt starts a command, and kills it at the last of a sequence of requests, which the proxy drops.
+func (j *job) killAt(proxy *tcpproxy.Proxy, requests []string, start func() *harness.Process) harness.Result {
 	j.T.Helper()
 	var seen atomic.Int32
 	victim := make(chan *harness.Process, 1)
-	j.proxy.Intercept(func(request []byte) tcpproxy.Action {
+	proxy.Intercept(func(request []byte) tcpproxy.Action {
 		n := seen.Load()
 		matches := int(n) < len(requests) && bytes.Contains(request, []byte(requests[n]))
 		isLast := matches && seen.CompareAndSwap(n, n+1) && int(n+1) == len(requests)
@@ -116,9 +118,15 @@ func (j *releasedJob) killReleaseAt(requests ...string) {
 		_ = (<-victim).Cmd.Process.Kill() // the exit code shows a failure
 		return tcpproxy.DropRequest
 	})
-	p := j.startRelease()
+	p := start()
 	victim <- p
-	j.Wait(p).Exits(-1, "")
+	return j.Wait(p).Exits(-1, "")
+}
+
+// killReleaseAt kills a run at the last of a sequence of requests, which the mirror does not receive.
+func (j *releasedJob) killReleaseAt(requests ...string) {
+	j.T.Helper()
+	j.killAt(j.proxy, requests, func() *harness.Process { return j.startRelease() })
 	harness.Eventually(j.T, func() (bool, string) {
 		sessions := j.source.value("SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()")
 		return sessions == "0", "the killed run is still connected to the source"
@@ -253,10 +261,10 @@ func TestUpgradeWithAPostponedTable(t *testing.T) {
 func TestUpgradeDuringACopy(t *testing.T) {
 	t.Parallel()
 	harness.EachReleaseSince(t, harness.Version050, harness.Slim, func(t *testing.T, release harness.Release) {
-		const commit = "Q\x00\x00\x00\x0bCOMMIT"
 		j := newReleasedJob(t, release)
+		j.reading = []string{"--set", "sinks.0.ndjson.timestamp_format=standard"} // as in the release's files
 		j.source.exec("CREATE TABLE v (id int PRIMARY KEY, at timestamptz, price numeric(5, 2)); INSERT INTO v VALUES (1, now(), 1.5)")
-		j.killReleaseAt(commitRecordText(release), commit, commit)
+		j.killReleaseAt(commitRecordText(release), commitRequest, commitRequest)
 
 		j.requireUnfinished(2)
 		j.shell("grep -rq bulk_types "+j.Path("state")).Exits(0, "")

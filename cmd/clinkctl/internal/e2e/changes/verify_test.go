@@ -40,7 +40,7 @@ func verification(t *testing.T, r harness.Result) (v pipeline.Verification) {
 }
 
 // assertNoDifference checks a comparison before a run. It may skip the tables that the run is going to
-// alter or copy, which makes it exit 4 if the job has on_incomplete: fail.
+// alter or copy, which makes it exit 4.
 func assertNoDifference(t *testing.T, r harness.Result) {
 	t.Helper()
 	if r.Code == 0 {

@@ -44,7 +44,7 @@ func TestViewDefersWidenings(t *testing.T) {
 }
 
 func TestLeftoverColumnCanBeDroppedByHand(t *testing.T) {
-	c := newCopier(t, onPostgres, onPostgres, mirroring+" --set on_incomplete=fail", withSecrets)
+	c := newCopier(t, onPostgres, onPostgres, mirroring, withSecrets)
 	c.run().Exits(0, "")
 	c.to.query("CREATE VIEW report AS SELECT ssn FROM t")
 	c.from.query("ALTER TABLE t DROP ssn")

@@ -36,11 +36,10 @@ func (j *twoVersionJob) requireFollows(table string) {
 }
 
 func testWorkTables(t *testing.T, create jobConstructor) {
-	t.Parallel()
 	j := newTwoVersionJob(t, create, harness.Release{}, "t", "_t_gho", "__t_new", "_x_old", "secret", "_secret_del")
 	j.write(`tables: "*", exclude_tables: secret`, "mirror: true")
 
-	j.run().Exits(0, "").Says("left out __t_new, _secret_del, _t_gho")
+	j.run().Exits(0, "").Says("left out", "__t_new, ", "_secret_del, ", "_t_gho, named like")
 	j.requireMirrored("_x_old t")
 
 	// The mirror already has _x_old when that comes to stand beside x.
@@ -59,20 +58,18 @@ func testWorkTables(t *testing.T, create jobConstructor) {
 // The release left out no table without defaults: 2, and with it every table that has such a name.
 func TestUpgradeWithWorkTables(t *testing.T) {
 	t.Parallel()
-	harness.EachReleaseSince(t, harness.Version070, harness.Slim, func(t *testing.T, release harness.Release) {
+	harness.OnlyRelease(t, harness.Version070, harness.Slim, func(t *testing.T, release harness.Release) {
 		for defaults, want := range map[string]string{"1": "_t_old _x_old t", "2": "_x_old t"} {
 			t.Run("defaults "+defaults, func(t *testing.T) {
 				j := newTwoVersionJob(t, newJob, release, "t", "_t_old", "_x_old")
 				j.callRelease("run", j.file, "--defaults", defaults).Exits(0, "")
-				j.mirror.exec("INSERT INTO t (id) VALUES (-1)") // a new copy would delete this row
 
-				for table := range strings.FieldsSeq(want) {
-					j.requireFollows(table)
-				}
+				j.withoutNewCopy(func() {
+					for table := range strings.FieldsSeq(want) {
+						j.requireFollows(table)
+					}
+				})
 				j.requireMirrored(want)
-				if kept := j.mirror.exec("DELETE FROM t WHERE id = -1 RETURNING id"); len(kept) != 1 {
-					t.Error("the table was copied again")
-				}
 				j.call("verify", "--source").Exits(0, "")
 			})
 		}

@@ -71,6 +71,9 @@ func newInput(name string, table plan.Plan) plan.Input {
 	in := plan.Input{Name: name, Source: table.Source, Columns: slices.Clone(table.Columns), Reach: table.Source.Reach}
 	in.Source.Reach = nil
 	in.Source.Declared = nil // inputs are part of the plan's digest
+
+	// DuckDB receives the values in their types, without the hidden columns that have their spelling.
+	in.Source.KeepSpelling = false
 	if len(in.Columns) > 0 {
 		in.Source.SampleRows = 0
 	}

@@ -60,9 +60,6 @@ func (j Job) File() string {
 	case "replace":
 		sink["mode"] = mode
 	}
-	if createsTables(j.Backend) && j.Mode.Name != "create_table" {
-		sink["create_table"] = true
-	}
 	text, _ := json.Marshal(map[string]any{"name": "modes", "state": j.Dir + "/state", "source": source, "sinks": []any{sink}}) // only maps and strings
 	return string(text)
 }

@@ -157,6 +157,6 @@ func TestPostgresMissingTableAndZoneAreReportedTogether(t *testing.T) {
 	t.Parallel()
 	db := newPostgres(t)
 	db.exec("CREATE TABLE t (at timestamp)")
-	db.call(64, "run", "--from", db.url, "--from-table", "t", "--to", db.url, "--table", "copy", "--cursor", "at", "--lag", "auto").
+	db.call(64, "run", "--from", db.url, "--from-table", "t", "--to", db.url, "--table", "copy", "--cursor", "at", "--lag", "auto", "--create-table=false").
 		Says("--create-table", "--cursor-zone UTC")
 }

@@ -22,13 +22,6 @@ func (db *database) fillLarge() {
 		"ANALYZE t")
 }
 
-// exportCommand returns the arguments of a new job that has the defaults of export.
-func (db *database) exportCommand(args ...string) []string {
-	command := db.command(args...)
-	command[0] = "export"
-	return command
-}
-
 // startOnCores starts a command as on a host with the given number of cores.
 func (db *database) startOnCores(cores int, args []string) *harness.Process {
 	db.Env["GOMAXPROCS"] = fmt.Sprint(cores)
@@ -61,12 +54,12 @@ func TestPostgresAutoSubtasks(t *testing.T) {
 	db.fillLarge()
 	db.exec("CREATE TABLE small AS SELECT * FROM t WHERE id <= 5000", "CREATE VIEW v AS SELECT * FROM t")
 
-	db.runOnCores(8, db.command("--from-table", "t"))
-	equal(t, db.subtasksOfFiles(), "sub0") // run keeps its defaults
+	db.runOnCores(8, db.command("--from-table", "t", "--subtasks", "1"))
+	equal(t, db.subtasksOfFiles(), "sub0")
 	rows := db.published()
 
 	for cores, want := range map[int]string{1: "sub0", 2: "sub0 sub1", 8: "sub0 sub1 sub2 sub3"} {
-		db.runOnCores(cores, db.exportCommand("--from-table", "t"))
+		db.runOnCores(cores, db.command("--from-table", "t"))
 		equal(t, db.subtasksOfFiles(), want)
 		equal(t, db.published() == rows, true)
 	}
@@ -76,7 +69,7 @@ func TestPostgresAutoSubtasks(t *testing.T) {
 		{"--from-table", "v"},
 		{"--from-table", "t", "--select", "id, {row} AS n"},
 	} {
-		db.runOnCores(8, db.exportCommand(source...))
+		db.runOnCores(8, db.command(source...))
 		equal(t, db.subtasksOfFiles(), "sub0")
 	}
 
@@ -89,7 +82,7 @@ func TestPostgresAutoSubtasks(t *testing.T) {
 // checkPlannedConnections checks that plan names the connections of a large table, and of no other.
 func checkPlannedConnections(t *testing.T, db *database) {
 	summary := func(table string) string {
-		args := db.command("--from-table", table, "--defaults", "2", "--summary")
+		args := db.command("--from-table", table, "--summary")
 		args[0] = "plan"
 		return db.runOnCores(3, args).Out
 	}
@@ -99,7 +92,7 @@ func checkPlannedConnections(t *testing.T, db *database) {
 
 // checkOtherCores repeats and overwrites a killed export on hosts with other numbers of cores.
 func checkOtherCores(t *testing.T, db *database) {
-	args := db.exportCommand("--from-table", "t", "--key", "k", "--checkpoint-rows", "200")
+	args := db.command("--from-table", "t", "--key", "k", "--checkpoint-rows", "200")
 	journals := db.Path(fmt.Sprintf("state/job%d/*/journal", db.exports))
 	p := db.startOnCores(4, args)
 	eventually(t, func() bool { return strings.Contains(db.glob(journals), `"prepared"`) })
@@ -126,19 +119,19 @@ func checkFewConnections(t *testing.T, db *database, rows string) {
 	pooled := strings.Replace(url, server(t, "POSTGRES"), server(t, "PGBOUNCER"), 1) // its pool has three
 
 	for _, db.url = range []string{limited, pooled} {
-		db.runOnCores(8, db.exportCommand("--from-table", "t"))
+		db.runOnCores(8, db.command("--from-table", "t"))
 		equal(t, db.published() == rows, true)
 	}
 
 	db.url = limited
 	db.exec("ALTER USER "+user+" CONNECTION LIMIT 8", "REVOKE EXECUTE ON FUNCTION pg_export_snapshot() FROM PUBLIC")
-	db.runOnCores(8, db.exportCommand("--from-table", "t"))
+	db.runOnCores(8, db.command("--from-table", "t"))
 	equal(t, db.subtasksOfFiles(), "sub0")
 }
 
 // checkSmallIncrement checks that only the new rows of a cursor job count. It adds rows to the table.
 func checkSmallIncrement(t *testing.T, db *database) {
-	args := db.exportCommand("--from-table", "t", "--cursor", "id")
+	args := db.command("--from-table", "t", "--cursor", "id")
 	db.runOnCores(2, args)
 	equal(t, db.subtasksOfFiles(), "sub0 sub1")
 

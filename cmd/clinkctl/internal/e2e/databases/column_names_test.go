@@ -18,9 +18,9 @@ func TestPostgresColumnNames(t *testing.T) {
 	t.Parallel()
 	db := newPostgresWithMixedCase(t)
 
-	// The filter must still know that the text of total_sum is a number.
+	// The filter must still know that total_sum is a number.
 	equal(t, db.export("--from-table", "Orders", "--where", "total_sum > 10", snakeCase),
-		`{"order_id":2,"updated_at":"2026-01-02 00:00:00Z","total_sum":"100.25","e_mail":"bob@example.com"}`)
+		`{"order_id":2,"updated_at":"2026-01-02T00:00:00Z","total_sum":100.250000000,"e_mail":"bob@example.com"}`)
 	equal(t, db.export("--query", `SELECT 1 AS "Row Count"`, snakeCase), `{"row_count":1}`)
 
 	twins := []string{"--query", `SELECT 1 AS "a b", 2 AS "aB"`, snakeCase}
@@ -28,7 +28,7 @@ func TestPostgresColumnNames(t *testing.T) {
 	equal(t, db.export(append(twins, "--type", "a_b_2:int32 from=aB")...), `{"a_b":1,"a_b_2":2}`)
 
 	db.call(0, "run", "--from", db.url, "--from-tables", "*", "--to", db.Path("all/{table}")+"/", "--format", "ndjson", "--select", "* EXCLUDE (email)", snakeCase)
-	contains(t, db.glob(db.Path("all/Orders/*.ndjson")), `{"order_id":1,"updated_at":"2026-01-01 00:00:00Z","total_sum":"9.5"}`)
+	contains(t, db.glob(db.Path("all/Orders/*.ndjson")), `{"order_id":1,"updated_at":"2026-01-01T00:00:00Z","total_sum":9.500000000}`)
 	equal(t, db.glob(db.Path("all/people/*.ndjson")), `{"id":1}`)
 }
 
@@ -43,7 +43,7 @@ func TestPostgresColumnNamesInCursorUpsert(t *testing.T) {
 	db.call(0, append([]string{"run"}, job...)...)
 
 	equal(t, target.export("--query", "SELECT count(*) AS n, sum(total_sum) AS total, pg_typeof(min(total_sum))::text AS type FROM orders"),
-		`{"n":2,"total":"101.25","type":"numeric"}`)
+		`{"n":2,"total":101.250000000,"type":"numeric"}`)
 	db.call(0, append([]string{"verify", "--source"}, job...)...)
 }
 

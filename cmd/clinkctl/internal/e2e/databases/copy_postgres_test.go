@@ -121,12 +121,12 @@ func TestPostgresCopiesBuiltInTypes(t *testing.T) {
 	c.checkModes()
 	equal(t, c.postgresTypes("created"), c.postgresTypes("src"))
 	equal(t, c.postgresTypes("evolved"), c.postgresTypes("src"))
-	for _, mode := range []string{"append", "replace"} { // with a file, the arrays are lists
+	for _, mode := range []string{"append", "replace"} { // with a file, the arrays are lists, and the numbers have a scale
 		c.call(0, "run", "--name", mode, "--from", c.from, "--query", "SELECT 1 AS id, '{(3,4),(1,2);(7,8),(5,6)}'::box[] AS b, 1.50 AS n",
 			"--to", c.to, "--table", "listed", "--create-table", "--mode", mode, "--set", "sinks.1.to="+c.Path(mode+".ndjson"))
-		equal(t, c.dump("listed"), "1\t{(3,4),(1,2);(7,8),(5,6)}\t1.50")
+		equal(t, c.dump("listed"), "1\t{(3,4),(1,2);(7,8),(5,6)}\t1.500000000")
 	}
-	equal(t, c.postgresTypes("listed"), "integer,box[],numeric")
+	equal(t, c.postgresTypes("listed"), "integer,box[],numeric(38,9)")
 }
 
 func TestPostgresCopiesOtherTypes(t *testing.T) {
@@ -168,13 +168,12 @@ func TestPostgresTypeAdvice(t *testing.T) {
 	args := []string{"--from-table", "t"}
 	r := db.call(65, db.command(args...)...)
 	args = append(args, suggestion(t, r.Err, "outside the years", 0)...)
-	equal(t, db.export(args...), `{"id":1,"valid to":"infinity","total":"1.50","paid":"-$1,234.56"}`)
+	equal(t, db.export(args...), `{"id":1,"valid to":"infinity","total":1.500000000,"paid":"-$1,234.56"}`)
 
 	job := db.command(args...)
-	r = db.call(0, job...)
-	equal(t, strings.Count(r.Err, "without a precision"), 1)
-	equal(t, strings.Count(db.call(0, job...).Err, "without a precision"), 0)
-	args = append(append(args, suggestion(t, r.Err, "without a precision", 0)...), "--type", "paid:decimal(18,2)")
+	equal(t, strings.Count(db.call(0, append(job, "--key", "1")...).Err, "of type money"), 1)
+	equal(t, strings.Count(db.call(0, append(job, "--key", "2", "-q")...).Err, "of type money"), 0)
+	args = append(args, "--type", "paid:decimal(18,2)")
 	equal(t, db.export(args...), `{"id":1,"valid to":"infinity","total":1.500000000,"paid":-1234.56}`)
 
 	args = []string{"--query", `SELECT id, "valid to" AS v FROM t`, "--type", "until:timestamptz from=v"}

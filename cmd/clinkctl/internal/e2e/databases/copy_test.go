@@ -136,11 +136,12 @@ func testCopyFollowsVarchar(t *testing.T, db *database, alter string) {
 	t.Parallel()
 	db.exec("CREATE TABLE t (name varchar(3))", "INSERT INTO t VALUES ('abc')")
 	job := []string{"run", "--from", db.url, "--from-table", "t", "--to", db.url, "--table", "copied", "--create-table", "--mode", "replace"}
+	strict := append(job, "--on-schema-change", "fail")
 	db.call(0, job...)
 	db.exec("ALTER TABLE t " + alter + " varchar(6)")
-	db.call(0, job...)
+	db.call(0, strict...)
 	db.exec("UPDATE t SET name = 'abcdef'")
-	db.call(65, job...)
-	db.call(0, append(job, "--on-schema-change", "evolve")...)
+	db.call(65, strict...)
+	db.call(0, job...)
 	equal(t, db.client("SELECT name FROM copied"), "abcdef")
 }

@@ -35,9 +35,20 @@ func (db *database) cursorJob(column, lag string, args ...string) *cursorJob {
 
 // run runs the job, and checks the IDs that it has exported so far.
 func (j *cursorJob) run(ids string, args ...string) harness.Result {
+	j.db.T.Helper()
+	return j.exits(0, ids, args...)
+}
+
+// runIncomplete is run for a job that has a finding, such as missed rows.
+func (j *cursorJob) runIncomplete(ids string) harness.Result {
+	j.db.T.Helper()
+	return j.exits(4, ids)
+}
+
+func (j *cursorJob) exits(code int, ids string, args ...string) harness.Result {
 	t := j.db.T
 	t.Helper()
-	r := j.db.call(0, slices.Concat(j.args, args, []string{"--json", "--metrics-file", j.db.Path(j.name + ".prom")})...)
+	r := j.db.call(code, slices.Concat(j.args, args, []string{"--json", "--metrics-file", j.db.Path(j.name + ".prom")})...)
 	var report struct{ Results []pipeline.Result }
 	check(t, json.Unmarshal([]byte(r.Out), &report))
 	j.last = report.Results[len(report.Results)-1]

@@ -108,5 +108,5 @@ func testIncremental(t *testing.T, db *database) {
 	db.call(0, args...)
 	checkOneSnapshot(t, db.published(), 1001)
 	db.exec("INSERT INTO t VALUES (1001, 0, 'later than the lag')")
-	db.call(0, args...).Says("lag")
+	db.call(4, args...).Says("lag")
 }

@@ -132,15 +132,16 @@ func testBadRowKeepsCheckpoints(t *testing.T, db *database) {
 	export(0, "a")
 	db.assertVersions(40, 50)
 
-	// A corrected job starts again, whether with the same key or with the next.
+	// A corrected job starts again, whether with the same key or with the next, which leaves the
+	// failed key as a finding.
 	db.exec(spoil)
 	export(65, "b")
 	export(0, "b", "--where", "id <> 45").Prints("49 rows")
 	export(65, "c")
-	export(0, "d", "--where", "id <> 45").Says("still has a bad row")
+	export(4, "d", "--where", "id <> 45").Says("still has a bad row")
 	export(65, "f")
 	args[slices.Index(args, "--select")+1] = "id, version, TRY_CAST(name AS bigint) AS name"
-	export(0, "g").Says("discarded the staged rows")
+	export(4, "g").Says("discarded the staged rows")
 	args[slices.Index(args, "--select")+1] = strict
 
 	_, advice, _ := strings.Cut(export(65, "e").Err, "discard them with `clinkctl ")
@@ -291,7 +292,7 @@ func testBackToSnapshot(t *testing.T, db *database) {
 	snapshot[slices.Index(args, "source.consistency=range")] = "source.consistency=snapshot"
 	db.call(0, snapshot...)
 	db.assertVersions(0, 50)
-	db.call(0, args...).Prints("already committed")
+	db.call(0, args...).Prints("already exported")
 }
 
 func testRangeRefusals(t *testing.T, db *database) {

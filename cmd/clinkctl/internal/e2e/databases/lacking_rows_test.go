@@ -56,7 +56,7 @@ func TestMySQLKeysThatLackATable(t *testing.T) {
 	db.exec("GRANT SELECT ON u TO " + user)
 
 	db.Env["SOURCE"] = db.url
-	db.WriteFile("job.yaml", `{on_incomplete: fail, source: {path: "env:SOURCE", tables: "*"},
+	db.WriteFile("job.yaml", `{source: {path: "env:SOURCE", tables: "*"},
 		sinks: [{to: "`+db.Path("lake")+`/{table}/dt={key}/", format: ndjson}]}`)
 	job := db.Path("job.yaml")
 	db.call(0, "run", job, "--key", "2026-11-01")
@@ -67,7 +67,7 @@ func TestMySQLKeysThatLackATable(t *testing.T) {
 
 	const finding = "keys 2026-11-02, 2026-11-03: the export lacks a table"
 	db.call(4, "run", job, "--key", "2026-11-04").Says(finding, "it lacks u")
-	db.call(4, "run", job, "--key", "2026-11-02").Prints("already committed")
+	db.call(4, "run", job, "--key", "2026-11-02").Prints("already exported")
 	db.call(4, "status", "--check", job).Prints(finding)
 	db.call(4, "verify", job)
 

@@ -66,7 +66,7 @@ func TestMySQLTypes(t *testing.T) {
 		decimal(5,2) unsigned | 999.99 | decimal(5,2)
 		decimal(5,2) zerofill | 1.5 | decimal(5,2) | $ + 0
 		decimal(3,3) | 0.001 | decimal(3,3)
-		decimal(65,30) | 12345678901234567890123456789012345.5 | string
+		decimal(65,30) | 12345678901234567890123456789.5 | decimal(38,9) | cast($ AS decimal(38,9))
 		year | 2155 | int16
 		date | '1000-01-01' | date
 		time(6) | '23:59:59.999999' | time
@@ -81,7 +81,8 @@ func TestMySQLTypes(t *testing.T) {
 		longblob | '' | binary
 		point | point(1, 2) | binary | to_base64($)`)
 	db.checkUnfit([][2]string{{"date", "0000-00-00"}, {"date", "2020-00-01"}, {"datetime", "0000-00-00 00:00:00"},
-		{"timestamp", "0000-00-00 00:00:00"}, {"time", "-838:59:59"}, {"time", "24:00:00"}}...)
+		{"timestamp", "0000-00-00 00:00:00"}, {"time", "-838:59:59"}, {"time", "24:00:00"},
+		{"decimal(65,1)", "12345678901234567890123456789012345.5"}}...)
 	db.exec("CREATE TABLE flags (a boolean, b bit(1), c bit(16))", "INSERT INTO flags VALUES (1, 0, 12)")
 	equal(t, db.export("--from-table", "flags", "--columns", "a:bool,b:bool"), `{"a":true,"b":false}`)
 	db.fails(65, "not 0 or 1", "--query", "SELECT 2 AS a", "--columns", "a:bool")

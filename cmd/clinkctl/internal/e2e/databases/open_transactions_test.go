@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -56,6 +58,17 @@ func (j *cursorJob) holds(rows int64, overdue bool, reason string) {
 	j.metric("clinkctl_held_back_rows", rows)
 }
 
+// runMaybeHeld runs a job that exits 4 if a transaction has by then been open for longer than the lag.
+func (j *cursorJob) runMaybeHeld() harness.Result {
+	j.db.T.Helper()
+	r := j.db.Call(production.Wiring(), j.args...)
+	isHeld := r.Code == 4 && strings.Contains(r.Err, "an old transaction holds rows back")
+	if r.Code != 0 && !isHeld {
+		j.db.T.Fatalf("%q: exit %d\n%s%s", j.args, r.Code, r.Out, r.Err)
+	}
+	return r
+}
+
 // newPartitioned returns a database whose view t shows a partitioned table with row 1.
 func newPartitioned(t *testing.T) *database {
 	t.Parallel()
@@ -76,11 +89,11 @@ func TestPostgresCursorStaysBelowAWriter(t *testing.T) {
 	patient.holds(1, false, "the transaction of process")
 
 	j := db.cursorJob("at", "0s")
-	eventually(t, func() bool { j.run("1 3"); return j.last.Held.Overdue })
+	eventually(t, func() bool { return j.runMaybeHeld().Code == 4 })
 	upToDate := db.Path("state/" + j.name + "/monitoring/up-to-date")
 	before := db.glob(upToDate)
-	j.run("1 3").Says("WARN", "End that transaction")
-	db.call(0, j.args...).Prints("1 row held back")
+	j.runIncomplete("1 3").Says("WARN", "End that transaction")
+	db.call(4, j.args...).Prints("1 row held back")
 	equal(t, db.glob(upToDate), before) // for --max-age, a blocked run is no success
 	check(t, writer("COMMIT"))
 	db.exec("UPDATE base SET at = now() WHERE id = 1") // would hide a late row from a recount
@@ -108,7 +121,7 @@ func TestPostgresCursorWaitsForAWriter(t *testing.T) {
 			}
 			j, done := db.cursorJob(c.column, "0s"), make(chan error, 1)
 			go func() { done <- writer(named.Replace(c.meanwhile)) }()
-			j.run("").Says("WARN")
+			j.runIncomplete("").Says("WARN")
 			j.holds(2, true, c.reason)
 			check(t, errors.Join(<-done, writer(named.Replace(c.commit))))
 			j.run("1 2 3")
@@ -152,7 +165,7 @@ func (db *database) checkOverlappingWriters(sleep string) {
 	jobs := map[*cursorJob]int{db.cursorJob("id", "0s"): 0, db.cursorJob("id", "auto"): 0, db.cursorJob("at", "0s"): 0}
 	for j := range jobs {
 		eventually(t, func() bool {
-			if strings.Contains(db.call(0, j.args...).Out, "committed by") {
+			if strings.Contains(j.runMaybeHeld().Out, "exported ") {
 				jobs[j]++
 			}
 			return jobs[j] == 4
@@ -213,17 +226,17 @@ func TestMySQLCursorStaysBelowUncommittedRows(t *testing.T) {
 	byID := db.cursorJob("id", "0s")
 	byTime := db.cursorJob("at", "1m")
 	patient := db.cursorJob("at", "30m")
-	byID.run("1").Says("WARN")
+	byID.runIncomplete("1").Says("WARN")
 	byID.holds(2, true, "the cursor value 2")
-	privileged.run("1")
+	privileged.runIncomplete("1")
 	contains(t, privileged.last.Held.Reason, "the oldest on the server is")
-	byTime.run("1 3")
+	byTime.runIncomplete("1 3")
 	byTime.holds(1, true, "an open transaction")
 	patient.run("1 3")
 	patient.holds(1, false, "an open transaction")
 
 	check(t, update("COMMIT"))
-	byTime.run("1 3 3")
+	byTime.runIncomplete("1 3 3")
 	byTime.holds(1, true, "an open transaction") // row 4 ties with the uncommitted one
 	check(t, insert("XA COMMIT '"+user+"'"))
 	byID.run("1 2 3 4")

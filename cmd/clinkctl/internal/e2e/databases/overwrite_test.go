@@ -24,7 +24,7 @@ func testOverwritePosition(t *testing.T, db *database) {
 	j := db.cursorJob("id", "auto")
 	j.run("1 3")
 	db.exec("INSERT INTO t VALUES (2, 0), (4, 0)")
-	j.run("1 3 4")
+	j.runIncomplete("1 3 4")
 
 	// The suggested overwrite repairs the late row without duplicates.
 	db.runSuggested(j.last.Warnings[0])

@@ -59,9 +59,8 @@ func TestPostgresTypes(t *testing.T) {
 		numeric(38,0) | -99999999999999999999999999999999999999 | decimal(38,0)
 		numeric(2,-3) | 12000 | decimal(5,0)
 		numeric(2,5) | 0.00012 | decimal(5,5)
-		numeric(50,10) | 1234567890123456789012345678901234567890.5 | string
-		numeric | 1e-45 | string
-		numeric | 'Infinity' | string
+		numeric(50,10) | 12345678901234567890123456789.5 | decimal(38,9) | $::numeric(38,9)
+		numeric | 1e-9 | decimal(38,9)
 		date | '0001-01-01' | date
 		time | '23:59:59.999999' | time
 		timestamp | '9999-12-31 23:59:59.999999' | timestamp
@@ -94,6 +93,7 @@ func TestPostgresTypes(t *testing.T) {
 		tsvector | 'a b' | string`)
 	db.checkUnfit([][2]string{{"date", "infinity"}, {"date", "0001-01-01 BC"}, {"timestamp", "-infinity"},
 		{"timestamptz", "294276-01-01 00:00:00+00"}, {"time", "24:00:00"}, {"numeric(5,2)", "NaN"},
+		{"numeric(50,1)", "1234567890123456789012345678901234567890.5"}, {"numeric", "0." + strings.Repeat("0", 44) + "1"}, {"numeric", "Infinity"},
 		{"int[]", "{{1},{2}}"}, {"int[]", "[0:0]={1}"}, {"date[]", "{2020-01-01,infinity}"}}...)
 	db.fails(65, "1.005", "--query", "SELECT 1.005 AS n", "--columns", "n:decimal(9,2)")
 	db.fails(65, "query row 1", "--query", "SELECT 'NaN'::float8 AS n")

@@ -41,7 +41,7 @@ func TestMySQLRangesOfInstants(t *testing.T) {
 func TestPostgresRangesShareSubtasks(t *testing.T) {
 	db := newPostgres(t)
 	db.fill(4000)
-	db.call(0, db.load("id", "--checkpoint-rows", "1000", "--subtasks", "2")...).Prints("4000 rows in 8 files")
+	db.call(0, db.load("id", "--checkpoint-rows", "1000", "--subtasks", "2", "--verbose")...).Prints("4000 rows in 8 files")
 	db.hasOneTo("id", 4000)
 }
 

@@ -123,7 +123,7 @@ func testRangeSnapshot(t *testing.T, db *database) {
 func testRangeBytes(t *testing.T, db *database) {
 	db.fill(25)
 	db.exec("UPDATE t SET name = '" + strings.Repeat("x", 10_000) + "'")
-	db.call(0, db.load("id", "--checkpoint-bytes", "112000")...).Prints("25 rows in 3 files")
+	db.call(0, db.load("id", "--checkpoint-bytes", "112000", "--verbose")...).Prints("25 rows in 3 files")
 	equal(t, db.commits(), "[10 10 5]")
 	db.call(0, db.load("id", "--checkpoint-bytes", "112000", "--columns", "id")...)
 	equal(t, db.commits(), "[25]")
@@ -162,10 +162,10 @@ func TestSQLiteRangesCountRowsOfTheLoad(t *testing.T) {
 		equal(t, db.commits(), "[]")
 	}
 	contains(t, load(65, "--min-rows", "6", "--where", "id > 1"), "has 5 rows")
-	contains(t, load(0, "--on-empty", "fail", "--where", "id = 3"), "5 rows filtered out")
+	contains(t, load(0, "--on-empty", "fail", "--where", "id = 3"), "filtered out 5 rows")
 	contains(t, load(65, "--on-empty", "fail", "--where", "id = 7"), "has no rows")
-	contains(t, load(0, "--on-empty", "write", "--where", "id = 3"), "1 row in 1 file")
-	contains(t, load(0, "--on-empty", "write", "--where", "id = 7"), "0 rows in 1 file")
+	contains(t, load(0, "--on-empty", "write", "--where", "id = 3", "--verbose"), "1 row in 1 file")
+	contains(t, load(0, "--on-empty", "write", "--where", "id = 7", "--verbose"), "0 rows in 1 file")
 	contains(t, load(64, "--checkpoint-interval", "1m"), "cannot end a range")
 	db.fails(64, "needs a file source or", "--from-table", "t", "--commit", "checkpoint")
 }
@@ -204,7 +204,7 @@ func TestSQLiteRangesAreAllCheckedForLateRows(t *testing.T) {
 	db.call(0, args...)
 	equal(t, strings.Contains(db.call(0, args...).Err, "later than the lag"), false)
 	db.exec("INSERT INTO t VALUES (2, 0, 'late')")
-	db.call(0, args...).Says("later than the lag")
+	db.call(4, args...).Says("later than the lag")
 }
 
 // resume finishes a committed range, here after its manifest's name was taken, but not the load.

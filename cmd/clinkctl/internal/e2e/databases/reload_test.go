@@ -121,7 +121,7 @@ func testReloadedUnderACursor(_ *testing.T, db *database) {
 	j.reports(0)
 
 	db.exec("TRUNCATE t", "INSERT INTO t VALUES (1, 1, ''), (2, 1, ''), (3, 1, ''), (4, 1, ''), (5, 1, '')")
-	j.run("1 2 3 4 5")
+	j.runIncomplete("1 2 3 4 5")
 	j.reports(0, cursorcheck.ReplacedSource)
 	j.repair()
 	j.run("1 1 2 2 3 3 4 4 5 5")
@@ -140,6 +140,6 @@ func TestPostgresCursorOverPartitions(t *testing.T) {
 	j.reports(0)
 
 	db.exec("TRUNCATE low", "INSERT INTO t VALUES (3, 1, ''), (4, 1, '')")
-	j.run("1 2 3 4")
+	j.runIncomplete("1 2 3 4")
 	j.reports(0, cursorcheck.ReplacedSource)
 }

@@ -27,6 +27,6 @@ func testRerun(t *testing.T, db *database, secrets map[string]string) {
 			t.Errorf("the password is printed or stored:\n%s%s", said, stored)
 		}
 	}
-	db.Wait(db.Start("bash", "-c", command)).Exits(0, "").Prints("2026-01-01: committed")
+	db.Wait(db.Start("bash", "-c", command)).Exits(0, "").Prints("2026-01-01: exported 10 rows")
 	equal(t, strings.Count(db.published(), `"id"`), 10)
 }

@@ -13,7 +13,8 @@ import (
 
 const (
 	asText     = "are exported as text"
-	toDecimals = "--set=source.type_map.numeric=decimal(38,9)"
+	toDecimals = "--set=source.type_map.numeric=decimal(38,9)" // the default in files that have types
+	toStrings  = "--set=source.type_map.numeric=string"
 )
 
 func TestPostgresNumbers(t *testing.T) { numberSuite(t, newPostgres) }
@@ -22,7 +23,7 @@ func TestMySQLNumbers(t *testing.T)    { numberSuite(t, newMySQL) }
 // numberSuite tests the numbers that no decimal type is sure to hold. Each test starts with a table t.
 func numberSuite(t *testing.T, create func(*testing.T) *database) {
 	for name, test := range map[string]func(*testing.T, *database){
-		"WarnsOnce": testWarnsOnce, "QuietFormats": testQuietFormats, "ManyTables": testNumbersOfManyTables, "Rounding": testRounding,
+		"QuietFormats": testQuietFormats, "ManyTables": testNumbersOfManyTables, "Rounding": testRounding,
 		"RunningJob": testMapOfRunningJob, "Cursor": testMapWithCursor, "RetypedSource": testMapOfRetypedSource,
 		"CSVOptions": testNumbersInCSV, "Resume": testNumbersAfterResume, "SevenDigits": testSevenDigits,
 		"ConvertedNames": testNumbersWithConvertedNames,
@@ -62,25 +63,33 @@ func testNumbersWithConvertedNames(t *testing.T, db *database) {
 	}
 	db.exec("ALTER TABLE t RENAME COLUMN wide TO " + name)
 
-	contains(t, db.night(0, "run", "1", snakeCase).Err, asText+" (net_amount)")
-	equal(t, db.export("--from-table", "t", snakeCase, toDecimals), `{"id":1,"net_amount":-1.500000000,"price":2.50}`)
+	equal(t, db.export("--from-table", "t", snakeCase), `{"id":1,"net_amount":-1.500000000,"price":2.50}`)
+
+	if db.isPostgres() {
+		db.exec(`ALTER TABLE t ADD "GrossAmount" money`)
+		db.night(0, "run", "1", snakeCase).Says(asText + " (gross_amount)")
+	}
 }
 
-func testWarnsOnce(t *testing.T, db *database) {
+func TestPostgresWarnsOnceAboutMoney(t *testing.T) {
+	t.Parallel()
+	db := newPostgres(t)
+	db.exec("CREATE TABLE t (id bigint PRIMARY KEY, wide money, price numeric(10,2))", "INSERT INTO t VALUES (1, -1.5, 2.5)")
+
 	run := func(key string) string {
-		return db.night(0, "run", key, "-q", "--format", "parquet", "--on-schema-change", "add").Err
+		return db.night(0, "run", key, "-q", "--format", "parquet").Err
 	}
 	contains(t, run("1"), asText+" (wide)")
 	equal(t, run("2"), "")
 	db.LoseState()
 	equal(t, run("3"), "")
 
-	db.exec("ALTER TABLE t ADD more numeric(50,0)")
+	db.exec("ALTER TABLE t ADD more money")
 	contains(t, run("4"), asText+" (wide, more)")
 	equal(t, run("5"), "")
 
 	for _, command := range []string{"plan", "doctor"} {
-		flags := db.night(0, command, "6", "--format", "parquet", "--on-schema-change", "add").Prints(asText).FlagsAfter("for decimals")
+		flags := db.night(0, command, "6", "--format", "parquet").Prints(asText).FlagsAfter("for decimals")
 		equal(t, db.export(append(flags, "--from-table", "t")...), `{"id":1,"wide":-1.500000000,"price":2.50,"more":null}`)
 	}
 
@@ -94,50 +103,73 @@ func testQuietFormats(t *testing.T, db *database) {
 	for i, flags := range [][]string{
 		{"--format", "csv"},
 		{"--format", "xlsx"},
+		{"--format", "parquet"},
 		{"--format", "parquet", "--select", "id, price"},
 		{"--format", "parquet", "--type", "wide:string"},
-		{"--format", "parquet", "--set", "source.type_map.numeric=string"},
+		{"--format", "parquet", toStrings},
 	} {
 		to := db.Path(fmt.Sprint("quiet", i)) + "/"
 		equal(t, db.call(0, append([]string{"run", "-q", "--from", db.url, "--from-table", "t", "--to", to}, flags...)...).Err, "")
 	}
 
-	// The risk is new to a job that has written only CSV.
+	// A job that has written only CSV must accept the decimals of a format that has types.
 	db.night(0, "run", "1", "--name", "j", "--format", "csv")
-	db.night(0, "run", "2", "--name", "j", "--select", "wide AS w, wide > 0 AS positive").Says(asText + " (w)")
+	typed := []string{"--name", "j", "--select", "wide AS w, wide > 0 AS positive"}
+	r := db.night(64, "run", "2", typed...).Says("wide is now decimal(38,9), but was string")
+	db.night(0, "run", "2", append(typed, r.FlagsAfter("to accept the change")...)...)
+	equal(t, db.glob(db.Path("lake/2/*.ndjson")), `{"w":-1.500000000,"positive":false}`)
 }
 
 func testNumbersOfManyTables(t *testing.T, db *database) {
 	for i := range 8 {
 		db.exec(fmt.Sprintf("CREATE TABLE u%d (n%[1]d numeric(60,2), dt date)", i), fmt.Sprintf("INSERT INTO u%d VALUES (1, NULL)", i))
 	}
+	textWarnings := 0
+	if db.isPostgres() { // only its money is exported as text
+		textWarnings = 1
+		db.exec("ALTER TABLE t ADD fee money")
+		for i := range 8 {
+			db.exec(fmt.Sprintf("ALTER TABLE u%d ADD fee%[1]d money DEFAULT 2", i))
+		}
+	}
+
 	const hidden = "name=value directory"
 	job := []string{"--from-tables", "*", "--name", "j"}
 
 	r := db.night(0, "run", "1", append(job, "-q")...)
-	equal(t, strings.Count(r.Err, asText), 1)
+	equal(t, strings.Count(r.Err, asText), textWarnings)
 	equal(t, strings.Count(r.Err, hidden), 1)
-	r.Says("9 tables", "8 tables")
+	r.Says("8 tables")
 	equal(t, db.night(0, "run", "2", append(job, "-q")...).Err, "")
 	db.LoseState()
 	equal(t, db.night(0, "run", "3", append(job, "-q")...).Err, "")
 
 	report := db.night(0, "doctor", "4", job...).Out
-	equal(t, strings.Count(report, asText), 1)
+	equal(t, strings.Count(report, asText), textWarnings)
 	equal(t, strings.Count(report, hidden), 1)
-	db.night(0, "plan", "4", job...).Prints(asText, hidden)
+	planned := db.night(0, "plan", "4", job...).Prints(hidden)
 
-	fixed := slices.Concat([]string{"--from-tables", "*", "--name", "fixed"}, r.FlagsAfter(asText), r.FlagsAfter(hidden))
+	fixed := append([]string{"--from-tables", "*", "--name", "fixed"}, r.FlagsAfter(hidden)...)
+	want := `{"n7":1.000000000,"dt":null}`
+	if db.isPostgres() {
+		planned.Prints(asText)
+		fixed = append(fixed, r.Says("9 tables").FlagsAfter(asText)...)
+		want = `{"n7":1.000000000,"dt":null,"fee7":2.000000000}`
+	}
 	r = db.night(0, "run", "4", fixed...)
 	equal(t, strings.Count(r.Err, asText)+strings.Count(r.Err, hidden), 0)
-	equal(t, db.glob(db.Path("lake/u7/dt_dir=4/*.ndjson")), `{"n7":1.000000000,"dt":null}`)
+	equal(t, db.glob(db.Path("lake/u7/dt_dir=4/*.ndjson")), want)
 
 	// The flags for a value that does not fit serve all tables too.
 	db.exec("UPDATE t SET wide = 0.0000000016")
 	r = db.night(65, "run", "5", fixed...)
 	db.night(0, "run", "5", append(fixed, r.FlagsAfter("decimal places")...)...)
 	contains(t, db.glob(db.Path("lake/t/dt_dir=5/*.ndjson")), `"wide":0.000000002`)
-	db.night(0, "run", "6", append(fixed, r.FlagsAfter("to round it")...)...)
+
+	// Text is another type than the earlier files have.
+	fixed = append(fixed, r.FlagsAfter("to round it")...)
+	r = db.night(64, "run", "6", fixed...).Says("wide is now string, but was decimal(38,9)")
+	db.night(0, "run", "6", append(fixed, r.FlagsAfter("to accept the change")...)...)
 	contains(t, db.glob(db.Path("lake/t/dt_dir=6/*.ndjson")), `"wide":"0.000000001600"`)
 
 	// A flag with this path would fix the variable's value.
@@ -148,10 +180,10 @@ func testNumbersOfManyTables(t *testing.T, db *database) {
 func testRounding(t *testing.T, db *database) {
 	db.exec("UPDATE t SET wide = 0.0000000026")
 	const computed = "SELECT id, wide * 2 AS n FROM t"
-	db.call(0, db.command("--query", computed, toDecimals)...).Says("rounded the query's computed columns: n to decimal(38,9)")
+	db.call(0, db.command("--query", computed)...).Prints("rounded the query's computed columns: n to decimal(38,9)")
 	equal(t, db.published(), `{"id":1,"n":0.000000005}`)
 
-	strict := []string{"--query", computed, toDecimals, "--type", "n:decimal(38,9)"}
+	strict := []string{"--query", computed, "--type", "n:decimal(38,9)"}
 	r := db.call(65, db.command(strict...)...)
 	equal(t, db.export(append(strict, r.FlagsAfter("decimal places")...)...), `{"id":1,"n":0.000000005}`)
 
@@ -160,7 +192,7 @@ func testRounding(t *testing.T, db *database) {
 		"SELECT * FROM (SELECT wide AS n, id + 1 AS next FROM t) inner_t",
 		"SELECT wide AS n FROM t UNION SELECT wide FROM t",
 	} {
-		stored := []string{"--query", query, "--select", "n", toDecimals}
+		stored := []string{"--query", query, "--select", "n"}
 		r := db.call(65, db.command(stored...)...)
 		equal(t, db.export(append(stored, r.FlagsAfter("decimal places")...)...), `{"n":0.000000003}`)
 		equal(t, db.export(append(stored, r.FlagsAfter("to round it")...)...), `{"n":"0.000000002600"}`)
@@ -177,21 +209,23 @@ func testRounding(t *testing.T, db *database) {
 }
 
 func testMapOfRunningJob(t *testing.T, db *database) {
-	parquet := []string{"--format", "parquet"}
-	db.night(0, "run", "1", parquet...)
-	mapped := append(parquet, toDecimals)
-	db.night(0, "run", "1", mapped...).Prints("already committed")
+	mapped := []string{"--format", "parquet"}
+	text := append(mapped, toStrings)
+	db.night(0, "run", "1", text...)
+	db.night(0, "run", "1", mapped...).Prints("already exported")
 
-	db.night(0, "run", "2", mapped...).Says("wide is now decimal(38,9), but was string")
+	const change = "wide is now decimal(38,9), but was string"
+	r := db.night(64, "run", "2", mapped...).Says(change)
+	db.night(0, "run", "2", append(mapped, r.FlagsAfter("to accept the change")...)...).Says(change)
 	equal(t, db.night(0, "run", "3", append(mapped, "-q")...).Err, "")
 	db.night(0, "run", "1", append(mapped, "--overwrite")...)
 	contains(t, db.glob(db.Path("lake/1/_manifest*")), "decimal(38,9)")
 
-	db.night(64, "run", "4", parquet...).Says("wide is now string, but was decimal(38,9)")
+	db.night(64, "run", "4", text...).Says("wide is now string, but was decimal(38,9)")
 }
 
 func testMapWithCursor(t *testing.T, db *database) {
-	job := db.command("--from-table", "t", "--cursor", "id", "--lag", "0s", "--select", "id, wide", toDecimals, "--set=source.type_map.bigint=string")
+	job := db.command("--from-table", "t", "--cursor", "id", "--lag", "0s", "--select", "id, wide", "--set=source.type_map.bigint=string")
 	db.call(0, job...)
 	db.call(0, job...)
 	db.exec("INSERT INTO t VALUES (10, 2, 2)")
@@ -203,7 +237,7 @@ func testMapWithCursor(t *testing.T, db *database) {
 }
 
 func testMapOfRetypedSource(t *testing.T, db *database) {
-	job := []string{"--format", "parquet", toDecimals}
+	job := []string{"--format", "parquet"}
 	db.night(0, "run", "1", job...)
 
 	db.exec("DROP TABLE t", "CREATE TABLE t (id bigint, wide numeric(65,12), price numeric(50,2))", "INSERT INTO t VALUES (1, 1, 1)")
@@ -296,7 +330,7 @@ func TestPostgresTypeMapNames(t *testing.T) {
 	}
 
 	equal(t, export("n,d,p,l", "decimal=decimal(9,3)"), `{"n":1.500,"d":1.500,"p":1.50,"l":[1.500]}`)
-	equal(t, export("n,p", "NUMERIC(10, 2)=float64"), `{"n":"1.5","p":1.5}`)
+	equal(t, export("n,p", "NUMERIC(10, 2)=float64"), `{"n":1.500000000,"p":1.5}`)
 	equal(t, export("i,j", "int8=string", "jsonb=string"), `{"i":"7","j":"[1]"}`)
 	equal(t, export("i,u", "int64=int8", "uuid=binary"), `{"i":7,"u":"+B1Prn3sEdCnZQCgyR5r9g=="}`)
 
@@ -304,8 +338,7 @@ func TestPostgresTypeMapNames(t *testing.T) {
 	r := db.call(0, "run", "-q", "--from", db.url, "--from-table", "t", "--to", db.Path("t.csv")).Says(asText+" (m)", asText+" (l)")
 	equal(t, db.export(append(r.FlagsAfter("type money"), "--from-table", "t", "--select", "m")...), `{"m":1.500000000}`)
 
-	r = db.call(0, db.command("--query", "SELECT 10::numeric/3 AS third, avg(p) FROM t")...).Says(asText + " (third, avg)")
-	equal(t, db.export(append(r.FlagsAfter(asText), "--query", "SELECT 10::numeric/3 AS third, avg(p) FROM t")...), `{"third":3.333333333,"avg":1.500000000}`)
+	equal(t, db.export("--query", "SELECT 10::numeric/3 AS third, avg(p) FROM t"), `{"third":3.333333333,"avg":1.500000000}`)
 
 	db.fails(64, "did you mean numeric?", "--from-table", "t", "--set=source.type_map.numerik=string")
 	db.fails(64, "no column of a postgres source", "--from-table", "t", "--set=source.type_map.uint8=string")
@@ -320,6 +353,6 @@ func TestMySQLTypeMapNames(t *testing.T) {
 		"INSERT INTO t VALUES (1, 1, 2, 2, '2026-01-01', '2026-01-01')")
 
 	const typeMap = `--set=source.type_map={boolean: bool, bigint unsigned: string, timestamp: date}`
-	equal(t, db.export("--from-table", "t", typeMap), `{"f":true,"s":1,"u":"2","b":2,"d":"2026-01-01 00:00:00","ts":"2026-01-01"}`)
-	equal(t, db.export("--query", "SELECT u, b, d FROM t", typeMap), `{"u":"2","b":2,"d":"2026-01-01 00:00:00"}`)
+	equal(t, db.export("--from-table", "t", typeMap), `{"f":true,"s":1,"u":"2","b":2,"d":"2026-01-01T00:00:00","ts":"2026-01-01"}`)
+	equal(t, db.export("--query", "SELECT u, b, d FROM t", typeMap), `{"u":"2","b":2,"d":"2026-01-01T00:00:00"}`)
 }

@@ -101,7 +101,7 @@ func testRotatedAfterDrop(_ *testing.T, db *database) {
 	db.quietly(args...)
 	db.exec("DROP TABLE u", "INSERT INTO t (id) VALUES (2)")
 	db.rotate("SELECT")
-	db.call(0, args...).Says("the source no longer has it")
+	db.call(4, args...).Says("the source no longer has it")
 	db.hasIDs("many/t", 2)
 }
 
@@ -229,15 +229,16 @@ func testReasons(t *testing.T, db *database) {
 	db.WriteFile("in.csv", "id,hush\n2,3\n")
 	fails := func(code int, table, reason string) {
 		t.Helper()
-		db.call(code, db.rotated("--name read --to DIR/out/ --from-table "+table)...)
+		db.call(code, db.rotated("--name read --to DIR/out/ --key next --on-schema-change fail --from-table "+table)...)
 		db.call(1, "status", "--check", "read").Prints(reason)
-		db.call(code, "run", "--name", "load", "--from", db.Path("in.csv"), "--to", "env:DB", "--table", table, "--mode", "upsert", "--primary-key", "id")
+		db.call(code, "run", "--name", "load", "--from", db.Path("in.csv"), "--to", "env:DB", "--table", table, "--mode", "upsert", "--primary-key", "id",
+			"--on-schema-change=fail", "--create-table=false")
 		db.call(1, "status", "--check", "load").Prints("destination", reason)
 		stored := db.glob(db.Path("state/*/monitoring/attempts/*"))
 		equal(t, strings.Contains(stored, "hush") || strings.Contains(stored, password), false)
 	}
 	db.Env["DB"] = db.url
-	db.call(0, db.rotated("--name read --to DIR/out/ --from-table t")...)
+	db.call(0, db.rotated("--name read --to DIR/out/ --key first --from-table t")...)
 	db.exec("ALTER TABLE t ADD added int")
 	fails(64, "t", "the columns have changed")
 	db.exec("ALTER TABLE t DROP added")
@@ -264,7 +265,7 @@ func testCounter(_ *testing.T, db *database) {
 	db.call(0, "status", "--check")
 	restart := map[string]string{"postgres": " RESTART IDENTITY"}[db.connector.Name]
 	db.exec("TRUNCATE t"+restart, "INSERT INTO t (v) VALUES (0)")
-	j.run("1 2 3")
+	j.runIncomplete("1 2 3")
 	j.reports(0, cursorcheck.Regressed)
-	db.call(0, many...).Says("below the position")
+	db.call(4, many...).Says("below the position")
 }

@@ -38,7 +38,7 @@ func testUpgradeKeyRanges(t *testing.T, create func(*testing.T) *database) {
 				db.assertVersions(kept, rows)
 
 				db.LoseState()
-				db.call(0, args...).Prints("already committed")
+				db.call(0, args...).Prints("already exported")
 			})
 		}
 	})

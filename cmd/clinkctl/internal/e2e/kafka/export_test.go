@@ -121,7 +121,7 @@ func TestCompression(t *testing.T) {
 		f.topic += "-new"
 		f.source("in.csv", "v\n"+strings.Repeat("x", 1000))
 		f.Options["compression"], f.Options["partitions"] = codec, "1"
-		f.run(0, "--create-table")
+		f.run(0)
 		f.expect("%S", "1008")
 		segment, err := os.ReadFile(fmt.Sprintf("%s/data/broker/%s-0/%020d.log", server(t, "_DIR"), f.topic, 0))
 		check(t, err)
@@ -157,7 +157,7 @@ func TestCompactedTopicNeedsKeys(t *testing.T) {
 func TestPreflight(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
-	f.run(64, "--to", f.url()+"-absent").Says("does not exist", "--create-table")
+	f.run(64, "--to", f.url()+"-absent", "--create-table=false").Says("does not exist", "--create-table")
 	f.run(64, "--set", "sinks.0.kafka.metadata_topic="+newFixture(t).topic).Says("cleanup.policy=delete")
 	f.Options["transaction"], f.Options["transaction_timeout"] = "run", "1h"
 	f.run(64).Says("transaction.max.timeout.ms (10m0s)")

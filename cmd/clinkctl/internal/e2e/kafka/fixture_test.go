@@ -247,7 +247,7 @@ func (f proxied) pauseAt(match func([]byte) bool) (p *harness.Process, release f
 			f.T.Logf("paused process:\n%s%s", p.Out.String(), p.Err.String())
 		}
 	})
-	eventually(f.T, "the request is sent", func() bool { return held.Load() || strings.Contains(p.Out.String(), "committed by") })
+	eventually(f.T, "the request is sent", func() bool { return held.Load() || strings.Contains(p.Out.String(), "exported ") })
 	if !held.Load() {
 		return p, nil
 	}

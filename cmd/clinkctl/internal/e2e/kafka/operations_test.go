@@ -23,7 +23,7 @@ func TestDoctor(t *testing.T) {
 	metadata, absent := "metadata-"+f.topic, f.url()+"-new"
 	f.Options["metadata_topic"] = metadata
 	f.doctor(0).Prints("for read_committed consumers", "timeout 1m0s <= transaction.max.timeout.ms 10m0s", "warn  durability: a failover")
-	f.doctor(0, "--to", absent, "--create-table")
+	f.doctor(0, "--to", absent)
 	topics, err := f.admin.ListTopics(t.Context())
 	check(t, err)
 	if topics.Has(metadata) || topics.Has(f.topic+"-new") {
@@ -32,7 +32,7 @@ func TestDoctor(t *testing.T) {
 
 	f.createTopic(metadata)
 	f.Options["transaction_timeout"], f.Options["key"] = "1h", "absent"
-	f.doctor(4, "--to", absent).Prints("--create-table", "cleanup.policy=compact", "exceeds the broker's", `column "absent"`)
+	f.doctor(4, "--to", absent, "--create-table=false").Prints("--create-table", "cleanup.policy=compact", "exceeds the broker's", `column "absent"`)
 
 	f.broker, f.Options["ca_file"] = "clink:test-secret@"+server(t, "_SASL"), server(t, "_DIR")+"/data/ca.pem"
 	for _, name := range []string{f.topic, metadata} {

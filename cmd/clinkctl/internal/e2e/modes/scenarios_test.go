@@ -99,7 +99,7 @@ var scenarios = map[string]func(*cell){
 	},
 	"create_table": func(c *cell) {
 		c.source("1,x,10")
-		c.exits(64, c.job.Run("x"))
+		c.exits(64, append(c.job.Run("x"), "--create-table=false"))
 		c.apply("x")
 		c.has("1,x,10")
 	},

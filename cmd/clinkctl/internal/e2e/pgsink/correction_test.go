@@ -40,7 +40,7 @@ func TestOverwritingOneDayOfAnAppendedTable(t *testing.T) {
 	d.WriteFile("2.csv", "id,at\n3,2026-01-01 23:00:00-02\n4,2026-01-02 23:00:00-02\n")
 	d.load(64, "2.csv", "2026-01-02", byDay).Says("use --overwrite")
 	d.load(65, "2.csv", "2026-01-02", byDay, "--overwrite").Says("2.csv:3: column at", "is outside")
-	d.load(0, "2.csv", "2026-01-02", byDay, "--overwrite", "--on-bad-row", "reject", "--rejects-to", d.Path("rejects")).Prints("1 row removed", "1 row rejected")
+	d.load(0, "2.csv", "2026-01-02", byDay, "--overwrite", "--on-bad-row", "reject", "--rejects-to", d.Path("rejects")).Prints("replaced 1 row", "rejected 1 row")
 	d.assert("SELECT id FROM orders ORDER BY id", "1\n3")
 }
 

@@ -59,7 +59,7 @@ func TestAbsentColumnKeepsItsDefault(t *testing.T) {
 	job := func(source, key string) []string {
 		return []string{"run", "--name=j", "--from", d.Path(source), "--to", d.url(), "--table", d.schema + ".orders", "--on-schema-change=evolve", "--key", key}
 	}
-	d.exits(65, job("in?.csv", "both")...).Says("status")
+	d.exits(65, job("in?.csv", "1")...).Says("status")
 	d.exits(0, job("in1.csv", "1")...)
 	d.exits(0, job("in2.csv", "2")...).Says("the source lacks columns that the previous run had")
 	d.assert("SELECT * FROM orders ORDER BY id", "1|paid\n2|new")

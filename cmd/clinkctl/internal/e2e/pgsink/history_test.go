@@ -176,11 +176,11 @@ func TestDirectoryRefilledBesideTable(t *testing.T) {
 	if err := os.RemoveAll(d.Path("out")); err != nil {
 		t.Fatal(err)
 	}
-	d.exits(0, args...).Says("use --overwrite")
+	d.exits(4, args...).Says("use --overwrite")
 	d.exits(0, append(args, "--overwrite")...)
-	d.exits(0, args...).Prints("already committed")
+	d.exits(0, args...).Prints("already exported")
 	d.loseState()
-	d.exits(0, args...).Prints("already committed")
+	d.exits(0, args...).Prints("already exported")
 	d.assertRows(6)
 	d.Verify(d.Path("out"), "--source")
 }

@@ -53,8 +53,8 @@ func TestCreateTableFromParquet(t *testing.T) {
 	d.WriteFile("in.ndjson", `{"Id":18446744073709551615,"d":1.5,"f":0.1,"b":"AP8=","l":["a\"\\",null,"NULL"],"s":{"x":1},"t":"2020-01-02T03:04:05+01:00","j":"x"}`+"\n"+`{"Id":1,"l":[]}`+"\n")
 	d.exits(0, "run", "--from", d.Path("in.ndjson"), "--to", d.Path("in.parquet"),
 		"--columns", "Id:uint64!,d:decimal(30,2),f:float32,b:binary,l:list<string>,s:struct<x:int8>,t:timestamptz,j:json")
-	d.load(64, "in.parquet", "a").Says("--create-table")
-	d.load(0, "in.parquet", "a", "--create-table")
+	d.load(64, "in.parquet", "a", "--create-table=false").Says("--create-table")
+	d.load(0, "in.parquet", "a")
 	d.assert("TABLE orders", `18446744073709551615|1.50|0.1|\x00ff|{"a\"\\",NULL,"NULL"}|{"x": 1}|2020-01-02 02:04:05+00|"x"`+"\n1||||{}|||")
 	d.assert("SELECT string_agg(format_type(atttypid, atttypmod), ';' ORDER BY attnum) FROM pg_attribute WHERE attrelid = 'orders'::regclass AND attnum > 0",
 		"numeric(20,0);numeric(30,2);real;bytea;text[];jsonb;timestamp with time zone;jsonb")
@@ -66,9 +66,9 @@ func TestTableFeatures(t *testing.T) {
 			note text DEFAULT 'none', "a""; b" text[], doc jsonb) PARTITION BY RANGE (id);
 		CREATE TABLE low PARTITION OF orders FOR VALUES FROM (0) TO (10); CREATE TABLE high PARTITION OF orders DEFAULT`)
 	d.WriteFile("in.ndjson", `{"doc":"x","ID":1,"twice":0,"a\"; b":["é\u00e9,",null,3]}`+"\n"+`{"ID":"11","doc":{"a":1},"a\"; b":"{x}"}`+"\n")
-	d.load(0, "in.ndjson", "a").Says("is generated")
+	d.load(0, "in.ndjson", "a", "--verbose").Says("is generated")
 	d.assert("TABLE orders", `1|1|2|none|{"éé,",NULL,3}|"x"`+"\n"+`2|11|22|none|{x}|{"a": 1}`)
-	d.load(64, "orders.csv", "b").Says(`no column "name"`)
+	d.load(64, "orders.csv", "b", "--on-schema-change=fail").Says(`no column "name"`)
 }
 
 func TestBadRows(t *testing.T) {
@@ -78,13 +78,13 @@ func TestBadRows(t *testing.T) {
 			"x,2": {"in.csv:3", "column id"}, "2,1.25": {"in.csv:3", "exactly"}, "2,1": {"in.csv:3", "orders_n_key"},
 		} {
 			d.WriteFile("in.csv", "id,n\n1,1\n"+row+"\n3,3\n")
-			d.load(65, "in.csv", "a").Says(says...)
+			d.load(65, "in.csv", "a", "--on-schema-change=fail").Says(says...)
 		}
 		d.assertRows(0)
 		d.WriteFile("in.csv", "id,n\n1,1\n2,2\n")
 		d.load(0, "in.csv", "a")
 		d.WriteFile("in.csv", "id,n\n3,3\nx,4\n5,5.55\n")
-		d.load(0, "in.csv", "b", "--on-bad-row", "reject", "--rejects-to", d.Path("bad"))
+		d.load(0, "in.csv", "b", "--on-schema-change=fail", "--on-bad-row", "reject", "--rejects-to", d.Path("bad"))
 		d.assertRows(3)
 	})
 }
@@ -104,10 +104,10 @@ func TestBadRowInLargeSource(t *testing.T) {
 func TestStockServer(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "POSTGRES_STOCK", "")
-	d.load(64, "orders.csv", "a", "--create-table", "--set", "sinks.0.postgres.two_phase=on").Says("max_prepared_transactions")
-	d.load(0, "orders.csv", "a", "--create-table").Says("ordinary transaction")
+	d.load(64, "orders.csv", "a", "--set", "sinks.0.postgres.two_phase=on").Says("max_prepared_transactions")
+	d.load(0, "orders.csv", "a", "--verbose").Says("ordinary transaction")
 	d.loseState()
-	d.load(0, "orders.csv", "a", "--create-table")
+	d.load(0, "orders.csv", "a")
 	d.assertRows(6)
 }
 

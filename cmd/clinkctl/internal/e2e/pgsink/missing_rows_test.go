@@ -48,19 +48,19 @@ func TestNextKeyNoticesLoss(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := newNumbered(t)
 			job := d.jobFile("source: {path: '" + d.Path("{key}.csv") + "'}")
-			load := func(keys string) harness.Result {
-				return d.exits(0, append([]string{"run", job, "--keys", keys}, strings.Fields(c.flags)...)...)
+			load := func(code int, keys string) harness.Result {
+				return d.exits(code, append([]string{"run", job, "--keys", keys}, strings.Fields(c.flags)...)...)
 			}
-			load("1")
+			load(0, "1")
 			d.sql(backUp)
-			load("2,3")
+			load(0, "2,3")
 			d.sql(c.event)
-			if c.lost != "" { // before any run has noticed
-				d.exits(1, "status", "--check", "--failed-keys", job).Prints("keys lack rows")
-			}
-			r := load("4")
-			if c.lost != "" {
-				d.exits(1, "status", "--check", "--failed-keys", job).Prints("keys lack rows")
+			if c.lost == "" {
+				load(0, "4")
+			} else {
+				d.exits(4, "status", "--check", "--failed-keys", job).Prints("keys lack rows") // before any run has noticed
+				r := load(4, "4")
+				d.exits(4, "status", "--check", "--failed-keys", job).Prints("keys lack rows")
 				d.followOffer(r.Says("keys " + c.lost + ": a destination has lost"))
 			}
 			d.exits(0, "status", "--check", "--failed-keys", job)
@@ -82,11 +82,10 @@ func TestKeylessReplace(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newNumbered(t)
-			for _, id := range []string{"1", "2", "1"} {
-				d.loadKeyless(0, id+".csv", flags...)
+			for _, id := range []string{"1", "2", "1", "1"} {
+				d.loadKeyless(0, id+".csv", flags...).Prints("exported 1 row")
 				d.assert(allIDs, id)
 			}
-			d.loadKeyless(0, "1.csv", flags...).Prints("nothing to do")
 			d.sql("DELETE FROM orders")
 			d.loadKeyless(0, "1.csv", append(flags, "--overwrite")...)
 			d.assert(allIDs, "1")
@@ -95,31 +94,32 @@ func TestKeylessReplace(t *testing.T) {
 	}
 }
 
+// With on_existing: add, a replace of an unchanged source has nothing to do.
 func TestKeylessScopesAreIndependent(t *testing.T) {
 	d := newNumbered(t)
-	d.loadKeyless(0, "1.csv", "--replace-where", "id=1")
-	d.loadKeyless(0, "2.csv", "--replace-where", "id=2")
-	d.loadKeyless(0, "1.csv", "--replace-where", "id=1").Prints("nothing to do")
+	d.loadKeyless(0, "1.csv", "--set=on_existing=add", "--replace-where", "id=1")
+	d.loadKeyless(0, "2.csv", "--set=on_existing=add", "--replace-where", "id=2")
+	d.loadKeyless(0, "1.csv", "--set=on_existing=add", "--replace-where", "id=1").Prints("nothing to do")
 }
 
-func TestKeylessDroppedTable(t *testing.T) {
+func TestKeylessAppendToDroppedTable(t *testing.T) {
 	d := newNumbered(t)
-	d.loadKeyless(0, "1.csv")
-	d.loadKeyless(0, "2.csv")
+	d.loadKeyless(0, "1.csv", "--mode=append")
+	d.loadKeyless(0, "2.csv", "--mode=append")
 	d.sql("DROP TABLE orders")
 	for _, file := range []string{"2.csv", "1.csv", "2.csv"} {
-		if r := d.loadKeyless(0, file); strings.Contains(r.Err, "duplicated") {
+		if r := d.loadKeyless(0, file, "--mode=append"); strings.Contains(r.Err, "duplicated") {
 			t.Errorf("%s: %s", file, r.Err)
 		}
 	}
-	d.loadKeyless(64, "1.csv", "--overwrite")
+	d.loadKeyless(64, "1.csv", "--mode=append", "--overwrite")
 	d.assert(allIDs, "1,2")
 	d.exits(0, "verify", "job")
 }
 
-func TestKeylessDroppedTableBesideFiles(t *testing.T) {
+func TestKeylessAppendToDroppedTableBesideFiles(t *testing.T) {
 	d := newNumbered(t)
-	job := d.jobFile("source: {path: " + d.Path("1.csv") + "}")
+	job := d.jobFile("on_existing: add\nsource: {path: " + d.Path("1.csv") + "}")
 	d.WriteFile("job.yaml", strings.Replace(d.ReadFile("job.yaml"), "}]", "}, {to: "+d.Path("archive")+"}]", 1))
 	d.exits(0, "run", job)
 	d.sql("DROP TABLE orders")

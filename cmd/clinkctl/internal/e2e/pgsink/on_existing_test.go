@@ -13,10 +13,10 @@ import (
 
 const keylessOrders = "CREATE TABLE orders (id int, name text);"
 
-// guarded returns the arguments that load in.csv into orders with on_existing: fail, and without a key.
+// guarded returns the arguments that load in.csv into orders without a key.
 func (d *database) guarded(flags ...string) []string {
 	d.Env["DB"] = d.url()
-	return append([]string{"run", "--set", "on_existing=fail", "--from", d.Path("in.csv"), "--to", "env:DB", "--table", d.schema + ".orders"}, flags...)
+	return append([]string{"run", "--from", d.Path("in.csv"), "--to", "env:DB", "--table", d.schema + ".orders"}, flags...)
 }
 
 // takeOffer runs the command that a refusal offers for a purpose.
@@ -38,7 +38,7 @@ func TestRepeatedLoadAddsNothing(t *testing.T) {
 		d.exits(0, d.guarded()...).Prints("nothing to do")
 
 		d.WriteFile("in.csv", "id,name\n1,a\n2,b\n")
-		d.exits(64, d.guarded("--key", "1")...)
+		d.exits(64, d.guarded("--key", "1", "--state", d.Path("other"))...) // where the failed key is no finding of later runs
 		refusal := d.exits(64, d.guarded()...)
 		d.assertRows(1)
 
@@ -140,7 +140,7 @@ func TestRepeatedExportOfManyTables(t *testing.T) {
 	d.Env["DB"] = d.url()
 	tables := func(names string, flags ...string) []string {
 		patterns := d.schema + "." + strings.ReplaceAll(names, ",", ","+d.schema+".")
-		return append([]string{"run", "--set", "on_existing=fail", "--from", "env:DB", "--from-tables", patterns}, flags...)
+		return append([]string{"run", "--from", "env:DB", "--from-tables", patterns}, flags...)
 	}
 
 	toTables := []string{"--to", "env:DB", "--table", d.schema + ".copy_{table}", "--create-table"}
@@ -166,7 +166,7 @@ func TestCursorAfterRefusal(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "POSTGRES", keylessOrders+"CREATE TABLE source (id int PRIMARY KEY, name text); INSERT INTO source VALUES (1, 'a')")
 	load := d.guarded("--from-table", d.schema+".source")
-	load[4] = "env:DB"
+	load[2] = "env:DB"
 
 	d.exits(0, load...)
 	d.sql("INSERT INTO source VALUES (2, 'b')")

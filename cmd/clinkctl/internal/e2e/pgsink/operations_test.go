@@ -16,10 +16,10 @@ func (d *database) doctor(flags ...string) []string {
 
 func TestDoctor(t *testing.T) {
 	bothServers(t, "", func(t *testing.T, d *database, twoPhase bool) {
-		d.exits(4, d.doctor()...).Prints("orders does not exist")
-		d.exits(0, d.doctor("--create-table")...).Prints("guarantee: exactly_once", "max_prepared_transactions")
+		d.exits(4, d.doctor("--create-table=false")...).Prints("orders does not exist")
+		d.exits(0, d.doctor()...).Prints("guarantee: exactly_once", "max_prepared_transactions")
 		d.assert("SELECT count(*) FROM pg_tables WHERE schemaname = current_schema()", "0")
-		d.load(0, "orders.csv", "first", "--create-table")
+		d.load(0, "orders.csv", "first")
 		if !twoPhase {
 			d.exits(4, d.doctor("--set", "sinks.0.postgres.two_phase=on")...).Prints("0, but two_phase is on")
 		}

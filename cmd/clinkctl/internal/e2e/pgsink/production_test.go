@@ -58,11 +58,12 @@ func TestSequenceBehind(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDatabase(t, "POSTGRES", "CREATE TABLE orders (id "+c.column+" PRIMARY KEY, n serial)")
+			flags := append(c.flags, "--set=sinks.0.postgres.advance_sequences=false")
 			d.WriteFile("in.csv", "id\n3\n-2\n")
-			d.sql(d.advised(d.warnings("in.csv", "a", c.flags...), "to advance it, have its owner run: "))
+			d.sql(d.advised(d.warnings("in.csv", "a", flags...), "to advance it, have its owner run: "))
 			d.assert("INSERT INTO orders DEFAULT VALUES RETURNING id", c.next)
 			d.WriteFile("in.csv", "id\n2\n")
-			if w := d.warnings("in.csv", "b", c.flags...); w != "" {
+			if w := d.warnings("in.csv", "b", flags...); w != "" {
 				t.Errorf("a warning although no sequence is behind: %s", w)
 			}
 		})
@@ -76,7 +77,7 @@ func TestTriggers(t *testing.T) {
 			AS 'BEGIN PERFORM Tell(); IF NEW.id % 2 = 0 THEN RETURN NULL; END IF; RETURN NEW; END';
 		CREATE TRIGGER odd BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION odd()`)
 	d.load(64, "orders.csv", "a", "--set=sinks.0.postgres.two_phase=on").Says("two_phase=off")
-	d.load(0, "orders.csv", "a").Says("may use NOTIFY", "stored 3 of 6 rows")
+	d.load(0, "orders.csv", "a", "--verbose").Says("may use NOTIFY", "stored 3 of 6 rows")
 	d.assertIDs("1 3 5")
 	d.assert("SELECT row_count FROM clinkctl_commits", "3")
 }
@@ -110,13 +111,13 @@ func TestRestrictedRole(t *testing.T) {
 	d.sql(setup + "GRANT" + d.advised(report, "fix: GRANT"))
 	d.exits(0, d.doctor()...)
 	d.WriteFile("in.csv", "id,name\n1,a\n")
-	d.sql(d.advised(d.warnings("in.csv", "a"), "that default, have its owner run: "))
+	d.sql(d.advised(d.warnings("in.csv", "a"), "later ones, have its owner run: "))
 	d.assert("SELECT nextval('orders_id_seq')", "2")
 
 	d.sql("ALTER TABLE orders ENABLE ROW LEVEL SECURITY; CREATE POLICY low ON orders WITH CHECK (id < 10)")
 	for _, bad := range []string{"10,x", "3,far too long"} {
 		d.WriteFile("in.csv", "id,name\n2,x\n"+bad+"\n4,x\n")
-		d.load(65, "in.csv", "b").Says("in.csv:3")
+		d.load(65, "in.csv", "b", "--on-schema-change=fail").Says("in.csv:3")
 	}
 	d.WriteFile("in.csv", "id,name\n2,\"\\N\t\\t\n\"\n3,\n4,\"\"\n")
 	d.load(0, "in.csv", "b")

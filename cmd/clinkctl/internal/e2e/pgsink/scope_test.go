@@ -71,10 +71,10 @@ func TestScopedReplace(t *testing.T) {
 		d.load(65, "local.csv", "b", scope)
 		d.assertIDs("1 4 5 6 7")
 		d.WriteFile("empty.csv", "id,at,region\n")
-		d.load(0, "empty.csv", "c", scope).Says("the old rows were kept")
+		d.load(4, "empty.csv", "c", scope).Says("the old rows were kept")
 		d.load(0, "empty.csv", "c", scope, "--on-empty=write")
 		d.assertIDs("1 4 5 6")
-		if r := d.load(0, "empty.csv", "nothing-to-keep", scope); strings.Contains(r.Out, "old rows") {
+		if r := d.load(0, "empty.csv", "nothing-to-keep", scope, "--verbose"); strings.Contains(r.Out, "old rows") {
 			t.Error(r.Out)
 		}
 		d.load(0, "in.csv", "d", "--mode=replace")

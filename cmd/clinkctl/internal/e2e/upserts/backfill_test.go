@@ -30,8 +30,13 @@ func TestPostgresRelativeRangeKeepsALaterKey(t *testing.T) {
 				return slices.Concat(args, flags, []string{"--mode", mode})
 			}
 			d.exits(0, job("id,v\n1,2\n", "--key={date-1}")...)
+
+			code := 0
+			if mode == "upsert" { // the table lacks the rows of the skipped keys, which is a finding
+				code = 4
+			}
 			for _, state := range []string{"state", "new-state"} {
-				d.exits(0, job("id,v\n1,1\n", "--keys={date-4}..{date-3}", "--state", d.Path(state))...).
+				d.exits(code, job("id,v\n1,1\n", "--keys={date-4}..{date-3}", "--state", d.Path(state))...).
 					Prints("2 outdated").Says("would overwrite the later key")
 			}
 			d.assert("SELECT id, v FROM t", "1|2")

@@ -198,7 +198,7 @@ func TestCassandraRefusals(t *testing.T) {
 	f.flags = nil
 	f.run(64, "a", "--table=absent.t").Says(`keyspace "absent" does not exist`)
 	f.flags = []string{"--table", c.name}
-	f.run(64, "a").Says("use --create-table")
+	f.run(64, "a", "--create-table=false").Says("use --create-table")
 	c.cql("CREATE TABLE @ (region text, other int, id counter, name counter STATIC, PRIMARY KEY (region, other))")
 	f.run(64, "a").Says("give exactly those", "has counters", "is static")
 	c.cql("ALTER TABLE @ WITH gc_grace_seconds = 60")

@@ -21,10 +21,10 @@ func emptied(f *fixture) {
 		if name == "lost-state" {
 			f.loseState()
 		}
-		r := f.exits(0, args...)
+		r := f.exits(0, append(args, "--json")...)
 		r.Says("being written again")
 		if name == "kept-state" {
-			r.Prints("6 upserts")
+			r.Prints(`"upserts": 6`)
 		}
 		f.assertModel()
 	}
@@ -83,17 +83,22 @@ func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	for mode, key := range map[string]string{"append": "", "upsert": "id"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
+			var flags []string
+			if key == "" && backend == "mysql" { // only an append in batches can stop halfway
+				flags = []string{inBatches}
+			}
+
 			links := "2" // PostgreSQL rejects an appended row before the third commits
-			if inBatches := key != "" || backend == "mysql"; inBatches {
+			if key != "" || backend == "mysql" {
 				links = "3"
 				t.Run("Replay", func(t *testing.T) {
-					d, args := stopped(t, key)
+					d, args := stopped(t, key, flags...)
 					d.exits(0, args...).Says("being written again")
 					d.assert("SELECT id FROM t ORDER BY id", all)
 					assertEqual(t, 0, len(spoolFiles(d)))
 				})
 				t.Run("LostSpool", func(t *testing.T) {
-					d, args := stopped(t, key)
+					d, args := stopped(t, key, flags...)
 					for _, file := range spoolFiles(d) {
 						assertEqual(t, nil, os.Remove(file))
 					}
@@ -101,12 +106,12 @@ func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 				})
 			}
 			t.Run("ChainReloaded", func(t *testing.T) {
-				d, args := stopped(t, key, "--commit=checkpoint")
+				d, args := stopped(t, key, append(flags, "--commit=checkpoint")...)
 				reload(d, args)
 				d.assert("SELECT count(*) FROM clinkctl_metadata WHERE name LIKE '.clinkctl/dropped-%'", links)
 			})
 			t.Run("ChainConsumed", func(t *testing.T) {
-				d, args := stopped(t, key, "--commit=checkpoint")
+				d, args := stopped(t, key, append(flags, "--commit=checkpoint")...)
 				d.loseState()
 				d.exits(4, args...)
 				d.sql("INSERT INTO t VALUES (9)")
@@ -114,7 +119,7 @@ func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 				d.assert("SELECT id FROM t ORDER BY id", "5\n6\n9")
 				d.sql("TRUNCATE TABLE t")
 				d.loseState()
-				d.exits(0, args...).Prints("already committed")
+				d.exits(0, args...).Prints("already exported")
 			})
 		})
 	}

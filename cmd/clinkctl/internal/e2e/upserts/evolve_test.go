@@ -14,6 +14,9 @@ import (
 
 const add, evolve = "--on-schema-change=add", "--on-schema-change=evolve"
 
+// keepTypes makes a value that is too large for its column a bad row. By default, the column is widened.
+const keepTypes = "--on-schema-change=fail"
+
 // evolveSuite tests on_schema_change through the command line.
 func evolveSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	for format, mode := range map[string][]string{"csv": nil, "ndjson": {"--mode=upsert", "--primary-key=id"}} {
@@ -34,7 +37,7 @@ func evolveSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Run("Plan", func(t *testing.T) {
 		d := newDatabase(t, server, "CREATE TABLE t (id smallint, s varchar(2))")
 		const csv = "id,s,n\n70000,abc,1\n"
-		d.exits(64, d.job("t", "", csv)...).Says("--on-schema-change")
+		d.exits(64, d.job("t", "", csv, keepTypes)...).Says("--on-schema-change")
 		args := d.job("t", "", csv, evolve)
 		d.exits(0, append([]string{"plan"}, args[1:]...)...).Prints("ALTER TABLE", "ADD COLUMN")
 		d.assertColumns("id int16; s string(2)")

@@ -57,10 +57,13 @@ type fixture struct {
 	target
 	proxy *tcpproxy.Proxy
 	model map[key]string
+
+	// hasFailed records, for each --key= argument, whether all its runs have failed without committing.
+	hasFailed map[string]bool
 }
 
 func newFixture(t *testing.T, at target) *fixture {
-	return &fixture{harness.NewWorkspace(t), at, tcpproxy.Start(t, "127.0.0.1:0", at.address), map[key]string{}}
+	return &fixture{harness.NewWorkspace(t), at, tcpproxy.Start(t, "127.0.0.1:0", at.address), map[key]string{}, map[string]bool{}}
 }
 
 // record returns a changelog line and applies it to the model. An empty kind or name is left out.
@@ -133,7 +136,20 @@ func (f *fixture) expect(code int, r harness.Result) harness.Result {
 	if r.Code != code || strings.Contains(r.Out+r.Err, password) {
 		f.T.Fatalf("%v: exit %d, want %d and no password\n%s%s", r.Args, r.Code, code, r.Out, r.Err)
 	}
+	f.noteOutcome(r)
 	return r
+}
+
+// noteOutcome updates hasFailed.
+func (f *fixture) noteOutcome(r harness.Result) {
+	at := slices.IndexFunc(r.Args, func(arg string) bool { return strings.HasPrefix(arg, "--key=") })
+	if at < 0 || r.Args[0] != "run" {
+		return
+	}
+
+	if failed, seen := f.hasFailed[r.Args[at]]; failed || !seen {
+		f.hasFailed[r.Args[at]] = r.Code == 1 || r.Code == 64 || r.Code == 65
+	}
 }
 
 func (f *fixture) run(code int, name string, flags ...string) harness.Result {

@@ -79,7 +79,7 @@ func inferredSuite(t *testing.T, open func(*testing.T) *nightly) {
 			n.load(0, "id,n\n123,1\n", flags...)
 			const codes = "id,n\n5,2\n0123,9\n"
 			refusal := n.load(65, codes, flags...).Says("column id")
-			n.load(64, codes, append(flags, "--type=id:string")...).Says("column id")
+			n.load(64, codes, append(flags, "--type=id:string", keepTypes)...).Says("column id")
 			n.assertRows("id, n", "123|1")
 			if n.follow(refusal, codes, flags...) {
 				n.load(0, "id,n\n123,1\n", flags...)
@@ -96,7 +96,7 @@ func inferredSuite(t *testing.T, open func(*testing.T) *nightly) {
 		rejects, _ := filepath.Glob(n.Path("rejects/*.ndjson"))
 		assertEqual(t, 1, len(rejects))
 		n.load(64, "id,zip\n"+strings.Repeat("2,02134\n", 11), reject...).Says("--type zip:string")
-		refusal := n.load(64, "id,zip\n2,02134\n", "--columns=id:int64,zip:string")
+		refusal := n.load(64, "id,zip\n2,02134\n", "--columns=id:int64,zip:string", keepTypes)
 		n.follow(refusal, "id,zip\n2,02134\n", "--columns=id:int64,zip:string")
 		assertEqual(t, true, strings.Contains(n.query("id, zip"), "2|02134"))
 	})

@@ -136,7 +136,7 @@ func TestPostgresCountsTheKeysThatItDeletes(t *testing.T) {
 	d := newDatabase(t, postgres, `CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3), (4);
 		CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
 		CREATE TRIGGER keep BEFORE DELETE ON t FOR EACH ROW WHEN (OLD.id = 2) EXECUTE FUNCTION keep()`)
-	d.exits(0, d.job("t", "id", "id\n1\n", "--delete-missing")...).Prints("2 missing keys")
+	d.exits(0, d.job("t", "id", "id\n1\n", "--delete-missing")...).Prints("deleted 2 rows")
 }
 
 // A copy of a MySQL table has the types of its source.

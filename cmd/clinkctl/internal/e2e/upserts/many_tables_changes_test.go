@@ -42,7 +42,7 @@ func changesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		INSERT INTO a VALUES (1, 'x', 1, 1); INSERT INTO b VALUES (1, 'x')`
 	t.Run("Cursors", func(t *testing.T) {
 		m := newCopy(t, server, tables)
-		job := m.incremental("create_table: true", "{match: b, mode: upsert}")
+		job := m.incremental("", "{match: b, mode: upsert}")
 		m.exits(0, job...)
 		m.source.sql("INSERT INTO a VALUES (2, 'y', 2, 2); INSERT INTO b VALUES (2, 'y')")
 		m.loseState()
@@ -52,8 +52,8 @@ func changesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 
 		// A replace goes past the position, so no earlier export knows where to continue.
 		m.source.sql("INSERT INTO a VALUES (3, 'z', 3, 3)")
-		m.exits(0, m.incremental("create_table: true", "{match: a, mode: replace}, {match: b, mode: upsert}")...)
-		job = m.incremental("create_table: true", "{match: b, mode: upsert}")
+		m.exits(0, m.incremental("", "{match: a, mode: replace}, {match: b, mode: upsert}")...)
+		job = m.incremental("", "{match: b, mode: upsert}")
 		move := m.quoted(m.exits(64, job...), "`clinkctl (position [^`]* --move-to VALUE --yes)`")
 		m.exits(0, strings.Fields(strings.Replace(move, "VALUE", "3", 1))...)
 		m.source.sql("INSERT INTO a VALUES (4, 'z', 4, 4)")
@@ -65,7 +65,7 @@ func changesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		job := func(key, sink string) []string {
 			return m.command(key, "mode: replace"+sink, "{match: b, mode: upsert}")
 		}
-		m.exits(0, job("1", ", create_table: true")...)
+		m.exits(0, job("1", "")...)
 		if m.backend == "mysql" {
 			m.sql("GRANT ALTER ON " + m.schema + ".* TO " + m.schema + "; ALTER TABLE a MODIFY own int NOT NULL, MODIFY w int NOT NULL DEFAULT 7 COMMENT 'is NOT NULL'")
 			m.source.sql("ALTER TABLE a MODIFY w int")
@@ -75,13 +75,13 @@ func changesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		}
 		m.exits(0, append([]string{"plan"}, m.command("2", "mode: replace", "{match: a, types: 'w:int32!'}")[1:]...)...)
 		m.source.sql("UPDATE a SET w = NULL")
-		r := m.exits(64, append(job("2", ""), "--on-schema-change=evolve")...)
+		r := m.exits(64, append(job("2", ", create_table: false"), "--on-schema-change=evolve")...)
 		m.sql(m.quoted(r, "run: (ALTER TABLE .*;)"))
-		m.exits(0, job("2", "")...)
+		m.exits(0, job("2", ", create_table: false")...)
 		m.assert("SELECT count(*) FROM a WHERE w IS NULL; INSERT INTO a (id, v, own) VALUES (9, 'x', 1); SELECT w FROM a WHERE id = 9", "1\n7")
 
 		m.source.sql("ALTER TABLE a DROP v; ALTER TABLE b DROP v")
-		next := job("3", ", create_table: true")
+		next := job("3", "")
 		next = append(next, "--on-schema-change="+m.quoted(m.exits(64, next...), "to accept the change, add: on_schema_change: (.*)"))
 		m.exits(0, append([]string{"plan"}, next[1:]...)...).Prints("ALTER TABLE")
 		m.exits(0, next...).Says("altered the table", "so they are NULL")
@@ -96,7 +96,7 @@ func changesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 			{m.Path("in.csv"), "--set=sinks.0.table=" + m.schema + ".b"},
 		} {
 			m.WriteFile("guessed.yaml", m.exits(0, append([]string{"guess", "--to=env:TARGET"}, from...)...).Out)
-			m.exits(0, "run", m.Path("guessed.yaml"), "--create-table", fmt.Sprint("--key=", len(from)))
+			m.exits(0, "run", m.Path("guessed.yaml"), fmt.Sprint("--key=", len(from)))
 		}
 		m.assert("SELECT id FROM b ORDER BY 1", "1\n5")
 	})

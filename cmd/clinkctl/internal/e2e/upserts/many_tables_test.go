@@ -180,7 +180,7 @@ func TestMySQLManyTablesKilledBeforeCommit(t *testing.T) {
 	t.Run("LostState", func(t *testing.T) {
 		m, job := kill(t)
 		m.loseState()
-		m.exits(0, job...).Prints("exactly_once")
+		m.exits(0, append(job, "--json")...).Prints(`"exactly_once"`)
 		m.assertMirrored()
 		m.exits(0, job...)
 		m.assertMirrored()

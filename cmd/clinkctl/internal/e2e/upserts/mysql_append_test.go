@@ -13,17 +13,18 @@ import (
 
 const (
 	exactlyOnce = "--guarantee=exactly_once"
+	inBatches   = "--set=sinks.0.mysql.atomic_append=false"
 	appendTable = "CREATE TABLE t (n int AUTO_INCREMENT PRIMARY KEY, v varchar(20), CHECK (v <> 'bad'))"
 	appended    = "SELECT group_concat(v ORDER BY n) FROM t"
 )
 
-// newAppend returns the command that appends a, a, a third value and b in two checkpoints, without and
-// with the guarantee.
+// newAppend returns the command that appends a, a, a third value and b in two checkpoints: in batches,
+// and in the default single transaction.
 func newAppend(t *testing.T, third string) (d *database, batched, exact []string) {
 	d = newDatabase(t, mysql, appendTable)
 	d.to = d.url(d.proxy.Addr)
-	batched = d.job("t", "", "v\na\na\n"+third+"\nb\n", d.batchRows(2), "--checkpoint-rows=2")
-	return d, batched, slices.Concat(batched, []string{exactlyOnce})
+	exact = d.job("t", "", "v\na\na\n"+third+"\nb\n", d.batchRows(2), "--checkpoint-rows=2")
+	return d, slices.Concat(exact, []string{inBatches}), slices.Clip(exact)
 }
 
 func TestMySQLAtomicAppends(t *testing.T) {
@@ -46,7 +47,7 @@ func TestMySQLAtomicAppends(t *testing.T) {
 	})
 	t.Run("TwoProcesses", func(t *testing.T) {
 		d, _, exact := newAppend(t, "third-row")
-		first, action := d.pause("third-row", exact...)
+		first, action := d.pause("third-row", append(exact, "--verbose")...)
 		second, other := d.pause("START TRANSACTION", append(exact, "--state", d.Path("other"), "--wait=1m")...)
 		d.assert(appended, "NULL")
 		other <- tcpproxy.Forward
@@ -78,7 +79,7 @@ func TestMySQLAtomicAppends(t *testing.T) {
 		d.WriteFile("in.csv", "v\na\na\ngood\nb\n")
 		d.exits(0, exact...)
 		d.assert(appended, "a,a,good,b")
-		d.exits(0, d.job("t", "", "v\nbad\nc\n", exactlyOnce, "--on-constraint=reject", "--max-rejects=1", "--rejects-to", d.Path("rejects"))...)
+		d.exits(0, d.job("t", "", "v\nbad\nc\n", "--on-constraint=reject", "--max-rejects=1", "--rejects-to", d.Path("rejects"))...)
 		d.assert(appended, "a,a,good,b,c")
 	})
 	t.Run("CommitPerCheckpoint", func(t *testing.T) {
@@ -100,7 +101,7 @@ func TestMySQLAtomicAppends(t *testing.T) {
 		staging := "--staging=" + d.Path("staging")
 		d.exits(64, job("--key=k", exactlyOnce)...).Says("set staging")
 		cursor := slices.Clip(job("--name=cursor", "--incremental=cursor", "--cursor=n", "--lag=0s", staging))
-		for _, args := range [][]string{job("--key=k", staging, exactlyOnce), append(cursor, exactlyOnce)} {
+		for _, args := range [][]string{job("--key=k", staging), cursor} {
 			d.sql("DELETE FROM t; DROP TABLE IF EXISTS clinkctl_metadata")
 			d.loseState()
 			d.killAt("second-row", args...)
@@ -110,9 +111,9 @@ func TestMySQLAtomicAppends(t *testing.T) {
 			d.assert(appended, "a,second-row")
 		}
 		d.sql("INSERT INTO s VALUES (3, 'c')")
-		d.exits(0, cursor...).Prints("at_least_once")
+		d.exits(0, append(cursor, inBatches)...).Prints("at least once")
 		d.sql("INSERT INTO s VALUES (4, 'd')")
-		d.exits(0, append(cursor, exactlyOnce)...).Prints("exactly_once")
+		d.exits(0, append(cursor, "--json")...).Prints(`"guarantee": "exactly_once`)
 		d.assert(appended, "a,second-row,c,d")
 	})
 	t.Run("SQLJob", func(t *testing.T) {

@@ -41,11 +41,11 @@ func TestMySQLReplace(t *testing.T) {
 		INSERT INTO t VALUES (1, '2026-01-01 23:59:59.999999', 'eu'), (2, '2026-01-02', 'eu'), (3, '2026-01-02 23:59:59.999999', 'eu'), (4, '2026-01-03', 'eu'),
 			(5, '2026-01-02', 'EU'), (6, '2026-01-02', 'éu'), (7, '2026-01-02', 'eu '), (8, NULL, 'eu'), (9, NULL, 'x'' OR ''1')`)
 	const ids = "SELECT group_concat(id ORDER BY id) FROM t"
-	d.exits(0, d.replace("day(AT) = 2026-01-02 AND region = eu", "id,at,region\n10,2026-01-03T01:00:00+02:00,eu\n")...).Prints("guarantee: exactly_once")
+	d.exits(0, d.replace("day(AT) = 2026-01-02 AND region = eu", "id,at,region\n10,2026-01-03T01:00:00+02:00,eu\n", "--verbose")...).Prints("guarantee: exactly_once")
 	d.assert(ids, "1,4,5,6,7,8,9,10")
-	d.exits(0, d.replace("region = 'x'' OR ''1'", "id,region\n")...).Says("the old rows were kept")
+	d.exits(4, d.replace("region = 'x'' OR ''1'", "id,region\n")...).Says("the old rows were kept")
 	d.exits(0, d.replace("region = 'x'' OR ''1'", "id,region\n", "--on-empty=write")...)
-	d.exits(0, d.replace("region = 'x'' OR ''1'", "id,region\n", "--set=on_incomplete=fail")...) // there is nothing to keep
+	d.exits(0, d.replace("region = 'x'' OR ''1'", "id,region\n")...) // there is nothing to keep
 	d.exits(0, d.replace("region = éu", "id,region\n11,éu\n")...)
 	d.assert(ids, "1,4,5,7,8,10,11")
 	for where, problem := range map[string]string{"id = x": `"x"`, "day(id) = 2026-01-02": "day", "day(at) = monday": "monday", "other = 1": `"other"`} {
@@ -198,7 +198,7 @@ func atomicKills(f *fixture, random *rand.Rand, appends bool) {
 		before := maps.Clone(f.model)
 		mode, whole := "--replace-where=region = "+region, round%4 == 3
 		if appends {
-			mode = exactlyOnce
+			mode = "--mode=append"
 			whole = false
 			region = name
 		} else if whole {

@@ -34,17 +34,17 @@ func TestMySQLFloats(t *testing.T) {
 	d := newDatabase(t, mysql, "CREATE TABLE t (id int PRIMARY KEY, m double(10,2), f float, g double)")
 	const columns, good = "--columns=id:int64,m:decimal(12,3),f:int64,g:int64", "id,m,f,g\n1,1.230,16777216,9007199254740992\n"
 	for row, column := range map[string]string{"2,1.239,,": "m", "2,100000000,,": "m", "2,,16777217,": "f", "2,,,9007199254740993": "g"} {
-		d.exits(65, d.job("t", "id", good+row+"\n", columns)...).Says("in.csv:3: column " + column)
+		d.exits(65, d.job("t", "id", good+row+"\n", columns, keepTypes)...).Says("in.csv:3: column " + column)
 	}
-	d.exits(65, d.job("t", "id", "id,m\n2,1.239\n")...).Says("column m")
-	d.exits(0, d.job("t", "id", good, columns)...)
-	d.exits(0, d.job("t", "id", "id,m,f\n2,0.1,0.123456789\n", "--type=m:float32")...)
+	d.exits(65, d.job("t", "id", "id,m\n2,1.239\n", keepTypes)...).Says("column m")
+	d.exits(0, d.job("t", "id", good, columns, keepTypes)...)
+	d.exits(0, d.job("t", "id", "id,m,f\n2,0.1,0.123456789\n", "--type=m:float32", keepTypes)...)
 	d.assert("SELECT m FROM t ORDER BY id", "1.23\n0.10")
 }
 
 func newTableWithKey(t *testing.T, server func(*testing.T) sqlServer) {
 	d := newDatabase(t, server, "SELECT 1")
-	d.exits(64, d.job("t", "", "id,v\na,1\n", "--primary-key=id")...).Says("upsert")
+	d.exits(64, d.job("t", "", "id,v\na,1\n", "--primary-key=id", "--create-table=false")...).Says("upsert")
 	d.exits(0, d.job("t", "", "id,v\na,1\nA,2\n", "--primary-key=id", "--create-table")...)
 	d.assert("SELECT column_name FROM information_schema.key_column_usage WHERE table_name = 't' AND table_schema = '"+d.schema+"'", "id")
 	if r := d.Wait(d.Start("clinkctl", d.job("t", "", "id,v\na,3\n", "--primary-key=id", "--create-table")...)); r.Code == 0 {
@@ -68,7 +68,7 @@ func TestMySQLRequiredPrimaryKey(t *testing.T) {
 	defer d.sql("SET GLOBAL " + setting + " = OFF")
 	d.exits(0, d.job("keyless", "", "id\n1\n1\n", "--create-table")...)
 	assertEqual(t, "1\n1", strings.TrimSpace(d.sql("SELECT * FROM keyless")))
-	d.exits(0, d.job("t", "", "id\n1\n", "--create-table", "--primary-key=id")...).Prints("at_least_once")
+	d.exits(0, d.job("t", "", "id\n1\n", "--create-table", "--primary-key=id", "--json")...).Prints(`"exactly_once"`)
 }
 
 // It needs a test plugin, which MySQL's packages lack.

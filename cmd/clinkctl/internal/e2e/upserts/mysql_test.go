@@ -64,7 +64,7 @@ func TestMySQLTypes(t *testing.T) {
 	d.exits(0, d.job("own", "id", good, "--delete-missing")...)
 	d.verifySource("own", "")
 	for row, column := range map[string]string{"y,no,,,,,,": "e", "y,,c,,,,,": "s", "y,,,8,,,,": "b", "y,,,,26,,,": "y", "y,,,,,01:00:00.5,,": "t", "y,,,,,,0.25,": "n", "y,,,,,,,漢": "l"} {
-		d.exits(65, d.job("own", "id", good+row+"\n")...).Says("in.csv:3: column " + column)
+		d.exits(65, d.job("own", "id", good+row+"\n", keepTypes)...).Says("in.csv:3: column " + column)
 	}
 	d.assert("SELECT hex(id), e, s, b + 0, y, t, n, l, kept FROM own", "780000|it's|a,b|5|2026|-100:00:01|1000.0|é|1")
 }
@@ -72,23 +72,24 @@ func TestMySQLTypes(t *testing.T) {
 func TestMySQLUnsuitableTables(t *testing.T) {
 	d := newDatabase(t, mysql, `CREATE TABLE myisam (id int PRIMARY KEY) ENGINE = MyISAM; CREATE TABLE two (id int PRIMARY KEY, v int UNIQUE);
 		CREATE TABLE prefix (id varchar(9), PRIMARY KEY (id(2))); CREATE TABLE surrogate (n int AUTO_INCREMENT PRIMARY KEY, id int UNIQUE)`)
-	for table, problem := range map[string]string{"myisam": "InnoDB", "prefix": "no unique index", "absent": "--create-table"} {
+	for table, problem := range map[string]string{"myisam": "InnoDB", "prefix": "no unique index"} {
 		d.exits(64, d.job(table, "id", "id\n1\n")...).Says(problem)
 	}
+	d.exits(64, d.job("absent", "id", "id\n1\n", "--create-table=false")...).Says("--create-table")
 	d.exits(0, d.job("two", "id", "id\n1\n")...)
 	d.exits(0, d.job("surrogate", "id", "id\n1\n")...)
 	d.to = strings.Replace(d.url(service(t, "MYSQL_REPLICA")), d.schema, "replicated", 1)
 	d.exits(64, d.job("t", "id", "id\n1\n")...).Says("read-only")
 }
 
-func TestMySQLAppend(t *testing.T) {
+func TestMySQLAppendInBatches(t *testing.T) {
 	d := newDatabase(t, mysql, "CREATE TABLE t (n int AUTO_INCREMENT PRIMARY KEY, v text)")
 	d.to = d.url(d.proxy.Addr)
-	args := d.job("t", "", "v\na\na\nthird-row\nb\nc\n", d.batchRows(2))
+	args := d.job("t", "", "v\na\na\nthird-row\nb\nc\n", d.batchRows(2), inBatches)
 	d.killAt("third-row", args...)
 	d.loseState()
 	p, action := d.pause("COMMIT", args...)
 	action <- tcpproxy.DropReply
-	d.ends(0, p).Prints("guarantee: at_least_once")
+	d.ends(0, p).Prints("at least once")
 	d.assert("SELECT v FROM t ORDER BY n", "a\na\nthird-row\nb\nc")
 }

@@ -33,7 +33,7 @@ func TestPostgresRejectsViolations(t *testing.T) {
 	d.verifyPrints("job", "refused 2 rows")
 
 	d.clearRejects()
-	d.exits(0, d.sifting("", "id,v\n1,-1\n2,x\n", "--mode=replace", "--on-bad-row=reject")...)
+	d.exits(4, d.sifting("", "id,v\n1,-1\n2,x\n", "--mode=replace", "--on-bad-row=reject")...)
 	d.assertRejected("2 3")
 	d.assert("SELECT count(*), sum(v) FROM t", "3000|3000") // no row was left to replace them with
 

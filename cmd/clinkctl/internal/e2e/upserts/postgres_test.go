@@ -37,7 +37,7 @@ func TestPostgresTypes(t *testing.T) {
 	d.exits(0, d.job("own", "id", good)...)
 	d.verifySource("own", "")
 	for row, column := range map[string]string{"1,sad,,,,,": "m", "1,,0,,,,": "p", "1,,,{abc},,,": "a", "1,,,,1010,,": "b"} {
-		d.exits(65, d.job("own", "id", good+row+"\n")...).Says("in.csv:3: column " + column)
+		d.exits(65, d.job("own", "id", good+row+"\n", keepTypes)...).Says("in.csv:3: column " + column)
 	}
 	d.assert("SELECT * FROM own", "7|ok|1|{ab}|101|infinity|::1")
 }

@@ -185,7 +185,7 @@ func TestRedisStream(t *testing.T) {
 	f.killAt("second", args...)
 	p, action := f.pause("third", args...)
 	action <- tcpproxy.DropReply
-	f.ends(0, p).Prints("at_least_once")
+	f.ends(0, p).Prints("at least once")
 	f.WriteFile("a.csv", "id\n4\n")
 	f.exits(0, append(args, "--again=1", "--name=json", "--set=sinks.0.redis.value=json")...)
 	var entries []any
@@ -212,7 +212,7 @@ func TestRedisSecurity(t *testing.T) {
 	f.at(secure+"other.pem").run(64, "a").Says("unknown authority")
 	f.at(secure+"ca.pem").run(64, "a").Says("may not run DEL", "MSET")
 	r.do("ACL", "SETUSER", r.id, "+del", "+mset")
-	f.run(0, "a").Prints("appendonly is unknown")
+	f.run(0, "a", "--verbose").Prints("appendonly is unknown")
 	f.assertModel()
 }
 
@@ -249,7 +249,7 @@ func evictedMetadata(r redisTable, f *fixture) {
 	f.Env["REDISCLI_AUTH"] = password
 	f.exits(0, "abandon", "--damaged", f.Token(), "--reason=evicted")
 	for range 2 {
-		f.run(0, "cache").Prints("and eviction (maxmemory-policy is allkeys-lru)")
+		f.run(0, "cache", "--verbose").Prints("and eviction (maxmemory-policy is allkeys-lru)")
 		f.assertModel()
 		r.do("DEL", "_clinkctl:"+r.prefix, r.prefix+":a%3Ab:1")
 	}
@@ -282,7 +282,7 @@ func TestRedisServerSettings(t *testing.T) {
 	action <- tcpproxy.Forward
 	f.ends(4, p).Says("OOM")
 	r.do("CONFIG", "SET", "maxmemory", "64mb")
-	f.run(0, "full").Prints("barring a Redis crash (appendonly is off)")
+	f.run(0, "full", "--verbose").Prints("barring a Redis crash (appendonly is off)")
 	f.assertModel()
 }
 

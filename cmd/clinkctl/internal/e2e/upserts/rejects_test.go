@@ -40,9 +40,9 @@ func TestMySQLRejectsUnfitValues(t *testing.T)    { rejectsUnfitValues(t, mysql)
 func rejectsUnfitValues(t *testing.T, server func(*testing.T) sqlServer) {
 	d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, v varchar(2) NOT NULL, l json)")
 	d.exits(0, d.rejecting("id,v,l\n1,skip,[1]\n2,long,[2]\nx,a,[]\n,a,[]\n3,,[3]\n4,ok,[4]\n",
-		"--columns=id:int32,v:string,l:list<int32>", "--where=v IS NULL OR v <> 'skip'")...)
-	d.exits(65, d.rejecting("id,v,__row_kind\n4,ok,update_before\n5,long,\n4,long,update_after\n")...).Says("in.csv:4: column v", "cannot be rejected")
-	d.exits(65, d.rejecting("id\n5\n")...).Says(`lacks column "v"`)
+		"--columns=id:int32,v:string,l:list<int32>", "--where=v IS NULL OR v <> 'skip'", keepTypes)...)
+	d.exits(65, d.rejecting("id,v,__row_kind\n4,ok,update_before\n5,long,\n4,long,update_after\n", keepTypes)...).Says("in.csv:4: column v", "cannot be rejected")
+	d.exits(65, d.rejecting("id\n5\n", keepTypes)...).Says(`lacks column "v"`)
 	d.assertRejected("3 4 5 6")
 	d.assert("SELECT concat(id, v, l) FROM t", "4ok[4]")
 }

@@ -45,7 +45,7 @@ func resultSuite(t *testing.T, server func(*testing.T) sqlServer, serial string)
 	for _, action := range []string{"CASCADE", "NO ACTION"} {
 		t.Run("DeleteMissing "+action, func(t *testing.T) {
 			d := newDatabase(t, server, fmt.Sprintf(tree, action))
-			d.exits(0, d.job("t", "id", "id,parent,name\n2,,7\n3,2,3\n4,3,4\n", "--delete-missing", d.batchRows(2))...).Prints("4 missing keys deleted")
+			d.exits(0, d.job("t", "id", "id,parent,name\n2,,7\n3,2,3\n4,3,4\n", "--delete-missing", d.batchRows(2))...).Prints("deleted 4 rows")
 			d.assert("SELECT kept FROM t ORDER BY id", "2\n3\n4")
 			d.exits(4, d.job("t", "id", "id\n2\n4\n", "--delete-missing")...).Says(`the key "3" is not in the export`)
 			d.assert("SELECT kept FROM t ORDER BY id", "2\n3\n4")
@@ -62,7 +62,7 @@ func resultSuite(t *testing.T, server func(*testing.T) sqlServer, serial string)
 		d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, v int, s text); INSERT INTO t VALUES (1, 9, 'a'), (2, 5, 'b'), (3, NULL, 'c'), (4, 9, 'd'), (5, 9, 'e'), (7, 9, 'g')")
 		const csv = "id,v,s,__row_kind\n1,8,old,\n2,5,tie,\n3,1,set,\n3,,null,\n4,8,,delete\n5,,,delete\n6,10,new,\n6,9,old,\n7,1,,update_before\n8,2,old,update_after\n"
 		d.exits(64, d.job("t", "id", csv, "--version-column=id")...).Says("choose from: v, s")
-		d.exits(0, d.job("t", "id", csv, "--version-column=v", d.batchRows(3))...).Prints("10 rows read: 3 upserts, 1 delete, 1 row netted away, 5 older rows skipped")
+		d.exits(0, d.job("t", "id", csv, "--version-column=v", d.batchRows(3), "--verbose")...).Prints("10 rows read: 3 upserts, 1 delete, 1 row netted away, 5 older rows skipped")
 		d.assert("SELECT id, s FROM t ORDER BY id", "1|a\n2|tie\n3|set\n4|d\n6|new\n7|g")
 		d.WriteFile("job.yaml", fmt.Sprintf("source: {path: %q}\nsinks: [{to: 'env:TARGET', table: %s.t, mode: upsert, primary_key: id, version_column: v}]", d.Path("in.csv"), d.schema))
 		d.Verify(d.Path("job.yaml"), "--source")

@@ -97,7 +97,7 @@ func testHeaderCase(t *testing.T, server func(*testing.T) sqlServer) {
 	d.exits(0, d.job("t", "id", "ID,AMT\n1,2\n", "--create-table")...)
 	respelled := d.job("t", "id", "Id,Amt\n3,3\n", "--create-table", "--on-schema-change", "add")
 	d.exits(0, respelled...)
-	d.exits(0, respelled...).Prints("already committed")
+	d.exits(0, respelled...).Prints("already exported")
 	d.exits(0, d.job("t", "", "iD,aMT\n4,4\n", "--create-table", "--on-schema-change", "evolve")...)
 	d.assert("SELECT * FROM t ORDER BY 1", "1|2\n3|3\n4|4")
 
@@ -140,7 +140,7 @@ func testSimilarTable(t *testing.T, server func(*testing.T) sqlServer) {
 	source := server(t)
 	source.sql("CREATE TABLE " + quoted + " (id int); CREATE TABLE orders (id int); INSERT INTO orders VALUES (2)")
 	d.exits(0, "run", "--from", source.url(source.address), "--from-tables", source.schema+".*",
-		"--to", d.to, "--table", d.schema+".{table}", "--create-table")
+		"--to", d.to, "--table", d.schema+".{table}", "--key=all")
 	d.assert("SELECT * FROM orders", "2")
 }
 

@@ -94,7 +94,7 @@ func sinkSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	})
 	t.Run("ViolationOfOwnKind", func(t *testing.T) {
 		d := newDatabase(t, server, table)
-		options := map[string]any{} // MySQL appends in batches; PostgreSQL defers constraints
+		options := map[string]any{} // MySQL appends; PostgreSQL defers constraints
 		if d.backend == "postgres" {
 			options = upsert(9)
 			d.sql("ALTER TABLE t ADD FOREIGN KEY (v) REFERENCES t INITIALLY DEFERRED")

@@ -70,10 +70,15 @@ func newDatabase(t *testing.T, server func(*testing.T) sqlServer, setUp string) 
 }
 
 // job returns the command that writes a CSV text to a table. It upserts unless key is empty.
+// Each command exports the next number, or retries the last one if that has failed.
 func (d *database) job(table, key, csv string, flags ...string) []string {
 	d.WriteFile("in.csv", csv)
 	d.Env["TARGET"] = d.to
-	d.loads++
+	if last := fmt.Sprint("--key=", d.loads); d.hasFailed[last] {
+		delete(d.hasFailed, last)
+	} else {
+		d.loads++
+	}
 	if key != "" {
 		flags = append(flags, "--mode=upsert", "--primary-key", key)
 	}
@@ -104,7 +109,7 @@ func sqlSuite(t *testing.T, server func(*testing.T) sqlServer, caseless string) 
 		d := newDatabase(t, server, caseless)
 		d.exits(0, d.job("t", "k", "k,v,__row_kind\na,1,\nA,2,\ná,3,\nA,4,\nb,5,\nB,,delete\nC,,delete\nc,6,\nd,7,\n")...)
 		d.assert("SELECT k, v FROM t ORDER BY v", "A|4\nc|6\nd|7")
-		d.exits(0, d.job("t", "k", "k\na\nC\n", "--delete-missing")...).Prints("1 missing key deleted")
+		d.exits(0, d.job("t", "k", "k\na\nC\n", "--delete-missing")...).Prints("deleted 1 row")
 		d.assert("SELECT k, v FROM t ORDER BY v", "a|4\nC|6")
 	})
 	t.Run("OlderDateKey", func(t *testing.T) {
@@ -135,7 +140,7 @@ func sqlSuite(t *testing.T, server func(*testing.T) sqlServer, caseless string) 
 	t.Run("BadValues", func(t *testing.T) {
 		d := newDatabase(t, server, "CREATE TABLE t (id smallint PRIMARY KEY, s varchar(2) NOT NULL, n decimal(4,1), d date, j json)")
 		for row, column := range map[string]string{"40000,a,,,": "id", "2,abc,,,": "s", "2,,,,": "s", "2,a,1.25,,": "n", "2,a,1000,,": "n", "2,a,,2026-02-30,": "d", "2,a,,,{": "j"} {
-			d.exits(65, d.job("t", "id", "id,s,n,d,j\n1,éé,1,2026-01-01,{}\n"+row+"\n")...).Says("in.csv:3: column " + column)
+			d.exits(65, d.job("t", "id", "id,s,n,d,j\n1,éé,1,2026-01-01,{}\n"+row+"\n", keepTypes)...).Says("in.csv:3: column " + column)
 		}
 		d.exits(65, d.job("t", "id", "id,n\n1,2\n")...).Says(`lacks column "s"`)
 		d.exits(64, d.job("t", "s", "id,s\n1,a\n")...).Says("no unique index")

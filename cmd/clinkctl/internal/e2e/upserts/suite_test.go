@@ -64,14 +64,14 @@ func randomChangelogs(f *fixture, random *rand.Rand) {
 		f.assertModel()
 	}
 	f.loseState()
-	f.run(0, "r0").Prints("already committed")
+	f.run(0, "r0").Prints("already exported")
 }
 
 func counts(f *fixture, _ *rand.Rand) {
 	a, b := key{"eu", 1}, key{"eu", 2}
 	text := f.record("", a, "1") + f.record("", b, "2") + f.record("update_before", a, "1") + f.record("update_after", a, "3") + f.record("delete", b, "")
 	f.WriteFile("a.ndjson", text)
-	f.run(0, "a", "--sample-rows=2").Prints("5 rows read: 1 upsert, 1 delete, 3 rows netted away", "guarantee: effectively_once")
+	f.run(0, "a", "--sample-rows=2", "--verbose").Prints("5 rows read: 1 upsert, 1 delete, 3 rows netted away", "guarantee: effectively_once")
 	f.run(0, "a", "--again=1", "--commit=checkpoint", "--checkpoint-rows=2", "--json").Prints(`"upserts": 3`, `"deletes": 1`, `"netted": 1`)
 	f.run(0, "a", "--again=2", "--columns=region:string,id:int64,name:string")
 	f.assertModel()
@@ -106,7 +106,7 @@ func badRows(f *fixture, _ *rand.Rand) {
 		f.T.Fatalf("aborted runs wrote %v", rows)
 	}
 	f.WriteFile("a.ndjson", nullKey+good+unknownKind+f.record("", key{"eu", 3}, "b"))
-	f.run(0, "a", "--on-bad-row=reject", "--max-rejects=2", "--rejects-to", f.Path("rejects")).Prints("2 rows rejected")
+	f.run(0, "a", "--on-bad-row=reject", "--max-rejects=2", "--rejects-to", f.Path("rejects")).Prints("rejected 2 rows")
 	files, _ := filepath.Glob(f.Path("rejects/sub*"))
 	if text := f.ReadFile("rejects/" + filepath.Base(files[0])); !strings.Contains(text, `"line":1,`) || !strings.Contains(text, `"line":3,`) {
 		f.T.Errorf("rejects: %s", text)
@@ -120,7 +120,7 @@ func deleteMissing(f *fixture, random *rand.Rand) {
 	f.run(0, "b", "--delete-missing", f.batchRows(9))
 	f.assertModel()
 	f.snapshot("c", 31, 50)
-	f.run(0, "c", "--delete-missing").Prints("30 missing keys deleted")
+	f.run(0, "c", "--delete-missing").Prints("deleted 30 rows")
 	f.WriteFile("empty.ndjson", "")
 	f.run(65, "empty", "--delete-missing").Says("would empty the table")
 }

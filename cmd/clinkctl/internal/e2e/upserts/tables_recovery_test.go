@@ -94,7 +94,7 @@ func tablesRecoverySuite(t *testing.T, server func(*testing.T) sqlServer) {
 			m.sql("DROP TABLE c; ALTER TABLE b DROP CONSTRAINT good")
 			m.source.sql("DROP TABLE c")
 			m.next(m.exits(4, "resume").Says("was dropped"), "resolve")
-			m.exits(0, m.command("2", mirrored, "")...)
+			m.exits(4, m.command("2", mirrored, "")...).Says("the source no longer has it")
 			m.assert("SELECT v FROM b ORDER BY id", "row-b\nok")
 		})
 	}

@@ -104,6 +104,7 @@ func TestMySQLUpgradeAtomicAppend(t *testing.T) {
 	t.Parallel()
 	harness.EachReleaseSince(t, harness.Version040, harness.Slim, func(t *testing.T, release harness.Release) {
 		d, _, exact := newAppend(t, "third-row")
+		exact = append(exact, exactlyOnce) // without which a release appends in batches
 		d.Using(release, func() { d.killAt("third-row", exact...) })
 		d.assert(appended, "NULL")
 		d.exits(0, "resume")

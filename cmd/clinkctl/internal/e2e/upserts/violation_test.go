@@ -107,7 +107,7 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.loseState()
 		job = append(job, "--on-constraint=reject", "--rejects-to", d.Path("bad"))
 		d.exits(64, slices.Concat(job[:1], job[2:])...).Says("stopped after writing 2 rows", "--name job")
-		d.exits(0, job...).Prints("1 row rejected")
+		d.exits(0, job...).Prints("rejected 1 row")
 		d.exits(0, "history", d.to, "--table", d.schema+".t").Prints("job")
 	})
 	t.Run("CorrectedPipe", func(t *testing.T) {
@@ -131,7 +131,7 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		}
 		d.WriteFile("in.csv", numbered(3, 2, 0))
 		d.exits(0, job...)
-		d.exits(0, job...).Prints("already committed")
+		d.exits(0, job...).Prints("already exported")
 		if text, _ := os.ReadFile(published()[0]); len(published()) != 1 || string(text) != numbered(3, 2, 0) {
 			t.Errorf("%v: %s", published(), text)
 		}
@@ -154,9 +154,9 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	})
 }
 
-func TestMySQLAppendIsNotRepeatedAfterAViolation(t *testing.T) {
+func TestMySQLAppendInBatchesIsNotRepeatedAfterAViolation(t *testing.T) {
 	d := newDatabase(t, mysql, "CREATE TABLE t (id int, v int, CONSTRAINT positive CHECK (v >= 0))")
-	job := d.job("t", "", numbered(9, 1, 5), d.batchRows(2), "--checkpoint-rows=3")
+	job := d.job("t", "", numbered(9, 1, 5), d.batchRows(2), inBatches, "--checkpoint-rows=3")
 	d.exits(4, job...).Says("in.csv:6:")
 	d.WriteFile("in.csv", numbered(9, 2, 0))
 	d.exits(4, job...).Says("has appended 4 rows", "--rebuild")
@@ -167,7 +167,7 @@ func TestMySQLAppendIsNotRepeatedAfterAViolation(t *testing.T) {
 	d.assert("SELECT count(*), sum(v) FROM t", "9|9")
 	d.Verify("job")
 
-	job = d.job("t", "", numbered(3, 5, 3), d.batchRows(2))
+	job = d.job("t", "", numbered(3, 5, 3), d.batchRows(2), inBatches)
 	d.exits(4, job...)
 	d.WriteFile("in.csv", numbered(3, 5, 0))
 	d.sql("DELETE FROM t WHERE v = 5")
@@ -178,8 +178,8 @@ func TestMySQLAppendIsNotRepeatedAfterAViolation(t *testing.T) {
 
 var retractionStep = flag.Int64("retraction-step", 171, "kill a retraction at every such request")
 
-// killedWhileRetracting kills the command that follows a correction. A MySQL table is appended to, and
-// has no key, so that a repeated row shows.
+// killedWhileRetracting kills the command that follows a correction. A MySQL table is appended to in
+// batches, and has no key, so that a repeated row shows.
 func killedWhileRetracting(d *database) {
 	key, primary := "", ""
 	if d.backend == "postgres" {
@@ -191,6 +191,9 @@ func killedWhileRetracting(d *database) {
 		d.sql(fmt.Sprintf("CREATE TABLE %s (id int %s, v int CHECK (v >= 0))", table, primary))
 		job := d.job(table, key, numbered(5, 1, 4), d.batchRows(2), "--set=sinks.1.to="+d.Path(table))
 		job[1] = "--name=" + table
+		if d.backend == "mysql" {
+			job = append(job, inBatches)
+		}
 		d.exits(4, job...)
 		d.WriteFile("in.csv", numbered(5, 1, 0))
 		var seen atomic.Int64

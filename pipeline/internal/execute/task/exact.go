@@ -44,7 +44,7 @@ func (d *Decoder) checkExact(b *columnar.Batch) {
 			}
 
 			text := b.Bytes(cursor.Vector().Str[at])
-			if isNumber && kind == columnar.Decimal && fitsScale(text, scale) {
+			if isNumber && keepsValue(text, kind, scale) {
 				continue
 			}
 			if !survives(text, kind, scale) {
@@ -80,10 +80,33 @@ func survives(text []byte, kind columnar.Kind, scale int) bool {
 	return true
 }
 
-// fitsScale reports whether a decimal column with that scale keeps the value of a number.
-func fitsScale(text []byte, scale int) bool {
-	_, fraction, _ := bytes.Cut(text, []byte("."))
-	return plainDecimal.Match(text) && len(bytes.TrimRight(fraction, "0")) <= scale
+// keepsValue reports whether a decimal or float column keeps the value of a number, if not its spelling.
+func keepsValue(text []byte, kind columnar.Kind, scale int) bool {
+	if !plainDecimal.Match(text) {
+		return false
+	}
+
+	whole, fraction, _ := bytes.Cut(text, []byte("."))
+	fraction = bytes.TrimRight(fraction, "0")
+
+	readsBack := func(bits int) bool {
+		shortest := string(whole)
+		if len(fraction) > 0 {
+			shortest += "." + string(fraction)
+		}
+
+		v, err := strconv.ParseFloat(shortest, bits)
+		return err == nil && strconv.FormatFloat(v, 'f', -1, bits) == shortest
+	}
+	switch kind {
+	case columnar.Decimal:
+		return len(fraction) <= scale
+	case columnar.Float32:
+		return readsBack(32)
+	case columnar.Float64:
+		return readsBack(64)
+	}
+	return false
 }
 
 func isNonFinite(text []byte) bool {

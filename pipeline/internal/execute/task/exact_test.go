@@ -29,3 +29,23 @@ func TestTextFitsANumberOnlyIfItReadsBack(t *testing.T) {
 		}
 	}
 }
+
+func TestNumberFitsIfItsValueIsKept(t *testing.T) {
+	for _, c := range []struct {
+		kind         columnar.Kind
+		scale        int
+		fit, misfits string
+	}{
+		{columnar.Decimal, 2, "7|7.5|7.500", "7.501"},
+		{columnar.Float64, 0, "0.00|0.10|-7.50|100|100.0|0.00001", "0.10000000000000001|9007199254740993"},
+		{columnar.Float32, 0, "0.10|1000000.00", "1234567.89|16777217"},
+	} {
+		for texts, want := range map[string]bool{c.fit: true, c.misfits: false} {
+			for text := range strings.SplitSeq(texts, "|") {
+				if keepsValue([]byte(text), c.kind, c.scale) != want {
+					t.Errorf("%q in %s with scale %d: got %t", text, c.kind, c.scale, !want)
+				}
+			}
+		}
+	}
+}

@@ -79,7 +79,7 @@ func TestChangedMirror(t *testing.T) {
 
 // MySQL cannot tell the new column from the old one, so the first run must remember what it has seen.
 func TestMirrorColumnIsAddedByHand(t *testing.T) {
-	j := newTablePair(t, mirrorJob, sqlStoreOn(onMariaDB))
+	j := newTablePair(t, mirrorJob, sqlStoreOn(onMariaDB), "on_schema_change: fail")
 	j.run().Exits(0, "")
 	mirror := j.store.(sqlStore)
 	mirror.query("ALTER TABLE b DROP w")

@@ -116,7 +116,7 @@ type job struct {
 	binlog         side // the source instead, if it has a URL
 	file           string
 	sinks          []string
-	reading        []string // flags that make a snapshot read the source as the job does
+	reading        []string // flags that make a snapshot read and write values as the job does
 	synced         bool     // the mirrors are as the job has left them
 	checks         verifySchedule
 	readChanges    func(table string) string // returns as NDJSON the changes at a sink other than files
@@ -362,7 +362,7 @@ func (j *job) compareSnapshots() {
 		}
 	}
 	for _, name := range mirrors {
-		tables := j.snapshot(j.Env[name])
+		tables := j.snapshot(j.Env[name], j.reading...)
 		compare(name, func(table string) []string { return tables[table] })
 	}
 	if j.readChanges != nil {

@@ -226,10 +226,16 @@ func unmarked(ctx context.Context, finder stage.Finder, sink *features.Sink, to 
 		if err := json.Unmarshal(data, &mark); err != nil {
 			return fmt.Errorf("commit record %s: %w", name, err)
 		}
-		if mark.Run == run && mark.Journal != "" { // tombstones and claims have no journal
-			return outcome.Failf(outcome.NeedsIntervention, "", "%s has a commit record for key %q from run %s; rerun the job with that key to finish it", to, mark.Key, run).
+		if mark.Run != run || mark.Journal == "" { // tombstones and claims have no journal
+			continue
+		}
+
+		if strings.HasPrefix(mark.Key, publish.ReservedKey) { // the user gave no key
+			return outcome.Failf(outcome.NeedsIntervention, "", "%s has a commit record from run %s; rerun the job to finish it", to, run).
 				Because(cause.WrongRunState)
 		}
+		return outcome.Failf(outcome.NeedsIntervention, "", "%s has a commit record for key %q from run %s; rerun the job with that key to finish it", to, mark.Key, run).
+			Because(cause.WrongRunState)
 	}
 	return nil
 }

@@ -50,38 +50,43 @@ func TestFromSink(t *testing.T) {
 	}
 }
 
-// A run that was decided is never given up: its artifact, or its key's mark, says so.
+// loseDecidedRun leaves a run with one of its two files published, deletes the state, and returns its ID.
+func (w *s3World) loseDecidedRun(args ...string) string {
+	w.T.Helper()
+	w.set(s3test.SlowDown, s3test.On{Verb: s3test.CompleteMultipartUpload, Key: "000002"})
+	w.run(args...).Exits(3, w.ResumeCommand())
+	w.store.Unset()
+	lost := w.Token()
+	w.LoseState()
+	return lost
+}
+
+// A run that has a commit record is never given up, and the same command finishes it.
 func TestFromSinkOfDecided(t *testing.T) {
 	t.Parallel()
-	for _, args := range [][]string{nil, {"--key", "k"}} {
+	for advice, args := range map[string][]string{"rerun the job to finish it": nil, "rerun the job with that key to finish it": {"--key", "k"}} {
 		w := newS3World(t)
-		on := s3test.On{Verb: s3test.CompleteMultipartUpload}
-		if args == nil { // one of the two is published
-			on.Key = "000002"
-		}
-		w.set(s3test.SlowDown, on)
-		w.run(args...).Exits(3, w.ResumeCommand())
-		w.store.Unset()
-		lost := w.Token()
-		if err := os.RemoveAll(w.Path("state")); err != nil {
-			t.Fatal(err)
-		}
-		before, next := len(w.store.Uploads(bucket)), ""
-		if args == nil {
-			next = fmt.Sprintf("clinkctl abandon --from-sink %s %s --reason '...'", w.Path("orders.yaml"), lost)
-		}
-		w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost).Exits(4, next)
-		if got := len(w.store.Uploads(bucket)); got != before || got == 0 {
-			t.Fatalf("%d uploads are open, and were %d", got, before)
-		}
-		if args != nil {
-			w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost, "--because", "x").Exits(4, "")
-			continue
-		}
-		out := w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost, "--because", "x").Exits(0, "").Out
-		if !strings.Contains(out, w.names()[0]) {
-			t.Fatal(out)
-		}
-		w.shows(1, 0)
+		lost := w.loseDecidedRun(args...)
+
+		w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost).Exits(4, "").Says(advice)
+		w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost, "--reason", "x").Exits(4, "")
+		w.shows(1, 1)
+
+		w.run(args...).Exits(0, "")
+		w.exactlyOnce()
 	}
+}
+
+// An append without a key has no commit record, so only a published file shows that it was decided.
+func TestFromSinkOfDecidedAppend(t *testing.T) {
+	t.Parallel()
+	w := newS3World(t)
+	lost := w.loseDecidedRun("--mode", "append")
+
+	next := fmt.Sprintf("clinkctl abandon --from-sink %s %s --reason '...'", w.Path("orders.yaml"), lost)
+	w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost).Exits(4, next)
+	w.shows(1, 1)
+
+	w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost, "--because", "x").Exits(0, "").Prints(w.names()[0])
+	w.shows(1, 0)
 }

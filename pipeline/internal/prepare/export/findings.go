@@ -23,7 +23,11 @@ func (c *command) addFindings(ctx context.Context, r *outcome.Result) {
 	r.Findings = append(r.Findings, c.findings...)
 	why, _ := errors.AsType[cause.Cause](r.Err())
 	if why == cause.LostRows && req.Key != "" && r.Run == "" {
-		r.Findings = append(r.Findings, lostKeysFinding("Export it again with `"+r.Next+"`", req.Key))
+		remedy := "Run the job with that key for the commands that repair this"
+		if r.Next != "" {
+			remedy = "Export it again with `" + r.Next + "`"
+		}
+		r.Findings = append(r.Findings, lostKeysFinding(remedy, req.Key))
 	}
 	if r.Code != outcome.Done {
 		return

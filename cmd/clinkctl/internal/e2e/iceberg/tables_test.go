@@ -86,7 +86,7 @@ func TestManyTablesDropped(t *testing.T) {
 	s.python(fmt.Sprintf("for n in catalog.list_tables(%[1]q): catalog.drop_table(n)\ncatalog.drop_namespace(%[1]q)", s.namespace))
 	s.LoseState()
 	s.run(4, "--key", "1").Says("--overwrite")
-	s.run(0, "--key", "3")
+	s.run(4, "--key", "3").Says("key 1: a destination has lost the exported rows. Run the job with that key for")
 	s.holds("a_x2Eb_x20c=[7] empty=[] orders=[1]")
 }
 
@@ -120,8 +120,8 @@ func TestManyTablesLoseNotNull(t *testing.T) {
 	s.ExecShop(`alter table orders add v text not null default 'x'`)
 	s.run(0, "--mode=replace", "--key=1")
 	s.ExecShop(`alter table orders drop v; alter table orders add v text`)
-	s.run(64, "--mode=replace", "--key=2").Says("ALTER COLUMN `v` DROP NOT NULL", "--on-schema-change evolve")
-	s.run(0, "--mode=replace", "--key=2", "--on-schema-change=evolve")
+	s.run(64, "--mode=replace", "--key=2", "--on-schema-change=fail").Says("ALTER COLUMN `v` DROP NOT NULL", "--on-schema-change evolve")
+	s.run(0, "--mode=replace", "--key=2")
 	s.name = s.namespace + ".orders"
 	s.expect(`[f.required for f in t.schema().fields], t.scan().to_arrow()["v"].to_pylist()`, "[True, False, False] [None]")
 }

@@ -52,7 +52,8 @@ func (d *decoding) replacePolicy(s *sink) string {
 	}
 
 	i := d.env.storeIndex(s.filled)
-	canReplace := i >= 0 && d.env.Backends[i].Keeps == "" && s.manifestTo == ""
+	hasManifestsElsewhere := s.manifestTo != "" || s.values[metadataTo] != nil
+	canReplace := i >= 0 && d.env.Backends[i].Keeps == "" && !hasManifestsElsewhere
 	if s.isFile() && s.repeats && canReplace && !s.has(key) && !s.has("mode") {
 		s.noteDefault(key, ours)
 		return ours

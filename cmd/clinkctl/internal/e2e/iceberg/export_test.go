@@ -175,6 +175,7 @@ func TestMatchesByName(t *testing.T) {
 catalog.create_table(name, pa.schema([("unused", pa.binary(3)), ("zip", pa.string()), pa.field("id", pa.int32(), False), ("x", pa.float64())]),
     location="` + f.Path("lake/t") + `", properties={"write.parquet.compression-codec": "snappy", "write.data.path": "` + f.Path("files") + `"})`)
 	f.WriteFile("orders.csv", "ID,x,zip\n1,NaN,1.50\n,1,2\n3000000000,1,2\n")
+	f.flags = []string{"--on-schema-change", "fail"} // or the column id would be widened
 	f.run(65).Says("orders.csv")
 	f.run(65, "--columns", "ID:int64,x:float64,zip:string").Says("orders.csv")
 	f.run(0, "--on-bad-row", "reject", "--rejects-to", f.Path("rejects"))
@@ -184,7 +185,7 @@ catalog.create_table(name, pa.schema([("unused", pa.binary(3)), ("zip", pa.strin
 
 func TestRejectsBeforeReading(t *testing.T) {
 	for message, c := range map[string]struct{ alter, flags string }{
-		`no column "name"`:    {alter: `t.update_schema().rename_column("name", "names").commit()`},
+		`no column "name"`:    {alter: `t.update_schema().rename_column("name", "names").commit()`, flags: "--on-schema-change fail"},
 		`"extra" is required`: {alter: `t.update_schema(True).add_column("extra", types.LongType(), required=True).commit()`},
 		"fixed[2]":            {alter: `t.update_schema().delete_column("name").add_column("name", types.FixedType(2)).commit()`},
 		"only Parquet":        {alter: `t.transaction().set_properties({"write.format.default": "orc"}).commit_transaction()`},

@@ -175,7 +175,7 @@ func TestVendedCredentials(t *testing.T) {
 	}
 	f.WriteFile("job.yaml", fmt.Sprintf("source: {path: %q}\nsinks: [{to: %q, table: %s, iceberg: {vended_credentials: true, metadata_to: %q}}]\n",
 		f.Path("orders.csv"), f.to, f.name, f.Path("records")))
-	f.call(0, "doctor", f.Path("job.yaml")).Prints("vended credentials")
+	f.call(0, "doctor", f.Path("job.yaml"), "--key", "next").Prints("vended credentials")
 	f.call(0, "run", f.Path("job.yaml"), "--key", "next")
 	f.call(0, "verify", "--deep", f.Path("job.yaml"))
 	found, _ := exec.Command("grep", "-rlE", "vended-secret|session-[0-9]", f.Dir).Output() // it fails without a match

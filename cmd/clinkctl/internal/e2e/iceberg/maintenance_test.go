@@ -21,7 +21,7 @@ func TestDoctorVerifyAndGC(t *testing.T) {
 
 		f.call(0, "run", job, "--key", "k")
 		version := f.python("print(t.metadata_location)")
-		f.call(0, "doctor", job)
+		f.call(0, "doctor", job, "--key", "next")
 		f.call(0, "status", job)
 		f.call(0, "verify", job, "--deep", "--source")
 		f.expect("t.metadata_location", version)
@@ -42,7 +42,7 @@ func TestDoctorVerifyAndGC(t *testing.T) {
 			t.Errorf("verify claims to have checked the sizes of files that are gone:\n%s", out)
 		}
 		f.run(0, f.other(7, "--mode", "replace")...)
-		f.call(0, "verify", job, "--deep").Prints("a later replace has removed")
+		f.call(4, "verify", job, "--deep").Prints("a later replace has removed", "nothing was compared")
 	})
 }
 

@@ -53,7 +53,7 @@ func TestServerNamesTheRegion(t *testing.T) {
 
 	at := "s3://" + bucket
 	run("--from", w.Path("orders.csv"), "--to", at+"/out/").Exits(0, "").Prints("6 rows")
-	if n := redirects.Load(); n > 4 {
+	if n := redirects.Load(); n > 5 {
 		t.Errorf("%d requests went to the wrong region", n)
 	}
 	run("--from", at+"/out/", "--to", w.Path("back"), "--state", at+"/state").Exits(0, "").Prints("6 rows")

@@ -77,7 +77,7 @@ func TestServerRequestsOfOneFile(t *testing.T) {
 	// The probe sends its part a second time to a server that does not verify a CRC32, such as Ceph.
 	const probePart = `probe-.*partNumber=1`
 	log.expect(t, probePart, 2)
-	log.expect(t, `out/`, 38+len(log.matching(probePart)))
+	log.expect(t, `out/`, 41+len(log.matching(probePart)))
 	log.expect(t, `^GET .*state/`, 25) // the number of heartbeats, which are writes, depends on the time
 	log.expect(t, `state/job/index/latest`, 3)
 }

@@ -33,7 +33,7 @@ type wayOut struct {
 const (
 	twoTables = `CREATE TABLE a (id int PRIMARY KEY, at timestamptz); CREATE TABLE b (LIKE a INCLUDING ALL);
 		INSERT INTO a VALUES (1, '2020-01-01'), (77777, '2020-01-03'); INSERT INTO b TABLE a`
-	upserted = `{to: env:TARGET, table: "{table}", mode: upsert, create_table: true}`
+	upserted = `{to: env:TARGET, table: "{table}", mode: upsert}`
 )
 
 func cursorJob(cursor string, sinks ...string) func(*job) {
@@ -110,7 +110,7 @@ var scenarios = []scenario{
 	},
 	{
 		kind: health.LostExport, meaning: "A destination [has lost](recovery.md#lost-exports) a committed export, as when its table was dropped", subject: "k1",
-		setUp: keyedJob("{to: env:TARGET, table: t, create_table: true}"),
+		setUp: keyedJob("{to: env:TARGET, table: t}"),
 		cause: func(j *job) {
 			j.exec("TARGET", "DROP TABLE t")
 			j.LoseState()
@@ -170,7 +170,7 @@ var scenarios = []scenario{
 		kind: health.KeptRows, meaning: "The source of a replacing export was empty, so the destination has kept its old rows", subject: "old rows were kept", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
-			j.keyed, j.settings = true, "source: {path: env:SOURCE, table: a}\nsinks: [{to: env:TARGET, table: a, mode: replace, create_table: true}]"
+			j.keyed, j.settings = true, "source: {path: env:SOURCE, table: a}\nsinks: [{to: env:TARGET, table: a, mode: replace}]"
 		},
 		cause:  inSource("DELETE FROM a"),
 		repair: wayOut{"Repeat the export with `on_empty: write`", func(j *job) { j.run("--key", fmt.Sprint("k", j.day), "--on-empty", "write").Exits(0, "") }},

@@ -86,7 +86,7 @@ func TestRetries(t *testing.T) {
 	for _, verb := range []hdfs.Verb{hdfs.GetFileStatus, hdfs.GetFileChecksum, hdfs.Open} {
 		w := newHDFSWorld(t)
 		if verb != hdfs.GetFileStatus {
-			w.run().Exits(0, "")
+			w.run("--key", "first").Exits(0, "")
 		}
 		w.Options["retries"] = "3"
 		n, want := w.ns.Count(verb), 3

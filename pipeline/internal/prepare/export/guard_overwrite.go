@@ -50,8 +50,9 @@ func overlaps(req *request.Request, x ownership.Export) bool {
 		return false
 	}
 
+	// The export of a query in DuckDB lists the query as its source, and not the files of its tables.
 	files := req.Files()
-	if len(files) == 0 || len(x.Sources) == 0 {
+	if len(files) == 0 || len(x.Sources) == 0 || req.Plan.InDuckDB() {
 		return x.Origin == req.Plan.Origin
 	}
 

@@ -244,7 +244,7 @@ func (d *decoding) job(top *section) *Job {
 
 // checkDefaultsVersion reads the setting defaults, which job files may still have.
 func checkDefaultsVersion(top *section) {
-	key := setting.Key{Path: "defaults", Takes: []setting.Kind{setting.Whole}, Least: 2, Most: 2}
+	key := setting.Key{Path: "defaults", Takes: []setting.Kind{setting.Whole}}
 	decode.Get(top.mapping(), key, 0, func(v any) (int64, error) {
 		version, err := decode.Int(2, 2)(v)
 		if err != nil {

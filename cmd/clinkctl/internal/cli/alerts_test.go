@@ -83,9 +83,9 @@ func TestFailedAlertsWarnWithoutTheirURL(t *testing.T) {
 	defer server.Close()
 	url := server.URL + "/SECRET"
 	run := nightly(t, map[string]string{"a.csv": "id\n1\n"})
-	const job = "run --from-command cat<a.csv --to out.csv --state state --set notify"
-	text := run(0, job+".success="+url, "cannot send an alert", "302")
-	text += run(0, job+".failure=env:UNSET_HOOK", "ignoring an alert")
+	const job = "run --from-command cat<a.csv --to out/ --state state --set notify"
+	text := run(0, job+".success="+url+" --key 1", "cannot send an alert", "302")
+	text += run(0, job+".failure=env:UNSET_HOOK --key 2", "ignoring an alert")
 	text += run(64, job+"="+url, "set notify.failure")
 	text += run(64, job+".failure=host/SECRET", "must be an http")
 	text += run(64, job+".failed="+url, "unknown")

@@ -18,7 +18,7 @@ const DefaultsKey = "defaults"
 func JobKeys() []Option {
 	return []Option{
 		{"name", "", "Job name, which status, history and forget use (default: the job file's name)"},
-		{DefaultsKey, "", "Has no effect"},
+		{DefaultsKey, "", "Accepts only 2, and has no effect"},
 		{"report", FileOnly, "What a successful run prints: brief leaves the guarantee and the protocol's steps to --verbose and --json"},
 		{"owns", FileOnly, "Earlier names of this job, after you have renamed it. forget and --overwrite may then delete the exports made under those names, even from another source. --owns adds to the list"},
 		{"guarantee", "", "Delivery guarantee that the job requires; the run fails before it writes if a destination cannot provide it"},
@@ -49,7 +49,7 @@ func JobKeys() []Option {
 		{"on_schema_change", "", "Schema evolution, if the source's columns differ from the table or previous export: add accepts new columns; extend also wider types; evolve also missing columns; follow also drops and retypes columns, copying a table again if needed. Cassandra allows only fail"},
 		{"source.columns", "columns", "Column names with optional types, such as id,amount:decimal(18,2)! where ! means NOT NULL"},
 		{"source.types", "type", "Type of one column, such as zip:string, 'day:date format=%d.%m.%Y' or 'ts:timestamp cast=lossy'; repeat it for several, and the others are still inferred"},
-		{"source.type_map", FileOnly, "Types for all columns of a source type, in every table, such as {numeric: \"decimal(38,9)\", uuid: string} (default: that type for a numeric without a precision, in Iceberg and in files other than CSV)"},
+		{"source.type_map", FileOnly, "Types for all columns of a source type, in every table, such as {numeric: \"decimal(38,9)\", uuid: string} (default: decimal(38,9) for a numeric without a precision, in Iceberg and in files other than CSV)"},
 		{"source.column_names", FileOnly, "Style of the column names: snake_case turns Order ID and orderId into order_id"},
 		{"source.keep_spelling", FileOnly, "From text to text, write each column that no expression changes as the source spells it"},
 		{"source.columns.0.name", FileOnly, "Column name"},

@@ -24,13 +24,14 @@ type Tables interface {
 
 // TableColumn is a column of a destination table.
 type TableColumn struct {
-	Name     string
-	Declared string        // the type as the server spells it
-	Type     columnar.Type // Kind 0 if there is no equivalent, as for a numeric without a precision
-	Length   int           // of text, in characters; 0 if it has no limit
-	Nullable bool
-	Default  bool // the server supplies a value if a row has none
-	Key      bool // part of the primary key
+	Name      string
+	Declared  string        // the type as the server spells it
+	Type      columnar.Type // Kind 0 if there is no equivalent, as for a numeric without a precision
+	Length    int           // of text, in characters; 0 if it has no limit
+	MaxLength int           // the highest Length that it can be given, as in a key; 0 if that is not limited
+	Nullable  bool
+	Default   bool // the server supplies a value if a row has none
+	Key       bool // part of the primary key
 
 	Family string // as in columnar.Native
 }

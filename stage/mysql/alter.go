@@ -71,6 +71,7 @@ func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 	surrogate, err := replaceableSurrogate(ctx, s, all)
 	for _, c := range all {
 		described := c.describe()
+		described.MaxLength = c.maxKeyLength(all)
 		described.Key = c.primary && c != surrogate
 		d.Columns = append(d.Columns, described)
 	}
@@ -268,6 +269,23 @@ func (c *column) describe() stage.TableColumn {
 		d.Length = c.length
 	}
 	return d
+}
+
+// maxKeyLength returns the characters that a string column of the primary key can have beside the key's
+// other columns, which are among all. It returns 0 for any other column.
+func (c *column) maxKeyLength(all []*column) int {
+	const fixedCharacters = 8 // the room of any number or time, in characters of four bytes
+	if !c.primary || c.charset != "utf8mb4" {
+		return 0
+	}
+
+	room := maxKeyCharacters
+	for _, other := range all {
+		if other.primary && other != c {
+			room -= max(other.length, fixedCharacters)
+		}
+	}
+	return max(room, c.length)
 }
 
 // capacity describes the column by a type whose values all fit into it, to decide whether it must

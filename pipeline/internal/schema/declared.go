@@ -134,7 +134,7 @@ func named(name string) func(runstate.Column) bool {
 // A declared name that neither the source nor an earlier export has is an error.
 func (r *resolution) applyDeclarations(found []columnar.Column) error {
 	p := &r.Plan
-	if len(p.Columns) == 0 {
+	if len(p.Columns) == 0 && len(found) == 0 {
 		return nil
 	}
 

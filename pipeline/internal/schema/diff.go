@@ -222,7 +222,7 @@ func (k evolution) compareTable(now []columnar.Column, table []stage.TableColumn
 		if t, ok := widen.Number(own.Type, need); ok && !t.Equal(own.Type) {
 			wider.To = t.String()
 			wider.change.Type = t
-		} else if length := lengthOf(c); own.Length > 0 && length > own.Length {
+		} else if length := neededLength(c, own); own.Length > 0 && length > own.Length {
 			wider.To = fmt.Sprintf("%d characters", length)
 			wider.change.Type = own.Type
 			wider.change.Length = length

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/rowchecks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // nativeSource is a source whose columns have types in a database server.
@@ -152,6 +153,15 @@ func (r *resolution) tablesHold(c nativeColumn) bool {
 }
 
 var varchar = regexp.MustCompile(`^(?:varchar|character varying)\((\d+)\)(?: |$)`)
+
+// neededLength returns the characters that a table's column needs for a source's. A database type may
+// allow more than the column ever can, and then only a longer value is a problem.
+func neededLength(c columnar.Column, own stage.TableColumn) int {
+	if c.Sample == nil && own.MaxLength > 0 {
+		return min(lengthOf(c), own.MaxLength)
+	}
+	return lengthOf(c)
+}
 
 // lengthOf returns the characters that a column's sampled values or its database type need, or 0.
 func lengthOf(c columnar.Column) (length int) {

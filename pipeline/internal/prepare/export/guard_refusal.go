@@ -231,11 +231,13 @@ func offerAppend(req *request.Request) string {
 	}
 
 	flags := " --mode append"
+	without := []string{"on_existing", "sinks.0.mode"}
 	if len(req.Plan.RowSinks()) > 1 {
 		flags = " --set on_existing=add"
+		without = without[:1]
 	}
 	if req.Key != "" {
 		flags = " --key " + shell.Quote(req.Key) + flags
 	}
-	return fmt.Sprintf("\n  to add the rows anyway, which duplicates any that are already there: `%s`", req.Command("run %s%s", req.Job("on_existing"), flags))
+	return fmt.Sprintf("\n  to add the rows anyway, which duplicates any that are already there: `%s`", req.Command("run %s%s", req.Job(without...), flags))
 }

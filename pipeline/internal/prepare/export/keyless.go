@@ -144,7 +144,7 @@ func (req keyless) stillCounts(ctx context.Context, exporter *Exporter, readOnly
 	case action == history.Reload:
 		r.Findings = append(r.Findings, health.Finding{Kind: health.LostExport, Count: 1, Evidence: string(b.Export()),
 			Cause:  "this export is no longer in " + loss.Sink.To + " but is still in the other destinations, so it was not repeated",
-			Remedy: fmt.Sprintf("--again %d exports it to all of them again", b.Again+1)})
+			Remedy: fmt.Sprintf("`%s` %s", again, effect)})
 	case action == history.Warn && loss.Kind == history.Receiver:
 		r.Warn(message.Warnf("lost_export", "the manifest of this export is gone, but the receiver may have its files, so it was not repeated; --again %d delivers it again", b.Again+1))
 	case action == history.Warn:

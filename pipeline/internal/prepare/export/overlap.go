@@ -98,8 +98,7 @@ func (o overlapSearch) warnOfGrownFiles(ctx context.Context, runs []runstore.Ent
 		recorded, err := o.Outcome(ctx, b)
 		isGone := recorded == "" && err == nil && !r.Open()
 		if !isGone && o.sourceIntact(ctx, r.View.State) {
-			message.Warnf("duplicate_rows", "these source files have grown since an earlier export, so the rows that they had then will be duplicated. "+
-				"Without a key, clinkctl export stops instead, and replaces the earlier rows if you add --overwrite").
+			message.Warnf("duplicate_rows", "these source files have grown since an earlier export, so the rows that they had then will be duplicated").
 				Log(o.Log, "previous_run", b.Export(), "files", outcome.Abbreviate(grown))
 		}
 		return

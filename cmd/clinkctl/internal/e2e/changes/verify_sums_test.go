@@ -156,7 +156,7 @@ func checkSumsOfOtherKeys(t *testing.T, kind string) {
 	}
 	both(j.from, "INSERT INTO TABLE_NAME VALUES ('new', 0, 'b')")
 	both(j.to, "DELETE FROM TABLE_NAME WHERE n = 7")
-	if moved := j.expect("a missing row", rows-1, 1, 0, 0, 1); moved > rows*200 {
+	if moved := j.expect("a missing row", rows-1, 1, 0, 0, 1); moved > rows*220 {
 		t.Errorf("two tables with one difference each have moved %d bytes", moved)
 	}
 

@@ -23,6 +23,7 @@ var (
 	keyless    = commandLine{name: "job", from: "/src/1.csv", to: outA}
 	keyedToDir = keyless.with(func(c *commandLine) { c.key = "1" })
 	unnamed    = keyless.with(func(c *commandLine) { c.name = "" })
+	appending  = keyless.with(func(c *commandLine) { c.adds = true })
 	byFiles    = keyless.with(func(c *commandLine) { c.incremental = true })
 
 	toOtherDir = func(c *commandLine) { c.to = outB }
@@ -74,7 +75,7 @@ func TestCorrectedCommand(t *testing.T) {
 		{"next key with a mask", keyedToDir, false, keyedToDir.with(nextKey).with(masking), "leave"},
 		{"key added", keyless, false, keyedToDir, "leave"},
 		{"no key with a filter", keyless, false, keyless.with(filtering), "leave"},
-		{"loop over files", keyless, false, keyless.with(fromOther), "finish"},
+		{"loop over files", appending, false, appending.with(fromOther), "finish"},
 		{"wrong file", keyless, true, keyless.with(fromOther), "leave"},
 		{"position with a mask", byFiles, false, byFiles.with(masking), "discard"},
 		{"position to another directory", byFiles, false, byFiles.with(toOtherDir), "leave"},
@@ -117,6 +118,15 @@ func TestCorrectedCommand(t *testing.T) {
 				}
 			}
 			check()
+
+			// Of two exports without a key, only the first to reach a directory may commit there.
+			hasRival := tt.first.to == tt.corrected.to && tt.corrected.key == "" && !tt.corrected.incremental
+			if hasRival {
+				w.expect(w.resume(string(id)), pipeline.Unavailable)
+				check()
+				return
+			}
+
 			w.expect(w.resume(string(id)), pipeline.Done)
 			want[id] = personRows
 			check()

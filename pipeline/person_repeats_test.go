@@ -16,7 +16,7 @@ import (
 
 var repeatedSources = []string{"/src/1.csv", "/src/2.csv", "/src/*.csv"}
 
-// repeater is a person whose commands have the settings of defaults: 2, and never a flag that asks for
+// repeater is a person whose commands never have a flag that asks for
 // duplicates. Every source row has its own ID.
 type repeater struct {
 	*person
@@ -39,7 +39,7 @@ func TestPersonWhoRepeats(t *testing.T) {
 	seen := map[string]int{}
 	for i := range uint64(people) {
 		p := &person{w: newDesk(t, *seed+i), random: rand.New(rand.NewPCG(*seed, i)), begunBy: map[runstate.Token]commandLine{}}
-		p.cmd = commandLine{guarded: true, name: pick(p.random, "job", "", ""), from: pick(p.random, repeatedSources...), to: pick(p.random, outA, "north")}
+		p.cmd = commandLine{name: pick(p.random, "job", "", ""), from: pick(p.random, repeatedSources...), to: pick(p.random, outA, "north")}
 
 		r := &repeater{person: p, next: pick(p.random, "key", "position"), fileOf: map[string]string{}, replaces: map[runstate.Token][]runstate.Token{}, seen: seen}
 		for id := range 2 * personRows {
@@ -63,7 +63,7 @@ func TestInterruptedRunYieldsToLaterExport(t *testing.T) {
 	t.Parallel()
 	for _, key := range []string{"", "1"} {
 		w := newDesk(t, *seed)
-		plain := commandLine{guarded: true, name: "job", from: "/src/1.csv", to: "north"}
+		plain := commandLine{name: "job", from: "/src/1.csv", to: "north"}
 		stopped, replacing := plain, plain
 		stopped.key = key
 		replacing.overwrite = true
@@ -83,7 +83,7 @@ func TestInterruptedRunYieldsToLaterExport(t *testing.T) {
 func TestInterruptedIncrementYieldsToExportOfItsFiles(t *testing.T) {
 	t.Parallel()
 	for _, to := range []string{outA, "north"} {
-		stopped := commandLine{guarded: true, incremental: true, from: "/src/2.csv", to: to}
+		stopped := commandLine{incremental: true, from: "/src/2.csv", to: to}
 
 		t.Run("wider pattern to "+path.Base(to), func(t *testing.T) {
 			w := newDesk(t, *seed)
@@ -113,8 +113,8 @@ func TestInterruptedIncrementYieldsToExportOfItsFiles(t *testing.T) {
 
 		t.Run("backfill to "+path.Base(to), func(t *testing.T) {
 			w := newDesk(t, *seed)
-			nightly := commandLine{guarded: true, incremental: true, name: "job", from: "/src/*.csv", to: to}
-			backfill := commandLine{guarded: true, name: "job", key: "1", from: "/src/3.csv", to: to}
+			nightly := commandLine{incremental: true, name: "job", from: "/src/*.csv", to: to}
+			backfill := commandLine{name: "job", key: "1", from: "/src/3.csv", to: to}
 
 			first := nightly.run(w, pipeline.Done)
 			must(t, write(w.mem.Outside(), "/src/3.csv", "id,name\n20,a\n21,b\n22,c\n23,d\n24,e\n25,f\n26,g\n"))
@@ -136,7 +136,6 @@ func TestInterruptedCursorYieldsOnlyInItsFirstRun(t *testing.T) {
 	newCursorJob := func() *mirrorWorld {
 		w := newShop(t, load{job: byCursor.job})
 		w.onlyTable("items")
-		w.job["on_existing"] = "fail"
 		delete(w.job, "on_schema_change")
 		return w
 	}

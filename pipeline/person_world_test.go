@@ -24,7 +24,7 @@ type commandLine struct {
 	masked      bool
 	incremental bool
 	chain       bool // commit: checkpoint
-	guarded     bool // on_existing: fail
+	adds        bool // on_existing: add
 	overwrite   bool
 }
 
@@ -66,8 +66,8 @@ func (c commandLine) enter(w *mirrorWorld) *mirrorWorld {
 	if c.toTable() {
 		w.to = settings{"to": memtable.URL, "table": c.to, "create_table": true, "mode": c.mode, "memtable": settings{"batch_rows": 2}}
 	}
-	if c.guarded {
-		w.job["on_existing"] = "fail"
+	if c.adds {
+		w.job["on_existing"] = "add"
 	}
 	if c.toTable() && c.mode == "" {
 		delete(w.to, "mode")

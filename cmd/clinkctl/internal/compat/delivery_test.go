@@ -6,6 +6,7 @@ package compat
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -23,13 +24,22 @@ func TestPartCounters(t *testing.T) {
 		for _, name := range []string{"parts-committed", "parts-decided"} {
 			finishing(t, release, name, ways, func(w *workspace, finish string) {
 				w.write("in.csv", ids(5, 6))
-				w.ok(finish)
+				w.run(codeAfterSourceChange(finish), finish)
 				w.requireDelivery("P_0002", ids(3, 4))
 				w.ok("run orders.yaml --key next --state another-state")
 				w.requireDelivery("P_0003", ids(5, 6))
 			})
 		}
 	})
+}
+
+// codeAfterSourceChange returns the exit code of a command that finishes a key whose source has changed
+// since. Only run reads the source, and reports that.
+func codeAfterSourceChange(args string) int {
+	if strings.HasPrefix(args, "run ") {
+		return 4
+	}
+	return 0
 }
 
 // requireDelivery checks that the destination has only one file and its trigger, and takes them.

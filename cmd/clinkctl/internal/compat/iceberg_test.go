@@ -94,8 +94,8 @@ func TestIcebergUpserts(t *testing.T) {
 		for _, name := range []string{"iceberg-upsert-committed", "iceberg-upsert-decided"} {
 			finishing(t, release, name, ways, func(w *workspace, finish string) {
 				w.write("in.csv", changelog(1, 1))
-				w.ok(finish)
-				w.ok("run orders.yaml --key old")
+				w.run(codeAfterSourceChange(finish), finish)
+				w.run(4, "run orders.yaml --key old --state stale")
 				w.requireTableRows(3, 8)
 				w.write("in.csv", changelog(8, 9, 3))
 				w.ok("run orders.yaml --key next")

@@ -77,13 +77,14 @@ func leaves(path string, v any, visit func(path string, v any)) {
 	}
 }
 
-// Each setting has the same effect on the plan and its digest, as a flag and as a variable.
+// Each setting has the same effect on the plan and its digest, as a flag and as a variable. The job spells
+// out the defaults that the releases had, as the upgrade guide advises for keeping its digests.
 func TestInterfaceSettings(t *testing.T) {
 	t.Parallel()
 	w, f := newWorkspace(t, "settings"), facts{}
 	w.write("in.csv", input)
 	w.write("other.csv", input)
-	w.write("orders.yaml", "source: {path: in.csv}\nsinks: [{to: out/}]\n")
+	w.write("orders.yaml", "source: {path: in.csv, keep_spelling: false}\nsinks: [{to: out/, replace: never}]\non_schema_change: fail\n")
 	pinned := regexp.MustCompile(`^\.(job\..*|plan_digest|state|grace|key|again)$`)
 	plan := func(args string, env ...string) facts {
 		values := facts{}
@@ -253,7 +254,13 @@ func TestInterfacePlanDigests(t *testing.T) {
 			file = "orders.sql"
 			w.write(file, job)
 		}
-		f.add("%s: %s", job, decode(t, w.ok("plan "+file+" --key k --json", "SALT=pepper"))["plan_digest"])
+
+		// The upgrade guide's settings restore the digest of a job that had the earlier defaults.
+		args := "plan " + file + " --key k --json"
+		if !strings.HasPrefix(job, "defaults: 2") {
+			args += oldSpelling
+		}
+		f.add("%s: %s", job, decode(t, w.ok(args, "SALT=pepper"))["plan_digest"])
 	}
 	f.require(t, "digests")
 }

@@ -175,7 +175,7 @@ func TestInterfaceOutput(t *testing.T) {
 			w = restore(t, third, "tables-committed")
 			w.execShop("DROP TABLE unused")
 			observe(0, "plan orders.yaml --key next")
-			observe(0, "run orders.yaml --key next")
+			observe(4, "run orders.yaml --key next")
 			observe(0, "status")
 			observe(0, "history orders.yaml")
 			observe(0, "journal show "+strings.Split(w.glob("state/orders/*/journal")[0], "/")[2])
@@ -204,7 +204,7 @@ func TestInterfaceOutput(t *testing.T) {
 		})
 		t.Run("known losses", func(t *testing.T) {
 			w = restore(t, third, "cursor-losses")
-			observe(0, "run orders.yaml")
+			observe(4, "run orders.yaml")
 			observe(0, "position orders.yaml")
 			observe(4, "status --check")
 		})
@@ -212,7 +212,7 @@ func TestInterfaceOutput(t *testing.T) {
 			w = restore(t, third, "failed-attempt")
 			observe(1, "status --check --failed-keys")
 			w.write("in.csv", ids(1, 2))
-			observe(0, "run orders.yaml --keys 2026-01-01..2026-01-02,2026-01-04 --var region=eu --where id>1")
+			observe(4, "run orders.yaml --keys 2026-01-01..2026-01-02,2026-01-04 --var region=eu --where id>1")
 			observe(0, "history orders.yaml --var region=eu")
 			f.addFields("manifest", decode(t, w.read(w.glob("out/_manifest-*")[0])))
 		})
@@ -228,8 +228,8 @@ func TestInterfaceOutput(t *testing.T) {
 		})
 		t.Run("stale key", func(t *testing.T) {
 			w = restore(t, fourth, "stale-key")
-			observe(0, keyedArgs)
-			observe(1, "status --check --failed-keys")
+			observe(4, keyedArgs)
+			observe(4, "status --check --failed-keys")
 		})
 	}
 	if offers(fifth) {

@@ -69,7 +69,7 @@ func TestKnownLosses(t *testing.T) {
 		w := restore(t, release, "cursor-losses")
 		w.run(4, "status --check")
 		w.remove("state")
-		w.ok("run orders.yaml")
+		w.run(4, "run orders.yaml")
 		w.run(4, "status --check")
 		w.ok("position orders.yaml --move-to current --yes")
 		w.ok("status --check")

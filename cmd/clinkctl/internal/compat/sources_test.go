@@ -58,7 +58,7 @@ func (w *workspace) writeWorkbook(name string) {
 // which for a workbook is an offset in the converted text.
 func TestPositionsInDocuments(t *testing.T) {
 	eachRelease(t, fourth, func(t *testing.T, release string) {
-		ways := map[string]string{"resume": "resume", "lost state": retryWithLostState}
+		ways := map[string]string{"resume": "resume", "lost state": retryWithLostState + oldSpelling}
 		for _, name := range []string{"workbook-chain", "json-chain"} {
 			finishing(t, release, name, ways, func(w *workspace, finish string) {
 				before := w.visible()

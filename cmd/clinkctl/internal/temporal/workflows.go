@@ -40,9 +40,10 @@ const (
 	// maxInterruptions ends an export that keeps losing its coordinator, perhaps by exhausting memory.
 	maxInterruptions = 100
 	// declineType is the error type of a worker that lacks something, such as access to the state. An
-	// export is offered again for declineLeases.
+	// export is offered again for declineLeases, and at least minOffers times, so that the histories of 0.4.0 replay.
 	declineType   = "StateUnavailable"
 	declineLeases = 2
+	minOffers     = 4
 	// exportFailure is the error type of a failed export. Its detail is the name of the results.
 	exportFailure = "ExportFailed"
 )
@@ -62,9 +63,12 @@ func exportWorkflow(ctx workflow.Context, export wiring.Export) (results string,
 	ctx = withActivity(ctx, coordinateQueue, export.Lease, maxInterruptions)
 	var waited time.Duration
 	for offer := 1; ; offer++ {
-		export.MayDecline = waited < declineLeases*export.Lease
+		export.MayDecline = offer < minOffers || waited < declineLeases*export.Lease
 		err := workflow.ExecuteActivity(ctx, coordinateType, export, offer > 1).Get(ctx, &results)
 		if !isDecline(err) || !export.MayDecline {
+			return results, err
+		}
+		if offer == minOffers && workflow.GetVersion(ctx, "more-offers", workflow.DefaultVersion, 1) == workflow.DefaultVersion {
 			return results, err
 		}
 		pause := max(time.Second, time.Duration(offer)*export.Lease/200) // about 30 offers with any long lease

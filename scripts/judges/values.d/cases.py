@@ -19,8 +19,8 @@ EXPORTED = [
      ['{"id":2147483648}', '{"id":9999999999}', '{"id":18446744073709551616}']),
     ("phone numbers", "csv", "phone,zip\n0049301234,007\n+49301234,10115\n", {}, NDJSON,
      ['{"phone":"0049301234","zip":"007"}', '{"phone":"+49301234","zip":"10115"}']),
-    ("integers and decimals in one column", "csv", "v\n9007199254740993\n0.5\n", {}, NDJSON, ['{"v":9007199254740993.0}', '{"v":0.5}']),
-    ("the same in NDJSON", "ndjson", '{"v":9007199254740993}\n{"v":0.5}\n', {"sample_rows": 100}, NDJSON, ['{"v":9007199254740993.0}', '{"v":0.5}']),
+    ("integers and decimals in one column", "csv", "v\n9007199254740993\n0.5\n", {}, NDJSON, ['{"v":9007199254740993}', '{"v":0.5}']),
+    ("the same in NDJSON", "ndjson", '{"v":9007199254740993}\n{"v":0.5}\n', {"sample_rows": 100}, NDJSON, ['{"v":9007199254740993}', '{"v":0.5}']),
     ("a big integer in NDJSON", "ndjson", '{"id":9007199254740993}\n', {"columns": "id:int64"}, NDJSON, ['{"id":9007199254740993}']),
     ("unsigned integers", "csv", "a,b\n3349714808,18446744073709551615\n", {"columns": "a:uint32,b:uint64"}, NDJSON, ['{"a":3349714808,"b":18446744073709551615}']),
     ("empty, NULL, and the text NULL", "csv", 'a,b\n"",\nNULL,"NULL"\n', {"columns": "a:string,b:string"}, NDJSON, ['{"a":"","b":null}', '{"a":"NULL","b":"NULL"}']),
@@ -36,7 +36,7 @@ EXPORTED = [
 
 # name, format, source, more of the source's section, and what must be said; from a colon on it comes after the file's name
 REFUSED = [
-    ("an id beyond what the sample showed", "csv", "id\n2147483648\n9999999999\n18446744073709551616\n", {"sample_rows": 2}, ':4: column id: "18446744073709551616"'),
+    ("an id beyond its type", "csv", "id\n2147483648\n9999999999\n18446744073709551616\n", {"columns": "id:int64"}, ':4: column id: "18446744073709551616"'),
     ("a letter in a numeric column", "csv", "n\n1\nA\n3\n", {"columns": "n:int64"}, ':3: column n: "A"'),
     ("a number of 45 digits", "csv", "n\n" + "1" * 45 + "\n", {"columns": "n:decimal(38,0)"}, ":2: column n: "),
     ("NaN as a decimal", "csv", "n\nNaN\n", {"columns": "n:decimal(38,2)"}, ':2: column n: "NaN"'),
@@ -111,8 +111,8 @@ def beside(runner, board):
         "map": (pa.array([[("a", 1)], None, []], pa.map_(pa.string(), pa.int64())), [[{"key": "a", "value": 1}], None, []]),
         "float16": (pa.array([1.5, None, 65504], pa.float16()), [1.5, None, 65504]),
         "time32": (pa.array(ms, pa.int32()).cast(pa.time32("ms")), ["00:00:00.001000", None, "23:59:59.999000"]),
-        "timestamp_ms": (pa.array(ms, pa.int64()).cast(pa.timestamp("ms")), ["1970-01-01 00:00:00.001000", None, "1970-01-01 23:59:59.999000"]),
-        "timestamp_s": (pa.array(ms, pa.int64()).cast(pa.timestamp("s", "Asia/Seoul")), ["1970-01-01 00:00:01Z", None, "1972-09-26 23:59:59Z"]),
+        "timestamp_ms": (pa.array(ms, pa.int64()).cast(pa.timestamp("ms")), ["1970-01-01T00:00:00.001000", None, "1970-01-01T23:59:59.999000"]),
+        "timestamp_s": (pa.array(ms, pa.int64()).cast(pa.timestamp("s", "Asia/Seoul")), ["1970-01-01T00:00:01Z", None, "1972-09-26T23:59:59Z"]),
         "date64": (pa.array([86400000, None, -86400000], pa.int64()).cast(pa.date64()), ["1970-01-02", None, "1969-12-31"]),
         "fixed_binary": (pa.array([b"abc", None, b"\0\0\0"], pa.binary(3)), ["YWJj", None, "AAAA"]),
         "null": (pa.nulls(3), [None, None, None]),

@@ -249,8 +249,8 @@ func TestFileLayoutAtAURL(t *testing.T) {
 	t.Parallel()
 	p := newPartner(t, "OPENSSH", "orders.csv", false)
 	url := p.URL + "/ORDERS.dat"
-	p.call("plan", p.job, "--to", url).Says("--layout file")
-	p.run("1", "--to", url, "--layout", "file").Exits(0, "")
+	p.call("plan", p.job, "--to", url).Says(".dat is not an output format")
+	p.run("1", "--to", url, "--format", "csv").Exits(0, "")
 	p.LoseState()
 	p.call("verify", url, "--deep", "--set", "sinks.0.sftp.key_file="+p.KeyFile, "--set", "sinks.0.sftp.host_key="+p.HostKey).Exits(0, "").Prints("ok: ")
 	p.assertRows(1)

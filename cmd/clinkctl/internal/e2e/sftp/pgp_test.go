@@ -135,7 +135,7 @@ func TestEncryptingJobAbortsItsPlainRun(t *testing.T) {
 	p.Wait(p.Start("clinkctl", "run", p.job, "--key", "next")).Exits(4, "").Says("the job now encrypts")
 	p.assertDecrypted(keys)
 	check := func() harness.Result { return p.Wait(p.Start("clinkctl", "status", "--check", "--failed-keys", p.job)) }
-	check().Exits(4, "clinkctl status orders").Prints("never committed: orders k")
+	check().Exits(4, "clinkctl status "+p.job).Prints("never committed: orders k")
 	p.Wait(p.Start("clinkctl", "history", "orders")).Exits(0, "").Prints("the job now encrypts")
 	p.Wait(p.Start("clinkctl", "run", p.job, "--key", "k")).Exits(0, "")
 	check().Exits(0, "")

@@ -210,7 +210,8 @@ var scenarios = []scenario{
 		kind: health.UnfinishedCopy, meaning: "A table is being [copied in several commits](../guides/mirror.md#large-databases), and the copy is running, interrupted or paused. Only a paused copy fails with `warn`", subject: "public.c", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
-			j.settings = "mirror: true\ncommit: checkpoint\nstep_bytes: 64KiB\nsource: {path: env:SOURCE}\nsinks: [{to: env:TARGET}]"
+			j.exec("TARGET", "CREATE TABLE c (id int PRIMARY KEY, doc jsonb)") // which cannot hold \u0000
+			j.settings = "mirror: true\nstep_bytes: 64KiB\nsource: {path: env:SOURCE}\nsinks: [{to: env:TARGET}]"
 			j.T.Cleanup(func() { j.call("position", j.file, "--drop-slot", "--yes") })
 		},
 		cause:  inSource(`CREATE TABLE c (id int PRIMARY KEY, doc json); INSERT INTO c SELECT generate_series(1, 3000); INSERT INTO c VALUES (88888, '"\u0000"')`),

@@ -54,7 +54,8 @@ func lacksBoundsForNaN(chunk *pqformat.ColumnMetaData) bool {
 func hasDefaultEncodings(chunk *pqformat.ColumnMetaData) bool {
 	for _, encoding := range chunk.Encoding {
 		switch encoding {
-		case pqformat.Plain, pqformat.PlainDictionary, pqformat.RLEDictionary:
+		case pqformat.Plain, pqformat.RLEDictionary:
+		case pqformat.PlainDictionary: //lint:ignore SA1019 DuckDB and parquet-java still write it
 		case pqformat.RLE, pqformat.BitPacked: // of levels
 		default:
 			return false

@@ -4,7 +4,7 @@
 //
 // Only a complete export counts toward a rule: one with rows, and a manifest with the outcome done
 // at every destination. An unfinished run is never deleted. Each set of variable values is counted
-// separately. If the rules keep n exports with a date in their key, the n with the latest dates are
+// separately, and so is each table of an incremental job. If the rules keep n exports with a date in their key, the n with the latest dates are
 // kept too, so that a backfill does not displace recent days. An export that is dated more than five
 // minutes in the future is kept and not counted, and only forget --key deletes it.
 //

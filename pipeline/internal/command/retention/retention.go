@@ -50,6 +50,17 @@ func (keep Retention) since(newest *Export, now time.Time) time.Time {
 	return keep.dateOf(newest).Add(-keep.Within)
 }
 
+// reason returns the rule that keeps an export, given the newer ones that count, or "" if none does.
+func (keep Retention) reason(s *Export, newer []*Export, now time.Time) string {
+	switch {
+	case len(newer) < keep.Last:
+		return fmt.Sprintf("number %d of the last %d", len(newer)+1, keep.Last)
+	case keep.Within > 0 && (len(newer) == 0 || !keep.dateOf(s).Before(keep.since(newer[0], now))):
+		return "within the retention period"
+	}
+	return ""
+}
+
 // Export is a run's published output, as its manifests describe it.
 type Export struct {
 	Run       runstate.Token `json:"run"`
@@ -195,13 +206,11 @@ func (f *retention) choose(keep Retention) {
 			s.Kept = "its key has no date"
 		case future:
 			s.Kept = "dated in the future, so it is not counted"
-		case len(kept) < keep.Last:
-			s.Kept = fmt.Sprintf("number %d of the last %d", len(kept)+1, keep.Last)
-			if len(s.verdict.Unset) > 0 {
+		default:
+			s.Kept = keep.reason(s, kept, now)
+			if len(kept) < keep.Last && len(s.verdict.Unset) > 0 {
 				s.Kept += " with " + strings.Join(s.verdict.Unset, ", ")
 			}
-		case keep.Within > 0 && (len(kept) == 0 || !date.Before(keep.since(kept[0], now))):
-			s.Kept = "within the retention period"
 		}
 		if !begun && !future && f.counts(s) && (known < 0 || !runs[known].Open()) {
 			complete[series] = append(kept, s)
@@ -209,12 +218,42 @@ func (f *retention) choose(keep Retention) {
 	}
 	if keep.Key == "" {
 		for _, series := range complete {
+			keep.applyPerTable(series, now)
 			if !keep.ByKeyDate {
 				f.keepLatestDates(series)
 			}
 		}
 		f.warnSingletons(complete, keep)
 	}
+}
+
+// applyPerTable applies the rules to each table's own runs in a series, which is sorted newest first.
+// An incremental run holds only the tables that had new rows, so it does not make up for older runs of
+// the other tables.
+func (keep Retention) applyPerTable(series []*Export, now time.Time) {
+	newer := map[string][]*Export{} // by table
+	for _, s := range series {
+		for _, table := range s.incrementalTables() {
+			if reason := keep.reason(s, newer[table], now); s.Kept == "" && reason != "" {
+				s.Kept = reason + " for " + table
+			}
+			newer[table] = append(newer[table], s)
+		}
+	}
+}
+
+// incrementalTables returns the sorted names of the tables to which an incremental run has added rows.
+func (s *Export) incrementalTables() (tables []string) {
+	for _, p := range s.parts {
+		for _, t := range p.manifest.Tables {
+			if t.Rows > 0 && !p.manifest.Rejects && cmp.Or(t.Position, p.manifest.Position) != "" {
+				tables = append(tables, t.Table)
+			}
+		}
+	}
+
+	slices.Sort(tables)
+	return slices.Compact(tables)
 }
 
 var dateKey = regexp.MustCompile(`(19|20)\d\d[-/]?[01]\d`)

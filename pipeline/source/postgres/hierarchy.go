@@ -49,9 +49,9 @@ func (r *relation) ancestors() (all []*relation) {
 //
 // A partition is exported with its highest selected ancestor. A table that merely inherits may have
 // more columns than its parent, so it is exported by itself if it is selected. Otherwise its rows
-// appear in an ancestor, as they do in a query, unless it is excluded.
+// appear in an ancestor, as they do in a query. An excluded relation is not exported at all.
 func (r *relation) exporter() *relation {
-	if !r.partition && r.choice == sqldb.Excluded {
+	if r.choice == sqldb.Excluded {
 		return nil
 	}
 	if !r.partition && r.choice.Selected() {
@@ -109,6 +109,11 @@ func (r *relation) scope() sqldb.Relation {
 // separable reports whether scope can leave out the descendants that r does not export.
 func (r *relation) separable() bool { return !r.partial || len(r.stores) == 1 || r.granted }
 
+// excludesAllPartitions reports whether the job's exclusions leave no partition that could hold rows.
+func (r *relation) excludesAllPartitions() bool {
+	return r.partial && !slices.ContainsFunc(r.stores, func(s *relation) bool { return s.kind != partitionedTable })
+}
+
 // quoted returns r's qualified name for use in SQL.
 func (r *relation) quoted() string {
 	return sqldb.Postgres.Quote(r.Schema) + "." + sqldb.Postgres.Quote(r.Table)
@@ -117,11 +122,9 @@ func (r *relation) quoted() string {
 // warnings describes the patterns that have no effect on an exported table, and the rows that the
 // snapshot does not cover.
 func (r *relation) warnings() (warnings []string) {
-	var excluded, named, foreign []string
+	var named, foreign []string
 	for _, s := range r.stores {
-		if s != r && s.choice == sqldb.Excluded {
-			excluded = append(excluded, s.ref())
-		} else if s != r && s.choice == sqldb.Named {
+		if s != r && s.choice == sqldb.Named {
 			named = append(named, s.ref())
 		}
 		if s.kind == foreignTable {
@@ -129,10 +132,6 @@ func (r *relation) warnings() (warnings []string) {
 		}
 	}
 
-	if len(excluded) > 0 {
-		warnings = append(warnings, "excluding "+sqldb.Some(excluded)+" has no effect, because "+r.ref()+
-			" is exported with all its partitions; filter its rows, or exclude it and name the partitions that you want")
-	}
 	if len(named) > 0 {
 		warnings = append(warnings, "the rows of "+sqldb.Some(named)+" are exported only as part of "+r.ref()+
 			"; exclude that table to export its partitions separately")

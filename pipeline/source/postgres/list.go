@@ -224,7 +224,7 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 			Unreadable: r.unreadable(rows[i]),
 			MayFilter:  r.secured || r.kind == plainView,
 
-			OmitsChildren: r.partial,
+			OmitsChildren: r.partial && r.kind != partitionedTable,
 		}
 		for _, s := range r.stores {
 			t.Bytes += s.bytes
@@ -297,6 +297,9 @@ func (r *relation) unreadable(row obstacleRow) error {
 	switch {
 	case !utf8.ValidString(r.ref()):
 		return errors.New("its name is not valid UTF-8; rename or exclude it")
+	case r.excludesAllPartitions():
+		return advice.Errorf("%s matches all its partitions, so it would be exported without rows; remove that pattern, or exclude the table too",
+			advice.Key("source.exclude_tables"))
 	case len(grants) > 0:
 		all := fmt.Sprintf("GRANT USAGE ON SCHEMA %s TO %s; GRANT SELECT ON ALL TABLES IN SCHEMA %[1]s TO %[2]s;", row.Schema, row.Role)
 		return advice.Errorf("permission denied; exclude it, or run: %s", advice.Statement(cause.Privilege, strings.Join(grants, " ")).OrForSchema(all))

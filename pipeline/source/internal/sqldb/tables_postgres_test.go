@@ -44,8 +44,11 @@ func TestPostgresPartitions(t *testing.T) {
 	db.equal(db.list("p?*", "parts.*").finish(), "map[p1:[1] parts.p2:[11]]")
 	db.equal(db.list("*", "p1", "-p").refs(), "[p1]")
 	db.contains(db.list("p", "p1").Warnings, "public.p1 are exported only as part of public.p")
-	e := db.list("*", "-p1")
-	db.contains(e.Warnings, "excluding public.p1 has no effect")
+	db.equal(db.list("*", "-p1").finish(), "map[p:[11]]")
+	db.equal(db.list("*.*", "-p2").finish(), "map[p:[1]]")
+	db.equal(db.list("*", "p2a", "-p2").finish(), "map[p:[1] p2a:[11]]")
+	db.contains(db.list("*", "-p1", "-p2a").Tables[0].Unreadable, "matches all its partitions")
+	e := db.list("*")
 	db.equal(e.Tables[0].PrimaryKey, "[id]")
 
 	db.exec("CREATE TABLE p3 PARTITION OF p FOR VALUES FROM (20) TO (30); INSERT INTO p VALUES (21); CREATE TABLE late AS SELECT 31::bigint id; ALTER TABLE late ALTER id SET NOT NULL")

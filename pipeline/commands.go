@@ -9,7 +9,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/internal/command/doctor"
@@ -154,10 +153,9 @@ func (e *Engine) Guarantee(p plan.Plan, key string) (string, error) {
 	return e.parts().Sinks.Guarantee(p, key)
 }
 
-// Warnings describes the columns of a plan that common readers of its output formats reject, and the other
-// tables that its deletes change.
+// Warnings describes the columns of a plan that common readers of its output formats reject.
 func (e *Engine) Warnings(p plan.Plan) []string {
-	return append(e.parts().Sinks.Warnings(p), cascade.Warnings(p.Resolved.Cascades)...)
+	return e.parts().Sinks.Warnings(p)
 }
 
 // UseCredentials makes later calls use a plan's passwords and connection options for its tables and topics.

@@ -8,7 +8,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -83,7 +82,7 @@ func (s *section) mirror(backend *stage.Backend, options map[string]any) {
 		return
 	}
 	options["changes"] = true
-	s.forbid([]string{"version_column", "queue", cascade.Option}, advice.Textf("has no use with %s, which applies the source's order; remove it", advice.Value("incremental", "changes")))
+	s.forbid([]string{"version_column", "queue", features.OnCascade}, advice.Textf("has no use with %s, which applies the source's order; remove it", advice.Value("incremental", "changes")))
 }
 
 // checkCapture rejects the settings that would lose changes, and adds the columns that describe them.

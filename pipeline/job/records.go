@@ -12,7 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/names/template"
-	"github.com/clinkctl/clinkctl/internal/table/cascade"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -20,7 +20,7 @@ import (
 // Tables and topics as sinks. Their URLs may hold passwords, so no problem quotes them.
 
 // tableKeys are the sink keys that a record backend receives among its options.
-var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete_missing", "version_column", "queue", "replace_where", cascade.Option}
+var tableKeys = []string{"table", "mode", "create_table", "primary_key", "delete_missing", "version_column", "queue", "replace_where", features.OnCascade}
 
 // fileKeys are the sink keys that apply only to files.
 var fileKeys = []string{"format", "compression", "pgp", "layout", "marker", "file_name", "first_part", "manifest_to", metadataTo, metadataOptions, "partition_by", "max_folders", "max_file_bytes", "replace"}
@@ -37,12 +37,12 @@ func (d *decoding) recordSink(s *section, to string, redoes bool) *plan.Sink {
 	out := &plan.Sink{Records: &stage.Capabilities{}}
 	table := s.text("table", "")
 	options := map[string]any{
-		"table":          d.fillName(s.at("table"), table),
-		"mode":           s.choice("mode", "append", "replace", "upsert"),
-		"version_column": s.text("version_column", ""),
-		"queue":          s.truth("queue"),
-		"replace_where":  s.text("replace_where", ""),
-		cascade.Option:   s.choice(cascade.Option, "warn", cascade.Fail, cascade.Allow),
+		"table":            d.fillName(s.at("table"), table),
+		"mode":             s.choice("mode", "append", "replace", "upsert"),
+		"version_column":   s.text("version_column", ""),
+		"queue":            s.truth("queue"),
+		"replace_where":    s.text("replace_where", ""),
+		features.OnCascade: s.choice(features.OnCascade, "fail", features.AllowCascade),
 	}
 	maps.DeleteFunc(options, func(name string, _ any) bool { return s.values[name] == nil })
 

@@ -8,7 +8,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -16,7 +15,7 @@ import (
 )
 
 // upsertKeys are the sink keys that need mode: upsert. The first also applies to a new SQL table.
-var upsertKeys = []string{"primary_key", "delete_missing", "version_column", "queue", cascade.Option}
+var upsertKeys = []string{"primary_key", "delete_missing", "version_column", "queue"}
 
 // checkMode validates a sink's mode and adds the upsert settings to the backend's options. The
 // capabilities that it returns let the job be checked even if the URL is invalid.
@@ -24,6 +23,11 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	mode, _ := options["mode"].(string)
 	isSQL := comparesVersions(*backend)
 	keyOption := "primary_key"
+
+	if options[features.OnCascade] != nil && !isSQL {
+		s.problem(features.OnCascade, "the %s backend has no foreign keys; remove it", backend.Name)
+		delete(options, features.OnCascade)
+	}
 
 	switch {
 	case mode != "upsert" && s.d.captures && !hasMode(*backend, "append"):
@@ -77,10 +81,6 @@ func (s *section) checkMode(backend *stage.Backend, options map[string]any, key 
 	c.PrimaryKey = key
 	c.DeleteMissing = deleteMissing
 
-	if options[cascade.Option] != nil && !isSQL {
-		s.problem(cascade.Option, "the %s backend has no foreign keys; remove it", backend.Name)
-		delete(options, cascade.Option)
-	}
 	if options["version_column"] != nil && !comparesVersions(*backend) {
 		s.problem("version_column", "the %s backend cannot compare versions; remove it and sort the source so that a key's newest row comes last, or write to %s",
 			backend.Name, s.d.schemesThat(comparesVersions))

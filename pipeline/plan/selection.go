@@ -7,7 +7,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -61,8 +60,6 @@ type Resolved struct {
 	// Tighten has the edits to make once the rows of a table are replaced, by its Sink.To.
 	Tighten map[string]features.Edits `json:"tighten,omitempty"`
 	Written *origin.Written           `json:"written,omitempty"` // a member's is in its TableRecord
-
-	Cascades []cascade.Cascade `json:"-"` // of each SQL table with delete_missing; not journaled
 }
 
 // MappedType says how Source.TypeMap applies to a column.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -70,6 +69,7 @@ func (p *pool) readForeignKeys(ctx context.Context, condition, database string) 
 				OnUpdate: actions[rules.UpdateRule],
 			}
 			key.Root = upsert.TableName{Qualified: key.Child, Schema: quoteName(row.TableSchema), Bare: row.TableName}
+			key.Link = "the foreign key " + quoteName(row.ConstraintName)
 			key.Drop = fmt.Sprintf("ALTER TABLE %s DROP FOREIGN KEY %s;", key.Child, quoteName(row.ConstraintName))
 			keys = append(keys, foreignKey{ForeignKey: key, database: row.TableSchema, table: row.TableName, name: row.ConstraintName})
 		}
@@ -203,16 +203,4 @@ func (s *store) descendantKeys(ctx context.Context) ([]foreignKey, error) {
 		}
 	}
 	return keys, err
-}
-
-// FindCascades implements features.CascadeFinder. It finds only the keys of tables that the user can see.
-func (t tables) FindCascades(ctx context.Context, at stage.Place) (name string, reached []string, _ error) {
-	s, err := connect(ctx, t.shared, at)
-	if err != nil {
-		return "", nil, err
-	}
-	defer s.Close()
-
-	keys, err := s.descendantKeys(ctx)
-	return s.catalogName(), upsert.CascadesOf(s.catalogName(), definitions(keys)), err
 }

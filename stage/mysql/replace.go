@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/batch"
-	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/stage"
@@ -17,18 +16,25 @@ import (
 
 // removal selects the rows that a replace deletes.
 type removal struct {
-	from            string // the FROM and WHERE clauses
-	args            []any  // the values of their parameters
-	selfReferencing bool   // the table has a foreign key to itself
+	condition       string
+	from            string // the FROM clause, and a WHERE clause with the condition
+	args            []any  // the values of the condition's parameters
+	selfReferencing bool   // the table has a foreign key to itself; set by Clear
 }
 
 // removal returns the selection of the rows that a replace deletes: those in its scope, which is
-// the option replace_where, or else all rows. It validates the scope, the foreign keys and the
-// DELETE privilege. all has the table's columns.
-func (s *store) removal(ctx context.Context, all []*column) (r removal, err error) {
+// the option replace_where, or else all rows. It validates the scope.
+func (s *store) removal(ctx context.Context) (r removal, err error) {
 	conditions, err := scope.Parse(s.ReplaceWhere)
 	if err != nil {
 		return r, stage.Refuse(err)
+	}
+
+	var all []*column
+	if len(conditions) > 0 {
+		if all, err = s.columns(ctx); err != nil {
+			return r, err
+		}
 	}
 
 	where := []string{"true"}
@@ -44,10 +50,21 @@ func (s *store) removal(ctx context.Context, all []*column) (r removal, err erro
 		where = append(where, text)
 		r.args = append(r.args, args...)
 	}
-	r.from = " FROM " + s.name + " WHERE " + strings.Join(where, " AND ")
+	r.condition = strings.Join(where, " AND ")
+	r.from = " FROM " + s.name + " WHERE " + r.condition
+	return r, nil
+}
+
+// checkRemoval checks the scope and the DELETE privilege of a replace, and the rows that refer to the
+// replaced ones.
+func (s *store) checkRemoval(ctx context.Context) (removal, error) {
+	r, err := s.removal(ctx)
+	if err != nil {
+		return r, err
+	}
 
 	if s.role == singleTable && !s.Changes { // a table set or a mirror checks all its tables together
-		if r.selfReferencing, err = s.checkReferences(ctx); err != nil {
+		if err := checkDeletes(ctx, []*store{s}); err != nil {
 			return r, err
 		}
 	}
@@ -88,72 +105,10 @@ func (s *store) predicate(c *column, condition scope.Condition) (text string, ar
 	return text, args, nil
 }
 
-// checkReferences refuses foreign keys through which the delete would change rows that are not
-// replaced. It also reports whether the table has a foreign key to itself.
-func (s *store) checkReferences(ctx context.Context) (selfReferencing bool, err error) {
-	type reference struct {
-		ConstraintName, TableSchema, TableName string
-		IsSelf                                 bool
-	}
-	keys, err := dbconn.Collect[reference](s.query(ctx, `SELECT DISTINCT constraint_name, table_schema, table_name,
-			BINARY table_schema = referenced_table_schema AND BINARY table_name = referenced_table_name AS is_self
-		FROM information_schema.key_column_usage WHERE referenced_table_schema = ? AND referenced_table_name = ? ORDER BY 2, 3, 1`, s.database, s.bareName))
-
-	for _, key := range keys {
-		rule, err := s.deleteRule(ctx, key.TableSchema, key.TableName, key.ConstraintName)
-		if err != nil {
-			return false, err
-		}
-
-		modified := "another table"
-		if key.IsSelf {
-			selfReferencing = true
-			modified = "rows outside the scope"
-		}
-
-		changesChildren := rule != "RESTRICT" && rule != "NO ACTION"
-		replacesChildren := key.IsSelf && s.ReplaceWhere == ""
-		if changesChildren && !replacesChildren {
-			return false, stage.Refuse(advice.Errorf("replacing rows of %s would modify %s through the foreign key %s of %s.%s; use %s, or remove its ON DELETE %s",
-				s.name, modified, quoteName(key.ConstraintName), quoteName(key.TableSchema), quoteName(key.TableName), advice.Flags("--mode upsert"), rule))
-		}
-	}
-	return selfReferencing, err
-}
-
-var onDelete = regexp.MustCompile(`\) ON DELETE (CASCADE|SET NULL|SET DEFAULT)`)
-
-// deleteRule returns the ON DELETE action of a table's foreign key, or "RESTRICT" if it has none.
-// It reads the table's definition, because MariaDB hides referential_constraints from a user whose
-// grants are on tables. If the definition is hidden too, it assumes the worst, "CASCADE".
-func (s *store) deleteRule(ctx context.Context, database, table, constraint string) (string, error) {
-	created, err := dbconn.MySQLDefinition(s.query(ctx, "SHOW CREATE TABLE "+quoteName(database)+"."+quoteName(table)))
-	if denied(err) {
-		return "CASCADE", nil
-	}
-	if err != nil {
-		return "", err
-	}
-
-	_, definition, found := strings.Cut(created, "CONSTRAINT "+quoteName(constraint)+" FOREIGN KEY")
-	definition, _, _ = strings.Cut(definition, "\n")
-	if m := onDelete.FindStringSubmatch(definition); m != nil {
-		return m[1], nil
-	}
-	if !found {
-		return "CASCADE", nil
-	}
-	return "RESTRICT", nil
-}
-
 // HasReplaceableRows implements features.Replaceable. It reports whether a replace would delete any
 // row.
 func (s status) HasReplaceableRows(ctx context.Context) (bool, error) {
-	all, err := s.store.columns(ctx)
-	if err != nil {
-		return false, err
-	}
-	old, err := s.store.removal(ctx, all)
+	old, err := s.store.removal(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -167,32 +122,31 @@ func (s status) HasReplaceableRows(ctx context.Context) (bool, error) {
 func (x transaction) Clear(ctx context.Context) (int64, error) {
 	ctx = batch.Alone(ctx) // the transaction has locks, and must not go idle
 
-	all, err := x.columns(ctx)
-	if err != nil {
-		return 0, err
-	}
-	old, err := x.removal(ctx, all)
+	old, err := x.checkRemoval(ctx)
 	if err != nil {
 		return 0, err
 	}
 
-	own, err := x.ownReferences(ctx)
+	keys, err := x.referencesTo(ctx, x.database, x.catalogName())
 	if err != nil {
 		return 0, err
 	}
-	old.selfReferencing = old.selfReferencing || len(own) > 0
+	old.selfReferencing = slices.ContainsFunc(keys, func(fk foreignKey) bool { return fk.Child == fk.Parent })
 
 	removed, err := old.delete(ctx, x.tx)
 	if errorNumber(err) != hasChildren || x.Changes {
 		return removed, classify(err)
 	}
 
-	// Other rows refer to the deleted ones, so suggest a mode that updates rows in place.
-	instead := advice.Flags("--mode upsert")
-	if x.ReplaceWhere == "" {
-		instead = advice.Flags("--mode upsert", "--delete-missing")
+	return 0, advice.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to%.0w", classify(err), x.inPlaceMode(), stage.ErrRejected)
+}
+
+// inPlaceMode returns the flags that do the work of a replace without deleting the rows that stay.
+func (s *store) inPlaceMode() advice.Setting {
+	if s.ReplaceWhere != "" {
+		return advice.Flags("--mode upsert")
 	}
-	return 0, advice.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to%.0w", classify(err), instead, stage.ErrRejected)
+	return advice.Flags("--mode upsert", "--delete-missing")
 }
 
 // delete deletes the selected rows in the transaction tx, and returns their number.

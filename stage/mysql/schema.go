@@ -250,7 +250,7 @@ func (s *store) layout(ctx context.Context, source upsert.Source, create bool) (
 	}
 	s.otherZone, err = s.zoneWarning(ctx, source.Columns)
 	if err == nil && s.Mode == "replace" {
-		_, err = s.removal(ctx, all) // only to check that the old rows can be deleted
+		_, err = s.checkRemoval(ctx)
 	}
 	if err != nil {
 		return l, err

@@ -9,23 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// A delete can do more than it says, through foreign keys, and less, under row-level security.
-
-// FindCascades implements features.CascadeFinder.
-func (b tables) FindCascades(ctx context.Context, at stage.Place) (name string, reached []string, _ error) {
-	c, err := b.newClient(at)
-	if err != nil {
-		return "", nil, err
-	}
-	defer c.close()
-
-	r, err := c.resolve(ctx, c.lookup)
-	if err != nil || !r.exists {
-		return r.name, nil, dbconn.Refuse(err)
-	}
-	keys, err := r.foreignKeys(ctx, c.lookup)
-	return r.name, upsert.CascadesOf(r.name, keys), dbconn.Refuse(err)
-}
+// Under row-level security, a delete can do less than it says.
 
 // checkKeysGone fails if the role still sees a row with one of the keys of ops, which a statement
 // should have removed. The server skips a row that a policy protects, without an error.

@@ -106,6 +106,9 @@ func (tx *jointTx) sort(ctx context.Context) (sorted []*memberLoad, _ error) {
 	if err != nil {
 		return nil, permanent{err}
 	}
+	if err := g.checkCascades(ctx, tx.conn); err != nil {
+		return nil, err
+	}
 
 	for _, i := range order {
 		written[i].rowSecurity = g.tables[i].rowSecurity

@@ -79,6 +79,12 @@ func (l *load) start(ctx context.Context) error {
 		return err
 	}
 
+	// Other tables may have gained referring rows since the job checked them.
+	if l.payload.Mode == "replace" && !l.committed && !l.superseded {
+		if err := l.checkDeleteEffects(ctx, l.conn); err != nil {
+			return err
+		}
+	}
 	return l.clear(ctx)
 }
 

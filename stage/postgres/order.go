@@ -38,8 +38,10 @@ func (r *root) Order(ctx context.Context, members []stage.Sink) (order []int, er
 		if g, err = readGraph(ctx, conn, tables); err != nil {
 			return err
 		}
-		referenced, err = g.findOutsideRows(ctx, conn)
-		return err
+		if referenced, err = g.findOutsideRows(ctx, conn); err != nil {
+			return err
+		}
+		return g.checkCascades(ctx, conn)
 	})
 	if err != nil {
 		return nil, dbconn.Refuse(err)
@@ -65,9 +67,6 @@ func (g graph) sort() ([]int, error) {
 		} else if t.lacks != "" {
 			problems = append(problems, t.blame(fmt.Errorf("the role may not %s the rows of %s; have its owner run: GRANT %s ON %[2]s TO %[4]s",
 				t.Mode, t.name, t.lacks, t.role)))
-		}
-		if t.Mode == "replace" && t.keptChild != "" {
-			problems = append(problems, t.blame(t.inheritedBy(t.keptChild)))
 		}
 	}
 
@@ -111,16 +110,10 @@ func (g graph) check(k foreignKey) error {
 		}
 	}
 
-	// Only a replace deletes the parent's rows here, and that is harmless if the child is emptied
-	// too.
-	replaced := k.Child != outside && child.Mode == "replace"
-	emptied := replaced && child.ReplaceWhere == "" && (!child.rowSecurity || k.Child == k.Parent)
-	switch {
-	case parent.Mode != "replace" || emptied:
-	case k.modifiesChildren():
-		return fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; replace all of that table too, or %s",
-			parent.name, k, makeDeferrable)
-	case k.Child != outside && !replaced && !k.allowsReinsert() && parent.ReplaceWhere == "":
+	// The key would prevent the DELETE as soon as the child has rows. An action is left to checkCascades.
+	deletesAllRows := parent.Mode == "replace" && parent.ReplaceWhere == ""
+	keepsChild := k.Child != outside && child.Mode != "replace"
+	if deletesAllRows && keepsChild && !k.modifiesChildren() && !k.allowsReinsert() {
 		return g.referenced(k)
 	}
 	return nil

@@ -242,42 +242,11 @@ func (l *load) checkScope(ctx context.Context) error {
 	return nil
 }
 
-// firstChild starts a query for the name of a table that inherits from another; the caller adds a
-// condition on inhparent. It ignores a parent with a BEFORE INSERT row trigger (tgtype 7), whose
-// children are presumably partitions.
-const firstChild = `SELECT min(inhrelid::regclass::text) FROM pg_inherits JOIN pg_class c ON c.oid = inhparent
-	WHERE relkind = 'r' AND NOT EXISTS (SELECT FROM pg_trigger WHERE tgrelid = inhparent AND tgtype & 7 = 7)`
-
-// inheritedBy returns the error for a replace that would also delete the rows of an inheriting
-// table.
-func (s *sink) inheritedBy(child string) error {
-	fix := advice.Textf("use %s", advice.Flags("--mode upsert"))
-	if s.member {
-		fix = advice.Textf("replace all of that table too, %s", fix)
-	}
-	return advice.Errorf("replacing the rows of %[1]s would also delete those of %[2]s, which inherits from it; %[3]s, or detach it: ALTER TABLE %[2]s NO INHERIT %[1]s",
-		s.name, child, fix)
-}
-
-// checkDeleteEffects refuses a replace whose DELETE would affect other rows, through a foreign
-// key's action or through inheritance. It also validates replace_where. In a table set, foreign
-// keys and inheritance are left to the root, which knows the other tables.
-func (s *sink) checkDeleteEffects(ctx context.Context, conn *pgconn.PgConn) error {
-	type reach struct{ ForeignKey, Child string }
-	reached, err := dbconn.CollectOne[reach](lookupOn(conn)(ctx, withTree+`SELECT
-		(SELECT min(conname || ' of ' || conrelid::regclass) FROM pg_constraint
-			WHERE NOT arg3::bool AND confrelid IN (TABLE tree) AND (arg2::bool OR conrelid NOT IN (TABLE tree)) AND confdeltype IN ('c', 'n', 'd')) AS foreign_key,
-		(`+firstChild+` AND NOT arg3::bool AND inhparent = arg1::regclass) AS child`, s.name, strconv.FormatBool(s.ReplaceWhere != ""), strconv.FormatBool(s.member)))
-	switch {
-	case err != nil:
+// checkReplaceable validates replace_where, and checks what the DELETE would do to other tables. In a
+// table set, the root checks that, because it knows which of them are replaced too.
+func (s *sink) checkReplaceable(ctx context.Context, conn *pgconn.PgConn) error {
+	if _, err := s.bindScope(ctx, conn, s.ReplaceWhere); err != nil || s.member {
 		return err
-	case reached.ForeignKey != "":
-		return stage.Refuse(fmt.Errorf("replacing the rows of %s would modify other rows through the foreign key %s; make it ON DELETE NO ACTION DEFERRABLE",
-			s.name, reached.ForeignKey))
-	case reached.Child != "":
-		return stage.Refuse(s.inheritedBy(reached.Child))
 	}
-
-	_, err = s.bindScope(ctx, conn, s.ReplaceWhere)
-	return err
+	return s.checkDeleteEffects(ctx, conn)
 }

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -25,6 +26,9 @@ type filter struct {
 	sql         string   // a condition with a parameter for each of args
 	args        []any
 }
+
+// condition returns sql, or for the zero filter a condition that all rows meet.
+func (f filter) condition() string { return cmp.Or(f.sql, "true") }
 
 // bindScope parses the conditions of replace_where, checks them against the table, and returns
 // their filter. An empty text gives the zero filter.

@@ -243,9 +243,8 @@ func (s *sink) prepareTable(ctx context.Context, schema *columnar.Schema) ([]col
 		return nil, err
 	}
 
-	// The root of a table set checks what deleting all rows of its tables would do.
 	if s.Mode == "replace" && (!s.member || s.ReplaceWhere != "") {
-		if err := s.transact(ctx, s.checkDeleteEffects); err != nil {
+		if err := s.transact(ctx, s.checkReplaceable); err != nil {
 			return nil, err
 		}
 	}

@@ -77,12 +77,13 @@ func (r relation) foreignKeys(ctx context.Context, lookup lookupFunc) (keys []up
 		OnUpdate, OnDelete                            string
 		Name, Root, RootSchema, RootName              string
 		IsDeferrable, IsKeptOnDelete, IsInherited     bool
+		RowSecurity                                   bool
 	}
 	rows, err := dbconn.Collect[columnPair](lookup(ctx, `WITH RECURSIVE below (id) AS (
 			SELECT arg1::regclass::oid UNION SELECT conrelid FROM pg_constraint JOIN below ON confrelid = id),
 		named AS (SELECT id, format('%I.%I', nspname, relname) name FROM below JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace)
 		SELECT k.oid, child.name AS child, parent.name AS parent, a.attname AS child_column, r.attname AS parent_column,
-			quote_ident(conname) AS name, conparentid <> 0 AS is_inherited,
+			quote_ident(conname) AS name, conparentid <> 0 AS is_inherited, row_security_active(conrelid) AS row_security,
 			format('%s.%I', root.relnamespace::regnamespace, root.relname) AS root, root.relnamespace::regnamespace AS root_schema, root.relname AS root_name,
 			coalesce(NOT nullif(to_jsonb(k) -> 'confdelsetcols', 'null') @> to_jsonb(own), false) AS is_kept_on_delete,
 			condeferrable AS is_deferrable, confupdtype AS on_update,
@@ -109,6 +110,9 @@ func (r relation) foreignKeys(ctx context.Context, lookup lookupFunc) (keys []up
 				Inherited:  row.IsInherited,
 				Root:       upsert.TableName{Qualified: row.Root, Schema: row.RootSchema, Bare: row.RootName},
 				Drop:       fmt.Sprintf("ALTER TABLE %s DROP CONSTRAINT %s;", row.Child, row.Name),
+				Link:       "the foreign key " + row.Name,
+
+				RowSecurity: row.RowSecurity,
 			})
 		}
 

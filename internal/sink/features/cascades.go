@@ -3,12 +3,25 @@ package features
 import (
 	"context"
 
-	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// CascadeFinder is a stage.Tables whose foreign keys can pass a delete on to other tables.
-type CascadeFinder interface {
-	// FindCascades returns the table's qualified name, and those of the other tables in which a delete from
-	// it can delete or change rows, directly or not. It locks nothing. A missing table has no such tables.
-	FindCascades(ctx context.Context, at stage.Place) (name string, reached []string, err error)
+// The sink setting on_cascade, and its value that lets a load change the rows of other tables.
+const (
+	OnCascade    = "on_cascade"
+	AllowCascade = "allow"
+)
+
+// CascadeChecker is a Retractor whose upserts can change other tables through foreign keys.
+type CascadeChecker interface {
+	// CheckCascades returns stage.ErrUnpublishable if applying the handles now would delete or change a
+	// row of another table, unless the job allows that. members has all upserted tables of the run. It
+	// changes nothing, and is called before the commit decision, while the run holds the table's claim.
+	CheckCascades(ctx context.Context, handles []runstate.Handle, members []TableLoad) error
+}
+
+// CascadeChecker returns the sink's Retractor if that is a CascadeChecker, and otherwise nil.
+func (s *Sink) CascadeChecker() CascadeChecker {
+	checker, _ := s.Retractor.(CascadeChecker)
+	return checker
 }

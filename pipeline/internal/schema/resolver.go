@@ -171,9 +171,6 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 	if err := r.recordWritten(ctx); err != nil {
 		return err
 	}
-	if err := r.findCascades(ctx); err != nil {
-		return err
-	}
 
 	r.warnAboutSelectedCodes()
 	r.warnAboutJSONLengths()

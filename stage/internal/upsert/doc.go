@@ -28,6 +28,7 @@
 // connector must add. A row passes through write.go and part.go into a spool file, and through
 // publish.go and, for SQL, apply.go into the table. receipt.go and claim.go coordinate processes,
 // and retract.go handles a row that is rejected after the decision.
+// cascades.go checks before the decision that no other table would change.
 // compare.go, comparison.go and scanned.go compare a table with its source. mirror_actions.go checks
 // that a mirror's own foreign keys change only rows that the source has changed too.
 // mirror_early.go loads a slice of a mirror while it is staged, and mirror_pace.go chooses on how many

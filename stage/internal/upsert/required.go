@@ -34,6 +34,7 @@ type SQLUpsertSink interface {
 	stage.Rewinder
 	stage.Replacer
 	stage.RowComparer
+	features.CascadeChecker
 	features.Screener
 	features.Retractor
 	features.Finalizer
@@ -80,7 +81,6 @@ type SQLTables interface {
 	features.Migrator
 	features.DefinitionKeeper
 	features.JSONTables
-	features.CascadeFinder
 	features.ConstraintFinder
 	features.FreshnessWriter
 }

@@ -23,6 +23,7 @@ type Settings struct {
 
 	// Only SQL tables have these.
 	OnConstraint  string // the job's on_constraint, which the data path acts on
+	OnCascade     string // see AllowsCascades
 	VersionColumn string // an upsert leaves a row alone that has a higher value in this column
 	ReplaceWhere  string // limits a replace to some rows, in the syntax of scope.Parse
 	Changes       bool   // the rows are captured changes; see Mirror
@@ -54,7 +55,7 @@ func SQLOptions[S any](of func(*S) *Settings, modes ...string) []options.Option[
 	return append(Options(of, modes...),
 		options.Option[S]{Name: "version_column", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).VersionColumn }, nil)},
 		options.Option[S]{Name: "on_constraint", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).OnConstraint }, nil)},
-		options.Option[S]{Name: "on_cascade", Read: options.Text(func(*S) *string { return new(string) }, nil)}, // the pipeline acts on it
+		options.Option[S]{Name: "on_cascade", Read: options.Text(func(s *S) *string { return &of(s).OnCascade }, nil)},
 		options.Option[S]{Name: "changes", Shape: true, Read: options.Truth(func(s *S) *bool { return &of(s).Changes })},
 		options.Option[S]{Name: "new_primary_key", Read: options.Texts(func(s *S) *[]string { return &of(s).newKey }, nil)},
 		options.Option[S]{Name: "replace_where", Shape: true, Read: options.Text(func(s *S) *string { return &of(s).ReplaceWhere }, nil)})

@@ -117,7 +117,12 @@ type ForeignKey struct {
 	Root         TableName // names Child or, if that is a partition, its whole table
 	KeptOnDelete []string  // those of Columns that OnDelete does not overwrite
 	Drop         string    // the statement that removes the key
+	Link         string    // names the key in a message
+	RowSecurity  bool      // policies may hide rows of Child from the user, but not from the key's action
 }
+
+// acts reports whether the key can change the referring rows.
+func (fk ForeignKey) acts() bool { return max(fk.OnDelete, fk.OnUpdate) >= Cascade }
 
 // TableName is a table's name in the forms that find its metadata records.
 type TableName struct {
@@ -153,8 +158,7 @@ func TraitsOf(table string, values, respelled []string, keys []ForeignKey) (t Tr
 	t.Name, t.Keys = table, keys
 
 	// affects has the tables whose changes can reach this table through the actions of foreign keys.
-	acts := func(fk ForeignKey) bool { return max(fk.OnDelete, fk.OnUpdate) >= Cascade }
-	affects := leadingTo(table, keys, acts)
+	affects := leadingTo(table, keys, ForeignKey.acts)
 	for _, fk := range keys {
 		if fk.Parent != table {
 			continue
@@ -170,7 +174,7 @@ func TraitsOf(table string, values, respelled []string, keys []ForeignKey) (t Tr
 
 		changesValue, changesSpelling := refersTo(values), refersTo(respelled)
 		leadsBack := affects[fk.Child]
-		if acts(fk) && (leadsBack || changesValue) {
+		if fk.acts() && (leadsBack || changesValue) {
 			t.Ordered = true
 		}
 		if fk.OnUpdate == Overwrite && changesSpelling {

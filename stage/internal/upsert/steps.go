@@ -42,24 +42,6 @@ func (s *Sink) DeleteRest(ctx context.Context, handles []runstate.Handle, member
 	return s.publishUntil(ctx, handles, allSteps, members)
 }
 
-// nameIfDeletesMissing returns the name that foreign keys use for the sink's SQL table. It returns
-// "" unless the table has delete_missing and staged files.
-func (s *Sink) nameIfDeletesMissing(ctx context.Context, handles []runstate.Handle) (string, error) {
-	if !s.cfg.DeleteMissing || len(handles) == 0 {
-		return "", nil
-	}
-	if name := s.name.Load(); name != nil {
-		return *name, nil
-	}
-
-	table, err := s.table(ctx, handles)
-	if err != nil {
-		return "", err
-	}
-	defer release(table)
-	return table.(SQLTable).Traits().Name, nil
-}
-
 // keepReferenced marks the missing keys in g that have to stay because a row of another table refers
 // to them. It returns errUnreadable if the user may not read such a table.
 //
@@ -72,11 +54,12 @@ func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph
 			if fk.OnDelete < Cascade {
 				continue
 			}
-			onlyExportedRows, err := p.memberDeletesMissing(ctx, fk.Child)
+			member, err := findMember(ctx, p.members, fk.Child)
 			if err != nil {
 				return err
 			}
-			if !onlyExportedRows {
+			hasOnlyExportedRows := member != nil && member.cfg.DeleteMissing
+			if !hasOnlyExportedRows {
 				continue
 			}
 		}
@@ -104,19 +87,28 @@ func (p *publisher) keepReferenced(ctx context.Context, table SQLTable, g *graph
 	return nil
 }
 
-// memberDeletesMissing reports whether the named table is one of the run's tables and has
-// delete_missing, so that all its remaining rows are exported ones.
-func (p *publisher) memberDeletesMissing(ctx context.Context, table string) (bool, error) {
-	type namer interface {
-		nameIfDeletesMissing(context.Context, []runstate.Handle) (string, error)
-	}
+// embeddedSink gives findMember the Sink of a connector's table.
+func (s *Sink) embeddedSink() *Sink { return s }
 
-	for _, load := range p.members {
-		if other, ok := features.Of(load.Table).Retractor.(namer); ok {
-			if name, err := other.nameIfDeletesMissing(ctx, load.Handles); err != nil || name == table {
-				return err == nil, err
+// findMember returns the one among a run's tables that has staged files and this Traits.Name, or nil.
+func findMember(ctx context.Context, members []features.TableLoad, name string) (*Sink, error) {
+	for _, load := range members {
+		embedder, isUpserted := features.Of(load.Table).Retractor.(interface{ embeddedSink() *Sink })
+		if !isUpserted || len(load.Handles) == 0 {
+			continue
+		}
+
+		member := embedder.embeddedSink()
+		if member.name.Load() == nil {
+			table, err := member.table(ctx, load.Handles)
+			if err != nil {
+				return nil, err
 			}
+			release(table)
+		}
+		if own := member.name.Load(); own != nil && *own == name {
+			return member, nil
 		}
 	}
-	return false, nil
+	return nil, nil
 }

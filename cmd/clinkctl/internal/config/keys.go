@@ -73,7 +73,7 @@ func JobKeys() []Option {
 		{"sinks.0.mode", "mode", "How to load a table: append adds rows, replace swaps all rows atomically, upsert inserts, updates and deletes by primary key"},
 		{"sinks.0.primary_key", "primary-key", "Primary key for an upsert or a new SQL table, such as region,id (default for an upsert: the source table's)"},
 		{"sinks.0.delete_missing", "delete-missing", "With mode upsert, also delete the rows whose primary key is absent from this export"},
-		{"sinks.0.on_cascade", FileOnly, "What delete_missing does about foreign keys that pass its deletes on to other tables: warn, fail before any change, or allow"},
+		{"sinks.0.on_cascade", FileOnly, "What a load does if its deletes or key changes would change rows of another table: fail before any change, or allow that"},
 		{"sinks.0.version_column", "version-column", "With mode upsert, do not overwrite a row of the table whose value in this column, such as updated_at, is higher than the new row's; implies queue"},
 		{"sinks.0.queue", "queue", "With mode upsert, wait for other runs that write to the table, and then write. Without it, a run stops if a run that began later has already written there. Set it for jobs that write different rows of one table"},
 		{"sinks.0.replace_where", "replace-where", "Replace only the table's rows that match this condition, such as \"day = {key}\" or \"day(created_at) = {key} AND region = 'eu'\""},

@@ -23,7 +23,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/sink/rehearse"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
-	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/capacity"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
@@ -228,17 +227,10 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	}
 	x.Checks = append(x.Checks, resolved.Risks.Checks()...)
 	checkCursor(&x.Diagnosis, p)
-	checkCascades(&x.Diagnosis, p)
 	if err == nil {
 		d.reviewSource(ctx, &x, p, src)
 	}
 	return x
-}
-
-func checkCascades(d *stage.Diagnosis, p plan.Plan) {
-	for _, problem := range cascade.Problems(p.Resolved.Cascades) {
-		d.Warn("deletes", problem, cascade.Fix)
-	}
 }
 
 func checkCursor(d *stage.Diagnosis, p plan.Plan) {

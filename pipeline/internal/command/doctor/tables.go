@@ -47,7 +47,6 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 			own.Warn("columns", w, "ignore this if those readers are not used")
 		}
 		checkCursor(own, t.Plan)
-		checkCascades(own, t.Plan)
 		if diagnoser, ok := t.Source.(features.SourceDiagnoser); ok {
 			diagnoser.Diagnose(ctx, own)
 		}

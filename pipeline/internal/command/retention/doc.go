@@ -4,9 +4,10 @@
 //
 // Only a complete export counts toward a rule: one with rows, and a manifest with the outcome done
 // at every destination. An unfinished run is never deleted. Each set of variable values is counted
-// separately, and so is each table of an incremental job. If the rules keep n exports with a date in their key, the n with the latest dates are
-// kept too, so that a backfill does not displace recent days. An export that is dated more than five
-// minutes in the future is kept and not counted, and only forget --key deletes it.
+// separately, and so is each table of an incremental job. If the rules keep n exports with a date in
+// their key, the n with the latest dates are kept too, so that a backfill does not displace recent
+// days. An export that is dated more than five minutes in the future is kept and not counted, and
+// only forget --key deletes it.
 //
 // An export is the job's own if it has the job's name, source and variable values. The source is
 // the template, so in/{key}.csv is one source for all keys. An earlier source counts if the state

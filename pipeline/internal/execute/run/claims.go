@@ -77,7 +77,10 @@ func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
 		stopHeartbeat = ar.Sinks[i].Stepper().Heartbeat(ctx, ar.ID())
 	}
 
-	err := settler.Decide(ctx)
+	err := ar.checkCascades(ctx)
+	if err == nil {
+		err = settler.Decide(ctx)
+	}
 	stopHeartbeat()
 	if err == nil {
 		return nil
@@ -94,6 +97,25 @@ func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
 		return failed
 	}
 	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; run it again only if its rows should overwrite the newer ones", err).Because(cause.Overtaken)
+}
+
+// checkCascades fails if the run's upserts would change a table that the job does not name.
+func (ar *Active) checkCascades(ctx context.Context) error {
+	handles := make([][]runstate.Handle, len(ar.Sinks))
+	for h := range ar.State().Kept() {
+		handles[h.Sink] = append(handles[h.Sink], h)
+	}
+
+	var members []features.TableLoad
+	for i, sink := range ar.Sinks {
+		if len(handles[i]) > 0 && ar.Plan.Sinks[i].Upserts() && sink.CascadeChecker() != nil {
+			members = append(members, features.TableLoad{Table: sink, Handles: handles[i]})
+		}
+	}
+
+	return batch.UntilError(ctx, len(members), batch.Width, func(ctx context.Context, i int) error {
+		return features.Of(members[i].Table).CascadeChecker().CheckCascades(ctx, members[i].Handles, members)
+	})
 }
 
 // claimOrder compares two sinks, given by index, in the order in which every run takes its claims.
@@ -193,8 +215,8 @@ func (ar *Active) changes(ctx context.Context) (all []outcome.SinkChanges) {
 func warnReinserted(all []outcome.SinkChanges) (warnings []message.Message) {
 	for _, c := range all {
 		if c.Reinserted > 0 {
-			warnings = append(warnings, message.Warnf("reinserted_keys", "%s refused %s, so clinkctl deleted the old key and upserted the new one; that fires ON DELETE actions and loses "+
-				"unexported columns. Check that the new keys are free, and that foreign keys have ON UPDATE CASCADE", c.To, outcome.Count(c.Reinserted, "change of a key", "changes of a key")))
+			warnings = append(warnings, message.Warnf("reinserted_keys", "%s refused %s, so clinkctl deleted the old key and upserted the new one; that loses "+
+				"unexported columns. Check that the new keys are free, and that no foreign key prevents the change", c.To, outcome.Count(c.Reinserted, "change of a key", "changes of a key")))
 		}
 	}
 	return warnings

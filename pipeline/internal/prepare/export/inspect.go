@@ -175,7 +175,6 @@ func (exporter *Exporter) InspectTables(ctx context.Context, req *request.Reques
 		}
 		return d.checkKeyFree(ctx, t)
 	})
-	err = cmp.Or(err, r.checkCascades())
 
 	for _, t := range r.tables {
 		inspected := InspectedTable{Plan: t.Plan, Resolved: t.Input != nil, Changes: t.changes, Position: t.Record.Position, Source: t.Source}

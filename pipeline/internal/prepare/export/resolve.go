@@ -10,7 +10,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -42,9 +41,6 @@ func (d draft) resolve(ctx context.Context, at placement) (*resolved, error) {
 	if err := at.Tables.CheckMasks(); err != nil {
 		return r, err
 	}
-	if err := r.checkCascades(); err != nil {
-		return r, err
-	}
 
 	return r, each(ctx, r.job, r.memberTables(), func(ctx context.Context, t *table) error {
 		return d.checkSets(ctx, t.Request)
@@ -61,15 +57,6 @@ func (d draft) takeSnapshot(ctx context.Context, at placement) error {
 		return err
 	}
 	return at.Tables.TakeSnapshot(ctx)
-}
-
-// checkCascades applies schema.CheckCascades to the resolved tables.
-func (r *resolved) checkCascades() error {
-	var plans []*plan.Plan
-	for _, t := range r.tables {
-		plans = append(plans, &t.Plan)
-	}
-	return schema.CheckCascades(plans...)
 }
 
 // listTables fills in at.Tables from the source, with what the latest known commit has recorded

@@ -9,7 +9,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/request"
@@ -24,9 +23,6 @@ func (o *opened) warn(ctx context.Context) error {
 	req.WarnList("expression", req.Plan.Warnings())
 	own := sinkWarnings(slices.Concat(o.root.Open, o.root.manifests))
 	req.WarnList(message.OfDestination, own)
-	for _, t := range o.tables {
-		req.WarnList("cascade", cascade.Warnings(t.Plan.Resolved.Cascades))
-	}
 	o.warnOfNewRisks()
 	o.warnOfSpoolSpace()
 

@@ -10,7 +10,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/bycause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
-	"github.com/clinkctl/clinkctl/internal/table/cascade"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -97,7 +96,7 @@ func (f Fallback) apply(rule plan.TableRule) plan.TableRule {
 		if key := s.Shape["primary_key"]; key != nil && s.Reach["create_table"] == true {
 			s.Reach["new_primary_key"] = key
 		}
-		for _, option := range []string{"primary_key", "delete_missing", "version_column", "queue", cascade.Option} {
+		for _, option := range []string{"primary_key", "delete_missing", "version_column", "queue"} {
 			delete(s.Shape, option)
 			delete(s.Reach, option)
 		}

@@ -123,7 +123,9 @@ func TestReplace(t *testing.T) {
 		d.load(0, "empty.csv", "c", "--mode", "replace", "--on-empty", "write")
 		d.assertRows(0)
 		d.sql("CREATE TABLE items (id int REFERENCES orders ON DELETE CASCADE)")
-		d.load(64, "orders.csv", "d", "--mode", "replace").Says("items_id_fkey")
+		d.load(0, "orders.csv", "d", "--mode", "replace")
+		d.sql("INSERT INTO items VALUES (1)")
+		d.load(64, "orders.csv", "e", "--mode", "replace").Says("items_id_fkey")
 	})
 }
 

@@ -85,14 +85,21 @@ func TestTriggers(t *testing.T) {
 func TestReplaceReachesNoOtherTable(t *testing.T) {
 	t.Parallel()
 	d := newDatabase(t, "POSTGRES", `CREATE TABLE orders (id int PRIMARY KEY, name text) PARTITION BY RANGE (id);
-		CREATE TABLE part PARTITION OF orders DEFAULT; CREATE TABLE items (id int REFERENCES part ON DELETE CASCADE)`)
+		CREATE TABLE part PARTITION OF orders DEFAULT; CREATE TABLE items (id int REFERENCES part ON DELETE CASCADE);
+		INSERT INTO orders VALUES (1); INSERT INTO items VALUES (1)`)
 	d.load(64, "orders.csv", "a", "--mode=replace").Says("items_id_fkey")
 
 	d.sql("DROP TABLE items, orders; CREATE TABLE orders (id int PRIMARY KEY, name text, up int REFERENCES orders ON DELETE CASCADE)")
+	d.sql("INSERT INTO orders VALUES (1, 'x', NULL), (2, 'y', 1)")
 	d.load(64, "orders.csv", "a", "--replace-where=name = x").Says("orders_up_fkey")
 
-	d.sql("CREATE TABLE archive () INHERITS (orders); INSERT INTO archive VALUES (100)")
-	d.sql(d.advised(d.load(64, "orders.csv", "a", "--mode=replace").Err, "detach it: "))
+	// A trigger does not make the inheriting table a partition.
+	d.sql(`CREATE TABLE archive () INHERITS (orders); INSERT INTO archive VALUES (100);
+		CREATE FUNCTION pass() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+		CREATE TRIGGER pass BEFORE INSERT ON orders FOR EACH ROW EXECUTE FUNCTION pass()`)
+	d.load(64, "orders.csv", "a", "--mode=replace").Says("archive, through inheritance")
+	d.load(64, "orders.csv", "a", "--mode=upsert", "--primary-key=id", "--delete-missing").Says("archive, through inheritance")
+	d.sql("ALTER TABLE archive NO INHERIT orders")
 	d.load(0, "orders.csv", "a", "--mode=replace")
 	d.assert("SELECT id FROM archive", "100")
 

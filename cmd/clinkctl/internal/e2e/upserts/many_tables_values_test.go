@@ -60,8 +60,8 @@ func TestPostgresReplacesInheritingTables(t *testing.T) {
 	const tables = "CREATE TABLE parent (id int); CREATE TABLE child () INHERITS (parent); CREATE TABLE grandchild () INHERITS (child)"
 	m := newMirror(t, postgres, tables, "INSERT INTO parent VALUES (1); INSERT INTO child VALUES (2); INSERT INTO grandchild VALUES (3)")
 	m.sql("INSERT INTO grandchild VALUES (9)")
-	m.exits(64, m.command("1", "mode: replace", "{match: grandchild, mode: append}")...).Says("grandchild, which inherits", "replace all of that table too")
-	m.exits(64, append(m.command("1", "mode: replace", ""), "--exclude-tables=grandchild")...).Says("grandchild, which inherits")
+	m.exits(64, m.command("1", "mode: replace", "{match: grandchild, mode: append}")...).Says("grandchild, through inheritance")
+	m.exits(64, append(m.command("1", "mode: replace", ""), "--exclude-tables=grandchild")...).Says("grandchild, through inheritance")
 	m.assert("TABLE parent", "9")
 	for _, key := range []string{"1", "2"} {
 		m.exits(0, m.command(key, "mode: replace", "")...)

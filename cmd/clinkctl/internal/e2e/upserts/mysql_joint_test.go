@@ -234,7 +234,7 @@ func TestMySQLJointOrder(t *testing.T) {
 		"a:append b:append":           {"to_a", "to_b", "cycle"},
 		"child:upsert parent:append":  {"to_parent", "upsert both or neither"},
 		"child:replace parent:upsert": {"to_parent", "upsert both or neither"},
-		"child:append parent:replace": {"to_parent", "ON DELETE CASCADE"},
+		"child:append parent:replace": {"to_parent", "would also delete or change rows"},
 		"parent:replace a:replace":    {"to_parent", "to_a", "replace that table too"},
 	} {
 		_, err := order(members)

@@ -66,12 +66,12 @@ func TestMySQLReplaceIsAtomic(t *testing.T) {
 
 func TestMySQLReplaceForeignKeys(t *testing.T) {
 	d := newDatabase(t, mysql, `CREATE TABLE t (id int PRIMARY KEY, parent int, CONSTRAINT tree FOREIGN KEY (parent) REFERENCES t (id));
-		CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE SET NULL); INSERT INTO t VALUES (1, NULL), (2, 1), (3, 2)`)
-	d.exits(64, d.replace("", "id\n1\n")...).Says("another table", "child")
+		CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE SET NULL); INSERT INTO t VALUES (1, NULL), (2, 1), (3, 2); INSERT INTO child VALUES (3)`)
+	d.exits(64, d.replace("", "id\n1\n")...).Says(cascadeRefusal, "child")
 	d.sql("DROP TABLE child")
 	d.exits(0, d.replace("", "id,parent\n4,\n5,4\n")...)
 	d.sql("ALTER TABLE t DROP FOREIGN KEY tree; ALTER TABLE t ADD FOREIGN KEY (parent) REFERENCES t (id) ON DELETE CASCADE")
-	d.exits(64, d.replace("id = 4", "id\n4\n")...).Says("outside the scope")
+	d.exits(64, d.replace("id = 4", "id\n4\n")...).Says(cascadeRefusal)
 	d.assert("SELECT id FROM t ORDER BY id", "4\n5")
 	d.exits(0, d.replace("", "id\n6\n")...)
 	d.sql("CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id)); INSERT INTO child VALUES (6)")
@@ -259,11 +259,11 @@ func TestMySQLReplaces(t *testing.T) {
 
 func TestMySQLReplaceSeesForeignKeysWithTableGrants(t *testing.T) {
 	d := newDatabase(t, mysql, `CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE plain (id int, FOREIGN KEY (id) REFERENCES t (id));
-		CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)`)
+		CREATE TABLE child (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE); INSERT INTO t VALUES (9); INSERT INTO child VALUES (9)`)
 	d.sql(fmt.Sprintf(`CREATE USER %s IDENTIFIED BY '%s'; GRANT CREATE, SELECT, INSERT, UPDATE ON clinkctl_metadata TO %[1]s;
 		GRANT SELECT, INSERT, UPDATE, DELETE ON t TO %[1]s; GRANT SELECT ON plain TO %[1]s; GRANT SELECT ON child TO %[1]s`, d.schema, password))
 	d.to = strings.Replace(d.to, "clink:", d.schema+":", 1)
-	d.exits(64, d.replace("", "id\n1\n")...).Says("another table", "child")
+	d.exits(64, d.replace("", "id\n1\n")...).Says(cascadeRefusal, "child")
 	d.sql("DROP TABLE child")
 	d.exits(0, d.replace("", "id\n1\n")...)
 }

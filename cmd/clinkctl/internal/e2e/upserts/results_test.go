@@ -55,7 +55,7 @@ func resultSuite(t *testing.T, server func(*testing.T) sqlServer, serial string)
 		d := newDatabase(t, server, `CREATE TABLE t (id int PRIMARY KEY, team int, kept int);
 			CREATE TABLE teams (id int PRIMARY KEY, boss int, FOREIGN KEY (boss) REFERENCES t (id) ON DELETE CASCADE);
 			INSERT INTO t VALUES (1, NULL, 1), (2, 10, 2); INSERT INTO teams VALUES (10, 1); ALTER TABLE t ADD FOREIGN KEY (team) REFERENCES teams (id) ON DELETE CASCADE`)
-		d.exits(0, d.job("t", "id", "id,team\n2,\n", "--delete-missing")...)
+		d.exits(0, d.job("t", "id", "id,team\n2,\n", "--delete-missing", allowCascades)...)
 		d.assert("SELECT id, kept FROM t", "2|2")
 	})
 	t.Run("Versions", func(t *testing.T) {

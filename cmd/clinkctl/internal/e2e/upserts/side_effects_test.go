@@ -18,7 +18,6 @@ import (
 func sideEffectsSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Parallel()
 	for name, test := range map[string]func(*testing.T, func(*testing.T) sqlServer){
-		"Cascade": testCascadeIsNamed, "CascadeAmongOwnTables": testCascadeAmongOwnTables,
 		"HeaderCase": testHeaderCase, "RespelledHeader": testRespelledHeader, "SimilarTable": testSimilarTable,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, server) })
@@ -45,50 +44,6 @@ func (d *database) with(r harness.Result, pattern string, args []string) harness
 		d.T.Fatalf("no match for %s in: %s", pattern, r.Err)
 	}
 	return d.ends(0, d.Start("sh", append([]string{"-c", `clinkctl "$@" ` + flags[1], "sh"}, args...)...))
-}
-
-const cascadingTables = `CREATE TABLE customers (id int PRIMARY KEY, boss int, FOREIGN KEY (boss) REFERENCES customers (id) ON DELETE SET NULL);
-	CREATE TABLE orders (id int PRIMARY KEY, customer int, FOREIGN KEY (customer) REFERENCES customers (id) ON DELETE CASCADE);
-	CREATE TABLE items (id int PRIMARY KEY, owner int, FOREIGN KEY (owner) REFERENCES orders (id) ON DELETE SET NULL);
-	CREATE TABLE parts (item int, FOREIGN KEY (item) REFERENCES items (id) ON DELETE CASCADE);
-	CREATE TABLE notes (customer int, FOREIGN KEY (customer) REFERENCES customers (id));
-	INSERT INTO customers VALUES (1, NULL), (2, NULL); INSERT INTO orders VALUES (1, 1), (2, 2)`
-
-func testCascadeIsNamed(t *testing.T, server func(*testing.T) sqlServer) {
-	d := newDatabase(t, server, cascadingTables)
-	job := func(flags ...string) []string {
-		return d.job("customers", "id", "id\n1\n", append(flags, "--delete-missing")...)
-	}
-	reached := fmt.Sprintf("also deletes or changes rows of %[1]s.items, %[1]s.orders, through", d.schema)
-	if d.backend == "mysql" {
-		reached = fmt.Sprintf("also deletes or changes rows of `%[1]s`.`items`, `%[1]s`.`orders`, through", d.schema)
-	}
-
-	d.exits(0, append(as("plan", job()), "--summary")...).Prints(reached, "every row whose primary key the export lacks")
-	d.exits(0, as("doctor", job())...).Prints(reached)
-	refusing := job("--set", "sinks.0.on_cascade=fail")
-	d.exits(64, refusing...).Says(reached)
-	d.exits(4, as("doctor", refusing)...).Prints(reached)
-	d.assert("SELECT count(*) FROM orders", "2")
-
-	d.exits(0, job("--quiet")...).Says(reached, "--set sinks.0.on_cascade=fail")
-	d.assert("SELECT id FROM orders", "1")
-	isQuietAbout(t, d.exits(0, job("--set", "sinks.0.on_cascade=allow")...), "through foreign keys")
-	isQuietAbout(t, d.exits(0, d.job("customers", "id", "id\n1\n")...), "through foreign keys")
-}
-
-func testCascadeAmongOwnTables(t *testing.T, server func(*testing.T) sqlServer) {
-	d := newDatabase(t, server, cascadingTables)
-	source := server(t)
-	source.sql(cascadingTables)
-	job := func(tables ...string) []string {
-		return []string{"run", "--from", source.url(source.address), "--from-tables", source.schema + "." + strings.Join(tables, ","+source.schema+"."),
-			"--to", d.to, "--table", d.schema + ".{table}", "--mode", "upsert", "--delete-missing", "--set", "sinks.0.on_cascade=fail"}
-	}
-
-	d.exits(64, job("customers", "orders")...).Says("items", "through foreign keys")
-	d.sql("DROP TABLE parts, items")
-	d.exits(0, job("customers", "orders")...)
 }
 
 func testHeaderCase(t *testing.T, server func(*testing.T) sqlServer) {

@@ -113,6 +113,10 @@ type Place struct {
 	// ID, if set, is the ID that a new directory gets instead of a random one: 32 hex digits.
 	ID string `json:"-"`
 
+	// Private means that the files have rejected records, which no mask covers. A local directory
+	// keeps them from other users; see vfs.Private.
+	Private bool `json:"-"`
+
 	// Partitioned means that the files are published in subdirectories.
 	Partitioned bool `json:"-"`
 

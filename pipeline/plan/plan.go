@@ -199,6 +199,7 @@ const DefaultMaxFolders = 100
 func (s Sink) Place() stage.Place {
 	at := stage.Place{To: s.To, Reach: s.Reach, Shape: s.Shape, Set: s.Layout == LayoutDir,
 		URL: s.URL, URLEnv: s.URLEnv, Route: s.Route, Spool: s.Staging, TempDir: s.tempDir(), Tables: s.Tables, Under: s.Under, Partitioned: len(s.PartitionBy) > 0, Named: s.Named()}
+	at.Private = s.Rejects
 	if s.Tables != "" && s.Records == nil {
 		at.File = s.rootFile()
 	}

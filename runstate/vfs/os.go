@@ -18,10 +18,14 @@ const (
 // OS is the file system of this machine.
 func OS() FS { return osFS{} }
 
-type osFS struct{}
+// osFS creates the names at and below private without the permission bits in denied.
+type osFS struct {
+	private string
+	denied  uint32
+}
 
-func (osFS) Create(name string) (File, error) {
-	f, err := openUnpolled(name, os.O_RDWR|os.O_CREATE|os.O_EXCL)
+func (o osFS) Create(name string) (File, error) {
+	f, err := openUnpolled(name, os.O_RDWR|os.O_CREATE|os.O_EXCL, o.mode(name, fileMode))
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +61,8 @@ func (osFS) Exchange(a, b string) error {
 }
 
 func (osFS) Remove(name string) error { return os.Remove(name) }
-func (osFS) Mkdir(name string) error  { return os.Mkdir(name, dirMode) }
+
+func (o osFS) Mkdir(name string) error { return os.Mkdir(name, fs.FileMode(o.mode(name, dirMode))) }
 
 func (osFS) Stat(name string) (Info, error) {
 	info, err := os.Stat(name)
@@ -80,7 +85,9 @@ func (osFS) List(name string) (names []string, err error) {
 
 func (osFS) SyncDir(name string) error { return syncDir(name) }
 
-func (osFS) Lock(name string) (Locked, error) { return lock(name) }
+func (o osFS) Lock(name string) (Locked, error) {
+	return lock(name, fs.FileMode(o.mode(name, fileMode)))
+}
 
 func (osFS) Kind(name string) (string, error) {
 	kind, err := kindOf(name)

@@ -16,9 +16,9 @@ const lockTries = 10
 
 // lock takes the lock of the file that the name leads to when lock returns: a file that was replaced between open and
 // flock locks nothing that the next process would look at.
-func lock(name string) (Locked, error) {
+func lock(name string, mode fs.FileMode) (Locked, error) {
 	for range lockTries {
-		held, err := tryLock(name)
+		held, err := tryLock(name, mode)
 		if held != nil || err != nil {
 			return held, err
 		}
@@ -27,8 +27,8 @@ func lock(name string) (Locked, error) {
 }
 
 // tryLock returns neither a lock nor an error if the name leads elsewhere once the lock is taken.
-func tryLock(name string) (_ Locked, err error) {
-	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, fileMode)
+func tryLock(name string, mode fs.FileMode) (_ Locked, err error) {
+	f, err := os.OpenFile(name, os.O_RDWR|os.O_CREATE, mode)
 	if err != nil {
 		return nil, err
 	}

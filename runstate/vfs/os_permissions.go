@@ -34,7 +34,7 @@ func readAccess(name string) (access, error) {
 	return access{stat.Uid, stat.Gid, uint32(stat.Mode), acl, defaults}, errors.Join(err, defaultsErr)
 }
 
-func (osFS) Inherit(name, dir string) error {
+func (o osFS) Inherit(name, dir string) error {
 	have, err := readAccess(name)
 	if err != nil {
 		return err
@@ -47,7 +47,7 @@ func (osFS) Inherit(name, dir string) error {
 	if isDir {
 		mode = dirMode
 	}
-	want, err := inheritedAccess(dir, mode)
+	want, err := inheritedAccess(dir, o.mode(name, mode))
 	if errors.Is(err, ErrUnsupported) { // only the group can be predicted
 		want, err = have, unix.Access(dir, unix.W_OK|unix.X_OK)
 		if inheritsGroup(parent.mode) {

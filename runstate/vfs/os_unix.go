@@ -34,10 +34,10 @@ func describe(name string, info fs.FileInfo) (Info, error) {
 
 // openUnpolled opens a regular file or a directory. os.OpenFile would make five more system calls
 // to find out that neither can be polled.
-func openUnpolled(name string, flags int) (*os.File, error) {
+func openUnpolled(name string, flags int, mode uint32) (*os.File, error) {
 	var fd int
 	err := retryInterrupted(func() (err error) {
-		fd, err = unix.Open(name, flags|unix.O_CLOEXEC, fileMode)
+		fd, err = unix.Open(name, flags|unix.O_CLOEXEC, mode)
 		return err
 	})
 	if err != nil {
@@ -47,7 +47,7 @@ func openUnpolled(name string, flags int) (*os.File, error) {
 }
 
 func syncDir(name string) (err error) {
-	dir, err := openUnpolled(name, os.O_RDONLY|syscall.O_DIRECTORY)
+	dir, err := openUnpolled(name, os.O_RDONLY|syscall.O_DIRECTORY, 0)
 	if err != nil {
 		return err
 	}

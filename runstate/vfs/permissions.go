@@ -11,4 +11,16 @@ type Permissions interface {
 	Inherit(name, dir string) error
 	// CopyPermissions gives a file the owner, group, mode and ACL of another file.
 	CopyPermissions(name, from string) error
+	// Private is the function of that name.
+	Private(dir string) FS
+}
+
+// Private returns a file system whose new files and directories, from dir down, only their owner can
+// use. If dir is set up for a group, they stay open to that group. That takes the setgid bit, a default
+// ACL, or a permission for the group that other users lack. Existing files are not changed.
+func Private(fsys FS, dir string) FS {
+	if p, ok := fsys.(Permissions); ok {
+		return p.Private(dir)
+	}
+	return fsys
 }

@@ -72,8 +72,16 @@ func (s *sink) setPermissions(staged string, a runstate.Artifact, dir string) er
 }
 
 func (s *sink) inherit(name, dir string) error {
-	if p, ok := s.fsys.(vfs.Permissions); ok {
+	if p, ok := s.dataFS().(vfs.Permissions); ok {
 		return p.Inherit(name, dir)
 	}
 	return nil
+}
+
+// dataFS returns the file system that gives the sink's data files their permissions.
+func (s *sink) dataFS() vfs.FS {
+	if s.place.Private {
+		return vfs.Private(s.fsys, s.home)
+	}
+	return s.fsys
 }

@@ -106,7 +106,7 @@ func (o stateOpener) forJob(j *job.Job, repeat bool) (stateLocation, error) {
 		return stateLocation{}, &pipeline.Failure{Code: pipeline.Usage, Err: config.UsageErrorf("state: %s is not a directory", real)}
 	}
 
-	h := stateLocation{name: real, dir: real, fsys: o.wiring.FS}
+	h := stateLocation{name: real, dir: real, fsys: vfs.Private(o.wiring.FS, real)}
 	if repeat {
 		h.flags = " --state " + ui.ShellQuote(real)
 	}

@@ -72,6 +72,7 @@ const (
 	ForeignExport     Cause = "the key or its output belongs to another export"
 	Irreplaceable     Cause = "the earlier export's rows cannot be replaced"
 	Unpublishable     Cause = "the destination cannot publish this export"
+	Cascade           Cause = "the load would change rows of another table"
 	InvalidURL        Cause = "a URL is missing or invalid"
 	UnreliableLock    Cause = "the state directory cannot be locked reliably"
 	CopiedDestination Cause = "the destination is a copy of another"

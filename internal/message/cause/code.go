@@ -14,6 +14,7 @@ var codes = map[Code][]Cause{
 	"aborted":                {Aborted},
 	"altered_table":          {Redefined, AlteredAtStart},
 	"authentication":         {Authentication, PasswordCommand, NoCredentials},
+	"cascade":                {Cascade},
 	"certificate":            {Untrusted},
 	"changed_source":         {ChangedFiles, ChangedSource},
 	"columns":                {Columns, FormatColumns, ChangelogColumns, DuplicateColumn},

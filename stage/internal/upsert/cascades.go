@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/loading"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -33,7 +34,7 @@ func (s Settings) AllowsCascades() bool { return s.OnCascade == features.AllowCa
 // cascadeError is a stage.ErrUnpublishable with a text of its own.
 type cascadeError struct{ error }
 
-func (e cascadeError) Unwrap() []error { return []error{e.error, stage.ErrUnpublishable} }
+func (e cascadeError) Unwrap() []error { return []error{cause.Cascade.Mark(e.error), stage.ErrUnpublishable} }
 
 // RefuseCascade returns the error for a load that would change rows of the table child. action says
 // what the load does, as in "replacing the rows of t", and link what connects the two tables.

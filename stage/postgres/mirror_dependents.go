@@ -53,7 +53,11 @@ func (t *keyedTable) joinParents(q upsert.Dependents) (clause string, width int)
 	})
 
 	if i := slices.Index(t.traits.Columns, q.Changing); i >= 0 {
-		condition += " AND t." + q.Changing + " IS DISTINCT FROM " + typed(i, t.written[i])
+		stored, written := "t."+q.Changing, typed(i, t.written[i])
+		if i < len(t.key) && t.key[i].collate != "" { // another spelling of a key sets off an action too
+			stored, written = stored+`::text COLLATE "C"`, written+`::text COLLATE "C"`
+		}
+		condition += " AND " + stored + " IS DISTINCT FROM " + written
 		width = max(width, i+1)
 	}
 	return " JOIN " + t.batch(width, false) + " ON " + condition, width

@@ -34,7 +34,9 @@ func (s Settings) AllowsCascades() bool { return s.OnCascade == features.AllowCa
 // cascadeError is a stage.ErrUnpublishable with a text of its own.
 type cascadeError struct{ error }
 
-func (e cascadeError) Unwrap() []error { return []error{cause.Cascade.Mark(e.error), stage.ErrUnpublishable} }
+func (e cascadeError) Unwrap() []error {
+	return []error{cause.Cascade.Mark(e.error), stage.ErrUnpublishable}
+}
 
 // RefuseCascade returns the error for a load that would change rows of the table child. action says
 // what the load does, as in "replacing the rows of t", and link what connects the two tables.
@@ -158,9 +160,13 @@ func (s *Sink) removesRows(ctx context.Context, handles []runstate.Handle) (bool
 	return false, err
 }
 
-// referencedValues returns the written columns outside the primary key that a foreign key refers to.
+// referencedValues returns the columns that a foreign key refers to, and that a plain upsert can change.
+// Those include the primary key if it has several spellings.
 func (r *rehearsal) referencedValues(fk ForeignKey) []string {
-	values := r.Traits().Columns[len(r.sink.cfg.PrimaryKey):]
+	values := r.Traits().Columns
+	if r.ExactKeys() {
+		values = values[len(r.sink.cfg.PrimaryKey):]
+	}
 	return slices.DeleteFunc(slices.Clone(fk.Referenced), func(name string) bool { return !slices.Contains(values, name) })
 }
 
@@ -215,6 +221,7 @@ func (r *rehearsal) Apply(ctx context.Context, b Batch) error {
 			deleted = append(deleted, op)
 		case changesKey(op):
 			moved = append(moved, Op{Delete: true, Key: op.From})
+			fallthrough // the new key may exist already
 		default:
 			op.From = nil
 			upserted = append(upserted, op)

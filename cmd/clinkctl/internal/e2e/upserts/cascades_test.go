@@ -57,7 +57,7 @@ func cascadesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.with(d.exits(64, job...), `if that is intended, use (--set \S+)`, job)
 		d.assert(cascadingRows, "9|4")
 
-		job = d.job("customers", "", "id\n1\n", "--mode=replace")
+		job = d.job("customers", "", "id\n1\n", "--mode=replace", "--key=replace")
 		d.with(d.exits(64, job...), `if that is intended, use (--set \S+)`, job)
 		d.assert("SELECT count(*) FROM orders", "0")
 	})

@@ -175,7 +175,7 @@ func TestMySQLJointReplay(t *testing.T) {
 		evidence, err := child.Table.Inspect(t.Context(), child.Handles[0])
 		assertEqual(t, true, err == nil && evidence.NeverPublished)
 		j.loads[0].Handles = nil // as after an operator has declared it lost
-		assertError(t, j.commit(), stage.ErrRejected, "to_parent", "CASCADE")
+		assertError(t, j.commit(), stage.ErrRejected, "to_parent", cascadeRefusal)
 		j.assert(familyRows, "9|9|0")
 	})
 	t.Run("NewerReplace", func(t *testing.T) {
@@ -216,7 +216,8 @@ func TestMySQLJointSelfReference(t *testing.T) {
 func TestMySQLJointOrder(t *testing.T) {
 	d := newJointDatabase(t, family+`; CREATE TABLE a (id int PRIMARY KEY, ref int);
 		CREATE TABLE b (id int PRIMARY KEY, ref int, CONSTRAINT to_a FOREIGN KEY (ref) REFERENCES a (id));
-		ALTER TABLE a ADD CONSTRAINT to_b FOREIGN KEY (ref) REFERENCES b (id)`)
+		ALTER TABLE a ADD CONSTRAINT to_b FOREIGN KEY (ref) REFERENCES b (id);
+		INSERT INTO a VALUES (1, NULL); INSERT INTO b VALUES (1, 1)`)
 	j := d.jointRun(time.Now())
 	order := func(members string) ([]int, error) {
 		var tables []stage.Sink
@@ -234,7 +235,7 @@ func TestMySQLJointOrder(t *testing.T) {
 		"a:append b:append":           {"to_a", "to_b", "cycle"},
 		"child:upsert parent:append":  {"to_parent", "upsert both or neither"},
 		"child:replace parent:upsert": {"to_parent", "upsert both or neither"},
-		"child:append parent:replace": {"to_parent", "would also delete or change rows"},
+		"child:append parent:replace": {"to_parent", cascadeRefusal},
 		"parent:replace a:replace":    {"to_parent", "to_a", "replace that table too"},
 	} {
 		_, err := order(members)

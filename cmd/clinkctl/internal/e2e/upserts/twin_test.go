@@ -28,8 +28,19 @@ func twinSuite(t *testing.T, server func(*testing.T) sqlServer) {
 			w.create()
 			csv, flags := w.changelog(), w.tuning()
 			t.Logf("%s\n%s%v", w.ddl, csv, flags)
-			d.exits(0, d.job("t", "id", csv, flags...)...)
-			for _, query := range []string{"SELECT id, parent, email, v, note FROM @ ORDER BY 1", "SELECT n, ref FROM @_child ORDER BY 1"} {
+
+			// By default, the load changes no row of the child table, whether or not it is refused.
+			const children = "SELECT n, ref FROM @_child ORDER BY 1"
+			before := fmt.Sprint(w.must("t", children))
+			job := d.job("t", "id", csv, flags...)
+			result := d.Wait(d.Start("clinkctl", job...))
+			assertEqual(t, before, fmt.Sprint(w.must("t", children)))
+			if result.Code != 0 {
+				result.Exits(64, "").Says(cascadeRefusal)
+				d.exits(0, append(job, allowCascades)...)
+			}
+
+			for _, query := range []string{"SELECT id, parent, email, v, note FROM @ ORDER BY 1", children} {
 				if got, want := fmt.Sprint(w.must("t", query)), fmt.Sprint(w.must("twin", query)); got != want {
 					t.Fatalf("%s:\n got %s\nwant %s", query, got, want)
 				}

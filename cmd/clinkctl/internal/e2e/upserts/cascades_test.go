@@ -57,7 +57,8 @@ func cascadesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.with(d.exits(64, job...), `if that is intended, use (--set \S+)`, job)
 		d.assert(cascadingRows, "9|4")
 
-		job = d.job("customers", "", "id\n1\n", "--mode=replace", "--key=replace")
+		d.loads++ // the refused key has been committed since
+		job = d.job("customers", "", "id\n1\n", "--mode=replace")
 		d.with(d.exits(64, job...), `if that is intended, use (--set \S+)`, job)
 		d.assert("SELECT count(*) FROM orders", "0")
 	})

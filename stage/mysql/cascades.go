@@ -50,7 +50,10 @@ func checkDeletes(ctx context.Context, cleared []*store) error {
 			if err != nil && !errors.Is(err, stage.ErrRefused) {
 				return err
 			}
-			problems = append(problems, parent.blame(err))
+			if parent.role != singleTable {
+				err = parent.blame(err)
+			}
+			problems = append(problems, err)
 		}
 	}
 

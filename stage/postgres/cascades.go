@@ -68,18 +68,26 @@ func (g graph) checkCascades(ctx context.Context, conn *pgconn.PgConn) error {
 			return err
 		}
 		if err := g.checkInheritors(ctx, conn, t, deleted); err != nil {
-			return t.blame(err)
+			return t.blameMember(err)
 		}
 		for _, k := range g.keys {
 			if k.Parent != i || !k.modifiesChildren() || g.emptiesChild(k) {
 				continue
 			}
 			if err := t.checkReferrers(ctx, conn, k, deleted); err != nil {
-				return t.blame(err)
+				return t.blameMember(err)
 			}
 		}
 	}
 	return nil
+}
+
+// blameMember attributes an error to the table if that is one of many.
+func (t node) blameMember(err error) error {
+	if t.member {
+		return t.blame(err)
+	}
+	return err
 }
 
 // checkReferrers fails if a row that stays refers to a deleted one through a foreign key.

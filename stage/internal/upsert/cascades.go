@@ -41,17 +41,17 @@ func (e cascadeError) Unwrap() []error {
 // RefuseCascade returns the error for a load that would change rows of the table child. action says
 // what the load does, as in "replacing the rows of t", and link what connects the two tables.
 func RefuseCascade(action, child, link string) error {
-	return cascadeError{advice.Errorf("%s would also delete or change rows of %s, through %s; if that is intended, %s",
+	return cascadeError{advice.Errorf("%s would also delete or change rows of %s, through %s; if that is intended for this sink, %s",
 		action, child, link, allowCascades)}
 }
 
 // RefuseUncheckedCascade is RefuseCascade for a child whose rows the user cannot all read.
 func RefuseUncheckedCascade(action, child, link string) error {
 	return cascadeError{advice.Errorf("%s may also delete or change rows of %s, through %s, and the user cannot read all rows of both tables to check that; "+
-		"grant that access or, to go on without the check, %s", action, child, link, allowCascades)}
+		"grant that access or, for this sink to go on without the check, %s", action, child, link, allowCascades)}
 }
 
-var allowCascades = advice.Value("sinks.0."+features.OnCascade, features.AllowCascade).Set()
+var allowCascades = advice.Value(features.OnCascade, features.AllowCascade).Set()
 
 // CheckCascades implements features.CascadeChecker.
 func (s *Sink) CheckCascades(ctx context.Context, handles []runstate.Handle, members []features.TableLoad) error {

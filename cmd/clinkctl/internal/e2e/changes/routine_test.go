@@ -164,6 +164,21 @@ func TestPartitionsLeaveWithoutACopy(t *testing.T) {
 	eachServer(t, func(t *testing.T, to string) { followEvents(t, onPostgres, to, "", events).assertFollowed() })
 }
 
+func TestExcludedPartitionStaysOutOfAMirror(t *testing.T) {
+	const keys = "SELECT k FROM t ORDER BY k"
+	schema := byBounds("int", "RANGE", "1, 2, 11, 12", "FROM (0) TO (10)", "FROM (10) TO (20)")
+	c := newCopier(t, onPostgres, onPostgres, mirroring, strings.ReplaceAll(schema, "T_", "t"))
+	c.run("--exclude-tables=t_1").Exits(0, "")
+	c.to.expect(keys, "1", "2")
+
+	c.from.query("INSERT INTO t (k) VALUES (3), (13); UPDATE t SET k = 14 WHERE k = 1; UPDATE t SET k = 4 WHERE k = 11")
+	c.run("--exclude-tables=t_1").Exits(0, "")
+	c.to.expect(keys, "2", "3", "4")
+
+	c.run("--exclude-tables=t_0").Exits(0, "")
+	c.to.expect(keys, "12", "13", "14")
+}
+
 // byLimits returns the statements that create a MySQL table with the partitions p0, p1 and so on, and rows
 // with some values of its column k.
 func byLimits(kind, key, values string, limits ...string) string {

@@ -54,12 +54,12 @@ func cascadesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Run("Allowed", func(t *testing.T) {
 		d := newDatabase(t, server, cascadingTables)
 		job := d.job("customers", "id", "id\n2\n3\n4\n", "--delete-missing")
-		d.with(d.exits(64, job...), `if that is intended, use (--set \S+)`, job)
+		d.with(d.exits(64, job...), `intended for this sink, use (--set \S+)`, job)
 		d.assert(cascadingRows, "9|4")
 
 		d.loads++ // the refused key has been committed since
 		job = d.job("customers", "", "id\n1\n", "--mode=replace")
-		d.with(d.exits(64, job...), `if that is intended, use (--set \S+)`, job)
+		d.with(d.exits(64, job...), `intended for this sink, use (--set \S+)`, job)
 		d.assert("SELECT count(*) FROM orders", "0")
 	})
 

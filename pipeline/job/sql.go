@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/setting"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // MaxSQLBytes limits the size of a SQL job file.
@@ -88,9 +89,10 @@ type binder struct {
 	// needsPipeline means that the job is incremental or commits per checkpoint, which DuckDB cannot do.
 	needsPipeline bool
 
-	exactlyOnce Place    // of an option that asks for it, if any
-	exactSinks  []string // the paths of the sinks that ask for it
-	weaker      bool     // some sink provides less
+	exactlyOnce Place // of an option that asks for it, if any
+
+	guarantees map[string]stage.Guarantee // what each sink asks for, by its path
+	weaker     bool                       // some sink provides less
 
 	settings map[string]any
 	places   map[string]Place

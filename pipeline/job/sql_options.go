@@ -411,9 +411,14 @@ func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector, at string) {
 		b.fail(option.Pos, "connector '%s' does not provide %s here; it provides %s", name, asked, provided)
 	case exact && barring != "":
 		b.fail(option.Pos, "%s provides exactly_once only barring %s; use %s", c.backend.Name, barring, c.backend.Instead)
-	case exact:
-		b.exactlyOnce = b.place(option.Pos)
-		b.exactSinks = append(b.exactSinks, at)
+	default: // the connector's options may still weaken it
+		if b.guarantees == nil {
+			b.guarantees = map[string]stage.Guarantee{}
+		}
+		b.guarantees[at] = asked
+		if exact {
+			b.exactlyOnce = b.place(option.Pos)
+		}
 	}
 
 	b.weaker = b.weaker || barring != "" || !provided.Meets(stage.ExactlyOnce)

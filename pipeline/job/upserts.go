@@ -121,8 +121,10 @@ func (d *decoding) checkDelivery(top *section, p *plan.Plan) {
 		}
 
 		required := ofJob
-		if sql != nil && slices.Contains(sql.exactSinks, path) {
-			required = stage.ExactlyOnce
+		if sql != nil {
+			if asked, isSet := sql.guarantees[path]; isSet && asked.Meets(ofJob) {
+				required = asked
+			}
 		}
 		if !c.Guarantee.Meets(required) {
 			var what any = "appending to this destination"

@@ -11,6 +11,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/job"
@@ -78,7 +79,7 @@ var invalidJobs = []struct{ sql, want string }{
 	{script("d DATE", files+", ^partition_by='hour(d)'", "SELECT day FROM o"), "needs a timestamp"},
 	{script("d DATE", files+", ^partition_by='year(d) AS d'", "SELECT day FROM o"), "same name"},
 	{withOptions("connector='hdfs', path='hdfs://nn.invalid:9870/out', ^delivery_guarantee='exactly_once'"), "only barring"},
-	{withOptions("connector='mysql', path='mysql://u@db.invalid/shop', ^delivery_guarantee='effectively_once'"), "does not provide effectively_once"},
+	{withOptions("connector='redis', path='redis://db.invalid?table=s', ^delivery_guarantee='effectively_once'"), "does not provide effectively_once"},
 	{withOptions(table + ", ^mode='merge'"), "s.mode"},
 	{withOptions(table + ", ^mode='upsert'"), "needs a primary key"},
 	{withOptions(files + ", ^mode='upsert', primary_key='id'"), "does not support mode='upsert'"},
@@ -110,6 +111,13 @@ func TestBinderErrors(t *testing.T) {
 	for _, c := range invalidJobs {
 		checkErrors(t, c.sql, c.want)
 	}
+}
+
+func TestConnectorOptionCannotWeakenAGuarantee(t *testing.T) {
+	t.Parallel()
+	w := harness.NewWorkspace(t)
+	w.WriteFile("job.sql", withOptions("connector='mysql', path='mysql://u@db.invalid/shop', atomic_append='false', delivery_guarantee='effectively_once'"))
+	w.Call(production.Wiring(), "plan", w.Path("job.sql")).Exits(64, "").Says("effectively_once cannot be met")
 }
 
 // checkErrors expects exactly the marked errors. It only decodes the job, so nothing is opened.

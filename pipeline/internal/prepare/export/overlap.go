@@ -269,6 +269,9 @@ func (o overlapSearch) remedy(found []overlap) (_ advice.Text, overwrites bool) 
 		if req.Key != "" {
 			flags = " --key " + shell.Quote(req.Key) + flags
 		}
+		if req.Key == "" { // appended exports are deleted only by name, and the new run is one of them
+			fmt.Fprintf(&claims, " --owns %s", req.Run)
+		}
 		command := req.Command("run %s%s%s", req.Job(without...), flags, claims.String())
 		return advice.Textf("If this export is meant to replace it, run `%s`, which deletes the earlier output. %s", advice.Verbatim(command), avoid), true
 	case first.replaceable && first.key != "" && first.key != req.Key && o.Store.Entry(first.job, first.run).Committed():

@@ -26,12 +26,26 @@ func (s sales) call(args ...string) harness.Result {
 	return s.Call(production.Wiring(), args...).Exits(0, "")
 }
 
-func (s sales) run(flags string) harness.Result {
+// try runs the export with some flags, whatever its exit code.
+func (s sales) try(flags string) harness.Result {
 	s.T.Helper()
 	if !strings.Contains(flags, "--from") {
 		flags += " --from DIR/s.csv"
 	}
-	return s.call(strings.Fields(strings.ReplaceAll("run -q --to DIR/out/ "+flags, "DIR", s.Dir))...)
+	return s.Call(production.Wiring(), strings.Fields(strings.ReplaceAll("run -q --to DIR/out/ "+flags, "DIR", s.Dir))...)
+}
+
+func (s sales) run(flags string) harness.Result {
+	s.T.Helper()
+	return s.try(flags).Exits(0, "")
+}
+
+// replaceAfter runs the first of a refusal's two commands, which replaces the earlier export.
+func (s sales) replaceAfter(refused harness.Result) {
+	s.T.Helper()
+	refused.Exits(64, "").Says("to replace")
+	refused.Err, _, _ = strings.Cut(refused.Err, "to add the rows anyway")
+	s.call(s.Suggested(refused)...)
 }
 
 // hasOneCopy checks that the destination has each row once, and no total.
@@ -60,7 +74,6 @@ var secondAttempts = map[string][2]string{
 	"glob":        {"", "--from DIR/?.csv"},
 	"lost state":  {"--state DIR/lost", ""},
 	"key":         {"", "--key k"},
-	"overwrite":   {"", "--where eur>0 --overwrite"},
 	"checkpoints": {"--commit checkpoint --checkpoint-rows 1", "--name n"},
 }
 
@@ -69,7 +82,18 @@ func TestSecondAttemptSuggestsAReplacement(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSales(t)
 			s.run(flags[0])
-			warned := s.run("--skip-footer 1 " + flags[1]).Says("will be duplicated")
+			s.replaceAfter(s.try("--skip-footer 1 " + flags[1]))
+			s.hasOneCopy()
+		})
+	}
+}
+
+func TestAppendedAttemptSuggestsAReplacement(t *testing.T) {
+	for name, flags := range secondAttempts {
+		t.Run(name, func(t *testing.T) {
+			s := newSales(t)
+			s.run(flags[0])
+			warned := s.run("--skip-footer 1 --mode append " + flags[1]).Says("will be duplicated")
 
 			if r := s.call(s.Suggested(warned)...); strings.Contains(r.Err, "duplicated") {
 				t.Errorf("the suggested command warns again: %s", r.Err)
@@ -85,7 +109,12 @@ func TestAdviceIncludesTheWayToReplace(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSales(t)
 			advised := s.run(first).Says("--skip-footer 1").Says("which replaces")
-			s.run("--skip-footer 1 " + second + " " + hint.FindStringSubmatch(advised.Err)[1])
+			r := s.try("--skip-footer 1 " + second + " " + hint.FindStringSubmatch(advised.Err)[1])
+			if name == "key" { // the advice was for an export without one
+				s.replaceAfter(r)
+			} else {
+				r.Exits(0, "")
+			}
 			s.hasOneCopy()
 		})
 	}
@@ -99,8 +128,8 @@ func TestAdviceIncludesTheWayToReplace(t *testing.T) {
 func TestThirdAttemptReplacesBothEarlierOnes(t *testing.T) {
 	s := newSales(t)
 	s.run("--name a")
-	s.run("--name b")
-	s.call(s.Suggested(s.run("--skip-footer 1"))...)
+	s.run("--name b --mode append")
+	s.call(s.Suggested(s.run("--skip-footer 1 --mode append"))...)
 	s.hasOneCopy()
 	s.call("status", "--check")
 	s.call("verify", "a")
@@ -109,7 +138,7 @@ func TestThirdAttemptReplacesBothEarlierOnes(t *testing.T) {
 func TestSecondAttemptAfterAKey(t *testing.T) {
 	s := newSales(t)
 	s.run("--key k")
-	forget := s.Suggested(s.run("--skip-footer 1 --name n"))
+	forget := s.Suggested(s.run("--skip-footer 1 --name n --mode append"))
 	s.call(append(forget, "--yes")...)
 	s.hasOneCopy()
 }
@@ -119,7 +148,7 @@ func TestExportWithOtherFilesIsNotOfferedForDeletion(t *testing.T) {
 	s.WriteFile("t.csv", "region,eur\nEast,1\n")
 	s.run("--from DIR/?.csv")
 
-	if r := s.run("--skip-footer 1").Says("will be duplicated"); strings.Contains(r.Err, "`clinkctl") {
+	if r := s.run("--skip-footer 1 --mode append").Says("will be duplicated"); strings.Contains(r.Err, "`clinkctl") {
 		t.Errorf("a command would delete the rows of t.csv: %s", r.Err)
 	}
 }
@@ -127,10 +156,10 @@ func TestExportWithOtherFilesIsNotOfferedForDeletion(t *testing.T) {
 func TestOtherRowsAreNoSecondAttempt(t *testing.T) {
 	s := newSales(t)
 	warnings := s.run("--skip-footer 1 --name small --where eur<15").Err
-	warnings += s.run("--skip-footer 1 --name large --where eur>15").Err
+	warnings += s.run("--skip-footer 1 --name large --mode append --where eur>15").Err
 	for day := range 2 {
 		s.WriteFile("s.csv", fmt.Sprintf("region,eur\nWest,%d\n", day))
-		warnings += s.run(fmt.Sprint("--state DIR/state", day)).Err
+		warnings += s.run(fmt.Sprint("--mode append --state DIR/state", day)).Err
 	}
 
 	if warnings != "" {

@@ -61,10 +61,10 @@ func TestInvalidMembers(t *testing.T) {
 func TestMemberKeys(t *testing.T) {
 	source := stage.SourceTable{Name: "t", PrimaryKey: []string{"id"}, NotNull: []string{"v"}}
 	for want, options := range map[string]map[string]any{
-		"map[mode:append] map[create_table:true] exactly_once":                                        {"create_table": true},
-		"map[mode:replace] map[create_table:true new_not_null:[v] new_primary_key:[id]] exactly_once": {"create_table": true, "mode": "replace"},
-		"map[mode:upsert primary_key:[id]] map[] effectively_once":                                    {"mode": "upsert"},
-		"map[mode:upsert primary_key:[k]] map[create_table:true new_not_null:[v]] effectively_once":   {"create_table": true, "mode": "upsert", "primary_key": []any{"k"}},
+		"map[mode:append] map[atomic_append:true create_table:true] exactly_once":                                        {"create_table": true},
+		"map[mode:replace] map[atomic_append:true create_table:true new_not_null:[v] new_primary_key:[id]] exactly_once": {"create_table": true, "mode": "replace"},
+		"map[mode:upsert primary_key:[id]] map[atomic_append:true] effectively_once":                                     {"mode": "upsert"},
+		"map[mode:upsert primary_key:[k]] map[atomic_append:true create_table:true new_not_null:[v]] effectively_once":   {"create_table": true, "mode": "upsert", "primary_key": []any{"k"}},
 	} {
 		at, err := tableSets{}.Member(place(t, options), "{table}", source)
 		if got := fmt.Sprint(at.Shape, " ", at.Reach, " ", capabilities(at).Guarantee); err != nil || got != want {

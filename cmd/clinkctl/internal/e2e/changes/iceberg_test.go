@@ -133,7 +133,9 @@ func TestIcebergMigrations(t *testing.T) {
 		c.from.query("UPDATE t SET username = username + 1; UPDATE b SET " + change)
 		obstacles{{table: "b"}}.assertPostponed(t, c.run().Prints("exported"))
 	}
-	c.sync("UPDATE b SET list = NULL")
+	c.from.query("UPDATE b SET list = NULL")
+	c.run().Exits(0, "")
+	c.assertFollowed()
 }
 
 func TestIcebergKeys(t *testing.T) {

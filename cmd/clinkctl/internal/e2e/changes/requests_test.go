@@ -148,7 +148,7 @@ func TestBinlogCombinedRequestsKeepTablesApart(t *testing.T) {
 	t.Parallel()
 	const tables = 5
 	j := newManyTables(t, onMariaDB, tables)
-	j.WriteFile("shop.yaml", "mirror: true\nsource: {path: \"env:SOURCE\"}\nsinks: [{to: \"env:COPY\", mysql: {lock_timeout: 4s}}]\n")
+	j.WriteFile("shop.yaml", "mirror: true\npostpone_after: 0s\nsource: {path: \"env:SOURCE\"}\nsinks: [{to: \"env:COPY\", mysql: {lock_timeout: 4s}}]\n")
 	j.call("run").Exits(0, "")
 
 	// The new user lacks all privileges on t1, t2 has a trigger, and t3 is locked.

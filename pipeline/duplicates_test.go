@@ -80,11 +80,17 @@ func TestEmptiedSinkDoesNotDuplicateAtAnother(t *testing.T) {
 	w.run(t, w.plan(), "", pipeline.Done)
 	removeAll(t, w.mem.Outside(), outB)
 	for range 2 {
-		if r := w.run(t, w.plan(), "", pipeline.Done); !strings.Contains(show(r), "--again 1") {
+		if r := w.run(t, w.plan(), "", pipeline.Done); !strings.Contains(show(r), "--overwrite") {
 			t.Error(show(r))
 		}
 		must(t, w.whole(outA, sourceRows(4)))
 	}
+
+	p := w.plan()
+	p.Overwrite = true
+	w.run(t, p, "", pipeline.Done)
+	must(t, w.whole(outA, sourceRows(4)))
+	must(t, w.whole(outB, sourceRows(4)))
 }
 
 func TestOverlapAndEmptyFilesWarn(t *testing.T) {

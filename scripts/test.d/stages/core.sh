@@ -38,8 +38,9 @@ default:race() {
   gotest -race -short -run 'Workers|EveryFormat|Two|Concurrent|Stalled|TakenOver|Stop|Progress|Wait' ./pipeline
   gotest -race -run InParallel ./format/parquet
 
-  local tested # the other packages would only be compiled
-  mapfile -t tested < <(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./internal/...)
+  # Packages without tests would only be compiled, and repocheck would compile the whole program again.
+  local tested
+  mapfile -t tested < <(go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./internal/... | grep -v /repocheck)
   gotest -race -short "${tested[@]}"
 }
 

@@ -153,7 +153,7 @@ func TestPostgresCopiesOtherTypes(t *testing.T) {
 
 	// A column of another type does not get the server's text.
 	c.exec("CREATE TABLE other (id int, c0 bigint, c2 jsonb)", "UPDATE src SET c0 = NULL, c2 = '{1}' WHERE id > 1")
-	c.run(0, "other", "--columns", "id,c0,c2", "--on-bad-row", "reject", "--rejects-to", c.Path("unfit")+"/")
+	c.run(0, "other", "--columns", "id,c0,c2", "--on-schema-change", "fail", "--on-bad-row", "reject", "--rejects-to", c.Path("unfit")+"/")
 	equal(t, c.client("SELECT count(*), min(c2::text) FROM other"), "2\t[1]")
 }
 

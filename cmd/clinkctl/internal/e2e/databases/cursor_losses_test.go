@@ -183,7 +183,7 @@ func testAcceptKeepsNewRows(t *testing.T, db *database) {
 	db.insertAt(2, time.Now().UTC())
 	byID.run("2 5")
 	byID.reports(0)
-	eventually(t, func() bool { return strings.Contains(db.call(0, byTime.args...).Out, "1 row") })
+	eventually(t, func() bool { return strings.Contains(db.call(0, byTime.args...).Out, ": exported 1 row") })
 	byTime.run("2 5")
 	byTime.reports(0)
 }

@@ -13,10 +13,10 @@ func TestPostgresReplaceOfAFileThatWasEmptyAtFirst(t *testing.T) {
 	db.exec("CREATE TABLE t (id int)", "INSERT INTO t VALUES (9)")
 	args := []string{"run", "--from", db.Path("in.csv"), "--to", db.url, "--table", "t", "--mode", "replace", "--key", "k"}
 	db.WriteFile("in.csv", "id\n")
-	db.call(0, args...)
+	db.call(4, args...).Says("the old rows were kept")
 
 	db.WriteFile("in.csv", "id\n1\n")
-	db.call(0, args...).Says("in.csv). To replace all of the table's rows with this key's, use --again 1.")
+	db.call(4, args...).Says("in.csv). To replace all of the table's rows with this key's, use --again 1.")
 	db.call(0, append(args, "--again", "1")...)
 	equal(t, db.client("SELECT id FROM t"), "1")
 }

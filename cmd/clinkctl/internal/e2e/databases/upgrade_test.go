@@ -29,11 +29,13 @@ func testUpgradeKeyRanges(t *testing.T, create func(*testing.T) *database) {
 				db.killReleaseAfter(2, release, args...)
 				kept := 10 * len(db.State().Units)
 
+				args = append(args, "--set", "sinks.0.ndjson.timestamp_format=standard") // the upgrade step
 				db.exec("UPDATE t SET version = 1")
 				if finish == "resume" {
 					db.call(0, "resume", db.Token())
-				} else {
-					db.call(0, args...)
+				} else { // the default type_map is a change of the job
+					db.call(0, args...).Says("discarded the staged rows")
+					kept = 0
 				}
 				db.assertVersions(kept, rows)
 

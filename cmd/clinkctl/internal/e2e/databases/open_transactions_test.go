@@ -228,6 +228,10 @@ func TestMySQLCursorStaysBelowUncommittedRows(t *testing.T) {
 	patient := db.cursorJob("at", "30m")
 	byID.runIncomplete("1").Says("WARN")
 	byID.holds(2, true, "the cursor value 2")
+
+	// This user sees the age of the transactions, in whole seconds, so they are not overdue at once.
+	opened := time.Now()
+	eventually(t, func() bool { return privileged.runMaybeHeld().Code == 4 && time.Since(opened) > time.Second })
 	privileged.runIncomplete("1")
 	contains(t, privileged.last.Held.Reason, "the oldest on the server is")
 	byTime.runIncomplete("1 3")

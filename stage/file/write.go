@@ -47,7 +47,8 @@ func (s *sink) Create(ctx context.Context, a runstate.Artifact) (stage.ByteWrite
 		return nil, err
 	}
 	w := &writer{sink: s, artifact: a, path: s.at(stagedPath(a))}
-	if w.file, err = s.dataFS().Create(w.path); err != nil {
+	w.file, err = s.dataFS().Create(w.path)
+	if err != nil {
 		return nil, err
 	}
 	if err := s.setPermissions(w.path, a, dir); err != nil {

@@ -105,7 +105,7 @@ func TestMaskWhoseNameIsReusedStopsItsTable(t *testing.T) {
 			w.source.Alter("users", logtest.RenameColumn("pw", name), logtest.AddColumn("pw string"))
 			w.writeMasked("users", "pw")
 			w.loseState()
-			w.runMasked(pipeline.Usage, "has taken the place of the masked column pw")
+			w.runMasked(pipeline.Usage, "the masked column pw has moved", "the new column "+name)
 
 			masks += ", " + name
 			w.job["select"] = "* EXCLUDE (" + masks + ")"
@@ -150,19 +150,47 @@ func TestRenamedMaskKeepsItsTablePostponed(t *testing.T) {
 	})
 }
 
-func TestEntryAcceptsADroppedMask(t *testing.T) {
+func TestDroppedMask(t *testing.T) {
 	eachMaskedShop(t, func(w *mirrorWorld) {
 		w.runMasked(pipeline.Done)
 		w.source.Alter("users", logtest.DropColumn("pw"))
-		w.runMasked(pipeline.Usage, lostMask)
-
-		w.job["tables"] = []any{settings{"match": "users", "select": nil}}
-		w.runMasked(pipeline.Done)
-
-		delete(w.job, "tables")
 		w.source.Update("users", row{"id": "1"}, row{"version": "9"})
 		w.runMasked(pipeline.Done)
 		w.expectRows("users", "id:1 version:9")
+
+		// Together with a new column, it looks like a rename.
+		w.source.Alter("admins", logtest.DropColumn("pw"), logtest.AddColumn("note string"))
+		w.addAccounts("guests", "pw")
+		w.runMasked(pipeline.Usage, lostMask, `unmasked: ["note"]`)
+
+		w.job["unmasked"] = []any{"note"}
+		w.source.Update("admins", row{"id": "1"}, row{"note": "x", "version": "99"})
+		w.runMasked(pipeline.Done)
+		w.expectRows("admins", "id:1 note:x version:99")
+
+		delete(w.job, "unmasked")
+		w.runMasked(pipeline.Done)
+	})
+}
+
+func TestMaskFollowsANumberedColumn(t *testing.T) {
+	eachMaskedShop(t, func(w *mirrorWorld) {
+		w.source.ListsNumbers = true
+		w.runMasked(pipeline.Done)
+
+		w.source.Alter("users", logtest.RenameColumn("pw", "old_pw"), logtest.AddColumn("pw string"), logtest.AddColumn("note string"))
+		w.source.Alter("admins", logtest.RenameColumn("pw", "secret"))
+		w.writeMasked("users", "old_pw")
+		w.writeMasked("users", "pw")
+		w.writeMasked("admins", "secret")
+		w.runMasked(pipeline.Done, "the masked column pw is now old_pw", "the masked column pw is now secret")
+
+		w.source.Alter("admins", logtest.RenameColumn("secret", "hidden"))
+		w.writeMasked("admins", "hidden")
+		w.source.Update("users", row{"id": "1"}, row{"note": "x", "version": "99"})
+		w.loseState()
+		w.runMasked(pipeline.Done)
+		w.expectRows("users", "id:1 note:x version:99")
 	})
 }
 
@@ -263,7 +291,7 @@ func TestMaskedColumnAddedWhileARunStarts(t *testing.T) {
 		return vfs.Fault{}
 	})
 
-	w.runMasked(pipeline.Unavailable, "table items gained the masked column pw")
+	w.runMasked(pipeline.Unavailable, "table items: the table gained the column pw")
 	w.runMasked(pipeline.Done)
 }
 
@@ -280,7 +308,15 @@ func TestEntriesAndTheJobsMasks(t *testing.T) {
 	w.runMasked(pipeline.Usage, `unknown column "pw"`)
 
 	w.job["tables"] = []any{settings{"match": "users,items", "select": "*, 1 AS one"}}
-	w.run(pipeline.Done, "a column that the job masks is published from users;")
+	w.runMasked(pipeline.Done)
+	w.expectRows("users", "id:1 one:1 version:1")
+
+	w.job["tables"] = []any{settings{"match": "users", "select": "id, pw, version"}}
+	w.runMasked(pipeline.Usage, "its select list names pw, which the job excludes")
+
+	w.job["select"] = "* REPLACE (upper(pw) AS pw)"
+	w.runMasked(pipeline.Done)
+	w.expectRows("users", "id:1 pw:HUNTER2 version:1")
 }
 
 func TestJobWithoutAPositionSkipsNoMask(t *testing.T) {
@@ -299,7 +335,7 @@ func TestRenamedMaskThatEveryTableHad(t *testing.T) {
 	w.runMasked(pipeline.Done)
 
 	w.source.Alter("users", logtest.RenameColumn("pw", "secret"))
-	w.runMasked(pipeline.Usage, lostMask, "Keep the old name")
+	w.runMasked(pipeline.Usage, lostMask)
 
 	w.job["select"] = "* EXCLUDE (pw, secret)"
 	w.runMasked(pipeline.Done)

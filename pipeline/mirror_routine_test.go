@@ -97,6 +97,7 @@ func TestRoutineMigrationsPassAFilterAndAMask(t *testing.T) {
 	t.Parallel()
 	w := newShop(t, byLog)
 	w.onlyTable("orders")
+	w.source.ListsNumbers = true
 	w.job["where"] = "code <> 'a'"
 	w.job["select"] = "* EXCLUDE (version)"
 	w.run(pipeline.Done)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 
+	"github.com/clinkctl/clinkctl/internal/table/masking"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -15,6 +16,7 @@ type Reading struct {
 	SourceColumns   []runstate.Column `json:"source_columns,omitempty"`   // the input of a select list
 	AddedColumns    []string          `json:"added_columns,omitempty"`    // the job's first exports lacked them
 	DeferredColumns []string          `json:"deferred_columns,omitempty"` // had no values, and were left out
+	Masked          *masking.Tracking `json:"masked,omitempty"`           // identifies the masked ones among SourceColumns
 	QueryResult     bool              `json:"query_result,omitempty"`     // the columns were inferred from a DuckDB query's result
 }
 
@@ -26,8 +28,11 @@ func ReadingOf(b *runstate.Begun) (r Reading) {
 		Infer    bool
 		Select   string
 		Columns  []runstate.Column
-		Resolved struct{ Added, Deferred []string }
-		Source   struct {
+		Resolved struct {
+			Added, Deferred []string
+			Masked          *masking.Tracking
+		}
+		Source struct {
 			Connector string
 			Detected  struct{ Off bool }
 		}
@@ -37,6 +42,7 @@ func ReadingOf(b *runstate.Begun) (r Reading) {
 	r.QueryResult = plan.Infer && plan.Source.Connector == "duckdb"
 	if plan.Select != "" {
 		r.SourceColumns = plan.Columns
+		r.Masked = plan.Resolved.Masked
 	}
 	return r
 }

@@ -198,6 +198,7 @@ func (d *decoding) job(top *section) *Job {
 	job.Lease = top.duration("lease", 0)
 	p.FailOnSourceChange = top.choice("on_source_change", "warn", "fail") == "fail"
 	d.onSchemaChange(top, p)
+	p.Unmasked = top.columnNames("unmasked")
 	d.onTableError(top, p)
 	job.Workers = int(top.whole("workers", 0, 1, maxWorkers))
 	if state := top.text("state", ""); state != "" {

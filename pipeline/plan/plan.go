@@ -92,6 +92,9 @@ type Plan struct {
 	Inputs []Input `json:"inputs,omitempty"` // the tables of a ConnectorDuckDB source
 	Former *Former `json:"-"`
 
+	// Unmasked has the new columns that the user knows to hold no masked values. It does not affect digests.
+	Unmasked []string `json:"unmasked,omitempty"`
+
 	// EnvDigests identifies the value of each variable that getenv reads. Env has the values themselves.
 	EnvDigests map[string]string `json:"getenv,omitempty"`
 	Env        map[string]string `json:"-"`

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/internal/table/masking"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -45,6 +46,8 @@ type Resolved struct {
 	WideFactors []string `json:"wide_factors,omitempty"`
 	// Covered has the columns that a name in * EXCLUDE or * REPLACE stands for, unless that is just its own.
 	Covered map[string][]string `json:"covered,omitempty"`
+	// Masked has the numbers of the masked columns, if the source has such, and the masks that follow them.
+	Masked *masking.Tracking `json:"masked,omitempty"`
 
 	// Mapped has the columns whose declaration in Types comes from Source.TypeMap.
 	Mapped map[string]MappedType `json:"mapped,omitempty"`

@@ -122,6 +122,7 @@ func (p Plan) withoutDetection() Plan {
 		}
 	}
 	p.Evolve = false
+	p.Unmasked = nil
 	p.Types = nil
 	p.Source.TypeMap = nil
 	p.Resolved = Resolved{}

@@ -158,7 +158,7 @@ type TableRecord struct {
 	Written *origin.Written `json:"written,omitempty"`
 	// Absent has the columns that its last export wrote as NULL, because the source had lost them.
 	Absent []string `json:"absent,omitempty"`
-	// Masked is set if the job is incremental, and its own select list has * EXCLUDE or * REPLACE.
+	// Masked is set if the job is incremental, and has a select list with * EXCLUDE or * REPLACE.
 	Masked *masking.Record `json:"masked,omitempty"`
 	// Replaced means that it lacked a key or the cursor column, so its last export replaced its rows.
 	Replaced bool `json:"replaced,omitempty"`

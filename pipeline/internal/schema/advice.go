@@ -47,9 +47,8 @@ func (r *resolution) refuse(c *comparison) error {
 	} else if len(d.Added)+len(newFieldsOf(d.Incompatible)) > 0 {
 		policy = []string{"--on-schema-change add"}
 	}
-	maskFirst, caveats := r.maskAdvice(c)
-	text = advice.Textf("%s%s", text, maskFirst)
 
+	caveats := ""
 	for _, d := range d.Incompatible {
 		if d.NewFields != nil { // the policy accepts it
 			continue

@@ -27,6 +27,7 @@ type baseline struct {
 	plan    *plan.Plan // nil if only a manifest is known
 	places  []string   // the directories or single files that it wrote, if they are known
 	columns []runstate.Column
+	output  []runstate.Column // those that its select list gave, or nil without one
 	types   []runstate.Column // its declarations that still apply
 	added   []string          // as in plan.Resolved
 	beyond  bool              // it had rows beyond its sample
@@ -253,6 +254,9 @@ func (r *resolution) baselineOf(e runstore.Entry, then plan.Plan) baseline {
 	totals := e.View.State.Totals()
 	b := baseline{run: e.Run, plan: &then, columns: then.Columns, added: then.Resolved.Added,
 		beyond: !then.Infer || totals.Rows+totals.Rejected+totals.Filtered > then.SampleLimit()}
+	if then.Select != "" {
+		b.output = e.Begun().Columns
+	}
 	for _, sink := range e.Begun().Sinks {
 		b.places = append(b.places, sink.To)
 	}
@@ -297,6 +301,9 @@ func (r *resolution) compareWithManifest(now []columnar.Column, x *history.Previ
 	}
 
 	b := baseline{run: m.Run, added: m.AddedColumns, beyond: m.Rows+m.Rejected > r.Plan.SampleLimit()}
+	if m.SourceColumns != nil {
+		b.output = m.Columns
+	}
 	b.places = []string{strings.TrimSuffix(strings.TrimSuffix(x.At.To, "/")+"/"+m.SingleFile(), "/")}
 	for _, c := range recorded {
 		b.columns = append(b.columns, runstate.Column{Name: c.Name, Type: c.Type, Unseen: c.Unseen})
@@ -352,6 +359,7 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 		c.next[i].From = cmp.Or(spellings[column.Name], column.From)
 	}
 
+	r.ignoreHidden(c)
 	if !p.AddColumns && !rules.follows {
 		c.refused.Added = c.diff.Added
 	}
@@ -368,6 +376,25 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 
 	r.readCastsAsText(c)
 	return c, nil
+}
+
+// ignoreHidden removes the differences that do not change the output: a new column that the job excludes,
+// and a lost one that it has neither published nor names any more.
+func (r *resolution) ignoreHidden(c *comparison) {
+	p := r.Plan
+	masks := lineage.Masks(p.Select)
+	c.diff.Added = slices.DeleteFunc(c.diff.Added, func(d Difference) bool {
+		return sqlparse.Lookup(masks, d.Column) >= 0 && !p.Mentions(d.Column)
+	})
+
+	c.diff.Missing = slices.DeleteFunc(c.diff.Missing, func(d Difference) bool {
+		wasPublished := c.output == nil || slices.ContainsFunc(c.output, named(d.Column))
+		if wasPublished || sqlparse.Lookup(masks, d.Column) >= 0 || p.Mentions(d.Column) {
+			return false
+		}
+		c.next = slices.DeleteFunc(c.next, named(d.Column))
+		return true
+	})
 }
 
 // judgeMissing decides for each column that the source has lost whether it is dropped, kept as NULL or

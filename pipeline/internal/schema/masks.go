@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -120,80 +121,60 @@ func (r *resolution) isSpelling(c runstate.Column, mask string) bool {
 	return sqlparse.Loose(c.Name) == sqlparse.Loose(mask)
 }
 
-// checkMaskedRenames warns about masked columns that may have been renamed to a new, unmasked column.
-// Under follow and extend it fails instead, because such a job is meant to run unattended.
+// checkMaskedRenames fails if a masked column of some files or JSON records may have another name in others.
 func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string) error {
 	p := r.Plan
+	if _, invalid := p.Program(); invalid != nil || p.Source.Format == "" {
+		return nil
+	}
+
 	var gone, added []string
 	for _, masked := range p.Columns {
 		for _, other := range p.Columns {
-			isCandidate := slices.Contains(covered, masked.Name) && !slices.Contains(covered, other.Name) && r.isNew(now, masked, other)
-			if isCandidate && !r.sideBySide(now, masked, other) {
+			isPublished := !slices.Contains(covered, other.Name) && sqlparse.Lookup(p.Unmasked, other.Name) < 0
+			isCandidate := slices.Contains(covered, masked.Name) && isPublished && r.isNew(now, masked, other)
+			if isCandidate && !r.sideBySide(now, masked, other) && !r.isInEveryRecord(now, masked) {
 				gone = append(gone, masked.Name)
 				added = append(added, other.Name)
 			}
 		}
 	}
-
-	slices.Sort(added)
-	if _, invalid := p.Program(); gone == nil || invalid != nil {
+	if gone == nil {
 		return nil
 	}
 
-	missing, appeared := outcome.Abbreviate(slices.Compact(gone)), outcome.Abbreviate(slices.Compact(added))
-	if r.stopsAtRename() {
-		fix := "If so, put the new name in its place in EXCLUDE or REPLACE; if not, remove it there"
-		if isOneOfMany(p) {
-			fix = "If so, add the new name to EXCLUDE or REPLACE; if not, give the table its own select list in an entry of tables. " +
-				"Keep the old name only where it masks other tables"
-		}
-		return outcome.Failf(outcome.Usage, "", "the masked column %s is missing where %s appears, so it may have been renamed. %s", missing, appeared, fix).
-			Because(cause.LostMask)
-	}
-	message.Warnf("lost_mask", "a column that EXCLUDE or REPLACE names is missing where a new one appears, so it may have been renamed and is now published; if so, add the new name there").
-		AboutOutput().Log(r.Log, "missing", missing, "new", appeared)
-	return nil
+	slices.Sort(added)
+	problem := "the masked column " + outcome.Abbreviate(slices.Compact(gone)) + " is missing"
+	return outcome.Fail(outcome.Usage, "", tableset.RefuseUnmasked(problem, slices.Compact(added), p.Unmasked)).Because(cause.LostMask)
 }
 
-// stopsAtRename reports whether a possible rename of a masked column fails the run. Within one JSON file,
-// it cannot be told from two optional keys, so a first run only warns about that.
-func (r *resolution) stopsAtRename() bool {
-	isWithinFile := r.first && r.oneHeader()
-	return (r.Plan.Follow || r.Plan.Extend) && !isWithinFile
+// isInEveryRecord reports whether the spellings of a column together have a value for each sampled record.
+func (r *resolution) isInEveryRecord(now []columnar.Column, column runstate.Column) bool {
+	var values int64
+	for _, c := range now {
+		if c.Sample != nil && sqlparse.Loose(c.Name) == sqlparse.Loose(column.Name) {
+			values += int64(c.Sample.Values)
+		}
+	}
+	return values > 0 && values == r.rows
 }
 
 // isNew reports whether other has appeared later than masked. In a job's first run, the columns of later
 // files or JSON records follow those of the first, and the sample shows whether some records lack
-// masked.
+// masked. Within one JSON file, two optional keys are ordinary, unless each record has exactly one of them.
 func (r *resolution) isNew(now []columnar.Column, masked, other runstate.Column) bool {
 	if !r.first {
 		return slices.Contains(r.added, other.Name)
 	}
 	i, j := indexOf(now, masked.Name), indexOf(now, other.Name)
 	sampled := r.rules.text && i >= 0 && j > i && now[i].Sample != nil && now[j].Sample != nil
+	if sampled && r.oneHeader() && int64(now[i].Sample.Values+now[j].Sample.Values) != r.rows {
+		return false
+	}
+
 	hasOwnKeys := !r.rules.untyped
 	mayDiffer := hasOwnKeys || r.Plan.AddColumns && !r.oneHeader()
 	return sampled && mayDiffer && int64(now[i].Sample.Values) < r.rows && now[j].Sample.Values > 0
-}
-
-// maskAdvice returns the lines that precede and follow the flags that accept a change, if those may
-// publish a masked column under a new name.
-func (r *resolution) maskAdvice(c *comparison) (before, after string) {
-	masks := lineage.Masks(r.Plan.Select)
-	isUnmasked := func(name string) bool { return sqlparse.Lookup(masks, name) < 0 }
-	missing := slices.DeleteFunc(columnsOf(c.refused.Missing), isUnmasked)
-	if len(missing) == 0 {
-		return "", ""
-	}
-
-	before = "\n  the job masks " + outcome.Abbreviate(missing) + "; if that was renamed, first add the new name to EXCLUDE or REPLACE, or it will be published"
-
-	// The new name may also have appeared in an earlier run, so there need not be a new column.
-	exposed := slices.DeleteFunc(columnsOf(c.diff.Added), func(name string) bool { return !isUnmasked(name) })
-	if len(exposed) > 0 {
-		after = "\n  accepting the change publishes " + outcome.Abbreviate(exposed) + " unmasked"
-	}
-	return before, after
 }
 
 // sideBySide reports whether some record of the source is known to have both columns. Inference merges

@@ -33,6 +33,7 @@ func (resolver *Resolver) For(p plan.Plan) *Resolver {
 	}
 
 	fresh := *resolver
+	fresh.withHistory = resolver
 	fresh.Latest = nil
 	fresh.Runs = []runstore.Entry{}
 	return &fresh

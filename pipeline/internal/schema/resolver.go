@@ -45,6 +45,12 @@ type Resolver struct {
 	Rules []plan.TableRule
 	// OnlyNewRisks means that the caller ignores the other Risks, so nothing is read to find them.
 	OnlyNewRisks bool
+	// Listed is the table as its source has listed it, or zero.
+	Listed tableset.Table
+	// MasksAreFitted means that the caller has compared the masks with the table's history.
+	MasksAreFitted bool
+
+	withHistory *Resolver // the one from which For has removed the earlier runs, or nil
 }
 
 // runs returns a job's working set, or all its runs.
@@ -214,6 +220,9 @@ func (r *resolution) infer(ctx context.Context) error {
 		return outcome.SourceFailure(err)
 	}
 	r.sourceDigest = DigestOfColumns(found)
+	if err := r.fitMasks(ctx, found); err != nil {
+		return err
+	}
 	if found, err = r.convertNames(found); err != nil {
 		return err
 	}

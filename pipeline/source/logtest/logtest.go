@@ -50,6 +50,9 @@ type Database struct {
 	readers map[string]*changeLog // that have locked a slot
 	faults  map[string]Fault
 	margin  *int64 // see SetMargin
+
+	// ListsNumbers means that a listing has the columns' numbers, as PostgreSQL's has. Set it between commands.
+	ListsNumbers bool
 }
 
 // transaction is an entry of the log.

@@ -129,6 +129,9 @@ func (s *session) List(ctx context.Context, selector *sqldb.Selector) (l tablese
 		}
 		listed := tableset.Table{Name: entry.Name, Ref: sqldb.Ref(name), ID: strconv.Itoa(t.id), PrimaryKey: t.Key, Columns: t.names()}
 		listed.Bytes = int64(t.size) * PageBytes
+		if s.db.ListsNumbers {
+			listed.Numbers = t.numbers
+		}
 		for _, c := range t.Columns {
 			if c.Required {
 				listed.NotNull = append(listed.NotNull, c.Name)

@@ -134,7 +134,7 @@ const (
 
 // tableColumns lists the columns of each table, the key first, and whether they are NOT NULL.
 // Since version 18, a constraint that is not validated also sets attnotnull.
-const tableColumns = `SELECT n, attname AS name, attnum = ANY (%s) AS in_key, attnotnull AND NOT EXISTS (
+const tableColumns = `SELECT n, attname AS name, attnum AS number, attnum = ANY (%s) AS in_key, attnotnull AND NOT EXISTS (
 		SELECT FROM pg_catalog.pg_constraint v WHERE v.conrelid = id AND v.contype = 'n' AND NOT v.convalidated AND v.conkey[1] = attnum) AS not_null,
 		typcategory = 'A' AND attndims <= 1 OR coalesce(nullif(typbasetype, 0), atttypid) IN ('float4'::regtype, 'float8'::regtype) AS is_inexact,
 		attlen = -1 AND typcategory <> 'N' AND NOT (typcategory = 'S' AND atttypmod BETWEEN 4 AND 259) AS is_long
@@ -149,6 +149,7 @@ const tableColumns = `SELECT n, attname AS name, attnum = ANY (%s) AS in_key, at
 type columnRow struct {
 	N                 int // the position of its table, from 1
 	Name              string
+	Number            int
 	InKey, NotNull    bool
 	IsInexact, IsLong bool
 }
@@ -220,6 +221,7 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 			Name:       r.Name,
 			Ref:        r.ref(),
 			ID:         r.oid,
+			Numbers:    map[string]int{},
 			IsView:     r.kind == plainView,
 			Unreadable: r.unreadable(rows[i]),
 			MayFilter:  r.secured || r.kind == plainView,
@@ -249,6 +251,7 @@ func (c *catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listi
 	for _, column := range columns {
 		t := &l.Tables[column.N-1]
 		t.Columns = append(t.Columns, column.Name)
+		t.Numbers[column.Name] = column.Number
 		if column.NotNull {
 			t.NotNull = append(t.NotNull, column.Name)
 		}

@@ -189,7 +189,7 @@ func (v *verifier) findSource(ctx context.Context, x *exportCheck, r *replay, ch
 	}
 
 	if r.Plan.Infer && len(r.Plan.Columns) == 0 {
-		fresh := &schema.Resolver{Scanner: v.Scanner, Runs: []runstore.Entry{}} // later runs must not affect the columns
+		fresh := &schema.Resolver{Scanner: v.Scanner, Runs: []runstore.Entry{}, MasksAreFitted: true} // later runs must not affect the columns
 		r.Plan, r.Source, err = fresh.Resolve(ctx, r.Plan, r.Source)
 		if err != nil {
 			return err

@@ -38,9 +38,6 @@ func (d draft) resolve(ctx context.Context, at placement) (*resolved, error) {
 	if err := request.Each(ctx, r.tables, r.resolveTable); err != nil {
 		return r, err
 	}
-	if err := at.Tables.CheckMasks(); err != nil {
-		return r, err
-	}
 
 	return r, each(ctx, r.job, r.memberTables(), func(ctx context.Context, t *table) error {
 		return d.checkSets(ctx, t.Request)
@@ -106,6 +103,7 @@ func (d draft) tablesOf(at placement) *resolved {
 			t.resolver.Scanner = &history.Scanner{Env: t.Env, Store: d.Store, Sinks: d.Sinks}
 			t.resolver.Runs = d.Store.WithCommit([]runstore.Entry{}, t.Previous)
 			t.resolver.Rules = at.req.Plan.Rules
+			t.resolver.MasksAreFitted = at.req.Plan.Incremental != nil
 		}
 		t.resolver = t.resolver.For(at.req.Plan)
 		r.tables = append(r.tables, t)

@@ -70,6 +70,7 @@ func resolveColumns(ctx context.Context, t *table) error {
 func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	stillNotNull := func(name string) bool { return slices.Contains(t.Listed.NotNull, name) }
 	t.resolver.Relaxed = slices.DeleteFunc(slices.Clone(t.Record.NotNull), stillNotNull)
+	t.resolver.Listed = t.Listed
 	t.resolver.Absent = t.Record.Absent
 	t.resolver.Sampling = r.sampling
 	t.resolver.Written = r.lastWritten(t)

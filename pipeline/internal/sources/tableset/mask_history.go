@@ -1,7 +1,7 @@
 package tableset
 
 import (
-	"fmt"
+	"cmp"
 	"maps"
 	"slices"
 	"sync"
@@ -77,7 +77,7 @@ func (h MaskHistory) ofListed(tables []Table, records map[string]*masking.Record
 			other := h.Tables[ref]
 			wasRenamed := t.ID != "" && other.ID == t.ID
 			wasMoved := !isKnown && !isListed[ref] && other.Name == t.Table
-			if wasRenamed || wasMoved {
+			if (wasRenamed || wasMoved) && len(records[ref].Columns) > 0 {
 				expected[t.Ref] = withMasked(*records[ref], expected[t.Ref].Columns)
 			}
 		}
@@ -85,39 +85,21 @@ func (h MaskHistory) ofListed(tables []Table, records map[string]*masking.Record
 	return expected
 }
 
-// maskRecord describes a table with the given columns, which are sorted.
-func maskRecord(columns, masks []string) masking.Record {
-	masked := among(columns, masks)
-	if len(masked) == 0 {
-		return masking.Record{}
+// RecordOf returns the record of an export that has read some columns. numbered is nil, or has the rest.
+func (m MaskedTable) RecordOf(read []runstate.Column, numbered *masking.Tracking) (r masking.Record) {
+	if numbered != nil {
+		r.Tracking = *numbered
 	}
 
-	others := fmt.Appendf(nil, "%q", notAmong(columns, masks))
-	return masking.Record{Columns: masked, Others: runstate.DigestOf(others)}
-}
-
-// withMasked returns a record that also has some further masked columns.
-func withMasked(r masking.Record, columns []string) masking.Record {
-	r.Columns = slices.Concat(r.Columns, notAmong(columns, r.Columns))
-	return r
-}
-
-// lostColumns returns the columns that the job still masks, and that a table no longer has. It returns
-// none if they were only renamed to names that are masked too.
-func lostColumns(was, now masking.Record, masks []string) (lost []string) {
-	// Pair the columns one to one, because a table can have two spellings of a name.
-	gained := slices.Clone(now.Columns)
-	for _, name := range among(was.Columns, masks) {
-		if i := indexOfSpelling(gained, name); i >= 0 {
-			gained = slices.Delete(gained, i, i+1)
-		} else {
-			lost = append(lost, name)
+	masks := m.masks()
+	for _, c := range read {
+		for _, name := range convertedNames(m.Source, slices.Compact([]string{c.Name, cmp.Or(c.From, c.Name)}), masks) {
+			if r.Follows[name] == "" && indexOfSpelling(masks, name) < 0 {
+				r.Others = append(r.Others, name)
+			} else if indexOfSpelling(r.Columns, name) < 0 {
+				r.Columns = append(r.Columns, name)
+			}
 		}
 	}
-
-	staysMasked := len(gained) >= len(lost) && was.Others == now.Others
-	if staysMasked {
-		return nil
-	}
-	return lost
+	return r
 }

@@ -1,7 +1,7 @@
 package tableset
 
 import (
-	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -21,110 +21,79 @@ import (
 // job's select list whose columns it has never had. Other jobs can run without their previous commit,
 // so they could not tell such a table from one whose column was renamed, and would publish that.
 
-// Masks says how the masks of a job's select list apply to its tables.
+// Masks says how the masks of a job apply to its tables.
 type Masks struct {
-	Skipped  map[string][]string        // by Table.Ref, the masks that do not apply to the table
+	Selects  map[string]string          // by Table.Ref, the select list that each table gets
 	Records  map[string]*masking.Record // by Table.Ref, for the next commit; also of unlisted tables
 	Warnings []string
 	Problems []error
 }
 
-// MatchMasks compares the masks of a job with the columns of its tables.
+// MatchMasks compares the masks of a job with the columns of its tables. Only an incremental job has a
+// history here. The tables of any other are compared with their previous exports when they are resolved.
 func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 	jobSelect := p.Rules[len(p.Rules)-1].Select
 	masks := sourceMasks(jobSelect)
 	rules, err := parseRules(p.Rules)
-	if len(masks) == 0 || err != nil { // PlanTables reports the error
+	hasMasks := slices.ContainsFunc(p.Rules, func(rule plan.TableRule) bool { return len(sourceMasks(rule.Select)) > 0 })
+	if !hasMasks || err != nil { // PlanTables reports the error
 		return m
 	}
 
-	m.Skipped = map[string][]string{}
-	m.Records = history.records(masks)
-	before := history.ofListed(tables, m.Records)
+	m.Selects = map[string]string{}
+	var before map[string]masking.Record
+	if p.Incremental != nil {
+		m.Records = history.records(masks)
+		before = history.ofListed(tables, m.Records)
+	}
 
 	unused := masks
-	var overriding []string
-	var losses []error
 	for _, t := range tables {
 		rule := p.Rules[rules.choose(t.Name)]
-		t.Columns = convertedNames(p.Source, t.Columns, masks)
-		columns := inputNames(t, rule)
-		was, now := before[t.Ref], maskRecord(columns, masks)
-		if len(now.Columns) > 0 {
-			now.Places = masking.PlacesOf(now.Columns, t.Columns)
+		was := before[t.Ref]
+		fitted, err := MaskedTable{Table: t, Rule: rule, Source: p.Source, JobSelect: jobSelect, Unmasked: p.Unmasked}.Fit(was)
+		if t.Unreadable != nil { // its columns may be missing from the listing
+			fitted.Record = withMasked(was, fitted.Record.Columns)
+		} else if err != nil {
+			m.Problems = append(m.Problems, tablename.Wrap(t.Ref, err))
+		}
+		if fitted.Notice != "" {
+			m.Warnings = append(m.Warnings, "table "+t.Ref+": "+fitted.Notice)
 		}
 
-		switch {
-		case t.Unreadable != nil: // its columns may be missing from the listing
-			now = withMasked(was, now.Columns)
-		case rule.Select != jobSelect:
-			if passesAny(rule.Select, now.Columns) {
-				overriding = append(overriding, t.Ref)
-			}
-		default:
-			if err := checkMasked(t, was, now, masks); err != nil {
-				losses = append(losses, tablename.Wrap(t.Ref, cause.LostMask.Mark(err)))
-				now = withMasked(was, now.Columns)
-			}
-			if skipped := notAmong(masks, now.Columns); len(skipped) > 0 {
-				m.Skipped[t.Ref] = skipped
-			}
+		m.Selects[t.Ref] = fitted.Select
+		var skipped []string
+		if rule.Select == jobSelect && t.Unreadable == nil {
+			skipped = notAmong(masks, fitted.Record.Columns)
 		}
-
-		m.Records[t.Ref] = &now
-		unused = notAmong(unused, slices.Concat(t.Columns, now.Columns))
-	}
-
-	if len(overriding) > 0 {
-		m.Warnings = append(m.Warnings, "tables: an entry replaces the job's select list, so a column that the job masks is published from "+
-			listNames(overriding)+"; mask it in the entry too, or list the columns there instead of *")
-	}
-
-	switch {
-	case p.Incremental == nil:
-		if len(m.Skipped) > 0 {
+		if p.Incremental != nil {
+			m.Records[t.Ref] = &fitted.Record
+			m.Selects[t.Ref] = withoutMasks(fitted.Select, skipped)
+		} else if len(skipped) > 0 && len(m.Warnings) == 0 {
 			m.Warnings = append(m.Warnings, "every table must have the columns in EXCLUDE and REPLACE, because only an incremental job "+
 				"can always tell whether one was renamed; move the select list to an entry of tables that matches the tables which have them")
 		}
-		return Masks{Warnings: m.Warnings}
-	case len(m.Skipped) == 0:
-		// Every table has the whole select list, so on_schema_change judges a lost column, as it
-		// does in a job of one table.
-	case len(unused) > 0:
-		m.Problems = append(losses, cause.UnusedMask.Mark(advice.Errorf(
+
+		followed := slices.Collect(maps.Values(fitted.Record.Follows))
+		unused = notAmong(unused, slices.Concat(convertedNames(p.Source, t.Columns, masks), fitted.Record.Columns, followed))
+	}
+
+	if p.Incremental != nil && len(unused) > 0 {
+		m.Problems = append(m.Problems, cause.UnusedMask.Mark(advice.Errorf(
 			"%s: none of the job's tables has the column %s; correct or remove that name in EXCLUDE or REPLACE",
 			advice.Key("select"), strings.Join(unused, " or "))))
-	default:
-		m.Problems = losses
 	}
 	return m
 }
 
-// checkMasked returns an error if the values of a masked column may have another name now.
-func checkMasked(t Table, was, now masking.Record, masks []string) error {
-	const ownList = "run the job once with an entry of tables that gives this table its own select list"
-
-	if lost := lostColumns(was, now, masks); len(lost) > 0 {
-		return fmt.Errorf("the masked column %s is missing, and would be published if it has another name now. "+
-			"If it was renamed, put the new name in EXCLUDE or REPLACE, and keep the old name only if another table has it. "+
-			"If the table still stops, or the column was dropped, %s",
-			strings.Join(lost, ", "), ownList)
-	}
-
-	if displaced := among(was.Displaced(t.Columns), masks); len(displaced) > 0 && was.Others != now.Others {
-		return fmt.Errorf("another column has taken the place of the masked column %s, and may have its values. "+
-			"If that column was renamed and added again, add the other name to EXCLUDE or REPLACE. If not, or if the table still stops, %s",
-			strings.Join(displaced, ", "), ownList)
-	}
-	return nil
-}
-
 // sourceMasks returns the masks of a select list, except for the columns that change capture adds.
 func sourceMasks(selectList string) []string {
-	return slices.DeleteFunc(lineage.Masks(selectList), func(mask string) bool {
-		name := sqlparse.Loose(mask)
-		return name == stage.RowKind || changecolumn.Is(name)
-	})
+	return slices.DeleteFunc(lineage.Masks(selectList), isAddedByCapture)
+}
+
+func isAddedByCapture(column string) bool {
+	name := sqlparse.Loose(column)
+	return name == stage.RowKind || changecolumn.Is(name)
 }
 
 // convertedNames returns the names that column_names gives to a table's columns. One that a mask covers
@@ -145,58 +114,12 @@ func convertedNames(src plan.Source, columns, masks []string) []string {
 	return names
 }
 
-// inputNames returns the sorted names of the columns that a rule reads from a table. A column that the
-// rule renames has both names, so that a mask with the wrong one is an error instead of being skipped.
-func inputNames(t Table, rule plan.TableRule) (names []string) {
-	listed := slices.Concat(rule.Columns, rule.Selected)
-	if len(listed) == 0 {
-		names = slices.Clone(t.Columns)
-	}
-
-	for _, c := range slices.Concat(listed, rule.Types) {
-		names = append(names, c.Name)
-		if c.From != "" {
-			names = append(names, c.From)
-		}
-	}
-
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-// passesAny reports whether a select list publishes any of the columns without naming it.
-func passesAny(selectList string, columns []string) bool {
-	items, _ := sqlparse.ParseItems(selectList) // decoding the job has checked it
-	hasStar := len(items) == 0 || lineage.StarOf(items) != nil
-	return hasStar && len(notAmong(columns, lineage.Masks(selectList))) > 0
-}
-
-// withoutMasks returns a select list without some of its masks. A lone * becomes "", so that a table to
-// which no mask applies has the same plan as without a select list, and needs no new copy.
-func withoutMasks(selectList string, masks []string) string {
-	if len(masks) == 0 {
-		return selectList
-	}
-
-	items, _ := sqlparse.ParseItems(selectList) // decoding the job has checked it
-	star := lineage.StarOf(items)
-	star.Exclude = slices.DeleteFunc(star.Exclude, func(name sqlparse.Name) bool { return slices.Contains(masks, name.Text) })
-	star.Replace = slices.DeleteFunc(star.Replace, func(item sqlparse.Item) bool { return slices.Contains(masks, item.Name) })
-
-	if text := sqlparse.FormatItems(items); text != "*" {
-		return text
-	}
-	return ""
-}
-
-// Unmasked returns a column that a table's resolved plan reads although its mask was skipped, or "".
-// That happens if the table gains the column between the listing and the snapshot.
-func (m Masks) Unmasked(p plan.Plan) string {
-	for _, c := range p.Columns {
-		isRead := !slices.Contains(p.Resolved.Optional, c.Name)
-		skipped := m.Skipped[p.Source.Table]
-		if isRead && indexOfSpelling(skipped, convertedNames(p.Source, []string{c.Name}, skipped)[0]) >= 0 {
-			return c.Name
+// Unlisted returns one of the columns that a run has found in the table, and that its listing lacks, or "".
+// The masks were fitted to the listing, which precedes the snapshot, so they may not cover that column.
+func (t Table) Unlisted(found []string) string {
+	for _, name := range found {
+		if len(t.Columns) > 0 && !slices.Contains(t.Columns, name) && !isAddedByCapture(name) {
+			return name
 		}
 	}
 	return ""

@@ -66,7 +66,9 @@ func (p Planner) PlanTables(listing Listing) (planned Planned) {
 	var refused, announced []misfit
 	for _, t := range p.exportedFirst(listing.Tables) {
 		rule := p.Plan.Rules[rules.choose(t.Name)]
-		rule.Select = withoutMasks(rule.Select, p.Masks.Skipped[t.Ref])
+		if masked, hasMasks := p.Masks.Selects[t.Ref]; hasMasks {
+			rule.Select = masked
+		}
 		t.PrimaryKey = t.chooseKey(p.Plan.WithRule(rule), p.historyOf(t))
 		m, record := p.findMisfit(t, rule), p.Records[t.Ref]
 		switch {

@@ -1,7 +1,7 @@
 // Package tableset describes the tables of a job that exports many, and gives each its own plan.
 //
-// masks.go fits the job's * EXCLUDE and * REPLACE to each table, and mask_history.go finds the tables
-// that have lost such a column since the previous commit.
+// masks.go fits the job's * EXCLUDE and * REPLACE to each table, and mask_renames.go keeps a
+// column masked after a rename, or stops its table.
 package tableset
 
 import (
@@ -33,8 +33,9 @@ type Table struct {
 	Dates      []string // columns that can have the date 0000-00-00
 	Long       []string // columns whose values may exceed what a destination can index
 	Columns    []string
-	MayFilter  bool  // it is a view, or row-level security applies to it
-	Unreadable error // why the role cannot read it, and the fix; nil if it can
+	Numbers    map[string]int // of Columns, as in origin.Column; nil if the server has none
+	MayFilter  bool           // it is a view, or row-level security applies to it
+	Unreadable error          // why the role cannot read it, and the fix; nil if it can
 
 	// IsWorkTable means that only a wildcard selects it, and that it is named after another table of its
 	// schema as gh-ost and pt-online-schema-change name their work tables.

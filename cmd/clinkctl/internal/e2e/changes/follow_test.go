@@ -244,12 +244,12 @@ func TestUsersTypesBindUntilTheSourceChanges(t *testing.T) {
 	j.to.expect("TABLE t", "7 01067")
 }
 
-func TestFollowStopsAtARenamedMask(t *testing.T) {
+func TestFollowKeepsARenamedMask(t *testing.T) {
 	j := newJob(t, "CREATE TABLE t (id int PRIMARY KEY, ssn int); INSERT INTO t VALUES (1, 123)", toMirror)
 	j.write(`tables: "public.*"`, "on_schema_change: follow", `select: "* EXCLUDE (ssn)"`)
 	j.run().Exits(0, "")
 	j.source.exec("ALTER TABLE t RENAME ssn TO tax_id")
-	j.run().Exits(64, "").Says("ssn")
+	j.run().Exits(0, "").Says("ssn is now tax_id")
 	j.write(`tables: "public.*"`, "on_schema_change: follow", `select: "* EXCLUDE (tax_id)"`)
 	j.run().Exits(0, "")
 	if rows := j.mirror.value("TABLE t"); rows != "1" {

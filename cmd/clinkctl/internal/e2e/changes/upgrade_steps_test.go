@@ -92,7 +92,7 @@ func newTwoVersionJob(t *testing.T, create jobConstructor, release harness.Relea
 	return j
 }
 
-func (j *twoVersionJob) execSource(statements string) {
+func (j *job) execSource(statements string) {
 	if j.binlog.url != "" {
 		j.change(statements)
 	} else {

@@ -2,7 +2,10 @@
 
 package upserts
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 const extend = "--on-schema-change=extend"
 
@@ -40,7 +43,11 @@ func extendSuite(t *testing.T, server func(*testing.T) sqlServer) {
 			"--select=* EXCLUDE (email)", extend}
 		d.exits(0, append(job, "--key=1")...)
 		d.sql("ALTER TABLE s RENAME COLUMN email TO contact")
-		d.exits(64, append(job, "--key=2")...).Says("email")
-		d.assert("SELECT * FROM t", "1")
+		if strings.HasPrefix(d.to, "postgres") { // the mask follows the column
+			d.exits(0, append(job, "--key=2")...).Says("email is now contact")
+		} else {
+			d.exits(64, append(job, "--key=2")...).Says("email is missing")
+		}
+		d.assert("SELECT DISTINCT * FROM t", "1")
 	})
 }

@@ -1,0 +1,153 @@
+package schema
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/table/origin"
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
+	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
+	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+)
+
+// fitMasks compares the source's columns with those of the job's previous export, and makes the masks
+// follow those that were renamed; see tableset.MaskedTable. The keys of JSON records have no order, and
+// may be absent, so they are left to checkMaskedRenames.
+func (r *resolution) fitMasks(ctx context.Context, found []columnar.Column) error {
+	p := &r.Plan
+	t := tableset.MaskedTable{Source: p.Source, Unmasked: p.Unmasked}
+	t.Rule = plan.TableRule{Select: p.Select, Selected: p.Selected, Types: p.Types}
+	if len(r.Rules) > 0 {
+		t.JobSelect = r.Rules[len(r.Rules)-1].Select
+	}
+
+	if len(lineage.Masks(p.Select))+len(lineage.Masks(t.JobSelect)) == 0 {
+		return nil
+	}
+
+	for _, c := range found {
+		t.Table.Columns = append(t.Table.Columns, c.Name)
+	}
+	if column := r.Listed.Unlisted(t.Table.Columns); column != "" {
+		return outcome.Failf(outcome.Unavailable, "", "the table gained the column %s while the run started; run the command again", column).
+			Because(cause.AlteredAtStart)
+	}
+
+	hasOwnKeys := r.rules.text && !r.rules.untyped
+	if p.Select == "" || hasOwnKeys || r.MasksAreFitted || len(found) == 0 {
+		return nil
+	}
+
+	if err := r.numberColumns(ctx, &t.Table); err != nil {
+		return outcome.SourceFailure(err)
+	}
+	was, err := cmp.Or(r.withHistory, r.Resolver).lastReading(ctx, *p)
+	if err != nil {
+		return err
+	}
+
+	fitted, err := t.Fit(t.RecordOf(was.SourceColumns, was.Masked))
+	if err != nil {
+		return outcome.Fail(outcome.Usage, "", err).Because(cause.LostMask)
+	}
+	if fitted.Notice != "" {
+		message.Warnf("extended_mask", "%s", fitted.Notice).Log(r.Log)
+	}
+
+	p.Select = fitted.Select
+	if record := fitted.Record; len(record.Numbers)+len(record.Follows) > 0 { // the plan's columns have the rest
+		p.Resolved.Masked = &record.Tracking
+	}
+	return nil
+}
+
+// numberColumns sets the ID and Numbers of a source that reads one table of a database.
+func (r *resolution) numberColumns(ctx context.Context, t *tableset.Table) error {
+	src, isDatabase := r.Source.(origin.Source)
+	if !isDatabase || r.Listed.Numbers != nil {
+		t.ID = r.Listed.ID
+		t.Numbers = r.Listed.Numbers
+		return nil
+	}
+
+	origins, err := src.Origins(ctx)
+	if err != nil || len(origins) != 1 {
+		return err
+	}
+
+	t.ID = origins[0].ID
+	t.Numbers = map[string]int{}
+	for _, c := range origins[0].Columns {
+		t.Numbers[c.Name] = c.Number
+	}
+	return nil
+}
+
+// lastReading returns how the job's latest export has read its source, according to the state or else a
+// destination. It is zero if there is none.
+func (resolver *Resolver) lastReading(ctx context.Context, p plan.Plan) (publish.Reading, error) {
+	runs, err := resolver.runs(p, false)
+	if err != nil {
+		return publish.Reading{}, err
+	}
+	for _, e := range slices.Backward(resolver.Store.WithCommit(runs, resolver.Latest)) {
+		if !e.Committed() {
+			continue
+		}
+		if reading := withColumns(publish.ReadingOf(e.Begun()), e.Begun().Columns); len(reading.SourceColumns) > 0 {
+			return reading, nil
+		}
+	}
+
+	for _, s := range p.RowSinks() {
+		m, err := resolver.lastManifest(ctx, p, s)
+		if err != nil {
+			return publish.Reading{}, outcome.DestinationFailure(s.To, err)
+		}
+		if m != nil {
+			return withColumns(m.Reading, m.Columns), nil
+		}
+	}
+	return publish.Reading{}, nil
+}
+
+// withColumns completes the reading of an export that had no select list.
+func withColumns(reading publish.Reading, exported []runstate.Column) publish.Reading {
+	if reading.SourceColumns == nil {
+		reading.SourceColumns = exported
+	}
+	return reading
+}
+
+// lastManifest returns the manifest of a destination's latest export of the plan's job or source, or nil.
+func (resolver *Resolver) lastManifest(ctx context.Context, p plan.Plan, s plan.Sink) (*publish.Manifest, error) {
+	if s.Records == nil {
+		x, _ := resolver.Previous(ctx, p, s) // comparing the columns warns about unreadable manifests
+		if x == nil || x.Relevance < history.SameSource {
+			return nil, nil
+		}
+		return x.Manifest, nil
+	}
+
+	ledger, err := resolver.OpenLedger(ctx, []plan.Sink{s}, true)
+	defer ledger.Release()
+	if err != nil || len(ledger.Open) == 0 || ledger.Open[0].ManifestLister == nil {
+		return nil, nil // opening the sink reports the error
+	}
+
+	manifests, err := ledger.LatestManifests(ctx, 0, func(runstate.Token) bool { return true })
+	for _, m := range manifests {
+		if m.Job == p.Name || m.Origin == p.Origin {
+			return m, nil
+		}
+	}
+	return nil, err
+}

@@ -281,6 +281,11 @@ func (s *Settler) end(ctx context.Context, ended runstate.Ended) error {
 			return err
 		}
 	}
+
+	wasAborted := s.state().Decision == runstate.Abort && !s.state().Yielded() && !s.state().Undone()
+	if s.NotCommitted != nil && (wasAborted || slices.Contains(ended.Warnings, runstate.WhyRetracted)) {
+		s.NotCommitted(ctx)
+	}
 	return s.Journal.Append(runstate.Record{Ended: &ended})
 }
 

@@ -23,6 +23,7 @@ const linkManifestFormat = 2
 // can be checked with `xxhsum -H128`.
 type Manifest struct {
 	Format      int                `json:"clinkctl_manifest"`
+	Journal     int                `json:"journal,omitempty"` // the format of its run's, from MarksCreation on
 	Outcome     runstate.Outcome   `json:"outcome"`
 	Run         runstate.Token     `json:"run"`
 	Job         string             `json:"job"`
@@ -74,6 +75,9 @@ type Manifest struct {
 	Checkpoint int            `json:"checkpoint,omitempty"`
 	Final      bool           `json:"final,omitempty"`
 }
+
+// MarksCreation is the first journal format whose runs mark the tables that they create.
+const MarksCreation = 9
 
 // SingleFile returns the name of the single-file destination that the manifest describes, or "".
 func (m *Manifest) SingleFile() string {
@@ -131,6 +135,9 @@ func describe(s *runstate.State, sink int) Manifest {
 	b := s.Begun
 	m := Manifest{Format: ManifestFormat, Outcome: runstate.Done, Run: b.Run, Job: b.Job, Origin: b.Origin, Key: b.Key, Again: b.Again,
 		Guarantee: b.Guarantee, Fingerprint: b.Fingerprint, Columns: b.Columns, Artifacts: []ManifestArtifact{}}
+	if b.Journal >= MarksCreation {
+		m.Journal = b.Journal
+	}
 	for _, split := range b.Splits {
 		m.Sources = append(m.Sources, split.Part)
 	}

@@ -39,6 +39,8 @@ type Settler struct {
 	BeforeManifests func(context.Context) error
 	// BeforeEnd, if set, is called when the run is fully published or aborted, before its last record.
 	BeforeEnd func(context.Context) error
+	// NotCommitted, if set, is called after BeforeEnd if the run was aborted or retracted, unless another did its work.
+	NotCommitted func(context.Context)
 
 	mu        sync.Mutex
 	exhausted map[int]bool // sinks that have exhausted the retry policy

@@ -267,6 +267,7 @@ func (d *decoding) onSchemaChange(top *section, p *plan.Plan) {
 
 	p.Follow = policy == "follow"
 	p.Extend = policy == "extend"
+	p.OnlyOwnTables = p.Extend && !top.has(key)
 	p.Evolve = policy == "evolve" || p.Extend || p.Follow
 	p.AddColumns = policy == "add" || p.Evolve
 }

@@ -30,6 +30,7 @@ type Changes struct {
 // withoutChangePolicies returns p without Extend, and without the settings of change capture that digests ignore.
 func (p Plan) withoutChangePolicies() Plan {
 	p.Extend = false
+	p.OnlyOwnTables = false
 	if p.CapturesChanges() {
 		p.Incremental = new(*p.Incremental)
 		c := *p.Incremental.Changes

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -84,25 +85,17 @@ func within(path, column string) bool {
 	return path == column || strings.HasPrefix(path, column+".") || strings.HasPrefix(path, column+"[")
 }
 
-// ExposedCursor describes a cursor that is masked, although a destination records its position, and the
-// fix. Otherwise it returns "".
-func (p Plan) ExposedCursor() (problem, fix string) {
-	if p.Source.Cursor == nil || !slices.ContainsFunc(p.RowSinks(), Sink.holdsRecords) {
-		return "", ""
-	}
-	column := p.Source.Cursor.Column
-	if p.publishes(column) {
-		return "", ""
-	}
-	return "the cursor " + column + " is masked or not exported, but the destination's commit records and manifests have its position, which can be one of its values",
-		"if those are confidential, use another cursor or, for files, set metadata_to; manifest_to moves only the manifests"
+// RecordsExpose reports whether a value of a source column in a commit record would show the readers of
+// the job's files what EXCLUDE or REPLACE hides from them.
+func (p Plan) RecordsExpose(column string) bool {
+	masks := lineage.Masks(p.Select)
+	isMasked := sqlparse.Lookup(masks, column) >= 0 || sqlparse.Lookup(masks, p.Source.ConvertName(column)) >= 0
+	return isMasked && !p.publishes(column) && p.HasRecordsBesideFiles()
 }
 
-// RecordsReveal reports whether a value of a source column in a commit record would show the readers of a
-// destination something that its rows hide.
-func (p Plan) RecordsReveal(column string) bool {
-	isHidden := p.Encrypts() || !p.publishes(column)
-	return isHidden && slices.ContainsFunc(p.RowSinks(), Sink.holdsRecords)
+// HasRecordsBesideFiles reports whether the job writes files to a destination that also has its commit records.
+func (p Plan) HasRecordsBesideFiles() bool {
+	return slices.ContainsFunc(p.RowSinks(), func(s Sink) bool { return s.Records == nil && s.holdsRecords() })
 }
 
 // publishes reports whether the output has the values of a source column.

@@ -58,10 +58,11 @@ type Plan struct {
 
 	CommitCheckpoints bool         `json:"commit_checkpoints,omitempty"` // publish each checkpoint as it completes
 	Incremental       *Incremental `json:"incremental,omitempty"`
-	AddColumns        bool         `json:"add_columns,omitempty"` // on_schema_change: add, evolve or follow
-	Evolve            bool         `json:"evolve,omitempty"`      // on_schema_change: evolve or follow
-	Follow            bool         `json:"follow,omitempty"`      // on_schema_change: follow
-	Extend            bool         `json:"extend,omitempty"`      // on_schema_change: extend, which limits Evolve to new columns and wider types
+	AddColumns        bool         `json:"add_columns,omitempty"`     // on_schema_change: add, evolve or follow
+	Evolve            bool         `json:"evolve,omitempty"`          // on_schema_change: evolve or follow
+	Follow            bool         `json:"follow,omitempty"`          // on_schema_change: follow
+	Extend            bool         `json:"extend,omitempty"`          // on_schema_change: extend, which limits Evolve to new columns and wider types
+	OnlyOwnTables     bool         `json:"only_own_tables,omitempty"` // on_schema_change is not set, so the user's tables are not altered
 
 	// YieldAfter is how long the source's application may wait for a snapshot; 0 means without a limit.
 	YieldAfter Duration `json:"yield_after,omitempty"`

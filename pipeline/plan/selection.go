@@ -62,6 +62,8 @@ type Resolved struct {
 	Shapes map[string]map[string]any `json:"shapes,omitempty"`
 	// Tighten has the edits to make once the rows of a table are replaced, by its Sink.To.
 	Tighten map[string]features.Edits `json:"tighten,omitempty"`
+	// Undo has those to make if the run does not commit.
+	Undo    map[string]features.Edits `json:"undo,omitempty"`
 	Written *origin.Written           `json:"written,omitempty"` // a member's is in its TableRecord
 }
 

@@ -24,6 +24,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
 )
 
+// createdProperty is "true" on a table that a job has created.
+const createdProperty = "clinkctl.created"
+
 // createdForProperty is "upsert" on a table that an upsert job has created.
 const createdForProperty = "clinkctl.created-for"
 
@@ -107,6 +110,7 @@ func (c *client) createAt(ctx context.Context, m table.Metadata, location string
 		properties[table.MetadataDeleteAfterCommitEnabledKey] = "true"
 		properties[table.MetadataPreviousVersionsMaxKey] = previousVersions
 	}
+	properties[createdProperty] = "true"
 	if c.mode == modeUpsert {
 		properties[createdForProperty] = modeUpsert
 	}

@@ -33,6 +33,7 @@ func (c connector) Definition(ctx context.Context, at stage.Place) (d features.D
 		return d, err
 	}
 
+	d.Created = t.Properties()[createdProperty] == "true"
 	d.CaseSensitive = true
 	d.Columns = describeSchema(t.Schema())
 	d.NotNull = s.required

@@ -21,7 +21,7 @@ import (
 // setAsideComment marks a column whose successor has its name, so that an upsert may erase its values.
 const setAsideComment = "clinkctl: values from before a change of type"
 
-// Redefine implements features.Redefiner for the edits that loosen a table, and for Drop; InCommit makes the others.
+// Redefine implements features.Redefiner for the edits that loosen a table, Drop and Revert; InCommit makes the others.
 // The statements are the Spark SQL for each table's one catalog commit.
 func (c connector) Redefine(ctx context.Context, tables []features.Redefinition, dryRun bool) (all []string, _ error) {
 	for _, r := range tables {
@@ -44,6 +44,10 @@ func (c *client) loosen(ctx context.Context, r features.Redefinition, dryRun boo
 	t, err := c.load(ctx)
 	if err != nil {
 		return nil, err
+	}
+
+	if r.Revert != nil {
+		return c.revert(ctx, t, r.Revert, dryRun)
 	}
 
 	e := newSchemaEditor(t.Metadata())
@@ -103,13 +107,14 @@ func (c *client) loosen(ctx context.Context, r features.Redefinition, dryRun boo
 	return statements, nil
 }
 
-// setSchema makes a schema that was derived from t current. A catalog does not add one that it has already.
-func (c *client) setSchema(ctx context.Context, t *table.Table, schema *iceberg.Schema) error {
+// setSchema makes a schema that was derived from t current. A catalog does not add one that it has already,
+// and further has the requirements for returning to such a one.
+func (c *client) setSchema(ctx context.Context, t *table.Table, schema *iceberg.Schema, further ...table.Requirement) error {
 	m := t.Metadata()
 	for _, earlier := range m.Schemas() {
 		if sameSchema(earlier, schema) {
 			requirements := []table.Requirement{table.AssertTableUUID(m.TableUUID()), table.AssertCurrentSchemaID(t.Schema().ID)}
-			_, err := c.commitUpdates(ctx, m, requirements, table.NewSetCurrentSchemaUpdate(earlier.ID))
+			_, err := c.commitUpdates(ctx, m, append(requirements, further...), table.NewSetCurrentSchemaUpdate(earlier.ID))
 			return err
 		}
 	}

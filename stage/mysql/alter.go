@@ -55,7 +55,9 @@ func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 	}
 	defer s.Close()
 
-	all, err := s.columns(ctx)
+	found, err := s.describe(ctx, commentQuery)
+	all := found.columns
+	d.Created = found.created
 
 	// Only a VARCHAR or VARBINARY outside the primary key can have the type that wantedType chooses
 	// for an indexed string, so tables without one skip the query.
@@ -84,6 +86,9 @@ func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 	}
 	return d, err
 }
+
+// createdClause ends the definition of a table that a job creates.
+const createdClause = " COMMENT '" + features.CreatedComment + "'"
 
 // inferredClause ends the definition of a column whose type was inferred.
 const inferredClause = " COMMENT '" + features.InferredComment + "'"

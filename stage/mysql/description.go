@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 )
 
 var (
@@ -17,9 +19,10 @@ var (
 			column_default LIKE '%nextval(%' AS has_sequence, extra, generation_expression, column_key, column_comment`,
 		rest: "ORDER BY ordinal_position",
 	}
-	checksQuery = catalogQuery{view: "check_constraints", output: "check_clause", databaseColumn: "constraint_schema"}
-	engineQuery = catalogQuery{view: "tables", output: "engine"}
-	uniqueQuery = catalogQuery{
+	checksQuery  = catalogQuery{view: "check_constraints", output: "check_clause", databaseColumn: "constraint_schema"}
+	engineQuery  = catalogQuery{view: "tables", output: "engine"}
+	commentQuery = catalogQuery{view: "tables", output: "table_comment"}
+	uniqueQuery  = catalogQuery{
 		view:   "statistics",
 		output: "index_name, lower(column_name) AS column_name, sub_part",
 		rest:   "AND non_unique = 0",
@@ -37,6 +40,7 @@ var (
 type description struct {
 	columns  []*column    // nil if the table does not exist, or the user has no privileges on it
 	isInnoDB bool         // from engineQuery
+	created  bool         // from commentQuery
 	unique   []uniquePart // from uniqueQuery
 	triggers []trigger    // from triggersQuery
 }
@@ -66,10 +70,12 @@ func (s *store) describe(ctx context.Context, parts ...catalogQuery) (descriptio
 	unique, uniqueErr := dbconn.Collect[uniquePart](rows[uniqueQuery], nil)
 	triggers, triggersErr := dbconn.Collect[trigger](rows[triggersQuery], nil)
 	engine := rows[engineQuery]
+	comment := rows[commentQuery]
 
 	d := description{
 		columns:  s.decodeColumns(columns, rows[checksQuery].Values()),
 		isInnoDB: !engine.Empty() && engine.Value() == "InnoDB",
+		created:  !comment.Empty() && strings.Contains(comment.Value(), features.CreatedComment),
 		unique:   unique,
 		triggers: triggers,
 	}

@@ -180,6 +180,10 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 	among := func(names []string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, c.name) })
 	}
+	reverted := slices.IndexFunc(wanted.Revert, func(was features.Original) bool { return strings.EqualFold(was.Name, c.name) })
+	if reverted >= 0 {
+		return t.revert(ctx, c, wanted.Revert[reverted])
+	}
 	if among(wanted.Drop) {
 		t.dropped = append(t.dropped, quoteName(c.name))
 		return "DROP COLUMN " + quoteName(c.name), nil

@@ -206,7 +206,7 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 			definitions = append(definitions, surrogateColumn)
 		}
 	}
-	return run(ctx, "CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+") ENGINE = InnoDB CHARACTER SET utf8mb4")
+	return run(ctx, "CREATE TABLE IF NOT EXISTS "+s.name+" ("+strings.Join(definitions, ", ")+") ENGINE = InnoDB CHARACTER SET utf8mb4"+createdClause)
 }
 
 // Layout implements upsert.Store. It maps the source's columns to the table's, and refuses a table

@@ -52,6 +52,7 @@ func (b tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 	return features.Definition{
 		Columns:       alter.Public(t.Columns),
 		Inferred:      t.Inferred,
+		Created:       r.created,
 		Key:           c.CreatedKey(),
 		NotNull:       c.notNull,
 		CaseSensitive: true,

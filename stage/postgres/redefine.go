@@ -53,6 +53,7 @@ func (b tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 type editedTable struct {
 	relation
 	clauses  []string // the clauses of its ALTER TABLE statement
+	checks   []string // conditions that its rows must meet before that
 	changed  []string // columns whose type changes, which a foreign key cannot use meanwhile
 	retyped  []string // those of changed that get more than a higher limit
 	dropped  []string // columns that are dropped
@@ -110,7 +111,7 @@ func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Re
 		if err != nil {
 			return nil, nil, err
 		}
-		statements = slices.Concat(statements, searchIndexes, copiedIndexes, alter.Statement(t.name, t.clauses))
+		statements = slices.Concat(statements, t.checkStatements(), searchIndexes, copiedIndexes, alter.Statement(t.name, t.clauses))
 	}
 
 	before, after, err := aroundForeignKeys(ctx, conn, names, tables)
@@ -185,6 +186,12 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 		t.dropped = append(t.dropped, c.name)
 		return "DROP COLUMN " + dbconn.QuotePostgres(c.name)
 	})
+
+	for _, was := range wanted.Revert {
+		if at := slices.IndexFunc(columns, func(c column) bool { return c.name == was.Name }); at >= 0 {
+			t.revert(columns[at], was)
+		}
+	}
 
 	if wanted.AddKey != nil && (!hasKey || t.dropsKey) {
 		keyColumns := upsert.Join(wanted.AddKey, ", ", func(_ int, name string) string {

@@ -29,6 +29,7 @@ type relation struct {
 	schema, name string // quoted for SQL; name includes the schema
 	bareName     string // without schema or quotes; the column target of the bookkeeping tables
 	exists       bool   // the table existed when the name was resolved
+	created      bool   // it has features.CreatedComment
 }
 
 // resolve has the server look up the configured table. A missing table is not an error: it gets the
@@ -47,18 +48,20 @@ func (s settings) resolve(ctx context.Context, lookup lookupFunc) (relation, err
 
 // findRelation is the lookup of a table by its name in SQL.
 const findRelation = `SELECT quote_ident(coalesce(nspname, p[cardinality(p) - 1], current_schema())) AS schema,
-		quote_ident(p[cardinality(p)]) AS quoted, p[cardinality(p)] AS bare_name, relkind AS kind
+		quote_ident(p[cardinality(p)]) AS quoted, p[cardinality(p)] AS bare_name, relkind AS kind,
+		coalesce(obj_description(c.oid, 'pg_class'), '') AS comment
 	FROM parse_ident(arg1) p LEFT JOIN pg_class c ON c.oid = to_regclass(arg1) LEFT JOIN pg_namespace n ON n.oid = relnamespace`
 
 // relationOf interprets the result of findRelation.
 func relationOf(table string, result dbconn.Result) (relation, error) {
-	type resolved struct{ Schema, Quoted, BareName, Kind string }
+	type resolved struct{ Schema, Quoted, BareName, Kind, Comment string }
 	found, err := dbconn.CollectOne[resolved](result, nil)
 	if err != nil {
 		return relation{}, err
 	}
 
 	r := relation{schema: found.Schema, name: found.Schema + "." + found.Quoted, bareName: found.BareName, exists: found.Kind != ""}
+	r.created = strings.Contains(found.Comment, features.CreatedComment)
 	switch {
 	case r.schema == "":
 		err = errors.New("search_path has no usable schema; write the table as SCHEMA.TABLE")
@@ -274,7 +277,8 @@ func (s *sink) create(ctx context.Context, schema *columnar.Schema) error {
 		return s.missing()
 	}
 
-	var definitions, comments []string
+	var definitions []string
+	comments := []string{"COMMENT ON TABLE " + s.name + " IS '" + features.CreatedComment + "'"}
 	for _, c := range schema.Columns {
 		if len(c.Name) > maxName && s.member {
 			return stage.Refuse(fmt.Errorf("the column name %q is longer than %d bytes; %s",
@@ -299,38 +303,33 @@ func (s *sink) create(ctx context.Context, schema *columnar.Schema) error {
 		definitions = append(definitions, "PRIMARY KEY ("+keyColumns+")")
 	}
 
-	sql := "CREATE TABLE IF NOT EXISTS " + s.name + " (" + strings.Join(definitions, ", ") + ")"
+	create := "CREATE TABLE " + s.name + " (" + strings.Join(definitions, ", ") + ")"
+	ddl := slices.Concat([]string{s.lockCreation(), create}, comments)
 	explain := func(err error) error {
 		if err == nil {
 			return nil
 		}
 		return fmt.Errorf("create table %s: %w", s.name, err)
 	}
-	if comments == nil && s.ReplaceWhere == "" {
-		return explain(s.define(ctx, s.lockCreation(), sql))
-	}
 
-	return s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		if err := dbconn.Exec(ctx, conn, s.lockCreation()+sql); err != nil {
-			return explain(err)
-		}
-
-		// An invalid replace_where leaves no table behind.
-		if _, err := s.bindScope(ctx, conn, s.ReplaceWhere); err != nil {
+	var err error
+	if s.ReplaceWhere == "" {
+		err = explain(s.define(ctx, ddl...))
+	} else {
+		err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
+			if err := dbconn.Exec(ctx, conn, strings.Join(ddl, "; ")); err != nil {
+				return explain(err)
+			}
+			_, err := s.bindScope(ctx, conn, s.ReplaceWhere) // an invalid one leaves no table behind
 			return err
-		}
-		return s.commentIfCreated(ctx, conn, comments)
-	})
-}
-
-// commentIfCreated runs the statements that mark columns as inferred, but only if conn's transaction
-// has created the table. Another session may have created it first, with other types.
-func (s *sink) commentIfCreated(ctx context.Context, conn *pgconn.PgConn, comments []string) error {
-	ours, err := dbconn.Query(ctx, conn, "SELECT 1 FROM pg_class WHERE oid = to_regclass($1) AND age(xmin) = 0", s.name)
-	if err != nil || ours.Empty() {
-		return err
+		})
 	}
-	return dbconn.Exec(ctx, conn, strings.Join(comments, "; "))
+
+	const duplicateTable = "42P07"
+	if sqlState(err) == duplicateTable { // another session has created it first, so the comments would not be true
+		return nil
+	}
+	return err
 }
 
 // setWarnings replaces the sink's warnings with those for the written columns and the table's

@@ -101,6 +101,7 @@ const (
 	DuplicateColumn     Cause = "a column is renamed to the name of another"
 	NoColumns           Cause = "the source is empty, so its columns cannot be inferred"
 	LostMask            Cause = "a masked column may have been renamed"
+	ExposedPosition     Cause = "the records would reveal a masked column"
 	UnusedMask          Cause = "no table has a masked column"
 	Unopened            Cause = "it cannot be opened or written"
 	Unstaged            Cause = "the run could not stage or publish its files"

@@ -44,6 +44,7 @@ var codes = map[Code][]Cause{
 	"lost_export":            {LostRows},
 	"lost_files":             {LostFiles},
 	"lost_mask":              {LostMask, UnusedMask},
+	"masked_position":        {ExposedPosition},
 	"lost_position":          {NoPosition, LostPosition, LostProgress},
 	"lost_race":              {LostRace},
 	"missing_bucket":         {MissingBucket},

@@ -29,10 +29,15 @@ type CommitRedefiner interface {
 	InCommit(at stage.Place, edits Edits) stage.Place
 }
 
+// CreatedComment is in the comment of a table that a job has created. It is stored data, and must not
+// change. It needs no escaping in a string literal.
+const CreatedComment = "created by clinkctl"
+
 // Definition describes a table, and the one that create_table would make in its place.
 type Definition struct {
 	Columns  []stage.TableColumn // nil if the table does not exist
 	Inferred []string            // see InferredTables
+	Created  bool                // by a job; a SQL table then has CreatedComment
 	// CaseSensitive means that the table can have columns whose names differ only in case.
 	CaseSensitive bool
 	// Key and NotNull are the constraints of a new table, apart from the columns that are Required.
@@ -74,6 +79,16 @@ type Edits struct {
 	Require []string `json:"require,omitempty"` // they become NOT NULL
 	Drop    []string `json:"drop,omitempty"`
 	AddKey  []string `json:"add_key,omitempty"`
+
+	// Revert undoes the edits of a run that has not committed. It is refused if that would change a value.
+	Revert []Original `json:"revert,omitempty"`
+}
+
+// Original is a column as it was before a run altered it.
+type Original struct {
+	Name     string `json:"name"`
+	Declared string `json:"declared,omitempty"` // as in stage.TableColumn; "" if the run has added it
+	NotNull  bool   `json:"not_null,omitempty"`
 }
 
 // IsEmpty reports whether there are no edits.
@@ -81,5 +96,5 @@ func (e Edits) IsEmpty() bool { return e.KeepsColumns() && !e.Detach && len(e.Re
 
 // KeepsColumns reports whether the edits change nothing but foreign keys.
 func (e Edits) KeepsColumns() bool {
-	return !e.DropKey && len(e.Widen)+len(e.Relax)+len(e.SetAside)+len(e.Convert)+len(e.Require)+len(e.Drop)+len(e.AddKey) == 0
+	return !e.DropKey && len(e.Widen)+len(e.Relax)+len(e.SetAside)+len(e.Convert)+len(e.Require)+len(e.Drop)+len(e.AddKey)+len(e.Revert) == 0
 }

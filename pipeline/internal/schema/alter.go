@@ -9,7 +9,7 @@ import (
 )
 
 // Alter makes the changes that were resolved for a destination, and reports whether there are any. If
-// so, an open sink must be opened again. Like a new table, the changes survive an aborted run.
+// so, an open sink must be opened again.
 func (resolver *Resolver) Alter(ctx context.Context, changes []Change, to string) (altered bool, _ error) {
 	for _, c := range changes {
 		if c.Table != to {

@@ -34,6 +34,15 @@ func (r *resolution) fitOutput(ctx context.Context) error {
 	for i := range schema.Columns {
 		schema.Columns[i].Declared = true
 	}
+
+	// A column that the select list only copies is judged by its values, as it is without one.
+	for _, c := range r.found {
+		at := indexOf(schema.Columns, r.Plan.ExportedName(c.Name))
+		if at >= 0 && c.Sample != nil && r.rules.text && !r.declares(c.Name) && r.inEveryTable(schema.Columns[at].Name) {
+			schema.Columns[at].Sample = c.Sample
+			schema.Columns[at].Declared = false
+		}
+	}
 	return r.fitTables(ctx, schema.Columns)
 }
 
@@ -152,6 +161,17 @@ func (f *fitting) run(ctx context.Context) error {
 	f.noteAddedColumns()
 
 	v := tablechange.Plan(f.input)
+	if v.Action == tablechange.Alter || len(f.grown) > 0 {
+		var err error
+		if f.input.Job, err = r.jobFor(ctx, f.table); err != nil {
+			return err
+		}
+		v = tablechange.Plan(f.input)
+	}
+	if f.input.Job.Policy != r.job().Policy && len(f.grown) > 0 {
+		return f.refuseGrowth()
+	}
+
 	if err := unmatchedKey(v.Refusal); err != nil {
 		return err
 	}

@@ -34,10 +34,16 @@ func (r *resolution) relaxTables(ctx context.Context) error {
 
 func (r *resolution) relaxTable(ctx context.Context, t *table) error {
 	stale := r.staleNotNull(t)
-	v := tablechange.Plan(tablechange.Input{Job: r.job(), Table: tablechange.Table{Sink: t.sink, Definition: t.definition}, Nullable: columnsOf(stale)})
-	if v.Action == tablechange.Keep {
+	in := tablechange.Input{Job: r.job(), Table: tablechange.Table{Sink: t.sink, Definition: t.definition}, Nullable: columnsOf(stale)}
+	if tablechange.Plan(in).Action == tablechange.Keep {
 		return nil
 	}
+
+	var err error
+	if in.Job, err = r.jobFor(ctx, t); err != nil {
+		return err
+	}
+	v := tablechange.Plan(in)
 
 	statements, err := r.tryAlter(ctx, t, stale)
 	if err != nil || statements == nil {

@@ -115,8 +115,7 @@ func (resolver *Resolver) Unloaded(sinks []plan.Sink, dropped bool) (changes []C
 	return changes
 }
 
-// Loosen makes the edits that the tables of a run need before its load. They keep every row, and survive
-// an aborted run.
+// Loosen makes the edits that the tables of a run need before its load. They keep every row.
 func (resolver *Resolver) Loosen(ctx context.Context, changes []Change) (err error) {
 	loosening := func(c Change) features.Edits { return c.loosen }
 	for _, group := range byRoot(changes) {

@@ -178,6 +178,7 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 		return err
 	}
 
+	r.planUndo()
 	r.warnAboutSelectedCodes()
 	r.warnAboutJSONLengths()
 	r.warnAboutReaders(ctx)

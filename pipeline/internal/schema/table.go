@@ -113,6 +113,10 @@ func (r *resolution) inTable(name string) bool {
 	return slices.ContainsFunc(r.tables, func(t *table) bool { return t.find(name) >= 0 })
 }
 
+func (r *resolution) inEveryTable(name string) bool {
+	return !slices.ContainsFunc(r.tables, func(t *table) bool { return t.find(name) < 0 })
+}
+
 // createsTableFromNothing reports whether a header without rows would decide the types of a new table.
 func (r *resolution) createsTableFromNothing() bool {
 	p := r.Plan

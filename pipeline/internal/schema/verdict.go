@@ -131,6 +131,13 @@ func (f *fitting) refuse(ctx context.Context, v tablechange.Verdict) error {
 	return f.lacksColumns(related)
 }
 
+// refuseGrowth returns the error for nested columns that a table of the user's would have to extend.
+func (f *fitting) refuseGrowth() error {
+	names := columnsOf(f.grown)
+	return stage.Refuse(cause.OfColumns(names...).Mark(advice.Errorf("the source has new or wider fields in %s, and clinkctl has not created the table%s%s",
+		outcome.Abbreviate(names), acceptLine, advice.Flags("--on-schema-change extend"))))
+}
+
 // unmatchedKey returns the error for a refusal that is about the table's key, or else nil.
 func unmatchedKey(refusal tablechange.Refusal) error {
 	switch refusal.Cause {

@@ -23,6 +23,7 @@ type Table struct {
 	ForeignKeys []ForeignKey
 	Indexes     []string // each is a list of columns, such as "a, b"
 	Rows        []Row
+	Created     bool // by a job
 
 	// Views has the views that use each column. As in PostgreSQL, a job cannot retype or drop it.
 	Views map[string][]string

@@ -51,6 +51,7 @@ func (c *client) Definition(ctx context.Context, at stage.Place) (d features.Def
 	d.NotNull = s.notNull
 	if t := now.tables[s.name]; t != nil {
 		d.Columns = t.describe()
+		d.Created = t.Created
 		d.CaseSensitive = true
 		d.Fit = func(i int, wanted columnar.Column) features.Fit { return fit(t.Columns[i].Type, wanted.Type) }
 	}
@@ -186,7 +187,7 @@ func (c *client) Redefine(ctx context.Context, tables []features.Redefinition, d
 		}})
 		second = append(second, alterTable{name, func(e *editor) error {
 			e.redefine(wanted)
-			return nil
+			return e.revert(wanted.Revert)
 		}})
 	}
 	return c.alterTables(ctx, slices.Concat(first, second), dryRun)
@@ -224,6 +225,34 @@ func (e *editor) redefine(wanted features.Redefinition) {
 		e.Key = wanted.AddKey
 		e.note("ADD PRIMARY KEY (%s)", strings.Join(e.Key, ", "))
 	}
+}
+
+func (e *editor) revert(originals []features.Original) error {
+	for _, was := range originals {
+		at := slices.IndexFunc(e.Columns, func(c columnar.Column) bool { return c.Name == was.Name })
+		if at < 0 {
+			continue
+		}
+
+		if was.Declared == "" {
+			if slices.ContainsFunc(e.Rows, func(row Row) bool { return row[was.Name] != "" }) {
+				return stage.Refuse(fmt.Errorf("column %s has values", was.Name))
+			}
+			e.dropColumn(was.Name)
+			continue
+		}
+
+		t, err := columnar.ParseType(was.Declared)
+		if err != nil {
+			return err
+		}
+		if c := &e.Columns[at]; !t.Equal(c.Type) || c.Required != was.NotNull {
+			c.Type = t
+			c.Required = was.NotNull
+			e.note("ALTER COLUMN %s TYPE %s", c.Name, t)
+		}
+	}
+	return nil
 }
 
 func (e *editor) dropColumn(name string) {

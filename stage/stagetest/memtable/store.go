@@ -158,7 +158,7 @@ func (s *store) load(ctx context.Context, call string) (*table, error) {
 }
 
 func (s *store) createTable(ctx context.Context, columns []columnar.Column) error {
-	definition := Table{Key: s.CreatedKey()}
+	definition := Table{Key: s.CreatedKey(), Created: true}
 	for _, c := range columns {
 		notNull := c.Required || slices.Contains(s.notNull, c.Name)
 		definition.Columns = append(definition.Columns, columnar.Column{Name: c.Name, Type: c.Type, Required: notNull})

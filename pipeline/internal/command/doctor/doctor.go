@@ -226,17 +226,10 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 		x.Warn("columns", w, "ignore this if those readers are not used")
 	}
 	x.Checks = append(x.Checks, resolved.Risks.Checks()...)
-	checkCursor(&x.Diagnosis, p)
 	if err == nil {
 		d.reviewSource(ctx, &x, p, src)
 	}
 	return x
-}
-
-func checkCursor(d *stage.Diagnosis, p plan.Plan) {
-	if problem, fix := p.ExposedCursor(); problem != "" {
-		d.Warn("masked cursor", problem, fix)
-	}
 }
 
 // reviewSource adds the checks of a source that has been split.

@@ -46,7 +46,6 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 		for _, w := range d.examiner.Sinks.Warnings(t.Plan) {
 			own.Warn("columns", w, "ignore this if those readers are not used")
 		}
-		checkCursor(own, t.Plan)
 		if diagnoser, ok := t.Source.(features.SourceDiagnoser); ok {
 			diagnoser.Diagnose(ctx, own)
 		}

@@ -242,6 +242,7 @@ func (ar *Active) settler() *publish.Settler {
 		BeforeMark:      ar.reserveParts,
 		BeforeManifests: ar.completeTables,
 		BeforeEnd:       ar.beginSuccessor,
+		NotCommitted:    ar.undoAlterations,
 	}
 }
 

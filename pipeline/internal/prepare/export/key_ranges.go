@@ -2,7 +2,6 @@ package export
 
 import (
 	"log/slog"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
@@ -20,7 +19,7 @@ func reviewKeyRanges(log *slog.Logger, tables []*table) {
 			keyless = append(keyless, name)
 		case t.Plan.SingleUnit():
 			undivided = append(undivided, name)
-		case slices.ContainsFunc(t.rangeKey, t.Plan.RecordsReveal):
+		case t.Plan.Encrypts() && t.Plan.HasRecordsBesideFiles():
 			exposed = append(exposed, name)
 		}
 	}
@@ -34,7 +33,7 @@ func reviewKeyRanges(log *slog.Logger, tables []*table) {
 			Log(log, "tables", outcome.Abbreviate(undivided))
 	}
 	if exposed != nil {
-		message.Warnf("exposed_value", "the primary key is masked, encrypted or not exported, but the destination's commit records have its value at each checkpoint; if that is confidential, set metadata_to").
+		message.Warnf("exposed_value", "the files are encrypted, but the destination's commit records have the primary key's value at each checkpoint; if that is confidential, set metadata_to").
 			Log(log, "tables", outcome.Abbreviate(exposed))
 	}
 }

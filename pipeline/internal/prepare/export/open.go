@@ -166,6 +166,25 @@ func (o *opened) check(ctx context.Context) error {
 		return err
 	}
 	o.dropObsoleteIndexes(ctx)
+
+	err := o.alterAndPrepare(ctx)
+	if err != nil {
+		o.undoAlterations(ctx)
+	}
+	return err
+}
+
+// undoAlterations reverts what a run that cannot begin has done to its tables' definitions.
+func (o *opened) undoAlterations(ctx context.Context) {
+	var plans []plan.Plan
+	for _, t := range o.tables {
+		plans = append(plans, t.Plan)
+	}
+	o.Schema.Undo(ctx, o.req.Run, plans)
+}
+
+// alterAndPrepare is the part of check that changes tables, and what follows it.
+func (o *opened) alterAndPrepare(ctx context.Context) error {
 	if err := o.Schema.Loosen(ctx, append(o.compared(), o.unloadedTables()...)); err != nil {
 		return err
 	}

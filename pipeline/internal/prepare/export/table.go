@@ -83,6 +83,10 @@ func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 		return err
 	}
 
+	if err := checkMaskedPositions(t); err != nil {
+		return err
+	}
+
 	// A member stores the written columns in its record instead of its plan.
 	if t.Name != "" {
 		t.Record.Written = t.Plan.Resolved.Written
@@ -129,6 +133,9 @@ func (r *resolved) split(ctx context.Context, t *table) (err error) {
 	t.rangeKey = stream.RangeKey
 	if err != nil {
 		return outcome.SourceFailure(err)
+	}
+	if err := checkMaskedPositions(t); err != nil {
+		return err
 	}
 	if r.Narrow != nil {
 		t.splits, err = r.Narrow(ctx, t.Input, t.splits)

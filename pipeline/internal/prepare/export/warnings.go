@@ -1,7 +1,6 @@
 package export
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -55,14 +54,6 @@ func (o *opened) warn(ctx context.Context) error {
 			return nil
 		},
 	)
-
-	for _, t := range o.tables {
-		problem, fix := t.Plan.ExposedCursor()
-		firstExport := o.Previous == nil || t.Joins
-		if problem != "" && firstExport {
-			message.Warnf("exposed_value", "%s; %s", problem, fix).Log(o.Log, "source", cmp.Or(t.Plan.Source.Table, t.Plan.Source.Path))
-		}
-	}
 
 	var empty []string
 	for _, f := range req.Files() {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -42,6 +43,24 @@ func (l *Ledger) LatestManifests(ctx context.Context, sink int, wanted func(runs
 		err = l.Sinks.Peek(ctx, manifestPlace(s), read)
 	}
 	return latest, outcome.IgnoreAbsent(err)
+}
+
+// FirstManifest returns the oldest manifest of a destination, or nil if it has none or that is damaged.
+func (scanner *Scanner) FirstManifest(ctx context.Context, s plan.Sink) (first *publish.Manifest, err error) {
+	err = scanner.Sinks.Peek(ctx, manifestPlace(s), func(notes *features.Sink) error {
+		names, err := manifestNames(ctx, notes)
+		names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, stage.Hidden) })
+		if err != nil || len(names) == 0 {
+			return err
+		}
+
+		stored, err := readNotes(ctx, notes, names[:1], decodeManifest)
+		if len(stored) > 0 && stored[0].Damage == nil {
+			first = stored[0].Manifest
+		}
+		return err
+	})
+	return first, outcome.IgnoreAbsent(err)
 }
 
 // MayHold reports whether a sink may still have the output of one of its LatestManifests. A consumer

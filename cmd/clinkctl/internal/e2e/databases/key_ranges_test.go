@@ -299,7 +299,8 @@ func testRangeRefusals(t *testing.T, db *database) {
 	db.fill(20)
 	db.call(64, db.rangeCommand("--query", "SELECT 1")...).Says("a query has no primary key")
 	db.call(64, db.rangeCommand("--from-table", "t", "--cursor", "id", "--lag", "1s")...).Says("incremental job")
-	db.call(0, db.rangeCommand("--from-table", "t", "--select", "name")...).Says("the primary key is masked")
+	db.call(64, db.rangeCommand("--from-table", "t", "--select", "* EXCLUDE (id)")...).Says("the column id is masked", "metadata_to")
+	db.call(0, db.rangeCommand("--from-table", "t", "--select", "name")...)
 
 	ranges := []string{"run", "--set", "source.consistency=range"}
 	db.call(64, append(ranges, "--from", db.Path("orders.csv"), "--to", db.out())...).Says("needs a PostgreSQL")

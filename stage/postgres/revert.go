@@ -1,0 +1,41 @@
+package postgres
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
+)
+
+// revert plans the clauses that give a column its original definition, and the checks that no value changes.
+func (t *editedTable) revert(c column, was features.Original) {
+	name := dbconn.QuotePostgres(c.name)
+	if was.Declared == "" {
+		t.checks = append(t.checks, "num_nonnulls("+name+") = 0") // IS NULL also holds for a row of NULLs
+		t.dropped = append(t.dropped, c.name)
+		t.clauses = append(t.clauses, "DROP COLUMN "+name)
+		return
+	}
+
+	if was.Declared != c.declared {
+		t.checks = append(t.checks, fmt.Sprintf("%s::%s::text::%s::text = %[1]s::text", name, was.Declared, c.declared))
+		t.changed = append(t.changed, c.name)
+		t.clauses = append(t.clauses, fmt.Sprintf("ALTER COLUMN %s TYPE %s%s USING %[1]s::%[2]s", name, was.Declared, c.collation))
+	}
+	if was.NotNull && !c.notNull {
+		t.clauses = append(t.clauses, "ALTER COLUMN "+name+" SET NOT NULL")
+	}
+}
+
+// checkStatements returns statements that fail unless every row meets the table's checks. Unlike a query,
+// a constraint also covers the rows that a security policy hides.
+func (t *editedTable) checkStatements() []string {
+	if t.checks == nil {
+		return nil
+	}
+	return []string{
+		"ALTER TABLE " + t.name + " ADD CONSTRAINT clinkctl_revert CHECK (" + strings.Join(t.checks, " AND ") + ")",
+		"ALTER TABLE " + t.name + " DROP CONSTRAINT clinkctl_revert",
+	}
+}

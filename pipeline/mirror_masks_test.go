@@ -105,7 +105,7 @@ func TestMaskWhoseNameIsReusedStopsItsTable(t *testing.T) {
 			w.source.Alter("users", logtest.RenameColumn("pw", name), logtest.AddColumn("pw string"))
 			w.writeMasked("users", "pw")
 			w.loseState()
-			w.runMasked(pipeline.Usage, "the masked column pw has moved", "the new column "+name)
+			w.runMasked(pipeline.Usage, "the masked column pw follows a new one", "the new column "+name)
 
 			masks += ", " + name
 			w.job["select"] = "* EXCLUDE (" + masks + ")"

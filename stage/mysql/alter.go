@@ -71,7 +71,9 @@ func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 
 	// A table with a surrogate counts as having no key, so that it can get the source's.
 	surrogate, err := replaceableSurrogate(ctx, s, all)
+	d.Collations = map[string]string{}
 	for _, c := range all {
+		d.Collations[c.name] = c.collation
 		described := c.describe()
 		described.MaxLength = c.maxKeyLength(all)
 		described.Key = c.primary && c != surrogate

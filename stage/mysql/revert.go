@@ -19,7 +19,7 @@ func (t *editedTable) revert(ctx context.Context, c *column, was features.Origin
 		t.dropped = append(t.dropped, name)
 		return "DROP COLUMN " + name, t.refuseRows(ctx, c, name+" IS NOT NULL")
 	}
-	if was.Declared == c.declared && (c.notNull || !was.NotNull) {
+	if was.Declared == c.declared && was.Collation == c.collation && (c.notNull || !was.NotNull) {
 		return "", nil
 	}
 
@@ -33,8 +33,9 @@ func (t *editedTable) revert(ctx context.Context, c *column, was features.Origin
 	// A strict session refuses a value that is too long or too large, but rounds numbers and times.
 	var err error
 	switch cast := castTo(was.Declared); {
+	case was.Collation != "": // it implies the character set
+		definition += " COLLATE " + quoteName(was.Collation)
 	case cast == "":
-		definition += head[1]
 	case c.charset != "":
 		err = t.refuseRows(ctx, c, fmt.Sprintf("CAST(%s AS BINARY) <> CAST(CAST(%[1]s AS %s) AS BINARY)", name, cast))
 	default:

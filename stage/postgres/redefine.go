@@ -46,6 +46,7 @@ func (b tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 		err = advice.Errorf("alter table %s: %w; %s", strings.Join(edited, ", "), err, upsert.LockAdvice(backendName))
 	}
 
+	statements = slices.DeleteFunc(statements, isCheckStatement)
 	return statements, errors.Join(dbconn.Refuse(err), c.close())
 }
 

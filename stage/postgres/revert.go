@@ -8,6 +8,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 )
 
+const checkConstraint = " CONSTRAINT clinkctl_revert"
+
 // revert plans the clauses that give a column its original definition, and the checks that no value changes.
 func (t *editedTable) revert(c column, was features.Original) {
 	name := dbconn.QuotePostgres(c.name)
@@ -35,7 +37,10 @@ func (t *editedTable) checkStatements() []string {
 		return nil
 	}
 	return []string{
-		"ALTER TABLE " + t.name + " ADD CONSTRAINT clinkctl_revert CHECK (" + strings.Join(t.checks, " AND ") + ")",
-		"ALTER TABLE " + t.name + " DROP CONSTRAINT clinkctl_revert",
+		"ALTER TABLE " + t.name + " ADD" + checkConstraint + " CHECK (" + strings.Join(t.checks, " AND ") + ")",
+		"ALTER TABLE " + t.name + " DROP" + checkConstraint,
 	}
 }
+
+// isCheckStatement reports whether a statement is one of checkStatements, which leave no change to report.
+func isCheckStatement(statement string) bool { return strings.Contains(statement, checkConstraint) }

@@ -38,6 +38,8 @@ type Definition struct {
 	Columns  []stage.TableColumn // nil if the table does not exist
 	Inferred []string            // see InferredTables
 	Created  bool                // by a job; a SQL table then has CreatedComment
+	// Collations has those of the text columns, by name, if widening a column can change its collation.
+	Collations map[string]string
 	// CaseSensitive means that the table can have columns whose names differ only in case.
 	CaseSensitive bool
 	// Key and NotNull are the constraints of a new table, apart from the columns that are Required.
@@ -86,9 +88,10 @@ type Edits struct {
 
 // Original is a column as it was before a run altered it.
 type Original struct {
-	Name     string `json:"name"`
-	Declared string `json:"declared,omitempty"` // as in stage.TableColumn; "" if the run has added it
-	NotNull  bool   `json:"not_null,omitempty"`
+	Name      string `json:"name"`
+	Declared  string `json:"declared,omitempty"` // as in stage.TableColumn; "" if the run has added it
+	NotNull   bool   `json:"not_null,omitempty"`
+	Collation string `json:"collation,omitempty"` // as in Definition
 }
 
 // IsEmpty reports whether there are no edits.

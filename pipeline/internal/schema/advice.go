@@ -15,6 +15,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
+	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -49,6 +51,12 @@ func (r *resolution) refuse(c *comparison) error {
 	}
 
 	caveats := ""
+	for _, missing := range d.Missing {
+		if sqlparse.Lookup(lineage.Masks(r.Plan.Select), missing.Column) >= 0 && !r.Plan.Mentions(missing.Column) {
+			text = advice.Textf("%s\n    %s was not exported, so it is enough to remove it from EXCLUDE", text, missing.Column)
+		}
+	}
+
 	for _, d := range d.Incompatible {
 		if d.NewFields != nil { // the policy accepts it
 			continue

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/table/masking"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
@@ -19,8 +20,7 @@ import (
 )
 
 // fitMasks compares the source's columns with those of the job's previous export, and makes the masks
-// follow those that were renamed; see tableset.MaskedTable. The keys of JSON records have no order, and
-// may be absent, so they are left to checkMaskedRenames.
+// follow those that were renamed; see tableset.MaskedTable.
 func (r *resolution) fitMasks(ctx context.Context, found []columnar.Column) error {
 	p := &r.Plan
 	t := tableset.MaskedTable{Source: p.Source, Unmasked: p.Unmasked}
@@ -41,8 +41,7 @@ func (r *resolution) fitMasks(ctx context.Context, found []columnar.Column) erro
 			Because(cause.AlteredAtStart)
 	}
 
-	hasOwnKeys := r.rules.text && !r.rules.untyped
-	if p.Select == "" || hasOwnKeys || r.MasksAreFitted || len(found) == 0 {
+	if p.Select == "" || r.MasksAreFitted || len(found) == 0 {
 		return nil
 	}
 
@@ -54,17 +53,52 @@ func (r *resolution) fitMasks(ctx context.Context, found []columnar.Column) erro
 		return err
 	}
 
-	fitted, err := t.Fit(t.RecordOf(was.SourceColumns, was.Masked))
+	record := t.RecordOf(was.SourceColumns, was.Masked)
+	record.Others = append(record.Others, was.DeferredColumns...)
+	fitted, err := t.Fit(record)
 	if err != nil {
 		return outcome.Fail(outcome.Usage, "", err).Because(cause.LostMask)
+	}
+	if err := r.checkEachFile(ctx, t, record, fitted.Record); err != nil {
+		return err
 	}
 	if fitted.Notice != "" {
 		message.Warnf("extended_mask", "%s", fitted.Notice).Log(r.Log)
 	}
 
 	p.Select = fitted.Select
-	if record := fitted.Record; len(record.Numbers)+len(record.Follows) > 0 { // the plan's columns have the rest
-		p.Resolved.Masked = &record.Tracking
+	if now := fitted.Record; len(now.Numbers)+len(now.Follows) > 0 { // the plan's columns have the rest
+		p.Resolved.Masked = &now.Tracking
+	}
+	return nil
+}
+
+// checkEachFile applies the rule for new columns to each file, because their merged columns hide what one
+// lacks, and its order. In a first run, a column is new unless every file has it. That does not hold for
+// JSON, whose keys are often optional, so checkMaskedRenames judges those by their values.
+func (r *resolution) checkEachFile(ctx context.Context, t tableset.MaskedTable, was, now masking.Record) error {
+	files, hasFiles := r.Source.(interface {
+		Layouts(context.Context) ([][]string, error)
+	})
+	isFirst := len(was.Columns)+len(was.Others) == 0
+	hasOwnKeys := r.rules.text && !r.rules.untyped
+	hasNewColumns := slices.ContainsFunc(now.Others, func(name string) bool { return !slices.Contains(was.Others, name) })
+	if !hasFiles || !hasNewColumns || isFirst && hasOwnKeys {
+		return nil
+	}
+
+	layouts, err := files.Layouts(ctx)
+	if err != nil {
+		return outcome.SourceFailure(err)
+	}
+	if isFirst {
+		was = t.Shared(now, layouts)
+	}
+
+	for _, t.Table.Columns = range layouts {
+		if _, err := t.Fit(was); err != nil {
+			return outcome.Fail(outcome.Usage, "", err).Because(cause.LostMask)
+		}
 	}
 	return nil
 }

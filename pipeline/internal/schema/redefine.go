@@ -74,8 +74,12 @@ func (resolver *Resolver) redefine(ctx context.Context, group []Change, choose f
 		return alterFailure(to, err)
 	}
 
+	action := "altered the table"
+	if tables[first].Revert != nil {
+		action = "restored the table, since the run has not committed"
+	}
 	for _, statement := range statements {
-		message.Warnf("altered_destination", "altered the table: %s", statement).Log(resolver.Log)
+		message.Warnf("altered_destination", "%s: %s", action, statement).Log(resolver.Log)
 	}
 	return nil
 }

@@ -45,7 +45,7 @@ func (t *table) addUndo(undo *features.Edits, c Change) {
 		was := features.Original{Name: name}
 		if at := t.find(name); at >= 0 {
 			own := t.columns[at]
-			was = features.Original{Name: own.Name, Declared: own.Declared, NotNull: !own.Nullable}
+			was = features.Original{Name: own.Name, Declared: own.Declared, NotNull: !own.Nullable, Collation: t.definition.Collations[own.Name]}
 		}
 		if !slices.Contains(undo.Revert, was) {
 			undo.Revert = append(undo.Revert, was)

@@ -90,7 +90,7 @@ func (f *fitting) adoptWidths(v tablechange.Verdict) {
 		c.Incompatible = append(c.Incompatible, d)
 	}
 	if len(possible) > 0 {
-		message.Warnf("narrow_column", "some values do not fit the table; %s widens its columns", advice.Flags("--on-schema-change evolve")).
+		message.Warnf("narrow_column", "some values do not fit the table; %s widens its columns", advice.Flags("--on-schema-change extend")).
 			AboutOutput().Log(r.Log, "columns", outcome.Abbreviate(possible), "destination", to)
 	}
 

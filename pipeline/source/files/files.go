@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/pgp"
@@ -103,6 +104,7 @@ type layout interface {
 	size(f file, r runstate.Range) int64
 	// infer gives the columns of the files.
 	infer(ctx context.Context) ([]column, error)
+	inferFile(ctx context.Context, f file) ([]columnar.Column, error)
 	open(ctx context.Context, f file, r runstate.Range) (source.Reader, error)
 	// digest is of what a range holds now.
 	digest(ctx context.Context, f file, r runstate.Range) (string, error)

@@ -77,7 +77,13 @@ func (h MaskHistory) ofListed(tables []Table, records map[string]*masking.Record
 			other := h.Tables[ref]
 			wasRenamed := t.ID != "" && other.ID == t.ID
 			wasMoved := !isKnown && !isListed[ref] && other.Name == t.Table
-			if (wasRenamed || wasMoved) && len(records[ref].Columns) > 0 {
+
+			// Without IDs, a new table may be one that has just vanished if it has all of that one's other columns.
+			hasVanished := !isKnown && !isListed[ref] && other.Missing == ""
+			others := records[ref].Others
+			mayBeRenamed := t.ID == "" && hasVanished && len(others) > 0 && len(notAmong(others, t.Columns)) == 0
+
+			if (wasRenamed || wasMoved || mayBeRenamed) && len(records[ref].Columns) > 0 {
 				expected[t.Ref] = withMasked(*records[ref], expected[t.Ref].Columns)
 			}
 		}
@@ -102,4 +108,19 @@ func (m MaskedTable) RecordOf(read []runstate.Column, numbered *masking.Tracking
 		}
 	}
 	return r
+}
+
+// Shared returns the record of some files with only those unmasked columns that every file has.
+func (m MaskedTable) Shared(all masking.Record, layouts [][]string) masking.Record {
+	shared := masking.Record{Others: all.Others}
+	for _, name := range all.Columns {
+		if indexOfSpelling(shared.Columns, name) < 0 {
+			shared.Columns = append(shared.Columns, name)
+		}
+	}
+
+	for _, names := range layouts {
+		shared.Others = among(shared.Others, convertedNames(m.Source, names, m.masks()))
+	}
+	return shared
 }

@@ -169,7 +169,7 @@ func (m MaskedTable) checkNewColumns(was, now masking.Record, columns []string, 
 
 	for at, name := range slices.Backward(columns) {
 		if before := among(suspects, columns[:at]); indexOfSpelling(was.Columns, name) >= 0 && len(before) > 0 {
-			return RefuseUnmasked("the masked column "+name+" has moved, as if it had been renamed and added again", before, m.Unmasked)
+			return RefuseUnmasked("the masked column "+name+" follows a new one, as it would if it had been renamed and added again", before, m.Unmasked)
 		}
 	}
 	return nil
@@ -179,7 +179,7 @@ func (m MaskedTable) checkNewColumns(was, now masking.Record, columns []string, 
 // why, and accepted is the job's setting unmasked.
 func RefuseUnmasked(problem string, suspects, accepted []string) error {
 	list, _ := json.Marshal(slices.Concat(accepted, suspects)) // strings cannot fail
-	return cause.LostMask.Mark(advice.Errorf("%s, so the new column %s may have its values. If so, add that name to EXCLUDE or REPLACE. If not, %s",
+	return cause.LostMask.Mark(advice.Errorf("%s, so the new column %s may have its values. Name each that does in EXCLUDE or REPLACE. If none does, %s",
 		problem, strings.Join(suspects, " or "), advice.Value("unmasked", string(list)).Set()))
 }
 

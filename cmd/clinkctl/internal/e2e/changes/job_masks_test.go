@@ -91,7 +91,7 @@ func TestBinlogMaskStopsAtARename(t *testing.T) {
 
 		j.execSource(reuseMaskedName)
 		r, _ := j.exportMasked(args("2")...)
-		r.Exits(64, "").Says("the masked column password has moved", "password_old may have its values")
+		r.Exits(64, "").Says("the masked column password follows a new one", "password_old may have its values")
 
 		// The same is true without the state. The last column is an ordinary new one.
 		j.LoseState()
@@ -106,6 +106,20 @@ func TestBinlogMaskStopsAtARename(t *testing.T) {
 			j.T.Errorf("the new column is missing: %s", rows)
 		}
 	})
+}
+
+func TestBinlogMaskStopsAtARenamedTable(t *testing.T) {
+	j := newBinlogJob(t, maskedUsers+"; CREATE TABLE admins (n int PRIMARY KEY, password varchar(20))", toMirror)
+	mirror := []string{"mirror", "env:SOURCE", "env:MIRROR", "--from-tables", "*", "--table", "{table}", "--select", "* EXCLUDE (password)"}
+	j.command(mirror...).Exits(0, "")
+
+	j.execSource("ALTER TABLE users RENAME COLUMN password TO pw; ALTER TABLE users RENAME TO members")
+	for range 2 {
+		j.command(mirror...).Exits(4, "").Says("members: the masked column password is missing")
+	}
+	if table := j.mirror.value("SELECT to_regclass('members')"); table != "" {
+		t.Errorf("the mirror has the table %s", table)
+	}
 }
 
 // 0.5.0 postponed both a table that never had a masked column and one that had lost it.

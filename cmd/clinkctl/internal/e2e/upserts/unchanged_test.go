@@ -20,6 +20,14 @@ func TestMySQLOwnTables(t *testing.T)    { ownTablesSuite(t, mysql) }
 func TestPostgresUndo(t *testing.T)      { undoSuite(t, postgres) }
 func TestMySQLUndo(t *testing.T)         { undoSuite(t, mysql) }
 
+func TestMySQLUndoKeepsCollation(t *testing.T) {
+	d := newDatabase(t, mysql, `CREATE TABLE s (id int, s varchar(30) COLLATE utf8mb4_bin); INSERT INTO s VALUES (1, 'longer');
+		CREATE TABLE t (id int PRIMARY KEY, s char(3) CHARACTER SET latin1 NOT NULL DEFAULT 'a'); INSERT INTO t VALUES (1, 'b')`)
+	before := d.sql("SHOW CREATE TABLE t")
+	d.exits(65, "export", d.to, d.to, "--from-table", d.schema+".s", "--table", d.schema+".t", "--mode=append", extend).Says("restored the table")
+	assertEqual(t, before, d.sql("SHOW CREATE TABLE t"))
+}
+
 // definitionOfT describes the columns of the table t.
 func (d *database) definitionOfT() string {
 	return d.sql(`SELECT column_name, data_type, character_maximum_length, numeric_precision, numeric_scale, is_nullable

@@ -31,9 +31,10 @@ func (f *fitting) dropsFormerColumns() bool {
 	return hasCommit && job.Policy == tablechange.Follow && tablechange.Creates(sink) && (sink.Mirrors() || job.ReplacesRows(sink))
 }
 
-// noteAddedColumns gives the table's change the notes for the columns that it adds or renames.
+// noteAddedColumns gives a mirror's change the notes for the columns that it adds or renames. Any other
+// table loses those columns in Undo, after which a note would claim a column that the user adds.
 func (f *fitting) noteAddedColumns() {
-	if !f.dropsFormerColumns() {
+	if !f.dropsFormerColumns() || !f.table.sink.Mirrors() {
 		return
 	}
 	for _, name := range slices.AppendSeq(columnsOf(f.change.Added), maps.Values(f.table.renames)) {

@@ -25,8 +25,8 @@
 //
 //   - Verdict.Before loosens the table, so that it can hold both the old and the new rows. note
 //     loses NOT NULL, and code stays text. A narrow column is widened here, and a primary key that
-//     the source has lost is dropped. These edits stay if the run fails. If the server refuses
-//     them, so does the job.
+//     the source has lost is dropped. If the run fails, only a mirror keeps these edits. If the
+//     server refuses them, so does the job.
 //   - The run replaces the rows, in one transaction.
 //   - Verdict.After tightens the table to the source's definition: code becomes an integer. If the
 //     server refuses that, the rows are still correct, so each run only warns.

@@ -153,7 +153,7 @@ func followNotice(was, now masking.Record) string {
 
 // checkNewColumns fails if a new column that would be published may have the values of a masked one.
 func (m MaskedTable) checkNewColumns(was, now masking.Record, columns []string, numbers map[string]int) error {
-	known := knownColumns(was, now)
+	known := knownColumns(was, columns)
 	accepted := slices.Concat(known, m.Unmasked)
 	for _, c := range slices.Concat(m.Rule.Columns, m.Rule.Selected, m.Rule.Types) { // the job names them itself
 		accepted = append(accepted, c.Name, c.From)
@@ -163,7 +163,8 @@ func (m MaskedTable) checkNewColumns(was, now masking.Record, columns []string, 
 	if lost := lostColumns(was, now, numbers); len(lost) > 0 && len(suspects) > 0 {
 		return RefuseUnmasked("the masked column "+strings.Join(lost, ", ")+" is missing", suspects, m.Unmasked)
 	}
-	if len(was.Numbers) > 0 || known == nil {
+	hadOthers := known != nil || was.OthersDigest != ""
+	if len(was.Numbers) > 0 || !hadOthers {
 		return nil
 	}
 
@@ -185,9 +186,10 @@ func RefuseUnmasked(problem string, suspects, accepted []string) error {
 
 // knownColumns returns the unmasked columns of a record, or nil if they are unknown. A digest of them
 // is recognized if columns were only appended since.
-func knownColumns(was, now masking.Record) []string {
-	for n := len(now.Others); was.OthersDigest != "" && n >= 0; n-- {
-		sorted := slices.Sorted(slices.Values(now.Others[:n]))
+func knownColumns(was masking.Record, columns []string) []string {
+	others := notAmong(columns, was.Columns)
+	for n := len(others); was.OthersDigest != "" && n >= 0; n-- {
+		sorted := slices.Sorted(slices.Values(others[:n]))
 		if runstate.DigestOf(fmt.Appendf(nil, "%q", sorted)) == was.OthersDigest {
 			return sorted
 		}

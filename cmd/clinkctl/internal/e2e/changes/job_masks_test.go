@@ -5,6 +5,7 @@ package changes_test
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -120,6 +121,24 @@ func TestBinlogMaskStopsAtARenamedTable(t *testing.T) {
 	if table := j.mirror.value("SELECT to_regclass('members')"); table != "" {
 		t.Errorf("the mirror has the table %s", table)
 	}
+}
+
+// The release stored only a digest of a table's unmasked columns, and no numbers.
+func TestUpgradeKeepsMasks(t *testing.T) {
+	t.Parallel()
+	harness.OnlyRelease(t, harness.Version070, harness.Slim, func(t *testing.T, release harness.Release) {
+		for migration, code := range map[string]int{"ALTER TABLE users ADD city text": 0, reuseMaskedName: 64} {
+			t.Run(strconv.Itoa(code), func(t *testing.T) {
+				j := newJob(t, maskedUsers, toMirror)
+				j.write(allTables, following, `select: "* EXCLUDE (password)"`)
+				j.Using(release, func() { j.Wait(j.Start("clinkctl", "run", j.file, "--create-slot")).Exits(0, "") })
+
+				j.execSource(migration)
+				r, _ := j.exportMasked("run", j.file)
+				r.Exits(code, "")
+			})
+		}
+	})
 }
 
 // 0.5.0 postponed both a table that never had a masked column and one that had lost it.

@@ -125,6 +125,17 @@ func undoSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d := newDatabase(t, server, addresses)
 		d.keepsDefinition(func() { d.exits(64, d.job("t", "state", widerRow, extend)...).Says("ADD COLUMN", "no unique index") })
 	})
+	for name, sink := range map[string]string{"Replaced": "mode: replace", "Upserted": mirrored} {
+		t.Run("ManyTables/"+name, func(t *testing.T) {
+			m := newOwnedCopy(t, server, addresses+"; CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (1)")
+			m.exits(0, m.command("1", sink, "")...)
+			m.sql("ALTER TABLE u ADD CHECK (id < 100)")
+			m.source.sql("ALTER TABLE t ADD note text; ALTER TABLE u ADD n int; INSERT INTO u VALUES (100, 1)")
+
+			m.keepsDefinition(func() { m.exits(65, m.command("2", sink, "")...).Says("restored the table") })
+			m.assert("SELECT * FROM u", "1")
+		})
+	}
 	t.Run("ConvertedToText", func(t *testing.T) {
 		d := newDatabase(t, server, "SELECT 1")
 		d.exits(0, d.job("t", "", "sku,day\n101,2026-01-01\n")...)

@@ -219,6 +219,8 @@ func (j *tablePair) followAdvice() {
 		case r.Code == 0:
 			successes++
 			continue
+		case next == nil && attempts == 0 && strings.Contains(r.Err, "Repeat the command"): // the lost table had committed first
+			continue
 		case next == nil || attempts > 5:
 			j.T.Fatal("there is no way out")
 		case j.mode == "append" && strings.Contains(r.Err, "changed by someone else"):

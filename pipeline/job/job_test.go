@@ -123,7 +123,7 @@ func TestDefaults(t *testing.T) {
 		Checkpoint: plan.Checkpoint{Bytes: 512 << 20},
 		OnEmpty:    plan.EmptySkip, OnPending: plan.PendingResume, CommitWait: plan.Duration(30 * time.Second),
 		MaxRun: plan.Duration(6 * time.Hour), MaxDowntime: plan.Duration(12 * time.Hour),
-		AddColumns: true, Evolve: true, Extend: true, FailIncomplete: true, FailExisting: true,
+		AddColumns: true, Evolve: true, Extend: true, OnlyOwnTables: true, FailIncomplete: true, FailExisting: true,
 	}}
 	if diff := cmp.Diff(want, j); diff != "" {
 		t.Error(diff)
@@ -153,7 +153,7 @@ func TestEverythingGiven(t *testing.T) {
 		Subtasks: 4, Checkpoint: plan.Checkpoint{Bytes: 3 << 20, Rows: 1000}, ExactlyOnce: true,
 		OnEmpty: plan.EmptyFail, OnPending: plan.PendingAbort, CommitWait: plan.Duration(time.Minute),
 		MaxRun: plan.Duration(time.Hour), MaxDowntime: plan.Duration(48 * time.Hour),
-		AddColumns: true, Evolve: true, Extend: true, FailIncomplete: true, FailExisting: true,
+		AddColumns: true, Evolve: true, Extend: true, OnlyOwnTables: true, FailIncomplete: true, FailExisting: true,
 	}}
 	if diff := cmp.Diff(want, j); diff != "" {
 		t.Error(diff)

@@ -126,6 +126,8 @@ func TestFixedDefaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	want.job.Plan.OnlyOwnTables = true // no value of on_schema_change says that
+
 	for _, flags := range []string{"", " --defaults 2"} {
 		_, _, got, err := parseLine(t, "export "+job+flags)
 		if err != nil || !reflect.DeepEqual(got.job.Plan, want.job.Plan) {

@@ -23,8 +23,8 @@ func TestInitShowsDefaults(t *testing.T) {
 		t.Fatal(text)
 	}
 	_, keys, _ = strings.Cut(keys, "\n")
-	said := regexp.MustCompile(`(?m)^# .*: \.\.\. .*\n`).ReplaceAllString(keys, "")                                                                                                                          // without a value
-	said = regexp.MustCompile(`(?m)^# (guarantee|on_empty|max_rejects|on_changed_file|create_slot|step_bytes|set_replica_identity|keep_dropped_partitions|on_log_gap|lag): .*\n`).ReplaceAllString(said, "") // not defaults
+	said := regexp.MustCompile(`(?m)^# .*: \.\.\. .*\n`).ReplaceAllString(keys, "")                                                                                                                                           // without a value
+	said = regexp.MustCompile(`(?m)^# (guarantee|on_empty|max_rejects|on_changed_file|create_slot|step_bytes|set_replica_identity|keep_dropped_partitions|on_log_gap|lag|on_schema_change): .*\n`).ReplaceAllString(said, "") // not defaults
 	said = regexp.MustCompile(`(?m)^# `).ReplaceAllString(said, "")
 	if strings.Count(said, "\n") < 10 {
 		t.Fatalf("there are only\n%s", said)

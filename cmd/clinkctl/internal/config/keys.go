@@ -47,7 +47,7 @@ func JobKeys() []Option {
 		{"source.detect", FileOnly, "Detect the CSV dialect, such as the delimiter, and the columns in name=value directories (default: true, unless the job's previous export had detection off)"},
 		{"source.hive_partitioning", "hive-partitioning", "Read directories such as dt=2026-11-30 in the source's paths as columns (default: true for a new job)"},
 		{"unmasked", FileOnly, "New columns that hold no masked values, although they have appeared where a column in EXCLUDE or REPLACE has moved or is gone"},
-		{"on_schema_change", "", "Schema evolution, if the source's columns differ from the table or previous export: add accepts new columns; extend also wider types; evolve also missing columns; follow also drops and retypes columns, copying a table again if needed. Unless it is set, only a mirror or a table that clinkctl created is altered. Cassandra allows only fail"},
+		{"on_schema_change", "", "Schema evolution: add accepts new columns; extend also wider types; evolve also missing columns; follow also drops and retypes columns, copying a table again if needed. Unless it is set, a table that you created is altered only as a mirror. Cassandra allows only fail"},
 		{"source.columns", "columns", "Column names with optional types, such as id,amount:decimal(18,2)! where ! means NOT NULL"},
 		{"source.types", "type", "Type of one column, such as zip:string, 'day:date format=%d.%m.%Y' or 'ts:timestamp cast=lossy'; repeat it for several, and the others are still inferred"},
 		{"source.type_map", FileOnly, "Types for all columns of a source type, in every table, such as {numeric: \"decimal(38,9)\", uuid: string} (default: decimal(38,9) for a numeric without a precision, in Iceberg and in files other than CSV)"},

@@ -124,12 +124,13 @@ func inferredSQLSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Run("AddedAndWidened", func(t *testing.T) {
 		n := sqlNightly(t, server(t), nil)
 		n.exec("CREATE TABLE @ (id int)")
-		n.load(65, "id,n\n1,1\n2,02\n", add, "--sample-rows=1").Says("--type n:string")
+		n.load(65, "id,n\n1,1\n2,02\n", add, "--sample-rows=1").Says("increase --sample-rows", "restored the table")
+		n.load(0, "id,n\n6,1\n", add)
 		n.load(0, "id,n,m\n007,1.5,1\n", evolve, "--select=CAST(id AS INT) AS id, n, m")
 		n.load(65, "id,n\n8,02\n").Says("--type n:string")
 		n.load(65, "id,m\n8,02\n").Says("--type m:string")
 		n.load(0, "id,n\n008,2\n")
-		n.assertRows("id", "7", "8")
+		n.assertRows("id", "6", "7", "8")
 	})
 	t.Run("Unmarked", func(t *testing.T) {
 		n := sqlNightly(t, server(t), nil)

@@ -132,7 +132,11 @@ func undoSuite(t *testing.T, server func(*testing.T) sqlServer) {
 			m.sql("ALTER TABLE u ADD CHECK (id < 100)")
 			m.source.sql("ALTER TABLE t ADD note text; ALTER TABLE u ADD n int; INSERT INTO u VALUES (100, 1)")
 
-			m.keepsDefinition(func() { m.exits(65, m.command("2", sink, "")...).Says("restored the table") })
+			command := m.command("2", sink, "")
+			if sink == mirrored { // upserts of many tables meet a constraint only after their commit
+				command = append(command, "--check=count(*) < 2")
+			}
+			m.keepsDefinition(func() { m.exits(65, command...).Says("restored the table") })
 			m.assert("SELECT * FROM u", "1")
 		})
 	}

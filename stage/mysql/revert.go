@@ -12,6 +12,9 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
+// maxRevertedRows is the size of the largest table that is copied to revert a column, which blocks its writers.
+const maxRevertedRows = 1_000_000
+
 // revert returns the clause that gives a column its original definition, or "" if it has that.
 func (t *editedTable) revert(ctx context.Context, c *column, was features.Original) (string, error) {
 	name := quoteName(c.name)
@@ -21,6 +24,10 @@ func (t *editedTable) revert(ctx context.Context, c *column, was features.Origin
 	}
 	if was.Declared == c.declared && was.Collation == c.collation && (c.notNull || !was.NotNull) {
 		return "", nil
+	}
+
+	if err := t.refuseLarge(ctx); err != nil {
+		return "", err
 	}
 
 	attributes, found := c.attributes(t.created)
@@ -72,6 +79,15 @@ func castTo(declared string) string {
 		return strings.ToUpper(base)
 	}
 	return "DECIMAL(65,0)"
+}
+
+// refuseLarge fails if the table has more than maxRevertedRows.
+func (t *editedTable) refuseLarge(ctx context.Context) error {
+	beyond, err := t.query(ctx, fmt.Sprintf("SELECT 1 FROM %s LIMIT 1 OFFSET %d", t.name, maxRevertedRows))
+	if err != nil || beyond.Empty() {
+		return err
+	}
+	return stage.Refuse(fmt.Errorf("table %s has over %d rows, so narrowing a column would block its writers for long", t.name, maxRevertedRows))
 }
 
 // refuseRows fails if a row meets a condition, which means that reverting a column would change its value.

@@ -8,7 +8,12 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 )
 
-const checkConstraint = " CONSTRAINT clinkctl_revert"
+const (
+	checkConstraint = " CONSTRAINT clinkctl_revert"
+
+	// limitRevert keeps the scan or rewrite of a large table from locking out its users for long.
+	limitRevert = "SET LOCAL statement_timeout = '5s'"
+)
 
 // revert plans the clauses that give a column its original definition, and the checks that no value changes.
 func (t *editedTable) revert(c column, was features.Original) {
@@ -37,10 +42,13 @@ func (t *editedTable) checkStatements() []string {
 		return nil
 	}
 	return []string{
+		limitRevert,
 		"ALTER TABLE " + t.name + " ADD" + checkConstraint + " CHECK (" + strings.Join(t.checks, " AND ") + ")",
 		"ALTER TABLE " + t.name + " DROP" + checkConstraint,
 	}
 }
 
 // isCheckStatement reports whether a statement is one of checkStatements, which leave no change to report.
-func isCheckStatement(statement string) bool { return strings.Contains(statement, checkConstraint) }
+func isCheckStatement(statement string) bool {
+	return statement == limitRevert || strings.Contains(statement, checkConstraint)
+}

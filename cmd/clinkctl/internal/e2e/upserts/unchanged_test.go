@@ -28,6 +28,20 @@ func TestMySQLUndoKeepsCollation(t *testing.T) {
 	assertEqual(t, before, d.sql("SHOW CREATE TABLE t"))
 }
 
+// The function is slow only for the original scale, and so stands for the rewrite of a large table.
+func TestPostgresUndoLocksBriefly(t *testing.T) {
+	d := newDatabase(t, postgres, addresses+`; CREATE FUNCTION slow(n numeric) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 1';
+		CREATE INDEX ON t (slow(price));
+		CREATE OR REPLACE FUNCTION slow(n numeric) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 1 FROM pg_sleep(600 * (3 - scale(n)))'`)
+	d.exits(65, d.job("t", "id", widerRow, extend, "--check=count(*) > 5")...).Says("the table keeps the columns", "statement timeout")
+	d.assert("SELECT price FROM t", "9.500")
+}
+
+func TestMySQLUndoLocksBriefly(t *testing.T) {
+	d := newDatabase(t, mysql, `CREATE TABLE t (state varchar(2)); INSERT INTO t VALUES ('BY');`+strings.Repeat("INSERT INTO t SELECT * FROM t;", 20))
+	d.exits(65, d.job("t", "", "state\nNew York\n", extend, "--check=count(*) > 5")...).Says("the table keeps the columns", "over 1000000 rows")
+}
+
 // definitionOfT describes the columns of the table t.
 func (d *database) definitionOfT() string {
 	return d.sql(`SELECT column_name, data_type, character_maximum_length, numeric_precision, numeric_scale, is_nullable

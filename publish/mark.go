@@ -1,10 +1,12 @@
 package publish
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"runtime/debug"
 
@@ -24,7 +26,7 @@ type Mark struct {
 	Key        string         `json:"key"`
 	Again      int            `json:"again,omitempty"`
 	PlanDigest string         `json:"plan_digest"`
-	Journal    string         `json:"journal"`   // journal lines up to the last unit
+	Journal    string         `json:"journal"`   // journal lines up to the last unit; see Settler.Redact
 	Manifests  []string       `json:"manifests"` // indexed by sink
 
 	state *runstate.State // replay of Journal
@@ -160,7 +162,10 @@ func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifest
 		}
 		m.Manifests = append(m.Manifests, string(text))
 	}
-	journal := s.Journal.LinesReader()
+	journal, err := s.redactedJournal()
+	if err != nil {
+		return nil, nil, err
+	}
 	data, err := encodeMark(m, journal)
 	if err != nil {
 		return nil, nil, err
@@ -183,6 +188,24 @@ func (s *Settler) putMark(ctx context.Context) (stored json.RawMessage, manifest
 		return nil, nil, nil
 	}
 	return stored, m.Manifests, s.withdrawLateMark(ctx)
+}
+
+// redactedJournal returns the lines that the run's mark has.
+func (s *Settler) redactedJournal() (*io.SectionReader, error) {
+	if s.Redact == nil {
+		return s.Journal.LinesReader(), nil
+	}
+	redacted, err := s.Redact(s.state().Begun)
+	if err != nil || redacted == s.state().Begun {
+		return s.Journal.LinesReader(), err
+	}
+
+	lines, err := s.Journal.Lines()
+	if err != nil {
+		return nil, err
+	}
+	lines, err = runstate.ReplaceBegun(lines, redacted)
+	return io.NewSectionReader(bytes.NewReader(lines), 0, int64(len(lines))), err
 }
 
 // makeRoom returns free memory to the system before a large allocation, which seldom fits into it.

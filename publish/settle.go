@@ -33,6 +33,8 @@ type Settler struct {
 	Repeat   bool            // apply the rows of a retracted run again instead of skipping them
 	// Interrupt, if it is closed before Stop, makes that cancel the writes to tables that follow the decision.
 	Interrupt <-chan struct{}
+	// Redact, if set, returns the run's first record as its mark has it, which may be its argument.
+	Redact func(*runstate.Begun) (*runstate.Begun, error)
 	// BeforeMark, if set, is the last step before the mark is created. An error prevents the commit.
 	BeforeMark func(context.Context) error
 	// BeforeManifests, if set, is called once the rows are published, by every process that finishes the run.
@@ -205,7 +207,7 @@ func (s *Settler) findMark(ctx context.Context) (*Mark, error) {
 	if err != nil {
 		return nil, err
 	}
-	if string(lines) != mark.Journal {
+	if !runstate.SameProgress(lines, []byte(mark.Journal)) {
 		return nil, &OwnMark{mark}
 	}
 	return mark, nil

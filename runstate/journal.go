@@ -84,8 +84,11 @@ func Begin(fsys vfs.FS, dir string, b Begun, o Options) (*Journal, error) {
 // FirstLine is the line that a run's journal begins with.
 func FirstLine(b Begun, o Options) ([]byte, error) {
 	b.Journal = Format
-	r := Record{At: o.Now().UTC(), Begun: &b}
-	if b.Base != nil || len(b.Streams) >= manyStreams {
+	return firstLine(Record{At: o.Now().UTC(), Begun: &b})
+}
+
+func firstLine(r Record) ([]byte, error) {
+	if r.Begun.Base != nil || len(r.Begun.Streams) >= manyStreams {
 		return packedLine(r)
 	}
 	return begunLine(r)

@@ -13,7 +13,7 @@ import (
 func (b *binder) inserts(inserts []*sqlparse.Insert) {
 	var targets []columnar.Column // in the order of the query's columns
 	for _, insert := range inserts {
-		same := insert.Query.Equal(inserts[0].Query)
+		same := insert.Query.Normalized() == inserts[0].Query.Normalized()
 		if !same {
 			b.fail(insert.Query.Pos(0), "this SELECT differs from the one on line %d, but all INSERTs of a job must use the same SELECT; move it to its own file", inserts[0].Query.Pos(0).Line)
 		}

@@ -66,7 +66,7 @@ func (p Plan) withoutRunSettings() Plan {
 // SameExport reports whether two plans deliver the same rows in the same format to the same
 // destinations, that is, whether they differ at most in tuning options.
 func (p Plan) SameExport(o Plan) bool {
-	o = p.withEnvDigests(p.AsMoved(o))
+	o = p.withEnvDigests(p.AsMoved(o.RestoredFrom(p)))
 	if p.CommitCheckpoints || o.CommitCheckpoints { // rejects can be enabled to get past a bad row
 		p.Sinks, o.Sinks = p.RowSinks(), o.RowSinks()
 	}
@@ -167,6 +167,7 @@ func (p Plan) withoutConnections() Plan {
 
 // Differences describes how p differs from the earlier plan o, apart from tuning options.
 func (p Plan) Differences(o Plan) []string {
+	o = o.RestoredFrom(p)
 	var diff []string
 	for _, name := range p.ChangedEnv(o) {
 		diff = append(diff, fmt.Sprintf("getenv('%s') has another value", name))
@@ -184,7 +185,7 @@ func (p Plan) Differences(o Plan) []string {
 			if sink, ok := strings.CutSuffix(name, ".ext"); ok {
 				name = sink + ".format"
 			}
-			diff = append(diff, fmt.Sprintf("%s: %s now, %s before", name, orNone(a[k]), orNone(b[k])))
+			diff = append(diff, fmt.Sprintf("%s: %s now, %s before", name, describeSetting(a[k]), describeSetting(b[k])))
 		}
 	}
 	return diff
@@ -202,11 +203,14 @@ func followsFromExtension(field string, a, b map[string]string) bool {
 	return a[extension] != b[extension]
 }
 
-func orNone(s string) string {
-	if s == "" {
+func describeSetting(value string) string {
+	switch {
+	case value == "":
 		return "nothing"
+	case isRedacted(value):
+		return "something else"
 	}
-	return s
+	return value
 }
 
 // flat returns every value of a plan, keyed by its dotted path.

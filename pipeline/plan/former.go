@@ -46,5 +46,5 @@ func (p Plan) AsMoved(then Plan) Plan {
 func sameQuery(a, b string) bool {
 	x, errX := sqlparse.ParseQuery(a)
 	y, errY := sqlparse.ParseQuery(b)
-	return a == b || errX == nil && errY == nil && x.Equal(y)
+	return a == b || errX == nil && errY == nil && x.Normalized() == y.Normalized()
 }

@@ -58,6 +58,8 @@ type Resolved struct {
 	ExactScale map[string]int `json:"exact_scale,omitempty"`
 	// ExactValue has those that are numbers at their source, so that their trailing zeros need not be kept.
 	ExactValue []string `json:"exact_value,omitempty"`
+	// Limits has the columns of tables that the run has not widened for their type alone.
+	Limits []Limit `json:"limits,omitempty"`
 	// Shapes has the job's own Shape of each sink that the run has given another, by its Sink.To.
 	Shapes map[string]map[string]any `json:"shapes,omitempty"`
 	// Tighten has the edits to make once the rows of a table are replaced, by its Sink.To.

@@ -166,6 +166,7 @@ func (f *fitting) run(ctx context.Context) error {
 		if f.input.Job, err = r.jobFor(ctx, f.table); err != nil {
 			return err
 		}
+		f.deferWidening(tablechange.Plan(f.input))
 		v = tablechange.Plan(f.input)
 	}
 	if f.input.Job.Policy != r.job().Policy && len(f.grown) > 0 {

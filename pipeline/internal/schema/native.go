@@ -70,7 +70,8 @@ func (r *resolution) fitNative(ctx context.Context) error {
 			continue
 		}
 		p.Resolved.Verbatim = append(p.Resolved.Verbatim, c.Name)
-		if c.Native.Binary && slices.Equal(c.outputs, []string{c.Name}) {
+		isLimited := slices.ContainsFunc(p.Resolved.Limits, func(l plan.Limit) bool { return l.Column == c.Name })
+		if c.Native.Binary && slices.Equal(c.outputs, []string{c.Name}) && !isLimited {
 			p.Resolved.Binary = append(p.Resolved.Binary, c.Name)
 		}
 	}

@@ -41,6 +41,10 @@ type Resolver struct {
 	Copy      plan.TableCopy
 	Resynced  bool
 	Sampling  Sampling
+	// Exceeded has the limits that have stopped earlier attempts, so that their columns are widened.
+	Exceeded []plan.Limit
+	// Distributed means that the run's tasks may be on other hosts, which cannot make it start over.
+	Distributed bool
 	// Rules are those of the job, if the plan is that of one of its many tables.
 	Rules []plan.TableRule
 	// OnlyNewRisks means that the caller ignores the other Risks, so nothing is read to find them.

@@ -85,7 +85,7 @@ func WrittenBy(commit *runstate.State) *origin.Written {
 	}
 
 	w := &origin.Written{Types: map[string]string{}}
-	for _, c := range p.OutputColumns() {
+	for _, c := range commit.Begun.Columns {
 		if p.Source.Format == "" && slices.Contains(p.Resolved.Optional, c.Name) {
 			w.Former = append(w.Former, c.Name)
 		} else {

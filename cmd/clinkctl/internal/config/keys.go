@@ -182,7 +182,7 @@ func JobOptions() []Option {
 
 // StateOption is the state location.
 func StateOption() Option {
-	return Option{"state", "", "Where to keep the journals that let runs resume: a directory, an s3://, gs:// or az:// URL, or sink for the destination (default: ~/.local/state/clinkctl)"}
+	return Option{"state", "", "Where to keep the journals that let runs resume: a directory, an s3://, gs:// or az:// URL, or sink for the destination, whose readers then see the job's SQL (default: ~/.local/state/clinkctl)"}
 }
 
 // LeaseOption is the lease on a run whose state is in an object store.

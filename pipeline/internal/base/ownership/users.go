@@ -14,7 +14,7 @@ import (
 // SameButUser reports whether two database sources differ at most in the user. The accounts of a file
 // server have different files.
 func SameButUser(a, b plan.Source) bool {
-	sameRelation := a.Table == b.Table && a.Query == b.Query
+	sameRelation := a.Table == b.Table && plan.RedactedQuery(a) == plan.RedactedQuery(b)
 	return !a.Traits().Files && sameRelation && access.WithoutUser(a.Path) == access.WithoutUser(b.Path)
 }
 
@@ -44,7 +44,7 @@ func OriginWithoutUser(b *runstate.Begun, p plan.Plan) string {
 	if !hasUser || seen == nil || seen.PerUser || b.MarkKey() == "" || perKey {
 		return b.Origin
 	}
-	return fmt.Sprintln(access.WithoutUser(s.Path), s.Table, s.Query, s.Tables, s.ExcludeTables)
+	return fmt.Sprintln(access.WithoutUser(s.Path), s.Table, plan.RedactedQuery(s), s.Tables, s.ExcludeTables)
 }
 
 // rotatedOrigins returns the origins that the job has had under other database users. It returns none

@@ -12,8 +12,11 @@ import (
 )
 
 // WithEnv returns a stored plan with the values that it reads with getenv. It fails with stage.ErrRefused
-// unless this process has the values that the plan was made with, and may read its OpenPGP keys.
+// unless this process has the texts and values that the plan was made with, and may read its OpenPGP keys.
 func (env *Env) WithEnv(p plan.Plan) (plan.Plan, error) {
+	if p.IsRedacted() {
+		return p, stage.Refuse(cause.Unequipped(plan.ErrRedacted))
+	}
 	if env.AllowKeys != nil {
 		if err := env.AllowKeys(p.KeyReferences()); err != nil {
 			return p, stage.Refuse(err)

@@ -87,9 +87,9 @@ func (store *Store) withPlan(dir string, lock *runstate.Lock, journal *runstate.
 }
 
 // LockAdopted locks a commit record's run, recreating its journal from the record if the state lacks it.
-func (store *Store) LockAdopted(ctx context.Context, mark *publish.Mark) (l *Locked, err error) {
+// b is the first record of that journal.
+func (store *Store) LockAdopted(ctx context.Context, mark *publish.Mark, b *runstate.Begun) (l *Locked, err error) {
 	store.listing.stop()
-	b := mark.State().Begun
 	job, err := store.LockJob(ctx, b.Job)
 	if err != nil {
 		return nil, err
@@ -112,7 +112,7 @@ func (store *Store) LockAdopted(ctx context.Context, mark *publish.Mark) (l *Loc
 	}
 	l, err = store.openLocked(dir, lock)
 	if errors.Is(err, runstate.ErrNoRun) {
-		l, err = store.ImportMark(dir, lock, mark)
+		l, err = store.ImportMark(dir, lock, mark, b)
 	}
 	if err != nil {
 		return nil, errors.Join(err, lock.Release())
@@ -120,10 +120,15 @@ func (store *Store) LockAdopted(ctx context.Context, mark *publish.Mark) (l *Loc
 	return l, nil
 }
 
-// ImportMark creates the journal of a locked directory from the run's commit record. The state
-// must have the record's base, as it does after LockAdopted or if the run has had a journal.
-func (store *Store) ImportMark(dir string, lock *runstate.Lock, mark *publish.Mark) (*Locked, error) {
-	journal, err := runstate.Import(store.FS, dir, []byte(mark.Journal), store.options())
+// ImportMark creates the journal of a locked directory from the run's commit record, but with b as its
+// first record, since the commit record's is redacted. The state must have the base of b.
+func (store *Store) ImportMark(dir string, lock *runstate.Lock, mark *publish.Mark, b *runstate.Begun) (*Locked, error) {
+	lines, err := runstate.ReplaceBegun([]byte(mark.Journal), b)
+	if err != nil {
+		return nil, err
+	}
+
+	journal, err := runstate.Import(store.FS, dir, lines, store.options())
 	if err != nil {
 		return nil, lockedIfFenced(err)
 	}

@@ -225,6 +225,7 @@ func (opener *Opener) begunOf(job string, begun *runstate.Begun) (all []*runstat
 // UseCredentials makes runs use a plan's passwords and connection options for its tables and
 // topics, and its metadata_to, whatever their journals hold.
 func (opener *Opener) UseCredentials(p plan.Plan) {
+	opener.UseTexts(p)
 	if p.Source.URL != "" {
 		opener.Connections.Store(sourceKey(p.Name), p.Source)
 	}

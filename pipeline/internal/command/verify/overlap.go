@@ -141,5 +141,6 @@ func (v *verifier) jobIdentity(export ownership.Export) string {
 		name = v.Job
 	}
 
-	return fmt.Sprintf("%q %q %q", name, export.Plan.Where, export.Plan.Parameters())
+	p, _ := export.Plan.Redacted() // as it is if it comes from a commit record
+	return fmt.Sprintf("%q %q %q", name, p.Where, p.Parameters())
 }

@@ -45,7 +45,7 @@ func (v *verifier) planFor(x *exportCheck) (plan.Plan, int) {
 	m := x.last()
 	if state, i := x.site.Commit(m.Run); state != nil {
 		if p, err := outcome.PlanOf(state); err == nil && i < len(p.Sinks) {
-			return p, i
+			return v.Sinks.Restore(p), i
 		}
 	}
 

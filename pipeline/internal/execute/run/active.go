@@ -54,6 +54,8 @@ type Active struct {
 
 // Attach makes a locked run ready to be driven.
 func (runner *Runner) Attach(l *runstore.Locked) *Active {
+	runner.Sinks.UseTexts(l.Plan)
+	l.Plan = runner.Sinks.Restore(l.Plan)
 	return &Active{Locked: l, runner: runner, damaged: map[int]bool{}}
 }
 
@@ -239,6 +241,7 @@ func (ar *Active) settler() *publish.Settler {
 		Interrupt:       runner.Interrupt,
 		Fresh:           ar.Fresh,
 		Shared:          runner.Store.SharedState(),
+		Redact:          sinks.Redact,
 		BeforeMark:      ar.reserveParts,
 		BeforeManifests: ar.completeTables,
 		BeforeEnd:       ar.beginSuccessor,

@@ -120,9 +120,14 @@ func (runner *Runner) Adopt(ctx context.Context, mark *publish.Mark) outcome.Res
 // waitToAdopt locks the run of a mark. If another process holds the lock, it retries for up to
 // runner.Wait.
 func (runner *Runner) waitToAdopt(ctx context.Context, mark *publish.Mark) (*runstore.Locked, error) {
+	b, err := runner.Sinks.RestoreBegun(mark.State().Begun)
+	if err != nil {
+		return nil, err
+	}
+
 	start := runner.Retry.Now()
 	for {
-		l, err := runner.Store.LockAdopted(ctx, mark)
+		l, err := runner.Store.LockAdopted(ctx, mark, b)
 		if !errors.Is(err, vfs.ErrLocked) || !runner.WaitFor(ctx, start, runner.Wait, process.LockPoll) {
 			return l, err
 		}
@@ -160,11 +165,12 @@ func (ar *Active) takeMark(mark *publish.Mark) error {
 		return err
 	}
 
-	n, err := ar.runner.Store.ImportMark(ar.Dir, ar.Lock, mark)
+	n, err := ar.runner.Store.ImportMark(ar.Dir, ar.Lock, mark, ar.State().Begun)
 	if err != nil {
 		return err
 	}
-	ar.Journal, ar.Plan = n.Journal, n.Plan
+	ar.Journal = n.Journal
+	ar.Plan = ar.runner.Sinks.Restore(n.Plan)
 	return nil
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/internal/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/internal/schema"
 	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -76,6 +77,8 @@ func (ar *Active) classify(err error) error {
 		return outcome.Failf(outcome.BadData, "", "%w\nThe run keeps its checkpoints, which have %s. Correct the row and repeat the command to continue "+
 			"from them. If you reload the table instead, first discard them with `%s`", tablename.Attribute(data, err), outcome.Count(ar.State().Totals().Rows, "row", "rows"), runner.Command("abandon %s", run)).
 			Because(cause.InvalidData)
+	case ended && errors.As(err, new(*plan.LimitError)):
+		return outcome.Fail(outcome.BadData, "", err).Because(cause.InvalidData)
 	case ended && sampleFailed:
 		data.Advice = "the run's types came from a sample; run the job again, which widens them if it can"
 		return outcome.Fail(outcome.BadData, "", data).Because(cause.InvalidData)

@@ -21,6 +21,7 @@ type Decoder struct {
 
 	plan    plan.Plan
 	program *transform.Program // nil if the plan has no filter and no select list
+	limits  []*limit
 	reader  source.Reader
 	decoder source.Decoder
 	input   columnar.Batch // the last block's rows, before the filter and the select list
@@ -54,6 +55,10 @@ func (d *Decoder) Use(p *plan.Plan, reader source.Reader) (err error) {
 		}
 		if d.program, err = d.plan.Program(); err == nil {
 			d.scope, err = p.BindScope()
+		}
+
+		if err == nil && !d.verifying {
+			d.limits, err = limitsOf(p)
 		}
 
 		d.checks = d.needsChecks(p)
@@ -95,7 +100,17 @@ func (d *Decoder) InPair() bool { return d.pairs != nil && d.pairs.unfinished() 
 // If rows may be removed from a changelog (Plan.Pairs), d must get every block in order, and the
 // first half of an update may move to the next batch. A nil block ends the input and yields that
 // row.
-func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) (rejected []source.Rejected, err error) {
+func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) ([]source.Rejected, error) {
+	rejected, err := d.decode(ctx, block, out)
+	for _, l := range d.limits {
+		if err == nil {
+			err = l.check(out)
+		}
+	}
+	return rejected, err
+}
+
+func (d *Decoder) decode(ctx context.Context, block source.Block, out *columnar.Batch) (rejected []source.Rejected, err error) {
 	d.Filtered = 0
 	if block == nil {
 		d.input.Rows = 0

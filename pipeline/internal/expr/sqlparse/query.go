@@ -53,12 +53,21 @@ func (q Query) checkParentheses() *Error {
 	return nil
 }
 
-// Equal reports whether two queries differ only in spacing, comments, the case of words and the
-// spelling of <>.
-func (q Query) Equal(o Query) bool {
-	return slices.EqualFunc(q.body(), o.body(), func(a, b lexer.Token) bool {
-		return a.Value == b.Value || (is(a, "Word") || is(a, "Reserved")) && isAny(a, b.Value) || isAny(a, "<>", "!=") && isAny(b, "<>", "!=")
-	})
+// Normalized returns the same text for queries that differ only in spacing, comments, the case of
+// words and the spelling of <>. Its digest is stored, so it must never change.
+func (q Query) Normalized() string {
+	var words []string
+	for _, t := range q.body() {
+		switch {
+		case is(t, "Word") || is(t, "Reserved"):
+			words = append(words, strings.ToLower(t.Value))
+		case t.Value == "!=":
+			words = append(words, "<>")
+		default:
+			words = append(words, t.Value)
+		}
+	}
+	return strings.Join(words, " ")
 }
 
 // Names reports whether a name appears anywhere.

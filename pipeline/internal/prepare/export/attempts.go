@@ -90,6 +90,7 @@ func (c *command) beginRun(ctx context.Context, last ending) ending {
 func (c *command) prepareAndFinish(ctx context.Context) (*outcome.Result, error) {
 	d := c.newDraft(false)
 	d.sampling = c.sampling
+	d.exceeded = c.exceeded
 	d.requested = c.requested
 	p, err := d.prepare(ctx, c.req, c.tracker)
 	defer p.opened.close()

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/pipeline/internal/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/internal/prepare/position"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -18,15 +19,21 @@ const maxBaseAge = position.MinExpiry / 4
 
 // baseFor returns the base against which a new run stores its plan, or nil for none. previous is the
 // job's latest commit, if any. It comes from the destination, so a job without a state shares bases too.
-func baseFor(b *runstate.Begun, tables int, previous *runstate.State) *runstate.Base {
+func baseFor(b *runstate.Begun, tables int, previous *runstate.State) (*runstate.Base, error) {
 	if b.Position == nil || tables < minTablesForBase {
-		return nil
+		return nil, nil
+	}
+
+	// The state and the destination have the same base.
+	b, err := sinks.Redact(b)
+	if err != nil {
+		return nil, err
 	}
 
 	if previous == nil || !mayShareBase(b, previous.Begun) {
-		return runstate.ChooseBase(b, nil)
+		return runstate.ChooseBase(b, nil), nil
 	}
-	return runstate.ChooseBase(b, previous.Begun.Base)
+	return runstate.ChooseBase(b, previous.Begun.Base), nil
 }
 
 // mayShareBase reports whether an earlier run has a base that will last as long as a new run needs it.

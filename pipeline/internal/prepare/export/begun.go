@@ -87,8 +87,8 @@ func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 		return nil, err
 	}
 
-	b.Base = baseFor(b, len(h.Tables), o.Previous)
-	return b, nil
+	b.Base, err = baseFor(b, len(h.Tables), o.Previous)
+	return b, err
 }
 
 // needsSlots reports whether a run needs a commit record, and so a slot to store it in, even

@@ -60,6 +60,14 @@ func (e ending) isOutdated() bool {
 	return e.isAborted() && (errors.Is(e.failure(), keyranges.ErrRedefined) || errors.Is(e.failure(), run.ErrFilesGone))
 }
 
+// exceededLimit returns the limit at which a run was aborted, or nil.
+func (e ending) exceededLimit() *plan.Limit {
+	if exceeded, ok := errors.AsType[*plan.LimitError](e.failure()); ok && e.isAborted() {
+		return &exceeded.Limit
+	}
+	return nil
+}
+
 // needsRestart reports whether the request needs a new run because another run has come first.
 // The attempt has either lost a race, or only finished a predecessor.
 func (e ending) needsRestart() bool {

@@ -25,6 +25,8 @@ func (c *command) loop(ctx context.Context, last ending) ending {
 			last = c.startOver(ctx, last)
 		case redoEmpty:
 			last = c.redoEmpty(ctx)
+		case widen:
+			last = c.widen(ctx, last)
 		case inferAll:
 			last = c.inferAll(ctx)
 		case readAgain:
@@ -51,6 +53,7 @@ const (
 	nextPart   step = "continue after a committed part"
 	startOver  step = "wait for the application, and take a new snapshot"
 	redoEmpty  step = "export an empty key again"
+	widen      step = "widen a column for a value that does not fit"
 	inferAll   step = "infer the types from the whole source"
 	readAgain  step = "read the source as it is now"
 	replan     step = "copy or postpone single tables"
@@ -81,6 +84,8 @@ func nextStep(last ending) step {
 		return startOver
 	case errors.Is(failure, errRedoEmpty):
 		return redoEmpty
+	case last.exceededLimit() != nil:
+		return widen
 	case last.sampleFailed:
 		return inferAll
 	case last.isOutdated() && last.mayRestart:

@@ -16,7 +16,7 @@ import (
 // mayNeedNewRun reports whether a run of a plan can be resumed, and yet fail for a reason that a new
 // run removes. Such a run saves its request.
 func mayNeedNewRun(p plan.Plan) bool {
-	return p.Resolved.Sampled || p.Resolved.Provisional || p.Checks.Sampled || p.Source.ByRanges
+	return p.Resolved.Sampled || p.Resolved.Provisional || p.Checks.Sampled || p.Source.ByRanges || len(p.Resolved.Limits) > 0
 }
 
 // Continue takes the result of a run that an earlier command began, and does what that command would
@@ -46,7 +46,8 @@ func (exporter *Exporter) requestToRepeat(ctx context.Context, r outcome.Result)
 	spec, isSaved := savedrequest.Decode(journaled)
 	bad, isBadRow := errors.AsType[*format.DataError](r.Err())
 	sampleFailed := isBadRow && schema.MayFitOtherTypes(journaled, bad)
-	needsNewRun := sampleFailed || errors.Is(r.Err(), keyranges.ErrRedefined)
+	_, exceedsLimit := errors.AsType[*plan.LimitError](r.Err())
+	needsNewRun := sampleFailed || exceedsLimit || errors.Is(r.Err(), keyranges.ErrRedefined)
 	if !isSaved || !needsNewRun {
 		return plan.Plan{}, false
 	}

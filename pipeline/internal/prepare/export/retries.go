@@ -105,6 +105,15 @@ func (c *command) redoEmpty(ctx context.Context) ending {
 	return c.renew(ctx)
 }
 
+// widen repeats an attempt with a wider type for the column that a value has not fitted.
+func (c *command) widen(ctx context.Context, last ending) ending {
+	limit := last.exceededLimit()
+	c.Log.Info("a value does not fit its column, so the export starts again with a wider one", "column", limit.Column)
+	c.exceeded = append(c.exceeded, *limit)
+	c.log.attempt++
+	return c.renew(ctx)
+}
+
 // inferAll repeats an attempt with column types from the whole source instead of a sample.
 func (c *command) inferAll(ctx context.Context) ending {
 	c.Log.Info("a row does not fit the sampled types, so they are inferred again from the whole source")

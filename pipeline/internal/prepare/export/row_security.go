@@ -146,7 +146,7 @@ func newPolicyError(p plan.Plan, before runstate.Token) error {
 // query. If p deletes rows whichever job wrote them, even the query may differ.
 func mayBeSameJob(p, then plan.Plan, b *runstate.Begun) bool {
 	v := run.Ownership(p, b)
-	sameQuery := then.Source.Table == p.Source.Table && then.Source.Query == p.Source.Query
+	sameQuery := then.Source.Table == p.Source.Table && then.RestoredFrom(p).Source.Query == p.Source.Query
 	sameRows := sameQuery || p.DeletesAbsentRows()
 	renamed := v.Unnamed && sameRows
 	related := v.Relation != ownership.Foreign || renamed

@@ -73,6 +73,8 @@ func (r *resolved) resolveTable(ctx context.Context, t *table) error {
 	t.resolver.Listed = t.Listed
 	t.resolver.Absent = t.Record.Absent
 	t.resolver.Sampling = r.sampling
+	t.resolver.Exceeded = r.exceeded
+	t.resolver.Distributed = r.Runner.OnBind != nil
 	t.resolver.Written = r.lastWritten(t)
 	t.resolver.Copies = t.Joins || t.Copied
 	t.resolver.Migration = t.Migration

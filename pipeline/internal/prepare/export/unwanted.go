@@ -127,7 +127,7 @@ func (c *command) differences(s *runstate.State) []string {
 		return nil
 	}
 
-	r := edits.Run{Begun: b, Plan: then, Interrupted: c.Store.WasInterrupted(b)}
+	r := edits.Run{Begun: b, Plan: then.RestoredFrom(req.Plan), Interrupted: c.Store.WasInterrupted(b)}
 	left, err := c.Store.Left(s)
 	if err != nil {
 		return []string{"settings"}

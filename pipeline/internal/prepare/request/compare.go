@@ -45,6 +45,7 @@ func (req *Request) Compare(b *runstate.Begun) Similarity {
 	} else {
 		then, _ = plan.Decode(b.Plan)
 	}
+	then = then.RestoredFrom(p)
 
 	sameTables := slices.Equal(then.Source.Tables, p.Source.Tables) &&
 		slices.Equal(then.Source.ExcludeTables, p.Source.ExcludeTables)

@@ -62,7 +62,8 @@ func findDrift(in Input) drift {
 func (f *driftFinder) compareType(at int, c columnar.Column) {
 	fit := f.Table.Fit(at, c)
 	usersChoice := !f.Table.created() && !fit.Longer && !IsRetyped(f.Written, c)
-	if fit.Wanted == "" || slices.Contains(f.Grown, c.Name) || usersChoice || f.isBlocked(c) {
+	willFit := slices.Contains(f.Grown, c.Name) || slices.Contains(f.Limited, c.Name)
+	if fit.Wanted == "" || willFit || usersChoice || f.isBlocked(c) {
 		return
 	}
 

@@ -23,6 +23,7 @@ type Input struct {
 	Unrelated bool     // it has none of the source's
 	Doubtful  bool     // the new columns are probably a mistake, which the job does not accept
 	Narrow    []Narrow
+	Limited   []string // columns that keep their types, because the run checks that each value fits
 	Nullable  []string // its NOT NULL columns that have lost that constraint at the source
 	Guessed   []string // columns that had no values when they were first exported
 	Grown     []string // nested columns that will hold their source once they have gained its fields

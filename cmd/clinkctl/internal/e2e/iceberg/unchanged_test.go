@@ -22,6 +22,17 @@ func TestFailedRunKeepsTheSchema(t *testing.T) {
 	}
 }
 
+func TestComputedColumnIsWidenedForAValue(t *testing.T) {
+	f := newFixture(t, "sqlite")
+	f.WriteFile("a.csv", "id\n1\n")
+	f.run(0, "--from", f.Path("a.csv"), "--type", "id:int32")
+
+	f.run(0, "--from", f.Path("a.csv"), "--key", "b", "--select", "id::BIGINT + 1 AS id")
+	f.expect(fieldTypes+", "+ids, "id:int [1, 2]")
+	f.run(0, "--from", f.Path("a.csv"), "--key", "c", "--select", "id::BIGINT + 9999999999 AS id")
+	f.expect(fieldTypes+", "+ids, "id:long [1, 2, 10000000000]")
+}
+
 func TestUsersTableIsNotAltered(t *testing.T) {
 	f := newFixture(t, "sqlite")
 	f.WriteFile("a.ndjson", `{"id":1,"s":{"a":1}}`)

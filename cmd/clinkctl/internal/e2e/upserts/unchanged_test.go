@@ -81,6 +81,34 @@ func ownTablesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 			d.exits(0, d.job("t", "", "id,state,price\n2,BW,1\n", "--columns=id:int64,state:string,price:decimal(18,4)")...)
 		})
 	})
+	t.Run("ComputedColumns", func(t *testing.T) {
+		d := newDatabase(t, server, addresses)
+		const list = "--select=id + 1 AS id, state, price * 2 AS price"
+		d.keepsDefinition(func() { d.exits(0, d.job("t", "id", "id,state,price\n2,BW,9.5\n", list, extend)...) })
+
+		d.exits(0, d.job("t", "id", "id,state,price\n3,BW,1.0005\n", list, extend)...)
+		d.assert("SELECT count(*) FROM t WHERE price = 2.001", "1")
+		if definition := d.definitionOfT(); strings.Contains(definition, "bigint") {
+			t.Errorf("a column was widened without need: %s", definition)
+		}
+	})
+	t.Run("DatabaseSource", func(t *testing.T) {
+		d := newDatabase(t, server, addresses+`; CREATE TABLE s (id bigint, state varchar(30), price decimal(18,4));
+			INSERT INTO s VALUES (2, 'BW', 1.25), (3, 'NY', NULL)`)
+		job := []string{"export", d.to, d.to, "--from-table", d.schema + ".s", "--table", d.schema + ".t", "--mode=replace", extend}
+		d.keepsDefinition(func() { d.exits(0, job...) })
+
+		d.sql("INSERT INTO s VALUES (4, 'New York', 1.255)")
+		d.exits(0, job...)
+		d.assert("SELECT state FROM t WHERE price = 1.255", "New York")
+		if definition := d.definitionOfT(); strings.Contains(definition, "bigint") {
+			t.Errorf("a column was widened without need: %s", definition)
+		}
+
+		d.sql("INSERT INTO s VALUES (9999999999, 'BW', 1)")
+		d.exits(0, job...)
+		d.assert("SELECT max(id) FROM t", "9999999999")
+	})
 	t.Run("Select", func(t *testing.T) {
 		d := newDatabase(t, server, addresses)
 		const list = "--select=id, state, price"

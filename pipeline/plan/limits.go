@@ -1,0 +1,25 @@
+package plan
+
+import (
+	"fmt"
+
+	"github.com/clinkctl/clinkctl/format"
+)
+
+// Limit is a table's column that is narrower than the type of the values that it gets. The run has not
+// widened it, and stops at the first value that does not fit, so that a new run can.
+type Limit struct {
+	Table  string `json:"table"` // the Sink.To
+	Column string `json:"column"`
+	Misfit string `json:"misfit"` // a condition on the output row, true if its value does not fit
+}
+
+// LimitError reports a value that exceeds a Limit. It is also a *format.DataError.
+type LimitError struct{ Limit }
+
+func (e *LimitError) Error() string { return e.Unwrap().Error() }
+
+func (e *LimitError) Unwrap() error {
+	return &format.DataError{Offset: format.Unplaced, Column: e.Column,
+		Reason: fmt.Sprintf("a value is too large for its column in %s", e.Table), Advice: "run the job again, which widens it"}
+}

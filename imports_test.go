@@ -21,15 +21,15 @@ var (
 	contracts = with(utilities, "format", "runstate", "runstate/vfs", "stage", "internal/sink/*")
 	// Only connectors may import internal/connector/dbconn, and with it the database drivers.
 	sinks   = with(contracts, "internal/connector/*", "stage/options", "stage/ranged", "stage/internal/*")
-	jobs    = with(contracts, "pipeline/internal/expr/*", "pipeline/plan", "pipeline/source", "pipeline/internal/sources/*")
+	jobs    = with(contracts, "pipeline/expr/*", "pipeline/plan", "pipeline/source", "pipeline/sources/*")
 	sources = with(jobs, "internal/connector/*", "format/jsontext", "pipeline", "pipeline/source/files", "pipeline/source/stream", "pipeline/source/internal/*")
 
 	// The coordinator's groups. Each may import the earlier ones, and none the facade.
-	base    = with(jobs, "publish", "pipeline/internal/base/*")
-	records = with(base, "pipeline/internal/records/*")
-	schema  = with(records, "pipeline/internal/schema/...")
-	execute = with(schema, "pipeline/internal/execute/*", "format/jsontext")
-	prepare = with(execute, "pipeline/internal/prepare/*")
+	base    = with(jobs, "publish", "pipeline/base/*")
+	records = with(base, "pipeline/records/*")
+	schema  = with(records, "pipeline/schema/...")
+	execute = with(schema, "pipeline/execute/*", "format/jsontext")
+	prepare = with(execute, "pipeline/prepare/*")
 )
 
 func with(patterns []string, more ...string) []string { return slices.Concat(patterns, more) }
@@ -69,20 +69,20 @@ var layers = []struct {
 	{"stage/...", with(sinks, "format/jsontext", "format/rowtext", "format/ndjson")},
 	{"publish", contracts},
 
-	{"pipeline/internal/expr/*", with(utilities, "format", "pipeline/internal/expr/*")},
-	{"pipeline/plan", with(contracts, "pipeline/internal/expr/*")},
+	{"pipeline/expr/*", with(utilities, "format", "pipeline/expr/*")},
+	{"pipeline/plan", with(contracts, "pipeline/expr/*")},
 	{"pipeline/source", with(contracts, "pipeline/plan")},
-	{"pipeline/internal/sources/*", jobs},
-	{"pipeline/internal/base/*", base},
-	{"pipeline/internal/records/*", records},
-	{"pipeline/internal/schema/...", schema},
-	{"pipeline/internal/execute/task", with(jobs, "publish", "format/jsontext")}, // the data path knows no journal
-	{"pipeline/internal/execute/*", execute},
-	{"pipeline/internal/prepare/*", prepare},
-	{"pipeline/internal/command/*", with(prepare, "pipeline/internal/command/cluster")},
+	{"pipeline/sources/*", jobs},
+	{"pipeline/base/*", base},
+	{"pipeline/records/*", records},
+	{"pipeline/schema/...", schema},
+	{"pipeline/execute/task", with(jobs, "publish", "format/jsontext")}, // the data path knows no journal
+	{"pipeline/execute/*", execute},
+	{"pipeline/prepare/*", prepare},
+	{"pipeline/command/*", with(prepare, "pipeline/command/cluster")},
 	{"pipeline", with(contracts, "publish")},
 	{"pipeline/job", with(jobs, "pipeline", "internal/connector/envlocation")},
-	{"pipeline/source/duckdb", with(sources, "pipeline/internal/execute/task")},
+	{"pipeline/source/duckdb", with(sources, "pipeline/execute/task")},
 	{"pipeline/source/...", sources},
 
 	{"cmd/clinkctl/internal/ui", with(utilities, "runstate", "runstate/vfs", "pipeline")},

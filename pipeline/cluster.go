@@ -3,7 +3,7 @@ package pipeline
 import (
 	"context"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/runindex"
+	"github.com/clinkctl/clinkctl/pipeline/base/runindex"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/runindex"
+	"github.com/clinkctl/clinkctl/pipeline/base/runindex"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/internal/slowdigest"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 	"github.com/clinkctl/clinkctl/internal/names/template"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/setting"

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/base/ownership"
+	"github.com/clinkctl/clinkctl/pipeline/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"

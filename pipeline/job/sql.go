@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
 // inserts binds the INSERT statements: their common query, and a sink for each.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/transform"
 )
 
 // bindQuery sets source, where and select. targets is nil if the sinks derive their columns, and after an error.

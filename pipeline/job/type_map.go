@@ -12,8 +12,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/manual"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/sources/typemap"
 )
 
 const typeMapKey = "type_map"

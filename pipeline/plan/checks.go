@@ -3,7 +3,7 @@ package plan
 import (
 	"slices"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

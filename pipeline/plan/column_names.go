@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/names/snake"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
+	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

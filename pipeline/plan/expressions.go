@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/names/template"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

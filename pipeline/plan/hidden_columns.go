@@ -5,8 +5,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/names/template"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/transform"
 )
 
 // A Projection yields the plan's Columns, and then hidden columns that only the Program reads: one for

@@ -5,7 +5,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
+	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

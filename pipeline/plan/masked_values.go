@@ -9,8 +9,8 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

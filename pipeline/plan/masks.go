@@ -3,8 +3,8 @@ package plan
 import (
 	"strings"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/lineage"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
 // items parses the select list, and repeats each mask for the columns that it covers.

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/names/template"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
 // A job's SQL and variables can hold what the job hides from its readers, such as a salt or the

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/sqlparse"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/stream"
 	"github.com/clinkctl/clinkctl/runstate"

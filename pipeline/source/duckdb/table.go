@@ -7,8 +7,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/pipeline/internal/execute/task"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
+	"github.com/clinkctl/clinkctl/pipeline/execute/task"
+	"github.com/clinkctl/clinkctl/pipeline/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 )
 
 func TestInOrderReportsTheFirstItemsError(t *testing.T) {

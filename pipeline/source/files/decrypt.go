@@ -14,7 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/pipeline"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
+	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/stage"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
+	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 )
 
 // examined is a file with those of its fields that a journal does not store.

@@ -14,7 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
-	"github.com/clinkctl/clinkctl/pipeline/internal/execute/task"
+	"github.com/clinkctl/clinkctl/pipeline/execute/task"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"

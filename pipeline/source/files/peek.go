@@ -6,7 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
+	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/stage"
 )
 

@@ -3,7 +3,7 @@ package files
 import (
 	"context"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
+	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/remote"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/sources/remote"
+	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 )
 
 // Each step of planning that reads every file works on groups of consecutive files. On a cluster,

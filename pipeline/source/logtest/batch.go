@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/table/migration"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 	"github.com/clinkctl/clinkctl/stage"
 )
 

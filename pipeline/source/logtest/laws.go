@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 	"github.com/clinkctl/clinkctl/stage"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/table/tabledef"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
+	"github.com/clinkctl/clinkctl/pipeline/sources/tableset"
 )
 
 // schemaIndexes has a keyRow for each column of each index of a database.

@@ -10,8 +10,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/pipeline/sources/tableset"
 )
 
 // MariaDB opens a table to report more than its name, so details are requested only for the databases

@@ -15,8 +15,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // decoding reads the events of a window, and reports their row changes to a builder. If the log does

@@ -8,7 +8,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // File names and offsets (places) differ between servers, but global transaction IDs (GTIDs) do not.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // explainUnreadable returns the *changes.Diverged for a log that the server has refused to send. The

@@ -7,7 +7,7 @@ import (
 
 	"github.com/go-mysql-org/go-mysql/client"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // A name with several addresses, or a proxy, can lead each connection to another server. A copy from one

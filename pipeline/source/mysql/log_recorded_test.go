@@ -14,8 +14,8 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/capturetest"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // The logs in testdata are those of testdata/changes.sql. To add a case, extend that file and run

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // After a restart, MySQL loads a table's foreign keys when a session first opens it. Meanwhile, another

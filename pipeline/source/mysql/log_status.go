@@ -9,7 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // Status implements changes.Log. It reports whether the server still has the job's position, how

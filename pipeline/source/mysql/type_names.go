@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/pipeline/sources/typemap"
 )
 
 // typeNames is source.Connector.TypeNames.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/remote"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/pipeline/sources/remote"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

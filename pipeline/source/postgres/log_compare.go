@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // compare does the work of Share for a request that compares the source with its destinations. It

@@ -10,8 +10,8 @@ import (
 
 	"github.com/jackc/pglogrepl"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // decoding turns pgoutput's messages into the change rows of one window. It parses inserts,

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/capturetest"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // windowCase is what happens to the table (id, note, body) between two runs, and the second run's outcome.

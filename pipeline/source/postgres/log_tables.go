@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/clinkctl/clinkctl/internal/table/migration"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // The log omits whatever DDL does to rows. Each run therefore compares the catalog with the state

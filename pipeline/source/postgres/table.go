@@ -10,8 +10,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/remote"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/pipeline/sources/remote"
 )
 
 // table is the sqldb.Database of one table in a catalog's snapshot. All tables share the catalog's

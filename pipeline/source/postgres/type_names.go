@@ -9,7 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
+	"github.com/clinkctl/clinkctl/pipeline/sources/typemap"
 )
 
 // ownNames has the names of the built-in types that source.type_map accepts, by OID.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/pipeline/internal/expr/transform"
+	"github.com/clinkctl/clinkctl/pipeline/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
 

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
+	"github.com/clinkctl/clinkctl/pipeline/sources/typemap"
 )
 
 // typeNames is source.Connector.TypeNames. SQLite accepts any name for a type, so these are the usual ones.

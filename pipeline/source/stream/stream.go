@@ -19,10 +19,10 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"
+	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // Copier decides what one window does for the tables that need a copy. A connector calls Schedule,

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 	"github.com/clinkctl/clinkctl/stage"
 )
 

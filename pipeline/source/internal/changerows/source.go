@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
+	"github.com/clinkctl/clinkctl/pipeline/sources/tableset"
 )
 
 // windowCatalog is a connector's catalog for one window. Its Share reads the log, and gives each

@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/changes"
+	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
 // Slices only add and replace rows. A repeated copy therefore begins with a sweep, which looks up the

@@ -3,8 +3,8 @@ package sqldb
 import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/sources/typemap"
 )
 
 // castAdvice has the flags for a value that does not fit the type which the job gives its column.

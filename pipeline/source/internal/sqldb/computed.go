@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
+	"github.com/clinkctl/clinkctl/pipeline/sources/typemap"
 )
 
 // SourceTypes implements typemap.Described.

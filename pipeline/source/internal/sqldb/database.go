@@ -11,7 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/typemap"
+	"github.com/clinkctl/clinkctl/pipeline/sources/typemap"
 	"github.com/clinkctl/clinkctl/stage"
 )
 

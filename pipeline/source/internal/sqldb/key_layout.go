@@ -6,8 +6,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/sources/keyranges"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/pipeline/sources/keyranges"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/retry"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
+	"github.com/clinkctl/clinkctl/pipeline/sources/keyranges"
 )
 
 // A table that is emptied and filled again between two ranges keeps its definition, but its ranges would

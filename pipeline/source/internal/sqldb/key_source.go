@@ -8,9 +8,9 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/pipeline/sources/keyranges"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

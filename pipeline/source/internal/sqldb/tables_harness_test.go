@@ -22,12 +22,12 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/mysql"
 	"github.com/clinkctl/clinkctl/pipeline/source/postgres"
 	"github.com/clinkctl/clinkctl/pipeline/source/sqlite"
+	"github.com/clinkctl/clinkctl/pipeline/sources/tableset"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 

@@ -19,10 +19,10 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/keyranges"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/pipeline/sources/keyranges"
+	"github.com/clinkctl/clinkctl/pipeline/sources/tableset"
 )
 
 // throughProxy makes later exports connect through a proxy, without TLS.

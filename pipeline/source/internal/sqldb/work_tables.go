@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline/internal/sources/tableset"
+	"github.com/clinkctl/clinkctl/pipeline/sources/tableset"
 )
 
 // workTableName matches the names that gh-ost and pt-online-schema-change give the work tables of a

@@ -1,0 +1,239 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// Contents is what a directory, table or topic has before a run adds to it.
+type Contents struct {
+	Sink     plan.Sink
+	Identity string // "" if clinkctl has never written there
+
+	// HasRows counts any row of a table that can be read. Elsewhere, it counts only those of Exports.
+	HasRows bool
+
+	Exports []*publish.Manifest // of the runs whose rows are still there, oldest first
+	Spent   []*publish.Manifest // of the runs that had no rows, or whose rows are gone
+}
+
+// ContentsQuery selects the exports that ReadContents considers.
+type ContentsQuery struct {
+	// Known are commits that count even if their manifests are gone.
+	Known []*runstate.State
+	// All asks for every export to a directory. Otherwise an empty one costs only its latest manifests.
+	All bool
+	// After lets the search end without any export, unless the latest manifests include a later run's.
+	After runstate.Token
+}
+
+// ReadContents looks into a destination, and modifies nothing. One that does not exist is empty.
+func (scanner *Scanner) ReadContents(ctx context.Context, s plan.Sink, q ContentsQuery) (Contents, error) {
+	c := Contents{Sink: s}
+	hasRows, isCertain, err := scanner.findRows(ctx, s)
+	if err != nil || isCertain && !hasRows {
+		return c, err
+	}
+
+	ledger, err := scanner.OpenLedger(ctx, []plan.Sink{s}, true)
+	defer ledger.Release()
+	if err != nil {
+		return c, err
+	}
+
+	if len(ledger.Open) > 0 {
+		c.Identity = ledger.Open[0].Identity()
+		if err := ledger.addExports(ctx, &c, q); err != nil {
+			return c, outcome.DestinationFailure(s.To, err)
+		}
+	}
+	c.HasRows = hasRows || len(c.Exports) > 0
+	return c, nil
+}
+
+// findRows asks a table whether it has rows. isCertain is false for another kind of destination, and for
+// a table that the user may not read.
+func (scanner *Scanner) findRows(ctx context.Context, s plan.Sink) (hasRows, isCertain bool, _ error) {
+	backend, err := scanner.Catalog.Backend(s.To)
+	finder, ok := backend.Tables.(features.RowFinder)
+	if err != nil || !ok {
+		return false, false, nil // opening the sink reports the error
+	}
+
+	hasRows, err = finder.TableHasRows(ctx, s.Place())
+	if errors.Is(err, stage.ErrUnverifiable) {
+		return false, false, nil
+	}
+	if err != nil {
+		return false, false, outcome.DestinationFailure(s.To, fmt.Errorf("check whether the table has rows: %w", err))
+	}
+	return hasRows, true, nil
+}
+
+// addExports fills in the exports at the ledger's only sink.
+func (l *Ledger) addExports(ctx context.Context, c *Contents, q ContentsQuery) (err error) {
+	isDirectory := c.Sink.Records == nil
+
+	var manifests []*publish.Manifest
+	if q.All && isDirectory {
+		manifests, err = l.Manifests(ctx, c.Sink)
+	} else {
+		manifests, err = l.LatestManifests(ctx, 0, func(run runstate.Token) bool { return run > q.After })
+	}
+	if err != nil {
+		return err
+	}
+
+	for _, s := range q.Known {
+		i := SinkIndex(s.Begun, l.Open[0])
+		if i < 0 || slices.ContainsFunc(manifests, func(m *publish.Manifest) bool { return m.Run == s.Begun.Run }) {
+			continue
+		}
+		m, err := publish.ExpectedManifest(s, i)
+		if err != nil {
+			return err
+		}
+		if l.hasOutput(ctx, m) {
+			manifests = append(manifests, m)
+		}
+	}
+	slices.SortFunc(manifests, func(a, b *publish.Manifest) int { return cmp.Compare(a.Run, b.Run) })
+
+	c.Exports, c.Spent = nil, nil
+	for _, m := range manifests {
+		switch {
+		case m.Rejects || len(m.Tables) > 0 || m.SingleFile() != "": // other destinations share the directory
+		case l.hasOutput(ctx, m):
+			c.Exports = append(c.Exports, m)
+		default:
+			c.Spent = append(c.Spent, m)
+		}
+	}
+
+	if isDirectory && !q.All && len(c.Exports) > 0 {
+		return l.addExports(ctx, c, ContentsQuery{Known: q.Known, All: true})
+	}
+	return nil
+}
+
+// hasOutput reports whether the ledger's only sink may have any of the rows that a manifest lists.
+func (l *Ledger) hasOutput(ctx context.Context, m *publish.Manifest) bool {
+	if m.Rows == 0 || len(m.Artifacts) == 0 {
+		return false
+	}
+
+	files := l.Open[0].Remover
+	if l.Plans[0].Records != nil || files == nil {
+		return l.MayHold(ctx, 0, m)
+	}
+	return slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool {
+		_, err := files.File(ctx, a.Final())
+		return !errors.Is(err, fs.ErrNotExist) // no other error proves that the file is gone
+	})
+}
+
+// KeylessKey returns the sequence of commits that all exports without a key or position share at the
+// ledger's sinks, if they have on_existing: fail. Two runs that have both found a destination empty
+// thus compete for one slot, whatever their jobs and states.
+//
+// The name includes the sinks, so that its claims never stop a job that shares only some of them. It
+// also includes the patterns of a job of many tables, so that other tables can be loaded meanwhile.
+func (l *Ledger) KeylessKey(p plan.Plan) publish.Key {
+	var identities []string
+	for _, sink := range l.Open {
+		identities = append(identities, sink.Identity())
+	}
+	slices.Sort(identities)
+
+	id := fmt.Appendf(nil, "%q %q %q", identities, p.Source.Tables, p.Source.ExcludeTables)
+	return l.Key(guardedPrefix+runstate.DigestOf(id), 0)
+}
+
+// guardedPrefix starts the name of every KeylessKey.
+const guardedPrefix = publish.ReservedKey + "keyless "
+
+// IsGuarded reports whether a run commits under a KeylessKey.
+func IsGuarded(b *runstate.Begun) bool { return strings.HasPrefix(b.Sequence, guardedPrefix) }
+
+// Redone reports whether a later export under the same KeylessKey has left nothing of a run. Such an
+// export lists the runs whose files it deletes. Without any, it has replaced a table's rows or found its
+// destinations empty.
+func (c Commits) Redone(b *runstate.Begun) bool {
+	if !IsGuarded(b) {
+		return false
+	}
+
+	for _, s := range c {
+		later := s.Begun
+		if later.Sequence != b.Sequence || later.Slot <= b.Slot || later.Export() == b.Export() {
+			continue
+		}
+		deletes := slices.ContainsFunc(later.Supersedes, func(old runstate.Superseded) bool { return old.Run == b.Run })
+		if deletes || len(later.Supersedes) == 0 && s.Totals().Rows > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// LastGuarded returns the latest commit record under KeylessKey, or nil.
+func (l *Ledger) LastGuarded(ctx context.Context, p plan.Plan) (*publish.Mark, error) {
+	if len(l.Open) == 0 || len(l.Absent) > 0 {
+		return nil, nil
+	}
+
+	tail, err := l.KeylessKey(p).Tail(ctx)
+	if err != nil {
+		return nil, cmp.Or(outcome.KeyFailure(err), outcome.DestinationFailure(l.Plans[0].To, err))
+	}
+	return tail.Mark, nil
+}
+
+// OtherUnfinished returns a recent commit outside the sequence of KeylessKey whose run has not ended, or
+// nil. Its rows may be visible without a manifest, or be about to appear.
+func (l *Ledger) OtherUnfinished(ctx context.Context, p plan.Plan) (*runstate.State, error) {
+	shared := strings.TrimSuffix(l.KeylessKey(p).ID(), ".json")
+	commits := Commits{}
+	for i, sink := range l.Open {
+		names, err := slotNames(ctx, sink)
+		if err != nil {
+			return nil, outcome.DestinationFailure(l.Plans[i].To, err)
+		}
+		names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, shared) })
+
+		decoder := slotDecoder{sink: sink}
+		slots, err := decoder.read(ctx, names, nil)
+		if err != nil {
+			return nil, outcome.DestinationFailure(l.Plans[i].To, err)
+		}
+		for _, slot := range slots {
+			if slot.Commit != nil {
+				commits[slot.Commit.Begun.Run] = slot.Commit
+			}
+		}
+	}
+
+	for _, s := range commits.NewestFirst()[:min(len(commits), manifestsSearched)] {
+		presence, err := l.Presence(ctx, s)
+		if err != nil {
+			return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+		}
+		if presence.Interrupted && len(presence.Losses) == 0 {
+			return s, nil
+		}
+	}
+	return nil, nil
+}

@@ -1,0 +1,101 @@
+package history
+
+import (
+	"context"
+	"errors"
+
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
+)
+
+// A table keeps its commit records when it is truncated or recreated, so only its rows show the loss.
+// An upserted table is expected to have rows after a run that wrote to it, unless that run has noted
+// that its own deletes left none. Appended tables are not checked, because a consumer may drain them.
+
+// leftEmptyNote names the note that records that a run's own deletes left a table without rows.
+func leftEmptyNote(run runstate.Token) string { return stage.Hidden + "/left-empty-" + string(run) }
+
+// foundEmptyNote names the note that records that a table was found empty after a run. The note is
+// needed because a later run of upserts may add rows and then be retracted, along with the commit
+// record that reports the loss. A mirror needs no note, since its next rows are a whole copy.
+func foundEmptyNote(run runstate.Token) string { return stage.Hidden + "/found-empty-" + string(run) }
+
+// NoteLeftEmpty records that a table has no rows after a run. Call it before the run's manifest is written.
+func NoteLeftEmpty(ctx context.Context, table *features.Sink, run runstate.Token) error {
+	return sinks.PutNote(ctx, table, leftEmptyNote(run), struct{}{})
+}
+
+// RowCheck is the result of Ledger.CheckRows.
+type RowCheck struct {
+	Populated []string // the identities of the tables that have rows
+	Emptied   Losses   // the tables from which someone else has removed all rows
+}
+
+// CheckRows looks for rows in the ledger's upserted tables. run is the last one that has written to
+// them, or "" if there is none.
+func (l *Ledger) CheckRows(ctx context.Context, run runstate.Token) (RowCheck, error) {
+	var check RowCheck
+	for i, table := range l.Open {
+		sink := l.Plans[i]
+		if run == "" || !sink.Upserts() || table.Populated == nil || table.IsDropped() {
+			continue
+		}
+
+		populated, err := table.Populated.HasRows(ctx)
+		switch {
+		case errors.Is(err, stage.ErrUnverifiable):
+			continue
+		case err != nil:
+			// A lock on a table without changes must not stop the job. The next run checks again.
+			message.Warnf("check_skipped", "cannot check whether the table still has rows").
+				Log(l.Log, "destination", sink.To, "error", err)
+			continue
+		case populated:
+			check.Populated = append(check.Populated, table.Identity())
+		}
+
+		emptied, err := l.wasEmptied(ctx, i, run, populated)
+		if err != nil {
+			return check, outcome.DestinationFailure(sink.To, err)
+		}
+		if emptied {
+			check.Emptied = append(check.Emptied, Loss{Sink: sink, Kind: Table, State: Altered, Detail: "it was emptied or recreated"})
+		}
+	}
+	return check, nil
+}
+
+// wasEmptied reports whether a table has lost all rows since a run, and keeps the evidence in a
+// note. populated says whether the table has rows now, in which case only that note can show a loss.
+func (l *Ledger) wasEmptied(ctx context.Context, sink int, run runstate.Token, populated bool) (bool, error) {
+	table := l.Open[sink]
+	usesNote := !l.Plans[sink].Mirrors()
+	if populated && usesNote {
+		return hasNote(ctx, table, foundEmptyNote(run))
+	}
+	if populated {
+		return false, nil
+	}
+
+	emptied, err := leftRows(ctx, table, run)
+	if err != nil || !emptied || !usesNote || l.ReadOnly {
+		return emptied, err
+	}
+	return true, sinks.PutNote(ctx, table, foundEmptyNote(run), struct{}{})
+}
+
+// leftRows reports whether a table had rows when a run finished. It is false for a run that is
+// unfinished, or whose rows were declared lost.
+func leftRows(ctx context.Context, table *features.Sink, run runstate.Token) (bool, error) {
+	manifest, err := readManifest(ctx, table, runstate.ManifestName(run))
+	if err != nil || manifest == nil || len(manifest.Lost) > 0 {
+		return false, err
+	}
+
+	leftEmpty, err := hasNote(ctx, table, leftEmptyNote(run))
+	return !leftEmpty, err
+}

@@ -22,14 +22,15 @@ var (
 	// Only connectors may import internal/connector/dbconn, and with it the database drivers.
 	sinks   = with(contracts, "internal/connector/*", "stage/options", "stage/ranged", "stage/internal/*")
 	jobs    = with(contracts, "pipeline/expr/*", "pipeline/plan", "pipeline/source", "pipeline/sources/*")
-	sources = with(jobs, "internal/connector/*", "format/jsontext", "pipeline", "pipeline/source/files", "pipeline/source/stream", "pipeline/source/internal/*")
+	sources = with(jobs, "internal/connector/*", "format/jsontext", "pipeline/source/files", "pipeline/source/stream", "pipeline/source/internal/*")
 
-	// The coordinator's groups. Each may import the earlier ones, and none the facade.
+	// The coordinator's groups. Each may import the earlier ones, and none package pipeline.
 	base    = with(jobs, "publish", "pipeline/base/*")
 	records = with(base, "pipeline/records/*")
 	schema  = with(records, "pipeline/schema/...")
 	execute = with(schema, "pipeline/execute/*", "format/jsontext")
 	prepare = with(execute, "pipeline/prepare/*")
+	command = with(prepare, "pipeline/command/*")
 )
 
 func with(patterns []string, more ...string) []string { return slices.Concat(patterns, more) }
@@ -41,7 +42,7 @@ var layers = []struct {
 	mayImport []string
 }{
 	{"setting", nil},
-	{"columnar", []string{"internal/message/*"}},
+	{"columnar", []string{"internal/message/..."}},
 	{"internal/message/...", []string{"internal/message/..."}},
 	{"internal/pgp", contracts},
 	{"internal/*", []string{"setting", "internal/*", "internal/message/*"}},
@@ -80,15 +81,15 @@ var layers = []struct {
 	{"pipeline/execute/*", execute},
 	{"pipeline/prepare/*", prepare},
 	{"pipeline/command/*", with(prepare, "pipeline/command/cluster")},
-	{"pipeline", with(contracts, "publish")},
-	{"pipeline/job", with(jobs, "pipeline", "internal/connector/envlocation")},
+	{"pipeline", command},
+	{"pipeline/job", with(jobs, "internal/connector/envlocation")},
 	{"pipeline/source/duckdb", with(sources, "pipeline/execute/task")},
 	{"pipeline/source/...", sources},
 
-	{"cmd/clinkctl/internal/ui", with(utilities, "runstate", "runstate/vfs", "pipeline")},
+	{"cmd/clinkctl/internal/ui", with(utilities, "runstate", "runstate/vfs", "pipeline/base/outcome", "pipeline/records/history")},
 	{"cmd/clinkctl/internal/config", with(utilities, "format", "pipeline/job", "cmd/clinkctl/internal/wiring", "cmd/clinkctl/internal/ui")},
-	{"cmd/clinkctl/internal/status", with(contracts, "pipeline", "pipeline/plan", "cmd/clinkctl/internal/ui")},
-	{"cmd/clinkctl/internal/telemetry", with(utilities, "runstate", "pipeline", "cmd/clinkctl/internal/status")},
+	{"cmd/clinkctl/internal/status", with(command, "pipeline", "cmd/clinkctl/internal/ui")},
+	{"cmd/clinkctl/internal/telemetry", with(command, "pipeline", "cmd/clinkctl/internal/status")},
 	{"cmd/...", []string{"..."}},
 }
 

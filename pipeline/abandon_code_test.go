@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -41,7 +41,7 @@ func TestLateAbandonHasCodeOfRecovery(t *testing.T) {
 		}
 		return vfs.Fault{}
 	})
-	w.run(t, p, "k", pipeline.Done)
+	w.run(t, p, "k", outcome.Done)
 
 	var codes []message.Code
 	e, _ := committed.process()

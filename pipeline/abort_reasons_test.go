@@ -3,7 +3,8 @@ package pipeline_test
 import (
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -15,21 +16,21 @@ func TestCoordinatorReadsStoredAbortReasons(t *testing.T) {
 		"this source cannot be resumed, so the run was aborted and nothing was published; run the export again"
 	for name, reason := range map[string]struct {
 		why  string
-		want pipeline.Code // Done if the export starts over
+		want outcome.Code // Done if the export starts over
 	}{
-		"partial read":      {partialRead, pipeline.Done},
-		"slot lost":         {"another process with the same key superseded this run", pipeline.Done},
-		"yielded":           {"another run committed first", pipeline.Done},
-		"current slot lost": {publish.ErrSlotLost.Error(), pipeline.Done},
-		"current yielded":   {runstate.WhyYielded, pipeline.Done},
-		"other":             {"on_pending: abort", pipeline.Unavailable},
+		"partial read":      {partialRead, outcome.Done},
+		"slot lost":         {"another process with the same key superseded this run", outcome.Done},
+		"yielded":           {"another run committed first", outcome.Done},
+		"current slot lost": {publish.ErrSlotLost.Error(), outcome.Done},
+		"current yielded":   {runstate.WhyYielded, outcome.Done},
+		"other":             {"on_pending: abort", outcome.Unavailable},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, newWorld(t, 1, clusterRows), "k", nil)
 			c.drainAt(isPrepared)
-			c.expect(t, c.worker().Resume(t.Context(), nil, pipeline.ResumeOptions{Abandon: true, Why: reason.why}), pipeline.Done)
+			c.expect(t, c.worker().Resume(t.Context(), nil, run.ResumeOptions{Abandon: true, Why: reason.why}), outcome.Done)
 			c.finish(reason.want)
-			if reason.want == pipeline.Done {
+			if reason.want == outcome.Done {
 				c.checkWhole(t, sourceRows(clusterRows))
 			}
 		})

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -30,21 +32,21 @@ func small(t *testing.T, seed uint64) (*world, plan.Plan) {
 }
 
 // run runs the job in a process of its own, and expects an exit code.
-func (w *world) run(t *testing.T, p plan.Plan, key string, want pipeline.Code) []pipeline.Result {
+func (w *world) run(t *testing.T, p plan.Plan, key string, want outcome.Code) []outcome.Result {
 	t.Helper()
 	e, _ := w.process()
 	return w.expect(t, e.Run(t.Context(), p, key, 0), want)
 }
 
-func (w *world) resume(t *testing.T, want pipeline.Code) []pipeline.Result {
+func (w *world) resume(t *testing.T, want outcome.Code) []outcome.Result {
 	t.Helper()
 	e, _ := w.process()
-	return w.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{}), want)
+	return w.expect(t, e.Resume(t.Context(), nil, run.ResumeOptions{}), want)
 }
 
-func (w *world) expect(t *testing.T, r []pipeline.Result, want pipeline.Code) []pipeline.Result {
+func (w *world) expect(t *testing.T, r []outcome.Result, want outcome.Code) []outcome.Result {
 	t.Helper()
-	if got := pipeline.WorstOf(r); got != want {
+	if got := outcome.WorstOf(r); got != want {
 		t.Fatalf("exit %d, want %d: %s\n%s", got, want, show(r), w.tree())
 	}
 	return r
@@ -133,7 +135,7 @@ func worlds(t *testing.T, w *world, p plan.Plan, key string) []*world {
 		}
 		return vfs.Fault{}
 	})
-	w.run(t, p, key, pipeline.Done)
+	w.run(t, p, key, outcome.Done)
 	w.mem.OnOp(nil)
 	if len(all) < 10 {
 		t.Fatalf("%d records", len(all))
@@ -212,13 +214,13 @@ func obey(t *testing.T, w *world, p plan.Plan, key string) {
 	var said []string
 	for range 12 {
 		e, _ := w.process()
-		r := append(e.Resume(t.Context(), nil, pipeline.ResumeOptions{}), e.Run(t.Context(), p, key, 0)...)
+		r := append(e.Resume(t.Context(), nil, run.ResumeOptions{}), e.Run(t.Context(), p, key, 0)...)
 		w.neverTwice(t)
-		code := pipeline.WorstOf(r)
-		if code == pipeline.Done {
+		code := outcome.WorstOf(r)
+		if code == outcome.Done {
 			return
 		}
-		i := slices.IndexFunc(r, func(r pipeline.Result) bool { return r.Code == code })
+		i := slices.IndexFunc(r, func(r outcome.Result) bool { return r.Code == code })
 		said = append(said, fmt.Sprintf("%d %s -> %s", code, r[i].Error, r[i].Next))
 		w.type_(t, e, r[i])
 		w.neverTwice(t)
@@ -227,16 +229,16 @@ func obey(t *testing.T, w *world, p plan.Plan, key string) {
 }
 
 // type_ types the command that a result ends with.
-func (w *world) type_(t *testing.T, e *pipeline.Engine, r pipeline.Result) {
+func (w *world) type_(t *testing.T, e *pipeline.Engine, r outcome.Result) {
 	t.Helper()
 	words := strings.Fields(r.Next)
 	switch {
 	case strings.Contains(r.Error, "delete those files"):
 		w.removeVisible(t, r.Error)
 	case len(words) >= 3 && words[1] == "resume":
-		e.Resume(t.Context(), words[2:3], pipeline.ResumeOptions{Rebuild: slices.Contains(words, "--rebuild")})
+		e.Resume(t.Context(), words[2:3], run.ResumeOptions{Rebuild: slices.Contains(words, "--rebuild")})
 	case len(words) >= 4 && words[1] == "abandon" && words[2] == "--damaged":
-		e.AbandonDamaged(t.Context(), runstate.Token(words[3]), "a test")
+		e.Operator().AbandonDamaged(t.Context(), runstate.Token(words[3]), "a test")
 	case len(words) >= 3 && words[1] == "abandon":
 		e.Abandon(t.Context(), runstate.Token(words[2]), "a test")
 	case len(words) >= 4 && words[1] == "resolve":

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -21,21 +21,21 @@ func TestConcurrentAdoption(t *testing.T) {
 	locked := 0
 	sweepEvery(t, 1, func(t *testing.T, k int) bool {
 		w, store := committed.fork(), objectstest.New()
-		var rival []pipeline.Result
+		var rival []outcome.Result
 		stalling := &stopping{Memory: store, at: k, onStop: func() {
 			rival = w.elsewhere(store).Run(t.Context(), p, "k", 0)
 		}}
 
 		stalled := w.elsewhere(stalling).Run(t.Context(), p, "k", 0)
-		switch pipeline.WorstOf(stalled) {
-		case pipeline.Locked:
+		switch outcome.WorstOf(stalled) {
+		case outcome.Locked:
 			locked++
-		case pipeline.Done:
+		case outcome.Done:
 		default:
 			t.Errorf("the stalled host: %s", show(stalled))
 		}
 
-		w.expect(t, rival, pipeline.Done)
+		w.expect(t, rival, outcome.Done)
 		w.checkWhole(t, sourceRows(smallRows))
 		return rival != nil
 	})

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -51,7 +53,7 @@ func countSyncs(t *testing.T, files int) map[string]int {
 		return vfs.Fault{}
 	})
 	e, _ := w.process()
-	if results := e.Run(t.Context(), w.plan(), "", 0); pipeline.WorstOf(results) != pipeline.Done {
+	if results := e.Run(t.Context(), w.plan(), "", 0); outcome.WorstOf(results) != outcome.Done {
 		t.Fatal(show(results))
 	}
 	w.mem.OnOp(nil)
@@ -78,8 +80,8 @@ func TestPowerLossInBatches(t *testing.T) {
 	for k, w := range all {
 		w.mem.PowerLoss()
 		e, _ := w.process()
-		results := e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
-		if results = append(results, e.Run(t.Context(), w.plan(), "k", 0)...); pipeline.WorstOf(results) != pipeline.Done {
+		results := e.Resume(t.Context(), nil, run.ResumeOptions{})
+		if results = append(results, e.Run(t.Context(), w.plan(), "k", 0)...); outcome.WorstOf(results) != outcome.Done {
 			t.Fatalf("at operation %d: %s", k*stride, show(results))
 		}
 		if err := w.whole(outA, w.shape.rows); err != nil {

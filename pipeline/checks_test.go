@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -43,9 +45,9 @@ func (w *world) checkNoAggregates(t *testing.T, dir string) {
 }
 
 // recoverChecked resumes whatever a crash has left, repeats the command, and returns its results.
-func recoverChecked(t *testing.T, w *world, checks plan.Checks, key string, subtasks int) []pipeline.Result {
+func recoverChecked(t *testing.T, w *world, checks plan.Checks, key string, subtasks int) []outcome.Result {
 	e, _ := w.process()
-	resumed := e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: subtasks})
+	resumed := e.Resume(t.Context(), nil, run.ResumeOptions{Subtasks: subtasks})
 	return append(resumed, e.Run(t.Context(), w.checkedPlan(checks), key, 0)...)
 }
 
@@ -61,7 +63,7 @@ func TestChecksPassAfterACrashAtEveryOperation(t *testing.T) {
 
 				for k, w := range all {
 					c.apply(w)
-					if r := recoverChecked(t, w, checks, key, 1+k%3); pipeline.WorstOf(r) != pipeline.Done {
+					if r := recoverChecked(t, w, checks, key, 1+k%3); outcome.WorstOf(r) != outcome.Done {
 						t.Fatalf("at operation %d: %s", k+1, show(r))
 					}
 					w.checkWhole(t, sourceRows(sweepRows))
@@ -86,7 +88,7 @@ func TestChecksFailAfterACrashAtEveryOperation(t *testing.T) {
 			for k, w := range all {
 				c.apply(w)
 				r := recoverChecked(t, w, checks, "k", 1+k%3)
-				if r[len(r)-1].Code != pipeline.BadData {
+				if r[len(r)-1].Code != outcome.BadData {
 					t.Fatalf("at operation %d: %s", k+1, show(r))
 				}
 				for _, dir := range []string{outA, outB} {
@@ -108,7 +110,7 @@ func interruptChecked(t *testing.T, w *world, checks plan.Checks) (dir string) {
 	e, _ := w.process()
 	e.OnRun = func(d string) { dir = d }
 	stopAt(e, isPrepared)
-	if r := e.Run(t.Context(), w.checkedPlan(checks), "k", 0); pipeline.WorstOf(r) == pipeline.Done {
+	if r := e.Run(t.Context(), w.checkedPlan(checks), "k", 0); outcome.WorstOf(r) == outcome.Done {
 		t.Fatal("the run was not interrupted")
 	}
 	return dir
@@ -124,7 +126,7 @@ func TestCheckpointsWithoutAggregatesAreStagedAgain(t *testing.T) {
 	must(t, w.mem.Outside().Remove(dir+"/"+names[lost]))
 
 	e, _ := w.process()
-	if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{}); pipeline.WorstOf(r) != pipeline.Done {
+	if r := e.Resume(t.Context(), nil, run.ResumeOptions{}); outcome.WorstOf(r) != outcome.Done {
 		t.Fatal(show(r))
 	}
 	w.checkWhole(t, sourceRows(sweepRows))
@@ -138,17 +140,17 @@ func TestEditedChecksApplyToAnInterruptedRun(t *testing.T) {
 
 	for name, c := range map[string]struct {
 		before, now plan.Checks
-		want        pipeline.Code
+		want        outcome.Code
 	}{
-		"corrected": {wrong, right, pipeline.Done},
-		"skipped":   {wrong, plan.Checks{Skipped: true}, pipeline.Done},
-		"stricter":  {right, wrong, pipeline.BadData},
-		"added":     {plan.Checks{}, wrong, pipeline.BadData},
+		"corrected": {wrong, right, outcome.Done},
+		"skipped":   {wrong, plan.Checks{Skipped: true}, outcome.Done},
+		"stricter":  {right, wrong, outcome.BadData},
+		"added":     {plan.Checks{}, wrong, outcome.BadData},
 	} {
 		w := newWorld(t, *seed, sweepRows)
 		interruptChecked(t, w, c.before)
 		e, _ := w.process()
-		if r := e.Run(t.Context(), w.checkedPlan(c.now), "k", 0); pipeline.WorstOf(r) != c.want {
+		if r := e.Run(t.Context(), w.checkedPlan(c.now), "k", 0); outcome.WorstOf(r) != c.want {
 			t.Errorf("%s: %s", name, show(r))
 		}
 		w.checkNoAggregates(t, state)
@@ -156,7 +158,7 @@ func TestEditedChecksApplyToAnInterruptedRun(t *testing.T) {
 }
 
 func TestClusterEvaluatesChecks(t *testing.T) {
-	for rows, want := range map[int]pipeline.Code{clusterRows: pipeline.Done, clusterRows - 1: pipeline.BadData} {
+	for rows, want := range map[int]outcome.Code{clusterRows: outcome.Done, clusterRows - 1: outcome.BadData} {
 		c := newCluster(t, newWorld(t, 1, clusterRows), "k", func(p *plan.Plan) { p.Checks = exactChecks(rows) })
 		c.drainAt(isPrepared)
 		c.finish(want)

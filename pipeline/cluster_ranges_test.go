@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/sqlite"
@@ -58,14 +60,14 @@ func TestClusterContinuesAfterRange(t *testing.T) {
 			<-first.Stop // Coordinate relays the request asynchronously
 		}
 	}
-	if _, err := c.coordinate(first); !errors.Is(err, pipeline.ErrInterrupted) {
+	if _, err := c.coordinate(first); !errors.Is(err, cluster.ErrInterrupted) {
 		t.Fatalf("a drained coordinator returned %v", err)
 	}
 	name, err := c.coordinate(worker())
 	must(t, err)
-	results, err := worker().SubmissionResults(c.id, name)
+	results, err := worker().Node().SubmissionResults(c.id, name)
 	must(t, err)
-	c.expect(t, results, pipeline.Done)
+	c.expect(t, results, outcome.Done)
 	if rows := results[len(results)-1].Rows; rows != 3 {
 		t.Errorf("the successor exported %d rows, want the remaining 3", rows)
 	}

@@ -14,6 +14,9 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"
@@ -50,19 +53,19 @@ func (s sharedStore) List(ctx context.Context, pattern string) ([]string, error)
 	return s.Store.List(ctx, strings.TrimPrefix(pattern, sharedScheme))
 }
 
-// cluster runs one submission, with a function call in place of the scheduler.
-type cluster struct {
+// testCluster runs one submission, with a function call in place of the scheduler.
+type testCluster struct {
 	*world
 	t        *testing.T
 	store    *objectstest.Memory
 	id       runstate.Token
 	tasks    atomic.Int64
-	dispatch func(context.Context, pipeline.TaskRef) error
+	dispatch func(context.Context, cluster.TaskRef) error
 }
 
-func newCluster(t *testing.T, w *world, key string, edit func(*plan.Plan)) *cluster {
+func newCluster(t *testing.T, w *world, key string, edit func(*plan.Plan)) *testCluster {
 	t.Helper()
-	c := &cluster{world: w, t: t, store: objectstest.New()}
+	c := &testCluster{world: w, t: t, store: objectstest.New()}
 	c.dispatch = c.runTask
 	p := w.plan()
 	p.Source.Path, p.Source.SplitBytes = sharedScheme+p.Source.Path, 100
@@ -73,41 +76,41 @@ func newCluster(t *testing.T, w *world, key string, edit func(*plan.Plan)) *clus
 		edit(&p)
 	}
 	var err error
-	c.id, err = c.worker().Submit(pipeline.Submission{Plan: p, Key: key})
+	c.id, err = c.worker().Node().Submit(cluster.Submission{Plan: p, Key: key})
 	must(t, err)
 	return c
 }
 
-func (c *cluster) worker() *pipeline.Engine { return c.workerOn(c.store) }
+func (c *testCluster) worker() *pipeline.Engine { return c.workerOn(c.store) }
 
-func (c *cluster) workerOn(store runstate.Objects) *pipeline.Engine {
+func (c *testCluster) workerOn(store runstate.Objects) *pipeline.Engine {
 	e := c.elsewhere(store)
 	e.Catalog = sharedCatalog{e.Catalog.(catalog)}
 	return e
 }
 
-func (c *cluster) runTask(ctx context.Context, task pipeline.TaskRef) error {
+func (c *testCluster) runTask(ctx context.Context, task cluster.TaskRef) error {
 	c.tasks.Add(1)
-	return c.worker().RunTask(context.WithoutCancel(ctx), task)
+	return c.worker().Node().RunTask(context.WithoutCancel(ctx), task)
 }
 
-func (c *cluster) coordinate(e *pipeline.Engine) (string, error) {
-	return e.Coordinate(c.t.Context(), pipeline.Coordination{Workflow: runstate.Workflow{ID: "test", Submission: c.id}, Dispatch: c.dispatch})
+func (c *testCluster) coordinate(e *pipeline.Engine) (string, error) {
+	return e.Coordinate(c.t.Context(), cluster.Coordination{Workflow: runstate.Workflow{ID: "test", Submission: c.id}, Dispatch: c.dispatch})
 }
 
 // finish executes a coordinator and returns the export's result.
-func (c *cluster) finish(want pipeline.Code) pipeline.Result {
+func (c *testCluster) finish(want outcome.Code) outcome.Result {
 	c.t.Helper()
 	name, err := c.coordinate(c.worker())
 	must(c.t, err)
-	results, err := c.worker().SubmissionResults(c.id, name)
+	results, err := c.worker().Node().SubmissionResults(c.id, name)
 	must(c.t, err)
 	c.expect(c.t, results, want)
 	return results[len(results)-1]
 }
 
 // drainAt stops a coordinator at a journal record and returns its run.
-func (c *cluster) drainAt(match func(runstate.Record) bool) (run runstate.Token) {
+func (c *testCluster) drainAt(match func(runstate.Record) bool) (run runstate.Token) {
 	c.t.Helper()
 	e := c.worker()
 	e.OnRun = func(dir string) { run = runstate.Token(path.Base(dir)) }
@@ -119,7 +122,7 @@ func (c *cluster) drainAt(match func(runstate.Record) bool) (run runstate.Token)
 			<-e.Stop // Coordinate relays the request asynchronously
 		}
 	}
-	if _, err := c.coordinate(e); !errors.Is(err, pipeline.ErrInterrupted) {
+	if _, err := c.coordinate(e); !errors.Is(err, cluster.ErrInterrupted) {
 		c.t.Fatalf("a drained coordinator returned %v", err)
 	}
 	return run
@@ -138,8 +141,8 @@ func TestClusterExportsAndRebuildsEveryShape(t *testing.T) {
 				t.Errorf("%d tasks ran", c.tasks.Load())
 			}
 			c.loseStaged(t, run, 1)
-			c.expect(t, c.worker().Resume(t.Context(), nil, rebuild), pipeline.Done)
-			c.finish(pipeline.Done)
+			c.expect(t, c.worker().Resume(t.Context(), nil, rebuild), outcome.Done)
+			c.finish(outcome.Done)
 			c.checkWhole(t, nil)
 		})
 	}
@@ -151,7 +154,7 @@ func TestClusterNamesTheManifestsOfAPartialRun(t *testing.T) {
 	c.loseStaged(t, run, 1)
 	want := c.worker().ResolveAll(t.Context(), run, "", runstate.AsLost, "test").Manifests
 
-	r := c.finish(pipeline.NeedsIntervention)
+	r := c.finish(outcome.NeedsIntervention)
 	if r.Outcome != runstate.Partial || len(want) == 0 || !slices.Equal(r.Manifests, want) {
 		t.Errorf("the run is %s with the manifests %q, want %q", r.Outcome, r.Manifests, want)
 	}
@@ -164,9 +167,9 @@ func TestClusterReadsTheResultsOfEveryRelease(t *testing.T) {
 	must(t, err)
 
 	reason := func(name string) string {
-		results, err := c.worker().SubmissionResults(c.id, name)
+		results, err := c.worker().Node().SubmissionResults(c.id, name)
 		must(t, err)
-		c.expect(t, results, pipeline.BadData)
+		c.expect(t, results, outcome.BadData)
 		return results[0].Reason
 	}
 	const unknown = "did not report the cause"
@@ -202,10 +205,10 @@ func TestClusterFencesStalledCoordinator(t *testing.T) {
 				met = true
 				_, successor = c.coordinate(c.worker())
 			}}))
-			if !errors.Is(successor, pipeline.ErrInterrupted) {
+			if !errors.Is(successor, cluster.ErrInterrupted) {
 				must(t, successor)
 			}
-			c.finish(pipeline.Done)
+			c.finish(outcome.Done)
 			must(t, errors.Join(c.whole(outA, sourceRows(4)), c.whole(outB, sourceRows(4))))
 			return met
 		})
@@ -218,19 +221,19 @@ func TestClusterIgnoresStalledTask(t *testing.T) {
 		c := newCluster(t, newWorld(t, 1, clusterRows), "k", nil)
 		var zombie sync.WaitGroup
 		wake := make(chan struct{})
-		c.dispatch = func(ctx context.Context, task pipeline.TaskRef) error {
+		c.dispatch = func(ctx context.Context, task cluster.TaskRef) error {
 			if task.Subtask != c.plan().Subtasks {
 				return c.runTask(ctx, task)
 			}
 			stalled := make(chan bool, 2)
 			zombie.Go(func() {
-				_ = c.workerOn(&stopping{Memory: c.store, at: k, onStop: func() { stalled <- true; <-wake }}).RunTask(t.Context(), task)
+				_ = c.workerOn(&stopping{Memory: c.store, at: k, onStop: func() { stalled <- true; <-wake }}).Node().RunTask(t.Context(), task)
 				stalled <- false
 			})
 			met = <-stalled
 			return io.ErrUnexpectedEOF
 		}
-		c.finish(pipeline.Done)
+		c.finish(outcome.Done)
 		close(wake)
 		zombie.Wait()
 		must(t, errors.Join(c.whole(outA, sourceRows(clusterRows)), c.whole(outB, sourceRows(clusterRows))))
@@ -239,52 +242,52 @@ func TestClusterIgnoresStalledTask(t *testing.T) {
 
 func TestClusterExecutesTaskOnce(t *testing.T) {
 	c := newCluster(t, newWorld(t, 1, clusterRows), "k", nil)
-	c.dispatch = func(ctx context.Context, task pipeline.TaskRef) error {
+	c.dispatch = func(ctx context.Context, task cluster.TaskRef) error {
 		err := c.runTask(ctx, task)
 		if c.runTask(ctx, task) == nil { // as after a workflow reset
 			t.Errorf("task %d ran twice", task.Subtask)
 		}
 		return err
 	}
-	c.finish(pipeline.Done)
+	c.finish(outcome.Done)
 	c.checkWhole(t, sourceRows(clusterRows))
 }
 
 func TestClusterGivesUpAndResumesLocally(t *testing.T) {
 	c := newCluster(t, newWorld(t, 1, clusterRows), "k", nil)
-	c.dispatch = func(ctx context.Context, task pipeline.TaskRef) error {
+	c.dispatch = func(ctx context.Context, task cluster.TaskRef) error {
 		if task.Subtask == c.plan().Subtasks {
 			return c.runTask(ctx, task)
 		}
 		return io.ErrUnexpectedEOF
 	}
-	if r := c.finish(pipeline.Incomplete); r.Rows == 0 {
+	if r := c.finish(outcome.Incomplete); r.Rows == 0 {
 		t.Error("the successful task's rows were not kept")
 	}
-	c.expect(t, c.worker().Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: 4}), pipeline.Done)
+	c.expect(t, c.worker().Resume(t.Context(), nil, run.ResumeOptions{Subtasks: 4}), outcome.Done)
 	c.checkWhole(t, sourceRows(clusterRows))
 }
 
 func TestRepeatedCoordinatorKeepsItsRun(t *testing.T) {
 	t.Run("committed without a key", func(t *testing.T) {
 		c := newCluster(t, newWorld(t, 1, clusterRows), "", nil)
-		c.finish(pipeline.Done)
+		c.finish(outcome.Done)
 		must(t, write(c.mem.Outside(), "/src/3.csv", header+"99,late\n"))
-		c.finish(pipeline.Done)
+		c.finish(outcome.Done)
 		c.checkWhole(t, sourceRows(clusterRows))
 	})
 	t.Run("abandoned", func(t *testing.T) {
 		c := newCluster(t, newWorld(t, 1, clusterRows), "k", nil)
-		c.expect(t, []pipeline.Result{c.worker().Abandon(t.Context(), c.drainAt(isPrepared), "test")}, pipeline.Done)
-		c.finish(pipeline.Unavailable)
-		if runs, err := c.worker().Runs("job"); err != nil || len(runs) != 1 || len(c.staged()) > 0 {
+		c.expect(t, []outcome.Result{c.worker().Abandon(t.Context(), c.drainAt(isPrepared), "test")}, outcome.Done)
+		c.finish(outcome.Unavailable)
+		if runs, err := c.worker().Store().Runs("job"); err != nil || len(runs) != 1 || len(c.staged()) > 0 {
 			t.Errorf("%d runs, staged files %v, error %v", len(runs), c.staged(), err)
 		}
 	})
 	t.Run("in a later checkpoint", func(t *testing.T) {
 		c := newCluster(t, newWorld(t, 1, clusterRows), "", func(p *plan.Plan) { p.CommitCheckpoints = true })
 		c.drainAt(func(r runstate.Record) bool { return r.Ended != nil })
-		c.finish(pipeline.Done)
+		c.finish(outcome.Done)
 		c.checkWhole(t, sourceRows(clusterRows))
 	})
 }
@@ -295,7 +298,7 @@ func TestClusterCountsRejectsOfAllTasks(t *testing.T) {
 			continue
 		}
 		c := newCluster(t, shapedWorld(t, s), "k", func(p *plan.Plan) { p.MaxRejects = int64(len(s.bad) - 1) })
-		if r := c.finish(pipeline.BadData); !strings.Contains(r.Error, "max_rejects") || len(c.staged()) > 0 {
+		if r := c.finish(outcome.BadData); !strings.Contains(r.Error, "max_rejects") || len(c.staged()) > 0 {
 			t.Errorf("%s: %s; staged files: %v", name, r.Error, c.staged())
 		}
 	}
@@ -313,7 +316,7 @@ func TestWorkerRefusesSubmission(t *testing.T) {
 		request, err := c.store.Get(t.Context(), name)
 		must(t, err)
 		must(t, c.store.Replace(t.Context(), name, []byte(strings.Replace(string(request), edit[0], edit[1], 1))))
-		if r := c.finish(pipeline.Usage); !strings.Contains(r.Error, want) {
+		if r := c.finish(outcome.Usage); !strings.Contains(r.Error, want) {
 			t.Errorf("%q lacks %q", r.Error, want)
 		}
 	}
@@ -345,8 +348,8 @@ func TestWorkerDeclinesOnlyWhatItLacks(t *testing.T) {
 		request, err := c.store.Get(t.Context(), name)
 		must(t, err)
 		must(t, c.store.Replace(t.Context(), name, []byte(strings.Replace(string(request), `"format":"csv"`, `"format":"csv",`+setting, 1))))
-		_, err = c.worker().Coordinate(t.Context(), pipeline.Coordination{Workflow: runstate.Workflow{Submission: c.id}, MayDecline: true})
-		if errors.Is(err, pipeline.ErrDeclined) != declines || c.worker().SubmissionPending(c.id) != declines {
+		_, err = c.worker().Coordinate(t.Context(), cluster.Coordination{Workflow: runstate.Workflow{Submission: c.id}, MayDecline: true})
+		if errors.Is(err, cluster.ErrDeclined) != declines || c.worker().Node().SubmissionPending(c.id) != declines {
 			t.Errorf("%s: got %v", setting, err)
 		}
 	}
@@ -354,8 +357,8 @@ func TestWorkerDeclinesOnlyWhatItLacks(t *testing.T) {
 
 func TestCoordinatorRunsDeclinedTasks(t *testing.T) {
 	c := newCluster(t, newWorld(t, 1, clusterRows), "k", nil)
-	_, err := c.worker().Coordinate(t.Context(), pipeline.Coordination{Workflow: runstate.Workflow{Submission: c.id}, RunHere: c.runTask,
-		Dispatch: func(context.Context, pipeline.TaskRef) error { return pipeline.ErrDeclined }})
+	_, err := c.worker().Coordinate(t.Context(), cluster.Coordination{Workflow: runstate.Workflow{Submission: c.id}, RunHere: c.runTask,
+		Dispatch: func(context.Context, cluster.TaskRef) error { return cluster.ErrDeclined }})
 	must(t, err)
 	c.checkWhole(t, sourceRows(clusterRows))
 }
@@ -366,7 +369,7 @@ func TestClusterFillsEverySlot(t *testing.T) {
 	c := newCluster(t, newWorld(t, 1, 2*slots), "k", func(p *plan.Plan) { p.Source.SplitBytes = 1 })
 	var started atomic.Int64
 	full := make(chan struct{})
-	dispatch := func(ctx context.Context, task pipeline.TaskRef) error {
+	dispatch := func(ctx context.Context, task cluster.TaskRef) error {
 		if task.Job == "job" { // not a scan
 			if started.Add(1) == slots {
 				close(full)
@@ -375,7 +378,7 @@ func TestClusterFillsEverySlot(t *testing.T) {
 		}
 		return c.runTask(ctx, task)
 	}
-	_, err := c.worker().Coordinate(t.Context(), pipeline.Coordination{Workflow: runstate.Workflow{Submission: c.id}, Dispatch: dispatch, Slots: func() int { return slots }})
+	_, err := c.worker().Coordinate(t.Context(), cluster.Coordination{Workflow: runstate.Workflow{Submission: c.id}, Dispatch: dispatch, Slots: func() int { return slots }})
 	must(t, err)
 	c.checkWhole(t, sourceRows(2*slots))
 }

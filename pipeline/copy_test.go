@@ -15,7 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/formattest"
 	"github.com/clinkctl/clinkctl/format/parquet"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -31,7 +31,7 @@ func tables(t *testing.T) (*world, plan.Plan) {
 	p.Sinks = []plan.Sink{{To: outA, Format: "parquet", Ext: "parquet", Options: map[string]any{"row_group_bytes": "6MiB", "compression": "none"}}}
 	made := w.fork()
 	e, _ := made.process()
-	made.expect(t, e.Run(t.Context(), p, "", 0), pipeline.Done)
+	made.expect(t, e.Run(t.Context(), p, "", 0), outcome.Done)
 	for name, data := range made.exports(t) {
 		must(t, write(w.mem.Outside(), "/src/"+name, string(data)))
 	}
@@ -115,7 +115,7 @@ func TestTablesAreCopied(t *testing.T) {
 		same := w.fork()
 		e, _ := same.process()
 		e.Workers = workers
-		same.expect(t, e.Run(t.Context(), p, "", 0), pipeline.Done)
+		same.expect(t, e.Run(t.Context(), p, "", 0), outcome.Done)
 		same.hasCopied(t, 2)
 		got := same.exports(t)
 		if first == nil {
@@ -148,16 +148,16 @@ func TestTablesAreCopied(t *testing.T) {
 			}
 			return vfs.Fault{}
 		})
-		code := pipeline.WorstOf(e.Run(t.Context(), p, "k", 0))
+		code := outcome.WorstOf(e.Run(t.Context(), p, "k", 0))
 		f.mem.OnOp(nil)
 		if writes < k {
 			break
 		}
-		if code == pipeline.Incomplete && len(f.view(t).State.Units) > 0 {
+		if code == outcome.Incomplete && len(f.view(t).State.Units) > 0 {
 			stopped++
 			f.readAgain(t)
 		}
-		f.resume(t, pipeline.Done)
+		f.resume(t, outcome.Done)
 		if !slices.Equal(tableRows(t, f.exports(t)), want) {
 			t.Fatalf("stopped at write %d: the rows are other ones", k)
 		}
@@ -179,7 +179,7 @@ func (w *world) readAgain(t *testing.T) {
 	bad := bytes.Clone(data)
 	bad[1<<20] ^= 1
 	changed.replace(t, name, bad)
-	changed.resume(t, pipeline.NeedsIntervention)
+	changed.resume(t, outcome.NeedsIntervention)
 	w.replace(t, name, data)
 }
 
@@ -216,7 +216,7 @@ func TestTablesThatAreRead(t *testing.T) {
 			p.Source, p.Columns, p.Infer, p.Checkpoint.Bytes = plan.Source{Path: "/src/1.parquet", Format: "parquet"}, nil, true, 1<<20
 			p.Sinks = []plan.Sink{{To: outA, Format: "parquet", Ext: "parquet"}}
 			test.change(&p)
-			w.run(t, p, "", pipeline.Done)
+			w.run(t, p, "", outcome.Done)
 			if copied := bytes.Contains(w.view(t).State.Begun.Plan, []byte(`"copied":true`)); copied != test.copied {
 				t.Errorf("copied: %v", copied)
 			}
@@ -252,7 +252,7 @@ func TestEmptyTablesAreCopied(t *testing.T) {
 		p := w.copied()
 		p.Source, p.Columns, p.Infer, p.Checkpoint.Bytes = plan.Source{Path: "/src/*.parquet", Format: "parquet"}, nil, true, 1<<20
 		p.Sinks, p.OnEmpty = []plan.Sink{{To: outA, Format: "parquet", Ext: "parquet"}}, plan.EmptyWrite
-		w.run(t, p, "", pipeline.Done)
+		w.run(t, p, "", outcome.Done)
 		w.hasCopied(t, 1)
 		all := w.exports(t)
 		if got := tableRows(t, all); len(all) != 1 || len(got) != rows {

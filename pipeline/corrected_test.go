@@ -6,7 +6,11 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/export"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
 )
@@ -38,9 +42,9 @@ func (w *mirrorWorld) foreseen(id runstate.Token) (action string) {
 	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		_, found, err := e.Catalog.Sources().Find(w.context(), p)
 		must(w.t, err)
-		runs, err := e.Interrupted(w.context(), p, w.key(), 0, &found)
+		runs, err := e.Exporter().Interrupted(w.context(), p, w.key(), 0, &found)
 		must(w.t, err)
-		if i := slices.IndexFunc(runs, func(r pipeline.InterruptedRun) bool { return r.Run == id }); i >= 0 {
+		if i := slices.IndexFunc(runs, func(r export.InterruptedRun) bool { return r.Run == id }); i >= 0 {
 			action = string(runs[i].Action)
 		}
 	})
@@ -90,7 +94,7 @@ func TestCorrectedCommand(t *testing.T) {
 				w.t.Errorf("plan says %q, want %q", got, tt.want)
 			}
 
-			r := tt.corrected.run(w, pipeline.Done)
+			r := tt.corrected.run(w, outcome.Done)
 			want := rowCounts{r.Run: personRows}
 			if tt.want == "finish" {
 				want[id] = personRows
@@ -122,12 +126,12 @@ func TestCorrectedCommand(t *testing.T) {
 			// Of two exports without a key, only the first to reach a directory may commit there.
 			hasRival := tt.first.to == tt.corrected.to && tt.corrected.key == "" && !tt.corrected.incremental
 			if hasRival {
-				w.expect(w.resume(string(id)), pipeline.Unavailable)
+				w.expect(w.resume(string(id)), outcome.Unavailable)
 				check()
 				return
 			}
 
-			w.expect(w.resume(string(id)), pipeline.Done)
+			w.expect(w.resume(string(id)), outcome.Done)
 			want[id] = personRows
 			check()
 		})
@@ -138,15 +142,15 @@ func TestLeftRunWaitsForACommandThatDescribesIt(t *testing.T) {
 	w := newDesk(t, *seed)
 	wrong := keyedToDir.with(filtering)
 	id := wrong.stoppedAt(w, aCheckpoint, false)
-	keyedToDir.with(toOtherDir).run(w, pipeline.Done, "left unfinished", "destination, filter")
+	keyedToDir.with(toOtherDir).run(w, outcome.Done, "left unfinished", "destination, filter")
 
 	// The filter would not count under another key, had it not been corrected.
-	keyedToDir.with(nextKey).run(w, pipeline.Done, "left unfinished")
+	keyedToDir.with(nextKey).run(w, outcome.Done, "left unfinished")
 	if rows := w.rowsByRun(outA)[id]; rows != 0 {
 		t.Fatalf("%d rows are published", rows)
 	}
 
-	wrong.with(func(c *commandLine) { c.key = "3" }).run(w, pipeline.Done)
+	wrong.with(func(c *commandLine) { c.key = "3" }).run(w, outcome.Done)
 	if rows := w.rowsByRun(outA)[id]; rows != personRows || w.incomplete() != nil {
 		t.Fatalf("%d rows are published, and %v are incomplete", rows, w.incomplete())
 	}
@@ -155,11 +159,11 @@ func TestLeftRunWaitsForACommandThatDescribesIt(t *testing.T) {
 func TestLeftRunIsAbandonedWithoutItsDirectory(t *testing.T) {
 	w := newDesk(t, *seed)
 	id := keyedToDir.stoppedAt(w, aCheckpoint, true)
-	keyedToDir.with(toOtherDir).run(w, pipeline.Done)
+	keyedToDir.with(toOtherDir).run(w, outcome.Done)
 
 	removeAll(t, w.mem.Outside(), outA)
-	keyedToDir.with(toOtherDir).run(w, pipeline.Done, "clinkctl abandon "+string(id))
-	w.expect(w.abandon(id), pipeline.Done)
+	keyedToDir.with(toOtherDir).run(w, outcome.Done, "clinkctl abandon "+string(id))
+	w.expect(w.abandon(id), outcome.Done)
 	if open := w.incomplete(); open != nil {
 		t.Errorf("%v are incomplete", open)
 	}
@@ -171,10 +175,10 @@ func TestLastCopyIsNotDiscarded(t *testing.T) {
 	must(t, w.mem.Outside().Remove("/src/1.csv"))
 
 	corrected := keyedToDir.with(fromOther)
-	corrected.run(w, pipeline.Usage, "only copy", "clinkctl abandon "+string(id))
-	corrected.with(func(c *commandLine) { c.key = "next" }).run(w, pipeline.Done, "left unfinished")
-	w.expect(w.abandon(id), pipeline.Done)
-	corrected.run(w, pipeline.Done)
+	corrected.run(w, outcome.Usage, "only copy", "clinkctl abandon "+string(id))
+	corrected.with(func(c *commandLine) { c.key = "next" }).run(w, outcome.Done, "left unfinished")
+	w.expect(w.abandon(id), outcome.Done)
+	corrected.run(w, outcome.Done)
 }
 
 func TestCorrectedCommandAfterPublishedCheckpoints(t *testing.T) {
@@ -188,10 +192,10 @@ func TestCorrectedCommandAfterPublishedCheckpoints(t *testing.T) {
 		w := newDesk(t, *seed)
 		first := keyedToDir.with(inSteps)
 		id := first.stoppedAt(w, secondLink, true)
-		first.with(masking).run(w, pipeline.Usage, "has published 3 rows")
+		first.with(masking).run(w, outcome.Usage, "has published 3 rows")
 		w.checkRuns(outA, rowCounts{id: 3})
 
-		first.run(w, pipeline.Done)
+		first.run(w, outcome.Done)
 		w.checkRuns(outA, rowCounts{id: personRows})
 	})
 
@@ -200,7 +204,7 @@ func TestCorrectedCommandAfterPublishedCheckpoints(t *testing.T) {
 			w := newDesk(t, *seed)
 			first := byFiles.with(inSteps)
 			first.stoppedAt(w, at, true)
-			first.with(masking).run(w, pipeline.Done)
+			first.with(masking).run(w, outcome.Done)
 			if all := len(w.published(outA)); all != personRows || plainRows(w) != 3 || w.incomplete() != nil {
 				t.Fatalf("the rows are %q, and %v are incomplete", w.published(outA), w.incomplete())
 			}
@@ -217,14 +221,14 @@ func TestStoppedCommandDecidesNothing(t *testing.T) {
 				stop()
 			}
 		}
-		if r := w.expect(e.Run(w.context(), p, "", 0), pipeline.Incomplete); r.State().Decision != runstate.Undecided {
+		if r := w.expect(e.Run(w.context(), p, "", 0), outcome.Incomplete); r.State().Decision != runstate.Undecided {
 			t.Errorf("the decision is %q", r.State().Decision)
 		}
 	})
 
 	// The job no longer has one of its tables.
 	w.from["exclude_tables"] = []any{"orders"}
-	w.run(pipeline.Done, "left unfinished", "(tables)")
+	w.run(outcome.Done, "left unfinished", "(tables)")
 	if rows := w.published("orders"); rows != nil {
 		t.Errorf("orders has %q", rows)
 	}
@@ -238,21 +242,21 @@ func TestClusterLeavesTheRunOfAWrongSubmission(t *testing.T) {
 		corrected.Sinks = p.Sinks[1:]
 		p.Sinks = p.Sinks[:1]
 	})
-	wrong, run := c.id, c.drainAt(isPrepared)
+	wrong, id := c.id, c.drainAt(isPrepared)
 
 	var err error
-	c.id, err = c.worker().Submit(pipeline.Submission{Plan: corrected, Key: "k"})
+	c.id, err = c.worker().Node().Submit(cluster.Submission{Plan: corrected, Key: "k"})
 	must(t, err)
-	if r := c.finish(pipeline.Done); !strings.Contains(strings.Join(r.Warnings, " "), "clinkctl resume "+string(run)) {
+	if r := c.finish(outcome.Done); !strings.Contains(strings.Join(r.Warnings, " "), "clinkctl resume "+string(id)) {
 		t.Errorf("the warnings are %q", r.Warnings)
 	}
 	must(t, c.whole(outB, sourceRows(clusterRows)))
 
 	c.id = wrong
-	c.finish(pipeline.Incomplete)
+	c.finish(outcome.Incomplete)
 	if names, _ := c.visible(outA); len(names) != 1 { // only .clinkctl
 		t.Errorf("the wrong destination has %q", names)
 	}
-	c.expect(t, c.worker().Resume(t.Context(), []string{string(run)}, pipeline.ResumeOptions{}), pipeline.Done)
+	c.expect(t, c.worker().Resume(t.Context(), []string{string(id)}, run.ResumeOptions{}), outcome.Done)
 	must(t, c.whole(outA, sourceRows(clusterRows)))
 }

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -59,8 +59,8 @@ func TestJournalPutBack(t *testing.T) {
 					w := now.fork()
 					w.replace(t, journal, older)
 					if key != "" {
-						w.resume(t, pipeline.Done)
-						w.run(t, p, key, pipeline.Done)
+						w.resume(t, outcome.Done)
+						w.run(t, p, key, outcome.Done)
 					} else {
 						obey(t, w, p, key)
 					}

@@ -12,7 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/retention"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -35,7 +36,7 @@ func TestTuningIsNotPartOfAnExport(t *testing.T) {
 			func() { p.Sinks[1].MaxFileBytes = 1 << 20 },
 		} {
 			tune()
-			w.run(t, p, key, pipeline.Done)
+			w.run(t, p, key, outcome.Done)
 			w.checkWhole(t, sourceRows(sweepRows))
 		}
 	}
@@ -48,7 +49,7 @@ func TestKeylessRetryFinishesOnlyTheInterruptedRun(t *testing.T) {
 
 		joined := w.fork()
 		must(t, write(joined.mem.Outside(), "/src/3.csv", header+"99,new\n"))
-		if r := joined.run(t, w.plan(), "", pipeline.Done); len(r) != 1 || !strings.Contains(show(r), "/src/3.csv") {
+		if r := joined.run(t, w.plan(), "", outcome.Done); len(r) != 1 || !strings.Contains(show(r), "/src/3.csv") {
 			t.Error(show(r))
 		}
 		joined.checkWhole(t, sourceRows(sweepRows))
@@ -59,16 +60,16 @@ func TestKeylessRetryFinishesOnlyTheInterruptedRun(t *testing.T) {
 			must(t, err)
 			grown.replace(t, name, append(data, "99,new\n"...))
 		}
-		grown.run(t, w.plan(), "", pipeline.Done)
+		grown.run(t, w.plan(), "", outcome.Done)
 		grown.checkWhole(t, sourceRows(sweepRows))
 
 		// With another destination, a decided run is finished, and must then not be repeated.
 		if w.view(t).State.Decision == runstate.Commit {
-			w.run(t, w.toSinks("abc"), "", pipeline.Usage)
+			w.run(t, w.toSinks("abc"), "", outcome.Usage)
 			w.checkWhole(t, sourceRows(sweepRows))
 			continue
 		}
-		w.run(t, w.toSinks("abc"), "", pipeline.Done)
+		w.run(t, w.toSinks("abc"), "", outcome.Done)
 		for _, dir := range []string{outA, outB, "/out/c"} {
 			must(t, w.whole(dir, sourceRows(sweepRows)))
 		}
@@ -77,10 +78,10 @@ func TestKeylessRetryFinishesOnlyTheInterruptedRun(t *testing.T) {
 
 func TestEmptiedSinkDoesNotDuplicateAtAnother(t *testing.T) {
 	w := newWorld(t, 1, 4)
-	w.run(t, w.plan(), "", pipeline.Done)
+	w.run(t, w.plan(), "", outcome.Done)
 	removeAll(t, w.mem.Outside(), outB)
 	for range 2 {
-		if r := w.run(t, w.plan(), "", pipeline.Done); !strings.Contains(show(r), "--overwrite") {
+		if r := w.run(t, w.plan(), "", outcome.Done); !strings.Contains(show(r), "--overwrite") {
 			t.Error(show(r))
 		}
 		must(t, w.whole(outA, sourceRows(4)))
@@ -88,14 +89,14 @@ func TestEmptiedSinkDoesNotDuplicateAtAnother(t *testing.T) {
 
 	p := w.plan()
 	p.Overwrite = true
-	w.run(t, p, "", pipeline.Done)
+	w.run(t, p, "", outcome.Done)
 	must(t, w.whole(outA, sourceRows(4)))
 	must(t, w.whole(outB, sourceRows(4)))
 }
 
 func TestOverlapAndEmptyFilesWarn(t *testing.T) {
 	w := newWorld(t, 1, 4)
-	first := w.run(t, w.plan(), "d1", pipeline.Done)
+	first := w.run(t, w.plan(), "d1", outcome.Done)
 	data, err := vfs.ReadFile(w.mem.Outside(), path.Join(outA, runstate.ManifestName(first[0].Run)))
 	must(t, err)
 	if m, err := publish.ReadManifest(data); err != nil || !slices.Equal(m.Sources, []string{"/src/1.csv", "/src/2.csv"}) {
@@ -106,7 +107,7 @@ func TestOverlapAndEmptyFilesWarn(t *testing.T) {
 	var log bytes.Buffer
 	e, _ := w.process()
 	e.Log = slog.New(slog.NewTextHandler(&log, nil))
-	w.expect(t, e.Run(t.Context(), w.plan(), "d2", 0), pipeline.Done)
+	w.expect(t, e.Run(t.Context(), w.plan(), "d2", 0), outcome.Done)
 	for _, want := range []string{`duplicated.* files=/src/1.csv\n`, `zero-byte.* files=/src/3.csv\n`} {
 		if !regexp.MustCompile(want).Match(log.Bytes()) {
 			t.Errorf("no %s in:\n%s", want, &log)
@@ -118,12 +119,12 @@ func TestFailOnSourceChange(t *testing.T) {
 	w := newWorld(t, 1, 4000)
 	p := w.plan()
 	p.FailOnSourceChange, p.Checkpoint.Bytes = true, 1<<20
-	w.run(t, p, "k", pipeline.Done)
+	w.run(t, p, "k", outcome.Done)
 	original := header + strings.Join(sourceRows(2000), "")
-	for text, want := range map[string]pipeline.Code{
-		original:               pipeline.Done,
-		original + "99,late\n": pipeline.NeedsIntervention,
-		strings.Replace(original, "name-1000", "NAME-1000", 1): pipeline.NeedsIntervention,
+	for text, want := range map[string]outcome.Code{
+		original:               outcome.Done,
+		original + "99,late\n": outcome.NeedsIntervention,
+		strings.Replace(original, "name-1000", "NAME-1000", 1): outcome.NeedsIntervention,
 	} {
 		w.replace(t, "/src/1.csv", []byte(text))
 		w.run(t, p, "k", want)
@@ -136,30 +137,30 @@ func TestForgetKeepsTheLastGoodExport(t *testing.T) {
 		"empty file": func(t *testing.T, w *world, p plan.Plan) {
 			p.OnEmpty = plan.EmptyWrite
 			w.replace(t, "/src/1.csv", []byte(header))
-			w.run(t, p, "later", pipeline.Done)
+			w.run(t, p, "later", outcome.Done)
 		},
 		"all rows rejected": func(t *testing.T, w *world, p plan.Plan) {
 			p.MaxRejects, p.Sinks = 1, append(p.Sinks, plan.Sink{To: outBad, Format: plan.RejectsFormat, Ext: plan.RejectsExt, Rejects: true})
 			w.replace(t, "/src/1.csv", []byte(header+"1,2,3\n"))
-			w.run(t, p, "later", pipeline.Done)
+			w.run(t, p, "later", outcome.Done)
 		},
 		"manifest at one sink": func(t *testing.T, w *world, p plan.Plan) {
 			r := w.other().Run(t.Context(), p, "later", 0)
 			must(t, w.mem.Outside().Remove(path.Join(outB, runstate.ManifestName(r[0].Run))))
 		},
-		"backfill": func(t *testing.T, w *world, p plan.Plan) { w.run(t, p, "2026-01-01", pipeline.Done) },
+		"backfill": func(t *testing.T, w *world, p plan.Plan) { w.run(t, p, "2026-01-01", outcome.Done) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, 1, 4)
 			p := w.plan()
 			p.Source.Path = "/src/1.csv"
 			for _, key := range []string{"2026-12-23", "2026-12-24"} {
-				w.run(t, p, key, pipeline.Done)
+				w.run(t, p, key, outcome.Done)
 				must(t, w.clock.Sleep(t.Context(), time.Hour))
 			}
 			later(t, w, p)
 			e, _ := w.process()
-			exports, err := e.Forget(t.Context(), p.Name, &p, pipeline.Retention{Last: 1}, true)
+			exports, err := retention.Forget(t.Context(), e.Scanner(), p.Name, &p, retention.Retention{Last: 1}, true)
 			if err != nil || len(exports) != 3 || exports[1].Forgotten || !exports[2].Forgotten {
 				t.Fatalf("%+v, %v", exports, err)
 			}
@@ -170,13 +171,13 @@ func TestForgetKeepsTheLastGoodExport(t *testing.T) {
 func TestForgetCountsEachVariableValueSeparately(t *testing.T) {
 	w := newWorld(t, 1, 4)
 	for i, region := range []string{"a", "b", "b"} {
-		w.run(t, w.toSinks(region), strconv.Itoa(i), pipeline.Done)
+		w.run(t, w.toSinks(region), strconv.Itoa(i), outcome.Done)
 		must(t, w.clock.Sleep(t.Context(), time.Hour))
 	}
 	p := w.toSinks("a")
 	p.Sinks[0].To = "/out/{region}"
 	e, _ := w.process()
-	_, err := e.Forget(t.Context(), p.Name, &p, pipeline.Retention{Last: 1}, true)
+	_, err := retention.Forget(t.Context(), e.Scanner(), p.Name, &p, retention.Retention{Last: 1}, true)
 	must(t, errors.Join(err, w.whole(outA, sourceRows(4)), w.whole(outB, sourceRows(4))))
 }
 

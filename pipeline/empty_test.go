@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -21,13 +21,13 @@ func TestOnEmpty(t *testing.T) {
 		"no line end":      {"id,name", "id,name"},
 	}
 	tests := map[plan.OnEmpty]struct {
-		code      pipeline.Code
+		code      outcome.Code
 		artifacts int
 		manifest  bool
 	}{
-		plan.EmptySkip:  {pipeline.Done, 0, true},
-		plan.EmptyWrite: {pipeline.Done, 1, true},
-		plan.EmptyFail:  {pipeline.BadData, 0, false},
+		plan.EmptySkip:  {outcome.Done, 0, true},
+		plan.EmptyWrite: {outcome.Done, 1, true},
+		plan.EmptyFail:  {outcome.BadData, 0, false},
 	}
 	for name, source := range sources {
 		for value, test := range tests {
@@ -105,7 +105,7 @@ func TestBadLastRow(t *testing.T) {
 	for _, key := range keys {
 		w, p := small(t, *seed)
 		p = typed(p)
-		w.run(t, p, "before", pipeline.Done)
+		w.run(t, p, "before", outcome.Done)
 		w.eachRow(t, 1)
 		text, err := vfs.ReadFile(w.mem.Outside(), "/src/2.csv")
 		must(t, err)
@@ -121,7 +121,7 @@ func TestBadLastRow(t *testing.T) {
 			}
 		}
 		plain := w.fork()
-		r := plain.run(t, p, key, pipeline.BadData)
+		r := plain.run(t, p, key, outcome.BadData)
 		if want := "/src/2.csv"; !strings.Contains(r[0].Error, want) || !strings.Contains(r[0].Error, "not a number") {
 			t.Fatal(show(r))
 		}
@@ -130,18 +130,18 @@ func TestBadLastRow(t *testing.T) {
 			full := w.fork()
 			met := full.fullDisk(n)
 			e, _ := full.process()
-			code := pipeline.WorstOf(e.Run(t.Context(), p, key, 0))
+			code := outcome.WorstOf(e.Run(t.Context(), p, key, 0))
 			full.mem.OnOp(nil)
 			if !met() {
 				break
 			}
-			if code != pipeline.BadData && code != pipeline.Unavailable && code != pipeline.Incomplete {
+			if code != outcome.BadData && code != outcome.Unavailable && code != outcome.Incomplete {
 				t.Fatalf("full disk from operation %d on: exit %d", n, code)
 			}
-			if begun := len(full.journals(state)) > len(w.journals(state)); begun == (code == pipeline.Unavailable) {
+			if begun := len(full.journals(state)) > len(w.journals(state)); begun == (code == outcome.Unavailable) {
 				t.Fatalf("full disk from operation %d on: exit %d, begun: %v", n, code, begun)
 			}
-			full.run(t, p, key, pipeline.BadData)
+			full.run(t, p, key, outcome.BadData)
 			check(full)
 		}
 		for k := 1; ; k += 2 {
@@ -154,7 +154,7 @@ func TestBadLastRow(t *testing.T) {
 				break
 			}
 			f.mem.PowerLoss()
-			f.run(t, p, key, pipeline.BadData)
+			f.run(t, p, key, outcome.BadData)
 			check(f)
 		}
 	}
@@ -164,7 +164,7 @@ func TestBadLastRow(t *testing.T) {
 func TestHeadersDiffer(t *testing.T) {
 	w, p := small(t, *seed)
 	w.replace(t, "/src/2.csv", []byte("id,other\n1,2\n"))
-	r := w.run(t, p, "k", pipeline.BadData)
+	r := w.run(t, p, "k", outcome.BadData)
 	if !strings.Contains(r[0].Error, "/src/2.csv") || len(w.journals(state)) > 0 {
 		t.Fatal(show(r))
 	}

@@ -1,5 +1,5 @@
-// Package pipeline is the coordinator's facade. Engine forwards each command to one of the packages
-// in pipeline/internal, none of which knows it. ARCHITECTURE.md describes them.
+// Package pipeline connects the coordinator's services, which are in its subdirectories and do not
+// know it. ARCHITECTURE.md describes them.
 package pipeline
 
 import (
@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
@@ -28,7 +29,7 @@ type Engine struct {
 	FS        vfs.FS
 	State     string // state directory, absolute
 	Home      string // the state location as shown in messages
-	Catalog   Catalog
+	Catalog   process.Catalog
 	Patience  publish.RetryPolicy
 	Random    io.Reader // must be cryptographic in production, so that run IDs never repeat
 	Log       *slog.Logger
@@ -36,10 +37,10 @@ type Engine struct {
 	Interrupt <-chan struct{} // optional; closed before Stop if a user asks for that, as with Ctrl-C
 	Workers   int             // encoding goroutines shared by the subtasks; never affects the output
 	Wait      time.Duration   // how long to wait for a run that another process owns
-	Process   Process
-	Progress  *Progress
+	Process   process.Identity
+	Progress  *outcome.Progress
 	OnRun     func(dir string)                       // optional; called when work on a run starts
-	OnLeft    func(Result)                           // optional; called when it ends, before the lock is released
+	OnLeft    func(outcome.Result)                   // optional; called when it ends, before the lock is released
 	OnRecord  func(*runstate.State, runstate.Record) // optional; called after each journal record
 	Flags     string                                 // flags to repeat in suggested commands, such as " --state /x"
 	Getenv    func(string) string                    // optional; resolves env: references and getenv in journaled plans
@@ -51,9 +52,9 @@ type Engine struct {
 	ended       sync.Map // cache of ended runs: directory to Entry
 }
 
-// parts returns the services for one call of a method. They share only the engine's caches, so a
+// Exporter returns the services for one operation. They share only the engine's caches, so a
 // cluster's coordinator can reconfigure its own.
-func (e *Engine) parts() *export.Exporter {
+func (e *Engine) Exporter() *export.Exporter {
 	env := &process.Env{Catalog: e.Catalog, Retry: e.Patience, Random: e.Random, Log: e.Log, Stop: e.Stop, Interrupt: e.Interrupt,
 		Workers: e.Workers, Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Getenv: e.Getenv, AllowEnv: e.AllowEnv, AllowKeys: e.AllowKeys}
 	store := &runstore.Store{Env: env, FS: e.FS, Dir: e.State, Home: e.Home, OnRecord: e.OnRecord, Ended: &e.ended}
@@ -65,13 +66,25 @@ func (e *Engine) parts() *export.Exporter {
 	return &export.Exporter{Scanner: scanner, Schema: resolver, Runner: runner}
 }
 
-func (e *Engine) attempts() attempts.Log { return attempts.Log{Store: e.parts().Store} }
+// Store returns the state.
+func (e *Engine) Store() *runstore.Store { return e.Exporter().Store }
 
-func (e *Engine) node() *cluster.Node {
-	return &cluster.Node{Exporter: e.parts(), OnStopReplaced: func(stop <-chan struct{}) { e.Stop = stop }}
+// Sinks returns the service that opens destinations.
+func (e *Engine) Sinks() *sinks.Opener { return e.Exporter().Sinks }
+
+// Scanner returns the reader of the destinations' records. It works without a state.
+func (e *Engine) Scanner() *history.Scanner { return e.Exporter().Scanner }
+
+// Attempts returns the record of failed attempts and findings.
+func (e *Engine) Attempts() attempts.Log { return attempts.Log{Store: e.Store()} }
+
+// Node returns this process as a member of a cluster. It needs an engine of its own to run a task.
+func (e *Engine) Node() *cluster.Node {
+	return &cluster.Node{Exporter: e.Exporter(), OnStopReplaced: func(stop <-chan struct{}) { e.Stop = stop }}
 }
 
-func (e *Engine) operator() *repair.Operator {
-	node := e.node()
+// Operator returns the service that resumes, abandons and resolves runs.
+func (e *Engine) Operator() *repair.Operator {
+	node := e.Node()
 	return &repair.Operator{Exporter: node.Exporter, StopWorkflow: node.StopCoordinator}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -36,7 +36,7 @@ func TestStageDeletedBeforeTheDecision(t *testing.T) {
 			at := stateOf(t, worlds(t, w, p, key), allPrepared)
 			name, lost := at.stagedFile(t, sink, 2)
 			must(t, at.mem.Outside().Remove(name))
-			at.resume(t, pipeline.Done)
+			at.resume(t, outcome.Done)
 			at.checkWhole(t, sourceRows(smallRows))
 			s := at.view(t).State
 			dropped := 0
@@ -63,25 +63,25 @@ func TestStageDeletedAfterTheDecision(t *testing.T) {
 		at := stateOf(t, worlds(t, w, p, key), decided)
 		name, lost := at.stagedFile(t, 0, 2)
 		must(t, at.mem.Outside().Remove(name))
-		r := at.resume(t, pipeline.NeedsIntervention)
+		r := at.resume(t, outcome.NeedsIntervention)
 		if !strings.Contains(r[0].Error, "LOST: "+lost.Name) || !strings.Contains(r[0].Error, "2 rows") {
 			t.Fatal(show(r))
 		}
 		if got := len(at.visibleRows(t, outB)); got != smallRows {
 			t.Fatalf("%d rows at the other sink", got)
 		}
-		at.run(t, p, key, pipeline.NeedsIntervention)
+		at.run(t, p, key, outcome.NeedsIntervention)
 		e, _ := at.process()
 		run := r[0].Run
-		for _, refused := range []pipeline.Result{
+		for _, refused := range []outcome.Result{
 			e.Resolve(t.Context(), run, lost.Name, "", runstate.AsLost, ""),
 			e.Resolve(t.Context(), run, "sub0-"+string(run)+"-000009.csv", "", runstate.AsLost, "no such thing"),
 		} {
-			if refused.Code != pipeline.NeedsIntervention && refused.Code != pipeline.Usage {
+			if refused.Code != outcome.NeedsIntervention && refused.Code != outcome.Usage {
 				t.Fatalf("not refused: %+v", refused)
 			}
 		}
-		at.expect(t, []pipeline.Result{e.Resolve(t.Context(), run, lost.Name, "", runstate.AsLost, "the disk was cleaned")}, pipeline.Done)
+		at.expect(t, []outcome.Result{e.Resolve(t.Context(), run, lost.Name, "", runstate.AsLost, "the disk was cleaned")}, outcome.Done)
 		for _, dir := range []string{outA, outB} {
 			text, err := vfs.ReadFile(at.mem.Outside(), path.Join(dir, runstate.ManifestName(run)))
 			must(t, err)
@@ -94,7 +94,7 @@ func TestStageDeletedAfterTheDecision(t *testing.T) {
 				t.Fatalf("%s", text)
 			}
 		}
-		at.run(t, p, key, pipeline.NeedsIntervention) // whoever asks for the key is told
+		at.run(t, p, key, outcome.NeedsIntervention) // whoever asks for the key is told
 		at.neverTwice(t)
 	}
 }
@@ -115,18 +115,18 @@ func TestUnmountedDestination(t *testing.T) {
 					ended := at.view(t).State.Ended != nil
 					before, _ := vfs.ReadFile(at.mem.Outside(), at.journals(state)[0])
 					if !ended {
-						at.resume(t, pipeline.Incomplete)
+						at.resume(t, outcome.Incomplete)
 						e, _ := at.process()
 						run := at.view(t).State.Begun.Run
-						at.expect(t, []pipeline.Result{e.Abandon(t.Context(), run, "why")}, pipeline.Incomplete)
+						at.expect(t, []outcome.Result{e.Abandon(t.Context(), run, "why")}, outcome.Incomplete)
 					}
 					after, _ := vfs.ReadFile(at.mem.Outside(), at.journals(state)[0])
 					if string(before) != string(after) {
 						t.Fatalf("record %d: the journal says more than before", i+1)
 					}
 					must(t, at.mem.Mount(outB))
-					at.resume(t, pipeline.Done)
-					at.run(t, p, key, pipeline.Done)
+					at.resume(t, outcome.Done)
+					at.run(t, p, key, outcome.Done)
 					at.checkWhole(t, sourceRows(smallRows))
 				}
 			})
@@ -152,18 +152,18 @@ func TestForeignFileInTheWay(t *testing.T) {
 					continue // published, and not finished yet
 				}
 				must(t, write(w.mem.Outside(), name, "not ours\n"))
-				r := w.resume(t, pipeline.NeedsIntervention)
+				r := w.resume(t, outcome.NeedsIntervention)
 				if !strings.Contains(r[0].Error, h.Name) || !strings.HasPrefix(r[0].Next, "clinkctl resume ") {
 					t.Fatal(show(r))
 				}
-				w.run(t, p, key, pipeline.NeedsIntervention)
+				w.run(t, p, key, outcome.NeedsIntervention)
 				text, err := vfs.ReadFile(w.mem.Outside(), name)
 				must(t, err)
 				if string(text) != "not ours\n" {
 					t.Fatalf("%s was changed", name)
 				}
 				must(t, w.mem.Outside().Rename(name, "/src/moved"))
-				w.resume(t, pipeline.Done)
+				w.resume(t, outcome.Done)
 				w.checkWhole(t, sourceRows(smallRows))
 			}
 		}
@@ -176,9 +176,9 @@ func TestForeignManifest(t *testing.T) {
 	at := stateOf(t, worlds(t, w, p, "k"), halfFinished)
 	name := path.Join(outA, runstate.ManifestName(at.view(t).State.Begun.Run))
 	must(t, write(at.mem.Outside(), name, "{}"))
-	at.resume(t, pipeline.NeedsIntervention)
+	at.resume(t, outcome.NeedsIntervention)
 	must(t, at.mem.Outside().Remove(name))
-	at.resume(t, pipeline.Done)
+	at.resume(t, outcome.Done)
 	at.checkWhole(t, sourceRows(smallRows))
 }
 
@@ -189,18 +189,18 @@ func TestUnknownArtifact(t *testing.T) {
 	run := at.view(t).State.Begun.Run
 	name := path.Join(outA, "sub7-"+string(run)+"-000001.csv")
 	must(t, write(at.mem.Outside(), name, header))
-	r := at.resume(t, pipeline.NeedsIntervention)
+	r := at.resume(t, outcome.NeedsIntervention)
 	if !strings.Contains(r[0].Next, "abandon --damaged") {
 		t.Fatal(show(r))
 	}
 	e, _ := at.process()
-	res, aside := e.AbandonDamaged(t.Context(), run, "tests")
-	at.expect(t, []pipeline.Result{res}, pipeline.Done)
+	res, aside := e.Operator().AbandonDamaged(t.Context(), run, "tests")
+	at.expect(t, []outcome.Result{res}, outcome.Done)
 	if len(aside.Visible) != 1 || aside.Visible[0].Names[0] != path.Base(name) {
 		t.Fatalf("%+v", aside)
 	}
-	at.run(t, p, "", pipeline.NeedsIntervention) // while something of it is visible, its key is not free
+	at.run(t, p, "", outcome.NeedsIntervention) // while something of it is visible, its key is not free
 	must(t, at.mem.Outside().Remove(name))
-	at.run(t, p, "", pipeline.Done)
+	at.run(t, p, "", outcome.Done)
 	at.wholeRows(t, sourceRows(smallRows))
 }

@@ -11,16 +11,20 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/retention"
+	"github.com/clinkctl/clinkctl/pipeline/command/verify"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
 // checkHistory fails unless the job's exports are as given, each as "key state rows destinations".
-func checkHistory(t *testing.T, e *pipeline.Engine, p plan.Plan, want ...string) []pipeline.PastExport {
+func checkHistory(t *testing.T, e *pipeline.Engine, p plan.Plan, want ...string) []history.Export {
 	t.Helper()
-	exports, err := e.History(t.Context(), pipeline.Scope{Job: p.Name, Plan: &p}, &pipeline.Activity{})
+	exports, err := e.Scanner().Exports(t.Context(), history.Scope{Job: p.Name, Plan: &p}, &history.Activity{})
 	must(t, err)
 	var got []string
 	for _, x := range exports {
@@ -56,14 +60,14 @@ func TestHistoryStates(t *testing.T) {
 	for _, key := range []string{"chain", "consumed", "forgotten", "replaced", "restored", "unfinished"} {
 		q := p
 		q.CommitCheckpoints = key == "chain"
-		runs[key] = w.run(t, q, key, pipeline.Done)[0].Run
+		runs[key] = w.run(t, q, key, outcome.Done)[0].Run
 	}
 	other := p
 	other.Identity = &runstate.JobIdentity{Variables: map[string]string{"region": "us"}}
-	w.run(t, other, "foreign", pipeline.Done)
+	w.run(t, other, "foreign", outcome.Done)
 	other, other.Overwrite = p, true
-	w.run(t, other, "replaced", pipeline.Done)
-	_, err := w.other().Forget(t.Context(), p.Name, &p, pipeline.Retention{Key: "forgotten"}, true)
+	w.run(t, other, "replaced", outcome.Done)
+	_, err := retention.Forget(t.Context(), w.other().Scanner(), p.Name, &p, retention.Retention{Key: "forgotten"}, true)
 	must(t, err)
 	away := outA // the destination without the commit records
 	if len(stage.Marks(w.names(t, path.Join(outA, stage.Hidden)))) > len(stage.Marks(w.names(t, path.Join(outB, stage.Hidden)))) {
@@ -119,7 +123,7 @@ func (r *revertible) wrap(sink stage.Sink) stage.Sink {
 
 func checkVerify(t *testing.T, e *pipeline.Engine, p plan.Plan, problem, note string) {
 	t.Helper()
-	v, err := e.Verify(t.Context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.VerifyOptions{}, &pipeline.Activity{})
+	v, err := verify.Verify(t.Context(), e.Scanner(), history.Scope{Job: p.Name, Plan: &p}, verify.VerifyOptions{}, &history.Activity{})
 	must(t, err)
 	if len(v.Problems) != min(len(problem), 1) || !strings.Contains(fmt.Sprint(v.Problems), problem) || !strings.Contains(fmt.Sprint(v.Notes), note) {
 		t.Fatalf("want problem %q and note %q, got %+v", problem, note, v)
@@ -129,7 +133,7 @@ func checkVerify(t *testing.T, e *pipeline.Engine, p plan.Plan, problem, note st
 func TestVerifyLostKey(t *testing.T) {
 	w, p := small(t, *seed)
 	p.Sinks = p.Sinks[:1]
-	run := w.run(t, p, "k", pipeline.Done)[0].Run
+	run := w.run(t, p, "k", outcome.Done)[0].Run
 	manifest := path.Join(outA, runstate.ManifestName(run))
 	text, err := vfs.ReadFile(w.mem.Outside(), manifest)
 	must(t, err)
@@ -141,7 +145,7 @@ func TestVerifyLostKey(t *testing.T) {
 	checkHistory(t, w.other(), p, fmt.Sprint("k lost ", smallRows, " 1"))
 
 	w.wrap, p.Overwrite = nil, true
-	w.run(t, p, "k", pipeline.Done)
+	w.run(t, p, "k", outcome.Done)
 	must(t, write(w.mem.Outside(), manifest, string(text))) // a table keeps it
 	w.wrap, table.empty = table.wrap, false
 	checkVerify(t, w.other(), p, "", "deleted were skipped")
@@ -155,7 +159,7 @@ func TestVerifyLossBeforeMove(t *testing.T) {
 	var runs []runstate.Token
 	for i := range 3 {
 		w.arrive(t, smallRows+i)
-		runs = append(runs, w.run(t, p, "", pipeline.Done)[0].Run)
+		runs = append(runs, w.run(t, p, "", outcome.Done)[0].Run)
 	}
 	table := &revertible{undone: runs[0]}
 	w.wrap = table.wrap
@@ -163,15 +167,15 @@ func TestVerifyLossBeforeMove(t *testing.T) {
 	checkVerify(t, e, p, "was rolled back", "")
 	move := p
 	move.Amendment = &plan.Amendment{MoveTo: string(runs[2])}
-	w.run(t, move, "", pipeline.Done)
+	w.run(t, move, "", outcome.Done)
 	e, _ = w.process()
-	v, err := e.Verify(t.Context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.VerifyOptions{}, &pipeline.Activity{})
+	v, err := verify.Verify(t.Context(), e.Scanner(), history.Scope{Job: p.Name, Plan: &p}, verify.VerifyOptions{}, &history.Activity{})
 	must(t, err)
-	if slices.ContainsFunc(v.Problems, func(f pipeline.Finding) bool { return f.Kind != "unlisted" }) || !strings.Contains(fmt.Sprint(v.Notes), "has been moved since") {
+	if slices.ContainsFunc(v.Problems, func(f verify.Finding) bool { return f.Kind != "unlisted" }) || !strings.Contains(fmt.Sprint(v.Notes), "has been moved since") {
 		t.Fatalf("%+v", v) // unlike a table, the directory still has the run's files
 	}
 	w.arrive(t, smallRows+3)
-	table.undone = w.run(t, p, "", pipeline.Done)[0].Run
+	table.undone = w.run(t, p, "", outcome.Done)[0].Run
 	e, _ = w.process()
 	checkVerify(t, e, p, "was rolled back", "")
 }
@@ -207,7 +211,7 @@ func TestSearchEntersFewDirectories(t *testing.T) {
 		return q
 	}
 	for _, dir := range []string{"dt=1", "other", "old/dt=1"} {
-		w.run(t, in(dir, p.Name), strings.TrimPrefix(dir, "dt="), pipeline.Done)
+		w.run(t, in(dir, p.Name), strings.TrimPrefix(dir, "dt="), outcome.Done)
 	}
 	entered := w.visited(func() { checkHistory(t, w.other(), in("dt={key}", p.Name), fmt.Sprint("1 done ", smallRows, " 1")) })
 	if !slices.Equal(entered, []string{"dt=1"}) {
@@ -215,7 +219,7 @@ func TestSearchEntersFewDirectories(t *testing.T) {
 	}
 
 	for i := 2; i <= 11; i++ {
-		w.run(t, in(fmt.Sprint("dt=", i), p.Name), fmt.Sprint(i), pipeline.Done)
+		w.run(t, in(fmt.Sprint("dt=", i), p.Name), fmt.Sprint(i), outcome.Done)
 	}
 	for name, want := range map[string]int{p.Name: 1, "new": 8} {
 		next := in("dt=12", name)
@@ -224,7 +228,7 @@ func TestSearchEntersFewDirectories(t *testing.T) {
 		entered = w.visited(func() {
 			src, _, err := w.other().Catalog.Sources().Find(t.Context(), next)
 			must(t, err)
-			_, _, err = w.other().Inferred(t.Context(), next, src)
+			_, _, err = w.other().Exporter().Schema.Resolve(t.Context(), next, src)
 			must(t, err)
 		})
 		if entered = slices.DeleteFunc(entered, func(dir string) bool { return dir == "dt=12" }); len(entered) != want || !slices.Contains(entered, "dt=11") {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
@@ -51,17 +52,17 @@ func TestStalledOwnerKeepsSuccessorsFiles(t *testing.T) {
 	w, store := newWorld(t, 1, sweepRows), objectstest.New()
 	first := w.elsewhere(store)
 	stopAt(first, func(r runstate.Record) bool { return r.Attempt != nil })
-	w.expect(t, first.Run(t.Context(), w.plan(), "k", 0), pipeline.Incomplete)
+	w.expect(t, first.Run(t.Context(), w.plan(), "k", 0), outcome.Incomplete)
 	stalled := w.elsewhere(store)
 	stalled.OnRecord = func(_ *runstate.State, r runstate.Record) {
 		if r.Attempt != nil {
 			next := w.elsewhere(store)
 			stopAt(next, isDecision)
-			w.expect(t, next.Run(t.Context(), w.plan(), "k", 0), pipeline.Incomplete)
+			w.expect(t, next.Run(t.Context(), w.plan(), "k", 0), outcome.Incomplete)
 		}
 	}
-	w.expect(t, stalled.Run(t.Context(), w.plan(), "k", 0), pipeline.Locked)
-	w.expect(t, w.elsewhere(store).Run(t.Context(), w.plan(), "k", 0), pipeline.Done)
+	w.expect(t, stalled.Run(t.Context(), w.plan(), "k", 0), outcome.Locked)
+	w.expect(t, w.elsewhere(store).Run(t.Context(), w.plan(), "k", 0), outcome.Done)
 	w.checkWhole(t, sourceRows(sweepRows))
 }
 
@@ -70,15 +71,15 @@ func TestStalledOwnerCannotCommitAfterAbandon(t *testing.T) {
 		w, store := newWorld(t, 1, sweepRows), objectstest.New()
 		stalled := stallAt(w.elsewhere(store), nth, func() {
 			next := w.elsewhere(store)
-			runs, err := next.Runs("job")
+			runs, err := next.Store().Runs("job")
 			must(t, err)
 			if r := next.Abandon(t.Context(), runs[0].Run, "test"); r.Outcome != runstate.Aborted {
 				t.Fatalf("%+v", r)
 			}
 		})
-		w.expect(t, stalled.Run(t.Context(), w.plan(), "k", 0), pipeline.Locked)
+		w.expect(t, stalled.Run(t.Context(), w.plan(), "k", 0), outcome.Locked)
 		for _, e := range []*pipeline.Engine{w.elsewhere(store), w.elsewhere(store), w.other()} {
-			w.expect(t, e.Run(t.Context(), w.plan(), "k", 0), pipeline.Done)
+			w.expect(t, e.Run(t.Context(), w.plan(), "k", 0), outcome.Done)
 		}
 		w.checkWhole(t, sourceRows(sweepRows))
 	}
@@ -103,16 +104,16 @@ func TestKeyHoldsAtEverySink(t *testing.T) {
 			for _, second := range sets {
 				for nth := 1; nth <= len(first)+2; nth++ {
 					w := newWorld(t, seed, 4)
-					var b pipeline.Code
-					compete := sync.OnceFunc(func() { b = pipeline.WorstOf(w.other().Run(t.Context(), w.toSinks(second), "k", 0)) })
+					var b outcome.Code
+					compete := sync.OnceFunc(func() { b = outcome.WorstOf(w.other().Run(t.Context(), w.toSinks(second), "k", 0)) })
 					e, _ := w.process()
-					a := pipeline.WorstOf(stallAt(e, nth, compete).Run(t.Context(), w.toSinks(first), "k", 0))
+					a := outcome.WorstOf(stallAt(e, nth, compete).Run(t.Context(), w.toSinks(first), "k", 0))
 					compete()
-					loser := pipeline.Usage
+					loser := outcome.Usage
 					if first == second {
-						loser = pipeline.Done
+						loser = outcome.Done
 					}
-					if err := w.whole(outB, sourceRows(4)); err != nil || min(a, b) != pipeline.Done || max(a, b) != loser {
+					if err := w.whole(outB, sourceRows(4)); err != nil || min(a, b) != outcome.Done || max(a, b) != loser {
 						t.Fatalf("seed %d, %s against %s at step %d: exits %d and %d, %v", seed, first, second, nth, a, b, err)
 					}
 				}
@@ -125,7 +126,7 @@ func TestKeyHoldsAtEverySink(t *testing.T) {
 func TestKeyWithoutClaimsHoldsAtEverySink(t *testing.T) {
 	for _, sinks := range []string{"a", "b", "abc"} {
 		w := newWorld(t, 1, 4)
-		w.run(t, w.toSinks("ab"), "k", pipeline.Done)
+		w.run(t, w.toSinks("ab"), "k", outcome.Done)
 		for _, to := range []string{outA, outB} {
 			names, err := w.mem.Outside().List(path.Join(to, stage.Hidden))
 			must(t, err)
@@ -135,8 +136,8 @@ func TestKeyWithoutClaimsHoldsAtEverySink(t *testing.T) {
 				}
 			}
 		}
-		w.expect(t, w.other().Run(t.Context(), w.toSinks(sinks), "k", 0), pipeline.Usage)
-		w.expect(t, w.other().Run(t.Context(), w.toSinks("ab"), "k", 0), pipeline.Done)
+		w.expect(t, w.other().Run(t.Context(), w.toSinks(sinks), "k", 0), outcome.Usage)
+		w.expect(t, w.other().Run(t.Context(), w.toSinks("ab"), "k", 0), outcome.Done)
 		w.checkWhole(t, sourceRows(4))
 	}
 }
@@ -147,18 +148,18 @@ func TestAbandonReleasesClaims(t *testing.T) {
 		e, _ := w.process()
 		r := stallAt(e, 3, func() { w.mem.ProcessDeath(false) }).Run(t.Context(), w.toSinks("ab"), "k", 0)
 		e, _ = w.process()
-		w.expect(t, []pipeline.Result{e.Abandon(t.Context(), r[0].Run, "test")}, pipeline.Done)
-		w.run(t, w.toSinks(sink), "k", pipeline.Done)
+		w.expect(t, []outcome.Result{e.Abandon(t.Context(), r[0].Run, "test")}, outcome.Done)
+		w.run(t, w.toSinks(sink), "k", outcome.Done)
 		must(t, w.whole("/out/"+sink, sourceRows(4)))
 	}
 }
 
 func TestLostIDKeepsKeysCommitted(t *testing.T) {
 	w := newWorld(t, 1, 4)
-	w.run(t, w.plan(), "k", pipeline.Done)
+	w.run(t, w.plan(), "k", outcome.Done)
 	for _, to := range []string{outA, outB} {
 		must(t, w.mem.Outside().Remove(path.Join(to, stage.IDNote)))
 	}
-	w.expect(t, w.other().Run(t.Context(), w.plan(), "k", 0), pipeline.Done)
+	w.expect(t, w.other().Run(t.Context(), w.plan(), "k", 0), outcome.Done)
 	w.checkWhole(t, sourceRows(4))
 }

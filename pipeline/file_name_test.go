@@ -9,6 +9,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/names/filename"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -45,21 +47,21 @@ func TestPartsSurviveCrashes(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, *seed, smallRows)
 	p := w.numberedPlan()
-	w.run(t, p, "a", pipeline.Done)
+	w.run(t, p, "a", outcome.Done)
 	for k, w := range w.atEveryOperation(func(e *pipeline.Engine) { e.Run(t.Context(), p, "b", 0) }) {
 		crashes[k%len(crashes)].apply(w)
 		if got := w.delivered(); slices.Contains(got, "02.ok") && !slices.Contains(got, "02.dat") {
 			t.Fatalf("operation %d: the trigger precedes its file", k+1)
 		}
 		overtaken, lost := w.fork(), w.fork()
-		w.run(t, p, "b", pipeline.Done)
+		w.run(t, p, "b", outcome.Done)
 		w.hasParts(t, 2)
 
-		lost.expect(t, lost.other().Run(t.Context(), p, "b", 0), pipeline.Done)
+		lost.expect(t, lost.other().Run(t.Context(), p, "b", 0), outcome.Done)
 		lost.hasParts(t, 2)
 
-		overtaken.expect(t, overtaken.other().Run(t.Context(), p, "c", 0), pipeline.Done)
-		overtaken.run(t, p, "b", pipeline.Done)
+		overtaken.expect(t, overtaken.other().Run(t.Context(), p, "c", 0), outcome.Done)
+		overtaken.run(t, p, "b", outcome.Done)
 		overtaken.hasParts(t, 3)
 	}
 }
@@ -70,13 +72,13 @@ func TestConcurrentRunsGetDifferentParts(t *testing.T) {
 		w := newWorld(t, *seed+uint64(round), smallRows)
 		p, other := w.numberedPlan(), w.other()
 		e, _ := w.process()
-		x, y := both(func() []pipeline.Result { return e.Run(t.Context(), p, "a", 0) },
-			func() []pipeline.Result { return other.Run(t.Context(), p, "b", 0) })
-		if results := append(x, y...); pipeline.WorstOf(results) != pipeline.Done && pipeline.WorstOf(results) != pipeline.Locked {
+		x, y := both(func() []outcome.Result { return e.Run(t.Context(), p, "a", 0) },
+			func() []outcome.Result { return other.Run(t.Context(), p, "b", 0) })
+		if results := append(x, y...); outcome.WorstOf(results) != outcome.Done && outcome.WorstOf(results) != outcome.Locked {
 			t.Fatal(show(results))
 		}
-		w.run(t, p, "a", pipeline.Done)
-		w.run(t, p, "b", pipeline.Done)
+		w.run(t, p, "a", outcome.Done)
+		w.run(t, p, "b", outcome.Done)
 		w.hasParts(t, 2)
 	}
 }
@@ -98,7 +100,7 @@ func TestRebuildOnLaterDayKeepsName(t *testing.T) {
 		lost++
 		w.clock.now = w.clock.now.Add(48 * time.Hour)
 		e, _ := w.process()
-		w.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{Rebuild: true}), pipeline.Done)
+		w.expect(t, e.Resume(t.Context(), nil, run.ResumeOptions{Rebuild: true}), outcome.Done)
 		if got := w.delivered(); !slices.Equal(got, want) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
@@ -119,7 +121,7 @@ func TestPartCounterCostIgnoresAge(t *testing.T) {
 			}
 			return none
 		})
-		w.run(t, w.numberedPlan(), fmt.Sprint("k", i), pipeline.Done)
+		w.run(t, w.numberedPlan(), fmt.Sprint("k", i), outcome.Done)
 	}
 	if costs[4] == 0 || costs[39] != costs[4] {
 		t.Errorf("operations on the counter, by run: %v", costs)
@@ -136,7 +138,7 @@ func TestClusterNamesFilesOnOneWorker(t *testing.T) {
 		p.Source.Path, p.Sinks[0].To = from, sharedScheme+outA
 	})
 	c.drainAt(isPrepared)
-	c.finish(pipeline.Done)
+	c.finish(outcome.Done)
 	w.hasParts(t, 1)
 	if c.tasks.Load() > 0 {
 		t.Errorf("%d tasks ran", c.tasks.Load())

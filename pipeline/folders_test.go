@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -69,7 +71,7 @@ func TestWorkersDivideAlike(t *testing.T) {
 				w := w.fork()
 				e, _ := w.process()
 				e.Workers = workers
-				if results := e.Run(t.Context(), w.divided(format), "", 0); pipeline.WorstOf(results) != pipeline.Done {
+				if results := e.Run(t.Context(), w.divided(format), "", 0); outcome.WorstOf(results) != outcome.Done {
 					t.Fatal(show(results))
 				}
 				got := w.published(t)
@@ -93,7 +95,7 @@ func TestFilesKeepTheirSize(t *testing.T) {
 	p := w.divided("csv")
 	p.Sinks[0].PartitionBy, p.Sinks[0].MaxFileBytes = nil, 1<<20
 	e, _ := w.process()
-	if results := e.Run(t.Context(), p, "", 0); pipeline.WorstOf(results) != pipeline.Done {
+	if results := e.Run(t.Context(), p, "", 0); outcome.WorstOf(results) != outcome.Done {
 		t.Fatal(show(results))
 	}
 	var rows []string
@@ -121,7 +123,7 @@ func TestResumeDividesAlike(t *testing.T) {
 	p.Columns, p.Subtasks, p.Checkpoint.Bytes = idName, 1, 90
 	p.Sinks = []plan.Sink{{To: outA, Format: "parquet", Ext: "parquet", PartitionBy: []string{"id"}, MaxFolders: 100, MaxFileBytes: 10}}
 	all := w.atEveryOperation(func(e *pipeline.Engine) {
-		if r := e.Run(t.Context(), p, "k", 0); pipeline.WorstOf(r) != pipeline.Done {
+		if r := e.Run(t.Context(), p, "k", 0); outcome.WorstOf(r) != outcome.Done {
 			t.Fatal(show(r))
 		}
 	})
@@ -130,8 +132,8 @@ func TestResumeDividesAlike(t *testing.T) {
 		w := all[k]
 		w.mem.ProcessDeath(false)
 		e, _ := w.process()
-		r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
-		if pipeline.WorstOf(r) != pipeline.Done {
+		r := e.Resume(t.Context(), nil, run.ResumeOptions{})
+		if outcome.WorstOf(r) != outcome.Done {
 			t.Fatal(show(r))
 		}
 		if len(r) > 0 { // it was begun
@@ -164,7 +166,7 @@ func TestFoldersRefused(t *testing.T) {
 			p.Sinks = []plan.Sink{{To: outA, Format: "csv", Ext: "csv", PartitionBy: []string{"name"}, MaxFolders: 3}}
 			e, _ := w.process()
 			r := e.Run(t.Context(), p, "k", 0)
-			if pipeline.WorstOf(r) != pipeline.BadData || !strings.Contains(r[0].Error, c.want) {
+			if outcome.WorstOf(r) != outcome.BadData || !strings.Contains(r[0].Error, c.want) {
 				t.Errorf("not %s: %s", c.want, show(r))
 			}
 			if left := append(w.staged(), slices.Collect(maps.Keys(w.published(t)))...); len(left) > 0 {

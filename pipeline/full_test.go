@@ -6,7 +6,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -41,12 +43,12 @@ func TestFullDiskUnderTheState(t *testing.T) {
 	for _, key := range keys {
 		t.Run("key="+key, func(t *testing.T) {
 			t.Parallel()
-			codes := map[pipeline.Code]int{}
+			codes := map[outcome.Code]int{}
 			for n := 1; ; n++ {
 				w, p := small(t, *seed)
 				met := w.fullDisk(n)
 				e, _ := w.process()
-				code := pipeline.WorstOf(e.Run(t.Context(), p, key, 0))
+				code := outcome.WorstOf(e.Run(t.Context(), p, key, 0))
 				if !met() {
 					break
 				}
@@ -56,7 +58,7 @@ func TestFullDiskUnderTheState(t *testing.T) {
 					t.Fatalf("full from operation %d on, exit %d", n, code)
 				}
 			}
-			if codes[pipeline.Done] == 0 || codes[pipeline.Unavailable] == 0 || codes[pipeline.Incomplete] == 0 {
+			if codes[outcome.Done] == 0 || codes[outcome.Unavailable] == 0 || codes[outcome.Incomplete] == 0 {
 				t.Fatalf("the exits were %v", codes)
 			}
 			t.Logf("exits %v", codes)
@@ -64,46 +66,46 @@ func TestFullDiskUnderTheState(t *testing.T) {
 	}
 }
 
-func (w *world) afterFullDisk(t *testing.T, p plan.Plan, key string, code pipeline.Code) {
+func (w *world) afterFullDisk(t *testing.T, p plan.Plan, key string, code outcome.Code) {
 	t.Helper()
 	open := w.openRuns(t)
 	switch code {
-	case pipeline.Done:
+	case outcome.Done:
 		w.checkWhole(t, sourceRows(smallRows))
-	case pipeline.Unavailable:
+	case outcome.Unavailable:
 		if len(open) > 0 {
 			t.Fatalf("exit 1, and %d runs are open", len(open))
 		}
-	case pipeline.Incomplete:
+	case outcome.Incomplete:
 		if len(open) != 1 {
 			t.Fatalf("exit 3, and %d runs are open", len(open))
 		}
 	default:
 		t.Fatalf("exit %d", code)
 	}
-	for _, run := range open {
+	for _, entry := range open {
 		f := w.fork()
 		f.mem.SetCapacity(f.mem.Used())
 		e, _ := f.process()
-		if run.View.State.Decision == runstate.Undecided {
-			f.expect(t, []pipeline.Result{e.Abandon(t.Context(), run.Run, "the disk is full")}, pipeline.Done)
+		if entry.View.State.Decision == runstate.Undecided {
+			f.expect(t, []outcome.Result{e.Abandon(t.Context(), entry.Run, "the disk is full")}, outcome.Done)
 		} else {
-			f.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{}), pipeline.Done)
+			f.expect(t, e.Resume(t.Context(), nil, run.ResumeOptions{}), outcome.Done)
 			f.checkWhole(t, sourceRows(smallRows))
 		}
 	}
 	w.mem.OnOp(nil)
-	w.run(t, p, key, pipeline.Done)
+	w.run(t, p, key, outcome.Done)
 	w.checkWhole(t, sourceRows(smallRows))
 }
 
 // openRuns are the runs that are begun and not ended.
-func (w *world) openRuns(t *testing.T) []pipeline.Entry {
+func (w *world) openRuns(t *testing.T) []runstore.Entry {
 	t.Helper()
 	e := w.engine(w.mem.Outside())
-	runs, err := e.Runs("job")
+	runs, err := e.Store().Runs("job")
 	must(t, err)
-	var open []pipeline.Entry
+	var open []runstore.Entry
 	for _, r := range runs {
 		if r.Err != nil || r.View.State.Ended == nil {
 			open = append(open, r)
@@ -125,14 +127,14 @@ func TestFullDiskWhileAbandoning(t *testing.T) {
 		f, g := at.fork(), broken.fork()
 		met := f.fullDisk(n)
 		e, _ := f.process()
-		f.expect(t, []pipeline.Result{e.Abandon(t.Context(), run, "why not")}, pipeline.Done)
+		f.expect(t, []outcome.Result{e.Abandon(t.Context(), run, "why not")}, outcome.Done)
 		if left := f.staged(); len(left) > 0 {
 			t.Fatalf("left: %v", left)
 		}
 		metDamaged := g.fullDisk(n)
 		e, _ = g.process()
-		r, aside := e.AbandonDamaged(t.Context(), run, "why not")
-		g.expect(t, []pipeline.Result{r}, pipeline.Done)
+		r, aside := e.Operator().AbandonDamaged(t.Context(), run, "why not")
+		g.expect(t, []outcome.Result{r}, outcome.Done)
 		if aside == nil {
 			t.Fatal("nothing was put aside")
 		}
@@ -149,13 +151,13 @@ func TestFullDiskOfTheDestination(t *testing.T) {
 		for _, at := range worlds(t, w, p, key) {
 			at.mem.SetCapacity(at.mem.Used())
 			e, _ := at.process()
-			code := pipeline.WorstOf(e.Resume(t.Context(), nil, pipeline.ResumeOptions{}))
-			if code != pipeline.Done && code != pipeline.Incomplete {
+			code := outcome.WorstOf(e.Resume(t.Context(), nil, run.ResumeOptions{}))
+			if code != outcome.Done && code != outcome.Incomplete {
 				t.Fatalf("exit %d", code)
 			}
 			at.mem.SetCapacity(-1)
-			at.resume(t, pipeline.Done)
-			at.run(t, p, key, pipeline.Done)
+			at.resume(t, outcome.Done)
+			at.run(t, p, key, outcome.Done)
 			at.checkWhole(t, sourceRows(smallRows))
 		}
 	}

@@ -11,15 +11,17 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/runindex"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
-// history is a job with many runs, the first of them keyless.
-type history struct {
+// jobHistory is a job with many runs, the first of them keyless.
+type jobHistory struct {
 	*world
 	store *objectstest.Memory // nil for local state
 	job   plan.Plan
@@ -27,8 +29,8 @@ type history struct {
 	runs  int
 }
 
-func newHistory(t *testing.T, shared bool, runs int) *history {
-	h := &history{world: newWorld(t, *seed, 2)}
+func newHistory(t *testing.T, shared bool, runs int) *jobHistory {
+	h := &jobHistory{world: newWorld(t, *seed, 2)}
 	h.job = h.plan()
 	h.job.Sinks, h.job.Subtasks = h.job.Sinks[:1], 1
 	if shared {
@@ -44,7 +46,7 @@ func withBothStates(t *testing.T, test func(t *testing.T, shared bool)) {
 	t.Run("objects", func(t *testing.T) { test(t, true) })
 }
 
-func (h history) clone() *history {
+func (h jobHistory) clone() *jobHistory {
 	h.world = h.fork()
 	if h.store != nil {
 		h.store = h.store.Clone()
@@ -52,23 +54,23 @@ func (h history) clone() *history {
 	return &h
 }
 
-func (h *history) start() *pipeline.Engine {
+func (h *jobHistory) start() *pipeline.Engine {
 	if h.store != nil {
 		return h.elsewhere(h.store)
 	}
 	return h.engine(h.mem.Process())
 }
 
-func (h *history) export(t *testing.T, key string) pipeline.Result {
+func (h *jobHistory) export(t *testing.T, key string) outcome.Result {
 	t.Helper()
 	r := h.start().Run(t.Context(), h.job, key, 0)
-	if pipeline.WorstOf(r) != pipeline.Done {
+	if outcome.WorstOf(r) != outcome.Done {
 		t.Fatalf("key %q: %s", key, show(r))
 	}
 	return r[len(r)-1]
 }
 
-func (h *history) grow(t *testing.T, runs int) {
+func (h *jobHistory) grow(t *testing.T, runs int) {
 	t.Helper()
 	for range runs {
 		h.runs++
@@ -77,9 +79,9 @@ func (h *history) grow(t *testing.T, runs int) {
 }
 
 // skew gives the next run an ID older than all others.
-func (h *history) skew() { h.clock.now = h.clock.now.Add(-24 * time.Hour) }
+func (h *jobHistory) skew() { h.clock.now = h.clock.now.Add(-24 * time.Hour) }
 
-func incompleteRuns(t *testing.T, read func(string) ([]pipeline.Entry, error)) (ids []runstate.Token) {
+func incompleteRuns(t *testing.T, read func(string) ([]runstore.Entry, error)) (ids []runstate.Token) {
 	t.Helper()
 	runs, err := read("job")
 	must(t, err)
@@ -92,14 +94,14 @@ func incompleteRuns(t *testing.T, read func(string) ([]pipeline.Entry, error)) (
 }
 
 // check verifies that the index hides neither an incomplete run nor the keyless export.
-func (h *history) check(t *testing.T) {
+func (h *jobHistory) check(t *testing.T) {
 	t.Helper()
 	e := h.start()
-	if got, want := incompleteRuns(t, e.RecentRuns), incompleteRuns(t, e.Runs); !slices.Equal(got, want) {
+	if got, want := incompleteRuns(t, e.Store().RecentRuns), incompleteRuns(t, e.Store().Runs); !slices.Equal(got, want) {
 		t.Fatalf("incomplete runs: got %v, want %v", got, want)
 	}
 	h.grow(t, 1)
-	if left := incompleteRuns(t, e.Runs); len(left) > 0 {
+	if left := incompleteRuns(t, e.Store().Runs); len(left) > 0 {
 		t.Fatalf("the next run did not finish %v", left)
 	}
 	if r := h.export(t, ""); !r.Already || r.Run != h.first {
@@ -184,7 +186,7 @@ func (s listedStore) ListAfter(ctx context.Context, dir, after string) ([]string
 }
 
 // cost counts the state operations of a new run and a health check, plus the objects they list.
-func (h *history) cost(t *testing.T, key string) int64 {
+func (h *jobHistory) cost(t *testing.T, key string) int64 {
 	var n atomic.Int64
 	start := h.start
 	h.mem.OnOp(func(op vfs.Op) vfs.Fault {
@@ -199,8 +201,8 @@ func (h *history) cost(t *testing.T, key string) int64 {
 		h.store.OnOp(func(objectstest.Op) objectstest.Fault { n.Add(1); return objectstest.Fault{} })
 		defer h.store.OnOp(nil)
 	}
-	h.expect(t, start().Run(t.Context(), h.job, key, 0), pipeline.Done)
-	incompleteRuns(t, start().RecentRuns)
+	h.expect(t, start().Run(t.Context(), h.job, key, 0), outcome.Done)
+	incompleteRuns(t, start().Store().RecentRuns)
 	return n.Load()
 }
 
@@ -236,7 +238,7 @@ func TestIndexFindsUnregisteredRuns(t *testing.T) {
 		h.clock.now = h.clock.now.Add(time.Minute)
 		other, e := h.elsewhere(unfinishing{objectstest.New()}), h.start()
 		other.Run(t.Context(), h.job, "unregistered", 0)
-		run := string(incompleteRuns(t, other.Runs)[0])
+		run := string(incompleteRuns(t, other.Store().Runs)[0])
 		lines, err := vfs.ReadFile(other.FS, path.Join("/job", run, "journal"))
 		must(t, err)
 		dir := path.Join(e.State, "job", run)
@@ -255,7 +257,7 @@ func TestIndexIsRebuiltAfterDamage(t *testing.T) {
 			h := base.clone()
 			must(t, h.store.Replace(t.Context(), name, []byte("99")))
 			h.check(t)
-			if runs, err := h.start().RecentRuns("job"); err != nil || len(runs) > 3 {
+			if runs, err := h.start().Store().RecentRuns("job"); err != nil || len(runs) > 3 {
 				t.Errorf("after damage to %s: %d recent runs, %v", name, len(runs), err)
 			}
 		}
@@ -270,7 +272,7 @@ func TestIndexKeepsLatestSuccess(t *testing.T) {
 		for range runindex.Threshold + 2 {
 			h.start().Run(t.Context(), h.job, "bad", 0)
 		}
-		runs, err := h.start().RecentRuns("job")
+		runs, err := h.start().Store().RecentRuns("job")
 		must(t, err)
 		if len(runs) != 3 || runs[0].Run != success || runs[2].View.State.Ended.Outcome != runstate.Aborted {
 			t.Fatalf("got %v, want %s and two aborted runs", runs, success)
@@ -281,10 +283,10 @@ func TestIndexKeepsLatestSuccess(t *testing.T) {
 func TestIndexOmitsQuarantinedRuns(t *testing.T) {
 	h := newHistory(t, true, runindex.Threshold+2)
 	h.elsewhere(unfinishing{h.store}).Run(t.Context(), h.job, "damaged", 0)
-	run := incompleteRuns(t, h.start().RecentRuns)[0]
+	run := incompleteRuns(t, h.start().Store().RecentRuns)[0]
 	must(t, h.store.Replace(t.Context(), path.Join("job", string(run), "journal-1/000002"), []byte("bad\nlines\n")))
-	if r, aside := h.start().AbandonDamaged(t.Context(), run, "test"); aside == nil {
-		t.Fatal(show([]pipeline.Result{r}))
+	if r, aside := h.start().Operator().AbandonDamaged(t.Context(), run, "test"); aside == nil {
+		t.Fatal(show([]outcome.Result{r}))
 	}
 	h.check(t)
 	h.export(t, "damaged")

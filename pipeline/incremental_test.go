@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -29,7 +30,7 @@ func TestIncrementalFilesSurviveCrashes(t *testing.T) {
 		w, p := small(t, *seed)
 		p.CommitCheckpoints = checkpoints
 		p = incremental(p, plan.Incremental{})
-		w.run(t, p, "", pipeline.Done)
+		w.run(t, p, "", outcome.Done)
 		for i := range 3 {
 			w.arrive(t, smallRows+i)
 		}
@@ -38,12 +39,12 @@ func TestIncrementalFilesSurviveCrashes(t *testing.T) {
 		w.eachCrash(t, p, "", func(k int, at *world) {
 			rows := at.arrive(t, smallRows+3)
 			if k%2 == 0 {
-				at.expect(t, at.other().Run(t.Context(), p, "", 0), pipeline.Done)
+				at.expect(t, at.other().Run(t.Context(), p, "", 0), outcome.Done)
 				at.checkRows(t, rows)
 			}
-			at.run(t, p, "", pipeline.Done)
+			at.run(t, p, "", outcome.Done)
 			at.checkWhole(t, rows)
-			if r := at.run(t, p, "", pipeline.Done); len(r) != 1 || !r[0].UpToDate {
+			if r := at.run(t, p, "", outcome.Done); len(r) != 1 || !r[0].UpToDate {
 				t.Fatal(show(r))
 			}
 		})
@@ -55,12 +56,12 @@ func TestResumedRunNeverTakesAPrunedSlot(t *testing.T) {
 	w, p := small(t, *seed)
 	p = incremental(p, plan.Incremental{})
 	p.Sinks = p.Sinks[:1]
-	w.run(t, p, "", pipeline.Done)
+	w.run(t, p, "", outcome.Done)
 	w.arrive(t, smallRows)
 	w.eachCrash(t, p, "", func(_ int, at *world) {
-		at.expect(t, at.other().Run(t.Context(), p, "", 0), pipeline.Done)
+		at.expect(t, at.other().Run(t.Context(), p, "", 0), outcome.Done)
 		rows := at.arrive(t, smallRows+1)
-		at.expect(t, at.other().Run(t.Context(), p, "", 0), pipeline.Done)
+		at.expect(t, at.other().Run(t.Context(), p, "", 0), outcome.Done)
 		names, err := at.mem.Outside().List(outA + "/.clinkctl")
 		must(t, err)
 		for _, name := range names {
@@ -69,7 +70,7 @@ func TestResumedRunNeverTakesAPrunedSlot(t *testing.T) {
 			}
 		}
 		e, _ := at.process()
-		e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
+		e.Resume(t.Context(), nil, run.ResumeOptions{})
 		must(t, at.whole(outA, rows))
 	})
 }
@@ -80,9 +81,9 @@ func TestConcurrentIncrementalRuns(t *testing.T) {
 	e, _ := w.process()
 	var rows []string
 	w.expect(t, stallAt(e, 3, func() {
-		w.expect(t, w.other().Run(t.Context(), p, "", 0), pipeline.Done)
+		w.expect(t, w.other().Run(t.Context(), p, "", 0), outcome.Done)
 		rows = w.arrive(t, smallRows)
-	}).Run(t.Context(), p, "", 0), pipeline.Done)
+	}).Run(t.Context(), p, "", 0), outcome.Done)
 	w.checkWhole(t, rows)
 }
 
@@ -94,27 +95,27 @@ func TestIncrementalPositionSpansManyRuns(t *testing.T) {
 	for i := range 103 { // past the next full list
 		rows = w.arrive(t, smallRows+i)
 		p.Name = fmt.Sprint("renamed-", i/4)
-		w.run(t, p, "", pipeline.Done)
+		w.run(t, p, "", outcome.Done)
 	}
 	must(t, w.whole(outA, rows))
-	w.run(t, incremental(w.plan(), plan.Incremental{}), "", pipeline.Usage) // a sink was added
+	w.run(t, incremental(w.plan(), plan.Incremental{}), "", outcome.Usage) // a sink was added
 }
 
 func TestSwitchingToIncremental(t *testing.T) {
 	for _, key := range keys {
 		w, p := small(t, *seed)
-		w.run(t, p, key, pipeline.Done)
+		w.run(t, p, key, outcome.Done)
 		lost := w.fork()
 		rows := w.arrive(t, smallRows)
-		w.run(t, incremental(p, plan.Incremental{}), "", pipeline.Done)
+		w.run(t, incremental(p, plan.Incremental{}), "", outcome.Done)
 		w.checkWhole(t, rows)
 
 		if key == "" { // only the state knew the files
-			lost.expect(t, lost.other().Run(t.Context(), incremental(p, plan.Incremental{}), "", 0), pipeline.Usage)
-			lost.expect(t, lost.other().Run(t.Context(), incremental(p, plan.Incremental{Start: plan.StartNow}), "", 0), pipeline.Done)
+			lost.expect(t, lost.other().Run(t.Context(), incremental(p, plan.Incremental{}), "", 0), outcome.Usage)
+			lost.expect(t, lost.other().Run(t.Context(), incremental(p, plan.Incremental{Start: plan.StartNow}), "", 0), outcome.Done)
 		}
 		lost.arrive(t, smallRows)
-		lost.expect(t, lost.other().Run(t.Context(), incremental(p, plan.Incremental{}), "", 0), pipeline.Done)
+		lost.expect(t, lost.other().Run(t.Context(), incremental(p, plan.Incremental{}), "", 0), outcome.Done)
 		lost.checkWhole(t, rows)
 	}
 }
@@ -122,16 +123,16 @@ func TestSwitchingToIncremental(t *testing.T) {
 func TestIncrementalChangedFile(t *testing.T) {
 	w, p := small(t, *seed)
 	rows := sourceRows(smallRows + 1)
-	w.run(t, incremental(p, plan.Incremental{}), "", pipeline.Done)
+	w.run(t, incremental(p, plan.Incremental{}), "", outcome.Done)
 	w.replace(t, "/src/1.csv", []byte(header+strings.Join(rows[:smallRows/2], ""))) // same content
-	w.run(t, incremental(p, plan.Incremental{}), "", pipeline.Done)
+	w.run(t, incremental(p, plan.Incremental{}), "", outcome.Done)
 	w.replace(t, "/src/1.csv", []byte(header+rows[smallRows]))
-	w.run(t, incremental(p, plan.Incremental{}), "", pipeline.NeedsIntervention)
-	w.run(t, incremental(p, plan.Incremental{OnChanged: plan.ChangedSkip}), "", pipeline.Done)
-	w.run(t, incremental(p, plan.Incremental{OnChanged: plan.ChangedExport, MinAge: plan.Duration(1e6 * time.Hour)}), "", pipeline.Done)
+	w.run(t, incremental(p, plan.Incremental{}), "", outcome.NeedsIntervention)
+	w.run(t, incremental(p, plan.Incremental{OnChanged: plan.ChangedSkip}), "", outcome.Done)
+	w.run(t, incremental(p, plan.Incremental{OnChanged: plan.ChangedExport, MinAge: plan.Duration(1e6 * time.Hour)}), "", outcome.Done)
 	w.checkWhole(t, rows[:smallRows])
-	w.run(t, incremental(p, plan.Incremental{OnChanged: plan.ChangedExport}), "", pipeline.Done)
-	w.run(t, incremental(p, plan.Incremental{}), "", pipeline.Done)
+	w.run(t, incremental(p, plan.Incremental{OnChanged: plan.ChangedExport}), "", outcome.Done)
+	w.run(t, incremental(p, plan.Incremental{}), "", outcome.Done)
 	w.checkWhole(t, rows)
 }
 
@@ -139,13 +140,13 @@ func TestChangedGlobDoesNotRestartAnIncrementalJob(t *testing.T) {
 	for _, start := range []string{"", plan.StartBeginning} {
 		w, p := small(t, *seed)
 		p = incremental(p, plan.Incremental{Start: start})
-		w.run(t, p, "", pipeline.Done)
+		w.run(t, p, "", outcome.Done)
 		p.Source.Path, p.Origin = "/src/?.csv", "another"
-		w.run(t, p, "", pipeline.Done)
+		w.run(t, p, "", outcome.Done)
 		p.Source.Path = "/src/?.c*"
 		p.Origin = "a third"
 		p.Name = "derived-from-the-path"
-		w.run(t, p, "", pipeline.Usage)
+		w.run(t, p, "", outcome.Usage)
 		w.checkWhole(t, sourceRows(smallRows))
 	}
 }
@@ -159,6 +160,6 @@ func TestAbandonedIncrementLeavesUnreadFilesForTheNextRun(t *testing.T) {
 	if r := e.Abandon(t.Context(), export, "test"); r.Outcome != runstate.Partial {
 		t.Fatalf("%+v", r)
 	}
-	w.run(t, p, "", pipeline.Done)
+	w.run(t, p, "", outcome.Done)
 	w.checkWhole(t, sourceRows(smallRows))
 }

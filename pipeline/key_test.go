@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -21,13 +21,13 @@ func TestCommittedKey(t *testing.T) {
 	for name, change := range changes {
 		t.Run(name, func(t *testing.T) {
 			w, p := small(t, *seed)
-			w.run(t, p, "k", pipeline.Done)
+			w.run(t, p, "k", outcome.Done)
 			change(t, w)
-			r := w.run(t, p, "k", pipeline.Done)
+			r := w.run(t, p, "k", outcome.Done)
 			if !r[0].Already || (len(r[0].Warnings) > 0) != (name != "same source") {
 				t.Fatal(show(r))
 			}
-			w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.Done)
+			w.expect(t, w.other().Run(t.Context(), p, "k", 0), outcome.Done)
 			w.checkWhole(t, sourceRows(smallRows))
 		})
 	}
@@ -40,7 +40,7 @@ func TestChangedSourceOfAKey(t *testing.T) {
 		s := at.view(t).State
 		at.replace(t, "/src/1.csv", []byte(header+"7,seven,and more than before\n"))
 		decided := s.Decision == runstate.Commit || at.marked(t)
-		at.run(t, p, "k", pipeline.Done)
+		at.run(t, p, "k", outcome.Done)
 		if decided {
 			at.checkWhole(t, sourceRows(smallRows))
 		} else if rows := at.visibleRows(t, outA); rows["7,seven,and more than before\n"] != 1 || len(rows) != 1+smallRows/2 {
@@ -74,24 +74,24 @@ func TestOtherPlan(t *testing.T) {
 	for _, at := range worlds(t, w, p, "k") {
 		marked := at.marked(t)
 		if !marked {
-			at.run(t, other, "k", pipeline.Done)
+			at.run(t, other, "k", outcome.Done)
 			at.checkWhole(t, sourceRows(smallRows)[:smallRows/2])
 			continue
 		}
 
 		journal, before := at.journal(t)
 		isDecided := at.view(t).State.Decision == runstate.Commit
-		r := at.run(t, other, "k", pipeline.Usage)
+		r := at.run(t, other, "k", outcome.Usage)
 		if !strings.Contains(r[0].Error, "source.path: /src/1.csv now") {
 			t.Fatal(show(r))
 		}
-		at.expect(t, at.other().Run(t.Context(), other, "k", 0), pipeline.Usage)
+		at.expect(t, at.other().Run(t.Context(), other, "k", 0), outcome.Usage)
 		after, err := vfs.ReadFile(at.mem.Outside(), journal)
 		must(t, err)
 		if isDecided && !bytes.Equal(before, after) {
 			t.Fatal("the journal was changed")
 		}
-		at.resume(t, pipeline.Done)
+		at.resume(t, outcome.Done)
 		at.checkWhole(t, sourceRows(smallRows))
 	}
 }
@@ -103,8 +103,8 @@ func TestLoserWithAnotherPlan(t *testing.T) {
 	other := p
 	other.Source.Path = "/src/?.csv"
 	b := at.other()
-	at.expect(t, b.Run(t.Context(), other, "k", 0), pipeline.Done)
-	at.resume(t, pipeline.Usage)
+	at.expect(t, b.Run(t.Context(), other, "k", 0), outcome.Done)
+	at.resume(t, outcome.Usage)
 	if open := at.openRuns(t); len(open) > 0 {
 		t.Fatal("the loser is still open")
 	}
@@ -115,13 +115,13 @@ func TestLoserWithAnotherPlan(t *testing.T) {
 func TestAgain(t *testing.T) {
 	for _, key := range keys {
 		w, p := small(t, *seed)
-		w.run(t, p, key, pipeline.Done)
+		w.run(t, p, key, outcome.Done)
 		e, _ := w.process()
 		for range 2 {
-			w.expect(t, e.Run(t.Context(), p, key, 1), pipeline.Done)
+			w.expect(t, e.Run(t.Context(), p, key, 1), outcome.Done)
 			w.eachRow(t, 2)
 		}
-		w.expect(t, e.Run(t.Context(), p, key, 2), pipeline.Done)
+		w.expect(t, e.Run(t.Context(), p, key, 2), outcome.Done)
 		w.eachRow(t, 3)
 	}
 }
@@ -130,11 +130,11 @@ func TestAgain(t *testing.T) {
 func TestManifestGone(t *testing.T) {
 	for _, key := range keys {
 		w, p := small(t, *seed)
-		r := w.run(t, p, key, pipeline.Done)
+		r := w.run(t, p, key, outcome.Done)
 		for _, to := range []string{outA, outB} {
 			must(t, w.mem.Outside().Remove(path.Join(to, runstate.ManifestName(r[0].Run))))
 		}
-		w.run(t, p, key, pipeline.Done)
+		w.run(t, p, key, outcome.Done)
 		times := 1
 		if key == "" {
 			times = 2
@@ -175,7 +175,7 @@ func TestBadMark(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := at.fork()
 			w.replace(t, mark, []byte(bad))
-			r := w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.NeedsIntervention)
+			r := w.expect(t, w.other().Run(t.Context(), p, "k", 0), outcome.NeedsIntervention)
 			if !strings.Contains(r[0].Error, "commit record") {
 				t.Fatal(show(r))
 			}
@@ -184,7 +184,7 @@ func TestBadMark(t *testing.T) {
 			if string(text) != bad {
 				t.Fatal("the mark was changed")
 			}
-			w.resume(t, pipeline.Done) // it is decided here
+			w.resume(t, outcome.Done) // it is decided here
 			w.checkWhole(t, sourceRows(smallRows))
 		})
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -44,10 +44,10 @@ func TestHoldIsCompared(t *testing.T) {
 			p.MaxRun, p.MaxDowntime = plan.Duration(test.run), plan.Duration(test.downtime)
 			results := w.engine(w.mem.Process()).Run(t.Context(), p, "k", 0)
 			r := results[len(results)-1]
-			if refused := r.Code == pipeline.Usage; refused != strings.HasPrefix(test.want, "deletes") {
+			if refused := r.Code == outcome.Usage; refused != strings.HasPrefix(test.want, "deletes") {
 				t.Fatalf("%+v", r)
 			}
-			if r.Code == pipeline.Done && r.Label != test.want || !strings.Contains(r.Error+r.Label, test.want) {
+			if r.Code == outcome.Done && r.Label != test.want || !strings.Contains(r.Error+r.Label, test.want) {
 				t.Fatalf("%+v", r)
 			}
 		})

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/runindex"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -34,7 +35,7 @@ func TestLaterStepsOfABacklogCostNoMore(t *testing.T) {
 	var steps []cost
 	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		e.OnRun = func(string) { steps = append(steps, cost{int(operations.Swap(0)), pipeline.CachedRuns(e)}) }
-		w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
+		w.expect(e.Run(w.context(), p, "", 0), outcome.Done)
 	})
 	w.checkEqual()
 

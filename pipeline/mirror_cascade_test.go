@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
@@ -171,6 +171,6 @@ func TestCascadesNeedAnIndexToBeFrequent(t *testing.T) {
 
 	w.mirror.SetFault("orders", memtable.NoFault)
 	deleteUsers(21)
-	w.run(pipeline.Done, "adding an index")
+	w.run(outcome.Done, "adding an index")
 	w.expectCopies()
 }

@@ -5,14 +5,14 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
 
 func (w *mirrorWorld) expectUpToDate() {
 	w.t.Helper()
-	if r := w.run(pipeline.Done); !r.UpToDate || len(r.Losses) > 0 {
+	if r := w.run(outcome.Done); !r.UpToDate || len(r.Losses) > 0 {
 		w.t.Fatalf("the run has exported %d rows, and reports the losses %v:\n%s", r.Rows, r.Losses, w.log)
 	}
 }
@@ -22,20 +22,20 @@ func TestCursorIsReadAgainAfterAMigration(t *testing.T) {
 	for _, policy := range []string{"evolve", "follow"} {
 		eachLayout(t, byCursor, policy, func(w *mirrorWorld) {
 			w.job["on_schema_change"] = policy
-			w.run(pipeline.Done)
+			w.run(outcome.Done)
 			w.source.Delete("orders", row{"id": "2"})
 			w.source.Alter("orders", logtest.AddColumn("status int32"), logtest.Fill("status", constant("1")))
 			w.editMirror("orders", addColumn("status")) // as a killed run leaves it
-			w.run(pipeline.Done, "copying the table again, because column status is new")
+			w.run(outcome.Done, "copying the table again, because column status is new")
 			w.expectRows("orders", "code:a id:1 status:1 total:10 version:1", "code:b id:2 version:2")
 			w.expectUpToDate()
 
 			w.source.Alter("orders", logtest.Retype("total string"), logtest.Fill("total", constant("010")))
 			if policy == "evolve" {
-				w.run(pipeline.BadData, "follow")
+				w.run(outcome.BadData, "follow")
 				w.job["on_schema_change"] = "follow"
 			}
-			w.run(pipeline.Done)
+			w.run(outcome.Done)
 			w.expectRows("orders", "code:a id:1 status:1 total:010 version:1", "code:b id:2 version:2")
 		})
 	}
@@ -46,14 +46,14 @@ func TestCursorSeesMigrationsThatKeepNamesAndTypes(t *testing.T) {
 	for _, policy := range []string{"evolve", "follow"} {
 		eachLayout(t, byCursor, policy, func(w *mirrorWorld) {
 			w.job["on_schema_change"] = policy
-			w.run(pipeline.Done)
+			w.run(outcome.Done)
 			for _, migration := range [][]logtest.Alteration{
 				alter(logtest.Fill("total", constant("7"))),
 				alter(logtest.DropColumn("total"), logtest.AddColumn("total int32")),
 			} {
 				w.source.Alter("orders", migration...)
 				w.loseState()
-				w.run(pipeline.Done, "copying the table again")
+				w.run(outcome.Done, "copying the table again")
 				w.checkRows()
 			}
 
@@ -63,7 +63,7 @@ func TestCursorSeesMigrationsThatKeepNamesAndTypes(t *testing.T) {
 			w.source.Create("orders", "id int32 key", "code string not null", "version int64 not null", "total int32")
 			w.source.Insert("orders", rows...)
 			if policy == "follow" {
-				w.run(pipeline.Done, "copying the table again")
+				w.run(outcome.Done, "copying the table again")
 			}
 			w.expectUpToDate()
 		})
@@ -75,7 +75,7 @@ func TestDroppedColumnIsNoLossOfACursor(t *testing.T) {
 	w.sync()
 	w.source.Alter("orders", logtest.DropColumn("total"))
 	for range 2 {
-		if r := w.run(pipeline.Done); len(r.Losses) > 0 || strings.Contains(w.log, "missed") {
+		if r := w.run(outcome.Done); len(r.Losses) > 0 || strings.Contains(w.log, "missed") {
 			t.Fatalf("the run reports the losses %v:\n%s", r.Losses, w.log)
 		}
 	}
@@ -107,7 +107,7 @@ func TestUnmatchedKeyStopsACursor(t *testing.T) {
 				w.job["on_schema_change"] = c.policy
 				w.sync()
 				w.source.Alter("orders", c.migration...)
-				w.run(pipeline.Usage, "as the source's migration did")
+				w.run(outcome.Usage, "as the source's migration did")
 				w.editMirror("orders", c.remedy)
 				if empties {
 					w.editMirror("orders", func(table *memtable.Table) { table.Rows = nil })

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
@@ -15,14 +15,14 @@ type tableFault struct {
 	name   string
 	source logtest.Fault
 	mirror memtable.Fault
-	code   pipeline.Code // of a run that it stops
+	code   outcome.Code // of a run that it stops
 }
 
 var tableFaults = []tableFault{
-	{name: "unreadable", source: logtest.Unreadable, code: pipeline.Usage},
-	{name: "failing scan", source: logtest.FailsScan, code: pipeline.Usage},
-	{name: "refused alter", mirror: memtable.RefusesAlter, code: pipeline.Usage},
-	{name: "rejected row", mirror: memtable.RejectsRows, code: pipeline.BadData},
+	{name: "unreadable", source: logtest.Unreadable, code: outcome.Usage},
+	{name: "failing scan", source: logtest.FailsScan, code: outcome.Usage},
+	{name: "refused alter", mirror: memtable.RefusesAlter, code: outcome.Usage},
+	{name: "rejected row", mirror: memtable.RejectsRows, code: outcome.BadData},
 }
 
 // setFault starts a fault. The zero tableFault ends it.
@@ -43,8 +43,8 @@ func TestFailingTableStopsTheJobUntilItIsRepaired(t *testing.T) {
 				w.source.Alter("orders", logtest.Retype("total int64")) // so that every load alters and reads it
 				w.setFault("orders", f)
 				code := f.code
-				if l.name == byCursor.name && code == pipeline.BadData { // an upsert finds that out after the decision
-					code = pipeline.NeedsIntervention
+				if l.name == byCursor.name && code == outcome.BadData { // an upsert finds that out after the decision
+					code = outcome.NeedsIntervention
 				}
 				w.run(code, "orders")
 				w.expectRows("orders", orders...)
@@ -71,7 +71,7 @@ func TestNewTableWaitsWhileTheOthersAdvance(t *testing.T) {
 			w.stale["notes"] = true
 			for range 2 {
 				trade(w)
-				w.run(pipeline.NeedsIntervention, "1 table is postponed: notes")
+				w.run(outcome.NeedsIntervention, "1 table is postponed: notes")
 				w.checkEqual()
 			}
 			w.setFault("notes", tableFault{})
@@ -84,7 +84,7 @@ func TestNewTableWaitsWhileTheOthersAdvance(t *testing.T) {
 func TestFailedFirstRunLeavesNoSlot(t *testing.T) {
 	w := newShop(t, byLog)
 	w.mirror.SetFault("orders", memtable.RejectsRows)
-	w.run(pipeline.BadData)
+	w.run(outcome.BadData)
 	w.expectRows("items")
 	if slots := w.source.Slots(); slots != nil {
 		t.Fatalf("the source has the slots %q", slots)
@@ -97,8 +97,8 @@ func TestPurgedLogWaitsForAResync(t *testing.T) {
 		w.sync()
 		trade(w)
 		w.source.Purge()
-		w.run(pipeline.NeedsIntervention, "invalidated", "--resync", "on_log_gap: copy")
-		w.expect(w.try("*"), pipeline.Done)
+		w.run(outcome.NeedsIntervention, "invalidated", "--resync", "on_log_gap: copy")
+		w.expect(w.try("*"), outcome.Done)
 		w.checkEqual()
 		trade(w)
 		w.sync()
@@ -110,7 +110,7 @@ func TestExcludedTableIsCopiedWhenItReturns(t *testing.T) {
 	w.sync()
 	trade(w)
 	w.from["exclude_tables"] = []any{"items"}
-	w.run(pipeline.Done)
+	w.run(outcome.Done)
 	delete(w.from, "exclude_tables")
 	w.sync("missing or excluded")
 	w.source.Drop("items")
@@ -137,7 +137,7 @@ func TestMirrorThatAnotherUserHasChanged(t *testing.T) {
 			if i%2 == 0 {
 				trade(w)
 			}
-			w.run(pipeline.Done, c.reason)
+			w.run(outcome.Done, c.reason)
 			w.checkRows()
 			if want := min(len(c.reason), 1); w.copies() != want {
 				w.t.Fatalf("step %d has copied %d tables, want %d:\n%s", i, w.copies(), want, w.log)
@@ -189,7 +189,7 @@ func (w *mirrorWorld) followAdvice() {
 		results := w.try()
 		last := results[len(results)-1]
 		switch {
-		case pipeline.WorstOf(results) == pipeline.Done:
+		case outcome.WorstOf(results) == outcome.Done:
 			successes++
 			if successes == 2 {
 				return
@@ -200,9 +200,9 @@ func (w *mirrorWorld) followAdvice() {
 		case strings.Contains(last.Next, "--move-to beginning"):
 			w.moveTo(plan.StartBeginning)
 		case strings.Contains(last.Next, "--resync"):
-			w.expect(w.try("*"), pipeline.Done)
+			w.expect(w.try("*"), outcome.Done)
 		default:
-			w.expect(results, pipeline.Done)
+			w.expect(results, outcome.Done)
 		}
 		successes = 0
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -68,7 +69,7 @@ func (w *mirrorWorld) killedAfter(is func(runstate.Record) bool) (killed *mirror
 }
 
 // declareLost does what an operator is told to do about a run whose decided rows cannot be applied.
-func (w *mirrorWorld) declareLost(stopped pipeline.Result) {
+func (w *mirrorWorld) declareLost(stopped outcome.Result) {
 	w.t.Helper()
 	w.command(func(e *pipeline.Engine, _ plan.Plan) {
 		if r := e.ResolveAll(w.context(), stopped.Run, "", runstate.AsLost, "test"); r.Pending > 0 {
@@ -85,7 +86,7 @@ func (w *mirrorWorld) moveTo(position string) {
 	w.t.Helper()
 	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		p.Amendment = &plan.Amendment{MoveTo: position}
-		w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
+		w.expect(e.Run(w.context(), p, "", 0), outcome.Done)
 	})
 }
 

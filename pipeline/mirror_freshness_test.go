@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
@@ -109,7 +109,7 @@ func TestEmptiedMirrorLosesItsFreshness(t *testing.T) {
 
 	w.editMirror("orders", func(table *memtable.Table) { table.Rows = nil })
 	w.mirror.SetFault("orders", memtable.RejectsRows)
-	w.run(pipeline.NeedsIntervention)
+	w.run(outcome.NeedsIntervention)
 	w.expectFreshness("orders", features.MirrorPostponed, noPosition)
 
 	w.mirror.SetFault("orders", memtable.NoFault)
@@ -157,7 +157,7 @@ func TestOnlyAFailedWithdrawalStopsARun(t *testing.T) {
 	w.expectFreshness("orders", features.MirrorFollowing, last)
 
 	addFlag(w)
-	w.run(pipeline.Unavailable, "cannot update clinkctl_freshness")
+	w.run(outcome.Unavailable, "cannot update clinkctl_freshness")
 	w.expectFreshness("big", features.MirrorFollowing, last)
 }
 

@@ -3,7 +3,7 @@ package pipeline_test
 import (
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
 
@@ -35,7 +35,7 @@ func TestGapOfRestoredSourceStops(t *testing.T) {
 	loseLog(w)
 
 	w.source = backup
-	w.run(pipeline.NeedsIntervention, "was restored", "--resync")
+	w.run(outcome.NeedsIntervention, "was restored", "--resync")
 }
 
 func TestGapDoesNotReplaceRowsOfOthers(t *testing.T) {
@@ -47,7 +47,7 @@ func TestGapDoesNotReplaceRowsOfOthers(t *testing.T) {
 
 	w.source.Create("parts", "id int32 key", "name string", "version int64 not null")
 	w.stale["parts"] = true
-	w.run(pipeline.NeedsIntervention, "already has rows")
+	w.run(outcome.NeedsIntervention, "already has rows")
 	w.checkRows()
 	w.expectRows("parts", before...)
 }
@@ -58,7 +58,7 @@ func TestTablePostponedAtGapIsCopiedLater(t *testing.T) {
 	loseLog(w)
 	w.mirror.SetFault("orders", memtable.RejectsRows)
 	w.stale["orders"] = true
-	w.run(pipeline.NeedsIntervention, "copying all tables again")
+	w.run(outcome.NeedsIntervention, "copying all tables again")
 	w.checkRows()
 
 	w.mirror.SetFault("orders", 0)
@@ -74,7 +74,7 @@ func TestGapDuringCopyWaitsForNextCommand(t *testing.T) {
 		trade(w)
 		w.source.Purge()
 	}))
-	w.expect(results, pipeline.NeedsIntervention, "The next run copies all tables by itself")
+	w.expect(results, outcome.NeedsIntervention, "The next run copies all tables by itself")
 
 	if steps := w.syncInSteps(undisturbed); steps < 4 {
 		t.Errorf("the copy took %d steps", steps)

@@ -9,7 +9,10 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/verify"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
@@ -127,7 +130,7 @@ func TestNoWaitForATableThatIsCopiedAnyway(t *testing.T) {
 	atEitherEnd(t, func(w *lockedWorld) {
 		w.job["postpone_after"] = "10m"
 		w.lock("orders", time.Minute)
-		w.expect(w.try("orders"), pipeline.NeedsIntervention, "1 table is postponed: orders")
+		w.expect(w.try("orders"), outcome.NeedsIntervention, "1 table is postponed: orders")
 	})
 }
 
@@ -146,7 +149,7 @@ func TestStoppedWaitForALockKeepsTheChanges(t *testing.T) {
 		w.job["postpone_after"] = "10m"
 		w.lock("orders", allDay)
 
-		var results []pipeline.Result
+		var results []outcome.Result
 		w.command(func(e *pipeline.Engine, p plan.Plan) {
 			stopped, stop := context.WithCancel(w.context())
 			defer stop()
@@ -157,7 +160,7 @@ func TestStoppedWaitForALockKeepsTheChanges(t *testing.T) {
 			}
 			results = e.Run(w.context(), p, "", 0)
 		})
-		w.expect(results, pipeline.Unavailable, "stopped while waiting for a lock")
+		w.expect(results, outcome.Unavailable, "stopped while waiting for a lock")
 		w.expectFreshness("orders", features.MirrorFollowing, exported)
 
 		w.loseState()
@@ -173,9 +176,9 @@ func TestLockKeepsAnUnfinishedCopy(t *testing.T) {
 	atEitherEnd(t, func(w *lockedWorld) {
 		w.addLargeTable(4 * rowsPerStep)
 		results, _ := w.trySteps(atStep(2, func() { w.lock("big", allDay) }))
-		code := pipeline.Locked
+		code := outcome.Locked
 		if w.atSource {
-			code = pipeline.Unavailable
+			code = outcome.Unavailable
 		}
 		w.expect(results, code)
 
@@ -196,7 +199,7 @@ func TestComparisonDoesNotWaitForALockedTable(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	w.command(func(e *pipeline.Engine, p plan.Plan) {
-		_, err := e.CompareTables(ctx, p, 0, &pipeline.Activity{})
+		_, err := verify.CompareTables(ctx, e.Exporter(), p, 0, &history.Activity{})
 		if ctx.Err() != nil {
 			t.Errorf("the comparison has kept trying the locked table: %v", err)
 		}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -37,7 +37,7 @@ func (w *mirrorWorld) killedAtCommit(nth int, resync ...string) *mirrorWorld {
 		}
 		return vfs.Fault{}
 	})
-	w.expect(w.try(resync...), pipeline.Done)
+	w.expect(w.try(resync...), outcome.Done)
 	return killed[nth-1]
 }
 
@@ -102,7 +102,7 @@ func TestMirrorThatLosesItsHostReadsAgain(t *testing.T) {
 		nextWindow(w)
 		w = w.lostAtCommit(1)
 		w.mirror.SetFault("orders", memtable.RejectsRows)
-		w.run(pipeline.BadData, readsAgain)
+		w.run(outcome.BadData, readsAgain)
 		w.checkNothingIsLost()
 		w.prune()
 

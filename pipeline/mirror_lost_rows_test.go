@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
@@ -16,7 +17,7 @@ func truncate(table *memtable.Table) { table.Rows = nil }
 // expectLoss runs the job, which must succeed and report exactly one loss, also as a finding.
 func (w *mirrorWorld) expectLoss(kind cursorcheck.Kind) cursorcheck.Loss {
 	w.t.Helper()
-	r := w.run(pipeline.Done)
+	r := w.run(outcome.Done)
 	if len(r.Losses) != 1 || r.Losses[0].Kind != kind || len(r.Findings) != 1 {
 		w.t.Fatalf("got the losses %v and the findings %v, want one of the kind %s:\n%s", r.Losses, r.Findings, kind, w.log)
 	}
@@ -54,7 +55,7 @@ func TestEmptiedMirrorIsCopied(t *testing.T) {
 					w.editMirror("orders", truncate)
 				}
 			}
-			w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
+			w.expect(e.Run(w.context(), p, "", 0), outcome.Done)
 		})
 		w.sync("it was emptied or recreated")
 	})
@@ -126,7 +127,7 @@ var byAppendingCursor = load{"appending cursor", byCursor.job, byAppend.to}
 func TestDrainedTableIsNoFinding(t *testing.T) {
 	t.Parallel()
 	eachLayout(t, byAppendingCursor, "drained", func(w *mirrorWorld) {
-		w.run(pipeline.Done)
+		w.run(outcome.Done)
 		w.editMirror("orders", truncate)
 		w.expectUpToDate()
 	})
@@ -149,12 +150,12 @@ func TestUpsertThatLosesItsHostReadsAgain(t *testing.T) {
 func TestRowsDeclaredLostStayAFinding(t *testing.T) {
 	t.Parallel()
 	eachLayout(t, byAppendingCursor, "declared lost", func(w *mirrorWorld) {
-		w.run(pipeline.Done)
+		w.run(outcome.Done)
 		w.source.Insert("orders", row{"id": "3", "code": "c", "version": "3"})
 		w = w.killedAfter(isDecision)
 		w.loseHost()
 
-		stopped := w.run(pipeline.NeedsIntervention, "--as lost")
+		stopped := w.run(outcome.NeedsIntervention, "--as lost")
 		run := runstate.Token(strings.Fields(stopped.Next)[2])
 		w.command(func(e *pipeline.Engine, _ plan.Plan) {
 			e.ResolveAll(w.context(), run, "", runstate.AsLost, "test")
@@ -165,7 +166,7 @@ func TestRowsDeclaredLostStayAFinding(t *testing.T) {
 		loss := w.expectLoss(cursorcheck.DeclaredLost)
 
 		w.moveTo(loss.After)
-		w.run(pipeline.Done)
+		w.run(outcome.Done)
 		w.checkRows()
 		w.expectUpToDate()
 	})

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -44,7 +44,7 @@ func eachMaskedShop(t *testing.T, test func(*mirrorWorld)) {
 }
 
 // runMasked is run, and fails if maskedValue has reached the mirror.
-func (w *mirrorWorld) runMasked(code pipeline.Code, phrases ...string) pipeline.Result {
+func (w *mirrorWorld) runMasked(code outcome.Code, phrases ...string) outcome.Result {
 	w.t.Helper()
 	r := w.run(code, phrases...)
 	for table := range w.source.Tables() {
@@ -58,7 +58,7 @@ func (w *mirrorWorld) runMasked(code pipeline.Code, phrases ...string) pipeline.
 func TestMaskAppliesWhereItsColumnExists(t *testing.T) {
 	eachMaskedShop(t, func(w *mirrorWorld) {
 		w.job["select"] = "* EXCLUDE (pw) REPLACE (upper(name) AS name)"
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 		w.expectRows("users", "id:1 version:1")
 		w.expectRows("items", "id:1 name:NUT version:1", "id:2 name:BOLT version:2")
 
@@ -67,10 +67,10 @@ func TestMaskAppliesWhereItsColumnExists(t *testing.T) {
 		w.writeMasked("orders", "pw")
 		w.source.Alter("users", logtest.RenameColumn("pw", "Pw"))
 		w.writeMasked("users", "Pw")
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 		w.expectRows("users_backup", "id:1 version:1")
 
-		if r := w.runMasked(pipeline.Done); !r.UpToDate {
+		if r := w.runMasked(outcome.Done); !r.UpToDate {
 			w.t.Error("an idle run has committed")
 		}
 	})
@@ -80,7 +80,7 @@ func TestMaskThatNoTableHasStopsTheJob(t *testing.T) {
 	w := newMaskedShop(t, byLog)
 	w.job["on_table_error"] = "postpone"
 	w.job["select"] = "* EXCLUDE (name, pwd)"
-	w.runMasked(pipeline.Usage, "none of the job's tables has the column pwd;")
+	w.runMasked(outcome.Usage, "none of the job's tables has the column pwd;")
 }
 
 func TestNewMaskCopiesOnlyItsTables(t *testing.T) {
@@ -89,7 +89,7 @@ func TestNewMaskCopiesOnlyItsTables(t *testing.T) {
 	w.sync()
 
 	w.job["select"] = "* EXCLUDE (pw)"
-	w.runMasked(pipeline.Done)
+	w.runMasked(outcome.Done)
 	if w.copies() != 2 {
 		t.Errorf("%d tables were copied, want 2:\n%s", w.copies(), w.log)
 	}
@@ -97,7 +97,7 @@ func TestNewMaskCopiesOnlyItsTables(t *testing.T) {
 
 func TestMaskWhoseNameIsReusedStopsItsTable(t *testing.T) {
 	eachMaskedShop(t, func(w *mirrorWorld) {
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 
 		// The second time, the column is the table's last.
 		masks := "pw"
@@ -105,33 +105,33 @@ func TestMaskWhoseNameIsReusedStopsItsTable(t *testing.T) {
 			w.source.Alter("users", logtest.RenameColumn("pw", name), logtest.AddColumn("pw string"))
 			w.writeMasked("users", "pw")
 			w.loseState()
-			w.runMasked(pipeline.Usage, "the masked column pw follows a new one", "the new column "+name)
+			w.runMasked(outcome.Usage, "the masked column pw follows a new one", "the new column "+name)
 
 			masks += ", " + name
 			w.job["select"] = "* EXCLUDE (" + masks + ")"
-			w.runMasked(pipeline.Done)
+			w.runMasked(outcome.Done)
 		}
 
 		w.source.Alter("users", logtest.AddColumn("note string"))
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 	})
 }
 
 func TestRenamedMaskKeepsItsTablePostponed(t *testing.T) {
 	eachMaskedShop(t, func(w *mirrorWorld) {
 		w.job["on_table_error"] = "postpone"
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 
 		w.source.Alter("users", logtest.RenameColumn("pw", "secret"))
 		w.writeMasked("users", "secret")
 		for range 3 {
 			trade(w)
 			w.loseState()
-			w.runMasked(pipeline.NeedsIntervention, "1 table is postponed: users", lostMask)
+			w.runMasked(outcome.NeedsIntervention, "1 table is postponed: users", lostMask)
 		}
 		if w.job["incremental"] != nil {
-			w.expect(w.try("users"), pipeline.NeedsIntervention, lostMask)
-			w.expect(w.try("*"), pipeline.NeedsIntervention, lostMask)
+			w.expect(w.try("users"), outcome.NeedsIntervention, lostMask)
+			w.expect(w.try("*"), outcome.NeedsIntervention, lostMask)
 		} else {
 			w.from["exclude_tables"] = []any{"users"}
 			w.moveTo("beginning")
@@ -141,55 +141,55 @@ func TestRenamedMaskKeepsItsTablePostponed(t *testing.T) {
 		// Another masked column is not taken for the renamed one.
 		w.source.Alter("users", logtest.AddColumn("pin string"))
 		w.job["select"] = "* EXCLUDE (pw, pin)"
-		w.runMasked(pipeline.NeedsIntervention, lostMask)
+		w.runMasked(outcome.NeedsIntervention, lostMask)
 
 		w.job["select"] = "* EXCLUDE (pw, pin, secret)"
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 		w.writeMasked("users", "secret")
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 	})
 }
 
 func TestDroppedMask(t *testing.T) {
 	eachMaskedShop(t, func(w *mirrorWorld) {
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 		w.source.Alter("users", logtest.DropColumn("pw"))
 		w.source.Update("users", row{"id": "1"}, row{"version": "9"})
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 		w.expectRows("users", "id:1 version:9")
 
 		// Together with a new column, it looks like a rename.
 		w.source.Alter("admins", logtest.DropColumn("pw"), logtest.AddColumn("note string"))
 		w.addAccounts("guests", "pw")
-		w.runMasked(pipeline.Usage, lostMask, `unmasked: ["note"]`)
+		w.runMasked(outcome.Usage, lostMask, `unmasked: ["note"]`)
 
 		w.job["unmasked"] = []any{"note"}
 		w.source.Update("admins", row{"id": "1"}, row{"note": "x", "version": "99"})
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 		w.expectRows("admins", "id:1 note:x version:99")
 
 		delete(w.job, "unmasked")
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 	})
 }
 
 func TestMaskFollowsANumberedColumn(t *testing.T) {
 	eachMaskedShop(t, func(w *mirrorWorld) {
 		w.source.ListsNumbers = true
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 
 		w.source.Alter("users", logtest.RenameColumn("pw", "old_pw"), logtest.AddColumn("pw string"), logtest.AddColumn("note string"))
 		w.source.Alter("admins", logtest.RenameColumn("pw", "secret"))
 		w.writeMasked("users", "old_pw")
 		w.writeMasked("users", "pw")
 		w.writeMasked("admins", "secret")
-		w.runMasked(pipeline.Done, "the masked column pw is now old_pw", "the masked column pw is now secret")
+		w.runMasked(outcome.Done, "the masked column pw is now old_pw", "the masked column pw is now secret")
 
 		w.source.Alter("admins", logtest.RenameColumn("secret", "hidden"))
 		w.writeMasked("admins", "hidden")
 		w.source.Update("users", row{"id": "1"}, row{"note": "x", "version": "99"})
 		w.loseState()
-		w.runMasked(pipeline.Done)
+		w.runMasked(outcome.Done)
 		w.expectRows("users", "id:1 note:x version:99")
 	})
 }
@@ -199,36 +199,36 @@ func TestRenamedMaskIsNoticed(t *testing.T) {
 	for name, prepare := range map[string]func(*mirrorWorld) string{
 		"evolve": func(w *mirrorWorld) string {
 			w.job["on_schema_change"] = "evolve"
-			w.runMasked(pipeline.Done)
+			w.runMasked(outcome.Done)
 			return "users"
 		},
 		"gained while idle": func(w *mirrorWorld) string {
-			w.runMasked(pipeline.Done)
+			w.runMasked(outcome.Done)
 			w.source.Alter("items", logtest.AddColumn("pw string"))
-			w.runMasked(pipeline.Done)
+			w.runMasked(outcome.Done)
 			return "items"
 		},
 		"never exported": func(w *mirrorWorld) string {
 			w.job["on_table_error"] = "postpone"
 			w.setFault("users", unreadable)
-			w.runMasked(pipeline.NeedsIntervention)
+			w.runMasked(outcome.NeedsIntervention)
 			w.setFault("users", tableFault{})
 			return "users"
 		},
 		"table renamed too": func(w *mirrorWorld) string {
-			w.runMasked(pipeline.Done)
+			w.runMasked(outcome.Done)
 			w.source.Rename("users", "people")
 			return "people"
 		},
 		"beside another spelling": func(w *mirrorWorld) string {
 			w.source.Alter("users", logtest.AddColumn("PW string"))
-			w.runMasked(pipeline.Done)
+			w.runMasked(outcome.Done)
 			return "users"
 		},
 		"masked by an entry before": func(w *mirrorWorld) string {
 			delete(w.job, "select")
 			w.job["tables"] = []any{settings{"match": "users,admins", "select": "* EXCLUDE (pw)"}}
-			w.runMasked(pipeline.Done)
+			w.runMasked(outcome.Done)
 			delete(w.job, "tables")
 			w.job["select"] = "* EXCLUDE (pw)"
 			return "users"
@@ -240,10 +240,10 @@ func TestRenamedMaskIsNoticed(t *testing.T) {
 				w.source.Alter(table, logtest.RenameColumn("pw", "secret"))
 				w.writeMasked(table, "secret")
 
-				code := pipeline.Usage
+				code := outcome.Usage
 				if w.job["on_schema_change"] == "follow" {
 					w.job["on_table_error"] = "postpone"
-					code = pipeline.NeedsIntervention
+					code = outcome.NeedsIntervention
 				}
 				for range 2 {
 					w.loseState()
@@ -257,7 +257,7 @@ func TestRenamedMaskIsNoticed(t *testing.T) {
 func TestMaskRenamedDuringACopyInSteps(t *testing.T) {
 	w := newMaskedShop(t, byLog)
 	w.job["on_table_error"] = "postpone"
-	w.runMasked(pipeline.Done)
+	w.runMasked(outcome.Done)
 
 	// After one step, one of these is partly copied, and the other waits.
 	w.job["commit"] = "checkpoint"
@@ -274,10 +274,10 @@ func TestMaskRenamedDuringACopyInSteps(t *testing.T) {
 	w.source.Alter("a", logtest.RenameColumn("pw", "secret"))
 	w.source.Alter("b", logtest.RenameColumn("pw", "secret"))
 	w.loseState()
-	w.runMasked(pipeline.NeedsIntervention, "2 tables are postponed: a, b", lostMask)
+	w.runMasked(outcome.NeedsIntervention, "2 tables are postponed: a, b", lostMask)
 
 	w.job["select"] = "* EXCLUDE (pw, secret)"
-	w.runMasked(pipeline.Done)
+	w.runMasked(outcome.Done)
 }
 
 func TestMaskedColumnAddedWhileARunStarts(t *testing.T) {
@@ -291,8 +291,8 @@ func TestMaskedColumnAddedWhileARunStarts(t *testing.T) {
 		return vfs.Fault{}
 	})
 
-	w.runMasked(pipeline.Unavailable, "table items: the table gained the column pw")
-	w.runMasked(pipeline.Done)
+	w.runMasked(outcome.Unavailable, "table items: the table gained the column pw")
+	w.runMasked(outcome.Done)
 }
 
 func TestEntriesAndTheJobsMasks(t *testing.T) {
@@ -301,42 +301,42 @@ func TestEntriesAndTheJobsMasks(t *testing.T) {
 		settings{"match": "users,items", "where": "id = 1"},
 		settings{"match": "admins", "columns": "id"},
 	}
-	w.runMasked(pipeline.Done)
+	w.runMasked(outcome.Done)
 	w.expectRows("admins", "id:1")
 
 	w.job["tables"] = []any{settings{"match": "items", "select": "* EXCLUDE (name, pw)"}}
-	w.runMasked(pipeline.Usage, `unknown column "pw"`)
+	w.runMasked(outcome.Usage, `unknown column "pw"`)
 
 	w.job["tables"] = []any{settings{"match": "users,items", "select": "*, 1 AS one"}}
-	w.runMasked(pipeline.Done)
+	w.runMasked(outcome.Done)
 	w.expectRows("users", "id:1 one:1 version:1")
 
 	w.job["tables"] = []any{settings{"match": "users", "select": "id, pw, version"}}
-	w.runMasked(pipeline.Usage, "its select list names pw, which the job excludes")
+	w.runMasked(outcome.Usage, "its select list names pw, which the job excludes")
 
 	w.job["select"] = "* REPLACE (upper(pw) AS pw)"
-	w.runMasked(pipeline.Done)
+	w.runMasked(outcome.Done)
 	w.expectRows("users", "id:1 pw:HUNTER2 version:1")
 }
 
 func TestJobWithoutAPositionSkipsNoMask(t *testing.T) {
 	w := newMaskedShop(t, byReplace)
-	w.runMasked(pipeline.Usage, `unknown column "pw"`, "only an incremental job")
+	w.runMasked(outcome.Usage, `unknown column "pw"`, "only an incremental job")
 
 	w.job["tables"] = []any{settings{"match": "users,admins", "select": w.job["select"]}}
 	delete(w.job, "select")
-	w.runMasked(pipeline.Done)
+	w.runMasked(outcome.Done)
 }
 
 // Putting the new name in place of the old one would publish the other table's column.
 func TestRenamedMaskThatEveryTableHad(t *testing.T) {
 	w := newMaskedShop(t, byLog)
 	w.from["tables"] = []any{"users", "admins"}
-	w.runMasked(pipeline.Done)
+	w.runMasked(outcome.Done)
 
 	w.source.Alter("users", logtest.RenameColumn("pw", "secret"))
-	w.runMasked(pipeline.Usage, lostMask)
+	w.runMasked(outcome.Usage, lostMask)
 
 	w.job["select"] = "* EXCLUDE (pw, secret)"
-	w.runMasked(pipeline.Done)
+	w.runMasked(outcome.Done)
 }

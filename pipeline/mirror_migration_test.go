@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
@@ -136,12 +136,12 @@ func TestPoliciesAfterAMigration(t *testing.T) {
 
 // outcomeOf returns a word of outcomes. A run that fails must have changed no row.
 func (w *mirrorWorld) outcomeOf(m migration) string {
-	w.run(pipeline.Done)
+	w.run(outcome.Done)
 	before := w.source.Position()
 	m.apply(w)
-	code := pipeline.WorstOf(w.try())
+	code := outcome.WorstOf(w.try())
 	switch {
-	case code != pipeline.Done:
+	case code != outcome.Done:
 		if diff := w.diffRows(before); diff != "" {
 			w.t.Errorf("a run has exited %d, but changed rows:\n%s", code, diff)
 		}
@@ -156,11 +156,11 @@ func (w *mirrorWorld) outcomeOf(m migration) string {
 
 func TestFollowKeepsAppendedRows(t *testing.T) {
 	w := newShop(t, byAppend)
-	w.run(pipeline.Done)
+	w.run(outcome.Done)
 	w.source.Truncate("orders")
 	w.source.Alter("orders", logtest.Retype("total string"), logtest.Retype("code int32"), logtest.DropColumn("version"))
 	w.source.Insert("orders", row{"id": "3", "code": "7", "total": "007"})
-	w.run(pipeline.Done)
+	w.run(outcome.Done)
 	w.expectRows("orders", "code:7 id:3 total:007", "code:a id:1 total:10 version:1", "code:b id:2 version:2")
 }
 
@@ -171,7 +171,7 @@ func TestFollowKeepsTheUsersColumn(t *testing.T) {
 			w.sync()
 			w.editMirror("orders", addColumn("theirs"))
 			w.source.Alter("orders", logtest.DropColumn("total"))
-			w.run(pipeline.Done)
+			w.run(outcome.Done)
 			w.checkRows()
 			table, _ := w.mirror.Table("orders")
 			if got := strings.Join(definition(table.Columns, table.Key), ", "); got != "code string not null, id int32 key, theirs int32, version int64 not null" {
@@ -214,9 +214,9 @@ func TestFollowDropsObsoleteForeignKeys(t *testing.T) {
 					table.ForeignKeys = []memtable.ForeignKey{{Column: "owner", Parent: "users", Referenced: c.referenced}}
 				})
 				c.migrate(w.source)
-				w.run(pipeline.Done, "DROP FOREIGN KEY")
+				w.run(outcome.Done, "DROP FOREIGN KEY")
 				c.trade(w.source)
-				w.run(pipeline.Done)
+				w.run(outcome.Done)
 				w.checkRows()
 			}, c.name, l.name)
 		}
@@ -238,21 +238,21 @@ func TestTableThatTheLogCannotFollow(t *testing.T) {
 	} {
 		eachLayout(t, byLog, reason+"/mirror", func(w *mirrorWorld) {
 			w.job["on_schema_change"] = "add"
-			w.run(pipeline.Done)
+			w.run(outcome.Done)
 			trade(w)
 			migrate(w.source)
-			w.run(pipeline.Done, "copying a table again", reason)
+			w.run(outcome.Done, "copying a table again", reason)
 			w.checkRows()
 		})
 		parallel(t, func(t *testing.T) {
 			w := newShop(t, byLog)
 			w.job["on_schema_change"] = "add"
 			w.to = settings{"to": "/lake/{table}/"}
-			w.run(pipeline.Done)
+			w.run(outcome.Done)
 			migrate(w.source)
-			w.run(pipeline.NeedsIntervention, reason, "--resync orders")
-			w.expect(w.try("orders"), pipeline.Done)
-			if r := w.run(pipeline.Done); !r.UpToDate {
+			w.run(outcome.NeedsIntervention, reason, "--resync orders")
+			w.expect(w.try("orders"), outcome.Done)
+			if r := w.run(outcome.Done); !r.UpToDate {
 				t.Fatalf("the run after the copy has exported %d rows", r.Rows)
 			}
 		}, reason, "files")

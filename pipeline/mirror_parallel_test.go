@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
@@ -41,7 +41,7 @@ func TestSubtasksSetTheTransactionsOfASlice(t *testing.T) {
 					}
 					return vfs.Fault{}
 				})
-				w.expect(w.try(), pipeline.Done)
+				w.expect(w.try(), outcome.Done)
 				if commits != want {
 					t.Errorf("four steps took %d transactions, want %d", commits, want)
 				}

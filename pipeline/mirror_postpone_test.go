@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -26,10 +26,10 @@ func eachLoadAndFault(t *testing.T, faults []tableFault, test func(*mirrorWorld,
 }
 
 // runPostponing runs the job, which must commit everything but orders, and returns what it says about that.
-func (w *mirrorWorld) runPostponing(phrases ...string) pipeline.StaleTable {
+func (w *mirrorWorld) runPostponing(phrases ...string) outcome.StaleTable {
 	w.t.Helper()
 	w.stale["orders"] = true
-	r := w.run(pipeline.NeedsIntervention, append(phrases, "1 table is postponed: orders")...)
+	r := w.run(outcome.NeedsIntervention, append(phrases, "1 table is postponed: orders")...)
 	w.checkEqual()
 	delete(w.stale, "orders")
 	if len(r.Stale) != 1 || r.Stale[0].Table != "orders" || r.Stale[0].State != "postponed" {
@@ -86,7 +86,7 @@ func TestStopNamesTheOptionThatPostpones(t *testing.T) {
 		trade(w)
 		w.setFault("orders", f)
 		results := w.try()
-		if r := results[len(results)-1]; r.Code == pipeline.Done || !strings.Contains(r.Error, "on_table_error") {
+		if r := results[len(results)-1]; r.Code == outcome.Done || !strings.Contains(r.Error, "on_table_error") {
 			w.t.Fatalf("exit code %d: %s", r.Code, r.Error)
 		}
 		w.job["on_table_error"] = "postpone"
@@ -109,7 +109,7 @@ func TestFailureOfEveryTableStopsTheJob(t *testing.T) {
 	eachLoadAndFault(t, []tableFault{unreadable}, func(w *mirrorWorld, f tableFault) {
 		w.setFault("orders", f)
 		w.source.SetFault("items", logtest.Unreadable)
-		w.run(pipeline.Usage, "table orders", "table items")
+		w.run(outcome.Usage, "table orders", "table items")
 		if slots := w.source.Slots(); len(slots) > 0 {
 			w.t.Fatalf("a job that has exported nothing keeps %v", slots)
 		}
@@ -126,7 +126,7 @@ func TestUnavailableServerPostponesNothing(t *testing.T) {
 			}
 			return vfs.Fault{}
 		})
-		if r := w.run(pipeline.Unavailable); r.Stale != nil {
+		if r := w.run(outcome.Unavailable); r.Stale != nil {
 			w.t.Fatalf("the stale tables are %+v", r.Stale)
 		}
 		w.mem.OnOp(nil)
@@ -167,7 +167,7 @@ func TestValueThatOnlyTheLogHasIsClearedByACopy(t *testing.T) {
 		}
 		w.sync()
 		w.source.Update("orders", row{"id": "1"}, row{"total": "many"})
-		r := w.run(pipeline.BadData)
+		r := w.run(outcome.BadData)
 		if strings.Contains(w.log, "copying") {
 			t.Fatalf("it has copied a table that still has the value:\n%s\n%s", w.log, r.Error)
 		}

@@ -7,17 +7,20 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/gc"
+	"github.com/clinkctl/clinkctl/pipeline/command/verify"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
 
 // tryPrune lets two hours pass, and runs gc --prune --yes --keep-journals 0.
-func (w *mirrorWorld) tryPrune() (found []pipeline.Leftover, err error) {
+func (w *mirrorWorld) tryPrune() (found []gc.Leftover, err error) {
 	must(w.t, w.clock.Sleep(w.context(), 2*time.Hour))
 	w.command(func(e *pipeline.Engine, p plan.Plan) {
-		found, err = e.GC(w.context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.GCOptions{Remove: true, Prune: true}, &pipeline.Activity{})
+		found, err = gc.GC(w.context(), e.Scanner(), history.Scope{Job: p.Name, Plan: &p}, gc.GCOptions{Remove: true, Prune: true}, &history.Activity{})
 	})
 	return found, err
 }
@@ -38,7 +41,7 @@ func (w *mirrorWorld) prune() {
 	}
 
 	w.command(func(e *pipeline.Engine, p plan.Plan) {
-		v, err := e.Verify(w.context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.VerifyOptions{}, &pipeline.Activity{})
+		v, err := verify.Verify(w.context(), e.Scanner(), history.Scope{Job: p.Name, Plan: &p}, verify.VerifyOptions{}, &history.Activity{})
 		if err != nil || len(v.Problems) > 0 {
 			w.t.Errorf("verify: %+v, %v", v.Problems, err)
 		}

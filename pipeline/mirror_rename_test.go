@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
@@ -26,17 +26,17 @@ func TestDroppedColumnOfAnIdleTableIsNoticed(t *testing.T) {
 				leaveOrdersOut(w)
 				w.source.Alter("orders", logtest.DropColumn("total"))
 				if policy == "fail" || policy == "add" {
-					w.run(pipeline.Usage, "total is missing", "evolve")
+					w.run(outcome.Usage, "total is missing", "evolve")
 					return
 				}
-				w.run(pipeline.Done, warning)
+				w.run(outcome.Done, warning)
 				if l.name == byLog.name && policy == "follow" {
 					w.checkEqual()
 				}
 				for _, table := range []string{"orders", "items", "orders"} {
 					version := strings.Repeat("9", w.source.Position())[:min(w.source.Position(), 17)]
 					w.source.Update(table, row{"id": "1"}, row{"version": version})
-					w.run(pipeline.Done)
+					w.run(outcome.Done)
 					if strings.Contains(w.log, "level=WARN") {
 						t.Fatalf("a later run warns:\n%s", w.log)
 					}
@@ -54,7 +54,7 @@ func TestColumnThatCannotBeDroppedStopsNothing(t *testing.T) {
 	w.sync()
 	w.mirror.SetFault("orders", memtable.RefusesAlter)
 	w.source.Alter("orders", logtest.DropColumn("total"))
-	w.run(pipeline.Done, "the table keeps a column that its source has lost")
+	w.run(outcome.Done, "the table keeps a column that its source has lost")
 	w.mirror.SetFault("orders", memtable.NoFault)
 	w.source.Update("orders", row{"id": "1"}, row{"version": "9"})
 	w.sync()
@@ -94,12 +94,12 @@ func TestRequestedCopyTakesThePresentColumns(t *testing.T) {
 		w := newShop(t, byLog)
 		w.job["on_schema_change"] = policy
 		w.to = settings{"to": "/lake/{table}/", "format": "parquet"}
-		w.run(pipeline.Done)
+		w.run(outcome.Done)
 		w.source.Alter("orders", logtest.Retype("total int64"), logtest.AddColumn("note string"))
-		w.run(pipeline.NeedsIntervention, "--resync orders")
-		w.expect(w.try("orders"), pipeline.Done)
+		w.run(outcome.NeedsIntervention, "--resync orders")
+		w.expect(w.try("orders"), outcome.Done)
 		w.source.Update("orders", row{"id": "1"}, row{"total": "5000000000", "note": "large"})
-		if r := w.run(pipeline.Done); r.Rows == 0 {
+		if r := w.run(outcome.Done); r.Rows == 0 {
 			t.Fatalf("%s: the run after the copy has exported nothing", policy)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
@@ -47,7 +48,7 @@ func (w *mirrorWorld) killAfterAltering() {
 	var altered *mirrorWorld
 	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		e.OnRun = func(string) { altered = w.fork() }
-		w.expect(e.Run(w.context(), p, "", 0), pipeline.Done)
+		w.expect(e.Run(w.context(), p, "", 0), outcome.Done)
 	})
 	if !strings.Contains(w.log, "altered the table") {
 		w.t.Fatalf("no table was altered:\n%s", w.log)
@@ -100,10 +101,10 @@ func TestRoutineMigrationsPassAFilterAndAMask(t *testing.T) {
 	w.source.ListsNumbers = true
 	w.job["where"] = "code <> 'a'"
 	w.job["select"] = "* EXCLUDE (version)"
-	w.run(pipeline.Done)
+	w.run(outcome.Done)
 
 	migrateRoutinely(w)
-	w.run(pipeline.Done)
+	w.run(outcome.Done)
 	w.expectRows("orders", "code:b id:2 note:none", "code:c id:11 note:new sum:7", "code:z id:20 note:none sum:5")
 	if w.copies() > 0 {
 		t.Fatalf("the table was copied:\n%s", w.log)
@@ -159,7 +160,7 @@ func TestRenameThatIsUndoneAfterAnInterruption(t *testing.T) {
 	w.killAfterAltering()
 
 	w.source.Alter("orders", logtest.RenameColumn("sum", "total"))
-	w.run(pipeline.Done, "column total was dropped or renamed")
+	w.run(outcome.Done, "column total was dropped or renamed")
 	w.checkRows()
 }
 

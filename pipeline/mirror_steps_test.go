@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -42,7 +43,7 @@ func newLargeShop(t *testing.T) *mirrorWorld {
 
 // trySteps runs the job, and calls after with the number of each step that it has committed, from 1. It
 // checks that the tables which a step records as complete equal the source at its position.
-func (w *mirrorWorld) trySteps(after func(step int), resync ...string) (results []pipeline.Result, steps int) {
+func (w *mirrorWorld) trySteps(after func(step int), resync ...string) (results []outcome.Result, steps int) {
 	w.t.Helper()
 	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		p.Incremental.Changes.Resync = resync
@@ -79,7 +80,7 @@ func (w *mirrorWorld) checkCompleteTables(commit *runstate.Begun) {
 func (w *mirrorWorld) syncInSteps(after func(step int), resync ...string) int {
 	w.t.Helper()
 	results, steps := w.trySteps(after, resync...)
-	if r := w.expect(results, pipeline.Done); len(r.Findings) > 0 {
+	if r := w.expect(results, outcome.Done); len(r.Findings) > 0 {
 		w.t.Errorf("the run has the findings %v", r.Findings)
 	}
 	return steps
@@ -252,7 +253,7 @@ func TestFailedSlicePausesTheCopy(t *testing.T) {
 		trade(w)
 	}))
 
-	r := w.expect(results, pipeline.NeedsIntervention, "is damaged", "copy is paused", "50% complete")
+	r := w.expect(results, outcome.NeedsIntervention, "is damaged", "copy is paused", "50% complete")
 	if len(r.Findings) != 1 || r.Findings[0].Kind != health.UnfinishedCopy {
 		t.Errorf("the findings are %v", r.Findings)
 	}
@@ -275,7 +276,7 @@ func TestStepsEndAlthoughTablesKeepDiverging(t *testing.T) {
 	})
 
 	results, _ := w.trySteps(func(int) { w.source.Alter("big", logtest.Fill("n", func(row) string { return "7" })) }, "big")
-	w.expect(results, pipeline.Done, "0% complete")
+	w.expect(results, outcome.Done, "0% complete")
 	w.sync()
 }
 

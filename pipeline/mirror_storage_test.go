@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -140,16 +140,16 @@ func TestLostBase(t *testing.T) {
 
 	inState := w.fork()
 	removeAll(t, inState.mem.Outside(), state+"/job/bases")
-	inState.run(pipeline.NeedsIntervention, "missing or damaged", "move "+state+"/job out of the state")
+	inState.run(outcome.NeedsIntervention, "missing or damaged", "move "+state+"/job out of the state")
 	removeAll(t, inState.mem.Outside(), state+"/job")
 	inState.sync()
 
 	w.deleteRecords("/base-")
 	w.loseState()
-	w.run(pipeline.NeedsIntervention, "its base plan", "move the job's commit records away")
+	w.run(outcome.NeedsIntervention, "its base plan", "move the job's commit records away")
 	w.deleteRecords("/key-")
-	w.run(pipeline.Usage, "--resync '*'")
-	w.expect(w.try("*"), pipeline.Done)
+	w.run(outcome.Usage, "--resync '*'")
+	w.expect(w.try("*"), outcome.Done)
 	w.checkEqual()
 }
 

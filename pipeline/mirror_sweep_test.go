@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
@@ -22,11 +22,11 @@ type night struct {
 }
 
 // code returns the exit code of the run.
-func (n night) code() pipeline.Code {
+func (n night) code() outcome.Code {
 	if n.failing != "" {
-		return pipeline.NeedsIntervention
+		return outcome.NeedsIntervention
 	}
-	return pipeline.Done
+	return outcome.Done
 }
 
 func nextWindow(w *mirrorWorld) {
@@ -144,7 +144,7 @@ func (n night) recoverWithoutSpools(w *mirrorWorld) {
 	results := w.try()
 	stopped := results[len(results)-1]
 	if n.load.name == byReplace.name && strings.Contains(stopped.Next, "--all --as lost") {
-		w.expect(results, pipeline.NeedsIntervention, "the spool file is missing")
+		w.expect(results, outcome.NeedsIntervention, "the spool file is missing")
 		n.checkConsistent(w)
 		w.declareLost(stopped)
 		results = w.try()
@@ -165,7 +165,7 @@ func (n night) recoverOnAnotherHost(w *mirrorWorld, undisturbed *mirrorWorld) {
 }
 
 // finish checks the results of the run that has followed a failure.
-func (n night) finish(w *mirrorWorld, results []pipeline.Result) {
+func (n night) finish(w *mirrorWorld, results []outcome.Result) {
 	w.t.Helper()
 	w.expect(results, n.code())
 	w.checkEqual()
@@ -327,7 +327,7 @@ func (n night) lose(w *mirrorWorld, l loss, k int) bool {
 		return false
 	}
 	checkAt(w.t, l.name, seen[k-1], func() {
-		if pipeline.WorstOf(results) == pipeline.Done {
+		if outcome.WorstOf(results) == outcome.Done {
 			w.checkEqual()
 		}
 		n.recover(w)

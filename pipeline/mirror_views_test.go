@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/source/logtest"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
@@ -27,10 +27,10 @@ func TestViewDefersAWidening(t *testing.T) {
 		for _, policy := range []string{"evolve", "follow", "postpone"} {
 			t.Run(l.name+"/"+policy, func(t *testing.T) {
 				w := newShop(t, l)
-				failure := pipeline.BadData
+				failure := outcome.BadData
 				if policy == "postpone" {
 					w.job["on_table_error"] = policy
-					failure = pipeline.NeedsIntervention
+					failure = outcome.NeedsIntervention
 				} else {
 					w.job["on_schema_change"] = policy
 				}
@@ -40,7 +40,7 @@ func TestViewDefersAWidening(t *testing.T) {
 				w.source.Alter("orders", logtest.Retype("total int64"))
 				for range 2 {
 					trade(w)
-					w.run(pipeline.Done, "column total stays int32 instead of int64", "report")
+					w.run(outcome.Done, "column total stays int32 instead of int64", "report")
 					w.checkRows()
 				}
 				if w.copies() > 0 {
@@ -65,7 +65,7 @@ func TestViewDefersAWidening(t *testing.T) {
 // expectLeftover runs the job, and checks whether it reports the column code of orders.
 func (w *mirrorWorld) expectLeftover(want bool) {
 	w.t.Helper()
-	r := w.run(pipeline.Done)
+	r := w.run(outcome.Done)
 	got := slices.ContainsFunc(r.Findings, func(f health.Finding) bool {
 		return f.Kind == health.LeftoverColumn && strings.HasSuffix(f.Cause, ": code")
 	})
@@ -116,11 +116,11 @@ func TestDroppedColumnNeedsNoDeferredWidening(t *testing.T) {
 			w.viewColumns("total")
 			w.source.Alter("orders", logtest.Retype("total int64"))
 			trade(w)
-			w.run(pipeline.Done, "column total stays int32 instead of int64")
+			w.run(outcome.Done, "column total stays int32 instead of int64")
 
 			w.source.Alter("orders", logtest.DropColumn("total"))
 			w.source.Insert("orders", row{"id": "90", "code": "new", "version": "900"})
-			w.run(pipeline.Done)
+			w.run(outcome.Done)
 		})
 	}
 }

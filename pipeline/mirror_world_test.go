@@ -21,6 +21,7 @@ import (
 	"github.com/clinkctl/clinkctl/format/parquet"
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -241,7 +242,7 @@ func (w *mirrorWorld) key() string {
 }
 
 // try runs the job once, with some tables copied again as by --resync.
-func (w *mirrorWorld) try(resync ...string) (results []pipeline.Result) {
+func (w *mirrorWorld) try(resync ...string) (results []outcome.Result) {
 	w.t.Helper()
 	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		if resync != nil {
@@ -253,18 +254,18 @@ func (w *mirrorWorld) try(resync ...string) (results []pipeline.Result) {
 }
 
 // run runs the job, which must exit with a code and say some things. It returns the last result.
-func (w *mirrorWorld) run(code pipeline.Code, phrases ...string) pipeline.Result {
+func (w *mirrorWorld) run(code outcome.Code, phrases ...string) outcome.Result {
 	w.t.Helper()
 	return w.expect(w.try(), code, phrases...)
 }
 
-func (w *mirrorWorld) expect(results []pipeline.Result, code pipeline.Code, phrases ...string) pipeline.Result {
+func (w *mirrorWorld) expect(results []outcome.Result, code outcome.Code, phrases ...string) outcome.Result {
 	w.t.Helper()
 	said := w.log
 	for _, r := range results {
 		said += fmt.Sprintln(r.Error, r.Next, r.Warnings)
 	}
-	if got := pipeline.WorstOf(results); got != code {
+	if got := outcome.WorstOf(results); got != code {
 		w.t.Fatalf("exit code %d, want %d:\n%s", got, code, said)
 	}
 	for _, phrase := range phrases {
@@ -276,9 +277,9 @@ func (w *mirrorWorld) expect(results []pipeline.Result, code pipeline.Code, phra
 }
 
 // sync runs the job, which must succeed and leave the mirror equal to the source.
-func (w *mirrorWorld) sync(phrases ...string) pipeline.Result {
+func (w *mirrorWorld) sync(phrases ...string) outcome.Result {
 	w.t.Helper()
-	r := w.run(pipeline.Done, phrases...)
+	r := w.run(outcome.Done, phrases...)
 	w.checkEqual()
 	return r
 }

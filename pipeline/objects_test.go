@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/objects"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
@@ -62,13 +64,13 @@ func TestStateAtAStore(t *testing.T) {
 					})
 					r := w.elsewhere(store).Run(t.Context(), w.plan(), key, 0)
 					store.OnOp(nil)
-					if !met && pipeline.WorstOf(r) != pipeline.Done {
+					if !met && outcome.WorstOf(r) != outcome.Done {
 						t.Fatalf("without a fault: %s", show(r))
 					}
-					if r := w.elsewhere(store).Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: 1 + k%3}); pipeline.WorstOf(r) != pipeline.Done {
+					if r := w.elsewhere(store).Resume(t.Context(), nil, run.ResumeOptions{Subtasks: 1 + k%3}); outcome.WorstOf(r) != outcome.Done {
 						t.Fatalf("at %d, resume: %s\n%s", k, show(r), strings.Join(store.Names(), "\n"))
 					}
-					if r := w.elsewhere(store).Run(t.Context(), w.plan(), key, 0); pipeline.WorstOf(r) != pipeline.Done {
+					if r := w.elsewhere(store).Run(t.Context(), w.plan(), key, 0); outcome.WorstOf(r) != outcome.Done {
 						t.Fatalf("at %d, run: %s\n%s", k, show(r), strings.Join(store.Names(), "\n"))
 					}
 					w.checkWhole(t, sourceRows(sweepRows))
@@ -89,7 +91,7 @@ func TestTakenOver(t *testing.T) {
 			sweepEvery(t, min(stride, 4), func(t *testing.T, k int) bool {
 				w, store := newWorld(t, *seed, sweepRows), objectstest.New()
 				met, asleep := false, sync.Once{}
-				var other []pipeline.Result
+				var other []outcome.Result
 				var sleeper *pipeline.Engine
 				stopped := &stopping{Memory: store, at: k, onStop: func() {
 					asleep.Do(func() {
@@ -99,17 +101,17 @@ func TestTakenOver(t *testing.T) {
 				}}
 				sleeper = w.elsewhere(stopped)
 				r := sleeper.Run(t.Context(), w.plan(), key, 0)
-				if code := pipeline.WorstOf(other); met && code != pipeline.Done && code != pipeline.Locked {
+				if code := outcome.WorstOf(other); met && code != outcome.Done && code != outcome.Locked {
 					t.Fatalf("at %d, the other one: %s", k, show(other))
 				}
-				switch code := pipeline.WorstOf(r); code {
-				case pipeline.Locked:
+				switch code := outcome.WorstOf(r); code {
+				case outcome.Locked:
 					fenced++
-				case pipeline.Done:
+				case outcome.Done:
 				default:
 					t.Fatalf("at %d, the sleeper: %s", k, show(r))
 				}
-				if r := w.elsewhere(store).Run(t.Context(), w.plan(), key, 0); pipeline.WorstOf(r) != pipeline.Done {
+				if r := w.elsewhere(store).Run(t.Context(), w.plan(), key, 0); outcome.WorstOf(r) != outcome.Done {
 					t.Fatalf("at %d, run: %s", k, show(r))
 				}
 				// What it stages after the end is invisible, and stays where the other one has published the same bytes under its name.
@@ -164,7 +166,7 @@ func TestOneKeyOneStore(t *testing.T) {
 		w, store := newWorld(t, *seed, sweepRows), objectstest.New()
 		w.clock.still = true
 		var all sync.WaitGroup
-		results := make([][]pipeline.Result, 6)
+		results := make([][]outcome.Result, 6)
 		for i := range results {
 			e := w.elsewhere(store)
 			all.Go(func() { results[i] = e.Run(t.Context(), w.plan(), key, 0) })
@@ -172,10 +174,10 @@ func TestOneKeyOneStore(t *testing.T) {
 		all.Wait()
 		done := 0
 		for _, r := range results {
-			switch pipeline.WorstOf(r) {
-			case pipeline.Done:
+			switch outcome.WorstOf(r) {
+			case outcome.Done:
 				done++
-			case pipeline.Locked:
+			case outcome.Locked:
 			default:
 				t.Errorf("key %q: %s", key, show(r))
 			}
@@ -204,20 +206,20 @@ func TestDamagedAtAStore(t *testing.T) {
 		}
 		must(t, store.Replace(t.Context(), part, []byte("00000000 {}\n")))
 		e := w.elsewhere(store)
-		r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
-		if len(r) != 1 || r[0].Code != pipeline.NeedsIntervention {
+		r := e.Resume(t.Context(), nil, run.ResumeOptions{})
+		if len(r) != 1 || r[0].Code != outcome.NeedsIntervention {
 			t.Fatalf("key %q: %s", key, show(r))
 		}
-		entries, err := e.Runs("job")
+		entries, err := e.Store().Runs("job")
 		must(t, err)
-		out, aside := w.elsewhere(store).AbandonDamaged(t.Context(), entries[0].Run, "a test")
-		if out.Code != pipeline.Done || aside == nil {
-			t.Fatalf("key %q: %s", key, show([]pipeline.Result{out}))
+		out, aside := w.elsewhere(store).Operator().AbandonDamaged(t.Context(), entries[0].Run, "a test")
+		if out.Code != outcome.Done || aside == nil {
+			t.Fatalf("key %q: %s", key, show([]outcome.Result{out}))
 		}
-		if entries, err := w.elsewhere(store).Runs("job"); err != nil || len(entries) > 0 {
+		if entries, err := w.elsewhere(store).Store().Runs("job"); err != nil || len(entries) > 0 {
 			t.Fatalf("key %q: %v, %v", key, entries, err)
 		}
-		if r := w.elsewhere(store).Run(t.Context(), w.plan(), key, 0); pipeline.WorstOf(r) != pipeline.Done {
+		if r := w.elsewhere(store).Run(t.Context(), w.plan(), key, 0); outcome.WorstOf(r) != outcome.Done {
 			t.Fatalf("key %q: %s", key, show(r))
 		}
 		w.checkWhole(t, sourceRows(sweepRows))
@@ -234,15 +236,15 @@ func TestAgainAtAStore(t *testing.T) {
 		w.elsewhere(store).Run(t.Context(), w.plan(), key, 0)
 		store.OnOp(nil)
 		e := w.elsewhere(store)
-		entries, err := e.Runs("job")
+		entries, err := e.Store().Runs("job")
 		must(t, err)
-		if r := e.Abandon(t.Context(), entries[0].Run, "a test"); r.Code != pipeline.Done {
-			t.Fatal(show([]pipeline.Result{r}))
+		if r := e.Abandon(t.Context(), entries[0].Run, "a test"); r.Code != outcome.Done {
+			t.Fatal(show([]outcome.Result{r}))
 		}
 		for again := range 3 {
 			for _, already := range []bool{false, true} {
 				r := w.elsewhere(store).Run(t.Context(), w.plan(), key, again)
-				if pipeline.WorstOf(r) != pipeline.Done || r[len(r)-1].Already != already {
+				if outcome.WorstOf(r) != outcome.Done || r[len(r)-1].Already != already {
 					t.Fatalf("key %q, again %d: %s", key, again, show(r))
 				}
 			}

@@ -6,7 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -56,7 +57,7 @@ func TestEvolveReadsOnceIfTheSampleHolds(t *testing.T) {
 			})
 			e, _ := w.process()
 			results := e.Run(t.Context(), p, "k", 0)
-			if len(results) != 1 || pipeline.WorstOf(results) != pipeline.Done {
+			if len(results) != 1 || outcome.WorstOf(results) != outcome.Done {
 				t.Fatal(show(results))
 			}
 			state := results[0].State()
@@ -87,13 +88,13 @@ func TestInterruptedRunFromASample(t *testing.T) {
 
 	resumed := w.fork()
 	e, _ = resumed.process()
-	if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{}); pipeline.WorstOf(r) != pipeline.Done || r[0].Rows != 40_000 {
+	if r := e.Resume(t.Context(), nil, run.ResumeOptions{}); outcome.WorstOf(r) != outcome.Done || r[0].Rows != 40_000 {
 		t.Fatal(show(r))
 	}
 	for _, w := range []*world{w, resumed} {
 		e, _ = w.process()
 		results := e.Run(t.Context(), p, "k", 0)
-		if pipeline.WorstOf(results) != pipeline.Done || results[len(results)-1].State().Rows() != 40_000 {
+		if outcome.WorstOf(results) != outcome.Done || results[len(results)-1].State().Rows() != 40_000 {
 			t.Fatal(show(results))
 		}
 	}

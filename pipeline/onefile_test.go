@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -31,7 +33,7 @@ func TestReplaceAtEveryOperation(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, *seed, sweepRows)
 			e, _ := w.process()
-			if r := e.Run(t.Context(), w.onePlan(), "yesterday", 0); pipeline.WorstOf(r) != pipeline.Done {
+			if r := e.Run(t.Context(), w.onePlan(), "yesterday", 0); outcome.WorstOf(r) != outcome.Done {
 				t.Fatal(show(r))
 			}
 			old := header + strings.Join(sourceRows(sweepRows), "")
@@ -42,10 +44,10 @@ func TestReplaceAtEveryOperation(t *testing.T) {
 				c.apply(w)
 				w.isFile(t, old, today)
 				e, _ := w.process()
-				if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: 1 + k%3}); pipeline.WorstOf(r) != pipeline.Done {
+				if r := e.Resume(t.Context(), nil, run.ResumeOptions{Subtasks: 1 + k%3}); outcome.WorstOf(r) != outcome.Done {
 					t.Fatalf("operation %d: resume: %s\n%s", k+1, show(r), w.tree())
 				}
-				if r := e.Run(t.Context(), w.onePlan(), "today", 0); pipeline.WorstOf(r) != pipeline.Done {
+				if r := e.Run(t.Context(), w.onePlan(), "today", 0); outcome.WorstOf(r) != outcome.Done {
 					t.Fatalf("operation %d: run: %s\n%s", k+1, show(r), w.tree())
 				}
 				w.isFile(t, today)
@@ -65,14 +67,14 @@ func TestReplaceWithoutState(t *testing.T) {
 	p := w.onePlan()
 	p.Sinks = append(p.Sinks, p.Sinks[0])
 	p.Sinks[1].To = outB + "/copy.csv"
-	w.run(t, p, "yesterday", pipeline.Done)
+	w.run(t, p, "yesterday", outcome.Done)
 	must(t, write(w.mem.Outside(), "/src/3.csv", header+"x,today\n"))
 	all := w.atEveryOperation(func(e *pipeline.Engine) { e.Run(t.Context(), p, "today", 0) })
 	for k, w := range all {
 		w.mem.ProcessDeath(false)
 		must(t, write(w.mem.Outside(), "/src/4.csv", header+"y,tomorrow\n"))
 		for _, key := range []string{"tomorrow", "today"} {
-			if r := w.other().Run(t.Context(), p, key, 0); pipeline.WorstOf(r) != pipeline.Done {
+			if r := w.other().Run(t.Context(), p, key, 0); outcome.WorstOf(r) != outcome.Done {
 				t.Fatalf("operation %d: %s: %s\n%s", k+1, key, show(r), w.tree())
 			}
 			for _, s := range p.Sinks {
@@ -91,14 +93,14 @@ func TestReplaceWithoutState(t *testing.T) {
 func TestOvertaken(t *testing.T) {
 	w := newWorld(t, *seed, sweepRows)
 	began := w.clock.Now()
-	w.run(t, w.onePlan(), "first", pipeline.Done)
+	w.run(t, w.onePlan(), "first", outcome.Done)
 	must(t, write(w.mem.Outside(), "/src/3.csv", header+"x,second\n"))
 	second := header + strings.Join(sourceRows(sweepRows), "") + "x,second\n"
 	w.clock.now = began.Add(-time.Millisecond)
-	w.run(t, w.onePlan(), "second", pipeline.Done)
+	w.run(t, w.onePlan(), "second", outcome.Done)
 	w.isFile(t, second)
 	w.clock.now = began.Add(-time.Hour)
-	if r := w.run(t, w.onePlan(), "third", pipeline.Unavailable); !strings.Contains(r[0].Error, "clocks") {
+	if r := w.run(t, w.onePlan(), "third", outcome.Unavailable); !strings.Contains(r[0].Error, "clocks") {
 		t.Error(show(r))
 	}
 	w.isFile(t, second)
@@ -142,11 +144,11 @@ func TestStoppedFileIsReadAgain(t *testing.T) {
 	})
 	r := e.Run(t.Context(), w.onePlan(), "k", 0)
 	w.mem.OnOp(nil)
-	if !stopped || pipeline.WorstOf(r) != pipeline.Incomplete || r[0].Pending != 0 {
+	if !stopped || outcome.WorstOf(r) != outcome.Incomplete || r[0].Pending != 0 {
 		t.Fatal(stopped, show(r))
 	}
 	e, _ = w.process()
-	if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{}); pipeline.WorstOf(r) != pipeline.Done {
+	if r := e.Resume(t.Context(), nil, run.ResumeOptions{}); outcome.WorstOf(r) != outcome.Done {
 		t.Fatal(show(r))
 	}
 	w.isFile(t, header+strings.Join(sourceRows(sweepRows), ""))
@@ -167,7 +169,7 @@ func TestMarkBesideOneFile(t *testing.T) {
 		}
 		return vfs.Fault{}
 	})
-	w.run(t, p, "today", pipeline.Done)
+	w.run(t, p, "today", outcome.Done)
 	if len(marks) != 4 {
 		t.Fatal("there was no copy to be made")
 	}

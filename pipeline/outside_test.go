@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
@@ -27,9 +27,9 @@ func TestConsumedAndAnOlderJournal(t *testing.T) {
 				}
 			}
 			w.replace(t, old, text)
-			want := pipeline.NeedsIntervention
+			want := outcome.NeedsIntervention
 			if key != "" { // its done notes prove that the files were published
-				want = pipeline.Done
+				want = outcome.Done
 			}
 			w.resume(t, want)
 			for _, dir := range []string{outA, outB} {
@@ -59,11 +59,11 @@ func (w *world) artifacts(t *testing.T, dir string) map[string]bool {
 func TestDestinationThatLostItsID(t *testing.T) {
 	for _, lost := range [][]string{{"id"}, {"id", ""}} { // the file; the folder with it
 		w, p := small(t, *seed)
-		w.run(t, p, "", pipeline.Done)
+		w.run(t, p, "", outcome.Done)
 		for _, name := range lost {
 			must(t, w.mem.Outside().Remove(path.Join(outB, stage.Hidden, name)))
 		}
-		if r := w.run(t, p, "", pipeline.Done); !r[0].Already {
+		if r := w.run(t, p, "", outcome.Done); !r[0].Already {
 			t.Fatalf("exported again: %s", show(r))
 		}
 		w.checkWhole(t, sourceRows(smallRows))
@@ -80,7 +80,7 @@ func TestTouchedAndRunAgain(t *testing.T) {
 		text, err := vfs.ReadFile(w.mem.Outside(), "/src/1.csv")
 		must(t, err)
 		w.replace(t, "/src/1.csv", text)
-		w.run(t, p, "", pipeline.Done)
+		w.run(t, p, "", outcome.Done)
 		w.checkWhole(t, sourceRows(smallRows))
 	}
 }
@@ -97,14 +97,14 @@ func TestDestinationGoneForGood(t *testing.T) {
 			for _, dir := range []string{outA, outB} {
 				wipe(at.mem.Outside(), dir)
 			}
-			at.resume(t, pipeline.Incomplete)
+			at.resume(t, outcome.Incomplete)
 			e, _ := at.process()
-			r, aside := e.AbandonDamaged(t.Context(), s.Begun.Run, "the disk is gone")
-			if r.Code != pipeline.Done || aside == nil || aside.Unseen == "" {
+			r, aside := e.Operator().AbandonDamaged(t.Context(), s.Begun.Run, "the disk is gone")
+			if r.Code != outcome.Done || aside == nil || aside.Unseen == "" {
 				t.Fatalf("%+v %+v", r, aside)
 			}
-			at.resume(t, pipeline.Done)
-			at.run(t, p, key, pipeline.Done)
+			at.resume(t, outcome.Done)
+			at.run(t, p, key, outcome.Done)
 			at.checkWhole(t, sourceRows(smallRows))
 		}
 	}

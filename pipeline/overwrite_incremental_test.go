@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -12,10 +14,10 @@ import (
 func grown(t *testing.T) (*world, plan.Plan) {
 	t.Helper()
 	w, p := small(t, *seed)
-	w.run(t, p, "", pipeline.Done)
+	w.run(t, p, "", outcome.Done)
 	p = incremental(p, plan.Incremental{})
 	w.arrive(t, smallRows)
-	w.run(t, p, "", pipeline.Done)
+	w.run(t, p, "", outcome.Done)
 	return w, p
 }
 
@@ -36,14 +38,14 @@ func TestIncrementalOverwriteSurvivesCrashes(t *testing.T) {
 			next = overwriting(p)
 		}
 		lost := at.fork()
-		lost.expect(t, lost.other().Run(t.Context(), next, "", 0), pipeline.Done)
+		lost.expect(t, lost.other().Run(t.Context(), next, "", 0), outcome.Done)
 		lost.checkRows(t, rows)
-		lost.run(t, p, "", pipeline.Done) // the old state comes back
+		lost.run(t, p, "", outcome.Done) // the old state comes back
 		lost.checkRows(t, rows)
 
-		at.run(t, next, "", pipeline.Done)
+		at.run(t, next, "", outcome.Done)
 		at.checkWhole(t, rows)
-		if r := at.run(t, p, "", pipeline.Done); len(r) != 1 || !r[0].UpToDate {
+		if r := at.run(t, p, "", outcome.Done); len(r) != 1 || !r[0].UpToDate {
 			t.Fatalf("at %d: %s", k, show(r))
 		}
 	})
@@ -61,9 +63,9 @@ func TestIncrementalOverwriteOfAnInterruptedRun(t *testing.T) {
 			if k%2 == 0 {
 				e = at.other()
 			}
-			at.expect(t, e.Run(t.Context(), overwriting(p), "", 0), pipeline.Done)
+			at.expect(t, e.Run(t.Context(), overwriting(p), "", 0), outcome.Done)
 			at.checkRows(t, rows)
-			at.run(t, first, "", pipeline.Done) // must not bring the old files back
+			at.run(t, first, "", outcome.Done) // must not bring the old files back
 			at.checkRows(t, rows)
 		})
 	}
@@ -75,8 +77,8 @@ func TestIncrementalOverwriteReplacesAConcurrentRun(t *testing.T) {
 	var rows []string
 	w.expect(t, stallAt(e, 1, func() {
 		rows = w.arrive(t, smallRows+1)
-		w.expect(t, w.other().Run(t.Context(), p, "", 0), pipeline.Done)
-	}).Run(t.Context(), overwriting(p), "", 0), pipeline.Done)
+		w.expect(t, w.other().Run(t.Context(), p, "", 0), outcome.Done)
+	}).Run(t.Context(), overwriting(p), "", 0), outcome.Done)
 	w.checkWhole(t, rows)
 }
 
@@ -86,11 +88,11 @@ func TestRefusedIncrementalOverwriteChangesNothing(t *testing.T) {
 	rows := sourceRows(smallRows + 1)
 	w.replace(t, "/src/2.csv", []byte(header+strings.Join(rows[smallRows/2:smallRows-1], "")))
 
-	refuse := func(e *pipeline.Engine) { w.expect(t, e.Run(t.Context(), overwriting(p), "", 0), pipeline.Usage) }
+	refuse := func(e *pipeline.Engine) { w.expect(t, e.Run(t.Context(), overwriting(p), "", 0), outcome.Usage) }
 	for _, at := range w.atEveryOperation(refuse) {
 		at.mem.PowerLoss()
 		e, _ := at.process()
-		e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
+		e.Resume(t.Context(), nil, run.ResumeOptions{})
 		at.checkWhole(t, rows)
 		if open := at.openRuns(t); len(open) > 0 {
 			t.Fatalf("runs are left open: %v", open)

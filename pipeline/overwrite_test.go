@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -25,7 +25,7 @@ func TestOverwriteSurvivesCrashes(t *testing.T) {
 	w, p := small(t, *seed)
 	for _, again := range []int{0, 3} {
 		e, _ := w.process()
-		w.expect(t, e.Run(t.Context(), p, "k", again), pipeline.Done)
+		w.expect(t, e.Run(t.Context(), p, "k", again), outcome.Done)
 	}
 	rows := w.correct(t)
 	w.eachCrash(t, overwriting(p), "k", func(k int, at *world) {
@@ -33,12 +33,12 @@ func TestOverwriteSurvivesCrashes(t *testing.T) {
 			t.Fatalf("at %d only %d rows are visible", k, n)
 		}
 		lost := at.fork()
-		lost.expect(t, lost.other().Run(t.Context(), overwriting(p), "k", 0), pipeline.Done)
-		lost.resume(t, pipeline.Done)
+		lost.expect(t, lost.other().Run(t.Context(), overwriting(p), "k", 0), outcome.Done)
+		lost.resume(t, outcome.Done)
 		lost.checkRows(t, rows)
 
-		at.run(t, overwriting(p), "k", pipeline.Done)
-		if r := at.run(t, p, "k", pipeline.Done); !r[0].Already || len(r[0].Warnings) > 0 {
+		at.run(t, overwriting(p), "k", outcome.Done)
+		if r := at.run(t, p, "k", outcome.Done); !r[0].Already || len(r[0].Warnings) > 0 {
 			t.Fatal(show(r))
 		}
 		at.checkWhole(t, rows)
@@ -56,8 +56,8 @@ func TestOverwriteOfAnInterruptedExport(t *testing.T) {
 			if k%2 == 0 {
 				e = at.other()
 			}
-			at.expect(t, e.Run(t.Context(), overwriting(p), "k", 0), pipeline.Done)
-			at.resumeWith(t, rebuild, pipeline.Done) // must not bring the old files back
+			at.expect(t, e.Run(t.Context(), overwriting(p), "k", 0), outcome.Done)
+			at.resumeWith(t, rebuild, outcome.Done) // must not bring the old files back
 			at.checkRows(t, rows)
 		})
 	}
@@ -66,11 +66,11 @@ func TestOverwriteOfAnInterruptedExport(t *testing.T) {
 func TestFailedOverwriteKeepsTheOldExport(t *testing.T) {
 	for _, text := range []string{header, header + "1,\"unterminated\n"} {
 		w, p := small(t, *seed)
-		w.run(t, p, "k", pipeline.Done)
+		w.run(t, p, "k", outcome.Done)
 		w.replace(t, "/src/1.csv", []byte(header))
 		w.replace(t, "/src/2.csv", []byte(text))
-		w.run(t, overwriting(p), "k", pipeline.BadData)
-		w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.Done)
+		w.run(t, overwriting(p), "k", outcome.BadData)
+		w.expect(t, w.other().Run(t.Context(), p, "k", 0), outcome.Done)
 		w.checkWhole(t, sourceRows(smallRows))
 	}
 }
@@ -79,18 +79,18 @@ func TestOverwriteSingleFile(t *testing.T) {
 	w := newWorld(t, 1, smallRows)
 	p := w.onePlan()
 	p.Sinks[0].Replace = plan.ReplaceNever
-	w.run(t, p, "k", pipeline.Done)
+	w.run(t, p, "k", outcome.Done)
 	rows := w.correct(t)
-	w.run(t, p, "another", pipeline.Usage)
+	w.run(t, p, "another", outcome.Usage)
 	w.eachCrash(t, overwriting(p), "k", func(_ int, at *world) {
-		at.run(t, overwriting(p), "k", pipeline.Done)
+		at.run(t, overwriting(p), "k", outcome.Done)
 		at.isFile(t, header+strings.Join(rows, ""))
 	})
 }
 
 func TestOverwriteSwapsADirectory(t *testing.T) {
 	w, p := nightly(t, *seed)
-	w.run(t, p, "k", pipeline.Done)
+	w.run(t, p, "k", outcome.Done)
 	rows := w.correct(t)
 	w.eachCrash(t, overwriting(p), "k", func(k int, at *world) {
 		if at.whole(outSet, rows) != nil && at.whole(outSet, rows[:smallRows]) != nil {
@@ -100,8 +100,8 @@ func TestOverwriteSwapsADirectory(t *testing.T) {
 		if k%2 == 0 {
 			e = at.other()
 		}
-		at.expect(t, e.Run(t.Context(), overwriting(p), "k", 0), pipeline.Done)
-		at.resume(t, pipeline.Done)
+		at.expect(t, e.Run(t.Context(), overwriting(p), "k", 0), outcome.Done)
+		at.resume(t, outcome.Done)
 		must(t, at.whole(outSet, rows))
 		at.neverTwice(t)
 		if len(at.visibleRows(t, outB)) != len(rows) {

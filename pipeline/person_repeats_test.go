@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -71,10 +71,10 @@ func TestInterruptedRunYieldsToLaterExport(t *testing.T) {
 
 		stopped.stoppedAt(w, aCheckpoint, false)
 		must(t, w.clock.Sleep(t.Context(), time.Minute))
-		later := replacing.run(w, pipeline.Done)
+		later := replacing.run(w, outcome.Done)
 
-		plain.run(w, pipeline.Usage, "already has an earlier export")
-		stopped.run(w, pipeline.Usage)
+		plain.run(w, outcome.Usage, "already has an earlier export")
+		stopped.run(w, outcome.Usage)
 		w.checkRuns("north", map[runstate.Token]int{later.Run: personRows})
 	}
 }
@@ -92,9 +92,9 @@ func TestInterruptedIncrementYieldsToExportOfItsFiles(t *testing.T) {
 
 			stopped.stoppedAt(w, aCheckpoint, false)
 			must(t, w.clock.Sleep(t.Context(), time.Minute))
-			later := wider.run(w, pipeline.Done)
+			later := wider.run(w, outcome.Done)
 
-			stopped.run(w, pipeline.Usage, "earlier exports that may be its own")
+			stopped.run(w, outcome.Usage, "earlier exports that may be its own")
 			w.checkRuns(to, map[runstate.Token]int{later.Run: 2 * personRows})
 		})
 
@@ -105,9 +105,9 @@ func TestInterruptedIncrementYieldsToExportOfItsFiles(t *testing.T) {
 
 			id := stopped.stoppedAt(w, aCheckpoint, false)
 			must(t, w.clock.Sleep(t.Context(), time.Minute))
-			later := other.run(w, pipeline.Done)
+			later := other.run(w, outcome.Done)
 
-			stopped.run(w, pipeline.Done)
+			stopped.run(w, outcome.Done)
 			w.checkRuns(to, map[runstate.Token]int{id: personRows, later.Run: personRows})
 		})
 
@@ -116,14 +116,14 @@ func TestInterruptedIncrementYieldsToExportOfItsFiles(t *testing.T) {
 			nightly := commandLine{incremental: true, name: "job", from: "/src/*.csv", to: to}
 			backfill := commandLine{name: "job", key: "1", from: "/src/3.csv", to: to}
 
-			first := nightly.run(w, pipeline.Done)
+			first := nightly.run(w, outcome.Done)
 			must(t, write(w.mem.Outside(), "/src/3.csv", "id,name\n20,a\n21,b\n22,c\n23,d\n24,e\n25,f\n26,g\n"))
 			must(t, w.clock.Sleep(t.Context(), time.Minute))
 			nightly.stoppedAt(w, aCheckpoint, false)
 			must(t, w.clock.Sleep(t.Context(), time.Minute))
-			later := backfill.run(w, pipeline.Done)
+			later := backfill.run(w, outcome.Done)
 
-			nightly.run(w, pipeline.Done)
+			nightly.run(w, outcome.Done)
 			w.checkRuns(to, map[runstate.Token]int{first.Run: 2 * personRows, later.Run: 7})
 		})
 	}
@@ -146,7 +146,7 @@ func TestInterruptedCursorYieldsOnlyInItsFirstRun(t *testing.T) {
 	exportWholeTable := func(w *mirrorWorld) {
 		job := w.job
 		w.job, w.fixedKey = settings{"name": "backfill"}, "1"
-		w.run(pipeline.Done)
+		w.run(outcome.Done)
 		w.job, w.fixedKey = job, ""
 	}
 	checkRows := func(w *mirrorWorld, want int) {
@@ -159,16 +159,16 @@ func TestInterruptedCursorYieldsOnlyInItsFirstRun(t *testing.T) {
 	first := newCursorJob()
 	interrupt(first)
 	exportWholeTable(first)
-	first.run(pipeline.Usage, "may be its own")
+	first.run(outcome.Usage, "may be its own")
 	checkRows(first, 2)
 
 	second := newCursorJob()
-	second.run(pipeline.Done)
+	second.run(outcome.Done)
 	trade(second)
 	interrupt(second)
 	exportWholeTable(second)
 	interrupted := second.incomplete()
-	if finished := second.try()[0]; finished.Run != interrupted[0] || finished.Code != pipeline.Done {
+	if finished := second.try()[0]; finished.Run != interrupted[0] || finished.Code != outcome.Done {
 		t.Errorf("the run %s has ended with %d, want %s to be finished", finished.Run, finished.Code, interrupted[0])
 	}
 	checkRows(second, 6)
@@ -248,18 +248,18 @@ func (r *repeater) runCommand(before []string) {
 	switch {
 	case stopped:
 		r.seen["stopped"]++
-	case own.Code == pipeline.Usage:
+	case own.Code == outcome.Usage:
 		r.seen["refused"]++
 		awaitsRows := strings.Contains(own.Error, "is receiving the rows")
 		if isPlain && !awaitsRows && len(r.w.published(r.cmd.to)) == 0 {
 			r.fail("a command was refused, although its destination is empty")
 		}
-	case own.Code == pipeline.Done && own.Already:
+	case own.Code == outcome.Done && own.Already:
 		r.seen["nothing to do"]++
 		if isPlain && len(own.Warnings) == 0 {
 			r.checkCurrent()
 		}
-	case own.Code == pipeline.Done:
+	case own.Code == outcome.Done:
 		r.seen["exported"]++
 		if isPlain && (len(before) == 0 || r.cmd.overwrite) && len(own.Warnings) == 0 {
 			r.checkCurrent()

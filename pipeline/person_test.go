@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -107,7 +109,7 @@ func (p *person) decided(open []runstate.Token) map[runstate.Token]bool {
 	decided := map[runstate.Token]bool{}
 	for _, id := range open {
 		p.w.fork().command(func(e *pipeline.Engine, _ plan.Plan) {
-			r := e.Resume(p.w.context(), []string{string(id)}, pipeline.ResumeOptions{CommitOnly: true})[0]
+			r := e.Resume(p.w.context(), []string{string(id)}, run.ResumeOptions{CommitOnly: true})[0]
 			decided[id] = r.Run == id && r.State().Decision == runstate.Commit
 		})
 	}
@@ -153,7 +155,7 @@ func (p *person) run(open []runstate.Token) (asked func(runstate.Token) bool) {
 		case described[id]:
 			delete(p.left, id)
 			p.interrupted[id] = stopped && ending == "Ctrl-C" && id == own.Run
-		case !stopped && own.Code == pipeline.Done && p.cmd.name != "" && slices.Contains(open, id):
+		case !stopped && own.Code == outcome.Done && p.cmd.name != "" && slices.Contains(open, id):
 			p.left[id] = true
 		}
 	}
@@ -162,9 +164,9 @@ func (p *person) run(open []runstate.Token) (asked func(runstate.Token) bool) {
 
 // runUntil runs the command, and ends it in the given way at its write with the number at. It calls
 // begun for each new export, and returns the command's own result.
-func (p *person) runUntil(ending string, at int, begun func(*runstate.Begun)) (own pipeline.Result, stopped bool) {
+func (p *person) runUntil(ending string, at int, begun func(*runstate.Begun)) (own outcome.Result, stopped bool) {
 	var killed *mirrorWorld
-	var results []pipeline.Result
+	var results []outcome.Result
 	p.cmd.enter(p.w).command(func(e *pipeline.Engine, plan plan.Plan) {
 		stop := listenForStop(e, ending == "Ctrl-C")
 		e.OnRecord = func(s *runstate.State, r runstate.Record) {
@@ -216,14 +218,14 @@ func (c commandLine) describes(earlier commandLine, interrupted bool) bool {
 // tidyUp checks that the commands which the warnings suggest end every run.
 func (p *person) tidyUp() {
 	for _, id := range p.w.incomplete() {
-		if pipeline.WorstOf(p.w.abandon(id)) != pipeline.Done {
+		if outcome.WorstOf(p.w.abandon(id)) != outcome.Done {
 			p.w.resume(string(id))
 		}
 	}
 
 	// A table may reject the rows of a run that was begun in another mode.
 	for _, id := range p.w.incomplete() {
-		if r := p.w.resume(string(id))[0]; r.Code != pipeline.NeedsIntervention {
+		if r := p.w.resume(string(id))[0]; r.Code != outcome.NeedsIntervention {
 			p.fail("run %s does not end: %s", id, r.Error)
 		}
 	}

@@ -8,6 +8,9 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -82,7 +85,7 @@ func (c commandLine) enter(w *mirrorWorld) *mirrorWorld {
 }
 
 // run runs the command without interruption.
-func (c commandLine) run(w *mirrorWorld, code pipeline.Code, phrases ...string) pipeline.Result {
+func (c commandLine) run(w *mirrorWorld, code outcome.Code, phrases ...string) outcome.Result {
 	w.t.Helper()
 	return c.enter(w).run(code, phrases...)
 }
@@ -105,7 +108,7 @@ func (w *mirrorWorld) stopAt(is func(runstate.Record) bool, ctrlC bool) (id runs
 				stop()
 			}
 		}
-		w.expect(e.Run(w.context(), p, w.key(), 0), pipeline.Incomplete)
+		w.expect(e.Run(w.context(), p, w.key(), 0), outcome.Incomplete)
 	})
 	return id
 }
@@ -167,12 +170,12 @@ func (w *mirrorWorld) checkRuns(at string, want map[runstate.Token]int) {
 // incomplete returns the exports of all jobs that have not ended.
 func (w *mirrorWorld) incomplete() (open []runstate.Token) {
 	w.command(func(e *pipeline.Engine, _ plan.Plan) {
-		jobs, err := e.Jobs()
+		jobs, err := e.Store().Jobs()
 		must(w.t, err)
 		for _, job := range jobs {
-			runs, err := e.Runs(job)
+			runs, err := e.Store().Runs(job)
 			must(w.t, err)
-			for _, r := range slices.DeleteFunc(runs, func(r pipeline.Entry) bool { return !r.Open() }) {
+			for _, r := range slices.DeleteFunc(runs, func(r runstore.Entry) bool { return !r.Open() }) {
 				open = append(open, r.Export())
 			}
 		}
@@ -180,16 +183,16 @@ func (w *mirrorWorld) incomplete() (open []runstate.Token) {
 	return open
 }
 
-func (w *mirrorWorld) resume(names ...string) (results []pipeline.Result) {
+func (w *mirrorWorld) resume(names ...string) (results []outcome.Result) {
 	w.command(func(e *pipeline.Engine, _ plan.Plan) {
-		results = e.Resume(w.context(), names, pipeline.ResumeOptions{})
+		results = e.Resume(w.context(), names, run.ResumeOptions{})
 	})
 	return results
 }
 
-func (w *mirrorWorld) abandon(id runstate.Token) (results []pipeline.Result) {
+func (w *mirrorWorld) abandon(id runstate.Token) (results []outcome.Result) {
 	w.command(func(e *pipeline.Engine, _ plan.Plan) {
-		results = []pipeline.Result{e.Abandon(w.context(), id, "test")}
+		results = []outcome.Result{e.Abandon(w.context(), id, "test")}
 	})
 	return results
 }

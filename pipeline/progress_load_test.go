@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage/stagetest/memtable"
 )
@@ -25,7 +26,7 @@ func newWorldOfRows(t *testing.T, l load, tables ...string) *mirrorWorld {
 
 // watchOverall runs the job, and returns its progress at each write to the mirror and in the end. If
 // steps is not 0, it stops the command after that many runs.
-func watchOverall(w *mirrorWorld, steps int) (seen []pipeline.Overall) {
+func watchOverall(w *mirrorWorld, steps int) (seen []outcome.Overall) {
 	w.command(func(e *pipeline.Engine, p plan.Plan) {
 		var mu sync.Mutex
 		sample := func() {
@@ -47,7 +48,7 @@ func watchOverall(w *mirrorWorld, steps int) (seen []pipeline.Overall) {
 
 		stop := make(chan struct{})
 		e.Stop = stop
-		e.OnLeft = func(pipeline.Result) {
+		e.OnLeft = func(outcome.Result) {
 			steps--
 			if steps == 0 {
 				close(stop)
@@ -60,7 +61,7 @@ func watchOverall(w *mirrorWorld, steps int) (seen []pipeline.Overall) {
 		sample()
 	})
 
-	isRising := slices.IsSortedFunc(seen, func(a, b pipeline.Overall) int { return int(a.Percent - b.Percent) })
+	isRising := slices.IsSortedFunc(seen, func(a, b outcome.Overall) int { return int(a.Percent - b.Percent) })
 	if len(seen) == 0 || !isRising {
 		w.t.Fatalf("the progress was %v\n%s", slices.Compact(seen), w.log)
 	}
@@ -72,10 +73,10 @@ func TestProgressOfALoad(t *testing.T) {
 		t.Run(l.name, func(t *testing.T) {
 			seen := watchOverall(newWorldOfRows(t, l, "a", "b", "c", "d"), 0)
 
-			isHalfLoaded := func(o pipeline.Overall) bool {
-				return o.Phase == pipeline.PhaseLoading && o.Percent > 60 && o.Percent < 90
+			isHalfLoaded := func(o outcome.Overall) bool {
+				return o.Phase == outcome.PhaseLoading && o.Percent > 60 && o.Percent < 90
 			}
-			end := pipeline.Overall{Phase: pipeline.PhaseDone, Percent: 100, Read: 1, Loaded: 1, RowsRead: 40, RowsLoaded: 40}
+			end := outcome.Overall{Phase: outcome.PhaseDone, Percent: 100, Read: 1, Loaded: 1, RowsRead: 40, RowsLoaded: 40}
 			if !slices.ContainsFunc(seen, isHalfLoaded) || seen[len(seen)-1] != end {
 				t.Errorf("the progress was %v", seen)
 			}
@@ -90,7 +91,7 @@ func TestProgressOfACopyInSteps(t *testing.T) {
 
 	first := watchOverall(w, 3)
 	stopped := first[len(first)-1]
-	if stopped.Phase != pipeline.PhaseCatchingUp || stopped.Percent < 20 || stopped.Percent > 80 {
+	if stopped.Phase != outcome.PhaseCatchingUp || stopped.Percent < 20 || stopped.Percent > 80 {
 		t.Errorf("the first command's progress was %v", first)
 	}
 

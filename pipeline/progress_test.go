@@ -7,7 +7,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -37,7 +37,7 @@ func TestProgress(t *testing.T) {
 	p.Subtasks = 1
 	first, _ := w.process()
 	first.OnRecord = follow
-	w.expect(t, first.Run(t.Context(), p, "k", 0), pipeline.Incomplete)
+	w.expect(t, first.Run(t.Context(), p, "k", 0), outcome.Incomplete)
 	kept := w.view(t).State
 	then := first.Progress.Snapshot()
 	if then.Units != int64(len(kept.Units)) || then.Bytes < 1 || then.Bytes >= then.Total || then.Decision != runstate.Undecided || then.Artifacts != 0 {
@@ -45,7 +45,7 @@ func TestProgress(t *testing.T) {
 	}
 	second, _ := w.process()
 	second.OnRecord = follow
-	w.expect(t, second.Run(t.Context(), p, "k", 0), pipeline.Done)
+	w.expect(t, second.Run(t.Context(), p, "k", 0), outcome.Done)
 	now := second.Progress.Snapshot()
 	whole := w.view(t).State
 	if now.Kept+now.Total != then.Total || now.Bytes != now.Total || now.Rows != whole.Rows()-kept.Rows() || now.Units != int64(len(whole.Units)-len(kept.Units)) {

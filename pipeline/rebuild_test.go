@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -34,7 +36,7 @@ func (w *world) interrupt(t *testing.T, p plan.Plan, key string, match func(runs
 	e, _ := w.process()
 	stopAt(e, match)
 	results := e.Run(t.Context(), p, key, 0)
-	w.expect(t, results, pipeline.Incomplete)
+	w.expect(t, results, outcome.Incomplete)
 	return results[len(results)-1].Run
 }
 
@@ -51,7 +53,7 @@ func (w *world) loseStaged(t *testing.T, run runstate.Token, nth int) {
 	}
 }
 
-func (w *world) resumeWith(t *testing.T, opts pipeline.ResumeOptions, want pipeline.Code) []pipeline.Result {
+func (w *world) resumeWith(t *testing.T, opts run.ResumeOptions, want outcome.Code) []outcome.Result {
 	t.Helper()
 	e, _ := w.process()
 	e.Workers = 3
@@ -72,17 +74,17 @@ func shapedWorld(t *testing.T, s *shape) *world {
 	return w
 }
 
-var rebuild = pipeline.ResumeOptions{Rebuild: true}
+var rebuild = run.ResumeOptions{Rebuild: true}
 
 func TestRebuildEveryFormat(t *testing.T) {
 	for name, s := range shapes(t) {
 		t.Run(name, func(t *testing.T) {
 			w := shapedWorld(t, s)
 			w.loseStaged(t, w.interrupt(t, w.plan(), "k", isDecision), 2)
-			if r := w.resumeWith(t, pipeline.ResumeOptions{}, pipeline.NeedsIntervention); !strings.Contains(r[0].Next, "--rebuild") {
+			if r := w.resumeWith(t, run.ResumeOptions{}, outcome.NeedsIntervention); !strings.Contains(r[0].Next, "--rebuild") {
 				t.Errorf("next command is %q", r[0].Next)
 			}
-			w.resumeWith(t, rebuild, pipeline.Done)
+			w.resumeWith(t, rebuild, outcome.Done)
 			w.checkWhole(t, nil)
 		})
 	}
@@ -105,10 +107,10 @@ func TestRebuildUnitEndedByShutdown(t *testing.T) {
 		}
 		return vfs.Fault{}
 	})
-	w.expect(t, e.Run(t.Context(), p, "k", 0), pipeline.Incomplete)
+	w.expect(t, e.Run(t.Context(), p, "k", 0), outcome.Incomplete)
 	w.mem.OnOp(nil)
 	w.loseStaged(t, w.interrupt(t, p, "k", isDecision), 1)
-	if r := w.resumeWith(t, rebuild, pipeline.Done); r[0].Handles != 2 || len(w.published(t)) != 2 {
+	if r := w.resumeWith(t, rebuild, outcome.Done); r[0].Handles != 2 || len(w.published(t)) != 2 {
 		t.Fatal(show(r))
 	}
 }
@@ -118,7 +120,7 @@ func TestRebuildSurvivesCrashes(t *testing.T) {
 	w.loseStaged(t, w.interrupt(t, p, "k", isDecision), 2)
 	for _, at := range w.atEveryOperation(func(e *pipeline.Engine) { e.Resume(t.Context(), nil, rebuild) }) {
 		at.mem.PowerLoss()
-		at.resumeWith(t, rebuild, pipeline.Done)
+		at.resumeWith(t, rebuild, outcome.Done)
 		at.checkWhole(t, sourceRows(smallRows))
 	}
 }
@@ -129,8 +131,8 @@ func TestRebuiltCopyIsFoundWithoutState(t *testing.T) {
 	w.loseStaged(t, w.interrupt(t, p, "k", isDecision), 100)
 	e, _ := w.process()
 	stopAt(e, func(r runstate.Record) bool { return r.Restaged != nil })
-	w.expect(t, e.Resume(t.Context(), nil, rebuild), pipeline.Incomplete)
-	w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.Done)
+	w.expect(t, e.Resume(t.Context(), nil, rebuild), outcome.Incomplete)
+	w.expect(t, w.other().Run(t.Context(), p, "k", 0), outcome.Done)
 	must(t, w.whole(outA, sourceRows(smallRows)))
 }
 
@@ -151,8 +153,8 @@ func TestRebuildIsAutomaticWithProof(t *testing.T) {
 	w, p := small(t, *seed)
 	w.wrap = func(s stage.Sink) stage.Sink { return provingSink{s, s.(stage.Bytes), s.(stage.Sweeper)} }
 	w.loseStaged(t, w.interrupt(t, p, "", isDecision), 1)
-	w.resumeWith(t, pipeline.ResumeOptions{CommitOnly: true}, pipeline.NeedsIntervention)
-	w.resumeWith(t, pipeline.ResumeOptions{}, pipeline.Done)
+	w.resumeWith(t, run.ResumeOptions{CommitOnly: true}, outcome.NeedsIntervention)
+	w.resumeWith(t, run.ResumeOptions{}, outcome.Done)
 	w.checkWhole(t, sourceRows(smallRows))
 }
 
@@ -164,7 +166,7 @@ func TestRebuildRequiresTheJournaledDigest(t *testing.T) {
 	w.loseStaged(t, run, 2)
 	// The edit is outside the fingerprinted blocks and keeps the size.
 	w.replace(t, "/src/1.csv", []byte(header+strings.Replace(strings.Join(sourceRows(2000), ""), "name-1000", "NAME-1000", 1)))
-	if r := w.resumeWith(t, rebuild, pipeline.NeedsIntervention); !strings.Contains(r[0].Error, "digest") {
+	if r := w.resumeWith(t, rebuild, outcome.NeedsIntervention); !strings.Contains(r[0].Error, "digest") {
 		t.Fatal(show(r))
 	}
 	e, _ := w.process()
@@ -174,13 +176,13 @@ func TestRebuildRequiresTheJournaledDigest(t *testing.T) {
 }
 
 func TestResolveAllKeepsIntactFiles(t *testing.T) {
-	for as, outcome := range map[runstate.Verdict]runstate.Outcome{runstate.AsLost: runstate.Partial, runstate.AsPublished: runstate.Done} {
+	for as, want := range map[runstate.Verdict]runstate.Outcome{runstate.AsLost: runstate.Partial, runstate.AsPublished: runstate.Done} {
 		w := newWorld(t, 1, sweepRows)
 		run := w.interrupt(t, w.plan(), "k", isDecision)
 		w.loseStaged(t, run, 100)
 		e, _ := w.process()
 		r := e.ResolveAll(t.Context(), run, "", as, "test")
-		if r.Code != pipeline.Done || r.Outcome != outcome || len(w.published(t)) != r.Handles/2-1 {
+		if r.Code != outcome.Done || r.Outcome != want || len(w.published(t)) != r.Handles/2-1 {
 			t.Errorf("as %s: %+v", as, r)
 		}
 	}
@@ -194,7 +196,7 @@ func TestScatteredPartitionsAreRebuilt(t *testing.T) {
 		p.Sinks[0].MaxFolders, p.Sinks[0].MaxFileBytes = 5, maxFileBytes
 		// The rebuild has more workers than the run and must still produce the same files.
 		w.loseStaged(t, w.interrupt(t, p, "k", isDecision), 3)
-		w.resumeWith(t, rebuild, pipeline.Done)
+		w.resumeWith(t, rebuild, outcome.Done)
 		rows := 0
 		ids := map[string]bool{}
 		reopened := false

@@ -11,7 +11,11 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/verify"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
@@ -47,7 +51,7 @@ func parquetWorld(t *testing.T) (*world, plan.Plan) {
 
 func requireVerified(t *testing.T, e *pipeline.Engine, p plan.Plan) {
 	t.Helper()
-	v, err := e.Verify(t.Context(), pipeline.Scope{Job: p.Name, Plan: &p}, pipeline.VerifyOptions{Source: true}, &pipeline.Activity{})
+	v, err := verify.Verify(t.Context(), e.Scanner(), history.Scope{Job: p.Name, Plan: &p}, verify.VerifyOptions{Source: true}, &history.Activity{})
 	if err != nil || len(v.Problems) > 0 || len(v.Exports) != 1 {
 		t.Fatalf("verify: %+v, %v", v, err)
 	}
@@ -58,7 +62,7 @@ func TestPartitionsAreRebuiltWithOtherBytes(t *testing.T) {
 	p.Sinks[0].PartitionBy, p.Sinks[0].MaxFolders = []string{"day"}, 100
 	w.loseStaged(t, w.interrupt(t, p, "k", isDecision), 3)
 
-	w.expect(t, w.otherRelease().Resume(t.Context(), nil, rebuild), pipeline.Done)
+	w.expect(t, w.otherRelease().Resume(t.Context(), nil, rebuild), outcome.Done)
 	requireVerified(t, w.other(), p)
 }
 
@@ -96,10 +100,10 @@ func TestManifestDescribesAnotherProcessCopy(t *testing.T) {
 
 			e := w.otherRelease()
 			stopAt(e, func(r runstate.Record) bool { return r.Finished != nil })
-			w.expect(t, e.Resume(t.Context(), nil, rebuild), pipeline.Incomplete)
+			w.expect(t, e.Resume(t.Context(), nil, rebuild), outcome.Incomplete)
 
 			w.wrap = wrap
-			w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.Done)
+			w.expect(t, w.other().Run(t.Context(), p, "k", 0), outcome.Done)
 			w.wrap = nil
 			requireVerified(t, w.other(), p)
 		})
@@ -115,7 +119,7 @@ func TestFilesThatEndAtOtherRowsAreNotRebuilt(t *testing.T) {
 
 	e := w.otherRelease()
 	results := e.Resume(t.Context(), nil, rebuild)
-	w.expect(t, results, pipeline.NeedsIntervention)
+	w.expect(t, results, outcome.NeedsIntervention)
 	if r := results[0]; !strings.Contains(r.Error, "into other files") || !strings.Contains(r.Next, "--all --as lost") {
 		t.Fatal(show(results))
 	}
@@ -124,7 +128,7 @@ func TestFilesThatEndAtOtherRowsAreNotRebuilt(t *testing.T) {
 		t.Fatalf("%+v", r)
 	}
 	p.Overwrite = true
-	w.expect(t, e.Run(t.Context(), p, "k", 0), pipeline.Done)
+	w.expect(t, e.Run(t.Context(), p, "k", 0), outcome.Done)
 	requireVerified(t, e, p)
 }
 
@@ -159,7 +163,7 @@ func TestTimesOfFirstReleaseAreVerified(t *testing.T) {
 	w, p := timesWorld(t)
 	w.asFirstRelease(t, w.interrupt(t, p, "", isDecision))
 
-	w.resumeWith(t, pipeline.ResumeOptions{}, pipeline.Done)
+	w.resumeWith(t, run.ResumeOptions{}, outcome.Done)
 	e, _ := w.process()
 	requireVerified(t, e, p)
 }
@@ -168,12 +172,12 @@ func TestTimesOfFirstReleaseAreNotMixedWithStrings(t *testing.T) {
 	w, p := timesWorld(t)
 	w.asFirstRelease(t, w.interrupt(t, p, "", func(r runstate.Record) bool { return r.Prepared != nil }))
 
-	results := w.resumeWith(t, pipeline.ResumeOptions{}, pipeline.Usage)
+	results := w.resumeWith(t, run.ResumeOptions{}, outcome.Usage)
 	if r := results[0]; r.Outcome != runstate.Aborted || !strings.Contains(r.Error, "0.1.0") {
 		t.Fatal(show(results))
 	}
 
 	e, _ := w.process()
-	w.expect(t, e.Run(t.Context(), p, "", 0), pipeline.Done)
+	w.expect(t, e.Run(t.Context(), p, "", 0), outcome.Done)
 	requireVerified(t, e, p)
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -49,15 +51,15 @@ func TestTooManyRejects(t *testing.T) {
 	w := newShaped(t, *seed, &few)
 	for _, w := range w.atEveryOperation(func(e *pipeline.Engine) {
 		r := e.Run(t.Context(), w.plan(), "k", 0)
-		if pipeline.WorstOf(r) != pipeline.BadData || !strings.Contains(r[0].Error, "3 records were rejected, but max_rejects is 2") {
+		if outcome.WorstOf(r) != outcome.BadData || !strings.Contains(r[0].Error, "3 records were rejected, but max_rejects is 2") {
 			t.Fatal(show(r))
 		}
 	}) {
 		w.mem.ProcessDeath(false)
 		w.mem.OnOp(nil)
 		e, _ := w.process()
-		e.Resume(t.Context(), nil, pipeline.ResumeOptions{})
-		if r := e.Run(t.Context(), w.plan(), "k", 0); pipeline.WorstOf(r) != pipeline.BadData {
+		e.Resume(t.Context(), nil, run.ResumeOptions{})
+		if r := e.Run(t.Context(), w.plan(), "k", 0); outcome.WorstOf(r) != outcome.BadData {
 			t.Fatal(show(r))
 		}
 		w.nothingVisible(t)
@@ -72,7 +74,7 @@ func TestMaxRejectsOfNow(t *testing.T) {
 	p.Subtasks = 1
 	less.dieAt(t, p, "k", 1, func(vfs.Op) bool { j := less.journals(state); return len(j) > 0 && less.view(t).State.Rejected() == 1 })
 	p.MaxRejects = 0
-	r := less.run(t, p, "k", pipeline.BadData)
+	r := less.run(t, p, "k", outcome.BadData)
 	if !strings.Contains(r[0].Error, "1 record was rejected, but max_rejects is 0") {
 		t.Fatal(show(r))
 	}
@@ -86,7 +88,7 @@ func TestMaxRejectsOfNow(t *testing.T) {
 	more.dieAt(t, p, "k", 1, func(vfs.Op) bool { j := more.journals(state); return len(j) > 0 && more.view(t).State.Rejected() == 1 })
 	p.MaxRejects = 3
 	more.dieAt(t, p, "k", 1, func(vfs.Op) bool { return more.view(t).State.Rejected() > 1 })
-	r = more.resume(t, pipeline.Done)
+	r = more.resume(t, outcome.Done)
 	if r[0].Rejected != 3 || r[0].Rejects != outBad || slices.Contains(r[0].Sinks, outBad) {
 		t.Fatal(show(r))
 	}
@@ -116,7 +118,7 @@ func TestRejectsReadAgain(t *testing.T) {
 			}
 			return vfs.Fault{}
 		})
-		r := w.run(t, w.plan(), "k", pipeline.Done)
+		r := w.run(t, w.plan(), "k", outcome.Done)
 		w.mem.OnOp(nil)
 		if gone < 2 || r[0].Rejected != 3 {
 			t.Fatalf("%d artifacts were removed: %s", gone, show(r))
@@ -136,10 +138,10 @@ func TestRejectsRescale(t *testing.T) {
 			for _, at := range worlds(t, w, p, key) {
 				before := kept(at.view(t).State)
 				e, _ := at.process()
-				if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: n[1]}); pipeline.WorstOf(r) != pipeline.Done {
+				if r := e.Resume(t.Context(), nil, run.ResumeOptions{Subtasks: n[1]}); outcome.WorstOf(r) != outcome.Done {
 					t.Fatal(show(r))
 				}
-				if r := at.run(t, p, key, pipeline.Done); r[0].Rejected != 3 || r[0].Rows != sweepRows {
+				if r := at.run(t, p, key, outcome.Done); r[0].Rejected != 3 || r[0].Rows != sweepRows {
 					t.Fatal(show(r))
 				}
 				at.checkWhole(t, nil)
@@ -161,7 +163,7 @@ func TestRejectsSameBytes(t *testing.T) {
 		w := rejecting(t)
 		p := w.plan()
 		p.Subtasks, p.Source.SplitBytes = 3, 50
-		w.run(t, p, "k", pipeline.Done)
+		w.run(t, p, "k", outcome.Done)
 		var digests []string
 		for h := range w.view(t).State.Kept() {
 			digests = append(digests, fmt.Sprintf("%d %s %d %s", h.Sink, h.Name, h.Rows, h.Digest))
@@ -208,10 +210,10 @@ func TestFaultAmongRejects(t *testing.T) {
 func TestAllRefused(t *testing.T) {
 	t.Parallel()
 	for value, test := range map[plan.OnEmpty]struct {
-		code      pipeline.Code
+		code      outcome.Code
 		artifacts int
 	}{
-		plan.EmptySkip: {pipeline.Done, 0}, plan.EmptyWrite: {pipeline.Done, 1}, plan.EmptyFail: {pipeline.BadData, 0},
+		plan.EmptySkip: {outcome.Done, 0}, plan.EmptyWrite: {outcome.Done, 1}, plan.EmptyFail: {outcome.BadData, 0},
 	} {
 		s := *shapes(t)["rejects"]
 		s.files = map[string]string{"1.csv": header + "x,bad\n7\n", "2.csv": header}
@@ -224,7 +226,7 @@ func TestAllRefused(t *testing.T) {
 			at.mem.PowerLoss()
 			at.mem.OnOp(nil)
 			at.run(t, p, "k", test.code)
-			if test.code == pipeline.BadData {
+			if test.code == outcome.BadData {
 				at.nothingVisible(t)
 				continue
 			}
@@ -240,7 +242,7 @@ func TestAllRefused(t *testing.T) {
 func TestRejectsCleared(t *testing.T) {
 	for _, key := range keys {
 		w := rejecting(t)
-		w.run(t, w.plan(), key, pipeline.Done)
+		w.run(t, w.plan(), key, outcome.Done)
 		names, err := w.mem.Outside().List(outBad)
 		must(t, err)
 		for _, name := range names {
@@ -248,23 +250,23 @@ func TestRejectsCleared(t *testing.T) {
 				must(t, w.mem.Outside().Remove(path.Join(outBad, name)))
 			}
 		}
-		if r := w.run(t, w.plan(), key, pipeline.Done); !r[0].Already {
+		if r := w.run(t, w.plan(), key, outcome.Done); !r[0].Already {
 			t.Fatalf("key %q: %s", key, show(r))
 		}
 		wipe(w.mem.Outside(), outBad)
-		if r := w.run(t, w.plan(), key, pipeline.Done); !r[0].Already {
+		if r := w.run(t, w.plan(), key, outcome.Done); !r[0].Already {
 			t.Fatalf("key %q: %s", key, show(r))
 		}
 		if key == "" {
 			continue
 		}
 		wipe(w.mem.Outside(), state) // the key is kept beside the rows
-		if r := w.run(t, w.plan(), key, pipeline.Done); !r[0].Already {
+		if r := w.run(t, w.plan(), key, outcome.Done); !r[0].Already {
 			t.Fatal(show(r))
 		}
 		p := w.plan()
 		p.Sinks = p.Sinks[:2] // the same key without a place for rejects
-		w.run(t, p, key, pipeline.Usage)
+		w.run(t, p, key, outcome.Usage)
 		for _, dir := range []string{outA, outB} {
 			if err := w.whole(dir, w.shape.rows); err != nil {
 				t.Fatal(err)
@@ -286,7 +288,7 @@ func TestRejectsDiscarded(t *testing.T) {
 		met = true
 		return vfs.Fail(syscall.EIO)
 	})
-	w.run(t, p, "k", pipeline.Incomplete)
+	w.run(t, p, "k", outcome.Incomplete)
 	w.mem.OnOp(nil)
 	if !met {
 		t.Fatal("nothing was put aside")
@@ -298,7 +300,7 @@ func TestRejectsDiscarded(t *testing.T) {
 			t.Fatalf("left staged: %s", names)
 		}
 	}
-	w.resume(t, pipeline.Done)
+	w.resume(t, outcome.Done)
 	w.checkWhole(t, nil)
 }
 
@@ -307,7 +309,7 @@ func TestRejectsDiscarded(t *testing.T) {
 func TestRejectsGone(t *testing.T) {
 	t.Parallel()
 	start := rejecting(t)
-	all := start.atEveryOperation(func(e *pipeline.Engine) { start.expect(t, e.Run(t.Context(), start.plan(), "k", 0), pipeline.Done) })
+	all := start.atEveryOperation(func(e *pipeline.Engine) { start.expect(t, e.Run(t.Context(), start.plan(), "k", 0), outcome.Done) })
 	lost, again := 0, 0
 	for k := 0; k < len(all); k++ {
 		w := all[k]
@@ -316,12 +318,12 @@ func TestRejectsGone(t *testing.T) {
 		w.clear(t, outBad)
 		e, _ := w.process()
 		r := e.Run(t.Context(), w.plan(), "k", 0)
-		switch pipeline.WorstOf(r) {
-		case pipeline.Done:
+		switch outcome.WorstOf(r) {
+		case outcome.Done:
 			again++
-		case pipeline.NeedsIntervention:
+		case outcome.NeedsIntervention:
 			lost++
-			w.resumeWith(t, rebuild, pipeline.Done)
+			w.resumeWith(t, rebuild, outcome.Done)
 		default:
 			t.Fatalf("at operation %d: %s\n%s", k+1, show(r), w.tree())
 		}

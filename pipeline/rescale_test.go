@@ -7,7 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -30,7 +31,7 @@ func TestRescale(t *testing.T) {
 						// Die again on the way, so that many attempts come together.
 						base := at.mem.Ops()
 						at.mem.OnOp(vfs.DieAt(base + 20 + sample.IntN(60)))
-						e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: n[1]})
+						e.Resume(t.Context(), nil, run.ResumeOptions{Subtasks: n[1]})
 						at.mem.OnOp(nil)
 						at.mem.ProcessDeath(false)
 						for id, digest := range before {
@@ -39,7 +40,7 @@ func TestRescale(t *testing.T) {
 							}
 						}
 					}
-					at.run(t, p, key, pipeline.Done)
+					at.run(t, p, key, outcome.Done)
 					at.checkWhole(t, sourceRows(sweepRows))
 					seen := map[runstate.UnitID]bool{}
 					for _, u := range at.view(t).State.Units {
@@ -61,7 +62,7 @@ func TestSameBytes(t *testing.T) {
 		w := newWorld(t, *seed, 500)
 		p := w.plan()
 		p.Checkpoint.Bytes, p.Source.SplitBytes = 700, 1500
-		w.run(t, p, "k", pipeline.Done)
+		w.run(t, p, "k", outcome.Done)
 		var digests []string
 		for h := range w.view(t).State.Kept() {
 			digests = append(digests, fmt.Sprintf("%d %s %d %s", h.Sink, h.Name, h.Rows, h.Digest))
@@ -100,12 +101,12 @@ func TestWipedState(t *testing.T) {
 					return vfs.Fault{}
 				})
 				e, _ := w.process()
-				code := pipeline.WorstOf(e.Run(t.Context(), p, key, 0))
+				code := outcome.WorstOf(e.Run(t.Context(), p, key, 0))
 				w.mem.OnOp(nil)
 				if w.mem.Ops() < k {
 					break
 				}
-				if begun && !decided && code == pipeline.Unavailable && len(w.visibleRows(t, outA)) == 0 {
+				if begun && !decided && code == outcome.Unavailable && len(w.visibleRows(t, outA)) == 0 {
 					noticed++ // run it again, says exit 1: so nothing may be left
 					if left := w.staged(); len(left) > 0 {
 						t.Fatalf("at operation %d: left staged: %v", k, left)
@@ -114,7 +115,7 @@ func TestWipedState(t *testing.T) {
 				if key == "" && len(w.visibleRows(t, outA)) > 0 && begun {
 					continue // what such a run has published, nothing knows of: hence its label
 				}
-				w.run(t, p, key, pipeline.Done)
+				w.run(t, p, key, outcome.Done)
 				w.wholeRows(t, sourceRows(smallRows))
 			}
 			if noticed < 20/stride {

@@ -4,7 +4,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/retention"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
@@ -27,19 +28,19 @@ func TestForgetOnFullDisk(t *testing.T) {
 			}
 			return vfs.Fault{}
 		})
-		_, err := w.forget(t, p, pipeline.Retention{Last: 1})
+		_, err := w.forget(t, p, retention.Retention{Last: 1})
 		if done = seen < stop; done && err != nil {
 			t.Fatalf("%v\n%s", err, w.tree())
 		}
 		w.checkNoHalf(t)
 		retrying = true
-		if _, err := w.forget(t, p, pipeline.Retention{Last: 1}); err != nil {
+		if _, err := w.forget(t, p, retention.Retention{Last: 1}); err != nil {
 			t.Fatalf("after operation %d: %v\n%s", stop, err, w.tree())
 		}
 		w.checkForgotten(t)
 		w.mem.OnOp(nil)
 		p.Sinks[0].To = "/out/x"
-		if r := w.other().Run(t.Context(), p, "x", 0); pipeline.WorstOf(r) != pipeline.Done || !r[0].Already {
+		if r := w.other().Run(t.Context(), p, "x", 0); outcome.WorstOf(r) != outcome.Done || !r[0].Already {
 			t.Fatalf("after operation %d, the key is not committed: %s", stop, show(r))
 		}
 	}

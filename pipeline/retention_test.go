@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/retention"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -22,15 +24,15 @@ func olderRuns(t *testing.T, keys ...string) (*world, plan.Plan) {
 	w, p := nightly(t, *seed)
 	for _, key := range keys {
 		p.Sinks[0].To = "/out/" + key
-		w.run(t, p, key, pipeline.Done)
+		w.run(t, p, key, outcome.Done)
 		must(t, w.clock.Sleep(t.Context(), time.Hour))
 	}
 	return w, p
 }
 
-func (w *world) forget(t *testing.T, p plan.Plan, keep pipeline.Retention) ([]pipeline.Export, error) {
+func (w *world) forget(t *testing.T, p plan.Plan, keep retention.Retention) ([]retention.Export, error) {
 	e, _ := w.process()
-	return e.Forget(t.Context(), "job", eachKey(p), keep, true)
+	return retention.Forget(t.Context(), e.Scanner(), "job", eachKey(p), keep, true)
 }
 
 // eachKey is the plan as its file has it, with a folder for each key.
@@ -90,9 +92,9 @@ func TestForgetAtEveryOperation(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			w, p := olderRuns(t, "x", "y", "z")
-			keep := pipeline.Retention{Last: 1}
+			keep := retention.Retention{Last: 1}
 			all := w.atEveryOperation(func(e *pipeline.Engine) {
-				sets, err := e.Forget(t.Context(), "job", eachKey(p), keep, true)
+				sets, err := retention.Forget(t.Context(), e.Scanner(), "job", eachKey(p), keep, true)
 				if err != nil || len(sets) != 3 || sets[0].Kept == "" || !sets[1].Forgotten || !sets[2].Forgotten {
 					t.Fatal(sets, err)
 				}
@@ -117,13 +119,13 @@ func TestForgetKeeps(t *testing.T) {
 	w, p := olderRuns(t, "x", "y", "z")
 	must(t, w.clock.Sleep(t.Context(), 1000*time.Hour)) // the job has stopped: nothing goes by that
 	for _, test := range []struct {
-		keep pipeline.Retention
+		keep retention.Retention
 		gone int
-	}{{pipeline.Retention{Last: 3}, 0}, {pipeline.Retention{Within: 150 * time.Minute}, 0}, {pipeline.Retention{Within: 90 * time.Minute}, 1},
-		{pipeline.Retention{Within: time.Minute}, 2}, {pipeline.Retention{Last: 2, Within: time.Minute}, 1}} {
+	}{{retention.Retention{Last: 3}, 0}, {retention.Retention{Within: 150 * time.Minute}, 0}, {retention.Retention{Within: 90 * time.Minute}, 1},
+		{retention.Retention{Within: time.Minute}, 2}, {retention.Retention{Last: 2, Within: time.Minute}, 1}} {
 		sets, err := w.fork().forget(t, p, test.keep)
 		must(t, err)
-		gone := len(slices.DeleteFunc(slices.Clone(sets), func(s pipeline.Export) bool { return !s.Forgotten }))
+		gone := len(slices.DeleteFunc(slices.Clone(sets), func(s retention.Export) bool { return !s.Forgotten }))
 		if gone != test.gone || len(sets) != 3 || sets[0].Key != "z" || sets[0].Forgotten {
 			t.Errorf("%+v: %d of %d are gone: %+v", test.keep, gone, len(sets), sets)
 		}
@@ -137,7 +139,7 @@ func TestForgetKeeps(t *testing.T) {
 	}
 	must(t, open.clock.Sleep(t.Context(), time.Hour))
 	open.mem.ProcessDeath(false)
-	sets, err := open.forget(t, p, pipeline.Retention{Last: 1})
+	sets, err := open.forget(t, p, retention.Retention{Last: 1})
 	must(t, err)
 	if sets[0].Key != "v" || sets[0].Kept != "the run is incomplete" || sets[1].Key != "z" {
 		t.Errorf("%+v", sets)
@@ -149,12 +151,12 @@ func TestForgottenKey(t *testing.T) {
 	w, p := olderRuns(t, "x", "y")
 	p.Sinks[0].To = "/out/x"
 	all := w.atEveryOperation(func(e *pipeline.Engine) {
-		_, err := e.Forget(t.Context(), "job", eachKey(p), pipeline.Retention{Last: 1}, true)
+		_, err := retention.Forget(t.Context(), e.Scanner(), "job", eachKey(p), retention.Retention{Last: 1}, true)
 		must(t, err)
 	})
 	for i, w := range append(all, w) {
 		r := w.other().Run(t.Context(), p, "x", 0)
-		if w.expect(t, r, pipeline.Done); !r[0].Already || i == len(all) && len(r[0].Warnings) != 1 {
+		if w.expect(t, r, outcome.Done); !r[0].Already || i == len(all) && len(r[0].Warnings) != 1 {
 			t.Fatalf("%d: %s", i, show(r))
 		}
 		if rows := fmt.Sprint(w.visibleRows(t, outB)); strings.Contains(rows, ":3") {
@@ -168,11 +170,11 @@ func TestForgetUnderOtherRules(t *testing.T) {
 	w, p := olderRuns(t, "x", "y", "z")
 	kept := 0
 	for k, w := range w.atEveryOperation(func(e *pipeline.Engine) {
-		_, err := e.Forget(t.Context(), "job", eachKey(p), pipeline.Retention{Last: 1}, true)
+		_, err := retention.Forget(t.Context(), e.Scanner(), "job", eachKey(p), retention.Retention{Last: 1}, true)
 		must(t, err)
 	}) {
 		w.mem.ProcessDeath(false)
-		sets, err := w.forget(t, p, pipeline.Retention{Last: 3})
+		sets, err := w.forget(t, p, retention.Retention{Last: 3})
 		must(t, err)
 		w.checkNoHalf(t)
 		whole := 0
@@ -199,20 +201,20 @@ func TestForgetManifestsApart(t *testing.T) {
 	p.Sinks[0].ManifestTo = &plan.Location{To: "/out/manifests"}
 	for _, key := range []string{"x", "y", "z"} {
 		p.Sinks[0].To = "/out/" + key
-		w.run(t, p, key, pipeline.Done)
+		w.run(t, p, key, outcome.Done)
 		must(t, w.clock.Sleep(t.Context(), time.Hour))
 	}
 	must(t, w.clock.Sleep(t.Context(), 1000*time.Hour))
 	lost := w.fork()
 	all := w.atEveryOperation(func(e *pipeline.Engine) {
-		sets, err := e.Forget(t.Context(), "job", eachKey(p), pipeline.Retention{Last: 1}, true)
+		sets, err := retention.Forget(t.Context(), e.Scanner(), "job", eachKey(p), retention.Retention{Last: 1}, true)
 		if err != nil || len(sets) != 3 || !slices.Equal(sets[1].To, []string{"/out/y"}) || sets[1].Artifacts != sets[0].Artifacts {
 			t.Fatalf("%+v, %v", sets, err)
 		}
 	})
 	for k, w := range append(all, w) {
 		w.mem.ProcessDeath(false)
-		_, err := w.forget(t, p, pipeline.Retention{Last: 1})
+		_, err := w.forget(t, p, retention.Retention{Last: 1})
 		must(t, err)
 		left := func(key string) []string {
 			return slices.DeleteFunc(w.names(t, "/out/"+key), func(name string) bool { return name == stage.Hidden })
@@ -222,7 +224,7 @@ func TestForgetManifestsApart(t *testing.T) {
 		}
 	}
 	e := lost.other()
-	sets, err := e.Forget(t.Context(), "job", &p, pipeline.Retention{Key: "x"}, true)
+	sets, err := retention.Forget(t.Context(), e.Scanner(), "job", &p, retention.Retention{Key: "x"}, true)
 	if err != nil || len(sets) != 1 || sets[0].Key != "z" || len(lost.names(t, "/out/manifests")) != 4 {
 		t.Fatalf("%+v, %v\n%s", sets, err, lost.tree())
 	}
@@ -235,7 +237,7 @@ func TestForgetNamesake(t *testing.T) {
 	for i, key := range []string{"x", "y", "z", "v"} {
 		p.Origin = []string{"ours", "theirs"}[i%2]
 		e := []*pipeline.Engine{w.engine(w.mem.Process()), w.other()}[i%2]
-		if r := e.Run(t.Context(), p, key, 0); pipeline.WorstOf(r) != pipeline.Done {
+		if r := e.Run(t.Context(), p, key, 0); outcome.WorstOf(r) != outcome.Done {
 			t.Fatal(show(r))
 		}
 		must(t, w.clock.Sleep(t.Context(), 1000*time.Hour))
@@ -250,7 +252,7 @@ func TestForgetNamesake(t *testing.T) {
 		if at.state != "" {
 			e.State = at.state
 		}
-		sets, err := e.Forget(t.Context(), "job", at.plan, pipeline.Retention{Last: 1}, true)
+		sets, err := retention.Forget(t.Context(), e.Scanner(), "job", at.plan, retention.Retention{Last: 1}, true)
 		must(t, err)
 		var gone []string
 		for _, s := range sets {
@@ -271,13 +273,13 @@ func TestForgetThatKeeps(t *testing.T) {
 	p.Sinks[0].To = "/out/x"
 	kept := 0
 	for k, w := range w.atEveryOperation(func(e *pipeline.Engine) {
-		_, err := e.Forget(t.Context(), "job", eachKey(p), pipeline.Retention{Last: 1}, true)
+		_, err := retention.Forget(t.Context(), e.Scanner(), "job", eachKey(p), retention.Retention{Last: 1}, true)
 		must(t, err)
 	}) {
 		w.mem.ProcessDeath(false)
-		sets, err := w.forget(t, p, pipeline.Retention{Last: 3})
+		sets, err := w.forget(t, p, retention.Retention{Last: 3})
 		must(t, err)
-		if !slices.ContainsFunc(sets, func(s pipeline.Export) bool { return s.Key == "x" && s.Kept != "" }) {
+		if !slices.ContainsFunc(sets, func(s retention.Export) bool { return s.Key == "x" && s.Kept != "" }) {
 			continue
 		}
 		kept++
@@ -304,16 +306,16 @@ func TestForgetNeighbour(t *testing.T) {
 		}
 		p.Sinks = slices.Clone(p.Sinks)
 		p.Sinks[0].To = to
-		w.run(t, p, key, pipeline.Done)
+		w.run(t, p, key, outcome.Done)
 		must(t, w.clock.Sleep(t.Context(), time.Hour))
 	}
-	sets, err := w.forget(t, ours, pipeline.Retention{Last: 1})
+	sets, err := w.forget(t, ours, retention.Retention{Last: 1})
 	must(t, err)
 	if len(sets) != 2 || sets[0].Key != "y" || sets[0].Forgotten || !sets[1].Forgotten {
 		t.Errorf("%+v", sets)
 	}
 	e, _ := w.process()
-	if sets, err = e.Forget(t.Context(), "job", nil, pipeline.Retention{Last: 1}, true); err == nil || !strings.Contains(err.Error(), "different destinations") {
+	if sets, err = retention.Forget(t.Context(), e.Scanner(), "job", nil, retention.Retention{Last: 1}, true); err == nil || !strings.Contains(err.Error(), "different destinations") {
 		t.Errorf("%+v, %v", sets, err)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"path"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -14,13 +14,13 @@ func TestRunExportsEveryRowOnce(t *testing.T) {
 			w := newWorld(t, 1, 24)
 			e, _ := w.process()
 			results := e.Run(t.Context(), w.plan(), key, 0)
-			if code := pipeline.WorstOf(results); code != pipeline.Done {
+			if code := outcome.WorstOf(results); code != outcome.Done {
 				t.Fatal(show(results))
 			}
 			w.checkWhole(t, sourceRows(24))
 
 			again := e.Run(t.Context(), w.plan(), key, 0)
-			if code := pipeline.WorstOf(again); code != pipeline.Done || !again[0].Already {
+			if code := outcome.WorstOf(again); code != outcome.Done || !again[0].Already {
 				t.Fatal(show(again))
 			}
 			w.checkWhole(t, sourceRows(24))
@@ -45,7 +45,7 @@ func TestARunWithoutKeyCountsWhileItsManifestIsThere(t *testing.T) {
 		}
 	}
 	again := e.Run(t.Context(), w.plan(), "", 0)
-	if pipeline.WorstOf(again) != pipeline.Done || again[0].Already || again[0].Run == first[0].Run {
+	if outcome.WorstOf(again) != outcome.Done || again[0].Already || again[0].Run == first[0].Run {
 		t.Fatal(show(again))
 	}
 	w.checkWhole(t, sourceRows(24))

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
@@ -99,23 +101,23 @@ func TestSetAtEveryOperation(t *testing.T) {
 					w.checkSet(t, false)
 					lost := w.fork()
 					again := w.atEveryOperation(func(e *pipeline.Engine) {
-						w.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{}), pipeline.Done)
+						w.expect(t, e.Resume(t.Context(), nil, run.ResumeOptions{}), outcome.Done)
 					})
-					w.run(t, p, key, pipeline.Done)
+					w.run(t, p, key, outcome.Done)
 					w.checkNight(t)
 					if len(again) > 0 { // and once more, somewhere in the resume
 						w := again[k*7%len(again)]
 						c.apply(w)
 						w.checkSet(t, false)
-						w.resume(t, pipeline.Done)
-						w.run(t, p, key, pipeline.Done)
+						w.resume(t, outcome.Done)
+						w.run(t, p, key, outcome.Done)
 						w.checkNight(t)
 					}
 					if key != "" {
 						if _, err := lost.mem.Outside().Stat(state); err == nil {
 							removeAll(t, lost.mem.Outside(), state)
 						}
-						lost.expect(t, lost.other().Run(t.Context(), p, key, 0), pipeline.Done)
+						lost.expect(t, lost.other().Run(t.Context(), p, key, 0), outcome.Done)
 						lost.checkSet(t, true)
 					}
 					if t.Failed() {
@@ -137,9 +139,9 @@ func TestSetFinishedByTwo(t *testing.T) {
 			w := at.fork()
 			a, _ := w.process()
 			b := w.other()
-			x, y := both(func() []pipeline.Result { return a.Resume(t.Context(), nil, pipeline.ResumeOptions{}) },
-				func() []pipeline.Result { return b.Run(t.Context(), p, "k", 0) })
-			w.expect(t, append(x, y...), pipeline.Done)
+			x, y := both(func() []outcome.Result { return a.Resume(t.Context(), nil, run.ResumeOptions{}) },
+				func() []outcome.Result { return b.Run(t.Context(), p, "k", 0) })
+			w.expect(t, append(x, y...), outcome.Done)
 			w.checkNight(t)
 		}
 	}
@@ -150,7 +152,7 @@ func TestSetTaken(t *testing.T) {
 	for _, key := range keys {
 		w, p := nightly(t, *seed)
 		must(t, mkdirAll(w.mem.Outside(), outSet))
-		if r := w.run(t, p, key, pipeline.Usage); !strings.Contains(r[0].Error, outSet+" already exists") {
+		if r := w.run(t, p, key, outcome.Usage); !strings.Contains(r[0].Error, outSet+" already exists") {
 			t.Fatal(show(r))
 		}
 		if names := w.names(t, "/out/"+stage.Hidden); names != nil {
@@ -166,14 +168,14 @@ func TestSetTaken(t *testing.T) {
 		for _, w := range at {
 			must(t, mkdirAll(w.mem.Outside(), outSet))
 			must(t, write(w.mem.Outside(), outSet+"/theirs", "theirs"))
-			if r := w.resume(t, pipeline.NeedsIntervention); !strings.Contains(r[0].Error, "move the existing directory away") {
+			if r := w.resume(t, outcome.NeedsIntervention); !strings.Contains(r[0].Error, "move the existing directory away") {
 				t.Fatal(show(r))
 			}
 			if names := w.names(t, outSet); len(names) != 1 {
 				t.Fatalf("%q", names)
 			}
 			removeAll(t, w.mem.Outside(), outSet)
-			w.resume(t, pipeline.Done)
+			w.resume(t, outcome.Done)
 			w.checkNight(t)
 		}
 	}
@@ -183,18 +185,18 @@ func TestSetTaken(t *testing.T) {
 func TestSetAgain(t *testing.T) {
 	for _, key := range keys {
 		w, p := nightly(t, *seed)
-		w.run(t, p, key, pipeline.Done)
-		w.run(t, p, key, pipeline.Done)
+		w.run(t, p, key, outcome.Done)
+		w.run(t, p, key, outcome.Done)
 		w.checkNight(t)
 		if key != "" {
-			w.expect(t, w.other().Run(t.Context(), p, key, 0), pipeline.Done)
+			w.expect(t, w.other().Run(t.Context(), p, key, 0), outcome.Done)
 		}
 		e, _ := w.process()
-		w.expect(t, e.Run(t.Context(), p, key, 1), pipeline.Usage)
+		w.expect(t, e.Run(t.Context(), p, key, 1), outcome.Usage)
 		w.replace(t, "/src/1.csv", []byte(header+"7,seven\n"))
-		want := pipeline.Done // the key is done
+		want := outcome.Done // the key is done
 		if key == "" {
-			want = pipeline.Usage
+			want = outcome.Usage
 		}
 		w.run(t, p, key, want)
 		w.checkNight(t)
@@ -206,7 +208,7 @@ func TestSetAbandoned(t *testing.T) {
 	w, p := nightly(t, *seed)
 	at := stateOf(t, worlds(t, w, p, ""), allPrepared)
 	e, _ := at.process()
-	at.expect(t, []pipeline.Result{e.Abandon(t.Context(), at.openRuns(t)[0].Run, "")}, pipeline.Done)
+	at.expect(t, []outcome.Result{e.Abandon(t.Context(), at.openRuns(t)[0].Run, "")}, outcome.Done)
 	if names := at.names(t, outSet); names != nil {
 		t.Fatalf("%q", names)
 	}
@@ -224,7 +226,7 @@ func TestMarkerOfTheDead(t *testing.T) {
 		if _, err := w.mem.Outside().Stat(state); err == nil {
 			removeAll(t, w.mem.Outside(), state)
 		}
-		w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.Done)
+		w.expect(t, w.other().Run(t.Context(), p, "k", 0), outcome.Done)
 		if data, err := vfs.ReadFile(w.mem.Outside(), outA+"/_SUCCESS"); err != nil || len(data) > 0 {
 			t.Fatalf("%q, %v\n%s", data, err, w.tree())
 		}
@@ -235,10 +237,10 @@ func TestMarkerOfTheDead(t *testing.T) {
 func TestSetsBeside(t *testing.T) {
 	w, p := nightly(t, *seed)
 	p.Sinks[1] = plan.Sink{To: "/out/more", Format: "lines", Ext: "csv", Layout: plan.LayoutDir}
-	w.run(t, p, "k", pipeline.Done)
+	w.run(t, p, "k", outcome.Done)
 	p.Sinks = p.Sinks[:1]
 	p.Sinks[0].To = "/out/other"
-	w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.Done)
+	w.expect(t, w.other().Run(t.Context(), p, "k", 0), outcome.Done)
 	for _, dir := range []string{outSet, "/out/more", "/out/other"} {
 		if err := w.whole(dir, sourceRows(smallRows)); err != nil {
 			t.Errorf("%s: %v", dir, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/format/formattest"
 	"github.com/clinkctl/clinkctl/format/parquet"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -353,7 +354,7 @@ func TestCrashInEveryShape(t *testing.T) {
 				t.Parallel()
 				w := newShaped(t, *seed, s)
 				all := w.atEveryOperation(func(e *pipeline.Engine) {
-					if r := e.Run(context.Background(), w.plan(), "k", 0); pipeline.WorstOf(r) != pipeline.Done {
+					if r := e.Run(context.Background(), w.plan(), "k", 0); outcome.WorstOf(r) != outcome.Done {
 						t.Fatalf("%s\n%s", show(r), w.tree())
 					}
 				})

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -19,7 +19,7 @@ func TestStopAtEveryOperation(t *testing.T) {
 	for _, key := range keys {
 		t.Run("key="+key, func(t *testing.T) {
 			t.Parallel()
-			codes := map[pipeline.Code]int{}
+			codes := map[outcome.Code]int{}
 			for k := 1; ; k += stride {
 				w := newWorld(t, *seed+uint64(k), sweepRows)
 				stop := make(chan struct{})
@@ -31,18 +31,18 @@ func TestStopAtEveryOperation(t *testing.T) {
 					}
 					return vfs.Fault{}
 				})
-				code := pipeline.WorstOf(e.Run(t.Context(), w.plan(), key, 0))
+				code := outcome.WorstOf(e.Run(t.Context(), w.plan(), key, 0))
 				w.mem.OnOp(nil)
 				if w.mem.Ops() < k {
 					break
 				}
 				codes[code]++
-				if code != pipeline.Done && code != pipeline.Incomplete {
+				if code != outcome.Done && code != outcome.Incomplete {
 					t.Fatalf("stopped at operation %d: exit %d", k, code)
 				}
 				recoverWorld(t, w, key, 1+k%3)
 			}
-			if codes[pipeline.Incomplete] < 20/stride {
+			if codes[outcome.Incomplete] < 20/stride {
 				t.Fatalf("the exits were %v", codes)
 			}
 		})
@@ -67,12 +67,12 @@ func TestStopPreparesTheUnitAtHand(t *testing.T) {
 	})
 	e, _ := w.process()
 	e.Stop = stop
-	w.expect(t, e.Run(t.Context(), p, "k", 0), pipeline.Incomplete)
+	w.expect(t, e.Run(t.Context(), p, "k", 0), outcome.Incomplete)
 	s := w.view(t).State
 	if len(s.Units) != 2 || s.Rows() != e.Progress.Snapshot().Rows {
 		t.Fatalf("%d units of %d rows, and %d rows were read", len(s.Units), s.Rows(), e.Progress.Snapshot().Rows)
 	}
-	w.resume(t, pipeline.Done)
+	w.resume(t, outcome.Done)
 	w.checkWhole(t, sourceRows(trapRows))
 }
 
@@ -94,13 +94,13 @@ func TestCancelAtEveryOperation(t *testing.T) {
 			return vfs.Fault{}
 		})
 		e, _ := w.process()
-		code := pipeline.WorstOf(e.Run(ctx, w.plan(), "k", 0))
+		code := outcome.WorstOf(e.Run(ctx, w.plan(), "k", 0))
 		w.mem.OnOp(nil)
 		cancel()
 		if !done {
 			return
 		}
-		if code != pipeline.Done && code != pipeline.Incomplete && code != pipeline.Unavailable {
+		if code != outcome.Done && code != outcome.Incomplete && code != outcome.Unavailable {
 			t.Fatalf("cancelled at operation %d: exit %d", k, code)
 		}
 		if len(after) > 4 { // what every subtask and the settler had in hand
@@ -142,13 +142,13 @@ func TestLockOfALiveRun(t *testing.T) {
 		_, err := runstate.TakeLock(owner, strings.TrimSuffix(at.journals(state)[0], "/journal"))
 		must(t, err)
 		start := at.clock.Now()
-		r := at.run(t, p, key, pipeline.Locked)
+		r := at.run(t, p, key, outcome.Locked)
 		if !strings.Contains(r[0].Error, "another process") || at.clock.Now().Sub(start) > time.Second {
 			t.Fatal(show(r))
 		}
 		e, _ := at.process()
 		e.Wait = time.Minute
-		at.expect(t, e.Run(t.Context(), p, key, 0), pipeline.Locked)
+		at.expect(t, e.Run(t.Context(), p, key, 0), outcome.Locked)
 		if waited := at.clock.Now().Sub(start); waited < time.Minute {
 			t.Fatalf("waited %v", waited)
 		}
@@ -160,7 +160,7 @@ func TestLockOfALiveRun(t *testing.T) {
 			}
 			return sleep(ctx, d)
 		}
-		at.expect(t, e.Run(t.Context(), p, key, 0), pipeline.Done)
+		at.expect(t, e.Run(t.Context(), p, key, 0), outcome.Done)
 		at.checkWhole(t, sourceRows(smallRows))
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
@@ -49,10 +51,10 @@ func recoverWorld(t *testing.T, w *world, key string, subtasks int) {
 	t.Helper()
 	w.mem.OnOp(nil)
 	e, _ := w.process()
-	if r := e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: subtasks}); pipeline.WorstOf(r) != pipeline.Done {
+	if r := e.Resume(t.Context(), nil, run.ResumeOptions{Subtasks: subtasks}); outcome.WorstOf(r) != outcome.Done {
 		t.Fatalf("resume: %s\n%s", show(r), w.tree())
 	}
-	if r := e.Run(t.Context(), w.plan(), key, 0); pipeline.WorstOf(r) != pipeline.Done {
+	if r := e.Run(t.Context(), w.plan(), key, 0); outcome.WorstOf(r) != outcome.Done {
 		t.Fatalf("run: %s\n%s", show(r), w.tree())
 	}
 	w.checkWhole(t, sourceRows(sweepRows))
@@ -70,7 +72,7 @@ func runUntil(t *testing.T, w *world, key string, plan func(vfs.Op) vfs.Fault) b
 	e, _ := w.process()
 	results := e.Run(t.Context(), w.plan(), key, 0)
 	w.mem.OnOp(nil)
-	if !met && pipeline.WorstOf(results) != pipeline.Done {
+	if !met && outcome.WorstOf(results) != outcome.Done {
 		t.Fatalf("without a fault: %s", show(results))
 	}
 	return met
@@ -151,7 +153,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 func crashRecovery(t *testing.T, w *world, key string, subtasks int, sample *rand.Rand) (pairs int) {
 	t.Helper()
 	f := w.fork()
-	all := f.atEveryOperation(func(e *pipeline.Engine) { e.Resume(t.Context(), nil, pipeline.ResumeOptions{Subtasks: subtasks}) })
+	all := f.atEveryOperation(func(e *pipeline.Engine) { e.Resume(t.Context(), nil, run.ResumeOptions{Subtasks: subtasks}) })
 	for j, f := range all {
 		if !*long && sample.IntN(16) > 0 {
 			continue

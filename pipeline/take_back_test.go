@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -19,7 +20,7 @@ func toStaging(c *commandLine) { c.to = "staging" }
 
 // decidedOn fills the table prod, and returns a run of a command that was stopped just after its decision.
 func decidedOn(w *mirrorWorld, c commandLine) (id runstate.Token, before rowCounts) {
-	toTable(c.mode).with(fromOther).with(func(c *commandLine) { c.key = "0" }).run(w, pipeline.Done)
+	toTable(c.mode).with(fromOther).with(func(c *commandLine) { c.key = "0" }).run(w, outcome.Done)
 	before = w.rowsByRun("prod")
 	*w = *c.enter(w).killedAfter(theDecision)
 	return w.incomplete()[0], before
@@ -31,17 +32,17 @@ func TestDecisionThatChangedNoTableIsTakenBack(t *testing.T) {
 		for name, takeBack := range map[string]func(*mirrorWorld, runstate.Token){
 			"abandon": func(w *mirrorWorld, id runstate.Token) {
 				for range 2 {
-					if r := w.expect(w.abandon(id), pipeline.Done); r.Outcome != runstate.Aborted {
+					if r := w.expect(w.abandon(id), outcome.Done); r.Outcome != runstate.Aborted {
 						w.t.Errorf("the outcome is %q", r.Outcome)
 					}
 				}
 			},
-			"corrected command": func(w *mirrorWorld, _ runstate.Token) { wrong.with(toStaging).run(w, pipeline.Done, "took back") },
+			"corrected command": func(w *mirrorWorld, _ runstate.Token) { wrong.with(toStaging).run(w, outcome.Done, "took back") },
 			"without a name": func(w *mirrorWorld, id runstate.Token) {
-				w.expect(w.abandon(id), pipeline.Done)
+				w.expect(w.abandon(id), outcome.Done)
 				first := wrong.with(func(c *commandLine) { c.name = "" })
 				first.stoppedAt(w, theDecision, true)
-				first.with(toStaging).run(w, pipeline.Done, "took back")
+				first.with(toStaging).run(w, outcome.Done, "took back")
 			},
 		} {
 			t.Run(mode+"/"+name, func(t *testing.T) {
@@ -55,7 +56,7 @@ func TestDecisionThatChangedNoTableIsTakenBack(t *testing.T) {
 				}
 
 				// Its key and its table are free.
-				r := wrong.with(masking).run(w, pipeline.Done)
+				r := wrong.with(masking).run(w, outcome.Done)
 				if rows := w.rowsByRun("prod"); rows[r.Run] != personRows || rows[id] != 0 {
 					t.Errorf("the rows are %v", rows)
 				}
@@ -75,19 +76,19 @@ func TestOtherDecisionsStand(t *testing.T) {
 			}
 			return vfs.Fault{}
 		})
-		wrong.run(w, pipeline.Done)
+		wrong.run(w, outcome.Done)
 
 		id := killed.incomplete()[0]
-		killed.expect(killed.abandon(id), pipeline.Incomplete, "it has already changed a table")
-		wrong.with(toStaging).run(killed, pipeline.Done, "cannot be taken back, because it has already changed a table")
+		killed.expect(killed.abandon(id), outcome.Incomplete, "it has already changed a table")
+		wrong.with(toStaging).run(killed, outcome.Done, "cannot be taken back, because it has already changed a table")
 		killed.checkRuns("prod", rowCounts{id: personRows})
 	})
 
 	t.Run("files", func(t *testing.T) {
 		w := newDesk(t, *seed)
 		id := keyedToDir.stoppedAt(w, theDecision, true)
-		w.expect(w.abandon(id), pipeline.Incomplete, "only PostgreSQL and MySQL tables")
-		keyedToDir.with(toOtherDir).run(w, pipeline.Done, "cannot be taken back")
+		w.expect(w.abandon(id), outcome.Incomplete, "only PostgreSQL and MySQL tables")
+		keyedToDir.with(toOtherDir).run(w, outcome.Done, "cannot be taken back")
 		w.checkRuns(outA, rowCounts{id: personRows})
 	})
 
@@ -97,18 +98,18 @@ func TestOtherDecisionsStand(t *testing.T) {
 		must(t, w.mem.Outside().Remove("/src/1.csv"))
 
 		corrected := toTable("replace").with(fromOther).with(toStaging)
-		corrected.run(w, pipeline.NeedsIntervention, "only copy", "clinkctl abandon "+string(id))
+		corrected.run(w, outcome.NeedsIntervention, "only copy", "clinkctl abandon "+string(id))
 		if results := w.resume(); results != nil {
 			t.Fatalf("resume: %s", show(results))
 		}
 		w.checkRuns("prod", before)
 
 		f := w.fork()
-		f.expect(f.resume(string(id)), pipeline.Done)
+		f.expect(f.resume(string(id)), outcome.Done)
 		f.checkRuns("prod", rowCounts{id: personRows})
 
-		w.expect(w.abandon(id), pipeline.Done)
-		corrected.run(w, pipeline.Done)
+		w.expect(w.abandon(id), outcome.Done)
+		corrected.run(w, outcome.Done)
 		w.checkRuns("prod", before)
 	})
 }
@@ -161,14 +162,14 @@ func TestTakingBackSurvivesAKillAtEveryOperation(t *testing.T) {
 				}
 				return vfs.Fault{}
 			})
-			w.expect(w.abandon(id), pipeline.Done)
+			w.expect(w.abandon(id), outcome.Done)
 			w.mem.OnOp(nil)
 			checkUntouched(w)
 
 			for i, f := range thinned(killed) {
 				checkAt(t, "a kill", ops[i], func() {
 					again := f.fork().afterPowerLoss(*seed + uint64(i))
-					again.expect(again.abandon(id), pipeline.Done)
+					again.expect(again.abandon(id), outcome.Done)
 					checkUntouched(again)
 					again.sync()
 
@@ -192,7 +193,7 @@ func TestTakingBackRacesAPublisher(t *testing.T) {
 			t.Parallel()
 			start, id := decidedInShop(t, l)
 			before := start.shopTables()
-			outcomes := map[pipeline.Code]int{}
+			outcomes := map[outcome.Code]int{}
 
 			for k := 1; ; k++ {
 				w, other := start.fork(), start.fork()
@@ -207,19 +208,19 @@ func TestTakingBackRacesAPublisher(t *testing.T) {
 					}
 					return vfs.Fault{}
 				})
-				code := pipeline.WorstOf(w.abandon(id))
+				code := outcome.WorstOf(w.abandon(id))
 				w.mem.OnOp(nil)
 				if calls < k {
 					break
 				}
 
 				outcomes[code]++
-				if code == pipeline.Done && !reflect.DeepEqual(w.shopTables(), before) {
+				if code == outcome.Done && !reflect.DeepEqual(w.shopTables(), before) {
 					t.Fatalf("at request %d, the run was taken back, but the tables are %v", k, w.shopTables())
 				}
 				w.sync()
 			}
-			if outcomes[pipeline.Done] == 0 || outcomes[pipeline.Incomplete] == 0 {
+			if outcomes[outcome.Done] == 0 || outcomes[outcome.Incomplete] == 0 {
 				t.Errorf("the exit codes were %v", outcomes)
 			}
 		})
@@ -231,7 +232,7 @@ func TestResolveAsLostDeletesNoRows(t *testing.T) {
 		t.Run(l.name, func(t *testing.T) {
 			w, id := decidedInShop(t, l)
 			before := w.shopTables()
-			resolve := func(sink string) (results []pipeline.Result) {
+			resolve := func(sink string) (results []outcome.Result) {
 				w.command(func(e *pipeline.Engine, _ plan.Plan) {
 					results = append(results, e.ResolveAll(w.context(), id, sink, runstate.AsLost, "test"))
 				})
@@ -241,8 +242,8 @@ func TestResolveAsLostDeletesNoRows(t *testing.T) {
 				return results
 			}
 
-			w.expect(resolve(memtable.URL+"?table=orders"), pipeline.Incomplete, "has yet to delete rows from "+memtable.URL+"?table=items")
-			if r := w.expect(resolve(""), pipeline.Done); r.Outcome != runstate.Partial {
+			w.expect(resolve(memtable.URL+"?table=orders"), outcome.Incomplete, "has yet to delete rows from "+memtable.URL+"?table=items")
+			if r := w.expect(resolve(""), outcome.Done); r.Outcome != runstate.Partial {
 				t.Errorf("the outcome is %q", r.Outcome)
 			}
 		})

@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -90,16 +91,16 @@ func TestSourceTraps(t *testing.T) {
 	tests := []struct {
 		name string
 		do   func(t *testing.T, w *world)
-		want pipeline.Code
+		want outcome.Code
 		rest int64 // bytes that may be read of the first file beside what is exported: kept ranges that are compared
 	}{
-		{"unchanged", func(*testing.T, *world) {}, pipeline.Done, 0},
+		{"unchanged", func(*testing.T, *world) {}, outcome.Done, 0},
 		{"changed in a kept range, mtime put back", func(t *testing.T, w *world) {
 			*hands = written
 			w.replace(t, "/src/1.csv", middle(6000))
-		}, pipeline.NeedsIntervention, keptBytes},
-		{"the same bytes, in another file", func(t *testing.T, w *world) { w.replace(t, "/src/1.csv", text) }, pipeline.Done, keptBytes},
-		{"hard-linked", func(t *testing.T, w *world) { must(t, w.mem.Outside().Link("/src/1.csv", "/src/other.name")) }, pipeline.Done, keptBytes},
+		}, outcome.NeedsIntervention, keptBytes},
+		{"the same bytes, in another file", func(t *testing.T, w *world) { w.replace(t, "/src/1.csv", text) }, outcome.Done, keptBytes},
+		{"hard-linked", func(t *testing.T, w *world) { must(t, w.mem.Outside().Link("/src/1.csv", "/src/other.name")) }, outcome.Done, keptBytes},
 		{"moved to another device", func(t *testing.T, w *world) {
 			two, err := vfs.ReadFile(w.mem.Outside(), "/src/2.csv")
 			must(t, err)
@@ -107,16 +108,16 @@ func TestSourceTraps(t *testing.T) {
 			*hands = written
 			must(t, write(w.mem.Outside(), "/src/1.csv", string(text)))
 			must(t, write(w.mem.Outside(), "/src/2.csv", string(two)))
-		}, pipeline.Done, keptBytes},
+		}, outcome.Done, keptBytes},
 		{"grown", func(t *testing.T, w *world) {
 			w.replace(t, "/src/1.csv", append(bytes.Clone(text), "9999,late\n"...))
-		}, pipeline.Done, keptBytes},
-		{"shrunk", func(t *testing.T, w *world) { w.replace(t, "/src/1.csv", text[:len(text)-10]) }, pipeline.NeedsIntervention, 0},
-		{"removed", func(t *testing.T, w *world) { must(t, w.mem.Outside().Remove("/src/2.csv")) }, pipeline.NeedsIntervention, 0},
+		}, outcome.Done, keptBytes},
+		{"shrunk", func(t *testing.T, w *world) { w.replace(t, "/src/1.csv", text[:len(text)-10]) }, outcome.NeedsIntervention, 0},
+		{"removed", func(t *testing.T, w *world) { must(t, w.mem.Outside().Remove("/src/2.csv")) }, outcome.NeedsIntervention, 0},
 		{"another header", func(t *testing.T, w *world) {
 			w.replace(t, "/src/2.csv", []byte(strings.Replace(string(text), "id", "di", 1)))
-		}, pipeline.NeedsIntervention, 0},
-		{"a new file", func(t *testing.T, w *world) { must(t, write(w.mem.Outside(), "/src/3.csv", header+"9999,new\n")) }, pipeline.Done, 0},
+		}, outcome.NeedsIntervention, 0},
+		{"a new file", func(t *testing.T, w *world) { must(t, write(w.mem.Outside(), "/src/3.csv", header+"9999,new\n")) }, outcome.Done, 0},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -126,7 +127,7 @@ func TestSourceTraps(t *testing.T) {
 			before := w.mem.BytesRead("/src/1.csv")
 			first := kept(w.view(t).State)
 			e, _ := w.process()
-			w.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{}), test.want)
+			w.expect(t, e.Resume(t.Context(), nil, run.ResumeOptions{}), test.want)
 			read := w.mem.BytesRead("/src/1.csv") - before
 			if most := int64(len(text)) - keptBytes + test.rest + lowSlack; read > most {
 				t.Errorf("%d bytes read of the first file, at most %d are needed", read, most)
@@ -137,7 +138,7 @@ func TestSourceTraps(t *testing.T) {
 					t.Errorf("%v had the digest %s, and has %s", id, digest, after[id])
 				}
 			}
-			if test.want == pipeline.Done {
+			if test.want == outcome.Done {
 				w.checkWhole(t, sourceRows(trapRows))
 				return
 			}
@@ -151,7 +152,7 @@ func (w *world) putBack(t *testing.T, original *world, p plan.Plan) {
 	t.Helper()
 	abandoned := w.fork()
 	e, _ := abandoned.process()
-	abandoned.expect(t, []pipeline.Result{e.Abandon(t.Context(), abandoned.view(t).State.Begun.Run, "changed")}, pipeline.Done)
+	abandoned.expect(t, []outcome.Result{e.Abandon(t.Context(), abandoned.view(t).State.Begun.Run, "changed")}, outcome.Done)
 	if left := abandoned.staged(); len(left) > 0 {
 		t.Fatalf("left staged: %v", left)
 	}
@@ -161,7 +162,7 @@ func (w *world) putBack(t *testing.T, original *world, p plan.Plan) {
 		_ = w.mem.Outside().Remove(name) // it may be the one that is gone
 		must(t, write(w.mem.Outside(), name, string(text)))
 	}
-	w.resume(t, pipeline.Done)
+	w.resume(t, outcome.Done)
 	w.checkWhole(t, sourceRows(trapRows))
 }
 
@@ -172,13 +173,13 @@ func TestSourceChangesWhileRead(t *testing.T) {
 	tests := []struct {
 		name string
 		now  []byte
-		want pipeline.Code
+		want outcome.Code
 	}{
-		{"replaced by other bytes", changed, pipeline.NeedsIntervention},
-		{"replaced by the same bytes", text, pipeline.Done},
-		{"grown", append(bytes.Clone(text), "9999,late\n"...), pipeline.Done},
-		{"shrunk", text[:len(text)-30], pipeline.NeedsIntervention},
-		{"removed", nil, pipeline.NeedsIntervention},
+		{"replaced by other bytes", changed, outcome.NeedsIntervention},
+		{"replaced by the same bytes", text, outcome.Done},
+		{"grown", append(bytes.Clone(text), "9999,late\n"...), outcome.Done},
+		{"shrunk", text[:len(text)-30], outcome.NeedsIntervention},
+		{"removed", nil, outcome.NeedsIntervention},
 	}
 	for _, test := range tests {
 		for _, key := range keys {
@@ -207,7 +208,7 @@ func TestSourceChangesWhileRead(t *testing.T) {
 				if n := strings.Count(log.String(), "has grown"); test.name == "grown" && n != 1 {
 					t.Errorf("got %d warnings, want 1:\n%s", n, &log)
 				}
-				if test.want == pipeline.Done {
+				if test.want == outcome.Done {
 					w.checkWhole(t, sourceRows(trapRows))
 					return
 				}
@@ -226,13 +227,13 @@ func TestSourceChangesWhileRead(t *testing.T) {
 func TestOneFileTwice(t *testing.T) {
 	w := newWorld(t, *seed, sweepRows)
 	must(t, w.mem.Outside().Link("/src/1.csv", "/src/4.csv"))
-	w.run(t, w.plan(), "k", pipeline.Usage)
+	w.run(t, w.plan(), "k", outcome.Usage)
 	if len(w.journals(state)) > 0 {
 		t.Fatal("a run was begun")
 	}
 	w = newWorld(t, *seed, sweepRows)
 	must(t, w.mem.Symlink("/src/1.csv", "/src/4.csv"))
-	w.run(t, w.plan(), "", pipeline.Usage)
+	w.run(t, w.plan(), "", outcome.Usage)
 }
 
 // TestRecordEndsMove: bytes that were not read yet have changed so that records end elsewhere than where the file was cut.
@@ -252,7 +253,7 @@ func TestRecordEndsMove(t *testing.T) {
 	}
 	text[at-1], text[at+1] = 'x', '\n'
 	w.replace(t, "/src/1.csv", text)
-	w.resume(t, pipeline.NeedsIntervention)
+	w.resume(t, outcome.NeedsIntervention)
 	if rows := w.visibleRows(t, outA); len(rows) > 0 {
 		t.Fatalf("%d rows are visible", len(rows))
 	}

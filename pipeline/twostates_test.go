@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
@@ -52,19 +54,19 @@ func TestTwoStatesOneKey(t *testing.T) {
 				}
 				c.apply(w)
 				wiped := w.fork()
-				w.expect(t, w.other().Run(t.Context(), p, "k", 0), pipeline.Done)
+				w.expect(t, w.other().Run(t.Context(), p, "k", 0), outcome.Done)
 				w.wholeRows(t, sourceRows(smallRows))
-				w.resume(t, pipeline.Done)
+				w.resume(t, outcome.Done)
 				w.checkWhole(t, sourceRows(smallRows))
-				w.run(t, p, "k", pipeline.Done)
+				w.run(t, p, "k", outcome.Done)
 				w.checkWhole(t, sourceRows(smallRows))
 
 				if _, err := wiped.mem.Outside().Stat(state); err == nil {
 					removeAll(t, wiped.mem.Outside(), state)
 				}
-				wiped.expect(t, wiped.other().Run(t.Context(), p, "k", 0), pipeline.Done)
+				wiped.expect(t, wiped.other().Run(t.Context(), p, "k", 0), outcome.Done)
 				wiped.wholeRows(t, sourceRows(smallRows))
-				wiped.run(t, p, "k", pipeline.Done)
+				wiped.run(t, p, "k", outcome.Done)
 				wiped.wholeRows(t, sourceRows(smallRows))
 				return true
 			})
@@ -73,7 +75,7 @@ func TestTwoStatesOneKey(t *testing.T) {
 }
 
 // both runs two commands at once, each in a process of its own.
-func both(a, b func() []pipeline.Result) (x, y []pipeline.Result) {
+func both(a, b func() []outcome.Result) (x, y []outcome.Result) {
 	var wait sync.WaitGroup
 	wait.Go(func() { x = a() })
 	wait.Go(func() { y = b() })
@@ -97,23 +99,23 @@ func TestTwoProcesses(t *testing.T) {
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
 			t.Parallel()
-			seen := map[[2]pipeline.Code]int{}
+			seen := map[[2]outcome.Code]int{}
 			for round := range 100 {
 				w, p := small(t, *seed+uint64(round))
 				w.clock.still = true
 				a, _ := w.process()
 				b, _ := w.process()
 				b.State = test.second
-				x, y := both(func() []pipeline.Result { return a.Run(t.Context(), p, test.keyA, 0) },
-					func() []pipeline.Result { return b.Run(t.Context(), p, test.keyB, 0) })
-				codes := [2]pipeline.Code{pipeline.WorstOf(x), pipeline.WorstOf(y)}
+				x, y := both(func() []outcome.Result { return a.Run(t.Context(), p, test.keyA, 0) },
+					func() []outcome.Result { return b.Run(t.Context(), p, test.keyB, 0) })
+				codes := [2]outcome.Code{outcome.WorstOf(x), outcome.WorstOf(y)}
 				seen[codes]++
 				for _, c := range codes {
-					if c != pipeline.Done && (c != pipeline.Locked || !test.one || test.second != state) {
+					if c != outcome.Done && (c != outcome.Locked || !test.one || test.second != state) {
 						t.Fatalf("round %d: exits %v\n%s\n%s", round, codes, show(x), show(y))
 					}
 				}
-				if codes[0] != pipeline.Done && codes[1] != pipeline.Done {
+				if codes[0] != outcome.Done && codes[1] != outcome.Done {
 					t.Fatalf("round %d: nobody exported: %s\n%s", round, show(x), show(y))
 				}
 				if test.one {
@@ -152,9 +154,9 @@ func TestAdoptedWhileFinished(t *testing.T) {
 			w := at.fork()
 			a, _ := w.process()
 			b := w.other()
-			x, y := both(func() []pipeline.Result { return a.Resume(t.Context(), nil, pipeline.ResumeOptions{}) },
-				func() []pipeline.Result { return b.Run(t.Context(), p, "k", 0) })
-			w.expect(t, append(x, y...), pipeline.Done)
+			x, y := both(func() []outcome.Result { return a.Resume(t.Context(), nil, run.ResumeOptions{}) },
+				func() []outcome.Result { return b.Run(t.Context(), p, "k", 0) })
+			w.expect(t, append(x, y...), outcome.Done)
 			w.wholeRows(t, sourceRows(smallRows))
 			if left := w.staged(); len(left) > 0 {
 				t.Fatalf("record %d: left staged: %v", i+1, left)

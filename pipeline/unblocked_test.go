@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -24,19 +25,19 @@ func TestDeletedFolderDoesNotBlockItsJob(t *testing.T) {
 	for name, next := range map[string]func(w *mirrorWorld, id runstate.Token){
 		"run": func(w *mirrorWorld, _ runstate.Token) {},
 		"next key": func(w *mirrorWorld, _ runstate.Token) {
-			daily.with(nextKey).run(w, pipeline.Done, "destination was deleted")
+			daily.with(nextKey).run(w, outcome.Done, "destination was deleted")
 		},
 		"resume": func(w *mirrorWorld, _ runstate.Token) {
-			w.expect(w.resume(), pipeline.Unavailable, "run the export again")
+			w.expect(w.resume(), outcome.Unavailable, "run the export again")
 		},
-		"abandon": func(w *mirrorWorld, id runstate.Token) { w.expect(w.abandon(id), pipeline.Done) },
+		"abandon": func(w *mirrorWorld, id runstate.Token) { w.expect(w.abandon(id), outcome.Done) },
 	} {
 		eachState(t, name, func(w *mirrorWorld) {
 			id := daily.stoppedAt(w, fullyStaged(), false)
 			removeAll(w.t, w.mem.Outside(), outA+"/dt=1")
 			next(w, id)
 
-			r := daily.run(w, pipeline.Done)
+			r := daily.run(w, outcome.Done)
 			w.checkRuns(outA+"/dt=1", rowCounts{r.Run: personRows})
 			if open := w.incomplete(); open != nil {
 				w.t.Errorf("%v are incomplete", open)
@@ -54,12 +55,12 @@ func TestUnmountedDestinationStopsItsJob(t *testing.T) {
 			must(t, mkdirAll(w.mem.Outside(), outA))
 
 			// The next key leaves an index on the bare mount point.
-			c.with(nextKey).run(w, pipeline.Incomplete, "volume is mounted")
-			c.run(w, pipeline.Incomplete, "volume is mounted")
+			c.with(nextKey).run(w, outcome.Incomplete, "volume is mounted")
+			c.run(w, outcome.Incomplete, "volume is mounted")
 
 			removeAll(t, w.mem.Outside(), outA)
 			must(t, w.mem.Outside().Rename("/out/away", outA))
-			c.run(w, pipeline.Done)
+			c.run(w, outcome.Done)
 			w.checkRuns(outA, rowCounts{id: personRows})
 		})
 	}
@@ -71,15 +72,15 @@ func TestCorrectedCommandAfterItsOnlyFolderIsDeleted(t *testing.T) {
 	removeAll(t, w.mem.Outside(), outA)
 
 	corrected := keyedToDir.with(masking)
-	if r := corrected.run(w, pipeline.Incomplete, "volume is mounted"); r.Next != "clinkctl abandon "+string(id) {
+	if r := corrected.run(w, outcome.Incomplete, "volume is mounted"); r.Next != "clinkctl abandon "+string(id) {
 		t.Fatalf("the next command is %q", r.Next)
 	}
 	if results := w.resume(); results != nil {
 		t.Fatalf("resume: %s", show(results))
 	}
 
-	w.expect(w.abandon(id), pipeline.Done)
-	r := corrected.run(w, pipeline.Done)
+	w.expect(w.abandon(id), outcome.Done)
+	r := corrected.run(w, outcome.Done)
 	w.checkRuns(outA, rowCounts{r.Run: personRows})
 }
 
@@ -88,8 +89,8 @@ func TestAbandonAfterCtrlCNeedsNoFolder(t *testing.T) {
 	id := keyedToDir.stoppedAt(w, aCheckpoint, true)
 	removeAll(t, w.mem.Outside(), outA)
 
-	w.expect(w.abandon(id), pipeline.Done)
-	r := keyedToDir.run(w, pipeline.Done)
+	w.expect(w.abandon(id), outcome.Done)
+	r := keyedToDir.run(w, outcome.Done)
 	w.checkRuns(outA, rowCounts{r.Run: personRows})
 }
 
@@ -98,13 +99,13 @@ func TestVanishedSourceFile(t *testing.T) {
 
 	for _, tt := range []struct {
 		name, file, renamedTo string
-		code                  pipeline.Code
+		code                  outcome.Code
 		rows                  int
 	}{
-		{"unread and deleted", "/src/2.csv", "", pipeline.Done, personRows},
-		{"unread and renamed", "/src/2.csv", "/src/3.csv", pipeline.Done, 2 * personRows},
-		{"read and renamed", "/src/1.csv", "/src/3.csv", pipeline.Done, 2 * personRows},
-		{"read and deleted", "/src/1.csv", "", pipeline.NeedsIntervention, 0},
+		{"unread and deleted", "/src/2.csv", "", outcome.Done, personRows},
+		{"unread and renamed", "/src/2.csv", "/src/3.csv", outcome.Done, 2 * personRows},
+		{"read and renamed", "/src/1.csv", "/src/3.csv", outcome.Done, 2 * personRows},
+		{"read and deleted", "/src/1.csv", "", outcome.NeedsIntervention, 0},
 	} {
 		vanish := func(w *mirrorWorld) {
 			if tt.renamedTo == "" {
@@ -113,7 +114,7 @@ func TestVanishedSourceFile(t *testing.T) {
 				must(w.t, w.mem.Outside().Rename(tt.file, tt.renamedTo))
 			}
 		}
-		check := func(w *mirrorWorld, results []pipeline.Result) {
+		check := func(w *mirrorWorld, results []outcome.Result) {
 			w.t.Helper()
 			w.expect(results, tt.code, tt.file)
 			w.run(tt.code)
@@ -131,7 +132,7 @@ func TestVanishedSourceFile(t *testing.T) {
 
 		t.Run(tt.name+" during the run", func(t *testing.T) {
 			w := inbox.enter(newDesk(t, *seed))
-			var results []pipeline.Result
+			var results []outcome.Result
 			w.command(func(e *pipeline.Engine, p plan.Plan) {
 				vanished := false
 				e.OnRecord = func(_ *runstate.State, r runstate.Record) {

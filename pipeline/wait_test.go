@@ -7,7 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -20,7 +21,7 @@ func begin(t *testing.T, w *world) (runstate.Token, chan struct{}) {
 	close(stop)
 	e.Stop = stop
 	first := e.Run(t.Context(), w.plan(), "k", 0)
-	if first[0].Code != pipeline.Incomplete {
+	if first[0].Code != outcome.Incomplete {
 		t.Fatal(show(first))
 	}
 	return first[0].Run, stop
@@ -29,16 +30,16 @@ func begin(t *testing.T, w *world) (runstate.Token, chan struct{}) {
 // A process that waits for a run's lock and is asked to stop answers at once that the run is held.
 func TestAStopEndsTheWaitForALock(t *testing.T) {
 	w := newWorld(t, 1, 24)
-	run, stop := begin(t, w)
+	id, stop := begin(t, w)
 	other, p := w.process()
-	lock, err := runstate.TakeLock(p, state+"/job/"+string(run))
+	lock, err := runstate.TakeLock(p, state+"/job/"+string(id))
 	must(t, err)
 	defer func() { must(t, lock.Release()) }()
 
 	other.Wait, other.Stop = time.Hour, stop
 	before := w.clock.Now()
-	for _, r := range [][]pipeline.Result{other.Run(t.Context(), w.plan(), "k", 0), other.Resume(t.Context(), nil, pipeline.ResumeOptions{})} {
-		if pipeline.WorstOf(r) != pipeline.Locked {
+	for _, r := range [][]outcome.Result{other.Run(t.Context(), w.plan(), "k", 0), other.Resume(t.Context(), nil, run.ResumeOptions{})} {
+		if outcome.WorstOf(r) != outcome.Locked {
 			t.Error(show(r))
 		}
 	}
@@ -71,7 +72,7 @@ func TestARunEndsBeforeItIsLocked(t *testing.T) {
 	open, err := vfs.ReadFile(p, journal)
 	must(t, err)
 	holder, _ := w.process()
-	if r := holder.Run(t.Context(), w.plan(), "k", 0); r[0].Code != pipeline.Done || r[0].Already {
+	if r := holder.Run(t.Context(), w.plan(), "k", 0); r[0].Code != outcome.Done || r[0].Already {
 		t.Fatal(show(r))
 	}
 	must(t, p.Rename(journal, journal+"-ended"))
@@ -79,7 +80,7 @@ func TestARunEndsBeforeItIsLocked(t *testing.T) {
 	other.FS = beforeLock{p, dir, sync.OnceFunc(func() {
 		must(t, errors.Join(p.Remove(journal), p.Rename(journal+"-ended", journal)))
 	})}
-	if r := other.Run(t.Context(), w.plan(), "k", 0); r[0].Code != pipeline.Done || !r[0].Already {
+	if r := other.Run(t.Context(), w.plan(), "k", 0); r[0].Code != outcome.Done || !r[0].Already {
 		t.Error(show(r))
 	}
 }

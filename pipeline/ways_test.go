@@ -4,7 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -25,21 +26,21 @@ func TestAbandon(t *testing.T) {
 			r := e.Abandon(t.Context(), run, "a test")
 			switch {
 			case s.Decision == runstate.Commit:
-				f.expect(t, []pipeline.Result{r}, pipeline.Incomplete)
-				f.resume(t, pipeline.Done)
+				f.expect(t, []outcome.Result{r}, outcome.Incomplete)
+				f.resume(t, outcome.Done)
 			case r.Outcome == runstate.Done: // the mark was there
-				f.expect(t, []pipeline.Result{r}, pipeline.Done)
+				f.expect(t, []outcome.Result{r}, outcome.Done)
 				if key == "" {
 					t.Fatal("finished without a mark")
 				}
 			default:
-				f.expect(t, []pipeline.Result{r}, pipeline.Done)
+				f.expect(t, []outcome.Result{r}, outcome.Done)
 				if r.Outcome != runstate.Aborted || len(f.visibleRows(t, outA)) > 0 || len(f.staged()) > 0 {
 					t.Fatalf("record %d: %+v, staged %v", i+1, r, f.staged())
 				}
-				f.expect(t, []pipeline.Result{e.Abandon(t.Context(), run, "again")}, pipeline.Done)
+				f.expect(t, []outcome.Result{e.Abandon(t.Context(), run, "again")}, outcome.Done)
 			}
-			f.run(t, p, key, pipeline.Done)
+			f.run(t, p, key, outcome.Done)
 			f.checkWhole(t, sourceRows(smallRows))
 			at.healthyIsNotDamaged(t, run)
 		}
@@ -51,8 +52,8 @@ func (w *world) healthyIsNotDamaged(t *testing.T, run runstate.Token) {
 	t.Helper()
 	f := w.fork()
 	e, _ := f.process()
-	r, aside := e.AbandonDamaged(t.Context(), run, "by mistake")
-	if aside != nil || r.Code != pipeline.Usage && r.Outcome != runstate.Done {
+	r, aside := e.Operator().AbandonDamaged(t.Context(), run, "by mistake")
+	if aside != nil || r.Code != outcome.Usage && r.Outcome != runstate.Done {
 		t.Fatalf("a run that its journal can end was put aside: %+v", r)
 	}
 }
@@ -64,16 +65,16 @@ func TestAbandonDamagedWithMark(t *testing.T) {
 	journal, text := at.journal(t)
 	text[len(text)/3] ^= 1
 	at.replace(t, journal, text)
-	at.resume(t, pipeline.NeedsIntervention)
+	at.resume(t, outcome.NeedsIntervention)
 	e, _ := at.process()
 	run := runstate.Token(strings.Split(journal, "/")[3])
-	r, aside := e.AbandonDamaged(t.Context(), run, "bit rot")
-	at.expect(t, []pipeline.Result{r}, pipeline.Done)
+	r, aside := e.Operator().AbandonDamaged(t.Context(), run, "bit rot")
+	at.expect(t, []outcome.Result{r}, outcome.Done)
 	if aside != nil || r.Outcome != runstate.Done {
 		t.Fatalf("%+v %+v", r, aside)
 	}
 	at.checkWhole(t, sourceRows(smallRows))
-	at.run(t, p, "k", pipeline.Done)
+	at.run(t, p, "k", outcome.Done)
 	at.checkWhole(t, sourceRows(smallRows))
 }
 
@@ -85,14 +86,14 @@ func TestAbandonDamagedUnreadable(t *testing.T) {
 		journal, text := at.journal(t)
 		text[10] ^= 1
 		at.replace(t, journal, text)
-		at.run(t, p, key, pipeline.NeedsIntervention)
+		at.run(t, p, key, outcome.NeedsIntervention)
 		e, _ := at.process()
-		r, aside := e.AbandonDamaged(t.Context(), runstate.Token(strings.Split(journal, "/")[3]), "bit rot")
-		at.expect(t, []pipeline.Result{r}, pipeline.Done)
+		r, aside := e.Operator().AbandonDamaged(t.Context(), runstate.Token(strings.Split(journal, "/")[3]), "bit rot")
+		at.expect(t, []outcome.Result{r}, outcome.Done)
 		if aside == nil {
 			t.Fatal("not put aside")
 		}
-		at.run(t, p, key, pipeline.Done)
+		at.run(t, p, key, outcome.Done)
 		at.wholeRows(t, sourceRows(smallRows))
 	}
 }
@@ -104,10 +105,10 @@ func TestOnPendingAbort(t *testing.T) {
 		at := stateOf(t, worlds(t, w, p, first), allPrepared)
 		dead := at.view(t).State.Begun.Run
 		p.OnPending = plan.PendingAbort
-		at.run(t, p, "j", pipeline.Done)
+		at.run(t, p, "j", outcome.Done)
 		at.wholeRows(t, sourceRows(smallRows))
 		e := at.engine(at.mem.Outside())
-		entry, err := e.Find(dead)
+		entry, err := e.Store().Find(dead)
 		must(t, err)
 		if entry.View.State.Ended == nil || entry.View.State.Ended.Outcome != runstate.Aborted {
 			t.Fatalf("the dead run: %+v", entry.View.State.Ended)
@@ -122,12 +123,12 @@ func TestOtherRunsOfTheJob(t *testing.T) {
 	dead := stateOf(t, worlds(t, w, p, "monday"), allPrepared)
 
 	carried := dead.fork()
-	carried.run(t, p, "tuesday", pipeline.Done)
+	carried.run(t, p, "tuesday", outcome.Done)
 	carried.eachRow(t, 2)
 
 	changed := dead.fork()
 	changed.replace(t, "/src/1.csv", []byte(header+"7,seven\n"))
-	r := changed.run(t, p, "tuesday", pipeline.Done)
+	r := changed.run(t, p, "tuesday", outcome.Done)
 	if len(r) != 1 || r[0].Key != "tuesday" {
 		t.Fatal(show(r))
 	}
@@ -141,12 +142,12 @@ func TestOtherRunsOfTheJob(t *testing.T) {
 	other := alive.mem.Process()
 	lock, err := runstate.TakeLock(other, strings.TrimSuffix(alive.journals(state)[0], "/journal"))
 	must(t, err)
-	alive.run(t, p, "tuesday", pipeline.Done)
+	alive.run(t, p, "tuesday", outcome.Done)
 	alive.eachRow(t, 1)
-	alive.run(t, p, "monday", pipeline.Locked)
-	alive.resume(t, pipeline.Locked)
+	alive.run(t, p, "monday", outcome.Locked)
+	alive.resume(t, outcome.Locked)
 	must(t, lock.Release())
-	alive.resume(t, pipeline.Done)
+	alive.resume(t, outcome.Done)
 	alive.eachRow(t, 2)
 }
 
@@ -160,11 +161,11 @@ func TestCommitOnly(t *testing.T) {
 		}
 		before := at.mem.BytesRead("/src/1.csv")
 		e, _ := at.process()
-		want := pipeline.Incomplete
+		want := outcome.Incomplete
 		if s.Decision == runstate.Commit {
-			want = pipeline.Done
+			want = outcome.Done
 		}
-		at.expect(t, e.Resume(t.Context(), nil, pipeline.ResumeOptions{CommitOnly: true}), want)
+		at.expect(t, e.Resume(t.Context(), nil, run.ResumeOptions{CommitOnly: true}), want)
 		if read := at.mem.BytesRead("/src/1.csv") - before; read > 0 {
 			t.Fatalf("%d bytes were read", read)
 		}
@@ -177,13 +178,13 @@ func TestCommitOnly(t *testing.T) {
 // TestResumeNamed tells the outcome of runs that have ended, and refuses names that stand for nothing.
 func TestResumeNamed(t *testing.T) {
 	w, p := small(t, *seed)
-	r := w.run(t, p, "k", pipeline.Done)
+	r := w.run(t, p, "k", outcome.Done)
 	e, _ := w.process()
 	for name, want := range map[string]int{string(r[0].Run): 1, "job": 0} {
-		if got := w.expect(t, e.Resume(t.Context(), []string{name}, pipeline.ResumeOptions{}), pipeline.Done); len(got) != want {
+		if got := w.expect(t, e.Resume(t.Context(), []string{name}, run.ResumeOptions{}), outcome.Done); len(got) != want {
 			t.Fatal(show(got))
 		}
 	}
-	w.expect(t, e.Resume(t.Context(), []string{"nothing"}, pipeline.ResumeOptions{}), pipeline.Usage)
+	w.expect(t, e.Resume(t.Context(), []string{"nothing"}, run.ResumeOptions{}), outcome.Usage)
 	w.checkWhole(t, sourceRows(smallRows))
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/parquet-go/parquet-go"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -51,7 +51,7 @@ func (w *world) exported(t *testing.T, source plan.Source, columns []runstate.Co
 	}
 	e, _ := w.process()
 	e.Workers = workers
-	if results := e.Run(t.Context(), p, "", 0); pipeline.WorstOf(results) != pipeline.Done {
+	if results := e.Run(t.Context(), p, "", 0); outcome.WorstOf(results) != outcome.Done {
 		t.Fatal(show(results))
 	}
 	all := map[string][]byte{}
@@ -142,14 +142,14 @@ func TestWorkersKeepTheOrderOfErrors(t *testing.T) {
 		e, _ := told.process()
 		e.Workers = workers
 		results := e.Run(t.Context(), p, "", 0)
-		if want := fmt.Sprintf("typed.csv:%d: ", first+1); pipeline.WorstOf(results) != pipeline.BadData || !strings.Contains(results[0].Error, want) {
+		if want := fmt.Sprintf("typed.csv:%d: ", first+1); outcome.WorstOf(results) != outcome.BadData || !strings.Contains(results[0].Error, want) {
 			t.Errorf("%d workers: not %s: %s", workers, want, show(results))
 		}
 		aside := w.fork()
 		must(t, mkdirAll(aside.mem.Outside(), outBad))
 		e, _ = aside.process()
 		e.Workers = workers
-		if results := e.Run(t.Context(), rejecting, "", 0); pipeline.WorstOf(results) != pipeline.Done {
+		if results := e.Run(t.Context(), rejecting, "", 0); outcome.WorstOf(results) != outcome.Done {
 			t.Fatal(show(results))
 		}
 		want := []string{fmt.Sprintf("/src/typed.csv:%d %s", first+1, lines[first]), fmt.Sprintf("/src/typed.csv:%d %s", last+1, lines[last])}

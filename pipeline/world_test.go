@@ -22,6 +22,9 @@ import (
 	"github.com/clinkctl/clinkctl/format/ndjson"
 	"github.com/clinkctl/clinkctl/format/parquet"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/process"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"
@@ -199,8 +202,8 @@ func (w *world) engine(fsys vfs.FS) *pipeline.Engine {
 			Random: random.Float64},
 		Random:   w.random,
 		Log:      slog.New(slog.DiscardHandler),
-		Progress: &pipeline.Progress{},
-		Process:  pipeline.Process{Host: "test", PID: 1},
+		Progress: &outcome.Progress{},
+		Process:  process.Identity{Host: "test", PID: 1},
 	}
 }
 
@@ -267,9 +270,9 @@ func (w *world) checkWhole(t *testing.T, rows []string) {
 func (w *world) warned(t *testing.T) bool {
 	t.Helper()
 	e, _ := w.process()
-	runs, err := e.Runs("job")
+	runs, err := e.Store().Runs("job")
 	must(t, err)
-	return slices.ContainsFunc(runs, func(r pipeline.Entry) bool {
+	return slices.ContainsFunc(runs, func(r runstore.Entry) bool {
 		return r.View != nil && r.View.State.Ended != nil && len(r.View.State.Ended.Warnings) > 0
 	})
 }
@@ -399,7 +402,7 @@ func (w *world) tree() string {
 	return b.String()
 }
 
-func show(results []pipeline.Result) string {
+func show(results []outcome.Result) string {
 	text, err := json.MarshalIndent(results, "", " ")
 	if err != nil {
 		return err.Error()

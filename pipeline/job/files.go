@@ -19,7 +19,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -426,7 +426,7 @@ func archiveEntries(ctx context.Context, store stage.Store, files []string) (nam
 	}
 
 	if _, invalid := errors.AsType[*format.DataError](err); invalid {
-		err = &pipeline.Failure{Code: pipeline.BadData, Err: err}
+		err = &outcome.Failure{Code: outcome.BadData, Err: err}
 	}
 	return names, err
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/spill"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -28,7 +28,7 @@ func (s *fileSource) plainName(f file) string { return s.plan.Source.PlainName(f
 func (s *fileSource) checkReadable(ctx context.Context, f file) error {
 	if s.encrypted() && sourcefiles.IsArchive(s.plainName(f)) {
 		err := fmt.Errorf("source %s: a zip archive inside an OpenPGP message cannot be read; have its files sent separately, or compressed with gzip", f.Path)
-		return &pipeline.Failure{Code: pipeline.Usage, Err: err}
+		return &outcome.Failure{Code: outcome.Usage, Err: err}
 	}
 	if _, named := pgp.CutExtension(f.Path); !named || s.encrypted() {
 		return nil
@@ -52,7 +52,7 @@ func (s *fileSource) checkPlain(f file, start []byte) error {
 		return s.inFile(f.Path, err)
 	}
 	err := advice.Errorf("source %s is encrypted with OpenPGP; to read it, %s with your private key", f.Path, advice.Value("source.pgp.decrypt_with", "KEY_FILE").Set())
-	return &pipeline.Failure{Code: pipeline.Usage, Err: err}
+	return &outcome.Failure{Code: outcome.Usage, Err: err}
 }
 
 // decrypt returns the plaintext of a file's stored bytes. It is verified only at its end.

@@ -17,7 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
@@ -182,7 +182,7 @@ func (t text) in(f file) (text, error) {
 	src.Detected.Dialect = f.Dialect
 	made, err := t.formats(src.Format, src.EffectiveOptions())
 	if err != nil {
-		return t, &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("source %s has the dialect %q: %w", f.Path, f.Dialect, err)}
+		return t, &outcome.Failure{Code: outcome.Usage, Err: fmt.Errorf("source %s has the dialect %q: %w", f.Path, f.Dialect, err)}
 	}
 	if careful, ok := made.(format.Careful); ok && t.plan.RejectsBadRows() {
 		made = careful.Careful()

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 )
 
@@ -79,7 +79,7 @@ func (s *fileSource) examineGroup(ctx context.Context, g group) ([]examined, err
 // examine fingerprints and measures a file.
 func (s *fileSource) examine(ctx context.Context, name string) (f file, err error) {
 	if !utf8.ValidString(name) { // the journal is JSON
-		return f, &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("source %q: the file name is not valid UTF-8; rename the file", name)}
+		return f, &outcome.Failure{Code: outcome.Usage, Err: fmt.Errorf("source %q: the file name is not valid UTF-8; rename the file", name)}
 	}
 
 	var ends fileEnds

@@ -17,7 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
@@ -140,7 +140,7 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 		return nil, found, err
 	}
 	if err := twice(src.print.Files); err != nil {
-		return nil, found, &pipeline.Failure{Code: pipeline.Usage, Err: err}
+		return nil, found, &outcome.Failure{Code: outcome.Usage, Err: err}
 	}
 	if empty, all := src.Empty(); len(empty) > 0 && !all { // otherwise theirs are the only columns
 		src.IgnoreEmpty(ctx, nil)
@@ -297,14 +297,14 @@ func (s Sources) store(ctx context.Context, p plan.Plan) (*sourcefiles.Archives,
 func (s Sources) over(store *sourcefiles.Archives, p plan.Plan) (*fileSource, error) {
 	f, err := s.Formats(p.Source.Format, readingOptions(p))
 	if err != nil {
-		return nil, &pipeline.Failure{Code: pipeline.Usage, Err: err}
+		return nil, &outcome.Failure{Code: outcome.Usage, Err: err}
 	}
 	src := &fileSource{store: store, plan: p, formats: s.Formats, cache: newCache()}
 	src.decrypter = sync.OnceValues(p.Source.PGP.Decrypter)
 	src.fileRows = sync.OnceValue(src.countRows)
 	src.partitionColumns = sync.OnceValue(src.inferPartitions)
 	if src.projection, err = newProjection(p); err != nil {
-		return nil, &pipeline.Failure{Code: pipeline.Usage, Err: err}
+		return nil, &outcome.Failure{Code: outcome.Usage, Err: err}
 	}
 	if converter, ok := f.(textinput.Converter); ok {
 		src.converted = &conversions{converter: converter}
@@ -318,7 +318,7 @@ func (s Sources) over(store *sourcefiles.Archives, p plan.Plan) (*fileSource, er
 	case format.Table:
 		src.layout = table{src, f}
 	default:
-		return nil, &pipeline.Failure{Code: pipeline.Usage, Err: fmt.Errorf("format %s cannot be read", p.Source.Format)}
+		return nil, &outcome.Failure{Code: outcome.Usage, Err: fmt.Errorf("format %s cannot be read", p.Source.Format)}
 	}
 	return src, nil
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/format/lines"
 	"github.com/clinkctl/clinkctl/format/ndjson"
 	"github.com/clinkctl/clinkctl/format/parquet"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"
@@ -328,14 +328,14 @@ func TestFindRefuses(t *testing.T) {
 	}
 	for _, bad := range []plan.Plan{newPlan("xml", 1, 0), newPlan("csv", 1, 0, runstate.Column{Name: "a", Type: "colour"})} {
 		_, _, err := s.Find(t.Context(), bad)
-		if pipeline.CodeOf(err) != pipeline.Usage {
+		if outcome.CodeOf(err) != outcome.Usage {
 			t.Fatal(err)
 		}
 	}
 	if err := m.Link("/src/1.csv", "/src/2.csv"); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := s.Find(t.Context(), newPlan("csv", 1, 0)); pipeline.CodeOf(err) != pipeline.Usage {
+	if _, _, err := s.Find(t.Context(), newPlan("csv", 1, 0)); outcome.CodeOf(err) != outcome.Usage {
 		t.Fatal(err)
 	}
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -69,21 +71,21 @@ func runAbandon(a *app, cmd *cobra.Command, opts abandonFlags, args []string) er
 		return err
 	}
 
-	var results []pipeline.Result
-	var aside *pipeline.Aside
+	var results []outcome.Result
+	var aside *runstore.Aside
 	a.repairs = true
 	for _, g := range groups {
-		if err := g.session.state.probe(pipeline.Incomplete); err != nil {
+		if err := g.session.state.probe(outcome.Incomplete); err != nil {
 			return err
 		}
 
-		results = append(results, a.execute(cmd, g.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
+		results = append(results, a.execute(cmd, g.session, func(ctx context.Context, e *pipeline.Engine) []outcome.Result {
 			if !opts.damaged {
 				return abandonGroup(ctx, e, g, why)
 			}
-			var r pipeline.Result
-			r, aside = e.AbandonDamaged(ctx, runstate.Token(args[0]), why)
-			return []pipeline.Result{r}
+			var r outcome.Result
+			r, aside = e.Operator().AbandonDamaged(ctx, runstate.Token(args[0]), why)
+			return []outcome.Result{r}
 		})...)
 	}
 
@@ -94,7 +96,7 @@ func runAbandon(a *app, cmd *cobra.Command, opts abandonFlags, args []string) er
 }
 
 // abandonGroup abandons what a group's IDs stand for, and the incomplete runs of its jobs.
-func abandonGroup(ctx context.Context, e *pipeline.Engine, g runGroup, why string) (results []pipeline.Result) {
+func abandonGroup(ctx context.Context, e *pipeline.Engine, g runGroup, why string) (results []outcome.Result) {
 	for _, name := range g.names {
 		if id, err := runstate.ParseToken(name); err == nil {
 			results = append(results, e.Abandon(ctx, id, why))

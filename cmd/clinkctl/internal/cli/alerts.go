@@ -12,7 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/webhook"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
@@ -75,7 +75,7 @@ func (a *app) alertURLs(s *config.Settings, setting string) (urls []alertURL) {
 // sendAlerts reports the end of the command. A failed call is only a warning.
 func (a *app) sendAlerts(r report) {
 	urls := a.alerts.failure
-	if r.Code == pipeline.Done {
+	if r.Code == outcome.Done {
 		urls = a.alerts.success
 	}
 	if len(urls) == 0 || r.Code == codeClosedPipe {

@@ -10,7 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -34,7 +34,7 @@ func (al alerts) body(job string, full report) alertBody {
 	}
 
 	body.report = &report{
-		Results: []pipeline.Result{},
+		Results: []outcome.Result{},
 		Code:    full.Code,
 		Verdict: full.Verdict.WithoutRemedies(),
 		Error:   full.Error,
@@ -81,7 +81,7 @@ func alertText(job string, r report) string {
 }
 
 // ending completes a sentence about a job.
-func ending(v health.Verdict, code pipeline.Code) (text string) {
+func ending(v health.Verdict, code outcome.Code) (text string) {
 	switch v.State {
 	case health.OK:
 		text = "succeeded"
@@ -111,7 +111,7 @@ func forChat(text string) string {
 }
 
 // publicResult removes cursor values and all free text, which can quote a row, a partition or a server.
-func publicResult(r pipeline.Result) pipeline.Result {
+func publicResult(r outcome.Result) outcome.Result {
 	r.Error = r.Reason
 	r.Reason = ""
 	r.Next = ""

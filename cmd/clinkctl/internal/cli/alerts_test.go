@@ -16,7 +16,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/webhook"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 func TestAlerts(t *testing.T) {
@@ -67,7 +67,7 @@ func TestAlerts(t *testing.T) {
 }
 
 func TestTextAlertIsBounded(t *testing.T) {
-	r := report{Code: pipeline.NeedsIntervention, Results: make([]pipeline.Result, 400)}
+	r := report{Code: outcome.NeedsIntervention, Results: make([]outcome.Result, 400)}
 	for i := range 400 {
 		r.Verdict = r.Verdict.With(health.Finding{Kind: health.MissingTable, Table: fmt.Sprint(i, strings.Repeat("é", 200)), Cause: "it is gone"})
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/records/attempts"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -29,9 +31,9 @@ type backfill struct {
 	signals chan os.Signal // also receives the signals that arrive between two keys
 	bar     *ui.KeysBar    // nil if progress is not a bar
 
-	results []pipeline.Result          // the latest of each run, including interrupted runs of other keys
-	own     map[string]pipeline.Result // of each key that was started
-	stopped string                     // why the remaining keys are not started
+	results []outcome.Result          // the latest of each run, including interrupted runs of other keys
+	own     map[string]outcome.Result // of each key that was started
+	stopped string                    // why the remaining keys are not started
 }
 
 func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w session) (err error) {
@@ -40,7 +42,7 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 		cmd:     cmd,
 		began:   a.wiring.Now(),
 		signals: make(chan os.Signal, 1),
-		own:     map[string]pipeline.Result{},
+		own:     map[string]outcome.Result{},
 	}
 	b.first, b.keys, err = a.parseBackfill(cmd, opts, s, w)
 	if err != nil {
@@ -53,7 +55,7 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 	}
 
 	if b.first.temporal == nil {
-		if err := b.first.session.state.probe(pipeline.Unavailable); err != nil {
+		if err := b.first.session.state.probe(outcome.Unavailable); err != nil {
 			return err
 		}
 	}
@@ -70,8 +72,8 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 	results := b.results
 	if len(b.own) < len(b.keys) {
 		// This result goes first, because the last result supplies the number of rows.
-		rest := pipeline.Result{Job: b.first.job.Plan.Name, Code: pipeline.Unavailable, Reason: "some keys were not started: " + b.stopped}
-		results = append([]pipeline.Result{rest}, results...)
+		rest := outcome.Result{Job: b.first.job.Plan.Name, Code: outcome.Unavailable, Reason: "some keys were not started: " + b.stopped}
+		results = append([]outcome.Result{rest}, results...)
 	}
 	a.conclude(b.first.session, results, a.wiring.Now().Sub(b.began))
 	return b.printSummary()
@@ -88,11 +90,11 @@ func (b *backfill) announce() (done func()) {
 	dir, _ := getwd() // decoding the job has needed it too
 	arguments := b.app.jobArguments(b.cmd, p, nil, "again", "overwrite", ownsFlag)
 	command := fmt.Sprintf("cd %s && clinkctl run %s --keys=%s", ui.ShellQuote(dir), arguments, health.KeyList)
-	return b.app.engine(b.first.session.state).AnnounceKeys(p, b.first.key, b.first.again, keys, b.app.shorthand.respell(command))
+	return b.app.engine(b.first.session.state).Attempts().Announce(attempts.Request{Plan: p, Key: b.first.key, Again: b.first.again}, keys, b.app.shorthand.respell(command))
 }
 
 func (b *backfill) runKeys() {
-	var previous pipeline.Result // of the last key that was not skipped
+	var previous outcome.Result // of the last key that was not skipped
 	for _, o := range b.keys {
 		if b.interrupted() {
 			return
@@ -107,7 +109,7 @@ func (b *backfill) runKeys() {
 		r := results[len(results)-1]
 		// If two keys fail with the same text, the error is not about either key, and every
 		// remaining key would fail in the same way.
-		if r.Code == pipeline.Usage && r.Error == previous.Error && !strings.Contains(r.Error, o.key) {
+		if r.Code == outcome.Usage && r.Error == previous.Error && !strings.Contains(r.Error, o.key) {
 			b.stopped = "two keys failed with the same configuration error"
 		}
 		if !r.Already && r.LaterKey == "" {
@@ -129,7 +131,7 @@ func (b *backfill) interrupted() bool {
 }
 
 // runKey returns a key's results, of which the last is its own, or none if it was not started.
-func (b *backfill) runKey(o keyRequest) (results []pipeline.Result) {
+func (b *backfill) runKey(o keyRequest) (results []outcome.Result) {
 	a := b.app
 	o.session.backfill = b
 	if b.bar != nil {
@@ -141,7 +143,7 @@ func (b *backfill) runKey(o keyRequest) (results []pipeline.Result) {
 	// Collect the workflow's results instead of printing them. If it cannot be started, the code
 	// below records the error as the key's failure.
 	if o.temporal != nil && o.err == nil {
-		a.collect = func(r []pipeline.Result) { results = r }
+		a.collect = func(r []outcome.Result) { results = r }
 		defer func() { a.collect = nil }()
 		o.err = runOnTemporal(a, b.cmd, o.request, false)
 		if o.err == nil {
@@ -150,9 +152,9 @@ func (b *backfill) runKey(o keyRequest) (results []pipeline.Result) {
 		b.stopped = "the workflow could not be started"
 	}
 
-	return a.execute(b.cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
+	return a.execute(b.cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []outcome.Result {
 		if o.err != nil {
-			return []pipeline.Result{b.failure(e, o)}
+			return []outcome.Result{b.failure(e, o)}
 		}
 		if b.interrupted() { // a signal may have arrived just before execute began to listen
 			return nil
@@ -163,12 +165,12 @@ func (b *backfill) runKey(o keyRequest) (results []pipeline.Result) {
 }
 
 // failure records a key that has failed before it could ask for its export, and returns its result.
-func (b *backfill) failure(e *pipeline.Engine, o keyRequest) pipeline.Result {
+func (b *backfill) failure(e *pipeline.Engine, o keyRequest) outcome.Result {
 	p := b.first.job.Plan
 	r := failedCommand(p.Name, o.err)
 	r.Key = o.key
 
-	if err := e.RecordFailure(pipeline.Unplanned{Result: r, Keys: []string{o.key}, Plan: &p, Again: b.first.again}); err != nil {
+	if err := e.Attempts().RecordUnplanned(attempts.Unplanned{Result: r, Keys: []string{o.key}, Plan: &p, Again: b.first.again}); err != nil {
 		message.Warnf("not_recorded", "cannot record this attempt for status").Log(b.app.log, "error", err)
 	}
 	return r
@@ -176,10 +178,10 @@ func (b *backfill) failure(e *pipeline.Engine, o keyRequest) pipeline.Result {
 
 // add records the results of one key. Each key first finishes the job's interrupted runs, so it can
 // change the outcome of an earlier key, or finish or abort the run of a later one.
-func (b *backfill) add(key string, results []pipeline.Result) {
+func (b *backfill) add(key string, results []outcome.Result) {
 	for i, r := range results {
 		// A later result of a run replaces the earlier one.
-		isSameRun := func(o pipeline.Result) bool { return r.Run != "" && o.Run == r.Run }
+		isSameRun := func(o outcome.Result) bool { return r.Run != "" && o.Run == r.Run }
 		if j := slices.IndexFunc(b.results, isSameRun); j >= 0 {
 			r.Already = r.Already && b.results[j].Outcome != runstate.Done
 			b.results = slices.Delete(b.results, j, j+1)
@@ -187,9 +189,9 @@ func (b *backfill) add(key string, results []pipeline.Result) {
 
 		isOwn := i == len(results)-1
 		isOfEarlierKey := isSameRun(b.own[r.Key])
-		failedOrCommitted := r.Code != pipeline.Done || r.Outcome == runstate.Done
+		failedOrCommitted := r.Code != outcome.Done || r.Outcome == runstate.Done
 		if isOwn {
-			b.results = slices.DeleteFunc(b.results, func(o pipeline.Result) bool { return o.Key == key && o.Outcome == runstate.Aborted })
+			b.results = slices.DeleteFunc(b.results, func(o outcome.Result) bool { return o.Key == key && o.Outcome == runstate.Aborted })
 			b.own[key] = r
 		} else if isOfEarlierKey && failedOrCommitted {
 			b.own[r.Key] = r

@@ -8,25 +8,26 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/export"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // keyPlan is what --dry-run reports for one key.
 type keyPlan struct {
-	Key      string        `json:"key"`
-	Does     string        `json:"does,omitempty"` // as in planReport
-	Warnings message.List  `json:"warnings,omitempty"`
-	Code     pipeline.Code `json:"code"`
-	Error    string        `json:"error,omitempty"`
+	Key      string       `json:"key"`
+	Does     string       `json:"does,omitempty"` // as in planReport
+	Warnings message.List `json:"warnings,omitempty"`
+	Code     outcome.Code `json:"code"`
+	Error    string       `json:"error,omitempty"`
 
-	Interrupted []pipeline.InterruptedRun `json:"interrupted,omitempty"` // each is listed under the first key that acts on it
+	Interrupted []export.InterruptedRun `json:"interrupted,omitempty"` // each is listed under the first key that acts on it
 }
 
 // dryRunJSON is the output of run --dry-run --json.
 type dryRunJSON struct {
-	Plans []keyPlan     `json:"plans"`
-	Code  pipeline.Code `json:"code"`
+	Plans []keyPlan    `json:"plans"`
+	Code  outcome.Code `json:"code"`
 }
 
 // printPlans is --dry-run: it says what each key would do.
@@ -34,7 +35,7 @@ func (b *backfill) printPlans() error {
 	a := b.app
 	state := b.first.session.state
 	if err := runstate.CheckHome(state.fsys, state.dir); err != nil {
-		return &pipeline.Failure{Code: pipeline.Usage, Err: err}
+		return &outcome.Failure{Code: outcome.Usage, Err: err}
 	}
 
 	var plans []keyPlan
@@ -44,7 +45,7 @@ func (b *backfill) printPlans() error {
 		p := b.planKey(o)
 
 		// Several keys can meet the same interrupted run, or cause the same warning.
-		p.Interrupted = slices.DeleteFunc(p.Interrupted, func(r pipeline.InterruptedRun) bool { return listed[r.Run] })
+		p.Interrupted = slices.DeleteFunc(p.Interrupted, func(r export.InterruptedRun) bool { return listed[r.Run] })
 		for _, r := range p.Interrupted {
 			listed[r.Run] = true
 		}
@@ -80,7 +81,7 @@ func (b *backfill) planKey(o keyRequest) keyPlan {
 		r := failedCommand(b.first.job.Plan.Name, o.err)
 		r.Key = o.key
 		a.printError(r.Error, r)
-		a.code = pipeline.Worst(a.code, r.Code)
+		a.code = outcome.Worst(a.code, r.Code)
 		return keyPlan{Key: o.key, Code: r.Code, Error: r.Error}
 	}
 

@@ -12,7 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -32,7 +32,7 @@ func (b *backfill) outcomes() keysReport {
 		switch r, started := b.own[o.key]; {
 		case !started:
 			list = &keys.NotStarted
-		case r.Code != pipeline.Done:
+		case r.Code != outcome.Done:
 			list = &keys.Failed
 		case r.LaterKey != "":
 			list = &keys.Outdated
@@ -59,13 +59,13 @@ func (b *backfill) retryCommand() string {
 	p := b.first.job.Plan
 	for _, o := range b.keys {
 		r, started := b.own[o.key]
-		if !started || r.Code != pipeline.Done {
+		if !started || r.Code != outcome.Done {
 			left = append(left, o.key)
 		}
 
 		next := message.ParseCommand(r.Next)
 		needsOverwrite := (next.Runs("run") || next.Runs(exportCommand)) && next.Has("--overwrite") && next.Value("--key") == o.key
-		if needsOverwrite && r.Code == pipeline.NeedsIntervention && !p.Overwrite {
+		if needsOverwrite && r.Code == outcome.NeedsIntervention && !p.Overwrite {
 			lost = append(lost, o.key)
 		}
 	}
@@ -91,7 +91,7 @@ func (b *backfill) retryCommand() string {
 }
 
 // printKey prints the results of one key as it ends. A skipped key is only counted.
-func (b *backfill) printKey(results []pipeline.Result) {
+func (b *backfill) printKey(results []outcome.Result) {
 	a := b.app
 	var text strings.Builder
 	for _, r := range results {
@@ -99,10 +99,10 @@ func (b *backfill) printKey(results []pipeline.Result) {
 			continue
 		}
 
-		a.printErrors([]pipeline.Result{r})
+		a.printErrors([]outcome.Result{r})
 		a.printNext(a.next)
 		a.next = ""
-		if r.Outcome == runstate.Done && r.Code == pipeline.Done && !r.Already && (!a.quiet || r.Rejected > 0) {
+		if r.Outcome == runstate.Done && r.Code == outcome.Done && !r.Already && (!a.quiet || r.Rejected > 0) {
 			a.summarize(&text, r)
 		}
 	}
@@ -113,7 +113,7 @@ func (b *backfill) printKey(results []pipeline.Result) {
 
 // willRestart reports whether r is an interrupted run that could not be resumed, and whose key is still to
 // come. The command then exports that key from the start, so there is no failure and nothing to type.
-func (b *backfill) willRestart(r pipeline.Result) bool {
+func (b *backfill) willRestart(r outcome.Result) bool {
 	_, isStarted := b.own[r.Key]
 	isRequested := slices.ContainsFunc(b.keys, func(o keyRequest) bool { return o.key == r.Key })
 	isUnresumable := r.Outcome == runstate.Aborted && cause.Cause(r.Reason) == cause.Unresumable
@@ -128,7 +128,7 @@ func (b *backfill) printSummary() error {
 	a.exported = len(keys.Committed)+len(keys.Skipped) > 0
 	a.next = b.retryCommand()
 
-	byCode := map[pipeline.Code][]string{}
+	byCode := map[outcome.Code][]string{}
 	for _, key := range keys.Failed {
 		byCode[b.own[key].Code] = append(byCode[b.own[key].Code], key)
 	}
@@ -141,7 +141,7 @@ func (b *backfill) printSummary() error {
 		problems = append(problems, fmt.Sprintf("not started (%s): %s", b.stopped, datekey.FormatList(keys.NotStarted)))
 	}
 
-	summary := report{Results: append([]pipeline.Result{}, b.results...), Code: a.code, Verdict: a.verdict, Error: strings.Join(problems, "; "), Next: a.next, Keys: &keys}
+	summary := report{Results: append([]outcome.Result{}, b.results...), Code: a.code, Verdict: a.verdict, Error: strings.Join(problems, "; "), Next: a.next, Keys: &keys}
 	a.alerts.report = summary
 	a.warnOfFindings(b.results)
 
@@ -154,7 +154,7 @@ func (b *backfill) printSummary() error {
 	}
 
 	for _, problem := range problems {
-		a.printError(problem, pipeline.Result{Job: name, Code: a.code})
+		a.printError(problem, outcome.Result{Job: name, Code: a.code})
 	}
 	return a.logWriteError(err)
 }

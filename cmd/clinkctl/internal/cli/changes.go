@@ -5,11 +5,11 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 // summarizeChanges writes the counts of a destination if it is an upsert sink or a replaced table.
-func summarizeChanges(text *strings.Builder, r pipeline.Result, to string) {
+func summarizeChanges(text *strings.Builder, r outcome.Result, to string) {
 	for _, c := range r.Removed {
 		if c.To == to {
 			fmt.Fprintf(text, "    replaced %s: %s removed\n", ui.EscapeLine(replacedRows(c.Scope)), ui.Plural(c.Rows, "row", "rows"))

@@ -71,14 +71,14 @@ func jobsAndRuns(a *app, cmd *cobra.Command) []cobra.Completion {
 		return nil
 	}
 	e := a.engine(groups[0].session.state)
-	jobs, err := e.Jobs()
+	jobs, err := e.Store().Jobs()
 	if err != nil {
 		return nil
 	}
 	var names []string
 	for _, job := range jobs {
 		names = append(names, job)
-		runs, err := e.Runs(job)
+		runs, err := e.Store().Runs(job)
 		if err != nil {
 			continue // status reports the error
 		}

@@ -20,7 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
@@ -31,19 +31,19 @@ type console struct {
 	streams    Streams
 	err        *ui.Terminal // streams.Err, shared with the progress bar
 	log        *slog.Logger
-	quiet      bool          // --quiet
-	verbose    bool          // --verbose
-	listsAll   bool          // the command has --json, or is a worker, whose log serves many jobs
-	repeats    *ui.Repeats   // of the log
-	flagsOnly  bool          // the job was given without a job file
-	jobText    string        // the arguments that describe the job, for suggested commands
-	exported   bool          // a run is committed, even if another has failed
-	jsonLog    bool          // --log-format json
-	code       pipeline.Code // worst exit code so far
-	next       string        // suggested command, printed last
-	stateFlags string        // the flags that select the command's state, for suggested commands
-	redo       string        // how to replace the output of a run that has committed with warnings
-	remedy     string        // how to fix the last error, if its text does not say
+	quiet      bool         // --quiet
+	verbose    bool         // --verbose
+	listsAll   bool         // the command has --json, or is a worker, whose log serves many jobs
+	repeats    *ui.Repeats  // of the log
+	flagsOnly  bool         // the job was given without a job file
+	jobText    string       // the arguments that describe the job, for suggested commands
+	exported   bool         // a run is committed, even if another has failed
+	jsonLog    bool         // --log-format json
+	code       outcome.Code // worst exit code so far
+	next       string       // suggested command, printed last
+	stateFlags string       // the flags that select the command's state, for suggested commands
+	redo       string       // how to replace the output of a run that has committed with warnings
+	remedy     string       // how to fix the last error, if its text does not say
 	verdict    health.Verdict
 	logged     *loggedWarnings // nil until a run is executed
 	jobName    string          // if it is known
@@ -66,7 +66,7 @@ type console struct {
 
 	workerJob *strings.Replacer // set if a worker runs the job
 
-	collect func([]pipeline.Result) // if set, takes the place of printResults
+	collect func([]outcome.Result) // if set, takes the place of printResults
 }
 
 // detailed reports whether the output has an entry for each table, instead of one for each cause.
@@ -79,12 +79,12 @@ func (c *console) fail(cmd *cobra.Command, err error) {
 	}
 
 	code := exitCode(err)
-	c.code = pipeline.Worst(c.code, code)
-	if f, ok := errors.AsType[*pipeline.Failure](err); ok && f.Next != "" {
+	c.code = outcome.Worst(c.code, code)
+	if f, ok := errors.AsType[*outcome.Failure](err); ok && f.Next != "" {
 		c.next = f.Next
 	}
 	if c.verdict.State != health.Failed {
-		c.verdict = withResults(c.verdict, []pipeline.Result{failedCommand(c.jobName, err)})
+		c.verdict = withResults(c.verdict, []outcome.Result{failedCommand(c.jobName, err)})
 	}
 
 	if asks, flagErr := cmd.Flags().GetBool("json"); flagErr == nil && asks {
@@ -102,23 +102,23 @@ func (c *console) fail(cmd *cobra.Command, err error) {
 	if !c.jsonLog {
 		text = tableErrorsOf(err).rewrite(text, c.spell, c.detailed())
 	}
-	c.printError(text, pipeline.Result{Code: code, Reason: failedCommand(c.jobName, err).Reason})
+	c.printError(text, outcome.Result{Code: code, Reason: failedCommand(c.jobName, err).Reason})
 	c.remedy = remedyFor(err)
 }
 
 // exitCode returns the exit code for an error.
-func exitCode(err error) pipeline.Code {
-	if f, ok := errors.AsType[*pipeline.Failure](err); ok {
+func exitCode(err error) outcome.Code {
+	if f, ok := errors.AsType[*outcome.Failure](err); ok {
 		return f.Code
 	}
 	if _, ok := errors.AsType[*job.Problems](err); ok {
-		return pipeline.Usage
+		return outcome.Usage
 	}
 	_, isUsageError := errors.AsType[config.UsageError](err)
 	if isUsageError || errors.Is(err, stage.ErrRefused) || errors.Is(err, vfs.ErrPlatform) {
-		return pipeline.Usage
+		return outcome.Usage
 	}
-	return pipeline.Unavailable
+	return outcome.Unavailable
 }
 
 // printJSON prints one value as JSON. Fields are only ever added.
@@ -141,7 +141,7 @@ func (c *console) logWriteError(err error) error {
 var canceled = regexp.MustCompile(`(?m)context canceled$`)
 
 // printError prints an error as plain text, or as a log record with --log-format json.
-func (c *console) printError(text string, r pipeline.Result) {
+func (c *console) printError(text string, r outcome.Result) {
 	if c.jsonLog {
 		message.Failf(r.FailureCode(), "%s", text).Log(c.log, "job", r.Job, "run", r.Run, "code", int(r.Code))
 		return
@@ -167,7 +167,7 @@ func (c *console) printError(text string, r pipeline.Result) {
 
 // nextAfter returns the command to suggest after a result, or "". If flags fix many of its tables at once,
 // that is the job with those flags. A key is not repeated, since it may be committed without the tables.
-func (c *console) nextAfter(r pipeline.Result) string {
+func (c *console) nextAfter(r outcome.Result) string {
 	if r.Next != "" || r.Key != "" || c.jobText == "" {
 		return r.Next
 	}
@@ -196,8 +196,8 @@ func (c *console) concludeChecks(problems int) func() {
 	if problems == 0 {
 		return func() {}
 	}
-	c.code = pipeline.NeedsIntervention
+	c.code = outcome.NeedsIntervention
 	return func() {
-		c.printError("found "+ui.Plural(int64(problems), "problem", "problems"), pipeline.Result{Code: c.code})
+		c.printError("found "+ui.Plural(int64(problems), "problem", "problems"), outcome.Result{Code: c.code})
 	}
 }

@@ -13,6 +13,9 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/doctor"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/objects"
 	"github.com/clinkctl/clinkctl/stage"
@@ -38,7 +41,7 @@ func newDoctorCommand(a *app) *cobra.Command {
 
 // doctorJSON is the output of doctor --json.
 type doctorJSON struct {
-	Code     pipeline.Code   `json:"code"`
+	Code     outcome.Code    `json:"code"`
 	Problems int             `json:"problems"`
 	Sections []doctorSection `json:"sections"`
 	Warnings int             `json:"warnings"`
@@ -71,8 +74,8 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 		return err
 	}
 
-	var all []pipeline.Examined
-	a.examine(o.session, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
+	var all []doctor.Examined
+	a.examine(o.session, func(ctx context.Context, e *pipeline.Engine, activity *history.Activity) {
 		all, err = e.Doctor(ctx, o.job.Plan, o.key, o.again, activity)
 		if err != nil {
 			return
@@ -120,7 +123,7 @@ func runDoctor(a *app, cmd *cobra.Command, args []string) error {
 	return ui.WriteAll(a.streams.Out, text.String())
 }
 
-func newDoctorSection(a *app, x pipeline.Examined) doctorSection {
+func newDoctorSection(a *app, x doctor.Examined) doctorSection {
 	s := doctorSection{Role: x.Role, At: x.At, Guarantee: x.Guarantee}
 	for i, c := range x.Checks {
 		status := "ok"

@@ -11,6 +11,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
+	"github.com/clinkctl/clinkctl/pipeline/command/doctor"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -21,8 +23,8 @@ const (
 )
 
 // examineCluster checks that Temporal is there, and that its workers could run the job.
-func examineCluster(ctx context.Context, a *app, e *pipeline.Engine, o request) pipeline.Examined {
-	x := pipeline.Examined{Role: "temporal", At: o.temporal.Address}
+func examineCluster(ctx context.Context, a *app, e *pipeline.Engine, o request) doctor.Examined {
+	x := doctor.Examined{Role: "temporal", At: o.temporal.Address}
 	var workers []int
 	scheduler, err := dialTemporal(a, *o.temporal)
 	if err == nil {
@@ -58,7 +60,7 @@ func askWorkers(ctx context.Context, a *app, e *pipeline.Engine, o request, sche
 		}
 
 		ctx, cancel := context.WithTimeout(ctx, answerTimeout)
-		answer, err := e.AskWorker(ctx, export.Submission, func(ctx context.Context, task pipeline.TaskRef) error {
+		answer, err := e.Node().AskWorker(ctx, export.Submission, func(ctx context.Context, task cluster.TaskRef) error {
 			return scheduler.Dispatch(ctx, export, task)
 		})
 		cancel()

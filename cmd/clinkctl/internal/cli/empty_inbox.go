@@ -2,7 +2,7 @@ package cli
 
 import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -19,7 +19,7 @@ func (a *app) withEarlierFormat(s *config.Settings, o request) (found *job.Job) 
 	env.Warn = nil // the first decoding has given the warnings
 
 	engine := a.engine(o.session.state)
-	runsOf := map[string][]pipeline.Entry{}
+	runsOf := map[string][]runstore.Entry{}
 	var latest runstate.Token
 	for _, kind := range env.Kinds {
 		env.InboxFormat = kind.Name
@@ -30,7 +30,7 @@ func (a *app) withEarlierFormat(s *config.Settings, o request) (found *job.Job) 
 
 		name := candidate.Plan.Name
 		if _, isRead := runsOf[name]; !isRead {
-			runsOf[name], _ = engine.RecentRuns(name) // the command itself reports an unusable state
+			runsOf[name], _ = engine.Store().RecentRuns(name) // the command itself reports an unusable state
 		}
 		for _, r := range runsOf[name] {
 			if r.Err != nil || r.Run <= latest {

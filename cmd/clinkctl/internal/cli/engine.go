@@ -19,6 +19,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -39,14 +41,14 @@ func (a *app) engine(home stateLocation) *pipeline.Engine {
 		Patience: a.retryPolicy(),
 		Random:   a.wiring.Random,
 		Log:      a.log,
-		Process:  pipeline.Process{Host: hostname(), PID: os.Getpid(), Versions: versions()},
-		Progress: &pipeline.Progress{},
+		Process:  process.Identity{Host: hostname(), PID: os.Getpid(), Versions: versions()},
+		Progress: &outcome.Progress{},
 		Flags:    home.flags,
 		Getenv:   a.wiring.Getenv,
 		Spool:    a.states().spoolDir(home),
 	}
 	for _, p := range a.loaded {
-		e.UseCredentials(p)
+		e.Sinks().UseCredentials(p)
 	}
 	return e
 }
@@ -100,7 +102,7 @@ func (a *app) newSession(s *config.Settings) (w session, err error) {
 }
 
 // execute calls f with an engine that has signal handling, progress, events and metrics.
-func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context, e *pipeline.Engine) []pipeline.Result) []pipeline.Result {
+func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context, e *pipeline.Engine) []outcome.Result) []outcome.Result {
 	e := a.engine(w.state)
 	a.logged = cmp.Or(a.logged, &loggedWarnings{}) // a backfill executes each key separately
 	a.conditions = &conditionList{}
@@ -119,7 +121,7 @@ func (a *app) execute(cmd *cobra.Command, w session, f func(ctx context.Context,
 
 	watch := ui.StartProgress(e, a.err, w.progress, monitor)
 	defer watch.Close()
-	e.OnLeft = func(r pipeline.Result) { watch.EndRun(r.WithoutValues()) }
+	e.OnLeft = func(r outcome.Result) { watch.EndRun(r.WithoutValues()) }
 	e.OnRun = func(dir string) {
 		run := path.Base(dir)
 		stopper.run.Store(&run)

@@ -18,7 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/retention"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -84,7 +84,7 @@ func runForget(a *app, cmd *cobra.Command, opts forgetFlags, args []string) erro
 		return err
 	}
 
-	sets, err := a.engine(groups[0].session.state).Forget(context.Background(), groups[0].names[0], plan, keep, opts.yes)
+	sets, err := retention.Forget(context.Background(), a.engine(groups[0].session.state).Scanner(), groups[0].names[0], plan, keep, opts.yes)
 	canListSets := sets != nil && !wantsJSON(cmd) // --json prints a single object, which is then the error
 	if err != nil && !canListSets {
 		return err
@@ -97,7 +97,7 @@ func runForget(a *app, cmd *cobra.Command, opts forgetFlags, args []string) erro
 }
 
 // warnOfUnloaded names each loader for which exports are kept, and how to release them. arguments select the job.
-func (a *app) warnOfUnloaded(sets []pipeline.Export, arguments string) {
+func (a *app) warnOfUnloaded(sets []retention.Export, arguments string) {
 	warned := map[string]bool{}
 	for _, s := range slices.Backward(sets) {
 		if s.AwaitedBy == nil {
@@ -173,7 +173,7 @@ func checkSelectors(cmd *cobra.Command, used map[string]string, log *slog.Logger
 }
 
 // retention reads the retention flags. At least one is required, or everything would be deleted.
-func (f forgetFlags) retention(cmd *cobra.Command) (keep pipeline.Retention, err error) {
+func (f forgetFlags) retention(cmd *cobra.Command) (keep retention.Retention, err error) {
 	keep.Last = f.keepLast
 	keep.Key = f.key
 	if f.keepWithin != "" {
@@ -186,7 +186,7 @@ func (f forgetFlags) retention(cmd *cobra.Command) (keep pipeline.Retention, err
 	if cmd.Flags().Changed("keep-last") && keep.Last < 1 {
 		return keep, config.UsageErrorf("--keep-last must be at least 1, got %d: the latest run is never deleted", keep.Last)
 	}
-	if keep == (pipeline.Retention{}) {
+	if keep == (retention.Retention{}) {
 		return keep, config.UsageErrorf("no retention rule given; use --keep-last 7 or --keep-within 30d, or --key to delete one export")
 	}
 	if f.byKeyDate && f.key != "" {
@@ -213,12 +213,12 @@ func parseDays(text string) (time.Duration, error) {
 
 // forgetJSON is the output of forget --json.
 type forgetJSON struct {
-	Sets []pipeline.Export `json:"sets"`
-	Done bool              `json:"done"` // false for a dry run
+	Sets []retention.Export `json:"sets"`
+	Done bool               `json:"done"` // false for a dry run
 }
 
 // printRetention lists each export and whether it is kept.
-func printRetention(a *app, cmd *cobra.Command, sets []pipeline.Export, done bool) error {
+func printRetention(a *app, cmd *cobra.Command, sets []retention.Export, done bool) error {
 	if wantsJSON(cmd) {
 		return a.printJSON(forgetJSON{sets, done})
 	}
@@ -254,7 +254,7 @@ func printRetention(a *app, cmd *cobra.Command, sets []pipeline.Export, done boo
 }
 
 // retentionStatus describes what happens to an export.
-func retentionStatus(s pipeline.Export, done bool) string {
+func retentionStatus(s retention.Export, done bool) string {
 	switch {
 	case s.Kept != "":
 		return "kept: " + s.Kept

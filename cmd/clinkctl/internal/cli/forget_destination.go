@@ -13,6 +13,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -25,7 +27,7 @@ func (a *app) refuseDestination(cmd *cobra.Command, e *pipeline.Engine, arg stri
 		return nil
 	}
 
-	jobs, err := e.Jobs()
+	jobs, err := e.Store().Jobs()
 	if err != nil || slices.Contains(jobs, arg) {
 		return err
 	}
@@ -46,7 +48,7 @@ func (a *app) refuseDestination(cmd *cobra.Command, e *pipeline.Engine, arg stri
 			}
 		}
 	}
-	return &pipeline.Failure{Code: pipeline.Usage, Next: next + e.Flags, Err: config.UsageErrorf(problem+"this one is written by %s", strings.Join(jobs, ", "))}
+	return &outcome.Failure{Code: outcome.Usage, Next: next + e.Flags, Err: config.UsageErrorf(problem+"this one is written by %s", strings.Join(jobs, ", "))}
 }
 
 // destinationPrefix returns the prefix of all paths or URLs at or below a destination, which may be
@@ -62,7 +64,7 @@ func (a *app) destinationPrefix(to string) string {
 }
 
 func writesUnder(e *pipeline.Engine, job, prefix string) bool {
-	runs, _ := e.RecentRuns(job) // only a suggestion depends on them
+	runs, _ := e.Store().RecentRuns(job) // only a suggestion depends on them
 	under := func(s runstate.SinkID) bool { return strings.HasPrefix(s.To+"/", prefix) }
-	return slices.ContainsFunc(runs, func(r pipeline.Entry) bool { return r.Begun() != nil && slices.ContainsFunc(r.Begun().Sinks, under) })
+	return slices.ContainsFunc(runs, func(r runstore.Entry) bool { return r.Begun() != nil && slices.ContainsFunc(r.Begun().Sinks, under) })
 }

@@ -13,10 +13,13 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/gc"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 )
 
 func newGCCommand(a *app) *cobra.Command {
-	var opts pipeline.GCOptions
+	var opts gc.GCOptions
 	var keep string
 	cmd := &cobra.Command{
 		Use:   "gc JOB.yaml|JOB|DESTINATION",
@@ -51,21 +54,21 @@ func newGCCommand(a *app) *cobra.Command {
 
 // gcJSON is the output of gc --json.
 type gcJSON struct {
-	Code      pipeline.Code       `json:"code"`
-	Done      bool                `json:"done"` // false for a dry run
-	Error     string              `json:"error,omitempty"`
-	Leftovers []pipeline.Leftover `json:"leftovers"`
+	Code      outcome.Code  `json:"code"`
+	Done      bool          `json:"done"` // false for a dry run
+	Error     string        `json:"error,omitempty"`
+	Leftovers []gc.Leftover `json:"leftovers"`
 }
 
-func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) error {
+func runGC(a *app, cmd *cobra.Command, arg string, opts gc.GCOptions) error {
 	scope, w, err := a.parseScope(cmd, arg, "", false)
 	if err != nil {
 		return err
 	}
 
-	var found []pipeline.Leftover
-	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
-		found, err = e.GC(ctx, scope, opts, activity)
+	var found []gc.Leftover
+	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *history.Activity) {
+		found, err = gc.GC(ctx, e.Scanner(), scope, opts, activity)
 	})
 	if err != nil && len(found) == 0 {
 		return err
@@ -76,7 +79,7 @@ func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) erro
 		if err != nil {
 			a.code = exitCode(err)
 			report.Error = err.Error()
-			a.printError(err.Error(), pipeline.Result{Code: a.code})
+			a.printError(err.Error(), outcome.Result{Code: a.code})
 		}
 		report.Code = a.code
 		return a.printJSON(report)
@@ -88,14 +91,14 @@ func runGC(a *app, cmd *cobra.Command, arg string, opts pipeline.GCOptions) erro
 	return cmp.Or(err, ui.WriteAll(a.streams.Out, leftoversText(found, opts.Remove)))
 }
 
-func leftoversText(found []pipeline.Leftover, done bool) string {
+func leftoversText(found []gc.Leftover, done bool) string {
 	var text strings.Builder
 	var rows [][]string
 	var items, bytes, rewritten int64
 
 	// The many small items go first, so that those with data are next to the totals.
-	isSmall := func(l pipeline.Leftover) bool { return l.Kind == "bookkeeping" }
-	small := slices.DeleteFunc(slices.Clone(found), func(l pipeline.Leftover) bool { return !isSmall(l) })
+	isSmall := func(l gc.Leftover) bool { return l.Kind == "bookkeeping" }
+	small := slices.DeleteFunc(slices.Clone(found), func(l gc.Leftover) bool { return !isSmall(l) })
 	for _, l := range append(small, slices.DeleteFunc(slices.Clone(found), isSmall)...) {
 		// The totals count what was removed or, in a dry run, what would be.
 		isCounted := l.Kept == "" && l.Removed == done
@@ -132,7 +135,7 @@ func leftoversText(found []pipeline.Leftover, done bool) string {
 }
 
 // leftoverAction describes what has happened to a leftover or, in a dry run, what would.
-func leftoverAction(l pipeline.Leftover, done bool) string {
+func leftoverAction(l gc.Leftover, done bool) string {
 	verb := "removed"
 	if l.Kind == "compaction" {
 		verb = "rewritten"

@@ -193,7 +193,7 @@ func guessColumns(ctx context.Context, a *app, p plan.Plan, key string) (guessed
 		return guessed{}, sourceError(err)
 	}
 
-	columns, err := a.engine(stateLocation{}).GuessColumns(ctx, p, found)
+	columns, err := a.engine(stateLocation{}).Exporter().Schema.GuessColumns(ctx, p, found)
 	source.Close(found)
 	if err != nil {
 		return guessed{}, err

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/export"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
@@ -23,7 +24,7 @@ type tableEntry struct {
 // guessTables is guessColumns for a job of many tables.
 func guessTables(ctx context.Context, a *app, s *config.Settings, env job.Env, p plan.Plan) (guess guessed, _ error) {
 	noState := stateLocation{fsys: vfs.NewMem(0), dir: "/"}
-	tables, err := a.engine(noState).GuessTables(ctx, p, env.Key)
+	tables, err := a.engine(noState).Exporter().GuessTables(ctx, p, env.Key)
 	if err != nil {
 		return guess, err
 	}
@@ -81,6 +82,6 @@ func tryTables(ctx context.Context, a *app, e *pipeline.Engine, s *config.Settin
 		return err
 	}
 	discard := func(string, int) (io.Writer, error) { return io.Discard, nil }
-	_, err = e.PreviewTables(ctx, j.Plan, env.Key, pipeline.TablePreview{Rows: plan.DefaultSampleRows, Format: shown, Begin: discard})
+	_, err = e.Exporter().PreviewTables(ctx, j.Plan, env.Key, export.TablePreview{Rows: plan.DefaultSampleRows, Format: shown, Begin: discard})
 	return err
 }

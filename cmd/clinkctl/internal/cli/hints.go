@@ -15,7 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -33,18 +33,18 @@ func (c *console) printHint(cmd *cobra.Command, err error) {
 	switch {
 	case c.next != "" || c.jsonLog:
 	case cmd.Name() == "status":
-		if c.shorthand != nil && c.code == pipeline.Usage {
+		if c.shorthand != nil && c.code == outcome.Usage {
 			hint = c.remedy
 		}
-	case c.code == pipeline.Unavailable && startsRuns(cmd) && !c.exported:
+	case c.code == outcome.Unavailable && startsRuns(cmd) && !c.exported:
 		hint = "No data was written. " + cmp.Or(c.remedy, "Fix the error and retry.\n")
-	case c.code == pipeline.Unavailable:
+	case c.code == outcome.Unavailable:
 		hint = c.remedy
-	case c.code == pipeline.Usage:
+	case c.code == outcome.Usage:
 		hint = cmp.Or(usageHint(cmd, err), c.remedy)
-	case c.code == pipeline.NeedsIntervention && slices.Contains([]string{"verify", "doctor", loadCommand}, cmd.Name()):
+	case c.code == outcome.NeedsIntervention && slices.Contains([]string{"verify", "doctor", loadCommand}, cmd.Name()):
 		hint = fmt.Sprintf("see: %s --help\n", cmd.CommandPath())
-	case c.code == pipeline.Incomplete || c.code == pipeline.NeedsIntervention:
+	case c.code == outcome.Incomplete || c.code == outcome.NeedsIntervention:
 		hint = "see: clinkctl status" + c.stateFlags + "\n"
 	}
 	_, _ = fmt.Fprint(c.err, hint)
@@ -120,7 +120,7 @@ func (c *console) warningText(ctx context.Context, plain string) (text string, t
 func (c *console) replaceWorkerJob(job advice.Job, p plan.Plan) *strings.Replacer {
 	var pairs []string
 	add := func(command, next string, without ...string) {
-		pairs = append(pairs, command+pipeline.JobArguments+next, c.shorthand.respell(command+job(without...))+next)
+		pairs = append(pairs, command+outcome.JobArguments+next, c.shorthand.respell(command+job(without...))+next)
 	}
 	without, _ := advice.Overwriting(p.CommitCheckpoints)
 	add("clinkctl run ", " --key ", without...)
@@ -132,7 +132,7 @@ func (c *console) replaceWorkerJob(job advice.Job, p plan.Plan) *strings.Replace
 }
 
 // nameJob applies workerJob to a worker's results.
-func (c *console) nameJob(results []pipeline.Result) {
+func (c *console) nameJob(results []outcome.Result) {
 	for i, r := range results {
 		results[i].Error = c.workerJob.Replace(r.Error)
 		results[i].Next = c.workerJob.Replace(r.Next)

@@ -14,7 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/setting"
@@ -139,7 +139,7 @@ func TestWorkerWarningsNameTheJob(t *testing.T) {
 		if err := c.setLog(kind); err != nil {
 			t.Fatal(err)
 		}
-		c.log.With("job", "j").Warn("use `clinkctl position " + pipeline.JobArguments + " --yes`")
+		c.log.With("job", "j").Warn("use `clinkctl position " + outcome.JobArguments + " --yes`")
 		if !strings.Contains(out.String(), "`clinkctl position --from in/ --to out/ --yes`") || strings.Count(out.String(), "\n") != 1 {
 			t.Errorf("%s: %s", kind, &out)
 		}
@@ -148,7 +148,7 @@ func TestWorkerWarningsNameTheJob(t *testing.T) {
 
 func TestCommittedExportDoesNotExpire(t *testing.T) {
 	var text strings.Builder
-	summarize(&text, pipeline.Result{Run: "r", Outcome: runstate.Done, Label: "exactly_once until 2026-12-01T01:30:00Z"}, false)
+	summarize(&text, outcome.Result{Run: "r", Outcome: runstate.Done, Label: "exactly_once until 2026-12-01T01:30:00Z"}, false)
 	if !strings.HasSuffix(text.String(), "guarantee: exactly_once\n") {
 		t.Error(text.String())
 	}

@@ -10,6 +10,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 )
 
 func newHistoryCommand(a *app) *cobra.Command {
@@ -32,8 +34,8 @@ func newHistoryCommand(a *app) *cobra.Command {
 
 // historyJSON is the output of history --json.
 type historyJSON struct {
-	Code  pipeline.Code `json:"code"`
-	Error string        `json:"error,omitempty"`
+	Code  outcome.Code `json:"code"`
+	Error string       `json:"error,omitempty"`
 	status.History
 }
 
@@ -44,7 +46,7 @@ func runHistory(a *app, cmd *cobra.Command, arg string) error {
 	}
 
 	var h status.History
-	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
+	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *history.Activity) {
 		exports, unread := pastExports(ctx, e, scope, activity)
 		h, err = status.ReadHistory(e, scope, exports)
 		err = errors.Join(unread, err)
@@ -62,7 +64,7 @@ func runHistory(a *app, cmd *cobra.Command, arg string) error {
 		return errors.Join(ui.WriteAll(a.streams.Out, h.Text()), err)
 	}
 
-	out := historyJSON{Code: pipeline.CodeOf(err), History: h}
+	out := historyJSON{Code: outcome.CodeOf(err), History: h}
 	a.code = out.Code
 	if err != nil {
 		out.Error = err.Error()
@@ -71,13 +73,13 @@ func runHistory(a *app, cmd *cobra.Command, arg string) error {
 }
 
 // pastExports asks the scope's destinations. A job name without runs has none to ask.
-func pastExports(ctx context.Context, e *pipeline.Engine, scope pipeline.Scope, activity *pipeline.Activity) ([]pipeline.PastExport, error) {
+func pastExports(ctx context.Context, e *pipeline.Engine, scope history.Scope, activity *history.Activity) ([]history.Export, error) {
 	if scope.Plan == nil && scope.Destination == nil {
-		if runs, err := e.RecentRuns(scope.Job); err != nil || len(runs) == 0 {
+		if runs, err := e.Store().RecentRuns(scope.Job); err != nil || len(runs) == 0 {
 			message.Warnf("incomplete_view", "the state has no run that leads to the job's destinations; to see their exports, pass the job file or a destination").
 				Log(e.Log)
 			return nil, err
 		}
 	}
-	return e.History(ctx, scope, activity)
+	return e.Scanner().Exports(ctx, scope, activity)
 }

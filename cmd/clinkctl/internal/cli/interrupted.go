@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/export"
 )
 
 // describeInterrupted says what run would do with an interrupted run.
-func describeInterrupted(r pipeline.InterruptedRun) string {
+func describeInterrupted(r export.InterruptedRun) string {
 	text := fmt.Sprintf("%s run %s", strings.ReplaceAll(string(r.Action), "_", " "), r.Run)
 	if r.Key != "" {
 		text += " of key " + r.Key
@@ -19,7 +19,7 @@ func describeInterrupted(r pipeline.InterruptedRun) string {
 	if len(r.Differences) > 0 {
 		text += fmt.Sprintf(" (the job has changed: %s)", strings.Join(r.Differences, ", "))
 	}
-	if r.Action == pipeline.TakeBackRun {
+	if r.Action == export.TakeBack {
 		text += ", unless it has changed a table"
 	}
 	return text
@@ -30,8 +30,8 @@ func describeInterrupted(r pipeline.InterruptedRun) string {
 // command has it, since only that key's settings show every difference, and otherwise the first key.
 func (b *backfill) assignUnwanted() {
 	e := b.app.engine(b.first.session.state)
-	interrupted := func(o keyRequest) []pipeline.InterruptedRun {
-		runs, _ := e.Interrupted(context.Background(), o.job.Plan, o.key, o.again, nil) // each key reports an unreadable state
+	interrupted := func(o keyRequest) []export.InterruptedRun {
+		runs, _ := e.Exporter().Interrupted(context.Background(), o.job.Plan, o.key, o.again, nil) // each key reports an unreadable state
 		return runs
 	}
 	first := slices.IndexFunc(b.keys, func(o keyRequest) bool { return o.err == nil })
@@ -41,7 +41,7 @@ func (b *backfill) assignUnwanted() {
 		if owner < 0 {
 			owner = first
 		}
-		isUnwanted := func(o pipeline.InterruptedRun) bool { return o.Run == r.Run && len(o.Differences) > 0 }
+		isUnwanted := func(o export.InterruptedRun) bool { return o.Run == r.Run && len(o.Differences) > 0 }
 		if !slices.ContainsFunc(interrupted(b.keys[owner]), isUnwanted) {
 			continue
 		}

@@ -13,6 +13,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -52,13 +54,13 @@ func newJournalCommand(a *app) *cobra.Command {
 }
 
 // findRun looks up the run whose ID is the first argument.
-func findRun(a *app, cmd *cobra.Command, args []string) (pipeline.Entry, *pipeline.Engine, error) {
+func findRun(a *app, cmd *cobra.Command, args []string) (runstore.Entry, *pipeline.Engine, error) {
 	groups, _, err := a.selectRuns(cmd, args, statusOptions())
 	if err != nil {
-		return pipeline.Entry{}, nil, err
+		return runstore.Entry{}, nil, err
 	}
 	e := a.engine(groups[0].session.state)
-	r, err := e.Find(runstate.Token(args[0]))
+	r, err := e.Store().Find(runstate.Token(args[0]))
 	return r, e, err
 }
 
@@ -80,18 +82,18 @@ func runJournalShow(a *app, cmd *cobra.Command, args []string) error {
 }
 
 // journalFailure adds an exit code and next command to a journal's read error.
-func journalFailure(r pipeline.Entry, e *pipeline.Engine) error {
+func journalFailure(r runstore.Entry, e *pipeline.Engine) error {
 	if _, ok := errors.AsType[*runstate.DamageError](r.Err); ok {
-		return &pipeline.Failure{Code: pipeline.NeedsIntervention, Err: r.Err, Next: fmt.Sprintf("clinkctl abandon --damaged %s --reason '...'%s", r.Run, e.Flags)}
+		return &outcome.Failure{Code: outcome.NeedsIntervention, Err: r.Err, Next: fmt.Sprintf("clinkctl abandon --damaged %s --reason '...'%s", r.Run, e.Flags)}
 	}
 	if _, ok := errors.AsType[*runstate.NewerError](r.Err); ok {
-		return &pipeline.Failure{Code: pipeline.NeedsIntervention, Err: r.Err}
+		return &outcome.Failure{Code: outcome.NeedsIntervention, Err: r.Err}
 	}
 	return r.Err
 }
 
 // showRawRecords prints each record's JSON exactly as stored, except that it unpacks the first.
-func showRawRecords(out io.Writer, r pipeline.Entry, e *pipeline.Engine) error {
+func showRawRecords(out io.Writer, r runstore.Entry, e *pipeline.Engine) error {
 	data, err := vfs.ReadFile(e.FS, path.Join(r.Dir, "journal"))
 	if err != nil {
 		return err
@@ -114,7 +116,7 @@ func showRawRecords(out io.Writer, r pipeline.Entry, e *pipeline.Engine) error {
 	return nil
 }
 
-func showRecords(out io.Writer, r pipeline.Entry, _ *pipeline.Engine) error {
+func showRecords(out io.Writer, r runstore.Entry, _ *pipeline.Engine) error {
 	for i, record := range r.View.Records {
 		at := record.At.UTC().Format("2006-01-02T15:04:05.000Z")
 		text := ui.EscapeLines(recordText(record) + tableText(r.Begun(), record))
@@ -208,8 +210,8 @@ func runJournalCheck(a *app, cmd *cobra.Command, args []string) error {
 			Records int            `json:"records"`
 			Bytes   int64          `json:"bytes"`
 			Torn    int64          `json:"torn_bytes"`
-			Code    pipeline.Code  `json:"code"`
-		}{r.Run, len(v.Records), v.Size, v.Torn, pipeline.Done})
+			Code    outcome.Code   `json:"code"`
+		}{r.Run, len(v.Records), v.Size, v.Torn, outcome.Done})
 	}
 
 	text := fmt.Sprintf("%s: %s, %s, intact", r.Run, ui.Plural(int64(len(v.Records)), "record", "records"), ui.Plural(v.Size, "byte", "bytes"))

@@ -20,8 +20,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/position"
 	"github.com/clinkctl/clinkctl/publish"
 )
 
@@ -47,7 +47,7 @@ var jsonTables = []jsonTable{
 	{"run --dry-run", reflect.TypeFor[dryRunJSON]()},
 	{"status", reflect.TypeFor[status.Report]()},
 	{"history", reflect.TypeFor[historyJSON]()},
-	{"position", reflect.TypeFor[pipeline.PositionReport]()},
+	{"position", reflect.TypeFor[position.Report]()},
 	{"load", reflect.TypeFor[loadJSON]()},
 	{"doctor", reflect.TypeFor[doctorJSON]()},
 	{"verify", reflect.TypeFor[verifyJSON]()},

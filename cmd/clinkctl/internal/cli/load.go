@@ -14,7 +14,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/telemetry"
 	"github.com/clinkctl/clinkctl/internal/message/manual"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/load"
 	"github.com/clinkctl/clinkctl/pipeline/source/stream"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -99,17 +100,17 @@ func runLoad(a *app, cmd *cobra.Command, flags loadFlags, args []string) error {
 
 	e := a.engine(w.state)
 	e.Wait = w.wait
-	report, err := e.Load(ctx, scope, opts)
+	report, err := load.Load(ctx, e.Scanner(), scope, opts)
 	a.repeats.Flush()
 	if w.metrics != "" && opts.Command != nil {
-		telemetry.WriteLoaderMetrics(e, w.metrics, report.Status, pipeline.CodeOf(err))
+		telemetry.WriteLoaderMetrics(e, w.metrics, report.Status, outcome.CodeOf(err))
 	}
 	return a.printLoadReport(cmd, report, opts, err)
 }
 
 // options checks the command line. Its errors quote no argument, since one may be a secret.
-func (f loadFlags) options(cmd *cobra.Command, args, command []string) (pipeline.LoadOptions, error) {
-	opts := pipeline.LoadOptions{Loader: f.loader, DryRun: f.dryRun, StartFrom: f.startFrom, Retire: f.retire}
+func (f loadFlags) options(cmd *cobra.Command, args, command []string) (load.Options, error) {
+	opts := load.Options{Loader: f.loader, DryRun: f.dryRun, StartFrom: f.startFrom, Retire: f.retire}
 	usage := "\nusage: clinkctl " + cmd.Use
 	needsCommand := !f.dryRun && !f.retire && f.startFrom != "now" && len(f.skip) == 0
 	switch {
@@ -141,7 +142,7 @@ var errLoadTimeout = errors.New("--timeout expired")
 
 // loaderCommand returns the function that runs a loader's command. With --json, the command's output goes to
 // standard error. No error quotes the command's arguments.
-func (a *app) loaderCommand(command []string, wantsJSON bool) (func(context.Context, pipeline.Handover) error, error) {
+func (a *app) loaderCommand(command []string, wantsJSON bool) (func(context.Context, load.Handover) error, error) {
 	if _, err := exec.LookPath(command[0]); err != nil {
 		for errors.Unwrap(err) != nil { // the outer errors quote the program
 			err = errors.Unwrap(err)
@@ -150,7 +151,7 @@ func (a *app) loaderCommand(command []string, wantsJSON bool) (func(context.Cont
 			"For a pipeline, use sh -c '...'", err)
 	}
 
-	return func(ctx context.Context, h pipeline.Handover) error {
+	return func(ctx context.Context, h load.Handover) error {
 		input, err := json.Marshal(h)
 		if err != nil {
 			return err

@@ -9,27 +9,28 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/load"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // loadJSON is the output of load --json.
 type loadJSON struct {
-	Code  pipeline.Code `json:"code"`
-	Error string        `json:"error,omitempty"`
-	Done  bool          `json:"done"` // false for a dry run
-	pipeline.LoadReport
+	Code  outcome.Code `json:"code"`
+	Error string       `json:"error,omitempty"`
+	Done  bool         `json:"done"` // false for a dry run
+	load.Report
 }
 
 // printLoadReport prints what a call of a loader has done, and returns its error unless the report has it.
-func (a *app) printLoadReport(cmd *cobra.Command, report pipeline.LoadReport, opts pipeline.LoadOptions, err error) error {
+func (a *app) printLoadReport(cmd *cobra.Command, report load.Report, opts load.Options, err error) error {
 	if wantsJSON(cmd) {
-		out := loadJSON{Done: !opts.DryRun, LoadReport: report}
+		out := loadJSON{Done: !opts.DryRun, Report: report}
 		if err != nil {
 			a.code = exitCode(err)
 			out.Code = a.code
 			out.Error = err.Error()
-			a.printError(err.Error(), pipeline.Result{Code: a.code})
+			a.printError(err.Error(), outcome.Result{Code: a.code})
 		}
 		return a.printJSON(out)
 	}
@@ -44,7 +45,7 @@ func (a *app) printLoadReport(cmd *cobra.Command, report pipeline.LoadReport, op
 	return errors.Join(ui.WriteAll(a.streams.Out, loadText(report, opts)), err)
 }
 
-func loadText(report pipeline.LoadReport, opts pipeline.LoadOptions) string {
+func loadText(report load.Report, opts load.Options) string {
 	if report.Retired {
 		return report.Loader + ": retired. If you run it again, it continues where it was; a new name loads every export\n"
 	}
@@ -65,7 +66,7 @@ func loadText(report pipeline.LoadReport, opts pipeline.LoadOptions) string {
 	return report.Loader + ": " + strings.Join(parts, "; ") + "\n"
 }
 
-func dryLoadText(report pipeline.LoadReport) string {
+func dryLoadText(report load.Report) string {
 	if report.Retired {
 		return "Dry run: would retire loader " + report.Loader + ".\n"
 	}
@@ -95,7 +96,7 @@ func dryLoadText(report pipeline.LoadReport) string {
 func countExports(n int) string { return ui.Plural(int64(n), "export", "exports") }
 
 // countLoaded returns the numbers of exports and rows in some handovers.
-func countLoaded(loaded []pipeline.Handover) string {
+func countLoaded(loaded []load.Handover) string {
 	var runs []runstate.Token
 	var rows int64
 	for _, h := range loaded {

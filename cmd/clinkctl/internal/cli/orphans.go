@@ -14,7 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/names/location"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/repair"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -122,7 +122,7 @@ func placeOfDestination(a *app, at string) (stage.Place, error) {
 
 // listOrphans lists the staged files of runs that are missing from the state.
 func listOrphans(a *app, cmd *cobra.Command, places []stage.Place, w session) error {
-	found, err := a.engine(w.state).FromSink(context.Background(), places)
+	found, err := a.engine(w.state).Operator().FromSink(context.Background(), places)
 	if err != nil {
 		return err
 	}
@@ -135,8 +135,8 @@ func abandonOrphan(a *app, cmd *cobra.Command, places []stage.Place, w session, 
 	if err != nil {
 		return err
 	}
-	lost := pipeline.LostRun{Run: runstate.Token(run), Places: places, From: from, Because: why}
-	found, err := a.engine(w.state).AbandonFromSink(context.Background(), lost)
+	lost := repair.LostRun{Run: runstate.Token(run), Places: places, From: from, Because: why}
+	found, err := a.engine(w.state).Operator().AbandonFromSink(context.Background(), lost)
 	if err != nil {
 		return err
 	}
@@ -159,13 +159,13 @@ func abandonOrphan(a *app, cmd *cobra.Command, places []stage.Place, w session, 
 	return ui.WriteAll(a.streams.Out, text.String())
 }
 
-func printOrphansJSON(a *app, found []pipeline.FoundRun) error {
+func printOrphansJSON(a *app, found []repair.FoundRun) error {
 	return a.printJSON(struct {
-		Found []pipeline.FoundRun `json:"found"`
+		Found []repair.FoundRun `json:"found"`
 	}{found})
 }
 
-func printOrphans(a *app, cmd *cobra.Command, found []pipeline.FoundRun) error {
+func printOrphans(a *app, cmd *cobra.Command, found []repair.FoundRun) error {
 	if wantsJSON(cmd) {
 		return printOrphansJSON(a, found)
 	}

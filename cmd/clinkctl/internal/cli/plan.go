@@ -22,8 +22,12 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/secret"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/export"
+	exportrequest "github.com/clinkctl/clinkctl/pipeline/prepare/request"
+	"github.com/clinkctl/clinkctl/pipeline/schema"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -49,31 +53,31 @@ func newPlanCommand(a *app) *cobra.Command {
 
 // planReport is the output of plan.
 type planReport struct {
-	Does        string                    `json:"does"`               // what `run` would do
-	Standing    *pipeline.Standing        `json:"standing,omitempty"` // existing run that would be skipped or resumed
-	Interrupted []pipeline.InterruptedRun `json:"interrupted,omitempty"`
-	Job         plan.Plan                 `json:"job"`
-	Mirror      map[string]any            `json:"mirror,omitempty"`   // the settings that --mirror has supplied, by path
-	Defaults    map[string]any            `json:"defaults,omitempty"` // the other defaults that are derived from the job
-	State       string                    `json:"state"`
-	Grace       string                    `json:"grace"`
-	Guarantee   string                    `json:"guarantee"`
-	Columns     string                    `json:"columns,omitempty"` // flag that pins the inferred columns
-	Schema      []pipeline.SchemaChange   `json:"schema_changes,omitempty"`
-	Tables      []plannedTable            `json:"tables,omitempty"` // of a job that has many
-	Copies      []plannedCopy             `json:"copies,omitempty"`
-	Connections int                       `json:"connections,omitempty"` // that subtasks: auto gives the whole table, if several
-	Key         string                    `json:"key,omitempty"`
-	Again       int                       `json:"again,omitempty"`
-	DefaultKey  string                    `json:"default_key,omitempty"` // digest of plan and source, if no key was given
-	PlanDigest  string                    `json:"plan_digest"`
-	Fingerprint string                    `json:"fingerprint"` // of the source
-	Files       []plannedFile             `json:"files"`
-	Bytes       int64                     `json:"bytes"`            // of all files
-	Memory      []sinkMemory              `json:"memory,omitempty"` // of the sinks' buffers
-	Warnings    message.List              `json:"warnings,omitempty"`
-	Unencrypted []string                  `json:"unencrypted,omitempty"` // where a job with OpenPGP may still put plain rows
-	Execution   string                    `json:"execution,omitempty"`   // with --temporal
+	Does        string                  `json:"does"`               // what `run` would do
+	Standing    *export.Standing        `json:"standing,omitempty"` // existing run that would be skipped or resumed
+	Interrupted []export.InterruptedRun `json:"interrupted,omitempty"`
+	Job         plan.Plan               `json:"job"`
+	Mirror      map[string]any          `json:"mirror,omitempty"`   // the settings that --mirror has supplied, by path
+	Defaults    map[string]any          `json:"defaults,omitempty"` // the other defaults that are derived from the job
+	State       string                  `json:"state"`
+	Grace       string                  `json:"grace"`
+	Guarantee   string                  `json:"guarantee"`
+	Columns     string                  `json:"columns,omitempty"` // flag that pins the inferred columns
+	Schema      []schema.Change         `json:"schema_changes,omitempty"`
+	Tables      []plannedTable          `json:"tables,omitempty"` // of a job that has many
+	Copies      []plannedCopy           `json:"copies,omitempty"`
+	Connections int                     `json:"connections,omitempty"` // that subtasks: auto gives the whole table, if several
+	Key         string                  `json:"key,omitempty"`
+	Again       int                     `json:"again,omitempty"`
+	DefaultKey  string                  `json:"default_key,omitempty"` // digest of plan and source, if no key was given
+	PlanDigest  string                  `json:"plan_digest"`
+	Fingerprint string                  `json:"fingerprint"` // of the source
+	Files       []plannedFile           `json:"files"`
+	Bytes       int64                   `json:"bytes"`            // of all files
+	Memory      []sinkMemory            `json:"memory,omitempty"` // of the sinks' buffers
+	Warnings    message.List            `json:"warnings,omitempty"`
+	Unencrypted []string                `json:"unencrypted,omitempty"` // where a job with OpenPGP may still put plain rows
+	Execution   string                  `json:"execution,omitempty"`   // with --temporal
 
 	unverified bool // a destination could not be checked for an earlier export
 }
@@ -101,7 +105,7 @@ func runPlan(a *app, cmd *cobra.Command, args []string) error {
 		return err
 	}
 	if err := runstate.CheckHome(o.session.state.fsys, o.session.state.dir); err != nil {
-		return &pipeline.Failure{Code: pipeline.Usage, Err: err}
+		return &outcome.Failure{Code: outcome.Usage, Err: err}
 	}
 
 	ctx := context.Background()
@@ -188,7 +192,7 @@ func displayedRoute(route string) string {
 func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error) {
 	e := a.engine(o.session.state)
 	var err error
-	o.job.Plan, err = e.WithSourceKey(ctx, o.job.Plan)
+	o.job.Plan, err = exportrequest.WithUpsertKeys(ctx, e.Exporter().Env, o.job.Plan)
 	if err != nil {
 		return planReport{}, err
 	}
@@ -210,12 +214,12 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 		fingerprint = &found
 	}
 
-	p.Interrupted, err = e.Interrupted(ctx, o.job.Plan, o.key, o.again, fingerprint)
+	p.Interrupted, err = e.Exporter().Interrupted(ctx, o.job.Plan, o.key, o.again, fingerprint)
 	if err != nil {
 		return p, err
 	}
 
-	p.Standing, err = e.Standing(ctx, o.job.Plan, o.key, o.again, fingerprint)
+	p.Standing, err = e.Exporter().Standing(ctx, o.job.Plan, o.key, o.again, fingerprint)
 	p.Does = plannedAction(p.Standing)
 	if plan.Overwrite && p.Standing == nil && o.key == "" {
 		p.Does += " that replaces the job's latest export of this source"
@@ -230,7 +234,7 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 		}
 		p.Standing = nil
 	}
-	if unreachable, ok := errors.AsType[*pipeline.LookupError](err); ok {
+	if unreachable, ok := errors.AsType[*export.LookupError](err); ok {
 		p.unverified = true
 		p.Does = "begins a run, unless this was exported before"
 		p.Warnings = append(p.Warnings, message.Warnf("check_skipped", "%s", unreachable.Error()))
@@ -238,7 +242,7 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 		return p, err
 	}
 
-	keyWarnings, err := e.CheckKeys(plan)
+	_, keyWarnings, err := e.Sinks().WithKeys(plan)
 	p.Warnings = append(p.Warnings, message.FromList("openpgp_key", keyWarnings...)...)
 	p.Unencrypted = plan.Unencrypted()
 
@@ -254,7 +258,7 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 }
 
 // plannedAction returns the "does" field. Scripts read it, so its wording is fixed.
-func plannedAction(s *pipeline.Standing) string {
+func plannedAction(s *export.Standing) string {
 	if s == nil {
 		return "begins a run"
 	}
@@ -293,10 +297,10 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 		p.Bytes = found.Bytes
 	}
 
-	if err := e.CheckSets(ctx, plan, o.key, o.again, &found); err != nil {
+	if err := e.Exporter().CheckSets(ctx, plan, o.key, o.again, &found); err != nil {
 		return err
 	}
-	p.Guarantee, err = e.Guarantee(plan, o.key)
+	p.Guarantee, err = e.Sinks().Guarantee(plan, o.key)
 	if err != nil {
 		return err
 	}
@@ -308,7 +312,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 	if err != nil {
 		return err
 	}
-	p.Warnings = slices.Concat(p.Warnings, planWarnings(o, found), message.FromList(message.OfDestination, e.Warnings(p.Job)...))
+	p.Warnings = slices.Concat(p.Warnings, planWarnings(o, found), message.FromList(message.OfDestination, e.Sinks().Warnings(p.Job)...))
 	return nil
 }
 
@@ -386,16 +390,16 @@ func sourceError(err error) error {
 	if err == nil {
 		return nil
 	}
-	if _, ok := errors.AsType[*pipeline.Failure](err); ok {
+	if _, ok := errors.AsType[*outcome.Failure](err); ok {
 		return err
 	}
 	if _, ok := errors.AsType[*format.DataError](err); ok {
-		return &pipeline.Failure{Code: pipeline.BadData, Err: err}
+		return &outcome.Failure{Code: outcome.BadData, Err: err}
 	}
 	if errors.Is(err, stage.ErrRefused) {
-		return &pipeline.Failure{Code: pipeline.Usage, Err: err}
+		return &outcome.Failure{Code: outcome.Usage, Err: err}
 	}
-	return &pipeline.Failure{Code: pipeline.Unavailable, Err: err}
+	return &outcome.Failure{Code: outcome.Unavailable, Err: err}
 }
 
 // asYAML renders v as YAML with the field names and order of its JSON.

@@ -13,21 +13,22 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/schema"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
 // plannedTable is one of many tables in the output of plan.
 type plannedTable struct {
-	Table    string                  `json:"table"`
-	Sinks    []plannedSink           `json:"sinks"`
-	Cursor   string                  `json:"cursor,omitempty"`
-	Position string                  `json:"position,omitempty"` // the cursor value after which the next run reads
-	Where    string                  `json:"where,omitempty"`
-	Select   string                  `json:"select,omitempty"`
-	Columns  []runstate.Column       `json:"columns"` // as exported
-	Schema   []pipeline.SchemaChange `json:"schema_changes,omitempty"`
-	Warnings []string                `json:"warnings,omitempty"`
+	Table    string            `json:"table"`
+	Sinks    []plannedSink     `json:"sinks"`
+	Cursor   string            `json:"cursor,omitempty"`
+	Position string            `json:"position,omitempty"` // the cursor value after which the next run reads
+	Where    string            `json:"where,omitempty"`
+	Select   string            `json:"select,omitempty"`
+	Columns  []runstate.Column `json:"columns"` // as exported
+	Schema   []schema.Change   `json:"schema_changes,omitempty"`
+	Warnings []string          `json:"warnings,omitempty"`
 
 	isMirror bool // of the first sink, which the summary shows
 }
@@ -54,7 +55,7 @@ func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o reques
 			Select:   t.Plan.Select,
 			Columns:  t.Plan.OutputColumns(),
 			Schema:   t.Changes,
-			Warnings: e.Warnings(t.Plan),
+			Warnings: e.Sinks().Warnings(t.Plan),
 			isMirror: t.Plan.RowSinks()[0].Mirrors(),
 		}
 		if t.Position != nil {

@@ -14,7 +14,9 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/position"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -96,21 +98,21 @@ func amendPosition(a *app, cmd *cobra.Command, opts positionFlags, o request, p 
 		return printPosition(a, cmd, report)
 	}
 
-	if err := o.session.state.probe(pipeline.Unavailable); err != nil {
+	if err := o.session.state.probe(outcome.Unavailable); err != nil {
 		return err
 	}
 	a.repairs = true
-	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result { return e.Run(ctx, p, "", o.again) })
+	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []outcome.Result { return e.Run(ctx, p, "", o.again) })
 
 	// The line is deferred so that it follows the summary of the run.
-	if pipeline.WorstOf(results) == pipeline.Done && !wantsJSON(cmd) && !a.quiet {
+	if outcome.WorstOf(results) == outcome.Done && !wantsJSON(cmd) && !a.quiet {
 		defer fmt.Fprintf(a.streams.Out, "%s: the position is now%s", p.Name, amendedText(report, a.detailed()))
 	}
 	return a.printResults(cmd, results, nil)
 }
 
-func failedResult(job string, err error) pipeline.Result {
-	r := pipeline.Result{Job: job}
+func failedResult(job string, err error) outcome.Result {
+	r := outcome.Result{Job: job}
 	r.Failed(err)
 	return r
 }
@@ -127,7 +129,7 @@ func showNamedPosition(a *app, cmd *cobra.Command, opts positionFlags, name stri
 		return err
 	}
 
-	runs, err := a.engine(groups[0].session.state).RecentRuns(name)
+	runs, err := a.engine(groups[0].session.state).Store().RecentRuns(name)
 	for _, r := range slices.Backward(runs) {
 		b := r.Begun()
 		hasCommittedPosition := b != nil && b.Position != nil && r.View.State.Decision == runstate.Commit
@@ -136,12 +138,13 @@ func showNamedPosition(a *app, cmd *cobra.Command, opts positionFlags, name stri
 		}
 
 		a.log.Info("this is the position that the state knows; pass the job file to ask the destinations")
-		position := &pipeline.PositionSummary{Text: b.Position.Describe(), Run: b.Export(), Tables: pipeline.TablePositions(b)}
+		tables := position.TablePositions(cmp.Or(plan.HistoryOf(b), &plan.History{}).Tables, "")
+		summary := &position.Summary{Text: b.Position.Describe(), Run: b.Export(), Tables: tables}
 		if b.Position.Cursor != runstate.TableCursors {
-			position.Cursor = b.Position.Cursor
-			position.Value = b.Position.High
+			summary.Cursor = b.Position.Cursor
+			summary.Value = b.Position.High
 		}
-		return printPosition(a, cmd, pipeline.PositionReport{Job: name, Position: position})
+		return printPosition(a, cmd, position.Report{Job: name, Position: summary})
 	}
 	return cmp.Or[error](err, config.UsageErrorf("job %q has no incremental run in %s; pass its job file or flags", name, groups[0].session.state.name))
 }
@@ -201,13 +204,13 @@ func (a *app) sourceFiles(names []string) (resolved []string, err error) {
 }
 
 // printPosition prints a position and the effect of a change to it.
-func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) error {
+func printPosition(a *app, cmd *cobra.Command, report position.Report) error {
 	if wantsJSON(cmd) {
 		return a.printJSON(report)
 	}
 
 	var text strings.Builder
-	shown := cmp.Or(report.Amended, report.Position, &pipeline.PositionSummary{})
+	shown := cmp.Or(report.Amended, report.Position, &position.Summary{})
 	if p := report.Position; p == nil {
 		fmt.Fprintf(&text, "%s: no position\n", report.Job)
 	} else {
@@ -236,7 +239,7 @@ func printPosition(a *app, cmd *cobra.Command, report pipeline.PositionReport) e
 	err := ui.WriteAll(a.streams.Out, text.String())
 
 	if report.Problem != "" {
-		a.printError("the next run would fail: "+report.Problem, pipeline.Result{Job: report.Job})
+		a.printError("the next run would fail: "+report.Problem, outcome.Result{Job: report.Job})
 		a.next = report.Next
 	}
 	if n := len(report.Replaces); n > 0 {

@@ -12,14 +12,14 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
-	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/export"
 )
 
 // continueFromRecords implements position --records. It changes the position last, because the job
 // can run again as soon as it has one.
 func continueFromRecords(a *app, cmd *cobra.Command, opts positionFlags, o request, p plan.Plan) error {
-	carried, err := a.engine(o.session.state).CarryOver(context.Background(), p, o.again, a.absoluteDestination(opts.records), opts.yes)
+	carried, err := a.engine(o.session.state).Exporter().CarryOver(context.Background(), p, o.again, a.absoluteDestination(opts.records), opts.yes)
 	switch {
 	case err != nil:
 		return a.printFailure(cmd, failedResult(p.Name, err))
@@ -48,7 +48,7 @@ func (a *app) absoluteDestination(to string) string {
 	return resolved[0]
 }
 
-func printCarried(a *app, cmd *cobra.Command, job string, carried *pipeline.Carried, confirmed bool) error {
+func printCarried(a *app, cmd *cobra.Command, job string, carried *export.Carried, confirmed bool) error {
 	if wantsJSON(cmd) {
 		return a.printJSON(map[string]any{"job": job, "carried_over": carried.From, "dry_run": !confirmed})
 	}

@@ -8,8 +8,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
-	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/position"
 )
 
 // forTableFlag narrows a command to some of a job's tables. Unlike --from-tables, it is not part of the job.
@@ -26,7 +26,7 @@ func checkForTable(patterns []string, p plan.Plan) error {
 }
 
 // writeTablePositions lists the position of every table.
-func writeTablePositions(text *strings.Builder, tables []pipeline.TablePosition) {
+func writeTablePositions(text *strings.Builder, tables []position.TablePosition) {
 	g := ui.Grid{Columns: make([]ui.Column, 3)}
 	for _, t := range tables {
 		var notes []string
@@ -46,9 +46,9 @@ func writeTablePositions(text *strings.Builder, tables []pipeline.TablePosition)
 }
 
 // amendedText completes a line with the position after an amendment, or lists the tables that it moves.
-func amendedText(report pipeline.PositionReport, detailed bool) string {
+func amendedText(report position.Report, detailed bool) string {
 	before := map[string]string{}
-	for _, t := range cmp.Or(report.Position, &pipeline.PositionSummary{}).Tables {
+	for _, t := range cmp.Or(report.Position, &position.Summary{}).Tables {
 		before[t.Table] = t.Text
 	}
 

@@ -14,8 +14,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/export"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 )
 
@@ -89,7 +89,7 @@ func runPreview(a *app, cmd *cobra.Command, opts previewFlags, args []string) er
 	var rejected []source.Rejected
 	e := a.engine(o.session.state)
 	if o.job.Plan.ManyTables() {
-		rejected, err = e.PreviewTables(ctx, o.job.Plan, o.key, pipeline.TablePreview{Patterns: opts.tables, Rows: opts.rows, Format: shown, Begin: tableHeadings(out)})
+		rejected, err = e.Exporter().PreviewTables(ctx, o.job.Plan, o.key, export.TablePreview{Patterns: opts.tables, Rows: opts.rows, Format: shown, Begin: tableHeadings(out)})
 	} else {
 		rejected, err = e.Preview(ctx, o.job.Plan, o.key, opts.rows, shown, out)
 	}

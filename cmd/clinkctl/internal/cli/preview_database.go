@@ -27,7 +27,7 @@ func assignPreviewedTables(s *config.Settings) {
 func listTables(a *app, o request) error {
 	ctx, cancel := samplingContext(false)
 	defer cancel()
-	tables, err := a.engine(o.session.state).ListTables(ctx, o.job.Plan)
+	tables, err := a.engine(o.session.state).Exporter().ListTables(ctx, o.job.Plan)
 	if err != nil {
 		return err
 	}

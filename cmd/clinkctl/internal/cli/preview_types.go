@@ -89,7 +89,7 @@ func inferCopied(ctx context.Context, a *app, o request) []columnar.Column {
 	quiet := a.engine(stateLocation{})
 	quiet.Log = slog.New(slog.DiscardHandler)
 	p.Infer = true
-	tables, err := quiet.GuessTables(ctx, p, o.key)
+	tables, err := quiet.Exporter().GuessTables(ctx, p, o.key)
 	if err != nil || len(tables) != 1 {
 		return nil
 	}

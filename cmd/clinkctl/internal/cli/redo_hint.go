@@ -10,7 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -42,7 +42,7 @@ func (w warningWatch) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 // redoHint says how to replace the output of the last result, if that has just committed rows with a
 // warning or with rejects. Otherwise it returns "".
-func (w warningWatch) redoHint(results []pipeline.Result, backends wiring.Wiring) string {
+func (w warningWatch) redoHint(results []outcome.Result, backends wiring.Wiring) string {
 	if len(results) == 0 {
 		return ""
 	}

@@ -13,7 +13,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/guarantee"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -30,22 +31,22 @@ func wantsJSON(cmd *cobra.Command) bool {
 // report is a command's --json output.
 type report struct {
 	Results  resultList        `json:"results"`
-	Code     pipeline.Code     `json:"code"`
+	Code     outcome.Code      `json:"code"`
 	Verdict  health.Verdict    `json:"verdict"`
 	Error    string            `json:"error,omitempty"`
 	Problems []string          `json:"problems,omitempty"` // job validation errors
 	Messages []message.Message `json:"messages,omitempty"` // logged warnings, and the code of Error if no result has it
 	Next     string            `json:"next,omitempty"`     // suggested next command
-	Aside    *pipeline.Aside   `json:"aside,omitempty"`
+	Aside    *runstore.Aside   `json:"aside,omitempty"`
 	Keys     *keysReport       `json:"keys,omitempty"` // of a backfill
 }
 
 // resultList adds to the JSON of each result its messages, which have codes.
-type resultList []pipeline.Result
+type resultList []outcome.Result
 
 // resultJSON is the encoded form of an element of a resultList.
 type resultJSON struct {
-	pipeline.Result
+	outcome.Result
 	Messages []message.Message `json:"messages,omitempty"`
 }
 
@@ -59,8 +60,8 @@ func (l resultList) MarshalJSON() ([]byte, error) {
 }
 
 // reportError prints a command-level error as JSON.
-func (c *console) reportError(err error, code pipeline.Code, next string) {
-	r := report{Results: []pipeline.Result{}, Code: code, Verdict: c.verdict, Error: err.Error(), Next: next}
+func (c *console) reportError(err error, code outcome.Code, next string) {
+	r := report{Results: []outcome.Result{}, Code: code, Verdict: c.verdict, Error: err.Error(), Next: next}
 	r.Messages = failedCommand(c.jobName, err).Messages()
 	if problems, ok := errors.AsType[*job.Problems](err); ok {
 		for _, p := range problems.List {
@@ -71,7 +72,7 @@ func (c *console) reportError(err error, code pipeline.Code, next string) {
 }
 
 // printResults prints a summary of every run to Out, and errors and warnings to Err.
-func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside *pipeline.Aside) error {
+func (a *app) printResults(cmd *cobra.Command, results []outcome.Result, aside *runstore.Aside) error {
 	if a.collect != nil {
 		a.collect(results)
 		return nil
@@ -83,7 +84,7 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 
 	if wantsJSON(cmd) {
 		if results == nil {
-			results = []pipeline.Result{}
+			results = []outcome.Result{}
 		}
 		return a.logWriteError(a.printReport(report{Results: results, Code: a.code, Verdict: a.verdict, Aside: aside}))
 	}
@@ -107,8 +108,8 @@ func (a *app) printResults(cmd *cobra.Command, results []pipeline.Result, aside 
 }
 
 // printFailure is printResults for a command that has failed without calling execute.
-func (a *app) printFailure(cmd *cobra.Command, r pipeline.Result) error {
-	results := []pipeline.Result{r}
+func (a *app) printFailure(cmd *cobra.Command, r outcome.Result) error {
+	results := []outcome.Result{r}
 	a.code = r.Code
 	a.verdict = withResults(a.verdict, results)
 	return a.printResults(cmd, results, nil)
@@ -124,15 +125,15 @@ func (l *errWriter) print(w io.Writer, text string, args ...any) {
 }
 
 // printErrors prints errors and warnings, and saves the worst result's next command.
-func (c *console) printErrors(results []pipeline.Result) {
-	worst := pipeline.Done
+func (c *console) printErrors(results []outcome.Result) {
+	worst := outcome.Done
 	for _, r := range results {
 		c.logWarnings(r)
 		if r.Error != "" {
 			c.printError(r.Error, r)
 		}
 		next := c.nextAfter(r)
-		isWorse := pipeline.Worst(worst, r.Code) != worst
+		isWorse := outcome.Worst(worst, r.Code) != worst
 		if next != "" && (c.next == "" || isWorse) {
 			c.next = next
 			worst = r.Code
@@ -147,7 +148,7 @@ func (c *console) printErrors(results []pipeline.Result) {
 }
 
 // logWarnings logs a result's warnings, except for the findings that warnOfFindings logs as a group.
-func (c *console) logWarnings(r pipeline.Result) {
+func (c *console) logWarnings(r outcome.Result) {
 	isGrouped := map[string]bool{}
 	for _, g := range health.Groups(c.verdict.Findings, c.detailed()) {
 		for _, f := range g {
@@ -168,10 +169,10 @@ func (c *console) logWarnings(r pipeline.Result) {
 }
 
 // displayName identifies a run by its job and key.
-func displayName(r pipeline.Result) string { return strings.Trim(r.Job+" "+r.Key, " ") }
+func displayName(r outcome.Result) string { return strings.Trim(r.Job+" "+r.Key, " ") }
 
 // summarize writes the summary of one run. With detailed, it lists all tables.
-func summarize(text *strings.Builder, r pipeline.Result, detailed bool) {
+func summarize(text *strings.Builder, r outcome.Result, detailed bool) {
 	name := displayName(r)
 	if r.Held != nil && r.Held.Rows > 0 {
 		fmt.Fprintf(text, "%s: %s held back for a later run\n", name, ui.Plural(r.Held.Rows, "row", "rows"))
@@ -191,7 +192,7 @@ func summarize(text *strings.Builder, r pipeline.Result, detailed bool) {
 }
 
 // summarizeOutcome writes the line that says how a run has ended, or how far it has come.
-func summarizeOutcome(text *strings.Builder, r pipeline.Result) {
+func summarizeOutcome(text *strings.Builder, r outcome.Result) {
 	name := displayName(r)
 	rows := ui.Plural(r.Rows, "row", "rows")
 	if r.WritesFiles() {
@@ -220,7 +221,7 @@ func summarizeOutcome(text *strings.Builder, r pipeline.Result) {
 }
 
 // summarizeOutput writes what a run has written and where, its guarantee, and the rows that it left out.
-func summarizeOutput(text *strings.Builder, r pipeline.Result, detailed bool) {
+func summarizeOutput(text *strings.Builder, r outcome.Result, detailed bool) {
 	for i, to := range writtenSinks(r) {
 		fmt.Fprintf(text, "  to %s\n", ui.EscapeLine(to))
 		if r.Tables == nil {
@@ -255,7 +256,7 @@ func summarizeOutput(text *strings.Builder, r pipeline.Result, detailed bool) {
 	}
 }
 
-func summarizeQuarantine(text *strings.Builder, aside *pipeline.Aside) {
+func summarizeQuarantine(text *strings.Builder, aside *runstore.Aside) {
 	fmt.Fprintf(text, "run %s was quarantined: %s\n", aside.Run, aside.Why)
 	if aside.Unseen != "" {
 		fmt.Fprintf(text, "  cannot check for published files; its key can be reused only if there are none: %s\n", aside.Unseen)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -91,7 +91,7 @@ func (h briefHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 }
 
 // summarize writes the summary of one run, briefly if the job asks for that.
-func (c *console) summarize(text *strings.Builder, r pipeline.Result) {
+func (c *console) summarize(text *strings.Builder, r outcome.Result) {
 	if !c.isBrief() {
 		summarize(text, r, c.detailed())
 		return
@@ -116,7 +116,7 @@ func (c *console) summarize(text *strings.Builder, r pipeline.Result) {
 }
 
 // summarizeSuccess writes the rows, destinations and duration of a committed run, and then its conditions.
-func summarizeSuccess(text *strings.Builder, r pipeline.Result, took time.Duration, notices []string) {
+func summarizeSuccess(text *strings.Builder, r outcome.Result, took time.Duration, notices []string) {
 	rows := ui.Plural(r.Rows, "row", "rows")
 	if len(r.Tables) > 0 {
 		rows += " of " + ui.Plural(int64(len(r.Tables)), "table", "tables")
@@ -138,7 +138,7 @@ func summarizeSuccess(text *strings.Builder, r pipeline.Result, took time.Durati
 }
 
 // conditionsOf lists what a run has deleted, what it has left out, and a guarantee that allows duplicates.
-func conditionsOf(r pipeline.Result) (conditions []string) {
+func conditionsOf(r outcome.Result) (conditions []string) {
 	add := func(n int64, one, many, format string) {
 		if n > 0 {
 			conditions = append(conditions, fmt.Sprintf(format, ui.Plural(n, one, many)))
@@ -169,6 +169,6 @@ func conditionsOf(r pipeline.Result) (conditions []string) {
 }
 
 // mayDuplicate reports whether a run has a destination that can receive a row twice.
-func mayDuplicate(r pipeline.Result) bool {
+func mayDuplicate(r outcome.Result) bool {
 	return slices.ContainsFunc(planOf(r).Sinks, func(s plan.Sink) bool { return s.Records != nil && s.Records.Guarantee == stage.AtLeastOnce })
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -52,7 +52,7 @@ func writeTables(text *strings.Builder, rows [][]string, detailed bool, right ..
 }
 
 // planOf returns the plan of a result's run, or the zero plan if it has none.
-func planOf(r pipeline.Result) (p plan.Plan) {
+func planOf(r outcome.Result) (p plan.Plan) {
 	if s := r.State(); s != nil {
 		p, _ = plan.Decode(s.Begun.Plan) // an unreadable plan is reported as the run's error
 	}
@@ -60,7 +60,7 @@ func planOf(r pipeline.Result) (p plan.Plan) {
 }
 
 // writtenSinks returns a result's destinations, with the variables of its tables if it has many.
-func writtenSinks(r pipeline.Result) []string {
+func writtenSinks(r outcome.Result) []string {
 	p := planOf(r)
 	if !p.ManyTables() {
 		return r.Sinks
@@ -74,13 +74,13 @@ func writtenSinks(r pipeline.Result) []string {
 }
 
 // summarizeTables lists a run's tables, the largest first.
-func summarizeTables(text *strings.Builder, tables []pipeline.TableResult, detailed bool) {
+func summarizeTables(text *strings.Builder, tables []outcome.TableResult, detailed bool) {
 	if len(tables) == 0 {
 		return
 	}
 
 	var rows [][]string
-	for _, t := range slices.SortedStableFunc(slices.Values(tables), func(a, b pipeline.TableResult) int { return cmp.Compare(b.Rows, a.Rows) }) {
+	for _, t := range slices.SortedStableFunc(slices.Values(tables), func(a, b outcome.TableResult) int { return cmp.Compare(b.Rows, a.Rows) }) {
 		count, noun, _ := strings.Cut(ui.Plural(t.Rows, "row", "rows"), " ")
 		rows = append(rows, []string{t.Table, fmt.Sprintf("%s %-4s", count, noun), strings.TrimSpace(t.Position + ui.RejectedSuffix(t.Rejected))})
 	}
@@ -90,7 +90,7 @@ func summarizeTables(text *strings.Builder, tables []pipeline.TableResult, detai
 }
 
 // summarizeTableChanges is summarizeChanges for all tables under one of the job's sinks together.
-func summarizeTableChanges(text *strings.Builder, r pipeline.Result, sink int) {
+func summarizeTableChanges(text *strings.Builder, r outcome.Result, sink int) {
 	rowsAt := map[string]int64{}
 	for _, t := range r.Tables {
 		rowsAt[t.Sinks[sink]] = t.Rows
@@ -108,7 +108,7 @@ func summarizeTableChanges(text *strings.Builder, r pipeline.Result, sink int) {
 	}
 
 	// Add up the tables' counts in one result, whose only destination has an empty name.
-	var upserted pipeline.Result
+	var upserted outcome.Result
 	for _, c := range r.Changes {
 		rows, ours := rowsAt[c.To]
 		if !ours {
@@ -116,7 +116,7 @@ func summarizeTableChanges(text *strings.Builder, r pipeline.Result, sink int) {
 		}
 		upserted.Rows += rows
 		if upserted.Changes == nil {
-			upserted.Changes = make([]pipeline.SinkChanges, 1)
+			upserted.Changes = make([]outcome.SinkChanges, 1)
 		}
 		sum := &upserted.Changes[0]
 		sum.Upserts += c.Upserts

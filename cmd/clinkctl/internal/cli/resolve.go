@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -59,16 +60,16 @@ func runResolve(a *app, cmd *cobra.Command, opts resolveFlags, args []string) er
 	if err != nil {
 		return err
 	}
-	if err := groups[0].session.state.probe(pipeline.Incomplete); err != nil {
+	if err := groups[0].session.state.probe(outcome.Incomplete); err != nil {
 		return err
 	}
 
 	a.repairs = true
-	results := a.execute(cmd, groups[0].session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
+	results := a.execute(cmd, groups[0].session, func(ctx context.Context, e *pipeline.Engine) []outcome.Result {
 		if opts.all {
-			return []pipeline.Result{e.ResolveAll(ctx, runstate.Token(args[0]), opts.sink, verdict, opts.reason)}
+			return []outcome.Result{e.ResolveAll(ctx, runstate.Token(args[0]), opts.sink, verdict, opts.reason)}
 		}
-		return []pipeline.Result{e.Resolve(ctx, runstate.Token(args[0]), args[1], opts.sink, verdict, opts.reason)}
+		return []outcome.Result{e.Resolve(ctx, runstate.Token(args[0]), args[1], opts.sink, verdict, opts.reason)}
 	})
 	return a.printResults(cmd, results, nil)
 }

@@ -8,10 +8,12 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 )
 
 func newResumeCommand(a *app) *cobra.Command {
-	var opts pipeline.ResumeOptions
+	var opts run.ResumeOptions
 	cmd := &cobra.Command{
 		Use:   "resume [JOB.yaml|JOB|RUN ...]",
 		Short: "Finish interrupted runs",
@@ -41,7 +43,7 @@ func resumeOptions() []config.Option {
 	return append(recoveryOptions(), subtasksOption(), metricsOption(), eventsOption())
 }
 
-func runResume(a *app, cmd *cobra.Command, opts pipeline.ResumeOptions, args []string) error {
+func runResume(a *app, cmd *cobra.Command, opts run.ResumeOptions, args []string) error {
 	places, w, err := fromSink(a, cmd)
 	if err != nil {
 		return err
@@ -68,10 +70,10 @@ func runResume(a *app, cmd *cobra.Command, opts pipeline.ResumeOptions, args []s
 		return err
 	}
 
-	var results []pipeline.Result
+	var results []outcome.Result
 	for _, g := range groups {
-		results = append(results, a.execute(cmd, g.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
-			err = g.session.state.probe(pipeline.Incomplete)
+		results = append(results, a.execute(cmd, g.session, func(ctx context.Context, e *pipeline.Engine) []outcome.Result {
+			err = g.session.state.probe(outcome.Incomplete)
 			if err != nil {
 				return nil
 			}
@@ -91,8 +93,8 @@ func runResume(a *app, cmd *cobra.Command, opts pipeline.ResumeOptions, args []s
 }
 
 // resumeGroup resumes a group's runs, skipping jobs that have never run.
-func resumeGroup(ctx context.Context, a *app, e *pipeline.Engine, g runGroup, opts pipeline.ResumeOptions) []pipeline.Result {
-	jobs, err := e.Jobs()
+func resumeGroup(ctx context.Context, a *app, e *pipeline.Engine, g runGroup, opts run.ResumeOptions) []outcome.Result {
+	jobs, err := e.Store().Jobs()
 	if err != nil {
 		return e.Resume(ctx, g.names, opts) // reports the same error as a result
 	}
@@ -107,9 +109,9 @@ func resumeGroup(ctx context.Context, a *app, e *pipeline.Engine, g runGroup, op
 
 // reviewIdleJobs adds to the verdict the findings of the group's jobs that had nothing to resume. They do
 // not change the exit code, or `resume && run` could never reach the run that repairs them.
-func reviewIdleJobs(a *app, e *pipeline.Engine, g runGroup, results []pipeline.Result) {
+func reviewIdleJobs(a *app, e *pipeline.Engine, g runGroup, results []outcome.Result) {
 	for _, q := range g.jobs(e) {
-		if !slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Job == q.Job }) {
+		if !slices.ContainsFunc(results, func(r outcome.Result) bool { return r.Job == q.Job }) {
 			a.verdict = a.verdict.With(a.openFindings(e, q, nil).Findings...)
 		}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/manual"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -105,8 +106,8 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 	if o.job.Plan.ManyTables() && a.wiring.RelaxGC != nil {
 		a.wiring.RelaxGC() // each table allocates its buffers anew
 	}
-	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []pipeline.Result {
-		err = o.session.state.probe(pipeline.Unavailable)
+	results := a.execute(cmd, o.session, func(ctx context.Context, e *pipeline.Engine) []outcome.Result {
+		err = o.session.state.probe(outcome.Unavailable)
 		if err != nil {
 			return nil
 		}
@@ -116,11 +117,11 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 		return err
 	}
 
-	if o.again > 0 && slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Already && r.Key == o.key }) {
+	if o.again > 0 && slices.ContainsFunc(results, func(r outcome.Result) bool { return r.Already && r.Key == o.key }) {
 		message.Warnf("no_effect", "this --again number is already used, so nothing was exported; to export the key once more, use the next one").
 			Log(a.log, "again", o.again)
 	}
-	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
+	a.exported = slices.ContainsFunc(results, func(r outcome.Result) bool { return r.Outcome == runstate.Done })
 	return a.printResults(cmd, results, nil)
 }
 

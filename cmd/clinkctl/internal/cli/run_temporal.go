@@ -18,6 +18,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -27,8 +29,8 @@ const (
 	defaultLease = time.Minute
 )
 
-func (o request) submission() pipeline.Submission {
-	return pipeline.Submission{Plan: o.job.Plan, Key: o.key, Again: o.again, Wait: plan.Duration(o.session.wait)}
+func (o request) submission() cluster.Submission {
+	return cluster.Submission{Plan: o.job.Plan, Key: o.key, Again: o.again, Wait: plan.Duration(o.session.wait)}
 }
 
 // parseCluster reads the Temporal flags of a request and checks that workers could run it.
@@ -41,7 +43,7 @@ func parseCluster(a *app, cmd *cobra.Command, s *config.Settings, o request) (_ 
 		if cmd.Name() == "preview" { // preview always runs locally
 			return o, nil
 		}
-		return o, a.engine(o.session.state).CheckSubmission(o.submission())
+		return o, a.engine(o.session.state).Node().CheckSubmission(o.submission())
 	}
 
 	for _, option := range append(temporalOptions(), config.Option{Flag: detachFlag}) {
@@ -65,7 +67,7 @@ func (o request) execution() string {
 
 // runOnTemporal is run with --temporal.
 func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
-	if err := o.session.state.probe(pipeline.Unavailable); err != nil {
+	if err := o.session.state.probe(outcome.Unavailable); err != nil {
 		return err
 	}
 	scheduler, err := dialTemporal(a, *o.temporal)
@@ -77,7 +79,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	a.workerJob = a.replaceWorkerJob(a.wiring.Job, o.job.Plan)
 	e := a.engine(o.session.state)
 	start := a.wiring.Now()
-	id, err := e.WorkflowID(o.submission())
+	id, err := e.Node().WorkflowID(o.submission())
 	if err != nil {
 		return err
 	}
@@ -90,7 +92,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	submit := func() (wiring.Workflow, error) {
 		w, err := scheduler.Start(ctx, id, func() (wiring.Export, error) { return submitExport(a, e, o) })
 		if err == nil && !w.Attached {
-			if err := e.NoteSubmitted(o.job.Plan.Name, pipeline.WaitingSubmission{Workflow: w.Workflow, Key: o.key}); err != nil {
+			if err := e.Node().NoteSubmitted(o.job.Plan.Name, cluster.Waiting{Workflow: w.Workflow, Key: o.key}); err != nil {
 				message.Warnf("not_recorded", "cannot record this submission for status").Log(a.log, "error", err)
 			}
 		}
@@ -108,7 +110,7 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	results := awaitWorkflow(ctx, a, e, o, scheduler, w)
 
 	// A workflow that another client started has that client's settings and may have seen an older source.
-	for w.Attached && results[len(results)-1].Code == pipeline.Done {
+	for w.Attached && results[len(results)-1].Code == outcome.Done {
 		if o.key == "" && o.job.Plan.Incremental == nil { // a second request could export the rows again
 			message.Warnf("earlier_run", "this export began before the command and has no key, so later changes to the source were not exported").
 				Log(a.log)
@@ -124,13 +126,13 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 
 	a.events.Results(a.wiring.Now(), results)
 	a.conclude(o.session, results, a.wiring.Now().Sub(start))
-	a.exported = slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Outcome == runstate.Done })
+	a.exported = slices.ContainsFunc(results, func(r outcome.Result) bool { return r.Outcome == runstate.Done })
 	a.nameJob(results)
 	return a.printResults(cmd, results, nil)
 }
 
 // awaitWorkflow shows a workflow's progress and returns its results, of which the last is the export's own.
-func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, scheduler wiring.Scheduler, w wiring.Workflow) (results []pipeline.Result) {
+func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, scheduler wiring.Scheduler, w wiring.Workflow) (results []outcome.Result) {
 	a.log.Info(workflowAction(w), "workflow", w.ID)
 	var onRecord func(*runstate.State, runstate.Record) // if nil, the journals are not read
 	if a.events != nil {
@@ -140,7 +142,7 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 
 	name, err := scheduler.Wait(ctx, w)
 	if err == nil {
-		results, err = e.SubmissionResults(w.Submission, name)
+		results, err = e.Node().SubmissionResults(w.Submission, name)
 	} else if ctx.Err() != nil {
 		err = fmt.Errorf("stopped by a signal or --timeout; the workflow continues on Temporal. If the command was wrong, stop it with `clinkctl abandon %s%s`",
 			o.job.Plan.Name, e.Flags)
@@ -148,11 +150,11 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 	if err != nil {
 		r := unfinished(e, o, err)
 		r.Reason = unfinishedReason(e, r.Job, w, err, ctx.Err() != nil)
-		results = []pipeline.Result{r}
+		results = []outcome.Result{r}
 	}
 
-	if errors.Is(err, pipeline.ErrDeclined) {
-		if err := e.RecordDeclined(w.Submission, o.submission()); err != nil {
+	if errors.Is(err, cluster.ErrDeclined) {
+		if err := e.Node().RecordDeclined(w.Submission, o.submission()); err != nil {
 			message.Warnf("not_recorded", "cannot record this attempt for status").Log(a.log, "error", err)
 		}
 	}
@@ -161,20 +163,20 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 	return results
 }
 
-func unfinished(e *pipeline.Engine, o request, err error) pipeline.Result {
-	return pipeline.Result{Job: o.job.Plan.Name, Key: o.key, Code: pipeline.Incomplete, Next: "clinkctl status" + e.Flags, Reason: string(cause.NoWorkflow),
+func unfinished(e *pipeline.Engine, o request, err error) outcome.Result {
+	return outcome.Result{Job: o.job.Plan.Name, Key: o.key, Code: outcome.Incomplete, Next: "clinkctl status" + e.Flags, Reason: string(cause.NoWorkflow),
 		Error: fmt.Sprintf("%v\nRepeat the command to continue. If Temporal is gone for good, use `clinkctl resume%s`", err, e.Flags)}
 }
 
 // unfinishedReason says for an alert why a client has no result. Unlike err, it quotes no server.
 func unfinishedReason(e *pipeline.Engine, job string, w wiring.Workflow, err error, stopped bool) string {
-	isOwn := func(s pipeline.WaitingSubmission) bool { return s.Submission == w.Submission }
+	isOwn := func(s cluster.Waiting) bool { return s.Submission == w.Submission }
 	switch {
-	case errors.Is(err, pipeline.ErrDeclined):
+	case errors.Is(err, cluster.ErrDeclined):
 		return string(cause.NoWorker)
 	case !stopped:
 		return string(cause.NoResult)
-	case slices.ContainsFunc(e.WaitingSubmissions(job), isOwn):
+	case slices.ContainsFunc(e.Node().WaitingSubmissions(job), isOwn):
 		return string(cause.StoppedUnstarted)
 	}
 	return string(cause.StoppedWaiting)
@@ -182,7 +184,7 @@ func unfinishedReason(e *pipeline.Engine, job string, w wiring.Workflow, err err
 
 // mergeResults appends the results of a repeated request. If that found nothing left to do, only its
 // warnings and error are added to the earlier result.
-func mergeResults(earlier, later []pipeline.Result) []pipeline.Result {
+func mergeResults(earlier, later []outcome.Result) []outcome.Result {
 	first, second := earlier[len(earlier)-1], later[len(later)-1]
 	isSameExport := second.Already && second.Run == first.Run
 	if !second.UpToDate && !isSameExport {
@@ -197,7 +199,7 @@ func mergeResults(earlier, later []pipeline.Result) []pipeline.Result {
 			first.Warn(warning)
 		}
 	}
-	return slices.Concat(earlier[:len(earlier)-1], later[:len(later)-1], []pipeline.Result{first})
+	return slices.Concat(earlier[:len(earlier)-1], later[:len(later)-1], []outcome.Result{first})
 }
 
 func workflowAction(w wiring.Workflow) string {
@@ -218,7 +220,7 @@ func submitExport(a *app, e *pipeline.Engine, o request) (export wiring.Export, 
 	}
 
 	export.Lease = cmp.Or(o.job.Lease, defaultLease)
-	export.Submission, err = e.Submit(o.submission())
+	export.Submission, err = e.Node().Submit(o.submission())
 	return export, err
 }
 
@@ -227,11 +229,11 @@ func printDetached(a *app, cmd *cobra.Command, o request, w wiring.Workflow) err
 		return a.printJSON(struct {
 			report
 			Workflow wiring.Workflow `json:"workflow"`
-		}{report{Results: []pipeline.Result{}, Verdict: a.verdict}, w})
+		}{report{Results: []outcome.Result{}, Verdict: a.verdict}, w})
 	}
 	if a.quiet {
 		return nil
 	}
-	name := displayName(pipeline.Result{Job: o.job.Plan.Name, Key: o.key})
+	name := displayName(outcome.Result{Job: o.job.Plan.Name, Key: o.key})
 	return ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s %s\n  follow it with: clinkctl status --watch%s\n", name, workflowAction(w), w.ID, o.session.state.flags))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 )
 
 // scopeOptions are shared by verify and gc.
@@ -33,7 +34,7 @@ func addScopeFlags(cmd *cobra.Command) {
 
 // parseScope resolves a job file, a job name or a destination. With stateless, the session may have
 // no state. more has the command's options besides scopeOptions.
-func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool, more ...config.Option) (scope pipeline.Scope, w session, err error) {
+func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool, more ...config.Option) (scope history.Scope, w session, err error) {
 	file := ""
 	if config.IsJobFile(arg) {
 		file = arg
@@ -61,7 +62,7 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool, mo
 		if err != nil {
 			return scope, w, err
 		}
-		if jobs, err := a.engine(w.state).Jobs(); err != nil || slices.Contains(jobs, arg) {
+		if jobs, err := a.engine(w.state).Store().Jobs(); err != nil || slices.Contains(jobs, arg) {
 			scope.Job = arg
 			return scope, w, err
 		}
@@ -136,12 +137,12 @@ func decodeDestination(s *config.Settings, env job.Env) (*job.Job, error) {
 }
 
 // examine calls f with progress on display. A signal cancels ctx, so that f can clean up.
-func (a *app) examine(w session, f func(context.Context, *pipeline.Engine, *pipeline.Activity)) {
+func (a *app) examine(w session, f func(context.Context, *pipeline.Engine, *history.Activity)) {
 	e := a.engine(w.state)
 	e.Workers = cmp.Or(w.workers, runtime.GOMAXPROCS(0))
 
 	ctx, stop := signalContext()
-	var activity pipeline.Activity
+	var activity history.Activity
 	var display sync.WaitGroup
 	display.Go(func() {
 		ui.ActivityDisplay{Terminal: a.err, Log: a.log, Now: a.wiring.Now}.Show(ctx, w.progress, &activity)

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/records/attempts"
 )
 
 // runGroup is a set of job names and run IDs that share a state location.
@@ -31,11 +32,11 @@ func (g runGroup) planOf(job string) *plan.Plan {
 }
 
 // jobs returns the state's jobs that the group names, or all of them if it has no names.
-func (g runGroup) jobs(e *pipeline.Engine) (asked []pipeline.AttemptQuery) {
-	all, _ := e.Jobs() // the command itself reports an unreadable state
+func (g runGroup) jobs(e *pipeline.Engine) (asked []attempts.Query) {
+	all, _ := e.Store().Jobs() // the command itself reports an unreadable state
 	for _, job := range all {
 		if len(g.names) == 0 || slices.Contains(g.names, job) {
-			asked = append(asked, pipeline.AttemptQuery{Job: job, Plan: g.planOf(job)})
+			asked = append(asked, attempts.Query{Job: job, Plan: g.planOf(job)})
 		}
 	}
 	return asked

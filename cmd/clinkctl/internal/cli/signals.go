@@ -17,7 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/retry"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -107,7 +107,7 @@ func (a *app) stopOnSignals(parent context.Context, w session) (ctx context.Cont
 
 // explain adds the signal or timeout to the reason of each result that it has stopped. After Ctrl-C,
 // it also says how to discard an uncommitted run, or that the stop has come too late.
-func (s *signalHandler) explain(results []pipeline.Result) {
+func (s *signalHandler) explain(results []outcome.Result) {
 	why := context.Cause(s.stopping)
 	for i, r := range results {
 		if why != nil && cause.Cause(r.Reason) == cause.Stopped {
@@ -170,8 +170,8 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 			tooLate = time.After(cancelTimeout)
 		case <-tooLate:
 			message.Warnf("stopping", "an operation did not respond to cancellation: exiting").Log(s.app.log)
-			r := pipeline.Result{Job: s.monitor.Job(), Code: s.exitCode(), Reason: "the command was stopped, and an operation did not respond"}
-			verdict := withResults(health.Of(), []pipeline.Result{r})
+			r := outcome.Result{Job: s.monitor.Job(), Code: s.exitCode(), Reason: "the command was stopped, and an operation did not respond"}
+			verdict := withResults(health.Of(), []outcome.Result{r})
 			s.writeMetrics(r, verdict)
 			s.app.sendAlerts(report{Code: r.Code, Verdict: verdict, Error: r.Reason})
 			s.exitNow()
@@ -220,23 +220,23 @@ func (s *signalHandler) exitNow() {
 	os.Exit(int(s.exitCode()))
 }
 
-func (s *signalHandler) exitCode() pipeline.Code {
+func (s *signalHandler) exitCode() outcome.Code {
 	if s.run.Load() == nil {
-		return pipeline.Unavailable
+		return outcome.Unavailable
 	}
-	return pipeline.Incomplete
+	return outcome.Incomplete
 }
 
 // writeMetrics records the exit of a command that does not return. It gives up after cancelTimeout,
 // since the state may be what hangs.
-func (s *signalHandler) writeMetrics(r pipeline.Result, verdict health.Verdict) {
+func (s *signalHandler) writeMetrics(r outcome.Result, verdict health.Verdict) {
 	if s.session.metrics == "" {
 		return
 	}
 
 	written := make(chan struct{})
 	w := s.session
-	command := telemetry.Command{Results: []pipeline.Result{r}, Verdict: verdict, Took: s.app.wiring.Now().Sub(s.began)}
+	command := telemetry.Command{Results: []outcome.Result{r}, Verdict: verdict, Took: s.app.wiring.Now().Sub(s.began)}
 	go func() {
 		defer close(written)
 		telemetry.WriteMetrics(s.app.engine(w.state), w.metrics, command)

@@ -22,7 +22,7 @@ func dropSlot(a *app, cmd *cobra.Command, opts positionFlags, o request) error {
 		return config.UsageErrorf("--drop-slot needs a job with --incremental changes, and no other change to its position")
 	}
 
-	dropped, err := a.engine(o.session.state).DropLog(context.Background(), p, o.again, opts.yes)
+	dropped, err := a.engine(o.session.state).Exporter().DropLog(context.Background(), p, o.again, opts.yes)
 	switch {
 	case err != nil:
 		return a.printFailure(cmd, failedResult(p.Name, err))

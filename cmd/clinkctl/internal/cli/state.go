@@ -23,7 +23,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -103,7 +103,7 @@ func (o stateOpener) forJob(j *job.Job, repeat bool) (stateLocation, error) {
 		return stateLocation{}, err
 	}
 	if info, err := o.wiring.FS.Stat(real); err == nil && !info.Dir {
-		return stateLocation{}, &pipeline.Failure{Code: pipeline.Usage, Err: config.UsageErrorf("state: %s is not a directory", real)}
+		return stateLocation{}, &outcome.Failure{Code: outcome.Usage, Err: config.UsageErrorf("state: %s is not a directory", real)}
 	}
 
 	h := stateLocation{name: real, dir: real, fsys: vfs.Private(o.wiring.FS, real)}
@@ -118,7 +118,7 @@ var errStateUnusable = errors.New("the state cannot be used")
 
 // probe checks that an object store supports the conditional writes that locking needs.
 // Read-only commands skip it. silent is the exit code to use if the store is unreachable.
-func (h stateLocation) probe(silent pipeline.Code) error {
+func (h stateLocation) probe(silent outcome.Code) error {
 	store, ok := h.fsys.(*objects.FS)
 	if !ok {
 		return nil
@@ -130,11 +130,11 @@ func (h stateLocation) probe(silent pipeline.Code) error {
 
 	code := silent
 	if errors.Is(err, objects.ErrRefused) || errors.Is(err, stage.ErrRefused) {
-		code = pipeline.Usage
+		code = outcome.Usage
 	}
 
 	// The verb %.0w wraps errStateUnusable without adding its text to the message.
-	failure := &pipeline.Failure{Code: code, Err: fmt.Errorf("state %s: %w%.0w", h.name, err, errStateUnusable)}
+	failure := &outcome.Failure{Code: code, Err: fmt.Errorf("state %s: %w%.0w", h.name, err, errStateUnusable)}
 	return failure.Because(cause.State)
 }
 

@@ -14,7 +14,11 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/load"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/records/attempts"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 )
 
 // statusFlags holds the flags of status that are not settings.
@@ -104,7 +108,7 @@ func runStatus(a *app, cmd *cobra.Command, opts statusFlags, args []string) erro
 const destinationTimeout = 30 * time.Second
 
 // groupExports holds the exports of the jobs that were given as files, by group and job name.
-type groupExports map[int]map[string][]pipeline.PastExport
+type groupExports map[int]map[string][]history.Export
 
 // destinationExports asks the destinations. An unreachable one is only a warning, so that status
 // works during an outage.
@@ -121,7 +125,7 @@ func destinationExports(a *app, groups []runGroup, whole bool) groupExports {
 			}
 
 			if all[i] == nil {
-				all[i] = map[string][]pipeline.PastExport{}
+				all[i] = map[string][]history.Export{}
 			}
 			all[i][p.Name] = exports
 		}
@@ -131,12 +135,12 @@ func destinationExports(a *app, groups []runGroup, whole bool) groupExports {
 
 // exportsOf returns a job's latest exports or, with whole, all of them. It also returns all if a key
 // has failed, because a run with another state directory may have committed that key at any time.
-func exportsOf(ctx context.Context, e *pipeline.Engine, p plan.Plan, whole bool) ([]pipeline.PastExport, error) {
-	attempts, _ := e.Attempts(pipeline.AttemptQuery{Job: p.Name}) // listing the runs reports the error
-	if whole || slices.ContainsFunc(attempts, func(a pipeline.Attempt) bool { return a.Uncommitted }) {
-		return e.History(ctx, pipeline.Scope{Job: p.Name, Plan: &p}, &pipeline.Activity{})
+func exportsOf(ctx context.Context, e *pipeline.Engine, p plan.Plan, whole bool) ([]history.Export, error) {
+	tried, _ := e.Attempts().Read(attempts.Query{Job: p.Name}) // listing the runs reports the error
+	if whole || slices.ContainsFunc(tried, func(a attempts.Attempt) bool { return a.Uncommitted }) {
+		return e.Scanner().Exports(ctx, history.Scope{Job: p.Name, Plan: &p}, &history.Activity{})
 	}
-	return e.LatestExports(ctx, p, status.RecentRuns)
+	return e.Scanner().LatestExports(ctx, &p, status.RecentRuns)
 }
 
 // examineJobs lists the requested runs and checks their jobs' health. An unknown name is an error,
@@ -175,7 +179,7 @@ func examineForCheck(a *app, groups []runGroup, opts statusFlags) (runs []status
 	}
 
 	mayClear := func() bool {
-		return slices.ContainsFunc(h.Problems, func(p status.Problem) bool { return p.Code == pipeline.Unavailable })
+		return slices.ContainsFunc(h.Problems, func(p status.Problem) bool { return p.Code == outcome.Unavailable })
 	}
 	mayLose := slices.ContainsFunc(a.loaded, mayLoseKeys)
 	whole := opts.json || opts.failedKeys || len(status.FailedKeys(runs)) > 0 || (mayLose && mayClear())
@@ -213,7 +217,7 @@ func checkStatus(a *app, groups []runGroup, opts statusFlags) error {
 	report := status.Report{State: groups[0].session.state.name, Runs: runs, Verdict: h.Verdict, Code: &a.code, Loaders: loaders}
 	report.FailedKeys = append(status.FailedKeys(runs), h.Unrecorded...)
 	for _, p := range h.Problems {
-		a.code = pipeline.Worst(a.code, p.Code)
+		a.code = outcome.Worst(a.code, p.Code)
 		report.Problems = append(report.Problems, p.Text)
 	}
 
@@ -233,7 +237,7 @@ func mayLoseKeys(p plan.Plan) bool {
 }
 
 // showStatus prints runs, as a table or as JSON.
-func showStatus(a *app, home stateLocation, opts statusFlags, runs []status.Run, verdict health.Verdict, loaders []pipeline.LoaderStatus) error {
+func showStatus(a *app, home stateLocation, opts statusFlags, runs []status.Run, verdict health.Verdict, loaders []load.Status) error {
 	verdict = status.Health{Verdict: verdict}.WithLoaders(loaders, 0, a.wiring.Now()).Verdict
 	report := status.Report{State: home.name, Runs: runs, Verdict: verdict, FailedKeys: status.FailedKeys(runs), Loaders: loaders}
 	if !opts.watch {

@@ -17,7 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 	// unusedDirectory stands in for the destination of a job that only prints. Nothing is written there.
 	unusedDirectory = "/.clinkctl-stdout/"
 	// codeClosedPipe is what a shell reports for a process that SIGPIPE has ended.
-	codeClosedPipe pipeline.Code = 141
+	codeClosedPipe outcome.Code = 141
 )
 
 func toStdout(s *config.Settings) bool { return config.ValueAt(s.Values, firstDestination) == "-" }
@@ -120,7 +120,7 @@ func runToStdout(a *app, cmd *cobra.Command, s *config.Settings, w session) erro
 	if out.terminal {
 		writer = forDisplay(writer)
 	}
-	err = a.engine(stateLocation{}).Stream(ctx, p, o.key, writer, out)
+	err = a.engine(stateLocation{}).Exporter().Stream(ctx, p, o.key, writer, out)
 	a.exported = out.started
 
 	switch {

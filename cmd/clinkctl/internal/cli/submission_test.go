@@ -10,7 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 	"github.com/clinkctl/clinkctl/internal/retry"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/objects"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
@@ -26,7 +26,7 @@ func submit(t *testing.T, url, env string) (string, error) {
 	if scheme == "postgres" || scheme == "mysql" {
 		p.Source = plan.Source{Connector: scheme, Path: scheme + "://db", URL: url, URLEnv: env}
 	}
-	if _, err := a.engine(stateLocation{fsys: fsys, dir: "/"}).Submit(pipeline.Submission{Plan: p}); err != nil {
+	if _, err := a.engine(stateLocation{fsys: fsys, dir: "/"}).Node().Submit(cluster.Submission{Plan: p}); err != nil {
 		return "", err
 	}
 	request, err := store.Get(t.Context(), store.Names()[0])

@@ -11,7 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/bycause"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 // tableErrors is the part of an error that lists the failures of many tables.
@@ -117,7 +117,7 @@ func summarizeErrors(group []error, style advice.Style) []string {
 // errorWithCommand returns an error's message, with its suggested command if it has one.
 func errorWithCommand(err error, style advice.Style) string {
 	text := advice.Render(err, style)
-	if f, ok := errors.AsType[*pipeline.Failure](err); ok && !strings.Contains(text, f.Next) {
+	if f, ok := errors.AsType[*outcome.Failure](err); ok && !strings.Contains(text, f.Next) {
 		text += ": `" + f.Next + "`"
 	}
 	return text

@@ -17,26 +17,28 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/job"
+	"github.com/clinkctl/clinkctl/pipeline/records/attempts"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // A command has one verdict, console.verdict. This file computes it, and the channels only format it.
 
 // conclude adds results to the verdict, with the open findings of their jobs, and updates the --metrics-file.
-func (a *app) conclude(w session, results []pipeline.Result, took time.Duration) {
+func (a *app) conclude(w session, results []outcome.Result, took time.Duration) {
 	a.took = took
 	if w.backfill != nil { // it concludes after its last key
 		return
 	}
 	e := a.engine(w.state)
 	a.stateFlags = w.state.flags
-	a.code = pipeline.Worst(a.code, pipeline.WorstOf(results))
+	a.code = outcome.Worst(a.code, outcome.WorstOf(results))
 	a.verdict = withResults(a.verdict, results)
-	codes := map[string]pipeline.Code{} // that each job's findings call for
+	codes := map[string]outcome.Code{} // that each job's findings call for
 	for _, r := range results {
 		if _, done := codes[r.Job]; !done && r.Job != "" {
-			q := pipeline.AttemptQuery{Job: r.Job, Plan: w.plan, Running: w.plan != nil}
+			q := attempts.Query{Job: r.Job, Plan: w.plan, Running: w.plan != nil}
 			codes[r.Job] = a.addFindings(a.openFindings(e, q, results))
 		}
 	}
@@ -46,19 +48,19 @@ func (a *app) conclude(w session, results []pipeline.Result, took time.Duration)
 }
 
 // openFindings returns a job's open findings, as the state has them after the command's results.
-func (a *app) openFindings(e *pipeline.Engine, q pipeline.AttemptQuery, results []pipeline.Result) health.Open {
-	var attempts []pipeline.Attempt
+func (a *app) openFindings(e *pipeline.Engine, q attempts.Query, results []outcome.Result) health.Open {
+	var tried []attempts.Attempt
 	var err error
 	if e.FS != nil {
-		attempts, err = e.Attempts(q)
+		tried, err = e.Attempts().Read(q)
 	}
 	if err != nil {
 		message.Warnf("incomplete_view", "cannot read the job's earlier findings").Log(a.log, "job", q.Job, "error", err)
 	}
-	attempts = slices.DeleteFunc(attempts, func(x pipeline.Attempt) bool { // these are errors of the command
-		return !x.Stale && slices.ContainsFunc(results, func(r pipeline.Result) bool { return r.Key == x.Key && r.Code != pipeline.Done })
+	tried = slices.DeleteFunc(tried, func(x attempts.Attempt) bool { // these are errors of the command
+		return !x.Stale && slices.ContainsFunc(results, func(r outcome.Result) bool { return r.Key == x.Key && r.Code != outcome.Done })
 	})
-	open := e.OpenFindings(q, attempts)
+	open := e.OpenFindings(q, tried)
 	if n := len(results); n > 0 && results[n-1].Job == q.Job { // the state may not have been able to keep its findings
 		isStored := func(f health.Finding) bool { return health.Count(open.Findings, f.Job, f.Kind) > 0 }
 		own := slices.DeleteFunc(slices.Clone(results[n-1].Findings), isStored)
@@ -68,7 +70,7 @@ func (a *app) openFindings(e *pipeline.Engine, q pipeline.AttemptQuery, results 
 }
 
 // addFindings adds a job's open findings to the verdict, and returns the exit code that they call for.
-func (a *app) addFindings(open health.Open) pipeline.Code {
+func (a *app) addFindings(open health.Open) outcome.Code {
 	for i, f := range open.Findings {
 		if a.workerJob != nil {
 			open.Findings[i].Remedy = a.workerJob.Replace(f.Remedy)
@@ -76,14 +78,14 @@ func (a *app) addFindings(open health.Open) pipeline.Code {
 	}
 	a.verdict = a.verdict.With(open.Findings...)
 	if len(open.Findings) == 0 || !open.Fails || a.repairs {
-		return pipeline.Done
+		return outcome.Done
 	}
-	a.code = cmp.Or(a.code, pipeline.NeedsIntervention) // a failure keeps its own code
-	return pipeline.NeedsIntervention
+	a.code = cmp.Or(a.code, outcome.NeedsIntervention) // a failure keeps its own code
+	return outcome.NeedsIntervention
 }
 
 // withResults adds the failures and rejected rows of results to a verdict.
-func withResults(v health.Verdict, results []pipeline.Result) health.Verdict {
+func withResults(v health.Verdict, results []outcome.Result) health.Verdict {
 	var failures []health.Finding
 	for _, r := range results {
 		if r.Outcome == runstate.Done && !r.Already {
@@ -108,13 +110,13 @@ func withResults(v health.Verdict, results []pipeline.Result) health.Verdict {
 
 // failedCommand returns the result that stands for a command's error. One about its settings precedes
 // reading, so it quotes no row.
-func failedCommand(name string, err error) pipeline.Result {
-	failure := &pipeline.Failure{Code: exitCode(err), Err: err}
-	if inner, ok := errors.AsType[*pipeline.Failure](err); ok {
+func failedCommand(name string, err error) outcome.Result {
+	failure := &outcome.Failure{Code: exitCode(err), Err: err}
+	if inner, ok := errors.AsType[*outcome.Failure](err); ok {
 		failure.Next = inner.Next
 	}
 
-	r := pipeline.Result{Job: name}
+	r := outcome.Result{Job: name}
 	r.Failed(failure.Because(cause.StartSettings))
 	if errors.As(err, new(*job.Problems)) || errors.As(err, new(config.UsageError)) {
 		r.Reason = err.Error()
@@ -132,16 +134,16 @@ func (a *app) concludeUnplanned(cmd *cobra.Command, s *config.Settings, w sessio
 		w.state, _ = a.states().fromFlags(s) // it may be what is invalid
 	}
 	if w.state.fsys != nil {
-		if err := a.engine(w.state).RecordFailure(a.unplanned(cmd, s, r)); err != nil {
+		if err := a.engine(w.state).Attempts().RecordUnplanned(a.unplanned(cmd, s, r)); err != nil {
 			message.Warnf("not_recorded", "cannot record this attempt for status").Log(a.log, "error", err)
 		}
 	}
-	a.conclude(w, []pipeline.Result{r}, 0)
+	a.conclude(w, []outcome.Result{r}, 0)
 }
 
 // unplanned describes a failed command by those of its keys and variables that are valid.
-func (a *app) unplanned(cmd *cobra.Command, s *config.Settings, r pipeline.Result) pipeline.Unplanned {
-	u := pipeline.Unplanned{Result: r, Variables: map[string]string{}}
+func (a *app) unplanned(cmd *cobra.Command, s *config.Settings, r outcome.Result) attempts.Unplanned {
+	u := attempts.Unplanned{Result: r, Variables: map[string]string{}}
 	if key, err := a.parseKey(cmd, s); err == nil && key != "" {
 		u.Keys = []string{key}
 	} else if lists, _ := cmd.Flags().GetStringArray(keysFlag); len(lists) > 0 {
@@ -155,11 +157,11 @@ func (a *app) unplanned(cmd *cobra.Command, s *config.Settings, r pipeline.Resul
 }
 
 // warnOfFindings logs the findings that the command has not printed yet.
-func (c *console) warnOfFindings(printed []pipeline.Result) {
+func (c *console) warnOfFindings(printed []outcome.Result) {
 	for _, g := range health.Groups(c.verdict.Findings, c.detailed()) {
 		f := g[0]
 		warning := g.Message()
-		isPrinted := func(r pipeline.Result) bool { return slices.ContainsFunc(r.WarningMessages(), warning.Repeats) }
+		isPrinted := func(r outcome.Result) bool { return slices.ContainsFunc(r.WarningMessages(), warning.Repeats) }
 		if !f.Kind.IsPrintedAsError() && !slices.ContainsFunc(printed, isPrinted) {
 			warning.Log(c.log, "job", f.Job)
 		}

@@ -12,10 +12,14 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/verify"
+	"github.com/clinkctl/clinkctl/pipeline/records/attempts"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 )
 
 func newVerifyCommand(a *app) *cobra.Command {
-	var opts pipeline.VerifyOptions
+	var opts verify.VerifyOptions
 	var key string
 	var jobFlags []string
 	cmd := &cobra.Command{
@@ -57,7 +61,7 @@ func newVerifyCommand(a *app) *cobra.Command {
 	return cmd
 }
 
-func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.VerifyOptions) error {
+func runVerify(a *app, cmd *cobra.Command, arg, key string, opts verify.VerifyOptions) error {
 	if key == "" && cmd.Flags().Changed("key") {
 		return config.UsageErrorf("--key is empty; check for an unset shell variable, or omit --key")
 	}
@@ -75,16 +79,16 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 		}
 	}
 
-	var v pipeline.Verification
-	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
-		v, err = e.Verify(ctx, scope, opts, activity)
+	var v verify.Verification
+	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *history.Activity) {
+		v, err = verify.Verify(ctx, e.Scanner(), scope, opts, activity)
 	})
 	if err != nil {
 		return err
 	}
 
 	if scope.Job != "" {
-		stored := a.openFindings(a.engine(w.state), pipeline.AttemptQuery{Job: scope.Job, Plan: scope.Plan}, nil)
+		stored := a.openFindings(a.engine(w.state), attempts.Query{Job: scope.Job, Plan: scope.Plan}, nil)
 		v.Open = v.Open.WithStored(stored, scope.Key)
 	}
 	return printVerification(a, cmd, v)
@@ -92,12 +96,12 @@ func runVerify(a *app, cmd *cobra.Command, arg, key string, opts pipeline.Verify
 
 // verifyJSON is the output of verify --json.
 type verifyJSON struct {
-	Code    pipeline.Code  `json:"code"`
+	Code    outcome.Code   `json:"code"`
 	Verdict health.Verdict `json:"verdict"`
-	pipeline.Verification
+	verify.Verification
 }
 
-func printVerification(a *app, cmd *cobra.Command, v pipeline.Verification) error {
+func printVerification(a *app, cmd *cobra.Command, v verify.Verification) error {
 	printConclusion := a.concludeChecks(len(v.Problems))
 	defer printConclusion()
 	a.addFindings(v.Open)
@@ -112,7 +116,7 @@ func printVerification(a *app, cmd *cobra.Command, v pipeline.Verification) erro
 	return ui.WriteAll(a.streams.Out, verificationText(v, a.detailed())+a.verdictText())
 }
 
-func verificationText(v pipeline.Verification, detailed bool) string {
+func verificationText(v verify.Verification, detailed bool) string {
 	var text strings.Builder
 	var rows [][]string
 	for _, x := range v.Exports {

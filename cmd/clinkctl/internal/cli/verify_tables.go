@@ -13,7 +13,11 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/telemetry"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/verify"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/records/attempts"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 )
 
 // addJobDescription lets verify describe a job as run does. It returns the names of the added flags.
@@ -41,28 +45,28 @@ func compareTables(a *app, cmd *cobra.Command, args []string) error {
 		return err
 	}
 
-	var v pipeline.Verification
+	var v verify.Verification
 	w := o.session
-	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *pipeline.Activity) {
+	a.examine(w, func(ctx context.Context, e *pipeline.Engine, activity *history.Activity) {
 		if !w.deadline.IsZero() {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, w.deadline.Sub(a.wiring.Now()))
 			defer cancel()
 		}
 		e.Wait = w.wait
-		v, err = e.CompareTables(ctx, o.job.Plan, o.again, activity)
+		v, err = verify.CompareTables(ctx, e.Exporter(), o.job.Plan, o.again, activity)
 	})
 
 	code := exitCode(err)
 	if err == nil {
-		stored := a.openFindings(a.engine(w.state), pipeline.AttemptQuery{Job: o.job.Plan.Name, Plan: w.plan, Running: true}, nil)
+		stored := a.openFindings(a.engine(w.state), attempts.Query{Job: o.job.Plan.Name, Plan: w.plan, Running: true}, nil)
 		v.Open = v.Open.WithStored(stored, "")
 		err = printVerification(a, cmd, v)
 		code = a.code
 		a.next = v.Next
 	} else {
 		v.Tables = nil
-		a.verdict = withResults(a.verdict, []pipeline.Result{failedCommand(a.jobName, err)})
+		a.verdict = withResults(a.verdict, []outcome.Result{failedCommand(a.jobName, err)})
 	}
 
 	if w.metrics != "" {
@@ -73,7 +77,7 @@ func compareTables(a *app, cmd *cobra.Command, args []string) error {
 
 // checkNamedJob refuses to compare a job by its name, since a journal lacks its credentials.
 func checkNamedJob(e *pipeline.Engine, name string) error {
-	runs, _ := e.RecentRuns(name) // verifying reports the error
+	runs, _ := e.Store().RecentRuns(name) // verifying reports the error
 	if len(runs) == 0 || runs[len(runs)-1].Begun() == nil {
 		return nil
 	}
@@ -82,7 +86,7 @@ func checkNamedJob(e *pipeline.Engine, name string) error {
 		return nil
 	}
 
-	failure := &pipeline.Failure{Code: pipeline.NeedsIntervention,
+	failure := &outcome.Failure{Code: outcome.NeedsIntervention,
 		Err: errors.New("comparing the tables with their source needs the job file, or the flags that the job runs with, instead of its name")}
 	if p.Rerun != "" && !strings.Contains(p.Rerun, " --"+resyncFlag) {
 		failure.Next = asVerify(p.Rerun) + e.Flags
@@ -91,7 +95,7 @@ func checkNamedJob(e *pipeline.Engine, name string) error {
 }
 
 // writeComparisons appends a table with a row for each compared table.
-func writeComparisons(text *strings.Builder, tables []pipeline.ComparedTable) {
+func writeComparisons(text *strings.Builder, tables []verify.ComparedTable) {
 	columns := []ui.Column{{Header: "TABLE"}}
 	for _, header := range []string{"EQUAL", "MISSING", "EXTRA", "ALTERED", "SET ASIDE"} {
 		columns = append(columns, ui.Column{Header: header, Right: true})

@@ -7,13 +7,13 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message/bycause"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/verify"
 )
 
 // writeProblems appends a line for each cause among a verification's problems or, with detailed, for
 // each problem.
-func writeProblems(text *strings.Builder, problems []pipeline.Finding, detailed bool) {
-	groups := bycause.GroupUnless(detailed, problems, func(f pipeline.Finding) bycause.Key {
+func writeProblems(text *strings.Builder, problems []verify.Finding, detailed bool) {
+	groups := bycause.GroupUnless(detailed, problems, func(f verify.Finding) bycause.Key {
 		return bycause.Key{Table: f.Table, Kind: f.Kind, Text: f.Detail}
 	})
 
@@ -29,7 +29,7 @@ func writeProblems(text *strings.Builder, problems []pipeline.Finding, detailed 
 			where = "table " + f.Table + ": " + where
 		}
 		if len(group) > 1 {
-			where = bycause.Tables(group, func(f pipeline.Finding) string { return f.Table }) + ", such as " + where
+			where = bycause.Tables(group, func(f verify.Finding) string { return f.Table }) + ", such as " + where
 		}
 		fmt.Fprintln(text, ui.OneLine(f.Kind+": "+where+": "+f.Detail))
 	}
@@ -52,8 +52,8 @@ func writeNotes(text *strings.Builder, notes []string, detailed bool) {
 
 // writeComparedTables appends the results of verify --source. Of a long list, it shows the worst tables
 // and the totals, unless detailed is set.
-func writeComparedTables(text *strings.Builder, tables []pipeline.ComparedTable, detailed bool) {
-	var failed, skipped, ok []pipeline.ComparedTable
+func writeComparedTables(text *strings.Builder, tables []verify.ComparedTable, detailed bool) {
+	var failed, skipped, ok []verify.ComparedTable
 	for _, t := range tables {
 		switch {
 		case t.Skipped != "":

@@ -19,6 +19,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/passwordcmd"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -113,7 +115,7 @@ type worker struct {
 	allowed     allowlist.List // empty allows everything but getenv and commands
 }
 
-func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pipeline.Coordination) (string, error) {
+func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c cluster.Coordination) (string, error) {
 	e, release, err := w.newEngine(stop, export)
 	defer release()
 	if err != nil {
@@ -131,18 +133,18 @@ func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c pi
 		return "", err
 	}
 
-	results, err := e.SubmissionResults(export.Submission, name)
+	results, err := e.Node().SubmissionResults(export.Submission, name)
 	status.NoteUpToDate(e, results, w.log)
 	if err != nil {
 		return name, err
 	}
-	if own := results[len(results)-1]; own.Code != pipeline.Done {
+	if own := results[len(results)-1]; own.Code != outcome.Done {
 		return name, wiring.ExportError(fmt.Sprintf("the export failed with exit code %d; see `clinkctl status %s%s`", own.Code, own.Job, e.Flags))
 	}
 	return name, nil
 }
 
-func (w worker) runTask(ctx, stop context.Context, export wiring.Export, task pipeline.TaskRef) error {
+func (w worker) runTask(ctx, stop context.Context, export wiring.Export, task cluster.TaskRef) error {
 	e, release, err := w.newEngine(stop, export)
 	defer release()
 	if err != nil {
@@ -150,7 +152,7 @@ func (w worker) runTask(ctx, stop context.Context, export wiring.Export, task pi
 	}
 	e.Workers = w.taskThreads
 	e.Log.Info("staging", "job", task.Job, "run", task.Run, "task", task.Subtask)
-	return e.RunTask(ctx, task)
+	return e.Node().RunTask(ctx, task)
 }
 
 // newEngine opens an export's state. release must be called even after an error.

@@ -11,10 +11,13 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/records/attempts"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// States of rows without a journal, besides those of pipeline.PastExport.
+// States of rows without a journal, besides those of history.Export.
 const (
 	stateFailed   = "failed"
 	stateStale    = "stale"
@@ -37,7 +40,7 @@ func positions(runs []Run) map[runstate.Token]int {
 }
 
 // withExports adds what the destinations know to a job's runs.
-func withExports(e *pipeline.Engine, job string, runs []Run, exports []pipeline.PastExport) []Run {
+func withExports(e *pipeline.Engine, job string, runs []Run, exports []history.Export) []Run {
 	index := positions(runs)
 	for _, x := range exports {
 		if i, ok := index[x.Run]; ok {
@@ -68,7 +71,7 @@ func withExports(e *pipeline.Engine, job string, runs []Run, exports []pipeline.
 }
 
 // withAttempts adds a job's recorded attempts to its runs.
-func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) []Run {
+func withAttempts(e *pipeline.Engine, runs []Run, attempts []attempts.Attempt) []Run {
 	index := positions(runs)
 	for _, a := range attempts {
 		if len(a.Losses) > 0 {
@@ -86,7 +89,7 @@ func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) [
 			r.Variables = a.Identity.Variables
 			r.Rows = a.Rows
 			r.State = string(runstate.Done)
-			if a.Code != pipeline.Done {
+			if a.Code != outcome.Done {
 				r.State = stateFailed
 				r.Reason = a.Error
 				r.started = a.Began
@@ -95,19 +98,19 @@ func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) [
 			}
 			i, runs = len(runs), append(runs, r)
 		}
-		if r := &runs[i]; a.Code != pipeline.Done && r.Finished() && r.State != stateReplaced {
+		if r := &runs[i]; a.Code != outcome.Done && r.Finished() && r.State != stateReplaced {
 			r.ExitCode = a.Code
 			r.Cause = a.Cause
 			r.FailedKey = a.Uncommitted
 			r.generatedName = a.Identity.GeneratedName
 			if a.Stale {
-				r.ExitCode = pipeline.Done
+				r.ExitCode = outcome.Done
 			}
 			if a.Stale && r.State != stateLost {
 				r.State = stateStale
 			}
 			if a.Latest {
-				r.Code = pipeline.Worst(r.Code, r.failureCode())
+				r.Code = outcome.Worst(r.Code, r.failureCode())
 			}
 		}
 	}
@@ -115,14 +118,14 @@ func withAttempts(e *pipeline.Engine, runs []Run, attempts []pipeline.Attempt) [
 }
 
 // missedRows returns the row for the known losses of a cursor job.
-func missedRows(e *pipeline.Engine, a pipeline.Attempt) Run {
+func missedRows(e *pipeline.Engine, a attempts.Attempt) Run {
 	r := unjournaled(e, a.Job, "", a.Ended)
 	r.State = stateMissed
 	r.Losses = a.Losses
 	r.Sinks = a.To
 	r.Variables = a.Identity.Variables
 	if slices.ContainsFunc(a.Losses, func(l cursorcheck.Loss) bool { return l.Kind != cursorcheck.StaleRows }) {
-		r.Code = pipeline.NeedsIntervention
+		r.Code = outcome.NeedsIntervention
 	}
 	var texts []string
 	const shown = 3 // a table has no more
@@ -148,16 +151,16 @@ func withUpToDate(e *pipeline.Engine, job string, runs []Run, at time.Time) []Ru
 }
 
 // failureCode returns the code of --check for a job whose latest attempt is s, which failed.
-func (s Run) failureCode() pipeline.Code {
+func (s Run) failureCode() outcome.Code {
 	if s.State == string(runstate.Partial) {
-		return pipeline.NeedsIntervention
+		return outcome.NeedsIntervention
 	}
-	return pipeline.Unavailable
+	return outcome.Unavailable
 }
 
 // committedElsewhere reports whether the destinations have the export that an aborted run was to make.
-func (s Run) committedElsewhere(exports []pipeline.PastExport) bool {
-	return s.State == string(runstate.Aborted) && s.Key != "" && slices.ContainsFunc(exports, func(x pipeline.PastExport) bool {
+func (s Run) committedElsewhere(exports []history.Export) bool {
+	return s.State == string(runstate.Aborted) && s.Key != "" && slices.ContainsFunc(exports, func(x history.Export) bool {
 		return x.State == string(runstate.Done) && x.Key == s.Key && x.Again == s.Again && maps.Equal(x.Variables, s.Variables) &&
 			(!s.overwrites || x.Began.After(s.Began))
 	})
@@ -176,7 +179,7 @@ type FailedKey struct {
 func FailedKeys(runs []Run) (keys []FailedKey) {
 	for _, r := range runs {
 		if r.FailedKey {
-			keys = append(keys, FailedKey{r.Job, r.Key, r.Variables, r.Run, r.ExitCode == pipeline.Done})
+			keys = append(keys, FailedKey{r.Job, r.Key, r.Variables, r.Run, r.ExitCode == outcome.Done})
 		}
 	}
 	return keys

@@ -12,11 +12,12 @@ import (
 	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 // Problem is one reason for --check to fail.
 type Problem struct {
-	Code pipeline.Code
+	Code outcome.Code
 	Text string
 	Next string // suggested command
 }
@@ -75,7 +76,7 @@ func Check(scopes []Scope, limits Limits) (Health, error) {
 		problems = append(problems, s.unrecordedProblems()...)
 	}
 	if i := slices.IndexFunc(all.Runs, func(r Run) bool { return r.FailedKey }); i >= 0 && limits.FailedKeys {
-		problems = append(problems, Problem{pipeline.Unavailable, failedKeysText(FailedKeys(all.Runs)), all.Runs[i].historyCommand()})
+		problems = append(problems, Problem{outcome.Unavailable, failedKeysText(FailedKeys(all.Runs)), all.Runs[i].historyCommand()})
 	}
 	slices.SortStableFunc(problems, worstFirst)
 	return Health{health.Of(found...), problems, all.Unrecorded}, nil
@@ -95,7 +96,7 @@ func failures(scopes []Scope, runs []Run, maxAge time.Duration) ([]Problem, erro
 		}
 	}
 	if len(runs) == 0 && len(problems) == 0 {
-		problems = []Problem{{pipeline.Unavailable, "no runs under " + scopes[0].Engine.Home + "; check the state location", "clinkctl status --state DIR"}}
+		problems = []Problem{{outcome.Unavailable, "no runs under " + scopes[0].Engine.Home + "; check the state location", "clinkctl status --state DIR"}}
 	}
 	return problems, nil
 }
@@ -106,7 +107,7 @@ func (s Scope) findingProblems(detailed bool) (problems []Problem) {
 		for _, g := range health.Groups(open.Findings, detailed) {
 			if f := g[0]; open.FailsCheck(f) {
 				text := ui.OneLine(f.Job + ": incomplete: " + g.String())
-				problems = append(problems, Problem{pipeline.NeedsIntervention, text, s.statusCommand(f.Job)})
+				problems = append(problems, Problem{outcome.NeedsIntervention, text, s.statusCommand(f.Job)})
 			}
 		}
 	}
@@ -117,7 +118,7 @@ func worstFirst(x, y Problem) int {
 	switch {
 	case x.Code == y.Code:
 		return 0
-	case pipeline.Worst(x.Code, y.Code) == x.Code:
+	case outcome.Worst(x.Code, y.Code) == x.Code:
 		return -1
 	}
 	return 1
@@ -128,10 +129,10 @@ func worstFirst(x, y Problem) int {
 func withoutFalseStarts(runs []Run) []Run {
 	runs = slices.Clone(runs)
 	for i, r := range runs {
-		if r.generatedName && r.Code != pipeline.Done &&
+		if r.generatedName && r.Code != outcome.Done &&
 			!slices.ContainsFunc(runs, func(o Run) bool { return o.Job == r.Job && o.State != stateFailed }) &&
 			slices.ContainsFunc(runs, func(o Run) bool { return o.LastSuccess().After(r.Ended) }) {
-			runs[i].Code = pipeline.Done
+			runs[i].Code = outcome.Done
 		}
 	}
 	return runs
@@ -177,7 +178,7 @@ func countLive(runs []Run) (n int) {
 // runProblems reports the runs that need attention.
 func runProblems(runs []Run) (problems []Problem) {
 	for _, r := range runs {
-		if r.Code == pipeline.Done || r.State == stateMissed { // the job has a finding for that
+		if r.Code == outcome.Done || r.State == stateMissed { // the job has a finding for that
 			continue
 		}
 		if r.Live && r.Progress.Stuck() {
@@ -201,7 +202,7 @@ func runProblems(runs []Run) (problems []Problem) {
 		}
 		text := fmt.Sprintf("%s %s: %s, started %s ago, %s pending", r.Job, r.keyText(), r.stateText(), ui.FormatAge(time.Duration(r.Age)*time.Second),
 			ui.Plural(int64(r.Pending), "file", "files")) + r.deadlineSuffix()
-		if p := r.Progress; r.Error == "" && r.Code == pipeline.NeedsIntervention && p != nil {
+		if p := r.Progress; r.Error == "" && r.Code == outcome.NeedsIntervention && p != nil {
 			why, more, _ := strings.Cut(p.Error, "\n")
 			text += ": " + why
 			if more != "" {
@@ -231,7 +232,7 @@ func neverRan(scopes []Scope) (problems []Problem) {
 	for _, s := range scopes {
 		for _, name := range s.Names {
 			if !slices.ContainsFunc(s.Runs, func(r Run) bool { return r.Job == name || string(r.Run) == name }) {
-				problems = append(problems, Problem{pipeline.Unavailable, name + ": no runs under " + s.Engine.Home, "clinkctl status --state DIR"})
+				problems = append(problems, Problem{outcome.Unavailable, name + ": no runs under " + s.Engine.Home, "clinkctl status --state DIR"})
 			}
 		}
 	}
@@ -256,9 +257,9 @@ func overdueJobs(runs []Run, most time.Duration, now time.Time, next func(job st
 	}
 	for _, job := range jobs {
 		if clockskew.InFuture(last[job], now) {
-			problems = append(problems, Problem{pipeline.Unavailable, job + ": its runs are dated in the future; correct the clock, and run the job again", next(job)})
+			problems = append(problems, Problem{outcome.Unavailable, job + ": its runs are dated in the future; correct the clock, and run the job again", next(job)})
 		} else if age := now.Sub(last[job]); age > most {
-			problems = append(problems, Problem{pipeline.Unavailable,
+			problems = append(problems, Problem{outcome.Unavailable,
 				fmt.Sprintf("%s: %s %s ago, which exceeds --max-age %s", job, text[job], ui.FormatAge(age), ui.FormatAge(most)), next(job)})
 		}
 	}
@@ -267,7 +268,7 @@ func overdueJobs(runs []Run, most time.Duration, now time.Time, next func(job st
 
 // stallsOutsideRuns reports the stalls that ui.ProgressReporter has saved for the named jobs, or for all jobs.
 func stallsOutsideRuns(e *pipeline.Engine, names []string) (problems []Problem, err error) {
-	jobs, err := e.Jobs()
+	jobs, err := e.Store().Jobs()
 	for _, job := range jobs {
 		if len(names) > 0 && !slices.Contains(names, job) {
 			continue
@@ -282,5 +283,5 @@ func stallsOutsideRuns(e *pipeline.Engine, names []string) (problems []Problem, 
 func stallProblem(name string, p *ui.Progress) Problem {
 	text := fmt.Sprintf("%s: past max_run and stalled for %s, waiting to %s; remove the cause, or stop process %d on %s and repeat its command",
 		name, ui.FormatAge(p.At.Sub(p.Stall.Since)), p.Stall.WaitingTo, p.Process, p.Host)
-	return Problem{Code: pipeline.Incomplete, Text: ui.Screen{}.Sanitize(text)}
+	return Problem{Code: outcome.Incomplete, Text: ui.Screen{}.Sanitize(text)}
 }

@@ -12,22 +12,23 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
 // clusterStatus is what a coordinator shows to its clients, through the state. It is advisory.
 type clusterStatus struct {
-	Runs     []string          `json:"runs"` // directories; the last is the current one
-	Progress pipeline.Snapshot `json:"progress"`
-	Warnings [][]string        `json:"warnings"`       // each a message, then keys and values
-	Alive    time.Time         `json:"alive,omitzero"` // the last minute in which there was a coordinator
+	Runs     []string         `json:"runs"` // directories; the last is the current one
+	Progress outcome.Snapshot `json:"progress"`
+	Warnings [][]string       `json:"warnings"`       // each a message, then keys and values
+	Alive    time.Time        `json:"alive,omitzero"` // the last minute in which there was a coordinator
 }
 
 const maxRelayedWarnings = 100
 
 func statusPath(e *pipeline.Engine, submission runstate.Token) string {
-	return path.Join(e.SubmissionDir(submission), "status")
+	return path.Join(e.Node().SubmissionDir(submission), "status")
 }
 
 func readClusterStatus(e *pipeline.Engine, submission runstate.Token) (s clusterStatus, ok bool) {
@@ -69,7 +70,7 @@ func Publish(ctx context.Context, e *pipeline.Engine, submission runstate.Token)
 		monitor.Advance()
 		watch.Record(s, r)
 	}
-	e.OnLeft = func(r pipeline.Result) { watch.EndRun(r.WithoutValues()) }
+	e.OnLeft = func(r outcome.Result) { watch.EndRun(r.WithoutValues()) }
 	e.OnRun = func(dir string) {
 		watch.StartRun(dir)
 		relay.mu.Lock()

@@ -3,12 +3,12 @@ package status
 import (
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // exportID returns the ID under which status shows a run. A damaged link keeps its own.
-func exportID(r pipeline.Entry) runstate.Token {
+func exportID(r runstore.Entry) runstate.Token {
 	if r.Err != nil || r.View == nil || r.View.State.Begun == nil {
 		return r.Run
 	}
@@ -17,7 +17,7 @@ func exportID(r pipeline.Entry) runstate.Token {
 
 // onePerExport reduces each chain to its first incomplete link, or else to the link in the latest
 // slot, where a commit takes precedence over an abort.
-func onePerExport(entries []pipeline.Entry) (exports []pipeline.Entry) {
+func onePerExport(entries []runstore.Entry) (exports []runstore.Entry) {
 	index := map[runstate.Token]int{}
 	for _, r := range entries {
 		i, seen := index[exportID(r)]
@@ -35,7 +35,7 @@ func onePerExport(entries []pipeline.Entry) (exports []pipeline.Entry) {
 }
 
 // replacedRuns maps each run that a finished --overwrite has removed to its replacement.
-func replacedRuns(entries []pipeline.Entry) map[runstate.Token]runstate.Token {
+func replacedRuns(entries []runstore.Entry) map[runstate.Token]runstate.Token {
 	replaced := map[runstate.Token]runstate.Token{}
 	for _, r := range entries {
 		if r.Err != nil || r.View.State.Ended == nil || r.View.State.Ended.Outcome != runstate.Done {

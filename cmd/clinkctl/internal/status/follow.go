@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -29,11 +30,11 @@ type journalCursor struct {
 
 // Follow shows a submission's progress through watch, logs its warnings and passes its journal records
 // to onRecord, which may be nil. stop takes the submission's result and closes watch.
-func Follow(e *pipeline.Engine, submission runstate.Token, watch *ui.ProgressReporter, onRecord func(*runstate.State, runstate.Record)) (stop func(pipeline.Result)) {
+func Follow(e *pipeline.Engine, submission runstate.Token, watch *ui.ProgressReporter, onRecord func(*runstate.State, runstate.Record)) (stop func(outcome.Result)) {
 	f := &follower{onRecord: onRecord, engine: e, submission: submission, watch: watch,
 		warned: map[string]bool{}, replayed: map[string]*journalCursor{}}
 	stopPolling := ui.OnRefresh(f.poll)
-	return func(r pipeline.Result) {
+	return func(r outcome.Result) {
 		stopPolling()
 		f.poll()
 		f.watch.EndRun(r)

@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -40,7 +41,7 @@ type HistoryEntry struct {
 }
 
 // ReadHistory merges a scope's exports with its runs and attempts in the state, oldest first. e.FS may be nil.
-func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.PastExport) (History, error) {
+func ReadHistory(e *pipeline.Engine, scope history.Scope, exports []history.Export) (History, error) {
 	var runs []Run
 	var findings []health.Finding
 	var err error
@@ -84,7 +85,7 @@ func ReadHistory(e *pipeline.Engine, scope pipeline.Scope, exports []pipeline.Pa
 }
 
 // within reports whether a run is at or below the scope's destination, or has the variable values that it sets.
-func (s Run) within(scope pipeline.Scope) bool {
+func (s Run) within(scope history.Scope) bool {
 	if d := scope.Destination; d != nil {
 		return slices.ContainsFunc(slices.Concat(s.Sinks, s.members), func(to string) bool { return strings.HasPrefix(to+"/", strings.TrimSuffix(d.To, "/")+"/") })
 	}

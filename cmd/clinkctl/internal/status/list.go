@@ -9,7 +9,11 @@ import (
 	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/records/attempts"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -27,7 +31,7 @@ type Query struct {
 	// Since allows All to omit the finished runs with a lower ID.
 	Since runstate.Token
 	// Exports holds what the destinations of some jobs record, by job.
-	Exports map[string][]pipeline.PastExport
+	Exports map[string][]history.Export
 }
 
 // IsRunID reports whether one of a query's names selects a run instead of a job.
@@ -55,21 +59,21 @@ func (l Listing) Findings() (all []health.Finding) {
 
 // List returns the selected runs and the findings of the selected jobs.
 func List(e *pipeline.Engine, q Query) (l Listing, _ error) {
-	jobs, err := e.Jobs()
+	jobs, err := e.Store().Jobs()
 	if err != nil {
 		return Listing{}, err
 	}
 	jobs = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(jobs, maps.Keys(q.Exports)))))
 	found := map[string]bool{}
 	namesRun := slices.ContainsFunc(q.Names, IsRunID)
-	read := func(job string) ([]pipeline.Entry, error) {
+	read := func(job string) ([]runstore.Entry, error) {
 		switch {
 		case q.Health && !namesRun:
-			return e.RecentRuns(job)
+			return e.Store().RecentRuns(job)
 		case q.All || namesRun:
-			return e.RunSummaries(job, q.Since)
+			return e.Store().Summaries(job, q.Since)
 		}
-		return e.LatestRunSummaries(job, RecentRuns)
+		return e.Store().LatestSummaries(job, RecentRuns)
 	}
 	for _, job := range jobs {
 		if len(q.Names) > 0 && !namesRun && !slices.Contains(q.Names, job) {
@@ -84,13 +88,13 @@ func List(e *pipeline.Engine, q Query) (l Listing, _ error) {
 			return Listing{}, err
 		}
 		upToDate := lastUpToDate(e, job, file)
-		query := pipeline.AttemptQuery{Job: job, Plan: file, Exports: q.Exports[job], Runs: entries}
-		attempts, err := e.Attempts(query)
+		query := attempts.Query{Job: job, Plan: file, Exports: q.Exports[job], Runs: entries}
+		tried, err := e.Attempts().Read(query)
 		if err != nil {
 			return Listing{}, err
 		}
 		all := withExports(e, job, statusesOf(e, upToDate, entries, q.Exports[job]), q.Exports[job])
-		all = withAttempts(e, all, attempts)
+		all = withAttempts(e, all, tried)
 		for i, r := range all {
 			all[i].inFuture = clockskew.InFuture(r.Ended, e.Patience.Now())
 		}
@@ -99,7 +103,7 @@ func List(e *pipeline.Engine, q Query) (l Listing, _ error) {
 		markRestarts(e, all)
 		l.Runs = append(l.Runs, q.requested(job, all, entries, found)...)
 		if len(q.Names) == 0 || slices.Contains(q.Names, job) {
-			earlier := slices.DeleteFunc(attempts, func(a pipeline.Attempt) bool { return a.Latest }) // that is the job's failure
+			earlier := slices.DeleteFunc(tried, func(a attempts.Attempt) bool { return a.Latest }) // that is the job's failure
 			l.Open = append(l.Open, e.OpenFindings(query, earlier))
 		}
 		if q.Gaps {
@@ -116,7 +120,7 @@ func List(e *pipeline.Engine, q Query) (l Listing, _ error) {
 
 // requested returns the runs of a job that q asks for. Unless it asks for all, the finished ones are
 // the most recent and those that --check reports.
-func (q Query) requested(job string, all []Run, entries []pipeline.Entry, found map[string]bool) (runs []Run) {
+func (q Query) requested(job string, all []Run, entries []runstore.Entry, found map[string]bool) (runs []Run) {
 	found[job] = true
 	named := map[runstate.Token]bool{} // by the ID of the export or of any link
 	for _, r := range entries {
@@ -135,7 +139,7 @@ func (q Query) requested(job string, all []Run, entries []pipeline.Entry, found 
 		if s.Finished() {
 			ended++
 		}
-		if ended <= RecentRuns || q.All || named[s.Run] || !s.Finished() || s.Code != pipeline.Done || s.FailedKey {
+		if ended <= RecentRuns || q.All || named[s.Run] || !s.Finished() || s.Code != outcome.Done || s.FailedKey {
 			runs = append(runs, s)
 		}
 	}
@@ -144,7 +148,7 @@ func (q Query) requested(job string, all []Run, entries []pipeline.Entry, found 
 }
 
 // statusesOf returns a row for each export in a job's journals.
-func statusesOf(e *pipeline.Engine, upToDate time.Time, entries []pipeline.Entry, exports []pipeline.PastExport) (runs []Run) {
+func statusesOf(e *pipeline.Engine, upToDate time.Time, entries []runstore.Entry, exports []history.Export) (runs []Run) {
 	replaced := replacedRuns(entries)
 	entries = onePerExport(entries)
 	latest := latestRun(entries, e.Patience.Now())
@@ -168,31 +172,31 @@ func statusesOf(e *pipeline.Engine, upToDate time.Time, entries []pipeline.Entry
 
 // latestRun returns the readable run that began last, or the zero value. A run that is dated in the
 // future is the latest only if all are.
-func latestRun(entries []pipeline.Entry, now time.Time) pipeline.Entry {
+func latestRun(entries []runstore.Entry, now time.Time) runstore.Entry {
 	entries = slices.DeleteFunc(slices.Clone(entries), unreadable)
 	if len(entries) == 0 {
-		return pipeline.Entry{}
+		return runstore.Entry{}
 	}
-	past := slices.DeleteFunc(slices.Clone(entries), func(r pipeline.Entry) bool { return clockskew.InFuture(r.Run.Began(), now) })
+	past := slices.DeleteFunc(slices.Clone(entries), func(r runstore.Entry) bool { return clockskew.InFuture(r.Run.Began(), now) })
 	if len(past) > 0 {
 		entries = past
 	}
-	return slices.MaxFunc(entries, func(a, b pipeline.Entry) int {
+	return slices.MaxFunc(entries, func(a, b runstore.Entry) int {
 		// A run ID has the start time in whole seconds only.
 		return cmp.Or(a.Run.Began().Compare(b.Run.Began()), a.View.Records[0].At.Compare(b.View.Records[0].At))
 	})
 }
 
-func unreadable(r pipeline.Entry) bool { return r.Err != nil || r.Begun() == nil }
+func unreadable(r runstore.Entry) bool { return r.Err != nil || r.Begun() == nil }
 
 // hasFailed reports whether a run is aborted or partial. An abort does not count if another run
 // committed the same key or slot, as happens when two hosts race for it.
-func hasFailed(run *runstate.State, entries []pipeline.Entry) bool {
+func hasFailed(run *runstate.State, entries []runstore.Entry) bool {
 	endedAs := func(s *runstate.State, outcome runstate.Outcome) bool {
 		return s.Ended != nil && s.Ended.Outcome == outcome
 	}
 	b := run.Begun
-	keyCommitted := b.Key != "" && len(b.Supersedes) == 0 && slices.ContainsFunc(entries, func(r pipeline.Entry) bool {
+	keyCommitted := b.Key != "" && len(b.Supersedes) == 0 && slices.ContainsFunc(entries, func(r runstore.Entry) bool {
 		return !unreadable(r) && endedAs(r.View.State, runstate.Done) && r.Begun().Key == b.Key && r.Begun().Again == b.Again
 	})
 	return endedAs(run, runstate.Partial) || endedAs(run, runstate.Aborted) && !keyCommitted && !run.Yielded()

@@ -16,6 +16,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -28,7 +30,7 @@ type Run struct {
 	Again     int            `json:"again,omitempty"`
 	State     string         `json:"state"`
 	Live      bool           `json:"live,omitempty"` // a process reported progress recently
-	Code      pipeline.Code  `json:"code"`           // contribution to the exit code of --check
+	Code      outcome.Code   `json:"code"`           // contribution to the exit code of --check
 	Rows      int64          `json:"rows"`
 	Rejected  int64          `json:"rejected,omitempty"`   // rejected rows
 	Rejects   string         `json:"rejects_to,omitempty"` // their location
@@ -58,7 +60,7 @@ type Run struct {
 	TimeLeft *int64    `json:"time_left_seconds,omitempty"` // until then; negative afterwards
 
 	Variables map[string]string `json:"variables,omitempty"`
-	ExitCode  pipeline.Code     `json:"exit_code,omitempty"`  // of a recorded failure
+	ExitCode  outcome.Code      `json:"exit_code,omitempty"`  // of a recorded failure
 	Cause     string            `json:"cause,omitempty"`      // of that failure or of an interruption, as in its alert
 	FailedKey bool              `json:"failed_key,omitempty"` // the key's last attempt, and no commit of it is known
 
@@ -94,7 +96,7 @@ const (
 // stateReplaced is the state of a finished run whose files --overwrite has deleted.
 const stateReplaced = "replaced"
 
-// States that only a destination reports; see pipeline.PastExport.
+// States that only a destination reports; see history.Export.
 const (
 	stateIncomplete = "incomplete"
 	stateDeleted    = "deleted"
@@ -159,7 +161,7 @@ func isLive(p *ui.Progress, e *pipeline.Engine) bool {
 	return now.Sub(p.At) <= maxProgressAge(e) && !clockskew.InFuture(p.At, now) && !processExited(p, e)
 }
 
-func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
+func statusOf(r runstore.Entry, e *pipeline.Engine) Run {
 	now, id := e.Patience.Now(), exportID(r)
 	s := Run{flags: e.Flags, Job: r.Job, Run: id, Began: id.Began(), started: id.Began(), Age: int64(now.Sub(id.Began()).Seconds())}
 	s.Progress = ui.ReadProgress(e.FS, r.Dir)
@@ -174,26 +176,26 @@ func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
 		}
 	}
 	if r.Err != nil {
-		s.Error, s.Code = r.Err.Error(), pipeline.Incomplete
+		s.Error, s.Code = r.Err.Error(), outcome.Incomplete
 		s.State, s.Next = stateUnreadable, "clinkctl resume "+string(r.Run)+e.Flags
 		if _, ok := errors.AsType[*runstate.DamageError](r.Err); ok {
-			s.State, s.Next, s.Code = stateDamaged, "clinkctl abandon --damaged "+string(r.Run)+" --reason '...'"+e.Flags, pipeline.NeedsIntervention
+			s.State, s.Next, s.Code = stateDamaged, "clinkctl abandon --damaged "+string(r.Run)+" --reason '...'"+e.Flags, outcome.NeedsIntervention
 		}
 		if _, ok := errors.AsType[*runstate.NewerError](r.Err); ok {
-			s.State, s.Next, s.Code = stateNewer, "", pipeline.NeedsIntervention
+			s.State, s.Next, s.Code = stateNewer, "", outcome.NeedsIntervention
 		}
 		return s
 	}
 	if !s.Finished() {
-		s.Next = e.FinishCommand(r.View.State)
+		s.Next = e.Exporter().Runner.FinishCommand(r.View.State)
 		s.Live = isLive(s.Progress, e)
 		if s.Progress != nil {
 			s.Cause = s.Progress.Cause
 		}
 		if s.setDeadline(r.View.State.Begun, now); !s.Live || s.expired() || s.Progress.Stuck() {
-			s.Code = pipeline.Incomplete
+			s.Code = outcome.Incomplete
 		}
-		if p := s.Progress; p != nil && p.Code == pipeline.NeedsIntervention { // a plain resume would fail the same way
+		if p := s.Progress; p != nil && p.Code == outcome.NeedsIntervention { // a plain resume would fail the same way
 			s.Code = p.Code
 			if p.Next != "" {
 				s.Next = p.Next
@@ -205,13 +207,13 @@ func statusOf(r pipeline.Entry, e *pipeline.Engine) Run {
 				s.Next = ""
 				s.choice = ui.OneLine(p.Error[strings.LastIndex(p.Error, "\n")+1:])
 			}
-		} else if !s.Live && s.Workflow != nil && e.SubmissionPending(s.Workflow.Submission) {
+		} else if !s.Live && s.Workflow != nil && e.Node().SubmissionPending(s.Workflow.Submission) {
 			s.awaitWorker(r.LastRecord(), now)
 		}
 
 		s.LeftFor = e.LeftFor(r.View.State)
 		if s.LeftFor != nil && !s.Live {
-			s.Next, s.Code, s.awaitsWorker = "", pipeline.Worst(s.Code, pipeline.Incomplete), false
+			s.Next, s.Code, s.awaitsWorker = "", outcome.Worst(s.Code, outcome.Incomplete), false
 			s.choice = fmt.Sprintf("The job has changed since this run began (%s). To publish the run, use `clinkctl resume %s%s`; to discard it, use `clinkctl abandon %[2]s%[3]s`",
 				strings.Join(s.LeftFor, ", "), id, e.Flags)
 		}
@@ -227,7 +229,7 @@ func (s *Run) awaitWorker(active, now time.Time) {
 	s.awaitsWorker = true
 	recent := now.Sub(active) <= replacementTime && !clockskew.InFuture(active, now)
 	if recent && !s.expired() {
-		s.Code, s.Next = pipeline.Done, ""
+		s.Code, s.Next = outcome.Done, ""
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -19,7 +20,7 @@ const stateSubmitted = "submitted"
 func withSubmissions(e *pipeline.Engine, job string, runs []Run) []Run {
 	now := e.Patience.Now()
 	busy := slices.ContainsFunc(runs, func(r Run) bool { return r.Live })
-	for _, w := range e.WaitingSubmissions(job) {
+	for _, w := range e.Node().WaitingSubmissions(job) {
 		r := unjournaled(e, job, w.Submission, w.Submission.Began())
 		r.Key, r.Workflow = w.Key, &w.Workflow
 		r.State, r.awaitsWorker = stateSubmitted, true
@@ -33,7 +34,7 @@ func withSubmissions(e *pipeline.Engine, job string, runs []Run) []Run {
 		}
 		recent := now.Sub(r.Began) <= replacementTime || now.Sub(coordinator.Alive) <= replacementTime
 		if !recent && !busy { // a backfill queues behind its own runs
-			r.Code, r.Next = pipeline.Incomplete, "clinkctl abandon "+string(r.Run)+e.Flags
+			r.Code, r.Next = outcome.Incomplete, "clinkctl abandon "+string(r.Run)+e.Flags
 		}
 		runs = append(runs, r)
 	}
@@ -61,7 +62,7 @@ func markRestarts(e *pipeline.Engine, runs []Run) {
 		case r.State != string(runstate.Aborted):
 		case last[id] != "":
 			runs[i].Reason = "its workflow started over as run " + string(last[id]) + why
-		case r.Code != pipeline.Done && e.SubmissionPending(id):
+		case r.Code != outcome.Done && e.Node().SubmissionPending(id):
 			coordinator, _ := readClusterStatus(e, id)
 			runs[i].Reason = "its workflow is to start over" + why
 			runs[i].awaitWorker(coordinator.Alive, e.Patience.Now())

@@ -9,7 +9,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/load"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -18,14 +19,14 @@ type Report struct {
 	State    string         `json:"state"`
 	Runs     []Run          `json:"runs"`
 	Verdict  health.Verdict `json:"verdict"`
-	Code     *pipeline.Code `json:"code,omitempty"`     // with --check
+	Code     *outcome.Code  `json:"code,omitempty"`     // with --check
 	Problems []string       `json:"problems,omitempty"` // with --check, worst first
 
 	FailedKeys []FailedKey `json:"failed_keys,omitempty"`
 
 	Prepared []Transaction `json:"prepared_transactions,omitempty"`
 
-	Loaders []pipeline.LoaderStatus `json:"loaders,omitempty"`
+	Loaders []load.Status `json:"loaders,omitempty"`
 }
 
 // Text renders the runs as a table that fits s, followed by the findings and the prepared transactions.
@@ -101,9 +102,9 @@ func tableLines(g *ui.Grid, runs []Run, next []string) []tableLine {
 // urgency ranks a run from 0 (finished) to 3 (needs manual intervention).
 func (s Run) urgency() int {
 	switch {
-	case s.Code == pipeline.NeedsIntervention:
+	case s.Code == outcome.NeedsIntervention:
 		return 3
-	case s.Code != pipeline.Done:
+	case s.Code != outcome.Done:
 		return 2
 	case !s.Finished() || s.FailedKey:
 		return 1
@@ -114,7 +115,7 @@ func (s Run) urgency() int {
 func (s Run) colour() string { return []string{"", "", ui.Yellow, ui.Red}[s.urgency()] }
 
 func (s Run) keyText() string {
-	if s.ExitCode == pipeline.Done {
+	if s.ExitCode == outcome.Done {
 		return ui.FormatKey(s.Key, s.Again)
 	}
 	return ui.FormatKey(s.Key, s.Again) + variablesSuffix(s.Variables)
@@ -133,7 +134,7 @@ func (s Run) stateText() string {
 		return fmt.Sprintf("%s %d%%", s.State, p.Percent())
 	case s.Live && s.State == stateDecided && p.Decision != runstate.Undecided && p.Artifacts > 0:
 		return fmt.Sprintf("%s %d/%d", s.State, p.Published, p.Artifacts)
-	case s.awaitsWorker && s.Code == pipeline.Done:
+	case s.awaitsWorker && s.Code == outcome.Done:
 		return "waiting (" + s.State + ")"
 	case !s.Live && !s.Finished() && s.Error == "":
 		return "stopped (" + s.State + ")"

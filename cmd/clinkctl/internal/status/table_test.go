@@ -9,7 +9,7 @@ import (
 	"github.com/rivo/uniseg"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 // night returns runs in a mix of states.
@@ -25,14 +25,14 @@ func night() []Run {
 		r.Age = int64(at("30 02:00:00").Sub(r.Began).Seconds())
 		return r
 	}
-	p := &ui.Progress{Snapshot: pipeline.Snapshot{Share: pipeline.Share{Total: 600e6, Bytes: 300e6, Rows: 310000, Units: 3}}, Rate: 50e6}
+	p := &ui.Progress{Snapshot: outcome.Snapshot{Share: outcome.Share{Total: 600e6, Bytes: 300e6, Rows: 310000, Units: 3}}, Rate: 50e6}
 	return []Run{
-		age(Run{Job: "invoices", Run: "20261130t013000z7f3a9c1e", Key: "2026-11-30", State: "decided", Code: pipeline.Incomplete, Rows: 98000, Pending: 2, Began: at("30 01:30:00"),
+		age(Run{Job: "invoices", Run: "20261130t013000z7f3a9c1e", Key: "2026-11-30", State: "decided", Code: outcome.Incomplete, Rows: 98000, Pending: 2, Began: at("30 01:30:00"),
 			Next: "clinkctl resume 20261130t013000z7f3a9c1e"}),
 		age(Run{Job: "orders", Run: "20261129t013000z00c0ffee", Key: "2026-11-29", State: "done", Rows: 1204331, Began: at("29 01:30:00"), Ended: at("29 01:40:00")}),
 		age(Run{Job: "orders", Run: "20261130t015910z0badcafe", Key: "2026-11-30", State: "reading", Live: true, Rows: 250000, Pending: 3, Began: at("30 01:59:10"), Progress: p,
 			Next: "clinkctl resume 20261130t015910z0badcafe"}),
-		age(Run{Job: "a-partner-with-a-long-name-for-its-daily-files", Run: "20261128t013000zdeadbeef", State: "damaged", Error: "it is damaged", Code: pipeline.NeedsIntervention, Began: at("28 01:30:00"),
+		age(Run{Job: "a-partner-with-a-long-name-for-its-daily-files", Run: "20261128t013000zdeadbeef", State: "damaged", Error: "it is damaged", Code: outcome.NeedsIntervention, Began: at("28 01:30:00"),
 			Next: "clinkctl abandon --damaged 20261128t013000zdeadbeef --because '...'"}),
 	}
 }

@@ -45,7 +45,7 @@ func Transactions(e *pipeline.Engine, plans []plan.Plan, runs []Run) (all []Tran
 			}
 			asked[s.To] = true
 			ctx, cancel := context.WithTimeout(context.Background(), transactionsTimeout)
-			transactions, err := e.Transactions(ctx, s.Place())
+			transactions, err := e.Sinks().Transactions(ctx, s.Place())
 			cancel()
 			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				message.Warnf("check_skipped", "cannot list the prepared transactions").Log(e.Log, "destination", s.To, "error", err)

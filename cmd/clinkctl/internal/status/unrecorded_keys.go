@@ -9,6 +9,9 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 )
 
 // Only the state records a failure. Without it, a key that has failed shows as a gap between the date keys
@@ -26,18 +29,18 @@ const (
 
 // datedExport is an export with a date key.
 type datedExport struct {
-	pipeline.PastExport
+	history.Export
 	key datekey.Key
 }
 
 // findUnrecordedKeys is unrecordedKeys for a state. It omits the keys that runs already has.
-func findUnrecordedKeys(e *pipeline.Engine, job string, runs []Run, exports []pipeline.PastExport) ([]FailedKey, error) {
+func findUnrecordedKeys(e *pipeline.Engine, job string, runs []Run, exports []history.Export) ([]FailedKey, error) {
 	now := e.Patience.Now()
 	if len(unrecordedKeys(job, nil, exports, now)) == 0 {
 		return nil, nil
 	}
 
-	journals, err := e.RunSummaries(job, "")
+	journals, err := e.Store().Summaries(job, "")
 	return slices.DeleteFunc(unrecordedKeys(job, journals, exports, now), func(k FailedKey) bool {
 		return slices.ContainsFunc(runs, func(r Run) bool { return r.Key == k.Key && maps.Equal(r.Variables, k.Variables) })
 	}), err
@@ -51,13 +54,13 @@ func (s Scope) unrecordedProblems() []Problem {
 
 	job := s.Unrecorded[0].Job
 	text := failedKeysText(s.Unrecorded) + " (or skipped; only the gap at the destination is known)"
-	return []Problem{{pipeline.Unavailable, text, "clinkctl history " + cmp.Or(s.Files[job], ui.ShellQuote(job)) + s.Engine.Flags}}
+	return []Problem{{outcome.Unavailable, text, "clinkctl history " + cmp.Or(s.Files[job], ui.ShellQuote(job)) + s.Engine.Flags}}
 }
 
 // unrecordedKeys returns the keys that seem to have failed before the job's state was created. journals
 // has the state's runs, and exports the job's whole history.
-func unrecordedKeys(job string, journals []pipeline.Entry, exports []pipeline.PastExport, now time.Time) (failed []FailedKey) {
-	if slices.ContainsFunc(journals, func(r pipeline.Entry) bool { return now.Sub(r.Run.Began()) > lastingState }) {
+func unrecordedKeys(job string, journals []runstore.Entry, exports []history.Export, now time.Time) (failed []FailedKey) {
+	if slices.ContainsFunc(journals, func(r runstore.Entry) bool { return now.Sub(r.Run.Began()) > lastingState }) {
 		return nil
 	}
 
@@ -65,7 +68,7 @@ func unrecordedKeys(job string, journals []pipeline.Entry, exports []pipeline.Pa
 		isScheduled := scheduleOf(series)
 		for i, after := range series[1:] {
 			before := series[i]
-			isWitnessed := slices.ContainsFunc(journals, func(r pipeline.Entry) bool { return r.Run <= before.Run })
+			isWitnessed := slices.ContainsFunc(journals, func(r runstore.Entry) bool { return r.Run <= before.Run })
 			if isWitnessed || now.Sub(after.Began) > gapsCountFor {
 				continue
 			}
@@ -82,7 +85,7 @@ func unrecordedKeys(job string, journals []pipeline.Entry, exports []pipeline.Pa
 
 // seriesOf groups exports by their variable values and the form of their key. Each group is sorted, and has
 // the first export of each key.
-func seriesOf(exports []pipeline.PastExport) (all [][]datedExport) {
+func seriesOf(exports []history.Export) (all [][]datedExport) {
 	for _, x := range exports {
 		key, isDated := datekey.Parse(x.Key)
 		if !isDated {

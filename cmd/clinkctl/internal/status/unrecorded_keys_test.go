@@ -6,7 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -32,16 +33,16 @@ func TestUnrecordedKeys(t *testing.T) {
 	}
 
 	for _, c := range cases {
-		var exports []pipeline.PastExport
-		var journals []pipeline.Entry
+		var exports []history.Export
+		var journals []runstore.Entry
 		for i, key := range strings.Fields(c.keys) {
 			began := start.Add(time.Duration(i) * time.Second)
 			run, err := runstate.NewToken(began, bytes.NewReader(make([]byte, 4)))
 			if err != nil {
 				t.Fatal(err)
 			}
-			exports = append(exports, pipeline.PastExport{Run: run, Key: c.prefix + key, Began: began})
-			journals = append(journals, pipeline.Entry{Run: run})
+			exports = append(exports, history.Export{Run: run, Key: c.prefix + key, Began: began})
+			journals = append(journals, runstore.Entry{Run: run})
 		}
 
 		var got []string

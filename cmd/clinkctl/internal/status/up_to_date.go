@@ -15,6 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/table/access"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -32,7 +33,7 @@ type idleNote struct {
 }
 
 // NoteUpToDate records the successes among results that left no run. Failures are only logged.
-func NoteUpToDate(e *pipeline.Engine, results []pipeline.Result, log *slog.Logger) {
+func NoteUpToDate(e *pipeline.Engine, results []outcome.Result, log *slog.Logger) {
 	for _, r := range results {
 		if !r.UpToDate || r.Blocked() {
 			continue

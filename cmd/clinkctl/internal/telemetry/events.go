@@ -13,7 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/status"
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -45,7 +45,7 @@ type Event struct {
 	Rejected  int64             `json:"rejected,omitempty"`
 	Bytes     int64             `json:"bytes,omitempty"`
 	Why       string            `json:"why,omitempty"`
-	Code      pipeline.Code     `json:"code,omitempty"`
+	Code      outcome.Code      `json:"code,omitempty"`
 	Error     string            `json:"error,omitempty"`
 	Next      string            `json:"next,omitempty"`
 	Export    runstate.Token    `json:"export,omitempty"` // with per-checkpoint commits
@@ -199,14 +199,14 @@ func (e *EventWriter) Record(s *runstate.State, r runstate.Record) {
 }
 
 // Results writes the events that have no journal record: failures and skipped runs.
-func (e *EventWriter) Results(at time.Time, results []pipeline.Result) {
+func (e *EventWriter) Results(at time.Time, results []outcome.Result) {
 	if e == nil {
 		return
 	}
 	for _, r := range results {
 		v := Event{At: at.UTC(), Job: r.Job, Run: r.Run, Key: r.Key}
 		switch {
-		case r.Code != pipeline.Done:
+		case r.Code != outcome.Done:
 			v.Event, v.Code, v.Error, v.Next = "failed", r.Code, r.WithoutValues().Error, r.Next
 		case r.UpToDate:
 			v.Event = "up_to_date"

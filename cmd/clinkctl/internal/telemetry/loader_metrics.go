@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/load"
 )
 
 // WriteLoaderMetrics reports a call of a loader beside the job's metrics file, which every run replaces. A
 // loader of a destination takes that directory's name for the job's. Failures are only logged.
-func WriteLoaderMetrics(e *pipeline.Engine, pattern string, s pipeline.LoaderStatus, code pipeline.Code) {
+func WriteLoaderMetrics(e *pipeline.Engine, pattern string, s load.Status, code outcome.Code) {
 	job := cmp.Or(s.Job, path.Base(s.Home))
 	labels := fmt.Sprintf(`{job="%s",clinkctl_job="%[1]s",loader="%s"}`, labelEscaper.Replace(job), s.Loader)
 

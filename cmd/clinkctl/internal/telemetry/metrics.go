@@ -17,13 +17,14 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 // jobMetrics holds one job's values for --metrics-file.
 type jobMetrics struct {
 	job             string
-	last            pipeline.Result // the command's last result
-	code            pipeline.Code
+	last            outcome.Result // the command's last result
+	code            outcome.Code
 	took            time.Duration
 	pending         int
 	failing         int       // sets of variable values whose latest attempt failed
@@ -69,28 +70,28 @@ var families = []struct {
 
 func seconds(t time.Time) (float64, bool) { return float64(t.Unix()), !t.IsZero() }
 
-func heldRows(r pipeline.Result) (float64, bool) {
+func heldRows(r outcome.Result) (float64, bool) {
 	if r.Held == nil {
 		return 0, false
 	}
 	return float64(r.Held.Rows), r.Held.Rows > 0
 }
 
-func retainedLog(r pipeline.Result) (float64, bool) {
+func retainedLog(r outcome.Result) (float64, bool) {
 	if r.Log == nil {
 		return 0, false
 	}
 	return float64(r.Log.Retained), true
 }
 
-func logExpiry(r pipeline.Result) (float64, bool) {
+func logExpiry(r outcome.Result) (float64, bool) {
 	if r.Log == nil || r.Log.Retention == nil {
 		return 0, false
 	}
 	return seconds(r.Log.Retention.Expires)
 }
 
-func logMargin(r pipeline.Result) (float64, bool) {
+func logMargin(r outcome.Result) (float64, bool) {
 	if r.Log == nil || r.Log.Margin == nil {
 		return 0, r.Log != nil && r.Log.Lost
 	}
@@ -156,8 +157,8 @@ func samplePrefix(name, job string) string {
 
 // Command is how a command has ended.
 type Command struct {
-	Results []pipeline.Result
-	Codes   map[string]pipeline.Code // the exit codes of the jobs whose results have none
+	Results []outcome.Result
+	Codes   map[string]outcome.Code // the exit codes of the jobs whose results have none
 	Verdict health.Verdict
 	Took    time.Duration
 }
@@ -177,7 +178,7 @@ func WriteMetrics(e *pipeline.Engine, pattern string, c Command) {
 			files[name] = append(files[name], jobMetrics{job: r.Job, took: c.Took, findings: c.Verdict.Findings, rejected: c.Verdict.Rejected})
 		}
 		m := &files[name][i]
-		m.last, m.code = r, pipeline.Worst(m.code, r.Code)
+		m.last, m.code = r, outcome.Worst(m.code, r.Code)
 		m.failedChecks = cmp.Or(cause.FailedCheck.DetailIn(string(r.Reason)), m.failedChecks)
 	}
 	for name, jobs := range files {
@@ -232,7 +233,7 @@ func (m *jobMetrics) addState(e *pipeline.Engine, before string) error {
 			m.losses, m.missed = m.losses+1, m.missed+loss.Rows
 		}
 		if r.Finished() {
-			if r.Code != pipeline.Done && len(r.Losses) == 0 {
+			if r.Code != outcome.Done && len(r.Losses) == 0 {
 				failing[fmt.Sprint(r.Variables)] = true
 			}
 			continue

@@ -14,14 +14,15 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
 func TestExposition(t *testing.T) {
 	at := time.Unix(1796002200, 0)
 	got := exposition([]jobMetrics{
-		{job: "orders", last: pipeline.Result{Rows: 1204331, Bytes: 98123456}, took: 72500 * time.Millisecond, success: at, losses: 1, missed: 7, rejected: 4},
-		{job: "invoices", code: pipeline.Incomplete, pending: 2, failing: 1, oldest: at, findings: []health.Finding{{Job: "invoices", Kind: health.MissingKey}}},
+		{job: "orders", last: outcome.Result{Rows: 1204331, Bytes: 98123456}, took: 72500 * time.Millisecond, success: at, losses: 1, missed: 7, rejected: 4},
+		{job: "invoices", code: outcome.Incomplete, pending: 2, failing: 1, oldest: at, findings: []health.Finding{{Job: "invoices", Kind: health.MissingKey}}},
 	})
 	want := `# HELP clinkctl_exit_code Exit code of the last command that worked on the job.
 # TYPE clinkctl_exit_code gauge
@@ -94,7 +95,7 @@ func TestMetricsOutliveTheState(t *testing.T) {
 	var log bytes.Buffer
 	e := &pipeline.Engine{FS: vfs.OS(), State: filepath.Join(dir, "state"), Log: slog.New(slog.NewTextHandler(&log, nil))}
 	e.Patience.Now = func() time.Time { return time.Unix(1796002200, 0) }
-	WriteMetrics(e, filepath.Join(dir, "{job}.prom"), Command{Results: []pipeline.Result{{Job: "orders", Code: pipeline.Unavailable}}, Took: time.Second})
+	WriteMetrics(e, filepath.Join(dir, "{job}.prom"), Command{Results: []outcome.Result{{Job: "orders", Code: outcome.Unavailable}}, Took: time.Second})
 	text, err := os.ReadFile(name)
 	if err != nil || !strings.Contains(string(text), line) || !strings.Contains(string(text), `clinkctl_exit_code{job="orders",clinkctl_job="orders"} 1`) || log.Len() > 0 {
 		t.Errorf("%v, %s: %s", err, log.String(), text)
@@ -102,7 +103,7 @@ func TestMetricsOutliveTheState(t *testing.T) {
 	if names, err := os.ReadDir(dir); err != nil || len(names) != 1 {
 		t.Errorf("there are %v, %v", names, err)
 	}
-	WriteMetrics(e, filepath.Join(dir, "none", "x.prom"), Command{Results: []pipeline.Result{{Job: "orders"}}, Took: time.Second})
+	WriteMetrics(e, filepath.Join(dir, "none", "x.prom"), Command{Results: []outcome.Result{{Job: "orders"}}, Took: time.Second})
 	if !strings.Contains(log.String(), "cannot write all metrics") {
 		t.Errorf("that they cannot be written is not told: %s", log.String())
 	}

@@ -10,19 +10,21 @@ import (
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/verify"
 )
 
 var labelEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 // WriteVerifyMetrics reports a comparison of tables beside the job's metrics file, which every run
 // replaces. Failures are only logged.
-func WriteVerifyMetrics(e *pipeline.Engine, pattern, job string, code pipeline.Code, verdict health.Verdict, tables []pipeline.ComparedTable) {
+func WriteVerifyMetrics(e *pipeline.Engine, pattern, job string, code outcome.Code, verdict health.Verdict, tables []verify.ComparedTable) {
 	var text strings.Builder
 	gauge := func(name, help string) string {
 		fmt.Fprintf(&text, "# HELP %s %s\n# TYPE %s gauge\n", name, help, name)
 		return samplePrefix(name, job)
 	}
-	compared := slices.DeleteFunc(slices.Clone(tables), func(t pipeline.ComparedTable) bool { return t.Skipped != "" })
+	compared := slices.DeleteFunc(slices.Clone(tables), func(t verify.ComparedTable) bool { return t.Skipped != "" })
 	fmt.Fprintf(&text, "%s%d\n", gauge("clinkctl_verify_exit_code", "Exit code of the job's last comparison with its source."), code)
 	fmt.Fprintf(&text, "%s%d\n", gauge("clinkctl_verify_timestamp_seconds", "Time at which that comparison ended."), e.Patience.Now().Unix())
 	fmt.Fprintf(&text, "%s%d\n", gauge("clinkctl_verify_skipped_tables", "Tables that it skipped."), len(tables)-len(compared))

@@ -22,7 +22,8 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/retry"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -100,7 +101,7 @@ func (s *scheduler) Start(ctx context.Context, id string, submit func() (wiring.
 		}
 		if err != nil {
 			err = fmt.Errorf("%w; it may have started, so repeat the command", s.explain("start the workflow", err))
-			return w, &pipeline.Failure{Code: pipeline.Incomplete, Err: err}
+			return w, &outcome.Failure{Code: outcome.Incomplete, Err: err}
 		}
 	}
 	info := found.GetWorkflowExecutionInfo()
@@ -182,7 +183,7 @@ func (s *scheduler) result(ctx context.Context, id, runID string, value any) err
 		if failed, ok := errors.AsType[*temporal.WorkflowExecutionError](err); ok {
 			why := errors.New(reason(failed))
 			if isDecline(failed) {
-				why = fmt.Errorf("%w%.0w", why, pipeline.ErrDeclined)
+				why = fmt.Errorf("%w%.0w", why, cluster.ErrDeclined)
 			}
 			return fmt.Errorf("workflow %s: %w", id, why)
 		}

@@ -14,10 +14,10 @@ import (
 	"go.temporal.io/api/enums/v1"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
 )
 
-func (s *scheduler) Dispatch(ctx context.Context, export wiring.Export, task pipeline.TaskRef) error {
+func (s *scheduler) Dispatch(ctx context.Context, export wiring.Export, task cluster.TaskRef) error {
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), outageLimit)
 	defer cancel()
 	return s.dispatch(bounded, ctx, export, task)
@@ -25,7 +25,7 @@ func (s *scheduler) Dispatch(ctx context.Context, export wiring.Export, task pip
 
 // dispatch runs a task's workflow. Once wanted ends, it cancels the workflow and waits for at most a
 // lease, so that the task's last checkpoint is kept and a cleanup finds all of its files.
-func (s *scheduler) dispatch(ctx, wanted context.Context, export wiring.Export, task pipeline.TaskRef) error {
+func (s *scheduler) dispatch(ctx, wanted context.Context, export wiring.Export, task cluster.TaskRef) error {
 	id := fmt.Sprintf("clinkctl-%s-%s-%d", task.Job, task.Run, task.Subtask)
 	run, err := s.client.ExecuteWorkflow(ctx, s.startOptions(id, export), taskType, export, task)
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *scheduler) Workers(ctx context.Context) (slots []int, _ error) {
 	return slots, nil
 }
 
-// slotCounter returns a pipeline.Coordination.Slots that asks the server once per checkPeriod.
+// slotCounter returns a cluster.Coordination.Slots that asks the server once per checkPeriod.
 func (s *scheduler) slotCounter(ctx context.Context) func() int {
 	var mu sync.Mutex
 	var asked time.Time

@@ -16,7 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/retry"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -87,7 +87,7 @@ func (a activities) unlessDeclined(export wiring.Export, work func() error) erro
 		return earlier.(error)
 	}
 	err := work()
-	if errors.Is(err, pipeline.ErrDeclined) {
+	if errors.Is(err, cluster.ErrDeclined) {
 		err = temporal.NewApplicationError(err.Error(), declineType)
 		a.declined.Store(export.Submission, err)
 		time.AfterFunc(export.Lease, func() { a.declined.Delete(export.Submission) })
@@ -106,7 +106,7 @@ func (a activities) coordinate(ctx context.Context, export wiring.Export, retry 
 			switch {
 			case errors.As(err, &failed):
 				return nil
-			case err == nil || errors.Is(err, pipeline.ErrInterrupted) || errors.Is(err, pipeline.ErrDeclined):
+			case err == nil || errors.Is(err, cluster.ErrInterrupted) || errors.Is(err, cluster.ErrDeclined):
 				return err
 			}
 			return temporal.NewApplicationError("the workers cannot use the state; check their credentials and endpoint: "+err.Error(), declineType)
@@ -121,18 +121,18 @@ func (a activities) coordinate(ctx context.Context, export wiring.Export, retry 
 // outageLeases is how long a coordinator waits for a server that is down.
 const outageLeases = 5
 
-func (a activities) coordination(ctx, stop context.Context, export wiring.Export, retry bool) pipeline.Coordination {
+func (a activities) coordination(ctx, stop context.Context, export wiring.Export, retry bool) cluster.Coordination {
 	info := activity.GetInfo(ctx)
-	return pipeline.Coordination{
+	return cluster.Coordination{
 		Workflow:    runstate.Workflow{ID: info.WorkflowExecution.ID, Submission: export.Submission},
 		Retry:       retry || info.Attempt > 1,
 		MayDecline:  export.MayDecline,
 		OutageLimit: outageLeases * export.Lease,
 		Slots:       a.slotCounter(ctx),
-		Dispatch: func(wanted context.Context, task pipeline.TaskRef) error {
+		Dispatch: func(wanted context.Context, task cluster.TaskRef) error {
 			return a.dispatch(ctx, wanted, export, task)
 		},
-		RunHere: func(wanted context.Context, task pipeline.TaskRef) error {
+		RunHere: func(wanted context.Context, task cluster.TaskRef) error {
 			stop, cancel := context.WithCancel(stop)
 			defer cancel()
 			defer context.AfterFunc(wanted, cancel)()
@@ -141,7 +141,7 @@ func (a activities) coordination(ctx, stop context.Context, export wiring.Export
 	}
 }
 
-func (a activities) stage(ctx context.Context, export wiring.Export, task pipeline.TaskRef) error {
+func (a activities) stage(ctx context.Context, export wiring.Export, task cluster.TaskRef) error {
 	run := func() error {
 		return a.heartbeating(ctx, func(ctx, stop context.Context) error { return a.worker.RunTask(ctx, stop, export, task) })
 	}

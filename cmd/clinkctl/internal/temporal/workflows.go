@@ -16,7 +16,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
 )
 
 // Workflow and activity types.
@@ -85,7 +85,7 @@ func isDecline(err error) bool {
 }
 
 // taskWorkflow executes a task once. The coordinator retries under a new subtask number.
-func taskWorkflow(ctx workflow.Context, export wiring.Export, task pipeline.TaskRef) error {
+func taskWorkflow(ctx workflow.Context, export wiring.Export, task cluster.TaskRef) error {
 	return workflow.ExecuteActivity(withActivity(ctx, stageQueue, export.Lease, 1), stageType, export, task).Get(ctx, nil)
 }
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/retry"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/records/history"
 )
 
 // ActivityDisplay shows the progress of a command that has no run, such as verify.
@@ -19,7 +19,7 @@ type ActivityDisplay struct {
 }
 
 // Show displays activity periodically until ctx ends. The caller clears the terminal's live area.
-func (d ActivityDisplay) Show(ctx context.Context, kind ProgressKind, activity *pipeline.Activity) {
+func (d ActivityDisplay) Show(ctx context.Context, kind ProgressKind, activity *history.Activity) {
 	kind, period := kind.resolve(d.Terminal), RefreshPeriod
 	if kind == ProgressLines {
 		period = LinePeriod
@@ -29,7 +29,7 @@ func (d ActivityDisplay) Show(ctx context.Context, kind ProgressKind, activity *
 	}
 }
 
-func (d ActivityDisplay) showOnce(kind ProgressKind, activity *pipeline.Activity) {
+func (d ActivityDisplay) showOnce(kind ProgressKind, activity *history.Activity) {
 	step, done, total := activity.Snapshot()
 	text := step
 	if total > 0 {

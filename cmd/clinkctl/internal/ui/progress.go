@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -46,7 +47,7 @@ func (k ProgressKind) resolve(t *Terminal) ProgressKind {
 // ProgressReporter displays an engine's progress and saves it in the current run's directory.
 type ProgressReporter struct {
 	engine   *pipeline.Engine
-	progress func() pipeline.Snapshot
+	progress func() outcome.Snapshot
 	monitor  *stall.Monitor // may be nil
 	kind     ProgressKind
 	err      *Terminal
@@ -124,7 +125,7 @@ func (w *ProgressReporter) MirrorRun(dir string) {
 }
 
 // Snapshot returns the progress of the current export.
-func (w *ProgressReporter) Snapshot() pipeline.Snapshot {
+func (w *ProgressReporter) Snapshot() outcome.Snapshot {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.chain.handsOver {
@@ -152,17 +153,17 @@ func (w *ProgressReporter) Close() {
 }
 
 // EndRun records that work on the current run has ended.
-func (w *ProgressReporter) EndRun(r pipeline.Result) {
+func (w *ProgressReporter) EndRun(r outcome.Result) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.chain.handsOver = w.chain.more && r.Outcome == runstate.Done; w.chain.handsOver {
 		w.chain.earlier = w.chain.add(w.progress())
-	} else if r.Code != pipeline.Locked { // otherwise the lock's owner reports progress
+	} else if r.Code != outcome.Locked { // otherwise the lock's owner reports progress
 		w.show(&r)
 	}
 
-	if o := w.progress().Overall; o != nil && r.Code == pipeline.Done {
-		if o.Phase == pipeline.PhaseCatchingUp || o.Phase == pipeline.PhaseComparing {
+	if o := w.progress().Overall; o != nil && r.Code == outcome.Done {
+		if o.Phase == outcome.PhaseCatchingUp || o.Phase == outcome.PhaseComparing {
 			w.lastStep = w.dir
 		}
 	}
@@ -190,7 +191,7 @@ func (w *ProgressReporter) loop() {
 }
 
 // show reports progress once. left is the final result, if there is one. The caller holds w.mu.
-func (w *ProgressReporter) show(left *pipeline.Result) {
+func (w *ProgressReporter) show(left *outcome.Result) {
 	dir := cmp.Or(w.dir, w.lastStep)
 	if dir == "" {
 		return

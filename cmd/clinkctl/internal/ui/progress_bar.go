@@ -8,7 +8,7 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -19,7 +19,7 @@ func (s Screen) Bars(name string, p *Progress, most int) []string {
 	switch {
 	case p.Decision == runstate.Abort:
 		return []string{Shorten(name+"  aborting", s.Width-1)}
-	case p.Overall != nil && p.Overall.Phase != pipeline.PhaseReading:
+	case p.Overall != nil && p.Overall.Phase != outcome.PhaseReading:
 		return s.barLines([]barLine{overallLine(name, p)})
 	case p.Decision == runstate.Commit:
 		return s.barLines([]barLine{{name, p.Published, p.Artifacts,

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/rivo/uniseg"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -39,9 +39,9 @@ func TestBars(t *testing.T) {
 			"orders      49% [============>..............]  12.3k rows   100MB  14.0MB/s  7s left   1 checkpoint",
 			"subtask 0   33% [=======>...................]      0 rows  33.3MB  7.00MB/s  9s left  0 checkpoints",
 			"subtask 1   66% [================>..........]  12.3k rows  66.7MB  7.00MB/s  4s left   1 checkpoint"}},
-		"publishing": {&Progress{Snapshot: pipeline.Snapshot{Decision: runstate.Commit, Artifacts: 8, Published: 2}}, []string{
+		"publishing": {&Progress{Snapshot: outcome.Snapshot{Decision: runstate.Commit, Artifacts: 8, Published: 2}}, []string{
 			"orders   25% [=========>..............................]  2 of 8 files published"}},
-		"aborting":    {&Progress{Snapshot: pipeline.Snapshot{Decision: runstate.Abort}}, []string{"orders  aborting"}},
+		"aborting":    {&Progress{Snapshot: outcome.Snapshot{Decision: runstate.Abort}}, []string{"orders  aborting"}},
 		"nothing yet": {&Progress{}, nil},
 	} {
 		if diff := cmp.Diff(c.want, s.Bars("orders", c.p, 12)); diff != "" {
@@ -75,7 +75,7 @@ func TestRateMeter(t *testing.T) {
 	at := time.Date(2026, 11, 30, 1, 30, 0, 0, time.UTC)
 	var rate int64
 	for n := range 100 { // the first half is read at 10 bytes a second, and then nothing is
-		rate, _ = p.update(at.Add(time.Duration(n)*time.Second), pipeline.Snapshot{Share: share(1000, min(500, int64(n)*10), 0, 0)})
+		rate, _ = p.update(at.Add(time.Duration(n)*time.Second), outcome.Snapshot{Share: share(1000, min(500, int64(n)*10), 0, 0)})
 		if n > 0 && n <= 50 && rate != 10 || n == 0 && rate != 0 {
 			t.Errorf("after %d seconds the rate is %d", n, rate)
 		}

@@ -3,16 +3,16 @@ package ui
 import (
 	"slices"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // chainProgress joins the links of an export that commits per checkpoint into one progress report.
 type chainProgress struct {
-	export    runstate.Token    // "" unless the current run is a link
-	handsOver bool              // the last link ended successfully, and the next run is its successor
-	more      bool              // the current link's commit does not complete the export
-	earlier   pipeline.Snapshot // as of the end of the previous link
+	export    runstate.Token   // "" unless the current run is a link
+	handsOver bool             // the last link ended successfully, and the next run is its successor
+	more      bool             // the current link's commit does not complete the export
+	earlier   outcome.Snapshot // as of the end of the previous link
 }
 
 // record notes the state of the current run.
@@ -24,7 +24,7 @@ func (c *chainProgress) record(s *runstate.State) {
 }
 
 // add returns the progress of the export, given that of its current link.
-func (c *chainProgress) add(now pipeline.Snapshot) pipeline.Snapshot {
+func (c *chainProgress) add(now outcome.Snapshot) outcome.Snapshot {
 	if c.more {
 		now.Decision = runstate.Undecided
 	}
@@ -38,7 +38,7 @@ func (c *chainProgress) add(now pipeline.Snapshot) pipeline.Snapshot {
 	subtasks := slices.Clone(before.Subtasks)
 	for i, s := range now.Subtasks {
 		if i == len(subtasks) {
-			subtasks = append(subtasks, pipeline.Share{})
+			subtasks = append(subtasks, outcome.Share{})
 		}
 		subtasks[i] = addShare(subtasks[i], s)
 	}
@@ -47,6 +47,6 @@ func (c *chainProgress) add(now pipeline.Snapshot) pipeline.Snapshot {
 }
 
 // addShare extends before with now, whose Total is what remained to be read.
-func addShare(before, now pipeline.Share) pipeline.Share {
-	return pipeline.Share{Total: before.Bytes + now.Total, Bytes: before.Bytes + now.Bytes, Rows: before.Rows + now.Rows, Units: before.Units + now.Units}
+func addShare(before, now outcome.Share) outcome.Share {
+	return outcome.Share{Total: before.Bytes + now.Total, Bytes: before.Bytes + now.Bytes, Rows: before.Rows + now.Rows, Units: before.Units + now.Units}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -22,11 +22,11 @@ type Progress struct {
 	Process int       `json:"process"`
 	Left    bool      `json:"left,omitempty"` // the process has released the run
 	// Set if the run was released incomplete.
-	Code  pipeline.Code `json:"code,omitempty"`
-	Error string        `json:"error,omitempty"`
-	Cause string        `json:"cause,omitempty"`
-	Next  string        `json:"next,omitempty"`
-	pipeline.Snapshot
+	Code  outcome.Code `json:"code,omitempty"`
+	Error string       `json:"error,omitempty"`
+	Cause string       `json:"cause,omitempty"`
+	Next  string       `json:"next,omitempty"`
+	outcome.Snapshot
 	Rate     int64         `json:"bytes_per_second"`
 	Subtasks []ShareRate   `json:"subtasks,omitempty"`
 	Stall    *stall.Report `json:"stall,omitempty"`

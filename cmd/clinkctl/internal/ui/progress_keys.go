@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 // KeysBar is the progress bar of a backfill.
@@ -15,7 +15,7 @@ type KeysBar struct {
 	keys     int
 	now      func() time.Time
 	began    time.Time
-	current  atomic.Pointer[pipeline.Progress]
+	current  atomic.Pointer[outcome.Progress]
 }
 
 // NewKeysBar returns a bar for that many keys, or nil if kind does not draw one on t.
@@ -28,7 +28,7 @@ func NewKeysBar(t *Terminal, kind ProgressKind, job string, keys int, now func()
 
 // Show draws the bar for a key that follows done others, until clear is called.
 func (b *KeysBar) Show(key string, done, failed int) (clear func()) {
-	b.current.Store(&pipeline.Progress{})
+	b.current.Store(&outcome.Progress{})
 	draw := func() {
 		s, _ := b.terminal.Screen()
 		b.terminal.Draw(b.lines(s, key, done, failed))
@@ -42,7 +42,7 @@ func (b *KeysBar) Show(key string, done, failed int) (clear func()) {
 }
 
 // Follow adds the progress of the current key to the bar. b may be nil.
-func (b *KeysBar) Follow(p *pipeline.Progress) {
+func (b *KeysBar) Follow(p *outcome.Progress) {
 	if b != nil {
 		b.current.Store(p)
 	}

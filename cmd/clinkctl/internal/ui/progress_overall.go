@@ -5,14 +5,14 @@ import (
 	"math"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 // overallLine is the bar of a report that has Overall.
 func overallLine(name string, p *Progress) barLine {
 	o := p.Overall
 	rows := FormatSI(o.RowsRead) + " rows read"
-	if o.Phase != pipeline.PhaseReading && o.RowsLoaded > 0 {
+	if o.Phase != outcome.PhaseReading && o.RowsLoaded > 0 {
 		rows = FormatSI(o.RowsLoaded) + " rows loaded"
 	}
 	return barLine{name, o.Percent, 100, []string{string(o.Phase), "", rows, p.Remaining(), ""}}
@@ -31,13 +31,13 @@ func overallAttributes(p *Progress) []any {
 // forecast estimates the time left from this command's own progress. It measures reading and loading
 // separately, since they alternate and one can be many times slower.
 type forecast struct {
-	last             *pipeline.Overall
+	last             *outcome.Overall
 	at               time.Time // of last
 	reading, loading pace
 }
 
 // update takes the latest progress, which may be nil. It returns the seconds left, or 0 if unknown.
-func (f *forecast) update(now time.Time, o *pipeline.Overall) int64 {
+func (f *forecast) update(now time.Time, o *outcome.Overall) int64 {
 	if o == nil {
 		return 0
 	}
@@ -51,9 +51,9 @@ func (f *forecast) update(now time.Time, o *pipeline.Overall) int64 {
 
 	// Each step catches up and commits, so that time counts. What precedes the copy does not recur.
 	switch last.Phase {
-	case pipeline.PhaseLoading, pipeline.PhaseCommitting:
+	case outcome.PhaseLoading, outcome.PhaseCommitting:
 		f.loading.spend(took)
-	case pipeline.PhaseReading:
+	case outcome.PhaseReading:
 		f.reading.spend(took)
 	default:
 		if f.reading.done > 0 {
@@ -69,7 +69,7 @@ func (f *forecast) update(now time.Time, o *pipeline.Overall) int64 {
 		loading = f.reading
 	}
 	seconds := f.reading.secondsFor(1-o.Read) + loading.secondsFor(1-o.Loaded)
-	if seconds > maxForecast.Seconds() || o.Phase == pipeline.PhaseDone {
+	if seconds > maxForecast.Seconds() || o.Phase == outcome.PhaseDone {
 		return 0
 	}
 	return int64(math.Ceil(seconds))

@@ -5,15 +5,15 @@ import (
 	"testing"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
 // tick reports the given percentages a second later.
-func (w *watched) tick(phase pipeline.Phase, read, loaded float64) {
+func (w *watched) tick(phase outcome.Phase, read, loaded float64) {
 	w.now = w.now.Add(time.Second)
-	w.is.Overall = &pipeline.Overall{
+	w.is.Overall = &outcome.Overall{
 		Phase: phase, Percent: int64(read+loaded) / 2, Read: read / 100, Loaded: loaded / 100,
 		RowsRead: int64(read), RowsLoaded: int64(loaded),
 	}
@@ -24,9 +24,9 @@ func TestSlowLoadHasItsOwnForecast(t *testing.T) {
 	w, dir := watching(t, ProgressNone), runDir(t)
 	w.is.Share = share(70, 70, 100, 1)
 	w.StartRun(dir)
-	w.tick(pipeline.PhaseReading, 0, 0)
+	w.tick(outcome.PhaseReading, 0, 0)
 	for i := range 11 {
-		w.tick(pipeline.PhaseLoading, 100, 7*float64(i))
+		w.tick(outcome.PhaseLoading, 100, 7*float64(i))
 	}
 
 	p := ReadProgress(vfs.OS(), dir)
@@ -47,11 +47,11 @@ func TestShortStepsAreLogged(t *testing.T) {
 	for done := 60.0; done < 80; done++ {
 		dir = runDir(t)
 		w.StartRun(dir)
-		w.tick(pipeline.PhaseReading, done+0.5, done)
-		w.tick(pipeline.PhaseLoading, done+1, done+0.5)
-		w.is.Overall = &pipeline.Overall{Phase: pipeline.PhaseCatchingUp, Read: (done + 1) / 100, Loaded: (done + 1) / 100}
-		w.EndRun(pipeline.Result{Outcome: runstate.Done})
-		w.tick(pipeline.PhaseCatchingUp, done+1, done+1)
+		w.tick(outcome.PhaseReading, done+0.5, done)
+		w.tick(outcome.PhaseLoading, done+1, done+0.5)
+		w.is.Overall = &outcome.Overall{Phase: outcome.PhaseCatchingUp, Read: (done + 1) / 100, Loaded: (done + 1) / 100}
+		w.EndRun(outcome.Result{Outcome: runstate.Done})
+		w.tick(outcome.PhaseCatchingUp, done+1, done+1)
 	}
 
 	lines := strings.Split(strings.TrimSpace(w.out.String()), "\n")

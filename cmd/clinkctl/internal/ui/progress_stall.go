@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
@@ -18,7 +19,7 @@ const MonitoringDir = "monitoring"
 func WatchStalls(ctx context.Context, e *pipeline.Engine) (_ context.Context, _ *stall.Monitor, stop func()) {
 	ctx, monitor := stall.New(ctx, e.Log, e.Patience.Now)
 	stall.Wait(ctx, "access the state in", e.Home) // whenever nothing else is named
-	var last pipeline.Share
+	var last outcome.Share
 	return ctx, monitor, OnRefresh(func() {
 		if now := e.Progress.Snapshot().Share; now != last {
 			last = now

@@ -4,11 +4,11 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 // tableLines renders in at most `most` lines how many tables are done, and which are being read.
-func (s Screen) tableLines(p *pipeline.TableProgress, most int) []string {
+func (s Screen) tableLines(p *outcome.TableProgress, most int) []string {
 	if most < 1 {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (s Screen) tableLines(p *pipeline.TableProgress, most int) []string {
 }
 
 // tableAttributes returns what a logged progress line says about the tables, which may be nil.
-func tableAttributes(p *pipeline.TableProgress) []any {
+func tableAttributes(p *outcome.TableProgress) []any {
 	if p == nil {
 		return nil
 	}

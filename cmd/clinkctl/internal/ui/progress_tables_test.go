@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -16,7 +16,7 @@ func TestProgressOfManyTables(t *testing.T) {
 		b.Streams = append(b.Streams, runstate.Stream{Table: fmt.Sprint("t", i)})
 		b.Splits = append(b.Splits, runstate.Split{To: runstate.Unknown, Stream: i + 1}, runstate.Split{To: runstate.Unknown, Stream: i + 1})
 	}
-	state, progress := &runstate.State{Begun: b}, &pipeline.Progress{}
+	state, progress := &runstate.State{Begun: b}, &outcome.Progress{}
 	progress.Begin(state)
 	for split := range b.Splits {
 		progress.Assign(split, 10)
@@ -25,7 +25,7 @@ func TestProgressOfManyTables(t *testing.T) {
 		progress.Read(split, 10, 2)
 		progress.Follow(state, runstate.Record{Prepared: &runstate.Unit{Subtask: split, Ranges: []runstate.Range{{Split: split, To: 2, End: true}}}})
 	}
-	client := &pipeline.Progress{} // of a cluster
+	client := &outcome.Progress{} // of a cluster
 	client.Mirror(progress.Snapshot())
 	p := &Progress{Snapshot: client.Snapshot()}
 	if len(p.Snapshot.Subtasks) != 1 || p.Share != share(20000, 40, 8, 4) {
@@ -51,7 +51,7 @@ func TestFinishedTablesCountAsRead(t *testing.T) {
 		b.Streams = append(b.Streams, runstate.Stream{Table: fmt.Sprint("t", i)})
 		b.Splits = append(b.Splits, runstate.Split{To: runstate.Unknown, Stream: i + 1})
 	}
-	state, progress := &runstate.State{Begun: b}, &pipeline.Progress{}
+	state, progress := &runstate.State{Begun: b}, &outcome.Progress{}
 	progress.Begin(state)
 	for split := range b.Splits {
 		progress.Assign(split, 100_000)

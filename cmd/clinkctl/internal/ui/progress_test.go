@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
@@ -21,15 +22,15 @@ type watched struct {
 	*ProgressReporter
 	out bytes.Buffer
 	now time.Time
-	is  pipeline.Snapshot
+	is  outcome.Snapshot
 }
 
 func watching(t *testing.T, kind ProgressKind) *watched {
 	t.Helper()
 	w := &watched{now: time.Date(2026, 11, 30, 1, 30, 0, 0, time.UTC)}
-	e := &pipeline.Engine{Progress: &pipeline.Progress{}, Patience: publish.RetryPolicy{Now: func() time.Time { return w.now }}}
+	e := &pipeline.Engine{Progress: &outcome.Progress{}, Patience: publish.RetryPolicy{Now: func() time.Time { return w.now }}}
 	line := &Terminal{out: &w.out}
-	w.ProgressReporter = &ProgressReporter{engine: e, progress: func() pipeline.Snapshot { return w.is }, kind: kind, err: line,
+	w.ProgressReporter = &ProgressReporter{engine: e, progress: func() outcome.Snapshot { return w.is }, kind: kind, err: line,
 		screen: func() Screen { return Screen{Width: 80, Height: 24} }, log: slog.New(slog.NewTextHandler(line, nil))}
 	return w
 }
@@ -43,8 +44,8 @@ func runDir(t *testing.T) string {
 	return dir
 }
 
-func share(total, read, rows, units int64) pipeline.Share {
-	return pipeline.Share{Total: total, Bytes: read, Rows: rows, Units: units}
+func share(total, read, rows, units int64) outcome.Share {
+	return outcome.Share{Total: total, Bytes: read, Rows: rows, Units: units}
 }
 
 func TestProgressLines(t *testing.T) {
@@ -65,7 +66,7 @@ func TestProgressLines(t *testing.T) {
 	if p == nil || p.Rows != 5 || p.Left || !p.At.Equal(w.now) || p.Job != "orders" || p.Run != filepath.Base(dir) {
 		t.Errorf("the file says %+v", p)
 	}
-	w.show(&pipeline.Result{})
+	w.show(&outcome.Result{})
 	if p := ReadProgress(vfs.OS(), dir); p == nil || !p.Left {
 		t.Errorf("in the end the file says %+v", p)
 	}
@@ -92,12 +93,12 @@ func (w *watched) lineOnly() {
 
 func TestProgressJSON(t *testing.T) {
 	w := watching(t, ProgressJSON)
-	w.is = pipeline.Snapshot{Share: share(100, 0, 0, 0), Kept: 50, Subtasks: []pipeline.Share{share(60, 0, 0, 0), share(40, 0, 0, 0)}}
+	w.is = outcome.Snapshot{Share: share(100, 0, 0, 0), Kept: 50, Subtasks: []outcome.Share{share(60, 0, 0, 0), share(40, 0, 0, 0)}}
 	w.StartRun(runDir(t))
 	w.now = w.now.Add(2 * time.Second)
-	w.is = pipeline.Snapshot{Share: share(100, 30, 7, 1), Kept: 50, Subtasks: []pipeline.Share{share(60, 20, 4, 1), share(40, 10, 3, 0)}}
+	w.is = outcome.Snapshot{Share: share(100, 30, 7, 1), Kept: 50, Subtasks: []outcome.Share{share(60, 20, 4, 1), share(40, 10, 3, 0)}}
 	w.show(nil)
-	w.show(&pipeline.Result{})
+	w.show(&outcome.Result{})
 	lines := strings.Split(strings.TrimSpace(w.out.String()), "\n")
 	for _, line := range lines {
 		if !json.Valid([]byte(line)) {
@@ -132,7 +133,7 @@ func TestBarAndLog(t *testing.T) {
 	}
 	w.log.Info("something happens")
 	w.now = w.now.Add(time.Second)
-	w.is.Subtasks = []pipeline.Share{share(50, 25, 3, 0), share(50, 25, 4, 0)}
+	w.is.Subtasks = []outcome.Share{share(50, 25, 3, 0), share(50, 25, 4, 0)}
 	w.show(nil)
 	w.log.Info("something else")
 	got := (&fakeScreen{width: 80}).show(w.out.String())

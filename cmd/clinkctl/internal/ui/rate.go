@@ -3,12 +3,12 @@ package ui
 import (
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 // ShareRate is a share of the source with its read rate.
 type ShareRate struct {
-	pipeline.Share
+	outcome.Share
 	Rate int64 `json:"bytes_per_second"` // moving average
 }
 
@@ -22,14 +22,14 @@ type rateMeter struct{ samples []rateSample }
 
 type rateSample struct {
 	at time.Time
-	pipeline.Snapshot
+	outcome.Snapshot
 }
 
 // rateWindow is the averaging period, which smooths bursty reads.
 const rateWindow = 15 * time.Second
 
 // update adds a snapshot, which must be the latest, and returns the rates in bytes per second.
-func (p *rateMeter) update(at time.Time, now pipeline.Snapshot) (whole int64, subtasks []ShareRate) {
+func (p *rateMeter) update(at time.Time, now outcome.Snapshot) (whole int64, subtasks []ShareRate) {
 	p.samples = append(p.samples, rateSample{at, now})
 	for len(p.samples) > 2 && at.Sub(p.samples[1].at) >= rateWindow {
 		p.samples = p.samples[1:]

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -19,7 +19,7 @@ type Scheduler interface {
 	// Wait returns the result of Worker.Coordinate, even after an ExportError. Ending ctx does not affect the workflow.
 	Wait(ctx context.Context, w Workflow) (string, error)
 	// Dispatch has some worker call Worker.RunTask, and waits for it. Ending ctx withdraws the task.
-	Dispatch(ctx context.Context, export Export, task pipeline.TaskRef) error
+	Dispatch(ctx context.Context, export Export, task cluster.TaskRef) error
 	// Workers returns the number of tasks that each polling worker can run at once, or 0 if it does not say.
 	Workers(ctx context.Context) ([]int, error)
 	// Serve runs a worker until stop closes and its work has drained, or ctx ends.
@@ -39,7 +39,7 @@ type Export struct {
 	State      json.RawMessage `json:"state"` // a plan.Location
 	Lease      time.Duration   `json:"lease_ns"`
 	Submission runstate.Token  `json:"submission"`
-	// MayDecline is set by a workflow that will offer the export again. See pipeline.Coordination.
+	// MayDecline is set by a workflow that will offer the export again. See cluster.Coordination.
 	MayDecline bool `json:"may_decline,omitempty"`
 }
 
@@ -57,10 +57,10 @@ type Workflow struct {
 }
 
 // Worker is what a worker process does. Both functions end gracefully when stop does, and at once
-// when ctx does. Either may return pipeline.ErrDeclined.
+// when ctx does. Either may return cluster.ErrDeclined.
 type Worker struct {
-	Coordinate func(ctx, stop context.Context, export Export, c pipeline.Coordination) (string, error)
-	RunTask    func(ctx, stop context.Context, export Export, task pipeline.TaskRef) error
+	Coordinate func(ctx, stop context.Context, export Export, c cluster.Coordination) (string, error)
+	RunTask    func(ctx, stop context.Context, export Export, task cluster.TaskRef) error
 
 	MaxExports, MaxTasks int // concurrent calls of each
 }

@@ -13,7 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"
@@ -22,7 +22,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Wiring is everything a command takes from outside. It implements pipeline.Catalog.
+// Wiring is everything a command takes from outside. It implements process.Catalog.
 type Wiring struct {
 	FS         vfs.FS    // holds the local state directory
 	Random     io.Reader // must be cryptographically secure
@@ -68,7 +68,7 @@ func (w Wiring) Getenv(name string) string {
 	return ""
 }
 
-var _ pipeline.Catalog = Wiring{}
+var _ process.Catalog = Wiring{}
 
 // Backend finds the backend of a destination by its scheme.
 func (w Wiring) Backend(to string) (stage.Backend, error) {

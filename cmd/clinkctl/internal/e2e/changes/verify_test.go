@@ -18,7 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/command/verify"
 )
 
 func (j *job) hasMirror() bool { return j.Env["MIRROR"]+j.Env["MYSQL"] != "" }
@@ -31,7 +31,7 @@ func (c *copier) verify() harness.Result {
 	return c.Call(production.Wiring(), c.arguments("verify --source --json")...)
 }
 
-func verification(t *testing.T, r harness.Result) (v pipeline.Verification) {
+func verification(t *testing.T, r harness.Result) (v verify.Verification) {
 	t.Helper()
 	if err := json.Unmarshal([]byte(r.Out), &v); err != nil || len(v.Tables) == 0 {
 		t.Fatalf("no tables were compared: %s%s", r.Out, r.Err)
@@ -71,7 +71,7 @@ func assertSettled(t *testing.T, r harness.Result) {
 // assertCounts compares a table's equal, missing, extra, altered, set-aside and kept rows at every destination.
 func assertCounts(t *testing.T, r harness.Result, name string, want ...int64) {
 	t.Helper()
-	tables := slices.DeleteFunc(verification(t, r).Tables, func(c pipeline.ComparedTable) bool { return !strings.HasSuffix(c.Table, name) })
+	tables := slices.DeleteFunc(verification(t, r).Tables, func(c verify.ComparedTable) bool { return !strings.HasSuffix(c.Table, name) })
 	if len(tables) == 0 {
 		t.Errorf("%s was not compared", name)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
 
 // cursorJob is an incremental job whose rows have an id column.
@@ -18,7 +18,7 @@ type cursorJob struct {
 	db        *database
 	args      []string
 	name, out string
-	last      pipeline.Result
+	last      outcome.Result
 }
 
 // cursorJob returns a job that reads t, unless args name another source. The URL comes from a
@@ -49,7 +49,7 @@ func (j *cursorJob) exits(code int, ids string, args ...string) harness.Result {
 	t := j.db.T
 	t.Helper()
 	r := j.db.call(code, slices.Concat(j.args, args, []string{"--json", "--metrics-file", j.db.Path(j.name + ".prom")})...)
-	var report struct{ Results []pipeline.Result }
+	var report struct{ Results []outcome.Result }
 	check(t, json.Unmarshal([]byte(r.Out), &report))
 	j.last = report.Results[len(report.Results)-1]
 	var got []int

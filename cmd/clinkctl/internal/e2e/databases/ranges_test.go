@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
-	"github.com/clinkctl/clinkctl/pipeline"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -74,9 +74,9 @@ func (db *database) hasOneTo(column string, n int) {
 	}
 }
 
-func (db *database) results(code int, args ...string) []pipeline.Result {
+func (db *database) results(code int, args ...string) []outcome.Result {
 	db.T.Helper()
-	var report struct{ Results []pipeline.Result }
+	var report struct{ Results []outcome.Result }
 	check(db.T, json.Unmarshal([]byte(db.call(code, append(args, "--json")...).Out), &report))
 	return report.Results
 }

@@ -22,7 +22,7 @@ var (
 	// Only connectors may import internal/connector/dbconn, and with it the database drivers.
 	sinks   = with(contracts, "internal/connector/*", "stage/options", "stage/ranged", "stage/internal/*")
 	jobs    = with(contracts, "pipeline/expr/*", "pipeline/plan", "pipeline/source", "pipeline/sources/*")
-	sources = with(jobs, "internal/connector/*", "format/jsontext", "pipeline/source/files", "pipeline/source/stream", "pipeline/source/internal/*")
+	sources = with(jobs, "internal/connector/*", "format/jsontext", "pipeline/base/outcome", "pipeline/source/files", "pipeline/source/stream", "pipeline/source/internal/*")
 
 	// The coordinator's groups. Each may import the earlier ones, and none package pipeline.
 	base    = with(jobs, "publish", "pipeline/base/*")
@@ -82,11 +82,11 @@ var layers = []struct {
 	{"pipeline/prepare/*", prepare},
 	{"pipeline/command/*", with(prepare, "pipeline/command/cluster")},
 	{"pipeline", command},
-	{"pipeline/job", with(jobs, "internal/connector/envlocation")},
+	{"pipeline/job", with(jobs, "pipeline/base/outcome", "internal/connector/envlocation")},
 	{"pipeline/source/duckdb", with(sources, "pipeline/execute/task")},
 	{"pipeline/source/...", sources},
 
-	{"cmd/clinkctl/internal/ui", with(utilities, "runstate", "runstate/vfs", "pipeline/base/outcome", "pipeline/records/history")},
+	{"cmd/clinkctl/internal/ui", with(utilities, "runstate", "runstate/vfs", "pipeline", "pipeline/base/outcome", "pipeline/records/history")},
 	{"cmd/clinkctl/internal/config", with(utilities, "format", "pipeline/job", "cmd/clinkctl/internal/wiring", "cmd/clinkctl/internal/ui")},
 	{"cmd/clinkctl/internal/status", with(command, "pipeline", "cmd/clinkctl/internal/ui")},
 	{"cmd/clinkctl/internal/telemetry", with(command, "pipeline", "cmd/clinkctl/internal/status")},

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // Kind is the kind of a column's values.
@@ -135,12 +135,12 @@ type Notation struct {
 
 // Sample is what inference found out about a column besides its type.
 type Sample struct {
-	Warning      string // why the type may be unexpected, and the fix; it follows the column's name
-	Example      string // the value that Warning quotes, unless that is only a word for NULL
-	EvenIfCopied bool   // the warning also applies to Parquet passthrough
-	Rare         bool   // hardly any record has the column
-	Integral     bool   // every value is an integer, although some are written like 3.0
-	Codes        bool   // more values mix letters with digits, like A17, than have a type
+	Warning      message.Message // why the type may be unexpected, and the fix; it follows the column's name
+	Example      string          // the value that Warning quotes, unless that is only a word for NULL
+	EvenIfCopied bool            // the warning also applies to Parquet passthrough
+	Rare         bool            // hardly any record has the column
+	Integral     bool            // every value is an integer, although some are written like 3.0
+	Codes        bool            // more values mix letters with digits, like A17, than have a type
 
 	// Declare, if not nil, is the type that Warning is about to suggest. DeclareOptions follow it in
 	// the declaration.
@@ -159,13 +159,8 @@ type Sample struct {
 
 	Rows int64 // sampled records of a text source
 	Extent
-
-	carrier        //lint:ignore U1000 package advice reaches it through a promoted method
 	NonFinite bool // the column is a string only because no value is a finite number
 }
-
-// carrier holds the settings in a sample's warning as data, for the command line.
-type carrier = advice.Carrier //lint:ignore U1000 it is only embedded
 
 // Extent measures the sampled values of a column that are not NULL.
 type Extent struct {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"math"
+
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 const (
@@ -205,10 +207,10 @@ func (c *Chunker) unfinished(b []byte, start int64) error {
 	}
 	switch {
 	case c.eof:
-		return &DataError{Offset: start, Start: start, Reason: "the record that begins here is incomplete"}
+		return &DataError{Offset: start, Start: start, Reason: advice.Plain("the record that begins here is incomplete")}
 	case len(b) >= MaxRecord:
-		return &DataError{Offset: start, Start: start, Reason: fmt.Sprintf("the record that begins here is larger than %d MiB", MaxRecord>>20),
-			Advice: "check for a missing line break or an unmatched quote"}
+		return &DataError{Offset: start, Start: start, Reason: advice.Textf("the record that begins here is larger than %d MiB", MaxRecord>>20),
+			Advice: advice.Plain("check for a missing line break or an unmatched quote")}
 	}
 	return nil
 }

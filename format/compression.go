@@ -167,21 +167,21 @@ func (d *decompressor) failed(err error) error {
 	if d.source.err != nil {
 		return d.source.err
 	}
-	e := &DataError{Offset: d.at, Start: d.at, Reason: fmt.Sprintf("the %s data is corrupt: %v", d.as, err), Advice: "fetch or regenerate the file"}
+	e := &DataError{Offset: d.at, Start: d.at, Reason: advice.Textf("the %s data is corrupt: %v", d.as, err), Advice: advice.Plain("fetch or regenerate the file")}
 	switch {
 	case errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, io.EOF):
-		e.Reason = fmt.Sprintf("the %s data is truncated", d.as)
+		e.Reason = advice.Textf("the %s data is truncated", d.as)
 	case errors.Is(err, gunzip.ErrNoEndMarker):
-		e.Reason = "the gzip data is truncated: " + err.Error()
-		e.Advice = advice.Attach(e, advice.Textf("fetch or regenerate the file or, if its writer omits that marker, use %s",
-			advice.Flags("--compression "+string(gzipNoEOF))))
+		e.Reason = advice.Textf("the gzip data is truncated: %s", err.Error())
+		e.Advice = advice.Textf("fetch or regenerate the file or, if its writer omits that marker, use %s",
+			advice.Flags("--compression "+string(gzipNoEOF)))
 	case errors.Is(err, zstd.ErrWindowSizeExceeded), errors.Is(err, zstd.ErrDecoderSizeExceeded):
-		e.Reason = fmt.Sprintf("the zstd data needs a window of more than %d MiB", maxWindow>>20)
-		e.Advice = "compress it again without --long or --ultra"
+		e.Reason = advice.Textf("the zstd data needs a window of more than %d MiB", maxWindow>>20)
+		e.Advice = advice.Plain("compress it again without --long or --ultra")
 	case d.at == 0:
-		e.Reason = fmt.Sprintf("the file is not %s: %v", d.as, err)
-		e.Advice = advice.Attach(e, advice.Textf("set the source's compression option to none, gzip, zstd or bzip2, as in %s; for the output, use %s",
-			advice.Flags("--compression none"), advice.Flags("--output-compression")))
+		e.Reason = advice.Textf("the file is not %s: %v", d.as, err)
+		e.Advice = advice.Textf("set the source's compression option to none, gzip, zstd or bzip2, as in %s; for the output, use %s",
+			advice.Flags("--compression none"), advice.Flags("--output-compression"))
 	}
 	return e
 }

@@ -144,7 +144,7 @@ func TestDamagedCompression(t *testing.T) {
 		}
 		for cut := 1; cut < len(data); cut++ {
 			got, err := decompress(c, strings.NewReader(data[:cut]))
-			if e, ok := errors.AsType[*format.DataError](err); !ok || e.Reason == "" || !strings.HasPrefix(string(whole), string(got)) {
+			if e, ok := errors.AsType[*format.DataError](err); !ok || e.Reason.IsZero() || !strings.HasPrefix(string(whole), string(got)) {
 				t.Errorf("%s cut at %d of %d: %q, %v", c, cut, len(data), got, err)
 			}
 		}
@@ -166,7 +166,7 @@ func TestDamagedCompression(t *testing.T) {
 func TestWrongCompression(t *testing.T) {
 	for _, c := range []format.Compression{format.Gzip, format.Zstd, format.Bzip2} {
 		_, err := decompress(c, strings.NewReader("id,name\n1,a\n"))
-		if e, ok := errors.AsType[*format.DataError](err); !ok || !strings.Contains(e.Error(), "is not "+string(c)) || !strings.Contains(e.Advice, "compression") {
+		if e, ok := errors.AsType[*format.DataError](err); !ok || !strings.Contains(e.Error(), "is not "+string(c)) || !strings.Contains(e.Advice.String(), "compression") {
 			t.Errorf("%s: %v", c, err)
 		}
 	}

@@ -9,31 +9,34 @@ import (
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 )
 
 // DataError says what is wrong with a piece of the source's data, and where. It is a refusal of the data: reading the
 // same bytes again gives the same error.
 type DataError struct {
-	File   string // set by whoever knows it
-	Offset int64  // of the spot, in the file's bytes; Unplaced where it is not known
-	Row    int64  // where Offset is Unplaced: of the batch, or of a file that has no lines, from 1; 0 where it is not known
-	Line   int64  // of the spot, from 1; 0 until somebody counted
-	Record int64  // line on which the spot's record begins; 0 until counted, or where it is Line
-	Start  int64  // offset of that record
-	Column string // name, "" where no single column is to blame
-	Field  int    // of the record, from 1, where the column's name is not known
-	Value  string // the value refused, whole: Error cuts it
-	Reason string // what is wrong: "is not an int64"
-	Advice string // what to do, "" if nothing helps but mending the data
+	File   string      // set by whoever knows it
+	Offset int64       // of the spot, in the file's bytes; Unplaced where it is not known
+	Row    int64       // where Offset is Unplaced: of the batch, or of a file that has no lines, from 1; 0 where it is not known
+	Line   int64       // of the spot, from 1; 0 until somebody counted
+	Record int64       // line on which the spot's record begins; 0 until counted, or where it is Line
+	Start  int64       // offset of that record
+	Column string      // name, "" where no single column is to blame
+	Field  int         // of the record, from 1, where the column's name is not known
+	Value  string      // the value refused, whole: Error cuts it
+	Reason advice.Text // what is wrong: "is not an int64"
+	Advice advice.Text // what to do; empty if nothing helps but mending the data
+
+	// Cause is set for the few kinds of error that a caller treats specially.
+	Cause cause.Cause
+	// Summary, if set, is stored in place of a Reason that may quote a row.
+	Summary string
+	// HasFlags means that the job has added the flags that Advice asks for.
+	HasFlags bool
 
 	// Unterminated is set when the end of the record is unknown, so a reader cannot skip past it.
 	Unterminated bool
-
-	carrier //lint:ignore U1000 package advice reaches it through a promoted method
 }
-
-// carrier holds the settings in an error's message as data, for the command line.
-type carrier = advice.Carrier //lint:ignore U1000 it is only embedded
 
 // Unplaced is the Offset of an error that is about a value and not about a place, such as one that an encoder cannot write.
 const Unplaced = -1
@@ -49,7 +52,10 @@ func AtRow(err error, row int) error {
 // maxShown is how many bytes of a value an error shows.
 const maxShown = 80
 
-func (e *DataError) Error() string {
+func (e *DataError) Error() string { return e.Text().String() }
+
+// Text returns the whole message.
+func (e *DataError) Text() advice.Text {
 	var b strings.Builder
 	b.WriteString(named(e.File))
 	switch {
@@ -76,12 +82,10 @@ func (e *DataError) Error() string {
 	if e.Value != "" {
 		fmt.Fprintf(&b, "%q ", cut(e.Value))
 	}
-	b.WriteString(e.Reason)
-	if e.Advice != "" {
-		b.WriteString("; ")
-		b.WriteString(e.Advice)
+	if e.Advice.IsZero() {
+		return advice.Textf("%s%s", b.String(), e.Reason)
 	}
-	return b.String()
+	return advice.Textf("%s%s; %s", b.String(), e.Reason, e.Advice)
 }
 
 // named gives a name for people, in quotes if it has what a terminal would not show.

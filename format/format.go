@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/setting"
 )
 
@@ -53,7 +54,7 @@ type Writer interface {
 // Warner is a Writer that knows which column types common readers reject.
 type Warner interface {
 	// Warnings returns messages for the user, each with a problem and its fix. schema may be nil.
-	Warnings(schema *columnar.Schema) []string
+	Warnings(schema *columnar.Schema) []message.Message
 }
 
 // Target says what a file to be written is.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
@@ -31,7 +32,7 @@ func (n *Names) Add(name string) bool {
 
 // TooMany is the error of a column whose name, at that offset, there is no room for.
 func TooMany(at int64, name string) *DataError {
-	return &DataError{Offset: at, Start: at, Value: name, Reason: "exceeds the maximum number of inferred columns", Advice: "declare the columns"}
+	return &DataError{Offset: at, Start: at, Value: name, Reason: advice.Plain("exceeds the maximum number of inferred columns"), Advice: advice.Plain("declare the columns")}
 }
 
 // AdviceKeys is the fix for JSON whose keys are data.
@@ -248,8 +249,12 @@ func RefuseKept(t columnar.Type) columnar.Refusal {
 	return columnar.Refusal(fmt.Sprintf("does not match the format of the values that %s was inferred from: %s would be lost", t, what))
 }
 
-// AdviceKept is for it.
-const AdviceKept = "declare the columns, or increase sample_rows"
+// LosesSpelling completes the error about a value whose spelling an inferred type would lose.
+func LosesSpelling(e *DataError) *DataError {
+	e.Cause = cause.LostSpelling
+	e.Advice = advice.Textf("declare the columns, or increase %s", advice.Key("sample_rows"))
+	return e
+}
 
 func parses[V any](_ V, err error) bool { return err == nil }
 

@@ -24,7 +24,7 @@ func sampleOf(column string) (*columnar.Sample, columnar.Type) {
 // suggested returns the declarations that a sample suggests.
 func suggested(s *columnar.Sample) string {
 	if s.Declare == nil {
-		return s.Warning
+		return s.Warning.String()
 	}
 
 	declaration := strings.TrimSpace(s.Declare.String() + " " + s.DeclareOptions)
@@ -134,7 +134,7 @@ func TestCodesGetNoWarning(t *testing.T) {
 		"1e3a|12e45", "12e45|99e12", "1e3|a1b|2f0", "1E1|2E3", "0e12|1e99",
 		"CAD100|CAD200", "PHP 8.1", "$1.50|€2.50", "$1|A$2|$3|A$4", "$HOME", "$2a$10$N9qo8", "$5 off", "$1-$5",
 	} {
-		if s, _ := sampleOf(column); s.Warning != "" {
+		if s, _ := sampleOf(column); !s.Warning.IsZero() {
 			t.Errorf("%q: %s", column, s.Warning)
 		}
 	}
@@ -145,7 +145,7 @@ func TestFormWarningsNameWhatElseIsNeeded(t *testing.T) {
 		"$1.50|N/A|-": `null: ["", "N/A", "-"]`,
 		"10/11/12":    "with the year first, the format is %y/%m/%d",
 	} {
-		if s, _ := sampleOf(column); !strings.Contains(s.Warning, want) {
+		if s, _ := sampleOf(column); !strings.Contains(s.Warning.String(), want) {
 			t.Errorf("%q: %s", column, s.Warning)
 		}
 	}

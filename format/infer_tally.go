@@ -176,29 +176,29 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 		s.Date = t.dates.first
 	}
 	if warning, ok := t.formWarning(s, csv); ok {
-		s.Warning = message.Attach(s, warning)
+		s.Warning = warning
 		return s
 	}
 	switch withCommas := t.asNumbers.Type(); {
 	case csv && isDecimal && t.spellings != nil && t.spellings.differ:
-		s.Warning = message.Attach(s, message.Warnf(inference.Lossy, "is read as a decimal, so values that differ only in trailing zeros, like 3.1 and 3.10, become equal").
-			WithFix("if they are codes"))
+		s.Warning = message.Warnf(inference.Lossy, "is read as a decimal, so values that differ only in trailing zeros, like 3.1 and 3.10, become equal").
+			WithFix("if they are codes")
 		s.Declare = &columnar.Type{Kind: columnar.String}
 	case csv && t.letters > 0 && t.letters == s.Values:
-		s.Warning = message.Attach(s, message.Warnf(inference.Notation, "is read as string").WithFix("if t and f are booleans"))
+		s.Warning = message.Warnf(inference.Notation, "is read as string").WithFix("if t and f are booleans")
 		s.Declare = &columnar.Type{Kind: columnar.Bool}
 	case withCommas.Kind == columnar.Decimal && t.others.count == 0:
-		s.Warning = message.Attach(s, message.Warnf(inference.Notation, "is read as string").WithFix("if its commas are decimal separators"))
+		s.Warning = message.Warnf(inference.Notation, "is read as string").WithFix("if its commas are decimal separators")
 		s.Declare = new(Spacious(withCommas))
 		s.DeclareOptions = "decimal=, thousands=."
 	case t.fitsMicros():
 		const problem = "is read as string, because no timestamp type has both more than six fractional digits and years before 1678 or after 2261"
-		s.Warning = message.Attach(s, message.Warnf(inference.Notation, problem).WithFix("to truncate them to microseconds"))
+		s.Warning = message.Warnf(inference.Notation, problem).WithFix("to truncate them to microseconds")
 		s.Declare = &columnar.Type{Kind: t.micros}
 		s.DeclareOptions = "cast=lossy"
 	default:
 		warning, example := t.warning(s, csv)
-		s.Warning = message.Attach(s, warning)
+		s.Warning = warning
 		if !IsNullWord([]byte(example)) {
 			s.Example = example
 		}

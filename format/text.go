@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // BOM is the byte order mark of UTF-8.
@@ -77,7 +79,7 @@ const (
 func RefuseNoText(start []byte) error {
 	for _, n := range notText {
 		if bytes.HasPrefix(start, []byte(n.mark)) {
-			return &DataError{Reason: "the file is " + n.name, Advice: n.advice}
+			return &DataError{Reason: advice.Textf("the file is %s", n.name), Advice: advice.Plain(n.advice)}
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 func TestByLineAgreesWithNaiveAtEveryCut(t *testing.T) {
@@ -117,13 +118,13 @@ func TestDataErrorReads(t *testing.T) {
 		e    format.DataError
 		want string
 	}{
-		{format.DataError{File: "a.csv", Offset: 7, Column: "id", Value: "A", Reason: "is not an int64"}, `a.csv at byte 7: column id: "A" is not an int64`},
-		{format.DataError{File: "a.csv", Line: 3, Record: 2, Reason: "x", Advice: "mend it"}, `a.csv:3 (in the record that begins on line 2): x; mend it`},
-		{format.DataError{File: "a.csv", Line: 3, Record: 3, Reason: "x"}, `a.csv:3: x`},
-		{format.DataError{Offset: 7, Reason: "x"}, `at byte 7: x`},
-		{format.DataError{Offset: format.Unplaced, Column: "id", Reason: "x"}, `column id: x`},
-		{format.DataError{Offset: format.Unplaced, Reason: "x"}, `x`},
-		{format.DataError{File: "f", Offset: 1, Value: strings.Repeat("é", 60), Reason: "x"}, `f at byte 1: "` + strings.Repeat("é", 40) + `..." x`},
+		{format.DataError{File: "a.csv", Offset: 7, Column: "id", Value: "A", Reason: advice.Plain("is not an int64")}, `a.csv at byte 7: column id: "A" is not an int64`},
+		{format.DataError{File: "a.csv", Line: 3, Record: 2, Reason: advice.Plain("x"), Advice: advice.Plain("mend it")}, `a.csv:3 (in the record that begins on line 2): x; mend it`},
+		{format.DataError{File: "a.csv", Line: 3, Record: 3, Reason: advice.Plain("x")}, `a.csv:3: x`},
+		{format.DataError{Offset: 7, Reason: advice.Plain("x")}, `at byte 7: x`},
+		{format.DataError{Offset: format.Unplaced, Column: "id", Reason: advice.Plain("x")}, `column id: x`},
+		{format.DataError{Offset: format.Unplaced, Reason: advice.Plain("x")}, `x`},
+		{format.DataError{File: "f", Offset: 1, Value: strings.Repeat("é", 60), Reason: advice.Plain("x")}, `f at byte 1: "` + strings.Repeat("é", 40) + `..." x`},
 	} {
 		if got := test.e.Error(); got != test.want {
 			t.Errorf("got %s, want %s", got, test.want)

@@ -231,7 +231,7 @@ func obey(t *testing.T, w *world, p plan.Plan, key string) {
 // type_ types the command that a result ends with.
 func (w *world) type_(t *testing.T, e *pipeline.Engine, r outcome.Result) {
 	t.Helper()
-	words := strings.Fields(r.Next)
+	words := strings.Fields(r.Next.String())
 	switch {
 	case strings.Contains(r.Error, "delete those files"):
 		w.removeVisible(t, r.Error)

@@ -107,7 +107,7 @@ func TestCorrectedCommand(t *testing.T) {
 			}
 			check()
 
-			warns := strings.Contains(strings.Join(r.Warnings, " "), "clinkctl abandon "+string(id))
+			warns := strings.Contains(strings.Join(r.Warnings.Strings(), " "), "clinkctl abandon "+string(id))
 			if warns != (tt.want == "leave") || slices.Contains(w.incomplete(), id) != (tt.want == "leave" || tt.want == "") {
 				w.t.Fatalf("warnings %q, incomplete runs %v", r.Warnings, w.incomplete())
 			}
@@ -247,7 +247,7 @@ func TestClusterLeavesTheRunOfAWrongSubmission(t *testing.T) {
 	var err error
 	c.id, err = c.worker().Node().Submit(cluster.Submission{Plan: corrected, Key: "k"})
 	must(t, err)
-	if r := c.finish(outcome.Done); !strings.Contains(strings.Join(r.Warnings, " "), "clinkctl resume "+string(id)) {
+	if r := c.finish(outcome.Done); !strings.Contains(strings.Join(r.Warnings.Strings(), " "), "clinkctl resume "+string(id)) {
 		t.Errorf("the warnings are %q", r.Warnings)
 	}
 	must(t, c.whole(outB, sourceRows(clusterRows)))

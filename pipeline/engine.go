@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
@@ -42,7 +44,8 @@ type Engine struct {
 	OnRun     func(dir string)                       // optional; called when work on a run starts
 	OnLeft    func(outcome.Result)                   // optional; called when it ends, before the lock is released
 	OnRecord  func(*runstate.State, runstate.Record) // optional; called after each journal record
-	Flags     string                                 // flags to repeat in suggested commands, such as " --state /x"
+	Given     *advice.Job                            // optional; the job, as suggested commands repeat it
+	Flags     shell.Words                            // flags to repeat in suggested commands, such as --state /x
 	Getenv    func(string) string                    // optional; resolves env: references and getenv in journaled plans
 	AllowEnv  func(name string) error                // optional; an error forbids getenv to read the variable
 	AllowKeys func(references []string) error        // likewise, for the env:NAME and file:/path of OpenPGP keys
@@ -56,7 +59,8 @@ type Engine struct {
 // cluster's coordinator can reconfigure its own.
 func (e *Engine) Exporter() *export.Exporter {
 	env := &process.Env{Catalog: e.Catalog, Retry: e.Patience, Random: e.Random, Log: e.Log, Stop: e.Stop, Interrupt: e.Interrupt,
-		Workers: e.Workers, Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Getenv: e.Getenv, AllowEnv: e.AllowEnv, AllowKeys: e.AllowKeys}
+		Workers: e.Workers, Wait: e.Wait, Process: e.Process, Progress: e.Progress, Flags: e.Flags, Given: e.Given,
+		Getenv: e.Getenv, AllowEnv: e.AllowEnv, AllowKeys: e.AllowKeys}
 	store := &runstore.Store{Env: env, FS: e.FS, Dir: e.State, Home: e.Home, OnRecord: e.OnRecord, Ended: &e.ended}
 	opener := &sinks.Opener{Env: env, Store: store, Spool: e.Spool, Connections: &e.connections}
 	scanner := &history.Scanner{Env: env, Store: store, Sinks: opener}
@@ -64,6 +68,11 @@ func (e *Engine) Exporter() *export.Exporter {
 	store.SchemaRole = resolver.Role
 	runner := &run.Runner{Scanner: scanner, Executor: run.Local{}, OnRun: e.OnRun, OnLeft: e.OnLeft}
 	return &export.Exporter{Scanner: scanner, Schema: resolver, Runner: runner}
+}
+
+// Command returns a clinkctl command to suggest, with the flags that select the state.
+func (e *Engine) Command(format string, args ...any) shell.Words {
+	return e.Exporter().Command(format, args...)
 }
 
 // Store returns the state.

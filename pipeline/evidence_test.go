@@ -153,7 +153,7 @@ func TestForeignFileInTheWay(t *testing.T) {
 				}
 				must(t, write(w.mem.Outside(), name, "not ours\n"))
 				r := w.resume(t, outcome.NeedsIntervention)
-				if !strings.Contains(r[0].Error, h.Name) || !strings.HasPrefix(r[0].Next, "clinkctl resume ") {
+				if !strings.Contains(r[0].Error, h.Name) || !strings.HasPrefix(r[0].Next.String(), "clinkctl resume ") {
 					t.Fatal(show(r))
 				}
 				w.run(t, p, key, outcome.NeedsIntervention)
@@ -190,7 +190,7 @@ func TestUnknownArtifact(t *testing.T) {
 	name := path.Join(outA, "sub7-"+string(run)+"-000001.csv")
 	must(t, write(at.mem.Outside(), name, header))
 	r := at.resume(t, outcome.NeedsIntervention)
-	if !strings.Contains(r[0].Next, "abandon --damaged") {
+	if !strings.Contains(r[0].Next.String(), "abandon --damaged") {
 		t.Fatal(show(r))
 	}
 	e, _ := at.process()

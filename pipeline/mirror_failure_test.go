@@ -195,11 +195,11 @@ func (w *mirrorWorld) followAdvice() {
 				return
 			}
 			continue
-		case strings.Contains(last.Next, "--as lost"):
+		case strings.Contains(last.Next.String(), "--as lost"):
 			w.declareLost(last)
-		case strings.Contains(last.Next, "--move-to beginning"):
+		case strings.Contains(last.Next.String(), "--move-to beginning"):
 			w.moveTo(plan.StartBeginning)
-		case strings.Contains(last.Next, "--resync"):
+		case strings.Contains(last.Next.String(), "--resync"):
 			w.expect(w.try("*"), outcome.Done)
 		default:
 			w.expect(results, outcome.Done)

@@ -156,7 +156,7 @@ func TestRowsDeclaredLostStayAFinding(t *testing.T) {
 		w.loseHost()
 
 		stopped := w.run(outcome.NeedsIntervention, "--as lost")
-		run := runstate.Token(strings.Fields(stopped.Next)[2])
+		run := runstate.Token(strings.Fields(stopped.Next.String())[2])
 		w.command(func(e *pipeline.Engine, _ plan.Plan) {
 			e.ResolveAll(w.context(), run, "", runstate.AsLost, "test")
 		})

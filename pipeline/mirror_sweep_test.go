@@ -143,7 +143,7 @@ func (n night) recoverWithoutSpools(w *mirrorWorld) {
 	must(w.t, os.Mkdir(w.spool, 0o700))
 	results := w.try()
 	stopped := results[len(results)-1]
-	if n.load.name == byReplace.name && strings.Contains(stopped.Next, "--all --as lost") {
+	if n.load.name == byReplace.name && strings.Contains(stopped.Next.String(), "--all --as lost") {
 		w.expect(results, outcome.NeedsIntervention, "the spool file is missing")
 		n.checkConsistent(w)
 		w.declareLost(stopped)

@@ -81,7 +81,7 @@ func TestRebuildEveryFormat(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := shapedWorld(t, s)
 			w.loseStaged(t, w.interrupt(t, w.plan(), "k", isDecision), 2)
-			if r := w.resumeWith(t, run.ResumeOptions{}, outcome.NeedsIntervention); !strings.Contains(r[0].Next, "--rebuild") {
+			if r := w.resumeWith(t, run.ResumeOptions{}, outcome.NeedsIntervention); !strings.Contains(r[0].Next.String(), "--rebuild") {
 				t.Errorf("next command is %q", r[0].Next)
 			}
 			w.resumeWith(t, rebuild, outcome.Done)

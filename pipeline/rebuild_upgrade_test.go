@@ -120,7 +120,7 @@ func TestFilesThatEndAtOtherRowsAreNotRebuilt(t *testing.T) {
 	e := w.otherRelease()
 	results := e.Resume(t.Context(), nil, rebuild)
 	w.expect(t, results, outcome.NeedsIntervention)
-	if r := results[0]; !strings.Contains(r.Error, "into other files") || !strings.Contains(r.Next, "--all --as lost") {
+	if r := results[0]; !strings.Contains(r.Error, "into other files") || !strings.Contains(r.Next.String(), "--all --as lost") {
 		t.Fatal(show(results))
 	}
 

@@ -212,7 +212,7 @@ func TestSourceChangesWhileRead(t *testing.T) {
 					w.checkWhole(t, sourceRows(trapRows))
 					return
 				}
-				if !strings.Contains(r[0].Next, "abandon") {
+				if !strings.Contains(r[0].Next.String(), "abandon") {
 					t.Fatal(show(r))
 				}
 				if rows := w.visibleRows(t, outA); len(rows) > 0 {

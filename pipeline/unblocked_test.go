@@ -72,7 +72,7 @@ func TestCorrectedCommandAfterItsOnlyFolderIsDeleted(t *testing.T) {
 	removeAll(t, w.mem.Outside(), outA)
 
 	corrected := keyedToDir.with(masking)
-	if r := corrected.run(w, outcome.Incomplete, "volume is mounted"); r.Next != "clinkctl abandon "+string(id) {
+	if r := corrected.run(w, outcome.Incomplete, "volume is mounted"); r.Next.String() != "clinkctl abandon "+string(id) {
 		t.Fatalf("the next command is %q", r.Next)
 	}
 	if results := w.resume(); results != nil {

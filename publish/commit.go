@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -141,7 +142,7 @@ func verdict(h runstate.Handle, e stage.Evidence, err error) *Problem {
 	case e.State == stage.Gone && e.NeverPublished:
 		return &Problem{h, Lost, fmt.Errorf("%s; %w", e.Detail, stage.ErrRestage)}
 	case e.State == stage.Gone && e.InDoubt:
-		return &Problem{h, Lost, fmt.Errorf("%s%.0w", e.Detail, errInDoubt)}
+		return &Problem{h, Lost, cause.Tag(errors.New(e.Detail), errInDoubt)}
 	case e.State == stage.Gone:
 		return &Problem{h, Lost, errors.New(e.Detail)}
 	case e.State == stage.Foreign:

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -66,7 +67,7 @@ func (s *Settler) loadJoint(ctx context.Context) error {
 		err := g.loader.LoadAll(ctx, g.loads)
 		done()
 		if errors.Is(err, stage.ErrRefused) {
-			err = fmt.Errorf("%w%.0w", err, stage.ErrUnpublishable)
+			err = cause.Tag(err, stage.ErrUnpublishable)
 		}
 		if err != nil {
 			return fmt.Errorf("destination %s: %w", to, err)

@@ -3,10 +3,10 @@ package publish
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -18,10 +18,10 @@ import (
 // error stops all of them.
 
 // ErrHeldBack is the stage.ErrRejected of a table that is incomplete because another rejected the run.
-var ErrHeldBack = fmt.Errorf("the table waits for another one, which has rejected the run%.0w", stage.ErrRejected)
+var ErrHeldBack = cause.Tag(errors.New("the table waits for another one, which has rejected the run"), stage.ErrRejected)
 
 // errAwaitsLost is the stage.ErrRestage of such a table. Its own spool may be lost too.
-var errAwaitsLost = fmt.Errorf("the table waits for another one, whose spool is lost%.0w", stage.ErrRestage)
+var errAwaitsLost = cause.Tag(errors.New("the table waits for another one, whose spool is lost"), stage.ErrRestage)
 
 // memberTable is an upserted table of a run with many.
 type memberTable struct {

@@ -1,6 +1,7 @@
 package stage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -132,27 +135,42 @@ type Diagnosis struct {
 
 // Check is one condition that doctor has tested.
 type Check struct {
-	Name    string // what was tested, such as "connection" or "INSERT privilege"
-	Detail  string // what was found
-	Fix     string // what to do; empty if the check passed
-	Warning bool   // with Fix: a run would still work
-
-	carrier //lint:ignore U1000 package advice reaches it through a promoted method
+	Name    string       // what was tested, such as "connection" or "INSERT privilege"
+	Detail  advice.Text  // what was found
+	Fix     advice.Text  // what to do; empty if the check passed
+	Warning bool         // with Fix: a run would still work
+	Code    message.Code // of the message that a run would give, if any
 }
 
 // Pass records a condition that holds.
 func (d *Diagnosis) Pass(name, detail string) {
-	d.Checks = append(d.Checks, Check{Name: name, Detail: detail})
+	d.Checks = append(d.Checks, Check{Name: name, Detail: advice.Plain(detail)})
 }
 
 // Warn records a risk that does not prevent a run.
 func (d *Diagnosis) Warn(name, detail, fix string) {
-	d.Checks = append(d.Checks, Check{Name: name, Detail: detail, Fix: fix, Warning: true})
+	d.Checks = append(d.Checks, Check{Name: name, Detail: advice.Plain(detail), Fix: advice.Plain(fix), Warning: true})
 }
 
 // Fail records a problem that would make a run or its recovery fail.
 func (d *Diagnosis) Fail(name, detail, fix string) {
-	d.Checks = append(d.Checks, Check{Name: name, Detail: detail, Fix: fix})
+	d.Checks = append(d.Checks, Check{Name: name, Detail: advice.Plain(detail), Fix: advice.Plain(fix)})
+}
+
+// Report is Warn or, for a message.Failure, Fail.
+func (d *Diagnosis) Report(name string, m message.Message) {
+	d.Checks = append(d.Checks, Check{Name: name, Detail: m.Text, Fix: m.Fix, Warning: m.Level != message.Failure, Code: m.Code})
+}
+
+// WarnOf records a warning that a run would give. fix applies if it has none of its own.
+func (d *Diagnosis) WarnOf(name string, m message.Message, fix string) {
+	m.Fix = m.Fix.Or(advice.Plain(fix))
+	d.Report(name, m)
+}
+
+// Message returns a check that has not passed as the warning that a run gives.
+func (c Check) Message() message.Message {
+	return message.Message{Code: cmp.Or(c.Code, message.OfSource), Level: message.Warning, Text: c.Detail, Fix: c.Fix}
 }
 
 // Try records the outcome of an operation and reports whether it succeeded.

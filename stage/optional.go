@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -53,7 +54,7 @@ type (
 	// Warner reports conditions that weaken durability but do not prevent a run.
 	Warner interface {
 		// Warnings is called once per new run, after Probe and Limits.
-		Warnings() []string
+		Warnings() []message.Message
 	}
 	// Versioned is a destination that may keep object versions.
 	Versioned interface {

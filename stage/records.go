@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -134,14 +135,14 @@ type RowFinder interface {
 type Announcer interface {
 	// Announcements returns warnings about what Open has created. It is called at once, because the run
 	// may end before it consults a Warner.
-	Announcements() []string
+	Announcements() []message.Message
 }
 
 // Reviewer is a destination whose runs can have side effects that the user should know about.
 type Reviewer interface {
 	// Review returns warnings about a run that has just been published with these handles. written
 	// names the export's columns; it is nil for a checkpoint that others follow.
-	Review(ctx context.Context, handles []runstate.Handle, written []string) ([]string, error)
+	Review(ctx context.Context, handles []runstate.Handle, written []string) ([]message.Message, error)
 }
 
 func (e *RowError) Error() string { return e.Err.Error() }

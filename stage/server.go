@@ -3,6 +3,8 @@ package stage
 import (
 	"cmp"
 	"strings"
+
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // Server is what a connector's parser finds in the URL of a database, broker or catalog. It holds
@@ -20,7 +22,7 @@ type Server struct {
 	// SCHEME://?PARAMETER=VALUE or file:PATH.
 	Resources []string
 	// Warnings describes settings that are weaker than they look.
-	Warnings []string
+	Warnings []message.Message
 }
 
 // Connection returns the URL with which to connect to a table or topic: URL, or else To with its Route.

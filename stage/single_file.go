@@ -40,8 +40,8 @@ func CheckFinal(as string) error {
 
 // Taken returns the error for a single-file destination that already exists.
 func Taken(where string) error {
-	return cause.FileExists.Mark(advice.Errorf("%s already exists. Move it away, put {key} in the name, "+
-		"or set %s to replace a file that clinkctl wrote%.0w", where, advice.Value("replace", "ours"), ErrRefused))
+	return cause.FileExists.Mark(cause.Tag(advice.Errorf("%s already exists. Move it away, put {key} in the name, "+
+		"or set %s to replace a file that clinkctl wrote", where, advice.Value("replace", "ours")), ErrRefused))
 }
 
 // ErrOvertaken reports that a later run has already published the single-file destination.

@@ -9,6 +9,8 @@ import (
 	"path"
 	"strings"
 	"time"
+
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 )
 
 // Store reads source files. It must be safe for concurrent use.
@@ -43,7 +45,7 @@ var ErrNoMatch = fmt.Errorf("%w", fs.ErrNotExist)
 // NoMatch returns the ErrNoMatch error for a glob or path that matches no file.
 func NoMatch(pattern string) error {
 	if strings.ContainsAny(pattern, `*?[`) {
-		return fmt.Errorf("source %s: no files match%.0w", pattern, ErrNoMatch)
+		return cause.Tag(fmt.Errorf("source %s: no files match", pattern), ErrNoMatch)
 	}
 	return fmt.Errorf("source %s: %w", pattern, ErrNoMatch)
 }

@@ -92,12 +92,12 @@ func ParseChange(text []byte) (Change, *format.DataError) {
 		return UpdateBefore, nil
 	}
 	return 0, &format.DataError{Offset: format.Unplaced, Column: RowKind, Value: string(text),
-		Reason: "is not a row kind", Advice: "use insert, update_after, update_before or delete"}
+		Reason: advice.Plain("is not a row kind"), Advice: advice.Plain("use insert, update_after, update_before or delete")}
 }
 
 // NullKey returns the error for a NULL in a key column.
 func NullKey(column string) *format.DataError {
-	return &format.DataError{Offset: format.Unplaced, Column: column, Reason: "is NULL, but it is part of the primary key"}
+	return &format.DataError{Offset: format.Unplaced, Column: column, Reason: advice.Plain("is NULL, but it is part of the primary key")}
 }
 
 // CheckChangelog returns every reason why rows of these columns cannot be upserted by key.

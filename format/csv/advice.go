@@ -22,7 +22,7 @@ func orSet(fix, mapping string) advice.Text {
 
 // advise sets an error's advice, and returns the error.
 func advise(e *format.DataError, fix advice.Text) *format.DataError {
-	e.Advice = advice.Attach(e, fix)
+	e.Advice = fix
 	return e
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
@@ -63,7 +64,7 @@ func (t cellTally) retype(c *columnar.Column) {
 		if spelling.IsNumber(c.Type.Kind) {
 			c.Sample.Alternative = new(c.Type)
 		}
-		c.Type, c.Sample.Warning = columnar.Type{Kind: columnar.String}, ""
+		c.Type, c.Sample.Warning = columnar.Type{Kind: columnar.String}, message.Message{}
 	case 2*t.formulas >= t.values && c.Type.Scale > 0: // no scale is sure to hold the next results
 		c.Type.Kind = columnar.Float64
 	case t.places > c.Type.Scale && (c.Type.Kind == columnar.Int64 || c.Type.Kind == columnar.Decimal):
@@ -74,7 +75,7 @@ func (t cellTally) retype(c *columnar.Column) {
 		if t.timestamps == 0 {
 			c.Sample.Alternative = &columnar.Type{Kind: columnar.Date}
 		}
-		c.Type, c.Sample.Warning = columnar.Type{Kind: columnar.Timestamp}, ""
+		c.Type, c.Sample.Warning = columnar.Type{Kind: columnar.Timestamp}, message.Message{}
 	}
 }
 

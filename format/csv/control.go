@@ -105,7 +105,7 @@ func (s *sampler) warnAboutControl(columns []columnar.Column) {
 	sample.EvenIfCopied = true
 
 	unsplit := message.Warnf("dialect", "may hold several fields")
-	sample.Warning = message.Attach(sample, unsplit.WithFix("%s", adviseControl(c)))
+	sample.Warning = unsplit.WithFix("%s", adviseControl(c))
 	columns[0].Sample = sample
 }
 

@@ -43,7 +43,7 @@ func TestControlDelimiterWarns(t *testing.T) {
 		{"\x02a\x03\n", noHeader, ""},
 	} {
 		warning := try([]byte(c.file), c.given).columns[0].Sample.Warning
-		if !strings.Contains(warning, c.want) || c.want == "" && warning != "" {
+		if !strings.Contains(warning.String(), c.want) || c.want == "" && !warning.IsZero() {
 			t.Errorf("%q with %v: got %q, want %q", c.file, c.given, warning, c.want)
 		}
 	}

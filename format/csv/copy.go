@@ -2,11 +2,11 @@ package csv
 
 import (
 	"bytes"
-	"fmt"
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
@@ -141,14 +141,14 @@ func (c copying) look(record []byte, start, fields int) *format.DataError {
 	e := &format.DataError{Offset: int64(start), Start: int64(start)}
 	switch {
 	case c.fields > 0 && (fields < c.fields && !c.shortRows || fields > c.fields && !c.longRows):
-		e.Reason = fmt.Sprintf("the record has %s, but the header has %d", count(fields, "field"), c.fields)
-		e.Advice = "quote fields that contain a delimiter or a line break"
+		e.Reason = advice.Textf("the record has %s, but the header has %d", count(fields, "field"), c.fields)
+		e.Advice = advice.Plain("quote fields that contain a delimiter or a line break")
 	case !utf8.Valid(record):
 		e.Offset += int64(format.NotUTF8(record))
-		e.Reason, e.Advice = "the record is not valid UTF-8", textinput.AdviceEncoding
+		e.Reason, e.Advice = advice.Plain("the record is not valid UTF-8"), advice.Plain(textinput.AdviceEncoding)
 	case !c.nul && bytes.IndexByte(record, 0) >= 0:
 		e.Offset += int64(bytes.IndexByte(record, 0))
-		e.Reason, e.Advice = "the record has a NUL byte", "check whether the file is UTF-16, binary or corrupt"
+		e.Reason, e.Advice = advice.Plain("the record has a NUL byte"), advice.Plain("check whether the file is UTF-16, binary or corrupt")
 	default:
 		return nil
 	}

@@ -112,7 +112,7 @@ func TestCopyingRefuses(t *testing.T) {
 			}
 			var out columnar.Batch
 			e := dataError(t, d.Decode([]byte(test.chunk), 100, &out))
-			if e.Offset != test.offset || e.Start != test.start || !strings.Contains(e.Reason, test.reason) {
+			if e.Offset != test.offset || e.Start != test.start || !strings.Contains(e.Reason.String(), test.reason) {
 				t.Errorf("got offset %d, start %d, %v; want %d, %d, %s", e.Offset, e.Start, e, test.offset, test.start, test.reason)
 			}
 		})
@@ -165,7 +165,7 @@ func TestHeadRefuses(t *testing.T) {
 	} {
 		_, err := f.Head([]byte(test.start), test.whole)
 		e := dataError(t, err)
-		if e.Offset != test.offset || e.Start != test.begin || strings.HasPrefix(e.Reason, "(in the header)") != (e.Field > 0) || !strings.Contains(e.Reason, test.reason) {
+		if e.Offset != test.offset || e.Start != test.begin || strings.HasPrefix(e.Reason.String(), "(in the header)") != (e.Field > 0) || !strings.Contains(e.Reason.String(), test.reason) {
 			t.Errorf("%.30q: offset %d, start %d, %v; want %d, %d, %s", test.start, e.Offset, e.Start, e, test.offset, test.begin, test.reason)
 		}
 	}

@@ -125,7 +125,7 @@ func isBlank(b []byte, i int) bool {
 // refuseBlank makes the error of a blank line that may be a record.
 func refuseBlank(start int, column string) *format.DataError {
 	return advise(&format.DataError{Offset: int64(start), Start: int64(start), Column: column,
-		Reason: "a blank line is ambiguous in a single-column file"},
+		Reason: advice.Plain("a blank line is ambiguous in a single-column file")},
 		advice.Textf("%s to read it as a record, or %s to ignore it", set("blank_lines: keep"), option("blank_lines: skip")))
 }
 

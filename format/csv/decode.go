@@ -219,14 +219,14 @@ func (d *decoder) ragged(b []byte, start, n, next int, how outcome) *format.Data
 	if how != recordOver {
 		e := d.fault(b, field{from: next, to: next, open: next}, how, start, next) // as rejected rows have always shown it
 		inField := d.fault(b, last, how, start, next)
-		return advise(e, advice.Of(inField, inField.Advice))
+		return advise(e, inField.Advice)
 	}
 	whose := "the header has"
 	if d.inOrder {
 		whose = "the schema has"
 	}
 	e := &format.DataError{Offset: int64(start), Start: int64(start),
-		Reason: fmt.Sprintf("the record has %s, but %s %d", count(n, "field"), whose, len(d.fields))}
+		Reason: advice.Textf("the record has %s, but %s %d", count(n, "field"), whose, len(d.fields))}
 	fix := orSet("quote fields that contain a delimiter or a line break", `short_rows: "null"`)
 	if end := d.endIn(b, start); n < len(d.fields) && end == len(b) {
 		fix = advice.Textf("%s; if this is the file's footer, %s", fix, d.adviseFooter(1))

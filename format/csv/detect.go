@@ -92,8 +92,7 @@ var sepLine = regexp.MustCompile(`^"?(?i:sep)=([^\r\n"\x00\x{fffd}])"?[,;\t]*\r?
 
 func (d *detection) warn(text string, args ...any) {
 	warning := advice.Textf(text, args...)
-	d.Warnings = append(d.Warnings, warning.String())
-	d.Advice = append(d.Advice, warning)
+	d.Warnings = append(d.Warnings, warning)
 }
 
 // chooseGrid picks the delimiter that fits best. The first one wins a tie.

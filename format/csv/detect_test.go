@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
@@ -58,7 +59,7 @@ func TestDetect(t *testing.T) {
 		"blank rows":        {text: "n,city,km\r\n1,Oslo,\r\n,,\r\n,,\r\n", want: "empty_rows:skip", warning: "empty_rows: keep"},
 	} {
 		got := detect(t, c.given, c.text, strings.Fields(c.columns)...)
-		warnings := strings.Join(got.Warnings, "\n")
+		warnings := joinTexts(got.Warnings)
 		if fmt.Sprint(got.Options) != "map["+c.want+"]" || !strings.Contains(warnings, c.warning) || c.warning == "" && warnings != "" {
 			t.Errorf("%s: got %v, want %q and warning %q", name, got, c.want, c.warning)
 		}
@@ -85,4 +86,11 @@ func TestDetectOnRandomText(t *testing.T) {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
+}
+
+func joinTexts(texts []advice.Text) (joined string) {
+	for _, text := range texts {
+		joined += text.String() + "\n"
+	}
+	return joined
 }

@@ -352,7 +352,7 @@ func TestUnmatchedQuoteInALongFile(t *testing.T) {
 		}
 		e, ok := errors.AsType[*format.DataError](err)
 		want := int64(times*len(many) + strings.Index(test.odd, "\"some"))
-		if !ok || e.Offset != want || !strings.Contains(e.Advice, "quote: none") && !strings.Contains(e.Advice, "unmatched") {
+		if !ok || e.Offset != want || !strings.Contains(e.Advice.String(), "quote: none") && !strings.Contains(e.Advice.String(), "unmatched") {
 			t.Errorf("%s: %+v, %v, want %d", name, e, err, want)
 		}
 	}
@@ -395,7 +395,7 @@ func TestLongFields(t *testing.T) {
 			if test.ok && (err != nil || n != 2) {
 				t.Errorf("%d bytes: %d rows, %v", test.size, n, err)
 			}
-			if e, ok := errors.AsType[*format.DataError](err); !test.ok && (!ok || e.Offset != 6 || !strings.Contains(e.Advice, "max_field: 256MiB")) {
+			if e, ok := errors.AsType[*format.DataError](err); !test.ok && (!ok || e.Offset != 6 || !strings.Contains(e.Advice.String(), "max_field: 256MiB")) {
 				t.Errorf("%d bytes: %v", test.size, err)
 			}
 		}
@@ -415,7 +415,7 @@ func TestNonFinite(t *testing.T) {
 		}
 		err = format.Encode(e, b)
 		if policy == "fail" {
-			if d, ok := errors.AsType[*format.DataError](err); !ok || d.Column != "b" || !strings.Contains(d.Advice, "nonfinite: string") {
+			if d, ok := errors.AsType[*format.DataError](err); !ok || d.Column != "b" || !strings.Contains(d.Advice.String(), "nonfinite: string") {
 				t.Error(err)
 			}
 			continue

@@ -192,7 +192,7 @@ func (e *rows) null(c int) error {
 func (e *rows) text(c int, text []byte) (err error) {
 	if e.buf, err = e.field(e.buf, text, c == 0); err != nil {
 		refusal := &format.DataError{Offset: format.Unplaced, Column: e.columns[c].Name, Value: string(text)}
-		refusal.Reason = advice.Attach(refusal, advice.Textf("%v", err))
+		refusal.Reason = advice.Textf("%v", err)
 		return refusal
 	}
 	return nil
@@ -200,5 +200,5 @@ func (e *rows) text(c int, text []byte) (err error) {
 
 func (e *rows) refuse(c int, value []byte, reason string, fix advice.Text) error {
 	return advise(&format.DataError{Offset: format.Unplaced, Column: e.columns[c].Name, Value: string(value),
-		Reason: reason}, fix)
+		Reason: advice.Plain(reason)}, fix)
 }

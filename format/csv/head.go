@@ -37,7 +37,7 @@ func (f *Format) Head(start []byte, whole bool) (int, error) {
 		end = len(start)
 	}
 	if i := bytes.IndexByte(start[:end], 0); i >= 0 && !f.nul {
-		return 0, advise(&format.DataError{Offset: int64(i), Start: int64(from), Reason: "the header has a NUL byte"},
+		return 0, advise(&format.DataError{Offset: int64(i), Start: int64(from), Reason: advice.Plain("the header has a NUL byte")},
 			orSet(format.AdviceNUL(start), "nul: keep"))
 	}
 	if whole && from == len(start) {
@@ -52,11 +52,11 @@ func (f *Format) Head(start []byte, whole bool) (int, error) {
 	if e := f.unfinished(start[from:], whole, true); e != nil {
 		e.Offset += int64(from)
 		e.Start += int64(from)
-		e.Reason = "(in the header) " + e.Reason
+		e.Reason = advice.Textf("(in the header) %s", e.Reason)
 		return 0, e
 	}
 	if whole {
-		return 0, &format.DataError{Offset: int64(from), Start: int64(from), Reason: "the header is incomplete"}
+		return 0, &format.DataError{Offset: int64(from), Start: int64(from), Reason: advice.Plain("the header is incomplete")}
 	}
 	return 0, f.short(start[from:])
 }
@@ -72,7 +72,7 @@ func lineEnded(text []byte) []byte {
 // short says that more bytes are needed, unless there are too many already.
 func (f *Format) short(start []byte) error {
 	if len(start) > maxHead {
-		return &format.DataError{Reason: fmt.Sprintf("the header is longer than %d bytes", maxHead)}
+		return &format.DataError{Reason: advice.Textf("the header is longer than %d bytes", maxHead)}
 	}
 	return format.ErrShort
 }
@@ -127,7 +127,7 @@ func (f *Format) parseHead(head []byte) (header, error) {
 		next, how = f.passTrailing(head, next, how)
 		if how != delimited && how != recordOver {
 			e := f.fault(head, field, how, h.from, next)
-			e.Field, e.Reason = len(h.names)+1, "(in the header) "+e.Reason
+			e.Field, e.Reason = len(h.names)+1, advice.Textf("(in the header) %s", e.Reason)
 			return h, e
 		}
 		if f.isInvalidCell(head[field.from:field.to]) {
@@ -349,5 +349,5 @@ func (d *dialect) adviseMissing(schema *columnar.Schema, absent []int) advice.Te
 }
 
 func (h header) refuse(column, reason string, fix advice.Text) *format.DataError {
-	return advise(&format.DataError{Offset: int64(h.from), Start: int64(h.from), Column: column, Reason: reason}, fix)
+	return advise(&format.DataError{Offset: int64(h.from), Start: int64(h.from), Column: column, Reason: advice.Plain(reason)}, fix)
 }

@@ -43,7 +43,7 @@ func TestBulkSamplingAgreesWithSingleRecords(t *testing.T) {
 		want, wantError := sample(records...)
 		got, gotError := sample(strings.Join(records, ""))
 		for i, c := range got {
-			same := c.Type.Equal(want[i].Type) && c.Sample.Warning == want[i].Sample.Warning && reflect.DeepEqual(c.Sample.Extent, want[i].Sample.Extent)
+			same := c.Type.Equal(want[i].Type) && c.Sample.Warning.Repeats(want[i].Sample.Warning) && reflect.DeepEqual(c.Sample.Extent, want[i].Sample.Extent)
 			if !same || gotError != wantError {
 				t.Fatalf("seed %d: got %s %+v, error at %d; want %s %+v, error at %d", seed, c.Type, c.Sample, gotError, want[i].Type, want[i].Sample, wantError)
 			}

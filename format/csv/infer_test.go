@@ -102,7 +102,7 @@ func TestInferRefuses(t *testing.T) {
 			t.Fatal(name, err)
 		}
 		_, err = infer(f, test.file)
-		if e, ok := errors.AsType[*format.DataError](err); !ok || e.Offset != test.offset || !strings.Contains(e.Reason, test.reason) {
+		if e, ok := errors.AsType[*format.DataError](err); !ok || e.Offset != test.offset || !strings.Contains(e.Reason.String(), test.reason) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -165,7 +165,7 @@ func TestInferManyColumns(t *testing.T) {
 	for ; err == nil && files < 100; files++ {
 		err = s.AddHead(head(files*30_000, 30_000))
 	}
-	if e, ok := errors.AsType[*format.DataError](err); !ok || files == 100 || e.Reason != "exceeds the maximum number of inferred columns" {
+	if e, ok := errors.AsType[*format.DataError](err); !ok || files == 100 || e.Reason.String() != "exceeds the maximum number of inferred columns" {
 		t.Errorf("columns without end: %v", err)
 	}
 }

@@ -96,7 +96,7 @@ func (d *dialect) explain(e *format.DataError, chunk []byte, at int64, width int
 		advise(e, adviseControl(control))
 	case e.Unterminated:
 	case d.escape == 0 && e.Column == "" && e.Value == "" && endsWithBackslash(line):
-		advise(e, advice.Textf("%s; otherwise %s", adviceEscapedBreak, advice.Of(e, e.Advice)))
+		advise(e, advice.Textf("%s; otherwise %s", adviceEscapedBreak, e.Advice))
 	case !d.given("repeated_headers") && d.repeatedHeader(chunk, start) > 0:
 		advise(e, advice.Textf("the record equals the header; %s", adviceRepeated))
 	case (!more || end == len(chunk)) && d.notes(chunk[start:]) == lines && lines > 0:

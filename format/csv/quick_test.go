@@ -11,7 +11,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/formattest"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 var (
@@ -90,6 +89,5 @@ func TestQuickAgreesWithCareful(t *testing.T) {
 
 // fieldsOf prints an error's public fields.
 func fieldsOf(e format.DataError) string {
-	advice.Copy(&e, &format.DataError{})
 	return fmt.Sprintf("%+v", e)
 }

@@ -22,7 +22,7 @@ func suggested(t *testing.T, text, option string, options map[string]any) string
 	if len(text) > detectionBytes {
 		s = textinput.Sample{Start: s.Start[:detectionBytes], End: s.End[len(text)-4096:]}
 	}
-	m := regexp.MustCompile(`\b` + option + `: ([^}]+)`).FindStringSubmatch(strings.Join(f.Detect(s).Warnings, "\n"))
+	m := regexp.MustCompile(`\b` + option + `: ([^}]+)`).FindStringSubmatch(joinTexts(f.Detect(s).Warnings))
 	if m == nil {
 		return ""
 	}

@@ -46,7 +46,7 @@ func (s *sampler) withHints(columns []columnar.Column) []columnar.Column {
 		if c.Sample == nil {
 			continue
 		}
-		warning := inference.Warning(c.Sample)
+		warning := c.Sample.Warning
 		if warning.Code != inference.Outliers && warning.Code != inference.DumpNulls {
 			continue
 		}
@@ -71,13 +71,13 @@ func (s *sampler) withHints(columns []columnar.Column) []columnar.Column {
 		} else {
 			warning = warning.WithFix("%s; %s", warning.Fix, hint)
 		}
-		c.Sample.Warning = message.Attach(c.Sample, warning)
+		c.Sample.Warning = warning
 	}
 	if s.hints.late && !told && len(columns) > 0 {
 		columns[0].Sample = cmp.Or(columns[0].Sample, &columnar.Sample{})
-		if sample := columns[0].Sample; sample.Warning == "" {
-			sample.Warning = message.Attach(sample, message.Warnf("repeated_header", "has its own name as a value, in a record that equals the header").
-				WithFix("%s", adviceRepeated))
+		if sample := columns[0].Sample; sample.Warning.IsZero() {
+			sample.Warning = message.Warnf("repeated_header", "has its own name as a value, in a record that equals the header").
+				WithFix("%s", adviceRepeated)
 		}
 		columns[0].Sample.EvenIfCopied = true
 	}

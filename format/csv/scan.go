@@ -256,17 +256,17 @@ func (d *dialect) fault(b []byte, f field, how outcome, start, at int) *format.D
 	whole := fmt.Sprintf("enclose the field in %c and double each %c inside it", d.quote, d.quote)
 	switch how {
 	case bareQuote:
-		e.Reason = "has a quote in an unquoted field"
+		e.Reason = advice.Plain("has a quote in an unquoted field")
 		advise(e, orSet(whole, "bare_quotes: keep"))
 		if looksLikeJSON(b[start:]) {
 			advise(e, advice.Textf("if the source is JSON, use %s; otherwise %s", advice.Value("source.format", "ndjson"), orSet(whole, "bare_quotes: keep")))
 		}
 		e.Value = string(b[f.from:min(at+1, len(b))])
 	case bareReturn:
-		e.Reason = "unexpected carriage return"
+		e.Reason = advice.Plain("unexpected carriage return")
 		advise(e, advice.Textf("quote the field, or %s if it ends a line", set("mixed_line_ends: true")))
 	case afterQuote:
-		e.Reason = "has text after its closing quote"
+		e.Reason = advice.Plain("has text after its closing quote")
 		advise(e, orSet(whole+", check for an earlier unmatched quote", d.adviseQuotes(b, f)))
 		if bytes.IndexByte(b[f.open:min(at, len(b))], '\n') >= 0 { // most likely it was never meant to be closed there
 			return d.unmatched(b, f, start)
@@ -307,7 +307,7 @@ func (d *dialect) adviseQuotes(b []byte, f field) string {
 func (d *dialect) unmatched(b []byte, f field, start int) *format.DataError {
 	line, _, _ := bytes.Cut(b[f.open:min(f.open+200, len(b))], lineFeed)
 	e := &format.DataError{Offset: int64(f.open), Start: int64(start), Value: string(line), Unterminated: true,
-		Reason: "has no closing quote"}
+		Reason: advice.Plain("has no closing quote")}
 	advise(e, advice.Textf("close the quote and double any quotes inside the field, or %s if the file does not use quoting", set("quote: none")))
 	d.adviseEscape(e, line)
 	if first, _, isBroken := bytes.Cut(b[f.open:], lineFeed); d.escape == 0 && isBroken && endsWithBackslash(first) {
@@ -329,13 +329,14 @@ func endsWithBackslash(line []byte) bool {
 // tooLong makes the error of a field beyond the cap.
 func (d *dialect) tooLong(b []byte, f field, start int) *format.DataError {
 	line, _, _ := bytes.Cut(b[f.open:min(f.open+200, len(b))], lineFeed)
-	e := &format.DataError{Offset: int64(f.open), Start: int64(start), Value: string(line), Reason: fmt.Sprintf("%s %d bytes", cause.FieldTooLong, d.maxField)}
-	e.Advice = "shorten the field"
+	e := &format.DataError{Offset: int64(f.open), Start: int64(start), Value: string(line), Cause: cause.FieldTooLong,
+		Reason: advice.Textf("%s %d bytes", cause.FieldTooLong, d.maxField)}
+	e.Advice = advice.Plain("shorten the field")
 	if f.quoted {
-		e.Advice = "check for an unmatched quote"
+		e.Advice = advice.Plain("check for an unmatched quote")
 	}
 	if d.maxField < format.MaxRecord {
-		advise(e, orSet(e.Advice, "max_field: 256MiB"))
+		advise(e, orSet(e.Advice.String(), "max_field: 256MiB"))
 	}
 	return e
 }
@@ -359,7 +360,7 @@ func (s splitter) unfinished(b []byte, whole, all bool) (err *format.DataError) 
 			continue
 		case how == cutOff && f.quoted && whole:
 			err = s.unmatched(b, f, start)
-			advise(err, textinput.AdviseCutShort(advice.Of(err, err.Advice)))
+			advise(err, textinput.AdviseCutShort(err.Advice))
 		case (how == bareQuote || how == afterQuote) && all:
 			err = s.fault(b, f, how, start, next)
 		default:

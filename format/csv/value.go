@@ -70,7 +70,7 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		return d.refuseValue(f, column, d.shown, err)
 	}
 	if d.isInferred(column) && !format.Keeps(column.Type, text) {
-		return refuse(f.from, column, d.shown, string(format.RefuseKept(column.Type)), inference.KeepSpelling)
+		return format.LosesSpelling(refuse(f.from, column, d.shown, string(format.RefuseKept(column.Type)), advice.Text{}))
 	}
 	return nil
 }
@@ -119,7 +119,7 @@ func (d *decoder) nested(f field, text []byte, c int, out *columnar.Batch) *form
 	rows := out.Columns[c].Rows()
 	err := d.json.Value(out, c, f.from, f.from+len(text))
 	if err == nil && d.columns[c].Required && out.Columns[c].Rows() > rows && out.Columns[c].Valid[rows] == 0 {
-		err = &format.DataError{Offset: int64(f.from), Reason: "is null, but the column is required", Advice: adviceRequired}
+		err = &format.DataError{Offset: int64(f.from), Reason: advice.Plain("is null, but the column is required"), Advice: advice.Plain(adviceRequired)}
 	}
 	if err != nil {
 		if err.Column == "" {
@@ -176,5 +176,5 @@ func (d *decoder) adviseValue(t columnar.Type, text []byte) advice.Text {
 }
 
 func refuse(at int, column *columnar.Column, value []byte, reason string, fix advice.Text) *format.DataError {
-	return advise(&format.DataError{Offset: int64(at), Column: column.Name, Value: string(value), Reason: reason}, fix)
+	return advise(&format.DataError{Offset: int64(at), Column: column.Name, Value: string(value), Reason: advice.Plain(reason)}, fix)
 }

@@ -108,7 +108,7 @@ func TestDecodeRefuses(t *testing.T) {
 				t.Errorf("offset %d, start %d, column %q, value %q, want %d, %d, %q, %q: %v", e.Offset, e.Start, e.Column, e.Value,
 					test.offset, test.start, test.column, test.value, e)
 			}
-			if !strings.Contains(e.Reason, test.reason) {
+			if !strings.Contains(e.Reason.String(), test.reason) {
 				t.Errorf("reason is %q, want %q", e.Reason, test.reason)
 			}
 		})

@@ -30,11 +30,11 @@ func FollowAdvice(t interface {
 		if !ok {
 			t.Fatalf("%q: %v", file, err)
 		}
-		if last != nil && last.Reason == e.Reason && last.Offset == e.Offset {
+		if last != nil && last.Reason.String() == e.Reason.String() && last.Offset == e.Offset {
 			t.Fatalf("%q is refused with %v, too: %v", file, options, e)
 		}
 		last = e
-		option := advised.FindStringSubmatch(e.Advice)
+		option := advised.FindStringSubmatch(e.Advice.String())
 		if option == nil {
 			return err
 		}

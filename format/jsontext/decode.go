@@ -279,7 +279,7 @@ func (d *Decoder) extra(at int, key text) fault {
 	if d.policy.Closed {
 		fix = advice.Textf("if it first appears after the sample, increase %s or use %s; otherwise declare it", advice.Key("sample_rows"), advice.Value("on_schema_change", "evolve"))
 	}
-	return advise(&format.DataError{Offset: int64(at), Value: string(name), Reason: string(cause.UndeclaredKey)},
+	return advise(&format.DataError{Offset: int64(at), Value: string(name), Cause: cause.UndeclaredKey, Reason: advice.Plain(string(cause.UndeclaredKey))},
 		d.policy.advise(fix, "skip undeclared keys", "extra: ignore"))
 }
 
@@ -309,23 +309,23 @@ func (d *Decoder) checkText(t text, raw []byte) fault {
 	if t.escaped && d.policy.Surrogates != TextReplace {
 		if half := firstHalf(raw); half >= 0 {
 			return advise(&format.DataError{Offset: int64(t.from + half), Value: string(raw[half : half+6]),
-				Reason: "is an unpaired surrogate"}, d.policy.advise(advice.Text{}, "substitute U+FFFD", "surrogates: replace"))
+				Reason: advice.Plain("is an unpaired surrogate")}, d.policy.advise(advice.Text{}, "substitute U+FFFD", "surrogates: replace"))
 		}
 	}
 	return nil
 }
 
 func (d *Decoder) notUTF8(at int, raw []byte) fault {
-	return advise(&format.DataError{Offset: int64(at + format.NotUTF8(raw)), Value: string(raw), Reason: "is not valid UTF-8"},
+	return advise(&format.DataError{Offset: int64(at + format.NotUTF8(raw)), Value: string(raw), Reason: advice.Plain("is not valid UTF-8")},
 		d.policy.advise(advice.Plain(textinput.AdviceEncoding), "substitute U+FFFD", "invalid_utf8: replace"))
 }
 
 func refuse(at int, column *columnar.Column, value []byte, reason string, fix advice.Text) fault {
-	return advise(&format.DataError{Offset: int64(at), Column: column.Name, Value: string(value), Reason: reason}, fix)
+	return advise(&format.DataError{Offset: int64(at), Column: column.Name, Value: string(value), Reason: advice.Plain(reason)}, fix)
 }
 
 // advise sets an error's advice, and returns the error.
 func advise(e fault, fix advice.Text) fault {
-	e.Advice = advice.Attach(e, fix)
+	e.Advice = fix
 	return e
 }

@@ -1,8 +1,6 @@
 package jsontext
 
 import (
-	"fmt"
-
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -31,7 +29,7 @@ func (d *Decoder) hasRoomFor(element *member) bool {
 
 // tooManyElements returns the error of a record that exceeds the limit.
 func (d *Decoder) tooManyElements() fault {
-	d.overflow = &format.DataError{Offset: int64(d.At), Reason: fmt.Sprintf("brings the record's arrays to more than %d values", d.policy.MaxElements)}
+	d.overflow = &format.DataError{Offset: int64(d.At), Reason: advice.Textf("brings the record's arrays to more than %d values", d.policy.MaxElements)}
 	return d.overflow
 }
 

@@ -176,7 +176,7 @@ func appendJSON(dst, value []byte, depth int) ([]byte, fault) {
 	text := dst[from:]
 	switch {
 	case err != nil:
-		return dst, advise(unplaced(string(value), "cannot be written as json: "+err.Reason), advice.DeclareAs("string"))
+		return dst, advise(unplaced(string(value), advice.Textf("cannot be written as json: %s", err.Reason).String()), advice.DeclareAs("string"))
 	case !utf8.Valid(text):
 		return dst, advise(unplaced(string(value), "cannot be written as json: invalid UTF-8"), advice.DeclareAs("binary"))
 	}
@@ -189,7 +189,7 @@ func appendJSON(dst, value []byte, depth int) ([]byte, fault) {
 }
 
 func unplaced(value, reason string) fault {
-	return &format.DataError{Offset: format.Unplaced, Value: value, Reason: reason}
+	return &format.DataError{Offset: format.Unplaced, Value: value, Reason: advice.Plain(reason)}
 }
 
 // AppendString appends a string in quotes. It escapes what has to be, and nothing else. The text is UTF-8.

@@ -64,7 +64,7 @@ func TestValueRefuses(t *testing.T) {
 			t.Errorf("%s %q is taken", test.kind, test.text)
 			continue
 		}
-		if e.Offset != test.offset+6 || e.Column != test.column || e.Value != test.value || !strings.Contains(e.Reason, test.reason) || !strings.Contains(e.Advice, test.advice) {
+		if e.Offset != test.offset+6 || e.Column != test.column || e.Value != test.value || !strings.Contains(e.Reason.String(), test.reason) || !strings.Contains(e.Advice.String(), test.advice) {
 			t.Errorf("%s %.50q: offset %d, column %s, value %q, want %d, %s, %q: %s; %s", test.kind, test.text, e.Offset-6, e.Column, e.Value, test.offset, test.column,
 				test.value, e.Reason, e.Advice)
 		}
@@ -165,7 +165,7 @@ func TestEncodeRefuses(t *testing.T) {
 		b, c := text1(test.kind, test.text)
 		_, err := (&Encoder{Depth: test.depth}).Append(nil, b, c)
 		e, ok := err.(*format.DataError)
-		if !ok || e.Offset != format.Unplaced || e.Value != test.text || e.Column != "" || !strings.Contains(e.Reason, test.reason) || !strings.Contains(e.Advice, test.advice) {
+		if !ok || e.Offset != format.Unplaced || e.Value != test.text || e.Column != "" || !strings.Contains(e.Reason.String(), test.reason) || !strings.Contains(e.Advice.String(), test.advice) {
 			t.Errorf("%s %.50q: %v", test.kind, test.text, err)
 		}
 		if string(b.Data) != "<"+test.text+">" {

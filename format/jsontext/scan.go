@@ -31,7 +31,7 @@ func Lines(b []byte) Scanner { return Scanner{B: b} }
 type fault = *format.DataError
 
 func (s *Scanner) fault(reason string) fault {
-	return &format.DataError{Offset: int64(s.At), Reason: reason}
+	return &format.DataError{Offset: int64(s.At), Reason: advice.Plain(reason)}
 }
 
 // Expected gives the fault of another byte than what should be there.
@@ -42,7 +42,7 @@ func (s *Scanner) Expected(what string) *format.DataError {
 		return s.fault("invalid JSON: unexpected end of input, expected " + what)
 	case c == '\n' && !s.piece:
 		f := s.fault("invalid JSON: unexpected end of line, expected " + what)
-		f.Advice = "put each object on one line, for example with jq -c ."
+		f.Advice = advice.Plain("put each object on one line, for example with jq -c .")
 		return f
 	case c < 0x20 || c >= 0x7f:
 		return s.fault(fmt.Sprintf("invalid JSON: unexpected byte 0x%02x, expected %s", c, what))

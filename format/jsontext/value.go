@@ -7,7 +7,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/text/inference"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
@@ -46,8 +45,8 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 		_, err = d.number() // whose fault says what is wrong
 	case d.inferred(column) && kind == String && takes(column.Type.Kind, Number):
 		err := d.wrongKind(column, kind, depth)
-		err.Reason, err.Advice = "is a string, but "+column.Type.String()+" was inferred from numbers", advice.Attach(err, inference.KeepSpelling)
-		return err
+		err.Reason = advice.Textf("is a string, but %s was inferred from numbers", column.Type.String())
+		return format.LosesSpelling(err)
 	case kind == Object && column.Type.Map:
 		err = d.mapObject(&m.fields.members[0], column.Type, v, depth)
 	case !takes(column.Type.Kind, kind):
@@ -294,7 +293,7 @@ func (d *Decoder) parse(at int, column *columnar.Column, v *columnar.Vector, val
 		return refuse(at, column, value, reason, fix)
 	}
 	if d.inferred(column) && !format.Keeps(column.Type, value) {
-		return refuse(at, column, value, string(format.RefuseKept(column.Type)), inference.KeepSpelling)
+		return format.LosesSpelling(refuse(at, column, value, string(format.RefuseKept(column.Type)), advice.Text{}))
 	}
 	return nil
 }

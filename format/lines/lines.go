@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // Kind is the format's entry in the list of formats.
@@ -38,7 +39,7 @@ func (Format) Head(start []byte, whole bool) (int, error) {
 		return 0, format.ErrShort
 	}
 	if len(start) >= 4 && (start[0] == 0) != (start[1] == 0) && (start[0] == 0) == (start[2] == 0) && (start[1] == 0) == (start[3] == 0) {
-		return 0, &format.DataError{Reason: "every other byte is NUL", Advice: format.AdviceNUL(start)}
+		return 0, &format.DataError{Reason: advice.Plain("every other byte is NUL"), Advice: advice.Plain(format.AdviceNUL(start))}
 	}
 	return 0, format.RefuseNoText(start)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
@@ -160,7 +161,7 @@ type arrayLines struct{ lines io.Reader }
 func (r arrayLines) Read(p []byte) (int, error) {
 	n, err := r.lines.Read(p)
 	if invalid, ok := errors.AsType[*textinput.Error](err); ok {
-		err = &format.DataError{Offset: format.Unplaced, Reason: invalid.Reason}
+		err = &format.DataError{Offset: format.Unplaced, Reason: advice.Plain(invalid.Reason)}
 	}
 	return n, err
 }

@@ -101,8 +101,8 @@ func isUTF8(record []byte, start int) fault {
 	if utf8.Valid(record) {
 		return nil
 	}
-	err := &format.DataError{Offset: int64(start + format.NotUTF8(record)), Reason: "the record is not valid UTF-8"}
-	err.Advice = advice.Attach(err, advice.Textf("%s, or %s", textinput.AdviceEncoding, advice.Option("ndjson", "invalid_utf8: replace").Set()))
+	err := &format.DataError{Offset: int64(start + format.NotUTF8(record)), Reason: advice.Plain("the record is not valid UTF-8")}
+	err.Advice = advice.Textf("%s, or %s", textinput.AdviceEncoding, advice.Option("ndjson", "invalid_utf8: replace").Set())
 	return err
 }
 

@@ -65,8 +65,8 @@ func (e *rows) row(dst []byte, b *columnar.Batch, cursors []columnar.Cursor) ([]
 
 // errRequired is of a float that is not finite, in a column that has no null.
 func errRequired() error {
-	err := &format.DataError{Offset: format.Unplaced, Reason: "is not finite and cannot be written as null, because the column is required"}
-	err.Advice = advice.Attach(err, advice.Textf("%s", advice.Option("ndjson", "nonfinite: string").OfSink().Set()))
+	err := &format.DataError{Offset: format.Unplaced, Reason: advice.Plain("is not finite and cannot be written as null, because the column is required")}
+	err.Advice = advice.Textf("%s", advice.Option("ndjson", "nonfinite: string").OfSink().Set())
 	return err
 }
 

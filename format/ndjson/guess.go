@@ -121,8 +121,8 @@ func (g *guess) sample(records, keys int) *columnar.Sample {
 	case 100*present < records, present == 1 && (records >= 10 || keys > maxUnsharedKeys):
 		return &columnar.Sample{Rare: true, Extent: s.Extent}
 	case others > 0 && format.Few(others, numbers):
-		s.Warning = message.Attach(s, message.Warnf(inference.Outliers, "is read as json because it has non-numeric values (%d of %d sampled)", others, others+numbers).
-			WithFix("fix the source or, to keep it as json"))
+		s.Warning = message.Warnf(inference.Outliers, "is read as json because it has non-numeric values (%d of %d sampled)", others, others+numbers).
+			WithFix("fix the source or, to keep it as json")
 		s.Declare = &columnar.Type{Kind: columnar.JSON}
 		s.DeclareOptions, s.OtherOptions = "", ""
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // NewSampler makes a sampler. The columns are the keys of all objects, in the order in which they come first.
@@ -68,7 +69,7 @@ func (p *sampler) record(members []jsontext.Entry) fault {
 		g := p.columns.of(e.Key, &p.names)
 		if g == nil {
 			err := format.TooMany(int64(e.From), string(e.Key))
-			err.Advice = format.AdviceKeys
+			err.Advice = advice.Plain(format.AdviceKeys)
 			return err
 		}
 		g.counts[e.Kind]++

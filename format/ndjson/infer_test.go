@@ -96,7 +96,7 @@ func TestInferRefusals(t *testing.T) {
 	p := newSampler(t)
 	err := p.Sample([]byte("{\"a\":1}\n {\"b\":1,\"a\":x}\n[1]\n{\"a\":0.5}\n"), 100)
 	e, ok := errors.AsType[*format.DataError](err)
-	if !ok || e.Offset != 100+20 || e.Start != 100+9 || !strings.Contains(e.Reason, "invalid JSON: unexpected 'x', expected a value") {
+	if !ok || e.Offset != 100+20 || e.Start != 100+9 || !strings.Contains(e.Reason.String(), "invalid JSON: unexpected 'x', expected a value") {
 		t.Errorf("%+v", err)
 	}
 	if got := columnar.FormatColumns(p.Columns()); got != "a:decimal(2,1)" {
@@ -156,7 +156,7 @@ func TestInferBounded(t *testing.T) {
 	for i := 0; err == nil && i < 1000; i++ {
 		err = p.Sample(fmt.Appendf(nil, "{\"%d%s\":1}\n", i, long), 7)
 	}
-	if e, ok := errors.AsType[*format.DataError](err); !ok || e.Offset != 7+100_000+7 || e.Reason != "exceeds the maximum number of inferred columns" {
+	if e, ok := errors.AsType[*format.DataError](err); !ok || e.Offset != 7+100_000+7 || e.Reason.String() != "exceeds the maximum number of inferred columns" {
 		t.Errorf("columns without end: %v", err)
 	}
 	p = newSampler(t)

@@ -156,7 +156,7 @@ func TestDecodeRefuses(t *testing.T) {
 				t.Errorf("offset %d, start %d, column %q, value %q, want %d, %d, %q, %q: %v", got, e.Start, e.Column, e.Value,
 					test.offset, start, test.column, test.value, e)
 			}
-			if !strings.Contains(e.Reason, test.reason) {
+			if !strings.Contains(e.Reason.String(), test.reason) {
 				t.Errorf("reason is %q, want %q", e.Reason, test.reason)
 			}
 		})

@@ -52,7 +52,7 @@ func TestOptions(t *testing.T) {
 		b, err := formattest.Decode(with(t, test.options), schema, []byte("\n"+test.line+"\n"))
 		if test.want == nil {
 			e := dataError(t, err)
-			if !strings.Contains(e.Error(), test.reason) || !strings.Contains(e.Advice, test.advice) {
+			if !strings.Contains(e.Error(), test.reason) || !strings.Contains(e.Advice.String(), test.advice) {
 				t.Errorf("%s, %s: %v", test.options, test.line, err)
 			}
 			continue
@@ -73,7 +73,7 @@ func TestClosedSchema(t *testing.T) {
 		schema := formattest.ParseSchema("a:int64")
 		schema.Closed = true
 		_, err := formattest.Decode(with(t, options), schema, []byte(`{"a":1,"b":2}`))
-		if (err == nil) != taken || err != nil && !strings.Contains(dataError(t, err).Advice, "ndjson: {extra: ignore}") {
+		if (err == nil) != taken || err != nil && !strings.Contains(dataError(t, err).Advice.String(), "ndjson: {extra: ignore}") {
 			t.Errorf("%s: %v", options, err)
 		}
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/formattest"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // What is written plainly is read by methods of its own, if the chunk has format.Slack beyond its length. Without, all is read by those
@@ -168,6 +167,5 @@ func FuzzPlain(f *testing.F) {
 
 // fieldsOf prints an error's public fields.
 func fieldsOf(e format.DataError) string {
-	advice.Copy(&e, &format.DataError{})
 	return fmt.Sprintf("%+v", e)
 }

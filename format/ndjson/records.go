@@ -3,7 +3,6 @@ package ndjson
 import (
 	"bytes"
 	"errors"
-	"fmt"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
@@ -91,13 +90,13 @@ func isObject(s *jsontext.Scanner) fault {
 	if kind == jsontext.Object {
 		return nil
 	}
-	err := &format.DataError{Offset: int64(s.At), Reason: "the line is not a JSON object"}
+	err := &format.DataError{Offset: int64(s.At), Reason: advice.Plain("the line is not a JSON object")}
 	switch {
 	case kind == jsontext.Array:
-		err.Advice = "convert an array to NDJSON with jq -c '.[]'"
+		err.Advice = advice.Plain("convert an array to NDJSON with jq -c '.[]'")
 	case bytes.HasPrefix(s.B[s.At:], []byte(format.BOM)):
-		err.Reason = "unexpected byte order mark in the middle of the file"
-		err.Advice = "remove byte order marks before concatenating files"
+		err.Reason = advice.Plain("unexpected byte order mark in the middle of the file")
+		err.Advice = advice.Plain("remove byte order marks before concatenating files")
 	}
 	return err
 }
@@ -105,19 +104,19 @@ func isObject(s *jsontext.Scanner) fault {
 // lineEnd passes the end of a record.
 func lineEnd(s *jsontext.Scanner) fault {
 	if s.Space() != '\n' {
-		return &format.DataError{Offset: int64(s.At), Reason: "unexpected data after the object",
-			Advice: "put each object on its own line, for example with jq -c ."}
+		return &format.DataError{Offset: int64(s.At), Reason: advice.Plain("unexpected data after the object"),
+			Advice: advice.Plain("put each object on its own line, for example with jq -c .")}
 	}
 	s.At++
 	return nil
 }
 
 func tooLong(limit int) fault {
-	err := &format.DataError{Reason: fmt.Sprintf("the line that begins here is longer than %d bytes", limit), Advice: "check for missing line breaks"}
+	err := &format.DataError{Reason: advice.Textf("the line that begins here is longer than %d bytes", limit), Advice: advice.Plain("check for missing line breaks")}
 	if limit == format.MaxRecord {
-		err.Advice += "; this limit cannot be raised"
+		err.Advice = advice.Textf("%s; this limit cannot be raised", err.Advice)
 	} else {
-		err.Advice = advice.Attach(err, advice.Textf("%s, or %s", err.Advice, advice.Option("ndjson", "max_record: 256MiB").Set()))
+		err.Advice = advice.Textf("%s, or %s", err.Advice, advice.Option("ndjson", "max_record: 256MiB").Set())
 	}
 	return err
 }

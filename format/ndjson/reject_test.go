@@ -171,13 +171,13 @@ func TestLongLines(t *testing.T) {
 			}
 			for _, long := range []string{" " + exactly, exactly + "\r", strings.Repeat(" ", 41), `{"b":` + strings.Repeat("[", 36)} {
 				_, err := readAll(f, schema, []byte("{}\n[]\n"+long+"\n{}\n"), size)
-				if e := dataError(t, err); e.Offset != 6 || e.Start != 6 || !strings.Contains(e.Error(), "longer than 40 bytes") || !strings.Contains(e.Advice, "max_record") {
+				if e := dataError(t, err); e.Offset != 6 || e.Start != 6 || !strings.Contains(e.Error(), "longer than 40 bytes") || !strings.Contains(e.Advice.String(), "max_record") {
 					t.Errorf("size %d, %q: %v", size, long, e)
 				}
 			}
 		}
 	}
-	if e := tooLong(format.MaxRecord); strings.Contains(e.Advice, "max_record") {
+	if e := tooLong(format.MaxRecord); strings.Contains(e.Advice.String(), "max_record") {
 		t.Error(e)
 	}
 }

@@ -25,7 +25,7 @@ func TestDroppedAnnotationsWarn(t *testing.T) {
 		got := ""
 		for _, c := range openTestdata(t, name).Columns() {
 			if c.Sample != nil {
-				got += c.Sample.Warning
+				got += c.Sample.Warning.String()
 			}
 		}
 		if !strings.Contains(got, want) || want == "" && got != "" {

@@ -92,7 +92,7 @@ func TestNaNCountAndColumnIndex(t *testing.T) {
 func TestCompatCoversEveryWarning(t *testing.T) {
 	schema := formattest.ParseSchema(everyType)
 	got := newFormat(t, nil).Warnings(schema)
-	if len(got) != 2 || !strings.Contains(got[0], `time columns ("t", "ls.element.x")`) || !strings.Contains(got[1], `uuid columns ("id", "s.a.b")`) {
+	if len(got) != 2 || !strings.Contains(got[0].String(), `time columns ("t", "ls.element.x")`) || !strings.Contains(got[1].String(), `uuid columns ("id", "s.a.b")`) {
 		t.Errorf("got %q", got)
 	}
 	compat := newFormat(t, map[string]any{"compat": true})

@@ -54,8 +54,8 @@ func (w *pageWatch) Write(b []byte) (int, error) {
 			return 0, refused
 		}
 		if err != nil {
-			damaged := &format.DataError{Offset: w.at, Column: e.column, Reason: damage + err.Error()}
-			damaged.Advice = advice.Attach(damaged, adviceCopy)
+			damaged := &format.DataError{Offset: w.at, Column: e.column, Reason: advice.Plain(damage + err.Error())}
+			damaged.Advice = adviceCopy
 			return 0, damaged
 		}
 		rest = rest[n:]

@@ -149,7 +149,7 @@ func (l *leaf) entry(rep, def byte) {
 
 // refuseNull is the error of a NULL of the d-th step.
 func (l *leaf) refuseNull(d int) error {
-	return &format.DataError{Offset: format.Unplaced, Column: strings.Join(l.names[:d+1], "."), Reason: "is NULL, but a value is required"}
+	return &format.DataError{Offset: format.Unplaced, Column: strings.Join(l.names[:d+1], "."), Reason: advice.Plain("is NULL, but a value is required")}
 }
 
 // full is the definition level that gather gives a value.
@@ -202,9 +202,9 @@ func (l *leaf) refuse(b *columnar.Batch, bad int, reason error) error {
 	} else {
 		text, _ = v.Append(nil, l.typ, bad) // of what has no text there is none to show
 	}
-	err := &format.DataError{Offset: format.Unplaced, Column: l.name(), Value: string(text), Reason: reason.Error()}
+	err := &format.DataError{Offset: format.Unplaced, Column: l.name(), Value: string(text), Reason: advice.Plain(reason.Error())}
 	if l.typ.Kind == columnar.JSON {
-		err.Advice = advice.Attach(err, advice.DeclareAs("string"))
+		err.Advice = advice.DeclareAs("string")
 	}
 	return format.AtRow(err, l.rowOf(b, bad))
 }

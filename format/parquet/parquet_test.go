@@ -386,7 +386,7 @@ func TestRefusesValues(t *testing.T) {
 		}
 		_, err := formattest.Encode(newFormat(t, nil), format.Target{Schema: schema}, b)
 		e, ok := errors.AsType[*format.DataError](err)
-		if !ok || e.Row != test.row || e.Column != test.column || e.Value != test.value || e.Reason != test.reason {
+		if !ok || e.Row != test.row || e.Column != test.column || e.Value != test.value || e.Reason.String() != test.reason {
 			t.Errorf("%s: %+v (%v)", test.columns, e, err)
 		}
 	}

@@ -3,7 +3,6 @@ package parquet
 import (
 	"crypto/sha256"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
@@ -88,14 +88,14 @@ func (t *tableFile) guarded(f func() error) error {
 
 func refuseFile(reason, advice string) error { return refuseColumn("", reason, advice) }
 
-func refuseColumn(column, reason, advice string) error {
-	return &format.DataError{Offset: format.Unplaced, Column: column, Reason: reason, Advice: advice}
+func refuseColumn(column, reason, fix string) error {
+	return &format.DataError{Offset: format.Unplaced, Column: column, Reason: advice.Plain(reason), Advice: advice.Plain(fix)}
 }
 
 // adviseColumn is refuseColumn with advice that names settings.
 func adviseColumn(column, reason string, fix advice.Text) error {
-	e := &format.DataError{Offset: format.Unplaced, Column: column, Reason: reason}
-	e.Advice = advice.Attach(e, fix)
+	e := &format.DataError{Offset: format.Unplaced, Column: column, Reason: advice.Plain(reason)}
+	e.Advice = fix
 	return e
 }
 
@@ -145,7 +145,7 @@ func (t *tableFile) Columns() []columnar.Column {
 	for i, n := range t.nodes {
 		c := n.column()
 		if what := dropped[n.name]; len(what) > 0 {
-			c.Sample = &columnar.Sample{Declare: new(c.Type), Warning: fmt.Sprintf(
+			c.Sample = &columnar.Sample{Declare: new(c.Type), Warning: message.Warnf(message.OfDestination,
 				"keeps its values as %s, but loses its type annotation (%s); to accept that", c.Type, strings.Join(what, ", "))}
 			c.Sample.EvenIfCopied = slices.ContainsFunc(what, func(s string) bool { return strings.HasPrefix(s, "Arrow ") })
 		}

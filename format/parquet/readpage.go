@@ -10,6 +10,7 @@ import (
 	pqformat "github.com/parquet-go/parquet-go/format"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // A column chunk is
@@ -120,7 +121,7 @@ func (c *chunkReader) check(h *pqformat.PageHeader) error {
 	case size < 0 || h.UncompressedPageSize < 0 || size > c.end-c.at:
 		return fmt.Errorf("a page has %d bytes, but only %d remain in its column chunk", size, c.end-c.at)
 	case size > maxPageSize || h.UncompressedPageSize > maxPageSize:
-		return &format.DataError{Offset: c.page, Reason: fmt.Sprintf("a page is larger than %d MiB", maxPageSize>>20), Advice: "rewrite the file with smaller pages"}
+		return &format.DataError{Offset: c.page, Reason: advice.Textf("a page is larger than %d MiB", maxPageSize>>20), Advice: advice.Plain("rewrite the file with smaller pages")}
 	}
 	v1, v2, dict := &h.DataPageHeader, &h.DataPageHeaderV2, &h.DictionaryPageHeader
 	switch h.Type {

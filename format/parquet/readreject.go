@@ -24,8 +24,8 @@ func (r *tableReader) refuse(row int, column, value string, reason columnar.Refu
 	x := r.refused[row]
 	if x == nil {
 		x = &refusedRow{err: &format.DataError{Offset: format.Unplaced, Row: r.row + int64(row) + 1, Column: column, Value: value,
-			Reason: string(reason)}}
-		x.err.Advice = advice.Attach(x.err, fix)
+			Reason: advice.Plain(string(reason))}}
+		x.err.Advice = fix
 		r.refused[row] = x
 	}
 	return x

@@ -309,7 +309,7 @@ func (r *tableReader) finish(rows int, out *columnar.Batch) error {
 			return err
 		}
 		if int64(len(r.data)) > math.MaxUint32 {
-			return &format.DataError{Offset: format.Unplaced, Row: r.row + 1, Reason: "a batch has more than 4 GiB of string data", Advice: "declare fewer columns"}
+			return &format.DataError{Offset: format.Unplaced, Row: r.row + 1, Reason: advice.Plain("a batch has more than 4 GiB of string data"), Advice: advice.Plain("declare fewer columns")}
 		}
 	}
 	for l := range r.eachLeaf {

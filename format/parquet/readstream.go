@@ -8,6 +8,7 @@ import (
 	pqformat "github.com/parquet-go/parquet-go/format"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // stream reads the values of one leaf of a file, page by page, and queues those that do not belong to the batch at hand. An entry is a
@@ -90,8 +91,8 @@ func (s *stream) damaged(err error) error {
 }
 
 // refuse gives an error of the page at hand.
-func (s *stream) refuse(reason, advice string) error {
-	return &format.DataError{Offset: s.chunk.page, Column: s.node.place.String(), Reason: reason, Advice: advice}
+func (s *stream) refuse(reason, fix string) error {
+	return &format.DataError{Offset: s.chunk.page, Column: s.node.place.String(), Reason: advice.Plain(reason), Advice: advice.Plain(fix)}
 }
 
 // fill reads rows until the queue has so many that are complete, or has bytes for a batch. It gives how many there are, one at least.

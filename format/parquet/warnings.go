@@ -6,23 +6,24 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 var _ format.Warner = (*Format)(nil)
 
 // Warnings implements format.Warner. It reports the columns whose type makes Spark 3.5 reject the
 // whole file.
-func (f *Format) Warnings(schema *columnar.Schema) []string {
+func (f *Format) Warnings(schema *columnar.Schema) []message.Message {
 	return f.WarningsWithFlags(schema, func(columnar.Kind) []string { return nil })
 }
 
 // WarningsWithFlags is Warnings for a caller that knows the job. truncating returns the flags that turn the
 // columns of a nanosecond kind into microseconds, or nil.
-func (f *Format) WarningsWithFlags(schema *columnar.Schema, truncating func(columnar.Kind) []string) []string {
+func (f *Format) WarningsWithFlags(schema *columnar.Schema, truncating func(columnar.Kind) []string) []message.Message {
 	if schema == nil {
 		return nil
 	}
-	var warnings []string
+	var warnings []message.Message
 	for _, kind := range []columnar.Kind{columnar.TimestampNS, columnar.TimestampTZNS} {
 		if paths := pathsOfKind("", schema.Columns, kind); len(paths) > 0 {
 			warning := fmt.Sprintf("Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, declare them as %s",
@@ -30,7 +31,7 @@ func (f *Format) WarningsWithFlags(schema *columnar.Schema, truncating func(colu
 			if flags := truncating(kind); len(flags) > 0 {
 				warning += ", and truncate them: " + strings.Join(flags, " ")
 			}
-			warnings = append(warnings, warning)
+			warnings = append(warnings, message.Warnf(message.OfDestination, "%s", warning))
 		}
 	}
 	if f.compat {
@@ -41,7 +42,7 @@ func (f *Format) WarningsWithFlags(schema *columnar.Schema, truncating func(colu
 		withCompat string
 	}{{columnar.Time, "strings"}, {columnar.TimeNS, "strings"}, {columnar.UUID, "16-byte binary"}} {
 		if paths := pathsOfKind("", schema.Columns, rejected.kind); len(paths) > 0 {
-			warnings = append(warnings, fmt.Sprintf(
+			warnings = append(warnings, message.Warnf(message.OfDestination,
 				"Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, set the sink's parquet: {compat: true} (--set sinks.0.parquet.compat=true) to write them as %s",
 				rejected.kind, listPaths(paths), rejected.withCompat))
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 )
 
 // wire is a message in JSON. Its text includes the remedy, in the default spelling.
@@ -13,12 +14,12 @@ type wire struct {
 	Level  Level    `json:"level"`
 	Tables []string `json:"tables,omitempty"`
 	Text   string   `json:"text,omitempty"`
-	Next   Command  `json:"next,omitempty"`
+	Next   []string `json:"next,omitempty"`
 }
 
 // MarshalJSON implements json.Marshaler.
 func (m Message) MarshalJSON() ([]byte, error) {
-	return Marshal(wire{m.Code, m.Level, m.Tables, m.String(), m.Next})
+	return Marshal(wire{m.Code, m.Level, m.Tables, m.String(), m.Next.Values()})
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
@@ -28,7 +29,7 @@ func (m *Message) UnmarshalJSON(data []byte) error {
 		return err
 	}
 
-	*m = Message{Code: w.Code, Level: w.Level, Tables: w.Tables, Text: advice.Plain(w.Text), Next: w.Next}
+	*m = Message{Code: w.Code, Level: w.Level, Tables: w.Tables, Text: advice.Plain(w.Text), Next: shell.Each("%s", w.Next)}
 	return nil
 }
 

@@ -12,8 +12,12 @@
 package message
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 )
 
 // Code names a kind of message for scripts. It stays the same if the text is reworded. Messages that
@@ -37,7 +41,7 @@ type Message struct {
 	Tables []string    // those that it concerns, in a job of many tables
 	Text   advice.Text // the problem
 	Fix    advice.Text // what to do about it; may be empty
-	Next   Command     // the suggested command; may be nil
+	Next   shell.Words // the suggested command; may be nil
 
 	// OfOutput means that following the advice would change what the run has written. The run commits
 	// all the same, so the command then also says how to replace its output.
@@ -82,6 +86,25 @@ func (m Message) AboutOutput() Message {
 	return m
 }
 
+// OfTable returns the message as one about a table of many, which its text then names.
+func (m Message) OfTable(name string) Message {
+	m.Text = advice.Textf("table %s: %s", name, m.Text)
+	return m.AboutTables(name)
+}
+
+// Distinct returns messages in the order of their texts, and merges those that say the same.
+func Distinct(messages []Message) (merged []Message) {
+	byText := func(a, b Message) int { return strings.Compare(a.String(), b.String()) }
+	for _, m := range slices.SortedStableFunc(slices.Values(messages), byText) {
+		if last := len(merged) - 1; last >= 0 && m.Repeats(merged[last]) {
+			merged[last].Tables = slices.Concat(merged[last].Tables, m.Tables)
+		} else {
+			merged = append(merged, m)
+		}
+	}
+	return merged
+}
+
 // IsZero reports whether m is the absence of a message.
 func (m Message) IsZero() bool { return m.Level == "" }
 
@@ -93,7 +116,7 @@ const fixSeparator = "; "
 
 // Whole returns the problem, followed by any remedy.
 func (m Message) Whole() advice.Text {
-	if m.Fix.String() == "" {
+	if m.Fix.IsZero() {
 		return m.Text
 	}
 	return advice.Textf("%s%s%s", m.Text, fixSeparator, m.Fix)

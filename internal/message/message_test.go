@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 )
 
 type recorder struct {
@@ -45,19 +46,22 @@ func TestLogCarriesTheValue(t *testing.T) {
 
 func TestListKeepsReleasedStrings(t *testing.T) {
 	entries := []string{"note: normal; do this", "a; b; c", "plain"}
-	list := List(FromList(OfSource, entries...))
+	list := List{Notef(OfSource, "normal").WithFix("do this"), Warnf(OfSource, "a; b; c"), Warnf(OfSource, "plain")}
 
 	if got := list.Strings(); !slices.Equal(got, entries) {
 		t.Errorf("got %q", got)
 	}
-	if list[0].Level != Notice || list[1].Level != Warning || list[1].Fix.String() != "b; c" {
-		t.Errorf("got %+v", list)
+
+	var decoded List
+	text, _ := json.Marshal(list)
+	if err := json.Unmarshal(text, &decoded); err != nil || !slices.EqualFunc(decoded, list, Message.Repeats) {
+		t.Errorf("got %+v, %v", decoded, err)
 	}
 }
 
 func TestJSON(t *testing.T) {
 	m := Failf("lost_export", "a < b").WithFix("redo it").AboutTables("orders", "")
-	m.Next = ParseCommand("clinkctl run 'my job.yaml' --key k --overwrite")
+	m.Next = shell.Format("clinkctl run %s --key k --overwrite", "my job.yaml")
 	const want = `{"code":"lost_export","level":"error","tables":["orders"],"text":"a < b; redo it",` +
 		`"next":["clinkctl","run","my job.yaml","--key","k","--overwrite"]}` + "\n"
 
@@ -70,13 +74,7 @@ func TestJSON(t *testing.T) {
 	if err := json.Unmarshal(text, &decoded); err != nil {
 		t.Fatal(err)
 	}
-	if !decoded.Repeats(m) || !decoded.Next.Runs("run") || !decoded.Next.Has("--overwrite") || decoded.Next.Value("--key") != "k" {
+	if !decoded.Repeats(m) || decoded.Next.String() != "clinkctl run 'my job.yaml' --key k --overwrite" {
 		t.Errorf("decoded %+v", decoded)
-	}
-}
-
-func TestFlagInsideAnArgumentDoesNotCount(t *testing.T) {
-	if ParseCommand("clinkctl resume --reason 'see --state x'").Has("--state") {
-		t.Error("found a flag in a quoted value")
 	}
 }

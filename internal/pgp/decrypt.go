@@ -18,6 +18,8 @@ import (
 	openpgp "github.com/ProtonMail/go-crypto/openpgp/v2"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/spill"
 )
 
@@ -62,7 +64,7 @@ func (d *Decrypter) NewReader(message io.Reader, now time.Time) (io.Reader, erro
 	case r.stored.err != nil:
 		return nil, r.stored.err
 	case errors.Is(err, pgperrors.ErrKeyIncorrect):
-		return nil, cmp.Or(CheckKind(start), invalid(otherRecipient, "have the sender use your current public key"))
+		return nil, cmp.Or(CheckKind(start), otherRecipient())
 	case err != nil && strings.Contains(err.Error(), "not integrity protected"):
 		return nil, invalid("the message has no integrity protection, so a change could go unnoticed", "have the sender turn on modification detection (MDC)")
 	case err != nil:
@@ -73,16 +75,20 @@ func (d *Decrypter) NewReader(message io.Reader, now time.Time) (io.Reader, erro
 	return r, r.checkSigner()
 }
 
-const otherRecipient = "the message is not encrypted to a key of pgp.decrypt_with, or it is damaged"
+func otherRecipient() error {
+	return &format.DataError{Offset: format.Unplaced, Cause: cause.OpenPGPKey,
+		Reason: advice.Plain("the message is not encrypted to a key of pgp.decrypt_with, or it is damaged"),
+		Advice: advice.Plain("have the sender use your current public key")}
+}
 
 // IsForOthers reports whether err means that a message has only other recipients.
 func IsForOthers(err error) bool {
 	e, ok := errors.AsType[*format.DataError](err)
-	return ok && e.Reason == otherRecipient
+	return ok && e.Cause == cause.OpenPGPKey
 }
 
-func invalid(reason, advice string) error {
-	return &format.DataError{Offset: format.Unplaced, Reason: reason, Advice: advice}
+func invalid(reason, fix string) error {
+	return &format.DataError{Offset: format.Unplaced, Reason: advice.Plain(reason), Advice: advice.Plain(fix)}
 }
 
 func damaged() error {

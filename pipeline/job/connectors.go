@@ -218,7 +218,7 @@ func (d *decoding) describeURL(at, url string, parse func(string) (stage.Server,
 	}
 
 	for _, w := range server.Warnings {
-		d.env.Warn(at + ": " + w)
+		d.env.Warn(at + ": " + w.String())
 	}
 	return server
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/setting"
@@ -104,7 +105,7 @@ func (d *decoding) stands(at, name string) (v string, later bool) {
 	case name == plan.VarKey:
 		v = d.env.Key
 		if v == "" && !d.env.Loose {
-			d.problems = append(d.problems, Problem{Place: d.where(at), Path: at, Text: "uses {key}, which requires --key", Flag: true})
+			d.problems = append(d.problems, Problem{Place: d.where(at), Path: at, Text: advice.Plain("uses {key}, which requires --key"), Flag: true})
 		}
 	case name == plan.VarJob:
 		if v = d.named; v == "" {

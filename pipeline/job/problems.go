@@ -11,23 +11,18 @@ import (
 
 // Problem is one thing that is wrong with a job.
 type Problem struct {
-	Place Place  // where it was written; of something that is missing, where it should be
-	Path  string // of the setting: "checkpoint.bytes"
-	Text  string // what is wrong, and what is allowed
-	Flag  bool   // it is not the file that is to be mended, but the command line
-
-	carrier //lint:ignore U1000 package advice reaches it through a promoted method
+	Place Place       // where it was written; of something that is missing, where it should be
+	Path  string      // of the setting: "checkpoint.bytes"
+	Text  advice.Text // what is wrong, and what is allowed
+	Flag  bool        // it is not the file that is to be mended, but the command line
 }
-
-// carrier holds the settings in a problem's text as data, for the command line.
-type carrier = advice.Carrier //lint:ignore U1000 it is only embedded
 
 func (p Problem) String() string {
 	at := redact.Key(p.Path)
 	if place := p.Place.String(); place != "" {
 		at = strings.TrimSuffix(place+": "+at, ": ")
 	}
-	return redact.Passwords(at) + ": " + redact.Passwords(p.Text)
+	return redact.Passwords(at) + ": " + redact.Passwords(p.Text.String())
 }
 
 // Problems is everything that is wrong with a job, in the order of its file.
@@ -51,9 +46,7 @@ func (d *decoding) problem(path, text string, args ...any) {
 			message = advice.Textf("with its default %v: %s", x.Value, message)
 		}
 	}
-	p := Problem{Place: d.where(path), Path: path}
-	p.Text = advice.Attach(&p, message)
-	d.problems = append(d.problems, p)
+	d.problems = append(d.problems, Problem{Place: d.where(path), Path: path, Text: message})
 }
 
 // fail notes an error of the machine. The first one counts.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
@@ -107,7 +108,7 @@ func (b *binder) place(at sqlparse.Pos) Place {
 
 func (b *binder) fail(at sqlparse.Pos, text string, args ...any) {
 	if len(b.problems) < maxSQLProblems {
-		b.problems = append(b.problems, Problem{Place: b.place(at), Text: fmt.Sprintf(text, args...)})
+		b.problems = append(b.problems, Problem{Place: b.place(at), Text: advice.Textf(text, args...)})
 	}
 }
 

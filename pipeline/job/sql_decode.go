@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -48,7 +49,7 @@ func (d *decoding) duckDBSource(top *section, p *plan.Plan, b *binder) sourceFor
 
 	p.Source = plan.Source{Connector: plan.ConnectorDuckDB, Path: "duckdb:" + strings.Join(names, ","), Query: b.query.String(), Repeatable: repeatable}
 	if _, ok := sqlparse.EnvNames(p.Source.Query); !ok {
-		d.problems = append(d.problems, Problem{Place: b.place(b.query.Pos(0)), Text: sqlparse.GetenvUsage})
+		d.problems = append(d.problems, Problem{Place: b.place(b.query.Pos(0)), Text: advice.Plain(sqlparse.GetenvUsage)})
 	}
 	d.identify(p, "query", origins...)
 	d.bindVariables("source", p.Source.Query, &p.Source)
@@ -83,7 +84,7 @@ func newInput(name string, table plan.Plan) plan.Input {
 // needsDuckDB returns the problem that the query runs in DuckDB, which does not suit for the given reason.
 func (b *binder) needsDuckDB(reason string) Problem {
 	return Problem{Place: b.place(b.query.departure.Pos), Flag: true,
-		Text: "the built-in SQL engine cannot run this query (" + b.query.departure.Text + "), so it needs DuckDB, which " + reason}
+		Text: advice.Textf("the built-in SQL engine cannot run this query (%s), so it needs DuckDB, which %s", b.query.departure.Text, reason)}
 }
 
 // checkSQL completes the checks of a SQL job, and words all problems in terms of its tables.
@@ -98,7 +99,7 @@ func (d *decoding) checkSQL(top *section, p *plan.Plan) {
 		p.ExactlyOnce = p.ExactlyOnce || !b.weaker
 		if p.Source.Capabilities().Piped && p.ExpectRows == nil && !d.env.Loose {
 			d.problems = append(d.problems, Problem{Place: b.exactlyOnce,
-				Text: "exactly_once cannot be met, because a failed producer looks like the end of a pipe; use connector='command', or set expect_rows"})
+				Text: advice.Plain("exactly_once cannot be met, because a failed producer looks like the end of a pipe; use connector='command', or set expect_rows")})
 		}
 	}
 
@@ -130,7 +131,7 @@ func (b *binder) mergeProblems(decoded []Problem) []Problem {
 			continue
 		}
 		problem = b.relabel(problem)
-		if !slices.Contains(problems, problem) {
+		if !slices.ContainsFunc(problems, func(p Problem) bool { return p.String() == problem.String() }) {
 			problems = append(problems, problem)
 		}
 	}
@@ -141,7 +142,7 @@ func (b *binder) mergeProblems(decoded []Problem) []Problem {
 // relabel replaces a path such as sinks.0.to with the table's and option's names.
 func (b *binder) relabel(p Problem) Problem {
 	for at, table := range b.labels {
-		p.Text = strings.ReplaceAll(p.Text, at+".to", "table "+table)
+		p.Text = advice.Plain(strings.ReplaceAll(p.Text.String(), at+".to", "table "+table))
 	}
 
 	for at, table := range b.labels {
@@ -181,7 +182,7 @@ func (d *decoding) checkQuery(b *binder, p plan.Plan) {
 
 	for _, err := range each(err) {
 		if e, ok := errors.AsType[*sqlparse.TokenError](err); ok {
-			d.problems = append(d.problems, Problem{Place: b.place(b.query.Pos(e.Token)), Text: e.Text})
+			d.problems = append(d.problems, Problem{Place: b.place(b.query.Pos(e.Token)), Text: advice.Plain(e.Text)})
 		} else if err != nil {
 			d.fail(err)
 		}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -68,7 +69,7 @@ func (d *decoding) decodeEntry(settings map[string]any, entry *section, base *pl
 		if at := own(problem.Path); at != problem.Path {
 			problem.Path = at
 		} else {
-			problem.Text += " (for the tables of " + entry.path + ")"
+			problem.Text = advice.Textf("%s%s", problem.Text, " (for the tables of "+entry.path+")")
 		}
 		d.problems = append(d.problems, problem)
 	}

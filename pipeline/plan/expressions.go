@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
@@ -49,7 +50,7 @@ func (p Plan) Comparisons() (all []Comparison) {
 }
 
 // Warnings describes the values that the select list may change although it does not say so.
-func (p Plan) Warnings() []string {
+func (p Plan) Warnings() []message.Message {
 	p.Where, p.Vars = "", nil
 	if !strings.Contains(p.Select, "CAST(") {
 		return nil

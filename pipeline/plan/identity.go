@@ -91,7 +91,8 @@ func (p Plan) withoutOwnership() Plan {
 	p.Owns = nil
 	p.History = nil
 	p.Source.Reached = ""
-	p.Rerun = ""
+	p.Rerun = nil
+	p.Given = nil
 	p.CatchUp, p.PastKey = false, false
 	p.IgnoredRuns = nil
 	p.Source.RowSecurity = ""

@@ -1,9 +1,8 @@
 package plan
 
 import (
-	"fmt"
-
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // Limit is a table's column that is narrower than the type of the values that it gets. The run has not
@@ -21,5 +20,5 @@ func (e *LimitError) Error() string { return e.Unwrap().Error() }
 
 func (e *LimitError) Unwrap() error {
 	return &format.DataError{Offset: format.Unplaced, Column: e.Column,
-		Reason: fmt.Sprintf("a value is too large for its column in %s", e.Table), Advice: "run the job again, which widens it"}
+		Reason: advice.Textf("a value is too large for its column in %s", e.Table), Advice: advice.Plain("run the job again, which widens it")}
 }

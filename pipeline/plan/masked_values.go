@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
@@ -21,11 +22,11 @@ import (
 // the data error, so that of a rejected record, which stays unmasked, must be copied first.
 func (p Plan) Mask(err error) error {
 	bad, ok := errors.AsType[*format.DataError](err)
-	if !ok || bad.Value == "" || cause.Cause(bad.Reason) == cause.UndeclaredKey || !p.masks(bad) {
+	if !ok || bad.Value == "" || bad.Cause == cause.UndeclaredKey || !p.masks(bad) {
 		return err
 	}
 	unmasked := bad.Error()
-	bad.Value, bad.Reason = "", "a masked value "+bad.Reason
+	bad.Value, bad.Reason = "", advice.Textf("a masked value %s", bad.Reason)
 	if text := err.Error(); strings.Contains(text, unmasked) { // a wrapper has formatted it already
 		return maskedError{err, strings.ReplaceAll(text, unmasked, bad.Error())}
 	}
@@ -59,7 +60,7 @@ func (p Plan) masks(bad *format.DataError) bool {
 	x := lineage.Parse("", p.Select)
 	masksSome := !x.PublishesAll() || len(p.Selected) > 0
 
-	if bad.Unterminated || cause.Of(bad.Reason) == cause.FieldTooLong { // the value may run on into other columns
+	if bad.Unterminated || bad.Cause == cause.FieldTooLong { // the value may run on into other columns
 		return p.MayMask()
 	}
 	if bad.Column == "" {

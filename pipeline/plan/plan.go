@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/filename"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -116,7 +118,9 @@ type Plan struct {
 
 	// Rerun is a shell command without secrets that repeats the export, if its source cannot be
 	// resumed. It lacks --state, and does not affect digests.
-	Rerun string `json:"rerun,omitempty"`
+	Rerun shell.Words `json:"rerun,omitempty"`
+	// Given is set with Rerun, for the other commands that need the job.
+	Given *advice.Job `json:"given,omitempty"`
 
 	// Requested is the plan as the command gave it, if resume may have to begin a new run. It is set when a
 	// run begins, and does not affect digests.

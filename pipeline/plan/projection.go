@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -175,8 +176,8 @@ func (c *projected) generate(in *columnar.Batch, at Position, vars map[string]st
 			text = []byte(c.expand(func(name string) string { return at.variable(name, row, vars) }))
 		}
 		if err := c.add(in, text, i > 0 && !perRow); err != nil {
-			return &format.DataError{File: at.Path, Offset: format.Unplaced, Row: row, Column: c.Name, Value: string(text), Reason: err.Error(),
-				Advice: "change the column's value, or its type"}
+			return &format.DataError{File: at.Path, Offset: format.Unplaced, Row: row, Column: c.Name, Value: string(text), Reason: advice.Plain(err.Error()),
+				Advice: advice.Plain("change the column's value, or its type")}
 		}
 		row++
 	}

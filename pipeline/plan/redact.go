@@ -42,7 +42,8 @@ func (p Plan) Redacted() (_ Plan, ok bool) {
 	}
 
 	if ok { // these repeat the whole job
-		p.Rerun = ""
+		p.Rerun = nil
+		p.Given = nil
 		p.Requested = nil
 	}
 	return p, ok

@@ -40,9 +40,9 @@ func (p Plan) CheckRejects(rejected int64, example *format.DataError) error {
 	text := advice.Textf("%s rejected, but %s is %d", count, advice.Key("max_rejects"), p.MaxRejects)
 	e := &format.DataError{Offset: format.Unplaced}
 	if example != nil {
-		advice.Summarize(e, text.String())
+		e.Summary = text.String()
 		text = advice.Textf("%s; for example, %v", text, p.MaskedCopy(example))
 	}
-	e.Reason = advice.Attach(e, text)
+	e.Reason = text
 	return e
 }

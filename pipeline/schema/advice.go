@@ -40,7 +40,7 @@ func (r *resolution) refuse(c *comparison) error {
 	problem := strings.TrimSpace("the source's columns differ from those of the previous run " + string(c.run)) // which may be unknown
 	text := advice.Textf("%s: %s", problem, strings.Join(d.Lines(), "; "))
 	if slices.ContainsFunc(d.Missing, func(d Difference) bool { return d.known.Required }) {
-		return outcome.Failf(outcome.Usage, "", "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text).Because(why)
+		return outcome.Failf(outcome.Usage, nil, "%s\n  check that this is the right source; if it is, declare its columns as source.columns in the job file", text).Because(why)
 	}
 
 	var policy, types []string
@@ -69,7 +69,7 @@ func (r *resolution) refuse(c *comparison) error {
 	}
 
 	if len(types) > 0 && r.Plan.InDuckDB() {
-		return outcome.Failf(outcome.Usage, "", "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text).Because(why)
+		return outcome.Failf(outcome.Usage, nil, "%s\n  declare the columns of the query's tables, or CAST its values to the earlier types", text).Because(why)
 	}
 	if len(types) > 0 && !r.Plan.RejectsBadRows() && r.canRejectAll(d.Incompatible) {
 		text = advice.Textf("%s%s%s", text, rejectLine, advice.Flags(slices.Concat(policy, rejectFlags)...))
@@ -87,7 +87,7 @@ func (r *resolution) refuse(c *comparison) error {
 	if len(types) > 0 && r.rules.frozen {
 		caveats += "\n  if a type changes, " + mixedTypes
 	}
-	return outcome.Failf(outcome.Usage, "", "%s%s%s%s", text, acceptLine, accept, caveats).Because(why)
+	return outcome.Failf(outcome.Usage, nil, "%s%s%s%s", text, acceptLine, accept, caveats).Because(why)
 }
 
 // storableNames returns the columns of a diff whose names are certainly not values of a row.
@@ -271,8 +271,8 @@ func (r *resolution) cannotWiden(ctx context.Context, t *table, refused []Differ
 // for its column.
 func (resolver *Resolver) AdviseField(ctx context.Context, p plan.Plan, bad *format.DataError) {
 	source, err := p.Scope()
-	advised := advice.Of(bad, bad.Advice).Declarations()
-	if bad.Advice == format.AdviceKept { // JSON keeps any spelling
+	advised := bad.Advice.Declarations()
+	if bad.Cause == cause.LostSpelling { // JSON keeps any spelling
 		advised = []string{columnar.JSON.String()}
 	}
 	if err != nil || len(advised) == 0 || p.Source.Format != "ndjson" {
@@ -292,15 +292,15 @@ func (resolver *Resolver) AdviseField(ctx context.Context, p plan.Plan, bad *for
 			continue
 		}
 
-		bad.Advice = "fix the source, or use " + r.redeclare(c.Name, to)
+		bad.Advice = advice.Textf("fix the source, or use %s", r.redeclare(c.Name, to))
 		_ = r.describeTables(ctx) // without them, that advice stands
 		for _, t := range r.tables {
 			switch at := t.find(c.Name); {
 			case at < 0 || !t.columns[at].Type.Kind.Nested():
 			case r.Plan.Transforms() || len(r.Plan.Selected) > 0 || r.nullWouldReplace(c.Name) || !t.columns[at].Nullable:
-				bad.Advice = "fix the source, or load a new table with " + r.redeclare(c.Name, to)
+				bad.Advice = advice.Textf("fix the source, or load a new table with %s", r.redeclare(c.Name, to))
 			default:
-				bad.Advice = fmt.Sprintf("fix the source, or load a new column and leave %s NULL in new rows, by adding to this and later runs: --on-schema-change evolve %s",
+				bad.Advice = advice.Textf("fix the source, or load a new column and leave %s NULL in new rows, by adding to this and later runs: --on-schema-change evolve %s",
 					c.Name, format.TypeFlag(successor(t, c.Name, to), to, "from="+from))
 			}
 		}

@@ -95,7 +95,7 @@ func checkChangelog(ctx context.Context, p plan.Plan, src source.Source, inferre
 	}
 
 	if len(problems) > 0 {
-		return outcome.Fail(outcome.Usage, "", errors.Join(problems...)).
+		return outcome.Fail(outcome.Usage, nil, errors.Join(problems...)).
 			Because(cause.ChangelogColumns)
 	}
 	return nil

@@ -86,7 +86,7 @@ func validateChecks(p plan.Plan) error {
 		return nil // the select list is invalid, which is reported as such
 	}
 	if _, err := rowchecks.Compile(p); err != nil {
-		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidCheck)
+		return outcome.Fail(outcome.Usage, nil, err).Because(cause.InvalidCheck)
 	}
 	return nil
 }

@@ -88,7 +88,7 @@ func (r *resolution) refuseCollision(name string, columns []columnar.Column) err
 		fix = "to choose " + strconv.Quote(others[0].Name) + ", add: " + declare(name, others[0])
 	}
 
-	return outcome.Failf(outcome.Usage, "", "%s gives the columns %s the same name, %s; %s",
+	return outcome.Failf(outcome.Usage, nil, "%s gives the columns %s the same name, %s; %s",
 		advice.Key("source.column_names"), strings.Join(quoted, " and "), name, fix).Because(cause.DuplicateColumn)
 }
 
@@ -151,7 +151,7 @@ func (r *resolution) checkConvertedMasks(masks, covered []string) error {
 		at := slices.IndexFunc(masks, func(mask string) bool { return snake.Alike(mask, c.Name) })
 		isRead := slices.ContainsFunc(r.Plan.Columns, named(c.Name))
 		if at >= 0 && isRead && !slices.Contains(covered, c.Name) {
-			return outcome.Failf(outcome.Usage, "", "the masked column %s is called %q without %s; put that name in its place in EXCLUDE or REPLACE",
+			return outcome.Failf(outcome.Usage, nil, "the masked column %s is called %q without %s; put that name in its place in EXCLUDE or REPLACE",
 				masks[at], c.Name, advice.Key("source.column_names")).Because(cause.LostMask)
 		}
 	}

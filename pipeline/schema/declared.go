@@ -102,7 +102,7 @@ func (r *resolution) checkRenames(wanted []columnar.Column) error {
 
 		isTaken := !wanted[i].Declared || indexOf(wanted[i+1:], d.Name) >= 0
 		if isTaken {
-			return outcome.Failf(outcome.Usage, "", "cannot rename column %s to %s, which the source also has; choose another name", d.From, d.Name).
+			return outcome.Failf(outcome.Usage, nil, "cannot rename column %s to %s, which the source also has; choose another name", d.From, d.Name).
 				Because(cause.DuplicateColumn)
 		}
 	}
@@ -163,7 +163,7 @@ func notFound(name string, found []columnar.Column) error {
 	for _, c := range found {
 		names = append(names, c.Name)
 	}
-	return outcome.Failf(outcome.Usage, "", "column %q was not found in the source, which has %s; check the name, or declare it with its type in %s", name, outcome.Abbreviate(names), advice.Key("source.columns")).Because(cause.Columns)
+	return outcome.Failf(outcome.Usage, nil, "column %q was not found in the source, which has %s; check the name, or declare it with its type in %s", name, outcome.Abbreviate(names), advice.Key("source.columns")).Because(cause.Columns)
 }
 
 // missingIsNull reports whether the job itself says that a missing column is NULL.

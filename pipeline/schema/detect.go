@@ -11,7 +11,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
-	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 )
 
 // detect fills in spec.Source.Detected, logs it and returns a source that reads accordingly.
@@ -20,7 +19,7 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 	if !ok {
 		return spec, src, nil
 	}
-	found, warnings, err := sourcefiles.Detect(ctx, detector)
+	found, warnings, err := detector.Detect(ctx)
 	if err != nil {
 		return spec, src, outcome.SourceFailure(err)
 	}

@@ -66,7 +66,7 @@ func (r *resolution) checkDateComparisons(now []columnar.Column) error {
 			flags = append(flags, format.TypeFlag(c.Name, columnar.Type{Kind: kind}, "format="+form))
 		}
 
-		return outcome.Failf(outcome.Usage, "", "column %s holds dates that are read as text, so comparing it with '%s' would select the wrong rows; use %s, and write the date as in '2026-01-31'",
+		return outcome.Failf(outcome.Usage, nil, "column %s holds dates that are read as text, so comparing it with '%s' would select the wrong rows; use %s, and write the date as in '2026-01-31'",
 			c.Name, x.Literal, strings.Join(flags, " or ")).Because(cause.TextDates)
 	}
 	return nil

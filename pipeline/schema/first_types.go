@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/schema/tablechange"
@@ -27,7 +26,7 @@ const (
 
 // MayFitOtherTypes reports whether types inferred from the whole source might accept a bad row.
 func MayFitOtherTypes(p plan.Plan, bad *format.DataError) bool {
-	if cause.Of(advice.SummaryOf(bad)) == cause.FailedCheck { // every row has fitted its types
+	if bad.Cause == cause.FailedCheck { // every row has fitted its types
 		return false
 	}
 	if p.Resolved.Sampled || p.Checks.Sampled && bad.Column != "" {
@@ -37,7 +36,7 @@ func MayFitOtherTypes(p plan.Plan, bad *format.DataError) bool {
 	// Provisional types may still change, except in the columns whose type the job declares.
 	name := columnName(p, bad)
 	isDeclared := !p.Infers(name) || slices.ContainsFunc(p.Types, named(name))
-	isAboutColumn := bad.Column != "" || cause.Cause(bad.Reason) == cause.UndeclaredKey
+	isAboutColumn := bad.Column != "" || bad.Cause == cause.UndeclaredKey
 	return p.Resolved.Provisional && isAboutColumn && !isDeclared
 }
 

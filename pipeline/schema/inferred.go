@@ -9,6 +9,8 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
@@ -218,18 +220,18 @@ func (r *resolution) textAdvice(ctx context.Context, x inferredTarget) (string, 
 // spelling of the value.
 func (resolver *Resolver) AdviseText(ctx context.Context, p plan.Plan, bad *format.DataError) {
 	source, err := p.Scope()
-	if err != nil || bad.Advice != format.AdviceKept || p.ManyTables() {
+	if err != nil || bad.Cause != cause.LostSpelling || p.ManyTables() {
 		return
 	}
 
 	r := &resolution{Resolver: resolver, Resolution: Resolution{Plan: p}, rules: evolution{text: true}}
-	_ = r.describeTables(ctx) // without them, the general advice stands
+	_ = r.describeTables(ctx) // without them, the general fix stands
 	for _, x := range r.inferredTargets(source.Columns) {
 		if x.source.Name != columnName(p, bad) {
 			continue
 		}
-		if advice, err := r.textAdvice(ctx, x); err == nil {
-			bad.Advice = advice
+		if fix, err := r.textAdvice(ctx, x); err == nil {
+			bad.Advice = advice.Plain(fix)
 		}
 	}
 }

@@ -37,7 +37,7 @@ func (r *resolution) fitMasks(ctx context.Context, found []columnar.Column) erro
 		t.Table.Columns = append(t.Table.Columns, c.Name)
 	}
 	if column := r.Listed.Unlisted(t.Table.Columns); column != "" {
-		return outcome.Failf(outcome.Unavailable, "", "the table gained the column %s while the run started; run the command again", column).
+		return outcome.Failf(outcome.Unavailable, nil, "the table gained the column %s while the run started; run the command again", column).
 			Because(cause.AlteredAtStart)
 	}
 
@@ -57,7 +57,7 @@ func (r *resolution) fitMasks(ctx context.Context, found []columnar.Column) erro
 	record.Others = append(record.Others, was.DeferredColumns...)
 	fitted, err := t.Fit(record)
 	if err != nil {
-		return outcome.Fail(outcome.Usage, "", err).Because(cause.LostMask)
+		return outcome.Fail(outcome.Usage, nil, err).Because(cause.LostMask)
 	}
 	if err := r.checkEachFile(ctx, t, record, fitted.Record); err != nil {
 		return err
@@ -97,7 +97,7 @@ func (r *resolution) checkEachFile(ctx context.Context, t tableset.MaskedTable, 
 
 	for _, t.Table.Columns = range layouts {
 		if _, err := t.Fit(was); err != nil {
-			return outcome.Fail(outcome.Usage, "", err).Because(cause.LostMask)
+			return outcome.Fail(outcome.Usage, nil, err).Because(cause.LostMask)
 		}
 	}
 	return nil

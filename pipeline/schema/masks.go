@@ -145,7 +145,7 @@ func (r *resolution) checkMaskedRenames(now []columnar.Column, covered []string)
 
 	slices.Sort(added)
 	problem := "the masked column " + outcome.Abbreviate(slices.Compact(gone)) + " is missing"
-	return outcome.Fail(outcome.Usage, "", tableset.RefuseUnmasked(problem, slices.Compact(added), p.Unmasked)).Because(cause.LostMask)
+	return outcome.Fail(outcome.Usage, nil, tableset.RefuseUnmasked(problem, slices.Compact(added), p.Unmasked)).Because(cause.LostMask)
 }
 
 // isInEveryRecord reports whether the spellings of a column together have a value for each sampled record.

@@ -136,7 +136,7 @@ func (resolver *Resolver) Migrate(ctx context.Context, changes []Change) error {
 // alterFailure assigns an exit code to the error of a statement that needs a lock on a destination.
 func alterFailure(to string, err error) error {
 	if errors.Is(err, stage.ErrBusy) {
-		return outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err).Because(cause.DestinationLocked)
+		return outcome.Failf(outcome.Locked, nil, "destination %s: %w", to, err).Because(cause.DestinationLocked)
 	}
 	return outcome.DestinationFailure(to, err)
 }

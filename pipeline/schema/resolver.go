@@ -171,7 +171,7 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 		return err
 	}
 	if _, err := r.Plan.BindScope(); err != nil {
-		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidScope)
+		return outcome.Fail(outcome.Usage, nil, err).Because(cause.InvalidScope)
 	}
 
 	if err := r.resolveChecks(ctx); err != nil {
@@ -258,7 +258,7 @@ func (r *resolution) infer(ctx context.Context) error {
 	fromTable, err := r.chooseColumns(ctx, now, found)
 	if !fromTable {
 		unparsed := slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool {
-			return c.Sample != nil && c.Sample.Warning != "" && lineage.Parse(p.Where, p.Select).OnlyParses(c.Name)
+			return c.Sample != nil && !c.Sample.Warning.IsZero() && lineage.Parse(p.Where, p.Select).OnlyParses(c.Name)
 		})
 		defer r.warnAboutTypes(ctx, unparsed, err != nil) // they also explain a schema change
 	}
@@ -271,11 +271,11 @@ func (r *resolution) infer(ctx context.Context) error {
 		return err
 	}
 	if len(p.Columns) == 0 && p.OnEmpty == plan.EmptyWrite {
-		return outcome.Failf(outcome.Usage, "", "cannot infer columns from an empty source, and %s needs them; declare the columns", advice.Value("on_empty", "write")).
+		return outcome.Failf(outcome.Usage, nil, "cannot infer columns from an empty source, and %s needs them; declare the columns", advice.Value("on_empty", "write")).
 			Because(cause.NoColumns)
 	}
 	if err := p.CheckPartitions(); err != nil {
-		return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidPartitions)
+		return outcome.Fail(outcome.Usage, nil, err).Because(cause.InvalidPartitions)
 	}
 
 	if p.MayCopy(now) && !r.hasConvertedNames() {

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/inference"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
@@ -42,8 +43,8 @@ func (resolver *Resolver) checkRareColumns(spec plan.Plan, found []columnar.Colu
 			}
 		}
 	}
-	return outcome.SourceFailure(&format.DataError{File: spec.Source.Path, Offset: format.Unplaced, Advice: format.AdviceKeys,
-		Reason: "the JSON keys look like data, not column names: hardly any records share " + outcome.Abbreviate(rare)})
+	return outcome.SourceFailure(&format.DataError{File: spec.Source.Path, Offset: format.Unplaced, Advice: advice.Plain(format.AdviceKeys),
+		Reason: advice.Textf("the JSON keys look like data, not column names: hardly any records share %s", outcome.Abbreviate(rare))})
 }
 
 // warnAboutTypes logs the columns that got their type from the sample, if it says less than the source
@@ -51,7 +52,7 @@ func (resolver *Resolver) checkRareColumns(spec plan.Plan, found []columnar.Colu
 func (r *resolution) warnAboutTypes(ctx context.Context, now []columnar.Column, all bool) {
 	var doubtful []columnar.Column
 	for _, c := range now {
-		if c.Sample == nil || c.Sample.Warning == "" {
+		if c.Sample == nil || c.Sample.Warning.IsZero() {
 			continue
 		}
 
@@ -84,7 +85,7 @@ func (r *resolution) warnAboutTypes(ctx context.Context, now []columnar.Column, 
 // splitKnownNotations separates the columns that are text because of their notation, as they were in the
 // job's previous export, from the others. They are exported exactly, so only their first run warns.
 func (r *resolution) splitKnownNotations(ctx context.Context, columns []columnar.Column) (known, others []columnar.Column) {
-	hasNotation := func(c columnar.Column) bool { return inference.Warning(c.Sample).Code == inference.Notation }
+	hasNotation := func(c columnar.Column) bool { return c.Sample.Warning.Code == inference.Notation }
 	if !slices.ContainsFunc(columns, hasNotation) {
 		return nil, columns
 	}

@@ -24,9 +24,6 @@ const (
 	undoLine    = "\n  to exempt the column from source.type_map, add: "
 )
 
-// completed marks an error that has its flags, since one error may end several runs.
-type completed struct{}
-
 // AddTypeFlag completes a data error about a value that does not fit its type with the flags that make it
 // fit. A decoder of files or a sink cannot do that, since it does not know what the job calls the column.
 func AddTypeFlag(p plan.Plan, err error) {
@@ -35,14 +32,13 @@ func AddTypeFlag(p plan.Plan, err error) {
 		return
 	}
 
-	_, isCompleted := advice.Kept(bad).(*completed)
 	column, ok := blamedColumn(p, bad.Column)
-	if !ok || isCompleted {
+	if !ok || bad.HasFlags { // one error may end several runs
 		return
 	}
 
 	var lines string
-	if flags := advisedFlags(p, column, advice.Of(bad, bad.Advice)); flags != nil {
+	if flags := advisedFlags(p, column, bad.Advice); flags != nil {
 		lines = declareLine + strings.Join(flags, " or ")
 	}
 
@@ -57,9 +53,9 @@ func AddTypeFlag(p plan.Plan, err error) {
 	}
 
 	if lines != "" {
-		start := advice.Of(bad, cmp.Or(bad.Advice, "fix the source"))
-		bad.Advice = advice.Attach(bad, advice.Textf("%s%s", start, lines))
-		advice.Keep(bad, &completed{})
+		start := bad.Advice.Or(advice.Plain("fix the source"))
+		bad.Advice = advice.Textf("%s%s", start, lines)
+		bad.HasFlags = true
 	}
 }
 

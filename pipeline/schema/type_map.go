@@ -133,7 +133,7 @@ func (r *resolution) refuseRemapped(c *comparison) error {
 	changed := r.remapped(c)
 	first := changed[0]
 	keep := typemap.Flag(r.Plan.Resolved.Mapped[first.Column].Key, first.From)
-	return outcome.Failf(outcome.Usage, "",
+	return outcome.Failf(outcome.Usage, nil,
 		"source.type_map gives columns other types than they have in the files of run %s: %s\n  to keep their types, add: %s%s%s",
 		c.run, strings.Join(Diff{Incompatible: changed}.Lines(), "; "), advice.Verbatim(keep), acceptLine, advice.Flags("--on-schema-change add")).
 		Because(cause.OfColumns(columnsOf(changed)...))

@@ -30,7 +30,7 @@ func logSampleWarnings(log *slog.Logger, p plan.Plan, columns []columnar.Column,
 	var order []remedy
 	groups := map[remedy][]columnar.Column{}
 	for _, c := range columns {
-		if c.Sample == nil || c.Sample.Warning == "" {
+		if c.Sample == nil || c.Sample.Warning.IsZero() {
 			continue
 		}
 
@@ -54,7 +54,7 @@ func sampleWarning(p plan.Plan, columns []columnar.Column) message.Message {
 	name := columns[0].Name
 	sample := columns[0].Sample
 
-	m := inference.Warning(sample)
+	m := sample.Warning
 	if !lineage.Parse("", p.Select).Publishes(name) || mayBeCovered(p, name) {
 		m = inference.Masked(sample)
 	}

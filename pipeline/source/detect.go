@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -11,7 +12,7 @@ import (
 // plan has Detected.Off, and reads the partition columns that the plan lists.
 type Detector interface {
 	// Detect returns what was detected, and warnings about ambiguous input.
-	Detect(ctx context.Context) (found plan.Detected, warnings []string, err error)
+	Detect(ctx context.Context) (found plan.Detected, warnings []message.Message, err error)
 }
 
 // Rebinder is a replayable Source that can take a refined plan without matching its glob again.

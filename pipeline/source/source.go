@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -32,7 +33,7 @@ type Opener interface {
 	// Reopen opens the source of an existing run from its journaled fingerprint and splits, without
 	// matching the glob again. If the metadata has changed, it verifies the digests of the kept
 	// ranges and returns ErrChanged on a mismatch. It also returns warnings.
-	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (Source, []string, error)
+	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (Source, []message.Message, error)
 }
 
 // Inventory is an Opener whose sources may consist of files.
@@ -70,7 +71,7 @@ type Source interface {
 	Open(ctx context.Context, r runstate.Range) (Reader, error)
 	// Check verifies that ranges already read are unchanged, like Reopen. It is called before each
 	// unit is journaled and before the decision, so it should read data only if metadata changed.
-	Check(ctx context.Context, ranges []runstate.Range) (warnings []string, err error)
+	Check(ctx context.Context, ranges []runstate.Range) (warnings []message.Message, err error)
 	// Unmatched returns the files that match the glob now but are not part of the run.
 	Unmatched(ctx context.Context) []string
 }

@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -164,9 +165,9 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 
 func (s sink) Limits(ctx context.Context) (stage.Limits, error) { return s.store.limits(ctx) }
 
-func (s sink) Warnings() []string {
+func (s sink) Warnings() []message.Message {
 	if s.store.unsynced {
-		return []string{notDurable}
+		return []message.Message{message.Warnf(message.OfDestination, notDurable)}
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
@@ -68,9 +69,9 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 }
 
 // Warnings reports a destination that does not survive a reboot.
-func (s *sink) Warnings() []string {
+func (s *sink) Warnings() []message.Message {
 	if kind, err := s.fsys.Kind(s.home); err == nil && (kind == "tmpfs" || kind == "ramfs") {
-		return []string{fmt.Sprintf("destination %s is in memory (%s), so exported files and commit records are lost on reboot; use a directory on disk", s.dir, kind)}
+		return []message.Message{message.Warnf(message.OfDestination, "destination %s is in memory (%s), so exported files and commit records are lost on reboot; use a directory on disk", s.dir, kind)}
 	}
 	return nil
 }

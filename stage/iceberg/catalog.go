@@ -26,6 +26,7 @@ import (
 	_ "modernc.org/sqlite" // the database/sql driver
 
 	"github.com/clinkctl/clinkctl/internal/connector/clientpool"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/retry"
@@ -42,7 +43,7 @@ type client struct {
 	leaveSet      func() error
 	catalogs      *clientpool.Pool[catalog.Catalog]
 	loaded        atomic.Pointer[loadedTable]
-	announcements []string // warnings about the table that the client has created
+	announcements []message.Message // warnings about the table that the client has created
 }
 
 // missing is an fs.ErrNotExist with its own message.

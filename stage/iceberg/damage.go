@@ -13,6 +13,7 @@ import (
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -29,7 +30,7 @@ func readingTable(err error) error {
 	if isAny(err, errSuperseded, stage.ErrRejected, stage.ErrRestage) {
 		return err
 	}
-	return fmt.Errorf("%w%.0w", err, errTableFiles)
+	return cause.Tag(err, errTableFiles)
 }
 
 // explainDamage returns features.ErrDamaged if the current snapshot of t has provably lost a file.
@@ -45,8 +46,8 @@ func (s *sink) explainDamage(ctx context.Context, t *table.Table, failed error) 
 	if s.changes && !damaged.Index {
 		remedy = "resolve the run as lost, after which the job copies the table again"
 	}
-	return fmt.Errorf("table %s is damaged: its file %s %s. Restore that file and resume the run, or else %s%.0w",
-		s.table, damaged.Location, damaged.Damage(), remedy, features.ErrDamaged)
+	return cause.Tag(fmt.Errorf("table %s is damaged: its file %s %s. Restore that file and resume the run, or else %s",
+		s.table, damaged.Location, damaged.Damage(), remedy), features.ErrDamaged)
 }
 
 // EachFile implements features.FileTable.

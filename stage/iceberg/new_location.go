@@ -14,6 +14,8 @@ import (
 
 	"github.com/apache/iceberg-go/catalog/rest"
 	"github.com/apache/iceberg-go/table"
+
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // A renamed table keeps its directory. If a new table shared it, an orphan cleanup of either would
@@ -46,13 +48,13 @@ func (c *client) warnIfShared(ctx context.Context, t *table.Table) {
 		own = append(own, path.Base(previous.MetadataFile))
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(own, path.Base(name)) }) {
-		c.announcements = append(c.announcements, fmt.Sprintf("the new table %s is in %s, which has the metadata of another table. If that one still exists, "+
+		c.announcements = append(c.announcements, message.Warnf(message.OfDestination, "the new table %s is in %s, which has the metadata of another table. If that one still exists, "+
 			"an orphan cleanup of either deletes the other's files; drop it without purging, or create this one in another location", c.table, t.Location()))
 	}
 }
 
 // Announcements implements stage.Announcer.
-func (s *sink) Announcements() []string { return s.announcements }
+func (s *sink) Announcements() []message.Message { return s.announcements }
 
 var globCharacter = regexp.MustCompile(`[*?[\\]`)
 

@@ -4,12 +4,12 @@ package iceberg
 
 import (
 	"encoding/binary"
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/regroup"
 )
 
@@ -56,7 +56,7 @@ func (p *part) convert(b *columnar.Batch) error {
 		p.cast.Columns[i].Reset(p.stored.Columns[i].Type)
 		err := caster.Cast(&b.Columns[i], &p.cast.Columns[i], &p.cast.Data, func(r columnar.Refused) error {
 			return &format.DataError{Offset: format.Unplaced, Row: int64(r.Row) + 1, Column: strings.TrimSuffix(p.source[i].Name+"."+r.Path, "."),
-				Value: r.Value, Reason: string(r.Reason), Advice: "correct the value, or alter the table's column"}
+				Value: r.Value, Reason: advice.Plain(string(r.Reason)), Advice: advice.Plain("correct the value, or alter the table's column")}
 		})
 		if err != nil {
 			return err
@@ -93,8 +93,8 @@ func (p *part) route() error {
 
 		index := p.Index(key)
 		if index == maxPartitions {
-			return &format.DataError{Offset: format.Unplaced, Row: int64(row) + 1, Advice: "partition the table more coarsely",
-				Reason: fmt.Sprintf("the rows of one row group span more than %d partitions", maxPartitions)}
+			return &format.DataError{Offset: format.Unplaced, Row: int64(row) + 1, Advice: advice.Plain("partition the table more coarsely"),
+				Reason: advice.Textf("the rows of one row group span more than %d partitions", maxPartitions)}
 		}
 		p.targets = append(p.targets, index)
 	}

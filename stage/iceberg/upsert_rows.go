@@ -5,10 +5,11 @@ package iceberg
 import (
 	"bytes"
 	"errors"
-	"fmt"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -74,10 +75,10 @@ func (r *changeReader) read(b *columnar.Batch) error {
 			case bad != nil:
 				return format.AtRow(bad, row)
 			case change == stage.Upsert && r.partial != nil:
-				return format.AtRow(&format.DataError{Offset: format.Unplaced, Reason: r.partial.Error()}, row)
+				return format.AtRow(&format.DataError{Offset: format.Unplaced, Reason: advice.Plain(r.partial.Error())}, row)
 			case change == stage.Upsert:
 			case len(r.keyAt) == 0:
-				return fmt.Errorf("a mirror without a key cannot apply an update or a delete%.0w", stage.ErrUnpublishable)
+				return cause.Tag(errors.New("a mirror without a key cannot apply an update or a delete"), stage.ErrUnpublishable)
 			default:
 				r.kinds[row] = deleteRecord
 			}

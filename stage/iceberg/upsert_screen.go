@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -43,7 +44,7 @@ func (s upsertSink) ScreenRows(ctx context.Context, schema *columnar.Schema, b *
 			case isKey:
 				reject(stage.NullKey(name), row)
 			case changes[row] == stage.Upsert && l.stored.Columns[i].Required:
-				reject(&format.DataError{Offset: format.Unplaced, Column: name, Reason: "is NULL, but the table's column is required"}, row)
+				reject(&format.DataError{Offset: format.Unplaced, Column: name, Reason: advice.Plain("is NULL, but the table's column is required")}, row)
 			}
 		}
 	}

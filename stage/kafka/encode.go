@@ -71,7 +71,7 @@ func (l *layout) nullKey() error {
 	if l.tombstones {
 		reason = "is NULL, but a changelog needs a key"
 	}
-	return &format.DataError{Offset: format.Unplaced, Column: l.names[0], Reason: reason}
+	return &format.DataError{Offset: format.Unplaced, Column: l.names[0], Reason: advice.Plain(reason)}
 }
 
 // part encodes rows as spool records.
@@ -167,8 +167,8 @@ func notOneLine() error {
 
 // needsJSON returns the error for a record that cannot be sent raw.
 func needsJSON(reason string) error {
-	e := &format.DataError{Offset: format.Unplaced, Reason: reason}
-	e.Advice = advice.Attach(e, advice.Textf("use %s", advice.Option(backendName, "value: json")))
+	e := &format.DataError{Offset: format.Unplaced, Reason: advice.Plain(reason)}
+	e.Advice = advice.Textf("use %s", advice.Option(backendName, "value: json"))
 	return e
 }
 
@@ -201,8 +201,8 @@ func (p *part) addRecord(b *columnar.Batch, value []byte) error {
 func (p *part) endRecord(start int, value []byte) error {
 	value = spooledValue(p.change, value)
 	if size := len(p.out.Data) - start + len(value) + p.overhead; size > p.topic.maxBytes {
-		return &format.DataError{Offset: format.Unplaced, Advice: "shorten the row, or raise the topic's max.message.bytes",
-			Reason: fmt.Sprintf("the Kafka record takes %d bytes, but topic %s accepts at most %d", size, p.topic.name, p.topic.maxBytes)}
+		return &format.DataError{Offset: format.Unplaced, Advice: advice.Plain("shorten the row, or raise the topic's max.message.bytes"),
+			Reason: advice.Textf("the Kafka record takes %d bytes, but topic %s accepts at most %d", size, p.topic.name, p.topic.maxBytes)}
 	}
 	p.out.Data = append(p.out.Data, value...)
 	p.out.End(start)

@@ -66,7 +66,7 @@ type sink struct {
 	spool  spool.Dir
 	random io.Reader
 
-	warnings []string
+	warnings []message.Message
 }
 
 // payload is the backend's part of a handle.
@@ -90,11 +90,11 @@ func open(ctx context.Context, at stage.Place, create bool, random io.Reader) (s
 	}
 	// Topic IDs are random, so recreating either topic makes a different destination.
 	id := fmt.Sprintf("%.12x", sha256.Sum256(append(metadata.id[:], data.id[:]...)))
-	return &sink{cluster: c, to: at.To, id: id, data: data, log: newMetadataLog(c, metadata, id), spool: spool.At(at, id), random: random, warnings: warnings.Strings()}, nil
+	return &sink{cluster: c, to: at.To, id: id, data: data, log: newMetadataLog(c, metadata, id), spool: spool.At(at, id), random: random, warnings: warnings}, nil
 }
 
 // Warnings implements stage.Warner.
-func (s *sink) Warnings() []string { return s.warnings }
+func (s *sink) Warnings() []message.Message { return s.warnings }
 
 func (s *sink) Identity() string { return "~kafka:" + s.id }
 

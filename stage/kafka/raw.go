@@ -3,6 +3,7 @@ package kafka
 import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -26,7 +27,7 @@ func (p *part) addLine(line []byte) (err error) {
 		}
 		start := len(p.scratch)
 		if p.scratch, err = upsert.AppendUnquoted(p.scratch, text); err != nil {
-			return &format.DataError{Offset: format.Unplaced, Column: p.names[i], Reason: "contains an unpaired surrogate"}
+			return &format.DataError{Offset: format.Unplaced, Column: p.names[i], Reason: advice.Plain("contains an unpaired surrogate")}
 		}
 		if p.found[i] = p.scratch[start:]; p.found[i] == nil {
 			p.found[i] = []byte{}

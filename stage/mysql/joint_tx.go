@@ -4,10 +4,10 @@ import (
 	"context"
 	"database/sql"
 	"errors"
-	"fmt"
 	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -67,7 +67,7 @@ func (x *jointTx) ping(ctx context.Context) {
 func (x *jointTx) Commit(ctx context.Context) error {
 	err := x.end(ctx, "COMMIT")
 	if errors.As(err, new(*upsert.TooLargeError)) {
-		return fmt.Errorf("%w%.0w", err, stage.ErrUnpublishable)
+		return cause.Tag(err, stage.ErrUnpublishable)
 	}
 	return err
 }

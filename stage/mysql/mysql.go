@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -191,15 +192,15 @@ func open(ctx context.Context, shared *pools, at stage.Place, create bool, rando
 const notDurable = "innodb_flush_log_at_trx_commit is not 1, so a server crash can undo a completed export"
 
 // Warnings returns the warnings about the server, and those that Layout has found for the table.
-func (s status) Warnings() (all []string) {
+func (s status) Warnings() (all []message.Message) {
 	if !s.store.durable && s.store.role != setMember { // a table set's root warns once for all tables
-		all = append(all, notDurable)
+		all = append(all, message.Warnf(message.OfDestination, notDurable))
 	}
 	if !s.store.otherZone.IsZero() {
-		all = append(all, s.store.otherZone.Listed())
+		all = append(all, s.store.otherZone)
 	}
 	if s.store.lostScales != "" {
-		all = append(all, s.store.lostScales)
+		all = append(all, message.Warnf(message.OfDestination, "%s", s.store.lostScales))
 	}
 	return all
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -138,7 +139,7 @@ func (x transaction) Clear(ctx context.Context) (int64, error) {
 		return removed, classify(err)
 	}
 
-	return 0, advice.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to%.0w", classify(err), x.inPlaceMode(), stage.ErrRejected)
+	return 0, cause.Tag(advice.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to", classify(err), x.inPlaceMode()), stage.ErrRejected)
 }
 
 // inPlaceMode returns the flags that do the work of a replace without deleting the rows that stay.

@@ -7,6 +7,9 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -26,7 +29,7 @@ type root struct {
 }
 
 // Warnings returns the warnings about the server, which the members leave to their root.
-func (r *root) Warnings() []string { return status{store: r.store}.Warnings() }
+func (r *root) Warnings() []message.Message { return status{store: r.store}.Warnings() }
 
 // CheckSchema accepts any columns, because a root receives no rows.
 func (r *root) CheckSchema(context.Context, *columnar.Schema) error { return nil }
@@ -43,14 +46,14 @@ func (r *root) LoadAll(ctx context.Context, loads []features.TableLoad) error {
 		if v.Seq > 0 {
 			where += fmt.Sprintf(", row %d", v.Seq)
 		}
-		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: where + ": " + v.Error()}, err)
+		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: advice.Textf("%s: %s", where, v.Error())}, err)
 	}
 
 	switch {
 	case r.store.IsBusy(err):
 		return r.store.explainBusy(err)
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
-		return tablename.Attribute(fmt.Errorf("%v%.0w", err, stage.ErrUnpublishable), err)
+		return tablename.Attribute(cause.Tag(fmt.Errorf("%v", err), stage.ErrUnpublishable), err)
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -108,9 +109,9 @@ func (s *Sink) canRenameInto(ctx context.Context, dir string) (ok bool, err erro
 }
 
 // Warnings reports that output files will not get the destination's group.
-func (s *Sink) Warnings() []string {
+func (s *Sink) Warnings() []message.Message {
 	if warning := s.warning.Load(); warning != nil {
-		return []string{*warning}
+		return []message.Message{message.Warnf(message.OfDestination, "%s", *warning)}
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
@@ -77,7 +78,7 @@ func (s *sink) createBookkeeping(ctx context.Context, role string, withSchema bo
 		return err
 	}
 	if risk != "" {
-		s.announcements = []string{risk + "; " + s.subscriberAdvice(ctx, s.lookup)}
+		s.announcements = []message.Message{message.Warnf(message.OfDestination, "%s", risk+"; "+s.subscriberAdvice(ctx, s.lookup))}
 	}
 
 	err = s.define(ctx, append([]string{lockBookkeeping}, s.bookkeepingDDL()...)...)
@@ -92,10 +93,10 @@ func (s *sink) createBookkeeping(ctx context.Context, role string, withSchema bo
 }
 
 // Announcements implements stage.Announcer. It returns the warning of createBookkeeping, if any.
-func (s *sink) Announcements() []string { return s.announcements }
+func (s *sink) Announcements() []message.Message { return s.announcements }
 
 // Announcements implements stage.Announcer.
-func (s upsertFeatures) Announcements() []string { return s.table.announcements }
+func (s upsertFeatures) Announcements() []message.Message { return s.table.announcements }
 
 // publicationRisk returns a warning that names the publications which include every new table of
 // the schema, and thus the bookkeeping tables. It returns "" if there are none.

@@ -2,13 +2,13 @@ package postgres
 
 import (
 	"bytes"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // The server reads a text such as 03/04/2026 by its setting DateStyle. Only the values show that a column
@@ -57,17 +57,17 @@ func (s *sink) noteUnorderedDate(f field, text []byte) {
 		fix = "use " + flags
 	}
 	if s.unorderedDates == nil {
-		s.unorderedDates = map[string]string{}
+		s.unorderedDates = map[string]message.Message{}
 	}
-	s.unorderedDates[f.name] = fmt.Sprintf("PostgreSQL has guessed the order of day and month in column %s of %s, by its setting DateStyle; "+
+	s.unorderedDates[f.name] = message.Warnf(message.OfDestination, "PostgreSQL has guessed the order of day and month in column %s of %s, by its setting DateStyle; "+
 		"check the dates, and so that the order is never guessed, %s", f.name, s.name, fix)
 }
 
 // dateWarnings returns the warnings of watchDates, and forgets them.
-func (s *sink) dateWarnings() []string {
+func (s *sink) dateWarnings() []message.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	warnings := slices.Sorted(maps.Values(s.unorderedDates))
+	warnings := message.Distinct(slices.Collect(maps.Values(s.unorderedDates)))
 	clear(s.unorderedDates)
 	return warnings
 }

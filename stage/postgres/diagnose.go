@@ -45,7 +45,7 @@ func (b *backend) diagnoseMode(ctx context.Context, at stage.Place, schema *colu
 
 // diagnoseSequences warns about the sequences that the job asks to advance, if the role lacks a privilege.
 func (c *client) diagnoseSequences(ctx context.Context, schema *columnar.Schema, d *stage.Diagnosis) {
-	hasFailed := slices.ContainsFunc(d.Checks, func(check stage.Check) bool { return check.Fix != "" && !check.Warning })
+	hasFailed := slices.ContainsFunc(d.Checks, func(check stage.Check) bool { return !check.Fix.IsZero() && !check.Warning })
 	if !c.advances || c.root || c.Changes || schema == nil || hasFailed {
 		return
 	}

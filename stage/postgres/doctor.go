@@ -47,7 +47,7 @@ func (b *backend) diagnose(ctx context.Context, at stage.Place, schema *columnar
 		}
 		d.Try("columns", err, "change the table or the job as described")
 		for _, w := range s.Warnings() {
-			d.Warn("table", w, "alter the table if that is not intended")
+			d.WarnOf("table", w, "alter the table if that is not intended")
 		}
 	}
 	return d

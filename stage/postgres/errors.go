@@ -96,7 +96,7 @@ func (s *sink) explain(ctx context.Context, err error, before int64) error {
 		rejected := s.rowError(e, before)
 		if e.Code == uniqueViolation {
 			fix := advice.Textf("correct the source or, if it is meant to update existing rows, use %s", advice.Flags("--mode upsert"))
-			rejected.Err.Advice = advice.Attach(rejected.Err, fix)
+			rejected.Err.Advice = fix
 		}
 		return rejected
 	case dbconn.Permanent(err):
@@ -120,11 +120,11 @@ func (s *sink) rowError(e *pgconn.PgError, before int64) *stage.RowError {
 	rejected := &stage.RowError{Err: &format.DataError{
 		Offset: format.Unplaced,
 		Column: e.ColumnName,
-		Reason: rejectedByServer + ": " + printable(e.Message),
+		Reason: advice.Textf("%s: %s", rejectedByServer, printable(e.Message)),
 	}}
-	advice.Summarize(rejected.Err, rejectedByServer)
+	rejected.Err.Summary = rejectedByServer
 	if e.Detail != "" {
-		rejected.Err.Reason += " (" + printable(strings.TrimSuffix(e.Detail, ".")) + ")"
+		rejected.Err.Reason = advice.Textf("%s%s", rejected.Err.Reason, " ("+printable(strings.TrimSuffix(e.Detail, "."))+")")
 	}
 
 	_, where, _ := strings.Cut(e.Where, "COPY "+s.bareName)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -119,7 +120,7 @@ func (f *field) appendDirect(dst []byte, b *columnar.Batch, v *columnar.Vector, 
 
 	// Only a date or time that is out of range gets here. Formatting it yields the error to report.
 	_, outOfRange := v.Append(nil, f.from, i)
-	return dst, &format.DataError{Reason: outOfRange.Error()}
+	return dst, &format.DataError{Reason: advice.Plain(outOfRange.Error())}
 }
 
 // checkedText returns the text to store for the cursor's next value, which is not NULL, and
@@ -132,7 +133,7 @@ func (f *field) checkedText(scratch *[]byte, b *columnar.Batch, cursor *columnar
 	} else {
 		var err error
 		if text, err = f.appendText((*scratch)[:0], b, cursor, f.array); err != nil {
-			return nil, &format.DataError{Reason: err.Error()}
+			return nil, &format.DataError{Reason: advice.Plain(err.Error())}
 		}
 		*scratch = text
 	}

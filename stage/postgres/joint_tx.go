@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -193,7 +194,7 @@ func (tx *jointTx) explain(ctx context.Context, err error) error {
 	}
 
 	if rejected, ok := errors.AsType[*stage.RowError](err); ok && rejected.Row > 0 && tx.current != nil {
-		rejected.Err.Reason += tx.current.identify(ctx, rejected.Row)
+		rejected.Err.Reason = advice.Textf("%s%s", rejected.Err.Reason, tx.current.identify(ctx, rejected.Row))
 	}
 	if bad, ok := errors.AsType[*format.DataError](err); ok {
 		bad.File = table

@@ -150,11 +150,11 @@ func (g graph) findOutsideRows(ctx context.Context, conn *pgconn.PgConn) (proble
 }
 
 // warnings names the foreign keys that make a replace take quadratic time.
-func (g graph) warnings() (warnings []string) {
+func (g graph) warnings() (warnings []message.Message) {
 	for _, k := range g.keys {
 		if parent := g.tables[k.Parent]; parent.Mode == "replace" && !k.indexed {
 			warnings = append(warnings, message.Notef(message.OfDestination, "the foreign key %s has no index, so each row that is deleted from %s takes a scan of that table; "+
-				"if it is large, run: CREATE INDEX ON %s (%s)", k, parent.name, k.child, k.columns).Listed())
+				"if it is large, run: CREATE INDEX ON %s (%s)", k, parent.name, k.child, k.columns))
 		}
 	}
 	return warnings

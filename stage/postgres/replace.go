@@ -236,8 +236,8 @@ func (l *load) checkScope(ctx context.Context) error {
 
 	if outside := l.stored - dbconn.Integer(rows.Value()); outside > 0 {
 		return &format.DataError{Offset: format.Unplaced,
-			Reason: fmt.Sprintf("%d of %d rows do not match %s once they are stored in %s", outside, l.stored, l.payload.Scope, l.name),
-			Advice: "check the source, the table's triggers and defaults, and the session's time zone; day() of a timestamptz is its date in UTC"}
+			Reason: advice.Textf("%d of %d rows do not match %s once they are stored in %s", outside, l.stored, l.payload.Scope, l.name),
+			Advice: advice.Plain("check the source, the table's triggers and defaults, and the session's time zone; day() of a timestamptz is its date in UTC")}
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 
 // Review implements stage.Reviewer. After a commit, it warns about dates whose order the server has
 // guessed, rows that a trigger has skipped, and sequences that are behind the values in the written columns.
-func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []string) (warnings []string, err error) {
+func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []string) (warnings []message.Message, err error) {
 	warnings = s.dateWarnings()
 	for _, h := range handles {
 		a, _, err := s.decode(h)
@@ -28,7 +28,7 @@ func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []
 			return nil, err
 		}
 		if len(stored) > 0 {
-			warnings = append(warnings, fmt.Sprintf("PostgreSQL stored %s of %d rows in %s; a trigger skipped the others or wrote them to another table",
+			warnings = append(warnings, message.Warnf(message.OfDestination, "PostgreSQL stored %s of %d rows in %s; a trigger skipped the others or wrote them to another table",
 				stored[0], h.Rows, s.name))
 		}
 	}
@@ -38,13 +38,13 @@ func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []
 }
 
 // Review implements stage.Reviewer. For upserts, it only checks the dates and the sequences.
-func (s upsertFeatures) Review(ctx context.Context, _ []runstate.Handle, written []string) ([]string, error) {
+func (s upsertFeatures) Review(ctx context.Context, _ []runstate.Handle, written []string) ([]message.Message, error) {
 	behind, err := s.table.checkSequences(ctx, written)
 	return append(s.table.dateWarnings(), behind...), err
 }
 
 // checkSequences warns about the written columns whose sequence has yet to reach a value in the table.
-func (s *sink) checkSequences(ctx context.Context, written []string) (warnings []string, err error) {
+func (s *sink) checkSequences(ctx context.Context, written []string) (warnings []message.Message, err error) {
 	if len(written) == 0 || s.advanced.Load() {
 		return nil, nil
 	}
@@ -65,7 +65,7 @@ func (s *sink) checkSequences(ctx context.Context, written []string) (warnings [
 			if err != nil {
 				return fmt.Errorf("check whether the sequence %s is behind: %w", q.name, err)
 			}
-			if warning != "" {
+			if !warning.IsZero() {
 				warnings = append(warnings, warning)
 			}
 		}
@@ -75,9 +75,9 @@ func (s *sink) checkSequences(ctx context.Context, written []string) (warnings [
 }
 
 // warning returns a message, with the statement that advances the sequence, if the sequence is
-// behind its column or the role cannot check that. Otherwise it returns "". shouldAdvance
+// behind its column or the role cannot check that. Otherwise it returns the zero value. shouldAdvance
 // means that the job has asked to advance it.
-func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn, shouldAdvance bool) (string, error) {
+func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn, shouldAdvance bool) (message.Message, error) {
 	further := "greatest"
 	if q.descending {
 		further = "least"
@@ -87,18 +87,18 @@ func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn, shouldAdvanc
 
 	if q.checkable {
 		if _, behind, err := q.behind(ctx, conn); err != nil || !behind {
-			return "", err
+			return message.Message{}, err
 		}
 	}
 
 	switch grants := q.missingGrants(); {
 	case shouldAdvance && grants != "":
 		return message.Warnf(cause.Privilege.Code(), "the role may not advance the sequence %s, so an insert that uses it may repeat a value in column %s; "+
-			"for this load and later ones, have its owner run: %s %s;", q.name, q.column, fix, grants).Listed(), nil
+			"for this load and later ones, have its owner run: %s %s;", q.name, q.column, fix, grants), nil
 	case !q.checkable:
 		return message.Notef(message.OfDestination, "the load wrote to %s without advancing the sequence %s, and needs SELECT on both to compare them; "+
-			"if other inserts use that default, have its owner run: %s", q.column, q.name, fix).Listed(), nil
+			"if other inserts use that default, have its owner run: %s", q.column, q.name, fix), nil
 	}
-	return fmt.Sprintf("the sequence %s is behind the values in column %s, so an insert that uses it may repeat one; to advance it, have its owner run: %s",
+	return message.Warnf(message.OfDestination, "the sequence %s is behind the values in column %s, so an insert that uses it may repeat one; to advance it, have its owner run: %s",
 		q.name, q.column, fix), nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -96,7 +97,7 @@ func (r *root) Marks(ctx context.Context) ([]string, error) { return r.notes.Mar
 func (r *root) Found(context.Context) ([]stage.Found, error) { return nil, nil }
 
 // Warnings returns the warnings that the last call of Order has recorded.
-func (r *root) Warnings() []string { return r.notes.Warnings() }
+func (r *root) Warnings() []message.Message { return r.notes.Warnings() }
 
 // Sweep rolls back the open transaction if it belongs to the run.
 func (r *root) Sweep(_ context.Context, run runstate.Token, _ []runstate.Handle) error {

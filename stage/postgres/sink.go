@@ -15,6 +15,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -30,21 +31,21 @@ type sink struct {
 	*client
 	relation
 	env               Env
-	to                string      // the destination's URL, as in stage.Place.To
-	metadata, commits string      // qualified names of the bookkeeping tables
-	id                string      // the table's random ID in hexadecimal, which is stored as a note
-	prepares          bool        // new loads use prepared transactions
-	announcements     []string    // warnings about what opening the sink has created
-	spool             spool.Dir   // files with staged rows, for replaying a lost transaction
-	parts             sync.Pool   // encoding buffers, for reuse
-	advanced          atomic.Bool // no sequence is behind the rows that this member has committed
+	to                string            // the destination's URL, as in stage.Place.To
+	metadata, commits string            // qualified names of the bookkeeping tables
+	id                string            // the table's random ID in hexadecimal, which is stored as a note
+	prepares          bool              // new loads use prepared transactions
+	announcements     []message.Message // warnings about what opening the sink has created
+	spool             spool.Dir         // files with staged rows, for replaying a lost transaction
+	parts             sync.Pool         // encoding buffers, for reuse
+	advanced          atomic.Bool       // no sequence is behind the rows that this member has committed
 
 	mu         sync.Mutex                // guards the fields below
 	staged     map[string]*load          // open transactions that await the decision, by transaction ID
 	heartbeats map[runstate.Token]func() // the function that stops each run's heartbeat
-	warnings   []string
+	warnings   []message.Message
 
-	unorderedDates map[string]string // the warnings of watchDates, by column
+	unorderedDates map[string]message.Message // the warnings of watchDates, by column
 }
 
 var _ interface {

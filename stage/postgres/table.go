@@ -341,29 +341,29 @@ func (s *sink) setWarnings(columns []column, t traits) {
 	s.warnings = nil
 	if s.twoPhase == "auto" && s.Mode != "upsert" && !s.prepares {
 		s.warnings = append(s.warnings, message.Notef(message.OfDestination, "%s", "prepared transactions are disabled (max_prepared_transactions = 0), so the load uses an ordinary transaction "+
-			"backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message").Listed())
+			"backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message"))
 	}
 	if t.notifies && s.Mode != "upsert" {
 		s.warnings = append(s.warnings, message.Notef(message.OfDestination, "%s", "a trigger of "+s.name+" may use NOTIFY or a temporary table, which a prepared transaction cannot, so the load uses an "+
-			"ordinary transaction backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message").Listed())
+			"ordinary transaction backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message"))
 	}
 
 	if t.rowSecurity && s.Mode == "replace" {
-		s.warnings = append(s.warnings, s.name+" has row-level security, so only the rows that this role may delete are replaced")
+		s.warnings = append(s.warnings, message.Warnf(message.OfDestination, "%s has row-level security, so only the rows that this role may delete are replaced", s.name))
 	}
 	if t.unlogged {
-		s.warnings = append(s.warnings, s.name+" is unlogged: a server crash empties it, but its keys stay committed")
+		s.warnings = append(s.warnings, message.Warnf(message.OfDestination, "%s is unlogged: a server crash empties it, but its keys stay committed", s.name))
 	}
 
 	for _, c := range columns {
 		if c.generated {
-			s.warnings = append(s.warnings, message.Notef(message.OfDestination, "column %q is generated, so the source's values are ignored", c.name).Listed())
+			s.warnings = append(s.warnings, message.Notef(message.OfDestination, "column %q is generated, so the source's values are ignored", c.name))
 		}
 	}
 }
 
 // Warnings implements stage.Warner. It returns the warnings of the latest check of the table.
-func (s *sink) Warnings() []string {
+func (s *sink) Warnings() []message.Message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.warnings

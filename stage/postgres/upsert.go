@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -45,7 +46,7 @@ func (s *sink) openForUpserts(ctx context.Context, at stage.Place) (stage.Sink, 
 	return upsertSink{core, upsertFeatures{s}}, nil
 }
 
-func (s upsertFeatures) Warnings() []string { return s.table.Warnings() }
+func (s upsertFeatures) Warnings() []message.Message { return s.table.Warnings() }
 
 // Visible lists the artifacts that a run has committed to the table.
 func (s upsertSink) Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error) {

@@ -168,11 +168,11 @@ func (s store) verify(ctx context.Context, c column, values [][]byte) error {
 	texts := verbatimArray(columnar.String, values, func(value []byte) []byte { return value })
 	_, err := s.ask(ctx, statement{sql: standardInput}, statement{sql, []array{texts}})
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok && isRejection(e) {
-		rejected := &format.DataError{Offset: format.Unplaced, Reason: rejectedByServer + ": " + printable(e.Message)}
-		advice.Summarize(rejected, rejectedByServer)
+		rejected := &format.DataError{Offset: format.Unplaced, Reason: advice.Textf("%s: %s", rejectedByServer, printable(e.Message))}
+		rejected.Summary = rejectedByServer
 		if e.Routine == "enum_in" && len(values) == 1 {
 			rejected.Value = string(values[0])
-			rejected.Advice = s.addLabels(ctx, c, string(values[0]))
+			rejected.Advice = advice.Plain(s.addLabels(ctx, c, string(values[0])))
 		}
 		return rejected
 	}

@@ -26,14 +26,14 @@ func (f *field) withoutNUL(text []byte) ([]byte, *format.DataError) {
 		return text, nil
 	}
 
-	bad := &format.DataError{Value: string(text), Reason: "has a NUL byte, which PostgreSQL cannot store in text"}
+	bad := &format.DataError{Value: string(text), Reason: advice.Plain("has a NUL byte, which PostgreSQL cannot store in text")}
 	switch {
 	case f.kind == columnar.Binary:
-		bad.Advice = advice.Attach(bad, advice.DeclareAs("binary"))
+		bad.Advice = advice.DeclareAs("binary")
 	case f.replacesNUL:
 		return bytes.ReplaceAll(text, []byte{0}, []byte("\uFFFD")), nil
 	default:
-		bad.Advice = advice.Attach(bad, advice.Textf("%s to write U+FFFD in its place", advice.SetOption(backendName, "nul", "replace")))
+		bad.Advice = advice.Textf("%s to write U+FFFD in its place", advice.SetOption(backendName, "nul", "replace"))
 	}
 	return nil, bad
 }

@@ -3,13 +3,13 @@ package postgres
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"time"
 	_ "time/tzdata" // containers often have no zone database
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
 
@@ -76,7 +76,7 @@ func (s *sink) warnAboutZone(ctx context.Context, fields []field) error {
 	if !rows.Empty() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.warnings = append(s.warnings, fmt.Sprintf("the database's time zone is %s, but times in %s of %s are written in UTC; "+
+		s.warnings = append(s.warnings, message.Warnf(message.OfDestination, "the database's time zone is %s, but times in %s of %s are written in UTC; "+
 			"set the postgres option time_zone to the database's zone, or to UTC to keep this",
 			rows.Value(), strings.Join(names, ", "), s.name))
 	}

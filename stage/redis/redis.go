@@ -150,9 +150,9 @@ func (s sink) Condition() string {
 	return "barring " + strings.Join(risks, " and ")
 }
 
-func (s sink) Warnings() []string {
+func (s sink) Warnings() []message.Message {
 	if s.store.server[evictionPolicy] == "" {
-		return []string{message.Notef(message.OfDestination, unknownPolicy).Listed()}
+		return []message.Message{message.Notef(message.OfDestination, unknownPolicy)}
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ func (c connector) diagnose(ctx context.Context, at stage.Place) (d stage.Diagno
 	}
 	if s.metadataTo == "" {
 		rehearse.Files(ctx, &d, c.backend(), at, c.Random)
-		if slices.ContainsFunc(d.Checks, func(c stage.Check) bool { return c.Fix != "" && !c.Warning }) {
+		if slices.ContainsFunc(d.Checks, func(c stage.Check) bool { return !c.Fix.IsZero() && !c.Warning }) {
 			d.Warn("commit records", "they are kept in the destination", adviceRecords)
 		}
 		return d
@@ -46,7 +46,7 @@ func (c connector) diagnose(ctx context.Context, at stage.Place) (d stage.Diagno
 		d.Warn("inbox", s.place.To+" does not exist, so it was not tested", "check the path; the first run creates it")
 	} else if d.Try("inbox", cmp.Or(s.probe(ctx), s.probeDirectories(ctx)), "ask the server's owner for the permission") {
 		for _, warning := range s.Warnings() {
-			d.Warn("server", warning, "ask the server's owner, or accept the risk")
+			d.WarnOf("server", warning, "ask the server's owner, or accept the risk")
 		}
 		d.Condition = cmp.Or(s.Condition(), d.Condition)
 	}

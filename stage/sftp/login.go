@@ -3,12 +3,12 @@ package sftp
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"golang.org/x/crypto/ssh"
 
 	"github.com/clinkctl/clinkctl/internal/connector/sshlogin"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/namenode"
 )
@@ -32,4 +32,4 @@ func misconfigured(format string, args ...any) error {
 	return permanent(stage.Refuse(advice.Errorf(format, args...)))
 }
 
-func permanent(err error) error { return fmt.Errorf("%w%.0w", err, namenode.ErrPermanent) }
+func permanent(err error) error { return cause.Tag(err, namenode.ErrPermanent) }

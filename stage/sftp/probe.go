@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -269,11 +270,11 @@ func (s *sink) try(ctx context.Context, found *abilities, one, two, free string)
 }
 
 // weaknesses returns the failures that can void the guarantee, and the warnings.
-func (s *sink) weaknesses() (barring, warnings []string) {
+func (s *sink) weaknesses() (barring []string, warnings []message.Message) {
 	s.probeMu.Lock()
 	defer s.probeMu.Unlock()
 	add := func(failure, warning string) {
-		warnings = append(warnings, s.at.prefix+" "+warning)
+		warnings = append(warnings, message.Warnf(message.OfDestination, "%s %s", s.at.prefix, warning))
 		if failure != "" {
 			barring = append(barring, failure)
 		}
@@ -306,7 +307,7 @@ func (s *sink) weaknesses() (barring, warnings []string) {
 	return barring, warnings
 }
 
-func (s *sink) Warnings() []string {
+func (s *sink) Warnings() []message.Message {
 	_, warnings := s.weaknesses()
 	return warnings
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -107,7 +108,7 @@ func (s *faultySink) Version(ctx context.Context, h runstate.Handle) (string, er
 	return "", nil
 }
 
-func (s *faultySink) Warnings() []string {
+func (s *faultySink) Warnings() []message.Message {
 	if w, ok := s.Sink.(stage.Warner); ok {
 		return w.Warnings()
 	}

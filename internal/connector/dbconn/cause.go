@@ -50,7 +50,7 @@ func Classify(err error) error {
 
 	lacksCause := errors.Is(err, mysql.ErrInvalidConn) || errors.Is(err, pgconn.ErrConnClosed) // the drivers discard it
 	if lacksCause && !errors.Is(err, cause.ErrOutage) {
-		return fmt.Errorf("%w: the connection to the server was lost, or was silent for its %s%.0w", err, networkTimeout, cause.ErrOutage)
+		return cause.Tag(fmt.Errorf("%w: the connection to the server was lost, or was silent for its %s", err, networkTimeout), cause.ErrOutage)
 	}
 	return err
 }

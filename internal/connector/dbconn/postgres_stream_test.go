@@ -8,13 +8,13 @@ import (
 	"testing/iotest"
 )
 
-func message(kind byte, body string) string {
+func wireMessage(kind byte, body string) string {
 	return string(binary.BigEndian.AppendUint32([]byte{kind}, uint32(4+len(body)))) + body
 }
 
 func TestHeartbeatRepliesAreHidden(t *testing.T) {
-	ready, notice := message('Z', "T"), message('N', "note")
-	reply := message('1', "") + message('D', ready+ready) + message('C', "SELECT 1") + ready
+	ready, notice := wireMessage('Z', "T"), wireMessage('N', "note")
+	reply := wireMessage('1', "") + wireMessage('D', ready+ready) + wireMessage('C', "SELECT 1") + ready
 
 	for name, divide := range map[string]func(io.Reader) io.Reader{
 		"whole": func(r io.Reader) io.Reader { return r }, "bytes": iotest.OneByteReader, "halves": iotest.HalfReader,
@@ -35,15 +35,15 @@ func TestHeartbeatNeedsAQuietTransaction(t *testing.T) {
 		status, request string
 		isDue           bool
 	}{
-		{"T", message('Q', "SELECT 1"), true},
-		{"I", message('Q', "SELECT 1"), false},
-		{"T", message('Q', "COPY t FROM STDIN"), false},
-		{"T", message('d', "1\n"), false},
-		{"T", message('c', ""), true},
+		{"T", wireMessage('Q', "SELECT 1"), true},
+		{"I", wireMessage('Q', "SELECT 1"), false},
+		{"T", wireMessage('Q', "COPY t FROM STDIN"), false},
+		{"T", wireMessage('d', "1\n"), false},
+		{"T", wireMessage('c', ""), true},
 	}
 	for _, c := range cases {
 		var sent bytes.Buffer
-		s := &postgresStream{link: &Link{}, from: bytes.NewBufferString(message('Z', c.status)), to: &sent}
+		s := &postgresStream{link: &Link{}, from: bytes.NewBufferString(wireMessage('Z', c.status)), to: &sent}
 		_, _ = io.ReadAll(s)
 		_, _ = s.Write([]byte(c.request))
 

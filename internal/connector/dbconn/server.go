@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -33,7 +34,8 @@ func (d Dialect) Server(url string) (stage.Server, error) {
 	}
 	s, err := describe(url, d.Scheme, d.known())
 	if strings.EqualFold(e.Params.Get("ssl-mode"), "VERIFY_CA") && e.Params.Get("ssl-ca") == "" {
-		s.Warnings = append(s.Warnings, "ssl-mode=VERIFY_CA without ssl-ca accepts any public certificate; set ssl-ca, or use VERIFY_IDENTITY")
+		s.Warnings = append(s.Warnings, message.Warnf(message.OfDestination, "ssl-mode=VERIFY_CA without ssl-ca accepts any public certificate").
+			WithFix("set ssl-ca, or use VERIFY_IDENTITY"))
 	}
 	return s, err
 }
@@ -47,8 +49,8 @@ func describe(url, scheme string, known []string) (stage.Server, error) {
 	s.Route = encode(neturl.Values(a.route))
 	s.Resources = a.route.resources()
 	if a.route.hasUnusualCommand() {
-		s.Warnings = append(s.Warnings, "for a destination, resume, verify and gc run this password_command only if they get the job itself; "+
-			"to let them work from its name, end the variable's name in PASSWORD_COMMAND or TOKEN_COMMAND")
+		s.Warnings = append(s.Warnings, message.Warnf(message.OfDestination, "for a destination, resume, verify and gc run this password_command only if they get the job itself").
+			WithFix("to let them work from its name, end the variable's name in PASSWORD_COMMAND or TOKEN_COMMAND"))
 	}
 	if bastion := a.identifyingBastion(); bastion != "" {
 		a.locators = append(a.locators, sshHost+"="+bastion)
@@ -66,8 +68,8 @@ func describe(url, scheme string, known []string) (stage.Server, error) {
 				s.Resources = append(s.Resources, scheme+"://?"+name+"="+each)
 			}
 		case value == "" && strings.HasPrefix(name, "ssl") && name != "sslpassword":
-			s.Warnings = append(s.Warnings, "the URL parameter "+name+" is empty, so the connection may be unverified or unencrypted; "+
-				"check for an unset variable, or remove the parameter")
+			s.Warnings = append(s.Warnings, message.Warnf(message.OfDestination, "the URL parameter %s is empty, so the connection may be unverified or unencrypted", name).
+				WithFix("check for an unset variable, or remove the parameter"))
 		case value != "" && slices.Contains(fileParams, name) && name+"="+value != "sslrootcert=system":
 			s.Resources = append(s.Resources, "file:"+value)
 		}

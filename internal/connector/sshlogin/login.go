@@ -79,7 +79,7 @@ func (l Login) Dial(ctx context.Context) (*ssh.Client, error) {
 		case rejected == nil && strings.Contains(strings.ToLower(err.Error()), "authenticat"): // the library has no type for it
 			return nil, l.rejected(tried, err)
 		case rejected == nil:
-			return nil, fmt.Errorf("connect to %s: %v%.0w", l.Host, err, ErrUnreachable)
+			return nil, cause.Tag(fmt.Errorf("connect to %s: %v", l.Host, err), ErrUnreachable)
 		case untrusted == nil:
 			untrusted = l.untrusted(rejected, known)
 		}

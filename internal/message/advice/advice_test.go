@@ -5,28 +5,31 @@ import (
 	"fmt"
 	"io"
 	"testing"
+
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 )
 
 func bracket(s Setting) string { return "<" + s.String() + ">" }
 
 type carryingError struct {
-	Carrier
-	value, advice string
+	value  string
+	advice Text
 }
 
-func (e *carryingError) Error() string { return e.value + "; " + e.advice }
+func (e *carryingError) Text() Text    { return Textf("%s; %s", e.value, e.advice) }
+func (e *carryingError) Error() string { return e.Text().String() }
 
 func TestRenderChangesOnlySettings(t *testing.T) {
 	inner := Errorf("no column %s; set %s: %w", "min_rows", Key("min_rows"), io.EOF)
 	const styled = "no column min_rows; set <min_rows>: EOF"
 	carrying := &carryingError{value: "set min_rows"}
-	carrying.advice = Attach(carrying, Textf("set %s", Key("min_rows")))
+	carrying.advice = Textf("set %s", Key("min_rows"))
 	for want, err := range map[string]error{
 		styled:                         inner,
 		"min_rows: " + styled:          fmt.Errorf("min_rows: %w", inner),
-		"quoted: " + styled:            Errorf("quoted: %v%.0w", inner, io.EOF),
+		"quoted: " + styled:            cause.Tag(Errorf("quoted: %v", inner), io.EOF),
 		styled + "\n" + styled:         errors.Join(inner, inner),
-		"hidden":                       fmt.Errorf("hidden%.0w", inner),
+		"hidden":                       cause.Tag(errors.New("hidden"), inner),
 		"set min_rows; set <min_rows>": carrying,
 		"min_rows":                     errors.New("min_rows"),
 	} {

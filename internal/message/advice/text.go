@@ -44,6 +44,26 @@ func newText(plain, format string, args []any) Text {
 // String returns the message in the default spelling.
 func (t Text) String() string { return t.plain }
 
+// IsZero reports whether the text is empty.
+func (t Text) IsZero() bool { return t.plain == "" }
+
+// Or returns the text or, if that is empty, another.
+func (t Text) Or(other Text) Text {
+	if t.IsZero() {
+		return other
+	}
+	return t
+}
+
+// MarshalText implements encoding.TextMarshaler, in the default spelling.
+func (t Text) MarshalText() ([]byte, error) { return []byte(t.plain), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (t *Text) UnmarshalText(plain []byte) error {
+	*t = Plain(string(plain))
+	return nil
+}
+
 // In returns the message in a style.
 func (t Text) In(style Style) string {
 	args := slices.Clone(t.args)
@@ -81,17 +101,15 @@ type textError struct {
 }
 
 func (e *textError) Unwrap() error { return e.error }
+func (e *textError) Text() Text    { return e.text }
 
 // Render returns an error's message in a style.
 func Render(err error, style Style) string {
 	message := err.Error()
 	var causes []error
 	switch err := err.(type) {
-	case *textError:
-		return err.text.In(style)
-	case Holder:
-		text := textOf(err)
-		return replaceLast(message, text.plain, text.In(style))
+	case interface{ Text() Text }:
+		return err.Text().In(style)
 	case interface{ Unwrap() error }:
 		causes = []error{err.Unwrap()}
 	case interface{ Unwrap() []error }:

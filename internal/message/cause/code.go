@@ -35,7 +35,7 @@ var codes = map[Code][]Cause{
 	"guarantee":              {Guarantee},
 	"http_error":             {httpStatus},
 	"in_doubt":               {InDoubt},
-	"invalid_data":           {InvalidData, UndeclaredKey, FieldTooLong},
+	"invalid_data":           {InvalidData, UndeclaredKey, FieldTooLong, LostSpelling},
 	"invalid_settings":       {Arguments, Unshared, UnsupportedMode, InvalidURL, InvalidPartitions, SourceSettings, ReadSettings, WriteSettings, StartSettings, ExclusiveSettings, SameDestination, InvalidPosition, InvalidScope, InvalidCheck, AmbiguousJob, UndecodableJob, TextDates},
 	"irreplaceable":          {Irreplaceable},
 	"job_locked":             {JobLocked, LoaderLocked},

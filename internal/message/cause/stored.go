@@ -13,6 +13,9 @@ const (
 	FieldTooLong  Cause = "starts a field longer than" // it may be the rest of a line; the limit follows
 )
 
+// LostSpelling is the cause of a format.DataError about a value that an inferred type would change.
+const LostSpelling Cause = "a value would lose its spelling"
+
 // These causes are completed by a name or a number.
 const (
 	foreignMirror Cause = "its mirror belongs to job"

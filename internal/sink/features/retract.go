@@ -2,8 +2,9 @@ package features
 
 import (
 	"context"
-	"fmt"
+	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -47,7 +48,7 @@ type Standing struct {
 
 // ErrOtherRows is a stage.ErrRejected for a run that would repeat what a retracted one has done. The
 // message ends with how to undo that.
-var ErrOtherRows = fmt.Errorf("the rows differ from those of a retracted run%.0w", stage.ErrRejected)
+var ErrOtherRows = cause.Tag(errors.New("the rows differ from those of a retracted run"), stage.ErrRejected)
 
 // NoteReplacer can replace a note atomically, which is needed only to retract a commit record.
 type NoteReplacer interface {

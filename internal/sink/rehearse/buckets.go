@@ -71,7 +71,7 @@ func (b *Buckets) Files(ctx context.Context, backend stage.Backend, at stage.Pla
 
 // isIncomplete reports whether a check has failed, or has kept the rehearsal from publishing.
 func isIncomplete(c stage.Check) bool {
-	return c.Fix != "" && (!c.Warning || c.Name == "delete")
+	return !c.Fix.IsZero() && (!c.Warning || c.Name == "delete")
 }
 
 // tryPrefix reads, writes and deletes in a directory, and returns its limits.

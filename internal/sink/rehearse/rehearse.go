@@ -75,7 +75,7 @@ func Files(ctx context.Context, d *stage.Diagnosis, backend stage.Backend, at st
 	r.commit(ctx, scratch)
 	if warner := scratch.Warner; warner != nil {
 		for _, w := range warner.Warnings() {
-			d.Warn("durability", strings.ReplaceAll(w, "/"+stage.DoctorScratch(run), ""), "correct this before relying on the export")
+			d.Warn("durability", strings.ReplaceAll(w.String(), "/"+stage.DoctorScratch(run), ""), "correct this before relying on the export")
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -138,7 +139,7 @@ func (s *sink) Limits(ctx context.Context) (limits stage.Limits, err error) {
 	return features.JoinLimits(limits, records), ofRecords(err)
 }
 
-func (s *sink) Warnings() (all []string) {
+func (s *sink) Warnings() (all []message.Message) {
 	for _, directory := range []*features.Sink{s.data, s.records} {
 		if directory.Warner != nil {
 			all = append(all, directory.Warner.Warnings()...)

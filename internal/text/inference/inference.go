@@ -8,7 +8,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // The codes of the warnings.
@@ -20,9 +19,6 @@ const (
 	Other     message.Code = "inferred_type"
 )
 
-// KeepSpelling is format.AdviceKept, with its setting as data.
-var KeepSpelling = advice.Textf("declare the columns, or increase %s", advice.Key("sample_rows"))
-
 // NullMarkers returns the items of the CSV option null, for advice. The option replaces all markers,
 // so advice to add one must repeat the others.
 func NullMarkers(markers ...string) string {
@@ -33,17 +29,9 @@ func NullMarkers(markers ...string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// Warning returns a sample's warning.
-func Warning(s *columnar.Sample) message.Message { return message.Of(s, s.Warning, Other) }
-
 // Masked returns a sample's warning without the value that it quotes.
 func Masked(s *columnar.Sample) message.Message {
-	m := Warning(s)
+	m := s.Warning
 	m.Text = m.Text.WithoutExamples()
-
-	// A format that clinkctl does not ship has only the string.
-	if quoted := strconv.Quote(s.Example); s.Example != "" && message.Attached(s).IsZero() {
-		return message.FromList(Other, strings.ReplaceAll(s.Warning, quoted, "a hidden value"))[0]
-	}
 	return m
 }

@@ -2,7 +2,9 @@
 // programs save them: the detection contract, and readers that normalize text to UTF-8 lines.
 package textinput
 
-import "github.com/clinkctl/clinkctl/internal/message/advice"
+import (
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+)
 
 // Sample is the input of dialect detection.
 type Sample struct {
@@ -19,8 +21,7 @@ type Sample struct {
 // Dialect is the result of detection.
 type Dialect struct {
 	Options  map[string]string // format options to add to the job's
-	Warnings []string          // ambiguities, each with the option that resolves it
-	Advice   []advice.Text     // the same, with those options as data; Warnings is for callers of csv.Format.Detect
+	Warnings []advice.Text     // ambiguities, each with the option that resolves it
 	// LooseQuotes means that a quote inside an unquoted field is text.
 	LooseQuotes bool
 }

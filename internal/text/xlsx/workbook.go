@@ -192,7 +192,7 @@ func (w *workbook) choose(ctx context.Context, name string) (string, error) {
 }
 
 func refuse(reason, fix string, args ...any) error {
-	e := &format.DataError{Offset: format.Unplaced, Reason: reason}
-	e.Advice = advice.Attach(e, advice.Textf(fix, args...))
+	e := &format.DataError{Offset: format.Unplaced, Reason: advice.Plain(reason)}
+	e.Advice = advice.Textf(fix, args...)
 	return e
 }

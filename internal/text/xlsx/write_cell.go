@@ -66,7 +66,7 @@ func (p *part) scalarCell(c int, v *columnar.Vector, i int) error {
 	t := p.columns[c].Type
 	text, err := v.Append(p.scratch[:0], t, i)
 	if err != nil {
-		return &format.DataError{Offset: format.Unplaced, Reason: "a value " + err.Error()}
+		return &format.DataError{Offset: format.Unplaced, Reason: advice.Textf("a value %s", err.Error())}
 	}
 	p.scratch = text
 
@@ -193,8 +193,8 @@ func (p *part) numberCell(c int, s style, width int, number []byte) {
 // textCell adds an inline string, which no program evaluates as a formula.
 func (p *part) textCell(c int, s style, text []byte) error {
 	if !utf8.Valid(text) {
-		bad := &format.DataError{Offset: format.Unplaced, Value: string(text), Reason: "is not valid UTF-8, which a workbook requires"}
-		bad.Advice = advice.Attach(bad, advice.DeclareAs("binary"))
+		bad := &format.DataError{Offset: format.Unplaced, Value: string(text), Reason: advice.Plain("is not valid UTF-8, which a workbook requires")}
+		bad.Advice = advice.DeclareAs("binary")
 		return bad
 	}
 	if len(text) > maxCellUnits && utf16Units(text) > maxCellUnits {

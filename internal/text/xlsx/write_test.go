@@ -230,7 +230,7 @@ func TestUnwritableValues(t *testing.T) {
 		_, err := formattest.Encode(writerOf(t, nil), format.Target{Schema: schema}, rows)
 
 		got, ok := errors.AsType[*format.DataError](err)
-		if !ok || got.Row != 2 || got.Column != "v" || !strings.Contains(got.Reason, want) {
+		if !ok || got.Row != 2 || got.Column != "v" || !strings.Contains(got.Reason.String(), want) {
 			t.Errorf("got %v, want %q at row 2 of v", err, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"math"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // ReadWritten calls visit for each row below the header of a workbook that f has written, in a form
@@ -25,7 +26,7 @@ func (f sheetFormat) ReadWritten(ctx context.Context, file io.ReaderAt, size int
 	case ctx.Err() != nil:
 		return ctx.Err()
 	}
-	return &format.DataError{Offset: format.Unplaced, Reason: "the workbook is damaged (" + err.Error() + ")"}
+	return &format.DataError{Offset: format.Unplaced, Reason: advice.Textf("the workbook is damaged (%s)", err.Error())}
 }
 
 func (f sheetFormat) scanRows(ctx context.Context, file io.ReaderAt, size int64, visit func(row []byte)) error {

@@ -92,7 +92,7 @@ func AdviseFullSpool(p plan.Plan, localSpool string, err error) error {
 		if d.inSteps && d.step <= step {
 			fix = moreSpace()
 		}
-		return outcome.Failf(outcome.Unavailable, "", "write the spool in %s: %w; the run was aborted and published nothing; %s", dir, write.Err, fix).
+		return outcome.Failf(outcome.Unavailable, nil, "write the spool in %s: %w; the run was aborted and published nothing; %s", dir, write.Err, fix).
 			Because(cause.SpoolFull)
 	}
 	return err

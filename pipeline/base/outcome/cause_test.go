@@ -18,9 +18,9 @@ func TestReasonsQuoteNothing(t *testing.T) {
 		"state: read-only file system":                  StateFailure(&fs.PathError{Op: "mkdir", Path: "PRIVATE", Err: syscall.EROFS}),
 		"source: a host name cannot be resolved":        SourceFailure(&net.DNSError{Name: "PRIVATE"}),
 		"destination o: it cannot be opened or written": DestinationFailure("o", private),
-		"the command was stopped":                       Fail(Incomplete, "", fmt.Errorf("PRIVATE: %w", publish.ErrStopped)).Because("other"),
-		"authentication failed":                         Fail(Usage, "", cause.Authentication.Mark(private)).Because("other"),
-		"its own":                                       Fail(Usage, "", private).Because("its own"),
+		"the command was stopped":                       Fail(Incomplete, nil, fmt.Errorf("PRIVATE: %w", publish.ErrStopped)).Because("other"),
+		"authentication failed":                         Fail(Usage, nil, cause.Authentication.Mark(private)).Because("other"),
+		"its own":                                       Fail(Usage, nil, private).Because("its own"),
 	} {
 		if got := FailedResult(err).Reason; got != want {
 			t.Errorf("got %q, want %q", got, want)

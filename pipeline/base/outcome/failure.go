@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -18,10 +19,10 @@ import (
 // that say nothing about the key, such as an unreachable destination.
 func KeyFailure(err error) error {
 	if _, bad := errors.AsType[*publish.BadMarkError](err); bad || errors.Is(err, publish.ErrMarkMissing) {
-		return Fail(NeedsIntervention, "", err).Because(cause.Damaged)
+		return Fail(NeedsIntervention, nil, err).Because(cause.Damaged)
 	}
 	if Misconfigured(err) {
-		return Fail(Usage, "", err).Because(cause.Unpublishable)
+		return Fail(Usage, nil, err).Because(cause.Unpublishable)
 	}
 	return nil
 }
@@ -32,13 +33,13 @@ func SourceFailure(err error) error {
 		return f.Because(cause.SourceSettings)
 	}
 	if _, ok := errors.AsType[*format.DataError](err); ok {
-		return Fail(BadData, "", err).Because(cause.InvalidData)
+		return Fail(BadData, nil, err).Because(cause.InvalidData)
 	}
 	err = located{err, "source"}
 	if errors.Is(err, stage.ErrRefused) {
-		return Fail(Usage, "", err).Because(cause.ReadSettings)
+		return Fail(Usage, nil, err).Because(cause.ReadSettings)
 	}
-	return Fail(Unavailable, "", err).Because(cause.Unreadable)
+	return Fail(Unavailable, nil, err).Because(cause.Unreadable)
 }
 
 // DestinationFailure assigns an exit code to an error of the destination named to.
@@ -56,14 +57,14 @@ func DestinationFailure(to string, err error) error {
 
 	where := "destination " + to
 	if strings.Contains(err.Error(), where+": ") {
-		return Fail(code, "", located{err, where}).Because(why)
+		return Fail(code, nil, located{err, where}).Because(why)
 	}
-	return Failf(code, "", "%s: %w", where, located{err, where}).Because(why)
+	return Failf(code, nil, "%s: %w", where, located{err, where}).Because(why)
 }
 
 // StateFailure assigns an exit code to an error of the state that precedes the run.
 func StateFailure(err error) error {
-	return Fail(Unavailable, "", located{err, "state"}).Because(cause.StateAccess)
+	return Fail(Unavailable, nil, located{err, "state"}).Because(cause.StateAccess)
 }
 
 // Misconfigured reports whether the run can commit only with different destinations.
@@ -101,7 +102,7 @@ func Worst(a, b Code) Code {
 type Failure struct {
 	Code Code
 	Err  error
-	Next string // may be empty
+	Next shell.Words // may be nil
 }
 
 func (f *Failure) Error() string { return f.Err.Error() }
@@ -123,13 +124,13 @@ type Unexplained struct{ failure Failure }
 // Because completes the failure. A cause that its error already has is more specific, and stays.
 func (u Unexplained) Because(why cause.Cause) *Failure { return u.failure.Because(why) }
 
-// Fail gives an error an exit code. next is the suggested command, or "".
-func Fail(code Code, next string, err error) Unexplained {
+// Fail gives an error an exit code. next is the suggested command, or nil.
+func Fail(code Code, next shell.Words, err error) Unexplained {
 	return Unexplained{Failure{Code: code, Err: err, Next: next}}
 }
 
 // Failf is Fail with a formatted message.
-func Failf(code Code, next, text string, args ...any) Unexplained {
+func Failf(code Code, next shell.Words, text string, args ...any) Unexplained {
 	return Fail(code, next, advice.Errorf(text, args...))
 }
 

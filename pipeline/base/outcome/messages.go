@@ -9,35 +9,17 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 )
 
-// A result has its warnings twice: as values, and as the strings of the released field Warnings. The
-// methods of this file keep the two in step.
-
 // Warn adds warnings or notices to the result.
-func (r *Result) Warn(messages ...message.Message) {
-	r.SetWarnings(append(r.WarningMessages(), messages...))
-}
-
-// SetWarnings replaces the result's warnings and notices.
-func (r *Result) SetWarnings(messages []message.Message) {
-	r.warnings = messages
-	r.Warnings = r.warnings.Strings()
-}
-
-// WarningMessages returns the result's warnings and notices.
-func (r Result) WarningMessages() []message.Message {
-	// A result from a worker of an earlier release has only the strings.
-	withoutValues := r.Warnings[min(len(r.warnings), len(r.Warnings)):]
-	return slices.Concat(r.warnings, message.FromList(cause.Other, withoutValues...))
-}
+func (r *Result) Warn(messages ...message.Message) { r.Warnings = slices.Concat(r.Warnings, messages) }
 
 // HasWarning reports whether the result has a warning, as opposed to only notices.
 func (r Result) HasWarning() bool {
-	return slices.ContainsFunc(r.WarningMessages(), func(m message.Message) bool { return m.Level != message.Notice })
+	return slices.ContainsFunc(r.Warnings, func(m message.Message) bool { return m.Level != message.Notice })
 }
 
 // Reports reports whether one of the result's warnings or notices has the given code.
 func (r Result) Reports(code message.Code) bool {
-	return slices.ContainsFunc(r.WarningMessages(), func(m message.Message) bool { return m.Code == code })
+	return slices.ContainsFunc(r.Warnings, func(m message.Message) bool { return m.Code == code })
 }
 
 // Cause returns the cause of the result's failure, or "" if it has none that is known.
@@ -46,9 +28,9 @@ func (r Result) Cause() cause.Cause { return cause.Of(r.Reason) }
 // Messages returns the result's warnings and notices, and then any failure.
 func (r Result) Messages() []message.Message {
 	if r.Error == "" {
-		return r.WarningMessages()
+		return r.Warnings
 	}
-	return append(r.WarningMessages(), r.failure())
+	return append(slices.Clip(r.Warnings), r.failure())
 }
 
 // FailureCode returns the message code of the result's failure.
@@ -69,7 +51,7 @@ func (r Result) FailureCode() message.Code {
 // failure returns the result's error as a message.
 func (r Result) failure() message.Message {
 	m := message.Failf(r.FailureCode(), "%s", r.Error)
-	m.Next = message.ParseCommand(r.Next)
+	m.Next = r.Next
 
 	for _, e := range tablename.Errors(r.err) {
 		if !slices.Contains(m.Tables, e.Table) {

@@ -7,6 +7,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -59,8 +60,8 @@ type Result struct {
 	Sinks    []string         `json:"sinks,omitempty"`
 	Label    string           `json:"guarantee,omitempty"`
 	Error    string           `json:"error,omitempty"`
-	Next     string           `json:"next,omitempty"`       // suggested command
-	Warnings []string         `json:"warnings,omitempty"`   // the text of each warning and notice
+	Next     shell.Words      `json:"next,omitempty"`       // suggested command
+	Warnings message.List     `json:"warnings,omitempty"`   // the text of each warning and notice
 	UpToDate bool             `json:"up_to_date,omitempty"` // an incremental job found no new data
 	Changes  []SinkChanges    `json:"changes,omitempty"`    // at each upsert sink, unless Already
 	Removed  []SinkRemoved    `json:"removed,omitempty"`    // at each replaced table, unless Already
@@ -82,7 +83,6 @@ type Result struct {
 	Findings []health.Finding `json:"-"`
 	Reviewed bool             `json:"-"` // they include all that the job's latest commit shows
 
-	warnings  message.List    // the values of Warnings
 	state     *runstate.State // nil if there is no run
 	err       error           // the cause of Error
 	abandoned bool            // state is the last link of a closed chain

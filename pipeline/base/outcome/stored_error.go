@@ -64,7 +64,7 @@ func dataErrors(err error) (found []*format.DataError) {
 		return []*format.DataError{err}
 	case *stage.RowError: // any sink may quote its server
 		row := *err.Err
-		advice.Summarize(&row, cmp.Or(advice.SummaryOf(&row), InvalidData))
+		row.Summary = cmp.Or(row.Summary, InvalidData)
 		return []*format.DataError{&row}
 	case interface{ Unwrap() error }:
 		return dataErrors(err.Unwrap())
@@ -81,13 +81,13 @@ func dataErrors(err error) (found []*format.DataError) {
 func summaryOf(e *format.DataError) string {
 	summary := *e
 	summary.Value = ""
-	summary.Reason = InvalidData
-	summary.Advice = ""
+	summary.Reason = advice.Plain(InvalidData)
+	summary.Advice = advice.Text{}
 	if e.File == "" && e.Column == "" && e.Value == "" && e.Offset == format.Unplaced {
-		summary.Reason = cmp.Or(advice.SummaryOf(e), e.Reason)
+		summary.Reason = advice.Plain(e.Summary).Or(e.Reason)
 	}
-	if start, _, isReply := strings.Cut(summary.Reason, stage.ErrRejected.Error()); isReply {
-		summary.Reason = start + stage.ErrRejected.Error()
+	if start, _, isReply := strings.Cut(summary.Reason.String(), stage.ErrRejected.Error()); isReply {
+		summary.Reason = advice.Plain(start + stage.ErrRejected.Error())
 	}
 	return summary.Error()
 }

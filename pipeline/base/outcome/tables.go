@@ -72,7 +72,7 @@ func Combine(errs []error) error {
 			continue
 		}
 		line := advice.Textf("%v", err)
-		if f, ok := errors.AsType[*Failure](err); ok && f.Next != "" {
+		if f, ok := errors.AsType[*Failure](err); ok && f.Next != nil {
 			combined.Next, line = f.Next, advice.Textf("%s: `%s`", line, f.Next)
 		}
 		found = append(found, err)
@@ -88,7 +88,7 @@ func Combine(errs []error) error {
 	if len(lines) > maxListed {
 		lines = append(lines[:maxListed], advice.Textf("and %d more", len(lines)-maxListed))
 	}
-	return Failf(combined.Code, "", "%d problems:%w", len(found), Problems{found, lines}).Because(ReasonOf(found[0]))
+	return Failf(combined.Code, nil, "%d problems:%w", len(found), Problems{found, lines}).Because(ReasonOf(found[0]))
 }
 
 // Problems is the cause of a failure that combines several.

@@ -70,7 +70,7 @@ func Partial(s *runstate.State) error {
 	if !s.Final() {
 		missing = append(missing, "the remaining checkpoints were not exported")
 	}
-	return Failf(NeedsIntervention, "", "run %s is partial: %d rows were declared lost (%s); %s",
+	return Failf(NeedsIntervention, nil, "run %s is partial: %d rows were declared lost (%s); %s",
 		s.Begun.Export(), rows, strings.Join(missing, "; "), RedoHint(s.Begun)).Because(cause.Partial)
 }
 
@@ -93,7 +93,3 @@ func Abbreviate(names []string) string {
 	}
 	return strings.Join(names, ", ")
 }
-
-// JobArguments stands for the job in a suggested command, in a process that does not know the job's
-// file and flags.
-const JobArguments = "JOB.yaml"

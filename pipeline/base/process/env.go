@@ -3,20 +3,17 @@ package process
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -35,7 +32,8 @@ type Env struct {
 	Wait      time.Duration
 	Process   Identity
 	Progress  *outcome.Progress
-	Flags     string
+	Flags     shell.Words
+	Given     *advice.Job
 	Getenv    func(string) string
 	AllowEnv  func(name string) error
 	AllowKeys func(references []string) error
@@ -71,42 +69,11 @@ func (env *Env) Stopped() bool {
 	}
 }
 
-// Command formats a clinkctl command to suggest, with the flags that it must repeat.
-func (env *Env) Command(text string, args ...any) string {
-	command := "clinkctl " + fmt.Sprintf(text, args...) + env.Flags
-	if c, ok := env.Catalog.(interface{ RespellCommand(string) string }); ok {
-		return c.RespellCommand(command)
-	}
-	return command
-}
-
-// OverwriteCommand returns the command that overwrites a job's output. It has the given flags,
-// and lacks the settings in without.
-func (env *Env) OverwriteCommand(p plan.Plan, without []string, flags ...string) string {
-	removed, overwrite := advice.Overwriting(p.CommitCheckpoints)
-	words := []string{env.Job(slices.Concat(without, removed)...) + overwrite}
-	return env.Command("run %s", strings.Join(append(words, flags...), " "))
-}
-
-// Job implements advice.Job. Unless the catalog comes from a command line that gave the job, it returns
-// the placeholder outcome.JobArguments.
-func (env *Env) Job(without ...string) string {
-	if c, ok := env.Catalog.(interface{ CommandJob() advice.Job }); ok && c.CommandJob() != nil {
-		return c.CommandJob()(without...)
-	}
-	return outcome.JobArguments
-}
-
 // Warn logs warnings and notices.
 func (env *Env) Warn(messages ...message.Message) {
 	for _, m := range messages {
 		m.Log(env.Log)
 	}
-}
-
-// WarnList is Warn for a list of strings, as the contracts of connectors return it.
-func (env *Env) WarnList(code message.Code, warnings []string) {
-	env.Warn(message.FromList(code, warnings...)...)
 }
 
 // WaitFor sleeps before another attempt at a lock. It returns false on timeout or shutdown.

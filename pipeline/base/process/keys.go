@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
@@ -13,7 +14,7 @@ import (
 
 // WithKeys checks the OpenPGP keys of a plan for a new run, and sets its KeySets. It returns a warning for
 // each key that expires soon.
-func (env *Env) WithKeys(p plan.Plan) (_ plan.Plan, warnings []string, _ error) {
+func (env *Env) WithKeys(p plan.Plan) (_ plan.Plan, warnings []message.Message, _ error) {
 	p.KeySets = nil
 	check := func(where string, settings *pgp.Settings) ([]pgp.Key, error) {
 		if settings == nil {
@@ -21,12 +22,14 @@ func (env *Env) WithKeys(p plan.Plan) (_ plan.Plan, warnings []string, _ error) 
 		}
 		keys, err := settings.Check(env.Retry.Now())
 		if err != nil {
-			return nil, outcome.Fail(outcome.Usage, "", stage.Refuse(fmt.Errorf("%s: %w", where, err))).
+			return nil, outcome.Fail(outcome.Usage, nil, stage.Refuse(fmt.Errorf("%s: %w", where, err))).
 				Because(cause.OpenPGPKey)
 		}
 		for _, k := range keys {
-			if detail, soon := k.Expiry(); soon && !slices.Contains(warnings, detail+"; "+k.Renewal) {
-				warnings = append(warnings, detail+"; "+k.Renewal)
+			detail, soon := k.Expiry()
+			warning := message.Warnf("openpgp_key", "%s", detail).WithFix("%s", k.Renewal)
+			if soon && !slices.ContainsFunc(warnings, warning.Repeats) {
+				warnings = append(warnings, warning)
 			}
 		}
 		return keys, nil

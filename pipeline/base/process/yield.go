@@ -34,7 +34,7 @@ func GuardedOnce(ctx context.Context, env *Env, p plan.Plan, work func(context.C
 	ctx, guard := yield.New(ctx, env.Log, time.Duration(p.YieldAfter))
 	err := work(ctx)
 	if err != nil && guard.Err() != nil {
-		return outcome.Failf(outcome.Locked, "", "the output is incomplete, because %w; run the command again later", guard.Err()).
+		return outcome.Failf(outcome.Locked, nil, "the output is incomplete, because %w; run the command again later", guard.Err()).
 			Because(cause.Yielded)
 	}
 	return err
@@ -56,7 +56,7 @@ func (env *Env) StartOver(ctx context.Context, guard *yield.Guard, failure error
 		err = tablename.Attribute(err, failure)
 	}
 	if err != nil {
-		return outcome.Fail(outcome.Locked, "", err).Because(cause.Yielded)
+		return outcome.Fail(outcome.Locked, nil, err).Because(cause.Yielded)
 	}
 	message.Warnf("starting_over", "released the source's tables, and starting over").
 		Log(env.Log, "reason", reason, "in", pause.Round(100*time.Millisecond))
@@ -68,6 +68,6 @@ func (env *Env) StartOver(ctx context.Context, guard *yield.Guard, failure error
 		stall.From(ctx).Advance()                     // the pause is intended
 		_ = env.Retry.Sleep(ctx, min(left, LockPoll)) // the loop checks the context
 	}
-	return outcome.Failf(outcome.Locked, "", "stopped before the next attempt: %w", reason).
+	return outcome.Failf(outcome.Locked, nil, "stopped before the next attempt: %w", reason).
 		Because(cause.Yielded)
 }

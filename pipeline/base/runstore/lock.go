@@ -259,7 +259,7 @@ func (store *Store) LockJob(ctx context.Context, job string) (*runstate.Lock, er
 			return nil, outcome.StateFailure(err)
 		}
 		if !store.WaitFor(ctx, start, jobLockWait, 20*time.Millisecond) {
-			return nil, outcome.Failf(outcome.Locked, "", "another process is starting job %s; try again in a moment", job).
+			return nil, outcome.Failf(outcome.Locked, nil, "another process is starting job %s; try again in a moment", job).
 				Because(cause.JobLocked)
 		}
 	}
@@ -282,11 +282,11 @@ func (store *Store) Lock(r Entry) (*Locked, error) {
 // Unreadable returns the failure for an unusable journal.
 func (store *Store) Unreadable(r Entry) error {
 	if newer, ok := errors.AsType[*runstate.NewerError](r.Err); ok {
-		return outcome.Fail(outcome.NeedsIntervention, "", newer).Because(cause.Damaged)
+		return outcome.Fail(outcome.NeedsIntervention, nil, newer).Because(cause.Damaged)
 	}
 	if base := runstate.LostBase(r.Err); base != "" {
 		dir := strings.TrimSuffix(store.Home, "/") + "/" + r.Job
-		return outcome.Failf(outcome.NeedsIntervention, "", "the journal of run %s needs %s/%s/%s, which is missing or damaged. "+
+		return outcome.Failf(outcome.NeedsIntervention, nil, "the journal of run %s needs %s/%s/%s, which is missing or damaged. "+
 			"Restore that from a backup, or move %[2]s out of the state; the job then continues from the commit records at its destination",
 			r.Run, dir, runstate.BasesDir, base).Because(cause.Damaged)
 	}
@@ -305,9 +305,9 @@ func (store *Store) HeldBy(r Entry, start time.Time) error {
 		who = fmt.Sprintf(" (process %d on %s)", a.Process, a.Host)
 	}
 	if store.Wait > 0 && store.Retry.Now().Sub(start) >= store.Wait {
-		return outcome.Failf(outcome.Locked, "", "run %s of job %s is still locked by another process%s after %v", r.Run, r.Job, who, store.Wait).
+		return outcome.Failf(outcome.Locked, nil, "run %s of job %s is still locked by another process%s after %v", r.Run, r.Job, who, store.Wait).
 			Because(cause.JobLocked)
 	}
-	return outcome.Failf(outcome.Locked, "", "run %s of job %s is locked by another process%s; use --wait to wait for it", r.Run, r.Job, who).
+	return outcome.Failf(outcome.Locked, nil, "run %s of job %s is locked by another process%s; use --wait to wait for it", r.Run, r.Job, who).
 		Because(cause.JobLocked)
 }

@@ -94,13 +94,13 @@ func (store *Store) Resumable(names []string) ([]Entry, error) {
 func (store *Store) named(names []string, read func(job string) ([]Entry, error)) ([]Entry, error) {
 	jobs, err := store.Jobs()
 	if err != nil {
-		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.State)
+		return nil, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.State)
 	}
 	var all, picked []Entry
 	for _, job := range jobs {
 		runs, err := read(job)
 		if err != nil {
-			return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.State)
+			return nil, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.State)
 		}
 		all = append(all, runs...)
 	}

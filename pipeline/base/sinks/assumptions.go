@@ -81,7 +81,7 @@ func (a Assumptions) Check() error {
 	if objection == "" {
 		return nil
 	}
-	return outcome.Failf(outcome.Usage, "", "destination %s: cannot read the bucket's lifecycle rules, and %s; %s", a.sink.To, objection, a.Remedy()).
+	return outcome.Failf(outcome.Usage, nil, "destination %s: cannot read the bucket's lifecycle rules, and %s; %s", a.sink.To, objection, a.Remedy()).
 		Because(cause.UnreadableLifecycle)
 }
 

@@ -7,7 +7,9 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -63,8 +65,8 @@ func (opener *Opener) WithStagers(p plan.Plan, run runstate.Token, open []*featu
 			return nil, err
 		}
 		if retypesTimes(p, s) {
-			return nil, fmt.Errorf("clinkctl 0.1.0 began run %s with time columns, which compat now writes as strings; export its rows again%.0w",
-				run, stage.ErrUnpublishable)
+			return nil, cause.Tag(fmt.Errorf("clinkctl 0.1.0 began run %s with time columns, which compat now writes as strings; export its rows again",
+				run), stage.ErrUnpublishable)
 		}
 		if s.PGP != nil {
 			if all[i], err = opener.encrypting(p, s, open[i]); err != nil {
@@ -104,15 +106,13 @@ func (opener *Opener) Writer(p plan.Sink) (format.Writer, error) {
 }
 
 // Warnings describes the columns of a plan that common readers of its output formats reject.
-func (opener *Opener) Warnings(p plan.Plan) []string {
-	warnings := append(opener.FormatWarnings(p), p.Warnings()...)
-	slices.Sort(warnings)
-	return slices.Compact(warnings)
+func (opener *Opener) Warnings(p plan.Plan) []message.Message {
+	return message.Distinct(append(opener.FormatWarnings(p), p.Warnings()...))
 }
 
 // FormatWarnings returns the formats' share of Warnings for the tables of one job, as if all their
 // columns were in one table. Those of several tables are named TABLE.COLUMN.
-func (opener *Opener) FormatWarnings(tables ...plan.Plan) (warnings []string) {
+func (opener *Opener) FormatWarnings(tables ...plan.Plan) (warnings []message.Message) {
 	if len(tables) == 0 {
 		return nil
 	}

@@ -27,7 +27,7 @@ func CheckHold(p plan.Plan, l stage.Limits, to string) error {
 	if l.Hold == 0 || l.Hold > need {
 		return nil
 	}
-	return outcome.Failf(outcome.Usage, "", "destination %s deletes staged files after %s (%s), but a run may need %s: %s to run (%s), %s of downtime (%s) and %s to commit. Extend that limit, or lower %s and %s",
+	return outcome.Failf(outcome.Usage, nil, "destination %s deletes staged files after %s (%s), but a run may need %s: %s to run (%s), %s of downtime (%s) and %s to commit. Extend that limit, or lower %s and %s",
 		to, l.Hold, l.HoldBy, need, time.Duration(p.MaxRun), advice.Key("max_run"), time.Duration(p.MaxDowntime), advice.Key("max_downtime"), Recovery, advice.Key("max_run"), advice.Key("max_downtime")).
 		Because(cause.ShortLifecycle)
 }
@@ -50,7 +50,7 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	}
 	if p.Source.Capabilities().Piped && p.ExpectRows == nil {
 		if p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a failed producer looks like the end of a pipe; use --from-command, or set %s", advice.Key("expect_rows")).
+			return "", outcome.Failf(outcome.Usage, nil, "guarantee: exactly_once cannot be met, because a failed producer looks like the end of a pipe; use --from-command, or set %s", advice.Key("expect_rows")).
 				Because(cause.Guarantee)
 		}
 		text += " of the bytes received"
@@ -78,7 +78,7 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 			s.To = records
 		}
 		if b.Barring != "" && p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, "", "destination %s provides %s barring %s, but the job requires guarantee: %s; use %s for this destination instead", s.To, LabelKeyed, b.Barring, LabelKeyed, b.Instead).
+			return "", outcome.Failf(outcome.Usage, nil, "destination %s provides %s barring %s, but the job requires guarantee: %s; use %s for this destination instead", s.To, LabelKeyed, b.Barring, LabelKeyed, b.Instead).
 				Because(cause.Guarantee)
 		}
 		if b.Barring != "" && !slices.Contains(barring, b.Barring) {
@@ -90,7 +90,7 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	}
 	if weakest != stage.ExactlyOnce {
 		if p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because a destination is %s; ask for that instead", weakest).
+			return "", outcome.Failf(outcome.Usage, nil, "guarantee: exactly_once cannot be met, because a destination is %s; ask for that instead", weakest).
 				Because(cause.Guarantee)
 		}
 		// The weaker levels hold even if the export is repeated.
@@ -122,7 +122,7 @@ func CheckCondition(p plan.Plan, s plan.Sink, condition string) error {
 	if !p.ExactlyOnce || condition == "" || !counts {
 		return nil
 	}
-	return outcome.Failf(outcome.Usage, "", "destination %s provides %s %s, but the job requires guarantee: %[2]s; remove that setting, or see clinkctl doctor for the cause", s.To, LabelKeyed, condition).
+	return outcome.Failf(outcome.Usage, nil, "destination %s provides %s %s, but the job requires guarantee: %[2]s; remove that setting, or see clinkctl doctor for the cause", s.To, LabelKeyed, condition).
 		Because(cause.Guarantee)
 }
 
@@ -134,7 +134,7 @@ func qualify(label string, p plan.Plan, s plan.Sink) (string, error) {
 	conditions := []string{s.Records.Condition}
 	if s.Records.Spools && s.Staging == "" && !p.Source.Traits().Rereadable {
 		if p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, "", "guarantee: exactly_once cannot be met, because the spool for %s may hold the only copy of rows that cannot be read again; set staging to a durable directory", s.To).
+			return "", outcome.Failf(outcome.Usage, nil, "guarantee: exactly_once cannot be met, because the spool for %s may hold the only copy of rows that cannot be read again; set staging to a durable directory", s.To).
 				Because(cause.Guarantee)
 		}
 		conditions = append(conditions, "while the local spool survives")

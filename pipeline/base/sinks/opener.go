@@ -12,7 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
@@ -84,7 +83,7 @@ func (opener *Opener) Open(ctx context.Context, at stage.Place, create bool) (*f
 	}
 	sink, err := splitsink.Backends(opener.Catalog.Backend).Open(ctx, at, create)
 	if sink != nil && sink.Announcer != nil {
-		opener.WarnList(message.OfDestination, sink.Announcer.Announcements())
+		opener.Warn(sink.Announcer.Announcements()...)
 	}
 	return sink, err
 }

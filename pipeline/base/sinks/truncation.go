@@ -5,6 +5,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/sources/typemap"
@@ -13,11 +14,11 @@ import (
 // flagWarner is a format.Warner whose advice to use microseconds includes the flags that do so. A format
 // cannot spell them itself, since it does not know what the job calls its source's columns.
 type flagWarner interface {
-	WarningsWithFlags(schema *columnar.Schema, truncating func(columnar.Kind) []string) []string
+	WarningsWithFlags(schema *columnar.Schema, truncating func(columnar.Kind) []string) []message.Message
 }
 
 // writerWarnings returns what a format says about the columns that the tables of a job give it.
-func writerWarnings(w format.Writer, schema *columnar.Schema, tables []plan.Plan) []string {
+func writerWarnings(w format.Writer, schema *columnar.Schema, tables []plan.Plan) []message.Message {
 	if warner, ok := w.(flagWarner); ok && len(tables) == 1 { // --type would apply to every table
 		return warner.WarningsWithFlags(schema, func(kind columnar.Kind) []string { return truncationFlags(tables[0], kind) })
 	}

@@ -60,11 +60,11 @@ func (c connection) encode() (server, error) {
 	parsed, err := c.parseURL(*c.url)
 	switch {
 	case err != nil:
-		return server{}, outcome.Failf(outcome.Usage, "", "%s: %w", c.shown, err).Because(cause.InvalidURL)
+		return server{}, outcome.Failf(outcome.Usage, nil, "%s: %w", c.shown, err).Because(cause.InvalidURL)
 	case *c.env != "":
 		return server{Env: *c.env, Address: parsed.Address}, nil
 	case parsed.HasSecret:
-		return server{}, outcome.Failf(outcome.Usage, "", "the URL of %s contains a password, which is never sent to workers; "+
+		return server{}, outcome.Failf(outcome.Usage, nil, "the URL of %s contains a password, which is never sent to workers; "+
 			"use env:NAME and set that variable on the workers too", c.shown).
 			Because(cause.Unshared)
 	}
@@ -89,7 +89,7 @@ func (c connection) decode(s server, getenv func(string) string, worker string) 
 	if parsed, err := c.parseURL(url); err != nil || parsed.Address != s.Address {
 		err := fmt.Errorf("the environment variable %s on worker %s is unset or names another server; set it to a URL of %s",
 			s.Env, worker, s.Address)
-		return outcome.Fail(outcome.Usage, "", cause.Unequipped(err)).
+		return outcome.Fail(outcome.Usage, nil, cause.Unequipped(err)).
 			Because(cause.Variable)
 	}
 

@@ -113,6 +113,8 @@ func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error
 		return "", err
 	}
 
+	node.Given = s.Given
+
 	// Make the ordinary runner stage through remote tasks, and bind each run to the submission.
 	executor := &coordination{Coordination: c, node: node, plan: s.Plan, idle: make(chan struct{}, 1)}
 	executor.idle <- struct{}{}
@@ -148,7 +150,7 @@ func (node *Node) Coordinate(ctx context.Context, c Coordination) (string, error
 		if published || committed {
 			code = outcome.Incomplete
 		}
-		*own = s.failure(outcome.Failf(code, "", "the export was stopped by `clinkctl abandon`").Because(cause.Abandoned))
+		*own = s.failure(outcome.Failf(code, nil, "the export was stopped by `clinkctl abandon`").Because(cause.Abandoned))
 		return node.storeResults(id, results)
 	}
 
@@ -241,7 +243,7 @@ func (c *coordination) runSubmission(ctx context.Context, s Submission) ([]outco
 
 	s.Plan, err = node.WithEnv(s.Plan)
 	if err != nil {
-		return []outcome.Result{s.failure(outcome.Fail(outcome.Usage, "", err).
+		return []outcome.Result{s.failure(outcome.Fail(outcome.Usage, nil, err).
 			Because(cause.Variable))}, nil
 	}
 	return c.runRestarting(ctx, s), nil
@@ -256,7 +258,7 @@ func (c *coordination) checkNotLeft(r runstore.Entry) (failure, _ error) {
 	if left == nil {
 		return nil, err
 	}
-	return outcome.Failf(outcome.Incomplete, "", "%s", c.node.Runner.LeftWarning(r.View.State, left.Differences)).Because(cause.OtherSettings), nil
+	return outcome.Failf(outcome.Incomplete, nil, "%s", c.node.Runner.LeftWarning(r.View.State, left.Differences)).Because(cause.OtherSettings), nil
 }
 
 // nextBinding returns the path of the binding that follows those counted in c.bound.

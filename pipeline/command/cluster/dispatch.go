@@ -103,7 +103,7 @@ func (c *coordination) Split(ctx context.Context, s *streams.Stream, bytes int64
 		}
 		for _, location := range sink.Locator.Locations() {
 			if !plan.IsShared(location) {
-				return nil, outcome.Failf(outcome.Usage, "",
+				return nil, outcome.Failf(outcome.Usage, nil,
 					"%s keeps files in %s, a local path that workers cannot share; use a table in shared storage",
 					s.Plan.Sinks[i].To, location).Because(cause.Unshared)
 			}

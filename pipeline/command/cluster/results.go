@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -23,6 +24,7 @@ type storedResult struct {
 	Abandoned bool   `json:"abandoned,omitempty"`
 
 	Messages []message.Message `json:"messages,omitempty"` // the values of Warnings
+	Command  []shell.Word      `json:"command,omitempty"`  // the words of Next
 }
 
 // storeResults logs the results of a submission, and stores them for the client. It returns the
@@ -35,7 +37,7 @@ func (node *Node) storeResults(id runstate.Token, results []outcome.Result) (str
 		node.Log.Info("export ended",
 			"job", r.Job, "key", r.Key, "run", r.Run, "code", int(r.Code), "rows", r.Rows, "error", r.WithoutValues().Error)
 
-		s := storedResult{Result: r, Abandoned: r.Abandoned(), Messages: r.WarningMessages()}
+		s := storedResult{Result: r, Abandoned: r.Abandoned(), Messages: r.Warnings, Command: r.Next}
 		if r.State() != nil {
 			s.Journal = path.Join(r.State().Begun.Job, string(r.State().Begun.Run))
 		}
@@ -76,7 +78,10 @@ func (node *Node) SubmissionResults(id runstate.Token, name string) (results []o
 		}
 
 		if s.Messages != nil { // workers before 0.7.0 store none
-			s.SetWarnings(s.Messages)
+			s.Warnings = s.Messages
+		}
+		if s.Command != nil {
+			s.Next = s.Command
 		}
 		s.SetState(state, s.Abandoned)
 		results = append(results, s.Result)

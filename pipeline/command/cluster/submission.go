@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/savedrequest"
@@ -56,6 +57,7 @@ type Submission struct {
 	Key   string        `json:"key,omitempty"`
 	Again int           `json:"again,omitempty"`
 	Wait  plan.Duration `json:"wait,omitempty"`
+	Given *advice.Job   `json:"given,omitempty"` // for the commands that the coordinator suggests
 }
 
 // storedSubmission is the content of a request file. It adds the fields that a plan's JSON omits.
@@ -90,7 +92,7 @@ func (node *Node) encodeSubmission(s Submission) (storedSubmission, error) {
 		}
 	}
 	if err != nil {
-		return stored, outcome.Fail(outcome.Usage, "", err).Because(cause.Unshared)
+		return stored, outcome.Fail(outcome.Usage, nil, err).Because(cause.Unshared)
 	}
 
 	return stored, nil
@@ -137,11 +139,11 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 
 	s = stored.Submission
 	if s.Plan, err = decodeSharedPlan(stored.Plan); err != nil {
-		return s, outcome.Fail(outcome.Usage, "", err).Because(cause.UndecodableJob)
+		return s, outcome.Fail(outcome.Usage, nil, err).Because(cause.UndecodableJob)
 	}
 	p := &s.Plan
 	if len(stored.Servers) != 1+len(p.Sinks) {
-		return s, outcome.Failf(outcome.Usage, "", "submission %s is damaged; run the command again", id).Because(cause.Damaged)
+		return s, outcome.Failf(outcome.Usage, nil, "submission %s is damaged; run the command again", id).Because(cause.Damaged)
 	}
 
 	// Restore the fields that a plan's JSON omits.

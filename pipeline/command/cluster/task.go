@@ -85,7 +85,7 @@ type taskSpec struct {
 // taskResult is the content of a result file. It carries a task's error to the coordinator, with
 // the details that determine the exit code.
 type taskResult struct {
-	Warnings []string          `json:"warnings,omitempty"`
+	Warnings []message.Message `json:"warnings,omitempty"`
 	Error    string            `json:"error,omitempty"`
 	Data     *format.DataError `json:"data,omitempty"`
 	Value    []byte            `json:"value,omitempty"`  // Data.Value, which need not be UTF-8
@@ -111,7 +111,7 @@ func (r *taskResult) setError(err error) {
 	r.Error = err.Error()
 	if errors.As(err, &r.Data) {
 		r.Value = []byte(r.Data.Value)
-		for _, declaration := range advice.Of(r.Data, r.Data.Advice).Declarations() {
+		for _, declaration := range r.Data.Advice.Declarations() {
 			r.Causes = append(r.Causes, declarationPrefix+declaration)
 		}
 	}
@@ -131,8 +131,8 @@ func (r taskResult) err() error {
 	switch {
 	case r.Data != nil:
 		r.Data.Value = string(r.Value)
-		advice.Attach(r.Data, advice.Plain(r.Data.Advice).Declaring(r.declarations()...))
-		advice.Summarize(r.Data, outcome.InvalidData) // the worker's summary is not stored
+		r.Data.Advice = advice.Plain(r.Data.Advice.String()).Declaring(r.declarations()...)
+		r.Data.Summary = outcome.InvalidData // the worker's summary is not stored
 		return r.Data
 	case r.Error != "":
 		return &taskError{r.Error, r.Causes}
@@ -217,7 +217,7 @@ func (node *Node) RunTask(ctx context.Context, ref TaskRef) error {
 	err = node.stageTask(ctx, ref, spec, func(warnings ...message.Message) {
 		mu.Lock()
 		defer mu.Unlock()
-		result.Warnings = append(result.Warnings, message.List(warnings).Strings()...)
+		result.Warnings = append(result.Warnings, warnings...)
 	})
 	if ctx.Err() != nil {
 		return ctx.Err()

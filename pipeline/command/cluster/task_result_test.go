@@ -13,8 +13,8 @@ import (
 // The coordinator turns the declarations in a worker's error into flags.
 func TestResultKeepsDeclarations(t *testing.T) {
 	want := []string{"date format=%d/%m/%Y", "date format=%m/%d/%Y"}
-	bad := &format.DataError{Reason: "is not a date"}
-	bad.Advice = advice.Attach(bad, advice.Textf("fix it, or %s", advice.Plain("declare its format").Declaring(want...)))
+	bad := &format.DataError{Reason: advice.Plain("is not a date")}
+	bad.Advice = advice.Textf("fix it, or %s", advice.Plain("declare its format").Declaring(want...))
 
 	var sent, received taskResult
 	sent.setError(bad)
@@ -24,10 +24,10 @@ func TestResultKeepsDeclarations(t *testing.T) {
 	}
 
 	restored, ok := errors.AsType[*format.DataError](received.err())
-	if !ok || restored.Advice != bad.Advice {
+	if !ok || restored.Advice.String() != bad.Advice.String() {
 		t.Fatalf("the coordinator gets %v, want %v", received.err(), bad)
 	}
-	if got := advice.Of(restored, restored.Advice).Declarations(); !slices.Equal(got, want) {
+	if got := restored.Advice.Declarations(); !slices.Equal(got, want) {
 		t.Errorf("the declarations are %q, want %q", got, want)
 	}
 }

@@ -69,7 +69,7 @@ func (node *Node) StopWaiting(id runstate.Token) (job string, _ error) {
 // RecordDeclined ends a submission whose workflow has failed because no worker could use the state. Only
 // a client can record that.
 func (node *Node) RecordDeclined(id runstate.Token, s Submission) error {
-	results := []outcome.Result{s.failure(outcome.Fail(outcome.Incomplete, "", cause.NoWorker).Because(cause.NoWorker))}
+	results := []outcome.Result{s.failure(outcome.Fail(outcome.Incomplete, nil, cause.NoWorker).Because(cause.NoWorker))}
 	attempts.Log{Store: node.Store}.Requested(s.request(), id.Began(), results)
 	_, err := node.storeResults(id, results)
 	return err

@@ -223,7 +223,7 @@ func (d *doctor) checkSource(ctx context.Context, err error) Examined {
 	}
 
 	for _, w := range examiner.Sinks.Warnings(p) {
-		x.Warn("columns", w, "ignore this if those readers are not used")
+		x.WarnOf("columns", w, "ignore this if those readers are not used")
 	}
 	x.Checks = append(x.Checks, resolved.Risks.Checks()...)
 	if err == nil {
@@ -262,11 +262,11 @@ func (d *doctor) checkState(ctx context.Context) Examined {
 	var longest time.Duration
 	for _, r := range runs {
 		if f, ok := errors.AsType[*outcome.Failure](examiner.Store.Unreadable(r)); r.Err != nil && ok {
-			x.Fail("journal", f.Error(), cmp.Or(f.Next, "upgrade clinkctl"))
+			x.Fail("journal", f.Error(), cmp.Or(f.Next.String(), "upgrade clinkctl"))
 			continue
 		}
 		if r.Open() {
-			x.Warn("incomplete run", fmt.Sprintf("run %s has not ended", r.Run), "unless it is still running: "+examiner.Command("resume %s", r.Export()))
+			x.Warn("incomplete run", fmt.Sprintf("run %s has not ended", r.Run), "unless it is still running: "+examiner.Command("resume %s", r.Export()).String())
 		}
 		took := runTime(r.View.Records)
 		longest = max(longest, took)
@@ -399,7 +399,7 @@ func (d *doctor) checkSink(ctx context.Context, s plan.Sink) Examined {
 // Failed reports whether any check found a problem that would stop a run.
 func (x Examined) Failed() bool {
 	for _, c := range x.Checks {
-		if c.Fix != "" && !c.Warning {
+		if !c.Fix.IsZero() && !c.Warning {
 			return true
 		}
 	}

@@ -11,13 +11,13 @@ import (
 // checkLog checks the source of a change capture job.
 func (d *doctor) checkLog(ctx context.Context, x *Examined, p plan.Plan, again int) {
 	report, err := d.examiner.InspectLog(ctx, p, again)
-	if err = cmp.Or(report.Problem, err); err != nil && outcome.FailedResult(err).Next != "" {
-		x.Fail("log", err.Error(), "run "+outcome.FailedResult(err).Next)
+	if err = cmp.Or(report.Problem, err); err != nil && outcome.FailedResult(err).Next != nil {
+		x.Fail("log", err.Error(), "run "+outcome.FailedResult(err).Next.String())
 	} else {
 		tryAll(ctx, x, "log", err)
 	}
 	for _, warning := range report.Warnings {
-		x.Warn("log", warning, "")
+		x.WarnOf("log", warning, "")
 	}
 	x.Checks = append(x.Checks, report.Checks...)
 	switch s := report.Status; {

@@ -19,7 +19,7 @@ func TestCheckSpace(t *testing.T) {
 	} {
 		var x Examined
 		checkSpace(&x, "free space", c.free, 10<<20, c.err)
-		if got := x.Checks[0]; got.Detail != c.detail || (got.Fix != "") != c.fix || got.Warning != c.warned {
+		if got := x.Checks[0]; got.Detail.String() != c.detail || (!got.Fix.IsZero()) != c.fix || got.Warning != c.warned {
 			t.Errorf("got %+v, want %+v", got, c)
 		}
 	}

@@ -44,7 +44,7 @@ func (d *doctor) checkTables(ctx context.Context, x *Examined, err error) {
 		t, own := &d.tables[i], &diagnoses[i]
 		own.Checks = t.Review
 		for _, w := range d.examiner.Sinks.Warnings(t.Plan) {
-			own.Warn("columns", w, "ignore this if those readers are not used")
+			own.WarnOf("columns", w, "ignore this if those readers are not used")
 		}
 		if diagnoser, ok := t.Source.(features.SourceDiagnoser); ok {
 			diagnoser.Diagnose(ctx, own)
@@ -87,7 +87,7 @@ func tryAll(ctx context.Context, x *Examined, name string, err error) {
 
 	for _, problem := range problems {
 		text := advice.Textf("%v", problem)
-		if next := outcome.FailedResult(problem).Next; next != "" {
+		if next := outcome.FailedResult(problem).Next; next != nil {
 			text = advice.Textf("%s: `%s`", text, next)
 		}
 
@@ -175,8 +175,8 @@ func (d *doctor) addRootFailures(ctx context.Context, x *Examined, root plan.Sin
 	var own Examined
 	d.diagnose(ctx, &own, root)
 	for _, c := range own.Checks {
-		isKnown := slices.ContainsFunc(x.Checks, func(other stage.Check) bool { return other.Fix == c.Fix })
-		if c.Fix != "" && !c.Warning && !isKnown {
+		isKnown := slices.ContainsFunc(x.Checks, func(other stage.Check) bool { return other.Fix.String() == c.Fix.String() })
+		if !c.Fix.IsZero() && !c.Warning && !isKnown {
 			x.Checks = append(x.Checks, c)
 		}
 	}
@@ -196,7 +196,9 @@ type checkID struct {
 	warning           bool
 }
 
-func idOf(c stage.Check) checkID { return checkID{c.Name, c.Detail, c.Fix, c.Warning} }
+func idOf(c stage.Check) checkID {
+	return checkID{c.Name, c.Detail.String(), c.Fix.String(), c.Warning}
+}
 
 func newMerger(x *Examined) *merger {
 	return &merger{Examined: x, tables: map[checkID][]string{}}
@@ -206,11 +208,11 @@ func (m *merger) add(table string, checks []stage.Check) {
 	for _, c := range checks {
 		if privilege, object, ok := strings.Cut(c.Name, " on "); ok && privilege == strings.ToUpper(privilege) {
 			c.Name = privilege + " privilege" // so that the name is the same for all tables
-			if c.Fix != "" {
-				c.Detail = "on " + object + ": " + c.Detail
+			if !c.Fix.IsZero() {
+				c.Detail = advice.Textf("on %s: %s", object, c.Detail)
 			}
 		}
-		if c.Fix != "" {
+		if !c.Fix.IsZero() {
 			i := slices.IndexFunc(m.findings, func(all []stage.Check) bool { return all[0].Name == c.Name && all[0].Warning == c.Warning })
 			if i < 0 {
 				i, m.findings = len(m.findings), append(m.findings, nil)
@@ -222,8 +224,8 @@ func (m *merger) add(table string, checks []stage.Check) {
 			}
 		} else if i := slices.IndexFunc(m.passed, sameName(c)); i < 0 {
 			m.passed = append(m.passed, c)
-		} else if m.passed[i].Detail != c.Detail {
-			m.passed[i].Detail = ""
+		} else if m.passed[i].Detail.String() != c.Detail.String() {
+			m.passed[i].Detail = advice.Text{}
 		}
 	}
 }
@@ -248,7 +250,7 @@ func (m *merger) close() {
 				label = "tables "
 			}
 
-			c.Detail = label + outcome.Abbreviate(tables) + ": " + c.Detail
+			c.Detail = advice.Textf("%s%s: %s", label, outcome.Abbreviate(tables), c.Detail)
 			m.Checks = append(m.Checks, c)
 			m.attribute(tables...)
 		}

@@ -62,7 +62,7 @@ func (s *session) checkProgress() error {
 	if s.StartFrom != "" || !s.Store.HasLoader(s.stateNames()...) {
 		return nil
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "loader %s has run before, but %s has no record of it, so the warehouse could get its rows twice. "+
+	return outcome.Failf(outcome.NeedsIntervention, nil, "loader %s has run before, but %s has no record of it, so the warehouse could get its rows twice. "+
 		"If the destination was changed by mistake, or is not mounted, correct that. Otherwise repeat the command once with one of these:\n"+
 		"  --start-from beginning  after you have emptied the warehouse: loads every export\n"+
 		"  --start-from now        if the warehouse has all rows of these exports: loads only later ones, and cannot correct those rows",
@@ -96,7 +96,7 @@ func (s *session) followRename(ctx context.Context) error {
 			s.table = name
 		}
 		if !isOwned && earlier.Origin == s.job.Origin && !s.loader.IsRegistered(s.selection) {
-			return outcome.Failf(outcome.Usage, "", "loader %s loads this source and directory as job %s. If you have renamed that job, add `owns: [%[2]s]` to it, "+
+			return outcome.Failf(outcome.Usage, nil, "loader %s loads this source and directory as job %s. If you have renamed that job, add `owns: [%[2]s]` to it, "+
 				"so that its earlier exports are loaded and its table keeps its name. If this is another job, give its loader another name",
 				s.Loader, name).Because(cause.OtherSettings)
 		}

@@ -1,14 +1,13 @@
 package load
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
@@ -31,7 +30,7 @@ type Options struct {
 	Skip      []runstate.Token // never load these runs
 	Retire    bool             // stop keeping exports for the loader, and do nothing else
 
-	Arguments string // those that select the scope, for suggested commands
+	Arguments shell.Words // those that select the scope, for suggested commands
 }
 
 // The values of Options.StartFrom.
@@ -66,7 +65,7 @@ type session struct {
 func Load(ctx context.Context, scanner *history.Scanner, scope history.Scope, opts Options) (Report, error) {
 	report := Report{Status: Status{Loader: opts.Loader, Job: scope.Job}, Loaded: []Handover{}}
 	if !loaders.ValidName(opts.Loader) {
-		return report, outcome.Failf(outcome.Usage, "", "a loader's name has at most 40 lowercase letters, digits, - and _, such as warehouse").
+		return report, outcome.Failf(outcome.Usage, nil, "a loader's name has at most 40 lowercase letters, digits, - and _, such as warehouse").
 			Because(cause.Arguments)
 	}
 
@@ -179,13 +178,13 @@ func (s *session) isIdle(b *backlog) bool {
 // checkScope fails if the scope is probably a mistake, so that it does not pass for having nothing new.
 func (s *session) checkScope(b *backlog) error {
 	if len(b.listed) == 0 && !stage.HasID(s.records) {
-		return outcome.Failf(outcome.Unavailable, "", "nothing has been exported to %s; run the export first, or check the address and that its volume is mounted", s.sink.To).
+		return outcome.Failf(outcome.Unavailable, nil, "nothing has been exported to %s; run the export first, or check the address and that its volume is mounted", s.sink.To).
 			Because(cause.NoExports)
 	}
 
 	for _, x := range b.orphans {
 		if x.Dir == s.home.To {
-			return outcome.Failf(outcome.Usage, "", "%s has only a part of job %s, which exports many tables; pass the job file, or the directory above all its tables. "+
+			return outcome.Failf(outcome.Usage, nil, "%s has only a part of job %s, which exports many tables; pass the job file, or the directory above all its tables. "+
 				"The command gets each table's name, and can ignore the others", x.Dir, x.manifest.Job).Because(cause.Arguments)
 		}
 	}
@@ -237,11 +236,15 @@ func (s *session) acquire(ctx context.Context) error {
 }
 
 func (s *session) busyError(busy *loaders.BusyError) error {
-	return outcome.Failf(outcome.Locked, "", "loader %s: %v; retry later, or add --wait 10m. If that process is gone, its lease ends within %.0f minutes",
+	return outcome.Failf(outcome.Locked, nil, "loader %s: %v; retry later, or add --wait 10m. If that process is gone, its lease ends within %.0f minutes",
 		s.Loader, busy, loaders.LeaseDuration.Minutes()).Because(cause.LoaderLocked)
 }
 
 // command returns a command line for this loader.
-func (s *session) command(format string, args ...any) string {
-	return fmt.Sprintf("clinkctl load %s --loader %s ", cmp.Or(s.Arguments, s.home.To), s.Loader) + fmt.Sprintf(format, args...)
+func (s *session) command(format string, args ...any) shell.Words {
+	scope := s.Arguments
+	if scope == nil {
+		scope = shell.Format("%s", s.home.To)
+	}
+	return shell.Format("clinkctl load %s --loader %s", scope, s.Loader).With(format, args...)
 }

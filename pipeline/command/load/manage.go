@@ -68,6 +68,6 @@ func (s *session) retire(ctx context.Context) error {
 }
 
 func (s *session) unknownLoaderError() error {
-	return outcome.Failf(outcome.Usage, "", "%s has no loader named %s; `clinkctl status` with the job file lists the loaders and their directories", s.home.To, s.Loader).
+	return outcome.Failf(outcome.Usage, nil, "%s has no loader named %s; `clinkctl status` with the job file lists the loaders and their directories", s.home.To, s.Loader).
 		Because(cause.UnknownRun)
 }

@@ -60,7 +60,7 @@ func receivesFiles(s plan.Sink) bool {
 }
 
 func notFilesError() error {
-	return outcome.Failf(outcome.Usage, "", "a loader receives files, but this destination is a table or topic; export to a directory or bucket, and load that").
+	return outcome.Failf(outcome.Usage, nil, "a loader receives files, but this destination is a table or topic; export to a directory or bucket, and load that").
 		Because(cause.WrongJobKind)
 }
 
@@ -75,14 +75,14 @@ func planOf(scanner *history.Scanner, scope history.Scope) (*plan.Plan, error) {
 		return nil, outcome.StateFailure(err)
 	}
 	if p == nil {
-		return nil, outcome.Failf(outcome.Usage, "", "job %s has no runs in %s; pass its job file or its destination", scope.Job, scanner.Store.Home).
+		return nil, outcome.Failf(outcome.Usage, nil, "job %s has no runs in %s; pass its job file or its destination", scope.Job, scanner.Store.Home).
 			Because(cause.UnknownRun)
 	}
 
 	// A run records these paths with the values that it has used, so other runs' exports would be missed.
 	hasManifestTo := slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool { return s.ManifestTo != nil })
 	if len(p.Identity.Variables) > 0 || hasManifestTo {
-		return nil, outcome.Failf(outcome.Usage, "", "job %s has variables or manifest_to, so its name does not lead to all its exports; pass its job file", scope.Job).
+		return nil, outcome.Failf(outcome.Usage, nil, "job %s has variables or manifest_to, so its name does not lead to all its exports; pass its job file", scope.Job).
 			Because(cause.AmbiguousJob)
 	}
 	return p, nil

@@ -165,11 +165,11 @@ func (p *pass) checkLoadable(ctx context.Context, x *export) error {
 	switch {
 	case x.damage != nil:
 		p.recordFailure(ctx, x.Run, "", string(cause.Damaged))
-		return outcome.Failf(outcome.NeedsIntervention, "", "loader %s: cannot read %s: %v. Restore it from a backup or, to go on without its rows, run `%s`",
+		return outcome.Failf(outcome.NeedsIntervention, nil, "loader %s: cannot read %s: %v. Restore it from a backup or, to go on without its rows, run `%s`",
 			p.Loader, join(x.Dir, runstate.ManifestName(x.Run)), x.damage, skip).Because(cause.Damaged)
 	case x.manifest.Outcome != runstate.Done:
 		p.recordFailure(ctx, x.Run, "", string(cause.Partial))
-		return outcome.Failf(outcome.NeedsIntervention, "", "loader %s: %s is partial, because some of its files were lost. Export it again with --overwrite or, to go on without its rows, run `%s`",
+		return outcome.Failf(outcome.NeedsIntervention, nil, "loader %s: %s is partial, because some of its files were lost. Export it again with --overwrite or, to go on without its rows, run `%s`",
 			p.Loader, describeRun(x.Run, x.manifest.Key), skip).Because(cause.Partial)
 	}
 	return nil
@@ -230,7 +230,7 @@ func (s *session) runCommand(ctx context.Context, h Handover) error {
 	if ctx.Err() == nil {
 		remedy = fmt.Sprintf("Fix the cause, and repeat the command. To go on without that run's rows instead, run `%s`", s.command("--skip %s", h.Run))
 	}
-	return outcome.Failf(outcome.Unavailable, "", "loader %s: table %s of %s: %w. %s", s.Loader, h.Table, describeRun(h.Run, h.Key), err, remedy).
+	return outcome.Failf(outcome.Unavailable, nil, "loader %s: table %s of %s: %w. %s", s.Loader, h.Table, describeRun(h.Run, h.Key), err, remedy).
 		Because(cause.CommandFailed)
 }
 

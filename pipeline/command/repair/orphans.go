@@ -97,7 +97,7 @@ func (operator *Operator) withFinder(ctx context.Context, at stage.Place, f func
 	}
 	finder := sink.Finder
 	if finder == nil {
-		return errors.Join(outcome.Failf(outcome.Usage, "", "destination %s cannot list its staged files", at.To).
+		return errors.Join(outcome.Failf(outcome.Usage, nil, "destination %s cannot list its staged files", at.To).
 			Because(cause.WrongJobKind), sink.Close())
 	}
 	err = f(finder, sink)
@@ -114,7 +114,7 @@ func (operator *Operator) withFinder(ctx context.Context, at stage.Place, f func
 // published files.
 func (operator *Operator) AbandonFromSink(ctx context.Context, lost LostRun) ([]FoundRun, error) {
 	if _, err := runstate.ParseToken(string(lost.Run)); err != nil {
-		return nil, outcome.Fail(outcome.Usage, "", err).Because(cause.Arguments)
+		return nil, outcome.Fail(outcome.Usage, nil, err).Because(cause.Arguments)
 	}
 	known, err := operator.Store.Named(nil)
 	if err != nil {
@@ -231,10 +231,10 @@ func unmarked(ctx context.Context, finder stage.Finder, sink *features.Sink, to 
 		}
 
 		if strings.HasPrefix(mark.Key, publish.ReservedKey) { // the user gave no key
-			return outcome.Failf(outcome.NeedsIntervention, "", "%s has a commit record from run %s; rerun the job to finish it", to, run).
+			return outcome.Failf(outcome.NeedsIntervention, nil, "%s has a commit record from run %s; rerun the job to finish it", to, run).
 				Because(cause.WrongRunState)
 		}
-		return outcome.Failf(outcome.NeedsIntervention, "", "%s has a commit record for key %q from run %s; rerun the job with that key to finish it", to, mark.Key, run).
+		return outcome.Failf(outcome.NeedsIntervention, nil, "%s has a commit record for key %q from run %s; rerun the job with that key to finish it", to, mark.Key, run).
 			Because(cause.WrongRunState)
 	}
 	return nil

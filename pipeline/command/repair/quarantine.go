@@ -28,14 +28,14 @@ func (operator *Operator) AbandonDamaged(ctx context.Context, run runstate.Token
 		return outcome.FailedResult(err), nil
 	}
 	if why == "" {
-		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "--reason is required").Because(cause.Arguments)), nil
+		return outcome.FailedResult(outcome.Failf(outcome.Usage, nil, "--reason is required").Because(cause.Arguments)), nil
 	}
 	lock, err := runstate.TakeLock(operator.Store.FS, r.Dir)
 	if errors.Is(err, vfs.ErrLocked) {
 		return outcome.FailedResult(operator.Store.HeldBy(r, operator.Retry.Now())), nil
 	}
 	if err != nil {
-		return outcome.FailedResult(outcome.Fail(outcome.Unavailable, "", err).Because(cause.State)), nil
+		return outcome.FailedResult(outcome.Fail(outcome.Unavailable, nil, err).Because(cause.State)), nil
 	}
 	res, aside, err := operator.quarantine(ctx, r, lock, why)
 	if err != nil {
@@ -64,7 +64,7 @@ func (operator *Operator) quarantine(ctx context.Context, r runstore.Entry, lock
 	if sinks.Deleted(err) {
 		aside.Unseen = err.Error()
 	} else if err != nil {
-		return res, nil, outcome.Fail(outcome.Incomplete, "", err).Because(cause.State)
+		return res, nil, outcome.Fail(outcome.Incomplete, nil, err).Because(cause.State)
 	}
 	if mark != nil {
 		err := lock.Release()
@@ -87,17 +87,17 @@ func (operator *Operator) quarantine(ctx context.Context, r runstore.Entry, lock
 		operator.sweepQuarantined(ctx, r, begun)
 	}
 	if err := runstate.DropReserve(operator.Store.FS, r.Dir); err != nil { // the disk may be full
-		return res, nil, outcome.Fail(outcome.Incomplete, "", err).Because(cause.State)
+		return res, nil, outcome.Fail(outcome.Incomplete, nil, err).Because(cause.State)
 	}
 	text, err := json.MarshalIndent(aside, "", "  ")
 	if err != nil {
 		return res, nil, err
 	}
 	if err := vfs.WriteNew(operator.Store.FS, path.Join(r.Dir, runstore.AsideFile), append(text, '\n')); err != nil && !errors.Is(err, fs.ErrExist) {
-		return res, nil, outcome.Fail(outcome.Incomplete, "", err).Because(cause.State)
+		return res, nil, outcome.Fail(outcome.Incomplete, nil, err).Because(cause.State)
 	}
 	if err := operator.Store.MoveAside(r); err != nil {
-		return res, nil, outcome.Fail(outcome.Incomplete, "", err).Because(cause.State)
+		return res, nil, outcome.Fail(outcome.Incomplete, nil, err).Because(cause.State)
 	}
 	return res, aside, nil
 }
@@ -120,13 +120,13 @@ func (operator *Operator) sweepQuarantined(ctx context.Context, r runstore.Entry
 // checkQuarantine rejects runs that have ended or were written by a newer version.
 func (operator *Operator) checkQuarantine(r runstore.Entry) error {
 	if newer, ok := errors.AsType[*runstate.NewerError](r.Err); ok {
-		return outcome.Fail(outcome.NeedsIntervention, "", newer).Because(cause.Damaged)
+		return outcome.Fail(outcome.NeedsIntervention, nil, newer).Because(cause.Damaged)
 	}
 	if r.Err != nil {
 		return nil
 	}
 	if s := r.View.State; s.Ended != nil {
-		return outcome.Failf(outcome.Usage, "", "run %s has already ended (%s)", r.Run, s.Ended.Outcome).
+		return outcome.Failf(outcome.Usage, nil, "run %s has already ended (%s)", r.Run, s.Ended.Outcome).
 			Because(cause.WrongRunState)
 	}
 	return nil
@@ -136,7 +136,7 @@ func (operator *Operator) checkQuarantine(r runstore.Entry) error {
 func (operator *Operator) adoptOwn(ctx context.Context, r runstore.Entry, mark *publish.Mark) outcome.Result {
 	if err := runstate.SetJournalAside(operator.Store.FS, r.Dir); err != nil {
 		res := outcome.Result{Run: r.Run, Job: r.Job}
-		res.Failed(outcome.Fail(outcome.Unavailable, "", err).Because(cause.State))
+		res.Failed(outcome.Fail(outcome.Unavailable, nil, err).Because(cause.State))
 		return res
 	}
 	return operator.Runner.ContinueExport(ctx, operator.Runner.Adopt(ctx, mark), run.ResumeOptions{})

@@ -13,7 +13,7 @@ import (
 // is needed only if several sinks have a pending artifact of that name.
 func (operator *Operator) Resolve(ctx context.Context, runID runstate.Token, artifact, sink string, as runstate.Verdict, why string) outcome.Result {
 	if artifact == "" {
-		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "the file name is empty: name a file, or use --all").
+		return outcome.FailedResult(outcome.Failf(outcome.Usage, nil, "the file name is empty: name a file, or use --all").
 			Because(cause.Arguments))
 	}
 	return operator.resolve(ctx, runID, run.Verdict{Artifact: artifact, Sink: sink, As: as, Reason: why})
@@ -37,7 +37,7 @@ func (operator *Operator) resolve(ctx context.Context, runID runstate.Token, v r
 		return outcome.FailedResult(outcome.Fail(outcome.Usage, operator.Command("status"), err).Because(cause.WrongRunState))
 	}
 	if v.Reason == "" {
-		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "--reason is required").Because(cause.Arguments))
+		return outcome.FailedResult(outcome.Failf(outcome.Usage, nil, "--reason is required").Because(cause.Arguments))
 	}
 	out := operator.Runner.Resume(ctx, r, run.ResumeOptions{Resolve: &v})
 	if out.Outcome == runstate.Partial { // the command succeeded; later runs of the key exit 4

@@ -28,7 +28,7 @@ type Operator struct {
 // a live process, named runs that have ended, and left runs that are not named, are only reported.
 func (operator *Operator) Resume(ctx context.Context, names []string, opts run.ResumeOptions) []outcome.Result {
 	if err := runstate.CheckHome(operator.Store.FS, operator.Store.Dir); err != nil {
-		return []outcome.Result{outcome.FailedResult(outcome.Fail(outcome.Usage, "", err).
+		return []outcome.Result{outcome.FailedResult(outcome.Fail(outcome.Usage, nil, err).
 			Because(cause.UnreliableLock))}
 	}
 	entries, err := operator.Store.Resumable(names)
@@ -98,7 +98,7 @@ func (operator *Operator) Abandon(ctx context.Context, runID runstate.Token, why
 		return outcome.FailedResult(err)
 	}
 	if r.Err == nil && r.View.State.Ended != nil && r.View.State.Ended.Outcome != runstate.Aborted && !r.View.State.Undone() {
-		return outcome.FailedResult(outcome.Failf(outcome.Usage, "", "run %s has already ended (%s) and cannot be abandoned", runID, r.View.State.Ended.Outcome).
+		return outcome.FailedResult(outcome.Failf(outcome.Usage, nil, "run %s has already ended (%s) and cannot be abandoned", runID, r.View.State.Ended.Outcome).
 			Because(cause.WrongRunState))
 	}
 	return operator.Runner.Resume(ctx, r, run.ResumeOptions{Abandon: true, Why: why})

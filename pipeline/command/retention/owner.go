@@ -104,7 +104,7 @@ func (f *retention) checkKey(key string) error {
 		}
 	}
 	if related != nil {
-		return outcome.Failf(outcome.Usage, "", "cannot delete key %q: its export, run %s, %s; %s", key, related.Run, related.verdict.Why, f.remedy(related)).
+		return outcome.Failf(outcome.Usage, nil, "cannot delete key %q: its export, run %s, %s; %s", key, related.Run, related.verdict.Why, f.remedy(related)).
 			Because(cause.ForeignExport)
 	}
 	message.Warnf("nothing_found", "the job has no published export with this key, so there is nothing to delete").

@@ -107,7 +107,7 @@ func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *pla
 	}
 	for i := range f.exports {
 		if err := f.exports[i].keepIfLinked(ctx, f.Log); err != nil {
-			return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Undeletable)
+			return nil, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Undeletable)
 		}
 	}
 	if len(f.tables) > 0 && slices.ContainsFunc(f.exports, func(s Export) bool { return s.Kept == "" }) {
@@ -120,7 +120,7 @@ func Forget(ctx context.Context, scanner *history.Scanner, job string, spec *pla
 
 	defer f.SaveCache() // after the deletion, which may free the space for it
 	if err := f.forgetAll(ctx); err != nil {
-		return f.exports, outcome.Failf(outcome.Unavailable, "", "%w; repeat the command to delete the rest", err).
+		return f.exports, outcome.Failf(outcome.Unavailable, nil, "%w; repeat the command to delete the rest", err).
 			Because(cause.Undeletable)
 	}
 	return f.exports, nil

@@ -47,7 +47,7 @@ func (f *retention) findSinks() error {
 		}
 		p, err := plan.Decode(b.Plan)
 		if err != nil {
-			return outcome.Fail(outcome.NeedsIntervention, "", err).Because(cause.Damaged)
+			return outcome.Fail(outcome.NeedsIntervention, nil, err).Because(cause.Damaged)
 		}
 		reached := f.SinksOf(b)
 		if f.rowSinks[r.Run] = countRowSinks(reached); f.Plan != nil {
@@ -62,7 +62,7 @@ func (f *retention) findSinks() error {
 		f.tables = tablesOf(p)
 		used = append(used, f.tables...)
 		if directories != nil && !slices.Equal(directories, used) {
-			return outcome.Failf(outcome.Usage, "", "jobs named %s have exported to different destinations; pass the job file instead of the name", f.Job).
+			return outcome.Failf(outcome.Usage, nil, "jobs named %s have exported to different destinations; pass the job file instead of the name", f.Job).
 				Because(cause.AmbiguousJob)
 		}
 		directories, f.sinks = used, reached
@@ -72,7 +72,7 @@ func (f *retention) findSinks() error {
 		f.tables = tablesOf(*f.Plan)
 	}
 	if countRowSinks(f.sinks) == 0 {
-		return outcome.Failf(outcome.Usage, "", "job %s has no destination that supports deletion; forget deletes files, not the rows of a table or topic; "+
+		return outcome.Failf(outcome.Usage, nil, "job %s has no destination that supports deletion; forget deletes files, not the rows of a table or topic; "+
 			"delete those on the server, or correct a key with --replace-where where the table supports it", f.Job).
 			Because(cause.WrongJobKind)
 	}

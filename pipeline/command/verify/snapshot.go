@@ -126,7 +126,7 @@ func (v *verifier) repairAdvice(x *exportCheck, f features.TableFile) string {
 	if table := x.last().Table; table != "" {
 		tables = append(tables, table)
 	}
-	return "restore it, or copy the table again with `" + position.ResyncCommand(v.Env, tables...) + "`"
+	return "restore it, or copy the table again with `" + position.ResyncCommand(v.Env, tables...).String() + "`"
 }
 
 // reloadAdvice is for a table that cannot take a new copy of its rows.

@@ -11,7 +11,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/yield"
@@ -51,7 +50,7 @@ type tableVerifier struct {
 // CompareTables compares the tables that an incremental job upserts with its database, which may be in use.
 func CompareTables(ctx context.Context, exporter *export.Exporter, spec plan.Plan, again int, activity *history.Activity) (Verification, error) {
 	if !spec.FollowsDatabase() {
-		return Verification{}, outcome.Failf(outcome.Usage, "", "only a mirror or a cursor upsert can be compared with a database, or be described with flags; pass a job file, a job name or a destination").
+		return Verification{}, outcome.Failf(outcome.Usage, nil, "only a mirror or a cursor upsert can be compared with a database, or be described with flags; pass a job file, a job name or a destination").
 			Because(cause.WrongJobKind)
 	}
 	env := *exporter.Env
@@ -189,7 +188,7 @@ func (v *tableVerifier) report(ctx context.Context, t *position.Expected, change
 	if t.Skipped != "" && !t.Exempt {
 		v.skipped = append(v.skipped, t)
 	}
-	for _, warning := range message.FromList(message.OfSource, t.Warnings...) {
+	for _, warning := range t.Warnings {
 		v.note("%s", warning)
 	}
 

@@ -76,7 +76,7 @@ func (runner *Runner) SettleAt(ctx context.Context, mark *publish.Mark, at Locat
 	case recorded == runstate.Partial:
 		r.Outcome, r.Pending = recorded, 0
 		r.FillManifests(b)
-		r.Failed(outcome.Failf(outcome.NeedsIntervention, "", outcome.PartialElsewhere, r.Run, outcome.RedoHint(b)).Because(cause.Partial))
+		r.Failed(outcome.Failf(outcome.NeedsIntervention, nil, outcome.PartialElsewhere, r.Run, outcome.RedoHint(b)).Because(cause.Partial))
 	case forgotten:
 		r.Outcome, r.Pending = runstate.Done, 0
 		r.Warn(runner.WarnGone(ctx, b)...)
@@ -137,7 +137,7 @@ func (runner *Runner) waitToAdopt(ctx context.Context, mark *publish.Mark) (*run
 // notAdopted assigns an exit code to a failed adoption.
 func (runner *Runner) notAdopted(mark *publish.Mark, err error) error {
 	if errors.Is(err, vfs.ErrLocked) {
-		return outcome.Failf(outcome.Locked, "", "run %s is committing this key and is locked by another process; use --wait to wait for it", mark.Run).
+		return outcome.Failf(outcome.Locked, nil, "run %s is committing this key and is locked by another process; use --wait to wait for it", mark.Run).
 			Because(cause.JobLocked)
 	}
 	if f, ok := errors.AsType[*outcome.Failure](err); ok {
@@ -192,6 +192,6 @@ type Location struct {
 // Unfinished returns the failure for a run that would have to be finished in the original directory,
 // not in the job's copy.
 func (at Location) Unfinished() error {
-	return outcome.Failf(outcome.NeedsIntervention, "", "run %s is unfinished or has no manifest in %s, which is a copy of %s. Finish it in the original and copy that again, or delete the copy's %s directory to give it its own ID",
+	return outcome.Failf(outcome.NeedsIntervention, nil, "run %s is unfinished or has no manifest in %s, which is a copy of %s. Finish it in the original and copy that again, or delete the copy's %s directory to give it its own ID",
 		at.Begun.Export(), at.Copy.To, at.Original, stage.Hidden).Because(cause.CopiedDestination)
 }

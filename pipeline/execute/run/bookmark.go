@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -26,8 +27,8 @@ func (ar *Active) closePosition(src source.Source) error {
 	// Without a new bookmark the next run reads the same rows, which is harmless only for upserts.
 	wouldRepeat := state.Rows()+state.Rejected() > 0 && !ar.Plan.OnlyUpserts()
 	if wouldRepeat && (next == "" || next == at.Low) {
-		return &format.DataError{Offset: format.Unplaced, Reason: "the command has printed rows but no new bookmark, so every run would repeat them",
-			Advice: "have it write the position after its last row to the file that CLINKCTL_VAR_BOOKMARK_FILE names"}
+		return &format.DataError{Offset: format.Unplaced, Reason: advice.Plain("the command has printed rows but no new bookmark, so every run would repeat them"),
+			Advice: advice.Plain("have it write the position after its last row to the file that CLINKCTL_VAR_BOOKMARK_FILE names")}
 	}
 
 	// The bookmark is stored in a unit without rows. An empty one leaves the position unchanged.

@@ -80,7 +80,7 @@ func (runner *Runner) ContinueExport(ctx context.Context, r outcome.Result, opts
 		tail, err := runner.tailOf(ctx, b)
 		if err != nil {
 			r.Outcome = ""
-			r.Failed(cmp.Or[error](outcome.KeyFailure(err), outcome.Fail(outcome.Incomplete, "", err).Because(whyNoNextLink)))
+			r.Failed(cmp.Or[error](outcome.KeyFailure(err), outcome.Fail(outcome.Incomplete, nil, err).Because(whyNoNextLink)))
 			return r
 		}
 
@@ -98,7 +98,7 @@ func (runner *Runner) ContinueExport(ctx context.Context, r outcome.Result, opts
 		if tail.Closed {
 			r.Outcome = runstate.Partial
 			r.SetState(r.State(), true)
-			r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "export %s was abandoned after publishing %s; %s",
+			r.Failed(outcome.Failf(outcome.NeedsIntervention, nil, "export %s was abandoned after publishing %s; %s",
 				r.Run, outcome.Count(r.Rows, "row", "rows"), outcome.RedoHint(b)).Because(cause.Partial))
 			return r
 		}
@@ -163,7 +163,7 @@ func (runner *Runner) nextLink(ctx context.Context, tail publish.Tail) (*Active,
 	}
 
 	if err != nil {
-		return nil, outcome.Fail(outcome.Incomplete, "", err).Because(whyNoNextLink)
+		return nil, outcome.Fail(outcome.Incomplete, nil, err).Because(whyNoNextLink)
 	}
 	return ar, nil
 }

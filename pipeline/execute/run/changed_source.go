@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -36,7 +37,7 @@ func whyRestart(ctx context.Context, ar *Active, opts ResumeOptions, err error) 
 	isRepeated := !ar.Fresh && !opts.named
 	switch {
 	case len(files.missing) > 0 && (isRepeated || s.Begun.Position != nil):
-		return fmt.Errorf("%w: %s%.0w", ErrFilesGone, outcome.Abbreviate(files.missing), source.ErrChanged)
+		return cause.Tag(fmt.Errorf("%w: %s", ErrFilesGone, outcome.Abbreviate(files.missing)), source.ErrChanged)
 	case errors.Is(err, source.ErrChanged) && isRepeated:
 		return err
 	}

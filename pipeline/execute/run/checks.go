@@ -200,14 +200,15 @@ func reportChecks(log *slog.Logger, tables []checkedTable) error {
 		heading = fmt.Sprintf("%d checks have failed", len(failed))
 	}
 	e := &format.DataError{Offset: format.Unplaced}
-	e.Reason = advice.Attach(e, advice.Textf("%s:%s\nCorrect the source and repeat the command. If these rows are right, add %s",
-		heading, strings.Join(lines, ""), advice.Verbatim("--skip-checks")))
+	e.Reason = advice.Textf("%s:%s\nCorrect the source and repeat the command. If these rows are right, add %s",
+		heading, strings.Join(lines, ""), advice.Verbatim("--skip-checks"))
 
 	// Journals, status and alerts get only this summary.
 	summary := strings.Join(failed[:min(len(failed), maxStoredChecks)], "; ")
 	if more := len(failed) - maxStoredChecks; more > 0 {
 		summary += fmt.Sprintf("; and %d more", more)
 	}
-	advice.Summarize(e, string(cause.FailedCheck.With(summary)))
+	e.Cause = cause.FailedCheck
+	e.Summary = string(cause.FailedCheck.With(summary))
 	return e
 }

@@ -44,8 +44,8 @@ func (ar *Active) claimTables(ctx context.Context, settler *publish.Settler) err
 			if ar.Plan.ManyTables() {
 				tables = "every table"
 			}
-			e := &format.DataError{Offset: format.Unplaced, Advice: "if that is intended, empty it directly"}
-			e.Reason = advice.Attach(e, advice.Textf("the source has no rows, so %s would empty %s", advice.Key("delete_missing"), tables))
+			e := &format.DataError{Offset: format.Unplaced, Advice: advice.Plain("if that is intended, empty it directly")}
+			e.Reason = advice.Textf("the source has no rows, so %s would empty %s", advice.Key("delete_missing"), tables)
 			return ar.abortIfPermanent(ctx, settler, e)
 		}
 
@@ -96,7 +96,7 @@ func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
 	if failed := ar.abort(ctx, settler, err.Error()); failed != nil {
 		return failed
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; run it again only if its rows should overwrite the newer ones", err).Because(cause.Overtaken)
+	return outcome.Failf(outcome.NeedsIntervention, nil, "%w, so nothing was applied; run it again only if its rows should overwrite the newer ones", err).Because(cause.Overtaken)
 }
 
 // checkCascades fails if the run's upserts would change a table that the job does not name.
@@ -178,7 +178,7 @@ func (ar *Active) endSuperseded(ctx context.Context, settler *publish.Settler, s
 	if ar.Plan.Sinks[sink].Upserts() {
 		remedy += ". If several jobs share the table, add --queue"
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "%w, so nothing was applied; %s", failure, remedy).Because(cause.Overtaken)
+	return outcome.Failf(outcome.NeedsIntervention, nil, "%w, so nothing was applied; %s", failure, remedy).Because(cause.Overtaken)
 }
 
 // changes returns the numbers of upserts and deletes at each upserted table, if this process has

@@ -40,7 +40,7 @@ func (preemptedError) Is(target error) bool { return target == publish.ErrSlotLo
 // classify assigns an exit code and a suggested command to an error of this run.
 func (ar *Active) classify(err error) error {
 	if errors.Is(err, vfs.ErrFenced) { // takes precedence over any other error
-		return outcome.Failf(outcome.Locked, "", "run %s was taken over by another process: %w", ar.ID(), err).
+		return outcome.Failf(outcome.Locked, nil, "run %s was taken over by another process: %w", ar.ID(), err).
 			Because(cause.JobLocked)
 	}
 	if f, ok := errors.AsType[*outcome.Failure](err); ok {
@@ -59,10 +59,10 @@ func (ar *Active) classify(err error) error {
 	switch {
 	case ended && hasRival && history.IsGuarded(ar.State().Begun):
 		// Unlike under a key, the rival is another export, so its mark must not be followed.
-		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, preemptedError{rival.Mark.Run}).
+		return outcome.Failf(outcome.Unavailable, nil, "run %s was aborted: %w", run, preemptedError{rival.Mark.Run}).
 			Because(cause.Aborted)
 	case errors.Is(err, publish.ErrUndone) || errors.Is(err, publish.ErrRetracted):
-		return outcome.Failf(outcome.Unavailable, "", "run %s was discarded, because %w; run the export again", run, err).
+		return outcome.Failf(outcome.Unavailable, nil, "run %s was discarded, because %w; run the export again", run, err).
 			Because(cause.Undone)
 	case badData && ar.State().Begun.Continues():
 		fix := advice.Textf("correct the source or set %s and %s", advice.Value("on_bad_row", "reject"), advice.Key("rejects_to"))
@@ -70,33 +70,33 @@ func (ar *Active) classify(err error) error {
 		if _, records := ar.Plan.Records(); records || ar.Plan.Rejects() {
 			fix = advice.Plain("fix the cause")
 		}
-		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
+		return outcome.Failf(outcome.NeedsIntervention, nil, "%w\nEarlier checkpoints have already published %s. To continue from there, %s "+
 			"and run the same command again. To leave the export partial, run `%s`", data, outcome.Count(ar.State().Begun.Chain.Rows, "row", "rows"), fix, runner.Command("abandon %s", run)).
 			Because(cause.InvalidData)
 	case ar.awaitsCorrection(err):
-		return outcome.Failf(outcome.BadData, "", "%w\nThe run keeps its checkpoints, which have %s. Correct the row and repeat the command to continue "+
+		return outcome.Failf(outcome.BadData, nil, "%w\nThe run keeps its checkpoints, which have %s. Correct the row and repeat the command to continue "+
 			"from them. If you reload the table instead, first discard them with `%s`", tablename.Attribute(data, err), outcome.Count(ar.State().Totals().Rows, "row", "rows"), runner.Command("abandon %s", run)).
 			Because(cause.InvalidData)
 	case ended && errors.As(err, new(*plan.LimitError)):
-		return outcome.Fail(outcome.BadData, "", err).Because(cause.InvalidData)
+		return outcome.Fail(outcome.BadData, nil, err).Because(cause.InvalidData)
 	case ended && sampleFailed:
-		data.Advice = "the run's types came from a sample; run the job again, which widens them if it can"
-		return outcome.Fail(outcome.BadData, "", data).Because(cause.InvalidData)
+		data.Advice = advice.Plain("the run's types came from a sample; run the job again, which widens them if it can")
+		return outcome.Fail(outcome.BadData, nil, data).Because(cause.InvalidData)
 	case ended && badData:
-		return outcome.Fail(outcome.BadData, "", tablename.Attribute(data, err)).Because(cause.InvalidData)
+		return outcome.Fail(outcome.BadData, nil, tablename.Attribute(data, err)).Because(cause.InvalidData)
 	case ended && errors.Is(err, stage.ErrBusy):
-		return outcome.Fail(outcome.Locked, "", err).Because(cause.DestinationLocked)
+		return outcome.Fail(outcome.Locked, nil, err).Because(cause.DestinationLocked)
 	case ended && outcome.Misconfigured(err):
-		return outcome.Fail(outcome.Usage, "", err).Because(cause.Unpublishable)
+		return outcome.Fail(outcome.Usage, nil, err).Because(cause.Unpublishable)
 	case ended && errors.Is(err, keyranges.ErrEmptied):
-		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w; run the export again once the table is loaded, "+
+		return outcome.Failf(outcome.Unavailable, nil, "run %s was aborted: %w; run the export again once the table is loaded, "+
 			"or it exports the empty table. To refuse that, set %s", run, err, advice.Value("on_empty", "fail")).Because(cause.Redefined)
 	case ended && keyranges.EndsRun(err):
-		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w; run the export again", run, err).Because(cause.Redefined)
+		return outcome.Failf(outcome.Unavailable, nil, "run %s was aborted: %w; run the export again", run, err).Because(cause.Redefined)
 	case errors.Is(err, ErrDeleted), ended && errors.Is(err, ErrFilesGone):
-		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted, because %w; run the export again", run, err).Because(cause.Aborted)
+		return outcome.Failf(outcome.Unavailable, nil, "run %s was aborted, because %w; run the export again", run, err).Because(cause.Aborted)
 	case ended && errors.Is(err, publish.ErrSlotLost), ended && outdated:
-		return outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %w", run, err).Because(cause.Aborted)
+		return outcome.Failf(outcome.Unavailable, nil, "run %s was aborted: %w", run, err).Because(cause.Aborted)
 	}
 
 	// A source that cannot be read again, such as a pipe, was read only in part. Such a run is
@@ -105,8 +105,8 @@ func (ar *Active) classify(err error) error {
 		switch {
 		case !ended:
 			err = fmt.Errorf("%w\nThe abort has not finished; repeating the command finishes it first", err)
-		case !ar.Fresh && ar.Plan.Rerun != "":
-			return outcome.Failf(outcome.Unavailable, ar.Plan.Rerun+runner.Flags,
+		case !ar.Fresh && ar.Plan.Rerun != nil:
+			return outcome.Failf(outcome.Unavailable, slices.Concat(ar.Plan.Rerun, runner.Flags),
 				"%w\nThe suggested command leaves out passwords and other secrets", err).
 				Because(cause.Unresumable)
 		default:
@@ -136,7 +136,7 @@ func (ar *Active) classify(err error) error {
 		}
 		return outcome.Fail(outcome.Incomplete, runner.FinishCommand(ar.State()), outcome.SourceFailure(err)).Because(cause.Unreadable)
 	case errors.Is(err, runstate.ErrReplaced): // the state directory was replaced, so resume cannot help
-		return outcome.Fail(outcome.Incomplete, "", err).Because(whyStateReplaced)
+		return outcome.Fail(outcome.Incomplete, nil, err).Because(whyStateReplaced)
 	}
 
 	return outcome.Fail(outcome.Incomplete, runner.FinishCommand(ar.State()), err).Because(cause.Unstaged)
@@ -169,7 +169,7 @@ func (ar *Active) intervention(u *publish.Unfinished, err error) error {
 		if !ar.canRebuild() && !slices.ContainsFunc(u.Problems, ar.canResend) {
 			otherwise = ar.skipCommand()
 		}
-		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nNothing is sent again until you decide. If the receiver has the files, run `%s`. If not, run `%s`",
+		return outcome.Failf(outcome.NeedsIntervention, nil, "%w\nNothing is sent again until you decide. If the receiver has the files, run `%s`. If not, run `%s`",
 			err, runner.Command("resolve %s --all --as published --reason '...'", run), otherwise).Because(cause.InDoubt)
 	}
 

@@ -278,10 +278,10 @@ func (ar *Active) withdraw(ctx context.Context, err error) error {
 	}
 
 	if ar.State().Begun.Continues() {
-		return outcome.Failf(outcome.Incomplete, "", "%w; earlier checkpoints are published, and only a run with the same --key can continue from them", err).
+		return outcome.Failf(outcome.Incomplete, nil, "%w; earlier checkpoints are published, and only a run with the same --key can continue from them", err).
 			Because(whyStateReplaced)
 	}
-	return outcome.Failf(outcome.Unavailable, "", "%w; no data was written, so run the export again", err).
+	return outcome.Failf(outcome.Unavailable, nil, "%w; no data was written, so run the export again", err).
 		Because(whyStateReplaced)
 }
 

@@ -66,7 +66,7 @@ func (runner *Runner) clearClaim(ctx context.Context, b *runstate.Begun, sinks [
 	r, err := runner.settleOwner(ctx, *holder, sinks, reachable)
 	switch {
 	case errors.Is(err, publish.ErrSlotElsewhere):
-		return "", nil, outcome.Failf(outcome.NeedsIntervention, "", "run %s has not finished its changes to %s and also has other destinations; rerun its job first", holder.Run, b.Sinks[sink].To).
+		return "", nil, outcome.Failf(outcome.NeedsIntervention, nil, "run %s has not finished its changes to %s and also has other destinations; rerun its job first", holder.Run, b.Sinks[sink].To).
 			Because(cause.EarlierRun)
 	case err != nil:
 		return "", nil, err

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
@@ -263,7 +264,7 @@ func (ar *Active) emptiedFailure(sink int) error {
 
 	reload := fmt.Sprintf("repeat the export with --again %d", b.Again+1)
 	if b.Position != nil {
-		reload = "move the job's position back with `" + runner.positionCommand(b, "--move-to beginning") + "`"
+		reload = "move the job's position back with `" + runner.positionCommand(b, shell.Format("--move-to beginning")).String() + "`"
 	}
 	if len(ar.Plan.RowSinks()) > 1 {
 		reload += ", which also writes to the job's other destinations again"

@@ -49,12 +49,12 @@ func FewerRows(env *process.Env, p plan.Plan, table string, now, before int64) e
 	}
 
 	e := &format.DataError{Offset: format.Unplaced}
-	e.Reason = advice.Attach(e, advice.Textf("--overwrite would leave %s where %s has %d, so nothing was changed. Perhaps %s. To replace the output anyway, run `%s`",
-		outcome.Count(now, "row", "rows"), subject, before, reasons, ClaimCommand(env, p)))
-	return outcome.Fail(outcome.Usage, "", e).Because(cause.Irreplaceable)
+	e.Reason = advice.Textf("--overwrite would leave %s where %s has %d, so nothing was changed. Perhaps %s. To replace the output anyway, run `%s`",
+		outcome.Count(now, "row", "rows"), subject, before, reasons, ClaimCommand(env, p))
+	return outcome.Fail(outcome.Usage, nil, e).Because(cause.Irreplaceable)
 }
 
 // ClaimCommand returns the command that overwrites an incremental job's output even if rows are lost.
-func ClaimCommand(env *process.Env, p plan.Plan) string {
-	return env.OverwriteCommand(p, nil, "--owns "+shell.Quote(p.Name))
+func ClaimCommand(env *process.Env, p plan.Plan) shell.Words {
+	return env.OverwriteCommand(p, nil, shell.Format("--owns %s", p.Name))
 }

@@ -3,9 +3,11 @@ package run
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/base/savedrequest"
@@ -67,18 +69,18 @@ func (runner *Runner) Resume(ctx context.Context, r runstore.Entry, opts ResumeO
 
 // FinishCommand returns the command that finishes the export of an interrupted run. That is resume, unless
 // resume could not read the remaining rows and the run has recorded the job's own command.
-func (runner *Runner) FinishCommand(s *runstate.State) string {
+func (runner *Runner) FinishCommand(s *runstate.State) shell.Words {
 	resume := runner.Command("resume %s", s.Begun.Export())
 	p, _ := plan.Decode(s.Begun.Plan) // resume reports an unreadable plan
 	needsSource := s.Decision == runstate.Undecided && s.Tiled() != nil
-	if !needsSource || p.Rerun == "" {
+	if !needsSource || p.Rerun == nil {
 		return resume
 	}
 
 	if p.Source.ByRanges && savedrequest.HasURL(runner.Env, p) {
 		return resume
 	}
-	return p.Rerun + runner.Flags
+	return slices.Concat(p.Rerun, runner.Flags)
 }
 
 // finishRun drives a run, releases it and returns its result. If another run committed the key, the
@@ -144,7 +146,7 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	case r.Outcome == runstate.Aborted && ar.next == nil && ar.State().Begun.Continues():
 		r.Failed(publish.ErrSlotLost) // the destination shows what became of the chain
 	case r.Outcome == runstate.Aborted && !opts.Abandon && ar.next == nil:
-		r.Failed(outcome.Failf(outcome.Unavailable, "", "run %s was aborted: %s", r.Run, ar.State().Why).Because(cause.Aborted))
+		r.Failed(outcome.Failf(outcome.Unavailable, nil, "run %s was aborted: %s", r.Run, ar.State().Why).Because(cause.Aborted))
 	}
 	return r
 }

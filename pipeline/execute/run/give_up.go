@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/streams"
@@ -19,7 +21,7 @@ import (
 // suspended when a table has rejected one of its rows.
 
 // skipCommand returns the command with which the operator gives up the run's remaining rows.
-func (ar *Active) skipCommand() string {
+func (ar *Active) skipCommand() shell.Words {
 	return ar.runner.Command("resolve %s --all --as lost --reason '...'", ar.Export())
 }
 
@@ -46,7 +48,7 @@ func (ar *Active) overtakenFailure(ctx context.Context, settler *publish.Settler
 		return outcome.Failf(outcome.NeedsIntervention, skip, "run %s stopped at a rejected row and is %w to %s. Its tables have been loaded in full since, so skip its remaining rows with `%s`",
 			ar.Export(), failure, to, skip).Because(cause.Rejected)
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "run %s stopped at a rejected row and is %w to %s. To apply its remaining rows over the newer ones, run `%s`; to skip them, run `%s`",
+	return outcome.Failf(outcome.NeedsIntervention, nil, "run %s stopped at a rejected row and is %w to %s. To apply its remaining rows over the newer ones, run `%s`; to skip them, run `%s`",
 		ar.Export(), failure, to, resume, skip).Because(cause.Rejected)
 }
 
@@ -104,9 +106,8 @@ func (ar *Active) adviseSkipping(err, failure error) error {
 			if ar.Plan.ManyTables() {
 				rest += ", also those of any tables that wait for this one,"
 			}
-			// The verb %.0w wraps failure without printing it.
-			return outcome.Failf(outcome.NeedsIntervention, ar.skipCommand(), "%s %s, so run %s cannot finish. Skip %s with `%s`, or restore the table and run `%s`%.0w",
-				ar.Plan.Sinks[sink].To, history.Dropped, ar.Export(), rest, ar.skipCommand(), ar.runner.Command("resume %s", ar.Export()), failure).Because(cause.LostRows)
+			return outcome.Fail(outcome.NeedsIntervention, ar.skipCommand(), cause.Tag(advice.Errorf("%s %s, so run %s cannot finish. Skip %s with `%s`, or restore the table and run `%s`",
+				ar.Plan.Sinks[sink].To, history.Dropped, ar.Export(), rest, ar.skipCommand(), ar.runner.Command("resume %s", ar.Export())), failure)).Because(cause.LostRows)
 		}
 
 		if errors.Is(p.Err, features.ErrTooLate) {

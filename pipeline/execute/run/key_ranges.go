@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
@@ -141,8 +142,8 @@ func (r *rangeStaging) open(ctx context.Context, table plan.Plan) error {
 // needsJob returns the failure of a command that cannot reach the run's database as the job did.
 func (r *rangeStaging) needsJob(why string) error {
 	next := r.run.Plan.Rerun
-	if next != "" {
-		next += r.run.runner.Flags
+	if next != nil {
+		next = slices.Concat(next, r.run.runner.Flags)
 	}
 	return outcome.Failf(outcome.Incomplete, next,
 		"run %s cannot continue here, because %s; repeat the job's own command, which keeps the staged rows",

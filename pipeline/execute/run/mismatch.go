@@ -38,7 +38,7 @@ func Ownership(p plan.Plan, b *runstate.Begun) ownership.Verdict {
 func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 	then, err := plan.Decode(b.Plan)
 	if err != nil {
-		return outcome.Fail(outcome.NeedsIntervention, "", err).Because(cause.Damaged)
+		return outcome.Fail(outcome.NeedsIntervention, nil, err).Because(cause.Damaged)
 	}
 
 	diff := now.Of(b.Export()).Differences(then)
@@ -65,7 +65,7 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 	if len(diff) == 0 {
 		diff = []string{"defaults differ between clinkctl versions"}
 	}
-	return outcome.Failf(outcome.Usage, "", "run %s %s with a different job configuration (%s). %s",
+	return outcome.Failf(outcome.Usage, nil, "run %s %s with a different job configuration (%s). %s",
 		b.Export(), has, strings.Join(diff, "; "), remedy).Because(cause.OtherSettings)
 }
 

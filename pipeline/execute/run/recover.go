@@ -80,7 +80,7 @@ func (r *recoverer) loop(ctx context.Context) error {
 		case recovery.Finish:
 			return r.finish(ctx)
 		case recovery.AwaitOwner:
-			return outcome.Failf(outcome.Locked, "", "another process is applying run %s; run the command again later", ar.ID()).
+			return outcome.Failf(outcome.Locked, nil, "another process is applying run %s; run the command again later", ar.ID()).
 				Because(cause.JobLocked)
 		case recovery.RetractLost:
 			r.warnRetraction()

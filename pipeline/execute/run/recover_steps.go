@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/execute/recovery"
@@ -127,7 +128,7 @@ func (r *recoverer) retractMirrors(ctx context.Context) error {
 	r.warnRetraction()
 	err := publish.RetractUnapplied(ctx, r.settler)
 	if r.whyUnapplied() == whyRefused && r.run.Fresh && errors.Is(err, publish.ErrRetracted) {
-		return outcome.Fail(outcome.Usage, "", r.refusal).Because(whyRefused)
+		return outcome.Fail(outcome.Usage, nil, r.refusal).Because(whyRefused)
 	}
 	return err
 }
@@ -151,7 +152,7 @@ func (r *recoverer) retractRejected(ctx context.Context) error {
 		return errors.Join(r.rejection, err)
 	}
 	if errors.Is(r.rejection, stage.ErrSuperseded) {
-		return outcome.Failf(outcome.NeedsIntervention, "", "%w\nNothing was written. Run the job again only if its rows should replace the newer ones", r.rejection).
+		return outcome.Failf(outcome.NeedsIntervention, nil, "%w\nNothing was written. Run the job again only if its rows should replace the newer ones", r.rejection).
 			Because(cause.Overtaken)
 	}
 
@@ -159,21 +160,20 @@ func (r *recoverer) retractRejected(ctx context.Context) error {
 	if _, data := errors.AsType[*format.DataError](r.rejection); data {
 		code = outcome.BadData
 	}
-	return outcome.Failf(code, "", "%w\nThis run wrote nothing. Correct the source or the table, and run the same command again", r.rejection).
+	return outcome.Failf(code, nil, "%w\nThis run wrote nothing. Correct the source or the table, and run the same command again", r.rejection).
 		Because(cause.Rejected)
 }
 
 // suspendedFailure tells the operator how far a suspended run has come, and how to go on. The verb
-// %.0w wraps ErrSuspended without printing it.
 func (r *recoverer) suspendedFailure() error {
 	ar := r.run
 	resume := ar.runner.Command("resume %s", ar.Export())
 	if r.facts.OtherRows {
-		return outcome.Failf(outcome.NeedsIntervention, "", "%w, and run `%s --rebuild`%.0w", r.rejection, resume, ErrSuspended).Because(cause.Rejected)
+		return outcome.Fail(outcome.NeedsIntervention, nil, cause.Tag(advice.Errorf("%w, and run `%s --rebuild`", r.rejection, resume), ErrSuspended)).Because(cause.Rejected)
 	}
 	if !r.facts.Rejected {
 		failure, _ := errors.AsType[*outcome.Failure](ar.classify(r.failure))
-		return outcome.Failf(failure.Code, failure.Next, "%w%.0w", failure.Err, ErrSuspended).Because(outcome.ReasonOf(failure))
+		return outcome.Fail(failure.Code, failure.Next, cause.Tag(failure.Err, ErrSuspended)).Because(outcome.ReasonOf(failure))
 	}
 
 	fix := "Correct the source or the table, and run the same command again"
@@ -189,6 +189,6 @@ func (r *recoverer) suspendedFailure() error {
 		state = "Other upserted tables may have changed too, and nothing else has been written"
 		rest = "the rest of every upserted table and write everything else"
 	}
-	return outcome.Failf(outcome.NeedsIntervention, resume, "%w\nThe export stopped after %s at %s. %s. %s. To skip %s, run `%s`%.0w",
-		r.rejection, done, ar.Plan.Sinks[r.rejecting.Sink].To, state, fix, rest, ar.skipCommand(), ErrSuspended).Because(cause.Rejected)
+	return outcome.Fail(outcome.NeedsIntervention, resume, cause.Tag(advice.Errorf("%w\nThe export stopped after %s at %s. %s. %s. To skip %s, run `%s`",
+		r.rejection, done, ar.Plan.Sinks[r.rejecting.Sink].To, state, fix, rest, ar.skipCommand()), ErrSuspended)).Because(cause.Rejected)
 }

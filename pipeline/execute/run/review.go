@@ -22,11 +22,11 @@ func (ar *Active) review(ctx context.Context) (warnings []message.Message) {
 	}
 
 	all := ar.streams()
-	byStream := make([][]string, len(all))
+	byStream := make([][]message.Message, len(all))
 	batch.Each(ctx, len(all), batch.Width, func(ctx context.Context, i int) {
 		byStream[i] = ar.reviewStream(ctx, all[i])
 	})
-	warnings = append(message.FromList(message.OfDestination, slices.Concat(byStream...)...), ar.maintain(ctx)...)
+	warnings = append(slices.Concat(byStream...), ar.maintain(ctx)...)
 
 	// Only the result of the last checkpoint is reported, so log the warnings of the others now.
 	if !state.Final() {
@@ -37,7 +37,7 @@ func (ar *Active) review(ctx context.Context) (warnings []message.Message) {
 }
 
 // reviewStream has the sinks of one table check the rows just loaded, and returns their warnings.
-func (ar *Active) reviewStream(ctx context.Context, s *streams.Stream) (warnings []string) {
+func (ar *Active) reviewStream(ctx context.Context, s *streams.Stream) (warnings []message.Message) {
 	// The sinks are told the column names only at the end of a whole load that had rows.
 	var written []string
 	state, load := ar.State(), ar.Plan.History.CursorRange()

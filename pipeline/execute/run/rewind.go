@@ -2,12 +2,11 @@ package run
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
-	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -26,13 +25,14 @@ func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle, la
 	}
 
 	// Collect the flags that move each affected table back to where the run began.
-	var moves []string
+	var moves []shell.Words
 	for _, h := range lost {
-		position, table := b.Position, ""
+		position := b.Position
+		var table shell.Words
 		if i := b.Sinks[h.Sink].Stream; i > 0 {
 			stream := b.Streams[i-1]
 			position = stream.Position
-			table = "--for-table " + shell.Quote(stream.Table) + " "
+			table = shell.Format("--for-table %s", stream.Table)
 		}
 		if position == nil || position.Cursor == "" || b.Sinks[h.Sink].Rejects {
 			continue
@@ -42,42 +42,35 @@ func (runner *Runner) rewindAdvice(b *runstate.Begun, lost []runstate.Handle, la
 		if target == "" || lacksEarlierRows(h.Sink) {
 			target = plan.StartBeginning
 		}
-		moves = append(moves, table+"--move-to "+shell.Quote(target))
+		moves = append(moves, table.With("--move-to %s", target))
 	}
 
-	slices.Sort(moves)
-	moves = slices.Compact(moves)
+	slices.SortFunc(moves, func(a, b shell.Words) int { return slices.Compare(a.Values(), b.Values()) })
+	moves = slices.CompactFunc(moves, slices.Equal)
 	if len(moves) == 0 {
 		return ""
 	}
 	if len(moves) > maxRewoundTables {
-		moves = []string{"--move-to " + cmp.Or(string(b.Follows), plan.StartBeginning)}
+		moves = []shell.Words{shell.Format("--move-to %s", cmp.Or(string(b.Follows), plan.StartBeginning))}
 	}
 
-	for i, move := range moves {
-		moves[i] = "`" + runner.positionCommand(b, move) + "`"
+	var commands []string
+	for _, move := range moves {
+		commands = append(commands, fmt.Sprintf("`%s`", runner.positionCommand(b, move)))
 	}
 	return "later runs skip the rows that are declared lost. To export them again, move the position back, which repeats the other rows " +
-		"after that position in every destination that is not upserted: " + strings.Join(moves, " and ")
+		"after that position in every destination that is not upserted: " + strings.Join(commands, " and ")
 }
 
 // positionCommand returns the command that changes the position of a run's job with the given flags.
 // Commands such as resume and resolve are not given the job, so they take it from the command that has
-// begun the run, if that is stored and has no flag that position would obey too.
-func (runner *Runner) positionCommand(b *runstate.Begun, flags string) string {
-	p, _ := plan.Decode(b.Plan) // an unreadable plan has no Rerun
-	directory, rerun, isStored := strings.Cut(p.Rerun, " && clinkctl ")
-	words := message.ParseCommand(rerun)
-	isPlain := !slices.ContainsFunc([]string{"--overwrite", "--resync", "--owns"}, words.Has)
-	if runner.Job() != outcome.JobArguments || !isStored || !isPlain {
-		return runner.Command("position %s %s --yes", runner.Job(), flags)
+// begun the run, if that is stored.
+func (runner *Runner) positionCommand(b *runstate.Begun, flags shell.Words) shell.Words {
+	p, _ := plan.Decode(b.Plan) // an unreadable plan has no command
+	if runner.Given != nil || p.Given == nil {
+		return runner.PositionCommand("%s --yes", flags)
 	}
-
-	name, job, _ := strings.Cut(rerun, " ")
-	if name == "mirror" {
-		job += " --mirror"
-	}
-	return directory + " && " + runner.Command("position %s %s --yes", job, flags)
+	return runner.Command("position %s %s --yes", p.Given.Without("owns").Words(), flags).In(p.Given.Dir)
 }
 
 // lacksEarlierRows reports whether a table is known to have lost more than the run's own rows.

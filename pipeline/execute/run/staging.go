@@ -155,7 +155,7 @@ func (ar *Active) checkComplete(ctx context.Context, all []*streams.Stream) erro
 			err = checkDigests(ctx, s.Source, ar.State().Begun.Position)
 		}
 		done()
-		ar.runner.WarnList(message.OfSource, warnings)
+		ar.runner.Warn(warnings...)
 		if err != nil {
 			return err
 		}
@@ -186,7 +186,7 @@ func checkDigests(ctx context.Context, src source.Source, at *runstate.Position)
 // for a future date, which would use up that date's key.
 func (ar *Active) checkRowCount() error {
 	if s := ar.State(); s.Totals().Rows == 0 && ar.runner.Period(ar.Plan, s.Begun) == datekey.Future {
-		return &format.DataError{Offset: format.Unplaced, Reason: "the key's date is in the future and has no rows, so the key was not committed; run it once that date has ended"}
+		return &format.DataError{Offset: format.Unplaced, Reason: advice.Plain("the key's date is in the future and has no rows, so the key was not committed; run it once that date has ended")}
 	}
 	if err := ar.checkReplacedRows(); err != nil {
 		return err
@@ -232,13 +232,13 @@ func CheckRowCount(p plan.Plan, totals runstate.Chain, replaces bool) error {
 	}
 
 	e := &format.DataError{Offset: format.Unplaced}
-	e.Reason = advice.Attach(e, reason)
+	e.Reason = reason
 	return e
 }
 
 // reopener is a source.Opener, or a source that reopens itself to avoid a second copy of its file list.
 type reopener interface {
-	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error)
+	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []message.Message, error)
 }
 
 // streams returns the run's streams, one for each table. A stream has its source only if that is
@@ -288,7 +288,7 @@ func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []ru
 		from = ar.runner.Catalog.Sources()
 	}
 	src, warnings, err := from.Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, s.Ranges(kept))
-	ar.runner.WarnList(message.OfSource, warnings)
+	ar.runner.Warn(warnings...)
 	if err != nil {
 		return err
 	}

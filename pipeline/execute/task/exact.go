@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
@@ -49,8 +50,8 @@ func (d *Decoder) checkExact(b *columnar.Batch) {
 			}
 			if !survives(text, kind, scale) {
 				r.flaw = &format.DataError{Offset: format.Unplaced, Column: c.Name, Value: string(text),
-					Reason: "is text, which the table's " + kind.String() + " column would not keep as it is",
-					Advice: "alter the table or, if it should be converted, cast it in the job"}
+					Reason: advice.Textf("is text, which the table's %s column would not keep as it is", kind.String()),
+					Advice: advice.Plain("alter the table or, if it should be converted, cast it in the job")}
 			}
 		}
 	}

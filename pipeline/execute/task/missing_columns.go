@@ -1,12 +1,12 @@
 package task
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -44,15 +44,15 @@ func (a *missingColumns) note(reader source.Reader) {
 const maxMissingWarnings = 20
 
 // warnings describes the columns that no reader saw.
-func (a *missingColumns) warnings() (w []string) {
+func (a *missingColumns) warnings() (w []message.Message) {
 	for _, name := range slices.Sorted(maps.Keys(a.columns)) {
 		if a.columns[name] == a.readers && name != stage.RowKind { // which is optional
-			w = append(w, fmt.Sprintf("column %s is NULL in every row because no record has that field; check its name", name))
+			w = append(w, message.Warnf("missing_column", "column %s is NULL in every row because no record has that field; check its name", name))
 		}
 	}
 
 	if more := len(w) - maxMissingWarnings; more > 1 {
-		w = append(w[:maxMissingWarnings], fmt.Sprintf("%d more columns are NULL in every row because no record has those fields", more))
+		w = append(w[:maxMissingWarnings], message.Warnf("missing_column", "%d more columns are NULL in every row because no record has those fields", more))
 	}
 	return w
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // checkNumbers checks the text columns that a server will parse as numbers (the plan's
@@ -36,7 +37,7 @@ func (d *Decoder) checkNumbers(b *columnar.Batch) {
 
 			checked.Null()
 			if r.flaw == nil {
-				r.flaw = &format.DataError{Offset: format.Unplaced, Column: c.Name, Value: string(b.Bytes(span)), Reason: "is not a number"}
+				r.flaw = &format.DataError{Offset: format.Unplaced, Column: c.Name, Value: string(b.Bytes(span)), Reason: advice.Plain("is not a number")}
 			}
 		}
 

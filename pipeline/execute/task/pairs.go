@@ -1,6 +1,9 @@
 package task
 
-import "github.com/clinkctl/clinkctl/format"
+import (
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+)
 
 // maxOpenKeys bounds the memory for update_before rows that await their update_after.
 const maxOpenKeys = 1 << 20
@@ -115,9 +118,9 @@ func (p *pairs) join(before, after *record) (stuck *record) {
 	before.paired, after.paired = true, true
 	switch {
 	case after.bad() && before.kept():
-		before.err = &format.DataError{Offset: format.Unplaced, Reason: "its update_after is rejected"}
+		before.err = &format.DataError{Offset: format.Unplaced, Reason: advice.Plain("its update_after is rejected")}
 	case before.bad() && after.kept():
-		after.err = &format.DataError{Offset: format.Unplaced, Reason: "its update_before is rejected"}
+		after.err = &format.DataError{Offset: format.Unplaced, Reason: advice.Plain("its update_before is rejected")}
 	case after.filtered && before.kept(): // the row leaves the filtered set
 		before.kind, before.relabeled = kindDelete, true
 	case before.key != after.key: // the halves may be adjacent only because a query's input lost a record

@@ -3,10 +3,10 @@ package task
 import (
 	"bytes"
 	"encoding/binary"
-	"fmt"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/regroup"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -73,7 +73,7 @@ func (d *partitionedPart) next(b *columnar.Batch) (err error) {
 		values = append(values, 0, 0, 0, 0) // room for the length
 		values, err = d.to.Fields[i].AppendValue(values, b, &d.cursors[i])
 		if err != nil {
-			return &format.DataError{Offset: format.Unplaced, Column: d.to.Columns[d.to.By[i]].Name, Reason: "a value " + err.Error()}
+			return &format.DataError{Offset: format.Unplaced, Column: d.to.Columns[d.to.By[i]].Name, Reason: advice.Textf("a value %s", err.Error())}
 		}
 		binary.LittleEndian.PutUint32(values[start:], uint32(len(values)-start-lengthBytes))
 	}
@@ -101,15 +101,15 @@ func (d *partitionedPart) place() (int32, error) {
 		}
 		folder = runstate.AppendFolder(folder, field.Name, value)
 		if len(folder) > runstate.MaxFolder {
-			return 0, &format.DataError{Offset: format.Unplaced, Column: field.Name, Value: string(value), Advice: "partition by another column",
-				Reason: fmt.Sprintf("makes the partition path longer than %d bytes", runstate.MaxFolder)}
+			return 0, &format.DataError{Offset: format.Unplaced, Column: field.Name, Value: string(value), Advice: advice.Plain("partition by another column"),
+				Reason: advice.Textf("makes the partition path longer than %d bytes", runstate.MaxFolder)}
 		}
 	}
 
 	place := d.Index(folder)
 	if place == maxPartitionsPerPart {
-		return 0, &format.DataError{Offset: format.Unplaced, Value: string(folder), Advice: "partition by a column with fewer distinct values",
-			Reason: fmt.Sprintf("exceeds the limit of %d partitions in one batch of rows", maxPartitionsPerPart)}
+		return 0, &format.DataError{Offset: format.Unplaced, Value: string(folder), Advice: advice.Plain("partition by a column with fewer distinct values"),
+			Reason: advice.Textf("exceeds the limit of %d partitions in one batch of rows", maxPartitionsPerPart)}
 	}
 
 	d.places[string(d.values)] = place

@@ -48,7 +48,9 @@ func (r *record) at(e *format.DataError) *format.DataError {
 	placed.Value = e.Value
 	placed.Reason = e.Reason
 	placed.Advice = e.Advice
-	advice.Copy(&placed, e)
+	placed.Cause = e.Cause
+	placed.Summary = e.Summary
+	placed.HasFlags = e.HasFlags
 	return &placed
 }
 
@@ -301,7 +303,7 @@ func (d *Decoder) pair(ctx context.Context, out *columnar.Batch, last bool) erro
 // cannotReject returns the error that fails the run for a bad record that may be half of an update.
 func (d *Decoder) cannotReject(ctx context.Context, r *record) error {
 	e := *r.err
-	e.Advice = "correct this record; it cannot be rejected, because it may be half of an update whose other half would still be applied"
+	e.Advice = advice.Plain("correct this record; it cannot be rejected, because it may be half of an update whose other half would still be applied")
 	return d.place(ctx, r, &e)
 }
 

@@ -80,7 +80,7 @@ func addRejected(b *columnar.Batch, r source.Rejected) {
 	addNumber(b, rejectRow, e.Row)
 	addText(b, rejectColumn, []byte(e.Column))
 	addText(b, rejectValue, []byte(e.Shown()))
-	addText(b, rejectReason, []byte(e.Reason))
+	addText(b, rejectReason, []byte(e.Reason.String()))
 
 	switch {
 	case r.Raw == nil:

@@ -24,15 +24,15 @@ func (d *Decoder) checkScope(b *columnar.Batch) {
 			}
 
 			e := &format.DataError{Offset: format.Unplaced, Column: c.Column,
-				Advice: "correct the row or the condition, or leave such rows out with --where"}
-			e.Reason = advice.Attach(e, advice.Textf("is outside %s (%s)", advice.Key("replace_where"), scope.Scope{c.Condition}.String()))
+				Advice: advice.Plain("correct the row or the condition, or leave such rows out with --where")}
+			e.Reason = advice.Textf("is outside %s (%s)", advice.Key("replace_where"), scope.Scope{c.Condition}.String())
 			switch {
 			case valid == 0:
-				e.Reason = "NULL " + e.Reason
+				e.Reason = advice.Textf("NULL %s", e.Reason)
 			case c.Type.Kind.Spans():
 				e.Value = string(b.Bytes(v.Str[value]))
 				if e.Value == "" {
-					e.Reason = "an empty value " + e.Reason
+					e.Reason = advice.Textf("an empty value %s", e.Reason)
 				}
 			default:
 				text, _ := v.Append(nil, c.Type, value) // a value without text is not shown

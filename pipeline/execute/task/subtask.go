@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/expr/transform"
@@ -436,7 +437,7 @@ func (s *subtask) dropReaders(p *part) {
 // newParts starts a part at every row sink, opening the writers on first use.
 func (s *subtask) newParts() ([]format.Part, error) {
 	if s.Plan.Infer && len(s.Plan.Columns) == 0 {
-		return nil, &format.DataError{Offset: format.Unplaced, Row: 1, Reason: "cannot infer any columns from the source", Advice: "declare them"}
+		return nil, &format.DataError{Offset: format.Unplaced, Row: 1, Reason: advice.Plain("cannot infer any columns from the source"), Advice: advice.Plain("declare them")}
 	}
 
 	s.openMu.Lock()

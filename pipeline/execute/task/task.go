@@ -93,7 +93,7 @@ func Run(ctx context.Context, cfg Config, work []Assignment) error {
 		return err
 	}
 
-	cfg.Warn(message.FromList("missing_column", t.missing.warnings()...)...)
+	cfg.Warn(t.missing.warnings()...)
 	if stopped.Load() {
 		return publish.ErrStopped
 	}

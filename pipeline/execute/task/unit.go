@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -64,7 +63,7 @@ func (s *subtask) prepare(ctx context.Context) error {
 	done := stall.Wait(ctx, "check source", s.Plan.Source.Path)
 	warnings, err := s.Source.Check(ctx, s.unit.Ranges)
 	done()
-	s.Warn(message.FromList(message.OfSource, warnings...)...)
+	s.Warn(warnings...)
 	if err != nil {
 		return err
 	}

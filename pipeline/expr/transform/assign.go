@@ -2,11 +2,11 @@ package transform
 
 import (
 	"bytes"
-	"fmt"
 	"math"
 	"strconv"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
@@ -71,7 +71,7 @@ func (c *compiler) checkedCast(e *sqlparse.Expr) value {
 	rounds := func() {
 		to.Cast = columnar.CastLossy
 		if v.constant == nil {
-			c.warnings = append(c.warnings, fmt.Sprintf("is %s, so its %s values are rounded; add a CAST to accept that", sqlparse.TypeName(t), sqlparse.TypeName(v.Type)))
+			c.warnings = append(c.warnings, message.Warnf("expression", "is %s, so its %s values are rounded; add a CAST to accept that", sqlparse.TypeName(t), sqlparse.TypeName(v.Type)))
 		}
 	}
 

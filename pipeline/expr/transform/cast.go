@@ -5,6 +5,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
@@ -30,7 +32,7 @@ func (c *compiler) explicitCast(e *sqlparse.Expr) value {
 	case HasDate(from) && from.Kind != columnar.Date && t.Kind == columnar.Time:
 		v = c.strict(e, t, []value{c.micros(e, v)}, rowwise(func(r *row) { r.putInteger(floorMod(r.integer(0), microsPerDay)) }))
 	case from.Scale > 0 && t.Kind == columnar.String && c.sampledScale(e.Args[0]) != "":
-		c.warnings = append(c.warnings, "has as many decimal places as were inferred for "+c.sampledScale(e.Args[0])+", which can change between runs; cast it to a DECIMAL first")
+		c.warnings = append(c.warnings, message.Warnf("expression", "has as many decimal places as were inferred for %s, which can change between runs; cast it to a DECIMAL first", c.sampledScale(e.Args[0])))
 	case castDiffers(from, t):
 		c.differs(e, "a CAST from %s to %s has its own rules in DuckDB", sqlparse.TypeName(from), sqlparse.TypeName(t))
 	}
@@ -103,7 +105,7 @@ func (c *compiler) cast(e *sqlparse.Expr, v value, to columnar.Column, try bool)
 		_ = caster.Cast(v.eval(f), &out, &f.Data, func(r columnar.Refused) error { // fails only if this does
 			if !try {
 				f.failed = append(f.failed, &format.DataError{Offset: format.Unplaced, Row: int64(r.Row) + 1,
-					Column: to.Name, Value: r.Value, Reason: string(r.Reason)})
+					Column: to.Name, Value: r.Value, Reason: advice.Plain(string(r.Reason))})
 			}
 			return nil
 		})

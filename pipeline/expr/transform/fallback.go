@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
@@ -154,7 +155,7 @@ func (f *frame) settleDoubts(earlier int, evaluate func(), same func(row int) bo
 	if i := slices.IndexFunc(f.doubts, matters); i >= 0 && f.halt == nil {
 		d := f.doubts[i]
 		f.halt = &format.DataError{Offset: format.Unplaced, Row: int64(d.row) + 1, Column: d.from.name, Value: string(d.value),
-			Reason: "gets the wrong result, because the column is read and ordered as text", Advice: d.from.advice(d.example)}
+			Reason: advice.Plain("gets the wrong result, because the column is read and ordered as text"), Advice: advice.Plain(d.from.advice(d.example))}
 	}
 
 	f.typed = false

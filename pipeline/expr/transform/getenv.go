@@ -5,6 +5,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
@@ -15,7 +16,7 @@ func getenv(c *compiler, e *sqlparse.Expr, _ []value) value {
 	secret := literal(c.Env[name])
 	return value{Column: columnar.Column{Type: stringType}, eval: func(f *frame) *columnar.Vector {
 		if c.Env[name] == "" {
-			f.halt = &format.DataError{Offset: format.Unplaced, Reason: e.String() + " has no value"}
+			f.halt = &format.DataError{Offset: format.Unplaced, Reason: advice.Textf("%s has no value", e.String())}
 		}
 		return secret.eval(f)
 	}}
@@ -62,6 +63,6 @@ func discreetly[T any](e *sqlparse.Expr, eval func(*frame) T) func(*frame) T {
 func HideValue(e *format.DataError) {
 	if e.Value != "" {
 		e.Value = ""
-		e.Reason = "a value that is not shown because of getenv " + e.Reason
+		e.Reason = advice.Textf("a value that is not shown because of getenv %s", e.Reason)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
@@ -51,7 +52,7 @@ func (c *compiler) like(e *sqlparse.Expr) predicate {
 			compile(y.bytes(), escape)
 			if !ok {
 				f.failed = append(f.failed, &format.DataError{Offset: format.Unplaced, Row: int64(row) + 1,
-					Column: pattern.Name, Value: string(y.bytes()), Reason: danglingEscape})
+					Column: pattern.Name, Value: string(y.bytes()), Reason: advice.Plain(danglingEscape)})
 			}
 			return truthOf(matches(x.bytes(), compiled))
 		})

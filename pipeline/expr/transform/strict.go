@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
@@ -156,13 +157,13 @@ func (r *row) fail(reason string) {
 		r.exprText = fmt.Sprintf("%.80s ", r.expr)
 	}
 	r.putNull()
-	r.failures = append(r.failures, &format.DataError{Offset: format.Unplaced, Row: int64(r.at), Reason: r.exprText + reason})
+	r.failures = append(r.failures, &format.DataError{Offset: format.Unplaced, Row: int64(r.at), Reason: advice.Plain(r.exprText + reason)})
 }
 
 // refuse fails the row because of a value, which the reason follows.
 func (r *row) refuse(value []byte, reason string) {
 	r.putNull()
-	r.failures = append(r.failures, &format.DataError{Offset: format.Unplaced, Row: int64(r.at), Column: r.column, Value: string(value), Reason: reason})
+	r.failures = append(r.failures, &format.DataError{Offset: format.Unplaced, Row: int64(r.at), Column: r.column, Value: string(value), Reason: advice.Plain(reason)})
 }
 
 func (r *row) overflow() {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
@@ -13,7 +15,7 @@ import (
 type Program struct {
 	Output []columnar.Column
 	// Warnings describes the columns whose values may be rounded although no CAST asks for it.
-	Warnings []string
+	Warnings []message.Message
 	// Differences lists the expressions for which DuckDB has other results.
 	Differences []*sqlparse.Error
 	// TextComparisons lists the comparisons that can halt the program.
@@ -71,8 +73,9 @@ func Compile(where *sqlparse.Expr, items []sqlparse.Item, scope Scope) (*Program
 		}
 
 		name := cmp.Or(item.Name, DefaultName(item.Expr))
-		for _, text := range c.warnings[warned:] {
-			p.Warnings = append(p.Warnings, "column "+name+" "+text)
+		for _, w := range c.warnings[warned:] {
+			w.Text = advice.Textf("column %s %s", name, w.Text)
+			p.Warnings = append(p.Warnings, w)
 		}
 		switch {
 		case item.Expr.Op == sqlparse.Star:

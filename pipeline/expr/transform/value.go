@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
@@ -31,7 +32,7 @@ type compiler struct {
 
 	inFilter    bool
 	differences []*sqlparse.Error // see Program.Differences
-	warnings    []string
+	warnings    []message.Message
 	jsonLengths []*sqlparse.Expr
 	comparisons []TextComparison
 }

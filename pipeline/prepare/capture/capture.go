@@ -74,7 +74,7 @@ func (c *Tracker) Advance(ctx context.Context, j *position.Job, from position.St
 	w, tables := c.window, step.Tables
 	if !c.warned {
 		c.warned = true
-		j.WarnList(message.OfSource, w.Warnings)
+		j.Warn(w.Warnings...)
 		warnOfRowKindFilters(tables)
 	}
 
@@ -128,7 +128,7 @@ func (c *Tracker) read(ctx context.Context, j *position.Job, from position.Start
 			name := step.Tables.Of(err).Name
 			return step, request.NotInPlace{name: unsweepable.Error()}
 		case spill.Failed(err, c.request.TempDir):
-			return step, outcome.Fail(outcome.Unavailable, "", spill.Advise(err)).Because(cause.TemporaryFiles)
+			return step, outcome.Fail(outcome.Unavailable, nil, spill.Advise(err)).Because(cause.TemporaryFiles)
 		case diverged == nil:
 			return step, logFailure(err)
 		case !bridgesGap && c.mayBridge(j.Plan, diverged):
@@ -196,7 +196,7 @@ func (c *Tracker) open(j *position.Job, from position.Start) error {
 	p := j.Plan
 	c.closeBatch()
 	if !c.useLog(j.Source) {
-		return outcome.Failf(outcome.Usage, "", "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor")).
+		return outcome.Failf(outcome.Usage, nil, "the %s source has no log of changes; use %s", p.Source.Connector, advice.Value("incremental", "cursor")).
 			Because(cause.UnsupportedMode)
 	}
 	source.Close(j.Source) // the source's own snapshot would hold locks
@@ -327,7 +327,7 @@ func (c *Tracker) Release() {
 type Report struct {
 	Status   *logstatus.Status // may be nil
 	Checks   []stage.Check
-	Warnings []string
+	Warnings []message.Message
 	Copies   []plan.TableCopy
 	Problem  error // why a run would fail
 }
@@ -371,9 +371,9 @@ func logFailure(err error) error {
 	case err == nil:
 		return nil
 	case errors.Is(err, changes.ErrInUse):
-		return outcome.Failf(outcome.Locked, "", "%w; run the command again later", err).Because(cause.BusySource)
+		return outcome.Failf(outcome.Locked, nil, "%w; run the command again later", err).Because(cause.BusySource)
 	case errors.Is(err, stage.ErrBusy):
-		return outcome.Failf(outcome.Locked, "", "%v; run the command again later, or use --wait", err).Because(cause.JobLocked)
+		return outcome.Failf(outcome.Locked, nil, "%v; run the command again later, or use --wait", err).Because(cause.JobLocked)
 	}
 	return outcome.SourceFailure(err)
 }

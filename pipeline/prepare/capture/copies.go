@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/process"
@@ -42,11 +43,11 @@ func (c *Tracker) listTables(ctx context.Context, from position.Start) error {
 		return err
 	}
 	if len(listing.Tables) != 1 {
-		return outcome.Failf(outcome.Usage, "", "cannot find the table %s; check its name, and add its schema",
+		return outcome.Failf(outcome.Usage, nil, "cannot find the table %s; check its name, and add its schema",
 			c.tables.Root.Plan.Source.Table).Because(cause.MissingTable)
 	}
 	if unreadable := listing.Tables[0].Unreadable; unreadable != nil {
-		return outcome.Fail(outcome.Usage, "", unreadable).Because(cause.Privilege)
+		return outcome.Fail(outcome.Usage, nil, unreadable).Because(cause.Privilege)
 	}
 
 	only := c.tables.All[0]
@@ -148,7 +149,7 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 func (c *Tracker) resyncedTables(j *position.Job) (map[*request.Table]bool, error) {
 	patterns, err := tablename.ParseAll(j.Plan.Incremental.Changes.Resync)
 	if err != nil {
-		return nil, outcome.Fail(outcome.Usage, "", err).Because(cause.Arguments)
+		return nil, outcome.Fail(outcome.Usage, nil, err).Because(cause.Arguments)
 	}
 
 	resynced := map[*request.Table]bool{}
@@ -161,7 +162,7 @@ func (c *Tracker) resyncedTables(j *position.Job) (map[*request.Table]bool, erro
 			}
 		}
 		if !matched && len(j.Exceptions.Postponed) == 0 { // the pattern might match a postponed table
-			return nil, outcome.Failf(outcome.Usage, "", "--resync %s matches none of the job's tables", pattern).
+			return nil, outcome.Failf(outcome.Usage, nil, "--resync %s matches none of the job's tables", pattern).
 				Because(cause.UnmatchedPattern)
 		}
 	}
@@ -210,7 +211,7 @@ func (c *Tracker) planCopies(ctx context.Context, j *position.Job, from position
 }
 
 // resyncCommand returns the command that copies some tables, along with those that this run copies.
-func (c *Tracker) resyncCommand(req *request.Request, tables ...string) string {
+func (c *Tracker) resyncCommand(req *request.Request, tables ...string) shell.Words {
 	if !req.Plan.ManyTables() {
 		return position.ResyncCommand(req.Env)
 	}
@@ -234,10 +235,10 @@ func (c *Tracker) divergenceError(j *position.Job, d *changes.Diverged) error {
 }
 
 // restartCommand returns the command that starts again after a gap in the log, and says what it replaces.
-func (c *Tracker) restartCommand(env *process.Env) (command, effect string) {
+func (c *Tracker) restartCommand(env *process.Env) (command shell.Words, effect string) {
 	command = position.ResyncCommand(env)
 	if c.subscription != nil {
-		command += c.subscription.RestartFlags()
+		command = slices.Concat(command, c.subscription.RestartFlags())
 	}
 
 	effect = position.ResyncEffect
@@ -285,7 +286,7 @@ func (c *Tracker) checkFirstCopies(ctx context.Context, records *history.Scanner
 			}
 
 			if populated || errors.Is(err, stage.ErrUnverifiable) {
-				return outcome.Failf(outcome.Usage, "",
+				return outcome.Failf(outcome.Usage, nil,
 					"%s already has rows, which the log cannot bring up to date. Choose another destination, or start with `%s`. %s",
 					s.To, resync, position.ResyncEffect).Because(cause.NoPosition)
 			}

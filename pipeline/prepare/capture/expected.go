@@ -88,5 +88,5 @@ func (c *Tracker) Repair(j *position.Job, tables []*request.Table) string {
 	for _, t := range tables {
 		names = append(names, t.Name)
 	}
-	return c.resyncCommand(&j.Request, names...)
+	return c.resyncCommand(&j.Request, names...).String()
 }

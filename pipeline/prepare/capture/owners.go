@@ -131,9 +131,9 @@ func (t tableCheck) refuse(foreign *foreignMirror, wasOwn bool) error {
 
 	reason := cause.ForeignMirror(foreign.owner.Job)
 	if wasOwn {
-		return outcome.Failf(outcome.NeedsIntervention, "", "%w, which has taken it over from this one. %s", foreign, remedy).Because(reason)
+		return outcome.Failf(outcome.NeedsIntervention, nil, "%w, which has taken it over from this one. %s", foreign, remedy).Because(reason)
 	}
-	return outcome.Failf(outcome.Usage, "", "%w. %s", foreign, remedy).Because(reason)
+	return outcome.Failf(outcome.Usage, nil, "%w. %s", foreign, remedy).Because(reason)
 }
 
 // refuseFirstRun returns the failure of a job without a position, some of whose mirrors belong to others.
@@ -153,7 +153,7 @@ func (c *Tracker) refuseFirstRun(ctx context.Context, j *position.Job) error {
 		}
 	}
 
-	return outcome.Failf(outcome.Usage, "",
+	return outcome.Failf(outcome.Usage, nil,
 		"another job already mirrors to the destination of %s. Nothing was exported:%s", describeForeign(c.foreign), ways).Because(cause.SharedTable)
 }
 

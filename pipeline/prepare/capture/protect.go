@@ -64,7 +64,7 @@ func (c *Tracker) protectOrFail(ctx context.Context, p plan.Plan, r *outcome.Res
 	switch left := c.protect(ctx, p); {
 	case left == nil:
 	case r.Code == outcome.Done:
-		r.Failed(outcome.Fail(outcome.NeedsIntervention, "", left).Because(cause.Unwritable))
+		r.Failed(outcome.Fail(outcome.NeedsIntervention, nil, left).Because(cause.Unwritable))
 	default:
 		r.Failed(outcome.Failf(r.Code, r.Next, "%w\n%w", r.Err(), left).Because(outcome.ReasonOf(r.Err())))
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -154,8 +155,8 @@ func searchFailure(ref string, sink plan.Sink, err error) error {
 		return err
 	case errors.Is(err, stage.ErrBusy):
 		// Coming from a log, ErrBusy would mean that another process is running the job, so it is
-		// replaced by ErrInUse. The verb %.0w wraps that error without printing it.
-		return tablename.Wrap(ref, fmt.Errorf("search %s: %v%.0w", sink.To, err, changes.ErrInUse))
+		// replaced by ErrInUse.
+		return tablename.Wrap(ref, cause.Tag(fmt.Errorf("search %s: %v", sink.To, err), changes.ErrInUse))
 	}
 	return outcome.DestinationFailure(sink.To, tablename.Wrap(ref, err))
 }

@@ -40,8 +40,8 @@ func (c *Tracker) undoSetup(ctx context.Context, req *request.Request) {
 		}
 	}
 
-	message.Warnf("log_retained", "the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `%s"+
-		"`", req.Command("position %s --drop-slot", req.Job())).
+	message.Warnf("log_retained", "the source keeps its log for this job from now on; finish the job's first run, or remove what it has created with `%s`",
+		req.PositionCommand("--drop-slot")).
 		Log(req.Log, "created", s.Created())
 }
 

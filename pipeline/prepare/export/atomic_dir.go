@@ -45,7 +45,7 @@ func (exporter *Exporter) checkSets(ctx context.Context, req *request.Request) e
 			if own != nil || unreadable != nil || err != nil {
 				return nil // any error is reported when the request's run is looked up
 			}
-			return outcome.Failf(outcome.Usage, "",
+			return outcome.Failf(outcome.Usage, nil,
 				"destination %s already exists, but layout: dir needs a new directory; choose another name or move it away",
 				s.To).Because(cause.Occupied)
 		}
@@ -73,10 +73,10 @@ func (o *opened) checkSwaps(ctx context.Context) error {
 			// The unknown files may be those of a rival, which has replaced the directory meanwhile.
 			latest, _ := o.ledgerOf(o.root).Lookup(ctx, o.req.Key, 0)
 			if latest != nil && latest.Run != o.Follows {
-				return outcome.Fail(outcome.Locked, "", stage.Overtaken(to, latest.Run)).
+				return outcome.Fail(outcome.Locked, nil, stage.Overtaken(to, latest.Run)).
 					Because(cause.LostRace)
 			}
-			return outcome.Failf(outcome.Usage, "", "cannot overwrite %s: %w; move away what this key did not export", to, err).
+			return outcome.Failf(outcome.Usage, nil, "cannot overwrite %s: %w; move away what this key did not export", to, err).
 				Because(cause.Occupied)
 		}
 		if err != nil {

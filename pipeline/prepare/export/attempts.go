@@ -37,7 +37,7 @@ func (c *command) finishInterrupted(ctx context.Context) ending {
 // retracts the runs that a table has rejected, if their job or source has been corrected since.
 func (c *command) reviewState(ctx context.Context) error {
 	if err := runstate.CheckHome(c.Store.FS, c.Store.Dir); err != nil {
-		return outcome.Fail(outcome.Usage, "", err).Because(cause.UnreliableLock)
+		return outcome.Fail(outcome.Usage, nil, err).Because(cause.UnreliableLock)
 	}
 
 	// Without a source, a state or a commit record, there is nothing to export or to finish.

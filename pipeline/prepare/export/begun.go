@@ -153,7 +153,7 @@ func encodePlan(p plan.Plan) (json.RawMessage, error) {
 func (o *opened) begin(b *runstate.Begun, holdsLocks bool, runs []runstore.Entry) (*run.Active, error) {
 	if o.overtakenBy != nil {
 		if i := slices.IndexFunc(runs, o.overtakenBy); i >= 0 {
-			return nil, outcome.Fail(outcome.Locked, "", stage.Overtaken(b.Sinks[0].To, runs[i].Run)).
+			return nil, outcome.Fail(outcome.Locked, nil, stage.Overtaken(b.Sinks[0].To, runs[i].Run)).
 				Because(cause.LostRace)
 		}
 	}

@@ -67,7 +67,7 @@ func (exporter *Exporter) CarryOver(ctx context.Context, p plan.Plan, again int,
 		return carried, nil
 	}
 	if err := job.Record(ctx); err != nil {
-		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+		return nil, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
 	}
 	return carried, nil
 }

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
@@ -124,7 +124,7 @@ func (c *command) checkSameExport(ctx context.Context, b *runstate.Begun) error 
 // another user who may see other rows.
 func checkDatabase(req *request.Request, b *runstate.Begun) error {
 	if differs := req.OtherDatabase(b); differs != "" {
-		return outcome.Failf(outcome.Usage, "",
+		return outcome.Failf(outcome.Usage, nil,
 			"key %q is already used: %s. Name each database in its URL, and give each its own key or destination",
 			req.Key, differs).Because(cause.OtherDatabase)
 	}
@@ -159,8 +159,8 @@ func lostKeyError(req *request.Request, loss history.Loss) error {
 }
 
 // overwriteCommand formats the command that replaces the request's key.
-func overwriteCommand(req *request.Request) string {
-	return req.Command("%s", advice.Job(req.Job).Overwrite(req.Key, req.Plan.CommitCheckpoints))
+func overwriteCommand(req *request.Request) shell.Words {
+	return req.OverwriteKeyCommand(req.Plan, req.Key, nil)
 }
 
 // warnAboutKey reports in r if the source or the manifests of a committed key are gone. A consumer

@@ -118,7 +118,7 @@ func (pl *placer) locateMark(ctx context.Context, mark *publish.Mark) (run.Locat
 	// If the state knows the run, it would mistake an overwrite in the copy for one in the original.
 	known := pl.Store.Entry(at.Begun.Job, mark.Run)
 	if pl.req.Plan.Overwrite && !errors.Is(known.Err, runstate.ErrNoRun) {
-		return at, outcome.Failf(outcome.Usage, "", "cannot overwrite run %s, which this state knows in %s: %s",
+		return at, outcome.Failf(outcome.Usage, nil, "cannot overwrite run %s, which this state knows in %s: %s",
 			mark.Run, at.Original, copyAdvice(at)).Because(cause.CopiedDestination)
 	}
 

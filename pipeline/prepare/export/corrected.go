@@ -123,7 +123,7 @@ func (c *command) adoptIfSuspended(ctx context.Context, root *history.Ledger, ma
 		}
 
 		if b.Job != c.spec.Name {
-			return outcome.Result{}, outcome.Failf(outcome.Usage, "",
+			return outcome.Result{}, outcome.Failf(outcome.Usage, nil,
 				"key %q belongs to run %s of job %s, which stopped after writing %s to %s; a new key would write them again. "+
 					"To replace that run with this one, add --name %s",
 				c.req.Key, b.Export(), b.Job, outcome.Count(standing.Rows, "row", "rows"), ledger.Plans[i].To, shell.Quote(b.Job)).

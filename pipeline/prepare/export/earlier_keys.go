@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -151,13 +152,13 @@ func (pl *placer) lossesOf(ctx context.Context, p plan.Plan, s *runstate.State) 
 
 // reloadCommand formats the command that exports keys again. It covers only the first key if --keys
 // cannot be used: the source is a pipe, or a key contains ".." or a comma.
-func reloadCommand(req *request.Request, keys []string) string {
+func reloadCommand(req *request.Request, keys []string) shell.Words {
 	list := strings.Join(keys, ",")
 	hasSeparator := strings.Contains(list, "..") || strings.Count(list, ",") >= len(keys)
 	if req.Plan.Source.Capabilities().Piped || hasSeparator {
-		return req.Command("%s", advice.Job(req.Job).Overwrite(keys[0], req.Plan.CommitCheckpoints))
+		return req.OverwriteKeyCommand(req.Plan, keys[0], nil)
 	}
 
 	without, flags := advice.Overwriting(req.Plan.CommitCheckpoints)
-	return req.Command("run %s --keys=%s%s", req.Job(without...), health.KeyList, flags)
+	return req.RunCommand(without, "--keys="+health.KeyList+" %s", flags)
 }

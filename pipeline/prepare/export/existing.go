@@ -295,12 +295,12 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 	c.reportOther(r, why)
 
 	if isEarlierCopyInDoubt(req, r) {
-		return nil, outcome.Failf(outcome.NeedsIntervention, "",
+		return nil, outcome.Failf(outcome.NeedsIntervention, nil,
 			"--again was not started, because the receiver may have the files of run %s; decide about that run first", r.Run).
 			Because(cause.EarlierInDoubt)
 	}
 	if repeats {
-		return nil, outcome.Failf(outcome.Usage, "",
+		return nil, outcome.Failf(outcome.Usage, nil,
 			"interrupted run %s exported the same source files to the same destination with a different job configuration; "+
 				"no new export was started, because it would duplicate their rows. To export them anyway, use --again %d",
 			r.Run, req.Again+1).Because(cause.OtherSettings)
@@ -322,7 +322,7 @@ func (c *command) reportOther(r outcome.Result, why string) {
 	case r.Code == outcome.BadData && r.Outcome == runstate.Aborted && c.req.Compare(r.State().Begun).Plan.Source.ByRanges:
 		c.leaveToStatus(r, "its source still has a bad row")
 	case abortedOnPurpose:
-		r.Failed(outcome.Failf(outcome.Unavailable, "", "the run was interrupted, and then aborted (%s)", why).
+		r.Failed(outcome.Failf(outcome.Unavailable, nil, "the run was interrupted, and then aborted (%s)", why).
 			Because(cause.Aborted))
 		c.leaveToStatus(r, why)
 	case r.Code != outcome.Done || completedNow:

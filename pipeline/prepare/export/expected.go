@@ -62,7 +62,7 @@ func (exporter *Exporter) CompareTables(ctx context.Context, spec plan.Plan, aga
 		})
 	})
 	if errors.Is(err, errNothingExported) {
-		err = outcome.Failf(outcome.NeedsIntervention, "",
+		err = outcome.Failf(outcome.NeedsIntervention, nil,
 			"job %s has no position at its destinations; check its settings, or run it first",
 			spec.Name).Because(cause.LacksPosition)
 	}
@@ -81,7 +81,7 @@ func finishedPosition(ctx context.Context, j *position.Job) (position.Start, err
 
 	presence, err := j.Ledger.Presence(ctx, from.Previous)
 	if err == nil && presence.Interrupted {
-		err = outcome.Failf(outcome.Incomplete, j.Command("run %s", j.Job()),
+		err = outcome.Failf(outcome.Incomplete, j.RunCommand(nil, ""),
 			"run %s has not finished, so the tables cannot be compared; wait for it, or run the job if it has stopped", from.Previous.Begun.Export()).
 			Because(cause.EarlierRun)
 	}
@@ -95,7 +95,7 @@ func (d draft) compareTables(ctx context.Context, j *position.Job, from position
 	j.Exceptions.Postponed = map[string]request.Postponed{}
 	for _, t := range j.StaleTables(from.At.Tables) {
 		if t.State == outcome.Postponed {
-			err := outcome.Failf(outcome.NeedsIntervention, "", "table %s is %s", t.Table, t.Status()).
+			err := outcome.Failf(outcome.NeedsIntervention, nil, "table %s is %s", t.Table, t.Status()).
 				Because(cause.StaleTable)
 			j.Exceptions.Postponed[t.Table] = request.Postponed{Err: err}
 		}

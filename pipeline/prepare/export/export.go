@@ -87,7 +87,7 @@ func (c *command) run(ctx context.Context, key string, again int, first func(con
 		return []outcome.Result{outcome.FailedExport(spec.Name, key, err)}
 	}
 	defer func() { source.Close(c.req.Source) }() // the loop may replace c.req
-	c.WarnList("openpgp_key", c.req.KeyWarnings)
+	c.Warn(c.req.KeyWarnings...)
 
 	last := c.loop(ctx, first(ctx))
 	if last.result != nil && last.result.Code == outcome.Done {

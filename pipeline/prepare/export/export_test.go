@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -31,8 +32,8 @@ func TestEarlierPartsAreReported(t *testing.T) {
 	if r := c.includeEarlierParts(resultOf("last", runstate.Done, nil)); r.Rows != 4 || len(c.others) > 0 {
 		t.Errorf("after a success: %d rows, and the other results %v", r.Rows, c.others)
 	}
-	r := c.includeEarlierParts(resultOf("last", runstate.Aborted, outcome.Failf(outcome.BadData, "next", "bad row").Because(cause.InvalidData)))
-	if r.Code != outcome.BadData || r.Next != "next" || !strings.Contains(r.Error, "Earlier ranges are committed, up to id <= 7") {
+	r := c.includeEarlierParts(resultOf("last", runstate.Aborted, outcome.Failf(outcome.BadData, shell.Format("next"), "bad row").Because(cause.InvalidData)))
+	if r.Code != outcome.BadData || r.Next.String() != "next" || !strings.Contains(r.Error, "Earlier ranges are committed, up to id <= 7") {
 		t.Errorf("after a failure: %+v", r)
 	}
 	if len(c.others) != 1 || c.others[0].Run != "first" {

@@ -24,8 +24,8 @@ func (c *command) addFindings(ctx context.Context, r *outcome.Result) {
 	why, _ := errors.AsType[cause.Cause](r.Err())
 	if why == cause.LostRows && req.Key != "" && r.Run == "" {
 		remedy := "Run the job with that key for the commands that repair this"
-		if r.Next != "" {
-			remedy = "Export it again with `" + r.Next + "`"
+		if r.Next != nil {
+			remedy = "Export it again with `" + r.Next.String() + "`"
 		}
 		r.Findings = append(r.Findings, lostKeysFinding(remedy, req.Key))
 	}

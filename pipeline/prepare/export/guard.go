@@ -120,7 +120,7 @@ func (req guard) finishLast(ctx context.Context, pl *placer) (_ *runstate.State,
 
 	presence, err := pl.ledger.Presence(ctx, mark.State())
 	if err != nil {
-		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+		return nil, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
 	}
 	s := mark.State()
 	if !presence.Interrupted || len(presence.Losses) > 0 || pl.readOnly {
@@ -208,7 +208,7 @@ func (req guard) reserve(ctx context.Context, o *opened, _ position.Tracker) (*p
 
 	slot, follows := position.SlotAfter(tail)
 	if follows != "" && follows != o.Follows {
-		return nil, outcome.Fail(outcome.Locked, "", stage.Overtaken(o.root.plans[0].To, follows)).
+		return nil, outcome.Fail(outcome.Locked, nil, stage.Overtaken(o.root.plans[0].To, follows)).
 			Because(cause.LostRace)
 	}
 	o.Sequence, o.Slot, o.Follows = key.Name, slot, follows
@@ -271,7 +271,7 @@ func (exporter *Exporter) foreseeRefusal(ctx context.Context, described *request
 		return standingOf(r.State(), true), nil
 	}
 	if ctx.Err() != nil { // comparing large files may take longer than a lookup is given
-		return nil, outcome.Fail(outcome.Unavailable, "", ctx.Err()).Because(cause.Records)
+		return nil, outcome.Fail(outcome.Unavailable, nil, ctx.Err()).Because(cause.Records)
 	}
 	return nil, err
 }

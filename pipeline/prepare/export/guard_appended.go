@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
@@ -60,11 +61,11 @@ func (req guard) refuseAppended(found []history.Contents, known []*runstate.Stat
 
 	offers := req.offerOverwrite(found, known)
 	if _, toTables := req.Plan.Records(); !toTables {
-		command := req.OverwriteCommand(req.Plan, nil, "--owns "+appended[len(appended)-1])
+		command := req.OverwriteCommand(req.Plan, nil, shell.Format("--owns %s", appended[len(appended)-1]))
 		offers = fmt.Sprintf("\n  to replace only the latest, which deletes its files: `%s`%s", command, offers)
 	}
 
-	return outcome.Failf(outcome.Usage, "", "%s has several appended exports (runs %s), and --overwrite deletes those only if you name them. "+
+	return outcome.Failf(outcome.Usage, nil, "%s has several appended exports (runs %s), and --overwrite deletes those only if you name them. "+
 		"Nothing was changed. Choose what to do:%s", found[first].Sink.To, outcome.Abbreviate(appended), offers).
 		Because(cause.ExistingRows)
 }

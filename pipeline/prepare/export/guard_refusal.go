@@ -57,7 +57,7 @@ func (req guard) refuseUnfinished(b *runstate.Begun) error {
 
 // occupied returns a refusal with its offers.
 func occupied(problem, offers string) error {
-	return outcome.Failf(outcome.Usage, "", "%s. Nothing was written, because rows could be duplicated. Choose what to do:%s", problem, offers).
+	return outcome.Failf(outcome.Usage, nil, "%s. Nothing was written, because rows could be duplicated. Choose what to do:%s", problem, offers).
 		Because(cause.ExistingRows)
 }
 
@@ -103,10 +103,7 @@ func (req guard) offerOverwrite(found []history.Contents, known []*runstate.Stat
 	}
 
 	appended := req.appendedExports(found, known)
-	var claims []string
-	for _, id := range append(exportIDs(blocking), appended...) {
-		claims = append(claims, "--owns "+id)
-	}
+	claims := shell.Each("--owns %s", append(exportIDs(blocking), appended...))
 
 	var deleted []string
 	if p.AppendsRows() || p.Overwrite && anyTableSink(p, plan.Sink.ReplacesAll) {
@@ -120,7 +117,7 @@ func (req guard) offerOverwrite(found []history.Contents, known []*runstate.Stat
 	if len(appended) > 0 {
 		deleted[len(deleted)-1] += fmt.Sprintf(" (%d exports)", len(appended))
 	}
-	return fmt.Sprintf("\n  to replace, which deletes %s: `%s`", strings.Join(deleted, " and "), req.OverwriteCommand(p, nil, claims...))
+	return fmt.Sprintf("\n  to replace, which deletes %s: `%s`", strings.Join(deleted, " and "), req.OverwriteCommand(p, nil, claims))
 }
 
 // offerTracked takes the place of offerOverwrite for a table whose latest export has a key or a position.
@@ -135,7 +132,7 @@ func (req guard) offerTracked(m *publish.Manifest) string {
 	if len(req.Plan.RowSinks()) > 1 || req.Plan.CommitCheckpoints {
 		return offer
 	}
-	return fmt.Sprintf("%s\n  to replace the table, which %s: `%s`", offer, effect, req.Command("run %s --mode replace", req.Job("sinks.0.mode")))
+	return fmt.Sprintf("%s\n  to replace the table, which %s: `%s`", offer, effect, req.RunCommand([]string{"sinks.0.mode"}, "--mode replace"))
 }
 
 // nameTables names the tables whose rows an overwrite would delete.
@@ -172,7 +169,7 @@ func (req guard) offerNewFiles(known []*runstate.State) string {
 	if !onlyAdded || !continues {
 		return ""
 	}
-	return fmt.Sprintf("\n  to export only new files, from now on: `%s`", req.Command("run %s --incremental files", req.Job()))
+	return fmt.Sprintf("\n  to export only new files, from now on: `%s`", req.RunCommand(nil, "--incremental files"))
 }
 
 // byVersion identifies a file as an incremental job does if it has no digest of it.
@@ -220,7 +217,7 @@ func (req guard) offerKey(found []history.Contents) string {
 		return ""
 	}
 
-	command := req.Command("run %s --key %s", req.Job(), shell.Quote(path.Base(files[0].Path)))
+	command := req.RunCommand(nil, "--key %s", path.Base(files[0].Path))
 	return fmt.Sprintf("\n  to add this file once, if its rows are new: `%s`", command)
 }
 
@@ -230,14 +227,14 @@ func offerAppend(req *request.Request) string {
 		return "\n  to keep both: choose another directory"
 	}
 
-	flags := " --mode append"
+	flags := shell.Format("--mode append")
 	without := []string{"on_existing", "sinks.0.mode"}
 	if len(req.Plan.RowSinks()) > 1 {
-		flags = " --set on_existing=add"
+		flags = shell.Format("--set on_existing=add")
 		without = without[:1]
 	}
 	if req.Key != "" {
-		flags = " --key " + shell.Quote(req.Key) + flags
+		flags = shell.Format("--key %s %s", req.Key, flags)
 	}
-	return fmt.Sprintf("\n  to add the rows anyway, which duplicates any that are already there: `%s`", req.Command("run %s%s", req.Job(without...), flags))
+	return fmt.Sprintf("\n  to add the rows anyway, which duplicates any that are already there: `%s`", req.RunCommand(without, "%s", flags))
 }

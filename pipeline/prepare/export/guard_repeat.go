@@ -107,7 +107,7 @@ func (req guard) isAbandoned(ctx context.Context, exporter *Exporter, s *runstat
 
 	tail, err := ledger.KeylessKey(req.Plan).Tail(ctx)
 	if err != nil {
-		return false, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+		return false, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
 	}
 	return tail.Closed || tail.Mark != nil && tail.Mark.State().Begun.Export() != b.Export(), nil
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
@@ -40,7 +39,7 @@ func (exporter *Exporter) checkKeyAfterKeyless(ctx context.Context, req *request
 		if p.Overwrite && slices.Contains(p.Owns, string(b.Export())) {
 			return nil
 		}
-		command := req.Command("%s --owns %s", advice.Job(req.Job).Overwrite(req.Key, p.CommitCheckpoints), shell.Quote(string(b.Export())))
+		command := req.OverwriteKeyCommand(p, req.Key, shell.Format("--owns %s", b.Export()))
 		offers = fmt.Sprintf("\n  to replace, which deletes that export's files: `%s`", command)
 	}
 	problem := fmt.Sprintf("%s already has an export of this source without a key (run %s)", to, b.Export())
@@ -64,7 +63,7 @@ func (exporter *Exporter) findKeyless(ctx context.Context, req *request.Request,
 	s := mark.State()
 	presence, err := ledger.Presence(ctx, s)
 	if err != nil {
-		return nil, "", outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+		return nil, "", outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
 	}
 	if presence.Interrupted && len(presence.Losses) == 0 { // its rows are about to appear
 		return s.Begun, ledger.Plans[0].To, nil

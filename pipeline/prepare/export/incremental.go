@@ -73,7 +73,7 @@ func checkBookmarkKept(req *request.Request, runs []runstore.Entry) error {
 	}
 	for _, r := range runs {
 		if b := r.Begun(); r.Committed() && b.Position != nil && req.SharesSink(b) {
-			return outcome.Failf(outcome.Usage, "", "this job has a bookmark, so without it the command would repeat the rows of run %s; add %s, or use another name",
+			return outcome.Failf(outcome.Usage, nil, "this job has a bookmark, so without it the command would repeat the rows of run %s; add %s, or use another name",
 				b.Run, advice.Value("incremental", "bookmark")).Because(cause.OtherCursor)
 		}
 	}

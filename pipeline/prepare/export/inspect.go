@@ -44,7 +44,7 @@ func (exporter *Exporter) withDraft(ctx context.Context, spec plan.Plan, key str
 func (exporter *Exporter) ReportPosition(ctx context.Context, spec plan.Plan, again int) (position.Report, error) {
 	report := position.Report{Job: spec.Name}
 	if spec.Incremental == nil {
-		return report, outcome.Failf(outcome.Usage, exporter.Command("history %s", exporter.Job()),
+		return report, outcome.Failf(outcome.Usage, exporter.Command("history %s", exporter.Given.Words()),
 			"job %s is not incremental, so it has no position",
 			spec.Name).Because(cause.WrongJobKind)
 	}
@@ -213,7 +213,7 @@ func (d draft) checkKeyFree(ctx context.Context, t *table) error {
 			taken = &publish.KeyTakenError{Run: mark.Run}
 		}
 		if taken != nil {
-			return outcome.Failf(outcome.Usage, "", "key %q at %s belongs to run %s of another job, so the rows would be duplicated; use another key, or leave the table out with --exclude-tables",
+			return outcome.Failf(outcome.Usage, nil, "key %q at %s belongs to run %s of another job, so the rows would be duplicated; use another key, or leave the table out with --exclude-tables",
 				t.Key, s.To, taken.Run).Because(cause.ForeignExport)
 		}
 	}

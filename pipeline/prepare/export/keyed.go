@@ -98,7 +98,7 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 	defer ledger.Release()
 	switch {
 	case err != nil && outcome.KeyFailure(err) == nil:
-		return false, outcome.Fail(outcome.CodeOf(err), "", err).Because(cause.Records)
+		return false, outcome.Fail(outcome.CodeOf(err), nil, err).Because(cause.Records)
 	case mark != nil && c.readOnly:
 		return false, nil // the caller looks at the commit record
 	case mark != nil:
@@ -194,7 +194,7 @@ func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool)
 		hint := outcome.RedoHint(r.State().Begun)
 		remedy := strings.ToUpper(hint[:1]) + hint[1:]
 		if outcome.OverwriteRedoes(r.State().Begun) {
-			remedy = "To export them, run `" + overwriteCommand(req.Request) + "`"
+			remedy = "To export them, run `" + overwriteCommand(req.Request).String() + "`"
 		}
 		r.Findings = append(r.Findings, health.Finding{Kind: health.ChangedSource, Keys: []string{req.Key}, Count: 1, Cause: changed,
 			Remedy: remedy, Evidence: req.Found.Digest})
@@ -204,7 +204,7 @@ func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool)
 		changed += "; use --overwrite to replace the export"
 	}
 	if req.Plan.FailOnSourceChange {
-		r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "%s", changed).Because(cause.ChangedSource))
+		r.Failed(outcome.Failf(outcome.NeedsIntervention, nil, "%s", changed).Because(cause.ChangedSource))
 	} else if !lacksRows {
 		r.Warn(message.Warnf("changed_source", "%s", changed))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
@@ -195,11 +196,11 @@ func (req keyless) losses(ctx context.Context, exporter *Exporter, readOnly bool
 	case replaced && !reloads:
 		// A loss would not make the job export again, so the doubt need not stop it.
 	case replaced && !readOnly:
-		return nil, outcome.Failf(outcome.Unavailable, "",
+		return nil, outcome.Failf(outcome.Unavailable, nil,
 			"cannot determine whether the output of run %s still exists: %w; if the destination was replaced on purpose, use --again %d",
 			b.Run, err, req.Again+1).Because(cause.Records)
 	case err != nil:
-		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+		return nil, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
 	}
 
 	ledger, err := exporter.OpenLedger(ctx, req.Plan.Of(b.Export()).RowSinks(), readOnly)
@@ -211,17 +212,17 @@ func (req keyless) losses(ctx context.Context, exporter *Exporter, readOnly bool
 }
 
 // repetition returns the command that exports the source again, and a clause that says what it does.
-func (req keyless) repetition(again int) (command, effect string) {
+func (req keyless) repetition(again int) (command shell.Words, effect string) {
 	overwritesTables := isGuarded(req.Request) && guard(req).canOverwrite()
 	if req.Plan.AppendsRows() && !overwritesTables || req.Again > 0 {
-		return req.Command("run %s --again %d", req.Job(), again), "exports it again, and duplicates the rows that remain"
+		return req.RunCommand(nil, "--again %s", again), "exports it again, and duplicates the rows that remain"
 	}
 
 	effect = "exports it again, and deletes what remains of it"
 	if req.Plan.AppendsRows() {
 		effect = "exports it again, and deletes all other rows of the table"
 	}
-	return req.OverwriteCommand(req.Plan, nil), effect
+	return req.OverwriteCommand(req.Plan, nil, nil), effect
 }
 
 // compare reports in r what the command has not exported because it has only finished an earlier
@@ -230,7 +231,7 @@ func (req keyless) compare(_ context.Context, _ *Exporter, r *outcome.Result) {
 	src := req.Plan.Source
 	switch {
 	case src.Capabilities().Piped:
-		r.Failed(outcome.Failf(outcome.NeedsIntervention, "",
+		r.Failed(outcome.Failf(outcome.NeedsIntervention, nil,
 			"finished the interrupted run %s and did not read the piped input; if that is new data, run the command again. Use --key to make retries unambiguous",
 			r.Run).Because(cause.UnreadPipe))
 	case !src.Traits().Fingerprinted && isGuarded(req.Request) && !req.Plan.Overwrite:

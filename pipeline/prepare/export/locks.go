@@ -37,6 +37,6 @@ func (c *command) pauseForLocks(ctx context.Context, failure error) error {
 	}
 
 	// Monitoring ignores outcome.Locked, but must see a job whose timeout ends every wait.
-	return outcome.Failf(outcome.Unavailable, "", "stopped while waiting for a lock: %w\nIf that recurs, allow the command more time or lower %s",
+	return outcome.Failf(outcome.Unavailable, nil, "stopped while waiting for a lock: %w\nIf that recurs, allow the command more time or lower %s",
 		failure, advice.Key("postpone_after")).Because(cause.StillLocked)
 }

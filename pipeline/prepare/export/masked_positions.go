@@ -19,7 +19,7 @@ func checkMaskedPositions(t *table) error {
 
 	for _, column := range columns {
 		if t.Plan.RecordsExpose(column) {
-			return outcome.Failf(outcome.Usage, "", "the column %s is masked, but the commit records beside the files would have its values as the job's position; "+
+			return outcome.Failf(outcome.Usage, nil, "the column %s is masked, but the commit records beside the files would have its values as the job's position; "+
 				"keep those records where the readers of the files cannot see them, as with %s", column, advice.Flags("--set sinks.0.metadata_to=records/")).Because(cause.ExposedPosition)
 		}
 	}

@@ -57,7 +57,7 @@ func (exporter *Exporter) followMoves(ctx context.Context, p plan.Plan, key stri
 		then := former.Plan.ForKey(key)
 		committed, err := exporter.hasKey(ctx, then, key, again)
 		if err != nil {
-			return p, outcome.Failf(outcome.CodeOf(err), "", "look for the key at a former path: %w. If the keys of the former paths no longer matter, delete %s",
+			return p, outcome.Failf(outcome.CodeOf(err), nil, "look for the key at a former path: %w. If the keys of the former paths no longer matter, delete %s",
 				err, strings.Join(former.Notes, " and ")).Because(cause.Records)
 		}
 		if committed {
@@ -134,12 +134,11 @@ func startOverFlags(p plan.Plan) string {
 }
 
 // carryOverCommand formats the command that carries over the records of a former path.
-func (exporter *Exporter) carryOverCommand(former plan.Sink, key string) string {
-	job := exporter.Job()
+func (exporter *Exporter) carryOverCommand(former plan.Sink, key string) shell.Words {
 	if key != "" { // a job that uses {key} cannot be read without one
-		job += " --key=" + shell.Quote(key)
+		return exporter.PositionCommand("--key=%s --records %s --yes", key, former.To)
 	}
-	return exporter.Command("position %s --records %s --yes", job, shell.Quote(former.To))
+	return exporter.PositionCommand("--records %s --yes", former.To)
 }
 
 // recordPaths stores the paths of a job whose request has succeeded, so that a later run can detect

@@ -76,7 +76,7 @@ func (o *opened) openSinksOf(ctx context.Context, t *openTable) (err error) {
 
 		folders, err := p.PartitionPattern(s)
 		if err != nil {
-			return outcome.Fail(outcome.Usage, "", err).Because(cause.InvalidPartitions)
+			return outcome.Fail(outcome.Usage, nil, err).Because(cause.InvalidPartitions)
 		}
 		t.ids = append(t.ids, runstate.SinkID{To: s.To, Identity: sink.Identity(), Rejects: s.Rejects, Folders: folders})
 	}
@@ -95,7 +95,7 @@ func (o *opened) openSinksOf(ctx context.Context, t *openTable) (err error) {
 		}
 		for _, identity := range []string{id.Identity, id.Manifests} {
 			if other, twice := addresses[stage.FolderOf(identity)]; twice && identity != "" {
-				return outcome.Failf(outcome.Usage, "", "two sinks resolve to the same directory: %s, %s", id.To, other).
+				return outcome.Failf(outcome.Usage, nil, "two sinks resolve to the same directory: %s, %s", id.To, other).
 					Because(cause.SameDestination)
 			}
 			addresses[stage.FolderOf(identity)] = id.To

@@ -2,9 +2,7 @@ package export
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -253,10 +251,10 @@ func (o overlapSearch) remedy(found []overlap) (_ advice.Text, overwrites bool) 
 		return advice.Textf("Appended rows cannot be overwritten, so delete the duplicates at the destination. %s", avoid), false
 	}
 
-	var claims strings.Builder
+	var claims shell.Words
 	for _, x := range found {
 		if x.replaceable && x.key == "" {
-			fmt.Fprintf(&claims, " --owns %s", shell.Quote(string(x.run)))
+			claims = claims.With("--owns %s", x.run)
 		}
 	}
 
@@ -264,19 +262,19 @@ func (o overlapSearch) remedy(found []overlap) (_ advice.Text, overwrites bool) 
 	first := found[0]
 	canOverwrite := req.Key == "" || req.Plan.OnlyScopedTables()
 	switch {
-	case claims.Len() > 0 && canOverwrite:
+	case len(claims) > 0 && canOverwrite:
 		without, flags := advice.Overwriting(req.Plan.CommitCheckpoints)
 		if req.Key != "" {
-			flags = " --key " + shell.Quote(req.Key) + flags
+			flags = shell.Format("--key %s %s", req.Key, flags)
 		}
 		if req.Key == "" { // appended exports are deleted only by name, and the new run is one of them
-			fmt.Fprintf(&claims, " --owns %s", req.Run)
+			claims = claims.With("--owns %s", req.Run)
 		}
-		command := req.Command("run %s%s%s", req.Job(without...), flags, claims.String())
-		return advice.Textf("If this export is meant to replace it, run `%s`, which deletes the earlier output. %s", advice.Verbatim(command), avoid), true
+		command := req.RunCommand(without, "%s %s", flags, claims)
+		return advice.Textf("If this export is meant to replace it, run `%s`, which deletes the earlier output. %s", advice.Verbatim(command.String()), avoid), true
 	case first.replaceable && first.key != "" && first.key != req.Key && o.Store.Entry(first.job, first.run).Committed():
-		command := req.Command("forget %s --key %s", shell.Quote(first.job), shell.Quote(first.key))
-		return advice.Textf("If this export is meant to replace it, delete the earlier output with `%s`. %s", advice.Verbatim(command), avoid), false
+		command := req.Command("forget %s --key %s", first.job, first.key)
+		return advice.Textf("If this export is meant to replace it, delete the earlier output with `%s`. %s", advice.Verbatim(command.String()), avoid), false
 	}
 	return avoid, false
 }

@@ -188,7 +188,7 @@ func (pl *placer) planOverwrite(ctx context.Context) error {
 		return err
 	}
 	if len(pl.Supersedes) == 0 && !slices.Contains(req.Plan.Owns, string(taken.Run)) {
-		return outcome.Failf(outcome.Usage, "", "key %q belongs to run %s, which may still commit at a destination that has been removed or recreated since. "+
+		return outcome.Failf(outcome.Usage, nil, "key %q belongs to run %s, which may still commit at a destination that has been removed or recreated since. "+
 			"Restore that destination or, if it is gone for good, run `%s --owns %s`", req.Key, taken.Run, overwriteCommand(req), taken.Run).
 			Because(cause.ForeignExport)
 	}
@@ -221,7 +221,7 @@ func foreignExport(key string, why advice.Text, runs ...runstate.Token) error {
 	for _, run := range runs {
 		flags += " --owns " + string(run)
 	}
-	return outcome.Failf(outcome.Usage, "",
+	return outcome.Failf(outcome.Usage, nil,
 		"cannot overwrite key %q: its export, run %s, %s. Use a different key to keep both; to delete and replace that export, add%s",
 		key, runs[0], why, flags).Because(cause.ForeignExport)
 }
@@ -273,12 +273,12 @@ func checkScopes(ctx context.Context, ledger *history.Ledger, old *runstate.Stat
 		case err != nil:
 			return outcome.DestinationFailure(now.To, err)
 		case has && was.Scoped():
-			return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: run %s wrote the rows of %s where %s, and %s (%s) would leave some of them. "+
+			return outcome.Failf(outcome.Usage, nil, "cannot overwrite key %q: run %s wrote the rows of %s where %s, and %s (%s) would leave some of them. "+
 				"Use the earlier condition or, to move the key, first overwrite it with that condition, a source without rows and --on-empty write",
 				old.Begun.Key, old.Begun.Export(), now.To, was.Records.Scope, advice.Key("replace_where"), now.Records.Scope).
 				Because(cause.Irreplaceable)
 		case has:
-			return outcome.Failf(outcome.Usage, "", "cannot overwrite key %q: run %s replaced all of %s, and %s (%s) would leave some of its rows. To replace only that part, use a new key",
+			return outcome.Failf(outcome.Usage, nil, "cannot overwrite key %q: run %s replaced all of %s, and %s (%s) would leave some of its rows. To replace only that part, use a new key",
 				old.Begun.Key, old.Begun.Export(), now.To, advice.Key("replace_where"), now.Records.Scope).
 				Because(cause.Irreplaceable)
 		}
@@ -293,11 +293,11 @@ func (o *opened) checkLinks(ctx context.Context) error {
 		for _, sink := range open {
 			err := sinks.CheckLinks(ctx, sink, old.Files[sink.Identity()])
 			if errors.Is(err, stage.ErrLinked) {
-				return outcome.Failf(outcome.Usage, "", "cannot overwrite run %s: %w", old.Run, err).
+				return outcome.Failf(outcome.Usage, nil, "cannot overwrite run %s: %w", old.Run, err).
 					Because(cause.Irreplaceable)
 			}
 			if err != nil {
-				return outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+				return outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
 			}
 		}
 	}

@@ -78,7 +78,7 @@ func (exporter *Exporter) stream(ctx context.Context, spec plan.Plan, key string
 
 		t.WarnAboutSource()
 		warnings, err := t.Input.Check(ctx, read.Ranges)
-		exporter.Runner.WarnList(message.OfSource, warnings)
+		exporter.Runner.Warn(warnings...)
 		if err == nil {
 			err = run.CheckRowCount(t.Plan, runstate.Chain{Rows: read.Rows, Filtered: read.Filtered}, false)
 		}

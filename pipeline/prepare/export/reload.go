@@ -32,7 +32,7 @@ func holdings(ctx context.Context, req *request.Request, ledger *history.Ledger,
 		case err != nil:
 			return nil, false, err
 		case whole == nil && part && s.Appends():
-			return nil, false, outcome.Failf(outcome.Usage, "",
+			return nil, false, outcome.Failf(outcome.Usage, nil,
 				"%s has only some checkpoints of key %q, which --overwrite cannot delete. %s",
 				s.To, req.Key, req.Plan.OverwriteRefusal()).Because(cause.Irreplaceable)
 		case whole == nil:
@@ -72,7 +72,7 @@ func (pl *placer) leaveOutFullSinks(ctx context.Context) error {
 
 	reloads := len(runs) > 0 && lacking
 	if !reloads && !p.OnlyScopedTables() {
-		return outcome.Failf(outcome.Usage, "", "%s", p.OverwriteRefusal()).
+		return outcome.Failf(outcome.Usage, nil, "%s", p.OverwriteRefusal()).
 			Because(cause.Irreplaceable)
 	}
 
@@ -128,7 +128,7 @@ func (d draft) leaveOutFullMembers(ctx context.Context, at placement) error {
 	}
 
 	if !reloads.Load() || len(tables.All) == 0 {
-		return outcome.Failf(outcome.Usage, "", "%s", tables.Left[0].Plan.OverwriteRefusal()).
+		return outcome.Failf(outcome.Usage, nil, "%s", tables.Left[0].Plan.OverwriteRefusal()).
 			Because(cause.Irreplaceable)
 	}
 	message.Warnf("kept_rows", "the appended tables that still have this key's rows are left as they are, so they and the others come from different snapshots").

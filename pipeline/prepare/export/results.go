@@ -47,7 +47,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	if r.Err() != nil && c.tables != nil {
 		r.Failed(c.tables.Advise(c.explainViews(r.Err())))
 	}
-	if r.Next == "" && c.needsOverwrite(r) {
+	if r.Next == nil && c.needsOverwrite(r) {
 		r.Next = overwriteCommand(req)
 	}
 
@@ -57,7 +57,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 
 	// Deleted output is normal if a catch-up's range of keys is longer than the retention.
 	if req.Plan.CatchUp && r.Reports(run.DeletedOutput) {
-		r.SetWarnings(nil)
+		r.Warnings = nil
 	}
 
 	// Monitoring tells jobs of one name apart by their sinks, so list those even without a run.
@@ -188,8 +188,8 @@ func (c *command) withEarlierParts(r outcome.Result) *outcome.Result {
 	r.Bytes += t.Bytes
 	r.Tables = outcome.SumTables(t.Tables, r.Tables)
 
-	newWarnings := slices.DeleteFunc(r.WarningMessages(), func(m message.Message) bool { return slices.ContainsFunc(t.WarningMessages(), m.Repeats) })
-	r.SetWarnings(slices.Concat(t.WarningMessages(), newWarnings))
+	newWarnings := slices.DeleteFunc(r.Warnings, func(m message.Message) bool { return slices.ContainsFunc(t.Warnings, m.Repeats) })
+	r.Warnings = slices.Concat(t.Warnings, newWarnings)
 
 	for _, earlier := range t.Changes {
 		i := slices.IndexFunc(r.Changes, func(o outcome.SinkChanges) bool { return o.To == earlier.To })

@@ -183,7 +183,7 @@ func (c *command) giveUp(last ending) ending {
 	if last.err != nil {
 		return ending{err: last.err}
 	}
-	return ending{err: outcome.Failf(outcome.Locked, "",
+	return ending{err: outcome.Failf(outcome.Locked, nil,
 		"another process committed to the same destination first; run the command again").
 		Because(cause.LostRace)}
 }

@@ -90,7 +90,7 @@ func rowSecurityOf(p plan.Plan, src source.Source) plan.RowSecurity {
 func checkEarlierPolicy(ctx context.Context, p plan.Plan, ledger *history.Ledger, previous *runstate.State) error {
 	all, err := ledger.Commits(ctx)
 	if err != nil {
-		return outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+		return outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
 	}
 	if previous != nil {
 		all[previous.Begun.Run] = previous
@@ -137,7 +137,7 @@ func newPolicyError(p plan.Plan, before runstate.Token) error {
 	} else if p.DeletesAbsentRows() || p.Overwrite {
 		verb = "delete"
 	}
-	return outcome.Failf(outcome.Usage, "", "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
+	return outcome.Failf(outcome.Usage, nil, "a row-level security policy now applies to the source, but none did in run %s, so this run would %s "+
 		"the rows that the policy hides; nothing was changed. Read as a role with BYPASSRLS, or add --accept-row-security to %[2]s those rows", before, verb).Because(cause.RowSecurity)
 }
 

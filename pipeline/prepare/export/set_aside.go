@@ -109,7 +109,7 @@ func (u unwanted) discard(ctx context.Context) (*outcome.Result, error) {
 // recordFailure records for status that the run's key is not exported, unless it is the request's own.
 func (u unwanted) recordFailure(r outcome.Result) {
 	if u.otherKey {
-		r.Failed(outcome.Failf(outcome.Unavailable, "", "the run was interrupted, and then discarded, because %s", u.why()).Because(cause.Aborted))
+		r.Failed(outcome.Failf(outcome.Unavailable, nil, "the run was interrupted, and then discarded, because %s", u.why()).Because(cause.Aborted))
 		attempts.Log{Store: u.c.Store}.Resumed([]outcome.Result{r})
 	}
 }
@@ -166,7 +166,7 @@ func (c *command) refusal(s *runstate.State, differences []string) error {
 	if c.req.Key != "" && s.Decision == runstate.Undecided {
 		code = outcome.Usage
 	}
-	return outcome.Failf(code, "", "%s is incomplete, and has a different job configuration (%s). %s, so nothing was exported.\n"+
+	return outcome.Failf(code, nil, "%s is incomplete, and has a different job configuration (%s). %s, so nothing was exported.\n"+
 		"To publish it as it was begun, %s `%s`. To discard what it has staged, run `%s` and repeat this command",
 		run.Describe(s.Begun), strings.Join(differences, ", "), obstacle, publish, c.Command("resume %s", id), c.Command("abandon %s", id)).
 		Because(cause.OtherSettings)

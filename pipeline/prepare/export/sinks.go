@@ -147,7 +147,7 @@ func checkSchema(ctx context.Context, t *openTable) error {
 // tableFailure is outcome.DestinationFailure for a table, whose lock is no outage of its server.
 func tableFailure(to string, err error) error {
 	if errors.Is(err, stage.ErrBusy) {
-		return outcome.Failf(outcome.Locked, "", "destination %s: %w", to, err).Because(cause.DestinationLocked)
+		return outcome.Failf(outcome.Locked, nil, "destination %s: %w", to, err).Because(cause.DestinationLocked)
 	}
 	return outcome.DestinationFailure(to, err)
 }
@@ -227,12 +227,12 @@ func (o *opened) checkLifecycle(t *openTable, s plan.Sink, l stage.Limits) error
 	previous := o.Previous
 	switch {
 	case l.Expiry > 0 && s.Numbered():
-		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so {part} could start again at 1; %s",
+		return outcome.Failf(outcome.Usage, nil, "destination %s deletes commit records after %s (%s), so {part} could start again at 1; %s",
 			s.To, days(l.Expiry), l.ExpiryBy, sinks.KeepRecords).Because(cause.ExpiringRecords)
 	case l.Expiry == 0 || t.Plan.Incremental == nil:
 		return nil
 	case l.Expiry < position.MinExpiry:
-		return outcome.Failf(outcome.Usage, "", "destination %s deletes commit records after %s (%s), so an incremental job would lose its position; allow at least %s, %s",
+		return outcome.Failf(outcome.Usage, nil, "destination %s deletes commit records after %s (%s), so an incremental job would lose its position; allow at least %s, %s",
 			s.To, days(l.Expiry), l.ExpiryBy, days(position.MinExpiry), sinks.KeepRecords).
 			Because(cause.ExpiringRecords)
 	case previous == nil || !strings.Contains(previous.Begun.Guarantee, sinks.RetriesWithin):
@@ -279,7 +279,7 @@ func checkDistinctSinks(b *runstate.Begun) error {
 		}
 
 		if conflicts {
-			return outcome.Failf(outcome.Usage, "",
+			return outcome.Failf(outcome.Usage, nil,
 				"%s and %s resolve to the same destination; choose another path, or exclude the table",
 				b.Sinks[other].To, id.To).Because(cause.SameDestination)
 		}
@@ -312,7 +312,7 @@ func (o *opened) checkLoadOrder(ctx context.Context) error {
 func (o *opened) checkQuarantined(ctx context.Context) error {
 	asides, err := o.Store.Asides(o.req.Plan.Name)
 	if err != nil {
-		return outcome.Fail(outcome.NeedsIntervention, "", err).Because(cause.Occupied)
+		return outcome.Fail(outcome.NeedsIntervention, nil, err).Because(cause.Occupied)
 	}
 
 	for _, a := range asides {
@@ -329,10 +329,10 @@ func (o *opened) checkQuarantined(ctx context.Context) error {
 
 		visible, err := sinks.VisibleIn(ctx, a.Run, o.openSinks(), o.outline().Sinks)
 		if err != nil {
-			return outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+			return outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
 		}
 		if len(visible) > 0 {
-			return outcome.Failf(outcome.NeedsIntervention, "", "run %s of this key was quarantined (%s), and %s still contains %s; delete those files and retry",
+			return outcome.Failf(outcome.NeedsIntervention, nil, "run %s of this key was quarantined (%s), and %s still contains %s; delete those files and retry",
 				a.Run, a.Why, visible[0].To, strings.Join(visible[0].Names, ", ")).Because(cause.Occupied)
 		}
 	}

@@ -139,7 +139,7 @@ func (c *command) standingOfKey(ctx context.Context) (*Standing, error) {
 	ledger, mark, err := c.lookUpKey(ctx, c.req, true)
 	defer ledger.Release()
 	if err != nil {
-		return nil, cmp.Or[error](outcome.KeyFailure(err), outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records))
+		return nil, cmp.Or[error](outcome.KeyFailure(err), outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records))
 	}
 	if mark == nil {
 		return nil, nil
@@ -157,10 +157,10 @@ func (c *command) standingOfKey(ctx context.Context) (*Standing, error) {
 
 	recorded, gone, err := c.Ending(ctx, here)
 	if err != nil {
-		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+		return nil, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
 	}
 	if recorded == runstate.Partial {
-		return nil, outcome.Failf(outcome.NeedsIntervention, "", outcome.PartialElsewhere, mark.Run, outcome.RedoHint(s.Begun)).
+		return nil, outcome.Failf(outcome.NeedsIntervention, nil, outcome.PartialElsewhere, mark.Run, outcome.RedoHint(s.Begun)).
 			Because(cause.Partial)
 	}
 	return standingOf(s, recorded == runstate.Done || gone), nil

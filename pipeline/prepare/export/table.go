@@ -151,7 +151,7 @@ func (r *resolved) split(ctx context.Context, t *table) (err error) {
 		return outcome.SourceFailure(err)
 	}
 	if err := r.Sinks.CheckWritable(t.Plan, head); err != nil {
-		return outcome.Fail(outcome.Usage, "", err).Because(cause.FormatColumns)
+		return outcome.Fail(outcome.Usage, nil, err).Because(cause.FormatColumns)
 	}
 	return nil
 }

@@ -19,27 +19,29 @@ import (
 // warn logs the likely mistakes in a run that is about to start.
 func (o *opened) warn(ctx context.Context) error {
 	req := o.req
-	req.WarnList("expression", req.Plan.Warnings())
+	req.Warn(req.Plan.Warnings()...)
 	own := sinkWarnings(slices.Concat(o.root.Open, o.root.manifests))
-	req.WarnList(message.OfDestination, own)
+	req.Warn(own...)
 	o.warnOfNewRisks()
 	o.warnOfSpoolSpace()
 
 	// In a job of many tables, log each table's warnings once, unless the job's own sinks had them.
-	var ofMembers []string
+	var ofMembers []message.Message
 	var plans []plan.Plan
 	for _, t := range o.members {
 		plans = append(plans, t.Plan)
 		for _, w := range t.Plan.Warnings() {
-			ofMembers = append(ofMembers, "table "+t.Name+": "+w)
+			ofMembers = append(ofMembers, w.OfTable(t.Name))
 		}
-		ofMembers = append(ofMembers, sinkWarnings(t.Open)...)
+		for _, w := range sinkWarnings(t.Open) {
+			ofMembers = append(ofMembers, w.AboutTables(t.Name))
+		}
 	}
-	for _, note := range slices.Compact(slices.Concat(o.Sinks.FormatWarnings(req.Plan), o.Sinks.FormatWarnings(plans...))) {
-		o.Log.Info(note)
+	for _, note := range slices.CompactFunc(slices.Concat(o.Sinks.FormatWarnings(req.Plan), o.Sinks.FormatWarnings(plans...)), message.Message.Repeats) {
+		o.Log.Info(note.String())
 	}
-	slices.Sort(ofMembers)
-	req.WarnList(message.OfDestination, slices.DeleteFunc(slices.Compact(ofMembers), func(w string) bool { return slices.Contains(own, w) }))
+	isOwn := func(w message.Message) bool { return slices.ContainsFunc(own, w.Repeats) }
+	req.Warn(slices.DeleteFunc(message.Distinct(ofMembers), isOwn)...)
 
 	// Compare the run with earlier exports. Both searches only read, and neither can fail.
 	runs, err := o.Store.WorkingSet(req.Plan.Name)
@@ -90,7 +92,7 @@ func (o *opened) keepsRows(s plan.Sink) bool {
 }
 
 // sinkWarnings collects the warnings of the given sinks, which may include nil.
-func sinkWarnings(open []*features.Sink) (warnings []string) {
+func sinkWarnings(open []*features.Sink) (warnings []message.Message) {
 	for _, sink := range open {
 		if sink != nil && sink.Warner != nil {
 			warnings = append(warnings, sink.Warner.Warnings()...)

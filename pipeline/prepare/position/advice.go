@@ -25,16 +25,20 @@ const ResyncEffect = "A new copy replaces the rows of a mirror; other destinatio
 
 // ResyncCommand formats the command that makes a change capture job copy the given tables again, or
 // all of its tables if none is given.
-func ResyncCommand(env *process.Env, tables ...string) string {
-	var flags string
-	for _, table := range tables {
-		flags += " --resync " + shell.Quote(tablename.Exact(table))
+func ResyncCommand(env *process.Env, tables ...string) shell.Words {
+	if len(tables) == 0 {
+		return env.RunCommand(nil, "--resync %s", plan.AllTables)
 	}
-	return env.Command("run %s%s", env.Job(), cmp.Or(flags, " --resync "+shell.Quote(plan.AllTables)))
+
+	var flags shell.Words
+	for _, table := range tables {
+		flags = flags.With("--resync %s", tablename.Exact(table))
+	}
+	return env.RunCommand(nil, "%s", flags)
 }
 
 // moveCommand formats the command that moves the whole job's position to a value of --move-to.
-func (j *Job) moveCommand(value string) string { return j.MoveCommand("", value) }
+func (j *Job) moveCommand(value string) shell.Words { return j.MoveCommand("", value) }
 
 // refuseToStart returns the failure for a job that has no position, although its destinations have
 // earlier exports that may be its own. The message lists the evidence, and the commands with which
@@ -70,11 +74,11 @@ func (s *search) refuseToStart(ctx context.Context, earlier earlierExports) erro
 	// uses, continuing from that export needs --records.
 	later := func(q history.Sequence) bool { return !q.Moved && q.Mark.Run > earlier.elsewhere }
 	if earlier.elsewhere != "" && !slices.ContainsFunc(earlier.sequences, later) {
-		text += fmt.Sprintf("\n  to continue, if a former destination still has the commit records: clinkctl position %s --move-to %s --records URL --yes",
-			j.Job(), earlier.elsewhere)
+		text += fmt.Sprintf("\n  to continue, if a former destination still has the commit records: %s",
+			j.PositionCommand("--move-to %s --records URL --yes", earlier.elsewhere))
 	}
 
-	return outcome.Failf(outcome.Usage, "", "%s%s%s%s", text, j.offers(ctx, earlier.sequences), s.offerToOverwrite(ctx), offerToStartOver(&j.Request)).
+	return outcome.Failf(outcome.Usage, nil, "%s%s%s%s", text, j.offers(ctx, earlier.sequences), s.offerToOverwrite(ctx), offerToStartOver(&j.Request)).
 		Because(cause.NoPosition)
 }
 
@@ -127,7 +131,7 @@ func (s *search) offerToOverwrite(ctx context.Context) string {
 	if err != nil || len(earlier.doubtful) > 0 || earlier.totalRows() == 0 || earlier.precedesStart(s.Plan) != "" {
 		return "" // the other offers remain
 	}
-	return fmt.Sprintf("\n  to export everything, and then delete the job's earlier output: `%s`", s.OverwriteCommand(s.Plan, nil))
+	return fmt.Sprintf("\n  to export everything, and then delete the job's earlier output: `%s`", s.OverwriteCommand(s.Plan, nil, nil))
 }
 
 // orOverwrite returns a further sentence for advice that moves a position, or "" if the job cannot
@@ -136,7 +140,7 @@ func (j *Job) orOverwrite() string {
 	if !j.Plan.CanOverwritePosition() || j.Again > 0 {
 		return ""
 	}
-	return fmt.Sprintf(". To export everything again, and then delete the job's earlier output, run `%s`", j.OverwriteCommand(j.Plan, nil))
+	return fmt.Sprintf(". To export everything again, and then delete the job's earlier output, run `%s`", j.OverwriteCommand(j.Plan, nil, nil))
 }
 
 // offerToContinue returns a line of advice with the command that moves the position to the commit

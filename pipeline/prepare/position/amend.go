@@ -85,7 +85,7 @@ func (a *amendment) changeFiles(ctx context.Context) (paths []string, _ error) {
 	for _, name := range slices.Concat(change.Skip, change.Redo) {
 		skipsRemainder := at.IsPartial(name) && len(change.Skip) > 0
 		if !a.isListed(name) && !skipsRemainder {
-			return nil, outcome.Failf(outcome.Usage, "", "%s is not a file of the source %s", name, a.Plan.Source.Path).
+			return nil, outcome.Failf(outcome.Usage, nil, "%s is not a file of the source %s", name, a.Plan.Source.Path).
 				Because(cause.InvalidPosition)
 		}
 	}
@@ -111,7 +111,7 @@ func (a *amendment) move(ctx context.Context) (at history.Position, err error) {
 	namesRun := parseErr == nil
 	wholeRun := namesRun && change.Tables == nil
 	if a.Plan.CapturesChanges() && !wholeRun {
-		return at, outcome.Failf(outcome.Usage, "",
+		return at, outcome.Failf(outcome.Usage, nil,
 			"a position in a log can only be taken over from a run, for all tables; to export rows again, run `%s`",
 			ResyncCommand(a.Env)).Because(cause.WrongJobKind)
 	}
@@ -165,7 +165,7 @@ func checkCursorValue(ctx context.Context, req *request.Request, value string) (
 
 	if req.Plan.Bookmarks() {
 		if err := plan.CheckBookmark(value); err != nil {
-			return "", outcome.Failf(outcome.Usage, "", "the bookmark %w", err).Because(cause.InvalidPosition)
+			return "", outcome.Failf(outcome.Usage, nil, "the bookmark %w", err).Because(cause.InvalidPosition)
 		}
 		return "", nil
 	}
@@ -206,8 +206,8 @@ func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at hi
 	}
 	b := mark.State().Begun
 	if b.Position == nil || b.Position.Cursor != cursorOf(a.Plan) {
-		return at, outcome.Failf(outcome.Usage, "", "run %s has no position of this kind; choose another run from `%s`, or a value",
-			export, a.Command("history %s", a.Env.Job())).Because(cause.InvalidPosition)
+		return at, outcome.Failf(outcome.Usage, nil, "run %s has no position of this kind; choose another run from `%s`, or a value",
+			export, a.Command("history %s", a.Env.Given.Words())).Because(cause.InvalidPosition)
 	}
 
 	if err := a.finishIfPresent(ctx, key, mark); err != nil {
@@ -215,7 +215,7 @@ func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at hi
 	}
 	at, _, err = a.positionFrom(ctx, key, mark.State())
 	if errors.Is(err, publish.ErrMarkMissing) {
-		return at, outcome.Failf(outcome.Usage, "",
+		return at, outcome.Failf(outcome.Usage, nil,
 			"the position of run %s is no longer known, because records that it needs were pruned or deleted; move to a later run, to %s or to a time",
 			export, plan.CurrentPosition).Because(cause.LostPosition)
 	}
@@ -269,7 +269,7 @@ func (j *Job) findCommit(ctx context.Context, export runstate.Token) (key publis
 		key, found = publish.KeyAt(links[0].Begun, j.Ledger.Reachable())
 	}
 	if !found {
-		return key, nil, outcome.Failf(outcome.Usage, "",
+		return key, nil, outcome.Failf(outcome.Usage, nil,
 			"the job's destinations have no commit record of run %s; if a former destination has it, name that with --records", export).
 			Because(cause.InvalidPosition)
 	}

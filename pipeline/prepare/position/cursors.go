@@ -176,7 +176,7 @@ func (c *cursor) advance(ctx context.Context) error {
 	}
 	windowed, ok := c.Source.(source.Windowed)
 	if !ok {
-		return outcome.Failf(outcome.Usage, "", "%s needs a database source", advice.Value("incremental", "cursor")).
+		return outcome.Failf(outcome.Usage, nil, "%s needs a database source", advice.Value("incremental", "cursor")).
 			Because(cause.UnsupportedMode)
 	}
 
@@ -246,7 +246,7 @@ func (j *Job) ListTables(ctx context.Context, tables *request.Tables, from Start
 		case at == nil:
 			return j.join(ctx, t)
 		case at.Cursor != column.Column:
-			return outcome.Failf(outcome.Usage, "",
+			return outcome.Failf(outcome.Usage, nil,
 				"it is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`%s",
 				at.Cursor, column.Column, t.MoveCommand(t.Name, "VALUE"), j.orOverwrite()).
 				Because(cause.OtherCursor)
@@ -324,7 +324,7 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 	if behind.run != ahead.run {
 		gap = ", which may leave " + behind.to + " without the earlier rows"
 	}
-	return outcome.Failf(outcome.Usage, "",
+	return outcome.Failf(outcome.Usage, nil,
 		"it has no position, but %s has earlier exports, such as run %s. To continue after their last cursor value%s, run `%s`. "+
 			"To export everything, which duplicates the rows that are there, run `%s`%s",
 		ahead.to, ahead.run, gap, t.MoveCommand(t.Name, ahead.value), t.MoveCommand(t.Name, plan.StartBeginning), j.orOverwrite()).
@@ -361,7 +361,7 @@ func CheckReturned(ctx context.Context, t *request.Table) (same bool, _ error) {
 			return true, nil
 		}
 	}
-	return false, outcome.Failf(outcome.NeedsIntervention, "",
+	return false, outcome.Failf(outcome.NeedsIntervention, nil,
 		"it was missing from the source in run %s, and is back with %s up to its position, %s <= %s, which may not be the exported ones. None of its rows were exported. "+
 			"To export all its rows, which duplicates those that a destination has unless they are upserted, run `%s`. To continue after the position, if it is the same table, run `%s`",
 		t.Record.Missing, outcome.Count(behind, "row", "rows"), at.Cursor, at.High, t.MoveCommand(t.Name, plan.StartBeginning), t.MoveCommand(t.Name, plan.CurrentPosition)).Because(cause.Returned)

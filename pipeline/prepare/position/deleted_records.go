@@ -71,7 +71,7 @@ func (j *Job) deletedRecordsError(ctx context.Context, at history.Position) erro
 // passUnrecorded assumes to be exported.
 func (s *search) remainingFiles(ctx context.Context) (history.Position, error) {
 	if !s.own.holdsPosition() {
-		return history.Position{}, outcome.Failf(outcome.Usage, "", "this job has no current position; use a run ID, %s, %s or a time",
+		return history.Position{}, outcome.Failf(outcome.Usage, nil, "this job has no current position; use a run ID, %s, %s or a time",
 			plan.StartBeginning, plan.StartNow).Because(cause.LacksPosition)
 	}
 

@@ -23,7 +23,7 @@ type downloader interface {
 	LockCopies(context.Context, plan.Plan) (io.Closer, error)
 	Fetch(context.Context, plan.Plan) (waiting bool, leftovers []health.Finding, err error)
 	Supersede(context.Context, plan.Plan) (kept []string, err error)
-	Release(context.Context, plan.Plan, func(runstate.SourceFile) (digest string, ok bool)) (warnings []string, err error)
+	Release(context.Context, plan.Plan, func(runstate.SourceFile) (digest string, ok bool)) (warnings []message.Message, err error)
 }
 
 // downloads is the Tracker for files that are downloaded first, and then exported from the copies.
@@ -87,7 +87,7 @@ func (t *downloads) release(ctx context.Context, j *Job, copies downloader, from
 		defer cancel()
 		lock, err := copies.LockCopies(limited, j.Plan)
 		if errors.Is(err, context.DeadlineExceeded) {
-			return outcome.Failf(outcome.Locked, "", "another process is exporting the files in %s; retry later, or use --wait",
+			return outcome.Failf(outcome.Locked, nil, "another process is exporting the files in %s; retry later, or use --wait",
 				j.Plan.Source.DownloadTo).Because(cause.JobLocked)
 		}
 		if err != nil {
@@ -105,7 +105,7 @@ func (t *downloads) release(ctx context.Context, j *Job, copies downloader, from
 		}
 		return digestOf(record), sameMetadata(f, record) && !from.At.IsPartial(f.Path)
 	})
-	j.WarnList(message.OfSource, warnings)
+	j.Warn(warnings...)
 	return err
 }
 

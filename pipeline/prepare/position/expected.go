@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -40,7 +41,7 @@ type Expected struct {
 	Pending   bool   // the next run has rows to export for the table
 	KeepsRows bool   // its destinations keep rows that the source no longer has
 
-	Warnings []string // from the source, as of columns that are not exported and so not compared
+	Warnings []message.Message // from the source, as of columns that are not exported and so not compared
 
 	// ReadPending switches the source to the rows that the next run will export, whose keys the
 	// comparison must skip. It may be nil.
@@ -52,7 +53,7 @@ type Expected struct {
 func (j *Job) CheckUnmoved(ctx context.Context, from Start) error {
 	tail, err := j.Ledger.Key(from.Sequence, j.Again).Tail(ctx)
 	if err == nil && tail.Mark != nil && tail.Mark.Run != from.Previous.Begun.Run {
-		return outcome.Failf(outcome.Locked, "", "run %s has changed the tables during the comparison; repeat it between two runs",
+		return outcome.Failf(outcome.Locked, nil, "run %s has changed the tables during the comparison; repeat it between two runs",
 			tail.Mark.Run).Because(cause.LostRace)
 	}
 	return err
@@ -130,18 +131,18 @@ func restrictToExported(ctx context.Context, e *Expected, previous *runstate.Sta
 // Repair returns the command that moves the tables back to their starting positions. It chains
 // several commands if those positions differ.
 func (CursorExpecter) Repair(j *Job, tables []*request.Table) string {
-	flags := map[string]string{} // the --for-table flags, by starting position
+	flags := map[string]shell.Words{} // the --for-table flags, by starting position
 	for _, t := range tables {
 		start := cmp.Or(t.Plan.Incremental.Start, plan.StartBeginning)
 		if t.Name == "" {
-			return j.moveCommand(start)
+			return j.moveCommand(start).String()
 		}
-		flags[start] += "--for-table " + shell.Quote(tablename.Exact(t.Name)) + " "
+		flags[start] = flags[start].With("--for-table %s", tablename.Exact(t.Name))
 	}
 
 	var commands []string
 	for _, start := range slices.Sorted(maps.Keys(flags)) {
-		commands = append(commands, j.AmendCommand(flags[start]+"--move-to", start))
+		commands = append(commands, j.PositionCommand("%s --move-to %s --yes", flags[start], start).String())
 	}
 	return strings.Join(commands, " && ")
 }

@@ -178,8 +178,8 @@ func (t *files) Advise(req *request.Request, err error) error {
 		code = outcome.NeedsIntervention
 		err = fmt.Errorf("an abandoned export published a part of this file, and the rest cannot be exported: %w", err)
 	}
-	return outcome.Failf(code, "", "%w\nCorrect the file, or leave its remaining rows out with `%s`",
-		err, req.AmendCommand("--skip-file", data.File)).Because(cause.InvalidData)
+	return outcome.Failf(code, nil, "%w\nCorrect the file, or leave its remaining rows out with `%s`",
+		err, req.SkipCommand(data.File)).Because(cause.InvalidData)
 }
 
 // sameMetadata reports whether two files have the same size, modification time and version.
@@ -223,14 +223,14 @@ func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile) (paths [
 // offers a remedy for each possible cause, but recommends none as the next command, because only
 // the user can tell a new delivery from a correction.
 func (j *Job) changedFilesError(changed []string) error {
-	deliver := j.Command("run %s --on-changed-file export", j.Job("on_changed_file"))
+	deliver := j.RunCommand([]string{"on_changed_file"}, "--on-changed-file export")
 	correct := "delete the files' earlier rows from the destinations yourself, and then run the command above once"
 	if _, tables := j.Plan.Records(); !tables {
 		correct = fmt.Sprintf("delete every row that was exported under these names, including earlier deliveries, and export the files again (starts with a dry run): `%s`",
-			j.AmendCommand("--redo-file", changed[:min(len(changed), 5)]...))
+			j.RedoCommand(changed[:min(len(changed), 5)]...))
 	}
 
-	return outcome.Failf(outcome.NeedsIntervention, "",
+	return outcome.Failf(outcome.NeedsIntervention, nil,
 		"source files changed after they were exported: %s. Nothing was exported. Choose by the cause:"+
 			"\n  for a new delivery under the same name, keep the earlier rows and append or upsert every row of the files: `%s`"+
 			"\n  for a correction, %s"+
@@ -271,9 +271,9 @@ func (j *Job) readRemainders(ctx context.Context, step *Step) error {
 	var paths []string
 	for _, f := range partial {
 		if !j.isListed(f.Path) {
-			return outcome.Failf(outcome.NeedsIntervention, "",
+			return outcome.Failf(outcome.NeedsIntervention, nil,
 				"an abandoned export published a part of %s, which is no longer in the source. "+
-					"Restore it, or leave its remaining rows out with `%s`", f.Path, j.AmendCommand("--skip-file", f.Path)).Because(cause.Partial)
+					"Restore it, or leave its remaining rows out with `%s`", f.Path, j.SkipCommand(f.Path)).Because(cause.Partial)
 		}
 		paths = append(paths, f.Path)
 	}
@@ -292,9 +292,9 @@ func (j *Job) readRemainders(ctx context.Context, step *Step) error {
 		for _, f := range partial {
 			rest, err := run.Remainder(ctx, src, splits, f)
 			if err != nil {
-				return nil, outcome.Failf(outcome.NeedsIntervention, "",
+				return nil, outcome.Failf(outcome.NeedsIntervention, nil,
 					"%w. Restore the file, replace its published rows with `%s`, or leave the rest out with `%s`",
-					err, j.AmendCommand("--redo-file", f.Path), j.AmendCommand("--skip-file", f.Path)).Because(cause.Partial)
+					err, j.RedoCommand(f.Path), j.SkipCommand(f.Path)).Because(cause.Partial)
 			}
 			remaining = append(remaining, rest...)
 		}
@@ -323,7 +323,7 @@ func (j *Job) filesBefore(ctx context.Context, start string) (history.Position, 
 		limit, err = time.Parse(time.DateOnly, start)
 	}
 	if err != nil && start != plan.StartNow {
-		return at, outcome.Failf(outcome.Usage, "",
+		return at, outcome.Failf(outcome.Usage, nil,
 			"invalid position %q: use a run ID, beginning, now, a date or a time such as 2026-12-24T00:00:00Z", start).
 			Because(cause.InvalidPosition)
 	}

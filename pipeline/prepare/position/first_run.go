@@ -215,7 +215,7 @@ func (s *search) keyedExport(ctx context.Context, r history.IndexedRun) (*runsta
 	}
 	export := tail.Mark.State()
 	if !export.Final() {
-		return nil, outcome.Failf(outcome.Incomplete, "", "key %q of this job is only partly published; run it again to finish it first", r.Key).
+		return nil, outcome.Failf(outcome.Incomplete, nil, "key %q of this job is only partly published; run it again to finish it first", r.Key).
 			Because(cause.EarlierRun)
 	}
 	if present, err := s.stillPresent(ctx, export); !present || err != nil {

@@ -37,7 +37,7 @@ func (j *Job) list(ctx context.Context) ([]source.File, error) {
 	if err != nil && !errors.Is(err, stage.ErrNoMatch) {
 		return nil, outcome.SourceFailure(err)
 	}
-	j.WarnList("skipped_files", sourcefiles.UnderscoreWarnings(search.Skipped))
+	j.Warn(sourcefiles.UnderscoreWarnings(search.Skipped)...)
 
 	j.others = search.Others
 	j.listed, j.byName = listed, map[string][]runstate.SourceFile{}
@@ -112,7 +112,7 @@ func (j *Job) readFiles(ctx context.Context, step *Step, paths []string) error {
 
 	for _, f := range step.Files() {
 		if !sameMetadata(f.SourceFile, step.To.Files[f.Path]) {
-			return outcome.Failf(outcome.Unavailable, "", "%s is still being written; retry later, or set %s to skip such files",
+			return outcome.Failf(outcome.Unavailable, nil, "%s is still being written; retry later, or set %s to skip such files",
 				f.Path, advice.Key("min_age")).Because(cause.GrowingFile)
 		}
 	}
@@ -141,7 +141,7 @@ func (j *Job) checkSourceExists(ctx context.Context, at history.Position) error 
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) {
-			return outcome.Failf(outcome.Unavailable, "",
+			return outcome.Failf(outcome.Unavailable, nil,
 				"the source directory %s, from which this job has exported, does not exist; mount it, or create it if it is meant to be empty", dir).
 				Because(cause.NoDirectory)
 		}

@@ -111,7 +111,7 @@ func (j *Job) moveMember(ctx context.Context, t *request.Table, earlier map[stri
 	at := &plan.TablePosition{Cursor: t.Plan.Source.Cursor.Column, Run: t.Run, High: cursorValue(to)}
 	if from != nil {
 		if from.Cursor != at.Cursor {
-			return outcome.Failf(outcome.Usage, "",
+			return outcome.Failf(outcome.Usage, nil,
 				"that position is a value of cursor %q, not of %q; set a value of the new one with `%s`",
 				from.Cursor, at.Cursor, t.MoveCommand(t.Name, "VALUE")).Because(cause.OtherCursor)
 		}

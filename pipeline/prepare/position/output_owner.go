@@ -115,8 +115,8 @@ func (j *Job) mayOwnRun(x *storedRun) bool {
 	return slices.ContainsFunc(x.manifests, func(m *publish.Manifest) bool { return m != nil && j.mayOwnManifest(m) })
 }
 
-// claimFlags returns the --owns flags that claim some runs, each after a space.
-func (j *Job) claimFlags(runs []*storedRun) (flags string) {
+// claimFlags returns the --owns flags that claim some runs.
+func (j *Job) claimFlags(runs []*storedRun) shell.Words {
 	var claims []string
 	for _, x := range runs {
 		// A run ID claims the least, but an incremental job has too many. The job's own name would also
@@ -127,10 +127,9 @@ func (j *Job) claimFlags(runs []*storedRun) (flags string) {
 		}
 		if !slices.Contains(claims, claim) {
 			claims = append(claims, claim)
-			flags += " --owns " + shell.Quote(claim)
 		}
 	}
-	return flags
+	return shell.Each("--owns %s", claims)
 }
 
 // unclaimedError returns the refusal of an overwrite beside runs that may or may not be the job's.
@@ -143,10 +142,10 @@ func (s *search) unclaimedError(runs []*storedRun) error {
 
 	keep := ""
 	if !s.own.holdsPosition() {
-		keep = "\n  to keep them, give this job a position of its own: `" + s.moveCommand(plan.StartBeginning) + "`"
+		keep = "\n  to keep them, give this job a position of its own: `" + s.moveCommand(plan.StartBeginning).String() + "`"
 	}
-	return outcome.Failf(outcome.Usage, "",
+	return outcome.Failf(outcome.Usage, nil,
 		"--overwrite may duplicate the rows of exports that it does not replace, such as run %s of job %s, which %s. Nothing was changed."+
 			"\n  to delete those exports too (a job's name claims all of its exports): `%s`%s",
-		first.Run, first.Name, why, s.OverwriteCommand(s.Plan, nil, s.claimFlags(runs)[1:]), keep).Because(cause.ForeignExport)
+		first.Run, first.Name, why, s.OverwriteCommand(s.Plan, nil, s.claimFlags(runs)), keep).Because(cause.ForeignExport)
 }

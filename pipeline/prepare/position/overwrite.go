@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -77,7 +78,7 @@ func (j *Job) startOverwrite(ctx context.Context) (*search, *earlierOutput, erro
 		return nil, nil, s.unclaimedError(earlier.doubtful)
 	}
 	if len(earlier.similar) > 0 {
-		message.Warnf("not_deleted", "--overwrite keeps exports that resemble the job's, but have another source or name; to replace them too, add%s",
+		message.Warnf("not_deleted", "--overwrite keeps exports that resemble the job's, but have another source or name; to replace them too, add %s",
 			s.claimFlags(earlier.similar)).Log(s.Log)
 	}
 
@@ -104,9 +105,9 @@ func (j *Job) startOverwrite(ctx context.Context) (*search, *earlierOutput, erro
 func (s *search) overwriteFrom(ctx context.Context, earlier *earlierOutput) (history.Position, error) {
 	start := s.Plan.Incremental.Start
 	if whole := earlier.precedesStart(s.Plan); whole != "" {
-		return history.Position{}, outcome.Failf(outcome.Usage, "",
+		return history.Position{}, outcome.Failf(outcome.Usage, nil,
 			"--overwrite would delete the export of run %s, but not export the rows before %s again. Nothing was changed. To export every row, run `%s`",
-			whole, advice.Key("start_from"), s.OverwriteCommand(s.Plan, []string{"start_from"}, "--start-from "+plan.StartBeginning)).
+			whole, advice.Key("start_from"), s.OverwriteCommand(s.Plan, []string{"start_from"}, shell.Format("--start-from %s", plan.StartBeginning))).
 			Because(cause.Irreplaceable)
 	}
 
@@ -175,7 +176,7 @@ func (j *Job) checkReplacement(step *Step, earlier *earlierOutput) error {
 	rows := earlier.rows()
 
 	if gone := j.goneFiles(step, earlier); len(gone) > 0 && !claimsItself(j.Plan) {
-		return outcome.Failf(outcome.Usage, "",
+		return outcome.Failf(outcome.Usage, nil,
 			"--overwrite would delete the rows of source files that are gone or cannot be exported now: %s. Nothing was changed. "+
 				"Restore the files or, to delete their rows, run `%s`", outcome.Abbreviate(gone), run.ClaimCommand(j.Env, j.Plan)).
 			Because(cause.GoneFile)

@@ -45,7 +45,7 @@ func (j *Job) reportPassedOver(at history.Position, others []string, empty map[s
 	if stale := j.staleEmptyFiles(at, empty); len(stale) > 0 {
 		remedy := "Have it sent again, or delete it"
 		if j.Plan.Source.DownloadTo == "" {
-			remedy += ". To accept it as empty, run `" + j.AmendCommand("--skip-file", stale[:min(len(stale), 100)]...) + "`"
+			remedy += ". To accept it as empty, run `" + j.SkipCommand(stale[:min(len(stale), 100)]...).String() + "`"
 		}
 		findings = append(findings, missingFiles(stale, "it has had zero bytes for more than a day", remedy))
 	}

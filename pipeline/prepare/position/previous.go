@@ -126,7 +126,7 @@ func (j *Job) lostRowsError(ctx context.Context, last *publish.Mark, loss histor
 	if err != nil {
 		return err
 	}
-	return outcome.Failf(outcome.NeedsIntervention, "", "%s%s%s", text, j.offers(ctx, sequences), offerToStartOver(&j.Request)).Because(cause.LostRows)
+	return outcome.Failf(outcome.NeedsIntervention, nil, "%s%s%s", text, j.offers(ctx, sequences), offerToStartOver(&j.Request)).Because(cause.LostRows)
 }
 
 // latestPresent returns the value of --move-to for the latest commit, up to last, that every
@@ -172,7 +172,7 @@ func (j *Job) latestPresent(ctx context.Context, last runstate.Token) (string, e
 // get the rows twice. Otherwise it warns that the job starts over.
 func (j *Job) checkStartOver(ctx context.Context) error {
 	if loss := j.Ledger.Unrecorded(j.Plan); loss.Action(history.Incremental) == history.Refuse {
-		return outcome.Failf(outcome.NeedsIntervention, "",
+		return outcome.Failf(outcome.NeedsIntervention, nil,
 			"this job has exported before, but the commit records of %s hold no position for it. Nothing was delivered. "+
 				"Restore the job's settings and its records, or choose a position:%s%s",
 			loss.Sink.To, offerToSkip(&j.Request, j.latestInState()), offerToStartOver(&j.Request)).Because(cause.LostPosition)
@@ -201,7 +201,7 @@ func (j *Job) checkDeliveries(last *runstate.Begun) error {
 		return nil
 	}
 
-	return outcome.Failf(outcome.NeedsIntervention, "",
+	return outcome.Failf(outcome.NeedsIntervention, nil,
 		"the commit records of %s lack run %s, as after a restore, so its rows would be delivered again. Nothing was delivered. "+
 			"Restore newer records, or choose a position:%s\n  to continue after run %s, which repeats the later deliveries: `%s`",
 		loss.Sink.To, known.Export(), offerToSkip(&j.Request, j.latestInState()), last.Export(), j.moveCommand(string(last.Export()))).Because(cause.LostPosition)

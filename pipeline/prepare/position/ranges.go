@@ -112,7 +112,7 @@ func (l *load) open(ctx context.Context, j *Job, step *Step, from Start) error {
 	ranged, ok := src.(rangeSource)
 	if !ok {
 		source.Close(src)
-		return outcome.Failf(outcome.Usage, "", "the %s source cannot be read in ranges; use %s",
+		return outcome.Failf(outcome.Usage, nil, "the %s source cannot be read in ranges; use %s",
 			p.Source.Connector, advice.Value("commit", "run")).Because(cause.UnsupportedMode)
 	}
 
@@ -134,7 +134,7 @@ func (l *load) open(ctx context.Context, j *Job, step *Step, from Start) error {
 	// Fail before the first commit if the load would fail even with all of these rows.
 	p.History = &step.History
 	if err := run.CheckRowCount(p, runstate.Chain{Rows: rows}, false); err != nil {
-		return outcome.Fail(outcome.BadData, "", err).Because(cause.InvalidData)
+		return outcome.Fail(outcome.BadData, nil, err).Because(cause.InvalidData)
 	}
 	return nil
 }

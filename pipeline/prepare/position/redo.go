@@ -3,10 +3,10 @@ package position
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -57,7 +57,7 @@ func (a *amendment) redo(ctx context.Context, at history.Position, paths []strin
 	}
 
 	if missing := slices.DeleteFunc(slices.Clone(paths), a.isListed); len(missing) > 0 {
-		return nil, outcome.Failf(outcome.NeedsIntervention, "",
+		return nil, outcome.Failf(outcome.NeedsIntervention, nil,
 			"the output to replace also has the rows of files that are no longer in the source: %s. Restore them and repeat the command",
 			outcome.Abbreviate(missing)).Because(cause.GoneFile)
 	}
@@ -124,18 +124,15 @@ func (a *amendment) replace(s *runstate.State) error {
 	}
 
 	if tables := history.TableSinks(p); len(tables) > 0 {
-		return outcome.Failf(outcome.Usage, "",
+		return outcome.Failf(outcome.Usage, nil,
 			"cannot replace the rows of run %s, because the rows in %s do not record their file. Delete the file's rows yourself, and run the job once with --on-changed-file export",
 			b.Export(), tables[0].To).Because(cause.Irreplaceable)
 	}
 	if verdict := run.Ownership(p, b); !verdict.Replaceable() && !a.Compare(b).SameFilter {
-		flags := fmt.Sprintf("--owns %s --redo-file", b.Export())
-		for _, name := range p.Owns {
-			flags = "--owns " + name + " " + flags
-		}
-		return outcome.Failf(outcome.Usage, "",
+		owns := shell.Each("--owns %s", p.Owns).With("--owns %s", b.Export())
+		return outcome.Failf(outcome.Usage, nil,
 			"run %s has rows of these files, but %s and has another filter. To delete its output, run `%s`",
-			b.Export(), verdict.Why, a.AmendCommand(flags, p.Amendment.Redo...)).
+			b.Export(), verdict.Why, a.PositionCommand("%s %s", owns, shell.Each("--redo-file %s", p.Amendment.Redo))).
 			Because(cause.ForeignExport)
 	}
 

@@ -59,7 +59,7 @@ func (at Placement) CheckExpired(to string, expiry time.Duration) error {
 		return nil
 	}
 
-	return outcome.Failf(outcome.NeedsIntervention, "",
+	return outcome.Failf(outcome.NeedsIntervention, nil,
 		"the job's position in %s has expired since run %s, so its rows would be exported again. Choose a position:%s%s",
 		to, last.Export(), offerToSkip(req, last), offerToStartOver(req)).Because(cause.LostPosition)
 }

@@ -63,7 +63,7 @@ type TablePosition struct {
 // Report, and a method would become public API.
 func SetProblem(r *Report, err error) {
 	failure := outcome.FailedResult(err)
-	r.Problem, r.Next = failure.Error, failure.Next
+	r.Problem, r.Next = failure.Error, failure.Next.String()
 }
 
 // Describe fills in a report with the job's position and the effect of its plan's amendment. The ledger

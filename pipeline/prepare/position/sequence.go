@@ -147,7 +147,7 @@ func (j *Job) CheckOvertaken(ctx context.Context, from Start) error {
 
 	tail, err := j.Ledger.Key(from.Sequence, j.Again).Tail(ctx)
 	if err == nil && tail.Mark != nil && tail.Mark.Run != from.Follows && tail.Next > from.Slot {
-		return outcome.Fail(outcome.Locked, "", overtaken{publish.ErrSlotLost}).
+		return outcome.Fail(outcome.Locked, nil, overtaken{publish.ErrSlotLost}).
 			Because(cause.LostRace)
 	}
 	return nil
@@ -174,7 +174,7 @@ func (s *search) takeOver(ctx context.Context, from publish.Key, tail publish.Ta
 	}
 	committedSince := err == nil && !unchanged
 	if committedSince || errors.Is(err, publish.ErrMoveLost) || errors.Is(err, publish.ErrMoved) {
-		return outcome.Fail(outcome.Locked, "", overtaken{publish.ErrMoveLost}).
+		return outcome.Fail(outcome.Locked, nil, overtaken{publish.ErrMoveLost}).
 			Because(cause.LostRace)
 	}
 
@@ -191,22 +191,22 @@ func (s *search) takeOver(ctx context.Context, from publish.Key, tail publish.Ta
 func (s *search) compareSettings(last *runstate.Begun) error {
 	p, similar := s.Plan, s.Compare(last)
 	if p.CapturesChanges() && last.Position.Cursor != runstate.LogCursor {
-		return outcome.Failf(outcome.Usage, "",
+		return outcome.Failf(outcome.Usage, nil,
 			"this source is exported by a cursor, whose position does not apply to its log; restore that, or start again with `%s`. %s",
 			ResyncCommand(s.Env), ResyncEffect).Because(cause.OtherCursor)
 	}
 	if column := cursorOf(p); last.Position.Cursor != column {
-		return outcome.Failf(outcome.Usage, "",
+		return outcome.Failf(outcome.Usage, nil,
 			"this source is exported by cursor %q, which cannot change to %q; restore the old cursor, or give the new cursor a starting value with `%s`%s",
 			last.Position.Cursor, column, s.moveCommand("VALUE"), s.orOverwrite()).Because(cause.OtherCursor)
 	}
 	if differs := s.OtherDatabase(last); differs != "" {
-		return outcome.Failf(outcome.Usage, "",
+		return outcome.Failf(outcome.Usage, nil,
 			"%s, so its position does not apply. Name each database in its URL or, if it has only moved, run `%s`",
 			differs, s.moveCommand(string(last.Export()))).Because(cause.OtherDatabase)
 	}
 	if changed := p.ChangedEnv(similar.Plan); changed != nil {
-		return outcome.Failf(outcome.Usage, "",
+		return outcome.Failf(outcome.Usage, nil,
 			"getenv('%s') has another value than in run %s, so new rows would not match the earlier ones; restore it or, to continue with the new value, run `%s`%s",
 			changed[0], last.Export(), s.moveCommand(string(last.Export())), s.orOverwrite()).Because(cause.ChangedVariable)
 	}

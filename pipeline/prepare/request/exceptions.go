@@ -147,7 +147,7 @@ func (ts *Tables) failuresByTable(failure error) map[string]error {
 		}
 		var part error = e
 		if _, hasCode := errors.AsType[*outcome.Failure](e); !hasCode {
-			part = outcome.Fail(code, "", e).Because(cause.Unexportable)
+			part = outcome.Fail(code, nil, e).Because(cause.Unexportable)
 		}
 		parts[name] = append(parts[name], part)
 	}

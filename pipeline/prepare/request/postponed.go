@@ -161,7 +161,7 @@ func (req *Request) ReportPostponed(r *outcome.Result, records []plan.TableRecor
 	if req.Key != "" {
 		next = "The others are committed, and the next key tries these again"
 	}
-	r.Failed(outcome.Failf(outcome.NeedsIntervention, "", "%s postponed: %s. %s\n%w",
+	r.Failed(outcome.Failf(outcome.NeedsIntervention, nil, "%s postponed: %s. %s\n%w",
 		outcome.Count(int64(len(names)), "table is", "tables are"), outcome.Abbreviate(names), next, errors.Join(problems...)).
 		Because(cause.Postponed))
 	r.Reason = string(cause.Postponed)
@@ -179,7 +179,7 @@ func (e Exceptions) ReportPaused(r *outcome.Result) {
 			"%w\n  The table's copy is paused, and its changes are still applied. Remove the cause, and the next run continues the copy",
 			e.Paused[name]))
 	}
-	r.Failed(outcome.Fail(outcome.NeedsIntervention, "", errors.Join(problems...)).Because(cause.Postponed))
+	r.Failed(outcome.Fail(outcome.NeedsIntervention, nil, errors.Join(problems...)).Because(cause.Postponed))
 	r.Reason = string(cause.Postponed)
 }
 
@@ -203,7 +203,7 @@ func (req *Request) explain(record plan.TableRecord) error {
 	if p.New {
 		text = advice.Textf("%s has not been exported since it first failed at %s", record.Table, p.Since.Format(time.RFC3339))
 	}
-	if next := outcome.FailedResult(err).Next; next != "" {
+	if next := outcome.FailedResult(err).Next; next != nil {
 		text = advice.Textf("%s. To repair it, run `%s`", text, next)
 	}
 	if p.RetryAt.After(req.Retry.Now()) && req.Plan.PostponeTables {

@@ -28,7 +28,7 @@ type Request struct {
 	Source       source.Source       // nil until the source is opened
 	Found        *source.Fingerprint // nil if the source is missing
 	Exceptions   Exceptions
-	KeyWarnings  []string // warnings about OpenPGP keys that expire soon
+	KeyWarnings  []message.Message // warnings about OpenPGP keys that expire soon
 	*Findings
 
 	ctx   context.Context          // the context that Source was opened with; it also bounds CheckUser
@@ -89,7 +89,7 @@ func New(ctx context.Context, env *process.Env, spec plan.Plan, key string, agai
 	}
 
 	if err := cmp.Or(spec.CheckModes(key, again), spec.CheckValues(key, req.Run)); err != nil {
-		return nil, nil, outcome.Fail(outcome.Usage, "", err).Because(cause.ExclusiveSettings)
+		return nil, nil, outcome.Fail(outcome.Usage, nil, err).Because(cause.ExclusiveSettings)
 	}
 	req.ExportDigest, err = spec.ExportDigest()
 	if err != nil {

@@ -28,7 +28,7 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 	warnings := slices.Clone(listing.Warnings)
 	joining := joiningTables(listing, records)
 	if planned.Notice != "" {
-		warnings = append(warnings, planned.Notice)
+		warnings = append(warnings, message.Warnf(message.OfSource, "%s", planned.Notice))
 	}
 
 	// An unused rule is only a warning if its table has disappeared, and no new table could be the
@@ -46,15 +46,16 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 					"A renamed table would be exported without that selection, so update the entry's match, or remove the entry",
 				rule.Pattern, outcome.Abbreviate(joining)))
 		default:
-			warnings = append(warnings, "tables: the entry for "+rule.Pattern+" no longer applies to any table; update or remove it")
+			warnings = append(warnings, message.Warnf(message.OfSource, "tables: the entry for %s no longer applies to any table", rule.Pattern).
+				WithFix("update or remove it"))
 		}
 	}
 
 	for i, err := range problems {
-		problems[i] = outcome.Fail(outcome.Usage, "", err).Because(cause.Unexportable)
+		problems[i] = outcome.Fail(outcome.Usage, nil, err).Because(cause.Unexportable)
 	}
 	if len(problems) == 0 {
-		req.WarnList(message.OfSource, warnings)
+		req.Warn(warnings...)
 	}
 	return outcome.Combine(problems)
 }
@@ -101,7 +102,7 @@ func (ts *Tables) Choose(texts []string, among string) error {
 
 		pattern, err := tablename.Parse(text)
 		if err != nil {
-			return outcome.Fail(outcome.Usage, "", err).Because(cause.Arguments)
+			return outcome.Fail(outcome.Usage, nil, err).Because(cause.Arguments)
 		}
 		var names []string
 		matched := false
@@ -113,7 +114,7 @@ func (ts *Tables) Choose(texts []string, among string) error {
 			}
 		}
 		if !matched {
-			return outcome.Failf(outcome.Usage, "", "--for-table %s matches none of %s: %s", text, among, outcome.Abbreviate(names)).
+			return outcome.Failf(outcome.Usage, nil, "--for-table %s matches none of %s: %s", text, among, outcome.Abbreviate(names)).
 				Because(cause.UnmatchedPattern)
 		}
 	}

@@ -133,7 +133,7 @@ func (ts *Tables) List(ctx context.Context, records []plan.TableRecord, last *ru
 
 	src, ok := req.Source.(tableset.Source)
 	if !ok {
-		return outcome.Failf(outcome.Usage, "", "the %s source cannot export many tables; use --from-table", req.Plan.Source.Connector).
+		return outcome.Failf(outcome.Usage, nil, "the %s source cannot export many tables; use --from-table", req.Plan.Source.Connector).
 			Because(cause.UnsupportedMode)
 	}
 

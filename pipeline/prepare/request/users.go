@@ -42,7 +42,7 @@ func (req *Request) CheckUser(b *runstate.Begun) error {
 	if err != nil {
 		err = outcome.SourceFailure(err)
 	} else if difference != "" {
-		err = outcome.Failf(outcome.Usage, "", "run %s does not count for this job, because %w: %s", b.Export(), ErrOtherRows, difference).
+		err = outcome.Failf(outcome.Usage, nil, "run %s does not count for this job, because %w: %s", b.Export(), ErrOtherRows, difference).
 			Because(cause.OtherUser)
 	}
 

@@ -71,7 +71,7 @@ func TestRecordsAreBounded(t *testing.T) {
 
 func TestLostRacesAreNotFailures(t *testing.T) {
 	l := newLog(t)
-	for _, err := range []error{outcome.Failf(outcome.Locked, "", "locked").Because(cause.JobLocked), fmt.Errorf("commit: %w", publish.ErrSlotLost), vfs.ErrFenced} {
+	for _, err := range []error{outcome.Failf(outcome.Locked, nil, "locked").Because(cause.JobLocked), fmt.Errorf("commit: %w", publish.ErrSlotLost), vfs.ErrFenced} {
 		l.attempt("k", err)
 	}
 	if found := l.read(t, Query{}); len(found) > 0 {

@@ -122,7 +122,7 @@ func (l Log) findingsOf(records []Attempt) (all []health.Finding) {
 		all[i].Remedy = withKeys(all[i].Remedy, strings.Join(all[i].Keys, ","))
 		if ids[i] != nil {
 			all[i].Remedy += fmt.Sprintf(". To accept this, run `%s`, which only dismisses this warning",
-				l.Store.Command("abandon %s", strings.Join(ids[i], " ")))
+				l.Store.Command("abandon %s", shell.Each("%s", ids[i])))
 		}
 	}
 

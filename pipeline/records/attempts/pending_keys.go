@@ -229,7 +229,7 @@ func (l Log) interruptedKeys(d *directory, q Query) (found []Attempt, _ error) {
 			Keys:   keys,
 			Count:  int64(len(keys)),
 			Cause:  "not exported, because a command with --keys ended early",
-			Remedy: "Run `" + command + l.Store.Flags + "`",
+			Remedy: "Run `" + strings.TrimSpace(command+" "+l.Store.Flags.String()) + "`",
 		}
 		a.Key = "" // the finding belongs to the job
 		a.Stale = true

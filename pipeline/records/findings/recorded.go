@@ -128,7 +128,7 @@ func ofLosses(env *process.Env, p plan.Plan, member string, losses []cursorcheck
 			// After the other losses, the source is unlikely to have the earlier rows.
 			if p.CanOverwritePosition() {
 				repair = fmt.Sprintf("To export everything again, and then delete the job's earlier output, run `%s`. %s",
-					env.OverwriteCommand(p, nil), repair)
+					env.OverwriteCommand(p, nil, nil), repair)
 			}
 		case cursorcheck.StaleRows:
 			f.Kind = health.StaleRows

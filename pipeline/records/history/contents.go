@@ -229,7 +229,7 @@ func (l *Ledger) OtherUnfinished(ctx context.Context, p plan.Plan) (*runstate.St
 	for _, s := range commits.NewestFirst()[:min(len(commits), manifestsSearched)] {
 		presence, err := l.Presence(ctx, s)
 		if err != nil {
-			return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.Records)
+			return nil, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
 		}
 		if presence.Interrupted && len(presence.Losses) == 0 {
 			return s, nil

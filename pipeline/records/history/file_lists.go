@@ -137,7 +137,7 @@ func readList(ctx context.Context, home stage.Notes, run runstate.Token) (fileLi
 		return fileList{}, nil
 	}
 	if list.Format > listFormat {
-		return fileList{}, outcome.Failf(outcome.NeedsIntervention, "",
+		return fileList{}, outcome.Failf(outcome.NeedsIntervention, nil,
 			"position list %s has format %d, but this clinkctl supports up to %d; upgrade clinkctl",
 			list.note, list.Format, listFormat).Because(cause.Damaged)
 	}

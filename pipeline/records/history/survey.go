@@ -136,7 +136,7 @@ func (scanner *Scanner) ScanForDeletion(ctx context.Context, job string, spec *p
 	ctx = v.Cached(ctx)
 
 	if err := v.readJournals(ctx); err != nil {
-		return nil, outcome.Fail(outcome.Unavailable, "", err).Because(cause.State)
+		return nil, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.State)
 	}
 	return v.scan(ctx)
 }
@@ -158,7 +158,7 @@ func (v *Survey) scan(ctx context.Context) (*Survey, error) {
 		v.addJournaled(ctx)
 		v.addUnjournaled(ctx)
 	case slices.ContainsFunc(v.Plan.Sinks, func(s plan.Sink) bool { return s.To == "" }):
-		return nil, outcome.Failf(outcome.Usage, "", "a destination's URL is missing or invalid; check the job with clinkctl plan").
+		return nil, outcome.Failf(outcome.Usage, nil, "a destination's URL is missing or invalid; check the job with clinkctl plan").
 			Because(cause.InvalidURL)
 	default:
 		v.addPlanned(ctx)

@@ -84,7 +84,7 @@ func (c *Counter) Read(ctx context.Context) error {
 	}
 
 	if json.Unmarshal(data, &c.last) != nil || c.last.Format != noteFormat {
-		return outcome.Failf(outcome.NeedsIntervention, "",
+		return outcome.Failf(outcome.NeedsIntervention, nil,
 			"the part counter %s of %s is damaged, or a newer clinkctl wrote it; restore it, or delete it and set first_part to the next number",
 			c.name(number), c.Begun.Sinks[c.Sink].To).Because(cause.Damaged)
 	}

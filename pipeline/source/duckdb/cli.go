@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/stream"
@@ -64,7 +65,7 @@ func invoke(ctx context.Context, script string) ([]byte, error) {
 	case decodeErr != nil:
 		return out, fmt.Errorf("run duckdb: %w: %.500s", err, oneLine(stderr.String()))
 	case slices.Contains([]string{"Conversion", "Out of Range", "Invalid Input", "Divide by Zero", "Decimal"}, exception.Type):
-		return out, &format.DataError{File: "DuckDB", Offset: format.Unplaced, Reason: oneLine(exception.Message)}
+		return out, &format.DataError{File: "DuckDB", Offset: format.Unplaced, Reason: advice.Plain(oneLine(exception.Message))}
 	}
 	return out, fmt.Errorf("DuckDB: %s error: %s", exception.Type, oneLine(exception.Message))
 }
@@ -112,11 +113,11 @@ func execute(ctx context.Context, p plan.Plan, columns int, written, dir string)
 
 	// DuckDB's message could quote a secret from the environment.
 	const hidden = "the query failed, and DuckDB's message is not shown because of getenv"
-	const advice = "to see it, preview the job with a literal in place of getenv"
+	const fix = "to see it, preview the job with a literal in place of getenv"
 	if _, data := errors.AsType[*format.DataError](err); data {
-		return &format.DataError{File: "DuckDB", Offset: format.Unplaced, Reason: hidden, Advice: advice}
+		return &format.DataError{File: "DuckDB", Offset: format.Unplaced, Reason: advice.Plain(hidden), Advice: advice.Plain(fix)}
 	}
-	return errors.New(hidden + "; " + advice)
+	return errors.New(hidden + "; " + fix)
 }
 
 // callsGetenv reports whether the query reads environment variables, which may be secrets.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -30,7 +31,7 @@ func (t *table) watchComparisons(p plan.Plan) error {
 			items = append(items, fmt.Sprintf("(%s) AND %s AS c%d", condition, hasDigit, len(items)))
 		}
 		if hasOtherComparisons && transform.SampledScalars(c) {
-			t.warnings = append(t.warnings, "column "+c.Name+" has numbers or times, but is read as text, so the query orders it as text")
+			t.warnings = append(t.warnings, message.Warnf(message.OfSource, "column %s has numbers or times, but is read as text, so the query orders it as text", c.Name))
 		}
 	}
 
@@ -42,8 +43,9 @@ func (t *table) watchComparisons(p plan.Plan) error {
 
 	t.comparisons = []*transform.Program{program}
 	for _, x := range program.TextComparisons {
-		if x.Literal && !slices.Contains(t.warnings, x.Warning) {
-			t.warnings = append(t.warnings, x.Warning)
+		warning := message.Warnf(message.OfSource, "%s", x.Warning)
+		if x.Literal && !slices.ContainsFunc(t.warnings, warning.Repeats) {
+			t.warnings = append(t.warnings, warning)
 		}
 	}
 

@@ -69,8 +69,8 @@ func (s *snapshot) Bind(_ context.Context, p plan.Plan) (err error) {
 // the conversion of the result.
 func (s *snapshot) Review() []stage.Check {
 	checks := slices.Clone(s.warnings)
-	for _, w := range message.FromList("expression", s.convert.read.Warnings()...) {
-		checks = append(checks, stage.Check{Name: "columns", Detail: w.Text.String(), Fix: w.Fix.String(), Warning: true})
+	for _, w := range s.convert.read.Warnings() {
+		checks = append(checks, stage.Check{Name: "columns", Detail: w.Text, Fix: w.Fix, Warning: true})
 	}
 	return checks
 }
@@ -241,8 +241,10 @@ func (s *snapshot) Infer(context.Context) (columns []columnar.Column, err error)
 
 // The other methods of source.Source concern stored files, and do not apply to a query's result.
 
-func (s *snapshot) Size(runstate.Range) int64                                 { return 0 }
-func (s *snapshot) Head(context.Context) ([]byte, error)                      { return nil, nil }
-func (s *snapshot) Copies(context.Context) (bool, error)                      { return false, nil }
-func (s *snapshot) Unmatched(context.Context) []string                        { return nil }
-func (s *snapshot) Check(context.Context, []runstate.Range) ([]string, error) { return nil, nil }
+func (s *snapshot) Size(runstate.Range) int64            { return 0 }
+func (s *snapshot) Head(context.Context) ([]byte, error) { return nil, nil }
+func (s *snapshot) Copies(context.Context) (bool, error) { return false, nil }
+func (s *snapshot) Unmatched(context.Context) []string   { return nil }
+func (s *snapshot) Check(context.Context, []runstate.Range) ([]message.Message, error) {
+	return nil, nil
+}

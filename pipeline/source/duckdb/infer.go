@@ -9,6 +9,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/inference"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/expr/transform"
@@ -73,10 +75,10 @@ func (t *table) nativeTypes() (map[string]columnar.Native, error) {
 // review returns warnings about the table's columns, and about how a query uses them.
 func (t *table) review(name, query string) (checks []stage.Check, err error) {
 	warn := func(detail, fix string) {
-		checks = append(checks, stage.Check{Name: "columns", Detail: "table " + name + ": " + detail, Fix: fix, Warning: true})
+		checks = append(checks, stage.Check{Name: "columns", Detail: advice.Textf("table %s: %s", name, detail), Fix: advice.Plain(fix), Warning: true})
 	}
 	for _, w := range t.warnings {
-		warn(w, "to choose the types, declare its columns")
+		warn(w.String(), "to choose the types, declare its columns")
 	}
 
 	q, _ := sqlparse.ParseQuery(query) // the query was validated with the job
@@ -117,7 +119,7 @@ func (t *table) reviewSample(c columnar.Column) {
 	}
 
 	if warning != "" {
-		t.warnings = append(t.warnings, "column "+c.Name+" "+warning)
+		t.warnings = append(t.warnings, message.Warnf(message.OfSource, "column %s %s", c.Name, warning))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/execute/task"
 	"github.com/clinkctl/clinkctl/pipeline/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -28,7 +29,7 @@ type table struct {
 	secret      bool             // its values may derive from getenv, so errors must hide them
 
 	// The remaining fields describe inferred columns.
-	warnings []string
+	warnings []message.Message
 	guesses  []guess
 	padded   []int // the indexes of CHAR columns that are padded with spaces
 

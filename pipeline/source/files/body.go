@@ -78,8 +78,8 @@ func (r *bodyReader) Read(p []byte) (int, error) {
 	n, err := r.text.Read(p)
 	r.at += int64(n)
 	if errors.Is(err, textinput.ErrLongFooter) {
-		e := &format.DataError{Offset: r.at, Start: r.at, Reason: "the lines that could be the footer exceed the size limit of a record"}
-		e.Advice = advice.Attach(e, advice.Textf("check for a missing line break, or reduce %s", advice.Key("skip_footer")))
+		e := &format.DataError{Offset: r.at, Start: r.at, Reason: advice.Plain("the lines that could be the footer exceed the size limit of a record")}
+		e.Advice = advice.Textf("check for a missing line break, or reduce %s", advice.Key("skip_footer"))
 		return n, e
 	}
 	return n, err

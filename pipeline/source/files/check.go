@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
@@ -21,7 +23,7 @@ import (
 // Check looks at the files that ranges are of, and compares the ranges with the bytes there now where a file is not as it
 // was when this process first looked: another size, time, block, device, inode or inode time. Equal bytes carry on,
 // whatever else differs.
-func (s *fileSource) Check(ctx context.Context, ranges []runstate.Range) (warnings []string, err error) {
+func (s *fileSource) Check(ctx context.Context, ranges []runstate.Range) (warnings []message.Message, err error) {
 	touched := s.byFile(ranges)
 	files := make([]int, 0, len(touched))
 	for path := range touched {
@@ -34,10 +36,10 @@ func (s *fileSource) Check(ctx context.Context, ranges []runstate.Range) (warnin
 }
 
 // lookAt calls look for the files with the given numbers, and adds those that differ from base to changed.
-func (s *fileSource) lookAt(ctx context.Context, files []int, ranges map[string][]runstate.Range, changed map[int]stage.Object) (warnings []string, err error) {
+func (s *fileSource) lookAt(ctx context.Context, files []int, ranges map[string][]runstate.Range, changed map[int]stage.Object) (warnings []message.Message, err error) {
 	type looked struct {
 		now      stage.Object
-		warnings []string
+		warnings []message.Message
 	}
 	paths := make([]string, len(files))
 	for n, i := range files {
@@ -91,7 +93,7 @@ func (s *fileSource) byFile(ranges []runstate.Range) map[string][]runstate.Range
 }
 
 // look tells what a file is now. Where that is not what it was, its ranges are compared.
-func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges []runstate.Range) (now stage.Object, warnings []string, err error) {
+func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges []runstate.Range) (now stage.Object, warnings []message.Message, err error) {
 	if s.store.MayOverlap(f.Path) || f.Size > stage.FingerprintBlock {
 		now, err = s.store.Fingerprint(ctx, f.Path)
 	} else { // the same read can show that the server keeps its files
@@ -122,7 +124,7 @@ func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges 
 		return now, nil, err
 	}
 	if now.Size > was.Size {
-		warnings = append(warnings, fmt.Sprintf("%s has grown from %d to %d bytes; this run exports only the first %d bytes", f.Path, was.Size, now.Size, f.Size))
+		warnings = append(warnings, message.Warnf(message.OfSource, "%s has grown from %d to %d bytes; this run exports only the first %d bytes", f.Path, was.Size, now.Size, f.Size))
 	}
 	return now, warnings, s.compare(ctx, f, ranges)
 }
@@ -216,7 +218,7 @@ func (t text) located(ctx context.Context, f file, err error) error {
 	if counted == nil { // else the byte offset says where it is
 		e.Record, e.Line = record, spot
 		if f.Framing == textinput.JSONArray || f.Framing == textinput.JSONObjects || f.Records != "" {
-			e.Reason += " (the line number counts JSON objects)"
+			e.Reason = advice.Textf("%s (the line number counts JSON objects)", e.Reason)
 		}
 	}
 	return e

@@ -7,7 +7,6 @@ import (
 	"io"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
@@ -35,7 +34,7 @@ func (t text) suggestRefetch(ctx context.Context, err error, chunk format.Chunk,
 	isLast := t.format.Last(rest) == 0
 	isWholeJSON := t.plan.Source.Format == "ndjson" && json.Valid(rest)
 	if isLast && !isWholeJSON {
-		e.Advice = advice.Attach(e, textinput.AdviseCutShort(advice.Of(e, e.Advice)))
+		e.Advice = textinput.AdviseCutShort(e.Advice)
 	}
 	return err
 }

@@ -46,7 +46,7 @@ func (s *fileSource) checkPlain(f file, start []byte) error {
 		return nil
 	}
 	if s.encrypted() {
-		return &format.DataError{File: f.Path, Offset: format.Unplaced, Reason: "the file is encrypted twice", Advice: "have the sender encrypt it once"}
+		return &format.DataError{File: f.Path, Offset: format.Unplaced, Reason: advice.Plain("the file is encrypted twice"), Advice: advice.Plain("have the sender encrypt it once")}
 	}
 	if err := pgp.CheckKind(start); err != nil {
 		return s.inFile(f.Path, err)

@@ -3,11 +3,11 @@ package files
 import (
 	"bufio"
 	"context"
-	"fmt"
 	"io"
 	"os"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
@@ -24,16 +24,16 @@ func (s *fileSource) spillPlaintext(ctx context.Context, f file, plaintext io.Re
 	limit := spill.MaxExpanded(f.Size)
 	bounded := &boundedReader{Reader: buffered, left: limit, exceeded: &format.DataError{
 		Offset: format.Unplaced,
-		Reason: fmt.Sprintf("the message expands to more than %s, the limit for a file of its size", setting.Bytes(limit>>20<<20)),
-		Advice: "have the sender encrypt it without compression, as with gpg -z 0",
+		Reason: advice.Textf("the message expands to more than %s, the limit for a file of its size", setting.Bytes(limit>>20<<20)),
+		Advice: advice.Plain("have the sender encrypt it without compression, as with gpg -z 0"),
 	}}
 
 	magic := map[string]string{"parquet": "PAR", textinput.Workbook: "PK"}[s.plan.Source.Format]
 	start, _ := buffered.Peek(len(magic)) // the next read repeats an error
 	if string(start) != magic {
 		bounded.left = maxUnrecognized
-		bounded.exceeded.Reason = "the decrypted file does not have the format " + s.plan.Source.Format
-		bounded.exceeded.Advice = "check the source's format, or have the file sent again"
+		bounded.exceeded.Reason = advice.Textf("the decrypted file does not have the format %s", s.plan.Source.Format)
+		bounded.exceeded.Advice = advice.Plain("check the source's format, or have the file sent again")
 	}
 
 	return pgp.Spill(bounded, s.plan.TempDir())

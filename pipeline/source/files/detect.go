@@ -134,7 +134,7 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	dialect := detector.Detect(sample)
 	f.Dialect = dialect.Options
 	f.LooseQuotes = dialect.LooseQuotes
-	f.warnings = append(f.warnings, dialect.Advice...)
+	f.warnings = append(f.warnings, dialect.Warnings...)
 	if err == nil && f.Dialect[textinput.MixedLineEnds] != "" {
 		return t.start(ctx, *f, size)
 	}
@@ -236,19 +236,13 @@ func (r *normalized) Read(p []byte) (int, error) {
 	n, err := r.text.Read(p)
 	r.at += int64(n)
 	if e, ok := errors.AsType[*textinput.Error](err); ok {
-		err = &format.DataError{Offset: r.at, Start: r.at, Reason: e.Reason, Advice: e.Advice}
+		err = &format.DataError{Offset: r.at, Start: r.at, Reason: advice.Plain(e.Reason), Advice: advice.Plain(e.Advice)}
 	}
 	return n, err
 }
 
 // Detect implements source.Detector.
-func (s *fileSource) Detect(ctx context.Context) (plan.Detected, []string, error) {
-	found, warnings, err := s.DetectWithMessages(ctx)
-	return found, warnings.Strings(), err
-}
-
-// DetectWithMessages implements sourcefiles.Detector.
-func (s *fileSource) DetectWithMessages(ctx context.Context) (found plan.Detected, warnings message.List, err error) {
+func (s *fileSource) Detect(ctx context.Context) (found plan.Detected, warnings []message.Message, err error) {
 	if len(s.skipped) > 0 {
 		warning := message.Warnf("skipped_files", "skipped files without a %s extension (%d, such as %s)", s.plan.Source.Format, len(s.skipped), s.skipped[0])
 		if !sourcefiles.IsEntry(s.skipped[0]) { // a glob cannot select entries
@@ -256,8 +250,8 @@ func (s *fileSource) DetectWithMessages(ctx context.Context) (found plan.Detecte
 		}
 		warnings = append(warnings, warning)
 	}
-	warnings = append(warnings, message.FromList("skipped_files", sourcefiles.UnderscoreWarnings(s.hidden)...)...)
-	warnings = append(warnings, message.FromList(message.OfSource, s.tableWarnings(ctx)...)...)
+	warnings = append(warnings, sourcefiles.UnderscoreWarnings(s.hidden)...)
+	warnings = append(warnings, s.tableWarnings(ctx)...)
 	seen := map[string]bool{}
 	for _, f := range s.print.Files {
 		for _, w := range f.warnings {
@@ -280,7 +274,7 @@ func (s *fileSource) DetectWithMessages(ctx context.Context) (found plan.Detecte
 	}
 	found.Partitions, err = s.findPartitions(ctx, files)
 	if err == nil {
-		warnings = append(warnings, message.FromList("mixed_partitions", s.mixedPartitions(ctx, files, found.Partitions)...)...)
+		warnings = append(warnings, s.mixedPartitions(ctx, files, found.Partitions)...)
 	}
 	return found, warnings, err
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -47,10 +48,10 @@ func (s Sources) changeCopies(ctx context.Context, p plan.Plan, change func(sour
 }
 
 // Download is Fetch with warnings in place of findings.
-func (s Sources) Download(ctx context.Context, p plan.Plan) (waiting bool, warnings []string, _ error) {
+func (s Sources) Download(ctx context.Context, p plan.Plan) (waiting bool, warnings []message.Message, _ error) {
 	waiting, leftovers, err := s.Fetch(ctx, p)
 	for _, f := range leftovers {
-		warnings = append(warnings, f.String())
+		warnings = append(warnings, message.Warnf(message.OfSource, "%s", f.String()))
 	}
 	return waiting, warnings, err
 }
@@ -138,7 +139,7 @@ func listUnopened(ctx context.Context, store stage.Store, p plan.Plan) (names []
 // Release removes the copies that a committed position has passed. passed returns a file's record, with
 // a digest only if its rows were exported. A copy is deleted if such digests cover all of its content,
 // and otherwise moved aside with a warning.
-func (s Sources) Release(ctx context.Context, p plan.Plan, passed func(runstate.SourceFile) (digest string, ok bool)) (warnings []string, _ error) {
+func (s Sources) Release(ctx context.Context, p plan.Plan, passed func(runstate.SourceFile) (digest string, ok bool)) (warnings []message.Message, _ error) {
 	err := s.changeCopies(ctx, p, func(copies sourcefiles.Copies) error {
 		names, err := listUnopened(ctx, copies, p)
 		for _, name := range names {
@@ -148,7 +149,7 @@ func (s Sources) Release(ctx context.Context, p plan.Plan, passed func(runstate.
 			} else if done {
 				kept, failed := copies.Keep(name, s.Now())
 				err = errors.Join(err, failed)
-				warnings = append(warnings, fmt.Sprintf("not all of %s was exported, so its copy is kept as %s", name, kept))
+				warnings = append(warnings, message.Warnf(message.OfSource, "not all of %s was exported, so its copy is kept as %s", name, kept))
 			}
 		}
 		return err

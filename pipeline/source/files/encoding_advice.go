@@ -20,7 +20,7 @@ const encodingWindow = 1 << 20
 // that fit the file. It leaves other errors alone. chunk holds the records around the error if the
 // source is a stream, and is otherwise nil.
 func (t text) suggestEncodings(ctx context.Context, f file, e *format.DataError, chunk []byte) {
-	if !strings.HasPrefix(e.Advice, textinput.AdviceEncoding) {
+	if !strings.HasPrefix(e.Advice.String(), textinput.AdviceEncoding) {
 		return
 	}
 
@@ -48,7 +48,7 @@ func (t text) suggestEncodings(ctx context.Context, f file, e *format.DataError,
 	default:
 		fix = listEncodings(encodings, t.publishedExample(e, sample, encodings))
 	}
-	e.Advice = advice.Attach(e, fix)
+	e.Advice = fix
 }
 
 // misreadWarnings warns if a file that is about to be read in the job's encoding seems to be UTF-8. start

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
@@ -18,13 +19,13 @@ type examined struct {
 	Start    []byte             `json:"start,omitempty"` // if inference may need it
 	Empty    *sourcefiles.Empty `json:"empty,omitempty"`
 	Rows     int64              `json:"rows,omitempty"`
-	Warnings []string           `json:"warnings,omitempty"` // only their text
+	Warnings []message.Message  `json:"warnings,omitempty"` // only their text
 }
 
 // examineAll completes the print, which has only paths, and returns the source's size in bytes.
 func (s *fileSource) examineAll(ctx context.Context) (bytes int64, err error) {
 	warned := map[string]bool{}
-	isNew := func(warning string) bool { return !warned[warning] && len(warned) < maxWarnings }
+	isNew := func(w message.Message) bool { return !warned[w.String()] && len(warned) < maxWarnings }
 	err = inGroups(ctx, s, stepExamine, s.print.Files, opensEach, func(g group, all []examined) (err error) {
 		for i, e := range all {
 			f := e.File
@@ -36,7 +37,7 @@ func (s *fileSource) examineAll(ctx context.Context) (bytes int64, err error) {
 			}
 			for _, w := range e.Warnings {
 				if isNew(w) {
-					warned[w] = true
+					warned[w.String()] = true
 				}
 			}
 			_, isCached := s.cache.get(f.Path, f.Version)
@@ -67,7 +68,7 @@ func (s *fileSource) examineGroup(ctx context.Context, g group) ([]examined, err
 			e.Start = ends.start
 		}
 		for _, w := range f.warnings {
-			e.Warnings = append(e.Warnings, w.String())
+			e.Warnings = append(e.Warnings, message.Warnf(message.OfSource, "%s", w.String()))
 		}
 		e.File = f
 		all[i] = e

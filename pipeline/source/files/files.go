@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
@@ -187,7 +188,7 @@ func (p print) digest(times bool) string {
 }
 
 // Reopen is the source of a run that was begun: its files are the journal's, whatever matches now.
-func (s Sources) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error) {
+func (s Sources) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []message.Message, error) {
 	src, err := s.open(ctx, p)
 	if err != nil {
 		return nil, nil, err
@@ -199,7 +200,7 @@ func (s Sources) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, s
 }
 
 // Reopen is Sources.Reopen for the run that s was found for. It shares the list of files.
-func (s *fileSource) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error) {
+func (s *fileSource) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []message.Message, error) {
 	src, err := Sources{Formats: s.formats}.over(s.store, p)
 	if err != nil {
 		return nil, nil, err
@@ -217,7 +218,7 @@ func (s *fileSource) Reopen(ctx context.Context, p plan.Plan, own json.RawMessag
 
 // begin is resume for files that this process has just examined, and of which nothing is staged. It need
 // not look at one whose rows can only come from that version, because they are cached or any other read fails.
-func (s *fileSource) begin(ctx context.Context, splits []runstate.Split) (source.Source, []string, error) {
+func (s *fileSource) begin(ctx context.Context, splits []runstate.Split) (source.Source, []message.Message, error) {
 	var uncertain []int
 	for i, f := range s.print.Files {
 		s.setVersion(f.Path, f.Version)
@@ -232,7 +233,7 @@ func (s *fileSource) begin(ctx context.Context, splits []runstate.Split) (source
 func unversioned(f file) bool { return f.Version == "" || f.First != "" }
 
 // resume compares the files with the print, and the kept ranges of those that differ.
-func (s *fileSource) resume(ctx context.Context, splits []runstate.Split, kept []runstate.Range) (source.Source, []string, error) {
+func (s *fileSource) resume(ctx context.Context, splits []runstate.Split, kept []runstate.Range) (source.Source, []message.Message, error) {
 	all := make([]int, len(s.print.Files))
 	for i := range all {
 		all[i] = i
@@ -241,7 +242,7 @@ func (s *fileSource) resume(ctx context.Context, splits []runstate.Split, kept [
 }
 
 // adopt makes s the source of a run's splits, after looking at the files with the given numbers.
-func (s *fileSource) adopt(ctx context.Context, splits []runstate.Split, files []int, kept []runstate.Range) (source.Source, []string, error) {
+func (s *fileSource) adopt(ctx context.Context, splits []runstate.Split, files []int, kept []runstate.Range) (source.Source, []message.Message, error) {
 	s.splits, s.changed = splits, map[int]stage.Object{}
 	warnings, err := s.lookAt(ctx, files, s.byFile(kept), s.changed)
 	if err != nil {

@@ -3,7 +3,6 @@ package files
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/url"
 	"path"
 	"regexp"
@@ -13,6 +12,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -100,7 +101,7 @@ func (s *fileSource) findPartitions(ctx context.Context, sample []file) (names [
 
 // mixedPartitions warns if the last file stores other partition columns than the first, as happens
 // when a table's writer is replaced. Sampling every file would double the cost of small ones.
-func (s *fileSource) mixedPartitions(ctx context.Context, files []file, first []string) (warnings []string) {
+func (s *fileSource) mixedPartitions(ctx context.Context, files []file, first []string) (warnings []message.Message) {
 	if len(files) < 2 {
 		return nil
 	}
@@ -112,7 +113,7 @@ func (s *fileSource) mixedPartitions(ctx context.Context, files []file, first []
 	}
 	for _, name := range slices.Concat(first, last) {
 		if slices.Contains(first, name) != slices.Contains(last, name) {
-			warnings = append(warnings, fmt.Sprintf("only some files store the partition column %s, but all are read like %s; "+
+			warnings = append(warnings, message.Warnf("mixed_partitions", "only some files store the partition column %s, but all are read like %s; "+
 				"export the files with and without it separately", name, files[0].Path))
 		}
 	}
@@ -251,8 +252,8 @@ func (pr *projection) Apply(in, out *columnar.Batch, at plan.Position) error {
 		}
 		value := partitionValue(at.Path, c.Name)
 		if err := fill(b, &b.Columns[i], c, []byte(value)); err != nil {
-			return &format.DataError{File: at.Path, Offset: format.Unplaced, Column: c.Name, Value: value, Reason: err.Error(),
-				Advice: "rename the partition directory, or declare the column as a nullable string"}
+			return &format.DataError{File: at.Path, Offset: format.Unplaced, Column: c.Name, Value: value, Reason: advice.Plain(err.Error()),
+				Advice: advice.Plain("rename the partition directory, or declare the column as a nullable string")}
 		}
 	}
 	err := pr.full.Apply(b, out, at)

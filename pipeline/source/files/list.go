@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
@@ -138,8 +140,8 @@ func openArchives(ctx context.Context, store *sourcefiles.Archives, p plan.Plan,
 			data, others = others, nil
 		}
 		if len(data) == 0 {
-			return nil, nil, &format.DataError{File: name, Offset: format.Unplaced, Reason: "the archive has no " + p.Source.Format + " files",
-				Advice: "check the source format, or leave the archive out"}
+			return nil, nil, &format.DataError{File: name, Offset: format.Unplaced, Reason: advice.Textf("the archive has no %s files", p.Source.Format),
+				Advice: advice.Plain("check the source format, or leave the archive out")}
 		}
 		names, skipped = append(names, data...), append(skipped, others...)
 	}
@@ -147,7 +149,7 @@ func openArchives(ctx context.Context, store *sourcefiles.Archives, p plan.Plan,
 }
 
 // tableWarnings warns if the source selects data files inside the directory of a table format.
-func (s *fileSource) tableWarnings(ctx context.Context) (warnings []string) {
+func (s *fileSource) tableWarnings(ctx context.Context) (warnings []message.Message) {
 	if _, ok := s.layout.(table); !ok || !s.plan.Source.Traits().Files {
 		return nil
 	}
@@ -155,7 +157,7 @@ func (s *fileSource) tableWarnings(ctx context.Context) (warnings []string) {
 	for _, pattern := range s.plan.Source.Paths() {
 		warnings = append(warnings, sourcefiles.TableWarnings(ctx, s.store, pattern, names)...)
 	}
-	return slices.Compact(warnings)
+	return slices.CompactFunc(warnings, message.Message.Repeats)
 }
 
 // dataFiles selects the files with an extension of the format or, if there are none, those without

@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/formattest"
 	"github.com/clinkctl/clinkctl/format/parquet"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/source/files"
@@ -72,7 +73,7 @@ type planned struct {
 	Listed   []source.File
 	Hashed   []runstate.SourceFile
 	Found    source.Fingerprint
-	Warnings []string
+	Warnings message.List
 	Columns  string
 	Copies   bool
 	Splits   []runstate.Split

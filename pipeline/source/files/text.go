@@ -271,7 +271,7 @@ func (t text) head(ctx context.Context, f file, first []byte) ([]byte, error) {
 	other := t.firstWithText()
 	if !sameDialect(f, other) {
 		return nil, adviseParsing(&format.DataError{File: f.Path, Line: 1,
-			Reason: fmt.Sprintf("the dialect differs from that of %s, but passthrough needs a single dialect", other.Path)})
+			Reason: advice.Textf("the dialect differs from that of %s, but passthrough needs a single dialect", other.Path)})
 	}
 	// Titles may differ, so put the first header below this file's.
 	title := head
@@ -280,7 +280,7 @@ func (t text) head(ctx context.Context, f file, first []byte) ([]byte, error) {
 	}
 	if !t.format.SameHead(slices.Concat(title, first), head) {
 		return nil, adviseParsing(&format.DataError{File: f.Path, Line: 1, Value: string(bytes.TrimSpace(line)),
-			Reason: fmt.Sprintf("differs from the header of %s, but passthrough needs identical headers", other.Path)})
+			Reason: advice.Textf("differs from the header of %s, but passthrough needs identical headers", other.Path)})
 	}
 	return first, nil
 }
@@ -288,7 +288,7 @@ func (t text) head(ctx context.Context, f file, first []byte) ([]byte, error) {
 // adviseParsing adds the remedy to an error about files whose records cannot be copied into one output.
 func adviseParsing(e *format.DataError) error {
 	parse := advice.Value("source.sample_rows", strconv.Itoa(plan.DefaultSampleRows))
-	e.Advice = advice.Attach(e, advice.Textf("to parse the files and match their columns by name, use %s, or declare the columns", parse))
+	e.Advice = advice.Textf("to parse the files and match their columns by name, use %s, or declare the columns", parse)
 	return e
 }
 

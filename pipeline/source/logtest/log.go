@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -73,7 +75,7 @@ func (l *changeLog) slot(ctx context.Context, name string, lock bool) (found *sl
 			return nil
 		}
 		if reader := l.db.readers[name]; reader != nil && reader != l {
-			return fmt.Errorf("another process is reading the slot %s%.0w", name, stage.ErrBusy)
+			return cause.Tag(fmt.Errorf("another process is reading the slot %s", name), stage.ErrBusy)
 		}
 		l.db.readers[name] = l
 		return nil
@@ -168,11 +170,11 @@ func (l *changeLog) Undo(ctx context.Context) error {
 	return l.dropSlot(ctx, l.created)
 }
 
-func (l *changeLog) RestartFlags() string {
+func (l *changeLog) RestartFlags() shell.Words {
 	if l.options.Create {
-		return ""
+		return nil
 	}
-	return " --create-slot"
+	return shell.Format("--create-slot")
 }
 
 // Close is not a Call, because the server also frees the locks of a connection that it loses.

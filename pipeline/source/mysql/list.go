@@ -123,7 +123,7 @@ func (c *catalog) listSchema(ctx context.Context, s *sqldb.Selector, schema stri
 	if len(uncovered) > 0 {
 		l.Warnings = append(l.Warnings, message.Notef(message.OfSource, "%s", "the snapshot does not cover tables without transactions, so the rows of "+
 			sqldb.Some(uncovered)+
-			" may be newer than the others; convert them to InnoDB, or stop their writers during the export").Listed())
+			" may be newer than the others; convert them to InnoDB, or stop their writers during the export"))
 	}
 	if len(tables) == 0 {
 		return nil

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -148,8 +149,8 @@ func (l *changeLog) open(ctx context.Context, r changes.Request) (at position, _
 		return at, err
 	}
 	if !lock.Acquired {
-		return at, fmt.Errorf("another process is running this job, on the server's connection %s; %s%.0w",
-			lock.Holder, dbconn.LostHolder, stage.ErrBusy)
+		return at, cause.Tag(fmt.Errorf("another process is running this job, on the server's connection %s; %s",
+			lock.Holder, dbconn.LostHolder), stage.ErrBusy)
 	}
 
 	l.locked = at.Lock

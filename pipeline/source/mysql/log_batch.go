@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
@@ -193,7 +194,7 @@ func (b *batch) checkLog(ctx context.Context) (err error) {
 			b.isRelocated = true
 			b.window.Noteworthy = true
 			b.window.Warnings = append(b.window.Warnings,
-				"the source is another server than in the last run. It has all that the job has read, so the job continues at "+b.from.place.String())
+				message.Warnf(message.OfSource, "the source is another server than in the last run. It has all that the job has read, so the job continues at %s", b.from.place.String()))
 		}
 		return err
 	}
@@ -235,13 +236,13 @@ func (b *batch) review(ctx context.Context) error {
 	}
 	if len(children) > 0 {
 		w.Warnings = append(w.Warnings,
-			"the binary log omits what foreign keys with CASCADE or SET NULL do, and their destinations cannot tell, so these tables need a new copy "+
-				"whenever a parent row is deleted or its key changes: "+sqldb.Some(children))
+			message.Warnf(message.OfSource, "the binary log omits what foreign keys with CASCADE or SET NULL do, and their destinations cannot tell, so these tables need a new copy "+
+				"whenever a parent row is deleted or its key changes: %s", sqldb.Some(children)))
 	}
 
 	warning, err := b.log.retentionWarning(ctx)
 	if warning != "" {
-		w.Warnings = append(w.Warnings, warning)
+		w.Warnings = append(w.Warnings, message.Warnf(message.OfSource, "%s", warning))
 	}
 	return err
 }
@@ -250,7 +251,7 @@ func (b *batch) review(ctx context.Context) error {
 func (b *batch) warnOfOmittedColumns() {
 	for _, t := range b.tables {
 		for _, check := range t.DB.(*database).Review() {
-			b.window.Warnings = append(b.window.Warnings, "table "+t.Table.Ref+": "+check.Detail+"; "+check.Fix)
+			b.window.Warnings = append(b.window.Warnings, check.Message().OfTable(t.Table.Ref))
 		}
 	}
 }
@@ -295,7 +296,7 @@ func (b *batch) describeWindow(to position) (err error) {
 	keeps := l.server.retention()
 	wasNearExpiry := keeps > 0 && w.Age > max(keeps/2, 2*time.Hour)
 	if b.continues() && wasNearExpiry {
-		w.Warnings = append(w.Warnings, fmt.Sprintf(
+		w.Warnings = append(w.Warnings, message.Warnf(message.OfSource,
 			"the job's position was %v old, and the server keeps its binary log for %v; run the job more often, or raise binlog_expire_logs_seconds",
 			w.Age.Round(time.Minute), keeps))
 	}

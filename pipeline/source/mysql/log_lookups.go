@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -101,7 +103,7 @@ func (s slicer) newLookup(key []sqldb.Field) (*lookup, error) {
 	for _, f := range key {
 		column, usable := l.db.keyColumn(s.column(f.Name))
 		if !usable {
-			return nil, fmt.Errorf("the key column %s has a type that cannot be looked up%.0w", f.Name, features.ErrUnsearchable)
+			return nil, cause.Tag(fmt.Errorf("the key column %s has a type that cannot be looked up", f.Name), features.ErrUnsearchable)
 		}
 
 		// Unlike a boundary, a mirror's text is UTF-8 whatever the column's character set is.
@@ -180,7 +182,7 @@ func (l *lookup) arguments(keys [][][]byte) (args []string, _ error) {
 		for i, text := range key {
 			value, fits := canonicalKey(&l.scratch, l.key[i], text)
 			if !fits {
-				return nil, fmt.Errorf("one of their keys does not fit the source's type%.0w", features.ErrUnsearchable)
+				return nil, cause.Tag(errors.New("one of their keys does not fit the source's type"), features.ErrUnsearchable)
 			}
 
 			if strings.Contains(l.operands[i], fromHex) {

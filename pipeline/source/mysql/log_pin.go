@@ -2,11 +2,12 @@ package mysql
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"sync"
 
 	"github.com/go-mysql-org/go-mysql/client"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
 )
 
@@ -16,7 +17,7 @@ import (
 // identityQuery returns the name and value of each variable that tells servers apart.
 const identityQuery = "SHOW GLOBAL VARIABLES WHERE Variable_name IN ('server_id', 'server_uuid')"
 
-var errOtherServer = fmt.Errorf("the source's address has led to different servers; use the address of a single server, without a proxy%.0w", changes.ErrRetry)
+var errOtherServer = cause.Tag(errors.New("the source's address has led to different servers; use the address of a single server, without a proxy"), changes.ErrRetry)
 
 // serverPin remembers the server of a log's first connection. Its check can be called concurrently.
 type serverPin struct {

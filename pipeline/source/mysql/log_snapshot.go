@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -224,7 +224,7 @@ func (b *batch) explainInexact(copied []*followed, inexact map[string]string, lo
 			continue
 		}
 		inexact[ref] = "it cannot be read beside its writers, because " + inexact[ref] + locks.failures[t.Table.Name]
-		problems = append(problems, tablename.Wrap(ref, fmt.Errorf("%s%.0w", inexact[ref], changes.ErrInUse)))
+		problems = append(problems, tablename.Wrap(ref, cause.Tag(errors.New(inexact[ref]), changes.ErrInUse)))
 		skips = skips && t.Needs.InsertsOnly()
 	}
 

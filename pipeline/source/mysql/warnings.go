@@ -3,13 +3,13 @@ package mysql
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -24,29 +24,29 @@ var truncations = map[string]string{
 // pending holds warnings until they are reported. It drops repetitions.
 type pending struct {
 	mu       sync.Mutex
-	texts    []string
-	reported int // how many of the texts have been reported
+	all      []message.Message
+	reported int // how many of them have been reported
 }
 
-func (p *pending) add(texts ...string) {
+func (p *pending) add(warnings ...message.Message) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for _, text := range texts {
-		if !slices.Contains(p.texts, text) {
-			p.texts = append(p.texts, text)
+	for _, w := range warnings {
+		if !slices.ContainsFunc(p.all, w.Repeats) {
+			p.all = append(p.all, w)
 		}
 	}
 }
 
 // Warnings implements sqldb.Warner. It returns the warnings that it has not returned before.
-func (db *database) Warnings(context.Context) (texts []string) {
+func (db *database) Warnings(context.Context) []message.Message {
 	p := &db.pending
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	texts = slices.Clone(p.texts[p.reported:])
-	p.reported = len(p.texts)
-	return texts
+	unreported := slices.Clone(p.all[p.reported:])
+	p.reported = len(p.all)
+	return unreported
 }
 
 // Review implements features.SourceReviewer. It warns if a job that exports all columns leaves out
@@ -94,7 +94,7 @@ func (db *database) checkComplete(ctx context.Context) ([]warning, error) {
 
 // serverWarnings fails if the result of the previous statement is incomplete. Otherwise it
 // describes the first warning of each kind.
-func (db *database) serverWarnings(ctx context.Context) (texts []string, err error) {
+func (db *database) serverWarnings(ctx context.Context) (texts []message.Message, err error) {
 	warnings, err := db.checkComplete(ctx)
 	hadNone := len(warnings) == 0 && db.keepsWarnings
 	if err != nil || hadNone {
@@ -105,7 +105,7 @@ func (db *database) serverWarnings(ctx context.Context) (texts []string, err err
 	for _, w := range warnings {
 		if !slices.Contains(codes, w.Code) {
 			codes = append(codes, w.Code)
-			texts = append(texts, fmt.Sprintf(
+			texts = append(texts, message.Warnf(message.OfSource,
 				"the source's server reported warning %s: %s; check that the query returns what you expect", w.Code, w.Message))
 		}
 	}
@@ -116,7 +116,7 @@ func (db *database) serverWarnings(ctx context.Context) (texts []string, err err
 		return texts, err
 	}
 	if total, _ := strconv.Atoi(count.Value()); total > len(warnings) {
-		texts = append(texts, fmt.Sprintf(
+		texts = append(texts, message.Warnf(message.OfSource,
 			"the query caused %d warnings, and the server keeps only %d (max_error_count), so another may say that the result is incomplete; "+
 				"change the query so that it does not cause them", total, len(warnings)))
 	}

@@ -121,7 +121,7 @@ func (r *relation) quoted() string {
 
 // warnings describes the patterns that have no effect on an exported table, and the rows that the
 // snapshot does not cover.
-func (r *relation) warnings() (warnings []string) {
+func (r *relation) warnings() (warnings []message.Message) {
 	var named, foreign []string
 	for _, s := range r.stores {
 		if s != r && s.choice == sqldb.Named {
@@ -133,12 +133,12 @@ func (r *relation) warnings() (warnings []string) {
 	}
 
 	if len(named) > 0 {
-		warnings = append(warnings, "the rows of "+sqldb.Some(named)+" are exported only as part of "+r.ref()+
-			"; exclude that table to export its partitions separately")
+		warnings = append(warnings, message.Warnf(message.OfSource, "the rows of %s are exported only as part of %s"+
+			"; exclude that table to export its partitions separately", sqldb.Some(named), r.ref()))
 	}
 	if len(foreign) > 0 {
 		warnings = append(warnings, message.Notef(message.OfSource, "%s", "the snapshot does not cover foreign tables, so the rows of "+
-			sqldb.Some(foreign)+" may be newer than the others").Listed())
+			sqldb.Some(foreign)+" may be newer than the others"))
 	}
 	return warnings
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -336,12 +337,12 @@ func (l *changeLog) dropSlot(ctx context.Context, name string) error {
 var _ changes.Subscription = (*changeLog)(nil)
 
 // RestartFlags implements changes.Subscription. It returns the flag that the user must add for the
-// job to replace a lost slot, or "" if the job has that flag already.
-func (l *changeLog) RestartFlags() string {
+// job to replace a lost slot, or nil if the job has that flag already.
+func (l *changeLog) RestartFlags() shell.Words {
 	if l.options.Create {
-		return ""
+		return nil
 	}
-	return " --create-slot"
+	return shell.Format("--create-slot")
 }
 
 // Created implements changes.Subscription. It names the slot that this changeLog has created, or

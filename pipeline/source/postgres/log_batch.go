@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
@@ -275,7 +276,9 @@ func (b *batch) diagnoseSetup(p *publicationInfo, setup string) {
 func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (setup []string) {
 	l, w := b.log, &b.window
 	name := b.from.Slot
-	warn := func(format string, args ...any) { w.Warnings = append(w.Warnings, fmt.Sprintf(format, args...)) }
+	warn := func(format string, args ...any) {
+		w.Warnings = append(w.Warnings, message.Warnf(message.OfSource, format, args...))
+	}
 
 	setup = slices.Clone(publish)
 	if slot != nil && slot.Lost {
@@ -303,7 +306,7 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (set
 					omitted.Level = message.Warning // the column is newly omitted
 				}
 			}
-			w.Warnings = append(w.Warnings, omitted.Listed())
+			w.Warnings = append(w.Warnings, omitted)
 		}
 	}
 
@@ -420,14 +423,13 @@ func (b *batch) blameCopies(err error) error {
 
 	// An unfinished copy needs a snapshot in any case, and postponing it would discard its progress.
 	if slices.ContainsFunc(b.tables, func(t *followed) bool { return t.IsUnfinished() }) {
-		return fmt.Errorf("%w%.0w", err, changes.ErrInUse)
+		return cause.Tag(err, changes.ErrInUse)
 	}
 
 	var blamed []error
 	for _, t := range b.tables {
 		if t.Plan.PostponeTables && len(t.copied) > 0 {
-			// %.0w makes the error match ErrLocked without adding to its text.
-			blamed = append(blamed, tablename.Wrap(t.Table.Ref, fmt.Errorf("%w%.0w", err, tableset.ErrLocked)))
+			blamed = append(blamed, tablename.Wrap(t.Table.Ref, cause.Tag(err, tableset.ErrLocked)))
 		}
 	}
 	return cmp.Or(errors.Join(blamed...), err)

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -45,7 +46,7 @@ func (l *changeLog) lockSlot(ctx context.Context, slot string) (err error) {
 		return err
 	}
 	if granted.Value() != "t" {
-		return fmt.Errorf("another process is reading the slot %s; %s%.0w", slot, dbconn.LostHolder, stage.ErrBusy)
+		return cause.Tag(fmt.Errorf("another process is reading the slot %s; %s", slot, dbconn.LostHolder), stage.ErrBusy)
 	}
 
 	l.lock.slot = slot

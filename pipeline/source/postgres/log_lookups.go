@@ -3,12 +3,14 @@ package postgres
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 )
@@ -109,7 +111,7 @@ func (s slicer) Missing(ctx context.Context, key []sqldb.Field, keys [][][]byte)
 
 	const dataException, violatedDomain = "22", "23"
 	if code := errorCode(err); strings.HasPrefix(code, dataException) || strings.HasPrefix(code, violatedDomain) {
-		return nil, fmt.Errorf("one of their keys does not fit the source's type%.0w", features.ErrUnsearchable)
+		return nil, cause.Tag(errors.New("one of their keys does not fit the source's type"), features.ErrUnsearchable)
 	}
 	return missing, err
 }

@@ -243,7 +243,7 @@ func retryWhileSlotInUse(ctx context.Context, f func() error) error {
 
 	err := policy.Do(ctx, f)
 	if errorCode(err) == objectInUse {
-		return fmt.Errorf("%v%.0w", err, stage.ErrBusy)
+		return cause.Tag(fmt.Errorf("%v", err), stage.ErrBusy)
 	}
 	return err
 }

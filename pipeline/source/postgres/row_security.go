@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/stage"
@@ -127,7 +128,7 @@ func (db *database) Advise(err error) error {
 
 // Warnings implements sqldb.Warner. It warns about tables with a policy that the relation's
 // functions have read. It returns nothing while the only connection is still reading its rows.
-func (db *database) Warnings(ctx context.Context) []string {
+func (db *database) Warnings(ctx context.Context) []message.Message {
 	s := &db.security
 	// A snapshot is exported only to read a table in parts, and a table calls no functions.
 	if !s.watched || db.snapshot != "" {
@@ -145,14 +146,14 @@ func (db *database) Warnings(ctx context.Context) []string {
 
 // newlySecured returns a warning for each table with a policy that conn has used since findPolicy.
 // It remembers the tables, so that each is reported once.
-func (s *rowSecurity) newlySecured(ctx context.Context, conn *pgconn.PgConn) (warnings []string) {
+func (s *rowSecurity) newlySecured(ctx context.Context, conn *pgconn.PgConn) (warnings []message.Message) {
 	// The error is ignored: the exported rows are complete, even if the connection is lost now.
 	rows, _ := dbconn.Query(ctx, conn, securedTables)
 	for _, table := range rows.Values() {
 		if !slices.Contains(s.secured, table) {
 			s.secured = append(s.secured, table)
 			warnings = append(warnings,
-				"a function has read table "+table+", which has row-level security, so the export may lack rows; "+acceptPolicy)
+				message.Warnf(message.OfSource, "a function has read table %s, which has row-level security, so the export may lack rows; %s", table, acceptPolicy))
 		}
 	}
 	return warnings

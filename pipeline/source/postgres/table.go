@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/pipeline/sources/remote"
 )
@@ -26,7 +27,7 @@ type table struct {
 	settings   string // statements to append before a read
 
 	mu       sync.Mutex
-	warnings []string // collected by release until Warnings is called
+	warnings []message.Message // collected by release until Warnings is called
 }
 
 // checkPolicy records whether a row-level security policy applies to the table. It asks the server
@@ -144,7 +145,7 @@ func (t *table) release(conn *pgconn.PgConn) {
 }
 
 // Warnings implements sqldb.Warner. It returns the warnings collected since its previous call.
-func (t *table) Warnings(context.Context) (warnings []string) {
+func (t *table) Warnings(context.Context) (warnings []message.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 

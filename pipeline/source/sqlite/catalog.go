@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/pipeline/sources/tableset"
@@ -73,8 +74,8 @@ func (c catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listin
 	// Unlike a view, a virtual table may hold the only copy of its rows, so skipping it needs a
 	// warning.
 	if len(skipped) > 0 {
-		l.Warnings = append(l.Warnings, "wildcards do not select virtual tables, so these are not exported: "+
-			sqldb.Some(skipped)+"; name them in --from-tables or --exclude-tables")
+		l.Warnings = append(l.Warnings, message.Warnf(message.OfSource, "wildcards do not select virtual tables, so these are not exported: "+
+			"%s; name them in --from-tables or --exclude-tables", sqldb.Some(skipped)))
 	}
 
 	return l, c.End(ctx)

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -63,7 +64,7 @@ func readBookmark(file string) (string, error) {
 		text = strings.TrimRight(text, "\r\n")
 	}
 	if err := plan.CheckBookmark(text); err != nil {
-		return "", &format.DataError{Offset: format.Unplaced, Reason: "the next bookmark " + err.Error()}
+		return "", &format.DataError{Offset: format.Unplaced, Reason: advice.Textf("the next bookmark %s", err.Error())}
 	}
 	return text, nil
 }

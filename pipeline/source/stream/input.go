@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
@@ -101,7 +102,7 @@ func detectCompression(r *bufio.Reader) (format.Compression, error) {
 	}
 	for magic, tool := range map[string]string{"\xfd7zXZ\x00": "xz -d", "\x04\x22\x4d\x18": "lz4 -d", "PK\x03\x04": "funzip"} {
 		if bytes.HasPrefix(start, []byte(magic)) {
-			return format.ByName, &format.DataError{Offset: format.Unplaced, Reason: "unsupported compression", Advice: "pipe the input through " + tool}
+			return format.ByName, &format.DataError{Offset: format.Unplaced, Reason: advice.Plain("unsupported compression"), Advice: advice.Textf("pipe the input through %s", tool)}
 		}
 	}
 	return format.Uncompressed, nil

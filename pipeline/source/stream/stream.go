@@ -67,17 +67,11 @@ func (s *snapshot) Bind(ctx context.Context, p plan.Plan) (err error) {
 }
 
 // Detect implements source.Detector.
-func (s *snapshot) Detect(ctx context.Context) (plan.Detected, []string, error) {
-	found, warnings, err := s.DetectWithMessages(ctx)
-	return found, warnings.Strings(), err
-}
-
-// DetectWithMessages implements sourcefiles.Detector.
-func (s *snapshot) DetectWithMessages(ctx context.Context) (plan.Detected, message.List, error) {
+func (s *snapshot) Detect(ctx context.Context) (plan.Detected, []message.Message, error) {
 	if err := s.Bind(ctx, s.plan); err != nil {
 		return plan.Detected{}, nil, err
 	}
-	return sourcefiles.Detect(ctx, s.Source.(source.Detector))
+	return s.Source.(source.Detector).Detect(ctx)
 }
 
 func (s *snapshot) Infer(ctx context.Context) ([]columnar.Column, error) {
@@ -90,7 +84,7 @@ func (s *snapshot) Infer(ctx context.Context) ([]columnar.Column, error) {
 
 // Check fails once the input is cancelled, because whatever stopped this process may also have cut
 // the producer's output short.
-func (s *snapshot) Check(context.Context, []runstate.Range) ([]string, error) {
+func (s *snapshot) Check(context.Context, []runstate.Range) ([]message.Message, error) {
 	return nil, context.Cause(s.in.ctx)
 }
 

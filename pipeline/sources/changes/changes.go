@@ -15,6 +15,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
@@ -56,8 +58,8 @@ type Subscription interface {
 	Created() string
 	// Undo removes that again.
 	Undo(ctx context.Context) error
-	// RestartFlags returns the flags, each after a space, that the job lacks to replace a lost subscription.
-	RestartFlags() string
+	// RestartFlags returns the flags that the job lacks to replace a lost subscription.
+	RestartFlags() shell.Words
 }
 
 // Request asks for the window after a position.
@@ -145,7 +147,7 @@ type Window struct {
 	// Noteworthy means that Position holds more news than an offset.
 	Noteworthy bool
 	Diagnosis  stage.Diagnosis // in a dry run: what an administrator should change on the server
-	Warnings   []string
+	Warnings   []message.Message
 }
 
 // The errors of Begin, beside *Diverged.

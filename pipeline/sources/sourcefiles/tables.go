@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/stage"
@@ -92,7 +93,7 @@ func RefuseTables(ctx context.Context, store stage.Store, pattern string, files 
 
 // TableWarnings warns if a glob or directory has selected data files inside a table. It looks for
 // the root up to the second directory that is neither a wildcard nor a partition.
-func TableWarnings(ctx context.Context, store stage.Store, pattern string, files []string) []string {
+func TableWarnings(ctx context.Context, store stage.Store, pattern string, files []string) []message.Message {
 	if slices.Contains(files, pattern) {
 		return nil // one file, chosen by name
 	}
@@ -111,7 +112,7 @@ func TableWarnings(ctx context.Context, store stage.Store, pattern string, files
 		}
 		// The job may have no access above its source, which must not fail it.
 		if t, _ := findTable(ctx, store, dir, files); t != nil {
-			return []string{fmt.Sprintf("%s; to get only its current rows, %s", t, tableAdvice)}
+			return []message.Message{message.Warnf(message.OfSource, "%s; to get only its current rows, %s", t, tableAdvice)}
 		}
 	}
 	return nil

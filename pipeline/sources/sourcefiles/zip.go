@@ -20,6 +20,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -101,8 +102,8 @@ func (a *Archives) Entries(ctx context.Context, name string) ([]string, error) {
 	return paths, nil
 }
 
-func invalid(name, reason, advice string) error {
-	return &format.DataError{File: name, Offset: format.Unplaced, Reason: reason, Advice: advice}
+func invalid(name, reason, fix string) error {
+	return &format.DataError{File: name, Offset: format.Unplaced, Reason: advice.Plain(reason), Advice: advice.Plain(fix)}
 }
 
 // index returns the directory of an archive as it is now.

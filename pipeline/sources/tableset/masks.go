@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/snake"
@@ -25,7 +26,7 @@ import (
 type Masks struct {
 	Selects  map[string]string          // by Table.Ref, the select list that each table gets
 	Records  map[string]*masking.Record // by Table.Ref, for the next commit; also of unlisted tables
-	Warnings []string
+	Warnings []message.Message
 	Problems []error
 }
 
@@ -58,7 +59,7 @@ func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 			m.Problems = append(m.Problems, tablename.Wrap(t.Ref, err))
 		}
 		if fitted.Notice != "" {
-			m.Warnings = append(m.Warnings, "table "+t.Ref+": "+fitted.Notice)
+			m.Warnings = append(m.Warnings, message.Warnf(message.OfSource, "%s", fitted.Notice).OfTable(t.Ref))
 		}
 
 		m.Selects[t.Ref] = fitted.Select
@@ -70,8 +71,8 @@ func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 			m.Records[t.Ref] = &fitted.Record
 			m.Selects[t.Ref] = withoutMasks(fitted.Select, skipped)
 		} else if len(skipped) > 0 && len(m.Warnings) == 0 {
-			m.Warnings = append(m.Warnings, "every table must have the columns in EXCLUDE and REPLACE, because only an incremental job "+
-				"can always tell whether one was renamed; move the select list to an entry of tables that matches the tables which have them")
+			m.Warnings = append(m.Warnings, message.Warnf(message.OfSource, "every table must have the columns in EXCLUDE and REPLACE, because only an incremental job "+
+				"can always tell whether one was renamed; move the select list to an entry of tables that matches the tables which have them"))
 		}
 
 		followed := slices.Collect(maps.Values(fitted.Record.Follows))

@@ -191,7 +191,8 @@ func (p Planner) planTable(t Table, rule plan.TableRule, total int64) (_ plan.Pl
 	own.Source.Table, own.Source.Params = t.Ref, maps.Collect(maps.All(own.Source.Params))
 	own.Source.Params[plan.VarSchema], own.Source.Params[plan.VarTable] = t.Schema, t.Table
 	own.Vars = own.RunVars(p.Key, p.Run)
-	own.Rerun = ""
+	own.Rerun = nil
+	own.Given = nil
 	own.MinRows = 0
 	own.ExpectRows = nil
 	own.OnEmpty = plan.EmptySkip

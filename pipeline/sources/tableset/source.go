@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/table/tabledef"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -64,7 +65,7 @@ type UniqueKey struct {
 type Listing struct {
 	Tables    []Table  // sorted by Ref
 	Unmatched []string // the patterns of plan.Source.Tables that select nothing
-	Warnings  []string
+	Warnings  []message.Message
 }
 
 // Source is what a connector opens for a plan with Source.Tables. Its methods from source.Snapshot

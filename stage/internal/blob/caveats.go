@@ -2,8 +2,8 @@ package blob
 
 import (
 	"context"
-	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -17,23 +17,23 @@ func (s *sink) Condition() string {
 }
 
 // Warnings implements stage.Warner.
-func (s *sink) Warnings() []string {
+func (s *sink) Warnings() []message.Message {
 	if !s.bucket.Traits().Copies {
 		return nil
 	}
-	return []string{fmt.Sprintf("the server of %s://%s lacks or denies objects.move, so files are published by copying, "+
+	return []message.Message{message.Warnf(message.OfDestination, "the server of %s://%s lacks or denies objects.move, so files are published by copying, "+
 		"and one that a consumer removes at once may be published twice; allow storage.objects.move, or make consumers wait for the manifest",
 		s.at.Scheme, s.at.Bucket)}
 }
 
 // Review implements stage.Reviewer. It warns about the first questionable name only.
-func (s *sink) Review(_ context.Context, handles []runstate.Handle, _ []string) ([]string, error) {
+func (s *sink) Review(_ context.Context, handles []runstate.Handle, _ []string) ([]message.Message, error) {
 	if s.naming.Review == nil {
 		return nil, nil
 	}
 	for _, h := range handles {
 		if warning := s.naming.Review(s.at.Key(h.Final())); warning != "" {
-			return []string{s.at.String() + ": " + warning}, nil
+			return []message.Message{message.Warnf(message.OfDestination, "%s: %s", s.at.String(), warning)}, nil
 		}
 	}
 	return nil, nil

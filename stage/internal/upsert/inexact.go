@@ -10,12 +10,12 @@ import (
 // Inexact returns the error for a value that a column of the declared type would round. hasMicros means
 // that it is a time or timestamp in microseconds, which is the finest that a SQL server has.
 func Inexact(value []byte, declared string, hasMicros bool) *format.DataError {
-	bad := &format.DataError{Offset: format.Unplaced, Value: string(value), Reason: "cannot be stored exactly as " + declared,
-		Advice: "correct the value or change the column's type"}
+	bad := &format.DataError{Offset: format.Unplaced, Value: string(value), Reason: advice.Textf("cannot be stored exactly as %s", declared),
+		Advice: advice.Plain("correct the value or change the column's type")}
 
 	if _, kind := spelling.Temporal(nil, value, true); hasMicros && kind != 0 && spelling.NeedsRounding(columnar.Type{Kind: kind}, value) {
 		declaration := kind.String() + " cast=lossy"
-		bad.Advice = advice.Attach(bad, advice.Textf("to truncate it to microseconds, declare the column as %q", declaration).Declaring(declaration))
+		bad.Advice = advice.Textf("to truncate it to microseconds, declare the column as %q", declaration).Declaring(declaration)
 	}
 	return bad
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
@@ -161,9 +162,9 @@ func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error 
 	case errors.As(err, new(*TooLargeError)): // it may name several tables
 		return err
 	case isViolation(err):
-		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: err.Error()}, err)
+		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: advice.Plain(err.Error())}, err)
 	case errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused): // no row is at fault
-		return tablename.Attribute(advice.Errorf("%v%.0w", err, stage.ErrUnpublishable), err)
+		return tablename.Attribute(cause.Tag(advice.Errorf("%v", err), stage.ErrUnpublishable), err)
 	case m.store.IsBusy(err):
 		return advice.Errorf("%w: %w; %s", stage.ErrBusy, err, LockAdvice(m.sink.cfg.Backend))
 	default:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/stage"
@@ -16,7 +17,7 @@ func (m *Mirror) CheckBounds(ctx context.Context, bounds []migration.Bound) erro
 		return err
 	}
 	if len(referrers) > 0 {
-		return fmt.Errorf("a foreign key of %s refers to its mirror %s%.0w", referrers[0], table, features.ErrUnsearchable)
+		return cause.Tag(fmt.Errorf("a foreign key of %s refers to its mirror %s", referrers[0], table), features.ErrUnsearchable)
 	}
 
 	return m.store.CheckBounds(ctx, bounds)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -125,7 +126,7 @@ func (p *part) encodeChanges(b *columnar.Batch, inputs []input, kinds *columnar.
 				inputs[i].Skip()
 			}
 		case len(p.Key) == 0 && string(kind) != "insert":
-			return fmt.Errorf("a mirror without a key cannot apply a change of the kind %s%.0w", kind, stage.ErrUnpublishable)
+			return cause.Tag(fmt.Errorf("a mirror without a key cannot apply a change of the kind %s", kind), stage.ErrUnpublishable)
 		default:
 			change, bad := stage.ParseChange(kind)
 			if bad != nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -27,8 +28,8 @@ func blameLargest(tables []*mirrorTable, err error) error {
 	if !ok {
 		return err
 	}
-	refusal := advice.Errorf("%w, or set %s to a quarter of it; a copy also needs %s%.0w",
-		tooLarge, advice.Key("step_bytes"), advice.Value("commit", "checkpoint"), stage.ErrUnpublishable)
+	refusal := cause.Tag(advice.Errorf("%w, or set %s to a quarter of it; a copy also needs %s",
+		tooLarge, advice.Key("step_bytes"), advice.Value("commit", "checkpoint")), stage.ErrUnpublishable)
 
 	var total int64
 	for _, t := range tables {

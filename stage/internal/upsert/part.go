@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -15,7 +14,7 @@ import (
 
 // BadValue returns an error that quotes value, followed by a reason such as "is not a date".
 func BadValue(value []byte, reason string, args ...any) error {
-	return &format.DataError{Offset: format.Unplaced, Value: string(value), Reason: fmt.Sprintf(reason, args...)}
+	return &format.DataError{Offset: format.Unplaced, Value: string(value), Reason: advice.Textf(reason, args...)}
 }
 
 // badRow turns an encoder's error into a data error about a column.
@@ -23,7 +22,7 @@ func badRow(err error, column string) error {
 	e, ok := errors.AsType[*format.DataError](err)
 	if !ok {
 		e = new(format.DataError)
-		e.Reason = advice.Attach(e, advice.Textf("%v", err))
+		e.Reason = advice.Textf("%v", err)
 	}
 	e.Offset, e.Column = format.Unplaced, column
 	return e

@@ -11,6 +11,7 @@ import (
 	"io"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/loading"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -273,5 +274,5 @@ func (s *Sink) count(ctx context.Context) (rows int64, err error) {
 
 // otherRows returns a features.ErrOtherRows whose message is only the formatted text.
 func otherRows(text string, args ...any) error {
-	return fmt.Errorf("%s%.0w", fmt.Sprintf(text, args...), features.ErrOtherRows)
+	return cause.Tag(errors.New(fmt.Sprintf(text, args...)), features.ErrOtherRows)
 }

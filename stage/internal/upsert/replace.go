@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -131,7 +132,7 @@ func (s *Sink) yieldToNewer(ctx context.Context, r *receipt, since int64) (dropp
 		r.File = len(r.files)
 		r.Replaced = &replaced{Scope: s.cfg.ReplaceWhere, Dropped: true}
 	} else if newer != "" {
-		err = fmt.Errorf("%w: the newer run %s has written to the table since this replace was interrupted, and its rows might be deleted%.0w", stage.ErrRejected, newer, stage.ErrSuperseded)
+		err = cause.Tag(fmt.Errorf("%w: the newer run %s has written to the table since this replace was interrupted, and its rows might be deleted", stage.ErrRejected, newer), stage.ErrSuperseded)
 	}
 	return covers, err
 }

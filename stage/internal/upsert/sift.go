@@ -12,6 +12,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -67,7 +69,7 @@ func (w *writer) Sift(ctx context.Context, b *columnar.Batch) (refused []*format
 
 	// No single row is at fault for such an error, so the run is aborted.
 	if errors.Is(err, stage.ErrRejected) || errors.Is(err, stage.ErrRefused) {
-		err = fmt.Errorf("%v%.0w%.0w", err, stage.ErrRefused, stage.ErrUnpublishable)
+		err = cause.Tag(fmt.Errorf("%v", err), stage.ErrRefused, stage.ErrUnpublishable)
 	}
 	return refused, err
 }
@@ -209,7 +211,7 @@ func (t *trial) sift(ctx context.Context, rows []Op, kinds []rowKind) (refused [
 	}
 
 	report := func(seq int64, reason string) {
-		refused = append(refused, &format.DataError{Offset: format.Unplaced, Row: seq - t.first + 1, Reason: reason})
+		refused = append(refused, &format.DataError{Offset: format.Unplaced, Row: seq - t.first + 1, Reason: advice.Plain(reason)})
 	}
 	err = t.inOrder(ctx, t.ops, func(op Op, refusal error) error {
 		// An update_before from an earlier batch has already been accepted. The next row of its key
@@ -225,8 +227,8 @@ func (t *trial) sift(ctx context.Context, rows []Op, kinds []rowKind) (refused [
 		// accepted with an earlier batch.
 		for _, before := range t.partners[op.Seq] {
 			if before < t.first {
-				return &format.DataError{Offset: format.Unplaced, Row: op.Seq - t.first + 1, Reason: refusal.Error(),
-					Advice: "the row cannot be set aside, because its update_before alone would delete the key; correct it"}
+				return &format.DataError{Offset: format.Unplaced, Row: op.Seq - t.first + 1, Reason: advice.Plain(refusal.Error()),
+					Advice: advice.Plain("the row cannot be set aside, because its update_before alone would delete the key; correct it")}
 			}
 			report(before, "its update_after is "+refusal.Error())
 		}

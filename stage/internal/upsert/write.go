@@ -3,12 +3,12 @@ package upsert
 import (
 	"context"
 	"errors"
-	"fmt"
 	"reflect"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -189,7 +189,7 @@ func (s *Sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *col
 func (s *Sink) stagingEncoding(ctx context.Context, schema *columnar.Schema) (*encoding, error) {
 	e, err := s.encodingOf(ctx, schema, false)
 	if errors.Is(err, stage.ErrRefused) {
-		err = fmt.Errorf("%w%.0w", err, stage.ErrUnpublishable) // %.0w wraps without adding text
+		err = cause.Tag(err, stage.ErrUnpublishable)
 	}
 	return e, err
 }

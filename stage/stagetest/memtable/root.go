@@ -8,6 +8,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -56,11 +58,11 @@ func (r *root) LoadAll(ctx context.Context, loads []features.TableLoad) error {
 	_, isViolation := errors.AsType[*stage.Violation](err)
 	switch {
 	case isViolation:
-		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: err.Error()}, err)
+		return tablename.Attribute(&format.DataError{Offset: format.Unplaced, Reason: advice.Plain(err.Error())}, err)
 	case errors.Is(err, errLocked):
 		return fmt.Errorf("%w: %w", stage.ErrBusy, err)
 	case errors.Is(err, stage.ErrRejected), errors.Is(err, stage.ErrRefused): // no row is at fault
-		return tablename.Attribute(fmt.Errorf("%v%.0w", err, stage.ErrUnpublishable), err)
+		return tablename.Attribute(cause.Tag(fmt.Errorf("%v", err), stage.ErrUnpublishable), err)
 	}
 	return err
 }

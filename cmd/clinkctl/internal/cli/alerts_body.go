@@ -114,8 +114,8 @@ func forChat(text string) string {
 func publicResult(r outcome.Result) outcome.Result {
 	r.Error = r.Reason
 	r.Reason = ""
-	r.Next = ""
-	r.SetWarnings(nil)
+	r.Next = nil
+	r.Warnings = nil
 	r.Tables = slices.Clone(r.Tables)
 	for i := range r.Tables {
 		r.Tables[i].Position = ""

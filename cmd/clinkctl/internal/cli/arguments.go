@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"fmt"
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,68 +10,82 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
-// jobArguments renders the arguments that describe the command's job, for a suggested command in the
-// same directory: the job file, the job's flags and their environment variables, --var, --set, and
-// the flags named in more. It leaves out --state, which stateLocation.flags has, and the flags for the
-// top-level keys in without. p is the decoded job.
+// jobArguments returns the arguments that describe the command's job: the job file, the job's flags and
+// their environment variables, --var, --set, and the flags named in more. It leaves out --state, which
+// stateLocation.flags has. p is the decoded job.
 //
-// The result is quoted for a shell, and safe to print and store. A URL loses its password, which the
-// driver can also take from its environment. Any other value that may be secret becomes a reference
-// to a shell variable, such as "${CLINKCTL_FROM_COMMAND:?}", which stops the command if it is unset.
-func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, without []string, more ...string) string {
-	return a.argumentsWith(cmd.Flags().Args(), cmd, p, without, more...)
+// The result is safe to print and store. A URL loses its password, which the driver can also take from
+// its environment. Any other value that may be secret becomes a reference to a shell variable, such as
+// "${CLINKCTL_FROM_COMMAND:?}", which stops the command if it is unset.
+func (a *app) jobArguments(cmd *cobra.Command, p plan.Plan, more ...string) *advice.Job {
+	return a.argumentsWith(cmd.Flags().Args(), cmd, p, more...)
 }
 
 // argumentsWith is jobArguments with args in place of the command's positional arguments.
-func (a *app) argumentsWith(args []string, cmd *cobra.Command, p plan.Plan, without []string, more ...string) string {
-	var words []string
+func (a *app) argumentsWith(args []string, cmd *cobra.Command, p plan.Plan, more ...string) *advice.Job {
+	given := &advice.Job{}
+	given.Dir, _ = getwd() // decoding the job has needed it too
+	add := func(setting string, words shell.Words) {
+		given.Arguments = append(given.Arguments, advice.Argument{Setting: setting, Words: words})
+	}
+
 	for _, file := range args {
 		switch {
 		case file == shorthandFile:
-			words = append(words, a.shorthand.words())
+			given.Shorthand = a.shorthand.command()
+			given.Arguments = append(given.Arguments, a.shorthand.arguments()...)
 		case strings.HasPrefix(file, "-"):
-			words = append(words, ui.ShellQuote("./"+file))
+			add("", shell.Format("%s", "./"+file))
 		default:
-			words = append(words, publicWord("to", file, p))
+			add("", shell.Words{publicWord("to", file, p)})
 		}
 	}
 
 	names := []string{config.VarFlag, "set"}
+	paths := map[string]string{}
 	for _, o := range config.JobOptions() {
 		f := cmd.Flags().Lookup(o.Name())
 		isJobFlag := f != nil && config.IsOptionFlag(f) // status has a --check of its own
-		if isJobFlag && o != config.StateOption() && o.Path != config.DefaultsKey && !slices.Contains(without, o.Path) {
+		if isJobFlag && o != config.StateOption() && o.Path != config.DefaultsKey {
 			names = append(names, o.Name())
+			paths[o.Name()] = o.Path
 		}
 	}
 
 	for _, name := range append(names, more...) {
 		f := cmd.Flags().Lookup(name)
 		for _, value := range config.GivenValues(f, a.wiring.Getenv) {
-			// The URL of a webhook is left out too, because the job is the same without it.
-			path, _, _ := strings.Cut(value, "=")
-			isOmitted := name == "set" && (slices.Contains(without, path) || alertSetting.MatchString(value))
-			if isOmitted || a.shorthand.includes(name, value) {
+			// The URL of a webhook is left out, because the job is the same without it.
+			if name == "set" && alertSetting.MatchString(value) || a.shorthand.includes(name, value) {
 				continue
 			}
 
-			word := publicWord(name, value, p)
-			switch {
-			case f.NoOptDefVal == value && value != "":
-				words = append(words, "--"+name)
-			case f.NoOptDefVal != "" || strings.HasPrefix(value, "-"):
-				words = append(words, "--"+name+"="+word)
-			default:
-				words = append(words, "--"+name, word)
+			setting := cmp.Or(paths[name], name)
+			if name == "set" {
+				setting, _, _ = strings.Cut(value, "=")
 			}
+			add(setting, flagWords(f, value, p))
 		}
 	}
-	return strings.Join(words, " ")
+	return given
+}
+
+// flagWords returns a flag with its value, without secrets.
+func flagWords(f *pflag.Flag, value string, p plan.Plan) shell.Words {
+	flag, word := "--"+f.Name, publicWord(f.Name, value, p)
+	switch {
+	case f.NoOptDefVal == value && value != "":
+		return shell.Words{shell.Literal(flag)}
+	case f.NoOptDefVal != "" || strings.HasPrefix(value, "-"):
+		return shell.Words{{Value: flag + "=" + word.Value, Typed: flag + "=" + word.Typed}}
+	}
+	return shell.Words{shell.Literal(flag), word}
 }
 
 // flagsExcept returns the names of the flags that jobArguments does not render by itself.
@@ -94,7 +108,7 @@ var (
 )
 
 // publicWord returns a flag's value as a shell word without secrets.
-func publicWord(flag, value string, p plan.Plan) string {
+func publicWord(flag, value string, p plan.Plan) shell.Word {
 	prefix := ""
 	variable := config.Option{Flag: flag}.Env()
 	secret := false
@@ -122,12 +136,15 @@ func publicWord(flag, value string, p plan.Plan) string {
 	}
 
 	if !secret {
-		return ui.ShellQuote(prefix + value)
+		return shell.Literal(prefix + value)
 	}
+
+	reference := "${" + variable + ":?}"
+	word := shell.Word{Value: prefix + reference, Typed: `"` + reference + `"`}
 	if prefix != "" {
-		prefix = ui.ShellQuote(prefix)
+		word.Typed = shell.Quote(prefix) + word.Typed
 	}
-	return fmt.Sprintf(`%s"${%s:?}"`, prefix, variable)
+	return word
 }
 
 var (

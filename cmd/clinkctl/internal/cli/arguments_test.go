@@ -43,7 +43,7 @@ func TestJobArguments(t *testing.T) {
 		if err := cmd.ParseFlags(c.args); err != nil {
 			t.Fatal(err)
 		}
-		if got := a.jobArguments(cmd, p, nil, "overwrite", "temporal-api-key"); got != c.want {
+		if got := a.jobArguments(cmd, p, "overwrite", "temporal-api-key").Words().String(); got != c.want {
 			t.Errorf("%q:\n got %s\nwant %s", c.args, got, c.want)
 		}
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"os/signal"
 	"slices"
@@ -87,10 +86,10 @@ func (b *backfill) announce() (done func()) {
 	}
 
 	p := b.first.job.Plan
-	dir, _ := getwd() // decoding the job has needed it too
-	arguments := b.app.jobArguments(b.cmd, p, nil, "again", "overwrite", ownsFlag)
-	command := fmt.Sprintf("cd %s && clinkctl run %s --keys=%s", ui.ShellQuote(dir), arguments, health.KeyList)
-	return b.app.engine(b.first.session.state).Attempts().Announce(attempts.Request{Plan: p, Key: b.first.key, Again: b.first.again}, keys, b.app.shorthand.respell(command))
+	given := b.app.jobArguments(b.cmd, p, "again", "overwrite", ownsFlag)
+	command := given.Run().With("--keys=" + health.KeyList).In(given.Dir)
+	request := attempts.Request{Plan: p, Key: b.first.key, Again: b.first.again}
+	return b.app.engine(b.first.session.state).Attempts().Announce(request, keys, command.String())
 }
 
 func (b *backfill) runKeys() {

@@ -8,9 +8,9 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -63,15 +63,14 @@ func (b *backfill) retryCommand() string {
 			left = append(left, o.key)
 		}
 
-		next := message.ParseCommand(r.Next)
-		needsOverwrite := (next.Runs("run") || next.Runs(exportCommand)) && next.Has("--overwrite") && next.Value("--key") == o.key
+		needsOverwrite := slices.Equal(r.Next, b.app.engine(b.first.session.state).Exporter().OverwriteKeyCommand(p, o.key, nil))
 		if needsOverwrite && r.Code == outcome.NeedsIntervention && !p.Overwrite {
 			lost = append(lost, o.key)
 		}
 	}
 
 	var without []string
-	var overwrite string
+	var overwrite shell.Words
 	if len(lost) > 0 { // no retry would load them
 		left = lost
 		without, overwrite = advice.Overwriting(p.CommitCheckpoints)
@@ -86,8 +85,8 @@ func (b *backfill) retryCommand() string {
 		keys = strings.Join(given, ",")
 	}
 
-	arguments := b.app.jobArguments(b.cmd, p, without, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
-	return b.app.shorthand.respell(fmt.Sprintf("clinkctl run %s --keys=%s%s%s", arguments, ui.ShellQuote(keys), overwrite, b.first.session.state.flags))
+	given := b.app.jobArguments(b.cmd, p, flagsExcept(b.cmd.Flags(), keysFlag, "key")...)
+	return given.Without(without...).Run().With("--keys=%s %s %s", keys, overwrite, b.first.session.state.flags).String()
 }
 
 // printKey prints the results of one key as it ends. A skipped key is only counted.

@@ -20,6 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -36,12 +37,12 @@ type console struct {
 	listsAll   bool         // the command has --json, or is a worker, whose log serves many jobs
 	repeats    *ui.Repeats  // of the log
 	flagsOnly  bool         // the job was given without a job file
-	jobText    string       // the arguments that describe the job, for suggested commands
+	given      *advice.Job  // the arguments that describe the job, for suggested commands
 	exported   bool         // a run is committed, even if another has failed
 	jsonLog    bool         // --log-format json
 	code       outcome.Code // worst exit code so far
 	next       string       // suggested command, printed last
-	stateFlags string       // the flags that select the command's state, for suggested commands
+	stateFlags shell.Words  // the flags that select the command's state, for suggested commands
 	redo       string       // how to replace the output of a run that has committed with warnings
 	remedy     string       // how to fix the last error, if its text does not say
 	verdict    health.Verdict
@@ -64,8 +65,6 @@ type console struct {
 	backends   []stage.Backend
 	connectors []string // the sections of the job's connectors, such as sinks.0.s3
 
-	workerJob *strings.Replacer // set if a worker runs the job
-
 	collect func([]outcome.Result) // if set, takes the place of printResults
 }
 
@@ -80,8 +79,8 @@ func (c *console) fail(cmd *cobra.Command, err error) {
 
 	code := exitCode(err)
 	c.code = outcome.Worst(c.code, code)
-	if f, ok := errors.AsType[*outcome.Failure](err); ok && f.Next != "" {
-		c.next = f.Next
+	if f, ok := errors.AsType[*outcome.Failure](err); ok && f.Next != nil {
+		c.next = f.Next.String()
 	}
 	if c.verdict.State != health.Failed {
 		c.verdict = withResults(c.verdict, []outcome.Result{failedCommand(c.jobName, err)})
@@ -168,15 +167,15 @@ func (c *console) printError(text string, r outcome.Result) {
 // nextAfter returns the command to suggest after a result, or "". If flags fix many of its tables at once,
 // that is the job with those flags. A key is not repeated, since it may be committed without the tables.
 func (c *console) nextAfter(r outcome.Result) string {
-	if r.Next != "" || r.Key != "" || c.jobText == "" {
-		return r.Next
+	if r.Next != nil || r.Key != "" || c.given == nil {
+		return r.Next.String()
 	}
 
 	flags := tableErrorsOf(r.Err()).flags(c.asFlags)
 	if len(flags) == 0 {
 		return ""
 	}
-	return c.shorthand.respell("clinkctl run "+c.jobText) + " " + strings.Join(flags, " ") + c.stateFlags
+	return strings.TrimSpace(fmt.Sprint(c.given.Run(), " ", strings.Join(flags, " "), " ", c.stateFlags))
 }
 
 // printNext prints the suggested next command, if any.

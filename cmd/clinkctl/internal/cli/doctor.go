@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
@@ -57,15 +58,13 @@ type doctorSection struct {
 }
 
 type doctorCheck struct {
-	Name   string   `json:"name"`
-	Status string   `json:"status"` // ok, warn or fail
-	Detail string   `json:"detail,omitempty"`
-	Fix    string   `json:"fix,omitempty"`
-	Tables []string `json:"tables,omitempty"` // the tables that the check is about, in a job of many tables
+	Name   string      `json:"name"`
+	Status string      `json:"status"` // ok, warn or fail
+	Detail advice.Text `json:"detail,omitzero"`
+	Fix    advice.Text `json:"fix,omitzero"`
+	Tables []string    `json:"tables,omitempty"` // the tables that the check is about, in a job of many tables
 
 	Code message.Code `json:"code,omitempty"` // if the check has the message that a run would give
-
-	attached message.Message // the one that the check was made from, if any
 }
 
 func runDoctor(a *app, cmd *cobra.Command, args []string) error {
@@ -129,12 +128,14 @@ func newDoctorSection(a *app, x doctor.Examined) doctorSection {
 		status := "ok"
 		if c.Warning {
 			status = "warn"
-		} else if c.Fix != "" {
+		} else if !c.Fix.IsZero() {
 			status = "fail"
 		}
 
-		m := message.Attached(&c)
-		s.Checks = append(s.Checks, doctorCheck{c.Name, status, redact.Passwords(c.Detail), c.Fix, x.Tables[i], m.Code, m})
+		if redacted := redact.Passwords(c.Detail.String()); redacted != c.Detail.String() {
+			c.Detail = advice.Plain(redacted)
+		}
+		s.Checks = append(s.Checks, doctorCheck{c.Name, status, c.Detail, c.Fix, x.Tables[i], c.Code})
 	}
 
 	if t := x.Timing; t != nil {

@@ -34,9 +34,9 @@ func (w checkWriter) write(text *strings.Builder, checks []doctorCheck) {
 }
 
 func (w checkWriter) writeOne(text *strings.Builder, c doctorCheck) {
-	fmt.Fprintf(text, "  %-4s  %s\n", c.Status, strings.TrimSuffix(c.Name+": "+w.spell(c.detail()), ": "))
-	if c.Fix != "" {
-		fmt.Fprintln(text, "        fix:", w.spell(c.fix()))
+	fmt.Fprintf(text, "  %-4s  %s\n", c.Status, strings.TrimSuffix(c.Name+": "+w.spell(c.Detail), ": "))
+	if !c.Fix.IsZero() {
+		fmt.Fprintln(text, "        fix:", w.spell(c.Fix))
 	}
 	if w.detailed && len(c.Tables) > bycause.Few {
 		fmt.Fprintln(text, "        tables:", ui.EscapeLine(strings.Join(c.Tables, ", ")))
@@ -44,18 +44,6 @@ func (w checkWriter) writeOne(text *strings.Builder, c doctorCheck) {
 }
 
 func (w checkWriter) spell(text advice.Text) string { return ui.OneLine(text.In(w.style)) }
-
-func (c doctorCheck) detail() advice.Text { return textOrPlain(c.attached.Text, c.Detail) }
-
-func (c doctorCheck) fix() advice.Text { return textOrPlain(c.attached.Fix, c.Fix) }
-
-// textOrPlain returns a field of a check with its settings, unless it was changed after the check was made.
-func textOrPlain(original advice.Text, field string) advice.Text {
-	if original.String() == field {
-		return original
-	}
-	return advice.Plain(field)
-}
 
 // keyOf groups the checks that have a remedy by its cause, and the others by their names and messages.
 func (w checkWriter) keyOf(c doctorCheck) bycause.Key {
@@ -65,14 +53,14 @@ func (w checkWriter) keyOf(c doctorCheck) bycause.Key {
 	if why := w.remedyOf(c).Cause; why != "" {
 		return bycause.Key{Table: c.Tables[0], Kind: c.Status + string(why)}
 	}
-	return bycause.Key{Table: c.Tables[0], Kind: c.Status + c.Name, Text: c.Detail}
+	return bycause.Key{Table: c.Tables[0], Kind: c.Status + c.Name, Text: c.Detail.String()}
 }
 
 // remedyOf returns the remedy that some checks name.
 func (w checkWriter) remedyOf(checks ...doctorCheck) bycause.Remedy {
 	var texts []advice.Text
 	for _, c := range checks {
-		texts = append(texts, c.detail(), c.fix())
+		texts = append(texts, c.Detail, c.Fix)
 	}
 	return bycause.RemedyOf(texts...)
 }
@@ -85,11 +73,11 @@ func (w checkWriter) summarize(group []doctorCheck) doctorCheck {
 	}
 
 	sum := group[0]
-	sum.Detail = bycause.TableNames(tables) + ", which --verbose lists; for example, " + w.spell(sum.detail())
+	sum.Detail = advice.Plain(bycause.TableNames(tables) + ", which --verbose lists; for example, " + w.spell(sum.Detail))
 	if fix := w.remedyOf(group...).Advice(w.style); fix != "" {
-		sum.Fix = "for all of them, " + fix
-	} else if slices.ContainsFunc(group, func(c doctorCheck) bool { return c.Fix != sum.Fix }) {
-		sum.Fix = "in that example, " + w.spell(sum.fix())
+		sum.Fix = advice.Plain("for all of them, " + fix)
+	} else if slices.ContainsFunc(group, func(c doctorCheck) bool { return c.Fix.String() != sum.Fix.String() }) {
+		sum.Fix = advice.Plain("in that example, " + w.spell(sum.Fix))
 	}
 	return sum
 }

@@ -44,6 +44,7 @@ func (a *app) engine(home stateLocation) *pipeline.Engine {
 		Process:  process.Identity{Host: hostname(), PID: os.Getpid(), Versions: versions()},
 		Progress: &outcome.Progress{},
 		Flags:    home.flags,
+		Given:    a.given,
 		Getenv:   a.wiring.Getenv,
 		Spool:    a.states().spoolDir(home),
 	}

@@ -243,7 +243,7 @@ func TestSuggestionsKeepTheShorthand(t *testing.T) {
 			t.Fatalf("%s: %v", line, err)
 		}
 		a.describeJob(cmd, o)
-		if got := a.wiring.RespellCommand("clinkctl run " + a.jobText); got != want {
+		if got := a.given.Run().String(); got != want {
 			t.Errorf("%s:\n got %s\nwant %s", line, got, want)
 		}
 	}

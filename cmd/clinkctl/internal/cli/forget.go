@@ -89,7 +89,7 @@ func runForget(a *app, cmd *cobra.Command, opts forgetFlags, args []string) erro
 	if err != nil && !canListSets {
 		return err
 	}
-	a.warnOfUnloaded(sets, a.scopeArguments(cmd, args[0])+groups[0].session.state.flags)
+	a.warnOfUnloaded(sets, slices.Concat(a.scopeArguments(cmd, args[0]), groups[0].session.state.flags).String())
 	if printErr := printRetention(a, cmd, sets, opts.yes); printErr != nil {
 		return printErr
 	}

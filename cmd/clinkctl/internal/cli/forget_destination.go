@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -39,16 +39,17 @@ func (a *app) refuseDestination(cmd *cobra.Command, e *pipeline.Engine, arg stri
 		return config.UsageErrorf(problem + "pass its job file, or the name that clinkctl status shows")
 	}
 
-	next := "clinkctl forget " + jobs[0]
+	next := shell.Format("forget %s", jobs[0])
 	for _, name := range []string{"keep-last", "keep-within", "by-key-date", "key"} {
 		if f := cmd.Flags().Lookup(name); f.Changed {
-			next += " --" + name
 			if value := f.Value.String(); value != f.NoOptDefVal {
-				next += "=" + ui.ShellQuote(value)
+				next = next.With("--"+name+"=%s", value)
+			} else {
+				next = next.With("--%s", name)
 			}
 		}
 	}
-	return &outcome.Failure{Code: outcome.Usage, Next: next + e.Flags, Err: config.UsageErrorf(problem+"this one is written by %s", strings.Join(jobs, ", "))}
+	return &outcome.Failure{Code: outcome.Usage, Next: e.Command("%s", next), Err: config.UsageErrorf(problem+"this one is written by %s", strings.Join(jobs, ", "))}
 }
 
 // destinationPrefix returns the prefix of all paths or URLs at or below a destination, which may be

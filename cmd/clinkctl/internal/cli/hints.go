@@ -15,9 +15,9 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/job"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -45,7 +45,7 @@ func (c *console) printHint(cmd *cobra.Command, err error) {
 	case c.code == outcome.NeedsIntervention && slices.Contains([]string{"verify", "doctor", loadCommand}, cmd.Name()):
 		hint = fmt.Sprintf("see: %s --help\n", cmd.CommandPath())
 	case c.code == outcome.Incomplete || c.code == outcome.NeedsIntervention:
-		hint = "see: clinkctl status" + c.stateFlags + "\n"
+		hint = fmt.Sprintln("see:", shell.Format("clinkctl status %s", c.stateFlags))
 	}
 	_, _ = fmt.Fprint(c.err, hint)
 	c.printNext(c.next)
@@ -103,47 +103,13 @@ func (c *console) warningText(ctx context.Context, plain string) (text string, t
 		toPaste = append(toPaste, words)
 		return words
 	})
-	if c.workerJob != nil {
-		text = c.workerJob.Replace(text)
-	}
-	if c.jobText != "" {
-		toPaste = append(toPaste, c.jobText)
+	if c.given != nil {
+		toPaste = append(toPaste, c.given.Without(mirrorCommand).Words().String())
 	}
 	if strings.Contains(text, storedCommand) {
 		toPaste = append(toPaste, storedCommand)
 	}
 	return text, toPaste
-}
-
-// replaceWorkerJob completes the commands in the text that a worker has stored. A worker never sees the
-// command line, so it writes a placeholder for the job.
-func (c *console) replaceWorkerJob(job advice.Job, p plan.Plan) *strings.Replacer {
-	var pairs []string
-	add := func(command, next string, without ...string) {
-		pairs = append(pairs, command+outcome.JobArguments+next, c.shorthand.respell(command+job(without...))+next)
-	}
-	without, _ := advice.Overwriting(p.CommitCheckpoints)
-	add("clinkctl run ", " --key ", without...)
-	add("clinkctl run ", " --on-changed-file ", "on_changed_file")
-	for _, command := range []string{"clinkctl run ", "clinkctl position ", "clinkctl history "} {
-		add(command, "")
-	}
-	return strings.NewReplacer(pairs...)
-}
-
-// nameJob applies workerJob to a worker's results.
-func (c *console) nameJob(results []outcome.Result) {
-	for i, r := range results {
-		results[i].Error = c.workerJob.Replace(r.Error)
-		results[i].Next = c.workerJob.Replace(r.Next)
-
-		warnings := r.WarningMessages()
-		for j, w := range warnings {
-			warnings[j].Text = advice.Plain(c.workerJob.Replace(w.Text.String()))
-			warnings[j].Fix = advice.Plain(c.workerJob.Replace(w.Fix.String()))
-		}
-		results[i].SetWarnings(warnings)
-	}
 }
 
 // sectionFlags stand for the required sections if there is no job file.
@@ -153,7 +119,7 @@ var sectionFlags = map[string]string{"source": "--from", "sinks": "--to"}
 func (c *console) problemText(p job.Problem) string {
 	local := *c // an invalid job has no plan, but the problem's path may lead to a connector
 	local.connectors = []string{p.Path[:max(0, strings.LastIndexByte(p.Path, '.'))]}
-	p.Text = advice.Of(&p, p.Text).In(local.spell)
+	p.Text = advice.Plain(p.Text.In(local.spell))
 	if slices.ContainsFunc(config.JobOptions(), func(o config.Option) bool { return o.Path == p.Path && p.Place.Name == "--"+o.Name() }) {
 		p.Path = ""
 	}

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"fmt"
 	"io"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
@@ -113,35 +111,6 @@ func TestHintsForJobFiles(t *testing.T) {
 		}
 		if got := hintConsole(t, true).spell(s); got != s.String() {
 			t.Errorf("with flags: got %q, want %q", got, s)
-		}
-	}
-}
-
-func TestWorkerCommandsReplaceConflictingFlags(t *testing.T) {
-	job := func(without ...string) string { return "job.yaml" + fmt.Sprint(without) }
-	replacer := new(console).replaceWorkerJob(job, plan.Plan{CommitCheckpoints: true})
-	for stored, want := range map[string]string{
-		"clinkctl run JOB.yaml --key k --overwrite --commit run": "clinkctl run job.yaml[commit] --key k --overwrite --commit run",
-		"clinkctl run JOB.yaml --on-changed-file export":         "clinkctl run job.yaml[on_changed_file] --on-changed-file export",
-		"clinkctl history JOB.yaml":                              "clinkctl history job.yaml[]",
-	} {
-		if got := replacer.Replace(stored); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
-func TestWorkerWarningsNameTheJob(t *testing.T) {
-	for _, kind := range []string{"text", "json"} {
-		var out bytes.Buffer
-		c := &console{repeats: new(ui.Repeats), err: ui.NewTerminal(&out, func(string) string { return "" })}
-		c.workerJob = new(console).replaceWorkerJob(func(...string) string { return "--from in/ --to out/" }, plan.Plan{})
-		if err := c.setLog(kind); err != nil {
-			t.Fatal(err)
-		}
-		c.log.With("job", "j").Warn("use `clinkctl position " + outcome.JobArguments + " --yes`")
-		if !strings.Contains(out.String(), "`clinkctl position --from in/ --to out/ --yes`") || strings.Count(out.String(), "\n") != 1 {
-			t.Errorf("%s: %s", kind, &out)
 		}
 	}
 }

@@ -84,7 +84,7 @@ func runJournalShow(a *app, cmd *cobra.Command, args []string) error {
 // journalFailure adds an exit code and next command to a journal's read error.
 func journalFailure(r runstore.Entry, e *pipeline.Engine) error {
 	if _, ok := errors.AsType[*runstate.DamageError](r.Err); ok {
-		return &outcome.Failure{Code: outcome.NeedsIntervention, Err: r.Err, Next: fmt.Sprintf("clinkctl abandon --damaged %s --reason '...'%s", r.Run, e.Flags)}
+		return &outcome.Failure{Code: outcome.NeedsIntervention, Err: r.Err, Next: e.Command("abandon --damaged %s --reason '...'", r.Run)}
 	}
 	if _, ok := errors.AsType[*runstate.NewerError](r.Err); ok {
 		return &outcome.Failure{Code: outcome.NeedsIntervention, Err: r.Err}

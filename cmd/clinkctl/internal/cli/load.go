@@ -90,7 +90,7 @@ func runLoad(a *app, cmd *cobra.Command, flags loadFlags, args []string) error {
 	if err != nil {
 		return err
 	}
-	opts.Arguments = a.scopeArguments(cmd, args[0]) + w.state.flags
+	opts.Arguments = slices.Concat(a.scopeArguments(cmd, args[0]), w.state.flags)
 
 	signalled, stop := signalContext()
 	defer stop()

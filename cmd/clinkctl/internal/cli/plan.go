@@ -243,7 +243,7 @@ func buildPlanReport(ctx context.Context, a *app, o request) (planReport, error)
 	}
 
 	_, keyWarnings, err := e.Sinks().WithKeys(plan)
-	p.Warnings = append(p.Warnings, message.FromList("openpgp_key", keyWarnings...)...)
+	p.Warnings = append(p.Warnings, keyWarnings...)
 	p.Unencrypted = plan.Unencrypted()
 
 	err = cmp.Or(err, sourceErr)
@@ -312,7 +312,7 @@ func (p *planReport) addSource(ctx context.Context, a *app, o request, plan plan
 	if err != nil {
 		return err
 	}
-	p.Warnings = slices.Concat(p.Warnings, planWarnings(o, found), message.FromList(message.OfDestination, e.Sinks().Warnings(p.Job)...))
+	p.Warnings = slices.Concat(p.Warnings, planWarnings(o, found), e.Sinks().Warnings(p.Job))
 	return nil
 }
 

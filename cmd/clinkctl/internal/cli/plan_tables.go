@@ -28,7 +28,7 @@ type plannedTable struct {
 	Select   string            `json:"select,omitempty"`
 	Columns  []runstate.Column `json:"columns"` // as exported
 	Schema   []schema.Change   `json:"schema_changes,omitempty"`
-	Warnings []string          `json:"warnings,omitempty"`
+	Warnings message.List      `json:"warnings,omitempty"`
 
 	isMirror bool // of the first sink, which the summary shows
 }
@@ -66,24 +66,24 @@ func (p *planReport) addTables(ctx context.Context, e *pipeline.Engine, o reques
 			table.Sinks = append(table.Sinks, newPlannedSink(s))
 		}
 		for _, c := range t.Review {
-			table.Warnings = append(table.Warnings, c.Detail+"; "+c.Fix)
+			table.Warnings = append(table.Warnings, c.Message())
 		}
 		p.Tables = append(p.Tables, table)
 	}
 
-	p.Warnings = append(message.FromList("missing_table", missingWarnings(found.Missing, detailed)...), p.Warnings...)
+	p.Warnings = append(missingWarnings(found.Missing, detailed), p.Warnings...)
 	return nil
 }
 
 // missingWarnings returns a warning for each table that the source no longer has, or one for many.
-func missingWarnings(tables []string, detailed bool) (warnings []string) {
+func missingWarnings(tables []string, detailed bool) (warnings []message.Message) {
 	if len(tables) > bycause.Few && !detailed {
 		all := bycause.TableNames(tables)
-		return []string{"the source no longer has " + all + ", or the role cannot see them; their exported data stays"}
+		return []message.Message{message.Warnf("missing_table", "the source no longer has %s, or the role cannot see them; their exported data stays", all)}
 	}
 
 	for _, table := range tables {
-		warnings = append(warnings, "the source no longer has table "+table+", or the role cannot see it; its exported data stays")
+		warnings = append(warnings, message.Warnf("missing_table", "the source no longer has table %s, or the role cannot see it; its exported data stays", table))
 	}
 	return warnings
 }
@@ -146,7 +146,7 @@ func (t plannedTable) findings() (lines []bycause.Key) {
 		}
 	}
 	for _, w := range t.Warnings {
-		lines = append(lines, bycause.Key{Table: t.Table, Kind: "warning", Text: "warning: " + w})
+		lines = append(lines, bycause.Key{Table: t.Table, Kind: "warning", Text: "warning: " + w.String()})
 	}
 	return lines
 }

@@ -73,7 +73,8 @@ func (w warningWatch) redoHint(results []outcome.Result, backends wiring.Wiring)
 func howToRedo(b *runstate.Begun, p plan.Plan, replaceable bool) string {
 	const redo = "To redo it with other settings or corrected data, "
 	_, hasTables := p.Records()
-	_, overwrite := advice.Overwriting(p.CommitCheckpoints)
+	_, flags := advice.Overwriting(p.CommitCheckpoints)
+	overwrite := " " + flags.String()
 	if b.Again > 0 {
 		overwrite += " instead of --again"
 	}

@@ -95,7 +95,7 @@ func (a *app) printResults(cmd *cobra.Command, results []outcome.Result, aside *
 		results = nil // a quarantined run has no outcome
 	}
 	for _, r := range results {
-		onlyHoldsRows := !slices.ContainsFunc(r.WarningMessages(), func(m message.Message) bool { return m.Code != "held_rows" || m.Level != message.Notice })
+		onlyHoldsRows := !slices.ContainsFunc(r.Warnings, func(m message.Message) bool { return m.Code != "held_rows" || m.Level != message.Notice })
 		isUneventful := a.verdict.State == health.OK && onlyHoldsRows && r.Rejected == 0
 		if a.quiet && isUneventful {
 			continue
@@ -141,8 +141,8 @@ func (c *console) printErrors(results []outcome.Result) {
 	}
 
 	for _, r := range results { // status does not list aborted runs, so each needs its command now
-		if r.Outcome == runstate.Aborted && r.Next != c.next {
-			c.printNext(r.Next)
+		if r.Outcome == runstate.Aborted && r.Next.String() != c.next {
+			c.printNext(r.Next.String())
 		}
 	}
 }
@@ -160,7 +160,7 @@ func (c *console) logWarnings(r outcome.Result) {
 	if r.Run != "" || c.jsonLog {
 		attrs = append(attrs, "run", r.Run)
 	}
-	for _, w := range r.WarningMessages() {
+	for _, w := range r.Warnings {
 		if !isGrouped[w.String()] {
 			w.Log(c.log, attrs...)
 		}

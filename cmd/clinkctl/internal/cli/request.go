@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"fmt"
 	"path"
 	"slices"
 	"strconv"
@@ -13,7 +12,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
-	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
@@ -125,7 +125,7 @@ func (a *app) readRequest(cmd *cobra.Command, args []string) (s *config.Settings
 	}
 
 	for _, warning := range config.UnknownVariables(a.wiring.Environ(), runOptions()) {
-		message.Warnf("setting", "%s", warning).Log(a.log)
+		warning.Log(a.log)
 	}
 	return s, w, nil
 }
@@ -164,14 +164,10 @@ func (a *app) describeJob(cmd *cobra.Command, o request) {
 	a.brief = o.job.Brief && startsRuns(cmd)
 	a.locateConnectors(o.job.Plan)
 
-	again := ""
+	a.given = a.jobArguments(cmd, o.job.Plan, ownsFlag)
 	if o.again > 0 && o.job.Plan.Incremental != nil { // --again selects which position an incremental job uses
-		again = fmt.Sprint(" --again ", o.again)
+		a.given.Arguments = append(a.given.Arguments, advice.Argument{Words: shell.Format("--again %s", o.again)})
 	}
-	p := o.job.Plan
-	a.wiring.Job = func(without ...string) string { return a.jobArguments(cmd, p, without, ownsFlag) + again }
-	a.wiring.Respell = a.shorthand.respell
-	a.jobText = a.wiring.Job()
 }
 
 // locateRequest opens a request's state and reads its Temporal settings.

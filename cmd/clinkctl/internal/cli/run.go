@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"syscall"
@@ -11,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/manual"
 	"github.com/clinkctl/clinkctl/pipeline"
@@ -143,16 +141,16 @@ func (a *app) withRerun(cmd *cobra.Command, o request) plan.Plan {
 		}
 	}
 
-	p.Rerun = fmt.Sprintf("cd %s && clinkctl run %s", ui.ShellQuote(dir), a.jobArguments(cmd, p, nil, "again", "overwrite", resyncFlag, ownsFlag))
-	p.Rerun = a.shorthand.respell(p.Rerun)
+	p.Given = a.given
+	p.Rerun = a.jobArguments(cmd, p, "again", "overwrite", resyncFlag, ownsFlag).Run().In(dir)
 	if o.key != "" {
-		p.Rerun += " --key=" + ui.ShellQuote(o.key)
+		p.Rerun = p.Rerun.With("--key=%s", o.key)
 	}
 
 	// Only the user knows which command wrote to standard input. With this placeholder, a command that
 	// is pasted unchanged fails, instead of committing an empty input.
 	if isPipe && p.Source.URL == "-" {
-		p.Rerun += " <THE_SAME_INPUT"
+		p.Rerun = p.Rerun.With("<THE_SAME_INPUT")
 	}
 	return p
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
@@ -29,8 +30,8 @@ const (
 	defaultLease = time.Minute
 )
 
-func (o request) submission() cluster.Submission {
-	return cluster.Submission{Plan: o.job.Plan, Key: o.key, Again: o.again, Wait: plan.Duration(o.session.wait)}
+func (o request) submission(given *advice.Job) cluster.Submission {
+	return cluster.Submission{Plan: o.job.Plan, Key: o.key, Again: o.again, Wait: plan.Duration(o.session.wait), Given: given}
 }
 
 // parseCluster reads the Temporal flags of a request and checks that workers could run it.
@@ -43,7 +44,7 @@ func parseCluster(a *app, cmd *cobra.Command, s *config.Settings, o request) (_ 
 		if cmd.Name() == "preview" { // preview always runs locally
 			return o, nil
 		}
-		return o, a.engine(o.session.state).Node().CheckSubmission(o.submission())
+		return o, a.engine(o.session.state).Node().CheckSubmission(o.submission(a.given))
 	}
 
 	for _, option := range append(temporalOptions(), config.Option{Flag: detachFlag}) {
@@ -76,10 +77,9 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	}
 	defer scheduler.Close()
 
-	a.workerJob = a.replaceWorkerJob(a.wiring.Job, o.job.Plan)
 	e := a.engine(o.session.state)
 	start := a.wiring.Now()
-	id, err := e.Node().WorkflowID(o.submission())
+	id, err := e.Node().WorkflowID(o.submission(a.given))
 	if err != nil {
 		return err
 	}
@@ -127,7 +127,6 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	a.events.Results(a.wiring.Now(), results)
 	a.conclude(o.session, results, a.wiring.Now().Sub(start))
 	a.exported = slices.ContainsFunc(results, func(r outcome.Result) bool { return r.Outcome == runstate.Done })
-	a.nameJob(results)
 	return a.printResults(cmd, results, nil)
 }
 
@@ -144,8 +143,8 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 	if err == nil {
 		results, err = e.Node().SubmissionResults(w.Submission, name)
 	} else if ctx.Err() != nil {
-		err = fmt.Errorf("stopped by a signal or --timeout; the workflow continues on Temporal. If the command was wrong, stop it with `clinkctl abandon %s%s`",
-			o.job.Plan.Name, e.Flags)
+		err = fmt.Errorf("stopped by a signal or --timeout; the workflow continues on Temporal. If the command was wrong, stop it with `%s`",
+			e.Command("abandon %s", o.job.Plan.Name))
 	}
 	if err != nil {
 		r := unfinished(e, o, err)
@@ -154,7 +153,7 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 	}
 
 	if errors.Is(err, cluster.ErrDeclined) {
-		if err := e.Node().RecordDeclined(w.Submission, o.submission()); err != nil {
+		if err := e.Node().RecordDeclined(w.Submission, o.submission(a.given)); err != nil {
 			message.Warnf("not_recorded", "cannot record this attempt for status").Log(a.log, "error", err)
 		}
 	}
@@ -164,8 +163,8 @@ func awaitWorkflow(ctx context.Context, a *app, e *pipeline.Engine, o request, s
 }
 
 func unfinished(e *pipeline.Engine, o request, err error) outcome.Result {
-	return outcome.Result{Job: o.job.Plan.Name, Key: o.key, Code: outcome.Incomplete, Next: "clinkctl status" + e.Flags, Reason: string(cause.NoWorkflow),
-		Error: fmt.Sprintf("%v\nRepeat the command to continue. If Temporal is gone for good, use `clinkctl resume%s`", err, e.Flags)}
+	return outcome.Result{Job: o.job.Plan.Name, Key: o.key, Code: outcome.Incomplete, Next: e.Command("status"), Reason: string(cause.NoWorkflow),
+		Error: fmt.Sprintf("%v\nRepeat the command to continue. If Temporal is gone for good, use `%s`", err, e.Command("resume"))}
 }
 
 // unfinishedReason says for an alert why a client has no result. Unlike err, it quotes no server.
@@ -194,8 +193,8 @@ func mergeResults(earlier, later []outcome.Result) []outcome.Result {
 	first.Code = second.Code
 	first.Error = second.Error
 	first.Next = second.Next
-	for _, warning := range second.WarningMessages() {
-		if !slices.ContainsFunc(first.WarningMessages(), warning.Repeats) {
+	for _, warning := range second.Warnings {
+		if !slices.ContainsFunc(first.Warnings, warning.Repeats) {
 			first.Warn(warning)
 		}
 	}
@@ -220,7 +219,7 @@ func submitExport(a *app, e *pipeline.Engine, o request) (export wiring.Export, 
 	}
 
 	export.Lease = cmp.Or(o.job.Lease, defaultLease)
-	export.Submission, err = e.Node().Submit(o.submission())
+	export.Submission, err = e.Node().Submit(o.submission(a.given))
 	return export, err
 }
 
@@ -235,5 +234,6 @@ func printDetached(a *app, cmd *cobra.Command, o request, w wiring.Workflow) err
 		return nil
 	}
 	name := displayName(outcome.Result{Job: o.job.Plan.Name, Key: o.key})
-	return ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s %s\n  follow it with: clinkctl status --watch%s\n", name, workflowAction(w), w.ID, o.session.state.flags))
+	return ui.WriteAll(a.streams.Out, fmt.Sprintf("%s: %s %s\n  follow it with: %s\n", name, workflowAction(w), w.ID,
+		o.session.state.command("status --watch")))
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -109,12 +110,12 @@ func (a *app) parseScope(cmd *cobra.Command, arg, key string, stateless bool, mo
 
 // scopeArguments renders the arguments that select a command's job or destination, for a suggested command.
 // It leaves out --state.
-func (a *app) scopeArguments(cmd *cobra.Command, arg string) string {
+func (a *app) scopeArguments(cmd *cobra.Command, arg string) shell.Words {
 	var p plan.Plan
 	if len(a.loaded) > 0 {
 		p = a.loaded[len(a.loaded)-1]
 	}
-	return a.argumentsWith([]string{arg}, cmd, p, nil)
+	return a.argumentsWith([]string{arg}, cmd, p).Words()
 }
 
 // decodeDestination decodes a job that stands for its only sink. Some sinks only upsert, but reading

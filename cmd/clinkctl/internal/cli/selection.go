@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/records/attempts"
@@ -17,9 +17,9 @@ import (
 type runGroup struct {
 	session  session
 	names    []string
-	optional map[string]bool   // jobs given as files, which may have no runs yet
-	plans    []plan.Plan       // of those jobs
-	files    map[string]string // their arguments in a suggested command, by name
+	optional map[string]bool        // jobs given as files, which may have no runs yet
+	plans    []plan.Plan            // of those jobs
+	files    map[string]shell.Words // their arguments in a suggested command, by name
 }
 
 // planOf returns the plan of a job that was given as a file, or nil.
@@ -82,7 +82,7 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 			return g.session.state.name == at.state.name && !namesake
 		})
 		if i < 0 {
-			groups = append(groups, runGroup{session: at, optional: map[string]bool{}, files: map[string]string{}})
+			groups = append(groups, runGroup{session: at, optional: map[string]bool{}, files: map[string]shell.Words{}})
 			i = len(groups) - 1
 		}
 
@@ -91,9 +91,9 @@ func (a *app) selectRuns(cmd *cobra.Command, args []string, options []config.Opt
 		if config.IsJobFile(arg) {
 			p := a.loaded[len(a.loaded)-1] // loadJobSession has just added it
 			groups[i].plans = append(groups[i].plans, p)
-			groups[i].files[name] = ui.ShellQuote(arg)
+			groups[i].files[name] = shell.Format("%s", arg)
 			if arg == shorthandFile {
-				groups[i].files[name] = a.jobArguments(cmd, p, nil)
+				groups[i].files[name] = a.jobArguments(cmd, p).Words()
 			}
 		}
 	}

@@ -11,6 +11,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -233,9 +235,8 @@ func (a *app) readShorthand(flags *pflag.FlagSet, options []config.Option) (*con
 	return s, nil
 }
 
-// words returns the shorthand for a suggested command other than export and mirror, without secrets.
-func (s *shorthand) words() string {
-	var words []string
+// arguments returns the shorthand's source and destination, without secrets.
+func (s *shorthand) arguments() (all []advice.Argument) {
 	for i, end := range s.ends {
 		flag := "from"
 		if i == len(s.ends)-1 {
@@ -244,39 +245,24 @@ func (s *shorthand) words() string {
 		if end != "-" && strings.HasPrefix(end, "-") {
 			end = "./" + end
 		}
-		words = append(words, publicWord(flag, end, plan.Plan{}))
+		all = append(all, advice.Argument{Words: shell.Words{publicWord(flag, end, plan.Plan{})}})
 	}
 
 	if s.mirror {
-		words = append(words, "--mirror")
+		all = append(all, advice.Argument{Setting: mirrorCommand, Words: shell.Format("--mirror")})
 	}
-	return strings.Join(words, " ")
+	return all
+}
+
+// command returns the name of the command that runs the shorthand's job.
+func (s *shorthand) command() string {
+	if s.mirror {
+		return mirrorCommand
+	}
+	return exportCommand
 }
 
 // includes reports whether words stands for a flag with this value.
 func (s *shorthand) includes(flag, value string) bool {
 	return s != nil && (flag == "from" || flag == "to" || flag == "mirror" && s.mirror)
-}
-
-// respell turns each `clinkctl run` of the shorthand in a text into export or mirror. s may be nil.
-func (s *shorthand) respell(text string) string {
-	if s == nil {
-		return text
-	}
-
-	words := s.words()
-	command := exportCommand + " " + words
-	if s.mirror {
-		command = mirrorCommand + " " + strings.TrimSuffix(words, " --mirror")
-	}
-	return strings.ReplaceAll(text, "clinkctl run "+words, "clinkctl "+command)
-}
-
-// asVerify turns a stored command that repeats an export into one that compares it with its source.
-func asVerify(rerun string) string {
-	return strings.NewReplacer(
-		" && clinkctl run ", " && clinkctl verify --source ",
-		" && clinkctl export ", " && clinkctl verify --source ",
-		" && clinkctl mirror ", " && clinkctl verify --source --mirror ",
-	).Replace(rerun)
 }

@@ -138,9 +138,9 @@ func (s *signalHandler) interrupted() bool {
 }
 
 func (s *signalHandler) discardAdvice(run string) message.Message {
-	abandon := "clinkctl abandon " + run + s.session.state.flags
+	abandon := s.session.state.command("abandon %s", run)
 	m := message.Warnf("stopping", "if the command was wrong, discard its run with `%s`", abandon)
-	m.Next = message.ParseCommand(abandon)
+	m.Next = abandon
 	return m
 }
 
@@ -215,7 +215,7 @@ func (s *signalHandler) exitNow() {
 	if b := s.session.backfill; b != nil {
 		s.app.printNext(b.retryCommand())
 	} else if run := s.run.Load(); run != nil {
-		s.app.printNext("clinkctl resume " + *run + s.session.state.flags)
+		s.app.printNext(s.session.state.command("resume %s", *run).String())
 	}
 	os.Exit(int(s.exitCode()))
 }

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/location"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
@@ -37,7 +37,7 @@ type stateLocation struct {
 	name  string // directory or URL, for messages
 	dir   string // absolute path in fsys, symbolic links resolved
 	fsys  vfs.FS
-	flags string
+	flags shell.Words
 }
 
 // stateOpener resolves and opens state locations.
@@ -108,7 +108,7 @@ func (o stateOpener) forJob(j *job.Job, repeat bool) (stateLocation, error) {
 
 	h := stateLocation{name: real, dir: real, fsys: vfs.Private(o.wiring.FS, real)}
 	if repeat {
-		h.flags = " --state " + ui.ShellQuote(real)
+		h.flags = shell.Format("--state %s", real)
 	}
 	return h, nil
 }
@@ -132,10 +132,13 @@ func (h stateLocation) probe(silent outcome.Code) error {
 	if errors.Is(err, objects.ErrRefused) || errors.Is(err, stage.ErrRefused) {
 		code = outcome.Usage
 	}
-
-	// The verb %.0w wraps errStateUnusable without adding its text to the message.
-	failure := &outcome.Failure{Code: code, Err: fmt.Errorf("state %s: %w%.0w", h.name, err, errStateUnusable)}
+	failure := &outcome.Failure{Code: code, Err: cause.Tag(fmt.Errorf("state %s: %w", h.name, err), errStateUnusable)}
 	return failure.Because(cause.State)
+}
+
+// command returns a clinkctl command to suggest, with the flags that select the state.
+func (h stateLocation) command(format string, args ...any) shell.Words {
+	return shell.Format("clinkctl %s %s", shell.Format(format, args...), h.flags)
 }
 
 // ephemeralWarning returns a warning if the state directory is on ephemeral storage, or the zero Message.
@@ -179,7 +182,7 @@ func (o stateOpener) at(at stage.Place, lease time.Duration) (stateLocation, err
 	period := cmp.Or(lease/heartbeatsPerLease, o.wiring.Beat)
 	fsys := objects.New(store, objects.Env{Random: o.wiring.Random, Period: period, Log: o.log,
 		Now: o.wiring.Now, Sleep: retry.Sleep, Watch: o.leaseWaitLogger()})
-	return stateLocation{name: at.To, dir: "/", fsys: fsys, flags: " --state " + ui.ShellQuote(at.To)}, nil
+	return stateLocation{name: at.To, dir: "/", fsys: fsys, flags: shell.Format("--state %s", at.To)}, nil
 }
 
 // place resolves a state URL, with the connection options of the first sink of the same scheme.

@@ -117,8 +117,8 @@ func summarizeErrors(group []error, style advice.Style) []string {
 // errorWithCommand returns an error's message, with its suggested command if it has one.
 func errorWithCommand(err error, style advice.Style) string {
 	text := advice.Render(err, style)
-	if f, ok := errors.AsType[*outcome.Failure](err); ok && !strings.Contains(text, f.Next) {
-		text += ": `" + f.Next + "`"
+	if f, ok := errors.AsType[*outcome.Failure](err); ok && !strings.Contains(text, f.Next.String()) {
+		text += ": `" + f.Next.String() + "`"
 	}
 	return text
 }

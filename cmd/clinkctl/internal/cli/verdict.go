@@ -71,11 +71,6 @@ func (a *app) openFindings(e *pipeline.Engine, q attempts.Query, results []outco
 
 // addFindings adds a job's open findings to the verdict, and returns the exit code that they call for.
 func (a *app) addFindings(open health.Open) outcome.Code {
-	for i, f := range open.Findings {
-		if a.workerJob != nil {
-			open.Findings[i].Remedy = a.workerJob.Replace(f.Remedy)
-		}
-	}
 	a.verdict = a.verdict.With(open.Findings...)
 	if len(open.Findings) == 0 || !open.Fails || a.repairs {
 		return outcome.Done
@@ -94,7 +89,7 @@ func withResults(v health.Verdict, results []outcome.Result) health.Verdict {
 		if r.Completed() {
 			continue
 		}
-		f := health.Failure(r.Job, r.Reason, r.Next)
+		f := health.Failure(r.Job, r.Reason, r.Next.String())
 		i := slices.IndexFunc(failures, func(o health.Finding) bool { return o.Job == f.Job && o.Cause == f.Cause })
 		if i < 0 {
 			i = len(failures)
@@ -161,7 +156,7 @@ func (c *console) warnOfFindings(printed []outcome.Result) {
 	for _, g := range health.Groups(c.verdict.Findings, c.detailed()) {
 		f := g[0]
 		warning := g.Message()
-		isPrinted := func(r outcome.Result) bool { return slices.ContainsFunc(r.WarningMessages(), warning.Repeats) }
+		isPrinted := func(r outcome.Result) bool { return slices.ContainsFunc(r.Warnings, warning.Repeats) }
 		if !f.Kind.IsPrintedAsError() && !slices.ContainsFunc(printed, isPrinted) {
 			warning.Log(c.log, "job", f.Job)
 		}

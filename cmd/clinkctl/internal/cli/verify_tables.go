@@ -88,8 +88,8 @@ func checkNamedJob(e *pipeline.Engine, name string) error {
 
 	failure := &outcome.Failure{Code: outcome.NeedsIntervention,
 		Err: errors.New("comparing the tables with their source needs the job file, or the flags that the job runs with, instead of its name")}
-	if p.Rerun != "" && !strings.Contains(p.Rerun, " --"+resyncFlag) {
-		failure.Next = asVerify(p.Rerun) + e.Flags
+	if p.Given != nil {
+		failure.Next = e.Command("verify --source %s", p.Given.Without(ownsFlag).Words()).In(p.Given.Dir)
 	}
 	return failure
 }

@@ -139,7 +139,7 @@ func (w worker) coordinate(ctx, stop context.Context, export wiring.Export, c cl
 		return name, err
 	}
 	if own := results[len(results)-1]; own.Code != outcome.Done {
-		return name, wiring.ExportError(fmt.Sprintf("the export failed with exit code %d; see `clinkctl status %s%s`", own.Code, own.Job, e.Flags))
+		return name, wiring.ExportError(fmt.Sprintf("the export failed with exit code %d; see `%s`", own.Code, e.Command("status %s", own.Job)))
 	}
 	return name, nil
 }

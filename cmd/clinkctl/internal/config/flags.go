@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // Option is a setting with its job file path, flag and environment variable.
@@ -43,7 +43,7 @@ const envPrefix = "CLINKCTL_"
 
 // UnknownVariables warns about CLINKCTL_ variables that match no option. CLINKCTL_TEST_ is
 // reserved for tests, and CLINKCTL_VAR_ is set for source commands.
-func UnknownVariables(environ []string, options []Option) (warnings []string) {
+func UnknownVariables(environ []string, options []Option) (warnings []message.Message) {
 	var known []string
 	for _, o := range options {
 		known = append(known, strings.TrimPrefix(o.Env(), envPrefix))
@@ -54,11 +54,7 @@ func UnknownVariables(environ []string, options []Option) (warnings []string) {
 		if !ok || strings.HasPrefix(rest, "TEST_") || strings.HasPrefix(rest, "VAR_") || slices.Contains(known, rest) {
 			continue
 		}
-		w := "ignoring unknown environment variable " + name
-		if near := format.Nearest(rest, known); near != "" {
-			w += "; did you mean " + envPrefix + near + "?"
-		}
-		warnings = append(warnings, w)
+		warnings = append(warnings, message.Warnf("setting", "ignoring unknown environment variable %s", name))
 	}
 	return warnings
 }

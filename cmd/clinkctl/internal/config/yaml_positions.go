@@ -13,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
@@ -59,7 +60,7 @@ type positionReader struct {
 }
 
 func (l *positionReader) problem(line int, path, text string, args ...any) {
-	l.problems = append(l.problems, job.Problem{Place: job.Place{Name: l.file, Line: line}, Path: path, Text: fmt.Sprintf(text, args...)})
+	l.problems = append(l.problems, job.Problem{Place: job.Place{Name: l.file, Line: line}, Path: path, Text: advice.Textf(text, args...)})
 }
 
 // notAJob returns the error for a file that is probably data.

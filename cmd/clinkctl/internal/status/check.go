@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/clockskew"
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 )
@@ -34,14 +35,27 @@ type Health struct {
 type Scope struct {
 	Engine *pipeline.Engine
 	Names  []string
-	Files  map[string]string // the quoted arguments of the jobs that were not given by their names
+	Files  map[string]shell.Words // the quoted arguments of the jobs that were not given by their names
 	Listing
 }
 
 // statusCommand returns the command that lists a job's runs. It prefers the job's file, because a
 // state that was lost does not know the name.
 func (s Scope) statusCommand(job string) string {
-	return "clinkctl status " + cmp.Or(s.Files[job], ui.ShellQuote(job)) + s.Engine.Flags
+	return s.command("status", job)
+}
+
+// command returns a command about a job, which it gives as the user has.
+func (s Scope) command(name, job string) string {
+	if arguments := s.Files[job]; arguments != nil {
+		return s.Engine.Command("%s %s", name, arguments).String()
+	}
+	return s.Engine.Command("%s %s", name, job).String()
+}
+
+// command returns a clinkctl command with the flags that select the run's state.
+func (s Run) command(format string, args ...any) string {
+	return shell.Format("clinkctl %s %s", shell.Format(format, args...), s.flags).String()
 }
 
 // Limits holds the optional conditions of Check.
@@ -138,7 +152,7 @@ func withoutFalseStarts(runs []Run) []Run {
 	return runs
 }
 
-func (s Run) historyCommand() string { return "clinkctl history " + s.Job + s.flags }
+func (s Run) historyCommand() string { return s.command("history %s", s.Job) }
 
 // Summary describes the result of Check in one line.
 func (h Health) Summary(runs []Run) string {
@@ -190,14 +204,14 @@ func runProblems(runs []Run) (problems []Problem) {
 			continue
 		}
 		if r.State == stateFailed {
-			text := fmt.Sprintf("%s %s: latest attempt failed with exit code %d%s; repeat it, or dismiss it with `clinkctl abandon %s%s`",
-				r.Job, r.keyText(), r.ExitCode, ui.ReasonSuffix(r.reasonText()), r.Run, r.flags)
+			text := fmt.Sprintf("%s %s: latest attempt failed with exit code %d%s; repeat it, or dismiss it with `%s`",
+				r.Job, r.keyText(), r.ExitCode, ui.ReasonSuffix(r.reasonText()), r.command("abandon %s", r.Run))
 			problems = append(problems, Problem{r.Code, text, r.historyCommand()})
 			continue
 		}
 		if r.Finished() && r.Error == "" {
 			text := fmt.Sprintf("%s %s: latest run is %s%s", r.Job, r.keyText(), r.State, ui.ReasonSuffix(r.reasonText()))
-			problems = append(problems, Problem{r.Code, text, "clinkctl journal show " + string(cmp.Or(r.Link, r.Run)) + r.flags})
+			problems = append(problems, Problem{r.Code, text, r.command("journal show %s", cmp.Or(r.Link, r.Run))})
 			continue
 		}
 		text := fmt.Sprintf("%s %s: %s, started %s ago, %s pending", r.Job, r.keyText(), r.stateText(), ui.FormatAge(time.Duration(r.Age)*time.Second),
@@ -220,7 +234,7 @@ func runProblems(runs []Run) (problems []Problem) {
 
 		next := r.Next
 		if r.LeftFor != nil && next == "" { // neither choice is safe to suggest alone
-			next = "clinkctl status " + string(r.Run) + r.flags
+			next = r.command("status %s", r.Run)
 		}
 		problems = append(problems, Problem{r.Code, text, next})
 	}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/clockskew"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/subprocess"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/internal/table/logstatus"
@@ -76,7 +76,7 @@ type Run struct {
 	awaitsWorker  bool // its coordinator is gone, and its workflow has no result
 
 	members []string        // the destinations of its tables
-	flags   string          // appended to suggested commands
+	flags   shell.Words     // appended to suggested commands
 	choice  string          // takes the place of Next if the operator must choose between commands
 	plan    json.RawMessage // as journaled
 	yielded bool            // aborted only because another run committed its slot
@@ -177,9 +177,9 @@ func statusOf(r runstore.Entry, e *pipeline.Engine) Run {
 	}
 	if r.Err != nil {
 		s.Error, s.Code = r.Err.Error(), outcome.Incomplete
-		s.State, s.Next = stateUnreadable, "clinkctl resume "+string(r.Run)+e.Flags
+		s.State, s.Next = stateUnreadable, s.command("resume %s", r.Run)
 		if _, ok := errors.AsType[*runstate.DamageError](r.Err); ok {
-			s.State, s.Next, s.Code = stateDamaged, "clinkctl abandon --damaged "+string(r.Run)+" --reason '...'"+e.Flags, outcome.NeedsIntervention
+			s.State, s.Next, s.Code = stateDamaged, s.command("abandon --damaged %s --reason '...'", r.Run), outcome.NeedsIntervention
 		}
 		if _, ok := errors.AsType[*runstate.NewerError](r.Err); ok {
 			s.State, s.Next, s.Code = stateNewer, "", outcome.NeedsIntervention
@@ -187,7 +187,7 @@ func statusOf(r runstore.Entry, e *pipeline.Engine) Run {
 		return s
 	}
 	if !s.Finished() {
-		s.Next = e.Exporter().Runner.FinishCommand(r.View.State)
+		s.Next = e.Exporter().Runner.FinishCommand(r.View.State).String()
 		s.Live = isLive(s.Progress, e)
 		if s.Progress != nil {
 			s.Cause = s.Progress.Cause
@@ -199,8 +199,8 @@ func statusOf(r runstore.Entry, e *pipeline.Engine) Run {
 			s.Code = p.Code
 			if p.Next != "" {
 				s.Next = p.Next
-				if !message.ParseCommand(p.Next).Has("--state") {
-					s.Next += e.Flags
+				if p.DefaultState && e.Flags != nil {
+					s.Next += " " + e.Flags.String()
 				}
 			}
 			if cause.Of(p.Cause) == cause.InDoubt { // the wrong command would lose or repeat a delivery
@@ -214,8 +214,8 @@ func statusOf(r runstore.Entry, e *pipeline.Engine) Run {
 		s.LeftFor = e.LeftFor(r.View.State)
 		if s.LeftFor != nil && !s.Live {
 			s.Next, s.Code, s.awaitsWorker = "", outcome.Worst(s.Code, outcome.Incomplete), false
-			s.choice = fmt.Sprintf("The job has changed since this run began (%s). To publish the run, use `clinkctl resume %s%s`; to discard it, use `clinkctl abandon %[2]s%[3]s`",
-				strings.Join(s.LeftFor, ", "), id, e.Flags)
+			s.choice = fmt.Sprintf("The job has changed since this run began (%s). To publish the run, use `%s`; to discard it, use `%s`",
+				strings.Join(s.LeftFor, ", "), s.command("resume %s", id), s.command("abandon %s", id))
 		}
 	}
 	return s

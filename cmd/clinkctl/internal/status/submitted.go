@@ -34,7 +34,7 @@ func withSubmissions(e *pipeline.Engine, job string, runs []Run) []Run {
 		}
 		recent := now.Sub(r.Began) <= replacementTime || now.Sub(coordinator.Alive) <= replacementTime
 		if !recent && !busy { // a backfill queues behind its own runs
-			r.Code, r.Next = outcome.Incomplete, "clinkctl abandon "+string(r.Run)+e.Flags
+			r.Code, r.Next = outcome.Incomplete, r.command("abandon %s", r.Run)
 		}
 		runs = append(runs, r)
 	}

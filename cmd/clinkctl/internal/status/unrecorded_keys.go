@@ -1,12 +1,10 @@
 package status
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/ui"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
@@ -54,7 +52,7 @@ func (s Scope) unrecordedProblems() []Problem {
 
 	job := s.Unrecorded[0].Job
 	text := failedKeysText(s.Unrecorded) + " (or skipped; only the gap at the destination is known)"
-	return []Problem{{outcome.Unavailable, text, "clinkctl history " + cmp.Or(s.Files[job], ui.ShellQuote(job)) + s.Engine.Flags}}
+	return []Problem{{outcome.Unavailable, text, s.command("history", job)}}
 }
 
 // unrecordedKeys returns the keys that seem to have failed before the job's state was created. journals

@@ -207,7 +207,7 @@ func (e *EventWriter) Results(at time.Time, results []outcome.Result) {
 		v := Event{At: at.UTC(), Job: r.Job, Run: r.Run, Key: r.Key}
 		switch {
 		case r.Code != outcome.Done:
-			v.Event, v.Code, v.Error, v.Next = "failed", r.Code, r.WithoutValues().Error, r.Next
+			v.Event, v.Code, v.Error, v.Next = "failed", r.Code, r.WithoutValues().Error, r.Next.String()
 		case r.UpToDate:
 			v.Event = "up_to_date"
 		case r.Already:

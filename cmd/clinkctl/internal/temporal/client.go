@@ -21,6 +21,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/wiring"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/command/cluster"
@@ -183,7 +184,7 @@ func (s *scheduler) result(ctx context.Context, id, runID string, value any) err
 		if failed, ok := errors.AsType[*temporal.WorkflowExecutionError](err); ok {
 			why := errors.New(reason(failed))
 			if isDecline(failed) {
-				why = fmt.Errorf("%w%.0w", why, cluster.ErrDeclined)
+				why = cause.Tag(why, cluster.ErrDeclined)
 			}
 			return fmt.Errorf("workflow %s: %w", id, why)
 		}

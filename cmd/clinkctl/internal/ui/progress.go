@@ -200,7 +200,8 @@ func (w *ProgressReporter) show(left *outcome.Result) {
 	p := Progress{At: now.UTC(), Job: path.Base(path.Dir(dir)), Run: cmp.Or(string(w.chain.export), path.Base(dir)), Host: w.engine.Process.Host,
 		Process: w.engine.Process.PID, Left: left != nil, Snapshot: w.chain.add(w.progress())}
 	if left != nil {
-		p.Code, p.Error, p.Next = left.Code, left.Error, left.Next
+		p.Code, p.Error, p.Next = left.Code, left.Error, left.Next.String()
+		p.DefaultState = w.engine.Flags == nil
 		p.Cause = left.Reason
 	} else {
 		p.Stall = w.monitor.Stalled()

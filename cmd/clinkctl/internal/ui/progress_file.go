@@ -26,6 +26,8 @@ type Progress struct {
 	Error string       `json:"error,omitempty"`
 	Cause string       `json:"cause,omitempty"`
 	Next  string       `json:"next,omitempty"`
+	// DefaultState means that Next lacks --state, because that process did not need it.
+	DefaultState bool `json:"default_state,omitempty"`
 	outcome.Snapshot
 	Rate     int64         `json:"bytes_per_second"`
 	Subtasks []ShareRate   `json:"subtasks,omitempty"`

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -38,10 +37,6 @@ type Wiring struct {
 	Temporal func(context.Context, SchedulerOptions) (Scheduler, error)
 	// RelaxGC trades memory for fewer garbage collections. It may be nil.
 	RelaxGC func()
-	// Job is set once a command has read its job.
-	Job advice.Job
-	// Respell is set with Job. It rewrites a suggested command to the form in which the user gave the job.
-	Respell func(command string) string
 
 	omitted map[string]error // by backend name; see Omit
 }
@@ -132,15 +127,4 @@ func (w Wiring) store(ctx context.Context, at stage.Place) (stage.Store, error) 
 		return nil, fmt.Errorf("%s cannot be used as a source", at.To)
 	}
 	return b.Store(ctx, at)
-}
-
-// CommandJob returns Job, for the commands that the coordinator suggests.
-func (w Wiring) CommandJob() advice.Job { return w.Job }
-
-// RespellCommand applies Respell, if it is set.
-func (w Wiring) RespellCommand(command string) string {
-	if w.Respell == nil {
-		return command
-	}
-	return w.Respell(command)
 }

@@ -134,8 +134,8 @@ func (s *snapshot) adviseOnFilter(d source.Decoder, err error) (source.Decoder, 
 func (d filteredDecoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) ([]source.Rejected, error) {
 	rejected, err := d.Decoder.Decode(ctx, block, out)
 	if e, ok := errors.AsType[*format.DataError](err); ok {
-		fix := advice.Of(e, cmp.Or(e.Advice, "correct the value"))
-		e.Advice = advice.Attach(e, advice.Textf("%s; --where applies only after a row is read, so to leave this one out, put the condition in --query", fix))
+		fix := e.Advice.Or(advice.Plain("correct the value"))
+		e.Advice = advice.Textf("%s; --where applies only after a row is read, so to leave this one out, put the condition in --query", fix)
 	}
 	return rejected, err
 }

@@ -183,8 +183,8 @@ func (d *decoder) castColumns() error {
 func (d *decoder) reject(row, column int, bad BadValue) {
 	if d.bad[row] == nil {
 		d.bad[row] = &format.DataError{File: d.part, Offset: format.Unplaced, Row: d.first + int64(row),
-			Column: d.fields[column].Name, Value: bad.Value, Reason: bad.Reason}
-		d.bad[row].Advice = advice.Attach(d.bad[row], bad.Advice)
+			Column: d.fields[column].Name, Value: bad.Value, Reason: advice.Plain(bad.Reason)}
+		d.bad[row].Advice = bad.Advice
 	}
 }
 
@@ -192,7 +192,7 @@ func (d *decoder) reject(row, column int, bad BadValue) {
 // Users cannot look up a row by its number.
 func (d *decoder) identify(e *format.DataError, row int) error {
 	if d.showsFirst && e.Column != d.fields[0].Name {
-		e.Reason += fmt.Sprintf(" (in the row with %.100s)", d.rowJSON(row, d.fields[:1]))
+		e.Reason = advice.Textf("%s%s", e.Reason, fmt.Sprintf(" (in the row with %.100s)", d.rowJSON(row, d.fields[:1])))
 	}
 	return e
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/sources/keyranges"
@@ -104,7 +105,7 @@ type keyedTable struct {
 	boundaries map[position]boundary // at both ends of each staged range
 
 	mu       sync.Mutex
-	warnings []string // collected by readers until Check is called
+	warnings []message.Message // collected by readers until Check is called
 }
 
 // gap returns the keys of a range that no checkpoint covers. Its neighbours determine them, so it
@@ -138,7 +139,7 @@ func (t *keyedTable) Size(r runstate.Range) int64 {
 }
 
 // Check implements source.Source. Staged rows may change, so it only returns the new warnings.
-func (t *keyedTable) Check(context.Context, []runstate.Range) ([]string, error) {
+func (t *keyedTable) Check(context.Context, []runstate.Range) ([]message.Message, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 
@@ -147,7 +148,7 @@ func (t *keyedTable) Check(context.Context, []runstate.Range) ([]string, error) 
 	return warnings, nil
 }
 
-func (t *keyedTable) warn(warnings []string) {
+func (t *keyedTable) warn(warnings []message.Message) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.warnings = append(t.warnings, warnings...)

@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -116,7 +117,7 @@ func (r *reader) Next(ctx context.Context, limit format.Limit, reuse source.Bloc
 			File:   r.snapshot.partName(r.split),
 			Offset: format.Unplaced,
 			Row:    r.at + rows,
-			Reason: "the row exceeds 2 GiB",
+			Reason: advice.Plain("the row exceeds 2 GiB"),
 		}
 	}
 

@@ -3,6 +3,8 @@ package sqldb
 import (
 	"context"
 
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/access"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -15,7 +17,7 @@ import (
 type Warner interface {
 	// Warnings returns the warnings that earlier calls have not returned. It may be called during a
 	// Read.
-	Warnings(ctx context.Context) []string
+	Warnings(ctx context.Context) []message.Message
 }
 
 // Adviser is a Database that knows the remedies for some errors of its server.
@@ -47,7 +49,7 @@ func (s *snapshot) Access(ctx context.Context) (*access.Access, error) {
 
 // Warning returns a warning for features.SourceReviewer.
 func Warning(name, detail, fix string) stage.Check {
-	return stage.Check{Name: name, Detail: detail, Fix: fix, Warning: true}
+	return stage.Check{Name: name, Detail: advice.Plain(detail), Fix: advice.Plain(fix), Warning: true}
 }
 
 // Review implements features.SourceReviewer. It returns the database's checks, if it has any.
@@ -69,7 +71,7 @@ func (s *snapshot) RowSecurity() (active, known bool) {
 
 // Check implements source.Source. A snapshot cannot change, so there is nothing to verify, and Check
 // only returns the database's new warnings.
-func (s *snapshot) Check(ctx context.Context, _ []runstate.Range) ([]string, error) {
+func (s *snapshot) Check(ctx context.Context, _ []runstate.Range) ([]message.Message, error) {
 	if db, ok := s.db.(Warner); ok {
 		return db.Warnings(ctx), nil
 	}

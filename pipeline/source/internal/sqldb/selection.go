@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -129,7 +130,7 @@ func (s *Selector) complete(l *tableset.Listing) {
 			l.Unmatched = append(l.Unmatched, p.String())
 		}
 		if !s.matched[i] && s.passedOver[i] != "" {
-			l.Warnings = append(l.Warnings, fmt.Sprintf("the pattern %s matches %s", p, s.passedOver[i]))
+			l.Warnings = append(l.Warnings, message.Warnf(message.OfSource, "the pattern %s matches %s", p, s.passedOver[i]))
 		}
 	}
 }

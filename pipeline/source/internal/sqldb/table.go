@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -22,7 +23,7 @@ type local interface {
 	Head(ctx context.Context) ([]byte, error)
 	Copies(ctx context.Context) (bool, error)
 	Size(r runstate.Range) int64
-	Check(ctx context.Context, ranges []runstate.Range) ([]string, error)
+	Check(ctx context.Context, ranges []runstate.Range) ([]message.Message, error)
 	Unmatched(ctx context.Context) []string
 	Held() *cursorcheck.Hold
 	Recent() int64

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -211,6 +212,8 @@ func (*tables) Bind(context.Context, plan.Plan) error            { return errMan
 func (*tables) Open(context.Context, runstate.Range) (source.Reader, error) {
 	return nil, errManyTables
 }
-func (*tables) Check(context.Context, []runstate.Range) ([]string, error) { return nil, errManyTables }
-func (*tables) Size(runstate.Range) int64                                 { return 0 }
-func (*tables) Unmatched(context.Context) []string                        { return nil }
+func (*tables) Check(context.Context, []runstate.Range) ([]message.Message, error) {
+	return nil, errManyTables
+}
+func (*tables) Size(runstate.Range) int64          { return 0 }
+func (*tables) Unmatched(context.Context) []string { return nil }

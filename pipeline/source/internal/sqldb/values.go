@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 )
 
@@ -16,8 +17,8 @@ func (s *snapshot) checkValues(ctx context.Context, c Cursor) error {
 		return err
 	}
 	return &format.DataError{Offset: format.Unplaced, Column: s.plan.Source.Cursor.Column,
-		Reason: "the cursor is NULL or invalid in some rows, which would never be exported",
-		Advice: "fix the rows where " + c.Invalid + ", or exclude them in --query; --where applies only after a row is read"}
+		Reason: advice.Plain("the cursor is NULL or invalid in some rows, which would never be exported"),
+		Advice: advice.Textf("fix the rows where %s, or exclude them in --query; --where applies only after a row is read", c.Invalid)}
 }
 
 // checkUnique rejects an integer cursor that has a duplicate value at or above low. If values

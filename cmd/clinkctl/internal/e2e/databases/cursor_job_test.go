@@ -99,7 +99,7 @@ func (j *cursorJob) follow(command int) {
 	if len(j.last.Warnings) == 0 {
 		j.db.T.Fatal("the run has suggested nothing")
 	}
-	j.db.call(0, j.db.words(suggestedMove.FindAllStringSubmatch(j.last.Warnings[0], -1)[command][1])...)
+	j.db.call(0, j.db.words(suggestedMove.FindAllStringSubmatch(j.last.Warnings[0].String(), -1)[command][1])...)
 	j.db.call(0, "status", "--check", j.name)
 }
 

@@ -45,7 +45,7 @@ func (db *database) cursorNote(column string) string {
 	s.Snapshot.(features.SourceDiagnoser).Diagnose(db.T.Context(), &d)
 	for _, c := range d.Checks {
 		equal(db.T, c.Name, "open transactions")
-		return c.Detail
+		return c.Detail.String()
 	}
 	return ""
 }

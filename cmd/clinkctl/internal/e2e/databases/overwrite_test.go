@@ -27,7 +27,7 @@ func testOverwritePosition(t *testing.T, db *database) {
 	j.runIncomplete("1 3 4")
 
 	// The suggested overwrite repairs the late row without duplicates.
-	db.runSuggested(j.last.Warnings[0])
+	db.runSuggested(j.last.Warnings[0].String())
 	j.run("1 2 3 4")
 	j.reports(0)
 

@@ -2,8 +2,6 @@ package harness
 
 import (
 	"strings"
-
-	"github.com/clinkctl/clinkctl/internal/message/shell"
 )
 
 // FlagsAfter returns the first flags that follow a text in a command's output, each with its value, as a
@@ -17,7 +15,7 @@ func (r Result) FlagsAfter(text string) (flags []string) {
 		r.t.Fatalf("no flag after %q in:\n%s%s", text, r.Out, r.Err)
 	}
 
-	words := shell.Split(line[start:])
+	words := splitWords(line[start:])
 	for len(words) > 1 && strings.HasPrefix(words[0], "--") {
 		flags = append(flags, words[0], strings.TrimRight(words[1], `",`)) // the end of a logged message, or of a clause
 		words = words[2:]

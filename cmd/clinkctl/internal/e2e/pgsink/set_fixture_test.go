@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -176,7 +177,7 @@ func (s *tableSet) export(tables ...rows) (warnings []string) {
 		s.assertState(run, i, stage.Published)
 		found, err := s.members[i].Reviewer.Review(ctx, handles, []string{"id", "ref"})
 		d.check(err)
-		warnings = append(warnings, found...)
+		warnings = append(warnings, message.List(found).Strings()...)
 	}
 	return warnings
 }

@@ -35,7 +35,7 @@ func TestSetReplacesRelatedTables(t *testing.T) {
 	const old = "1|2|3|4|5,6|1"
 	d.sql("INSERT INTO review VALUES (1, 4)")
 
-	_, advice, _ := strings.Cut(s.root.Warner.Warnings()[0], "run: ")
+	_, advice, _ := strings.Cut(s.root.Warner.Warnings()[0].String(), "run: ")
 	unindexed := len(s.root.Warner.Warnings())
 	d.sql(advice)
 	if _, err := s.order(); err != nil || len(s.root.Warner.Warnings()) != unindexed-1 {

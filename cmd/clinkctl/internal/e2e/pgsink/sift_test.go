@@ -44,7 +44,7 @@ func (d *database) sift(mode string, batches ...[]pair) (refused []pair, reasons
 		for i, row := range rows {
 			if len(errs) > 0 && errs[0].Row == int64(i)+1 {
 				refused = append(refused, row)
-				reasons += errs[0].Reason + "\n"
+				reasons += errs[0].Reason.String() + "\n"
 				errs = errs[1:]
 			} else {
 				accepted = append(accepted, row)

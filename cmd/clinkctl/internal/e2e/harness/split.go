@@ -1,13 +1,13 @@
-package shell
+package harness
 
 import (
 	"strconv"
 	"strings"
 )
 
-// Split returns the words of a command line that was written with Quote, or nil for an empty line. It
+// splitWords returns the words of a command line that was written with shell.Quote, or nil for an empty line. It
 // removes quotes and expands nothing. An unclosed quote extends to the end of the line.
-func Split(line string) (words []string) {
+func splitWords(line string) (words []string) {
 	for {
 		line = strings.TrimLeft(line, " ")
 		if line == "" {

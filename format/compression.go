@@ -84,8 +84,8 @@ func (c Compression) NewReader(r io.Reader) (io.ReadCloser, error) {
 	if c == Uncompressed {
 		return io.NopCloser(r), nil
 	}
-	source := &sourceReader{r: bufio.NewReaderSize(r, 256<<10)}
-	d := &decompressor{source: source, as: c}
+	d := &decompressor{source: &sourceReader{r: r}, as: c}
+	source := bufio.NewReaderSize(d.source, 256<<10)
 	if _, err := source.Peek(1); err != nil {
 		return nil, d.failed(err) // compressed, even nothing has some bytes
 	}
@@ -114,32 +114,16 @@ func (c Compression) NewReader(r io.Reader) (io.ReadCloser, error) {
 
 // sourceReader keeps the error of what it reads from, so that it is not taken for damage.
 type sourceReader struct {
-	r   *bufio.Reader
+	r   io.Reader
 	err error
 }
 
 func (s *sourceReader) Read(p []byte) (int, error) {
 	n, err := s.r.Read(p)
-	s.note(err)
-	return n, err
-}
-
-func (s *sourceReader) ReadByte() (byte, error) {
-	b, err := s.r.ReadByte()
-	s.note(err)
-	return b, err
-}
-
-func (s *sourceReader) Peek(n int) ([]byte, error) {
-	b, err := s.r.Peek(n)
-	s.note(err)
-	return b, err
-}
-
-func (s *sourceReader) note(err error) {
 	if err != nil && err != io.EOF {
 		s.err = err
 	}
+	return n, err
 }
 
 type decompressor struct {

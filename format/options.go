@@ -83,6 +83,3 @@ func (o *Options) Refuse(name, reason string) { o.decoder.Report(name, errors.Ne
 
 // Err joins one *setting.OptionError for each invalid or unknown option. Call it once, last.
 func (o *Options) Err() error { return o.decoder.Err() }
-
-// Nearest returns the known name closest to a mistyped one, or "" if none is close.
-func Nearest(name string, known []string) string { return decode.Nearest(name, known) }

@@ -104,15 +104,6 @@ func TestOptionsGiveAllErrorsAtOnce(t *testing.T) {
 	}
 }
 
-func TestNearest(t *testing.T) {
-	known := []string{"delimiter", "null", "compression"}
-	for name, want := range map[string]string{"delimter": "delimiter", "NULL": "null", "nul": "null", "compresion": "compression", "quote": "", "": "", "x": ""} {
-		if got := format.Nearest(name, known); got != want {
-			t.Errorf("Nearest(%q) = %q, want %q", name, got, want)
-		}
-	}
-}
-
 func TestDataErrorReads(t *testing.T) {
 	for _, test := range []struct {
 		e    format.DataError

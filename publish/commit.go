@@ -153,7 +153,7 @@ func verdict(h runstate.Handle, e stage.Evidence, err error) *Problem {
 
 // shouldRetry reports whether to retry after a problem, and waits for the backoff delay if so.
 // previous is the problem of the attempt before, or nil.
-func (c committer) shouldRetry(ctx context.Context, p, previous *Problem, start time.Time, backoff *retry.Retrier) bool {
+func (c committer) shouldRetry(ctx context.Context, p, previous *Problem, start time.Time, backoff func() time.Duration) bool {
 	wait := c.policy.Wait
 	if p.Fate == Lost {
 		wait = 0
@@ -171,12 +171,13 @@ func (c committer) shouldRetry(ctx context.Context, p, previous *Problem, start 
 		message.Warnf("waiting", "a file is missing; waiting in case a delayed request still publishes it").
 			Log(c.log, "artifact", p.Handle.Name, "for", wait, "error", p.Err)
 	}
-	return backoff.Wait(ctx, p) == nil
+	return ctx.Err() == nil && c.policy.Sleep(ctx, backoff()) == nil
 }
 
 // start begins a backoff sequence. The committer applies the deadline, which depends on the problem.
-func (p RetryPolicy) start() *retry.Retrier {
-	return retry.Policy{Backoff: retry.Exponential(p.First, p.Most), Random: p.Random, Sleep: p.Sleep, Now: p.Now}.Start()
+func (p RetryPolicy) start() func() time.Duration {
+	delays := retry.Exponential(p.First, p.Most)()
+	return func() time.Duration { return retry.Jitter(delays.NextBackOff(), p.Random) }
 }
 
 // inspect inspects an artifact, retrying errors and waiting out late writes.

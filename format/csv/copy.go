@@ -145,7 +145,7 @@ func (c copying) look(record []byte, start, fields int) *format.DataError {
 		e.Advice = advice.Plain("quote fields that contain a delimiter or a line break")
 	case !utf8.Valid(record):
 		e.Offset += int64(format.NotUTF8(record))
-		e.Reason, e.Advice = advice.Plain("the record is not valid UTF-8"), advice.Plain(textinput.AdviceEncoding)
+		e.Reason, e.Advice = advice.Plain("the record is not valid UTF-8"), textinput.AdviceEncoding
 	case !c.nul && bytes.IndexByte(record, 0) >= 0:
 		e.Offset += int64(bytes.IndexByte(record, 0))
 		e.Reason, e.Advice = advice.Plain("the record has a NUL byte"), advice.Plain("check whether the file is UTF-16, binary or corrupt")

@@ -322,11 +322,8 @@ func (d *dialect) adviseOn(h header, name string, missing advice.Text) advice.Te
 	if i := slices.IndexFunc(h.names, func(n string) bool { return n != name && strings.Trim(n, " \t") == name }); i >= 0 {
 		return advice.Textf("found %q; %s to match it", h.names[i], set("trim: true"))
 	}
-	if near := format.Nearest(name, h.names); near != "" {
-		if strings.EqualFold(near, name) {
-			return advice.Textf("found %s; %s to match it", near, set("case: ignore"))
-		}
-		return advice.Textf("check the name (did you mean %s?)%s", near, missing)
+	if i := slices.IndexFunc(h.names, func(n string) bool { return strings.EqualFold(n, name) }); i >= 0 {
+		return advice.Textf("found %s; %s to match it", h.names[i], set("case: ignore"))
 	}
 	all := strings.Join(h.names, ", ")
 	if len(all) > 200 {

@@ -112,7 +112,7 @@ func (s *sampler) name(h header) error {
 			name = fmt.Sprint(numbered, i+1)
 		}
 		if !utf8.ValidString(name) {
-			e := h.refuse("", "the name is not valid UTF-8", orSet(textinput.AdviceEncoding, "invalid_utf8: replace"))
+			e := h.refuse("", "the name is not valid UTF-8", orSet(textinput.AdviceEncoding.String(), "invalid_utf8: replace"))
 			e.Field, e.Value = i+1, name
 			return e
 		}

@@ -101,7 +101,7 @@ func (d *decoder) string(f field, column *columnar.Column, v *columnar.Vector, o
 			advice.Plain("if the column is binary, use "+format.TypeFlag(column.Name, columnar.Type{Kind: columnar.Binary})+"; otherwise run the client with --default-character-set=utf8mb4"))
 	}
 	if !valid && !d.replaceBad {
-		return refuse(f.from+format.NotUTF8(text), column, text, "is not valid UTF-8", orSet(textinput.AdviceEncoding, "invalid_utf8: replace"))
+		return refuse(f.from+format.NotUTF8(text), column, text, "is not valid UTF-8", orSet(textinput.AdviceEncoding.String(), "invalid_utf8: replace"))
 	}
 	text = d.text(out.Data, f)
 	if valid {

@@ -317,7 +317,7 @@ func (d *Decoder) checkText(t text, raw []byte) fault {
 
 func (d *Decoder) notUTF8(at int, raw []byte) fault {
 	return advise(&format.DataError{Offset: int64(at + format.NotUTF8(raw)), Value: string(raw), Reason: advice.Plain("is not valid UTF-8")},
-		d.policy.advise(advice.Plain(textinput.AdviceEncoding), "substitute U+FFFD", "invalid_utf8: replace"))
+		d.policy.advise(textinput.AdviceEncoding, "substitute U+FFFD", "invalid_utf8: replace"))
 }
 
 func refuse(at int, column *columnar.Column, value []byte, reason string, fix advice.Text) fault {

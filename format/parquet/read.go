@@ -216,16 +216,11 @@ func (t *tableFile) lacks(c columnar.Column) error {
 	for _, n := range t.nodes {
 		names = append(names, n.name)
 	}
-	var fix advice.Text
-	switch near := format.Nearest(c.Name, names); {
-	case near != "" && strings.EqualFold(near, c.Name):
-		fix = advice.Textf("found %s; %s to match it", near, advice.Option("parquet", "case: ignore").Set())
-	case near != "":
-		fix = advice.Textf("check the name (did you mean %s?)", near)
-	default:
-		if fix = advice.Plain("use a name from the file: " + strings.Join(names, ", ")); len(fix.String()) > 200 {
-			fix = advice.Textf("use one of the %d names in the file", len(names))
-		}
+	fix := advice.Textf("use a name from the file: %s", strings.Join(names, ", "))
+	if i := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, c.Name) }); i >= 0 {
+		fix = advice.Textf("found %s; %s to match it", names[i], advice.Option("parquet", "case: ignore").Set())
+	} else if len(fix.String()) > 200 {
+		fix = advice.Textf("use one of the %d names in the file", len(names))
 	}
 	if !c.Required {
 		fix = advice.Textf("%s; or %s", fix, advice.Option("parquet", `missing: "null"`).Set())

@@ -17,7 +17,7 @@ type zstdCodec struct{ pqzstd.Codec }
 // zstdEncoder is shared by all formats, since a run of many tables has one for each.
 var zstdEncoder = sync.OnceValues(func() (*zstd.Encoder, error) {
 	return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(zstdWindow),
-		zstd.WithZeroFrames(true), zstd.WithEncoderCRC(false))
+		zstd.WithAllLitEntropyCompression(true), zstd.WithZeroFrames(true), zstd.WithEncoderCRC(false))
 })
 
 // Encode compresses a page.

@@ -25,7 +25,7 @@ func NewOptions(owner string, values map[string]any) *Options {
 // Err joins all errors, including one for each unknown option. Call it once, after the last key.
 func (o *Options) Err() error {
 	for _, name := range o.Unknown() {
-		o.Report(name, errors.New("is unknown"+Alternatives(name, o.Names())))
+		o.Report(name, errors.New("is unknown"+Alternatives(o.Names())))
 	}
 	return errors.Join(o.errs...)
 }

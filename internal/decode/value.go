@@ -83,7 +83,7 @@ func Choice(choices ...string) Parser[string] {
 		if !ok && slices.Contains(choices, Describe(raw)) { // YAML read the word as null or a bool
 			return String(raw)
 		}
-		return "", fmt.Errorf("%w%s", Mismatch(want, raw), DidYouMean(s, choices))
+		return "", Mismatch(want, raw)
 	}
 }
 
@@ -160,4 +160,12 @@ func Duration(raw any) (time.Duration, error) {
 		return 0, fmt.Errorf("must not be negative, got %s", text)
 	}
 	return d, nil
+}
+
+// Alternatives returns the end of an error about an unknown key.
+func Alternatives(known []string) string {
+	if len(known) == 0 {
+		return "; remove it"
+	}
+	return "; valid keys: " + strings.Join(known, ", ")
 }

@@ -3,7 +3,7 @@ package retry
 import (
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 )
 
 // Backoff creates the delays for one sequence of attempts.

@@ -56,7 +56,10 @@ func (s *Server) Do(ctx context.Context, brief Policy, request func() error) err
 
 // forOutage replaces the delays and limits of a policy, for one request.
 func forOutage(brief Policy) Policy {
-	policy := brief.Start().policy // which has the default clock
+	policy := brief
+	if policy.Now == nil {
+		policy.Now = time.Now
+	}
 	policy.Backoff = Exponential(100*time.Millisecond, 5*time.Second)
 	policy.Random = rand.Float64
 	policy.Attempts = 24 // even the shortest delays add up to more than an Outage

@@ -1,15 +1,13 @@
-// Package retry repeats failed operations with backoff.
-//
-// Delays come from github.com/cenkalti/backoff. The loop is here because that library's own loop
-// does not let tests replace the clock, the sleep or the source of jitter.
+// Package retry repeats failed operations, with github.com/cenkalti/backoff.
 package retry
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
-	"github.com/cenkalti/backoff/v5"
+	"github.com/cenkalti/backoff/v7"
 )
 
 // Policy says which errors are retried, how often and after what delay. It holds no state, so one
@@ -36,105 +34,111 @@ type Policy struct {
 }
 
 // Do calls op at least once, and again until it succeeds, the policy gives up or ctx ends. It
-// returns op's last error. If a delay is interrupted, the result wraps the sleep's error as well.
+// returns op's last error. If a delay is interrupted, the result wraps the reason as well.
 func (p Policy) Do(ctx context.Context, op func() error) error {
-	r := p.Start()
-	for {
-		err := op()
-		if err == nil {
-			return nil
-		}
-		if err := r.Wait(ctx, err); err != nil {
-			return err
-		}
-	}
+	_, err := Value(ctx, p, func() (struct{}, error) { return struct{}{}, op() })
+	return err
 }
 
 // Value is Do for an operation with a result. It returns the result of the last call.
-func Value[T any](ctx context.Context, p Policy, op func() (T, error)) (v T, err error) {
-	err = p.Do(ctx, func() (err error) {
-		v, err = op()
+func Value[T any](ctx context.Context, p Policy, op func() (T, error)) (T, error) {
+	d := newDelays(ctx, p)
+	attempt := func() (v T, _ error) {
+		v, d.last = op()
+		if d.last != nil && (ctx.Err() != nil || p.Retryable != nil && !p.Retryable(d.last)) {
+			return v, backoff.Permanent(d.last)
+		}
+		return v, d.last
+	}
+
+	v, err := backoff.Retry(ctx, attempt, backoff.WithBackOff(d), backoff.WithMaxTries(uint(p.Attempts)), backoff.WithMaxElapsedTime(0))
+	if err != nil && d.interrupted != nil {
+		return v, fmt.Errorf("%w; retry interrupted: %w", d.last, d.interrupted)
+	}
+	return v, d.last
+}
+
+// After is Do for an operation whose first attempt has already failed with an error.
+func (p Policy) After(ctx context.Context, failure error, op func() error) error {
+	return p.Do(ctx, func() (err error) {
+		if failure == nil {
+			return op()
+		}
+		err, failure = failure, nil
 		return err
 	})
-	return v, err
 }
+
+var errNotDone = errors.New("not done")
 
 // Poll calls check until it reports done or fails, or the policy's limits are reached. Reaching a
 // limit is not an error: the result is then false and nil. An interrupted delay is an error.
 func (p Policy) Poll(ctx context.Context, check func() (done bool, err error)) (bool, error) {
-	r := p.Start()
-	for {
+	p.Retryable = func(err error) bool { return err == errNotDone }
+	p.OnRetry = nil
+	done, err := Value(ctx, p, func() (bool, error) {
 		if done, err := check(); done || err != nil {
 			return done, err
 		}
-		delay, ok := r.next()
-		if !ok {
-			return false, nil
-		}
-		if err := r.policy.Sleep(ctx, delay); err != nil {
-			return false, err
-		}
+		return false, errNotDone
+	})
+
+	if err == errNotDone {
+		return false, ctx.Err()
 	}
+	return done, err
 }
 
-// Retrier is one sequence of attempts, for callers whose attempts do not fit in one function, such
-// as a stream that reconnects. It is not safe for concurrent use.
-type Retrier struct {
+// delays is the backoff.BackOff of a policy. It does the waiting too, because the library's timer cannot
+// follow the policy's clock.
+type delays struct {
+	backoff.BackOff
+	ctx     context.Context
 	policy  Policy
-	delays  backoff.BackOff
 	start   time.Time
 	attempt int
+
+	last        error // of the latest attempt
+	interrupted error // of Sleep
 }
 
-// Start begins a sequence of attempts. Timeout counts from this call.
-func (p Policy) Start() *Retrier {
+func newDelays(ctx context.Context, p Policy) *delays {
 	if p.Sleep == nil {
 		p.Sleep = Sleep
 	}
 	if p.Now == nil {
 		p.Now = time.Now
 	}
-	return &Retrier{policy: p, delays: p.Backoff(), start: p.Now()}
+	return &delays{BackOff: p.Backoff(), ctx: ctx, policy: p, start: p.Now()}
 }
 
-// Wait records an attempt that failed with cause, which must not be nil. If the caller should try
-// again, it sleeps and returns nil. Otherwise it returns the error that Do would.
-func (r *Retrier) Wait(ctx context.Context, cause error) error {
-	p := r.policy
-	if ctx.Err() != nil || p.Retryable != nil && !p.Retryable(cause) {
-		return cause
+// NextBackOff implements backoff.BackOff.
+func (d *delays) NextBackOff() time.Duration {
+	p := d.policy
+	d.attempt++
+	delay := d.BackOff.NextBackOff()
+	if delay == backoff.Stop || p.Timeout > 0 && p.Now().Sub(d.start) >= p.Timeout {
+		return backoff.Stop
 	}
-	delay, ok := r.next()
-	if !ok {
-		return cause
-	}
+
 	if p.OnRetry != nil {
-		p.OnRetry(cause)
+		p.OnRetry(d.last)
 	}
-	if p.Immediate != nil && p.Immediate(r.attempt, cause) {
-		return nil
+	if p.Immediate == nil || !p.Immediate(d.attempt, d.last) {
+		d.interrupted = p.Sleep(d.ctx, Jitter(delay, p.Random))
 	}
-	if err := p.Sleep(ctx, delay); err != nil {
-		return fmt.Errorf("%w; retry interrupted: %w", cause, err)
+	if d.interrupted != nil {
+		return backoff.Stop
 	}
-	return nil
+	return 0
 }
 
-// next counts an attempt and returns the delay before the next one, if the limits allow one.
-func (r *Retrier) next() (time.Duration, bool) {
-	p := r.policy
-	r.attempt++
-	if p.Attempts > 0 && r.attempt >= p.Attempts || p.Timeout > 0 && p.Now().Sub(r.start) >= p.Timeout {
-		return 0, false
+// Jitter draws a delay from [d/2, d). random is as in Policy.
+func Jitter(d time.Duration, random func() float64) time.Duration {
+	if random == nil {
+		return d
 	}
-	delay := r.delays.NextBackOff()
-	if delay == backoff.Stop {
-		return 0, false
-	}
-	if p.Random != nil {
-		delay = delay/2 + time.Duration(float64(delay/2)*p.Random())
-	}
-	return delay, true
+	return d/2 + time.Duration(float64(d/2)*random())
 }
 
 // Sleep waits for d, or returns ctx's error as soon as ctx ends.

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -151,7 +150,7 @@ func (d *decoding) known(at, name string, names ...string) bool {
 	case date:
 		d.problem(at, "unsupported strftime directive in {%s}; use a format such as {date:%%Y%%m%%d}", name)
 	default:
-		d.problem(at, "unknown variable {%s}; available variables: {%s}%s", name, strings.Join(names, "}, {"), decode.DidYouMean(name, names))
+		d.problem(at, "unknown variable {%s}; available variables: {%s}", name, strings.Join(names, "}, {"))
 	}
 	return false
 }

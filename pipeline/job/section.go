@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"math"
@@ -152,7 +151,7 @@ func (s *section) alternatives(name string, known []string) string {
 		return "; the options of " + name + " are those of " + v.base + ", as in " + s.at(v.base) + ".OPTION"
 	}
 	if len(known) > maxListed {
-		return cmp.Or(decode.DidYouMean(name, known), "; for the settings, see "+manual.JobFile)
+		return "; for the settings, see " + manual.JobFile
 	}
-	return decode.Alternatives(name, known)
+	return decode.Alternatives(known)
 }

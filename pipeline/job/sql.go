@@ -2,7 +2,6 @@ package job
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -122,8 +121,7 @@ func (b *binder) report(errs ...*sqlparse.Error) {
 func (b *binder) unknown(what string, name sqlparse.Name, known []string) {
 	if len(b.problems) < maxSQLProblems {
 		known = slices.Compact(slices.Sorted(slices.Values(known)))
-		available := fmt.Sprintf("; available: %.1000s", cmp.Or(strings.Join(known, ", "), "none"))
-		b.fail(name.Pos, "unknown %s %.80q%s", what, name.Text, cmp.Or(decode.DidYouMean(name.Text, known), available))
+		b.fail(name.Pos, "unknown %s %.80q; available: %.1000s", what, name.Text, cmp.Or(strings.Join(known, ", "), "none"))
 	}
 }
 

@@ -143,9 +143,7 @@ func checkTypeMapKey(entries *section, src plan.Source, key string, names typema
 	}
 
 	if aliases == nil {
-		known := slices.Concat(names...)
-		entries.problem(key, "no column of a %s source can have this type%s", cmp.Or(src.Format, src.Connector),
-			cmp.Or(decode.DidYouMean(key, known), "; for the names, see "+manual.TypeMap))
+		entries.problem(key, "no column of a %s source can have this type; for the names, see %s", cmp.Or(src.Format, src.Connector), manual.TypeMap)
 		return
 	}
 

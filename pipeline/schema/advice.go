@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
@@ -174,7 +174,7 @@ func (f *fitting) lacksColumns(related bool) error {
 		own = append(own, c.Name)
 	}
 	for _, d := range added {
-		lacked = append(lacked, fmt.Sprintf("%q%s", d.Column, decode.DidYouMean(d.Column, own)))
+		lacked = append(lacked, strconv.Quote(d.Column))
 	}
 	text := fmt.Sprintf("the table has no column %s (it has %s); ", strings.Join(lacked, " or "), outcome.Abbreviate(own))
 	if len(renames) > 0 {

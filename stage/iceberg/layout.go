@@ -18,7 +18,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/format/parquet"
-	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -122,7 +121,7 @@ func (l *layout) match(fields []iceberg.NestedField) (matched []iceberg.NestedFi
 	for _, c := range l.source {
 		f, ok := findField(fields, c.Name)
 		if !ok {
-			return nil, fmt.Errorf("it has no column %q%s; add it to the table, or leave it out of the source", c.Name, decode.DidYouMean(c.Name, fieldNames(fields)))
+			return nil, fmt.Errorf("it has no column %q (it has %.300s); add it to the table, or leave it out of the source", c.Name, strings.Join(fieldNames(fields), ", "))
 		}
 		if other, twice := sources[f.ID]; twice {
 			return nil, fmt.Errorf("source columns %q and %q both match column %q; leave one out", other, c.Name, f.Name)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"path"
 
-	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -25,7 +24,7 @@ type writer struct {
 	sum      hasher // nil where none is compared
 	size     int64
 	kept     []byte // all that was written before, nil where that is too much
-	retrier  *retry.Retrier
+	failures int
 	failed   error // what has ended the upload for good
 	ended    bool
 }
@@ -64,8 +63,6 @@ func (s *Sink) create(ctx context.Context, a runstate.Artifact, origin int64) (s
 
 func (s *Sink) start(ctx context.Context, a runstate.Artifact, at Staging, sum hasher) (stage.ByteWriter, error) {
 	w := &writer{sink: s, artifact: a, ctx: ctx, staging: at, sum: sum, kept: make([]byte, 0, Kept)}
-	retryable := func(err error) bool { return w.kept != nil && !errors.Is(err, ErrPermanent) }
-	w.retrier = s.retrying(s.Retries+1, retryable).Start()
 	if err := w.begin(ctx); err != nil {
 		if err = w.again(err, nil); err != nil {
 			return nil, errors.Join(err, w.Discard(context.WithoutCancel(ctx)))
@@ -125,12 +122,15 @@ func (w *writer) again(cause error, p []byte) error {
 }
 
 func (w *writer) retry(cause error, p []byte) error {
-	for cause != nil {
-		if err := w.retrier.Wait(w.ctx, cause); err != nil {
-			return err
-		}
-		if err := w.giveUp(w.ctx); err != nil {
-			return errors.Join(cause, err)
+	var abandoned error
+	retryable := func(err error) bool {
+		w.failures++ // the limit applies to the whole upload
+		return w.failures <= w.sink.Retries && abandoned == nil && w.kept != nil && !errors.Is(err, ErrPermanent)
+	}
+
+	return w.sink.retrying(0, retryable).After(w.ctx, cause, func() error {
+		if abandoned = w.giveUp(w.ctx); abandoned != nil {
+			return errors.Join(cause, abandoned)
 		}
 		if cause = w.begin(w.ctx); cause == nil {
 			_, cause = w.upload.Write(w.kept)
@@ -138,8 +138,8 @@ func (w *writer) retry(cause error, p []byte) error {
 		if cause == nil {
 			_, cause = w.upload.Write(p)
 		}
-	}
-	return nil
+		return cause
+	})
 }
 
 // giveUp ends an upload, and removes its folder: a file of it that is still under way has no place to appear in then.

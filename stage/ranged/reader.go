@@ -67,54 +67,54 @@ func (o *Reader) Read(p []byte) (int, error) {
 	if len(p) == 0 {
 		return 0, nil
 	}
-	var retrier *retry.Retrier
-	for {
-		if o.atEnd {
-			return 0, io.EOF
-		}
-		if o.body == nil {
-			if err := o.connect(); err != nil {
-				return 0, err
-			}
-			continue
-		}
-		n, err := o.body.Read(p)
-		o.offset += int64(n)
-		if n > 0 || err == io.EOF {
-			if err != io.EOF {
-				err = nil // it comes again
-			}
-			return n, err
-		}
-		if err == nil {
-			continue
-		}
-		if retrier == nil {
-			retrier = o.retryPolicy().Start()
-		}
-		if err := o.again(retrier, err); err != nil {
+	if o.body == nil && !o.atEnd {
+		if err := o.connect(); err != nil {
 			return 0, err
 		}
 	}
+
+	n, err := o.readBody(p)
+	if err == nil || err == io.EOF {
+		return n, err
+	}
+
+	var ended error
+	err = o.retryPolicy().After(o.ctx, err, func() (err error) {
+		_ = o.body.Close() // of a connection that is broken
+		if err := o.connect(); err != nil {
+			o.body = io.NopCloser(failing{err})
+			if errors.Is(err, stage.ErrChanged) {
+				return err
+			}
+		}
+		if n, err = o.readBody(p); err == io.EOF {
+			ended, err = err, nil
+		}
+		return err
+	})
+	if err != nil {
+		return 0, errors.Join(err, o.ctx.Err())
+	}
+	return n, ended
 }
 
-// again makes the connection anew after an error, while tries last.
-func (o *Reader) again(retrier *retry.Retrier, cause error) error {
-	cause = fmt.Errorf("read %s at %d: %w", o.source.Name, o.offset, cause)
-	if err := o.ctx.Err(); err != nil {
-		return errors.Join(cause, err)
+// readBody reads at least one byte, unless the body has ended or its connection is broken.
+func (o *Reader) readBody(p []byte) (n int, err error) {
+	if o.atEnd {
+		return 0, io.EOF
 	}
-	if err := retrier.Wait(o.ctx, cause); err != nil {
-		return err
+	for n == 0 && err == nil {
+		n, err = o.body.Read(p)
 	}
-	_ = o.body.Close() // of a connection that is broken
-	if err := o.connect(); err != nil {
-		o.body = io.NopCloser(failing{err})
-		if errors.Is(err, stage.ErrChanged) {
-			return err
-		}
+
+	o.offset += int64(n)
+	switch {
+	case err == io.EOF:
+		return n, err
+	case n > 0:
+		return n, nil // any error comes again
 	}
-	return nil
+	return 0, fmt.Errorf("read %s at %d: %w", o.source.Name, o.offset, err)
 }
 
 // failing is a body that was not got.

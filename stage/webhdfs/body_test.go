@@ -3,7 +3,6 @@ package webhdfs
 import (
 	"bytes"
 	"errors"
-	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"testing"
@@ -92,17 +91,30 @@ func TestBodyWaits(t *testing.T) {
 
 // TestBodyEndsWhileSent: what was written belongs to the writer again when Write returns, also where nobody wants it any more.
 func TestBodyEndsWhileSent(t *testing.T) {
+	const reused = 0xff
 	for range 200 {
 		b, sent := newBody(), make(chan struct{})
+		var received bytes.Buffer
 		go func() {
 			defer close(sent)
-			_, _ = b.WriteTo(crc32.NewIEEE()) // whether it ends before or after Close is chance
+			_, _ = b.WriteTo(&received) // whether it ends before or after Close is chance
 		}()
 		go func() { _ = b.Close() }() // is always nil
+
 		p := make([]byte, 2*bodyBuffer)
-		for err := error(nil); err == nil; _, err = b.Write(p) {
-			clear(p) // a race if somebody looks at it
+		var err error
+		for err == nil {
+			clear(p)
+			_, err = b.Write(p)
+			p[0], p[len(p)-1] = reused, reused
 		}
 		<-sent
+
+		if !errors.Is(err, errBodyEnded) || b.whole.Load() {
+			t.Fatalf("the writer got %v", err)
+		}
+		if bytes.IndexByte(received.Bytes(), reused) >= 0 {
+			t.Fatal("a buffer was sent after Write had returned it")
+		}
 	}
 }

@@ -64,7 +64,6 @@ func requireDecoded(t *testing.T, pages []encodedPage) {
 
 // encoders produces frames in every way that a column chunk can. It is reused, as in a writer.
 type encoders struct {
-	matcher  matcher
 	literals literals
 }
 
@@ -78,10 +77,8 @@ func (e *encoders) encode(t *testing.T, name string, data []byte) []encodedPage 
 		}
 		pages = append(pages, encodedPage{label, data, frame})
 	}
-	frame, err := e.matcher.encode(nil, data)
-	add("matches", frame, err)
 	for _, unit := range []int{0, 1 + len(data)/8} {
-		frame, err = e.literals.encode(nil, data, unit)
+		frame, err := e.literals.encode(nil, data, unit)
 		add(fmt.Sprint("literals in units of ", unit), frame, err)
 	}
 	return pages
@@ -120,7 +117,7 @@ var shapes = map[string]func(dst []byte, r *rand.Rand, i int) []byte{
 func TestLibzstdDecodesColumnData(t *testing.T) {
 	// The sizes lie on both sides of each limit at which a header or the number of blocks changes.
 	sizes := []int{1, 2, 1 << 20, maxFrame}
-	for _, limit := range []int{margin, 32, 256, 1024, probe, blockBytes, 1 << 16, 1<<16 + 256, maxBlock, 2 * maxBlock} {
+	for _, limit := range []int{32, 256, 1024, probe, blockBytes, 1 << 16, 1<<16 + 256, 1 << 17, 1 << 18} {
 		sizes = append(sizes, limit-1, limit, limit+1)
 	}
 	for name, appendValue := range shapes {
@@ -138,44 +135,4 @@ func TestLibzstdDecodesColumnData(t *testing.T) {
 			requireDecoded(t, pages)
 		})
 	}
-}
-
-func TestLibzstdDecodesRandomMatches(t *testing.T) {
-	r := rand.New(rand.NewPCG(*seed, 1))
-	var e encoders
-	for round := range 10 {
-		var pages []encodedPage
-		for i := range 100 {
-			size := 1 + r.IntN(1<<(10+r.IntN(10)))
-			kinds := []int{1, 2, 16, 256}[r.IntN(4)]
-			data := repetitive(r, size, kinds, r.IntN(19), r.IntN(19), r.IntN(20))
-			pages = append(pages, e.encode(t, fmt.Sprintf("round %d, page %d", round, i), data)...)
-		}
-		requireDecoded(t, pages)
-	}
-}
-
-func TestLibzstdDecodesExtremeSequences(t *testing.T) {
-	distant := make([]byte, maxFrame)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(distant) // it never fails
-	copy(distant[maxFrame-60_000:], distant[:60_000])
-	pages := new(encoders).encode(t, "greatest distance", distant)
-
-	// The number of sequences takes one, two or three bytes.
-	for _, n := range []int{0x7f, 0x80, 0x7eff, 0x7f00, 0x7fff} {
-		m := matcher{literals: []byte{7}}
-		m.coder.add(1, 4, 4)
-		for range n - 1 {
-			m.coder.add(0, 4, 4)
-		}
-		body, err := m.appendLiterals(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		body = m.coder.encode(body)
-		data := bytes.Repeat([]byte{7}, 4*n+1)
-		frame := blockHeader(frameHeader(nil, len(data)), compressedBlock, len(body), true)
-		pages = append(pages, encodedPage{fmt.Sprint(n, " sequences"), data, append(frame, body...)})
-	}
-	requireDecoded(t, pages)
 }

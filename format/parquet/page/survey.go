@@ -1,6 +1,7 @@
 package page
 
 import (
+	"encoding/binary"
 	"math/bits"
 
 	pqformat "github.com/parquet-go/parquet-go/format"
@@ -88,3 +89,5 @@ func (t *Tools) compressBothWays(data []byte, unit int) ([]byte, error) {
 	}
 	return without, err
 }
+
+func load(data []byte, at int) uint64 { return binary.LittleEndian.Uint64(data[at : at+8 : at+8]) }

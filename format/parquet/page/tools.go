@@ -18,7 +18,6 @@ type Tools struct {
 // Scratch is the part of Tools that holds nothing between calls, so it can be exchanged then.
 type Scratch struct {
 	literals literals
-	matcher  *matcher // made when first used
 
 	raw, packed, levels []byte // of the page that is being made
 	spare               []byte // another compressed form of it
@@ -83,7 +82,7 @@ func (t *Tools) decide(data []byte, unit, huffmanWorth int) (packing, error) {
 	if unit > 0 {
 		return counted, nil
 	}
-	packed, err := t.match(part)
+	packed, err := t.codec.Encode(t.packed, part)
 	if err != nil {
 		return stored, err
 	}
@@ -119,18 +118,7 @@ func (t *Tools) compress(data []byte, unit int, how packing) (packed []byte, err
 	if how != matched && t.codec.CompressionCodec() == pqformat.Zstd && len(data) > 0 && len(data) <= maxFrame {
 		t.packed, err = t.literals.encode(t.packed[:0], data, unit)
 	} else {
-		t.packed, err = t.match(data)
+		t.packed, err = t.codec.Encode(t.packed, data)
 	}
 	return t.packed, err
-}
-
-// match compresses data into the memory of t.packed. The codec does better on small pages, for which it has predefined tables.
-func (t *Tools) match(data []byte) ([]byte, error) {
-	if t.codec.CompressionCodec() != pqformat.Zstd || len(data) < probe || len(data) > maxFrame {
-		return t.codec.Encode(t.packed, data)
-	}
-	if t.matcher == nil {
-		t.matcher = new(matcher)
-	}
-	return t.matcher.encode(t.packed[:0], data)
 }

@@ -17,32 +17,6 @@ func mustOutput(t *testing.T, label string) *Output {
 	return o
 }
 
-func TestLikeliestEncodingIsFirst(t *testing.T) {
-	for name, text := range map[string]string{
-		"windows-1252": "Zürich,Gießen,5 €", "windows-1250": "Łódź,Śląsk", "iso-8859-2": "Łódź,Śląsk",
-		"windows-1251": "Москва,Пермь", "koi8-r": "Москва,Пермь", "windows-1254": "İstanbul,Muğla,Eskişehir",
-		"euc-kr": "서울", "shift_jis": "東京", "gb18030": "北京市,浙江省", "big5": "臺北市,高雄市", "macintosh": "Zürich,Köln",
-	} {
-		encoded, _ := mustOutput(t, name).Append(nil, []byte(text))
-		if got := NewSample(encoded).Encodings(); len(got) == 0 || got[0] != name {
-			t.Errorf("%s in %s: got %q", text, name, got)
-		}
-	}
-}
-
-func TestExampleTellsEncodingsApart(t *testing.T) {
-	sample := NewSample([]byte("Krak\xf3w,1\nWroc\xb3aw,2\n"))
-	example := sample.Example([]string{"windows-1250", "windows-1252"}, "Krak\xf3w")
-	if got := Excerpt("windows-1250", example); got != "Wrocław" {
-		t.Errorf("got %q", got)
-	}
-
-	padding := strings.Repeat("x", 100)
-	if got := Excerpt("windows-1250", padding+example+padding); !strings.Contains(got, "Wrocław") || len(got) > 50 {
-		t.Errorf("in a long value: got %q", got)
-	}
-}
-
 func TestOutputRefusesWhatItLacks(t *testing.T) {
 	for label, want := range map[string]string{"ascii": "é", "latin-1": "€", "latin5": "€", "cp1252": "서", "utf-16": "\xff"} {
 		text := strings.Repeat("a", 5000) + "é€서"

@@ -1,5 +1,4 @@
-// Package charset writes text in encodings other than UTF-8, and suggests the encodings in which a
-// text may have been written.
+// Package charset writes text in encodings other than UTF-8.
 package charset
 
 import (

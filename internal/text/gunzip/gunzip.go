@@ -1,23 +1,15 @@
-// Package gunzip reads gzip (RFC 1952) and the DEFLATE data in it (RFC 1951).
-//
-// The libraries' decoders take their input byte by byte, so that they never read past its end, and cost
-// as much as the rest of an export. This one loads eight bytes at once, which gzip's trailer allows.
+// Package gunzip reads the members of a gzip file (RFC 1952) one by one. Unlike the library's own loop, it
+// accepts padding, and notices a bgzip file that was cut between two members.
 package gunzip
 
 import (
+	"bufio"
 	"encoding/binary"
 	"errors"
-	"hash/crc32"
 	"io"
 	"sync"
 
 	"github.com/klauspost/compress/gzip"
-)
-
-const (
-	window  = 32 << 10 // how far back a match can refer
-	full    = window + 96<<10
-	overrun = 258 + 32 // the longest match, and what copying whole words adds
 )
 
 // ErrNoEndMarker follows the data of a bgzip file whose last member is not empty. That format (BGZF,
@@ -27,81 +19,68 @@ var ErrNoEndMarker = errors.New("the bgzip end-of-file marker is missing")
 // Reader decompresses any number of members. Its errors are ErrNoEndMarker and those of the gzip and
 // flate libraries.
 type Reader struct {
-	in     input
-	header gzip.Reader // only parses the headers
-	step   func(*Reader) error
-	err    error
-
-	out           [full + overrun]byte
-	read, written int    // positions in out
-	sum, size     uint32 // of the current member
-
-	final              bool // the current block is the member's last
-	stored             int  // bytes left in an uncompressed block
-	lengths, distances code
+	in      *bufio.Reader
+	member  gzip.Reader
+	hasData bool // the current member is not empty
+	err     error
 }
 
 var readers = sync.Pool{New: func() any { return new(Reader) }}
 
 // NewReader reads the first header.
-func NewReader(from io.Reader) (*Reader, error) {
+func NewReader(in *bufio.Reader) (*Reader, error) {
 	r := readers.Get().(*Reader)
-	r.in.reset(from)
-	r.err = r.member()
+	r.in = in
+	r.err = r.beginMember()
 	return r, r.err
 }
 
 // Release makes r available for reuse. It must be the last call.
-func (r *Reader) Release() {
-	r.in.reset(nil)
-	readers.Put(r)
-}
+func (r *Reader) Release() { readers.Put(r) }
 
-func (r *Reader) Read(p []byte) (int, error) {
-	for r.read == r.written {
-		if r.err != nil {
-			return 0, r.err
+func (r *Reader) Read(p []byte) (n int, _ error) {
+	for n == 0 && r.err == nil && len(p) > 0 {
+		n, r.err = r.member.Read(p)
+		r.hasData = r.hasData || n > 0
+		if r.err == io.EOF {
+			r.err = r.nextMember()
 		}
-		if r.written >= full {
-			copy(r.out[:], r.out[r.written-window:r.written])
-			r.read, r.written = window, window
+	}
+	return n, r.err
+}
+
+func (r *Reader) beginMember() error {
+	r.hasData = false
+	err := r.member.Reset(r.in)
+	r.member.Multistream(false)
+	return err
+}
+
+// nextMember follows a member. Zeros up to the end are padding, as tape and block devices add it.
+func (r *Reader) nextMember() error {
+	for padded := false; ; padded = true {
+		next, err := r.in.Peek(1)
+		switch {
+		case err == io.EOF && r.hasData && isBGZF(r.member.Extra):
+			return ErrNoEndMarker
+		case err != nil:
+			return err
+		case next[0] == 0:
+			_, _ = r.in.Discard(1) // it is buffered
+		case padded:
+			return gzip.ErrHeader
+		default:
+			return r.beginNext()
 		}
-		r.err = r.step(r)
-		r.sum = crc32.Update(r.sum, crc32.IEEETable, r.out[r.read:r.written])
-		r.size += uint32(r.written - r.read)
 	}
-	n := copy(p, r.out[r.read:r.written])
-	r.read += n
-	return n, nil
 }
 
-// member begins a member, or returns io.EOF.
-func (r *Reader) member() error {
-	r.read = 0
-	r.written = 0
-	r.sum = 0
-	r.size = 0
-	r.final, r.step = false, (*Reader).block
-	if r.in.fill(1) {
-		return r.header.Reset(&r.in)
+// beginNext is beginMember where a byte is known to follow, so that the end of the input is damage.
+func (r *Reader) beginNext() error {
+	if err := r.beginMember(); err != io.EOF {
+		return err
 	}
-	return r.in.err
-}
-
-// next follows a member. Zeros up to the end are padding, as tape and block devices add it.
-func (r *Reader) next() error {
-	padded := false
-	for r.in.fill(1) && r.in.buf[r.in.bit/8] == 0 {
-		r.in.bit += 8
-		padded = true
-	}
-	switch more := r.in.fill(1); {
-	case more && padded:
-		return gzip.ErrHeader
-	case !more && r.in.err == io.EOF && r.size > 0 && isBGZF(r.header.Extra):
-		return ErrNoEndMarker
-	}
-	return r.member()
+	return io.ErrUnexpectedEOF
 }
 
 // isBGZF reports whether a header's extra field has the subfield BC.
@@ -114,16 +93,4 @@ func isBGZF(extra []byte) bool {
 		extra = extra[min(4+size, len(extra)):]
 	}
 	return false
-}
-
-func (r *Reader) trailer() error {
-	var trailer [8]byte
-	if _, err := io.ReadFull(&r.in, trailer[:]); err != nil {
-		return err
-	}
-	if binary.LittleEndian.Uint32(trailer[:]) != r.sum || binary.LittleEndian.Uint32(trailer[4:]) != r.size {
-		return gzip.ErrChecksum
-	}
-	r.step = (*Reader).next
-	return nil
 }

@@ -1,6 +1,7 @@
 package gunzip
 
 import (
+	"bufio"
 	"bytes"
 	"errors"
 	"io"
@@ -44,7 +45,7 @@ func sample(t testing.TB, random *rand.Rand, size int) (plain, compressed []byte
 }
 
 func readAll(from io.Reader) ([]byte, error) {
-	r, err := NewReader(from)
+	r, err := NewReader(bufio.NewReader(from))
 	if err != nil {
 		return nil, err
 	}

@@ -2,14 +2,14 @@ package textinput
 
 import (
 	"bytes"
-	"encoding/binary"
 	"fmt"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	"golang.org/x/text/encoding/htmlindex"
+	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
 // Error reports input that cannot be converted.
@@ -17,9 +17,8 @@ type Error struct{ Reason, Advice string }
 
 func (e *Error) Error() string { return e.Reason + "; " + e.Advice }
 
-// AdviceEncoding starts the advice for text that is invalid in the encoding in which it is read. A file
-// source replaces it with the encodings that fit the file.
-const AdviceEncoding = "set the file's encoding with --encoding (source.encoding in a job file)"
+// AdviceEncoding is the advice for text that is not valid UTF-8.
+var AdviceEncoding = advice.Textf("set the file's encoding, usually with %s", advice.Flags("--encoding windows-1252"))
 
 // Canonical names of the Unicode encodings.
 const (
@@ -52,69 +51,34 @@ func EncodingOf(start []byte) string {
 	return ""
 }
 
-// Decoder converts from a canonical encoding to UTF-8. Invalid input is an *Error.
+// Decoder converts from a canonical encoding to UTF-8, without any byte order mark. Invalid input is an *Error.
 func Decoder(name string) (transform.Transformer, error) {
-	invalid := &Error{"the text is not valid " + name, AdviceEncoding}
-	switch name {
-	case utf16LE:
-		return &utf16Decoder{order: binary.LittleEndian, invalid: invalid}, nil
-	case utf16BE:
-		return &utf16Decoder{order: binary.BigEndian, invalid: invalid}, nil
-	}
 	e, err := htmlindex.Get(name)
 	if err != nil {
 		return nil, err
 	}
-	return strictDecoder{e.NewDecoder(), invalid}, nil
+
+	d := strictDecoder{Transformer: unicode.BOMOverride(e.NewDecoder()), name: name}
+	d.genuine, _ = e.NewEncoder().Bytes(replacement) // most encodings lack it
+	return d, nil
 }
+
+var replacement = []byte("\ufffd")
 
 // strictDecoder fails where the library substitutes U+FFFD.
 type strictDecoder struct {
 	transform.Transformer
-	invalid error
+	name    string
+	genuine []byte // U+FFFD in the encoding, or nil
 }
 
 func (d strictDecoder) Transform(dst, src []byte, atEOF bool) (int, int, error) {
 	written, read, err := d.Transformer.Transform(dst, src, atEOF)
-	if i := bytes.Index(dst[:written], []byte("\ufffd")); i >= 0 {
-		return i, read, d.invalid
+	found := bytes.Count(dst[:written], replacement)
+	if found == 0 || d.genuine != nil && found <= bytes.Count(src[:read], d.genuine) {
+		return written, read, err
 	}
-	return written, read, err
-}
 
-// utf16Decoder drops the byte order mark. Unlike the library's decoder, it distinguishes an unpaired
-// surrogate from a U+FFFD in the text.
-type utf16Decoder struct {
-	transform.NopResetter
-	order   binary.ByteOrder
-	invalid error
-	started bool
-}
-
-func (d *utf16Decoder) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
-	for len(src)-read >= 2 {
-		r, size := rune(d.order.Uint16(src[read:])), 2
-		if utf16.IsSurrogate(r) {
-			if size = 4; len(src)-read < size {
-				break
-			}
-			if r = utf16.DecodeRune(r, rune(d.order.Uint16(src[read+2:]))); r == utf8.RuneError {
-				return written, read, d.invalid
-			}
-		}
-		if len(dst)-written < utf8.UTFMax {
-			return written, read, transform.ErrShortDst
-		}
-		if d.started || r != '\ufeff' {
-			written += utf8.EncodeRune(dst[written:], r)
-		}
-		read, d.started = read+size, true
-	}
-	switch {
-	case read == len(src):
-		return written, read, nil
-	case atEOF:
-		return written, read, d.invalid
-	}
-	return written, read, transform.ErrShortSrc
+	invalid := &Error{"the text is not valid " + d.name, "set the file's encoding with --encoding, or fix the source"}
+	return bytes.Index(dst, replacement), read, invalid
 }

@@ -4,6 +4,8 @@ package outline
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
+	"iter"
 
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -22,47 +24,39 @@ func Plan(b *runstate.Begun) (plan.Plan, error) { return plan.Decode(Of(b).Plan)
 // History is plan.HistoryOf for the outline of a run's plan.
 func History(b *runstate.Begun) *plan.History { return plan.HistoryOf(Of(b)) }
 
-// withoutTables empties the two fields in a plan's compact JSON. It is many times faster than having
-// encoding/json skip them.
+// withoutTables empties the two fields in a plan's JSON. It returns invalid JSON unchanged.
 func withoutTables(text []byte) []byte {
+	d := jsontext.NewDecoder(bytes.NewBuffer(text), jsontext.AllowDuplicateNames(true))
 	var kept []byte
-	var depth, keepFrom int
-	var inHistory, skipping bool
+	var keepFrom int64
 
-	for i := 0; i < len(text); i++ {
-		switch text[i] {
-		case '"':
-			i = endOfString(text, i)
-		case '{', '[':
-			depth++
-			if depth == 2 {
-				inHistory = endsWithKey(text[:i], "history")
+	for field := range members(d) {
+		if field != "history" || d.PeekKind() != '{' {
+			_ = d.SkipValue() // an error ends members
+			continue
+		}
+		for name := range members(d) {
+			value, _ := d.ReadValue()
+			if end := d.InputOffset(); len(value) > 1 && (name == "tables" || name == "log") && value.Kind() != 'n' {
+				kept = append(kept, text[keepFrom:end-int64(len(value))+1]...) // up to its opening bracket
+				keepFrom = end - 1
 			}
-			if depth == 3 && inHistory && (endsWithKey(text[:i], "tables") || endsWithKey(text[:i], "log")) {
-				kept = append(kept, text[keepFrom:i+1]...)
-				skipping = true
-			}
-		case '}', ']':
-			if depth == 3 && skipping {
-				keepFrom = i
-				skipping = false
-			}
-			depth--
 		}
 	}
 	return append(kept, text[keepFrom:]...)
 }
 
-func endsWithKey(text []byte, key string) bool { return bytes.HasSuffix(text, []byte(`"`+key+`":`)) }
-
-// endOfString returns the index of the quote that closes the string which opens at start.
-func endOfString(text []byte, start int) int {
-	i := start + 1
-	for i < len(text) && text[i] != '"' {
-		if text[i] == '\\' {
-			i++
+// members reads an object, and yields each name. The caller reads each value.
+func members(d *jsontext.Decoder) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		if open, _ := d.ReadToken(); open.Kind() != '{' {
+			return
 		}
-		i++
+		for {
+			name, _ := d.ReadToken()
+			if name.Kind() != '"' || !yield(name.String()) {
+				return
+			}
+		}
 	}
-	return i
 }

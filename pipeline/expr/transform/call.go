@@ -1,13 +1,11 @@
 package transform
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/internal/message/manual"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
@@ -140,9 +138,8 @@ func (c *compiler) lookup(e *sqlparse.Expr) *function {
 		c.fail(e, "%s has the wrong number of arguments; write %s", e.Text, f.signature())
 	case sqlparse.IsVolatile(e.Text):
 		c.fail(e, "%s() cannot be used: %s", e.Text, sqlparse.VolatileHint)
-	case len(c.errs) <= maxSuggestions:
-		c.fail(e, "unknown function %.80s%s; the functions are in %s, and others work%s", e.Text,
-			decode.DidYouMean(e.Text, slices.Sorted(maps.Keys(functionsByName()))), manual.Functions, sqlparse.OnlyInDuckDB)
+	case len(c.errs) <= maxUnknown:
+		c.fail(e, "unknown function %.80s; the functions are in %s, and others work%s", e.Text, manual.Functions, sqlparse.OnlyInDuckDB)
 	}
 	return nil
 }

@@ -4,22 +4,21 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/decode"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
-// maxSuggestions limits the errors that look for a similar name, which is slow.
-const maxSuggestions = 100
+// maxUnknown limits the errors about unknown names.
+const maxUnknown = 100
 
 func (c *compiler) column(e *sqlparse.Expr) value {
 	i := sqlparse.Lookup(c.names, e.Text)
 	switch {
-	case i < 0 && len(c.errs) > maxSuggestions:
+	case i < 0 && len(c.errs) > maxUnknown:
 		return value{}
 	case i < 0 && sqlparse.IsVolatile(e.Text):
 		return c.fail(e, "%s cannot be used: %s", e.Text, sqlparse.VolatileHint)
 	case i < 0:
-		return c.fail(e, "unknown column %.80q; the columns are %.300s%s", e.Text, strings.Join(c.names, ", "), decode.DidYouMean(e.Text, c.names))
+		return c.fail(e, "unknown column %.80q; the columns are %.300s", e.Text, strings.Join(c.names, ", "))
 	}
 
 	e.Text = c.names[i]

@@ -213,7 +213,6 @@ func (t text) located(ctx context.Context, f file, err error) error {
 	if !ok || e.Line > 0 || e.Offset == format.Unplaced {
 		return err
 	}
-	t.suggestEncodings(ctx, f, e, nil)
 	record, spot, counted := t.countLines(ctx, f, e.Start, e.Offset)
 	if counted == nil { // else the byte offset says where it is
 		e.Record, e.Line = record, spot

@@ -97,7 +97,6 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	f.warnings = nil
 	if encoding := cmp.Or(textinput.EncodingOf(start), src.Encoding, textinput.UTF8); encoding != textinput.UTF8 {
 		f.Encoding = encoding
-		f.warnings = t.misreadWarnings(ctx, *f, start, whole)
 		if start, whole, err = t.start(ctx, *f, size); err != nil {
 			return nil, false, err
 		}

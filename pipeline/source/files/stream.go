@@ -78,7 +78,6 @@ func (r *textReader) locatedIn(ctx context.Context, err error, chunk []byte, at,
 	err = r.inFile(r.f.Path, err)
 	e, ok := errors.AsType[*format.DataError](err)
 	if ok {
-		r.suggestEncodings(ctx, r.f, e, chunk)
 	}
 	if !ok || e.Line > 0 || e.Offset < at || e.Start > at+int64(len(chunk)) {
 		return err

@@ -50,7 +50,7 @@ func (c *client) open(ctx context.Context, p plan.Plan) (source.Snapshot, error)
 		return sqldb.OpenTables(ctx, p, dialect, s, 1)
 	}
 	if !p.CapturesChanges() {
-		return sqldb.Open(ctx, p, dialect, s, nil)
+		return sqldb.Open(ctx, p, dialect, s)
 	}
 	newLog := func() changes.Log { return &changeLog{client: c, ctx: ctx, options: *p.Incremental.Changes} }
 	logged := changerows.Connector{Dialect: dialect, NewLog: newLog}

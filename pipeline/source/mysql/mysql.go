@@ -82,7 +82,7 @@ func openSource(ctx context.Context, p plan.Plan) (source.Snapshot, error) {
 	case p.CapturesChanges():
 		return captured.Open(ctx, p, session())
 	}
-	return sqldb.Open(ctx, p, sqldb.MySQL, session(), func() sqldb.Catalog { return &catalog{database: session()} })
+	return sqldb.Open(ctx, p, sqldb.MySQL, session())
 }
 
 // database implements sqldb.Database for one relation: a table, view or query. The tables of a job

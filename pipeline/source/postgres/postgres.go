@@ -43,7 +43,7 @@ func Connector() source.Connector {
 
 			readers := max(1, p.Subtasks, p.AutoSubtasks)
 			db := &database{url: p.Source.URL, idle: make(chan *pgconn.PgConn, readers), security: rowSecurityFor(p)}
-			return sqldb.Open(ctx, p, sqldb.Postgres, db, func() sqldb.Catalog { return newCatalog(p.Source.URL, 1) })
+			return sqldb.Open(ctx, p, sqldb.Postgres, db)
 		},
 	}
 }

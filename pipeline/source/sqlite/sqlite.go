@@ -43,7 +43,7 @@ func Connector() source.Connector {
 			if len(p.Source.Tables) > 0 {
 				return sqldb.OpenTables(ctx, p, sqldb.SQLite, catalog{session()}, 1)
 			}
-			return sqldb.Open(ctx, p, sqldb.SQLite, session(), func() sqldb.Catalog { return catalog{session()} })
+			return sqldb.Open(ctx, p, sqldb.SQLite, session())
 		},
 	}
 }

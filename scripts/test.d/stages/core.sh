@@ -37,6 +37,7 @@ default:race() {
   # The other tests repeat these code paths at each fault point; --long race runs them all.
   gotest -race -short -run 'Workers|EveryFormat|Two|Concurrent|Stalled|TakenOver|Stop|Progress|Wait' ./pipeline
   gotest -race -run InParallel ./format/parquet
+  gotest -race -run Body ./stage/webhdfs
 
   # Packages without tests would only be compiled, and repocheck would compile the whole program again.
   local tested

@@ -11,7 +11,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/format"
 )
 
 // commandSynonyms maps the commands of other tools to ours.
@@ -30,6 +29,7 @@ var flagSynonyms = map[string]struct{ command, flag string }{
 	"source":       {"run", "from"},
 	"input":        {"run", "from"},
 	"destination":  {"run", "to"},
+	"table":        {"preview", "from-table"},
 	"output":       {"run", "to"},
 }
 
@@ -52,7 +52,7 @@ func checkCommandLine(root *cobra.Command, args []string) (*cobra.Command, error
 	return checkFlagValues(root, args)
 }
 
-// unknownCommand rejects an unknown subcommand and suggests the closest match.
+// unknownCommand rejects an unknown subcommand.
 func unknownCommand(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return nil
@@ -60,11 +60,11 @@ func unknownCommand(cmd *cobra.Command, args []string) error {
 	if ours, ok := commandSynonyms[args[0]]; ok && !cmd.HasParent() {
 		return config.UsageErrorf("unknown command %q; use clinkctl %s", args[0], ours)
 	}
-	names := commandNames(cmd)
-	if near := format.Nearest(args[0], names); near != "" {
-		return config.UsageErrorf("unknown command %q; did you mean %s?", args[0], near)
+	cmd.SuggestionsMinimumDistance = 2 // cobra's default, which it sets only for its own message
+	if near := cmd.SuggestionsFor(args[0]); len(near) > 0 {
+		return config.UsageErrorf("unknown command %q; did you mean %s?", args[0], strings.Join(near, " or "))
 	}
-	return config.UsageErrorf("unknown command %q; available commands: %s", args[0], strings.Join(names, ", "))
+	return config.UsageErrorf("unknown command %q; available commands: %s", args[0], strings.Join(commandNames(cmd), ", "))
 }
 
 // usageArgs turns the failures of an argument check into usage errors. They quote no argument, since it
@@ -94,7 +94,7 @@ func usageArgs(check cobra.PositionalArgs) cobra.PositionalArgs {
 	}
 }
 
-// flagError turns a flag error into a usage error and suggests the closest flag.
+// flagError turns a flag error into a usage error.
 func flagError(cmd *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && errors.Is(err, config.ErrRepeated) {
 		return config.UsageErrorf("--%s: %w", invalid.GetFlag().Name, config.ErrRepeated) // the value may be secret
@@ -104,28 +104,12 @@ func flagError(cmd *cobra.Command, err error) error {
 		return config.UsageErrorf("%w", err)
 	}
 
-	if setting := outputSettingFor(unknown.GetSpecifiedName()); setting != "" && cmd.Flags().Lookup("set") != nil {
-		return config.UsageErrorf("%w; CSV output has a setting for that, as in --set %s", err, setting)
-	}
-	if setting := otherSettings[unknown.GetSpecifiedName()]; setting != "" && cmd.Flags().Lookup("set") != nil {
-		return config.UsageErrorf("%w; there is a setting for that, as in --set %s", err, setting)
-	}
-
-	// guess has no table to load, and its --from-table is the --table of export and preview.
-	if unknown.GetSpecifiedName() == "table" && cmd.Flags().Lookup("from-table") != nil {
-		return config.UsageErrorf("%w; did you mean --from-table?", err)
-	}
-
-	near := nearestFlag(cmd.Flags(), unknown.GetSpecifiedName())
-	ours, known := flagSynonyms[unknown.GetSpecifiedName()]
+	ours, isSynonym := flagSynonyms[unknown.GetSpecifiedName()]
 	switch {
-	case known && cmd.Flags().Lookup(ours.flag) != nil:
-		near = ours.flag
-	case known && takesJob(cmd.Flags()):
-		return config.UsageErrorf("%w; did you mean clinkctl %s --%s?", err, ours.command, ours.flag)
-	}
-	if near != "" {
-		return config.UsageErrorf("%w; did you mean --%s?", err, near)
+	case isSynonym && cmd.Flags().Lookup(ours.flag) != nil:
+		return config.UsageErrorf("%w; use --%s", err, ours.flag)
+	case isSynonym && takesJob(cmd.Flags()):
+		return config.UsageErrorf("%w; use clinkctl %s --%s", err, ours.command, ours.flag)
 	}
 	return config.UsageErrorf("%w", err)
 }

@@ -3,7 +3,6 @@ package config
 import (
 	"strings"
 
-	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/redact"
 )
@@ -22,9 +21,5 @@ func UsageErrorf(text string, args ...any) error { return UsageError{advice.Erro
 
 // InvalidChoice returns the error for an option whose value is not one of values.
 func InvalidChoice(o Option, value string, values ...string) error {
-	hint := ""
-	if near := format.Nearest(value, values); near != "" {
-		hint = "; did you mean " + near + "?"
-	}
-	return UsageErrorf("--%s must be one of %s, got %q%s", o.Name(), strings.Join(values, ", "), value, hint)
+	return UsageErrorf("--%s must be one of %s, got %q", o.Name(), strings.Join(values, ", "), value)
 }

@@ -66,7 +66,7 @@ func (c Connector) Log() changes.Log { return c.NewLog() }
 // changes.Source. It does not connect.
 func (c Connector) Open(ctx context.Context, p plan.Plan, db sqldb.Database) (source.Snapshot, error) {
 	member := &sqldb.Member{Request: tableset.Request{Plan: p}, DB: db}
-	table, err := sqldb.Open(ctx, p, c.Dialect, c.preview(member), nil)
+	table, err := sqldb.Open(ctx, p, c.Dialect, c.preview(member))
 	return struct {
 		source.Snapshot
 		locator

@@ -31,8 +31,6 @@ type snapshot struct {
 	order    string  // the ORDER BY list, or "" if the rows need no sorting
 	granted  bool    // the role is known to have the privilege on every column
 
-	newCatalog func() Catalog // lists tables to suggest if this one is missing; may be nil
-
 	importedName string // the name of the only part, if it was imported from another process
 
 	cursor *cursor // nil until openCursor has set it
@@ -40,10 +38,9 @@ type snapshot struct {
 	settlement
 }
 
-// Open returns a snapshot of the plan's table or query. It does not connect. newCatalog, which may
-// be nil, is used to suggest similar names if the table does not exist.
-func Open(ctx context.Context, p plan.Plan, d Dialect, db Database, newCatalog func() Catalog) (_ source.Snapshot, err error) {
-	s := &snapshot{ctx: ctx, db: db, dialect: d, plan: p, newCatalog: newCatalog}
+// Open returns a snapshot of the plan's table or query. It does not connect.
+func Open(ctx context.Context, p plan.Plan, d Dialect, db Database) (_ source.Snapshot, err error) {
+	s := &snapshot{ctx: ctx, db: db, dialect: d, plan: p}
 	if p.Source.Query != "" {
 		s.relation, err = d.query(p.Source.Query, p.Vars)
 	} else {
@@ -77,7 +74,7 @@ func (s *snapshot) failed(err error) error {
 	if db, ok := s.db.(Adviser); ok {
 		err = db.Advise(err)
 	}
-	return fmt.Errorf("read %s from %s: %w", s.name(), s.plan.Source.Path, dbconn.Refuse(s.withNearest(s.ctx, err)))
+	return fmt.Errorf("read %s from %s: %w", s.name(), s.plan.Source.Path, dbconn.Refuse(err))
 }
 
 // begin takes the snapshot if there is none.

@@ -25,6 +25,11 @@ package parquet
 //   - A file has encrypted columns, or a writer with unreliable statistics: parquet-mr before 1.10,
 //     parquet-cpp 1, an unnamed writer, or "clinkctl version 1" if the file contains NaN.
 //
+// # Decoding
+//
+// The delta encodings have decoders here because parquet-go's expand a whole page at once. A small page
+// of DELTA_BYTE_ARRAY can stand for gigabytes, and these stop at the size of a batch.
+//
 // # Written files
 //
 // A row group has at most 1,048,576 rows. Compression is chosen for each page, and a page that would

@@ -2,6 +2,8 @@
 //
 // The coding of a column chunk is chosen by its first values: a dictionary, or else what its type has for values that differ. Where
 // pages end depends on rows alone, and not on the batches that they come in: the same rows give the same bytes.
+//
+// The library compresses pages. Only those without matches are framed here, around its Huffman coder; see literals.
 package page
 
 import (

@@ -2,6 +2,7 @@ package transform
 
 import (
 	"bytes"
+	"encoding/json/jsontext"
 	"fmt"
 	"math"
 	"slices"
@@ -143,19 +144,44 @@ func appendJSONString(dst, text []byte) []byte {
 // appendCompactJSON rewrites valid JSON as DuckDB does, which reads a number with a fraction or an
 // exponent as a float.
 func appendCompactJSON(dst, text []byte) []byte {
-	for token, rest := jsonToken(text); len(token) > 0; token, rest = jsonToken(rest) {
+	r := readJSON(text)
+	defer jsonReaders.Put(r)
+
+	for kind := r.PeekKind(); kind != jsontext.KindInvalid; kind = r.PeekKind() {
+		parent, earlier := r.StackIndex(r.StackDepth())
 		switch {
-		case token[0] == '"':
-			dst = appendJSONString(dst, jsonCharacters(token))
-			continue
-		case string(token) == "-0":
-			token = token[1:]
-		case isDigit(token[len(token)-1]) && bytes.ContainsAny(token, ".eE"):
-			if x, err := strconv.ParseFloat(string(token), 64); err == nil {
-				token = appendJSONFloat(nil, x)
-			}
+		case earlier == 0, kind == ']', kind == '}':
+		case parent == '{' && earlier%2 == 1:
+			dst = append(dst, ':')
+		default:
+			dst = append(dst, ',')
 		}
-		dst = append(dst, token...)
+
+		if strings.ContainsRune("[]{}", rune(kind)) {
+			_, _ = r.ReadToken() // the text is valid
+			dst = append(dst, byte(kind))
+			continue
+		}
+		switch value, _ := r.ReadValue(); kind {
+		case '"':
+			dst = appendJSONString(dst, jsonCharacters(value))
+		case '0':
+			dst = appendCompactNumber(dst, value)
+		default:
+			dst = append(dst, value...)
+		}
 	}
 	return dst
+}
+
+func appendCompactNumber(dst, number []byte) []byte {
+	if string(number) == "-0" {
+		return append(dst, '0')
+	}
+	if bytes.ContainsAny(number, ".eE") {
+		if x, err := strconv.ParseFloat(string(number), 64); err == nil {
+			return append(dst, appendJSONFloat(nil, x)...)
+		}
+	}
+	return append(dst, number...)
 }

@@ -2,12 +2,13 @@ package transform
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"iter"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
@@ -79,11 +80,11 @@ func (c *compiler) atJSONPath(e *sqlparse.Expr, t columnar.Type, args []value, p
 
 func jsonArrayLength(c *compiler, e *sqlparse.Expr, args []value) value {
 	return c.atJSONPath(e, columnar.Type{Kind: columnar.Uint64}, args, func(r *row, found []byte) {
-		switch first, rest := jsonToken(found); string(first) {
-		case "":
+		switch jsontext.Value(found).Kind() {
+		case jsontext.KindInvalid:
 			r.putNull()
-		case "[":
-			r.putInteger(int64(len(slices.Collect(jsonChildren(rest)))))
+		case '[':
+			r.putInteger(int64(len(slices.Collect(jsonChildren(found)))))
 		default:
 			r.putInteger(0)
 		}
@@ -92,11 +93,11 @@ func jsonArrayLength(c *compiler, e *sqlparse.Expr, args []value) value {
 
 func jsonExtractString(c *compiler, e *sqlparse.Expr, args []value) value {
 	return c.atJSONPath(e, stringType, args, func(r *row, found []byte) {
-		switch first, _ := jsonToken(found); {
-		case len(first) == 0 || first[0] == 'n':
+		switch jsontext.Value(found).Kind() {
+		case jsontext.KindInvalid, 'n':
 			r.putNull()
-		case first[0] == '"':
-			r.putText(append(r.Data, jsonCharacters(first)...))
+		case '"':
+			r.putText(append(r.Data, jsonCharacters(bytes.TrimSpace(found))...))
 		default:
 			r.putText(appendCompactJSON(r.Data, found))
 		}
@@ -105,18 +106,18 @@ func jsonExtractString(c *compiler, e *sqlparse.Expr, args []value) value {
 
 // follow returns a part of a valid JSON value, or nil. The first of duplicate keys counts.
 func (s pathStep) follow(text []byte) []byte {
-	switch open, rest := jsonToken(text); {
-	case string(open) == "{" && s.key != "":
+	switch kind := jsontext.Value(text).Kind(); {
+	case kind == '{' && s.key != "":
 		isKey, matched := true, false
-		for child := range jsonChildren(rest) {
+		for child := range jsonChildren(text) {
 			if matched {
 				return child
 			}
 			matched = isKey && string(jsonCharacters(child)) == s.key
 			isKey = !isKey
 		}
-	case string(open) == "[" && s.key == "":
-		elements := slices.Collect(jsonChildren(rest))
+	case kind == '[' && s.key == "":
+		elements := slices.Collect(jsonChildren(text))
 		if size := int64(len(elements)); -size <= s.index && s.index < size {
 			return elements[floorMod(s.index, size)]
 		}
@@ -124,64 +125,40 @@ func (s pathStep) follow(text []byte) []byte {
 	return nil
 }
 
-// jsonEscape matches a surrogate pair, half of one as its group, or the start of another escape.
-var jsonEscape = regexp.MustCompile(`(?i)\\(?:ud[89ab]..\\ud[c-f]|(ud[89a-f])|.)`)
+var anyNames = jsontext.AllowDuplicateNames(true)
 
-// validJSON also rejects half a surrogate pair, which encoding/json would replace.
-func validJSON(text []byte) bool {
-	if bytes.Contains(text, []byte(`\ud`)) || bytes.Contains(text, []byte(`\uD`)) {
-		if slices.ContainsFunc(jsonEscape.FindAllSubmatch(text, -1), func(m [][]byte) bool { return m[1] != nil }) {
-			return false
-		}
-	}
-	return json.Valid(text)
+// validJSON also rejects half a surrogate pair.
+func validJSON(text []byte) bool { return jsontext.Value(text).IsValid(anyNames) }
+
+// jsonReader is a decoder of text in memory.
+type jsonReader struct {
+	jsontext.Decoder
+	text bytes.Buffer
 }
 
-// jsonToken splits the next token off valid JSON. It is empty at the end.
-func jsonToken(text []byte) (token, rest []byte) {
-	for len(text) > 0 && text[0] <= ' ' {
-		text = text[1:]
-	}
+var jsonReaders = sync.Pool{New: func() any { return new(jsonReader) }}
 
-	end := 1
-	switch {
-	case len(text) == 0:
-		return nil, nil
-	case text[0] == '"':
-		for ; text[end] != '"'; end++ {
-			if text[end] == '\\' {
-				end++
-			}
-		}
-		end++
-	case strings.IndexByte("{}[]:,", text[0]) < 0:
-		end = bytes.IndexAny(text, "}],"+spaces)
-		if end < 0 {
-			end = len(text)
-		}
-	}
-	return text[:end], text[end:]
+// readJSON returns a decoder of valid JSON, which belongs in jsonReaders afterwards.
+func readJSON(text []byte) *jsonReader {
+	r := jsonReaders.Get().(*jsonReader)
+	r.text = *bytes.NewBuffer(text)
+	r.Reset(&r.text, anyNames)
+	return r
 }
 
-// jsonChildren yields the elements, or the keys and values, that follow an opening bracket.
+// jsonChildren yields the elements of a valid array, or the keys and values of an object.
 func jsonChildren(text []byte) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		for depth, start := 0, text; depth >= 0; {
-			var token []byte
-			token, text = jsonToken(text)
-			switch token[0] {
-			case '{', '[':
-				depth++
-			case '}', ']':
-				depth--
-			}
-			if depth != 0 {
-				continue
-			}
-			if token[0] != ',' && token[0] != ':' && !yield(bytes.TrimSpace(start[:len(start)-len(text)])) {
+		r := readJSON(text)
+		defer jsonReaders.Put(r)
+
+		_, _ = r.ReadToken() // the opening bracket
+		for r.PeekKind() != ']' && r.PeekKind() != '}' {
+			child, err := r.ReadValue()
+			end := int(r.InputOffset())
+			if err != nil || !yield(text[end-len(child):end]) {
 				return
 			}
-			start = text
 		}
 	}
 }
@@ -191,7 +168,6 @@ func jsonCharacters(token []byte) []byte {
 	if bytes.IndexByte(token, '\\') < 0 {
 		return token[1 : len(token)-1]
 	}
-	var text string
-	_ = json.Unmarshal(token, &text) // it is valid
-	return []byte(text)
+	text, _ := jsontext.AppendUnquote(nil, token) // it is valid
+	return text
 }

@@ -74,10 +74,10 @@ func (req *Request) transferRecords(
 		successor := joining[i].Table
 		switch {
 		case old.ID != "" && old.ID == successor.ID:
-			message.Warnf("renamed_table", "table %s was renamed to %s, which keeps its destinations", old.Table, successor.Ref).
+			message.Warnf("renamed_table", "table %s was renamed to %s, which keeps its destinations", old.Table, successor.Ref).AboutTables(old.Table).
 				Log(req.Log)
 		case old.Missing != "" || selects(old):
-			message.Warnf("renamed_table", "table %s takes over the destinations of %s, which the source no longer has", successor.Ref, old.Table).
+			message.Warnf("renamed_table", "table %s takes over the destinations of %s, which the source no longer has", successor.Ref, old.Table).AboutTables(successor.Ref).
 				Log(req.Log)
 		default: // the old table may still exist, and only have been excluded
 			continue

@@ -298,8 +298,8 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (set
 	for _, t := range b.tables {
 		if len(t.Omitted) > 0 {
 			// The first run that omits a column warns. Later runs only print a notice.
-			omitted := message.Notef(message.OfSource, "table %s: the generated column %s is left out, because the log lacks it",
-				t.Table.Ref, strings.Join(t.Omitted, ", "))
+			omitted := message.Notef(message.OfSource, "the generated column %s is left out, because the log lacks it", strings.Join(t.Omitted, ", ")).
+				OfTable(t.Table.Ref)
 			old := b.from.Tables[t.Table.Ref]
 			for _, name := range t.Omitted {
 				if i := old.column(name); i < 0 || !old.Columns[i].Omitted {

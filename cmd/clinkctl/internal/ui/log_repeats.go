@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"regexp"
 	"slices"
 	"sync"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/bycause"
 )
 
@@ -110,7 +110,7 @@ type repeatsHandler struct {
 
 // Handle implements slog.Handler. Errors always pass.
 func (h repeatsHandler) Handle(ctx context.Context, r slog.Record) error {
-	table := h.tableOf(r)
+	table := h.tableOf(ctx, r)
 	if table == "" || r.Level >= slog.LevelError {
 		return h.Handler.Handle(ctx, r)
 	}
@@ -126,19 +126,16 @@ func (h repeatsHandler) Handle(ctx context.Context, r slog.Record) error {
 	return h.Handler.Handle(ctx, r)
 }
 
-// namedTable finds the table in the warnings and statements that connectors return as plain strings.
-var namedTable = regexp.MustCompile(`(?:^table|ALTER TABLE) ([^\s:]+)`)
-
 // tableOf returns the name or address of the table that a record is about, or "".
-func (h repeatsHandler) tableOf(r slog.Record) string {
+func (h repeatsHandler) tableOf(ctx context.Context, r slog.Record) string {
 	values := map[string]string{}
 	for _, a := range slices.AppendSeq(slices.Clone(h.attrs), r.Attrs) {
 		values[a.Key] = a.Value.String()
 	}
 
 	var named string
-	if match := namedTable.FindStringSubmatch(r.Message); match != nil {
-		named = match[1]
+	if m, _ := message.Logged(ctx); len(m.Tables) == 1 {
+		named = m.Tables[0]
 	}
 	return cmp.Or(values["table"], named, values["destination"], values["source"])
 }

@@ -91,10 +91,10 @@ func TestOptionsGiveAllErrorsAtOnce(t *testing.T) {
 	}
 	want := strings.Join([]string{
 		"csv option null must be a string, got 3; put it in quotes",
-		`csv option codec must be none or zstd, got "zst"; did you mean zstd?`,
+		`csv option codec must be none or zstd, got "zst"`,
 		"csv option a is unknown; valid keys: null, delimiter, codec",
 		"csv option b is unknown; valid keys: null, delimiter, codec",
-		"csv option delimeter is unknown; did you mean delimiter?",
+		"csv option delimeter is unknown; valid keys: null, delimiter, codec",
 	}, "\n")
 	if err := o.Err(); err == nil || err.Error() != want {
 		t.Errorf("got\n%v\nwant\n%s", err, want)

@@ -133,7 +133,7 @@ func TestOptions(t *testing.T) {
 	}{
 		{map[string]any{"delimiter": ";", "null": `\N`}, nil},
 		{nil, nil},
-		{map[string]any{"delimter": ";", "nulll": "x", "zzz": 1}, []string{"delimter is unknown; did you mean delimiter?", "nulll is unknown; did you mean null?", "zzz is unknown; valid keys: delimiter, quote"}},
+		{map[string]any{"delimter": ";", "nulll": "x", "zzz": 1}, []string{"delimter is unknown; valid keys: delimiter", "nulll is unknown", "zzz is unknown; valid keys: delimiter, quote"}},
 		{map[string]any{"delimiter": ";;"}, []string{"delimiter must be one character"}},
 		{map[string]any{"delimiter": "\""}, []string{"quote uses the same character as delimiter"}},
 		{map[string]any{"delimiter": ""}, []string{"delimiter must be one character"}},
@@ -151,7 +151,7 @@ func TestOptions(t *testing.T) {
 		{map[string]any{"trim": true, "delimiter": "\t"}, []string{"trim cannot be used with a space or tab delimiter"}},
 		{map[string]any{"trim": true, "null": " -"}, []string{"null must not have leading or trailing spaces"}},
 		{map[string]any{"trim": "yes", "skip": -1, "max_field": "1GiB", "missing": "nul"}, []string{"trim must be true or false",
-			"skip must be from 0", "max_field must be from 1 to 256MiB, got 1GiB", "missing must be fail or null, got \"nul\"; did you mean null?"}},
+			"skip must be from 0", "max_field must be from 1 to 256MiB, got 1GiB", "missing must be fail or null, got \"nul\""}},
 		{map[string]any{"trim": "true", "skip": "2", "max_field": "1MiB", "header": []any{"a", "b"}, "null": []any{"", "NULL"}}, nil},
 		{map[string]any{"header": []any{"a", "a"}}, []string{"header has a twice"}},
 		{map[string]any{"header": []any{"a", 1}, "null": []any{nil}}, []string{"header must contain only strings, got 1", "null must contain only strings, got null"}},

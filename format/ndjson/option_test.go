@@ -82,7 +82,7 @@ func TestClosedSchema(t *testing.T) {
 func TestNew(t *testing.T) {
 	for options, want := range map[string]string{
 		"extra=none": "must be auto, ignore or fail", "duplicates=all": "must be fail, first or last", "max_record=257MiB": "must be from 1 to 256MiB",
-		"max_record=0": "must be from 1", "max_records=1": "did you mean max_record?", "nonfinite=x": "must be fail, string or null",
+		"max_record=0": "must be from 1", "max_records=1": "max_record,", "nonfinite=x": "must be fail, string or null",
 	} {
 		given := map[string]any{}
 		name, value, _ := strings.Cut(options, "=")

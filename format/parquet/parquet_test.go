@@ -332,8 +332,8 @@ func TestRefuses(t *testing.T) {
 		want    string
 	}{
 		{map[string]any{"compression": "lzo"}, "compression must be zstd, snappy, gzip, lz4_raw or none, got \"lzo\""},
-		{map[string]any{"compression": "ztsd"}, "did you mean zstd?"},
-		{map[string]any{"compresion": "zstd"}, "did you mean compression?"},
+		{map[string]any{"compression": "ztsd"}, "must be zstd, snappy"},
+		{map[string]any{"compresion": "zstd"}, "valid keys: compression"},
 		{map[string]any{"compat": true, "encodings": "compact"}, "encodings cannot be compact with compat: true"},
 		{map[string]any{"compat": "perhaps"}, "compat must be true or false"},
 	} {

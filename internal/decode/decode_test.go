@@ -35,7 +35,7 @@ func TestParsers(t *testing.T) {
 		{result(Duration("-1s")), "must not be negative, got -1s"},
 		{result(Strings("a")), "[a]"},
 		{result(Choice("fail", "null")(nil)), "must be a string, got null; put it in quotes"},
-		{result(Choice("none", "gzip", "zstd")("gizp")), `must be none, gzip or zstd, got "gizp"; did you mean gzip?`},
+		{result(Choice("none", "gzip", "zstd")("gizp")), `must be none, gzip or zstd, got "gizp"`},
 	} {
 		if c[0] != c[1] {
 			t.Errorf("got %s, want %s", c[0], c[1])
@@ -49,7 +49,7 @@ func TestOptionsReportEveryErrorByName(t *testing.T) {
 		t.Errorf("got %d, want the fallback", n)
 	}
 	err := o.Err()
-	const want = "csv option skip must be an integer, got \"x\"\ncsv option skpi is unknown; did you mean skip?"
+	const want = "csv option skip must be an integer, got \"x\"\ncsv option skpi is unknown; valid keys: skip"
 	if first, ok := errors.AsType[*setting.OptionError](err); !ok || first.Name != "skip" || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
 	}

@@ -99,7 +99,7 @@ func (d *decoding) checkSQL(top *section, p *plan.Plan) {
 		p.ExactlyOnce = p.ExactlyOnce || !b.weaker
 		if p.Source.Capabilities().Piped && p.ExpectRows == nil && !d.env.Loose {
 			d.problems = append(d.problems, Problem{Place: b.exactlyOnce,
-				Text: advice.Plain("exactly_once cannot be met, because a failed producer looks like the end of a pipe; use connector='command', or set expect_rows")})
+				Text: advice.Textf("exactly_once cannot be met, because a failed producer looks like the end of a pipe; use connector='command', or set %s", advice.Verbatim("expect_rows"))})
 		}
 	}
 

@@ -161,7 +161,7 @@ func RedactedQuery(s Source) string {
 	if s.Query == "" || isRedacted(s.Query) {
 		return s.Query
 	}
-	if query, err := sqlparse.ParseQuery(s.Query); err == nil && s.Connector == ConnectorDuckDB {
+	if query, err := sqlparse.ParseQuery(s.Query); err == nil && (Plan{Source: s}).InDuckDB() {
 		return redactSQL(query.Normalized())
 	}
 	return redactSQL(s.Query)

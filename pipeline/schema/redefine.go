@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
@@ -79,9 +80,19 @@ func (resolver *Resolver) redefine(ctx context.Context, group []Change, choose f
 		action = "restored the table, since the run has not committed"
 	}
 	for _, statement := range statements {
-		message.Warnf("altered_destination", "%s: %s", action, statement).Log(resolver.Log)
+		message.Warnf("altered_destination", "%s: %s", action, statement).AboutTables(alteredTable(statement)).Log(resolver.Log)
 	}
 	return nil
+}
+
+// alteredTable returns the table of an ALTER TABLE statement, or "" for any other.
+func alteredTable(statement string) string {
+	rest, isAlter := strings.CutPrefix(statement, "ALTER TABLE ")
+	if !isAlter {
+		return ""
+	}
+	table, _, _ := strings.Cut(rest, " ")
+	return table
 }
 
 // redefineIfPossible is redefine for edits that the rows do not depend on. If the server refuses them,

@@ -58,7 +58,7 @@ func TestRefused(t *testing.T) {
 		{"hosts", []any{"a=1", "a=2"}, "has a twice"},
 		{"nodes", "h", "must be a list"},
 		{"nodes", []any{"http://u:p@h"}, "would be journaled"},
-		{"usr", "", "did you mean user?"},
+		{"usr", "", "valid keys: user"},
 		{"nothing", "", "valid keys: user, n, wait"},
 	} {
 		var s settings

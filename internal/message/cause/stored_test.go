@@ -55,7 +55,7 @@ func TestManualPinsCauses(t *testing.T) {
 	}
 
 	for _, c := range declaredCauses(t) {
-		isReasonOfData := slices.Contains([]Cause{UndeclaredKey, FieldTooLong}, c) // a result never has these
+		isReasonOfData := slices.Contains([]Cause{UndeclaredKey, FieldTooLong, LostSpelling}, c) // a result never has these
 		if c.Code() == Other || !listed[c] && !isReasonOfData {
 			t.Errorf("%q needs an entry in codes, and in the manual", c)
 		}

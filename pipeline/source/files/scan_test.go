@@ -73,7 +73,7 @@ type planned struct {
 	Listed   []source.File
 	Hashed   []runstate.SourceFile
 	Found    source.Fingerprint
-	Warnings message.List
+	Warnings []string
 	Columns  string
 	Copies   bool
 	Splits   []runstate.Split
@@ -97,7 +97,8 @@ func planSource(ctx context.Context, t *testing.T, s files.Sources, p plan.Plan)
 	src, found, err := s.Find(ctx, p)
 	check(err)
 	all.Found = found
-	_, all.Warnings, err = src.(source.Detector).Detect(ctx)
+	_, warnings, err := src.(source.Detector).Detect(ctx)
+	all.Warnings = message.List(warnings).Strings()
 	check(err)
 	columns, err := src.Infer(ctx)
 	check(err)

@@ -7,13 +7,14 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/pflag"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/job"
 )
 
 func TestUnknownVariables(t *testing.T) {
 	got := UnknownVariables([]string{"CLINKCTL_ON_BADROW=reject", "CLINKCTL_ON_BAD_ROW=reject", "CLINKCTL_TEST_CACHE=x", "CLINKCTL_ZZZZZZZZ=", "HOME=/"}, JobOptions())
-	want := []string{"ignoring unknown environment variable CLINKCTL_ON_BADROW; did you mean CLINKCTL_ON_BAD_ROW?", "ignoring unknown environment variable CLINKCTL_ZZZZZZZZ"}
-	if diff := cmp.Diff(want, got); diff != "" {
+	want := []string{"ignoring unknown environment variable CLINKCTL_ON_BADROW", "ignoring unknown environment variable CLINKCTL_ZZZZZZZZ"}
+	if diff := cmp.Diff(want, message.List(got).Strings()); diff != "" {
 		t.Error(diff)
 	}
 }

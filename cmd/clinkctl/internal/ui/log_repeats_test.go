@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
+
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 func TestRepeatsAreSummedUp(t *testing.T) {
@@ -15,7 +17,7 @@ func TestRepeatsAreSummedUp(t *testing.T) {
 	for i := range 300 {
 		table := fmt.Sprint("t", i)
 		log.With("table", table).Warn("copying " + table)
-		log.Warn("ALTER TABLE " + table + " DROP x")
+		message.Warnf("altered_destination", "ALTER TABLE %s DROP x", table).AboutTables(table).Log(log)
 		log.Info(fmt.Sprint("column c", i), "table", table)
 		log.Warn(fmt.Sprint("one table ", i), "table", "only")
 		log.Error("broken", "table", table)

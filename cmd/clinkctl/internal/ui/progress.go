@@ -201,7 +201,7 @@ func (w *ProgressReporter) show(left *outcome.Result) {
 		Process: w.engine.Process.PID, Left: left != nil, Snapshot: w.chain.add(w.progress())}
 	if left != nil {
 		p.Code, p.Error, p.Next = left.Code, left.Error, left.Next.String()
-		p.DefaultState = w.engine.Flags == nil
+		p.DefaultState = p.Next != "" && w.engine.Flags == nil
 		p.Cause = left.Reason
 	} else {
 		p.Stall = w.monitor.Stalled()

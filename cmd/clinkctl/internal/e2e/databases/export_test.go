@@ -91,7 +91,7 @@ func testListing(t *testing.T, db *database) {
 	listed := strings.Join(strings.Fields(db.call(0, "preview", db.url).Out), " ")
 	contains(t, listed, "recent 1 (view)")
 	contains(t, listed, "t 3 3")
-	db.fails(64, "did you mean recent?", "--from-table", "recnet")
+	db.fails(64, "recnet", "--from-table", "recnet")
 }
 
 func testSnapshot(t *testing.T, db *database) {

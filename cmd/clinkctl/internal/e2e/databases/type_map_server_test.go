@@ -340,7 +340,7 @@ func TestPostgresTypeMapNames(t *testing.T) {
 
 	equal(t, db.export("--query", "SELECT 10::numeric/3 AS third, avg(p) FROM t"), `{"third":3.333333333,"avg":1.500000000}`)
 
-	db.fails(64, "did you mean numeric?", "--from-table", "t", "--set=source.type_map.numerik=string")
+	db.fails(64, "for the names, see", "--from-table", "t", "--set=source.type_map.numerik=string")
 	db.fails(64, "no column of a postgres source", "--from-table", "t", "--set=source.type_map.uint8=string")
 	db.fails(64, "is the same type as decimal", "--from-table", "t", toDecimals, "--set=source.type_map.decimal=string")
 	db.fails(64, "--type u:uuid to export it unchanged", "--from-table", "t", "--set=source.type_map.uuid=int64")

@@ -253,7 +253,7 @@ func TestTypeMapMistakes(t *testing.T) {
 	w := harness.NewWorkspace(t)
 	job := []string{"run", "--from", w.Path("orders.csv"), "--to", "-"}
 	for flag, want := range map[string]string{
-		"--set=source.type_map.int65=string":                     "did you mean int64?",
+		"--set=source.type_map.int65=string":                     "for the names, see",
 		"--set=source.type_map.numeric=string":                   "no column of a csv source can have this type",
 		"--set=source.type_map.decimal(9,2)=string":              "no column of a csv source can have this type",
 		"--set=source.type_map.int64=text":                       `unknown type "text"`,

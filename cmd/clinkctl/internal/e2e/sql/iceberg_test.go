@@ -19,5 +19,5 @@ func TestIcebergTakesStorageOptions(t *testing.T) {
 	if got, _ := json.Marshal(p.Sinks[0].Reach); !strings.Contains(string(got), `"s3":{"path_style":true,"region":"eu-west-1"}`) {
 		t.Errorf("the sink's options are %s", got)
 	}
-	checkErrors(t, withOptions(sink+"^s3.regoin='x'"), "did you mean s3.region")
+	checkErrors(t, withOptions(sink+"^s3.regoin='x'"), "unknown sink option")
 }

@@ -54,7 +54,8 @@ type Writer interface {
 // Warner is a Writer that knows which column types common readers reject.
 type Warner interface {
 	// Warnings returns messages for the user, each with a problem and its fix. schema may be nil.
-	Warnings(schema *columnar.Schema) []message.Message
+	// truncating returns the job's flags that turn the columns of a nanosecond kind into microseconds, or nil.
+	Warnings(schema *columnar.Schema, truncating func(columnar.Kind) []string) []message.Message
 }
 
 // Target says what a file to be written is.

@@ -91,12 +91,13 @@ func TestNaNCountAndColumnIndex(t *testing.T) {
 
 func TestCompatCoversEveryWarning(t *testing.T) {
 	schema := formattest.ParseSchema(everyType)
-	got := newFormat(t, nil).Warnings(schema)
+	noFlags := func(columnar.Kind) []string { return nil }
+	got := newFormat(t, nil).Warnings(schema, noFlags)
 	if len(got) != 2 || !strings.Contains(got[0].String(), `time columns ("t", "ls.element.x")`) || !strings.Contains(got[1].String(), `uuid columns ("id", "s.a.b")`) {
 		t.Errorf("got %q", got)
 	}
 	compat := newFormat(t, map[string]any{"compat": true})
-	if got := compat.Warnings(schema); got != nil {
+	if got := compat.Warnings(schema, noFlags); got != nil {
 		t.Errorf("with compat: got %q", got)
 	}
 	for _, e := range open(t, encode(t, compat, schema)).Metadata().Schema {

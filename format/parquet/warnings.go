@@ -13,13 +13,7 @@ var _ format.Warner = (*Format)(nil)
 
 // Warnings implements format.Warner. It reports the columns whose type makes Spark 3.5 reject the
 // whole file.
-func (f *Format) Warnings(schema *columnar.Schema) []message.Message {
-	return f.WarningsWithFlags(schema, func(columnar.Kind) []string { return nil })
-}
-
-// WarningsWithFlags is Warnings for a caller that knows the job. truncating returns the flags that turn the
-// columns of a nanosecond kind into microseconds, or nil.
-func (f *Format) WarningsWithFlags(schema *columnar.Schema, truncating func(columnar.Kind) []string) []message.Message {
+func (f *Format) Warnings(schema *columnar.Schema, truncating func(columnar.Kind) []string) []message.Message {
 	if schema == nil {
 		return nil
 	}

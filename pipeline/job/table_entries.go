@@ -69,7 +69,7 @@ func (d *decoding) decodeEntry(settings map[string]any, entry *section, base *pl
 		if at := own(problem.Path); at != problem.Path {
 			problem.Path = at
 		} else {
-			problem.Text = advice.Textf("%s%s", problem.Text, " (for the tables of "+entry.path+")")
+			problem.Text = advice.Textf("%s (for the tables of %s)", problem.Text, entry.path)
 		}
 		d.problems = append(d.problems, problem)
 	}

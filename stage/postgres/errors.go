@@ -124,7 +124,7 @@ func (s *sink) rowError(e *pgconn.PgError, before int64) *stage.RowError {
 	}}
 	rejected.Err.Summary = rejectedByServer
 	if e.Detail != "" {
-		rejected.Err.Reason = advice.Textf("%s%s", rejected.Err.Reason, " ("+printable(strings.TrimSuffix(e.Detail, "."))+")")
+		rejected.Err.Reason = advice.Textf("%s (%s)", rejected.Err.Reason, printable(strings.TrimSuffix(e.Detail, ".")))
 	}
 
 	_, where, _ := strings.Cut(e.Where, "COPY "+s.bareName)

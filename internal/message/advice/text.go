@@ -109,7 +109,7 @@ func Render(err error, style Style) string {
 	var causes []error
 	switch err := err.(type) {
 	case interface{ Text() Text }:
-		return err.Text().In(style)
+		return replaceLast(message, err.Text().plain, err.Text().In(style))
 	case interface{ Unwrap() error }:
 		causes = []error{err.Unwrap()}
 	case interface{ Unwrap() []error }:

@@ -11,21 +11,18 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/sources/typemap"
 )
 
-// flagWarner is a format.Warner whose advice to use microseconds includes the flags that do so. A format
-// cannot spell them itself, since it does not know what the job calls its source's columns.
-type flagWarner interface {
-	WarningsWithFlags(schema *columnar.Schema, truncating func(columnar.Kind) []string) []message.Message
-}
-
 // writerWarnings returns what a format says about the columns that the tables of a job give it.
 func writerWarnings(w format.Writer, schema *columnar.Schema, tables []plan.Plan) []message.Message {
-	if warner, ok := w.(flagWarner); ok && len(tables) == 1 { // --type would apply to every table
-		return warner.WarningsWithFlags(schema, func(kind columnar.Kind) []string { return truncationFlags(tables[0], kind) })
+	warner, ok := w.(format.Warner)
+	if !ok {
+		return nil
 	}
-	if warner, ok := w.(format.Warner); ok {
-		return warner.Warnings(schema)
-	}
-	return nil
+	return warner.Warnings(schema, func(kind columnar.Kind) []string {
+		if len(tables) != 1 { // --type would apply to every table
+			return nil
+		}
+		return truncationFlags(tables[0], kind)
+	})
 }
 
 // truncationFlags returns a flag for each source column that reaches the output with values of a nanosecond kind.

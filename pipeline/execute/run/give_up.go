@@ -106,8 +106,9 @@ func (ar *Active) adviseSkipping(err, failure error) error {
 			if ar.Plan.ManyTables() {
 				rest += ", also those of any tables that wait for this one,"
 			}
-			return outcome.Fail(outcome.NeedsIntervention, ar.skipCommand(), cause.Tag(advice.Errorf("%s %s, so run %s cannot finish. Skip %s with `%s`, or restore the table and run `%s`",
-				ar.Plan.Sinks[sink].To, history.Dropped, ar.Export(), rest, ar.skipCommand(), ar.runner.Command("resume %s", ar.Export())), failure)).Because(cause.LostRows)
+			err := advice.Errorf("%s %s, so run %s cannot finish. Skip %s with `%s`, or restore the table and run `%s`",
+				ar.Plan.Sinks[sink].To, history.Dropped, ar.Export(), rest, ar.skipCommand(), ar.runner.Command("resume %s", ar.Export()))
+			return outcome.Fail(outcome.NeedsIntervention, ar.skipCommand(), cause.Tag(err, failure)).Because(cause.LostRows)
 		}
 
 		if errors.Is(p.Err, features.ErrTooLate) {

@@ -94,7 +94,7 @@ func (all *Checks) Add(p Partials, b *columnar.Batch, counted []Verdict) (Partia
 		a.add(&p[i], f, counted)
 		if len(f.failed) > 0 {
 			failed := slices.MinFunc(f.failed, func(x, y *format.DataError) int { return int(x.Row - y.Row) })
-			failed.Reason = advice.Textf("%s%s", failed.Reason, ", in the check's "+a.result.Name)
+			failed.Reason = advice.Textf("%s, in the check's %s", failed.Reason, a.result.Name)
 			return nil, failed
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -192,7 +191,7 @@ func (d *decoder) reject(row, column int, bad BadValue) {
 // Users cannot look up a row by its number.
 func (d *decoder) identify(e *format.DataError, row int) error {
 	if d.showsFirst && e.Column != d.fields[0].Name {
-		e.Reason = advice.Textf("%s%s", e.Reason, fmt.Sprintf(" (in the row with %.100s)", d.rowJSON(row, d.fields[:1])))
+		e.Reason = advice.Textf("%s (in the row with %.100s)", e.Reason, d.rowJSON(row, d.fields[:1]))
 	}
 	return e
 }

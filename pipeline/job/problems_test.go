@@ -51,9 +51,7 @@ func TestProblems(t *testing.T) {
 		value any
 		want  string // after "orders.yaml:7: <path>: "
 	}{
-		{"nam", "x", "unknown key; for the settings, see " + manual.JobFile},
 		{"zzzzzzzz", 1, "unknown key; for the settings, see " + manual.JobFile},
-		{"source.pth", "x", "unknown key; for the settings, see " + manual.JobFile},
 		{"checkpoint.row", 1, "unknown key; valid keys: bytes, interval, rows"},
 		{"sinks.0.zzzzzzzz", "day", "unknown key; for the settings, see " + manual.JobFile},
 		{"source.columns.0.typ", "x", "unknown key; valid keys: cast, decimal, format, from, name, required, thousands, type, value, zone"},

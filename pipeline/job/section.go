@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/decode"
-	"github.com/clinkctl/clinkctl/internal/message/manual"
 	"github.com/clinkctl/clinkctl/setting"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -136,9 +135,6 @@ func (s *section) close() {
 // onlyFlags describe one invocation, so a job file cannot set them.
 var onlyFlags = []string{"key", "keys", "again", "overwrite", "timeout", "wait", "metrics-file", "events", "progress", "log-format", "quiet", "temporal"}
 
-// maxListed is the number of settings that a message lists at most.
-const maxListed = 10
-
 // alternatives says what to write instead of an unknown setting.
 func (s *section) alternatives(name string, known []string) string {
 	if flag := strings.ReplaceAll(name, "_", "-"); s.path == "" && slices.Contains(onlyFlags, flag) {
@@ -149,9 +145,6 @@ func (s *section) alternatives(name string, known []string) string {
 	}
 	if v, isVariant := variantNamed(name); isVariant && slices.Contains(known, v.base) {
 		return "; the options of " + name + " are those of " + v.base + ", as in " + s.at(v.base) + ".OPTION"
-	}
-	if len(known) > maxListed {
-		return "; for the settings, see " + manual.JobFile
 	}
 	return decode.Alternatives(known)
 }

@@ -13,12 +13,20 @@ type Limit struct {
 	Misfit string `json:"misfit"` // a condition on the output row, true if its value does not fit
 }
 
-// LimitError reports a value that exceeds a Limit. It is also a *format.DataError.
-type LimitError struct{ Limit }
+// Exceeded is a Limit that a value does not fit.
+type Exceeded struct {
+	Limit
+	Length int // of the longest such text, in characters
+}
+
+// LimitError reports the limits that a batch of rows exceeds. It is also a *format.DataError.
+type LimitError struct{ Exceeded []Exceeded }
 
 func (e *LimitError) Error() string { return e.Unwrap().Error() }
 
 func (e *LimitError) Unwrap() error {
-	return &format.DataError{Offset: format.Unplaced, Column: e.Column,
-		Reason: advice.Textf("a value is too large for its column in %s", e.Table), Advice: advice.Plain("run the job again, which widens it")}
+	first := e.Exceeded[0]
+	return &format.DataError{Offset: format.Unplaced, Column: first.Column,
+		Reason: advice.Textf("a value is too large for its column in %s", first.Table),
+		Advice: advice.Plain("run the job again, which widens it")}
 }

@@ -53,7 +53,7 @@ func (r *resolution) fitTables(ctx context.Context, columns []columnar.Column) e
 	}
 	r.distinguishTwins(columns)
 	for _, t := range r.tables {
-		f := r.newFitting(t, columns)
+		f := r.newFitting(t, r.limitComputedText(t, columns))
 		if err := f.run(ctx); err != nil {
 			return outcome.DestinationFailure(t.sink.To, err)
 		}

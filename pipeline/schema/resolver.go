@@ -42,7 +42,7 @@ type Resolver struct {
 	Resynced  bool
 	Sampling  Sampling
 	// Exceeded has the limits that have stopped earlier attempts, so that their columns are widened.
-	Exceeded []plan.Limit
+	Exceeded []plan.Exceeded
 	// Distributed means that the run's tasks may be on other hosts, which cannot make it start over.
 	Distributed bool
 	// Rules are those of the job, if the plan is that of one of its many tables.

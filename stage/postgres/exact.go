@@ -38,12 +38,11 @@ func sourceExactness(to column, from columnar.Column) func(text []byte) bool {
 	return nil
 }
 
-// mayLoseSpaces reports whether a database's strings may be too long for a varchar(n) column. The
+// mayLoseSpaces reports whether a source's strings may be too long for a varchar(n) column. The
 // padding of a char(n) is not part of its value.
 func mayLoseSpaces(to column, from columnar.Column) bool {
 	isLimited := to.base == "varchar" && to.modifier > 0 && !to.array && to.declared != from.Native.Type
-	isDatabaseText := from.Native.Server != "" && from.Type.Kind == columnar.String
-	return isLimited && isDatabaseText && parseBuiltIn(from.Native.Type).base != "bpchar"
+	return isLimited && from.Type.Kind == columnar.String && parseBuiltIn(from.Native.Type).base != "bpchar"
 }
 
 // keepsSpaces reports false for a text that exceeds a length only by trailing spaces, which the server

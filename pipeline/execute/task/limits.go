@@ -2,6 +2,7 @@ package task
 
 import (
 	"fmt"
+	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
@@ -31,8 +32,8 @@ func limitsOf(p *plan.Plan) (all []*limit, _ error) {
 		if invalid != nil {
 			return nil, fmt.Errorf("check column %s: %w", l.Column, invalid)
 		}
-		noColumns := []sqlparse.Item{{Expr: &sqlparse.Expr{Op: sqlparse.Bool, Text: "true"}, Name: "misfit"}}
-		filter, errs := transform.Compile(where, noColumns, transform.Scope{Columns: schema.Columns})
+		column := []sqlparse.Item{{Expr: &sqlparse.Expr{Op: sqlparse.Column, Text: l.Column}}}
+		filter, errs := transform.Compile(where, column, transform.Scope{Columns: schema.Columns})
 		if len(errs) > 0 {
 			return nil, fmt.Errorf("check column %s: %w", l.Column, errs[0])
 		}
@@ -41,11 +42,24 @@ func limitsOf(p *plan.Plan) (all []*limit, _ error) {
 	return all, nil
 }
 
-// check returns a *plan.LimitError if any row exceeds the limit.
-func (l *limit) check(rows *columnar.Batch) error {
-	failed := l.filter.Apply(rows, &l.misfits)
-	if len(failed) > 0 || l.misfits.Rows > 0 {
-		return &plan.LimitError{Limit: l.Limit}
+// checkLimits returns a *plan.LimitError if any row exceeds a limit.
+func checkLimits(limits []*limit, rows *columnar.Batch) error {
+	var all []plan.Exceeded
+	for _, l := range limits {
+		failed := l.filter.Apply(rows, &l.misfits)
+		if len(failed) == 0 && l.misfits.Rows == 0 {
+			continue
+		}
+
+		exceeded := plan.Exceeded{Limit: l.Limit}
+		for _, text := range l.misfits.Columns[0].Str {
+			exceeded.Length = max(exceeded.Length, utf8.RuneCount(l.misfits.Bytes(text)))
+		}
+		all = append(all, exceeded)
 	}
-	return nil
+
+	if all == nil {
+		return nil
+	}
+	return &plan.LimitError{Exceeded: all}
 }

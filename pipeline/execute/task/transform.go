@@ -102,10 +102,8 @@ func (d *Decoder) InPair() bool { return d.pairs != nil && d.pairs.unfinished() 
 // row.
 func (d *Decoder) Decode(ctx context.Context, block source.Block, out *columnar.Batch) ([]source.Rejected, error) {
 	rejected, err := d.decode(ctx, block, out)
-	for _, l := range d.limits {
-		if err == nil {
-			err = l.check(out)
-		}
+	if err == nil {
+		err = checkLimits(d.limits, out)
 	}
 	return rejected, err
 }

@@ -28,7 +28,7 @@ type draft struct {
 	index     *history.JobIndex
 	readOnly  bool // the draft only reports what a run would do
 	sampling  schema.Sampling
-	exceeded  []plan.Limit
+	exceeded  []plan.Exceeded
 	requested plan.Plan // the command's plan, which the run may have to save
 }
 

@@ -60,10 +60,10 @@ func (e ending) isOutdated() bool {
 	return e.isAborted() && (errors.Is(e.failure(), keyranges.ErrRedefined) || errors.Is(e.failure(), run.ErrFilesGone))
 }
 
-// exceededLimit returns the limit at which a run was aborted, or nil.
-func (e ending) exceededLimit() *plan.Limit {
+// exceededLimits returns the limits at which a run was aborted, or nil.
+func (e ending) exceededLimits() []plan.Exceeded {
 	if exceeded, ok := errors.AsType[*plan.LimitError](e.failure()); ok && e.isAborted() {
-		return &exceeded.Limit
+		return exceeded.Exceeded
 	}
 	return nil
 }

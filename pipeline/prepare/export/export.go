@@ -116,7 +116,7 @@ type command struct {
 	// What earlier attempts mean for the next one.
 	exceptions  request.Exceptions // tables to copy again or to leave out
 	sampling    schema.Sampling    // whether a sample is enough to infer types
-	exceeded    []plan.Limit       // the columns that a value has shown to be too narrow
+	exceeded    []plan.Exceeded    // the columns that a value has shown to be too narrow
 	restarts    int                // the number of restarts since the last commit of a part
 	drainedPipe bool               // the source is a pipe, and an attempt may have read it
 

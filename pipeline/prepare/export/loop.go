@@ -84,7 +84,7 @@ func nextStep(last ending) step {
 		return startOver
 	case errors.Is(failure, errRedoEmpty):
 		return redoEmpty
-	case last.exceededLimit() != nil:
+	case last.exceededLimits() != nil:
 		return widen
 	case last.sampleFailed:
 		return inferAll

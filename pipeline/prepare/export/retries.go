@@ -105,11 +105,12 @@ func (c *command) redoEmpty(ctx context.Context) ending {
 	return c.renew(ctx)
 }
 
-// widen repeats an attempt with a wider type for the column that a value has not fitted.
+// widen repeats an attempt with wider types for the columns that values have not fitted.
 func (c *command) widen(ctx context.Context, last ending) ending {
-	limit := last.exceededLimit()
-	c.Log.Info("a value does not fit its column, so the export starts again with a wider one", "column", limit.Column)
-	c.exceeded = append(c.exceeded, *limit)
+	for _, x := range last.exceededLimits() {
+		c.Log.Info("a value does not fit its column, so the export starts again", "column", x.Column)
+		c.exceeded = append(c.exceeded, x)
+	}
 	c.log.attempt++
 	return c.renew(ctx)
 }

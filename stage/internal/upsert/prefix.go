@@ -274,5 +274,5 @@ func (s *Sink) count(ctx context.Context) (rows int64, err error) {
 
 // otherRows returns a features.ErrOtherRows whose message is only the formatted text.
 func otherRows(text string, args ...any) error {
-	return cause.Tag(errors.New(fmt.Sprintf(text, args...)), features.ErrOtherRows)
+	return cause.Tag(fmt.Errorf(text, args...), features.ErrOtherRows)
 }

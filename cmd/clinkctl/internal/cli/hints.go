@@ -61,6 +61,8 @@ func remedyFor(err error) string {
 		return "Check the database user and its password.\n"
 	case reply.Cause == cause.MissingDatabase:
 		return "Check the name of the database or schema.\n"
+	case reply.Cause == cause.MissingTable:
+		return "Check the table's name. Given only a database's URL, clinkctl preview lists its tables.\n"
 	case reply.Cause == cause.Privilege && !advice.Textf("%v", err).HasSQL():
 		return "Have an administrator grant the missing privilege to the job's database user.\n"
 	case errors.Is(err, syscall.ECONNREFUSED):

@@ -92,6 +92,20 @@ func ownTablesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 			t.Errorf("a column was widened without need: %s", definition)
 		}
 	})
+	t.Run("ComputedText", func(t *testing.T) {
+		d := newDatabase(t, server, addresses)
+		const list = "--select=id, upper(state) AS state"
+		d.keepsDefinition(func() {
+			d.exits(0, d.job("t", "", "id,state\n2,bw\n", list, extend)...)
+
+			// A server would cut off the space.
+			d.exits(65, d.job("t", "", "id,state\n3,ny \n", list)...)
+			d.exits(65, d.job("t", "", "id,state\n3,ny \n")...)
+		})
+
+		d.exits(0, d.job("t", "", "id,state\n3,ny \n4,new york\n", list, extend)...).Says("varchar(8)")
+		d.assert("SELECT sum(char_length(state)) FROM t WHERE id > 2", "11")
+	})
 	t.Run("DatabaseSource", func(t *testing.T) {
 		d := newDatabase(t, server, addresses+`; CREATE TABLE s (id bigint, state varchar(30), price decimal(18,4));
 			INSERT INTO s VALUES (2, 'BW', 1.25), (3, 'NY', NULL)`)

@@ -204,7 +204,7 @@ func (s *Settler) redactedJournal() (*io.SectionReader, error) {
 	if err != nil {
 		return nil, err
 	}
-	lines, err = runstate.ReplaceBegun(lines, redacted)
+	lines, err = runstate.ReplacePlans(lines, redacted)
 	return io.NewSectionReader(bytes.NewReader(lines), 0, int64(len(lines))), err
 }
 

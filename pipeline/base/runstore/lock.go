@@ -87,7 +87,7 @@ func (store *Store) withPlan(dir string, lock *runstate.Lock, journal *runstate.
 }
 
 // LockAdopted locks a commit record's run, recreating its journal from the record if the state lacks it.
-// b is the first record of that journal.
+// That journal gets the plans of b.
 func (store *Store) LockAdopted(ctx context.Context, mark *publish.Mark, b *runstate.Begun) (l *Locked, err error) {
 	store.listing.stop()
 	job, err := store.LockJob(ctx, b.Job)
@@ -120,10 +120,10 @@ func (store *Store) LockAdopted(ctx context.Context, mark *publish.Mark, b *runs
 	return l, nil
 }
 
-// ImportMark creates the journal of a locked directory from the run's commit record, but with b as its
-// first record, since the commit record's is redacted. The state must have the base of b.
+// ImportMark creates the journal of a locked directory from the run's commit record, but with the plans
+// of b, since the commit record's are redacted. The state must have the base of b.
 func (store *Store) ImportMark(dir string, lock *runstate.Lock, mark *publish.Mark, b *runstate.Begun) (*Locked, error) {
-	lines, err := runstate.ReplaceBegun([]byte(mark.Journal), b)
+	lines, err := runstate.ReplacePlans([]byte(mark.Journal), b)
 	if err != nil {
 		return nil, err
 	}

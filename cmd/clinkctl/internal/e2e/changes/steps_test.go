@@ -52,9 +52,16 @@ func TestStepsReadMovedRowsAgain(t *testing.T) {
 		INSERT INTO big (id, body) SELECT i, CASE WHEN i < 7005 THEN repeat(i::text, 700) END FROM generate_series(7001, 7500) i`, toMirror, toMySQL)
 	j.runUntilPause()
 
+	// A slot that another test is creating holds back VACUUM in every database.
+	j.source.exec("DELETE FROM big WHERE id < 100")
+	harness.Eventually(t, func() (bool, string) {
+		j.source.exec("VACUUM (INDEX_CLEANUP ON) big")
+		dead := j.source.value("SELECT n_dead_tup FROM pg_stat_user_tables WHERE relname = 'big'")
+		return dead == "0", "dead rows remain: " + dead
+	})
+
 	// The updated rows move to a page that is copied already.
-	j.source.exec("DELETE FROM big WHERE id < 100", "VACUUM (INDEX_CLEANUP ON) big",
-		"UPDATE big SET price = 2 WHERE id IN (7001, 7002); UPDATE big SET id = -id WHERE id IN (7002, 7003, 7004, 100)")
+	j.source.exec("UPDATE big SET price = 2 WHERE id IN (7001, 7002); UPDATE big SET id = -id WHERE id IN (7002, 7003, 7004, 100)")
 	if moved := j.source.value("SELECT count(*) FROM big WHERE body IS NOT NULL AND ctid < '(2,0)'"); moved == "0" {
 		t.Fatal("no row has moved")
 	}

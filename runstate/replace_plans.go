@@ -2,21 +2,25 @@ package runstate
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"slices"
-	"time"
 )
 
-// ReplaceBegun returns the lines of a valid journal with b as their first record.
-func ReplaceBegun(lines []byte, b *Begun) ([]byte, error) {
+// ReplacePlans returns the lines of a valid journal with the plans of b, which describes the same run.
+func ReplacePlans(lines []byte, b *Begun) ([]byte, error) {
+	// The rest of b cannot be used, because later records change it.
 	first, rest, _ := bytes.Cut(lines, []byte("\n"))
-	var begun struct{ At time.Time }
-	if err := json.Unmarshal(recordOf(first), &begun); err != nil {
+	r, err := decodeLine("", recordOf(first), true, nil)
+	if err != nil {
 		return nil, fmt.Errorf("decode the first record: %w", err)
 	}
+	r.Begun.Plan = b.Plan
+	r.Begun.Base = b.Base
+	for i := range r.Begun.Streams {
+		r.Begun.Streams[i].Plan = b.Streams[i].Plan
+	}
 
-	replaced, err := firstLine(Record{At: begun.At, Begun: b})
+	replaced, err := firstLine(r)
 	if err != nil {
 		return nil, err
 	}

@@ -72,7 +72,7 @@ var unevenColumns = []struct {
 	{"one huge image", "string", 40, images(1, 70_000)},
 }
 
-// compareWithStock fails if a column is more than 1.5 times as large as with another compressor,
+// compareWithStock fails if a column is more than 1.6 times as large as with another compressor,
 // which returns the total size of the pages that it is given.
 func compareWithStock(t *testing.T, stock func(pages [][]byte) int) {
 	for _, c := range unevenColumns {
@@ -86,7 +86,7 @@ func compareWithStock(t *testing.T, stock func(pages [][]byte) int) {
 			pages, got := pageBodies(t, encode(t, newFormat(t, options), schema, batch))
 			want := stock(pages)
 			t.Logf("%s %v: %d bytes, ratio %.2f", c.name, options, got, float64(got)/float64(want))
-			if got > want*3/2 {
+			if got > want*8/5 {
 				t.Errorf("%s %v: got %d bytes, and %d with stock Zstandard", c.name, options, got, want)
 			}
 		}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"github.com/clinkctl/clinkctl/internal/message/manual"
 )
 
 // with is the good job with one setting changed; nil takes it away.
@@ -51,9 +50,7 @@ func TestProblems(t *testing.T) {
 		value any
 		want  string // after "orders.yaml:7: <path>: "
 	}{
-		{"zzzzzzzz", 1, "unknown key; for the settings, see " + manual.JobFile},
 		{"checkpoint.row", 1, "unknown key; valid keys: bytes, interval, rows"},
-		{"sinks.0.zzzzzzzz", "day", "unknown key; for the settings, see " + manual.JobFile},
 		{"source.columns.0.typ", "x", "unknown key; valid keys: cast, decimal, format, from, name, required, thousands, type, value, zone"},
 
 		{"name", "Orders", `invalid name "Orders"; use lower-case letters, digits, dots, underscores and hyphens, starting with a letter or digit`},

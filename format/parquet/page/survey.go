@@ -3,7 +3,9 @@ package page
 import (
 	"encoding/binary"
 	"math/bits"
+	"sync"
 
+	"github.com/klauspost/compress/zstd"
 	pqformat "github.com/parquet-go/parquet-go/format"
 )
 
@@ -64,13 +66,13 @@ func (t *Tools) review(data []byte, how packing, sampled int) packing {
 		return how
 	}
 	repeats, skewed := survey(data)
-	zstd := t.codec.CompressionCodec() == pqformat.Zstd
+	isZstd := t.codec.CompressionCodec() == pqformat.Zstd
 	switch {
-	case repeats && zstd:
+	case repeats && isZstd:
 		return smallest
 	case repeats:
 		return matched
-	case skewed && zstd:
+	case skewed && isZstd:
 		return counted
 	}
 	return how
@@ -83,11 +85,21 @@ func (t *Tools) compressBothWays(data []byte, unit int) ([]byte, error) {
 		return nil, err
 	}
 	t.packed, t.spare = t.spare, t.packed
-	with, err := t.compress(data, unit, matched)
-	if len(with) < len(without) {
-		return with, err
+
+	encoder, err := distantMatcher()
+	if err != nil {
+		return nil, err
 	}
-	return without, err
+	t.packed = encoder.EncodeAll(data, t.packed[:0])
+	if len(t.packed) < len(without) {
+		return t.packed, nil
+	}
+	return without, nil
 }
+
+// distantMatcher finds the repeats of long, incompressible values, which the codec's fastest level skips.
+var distantMatcher = sync.OnceValues(func() (*zstd.Encoder, error) {
+	return zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedDefault), zstd.WithWindowSize(1<<20), zstd.WithEncoderCRC(false))
+})
 
 func load(data []byte, at int) uint64 { return binary.LittleEndian.Uint64(data[at : at+8 : at+8]) }

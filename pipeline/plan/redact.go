@@ -21,7 +21,7 @@ const digestPrefix = "redacted-sha256:"
 
 // ErrRedacted reports that a plan cannot read its source, because the command has not restored it.
 var ErrRedacted = errors.New("the commit record has only digests of the job's SQL and variables; " +
-	"repeat the command with the job file and the flags that the export had")
+	"repeat the command with the job file, or the source and destination, and the flags that the export had")
 
 // Redacted returns p as a destination may store it. ok is false if p has nothing to hide.
 func (p Plan) Redacted() (_ Plan, ok bool) {

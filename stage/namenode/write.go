@@ -128,7 +128,7 @@ func (w *writer) retry(cause error, p []byte) error {
 		return w.failures <= w.sink.Retries && abandoned == nil && w.kept != nil && !errors.Is(err, ErrPermanent)
 	}
 
-	return w.sink.retrying(0, retryable).After(w.ctx, cause, func() error {
+	return w.sink.retrying(w.sink.Retries+1, retryable).After(w.ctx, cause, func() error {
 		if abandoned = w.giveUp(w.ctx); abandoned != nil {
 			return errors.Join(cause, abandoned)
 		}

@@ -74,7 +74,11 @@ func TestKills(t *testing.T) {
 			}
 			d.assertRows(300)
 			d.assertNothingOpen()
-			d.Verify(append(table, "--source")...)
+			if scoped { // the commit record has only a digest of the selected literal
+				d.Verify(slices.Concat([]string{d.Path("orders.csv")}, table, modes[mode], []string{"--source"})...)
+			} else {
+				d.Verify(append(table, "--source")...)
+			}
 		})
 	}
 	t.Logf("seed %d: %v", *seed, counts)

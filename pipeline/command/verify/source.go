@@ -39,13 +39,32 @@ const replayBytes = 64 << 20
 // checkedRows, in VerifiedExport.Checked, means that every row was compared with the source.
 const checkedRows = "source rows"
 
+// restored completes a plan from a commit record with the texts of the job, or of the run's journal.
+// The survey lacks that journal if the run is another job's.
+func (v *verifier) restored(p plan.Plan, b *runstate.Begun) plan.Plan {
+	p = v.Sinks.Restore(p)
+	if !p.IsRedacted() {
+		return p
+	}
+
+	journal := v.Store.Entry(b.Job, b.Run)
+	if journal.Err != nil || journal.View.State == nil {
+		return p
+	}
+	complete, err := outcome.PlanOf(journal.View.State)
+	if err != nil {
+		return p
+	}
+	return p.RestoredFrom(complete)
+}
+
 // planFor returns the plan that an export ran with, or else the job file's, and the index of the
 // site among its sinks. The index is -1 if there is no plan.
 func (v *verifier) planFor(x *exportCheck) (plan.Plan, int) {
 	m := x.last()
 	if state, i := x.site.Commit(m.Run); state != nil {
 		if p, err := outcome.PlanOf(state); err == nil && i < len(p.Sinks) {
-			return v.Sinks.Restore(p), i
+			return v.restored(p, state.Begun), i
 		}
 	}
 

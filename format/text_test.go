@@ -110,7 +110,7 @@ func TestDataErrorReads(t *testing.T) {
 		want string
 	}{
 		{format.DataError{File: "a.csv", Offset: 7, Column: "id", Value: "A", Reason: advice.Plain("is not an int64")}, `a.csv at byte 7: column id: "A" is not an int64`},
-		{format.DataError{File: "a.csv", Line: 3, Record: 2, Reason: advice.Plain("x"), Advice: advice.Plain("mend it")}, `a.csv:3 (in the record that begins on line 2): x; mend it`},
+		{format.DataError{File: "a.csv", Line: 3, Record: 2, Reason: advice.Plain("x"), Advice: advice.Plain("fix it")}, `a.csv:3 (in the record that begins on line 2): x; fix it`},
 		{format.DataError{File: "a.csv", Line: 3, Record: 3, Reason: advice.Plain("x")}, `a.csv:3: x`},
 		{format.DataError{Offset: 7, Reason: advice.Plain("x")}, `at byte 7: x`},
 		{format.DataError{Offset: format.Unplaced, Column: "id", Reason: advice.Plain("x")}, `column id: x`},

@@ -14,7 +14,7 @@ type Problem struct {
 	Place Place       // where it was written; of something that is missing, where it should be
 	Path  string      // of the setting: "checkpoint.bytes"
 	Text  advice.Text // what is wrong, and what is allowed
-	Flag  bool        // it is not the file that is to be mended, but the command line
+	Flag  bool        // the problem is in the command line, not in the file
 }
 
 func (p Problem) String() string {

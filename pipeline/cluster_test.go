@@ -332,7 +332,15 @@ func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 		"Env",                           // each worker reads its own
 		"Command", "WorkDir", "Literal", // only in plans that a cluster rejects
 	}
-	for _, v := range []any{plan.Plan{}, plan.Source{}, plan.Sink{}} {
+	handled = append(handled, "WithKey", "NamedByFile", "CatchUp", "PastKey", "IgnoredRuns") // in storedSubmission
+
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[plan.Plan]()) {
+		_, isStored := reflect.TypeFor[plan.Stored]().FieldByName(field.Name)
+		if !field.Anonymous && !isStored && !slices.Contains(handled, field.Name) {
+			t.Errorf("Plan.%s does not reach the workers; add it to plan.Stored or storedSubmission", field.Name)
+		}
+	}
+	for _, v := range []any{plan.Source{}, plan.Sink{}} {
 		for field := range reflect.TypeOf(v).Fields() {
 			if field.Tag.Get("json") == "-" && !slices.Contains(handled, field.Name) {
 				t.Errorf("%T.%s does not reach the workers; add it to storedSubmission", v, field.Name)

@@ -25,7 +25,7 @@ func (c commandLine) with(edit func(*commandLine)) commandLine {
 
 var (
 	keyless    = commandLine{name: "job", from: "/src/1.csv", to: outA}
-	keyedToDir = keyless.with(func(c *commandLine) { c.key = "1" })
+	keyedToDir = keyless.with(func(c *commandLine) { c.key = "2026-11-01" })
 	unnamed    = keyless.with(func(c *commandLine) { c.name = "" })
 	appending  = keyless.with(func(c *commandLine) { c.adds = true })
 	byFiles    = keyless.with(func(c *commandLine) { c.incremental = true })
@@ -34,7 +34,7 @@ var (
 	fromOther  = func(c *commandLine) { c.from = "/src/2.csv" }
 	masking    = func(c *commandLine) { c.masked = true }
 	filtering  = func(c *commandLine) { c.where = "id <> 99" }
-	nextKey    = func(c *commandLine) { c.key = "2" }
+	nextKey    = func(c *commandLine) { c.key = "2026-11-02" }
 )
 
 // foreseen returns what plan says about an interrupted run.
@@ -75,18 +75,20 @@ func TestCorrectedCommand(t *testing.T) {
 		{"key to another directory", keyedToDir, false, keyedToDir.with(toOtherDir), "leave"},
 		{"key with a mask", keyedToDir, false, keyedToDir.with(masking), "discard"},
 		{"key from another file", keyedToDir, false, keyedToDir.with(fromOther), "discard"},
-		{"next key from another file", keyedToDir, true, keyedToDir.with(nextKey).with(fromOther).with(filtering), "finish"},
+		{"next key", daily, false, daily.with(nextKey), "finish"},
+		{"next key after Ctrl-C", daily, true, daily.with(nextKey), "leave"},
+		{"next key from another file", keyedToDir, true, keyedToDir.with(nextKey).with(fromOther), "leave"},
 		{"next key with a mask", keyedToDir, false, keyedToDir.with(nextKey).with(masking), "leave"},
-		{"key added", keyless, false, keyedToDir, "leave"},
-		{"no key with a filter", keyless, false, keyless.with(filtering), "leave"},
-		{"loop over files", appending, false, appending.with(fromOther), "finish"},
-		{"wrong file", keyless, true, keyless.with(fromOther), "leave"},
+		{"key added", keyless, true, keyedToDir, "leave"},
+		{"no key with a filter", keyless, false, keyless.with(filtering), "discard"},
+		{"loop over files", appending, false, appending.with(fromOther), "discard"},
+		{"wrong file", keyless, true, keyless.with(fromOther), "discard"},
 		{"position with a mask", byFiles, false, byFiles.with(masking), "discard"},
 		{"position to another directory", byFiles, false, byFiles.with(toOtherDir), "leave"},
 		{"unnamed to another directory", unnamed, true, unnamed.with(toOtherDir), "leave"},
-		{"unnamed from another file", unnamed, true, unnamed.with(fromOther), "leave"},
+		{"unnamed from another file", unnamed, true, unnamed.with(fromOther), "discard"},
 		{"unnamed and unrelated", unnamed, true, unnamed.with(fromOther).with(toOtherDir), ""},
-		{"unnamed after SIGTERM", unnamed, false, unnamed.with(fromOther), ""},
+		{"unnamed after SIGTERM", unnamed, false, unnamed.with(fromOther), "discard"},
 	} {
 		eachState(t, tt.name, func(w *mirrorWorld) {
 			id := tt.first.stoppedAt(w, aCheckpoint, tt.ctrlC)
@@ -123,8 +125,8 @@ func TestCorrectedCommand(t *testing.T) {
 			}
 			check()
 
-			// Of two exports without a key, only the first to reach a directory may commit there.
-			hasRival := tt.first.to == tt.corrected.to && tt.corrected.key == "" && !tt.corrected.incremental
+			// A plain export may not follow another into a directory.
+			hasRival := tt.first.to == tt.corrected.to && tt.first.key == ""
 			if hasRival {
 				w.expect(w.resume(string(id)), outcome.Unavailable)
 				check()
@@ -144,13 +146,12 @@ func TestLeftRunWaitsForACommandThatDescribesIt(t *testing.T) {
 	id := wrong.stoppedAt(w, aCheckpoint, false)
 	keyedToDir.with(toOtherDir).run(w, outcome.Done, "left unfinished", "destination, filter")
 
-	// The filter would not count under another key, had it not been corrected.
 	keyedToDir.with(nextKey).run(w, outcome.Done, "left unfinished")
 	if rows := w.rowsByRun(outA)[id]; rows != 0 {
 		t.Fatalf("%d rows are published", rows)
 	}
 
-	wrong.with(func(c *commandLine) { c.key = "3" }).run(w, outcome.Done)
+	wrong.run(w, outcome.Done)
 	if rows := w.rowsByRun(outA)[id]; rows != personRows || w.incomplete() != nil {
 		t.Fatalf("%d rows are published, and %v are incomplete", rows, w.incomplete())
 	}
@@ -176,7 +177,7 @@ func TestLastCopyIsNotDiscarded(t *testing.T) {
 
 	corrected := keyedToDir.with(fromOther)
 	corrected.run(w, outcome.Usage, "only copy", "clinkctl abandon "+string(id))
-	corrected.with(func(c *commandLine) { c.key = "next" }).run(w, outcome.Done, "left unfinished")
+	corrected.with(toOtherDir).run(w, outcome.Done, "left unfinished")
 	w.expect(w.abandon(id), outcome.Done)
 	corrected.run(w, outcome.Done)
 }
@@ -228,7 +229,7 @@ func TestStoppedCommandDecidesNothing(t *testing.T) {
 
 	// The job no longer has one of its tables.
 	w.from["exclude_tables"] = []any{"orders"}
-	w.run(outcome.Done, "left unfinished", "(tables)")
+	w.run(outcome.Done, "discarded", "(tables)")
 	if rows := w.published("orders"); rows != nil {
 		t.Errorf("orders has %q", rows)
 	}

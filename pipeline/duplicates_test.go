@@ -94,7 +94,7 @@ func TestEmptiedSinkDoesNotDuplicateAtAnother(t *testing.T) {
 	must(t, w.whole(outB, sourceRows(4)))
 }
 
-func TestOverlapAndEmptyFilesWarn(t *testing.T) {
+func TestEmptyFilesWarn(t *testing.T) {
 	w := newWorld(t, 1, 4)
 	first := w.run(t, w.plan(), "d1", outcome.Done)
 	data, err := vfs.ReadFile(w.mem.Outside(), path.Join(outA, runstate.ManifestName(first[0].Run)))
@@ -108,7 +108,7 @@ func TestOverlapAndEmptyFilesWarn(t *testing.T) {
 	e, _ := w.process()
 	e.Log = slog.New(slog.NewTextHandler(&log, nil))
 	w.expect(t, e.Run(t.Context(), w.plan(), "d2", 0), outcome.Done)
-	for _, want := range []string{`duplicated.* files=/src/1.csv\n`, `zero-byte.* files=/src/3.csv\n`} {
+	for _, want := range []string{`zero-byte.* files=/src/3.csv\n`} {
 		if !regexp.MustCompile(want).Match(log.Bytes()) {
 			t.Errorf("no %s in:\n%s", want, &log)
 		}

@@ -74,9 +74,12 @@ func (h *jobHistory) grow(t *testing.T, runs int) {
 	t.Helper()
 	for range runs {
 		h.runs++
-		h.export(t, fmt.Sprint("day-", h.runs))
+		h.export(t, time.Date(2026, 1, h.runs, 0, 0, 0, 0, time.UTC).Format(time.DateOnly))
 	}
 }
+
+// lateKey precedes the keys of grow, so the next of those finishes its interrupted run.
+const lateKey = "2025-12-31"
 
 // skew gives the next run an ID older than all others.
 func (h *jobHistory) skew() { h.clock.now = h.clock.now.Add(-24 * time.Hour) }
@@ -119,7 +122,7 @@ func TestIndexSurvivesCrashes(t *testing.T) {
 			t.Fatalf("index after %d runs: %v", size, err)
 		}
 		h.skew()
-		for _, w := range h.atEveryOperation(func(e *pipeline.Engine) { e.Run(t.Context(), h.job, "late", 0) }) {
+		for _, w := range h.atEveryOperation(func(e *pipeline.Engine) { e.Run(t.Context(), h.job, lateKey, 0) }) {
 			for _, c := range crashes {
 				at := *h
 				at.world = w.fork()
@@ -144,14 +147,14 @@ func TestIndexSurvivesRacesInObjectStore(t *testing.T) {
 				met = met || op.N == k
 				return objectstest.Fault{Reply: op.N == k, Lost: op.N > k}
 			})
-			h.start().Run(t.Context(), h.job, "late", 0)
+			h.start().Run(t.Context(), h.job, lateKey, 0)
 			h.store.OnOp(nil)
 			h.check(t)
-			h.export(t, "late")
+			h.export(t, lateKey)
 
 			h = base.clone()
 			stalled := &stopping{Memory: h.store, at: k, onStop: func() { h.grow(t, 2) }}
-			h.elsewhere(unfinishing{stalled}).Run(t.Context(), h.job, "late", 0)
+			h.elsewhere(unfinishing{stalled}).Run(t.Context(), h.job, lateKey, 0)
 			h.check(t)
 			return met
 		})
@@ -237,7 +240,7 @@ func TestIndexFindsUnregisteredRuns(t *testing.T) {
 		h := newHistory(t, shared, runindex.Threshold+2)
 		h.clock.now = h.clock.now.Add(time.Minute)
 		other, e := h.elsewhere(unfinishing{objectstest.New()}), h.start()
-		other.Run(t.Context(), h.job, "unregistered", 0)
+		other.Run(t.Context(), h.job, lateKey, 0)
 		run := string(incompleteRuns(t, other.Store().Runs)[0])
 		lines, err := vfs.ReadFile(other.FS, path.Join("/job", run, "journal"))
 		must(t, err)

@@ -110,10 +110,6 @@ func TestSwitchingToIncremental(t *testing.T) {
 		w.run(t, incremental(p, plan.Incremental{}), "", outcome.Done)
 		w.checkWhole(t, rows)
 
-		if key == "" { // only the state knew the files
-			lost.expect(t, lost.other().Run(t.Context(), incremental(p, plan.Incremental{}), "", 0), outcome.Usage)
-			lost.expect(t, lost.other().Run(t.Context(), incremental(p, plan.Incremental{Start: plan.StartNow}), "", 0), outcome.Done)
-		}
 		lost.arrive(t, smallRows)
 		lost.expect(t, lost.other().Run(t.Context(), incremental(p, plan.Incremental{}), "", 0), outcome.Done)
 		lost.checkWhole(t, rows)

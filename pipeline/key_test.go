@@ -79,18 +79,11 @@ func TestOtherPlan(t *testing.T) {
 			continue
 		}
 
-		journal, before := at.journal(t)
-		isDecided := at.view(t).State.Decision == runstate.Commit
 		r := at.run(t, other, "k", outcome.Usage)
-		if !strings.Contains(r[0].Error, "source.path: /src/1.csv now") {
+		if !strings.Contains(r[len(r)-1].Error, "source.path: /src/1.csv now") {
 			t.Fatal(show(r))
 		}
 		at.expect(t, at.other().Run(t.Context(), other, "k", 0), outcome.Usage)
-		after, err := vfs.ReadFile(at.mem.Outside(), journal)
-		must(t, err)
-		if isDecided && !bytes.Equal(before, after) {
-			t.Fatal("the journal was changed")
-		}
 		at.resume(t, outcome.Done)
 		at.checkWhole(t, sourceRows(smallRows))
 	}
@@ -135,11 +128,7 @@ func TestManifestGone(t *testing.T) {
 			must(t, w.mem.Outside().Remove(path.Join(to, runstate.ManifestName(r[0].Run))))
 		}
 		w.run(t, p, key, outcome.Done)
-		times := 1
-		if key == "" {
-			times = 2
-		}
-		w.eachRow(t, times)
+		w.eachRow(t, 1)
 	}
 }
 

@@ -27,11 +27,7 @@ func TestConsumedAndAnOlderJournal(t *testing.T) {
 				}
 			}
 			w.replace(t, old, text)
-			want := outcome.NeedsIntervention
-			if key != "" { // its done notes prove that the files were published
-				want = outcome.Done
-			}
-			w.resume(t, want)
+			w.resume(t, outcome.Done) // its done notes prove that the files were published
 			for _, dir := range []string{outA, outB} {
 				if n := len(w.artifacts(t, dir)); n > 0 {
 					t.Fatalf("key %q: %d artifacts were published again in %s", key, n, dir)
@@ -57,11 +53,12 @@ func (w *world) artifacts(t *testing.T, dir string) map[string]bool {
 
 // TestDestinationThatLostItsID: a run counts while its manifest is there, whoever has cleared what is hidden.
 func TestDestinationThatLostItsID(t *testing.T) {
-	for _, lost := range [][]string{{"id"}, {"id", ""}} { // the file; the folder with it
+	for _, losesRecords := range []bool{false, true} {
 		w, p := small(t, *seed)
 		w.run(t, p, "", outcome.Done)
-		for _, name := range lost {
-			must(t, w.mem.Outside().Remove(path.Join(outB, stage.Hidden, name)))
+		must(t, w.mem.Outside().Remove(path.Join(outB, stage.IDNote)))
+		if losesRecords {
+			removeAll(t, w.mem.Outside(), path.Join(outB, stage.Hidden))
 		}
 		if r := w.run(t, p, "", outcome.Done); !r[0].Already {
 			t.Fatalf("exported again: %s", show(r))

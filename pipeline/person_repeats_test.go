@@ -129,9 +129,9 @@ func TestInterruptedIncrementYieldsToExportOfItsFiles(t *testing.T) {
 	}
 }
 
-// The first run of a cursor reads the whole table, so it yields to a later export of that table. Later runs
-// read the same rows whatever else was exported, and are finished.
-func TestInterruptedCursorYieldsOnlyInItsFirstRun(t *testing.T) {
+// The first run of a cursor reads the whole table, so it is refused after a later export of that table. A
+// later run starts again from its position.
+func TestInterruptedCursorYieldsToLaterExport(t *testing.T) {
 	t.Parallel()
 	newCursorJob := func() *mirrorWorld {
 		w := newShop(t, load{job: byCursor.job})
@@ -167,10 +167,7 @@ func TestInterruptedCursorYieldsOnlyInItsFirstRun(t *testing.T) {
 	trade(second)
 	interrupt(second)
 	exportWholeTable(second)
-	interrupted := second.incomplete()
-	if finished := second.try()[0]; finished.Run != interrupted[0] || finished.Code != outcome.Done {
-		t.Errorf("the run %s has ended with %d, want %s to be finished", finished.Run, finished.Code, interrupted[0])
-	}
+	second.run(outcome.Done, "another export has reached")
 	checkRows(second, 6)
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
@@ -15,7 +16,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate/vfs"
 )
 
-var personDestinations = []string{outA, outB, "north", "south"}
+// The dated directories are as a shell would fill them in.
+var personDestinations = []string{outA, outB, "/out/2026-11-01", "/out/2026-11-02", "north", "south"}
 
 // person types commands, stops and kills them, edits them, and sometimes resumes or abandons a run.
 type person struct {
@@ -26,7 +28,7 @@ type person struct {
 
 	begunBy     map[runstate.Token]commandLine
 	interrupted map[runstate.Token]bool // Ctrl-C has stopped it at some time
-	left        map[runstate.Token]bool // a command that does not describe it has completed since
+	left        map[runstate.Token]bool // another command of its name and key has completed since
 }
 
 // TestPerson checks that no destination ever gets rows that neither the current command, an earlier
@@ -42,7 +44,7 @@ func TestPerson(t *testing.T) {
 	for i := range uint64(people) {
 		p := &person{w: newDesk(t, *seed+i), random: rand.New(rand.NewPCG(*seed, i)),
 			begunBy: map[runstate.Token]commandLine{}, interrupted: map[runstate.Token]bool{}, left: map[runstate.Token]bool{}}
-		p.cmd = commandLine{name: pick(p.random, "job", "job", ""), key: pick(p.random, "", "1"), from: "/src/1.csv",
+		p.cmd = commandLine{name: pick(p.random, "job", "job", ""), key: pick(p.random, "", "2026-11-01"), from: "/src/1.csv",
 			to: pick(p.random, personDestinations...), mode: pick(p.random, "append", "replace", "upsert")}
 		p.cmd.incremental = p.cmd.key == "" && p.random.IntN(3) == 0
 
@@ -83,12 +85,13 @@ func (p *person) act() {
 	case n == 7:
 		p.tell("resume")
 		p.w.resume()
-		asked = func(id runstate.Token) bool { return !p.left[id] }
+		asked = func(id runstate.Token) bool { return !p.left[id] && !p.interrupted[id] }
 	case n == 8:
 		named := pick(p.random, open...)
 		p.tell("resume %s", named)
 		p.w.resume(string(named))
 		delete(p.left, named)
+		delete(p.interrupted, named)
 		asked = func(id runstate.Token) bool { return id == named }
 	default:
 		named := pick(p.random, open...)
@@ -118,7 +121,7 @@ func (p *person) decided(open []runstate.Token) map[runstate.Token]bool {
 
 // edit changes at most one setting.
 func (p *person) edit() {
-	switch c := &p.cmd; p.random.IntN(9) {
+	switch c := &p.cmd; p.random.IntN(10) {
 	case 0:
 		c.from = pick(p.random, "/src/1.csv", "/src/2.csv")
 	case 1, 2:
@@ -131,8 +134,10 @@ func (p *person) edit() {
 		c.where = pick(p.random, "", "id <> 3", "id <> 12")
 	case 6:
 		if !c.incremental {
-			c.key = pick(p.random, "", "1", "2", "3")
+			c.key = pick(p.random, "", "2026-11-01", "2026-11-02", "other")
 		}
+	case 7:
+		c.name = pick(p.random, "job", "second", "")
 	}
 }
 
@@ -156,6 +161,9 @@ func (p *person) run(open []runstate.Token) (asked func(runstate.Token) bool) {
 			delete(p.left, id)
 			p.interrupted[id] = stopped && ending == "Ctrl-C" && id == own.Run
 		case !stopped && own.Code == outcome.Done && p.cmd.name != "" && slices.Contains(open, id):
+			if earlier := p.begunBy[id]; earlier.name != p.cmd.name || earlier.key != p.cmd.key {
+				continue
+			}
 			p.left[id] = true
 		}
 	}
@@ -206,11 +214,8 @@ func (c commandLine) describes(earlier commandLine, interrupted bool) bool {
 		c.mode = earlier.mode
 	}
 
-	switch {
-	case earlier.key != "" && earlier.key != c.key:
-		return c.to == earlier.to && c.mode == earlier.mode && c.masked == earlier.masked
-	case earlier.key == "" && !interrupted:
-		c.from = earlier.from
+	if !interrupted && datekey.Precedes(earlier.key, c.key) {
+		c.key = earlier.key
 	}
 	return c == earlier
 }

@@ -34,11 +34,11 @@ func TestDeletedFolderDoesNotBlockItsJob(t *testing.T) {
 	} {
 		eachState(t, name, func(w *mirrorWorld) {
 			id := daily.stoppedAt(w, fullyStaged(), false)
-			removeAll(w.t, w.mem.Outside(), outA+"/dt=1")
+			removeAll(w.t, w.mem.Outside(), outA+"/dt=2026-11-01")
 			next(w, id)
 
 			r := daily.run(w, outcome.Done)
-			w.checkRuns(outA+"/dt=1", rowCounts{r.Run: personRows})
+			w.checkRuns(outA+"/dt=2026-11-01", rowCounts{r.Run: personRows})
 			if open := w.incomplete(); open != nil {
 				w.t.Errorf("%v are incomplete", open)
 			}

@@ -120,16 +120,16 @@ func TestOnPendingAbort(t *testing.T) {
 // not stop the wanted one, and the exit is the worst; a run that is alive is left alone.
 func TestOtherRunsOfTheJob(t *testing.T) {
 	w, p := small(t, *seed)
-	dead := stateOf(t, worlds(t, w, p, "monday"), allPrepared)
+	dead := stateOf(t, worlds(t, w, p, "2026-11-02"), allPrepared)
 
 	carried := dead.fork()
-	carried.run(t, p, "tuesday", outcome.Done)
+	carried.run(t, p, "2026-11-03", outcome.Done)
 	carried.eachRow(t, 2)
 
 	changed := dead.fork()
 	changed.replace(t, "/src/1.csv", []byte(header+"7,seven\n"))
-	r := changed.run(t, p, "tuesday", outcome.Done)
-	if len(r) != 1 || r[0].Key != "tuesday" {
+	r := changed.run(t, p, "2026-11-03", outcome.Done)
+	if len(r) != 1 || r[0].Key != "2026-11-03" {
 		t.Fatal(show(r))
 	}
 	for dir, rows := range map[string]map[string]int{outA: changed.visibleRows(t, outA), outB: changed.visibleRows(t, outB)} {
@@ -142,9 +142,9 @@ func TestOtherRunsOfTheJob(t *testing.T) {
 	other := alive.mem.Process()
 	lock, err := runstate.TakeLock(other, strings.TrimSuffix(alive.journals(state)[0], "/journal"))
 	must(t, err)
-	alive.run(t, p, "tuesday", outcome.Done)
+	alive.run(t, p, "2026-11-03", outcome.Done)
 	alive.eachRow(t, 1)
-	alive.run(t, p, "monday", outcome.Locked)
+	alive.run(t, p, "2026-11-02", outcome.Locked)
 	alive.resume(t, outcome.Locked)
 	must(t, lock.Release())
 	alive.resume(t, outcome.Done)

@@ -247,3 +247,9 @@ func ReadManifest(data []byte) (*Manifest, error) {
 	}
 	return &m, nil
 }
+
+// IsPlain reports whether the export has neither a user's key nor a position.
+func (m *Manifest) IsPlain() bool { return m.Key == "" && m.Position == "" }
+
+// ExportID returns the ID of the export, which is that of its first run if it has several.
+func (m *Manifest) ExportID() runstate.Token { return cmp.Or(m.Export, m.Run) }

@@ -204,3 +204,6 @@ func (s *State) Undone() bool {
 func (s *State) Retracted() bool {
 	return s.Ended != nil && slices.Contains(s.Ended.Warnings, WhyRetracted)
 }
+
+// IsPlain reports whether the run has neither a user's key nor a position.
+func (b *Begun) IsPlain() bool { return b.Key == "" && b.Position == nil }

@@ -6,5 +6,6 @@ type JobIdentity struct {
 	// that appears in no path, table name or column is stored as a short digest.
 	Variables     map[string]string `json:"variables,omitempty"`
 	Filter        string            `json:"filter,omitempty"` // digest of the where condition
+	Part          string            `json:"part,omitempty"`   // digest of the sheet or JSON path, if the job names one
 	GeneratedName bool              `json:"generated_name,omitempty"`
 }

@@ -178,6 +178,8 @@ func (d *decoding) database(s *section, p *plan.Plan, at string) {
 	table := d.fillName(s.at("table"), src.Table)
 	d.expanded.addURL(src.Path, at, d.own)
 	d.expanded.add(table, src.Table)
+	d.noteKey(table, src.Table)
+	d.noteKey(src.Path, written)
 	src.Table = table
 
 	d.queryParams(src)

@@ -90,6 +90,7 @@ func (d *decoding) nameTemplate(s *sink, setting, written string, out plan.Sink)
 	}
 
 	d.warnUnexpanded(s.at(setting), written, template.InPath)
+	d.noteKey(filled, written)
 	name := d.sampleName(filename.Template(filled))
 	unmatchedBrace := strings.ContainsAny(plan.Expand(written, func(string) string { return "x" }), "{}")
 	switch {

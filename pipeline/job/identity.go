@@ -19,6 +19,7 @@ import (
 type expansions struct {
 	names     []string
 	templates map[string]string // by expanded text; "" if several templates expand to it
+	withKey   map[string]string // as in plan.Job
 }
 
 // add records that a template without secrets expands to text.
@@ -80,6 +81,17 @@ func userVariables(names []string) []string {
 	})
 }
 
+// noteKey records a setting's value for plan.Job.WithKey, if its written form has {key} and no secret.
+func (d *decoding) noteKey(value, written string) {
+	if !template.UsesKey(written) {
+		return
+	}
+	if d.expanded.withKey == nil {
+		d.expanded.withKey = map[string]string{}
+	}
+	d.expanded.withKey[value] = plan.Expand(written, func(name string) string { return d.own[name] })
+}
+
 // expandValue expands the user-defined variables in a column's value.
 func (d *decoding) expandValue(template string) string {
 	value := plan.Expand(template, func(name string) string { return d.own[name] })
@@ -103,7 +115,13 @@ func (d *decoding) identity(top *section, p *plan.Plan) {
 		}
 	}
 
-	p.Identity = &runstate.JobIdentity{Variables: variables, Filter: p.FilterDigest(), GeneratedName: d.named == ""}
+	p.Identity = &runstate.JobIdentity{Variables: variables, Filter: p.FilterDigest(), Part: p.Source.Part(), GeneratedName: d.named == ""}
+	for place, written := range d.written {
+		d.noteKey(place, written)
+	}
+	p.WithKey = d.expanded.withKey
+	p.NamedByFile = d.named != "" && top.values["name"] == nil
+
 	for field, text := range p.Fields() {
 		if template := d.expanded.templates[text]; template != "" {
 			if p.Templates == nil {

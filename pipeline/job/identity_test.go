@@ -39,8 +39,8 @@ func exporting(src m, to string, more ...string) func() m {
 	}
 }
 
-// TestOlderExportsRevealTheirVariables classifies exports whose plans have no identity.
-func TestOlderExportsRevealTheirVariables(t *testing.T) {
+// TestOlderExportsAreComparedByTheirSettings classifies exports whose plans have no identity.
+func TestOlderExportsAreComparedByTheirSettings(t *testing.T) {
 	generated := []any{m{"name": "id", "type": "int64"}, m{"name": "r", "type": "string", "value": "{region}/{key}"}}
 	for name, settings := range map[string]func() m{
 		"path":        exporting(m{"path": "in/{region}-{key}*.csv"}, "out"),
@@ -70,36 +70,21 @@ func TestOlderExportsRevealTheirVariables(t *testing.T) {
 			if v := selected.Classify(older("us-east", "1")); v.Relation != ownership.Own {
 				t.Errorf("the same value: %+v", v)
 			}
-			if v := selected.Classify(older("eu", "1")); v.Relation != ownership.Foreign || v.Replaceable() {
+			if v := selected.Classify(older("eu", "1")); v.Relation == ownership.Own || v.Replaceable() {
 				t.Errorf("another value: %+v", v)
 			}
-			eu1 := all.Classify(older("eu", "1"))
-			eu2 := all.Classify(current("eu", "2"))
-			us := all.Classify(older("us-east", "1"))
-			if eu1.Relation != ownership.Own || eu1.Series != eu2.Series || eu1.Series == us.Series {
-				t.Errorf("with the variable unset: %+v, %+v, %+v", eu1, eu2, us)
+			eu, us := all.Classify(older("eu", "1")), all.Classify(older("us-east", "1"))
+			if eu.Relation == ownership.Own && eu.Series == us.Series {
+				t.Errorf("with the variable unset, two values are counted together: %+v, %+v", eu, us)
 			}
 		})
 	}
 }
 
-// TestOlderManifestsRevealTheirVariables classifies exports of which only a manifest is left.
-func TestOlderManifestsRevealTheirVariables(t *testing.T) {
-	for _, c := range []struct {
-		path, file string
-		want       ownership.Relation
-	}{
-		{"in/{region}.csv", "/mnt/in/us.csv", ownership.Own},
-		{"in/{region}.csv", "/mnt/in/eu.csv", ownership.Foreign},
-		{"in/{region}/", "/mnt/in/us/a/b.csv", ownership.Own},
-		{"in/{region}/**/*.csv", "/mnt/in/eu/us/b.csv", ownership.Foreign},
-		{"in/{region}_*.csv", "/mnt/in/us_1.csv", ownership.Own},
-		{"in/{region}*.csv", "/mnt/in/us2.csv", ownership.Related}, // the value may be us or us2
-	} {
-		p := regional(t, exporting(m{"path": c.path, "format": "csv"}, "out"), "us", "")
-		x := ownership.Export{Run: "20261130t013000z7f3a9c1e", Name: p.Name, Origin: p.Origin, Sources: []string{c.file}}
-		if v := (ownership.Job{Plan: p}).Classify(x); v.Relation != c.want {
-			t.Errorf("%s for %s: %+v", c.file, c.path, v)
-		}
+func TestOlderManifestWithoutVariablesIsKept(t *testing.T) {
+	p := regional(t, exporting(m{"path": "in/{region}.csv", "format": "csv"}, "out"), "us", "")
+	x := ownership.Export{Run: "20261130t013000z7f3a9c1e", Name: p.Name, Origin: p.Origin}
+	if v := (ownership.Job{Plan: p}).Classify(x); v.Relation != ownership.Related || v.Replaceable() {
+		t.Errorf("%+v", v)
 	}
 }

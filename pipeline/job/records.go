@@ -136,6 +136,7 @@ func (d *decoding) recordSink(s *section, to string, redoes bool) *plan.Sink {
 	out.Shape = place.Shape
 	out.Records = new(backend.Capabilities(place))
 	d.expanded.addURL(out.To, to+" "+table, d.own)
+	d.noteKey(filled, table)
 	if d.many {
 		d.expanded.add(filled, table)
 		d.checkTableSet(s, backend, out, filled)

@@ -37,6 +37,7 @@ func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[st
 			}
 		}
 		options["replace_where"] = parsed.String()
+		d.noteKey(parsed.String(), text)
 		options["mode"] = "replace"
 	}
 }

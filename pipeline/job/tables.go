@@ -38,6 +38,7 @@ func (s *section) tablePatterns(name string) (texts []string) {
 		for _, text := range tablename.Split(list) {
 			filled := s.d.fillName(s.at(name), text)
 			s.d.expanded.add(filled, text)
+			s.d.noteKey(filled, text)
 			texts = append(texts, filled)
 		}
 	}

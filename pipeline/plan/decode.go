@@ -10,12 +10,13 @@ import (
 
 // Decode reads a journaled plan. Integer options come back as int, as they do from a job file.
 func Decode(text []byte) (Plan, error) {
-	var p Plan
+	var s Stored
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber() // a float64 would print 1048576 as 1.048576e+06, which no option accepts
-	if err := d.Decode(&p); err != nil {
-		return p, fmt.Errorf("decode the journaled plan: %w", err)
+	if err := d.Decode(&s); err != nil {
+		return Plan{}, fmt.Errorf("decode the journaled plan: %w", err)
 	}
+	p := s.plan()
 	options := []map[string]any{p.Source.Options, p.Source.Reach}
 	sinks := slices.Clip(p.Sinks)
 	for _, rule := range p.Rules {

@@ -34,9 +34,6 @@ func (p Plan) digested() Plan {
 	return p
 }
 
-// Settings returns the values that ExportDigest hashes, by their dotted paths in the plan's JSON.
-func (p Plan) Settings() map[string]string { return flat(p.withoutTuning().digested()) }
-
 // withoutRunSettings returns a copy of p without the limits, checks and policies that do not identify an export.
 func (p Plan) withoutRunSettings() Plan {
 	p.OnPending = ""

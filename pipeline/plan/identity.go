@@ -13,9 +13,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// SourcePathField is the name of Source.Path in Fields.
-const SourcePathField = "source.path.0"
-
 // Fields returns the settings in which variables are expanded, by names that are stable across runs.
 func (p Plan) Fields() map[string]string {
 	fields := map[string]string{}
@@ -93,8 +90,7 @@ func (p Plan) withoutOwnership() Plan {
 	p.Source.Reached = ""
 	p.Rerun = nil
 	p.Given = nil
-	p.CatchUp, p.PastKey = false, false
-	p.IgnoredRuns = nil
+	p.Request = nil
 	p.Source.RowSecurity = ""
 	p.Source.AcceptRowSecurity = false
 	p.Source.Repeatable = false

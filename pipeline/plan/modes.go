@@ -150,3 +150,12 @@ func (p Plan) correctionHint() string {
 	return how + " its rows from each destination, then " + again + ". " +
 		"Do not switch to --mode replace, which deletes the rows of every other key too"
 }
+
+// AddsRows reports whether a sink is a directory, or a table or topic that a run appends to.
+func (s Sink) AddsRows() bool { return s.Records == nil && !s.File || s.Appends() }
+
+// Commutes reports whether two exports leave the same rows at a sink in either order.
+func (s Sink) Commutes() bool {
+	hasVersions := s.Upserts() && s.Records.VersionColumn != "" && !s.Records.DeleteMissing
+	return s.AddsRows() || hasVersions
+}

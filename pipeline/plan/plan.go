@@ -17,127 +17,138 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Plan is a job with all defaults filled in. It is journaled, so that any later process can
-// continue the run.
-//
-// Digest hashes the JSON encoding. Keep the order of the fields, and omit new fields by default.
+// Plan is what a command and its run know about an export. stored.go has the form in which a journal
+// keeps it, so that any later process can continue the run.
 type Plan struct {
-	Name        string            `json:"name"`
-	Origin      string            `json:"-"` // digest of the unexpanded source path
-	Source      Source            `json:"source"`
-	Columns     []runstate.Column `json:"columns"`          // empty in passthrough mode
-	Infer       bool              `json:"infer,omitempty"`  // the columns are inferred, not declared
-	Copied      bool              `json:"copied,omitempty"` // row groups are copied without decoding
-	Sinks       []Sink            `json:"sinks"`
-	Subtasks    int               `json:"subtasks"`
-	Checkpoint  Checkpoint        `json:"checkpoint"`
-	OnEmpty     OnEmpty           `json:"on_empty"`
-	MaxRejects  int64             `json:"max_rejects,omitempty"` // limit on rejected records
-	OnPending   OnPending         `json:"on_pending"`
-	ExactlyOnce bool              `json:"exactly_once,omitempty"` // the job sets guarantee: exactly_once
-	CommitWait  Duration          `json:"commit_wait"`
-	MaxRun      Duration          `json:"max_run,omitempty"`      // expected upper bound on run time
-	MaxDowntime Duration          `json:"max_downtime,omitempty"` // and on the time from a failure to resume
-	Vars        map[string]string `json:"-"`                      // template variables of the current run
+	Job
+	Prepared
+	Command
+}
+
+// Job is a job's settings, with all defaults filled in.
+type Job struct {
+	Name   string
+	Origin string // digest of the unexpanded source path
+	Source Source
+	Sinks  []Sink
+	Rules  []TableRule // set if the source has Tables
+	Inputs []Input     // the tables of a ConnectorDuckDB source
+	Former *Former
+
+	// The columns. A run fills in those that are inferred.
+	Columns  []runstate.Column // empty in passthrough mode
+	Infer    bool              // the columns are inferred, not declared
+	Selected []runstate.Column // the declared columns, if some have no type
+	Types    []runstate.Column // declarations for some columns of a source whose others are inferred
+
+	Where      string            // filter over Columns, in canonical SQL
+	Select     string            // output expressions over Columns; "" is all of them
+	Unmasked   []string          // the new columns that the user knows to hold no masked values
+	EnvDigests map[string]string // identifies the value of each variable that getenv reads
+
+	Incremental *Incremental
+
+	Tuning
+	RowPolicy
+	SchemaPolicy
+
+	OnPending      OnPending
+	ExactlyOnce    bool // the job sets guarantee: exactly_once
+	FailExisting   bool // on_existing: fail
+	FailIncomplete bool // on_incomplete: fail
+	PostponeTables bool // on_table_error: postpone
+
+	// These decide which exports are the job's.
+	Identity  *runstate.JobIdentity
+	Templates map[string]string // of the Fields that use user-defined variables
+	Owns      []string          // further job names and run IDs
+
+	// NamedByFile means that the name is only that of the job's file, which another job's file may have too.
+	NamedByFile bool
+
+	// WithKey maps each value of a setting in which {key} was expanded to its text with {key}.
+	WithKey map[string]string
+}
+
+// Tuning is the settings that affect only speed, file sizes and time limits.
+type Tuning struct {
+	Subtasks int
 
 	// AutoSubtasks is the most subtasks that subtasks: auto may give the source's table, or 0. A run
-	// chooses their number by the table's size and its host's cores. Subtasks is then 1, so that the
-	// choice does not affect digests.
-	AutoSubtasks int `json:"auto_subtasks,omitempty"`
+	// chooses their number by the table's size and its host's cores. Subtasks is then 1.
+	AutoSubtasks int
 
-	// Revision is set when a run begins; the first release left it out. See LatestRevision.
-	Revision int `json:"revision,omitempty"`
-	// Regroup means that the run sorts rows by partition before it encodes them. It is set when a run
-	// begins; older releases left it out.
-	Regroup bool `json:"regroup,omitempty"`
+	Checkpoint        Checkpoint
+	CommitCheckpoints bool // publish each checkpoint as it completes
+	CommitWait        Duration
+	MaxRun            Duration // expected upper bound on run time
+	MaxDowntime       Duration // and on the time from a failure to resume
+	YieldAfter        Duration // how long the source's application may wait for a snapshot; 0 is unlimited
+}
 
-	ExpectRows *int64 `json:"expect_rows,omitempty"` // exact number of source records
-	MinRows    int64  `json:"min_rows,omitempty"`    // least number of exported rows
-	Checks     Checks `json:"checks,omitzero"`
+// RowPolicy is what a job requires of its rows.
+type RowPolicy struct {
+	OnEmpty      OnEmpty
+	AcceptsEmpty bool   // the job itself says on_empty: skip
+	ExpectRows   *int64 // exact number of source records
+	MinRows      int64  // least number of exported rows
+	Checks       Checks
+	MaxRejects   int64 // limit on rejected records
+	FailBadRows  bool  // the rejects sink takes only constraint violations; see RejectsViolations
+}
 
-	// Selected holds the declared columns if some have no type. Inference then fills in Columns.
-	Selected []runstate.Column `json:"selected,omitempty"`
+// SchemaPolicy is how a job treats the definitions of its destinations.
+type SchemaPolicy struct {
+	AddColumns      bool // on_schema_change: add, evolve or follow
+	Evolve          bool // on_schema_change: evolve or follow
+	Follow          bool // on_schema_change: follow
+	Extend          bool // on_schema_change: extend, which limits Evolve to new columns and wider types
+	OnlyOwnTables   bool // on_schema_change is not set, so the user's tables are not altered
+	KeepDefinitions bool // created tables get the types, collations and indexes of their source
+}
 
-	CommitCheckpoints bool         `json:"commit_checkpoints,omitempty"` // publish each checkpoint as it completes
-	Incremental       *Incremental `json:"incremental,omitempty"`
-	AddColumns        bool         `json:"add_columns,omitempty"`     // on_schema_change: add, evolve or follow
-	Evolve            bool         `json:"evolve,omitempty"`          // on_schema_change: evolve or follow
-	Follow            bool         `json:"follow,omitempty"`          // on_schema_change: follow
-	Extend            bool         `json:"extend,omitempty"`          // on_schema_change: extend, which limits Evolve to new columns and wider types
-	OnlyOwnTables     bool         `json:"only_own_tables,omitempty"` // on_schema_change is not set, so the user's tables are not altered
+// Prepared is what the preparation of a run adds to its job. Earlier releases left some of it out.
+type Prepared struct {
+	Revision int  // see LatestRevision
+	Copied   bool // row groups are copied without decoding
+	Regroup  bool // the run sorts rows by partition before it encodes them
+	Resolved Resolved
+	KeySets  []string // the pgp.SetID of each encrypted sink
+	History  *History
 
-	// YieldAfter is how long the source's application may wait for a snapshot; 0 means without a limit.
-	YieldAfter Duration `json:"yield_after,omitempty"`
-	// KeepDefinitions gives created tables the types, collations and indexes of their source.
-	KeepDefinitions bool `json:"keep_definitions,omitempty"`
-	// PostponeTables is on_table_error: postpone.
-	PostponeTables bool `json:"postpone_tables,omitempty"`
+	Request Request // identifies the command that began the run
 
-	// FailIncomplete is on_incomplete: fail. AcceptsEmpty is on_empty: skip, if the job says so itself.
-	FailIncomplete bool `json:"fail_incomplete,omitempty"`
-	AcceptsEmpty   bool `json:"accepts_empty,omitempty"`
+	// Requested is the job as that command gave it, if resume may have to begin a new run. Package
+	// savedrequest defines it.
+	Requested json.RawMessage
 
-	// FailExisting is on_existing: fail. It does not affect digests.
-	FailExisting bool `json:"fail_existing,omitempty"`
+	// These are not stored.
+	Vars       map[string]string // the run's template variables
+	OtherSinks []Sink            // row sinks that were taken out of Sinks, to reproduce the rows of the rest
+}
 
-	// FailBadRows means that the rejects sink takes only constraint violations; see RejectsViolations.
-	FailBadRows bool `json:"fail_bad_rows,omitempty"`
-	// OtherSinks are the row sinks that were taken out of Sinks, to reproduce the rows of the rest.
-	OtherSinks []Sink `json:"-"`
-
-	// Types declares some columns of a source whose others are inferred. Like the inferred ones, they
-	// do not affect digests.
-	Types    []runstate.Column `json:"types,omitempty"`
-	Resolved Resolved          `json:"resolved,omitzero"`
-
-	Where  string  `json:"where,omitempty"`  // filter over Columns, in canonical SQL
-	Select string  `json:"select,omitempty"` // output expressions over Columns; "" is all of them
-	Inputs []Input `json:"inputs,omitempty"` // the tables of a ConnectorDuckDB source
-	Former *Former `json:"-"`
-
-	// Unmasked has the new columns that the user knows to hold no masked values. It does not affect digests.
-	Unmasked []string `json:"unmasked,omitempty"`
-
-	// EnvDigests identifies the value of each variable that getenv reads. Env has the values themselves.
-	EnvDigests map[string]string `json:"getenv,omitempty"`
-	Env        map[string]string `json:"-"`
-
-	// KeySets has the pgp.SetID of each encrypted sink. It is set when a run begins, and does not affect digests.
-	KeySets []string `json:"key_sets,omitempty"`
-
-	Rules []TableRule `json:"tables,omitempty"` // set if the source has Tables
-
-	// These decide which exports the job may delete. They do not affect digests.
-	Identity  *runstate.JobIdentity `json:"identity,omitempty"`
-	Templates map[string]string     `json:"templates,omitempty"` // of the Fields that use user-defined variables
-	Owns      []string              `json:"owns,omitempty"`      // further job names and run IDs
-
-	// History is set when a run with a commit record begins. Older releases left it out.
-	History   *History   `json:"history,omitempty"`
-	Amendment *Amendment `json:"-"`
-
-	// Rerun is a shell command without secrets that repeats the export, if its source cannot be
-	// resumed. It lacks --state, and does not affect digests.
-	Rerun shell.Words `json:"rerun,omitempty"`
-	// Given is set with Rerun, for the other commands that need the job.
-	Given *advice.Job `json:"given,omitempty"`
-
-	// Requested is the plan as the command gave it, if resume may have to begin a new run. It is set when a
-	// run begins, and does not affect digests.
-	Requested json.RawMessage `json:"requested,omitempty"`
+// Command is the options of one command. A run stores only Rerun and Given.
+type Command struct {
+	Overwrite          bool // replace the key's earlier exports
+	FailOnSourceChange bool // fail instead of warning if a committed key's source has changed
+	Amendment          *Amendment
+	Env                map[string]string // the values of EnvDigests
 
 	// CatchUp means that the key is one of a range that a schedule repeats. It is skipped if it would
-	// overwrite a later key. This is not journaled and does not affect digests.
-	CatchUp bool `json:"catch_up,omitempty"`
+	// overwrite a later key.
+	CatchUp bool
+
 	// PastKey is set with CatchUp on all keys but the last. The job may have committed them before it was
 	// edited. The last key still reveals another job with the same name.
-	PastKey bool `json:"past_key,omitempty"`
-	// IgnoredRuns are interrupted runs that another key of the same command sets aside. They are not
-	// journaled and do not affect digests.
-	IgnoredRuns []runstate.Token `json:"ignored_runs,omitempty"`
+	PastKey bool
 
-	Overwrite          bool `json:"-"` // replace the key's earlier exports
-	FailOnSourceChange bool `json:"-"` // fail instead of warning if a committed key's source has changed
+	// IgnoredRuns are the interrupted runs that another key of the same command deals with.
+	IgnoredRuns []runstate.Token
+
+	// Rerun is a shell command without secrets that repeats the export, if its source cannot be
+	// resumed. It lacks --state. Given is set with it, for the other commands that need the job.
+	Rerun shell.Words
+	Given *advice.Job
 }
 
 // LatestRevision is the Revision of new runs. The releases that wrote 2 to 4 select a Parquet writer by

@@ -177,11 +177,10 @@ func (resolver *Resolver) lastManifest(ctx context.Context, p plan.Plan, s plan.
 		return nil, nil // opening the sink reports the error
 	}
 
-	manifests, err := ledger.LatestManifests(ctx, 0, func(runstate.Token) bool { return true })
-	for _, m := range manifests {
-		if m.Job == p.Name || m.Origin == p.Origin {
-			return m, nil
+	for m, err := range ledger.ExportsAfter(ctx, 0, "") {
+		if err != nil || m.Job == p.Name || m.Origin == p.Origin {
+			return m, err
 		}
 	}
-	return nil, err
+	return nil, nil
 }

@@ -163,7 +163,7 @@ func (s *sink) unmake() error {
 }
 
 func (s *sink) stagingDir(run runstate.Token) string { return path.Join(s.hidden(), string(run)) }
-func (s *sink) Identity() string                     { return s.place.Identity(backendName + ":" + s.id) }
+func (s *sink) Identity() string                     { return s.place.DirectoryIdentity(backendName, s.id) }
 
 // hidden is the folder of what readers do not see.
 func (s *sink) hidden() string {

@@ -73,7 +73,7 @@ func (s *sink) makeID() error {
 	if err != nil {
 		return err
 	}
-	err = s.put(idNote, []byte(cmp.Or(s.place.ID, id)+"\n"))
+	err = s.put(idNote, []byte(cmp.Or(s.place.ID, stage.PortableID(id))+"\n"))
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}

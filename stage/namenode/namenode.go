@@ -264,8 +264,8 @@ func (s *Sink) recoverID(ctx context.Context) (string, error) {
 	if err != nil || identity == "" {
 		return "", err
 	}
-	id, ok := strings.CutPrefix(identity, s.scheme()+":")
-	if !ok || !isID(id) {
+	_, id, _ := strings.Cut(identity, ":")
+	if !isID(id) || identity != (stage.Place{}).DirectoryIdentity(s.scheme(), id) {
 		return "", stage.Refuse(fmt.Errorf("%s is missing and the commit records beside it belong to another destination (%s); restore it from a backup", s.in(idNote), identity))
 	}
 	return id, nil
@@ -285,7 +285,12 @@ func (s *Sink) newID(ctx context.Context) (string, error) {
 	if s.ID != "" {
 		return s.ID, nil
 	}
-	return s.random(idBytes)
+
+	id, err := s.random(idBytes)
+	if err != nil {
+		return "", err
+	}
+	return stage.PortableID(id), nil
 }
 
 func (s *Sink) readID(ctx context.Context) error {
@@ -330,7 +335,7 @@ func (s *Sink) check(ctx context.Context) error {
 }
 
 // Identity is the same over every protocol.
-func (s *Sink) Identity() string { return stage.Place{File: s.As}.Identity(s.scheme() + ":" + s.id) }
+func (s *Sink) Identity() string { return stage.Place{File: s.As}.DirectoryIdentity(s.scheme(), s.id) }
 
 // Wide is how many artifacts are finished at once: nothing of that is work for this machine.
 func (s *Sink) Wide() int { return 16 }

@@ -182,7 +182,7 @@ const bareID = "00000000000000000000000000000000"
 
 func (s *sink) token() (string, error) { return blob.NewToken(s.env.Random) }
 
-func (s *sink) Identity() string { return s.place.Identity(scheme + ":" + s.id) }
+func (s *sink) Identity() string { return s.place.DirectoryIdentity(scheme, s.id) }
 
 // Late is how long a Complete of a dead process may still land after nothing shows the artifact.
 func (s *sink) Late() time.Duration {

@@ -73,3 +73,10 @@ func (k Key) Sub(earlier Key) int {
 	}
 	return 12*(k.Time.Year()-earlier.Time.Year()) + int(k.Time.Month()-earlier.Time.Month())
 }
+
+// Precedes reports whether two keys differ only in their dates, and the first has the earlier one.
+func Precedes(a, b string) bool {
+	first, isDated := Parse(a)
+	second, bothDated := Parse(b)
+	return isDated && bothDated && first.Series == second.Series && first.Time.Before(second.Time)
+}

@@ -25,7 +25,7 @@ type sink struct {
 func join(at stage.Place, data, records *features.Sink) *features.Sink {
 	// The identity is the same wherever the records are, so that they can be moved.
 	backend, _, _ := strings.Cut(data.Identity(), ":")
-	s := &sink{data.Sink, data, records, at.Identity(backend + ":" + idOf(records))}
+	s := &sink{data.Sink, data, records, at.DirectoryIdentity(backend, idOf(records))}
 	joined := *data
 	joined.Sink = s
 	joined.Prober = s

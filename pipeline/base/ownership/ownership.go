@@ -1,11 +1,11 @@
-// Package ownership decides whether an export belongs to a job, and so whether the job may delete
-// it. A job is a name, a source and the values of its variables. The package does no I/O.
+// Package ownership decides whether an export belongs to a job, and so whether the job may delete it.
+// A job is a name and a selection: its source, sheet or JSON path, filter and variables. The package
+// only compares values for equality, and does no I/O.
 package ownership
 
 import (
 	"cmp"
 	"maps"
-	"regexp"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -28,11 +28,11 @@ type Job struct {
 	// Plan supplies the name, origin, identity, templates and claims. A variable with an empty
 	// value is unset and matches any value.
 	Plan *plan.Plan
-	// Origins are the earlier sources that the state has run under this name to these destinations.
+	// Origins are further sources of the job. They are set if a command has given only its name.
 	Origins map[string]bool
 
-	rivals  map[selection]bool // see FindRivals
 	rotated map[string]bool    // see rotatedOrigins
+	rivals  map[selection]bool // see Learn
 }
 
 // Export is what is known about an export.
@@ -43,11 +43,8 @@ type Export struct {
 	Origin   string
 	Identity *runstate.JobIdentity // nil if the export is older than identities
 
-	// Missing variables are recovered from Plan, or failing that from the other fields.
-	Plan    *plan.Plan
-	Sources []string
-	Columns []runstate.Column
-	To      []string // the destinations where it was found
+	Plan    *plan.Plan // nil if only a manifest is known
+	Sources []string   // the files that it has read, if they are known
 }
 
 // Recorded describes the export of a journal or commit record.
@@ -67,48 +64,76 @@ type Verdict struct {
 	// Series is equal for exports with the same variable values.
 	Series string
 	// Unset lists the export's values of the variables that the job does not set, as name=value.
-	Unset []string
-	// OtherValue is set if a variable is known to differ, so that only its run ID can claim it.
-	OtherValue bool
-	// OtherFilter is set if the export is known to have another filter, even if it is Own.
+	Unset    []string
+	SameName bool
+
+	// SameSource means the same location, table, query, sheet and JSON path, as the job has written them.
+	SameSource bool
+
+	OtherValue  bool // a variable is known to differ, so that only its run ID can claim the export
 	OtherFilter bool
-	// Unnamed is set if either name was generated, so that different names prove nothing.
-	Unnamed bool
-	// BothUnnamed is set if both were, as when a script passes each day's file to --from.
-	BothUnnamed bool
+	OtherPart   bool // it has read another sheet or JSON path
+	Unnamed     bool // either name was generated, so that different names prove nothing
+
+	mayBeOtherValue bool // the export is older than the recording of variables
 }
+
+// SameSelection reports whether the export has read the same rows as the job would.
+func (v Verdict) SameSelection() bool { return v.SameSource && !v.OtherFilter && !v.OtherValue }
+
+// SameRows reports whether the export would have the job's rows of a file that both have read.
+func (v Verdict) SameRows() bool { return !v.OtherPart && !v.OtherFilter && !v.OtherValue }
 
 // Classify compares an export with the job.
 func (j Job) Classify(x Export) Verdict {
-	p, identity := j.Plan, cmp.Or(j.Plan.Identity, &runstate.JobIdentity{})
+	p := j.Plan
+	ours := cmp.Or(p.Identity, &runstate.JobIdentity{})
+	theirs := x.identity(ours)
+
+	sameOrigin := x.Origin == p.Origin || p.Former != nil && x.Origin == p.Former.Origin || j.rotated[x.Origin]
+	v := Verdict{
+		SameName:    x.Name == p.Name,
+		OtherPart:   theirs.Part != p.Source.Part(),
+		SameSource:  sameOrigin && theirs.Part == p.Source.Part(),
+		OtherFilter: theirs.Filter != ours.Filter,
+		Unnamed:     ours.GeneratedName || theirs.GeneratedName,
+	}
+
 	values, unknown := variablesOf(x, p)
-	v := Verdict{Unnamed: identity.GeneratedName || x.generatedName(), OtherFilter: j.selectionOf(x).filter != identity.Filter}
-	v.BothUnnamed = identity.GeneratedName && x.generatedName()
 	other := ""
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		v.Series += name + "=" + plan.HideValue(values[name]) + " "
-		if ours := identity.Variables[name]; ours == "" {
+		if value := ours.Variables[name]; value == "" {
 			v.Unset = append(v.Unset, name+"="+values[name])
-		} else if plan.HideValue(ours) != plan.HideValue(values[name]) {
+		} else if plan.HideValue(value) != plan.HideValue(values[name]) {
 			other = name
 		}
 	}
-	claimed := slices.Contains(p.Owns, x.Name)
-	name, source := x.Name == p.Name, x.Origin == p.Origin || p.Former != nil && x.Origin == p.Former.Origin
+
+	// A job that the user has named stays the same when its filter or query is edited.
+	isEdited := !ours.GeneratedName && (v.SameSource || x.hasOtherQuery(p.Source))
+	isOwn := v.SameName && (v.SameSource && !v.OtherFilter || isEdited || j.Origins[x.Origin])
+	isClaimed := slices.Contains(p.Owns, x.Name)
+	mayBeRenamed := v.SameSource && !v.OtherFilter
+
 	switch {
 	case slices.Contains(p.Owns, string(x.Run)):
 		v.Relation = Own
 	case other != "":
-		v.Why, v.OtherValue = advice.Textf("has another value of {%s}", other), true
-	case !claimed && !name && (!source || v.OtherFilter):
+		v.Why = advice.Textf("has another value of {%s}", other)
+		v.OtherValue = true
+	case !isClaimed && !v.SameName && !mayBeRenamed:
 		v.Why = advice.Plain("belongs to job " + x.Name)
 	case unknown != "":
 		v.Relation, v.Why = Related, advice.Textf("has no recorded value of {%s}", unknown)
-	case !claimed && name && j.rivals[j.selectionOf(x)]:
+		v.mayBeOtherValue = x.Identity == nil
+	case !isClaimed && isOwn && j.rivals[j.selectionOf(x)]:
 		v.Relation, v.Why = Related, advice.Plain("belongs to another job with this name, whose runs alternate with this job's")
-	case claimed, name && (source || j.Origins[x.Origin] || j.rotated[x.Origin]):
+	case isClaimed || isOwn:
 		v.Relation = Own
-	case name:
+	case v.SameName && v.SameSource:
+		v.Relation, v.Why = Related, advice.Plain("has another filter")
+	case v.SameName:
 		v.Relation, v.Why = Related, advice.Textf("belongs to another job with this name and a different %s", advice.Key("source.path"))
 	default:
 		v.Relation, v.Why = Related, advice.Textf("belongs to job %s, which has the same source", x.Name)
@@ -116,8 +141,30 @@ func (j Job) Classify(x Export) Verdict {
 	return v
 }
 
-// Variables returns an export's variables, as far as they were recorded or the job's templates
-// reveal them, or nil.
+// identity returns what an export has recorded about its job. An export of the first release without a
+// plan is taken to have the filter of the present job.
+func (x Export) identity(present *runstate.JobIdentity) runstate.JobIdentity {
+	identity := *cmp.Or(x.Identity, &runstate.JobIdentity{Filter: present.Filter})
+	if x.Plan == nil {
+		return identity
+	}
+
+	if x.Identity == nil {
+		identity.Filter = x.Plan.FilterDigest()
+	}
+	identity.Part = x.Plan.Source.Part()
+	return identity
+}
+
+// hasOtherQuery reports whether an export has read the database of a source with another query.
+func (x Export) hasOtherQuery(now plan.Source) bool {
+	if x.Plan == nil || now.Query == "" || x.Plan.Source.Query == "" {
+		return false
+	}
+	return x.Plan.Source.Path == now.Path && plan.RedactedQuery(x.Plan.Source) != plan.RedactedQuery(now)
+}
+
+// Variables returns an export's variables, as far as they are known, or nil.
 func (j Job) Variables(x Export) map[string]string {
 	if values, _ := variablesOf(x, j.Plan); len(values) > 0 {
 		return values
@@ -125,48 +172,8 @@ func (j Job) Variables(x Export) map[string]string {
 	return nil
 }
 
-// Replaceable reports whether --overwrite may delete the export. A generated name changes with the
-// source's path, so it cannot tell a corrected file from another job's.
-func (v Verdict) Replaceable() bool { return v.Relation != Foreign || v.Unnamed && !v.OtherValue }
-
-var generatedSuffix = regexp.MustCompile(`-[0-9a-f]{8}$`)
-
-func (x Export) generatedName() bool {
-	if x.Identity == nil {
-		return generatedSuffix.MatchString(x.Name)
-	}
-	return x.Identity.GeneratedName
-}
-
-// selection identifies the rows that an export read.
-type selection struct{ origin, filter string }
-
-// selectionOf assumes the job's filter for an export that records none.
-func (j Job) selectionOf(x Export) selection {
-	if j.rotated[x.Origin] {
-		x.Origin = j.Plan.Origin
-	}
-	if x.Identity == nil && x.Plan != nil {
-		return selection{x.Origin, x.Plan.FilterDigest()}
-	}
-	return selection{x.Origin, cmp.Or(x.Identity, j.Plan.Identity, &runstate.JobIdentity{}).Filter}
-}
-
-// FindRivals tells other jobs with this job's name from its earlier versions. An edit replaces a
-// source or filter for good, so one that ran both before and after the job's own is another job's.
-func (j *Job) FindRivals(history []Export) {
-	j.rotated = j.rotatedOrigins(history)
-	own := j.selectionOf(Export{Origin: j.Plan.Origin})
-	ran, interrupted := map[selection]bool{}, map[selection]bool{}
-	j.rivals = map[selection]bool{}
-	for _, x := range slices.SortedFunc(slices.Values(history), func(a, b Export) int { return cmp.Compare(a.Run, b.Run) }) {
-		switch s := j.selectionOf(x); {
-		case x.Name != j.Plan.Name:
-		case s == own:
-			maps.Copy(interrupted, ran)
-			clear(ran)
-		default:
-			ran[s], j.rivals[s] = true, interrupted[s]
-		}
-	}
+// Replaceable reports whether --overwrite may replace the export, if that has the command's key. A
+// corrected file is another source, and gives an unnamed job another name.
+func (v Verdict) Replaceable() bool {
+	return v.Relation == Own || !v.OtherValue && !v.mayBeOtherValue && (v.SameName || v.Unnamed)
 }

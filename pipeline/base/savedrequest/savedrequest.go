@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // Extras has the fields that a plan's JSON omits, and that mean the same on every host.
@@ -21,11 +22,27 @@ type Extras struct {
 	Overwrite          bool         `json:"overwrite,omitempty"`
 	FailOnSourceChange bool         `json:"fail_on_source_change,omitempty"`
 	Former             *plan.Former `json:"former,omitempty"`
+
+	WithKey     map[string]string `json:"with_key,omitempty"`
+	NamedByFile bool              `json:"named_by_file,omitempty"`
+	CatchUp     bool              `json:"catch_up,omitempty"`
+	PastKey     bool              `json:"past_key,omitempty"`
+	IgnoredRuns []runstate.Token  `json:"ignored_runs,omitempty"`
 }
 
 // ExtrasOf returns the Extras of a plan.
 func ExtrasOf(p plan.Plan) Extras {
-	return Extras{Origin: p.Origin, Overwrite: p.Overwrite, FailOnSourceChange: p.FailOnSourceChange, Former: p.Former}
+	return Extras{
+		Origin:             p.Origin,
+		Overwrite:          p.Overwrite,
+		FailOnSourceChange: p.FailOnSourceChange,
+		Former:             p.Former,
+		WithKey:            p.WithKey,
+		NamedByFile:        p.NamedByFile,
+		CatchUp:            p.CatchUp,
+		PastKey:            p.PastKey,
+		IgnoredRuns:        p.IgnoredRuns,
+	}
 }
 
 // Restore puts the fields back into a decoded plan.
@@ -34,6 +51,11 @@ func (e Extras) Restore(p *plan.Plan) {
 	p.Overwrite = e.Overwrite
 	p.FailOnSourceChange = e.FailOnSourceChange
 	p.Former = e.Former
+	p.WithKey = e.WithKey
+	p.NamedByFile = e.NamedByFile
+	p.CatchUp = e.CatchUp
+	p.PastKey = e.PastKey
+	p.IgnoredRuns = e.IgnoredRuns
 }
 
 // saved is the content of plan.Plan.Requested. It has no secret.

@@ -64,7 +64,7 @@ func (a Assumptions) claims(hold time.Duration) string {
 func (a Assumptions) Objection() string {
 	switch p := a.plan; {
 	case a.Condition() != "" && p.ExactlyOnce:
-		return "the job requires guarantee: " + LabelKeyed
+		return "the job requires guarantee: " + ExactlyOnce
 	case a.ofExpiry() && p.Incremental != nil:
 		return "one of them could delete the job's position"
 	case a.ofExpiry() && a.sink.Numbered():

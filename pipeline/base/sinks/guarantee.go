@@ -35,18 +35,16 @@ func CheckHold(p plan.Plan, l stage.Limits, to string) error {
 // Guarantee returns the delivery guarantee of a plan. It fails if the job requires a guarantee that
 // a destination cannot provide.
 func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
-	text := LabelUnkeyed
+	text := ExactlyOnce
 	cursors := []*plan.Cursor{p.Source.Cursor}
 	for _, rule := range p.Rules { // the weakest table decides
 		cursors = append(cursors, rule.Cursor)
 		p.Sinks = slices.Concat(p.Sinks, rule.Sinks)
 	}
 	if assumed := cursorAssumption(cursors); assumed != "" {
-		text = LabelKeyed + " if " + assumed
-	} else if key != "" || p.Incremental != nil {
-		text = LabelKeyed
-	} else if !p.Source.Traits().Fingerprinted {
-		text = LabelKeyed + " per invocation"
+		text = ExactlyOnce + " if " + assumed
+	} else if key == "" && p.Incremental == nil && !p.Source.Traits().Fingerprinted {
+		text = ExactlyOnce + " per invocation"
 	}
 	if p.Source.Capabilities().Piped && p.ExpectRows == nil {
 		if p.ExactlyOnce {
@@ -78,7 +76,7 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 			s.To = records
 		}
 		if b.Barring != "" && p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, nil, "destination %s provides %s barring %s, but the job requires guarantee: %s; use %s for this destination instead", s.To, LabelKeyed, b.Barring, LabelKeyed, b.Instead).
+			return "", outcome.Failf(outcome.Usage, nil, "destination %s provides %s barring %s, but the job requires guarantee: %s; use %s for this destination instead", s.To, ExactlyOnce, b.Barring, ExactlyOnce, b.Instead).
 				Because(cause.Guarantee)
 		}
 		if b.Barring != "" && !slices.Contains(barring, b.Barring) {
@@ -94,7 +92,7 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 				Because(cause.Guarantee)
 		}
 		// The weaker levels hold even if the export is repeated.
-		text = strings.NewReplacer(LabelUnkeyed, weakest.String(), LabelKeyed, weakest.String(), " per invocation", "").Replace(text)
+		text = strings.NewReplacer(ExactlyOnce, weakest.String(), " per invocation", "").Replace(text)
 	}
 	return text, nil
 }
@@ -122,7 +120,7 @@ func CheckCondition(p plan.Plan, s plan.Sink, condition string) error {
 	if !p.ExactlyOnce || condition == "" || !counts {
 		return nil
 	}
-	return outcome.Failf(outcome.Usage, nil, "destination %s provides %s %s, but the job requires guarantee: %[2]s; remove that setting, or see clinkctl doctor for the cause", s.To, LabelKeyed, condition).
+	return outcome.Failf(outcome.Usage, nil, "destination %s provides %s %s, but the job requires guarantee: %[2]s; remove that setting, or see clinkctl doctor for the cause", s.To, ExactlyOnce, condition).
 		Because(cause.Guarantee)
 }
 
@@ -147,11 +145,8 @@ func qualify(label string, p plan.Plan, s plan.Sink) (string, error) {
 	return label, nil
 }
 
-// The delivery guarantees of runs with and without an idempotency key.
-const (
-	LabelKeyed   = "exactly_once"
-	LabelUnkeyed = "exactly_once from this state directory"
-)
+// ExactlyOnce is the delivery guarantee without conditions.
+const ExactlyOnce = "exactly_once"
 
 // RetriesWithin and a period qualify a guarantee whose commit records expire. Later commands look for
 // this text in stored guarantees.

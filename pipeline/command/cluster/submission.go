@@ -162,7 +162,7 @@ func (node *Node) loadSubmission(id runstate.Token) (s Submission, err error) {
 // export the wrong data, so unknown fields are an error.
 func decodeSharedPlan(text []byte) (plan.Plan, error) {
 	p, err := plan.Decode(text)
-	return p, cmp.Or(decodeStrict(text, &plan.Plan{}), err, p.CheckShared())
+	return p, cmp.Or(decodeStrict(text, &plan.Stored{}), err, p.CheckShared())
 }
 
 // decodeStrict decodes JSON and rejects unknown fields. It marks an error as specific to this

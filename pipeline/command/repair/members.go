@@ -48,7 +48,7 @@ func (operator *Operator) unmarkedAbove(ctx context.Context, at stage.Place, run
 			if sink.Finder == nil {
 				return nil
 			}
-			return unmarked(ctx, sink.Finder, sink, dir, run)
+			return operator.unmarked(ctx, sink.Finder, sink, dir, run)
 		})
 		if marked, ok := errors.AsType[*outcome.Failure](err); ok {
 			return marked

@@ -189,7 +189,7 @@ func (operator *Operator) inspectOrphan(ctx context.Context, lost LostRun, locat
 // undecided returns a run's published files. It fails if the run has a mark, or has published
 // anything and no reason was given.
 func (operator *Operator) undecided(ctx context.Context, finder stage.Finder, sink *features.Sink, to string, lost LostRun) (visible []string, err error) {
-	if err := unmarked(ctx, finder, sink, to, lost.Run); err != nil {
+	if err := operator.unmarked(ctx, finder, sink, to, lost.Run); err != nil {
 		return nil, err
 	}
 	if lister := sink.Lister; lister != nil {
@@ -207,12 +207,24 @@ func (operator *Operator) undecided(ctx context.Context, finder stage.Finder, si
 		return visible, nil
 	}
 	return nil, outcome.Failf(outcome.NeedsIntervention, operator.Command("abandon --from-sink %s %s --reason '...'", lost.From, lost.Run),
-		"%s contains %s, so run %s had started to commit. If it had a key, rerun the job with that key to finish it. Otherwise it cannot be finished without its state: add --reason to delete its staged files and keep the published ones",
+		"%s contains %s, so run %s had started to commit. It has no commit record, so it cannot be finished without its state: add --reason to delete its staged files and keep the published ones",
 		to, shows[0], lost.Run).Because(cause.WrongRunState)
 }
 
+// noBase reads the base plan of a plain run, which has none.
+func noBase(runstate.BaseID) ([]byte, error) { return nil, fs.ErrNotExist }
+
+// finishInstead finishes a committed plain run, which no key leads to, and returns the refusal to abandon it.
+func (operator *Operator) finishInstead(ctx context.Context, mark *publish.Mark, to string) error {
+	if r := operator.Runner.Adopt(ctx, mark); r.Err() != nil {
+		return r.Err()
+	}
+	return outcome.Failf(outcome.Usage, nil, "%s has a commit record from run %s, so it was finished instead of abandoned", to, mark.Run).
+		Because(cause.WrongRunState)
+}
+
 // unmarked fails if the destination holds the run's mark.
-func unmarked(ctx context.Context, finder stage.Finder, sink *features.Sink, to string, run runstate.Token) error {
+func (operator *Operator) unmarked(ctx context.Context, finder stage.Finder, sink *features.Sink, to string, run runstate.Token) error {
 	marks, err := finder.Marks(ctx)
 	if err != nil {
 		return err
@@ -230,6 +242,9 @@ func unmarked(ctx context.Context, finder stage.Finder, sink *features.Sink, to 
 			continue
 		}
 
+		if commit, _, _ := publish.ReadSlotWith(name, data, noBase); commit != nil && commit.State().Begun.IsPlain() {
+			return operator.finishInstead(ctx, commit, to)
+		}
 		if strings.HasPrefix(mark.Key, publish.ReservedKey) { // the user gave no key
 			return outcome.Failf(outcome.NeedsIntervention, nil, "%s has a commit record from run %s; rerun the job to finish it", to, run).
 				Because(cause.WrongRunState)

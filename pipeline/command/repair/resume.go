@@ -25,7 +25,7 @@ type Operator struct {
 }
 
 // Resume finishes the named jobs and runs, or all incomplete runs if names is empty. Runs owned by
-// a live process, named runs that have ended, and left runs that are not named, are only reported.
+// a live process, named runs that have ended, and unwanted runs that are not named, are only reported.
 func (operator *Operator) Resume(ctx context.Context, names []string, opts run.ResumeOptions) []outcome.Result {
 	if err := runstate.CheckHome(operator.Store.FS, operator.Store.Dir); err != nil {
 		return []outcome.Result{outcome.FailedResult(outcome.Fail(outcome.Usage, nil, err).
@@ -50,6 +50,7 @@ func (operator *Operator) Resume(ctx context.Context, names []string, opts run.R
 			continue
 		}
 
+		opts.ByID = isNamed
 		result := operator.Runner.Resume(ctx, r, opts)
 		if r.Open() && result.Outcome == runstate.Done && !result.Already {
 			operator.review(ctx, &result)
@@ -59,22 +60,28 @@ func (operator *Operator) Resume(ctx context.Context, names []string, opts run.R
 	return results
 }
 
-// reportLeft reports whether a command has left a run because it did not describe it, and warns if so.
+// reportLeft reports whether a run may be unwanted, and warns if so: a command has left it, or Ctrl-C
+// has stopped it before its decision.
 func (operator *Operator) reportLeft(r runstore.Entry) bool {
 	if r.Err != nil {
 		return false
 	}
 
-	left, err := operator.Store.Left(r.View.State)
-	switch {
-	case err != nil:
+	s := r.View.State
+	left, err := operator.Store.Left(s)
+	if err != nil {
 		message.Warnf("earlier_run", "cannot determine whether a run is still wanted, so it was skipped; resume it by its ID").
 			Log(operator.Log, "run", r.Export(), "error", err)
-	case left != nil:
-		message.Warnf("earlier_run", "%s", operator.Runner.LeftWarning(r.View.State, left.Differences)).
-			Log(operator.Log, "job", r.Job)
+		return true
 	}
-	return left != nil || err != nil
+
+	if left == nil && s.Decision == runstate.Undecided && operator.Store.WasInterrupted(s.Begun) {
+		left = &runstore.Left{}
+	}
+	if left != nil {
+		message.Warnf("earlier_run", "%s", operator.Runner.LeftWarning(s, left.Differences)).Log(operator.Log, "job", r.Job)
+	}
+	return left != nil
 }
 
 // review adds the findings of a run that has just completed.

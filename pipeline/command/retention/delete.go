@@ -11,7 +11,6 @@ import (
 	"syscall"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
-	"github.com/clinkctl/clinkctl/internal/names/filename"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -123,8 +122,7 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 func (f *retention) removePart(ctx context.Context, s *Export, p exportPart) (gone bool, err error) {
 	gone, left, err := f.remove(ctx, p)
 	s.Left = append(append(s.Left, p.unlisted...), left...)
-	recorded := s.Key != "" || p.manifest.Export != "" || p.manifest.Position != "" || filename.Template(p.manifest.FileName).Numbered()
-	if err != nil || !gone || !recorded {
+	if err != nil || !gone {
 		return gone, err
 	}
 	name := stage.ForgottenNote(p.manifest.Run)

@@ -29,15 +29,7 @@ func (f *retention) describe(parts []exportPart) ownership.Export {
 	if state := f.Commits[m.Run]; state != nil {
 		return ownership.Recorded(state.Begun)
 	}
-	x := history.Describe(m, "")
-	x.Sources, x.To = nil, nil
-	for _, p := range parts {
-		x.Sources, x.To = append(x.Sources, p.manifest.Sources...), append(x.To, p.at.To)
-		if !p.manifest.Rejects {
-			x.Columns = p.manifest.Columns
-		}
-	}
-	return x
+	return history.Describe(m)
 }
 
 // seriesOf names the exports that the rules count together.

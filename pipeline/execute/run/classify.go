@@ -57,7 +57,7 @@ func (ar *Active) classify(err error) error {
 	sampleFailed := badData && schema.MayFitOtherTypes(ar.Plan, data)
 	rival, hasRival := errors.AsType[*publish.ForeignMark](err)
 	switch {
-	case ended && hasRival && history.IsGuarded(ar.State().Begun):
+	case ended && hasRival && history.UsesPlainKey(ar.State().Begun):
 		// Unlike under a key, the rival is another export, so its mark must not be followed.
 		return outcome.Failf(outcome.Unavailable, nil, "run %s was aborted: %w", run, preemptedError{rival.Mark.Run}).
 			Because(cause.Aborted)

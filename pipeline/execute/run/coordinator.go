@@ -41,6 +41,8 @@ type ResumeOptions struct {
 	Abandon    bool   // abort an undecided run; the abandon command also takes back a decision
 	Why        string // the reason to record for Abandon
 	Rebuild    bool   // also rebuild lost files that may have been published and consumed
+	ByID       bool   // the user has named this run, and so wants the only copy of its rows published
+
 	// Unasked means that the command exports something else, so a bad row aborts even a run in key ranges.
 	Unasked bool
 
@@ -91,6 +93,13 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		}
 	}
 
+	// A later export may have reached the destinations while the run was interrupted, or reach them while
+	// it stages the rest.
+	stagesMore := ar.State().Tiled() != nil
+	if err := discardIfStale(ctx, ar, settler, opts); err != nil {
+		return err
+	}
+
 	// Prepare: stage and journal every source range that is not staged yet, and check the rows.
 	if ar.State().Decision == runstate.Undecided {
 		sweepStaleSpools(ctx, ar)
@@ -105,6 +114,11 @@ func (ar *Active) twoPhaseCommit(ctx context.Context, opts ResumeOptions) error 
 		}
 		if err != nil {
 			return ar.abortIfPermanent(ctx, settler, err)
+		}
+	}
+	if stagesMore {
+		if err := discardIfStale(ctx, ar, settler, opts); err != nil {
+			return err
 		}
 	}
 	ar.stagingOver = true

@@ -97,6 +97,9 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	if opts.Abandon && ar.State().Ended != nil {
 		runner.Store.ForgetInterrupt(ctx, ar.State().Begun)
 	}
+	if ar.State().Ended != nil {
+		runner.Store.ForgetDestinations(ctx, ar.Plan, ar.State().Begun)
+	}
 
 	r.Fill(ar.State())
 	r.Changes = ar.changes(ctx)

@@ -25,7 +25,7 @@ func (runner *Runner) MarkMismatch(ctx context.Context, b *runstate.Begun, spec 
 	if ended, forgotten, err := runner.Ending(ctx, b); err == nil && (ended == runstate.Done || forgotten) {
 		has = CommittedKey
 	}
-	return PlanMismatch(spec, b, has, ExportedWays)
+	return PlanMismatch(spec, b, has)
 }
 
 // Ownership compares a run's export with the job of p.
@@ -34,8 +34,8 @@ func Ownership(p plan.Plan, b *runstate.Begun) ownership.Verdict {
 }
 
 // PlanMismatch returns the failure for a key that the run b already uses with a plan other than now.
-// has describes that run's state, as OpenKey does, and ways lists the remedies, as OpenWays does.
-func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
+// has describes that run's state.
+func PlanMismatch(now plan.Plan, b *runstate.Begun, has string) error {
 	then, err := plan.Decode(b.Plan)
 	if err != nil {
 		return outcome.Fail(outcome.NeedsIntervention, nil, err).Because(cause.Damaged)
@@ -47,11 +47,9 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 		return EditedError{b.Export()}
 	}
 
-	// ExportedWays suggests --overwrite for files, which does not suit every earlier export.
-	remedy := advice.Plain(ways)
+	remedy := advice.Plain("Restore the previous configuration, use --overwrite to replace exported files, or use a new key")
 	_, records := then.Records()
 	switch {
-	case ways != ExportedWays: // other remedies are used as they are
 	case !verdict.Replaceable():
 		remedy = advice.Textf("That export %s, so use a different key", verdict.Why)
 	case records && now.OnlyScopedTables():
@@ -69,13 +67,8 @@ func PlanMismatch(now plan.Plan, b *runstate.Begun, has, ways string) error {
 		b.Export(), has, strings.Join(diff, "; "), remedy).Because(cause.OtherSettings)
 }
 
-// These message fragments are the has and ways arguments of PlanMismatch.
-const (
-	OpenKey      = "is incomplete and uses this key"
-	OpenWays     = "Restore the previous configuration, or end that run first"
-	CommittedKey = "already committed this key"
-	ExportedWays = "Restore the previous configuration, use --overwrite to replace exported files, or use a new key"
-)
+// CommittedKey is the has argument of PlanMismatch for a run that has ended.
+const CommittedKey = "already committed this key"
 
 // SamePlan reports whether the run b has the plan p, whose digest is given, apart from tuning
 // options. An incremental run matches any incremental plan.

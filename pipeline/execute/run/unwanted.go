@@ -114,11 +114,16 @@ func (runner *Runner) FinishLink(ctx context.Context, ar *Active) outcome.Result
 	return r
 }
 
-// LeftWarning describes a run that a command has left because of some differences, and the ways to end it.
+// LeftWarning describes a run that a command has left because of some differences, or else that Ctrl-C
+// has stopped, and the ways to end it.
 func (runner *Runner) LeftWarning(s *runstate.State, differences []string) string {
 	id := s.Begun.Export()
-	return fmt.Sprintf("%s was left unfinished, because the job has changed since (%s). To publish it all the same, run `%s`; to discard it, run `%s`",
-		Describe(s.Begun), strings.Join(differences, ", "), runner.Command("resume %s", id), runner.Command("abandon %s", id))
+	why := "Ctrl-C stopped it"
+	if len(differences) > 0 {
+		why = "a later command differed from it (" + strings.Join(differences, ", ") + ")"
+	}
+	return fmt.Sprintf("%s was left unfinished, because %s. To publish it all the same, run `%s`; to discard it, run `%s`",
+		Describe(s.Begun), why, runner.Command("resume %s", id), runner.Command("abandon %s", id))
 }
 
 // Describe names a run with its key and destinations.

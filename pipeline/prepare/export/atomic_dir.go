@@ -29,7 +29,7 @@ func (exporter *Exporter) CheckSets(ctx context.Context, p plan.Plan, key string
 // Modes that commit repeatedly, such as --overwrite, are not checked here.
 func (exporter *Exporter) checkSets(ctx context.Context, req *request.Request) error {
 	for _, s := range req.Plan.Sinks {
-		if s.Layout != plan.LayoutDir || !policyOf(req).commits().once {
+		if s.Layout != plan.LayoutDir || !policyOf(req).commitsOnce() {
 			continue
 		}
 

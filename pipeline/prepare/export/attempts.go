@@ -24,7 +24,7 @@ func (c *command) finishInterrupted(ctx context.Context) ending {
 		return c.endingOf(nil, err)
 	}
 
-	result, err := c.setAsideVariants(ctx)
+	result, err := c.setAsideOtherJobs(ctx)
 	if result == nil && err == nil {
 		result, err = c.finishExisting(ctx, nil)
 	}

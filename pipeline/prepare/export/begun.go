@@ -14,9 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/savedrequest"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // outline returns the part of the run's first journal record that is known once its sinks are open.
@@ -40,8 +38,8 @@ func (o *opened) outline() *runstate.Begun {
 	return b
 }
 
-// announce returns the run's complete first journal record. If the destinations record the job's
-// commits, it also adds the run to the job's index, where later runs find it without its journal.
+// announce returns the run's complete first journal record. If the run has a key or a
+// position, it also adds the run to the job's index, where later runs find it without its journal.
 func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 	b, err := o.begun()
 	if err != nil {
@@ -56,25 +54,18 @@ func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 		}
 	}
 
-	// A run that needs a commit record but has no key stores that record under its own ID.
-	if b.MarkKey() == "" && needsSlots(p) {
-		b.Sequence = publish.ReservedKey + string(b.Run)
-	}
 	if p.CommitCheckpoints {
 		b.Chain = &runstate.Chain{Export: b.Run, Number: 1}
 	}
 
-	recorded := policyOf(o.req).commits().recorded
-	if recorded {
+	if !b.IsPlain() {
 		o.index.Announce(ctx, p, b, &h)
 	}
-
 	if len(o.members) > 0 {
 		h.Tables = o.Tables.Records()
 	}
-	if recorded || needsSlots(p) || h.Tables != nil {
-		p.History = &h
-	}
+	p.History = &h
+	p.Request = o.req.Settings
 
 	if mayNeedNewRun(p) {
 		p.Requested, err = savedrequest.Encode(o.Catalog, o.requested)
@@ -89,13 +80,6 @@ func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 
 	b.Base, err = baseFor(b, len(h.Tables), o.Previous)
 	return b, err
-}
-
-// needsSlots reports whether a run needs a commit record, and so a slot to store it in, even
-// without a key.
-func needsSlots(p plan.Plan) bool {
-	_, toTables := p.Records()
-	return toTables || p.CommitCheckpoints || slices.ContainsFunc(p.Sinks, plan.Sink.Numbered)
 }
 
 // begun builds the run's first journal record from what the phases have found, except for the
@@ -132,13 +116,10 @@ func (o *opened) begun() (_ *runstate.Begun, err error) {
 	return b, nil
 }
 
-// encodePlan returns a plan as a new run's journal stores it. What concerns only the current
-// command is left out.
+// encodePlan returns a plan as a new run's journal stores it.
 func encodePlan(p plan.Plan) (json.RawMessage, error) {
 	p.Revision = plan.LatestRevision
 	p.Regroup = slices.ContainsFunc(p.Sinks, func(s plan.Sink) bool { return len(s.PartitionBy) > 0 })
-	p.CatchUp, p.PastKey = false, false
-	p.IgnoredRuns = nil
 
 	text, err := json.Marshal(p)
 	if err != nil {
@@ -151,13 +132,6 @@ func encodePlan(p plan.Plan) (json.RawMessage, error) {
 // holdsLocks means that the source's snapshot holds locks there. The caller holds the job lock,
 // under which it has listed runs.
 func (o *opened) begin(b *runstate.Begun, holdsLocks bool, runs []runstore.Entry) (*run.Active, error) {
-	if o.overtakenBy != nil {
-		if i := slices.IndexFunc(runs, o.overtakenBy); i >= 0 {
-			return nil, outcome.Fail(outcome.Locked, nil, stage.Overtaken(b.Sinks[0].To, runs[i].Run)).
-				Because(cause.LostRace)
-		}
-	}
-
 	replaces := o.replacedRows()
 	ar, err := o.Runner.Start(*b, o.req.ExportDigest, runs)
 	if _, claimed := errors.AsType[*runstate.ClaimedError](err); claimed {

@@ -28,11 +28,7 @@ func (o *opened) prepareChecks(ctx context.Context) error {
 		return nil
 	}
 
-	var last *runstate.State
-	if o.req.Plan.Incremental != nil {
-		last = o.Previous
-	}
-	counts, err := o.PreviousCounts(ctx, o.req.Plan, names, last)
+	counts, err := o.PreviousCounts(ctx, o.req.Plan, names, o.Previous)
 	for _, t := range o.all() {
 		t.Plan.Checks.Previous = counts[t.Name]
 	}

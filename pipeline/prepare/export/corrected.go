@@ -61,17 +61,15 @@ func (c *command) retractCorrected(ctx context.Context, runs []runstore.Entry, r
 
 // asksFor reports whether the request asks for the same export as the incomplete run b.
 func (c *command) asksFor(b *runstate.Begun) bool {
-	req, mode := c.req, policyOf(c.req)
-	if mode.resumes(b) {
+	req := c.req
+	if policyOf(req).resumes(b) {
 		// Without a key, a pipe may carry other data than it did for that run.
-		return mode.commits().recorded || !req.Plan.Source.Capabilities().Piped
+		return !b.IsPlain() || !req.Plan.Source.Capabilities().Piped
 	}
 
-	// A correction changes the plan or fingerprint that identifies a keyless export, so such a run
-	// is recognized by the paths of its files.
+	// A correction changes the plan or the files of a plain export, but not their paths.
 	shared, _ := req.CompareFiles(b, request.ByPath)
-	bothKeyless := !mode.commits().recorded && b.Key == "" && b.Position == nil
-	return bothKeyless && b.Again == req.Again && len(shared) > 0
+	return req.IsPlain() && b.IsPlain() && b.Again == req.Again && len(shared) > 0
 }
 
 // isCorrected reports whether a new run can replace the suspended run s: it could export different

@@ -41,9 +41,6 @@ func (c *command) finishExisting(ctx context.Context, begin beginFunc) (*outcome
 		if _, claimed := errors.AsType[*runstate.ClaimedError](err); claimed && ctx.Err() == nil {
 			continue // another process began the run first, so look again
 		}
-		if err == nil {
-			next, err = c.withoutPreempted(ctx, next)
-		}
 		if err != nil {
 			return nil, err
 		}
@@ -53,7 +50,7 @@ func (c *command) finishExisting(ctx context.Context, begin beginFunc) (*outcome
 		case next.unwanted != nil:
 			r, err = c.setAside(ctx, next.unwanted, next.differences)
 		case next.other != nil:
-			r, err = c.finishOther(ctx, next.other)
+			err = c.finishOther(ctx, next.other)
 		case next.own != nil:
 			r, err = c.finishOwn(ctx, next.own)
 		case next.ended != nil:
@@ -109,13 +106,14 @@ func (c *command) acquire(ctx context.Context, begin beginFunc) (next acquisitio
 		if differences := c.differences(other.State()); len(differences) > 0 {
 			return acquisition{unwanted: other, differences: differences}, nil
 		}
+		if c.hasStagedRequest(ctx, other.State()) {
+			return acquisition{own: other}, nil
+		}
 		return acquisition{other: other}, nil
 	}
 
-	own, err := c.ownRun(runs)
+	own := c.ownRun(runs)
 	switch {
-	case err != nil:
-		return acquisition{}, err
 	case own != nil && own.Open():
 		return c.lockOwn(*own)
 	case own != nil:
@@ -128,10 +126,29 @@ func (c *command) acquire(ctx context.Context, begin beginFunc) (next acquisitio
 	return next, err
 }
 
+// hasStagedRequest reports whether an interrupted plain run of the same request has staged rows that a new
+// run would add again: all rows of a database or pipe, or the start of files that have grown since. Such
+// runs may run side by side while they are alive, so none has the request's place before it is locked.
+func (c *command) hasStagedRequest(ctx context.Context, s *runstate.State) bool {
+	req := c.req
+	if !req.IsPlain() || req.Plan.Overwrite || s.Decision == runstate.Abort || !req.SameDates(s.Begun) {
+		return false
+	}
+	if !req.Plan.Source.Traits().Fingerprinted {
+		return s.Tiled() == nil
+	}
+
+	samePath, _ := req.CompareFiles(s.Begun, request.ByPath)
+	return len(samePath) > 0 && c.sourceIntact(ctx, s)
+}
+
 // runsFor returns the job's working set (its incomplete and latest runs) together with the ended
 // runs that could satisfy a request, oldest first.
 func (exporter *Exporter) runsFor(req *request.Request) ([]runstore.Entry, error) {
-	return exporter.Store.WorkingSet(req.Plan.Name, policyOf(req).commits().indexed...)
+	if wantsKeyOnce(req) {
+		return exporter.Store.WorkingSet(req.Plan.Name, runstore.ExportName(req.Key, ""))
+	}
+	return exporter.Store.WorkingSet(req.Plan.Name)
 }
 
 // lockOther locks and returns r if it is an interrupted run of another export, and this command has
@@ -168,11 +185,11 @@ func (c *command) lockOther(r runstore.Entry) *run.Active {
 // warnOfWorkflow warns of an unwanted run that a cluster is still working on. Stopping its command has
 // only stopped the waiting for it.
 func (c *command) warnOfWorkflow(s *runstate.State) {
-	if s.Workflow() == nil || s.Decision != runstate.Undecided {
+	if s.Workflow() == nil || s.Decision != runstate.Undecided || s.Begun.Key != c.req.Key {
 		return
 	}
 	differences := c.differences(s)
-	warning := message.Warnf("earlier_run", "%s is still running on Temporal, although the job has changed since (%s). Unless it is wanted, stop it with `%s`",
+	warning := message.Warnf("earlier_run", "%s is still running on Temporal, and differs from this command (%s). Unless it is wanted, stop it with `%s`",
 		run.Describe(s.Begun), strings.Join(differences, ", "), c.Command("abandon %s", s.Begun.Export()))
 	if len(differences) > 0 && !slices.ContainsFunc(c.warnings, warning.Repeats) {
 		c.warnings = append(c.warnings, warning)
@@ -197,9 +214,8 @@ func (c *command) lockOwn(r runstore.Entry) (acquisition, error) {
 	}
 
 	// Tell a cluster's coordinator, if there is one, that this run carries out its export. That does
-	// not hold for a run that will be refused, aborted or followed by a new one.
-	isRequested := policyOf(c.req).commits().once && c.req.SamePlan(s.Begun)
-	if isRequested && s.Decision != runstate.Abort && whyAbort(c.req, s) == "" {
+	// not hold for a run that will be aborted or followed by a new one.
+	if policyOf(c.req).commitsOnce() && s.Decision != runstate.Abort && whyAbort(c.req, s) == "" {
 		if err := c.Runner.BindRun(r.Run, nil); err != nil {
 			return acquisition{}, errors.Join(err, l.Release())
 		}
@@ -209,39 +225,26 @@ func (c *command) lockOwn(r runstore.Entry) (acquisition, error) {
 }
 
 // ownRun returns the run that stands for the request: the first incomplete run that the request
-// resumes, or else the latest ended run that has committed the requested export, or nil. It skips
-// the runs in c.tried. runs must be sorted oldest first.
-func (c *command) ownRun(runs []runstore.Entry) (*runstore.Entry, error) {
-	mode := policyOf(c.req)
-	var ended *runstore.Entry
+// resumes, or else the latest ended run that has committed its key, or nil. It skips the runs in
+// c.tried. runs must be sorted oldest first.
+func (c *command) ownRun(runs []runstore.Entry) (ended *runstore.Entry) {
 	for _, r := range runs {
-		// Without commit records at the destinations, only the state can tell whether the export was
-		// made. An unreadable journal that may be that export's must then stop the request.
-		if r.Err != nil {
-			mayBeOwn := r.Begun() == nil || mode.is(r.Begun())
-			if ended == nil && !mode.commits().recorded && mayBeOwn {
-				return nil, c.Store.Unreadable(r)
-			}
+		if _, tried := c.tried[r.Run]; tried || r.Err != nil {
 			continue
 		}
-		if _, tried := c.tried[r.Run]; tried {
-			continue
-		}
-
 		if r.Open() {
-			if mode.resumes(r.Begun()) {
-				return &r, nil
+			if policyOf(c.req).resumes(r.Begun()) {
+				return &r
 			}
 			continue
 		}
 
 		s := r.View.State
-		isRequested := mode.commits().once && mode.is(r.Begun())
-		if isRequested && s.Ended.Outcome != runstate.Aborted && !s.Undone() {
+		if wantsKeyOnce(c.req) && isRequested(c.req, s.Begun) && s.Ended.Outcome != runstate.Aborted && !s.Undone() {
 			ended = &r
 		}
 	}
-	return ended, nil
+	return ended
 }
 
 // confirm checks the request's ended run against the destinations, and returns its result. It
@@ -249,19 +252,16 @@ func (c *command) ownRun(runs []runstore.Entry) (*runstore.Entry, error) {
 func (c *command) confirm(ctx context.Context, ended runstore.Entry) (*outcome.Result, error) {
 	r := &outcome.Result{Already: true}
 	r.Fill(ended.View.State)
-	if counts, err := policyOf(c.req).confirm(ctx, c, r); !counts || err != nil {
+	if counts, err := c.confirmKey(ctx, r); !counts || err != nil {
 		c.tried[ended.Run] = nil
 		return nil, err
 	}
 	return r, nil
 }
 
-// finishOther finishes an interrupted run of another export under that run's own plan. It usually
-// returns nil, nil, because the failure of another export does not block the request.
-//
-// It returns a result if the run turns out to have exported the requested rows with the same plan,
-// and an error if starting the requested export could now duplicate the run's rows.
-func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Result, error) {
+// finishOther finishes an interrupted run of another export under that run's own plan. Its failure does
+// not block the request, unless that could now deliver the run's rows twice.
+func (c *command) finishOther(ctx context.Context, ar *run.Active) error {
 	req := c.req
 	c.tried[ar.ID()] = nil
 	c.Log.Debug("resuming an interrupted run", "run", ar.ID(), "handles", len(ar.State().Outstanding()))
@@ -285,27 +285,16 @@ func (c *command) finishOther(ctx context.Context, ar *run.Active) (*outcome.Res
 		// would invite a retry of the command, which without a key exports the rows again.
 		message.Warnf("aborted", "aborted an interrupted run, because its source cannot be resumed").
 			Log(c.Log, "run", r.Run, "key", r.Key)
-		return nil, nil
+		return nil
 	}
 
-	repeats := c.wouldRepeat(ctx, r)
-	if repeats && req.SamePlan(r.State().Begun) {
-		return &r, nil
-	}
 	c.reportOther(r, why)
-
 	if isEarlierCopyInDoubt(req, r) {
-		return nil, outcome.Failf(outcome.NeedsIntervention, nil,
+		return outcome.Failf(outcome.NeedsIntervention, nil,
 			"--again was not started, because the receiver may have the files of run %s; decide about that run first", r.Run).
 			Because(cause.EarlierInDoubt)
 	}
-	if repeats {
-		return nil, outcome.Failf(outcome.Usage, nil,
-			"interrupted run %s exported the same source files to the same destination with a different job configuration; "+
-				"no new export was started, because it would duplicate their rows. To export them anyway, use --again %d",
-			r.Run, req.Again+1).Because(cause.OtherSettings)
-	}
-	return nil, nil
+	return nil
 }
 
 // reportOther reports how the run of another export has ended, either in the command's results
@@ -317,6 +306,8 @@ func (c *command) reportOther(r outcome.Result, why string) {
 	switch {
 	case errors.Is(r.Err(), source.ErrChanged):
 		c.leaveToStatus(r, "its source has changed")
+	case errors.Is(r.Err(), run.ErrStale):
+		c.leaveToStatus(r, run.ErrStale.Error())
 	case errors.Is(r.Err(), run.ErrDeleted):
 		c.leaveToStatus(r, run.ErrDeleted.Error())
 	case r.Code == outcome.BadData && r.Outcome == runstate.Aborted && c.req.Compare(r.State().Begun).Plan.Source.ByRanges:
@@ -355,34 +346,6 @@ func (c *command) leaveToStatus(r outcome.Result, why string) {
 		Log(c.Log, "run", r.Run, "key", r.Key, "error", r.Err(), "next", r.Next)
 }
 
-// wouldRepeat reports whether a keyless request would export rows that the run of r, which was
-// just resumed, has committed to one of the same destinations.
-func (c *command) wouldRepeat(ctx context.Context, r outcome.Result) bool {
-	req := c.req
-	committedRows := r.State() != nil && r.State().Decision == runstate.Commit && r.Rows != 0
-	if policyOf(req).commits().recorded || !committedRows {
-		return false
-	}
-
-	b := r.State().Begun
-	sharesSink := slices.ContainsFunc(req.Plan.Of(b.Export()).Sinks, func(s plan.Sink) bool { return slices.Contains(r.Sinks, s.To) })
-	if b.Key != "" || b.Again != req.Again || !sharesSink {
-		return false
-	}
-
-	// The content of a database or pipe cannot be compared, so the plan has to decide.
-	if !req.Plan.Source.Traits().Fingerprinted {
-		return req.SamePlan(b)
-	}
-
-	// Rows would be repeated if a file is unchanged, or has changed but still has what the run read.
-	if unchanged, _ := req.CompareFiles(b, request.ByContent); len(unchanged) > 0 {
-		return true
-	}
-	sameName, _ := req.CompareFiles(b, request.ByPath)
-	return len(sameName) > 0 && c.sourceIntact(ctx, r.State())
-}
-
 // sourceIntact reports whether everything that a run read is still in its source. It returns false
 // if that cannot be checked.
 func (exporter *Exporter) sourceIntact(ctx context.Context, s *runstate.State) bool {
@@ -408,24 +371,9 @@ func (c *command) finishOwn(ctx context.Context, ar *run.Active) (*outcome.Resul
 		return nil, nil
 	}
 
-	// If the policy refuses to take the run over, suggest the command that ends the run.
-	opts, err := policyOf(req).takeOver(s)
-	if outcome.CodeOf(err) == outcome.Usage {
-		verb := "abandon"
-		if s.Decision == runstate.Commit {
-			verb = "resume"
-		}
-		err = outcome.Fail(outcome.Usage, c.Command("%s %s", verb, b.Export()), err).
-			Because(cause.OtherSettings)
-	}
-	if err != nil {
-		return nil, errors.Join(err, ar.Close())
-	}
-
 	// Use the job's current connection options, which may have changed since the run began.
-	if req.SamePlan(b) {
-		ar.Plan = ar.Plan.WithConnections(req.Plan.Of(b.Export()))
-	}
+	opts := policyOf(req).takeOver(s)
+	ar.Plan = ar.Plan.WithConnections(req.Plan.Of(b.Export()))
 
 	wasAborting := s.Decision == runstate.Abort
 	r := c.Runner.Finish(ctx, ar, opts)
@@ -467,7 +415,7 @@ func (c *command) needsReplacement(r outcome.Result, resumed, wasAborting bool) 
 	// A new run reads the source as it is now. Copying or postponing a failed table (replanning)
 	// also needs a run that this command has prepared.
 	cannotResume := errors.Is(r.Err(), outcome.ErrPartialRead) || errors.Is(r.Err(), source.ErrChanged) || errors.Is(r.Err(), run.ErrDeleted)
-	return cannotResume || c.req.MayReplan(r.Err())
+	return cannotResume || errors.Is(r.Err(), run.ErrStale) || c.req.MayReplan(r.Err())
 }
 
 // logReplacement reports that an interrupted run was aborted because of a change to its source or
@@ -475,7 +423,7 @@ func (c *command) needsReplacement(r outcome.Result, resumed, wasAborting bool) 
 // be another delivery.
 func (c *command) logReplacement(r outcome.Result) {
 	switch err := r.Err(); {
-	case errors.Is(err, run.ErrFilesGone) || errors.Is(err, run.ErrDeleted):
+	case errors.Is(err, run.ErrFilesGone) || errors.Is(err, run.ErrDeleted) || errors.Is(err, run.ErrStale):
 		message.Warnf("starting_over", "starting the export again").Log(c.Log, "reason", r.State().Why, "run", r.Run)
 	case !errors.Is(err, source.ErrChanged):
 	case c.req.SelectsFiles():

@@ -17,15 +17,18 @@ import (
 )
 
 // incremental is the policy that exports what follows the last commit's position.
-type incremental struct{ keyless }
+type incremental struct{ common }
 
-func (incremental) commits() commits { return commits{recorded: true} }
+func (incremental) commitsOnce() bool { return false }
+
+// compare has nothing to report, because only the request's own run satisfies it.
+func (incremental) compare(context.Context, *Exporter, *outcome.Result) {}
 
 // resumes accepts an incomplete incremental run that reads the same source for this or a related
 // job.
 func (req incremental) resumes(b *runstate.Begun) bool {
 	similar := req.Compare(b)
-	return similar.SameSource && b.Again == req.Again && similar.Related()
+	return similar.SameSource && b.Again == req.Again && (similar.SameJob || similar.SameFilter)
 }
 
 // satisfiedBy accepts only the run that this request has begun, since new data may have arrived
@@ -86,11 +89,11 @@ type amendment struct{ incremental }
 
 // takeOver abandons an interrupted run, which would continue from the old position, unless that run
 // has already decided to commit or is the amendment's own.
-func (req amendment) takeOver(s *runstate.State) (run.ResumeOptions, error) {
+func (req amendment) takeOver(s *runstate.State) run.ResumeOptions {
 	if s.Decision == runstate.Commit || s.Begun.Run == req.Run {
-		return run.OptionsFor(req.Plan), nil
+		return run.OptionsFor(req.Plan)
 	}
-	return run.ResumeOptions{Abandon: true, Why: "the position was changed"}, nil
+	return run.ResumeOptions{Abandon: true, Why: "the position was changed"}
 }
 
 // satisfiedBy accepts only the amendment's own run.

@@ -9,7 +9,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
@@ -21,34 +20,14 @@ import (
 
 // keyed is the policy of an export with an idempotency key, which commits once at its destinations.
 // They keep a commit record (mark) for the key, which takes precedence over the local state.
-type keyed struct{ *request.Request }
+type keyed struct{ common }
 
-func (req keyed) commits() commits {
-	return commits{recorded: true, once: true, indexed: []string{runstore.ExportName(req.Key, "")}}
-}
-
-// is reports whether a run has the request's key and --again number.
-func (req keyed) is(b *runstate.Begun) bool { return b.Key == req.Key && b.Again == req.Again }
+func (keyed) commitsOnce() bool { return true }
 
 // resumes accepts an incomplete run of the same key, unless it has only other destinations. A key
 // belongs to its destinations, so the same key elsewhere is another export.
-func (req keyed) resumes(b *runstate.Begun) bool { return req.is(b) && req.SharesSink(req.Located(b)) }
-
-// takeOver resumes an interrupted run of the key, which must have the same database and plan. If
-// the source has moved and the export has committed nothing, the run is abandoned instead.
-func (req keyed) takeOver(s *runstate.State) (run.ResumeOptions, error) {
-	b := s.Begun
-	if err := checkDatabase(req.Request, b); err != nil {
-		return run.ResumeOptions{}, err
-	}
-
-	opts, err := takeOverSamePlan(req.Request, s)
-	moved := req.Compare(b).Plan.Source.Path != req.Plan.Of(b.Export()).Source.Path
-	uncommitted := s.Decision == runstate.Undecided && !b.Continues()
-	if err == nil && uncommitted && moved {
-		opts = run.ResumeOptions{Abandon: true, Why: "its source has moved"}
-	}
-	return opts, err
+func (req keyed) resumes(b *runstate.Begun) bool {
+	return isRequested(req.Request, b) && req.SharesSink(req.Located(b))
 }
 
 // satisfiedBy rejects a run that another host has finished and then overwritten, so that the
@@ -81,7 +60,7 @@ func (req keyed) reserve(ctx context.Context, o *opened, _ position.Tracker) (*p
 		return tail.Mark, cmp.Or(outcome.KeyFailure(err), err)
 	}
 
-	if err := o.checkKeyAfterKeyless(ctx, req.Request); err != nil {
+	if err := o.checkNewKey(ctx, o.placement, ledger); err != nil {
 		return nil, err
 	}
 
@@ -90,11 +69,12 @@ func (req keyed) reserve(ctx context.Context, o *opened, _ position.Tracker) (*p
 	return nil, cmp.Or(err, refuseKey(req.Request, losses))
 }
 
-// confirm reports whether the key, for which the state has the ended run r, still counts as
+// confirmKey reports whether the key, for which the state has the ended run r, still counts as
 // exported. If the destinations have a commit record, that record's result replaces r. Only if they
 // have none can the state's run count.
-func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error) {
-	ledger, mark, err := c.lookUpKey(ctx, req.Request, c.readOnly)
+func (c *command) confirmKey(ctx context.Context, r *outcome.Result) (bool, error) {
+	req := c.req
+	ledger, mark, err := c.lookUpKey(ctx, req, c.readOnly)
 	defer ledger.Release()
 	switch {
 	case err != nil && outcome.KeyFailure(err) == nil:
@@ -108,13 +88,13 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 
 	// There is no commit record, so compare the request with the state's run.
 	s := r.State()
-	here := c.locate(ctx, req.Request, s.Begun, ledger)
+	here := c.locate(ctx, req, s.Begun, ledger)
 	if !req.SamePlan(s.Begun) {
 		if !req.SharesSink(here.Begun) {
 			return false, nil // a key belongs to its destinations
 		}
-		mismatch := run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey, run.ExportedWays)
-		return false, planMismatch(req.Request, s.Begun, mismatch)
+		mismatch := run.PlanMismatch(req.Plan, here.Begun, run.CommittedKey)
+		return false, planMismatch(req, s.Begun, mismatch)
 	}
 
 	// What the destinations still have decides whether the key is exported again.
@@ -125,7 +105,7 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 	action, loss := losses.Decide(history.Keyed)
 	switch {
 	case action == history.Refuse:
-		return false, lostKeyError(req.Request, loss)
+		return false, lostKeyError(req, loss)
 	case action == history.Reload:
 		if !c.readOnly && !c.reloading {
 			c.reloading = true // the state may have several runs of the key
@@ -134,7 +114,7 @@ func (req keyed) confirm(ctx context.Context, c *command, r *outcome.Result) (bo
 		}
 		return false, nil
 	case !s.Final():
-		return false, outcome.Failf(outcome.NeedsIntervention, overwriteCommand(req.Request),
+		return false, outcome.Failf(outcome.NeedsIntervention, overwriteCommand(req),
 			"key %q was exported in part, and its commit records are gone. Export it again",
 			req.Key).Because(cause.Partial)
 	case r.Outcome == runstate.Partial:

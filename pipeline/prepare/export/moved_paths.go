@@ -90,6 +90,13 @@ func (exporter *Exporter) checkMoves(ctx context.Context, p plan.Plan, key strin
 	command := exporter.carryOverCommand(moves[0].Former, key)
 	problem := fmt.Sprintf("this job has commit records for %s, but its path is now %s", moves[0].Former.To, p.Sinks[moves[0].Sink].To)
 	effect := "its earlier keys are exported again"
+
+	// Without part numbers, a new path matters only to a key that the former one has.
+	if p.Incremental == nil && !slices.ContainsFunc(p.Sinks, plan.Sink.Numbered) {
+		if committed, _ := exporter.hasKey(ctx, paths.Before(p, moves).ForKey(key), key, again); !committed {
+			return nil
+		}
+	}
 	if p.Incremental != nil {
 		// A move matters only if the former paths have a position and the current ones have none.
 		ours, theirs, err := exporter.lastCommits(ctx, p, moves, again)

@@ -132,8 +132,7 @@ func (o *opened) openSinks() (open []*features.Sink) {
 // returns their results, except for a run that is the requested export.
 func (o *opened) reconcile(ctx context.Context) ([]outcome.Result, error) {
 	results, err := o.Runner.Reconcile(ctx, o.outline(), o.openSinks())
-	isRequested := func(r outcome.Result) bool { return policyOf(o.req).is(r.State().Begun) }
-	return slices.DeleteFunc(results, isRequested), err
+	return slices.DeleteFunc(results, func(r outcome.Result) bool { return isRequested(o.req, r.State().Begun) }), err
 }
 
 // check makes sure that the run can read its source and commit at its open sinks. It also readies

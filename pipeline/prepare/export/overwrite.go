@@ -6,12 +6,9 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/base/ownership"
-	"github.com/clinkctl/clinkctl/pipeline/base/savedrequest"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -28,19 +25,17 @@ import (
 // takes the next. Each --again copy of the key has a sequence of its own.
 type overwrite struct{ keyed }
 
-func (overwrite) commits() commits { return commits{recorded: true} }
+func (overwrite) commitsOnce() bool { return false }
 
 // takeOver abandons an unfinished export that the request would replace anyway.
-func (req overwrite) takeOver(s *runstate.State) (run.ResumeOptions, error) {
+func (req overwrite) takeOver(s *runstate.State) run.ResumeOptions {
 	switch {
 	case s.Decision != runstate.Undecided && s.Final():
-		return run.OptionsFor(req.Plan), nil
-	case !run.Ownership(req.Plan, s.Begun).Replaceable():
-		return run.ResumeOptions{}, nil // another job's run is finished, never abandoned
+		return run.OptionsFor(req.Plan)
 	case !req.satisfiedBy(s):
-		return run.ResumeOptions{Abandon: true, Why: "replaced by --overwrite"}, nil
+		return run.ResumeOptions{Abandon: true, Why: "replaced by --overwrite"}
 	}
-	return resumeOrAbort(req.Request, s), nil
+	return req.common.takeOver(s)
 }
 
 // satisfiedBy accepts the request's own run. It also accepts an interrupted overwrite with the same
@@ -51,14 +46,11 @@ func (req overwrite) satisfiedBy(s *runstate.State) bool {
 		return true
 	}
 
-	// A database has no fingerprint, so the plan alone identifies an overwrite in key ranges.
+	// A database has no fingerprint, so the request alone identifies an overwrite in key ranges.
+	then := req.Compare(b).Plan
+	sameData := then.Source.ByRanges || req.Found != nil && b.Fingerprint == req.Found.Digest && len(b.Supersedes) > 0
 	replaced := s.Ended != nil && s.Ended.Superseded
-	if then, _ := savedrequest.Decode(req.Compare(b).Plan); then.Source.ByRanges {
-		return then.Overwrite && req.SamePlan(b) && req.Plan.TypesApplyTo(b) && !replaced
-	}
-
-	sameData := req.Found != nil && b.Fingerprint == req.Found.Digest && b.PlanDigest == req.Digest && req.Plan.TypesApplyTo(b)
-	return len(b.Supersedes) > 0 && sameData && !replaced
+	return sameData && !replaced && len(req.ChangedSettings(b)) == 0
 }
 
 // place finds the runs to replace and the new run's slot. It also permits the run to replace single
@@ -78,15 +70,22 @@ func (req overwrite) place(ctx context.Context, pl *placer, _ position.Tracker) 
 	return nil, err
 }
 
-// reserve checks that the earlier output can be deleted or swapped safely.
+// reserve makes the checks of a new key, unless the run replaces an export of it.
 func (req overwrite) reserve(ctx context.Context, o *opened, _ position.Tracker) (*publish.Mark, error) {
-	if err := o.checkKeyAfterKeyless(ctx, req.Request); err != nil {
-		return nil, err
+	if len(o.overwritten) == 0 {
+		if err := o.checkNewKey(ctx, o.placement, o.ledgerOf(o.root)); err != nil {
+			return nil, err
+		}
 	}
+	return nil, o.checkReplaceable(ctx)
+}
+
+// checkReplaceable checks that the earlier output can be deleted or swapped safely.
+func (o *opened) checkReplaceable(ctx context.Context) error {
 	if err := o.checkLinks(ctx); err != nil {
-		return nil, err
+		return err
 	}
-	return nil, o.checkSwaps(ctx)
+	return o.checkSwaps(ctx)
 }
 
 // planOverwrite lists the runs that the new one replaces: every export of the key, including
@@ -141,7 +140,8 @@ func (pl *placer) planOverwrite(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if verdict := run.Ownership(req.Plan, here.Begun); !pl.mayOverwrite(ctx, here.Begun, verdict) {
+		// If clinkctl has already deleted the output, its owner does not matter.
+		if verdict := run.Ownership(req.Plan, here.Begun); !verdict.Replaceable() && !pl.Forgotten(ctx, here.Begun) {
 			if foreign == nil {
 				whyForeign = verdict.Why
 			}
@@ -194,24 +194,6 @@ func (pl *placer) planOverwrite(ctx context.Context) error {
 	}
 	pl.Follows = cmp.Or(pl.Follows, taken.Run) // the new run inherits that run's claims on the key
 	return nil
-}
-
-// mayOverwrite reports whether the job may replace the export b, given the verdict on who owns it.
-// It warns in doubtful cases.
-func (pl *placer) mayOverwrite(ctx context.Context, b *runstate.Begun, verdict ownership.Verdict) bool {
-	switch {
-	case verdict.Relation == ownership.Own:
-		if verdict.OtherFilter {
-			message.Warnf("other_settings", "--overwrite replaces an export that has a different filter").Log(pl.Log, "run", b.Export())
-		}
-	case pl.Forgotten(ctx, b):
-		// clinkctl has already deleted the output, so its owner does not matter.
-	case !verdict.Replaceable():
-		return false
-	default:
-		message.Warnf("other_settings", "--overwrite replaces an export that %s", verdict.Why).Log(pl.Log, "run", b.Export())
-	}
-	return true
 }
 
 // foreignExport returns the failure for exports of a key that the job does not own. why describes

@@ -8,7 +8,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
@@ -24,7 +23,6 @@ type placement struct {
 
 	overwritten   []map[string]*runstate.State // each run that the new one replaces, by table name
 	replacedFiles []*publish.Manifest          // of the runs that it replaces without having their commit records
-	overtakenBy   func(runstore.Entry) bool    // optional; reports a run that has made the draft obsolete
 	copyWarned    bool                         // a warning has said that a destination is a copy
 
 	finished []outcome.Result // the results of earlier runs that had to be finished first

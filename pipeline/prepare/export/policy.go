@@ -16,23 +16,21 @@ import (
 type policy interface {
 	matcher
 	planner
-	reviewer
+
+	// compare reports in r what the source has that an earlier run, which satisfies the request, did not export.
+	compare(ctx context.Context, exporter *Exporter, r *outcome.Result)
 }
 
 // matcher compares the request with existing runs. It does no I/O.
 type matcher interface {
-	// commits describes how the mode's commits are recorded and counted.
-	commits() commits
+	// commitsOnce reports whether an existing commit can satisfy the request. Otherwise each request adds one.
+	commitsOnce() bool
 
-	// is reports whether a run is the requested export.
-	is(b *runstate.Begun) bool
-
-	// resumes reports whether the request takes over an incomplete run instead of starting beside it.
+	// resumes reports whether an incomplete run has the request's place, so that none can start beside it.
 	resumes(b *runstate.Begun) bool
 
-	// takeOver says whether to finish or abandon a run that resumes has accepted. It fails if the
-	// request conflicts with that run.
-	takeOver(s *runstate.State) (run.ResumeOptions, error)
+	// takeOver says whether to finish or abandon such a run.
+	takeOver(s *runstate.State) run.ResumeOptions
 
 	// satisfiedBy reports whether the request needs no further run once the run s has committed. s
 	// is the request's own run, or a rival that has come first.
@@ -50,59 +48,43 @@ type planner interface {
 	reserve(ctx context.Context, o *opened, tracker position.Tracker) (*publish.Mark, error)
 }
 
-// reviewer examines an earlier run that satisfies the request.
-type reviewer interface {
-	// confirm checks an ended run from the state against the destinations. It reports whether the
-	// run still counts, and adds warnings to r.
-	confirm(ctx context.Context, c *command, r *outcome.Result) (bool, error)
-
-	// compare reports in r what the source has that the run did not export.
-	compare(ctx context.Context, exporter *Exporter, r *outcome.Result)
-}
-
-// commits describes the commits of an export mode.
-type commits struct {
-	recorded bool     // the destinations have commit records; otherwise only the state knows
-	once     bool     // an existing commit satisfies the request; otherwise each request adds one
-	indexed  []string // the run index's names for the ended runs that may satisfy the request
-}
-
 // policyOf selects a request's export mode. plan.CheckModes has rejected the other combinations.
 func policyOf(req *request.Request) policy {
+	base := common{req}
 	switch {
 	case req.Plan.OverwritesPosition():
-		return incrementalOverwrite{incremental{keyless{req}}}
-	case req.Plan.Overwrite && req.Key == "":
-		return keylessOverwrite{overwrite{keyed{req}}}
-	case req.Plan.Overwrite:
-		return overwrite{keyed{req}}
+		return incrementalOverwrite{incremental{base}}
 	case req.Plan.Amendment != nil:
-		return amendment{incremental{keyless{req}}}
+		return amendment{incremental{base}}
 	case req.Plan.Incremental != nil:
-		return incremental{keyless{req}}
-	case req.Key != "":
-		return keyed{req}
+		return incremental{base}
+	case req.Key == "":
+		return plain{base}
+	case req.Plan.Overwrite:
+		return overwrite{keyed{base}}
 	}
-	return keyless{req}
+	return keyed{base}
 }
 
-// takeOverSamePlan implements takeOver for the modes in which a retry must have the same plan as
-// the interrupted run.
-func takeOverSamePlan(req *request.Request, s *runstate.State) (run.ResumeOptions, error) {
-	if !req.SamePlan(s.Begun) {
-		return run.ResumeOptions{}, run.PlanMismatch(req.Plan, req.Located(s.Begun), run.OpenKey, run.OpenWays)
-	}
-	return resumeOrAbort(req, s), nil
-}
+// common has the methods that most policies share.
+type common struct{ *request.Request }
 
-// resumeOrAbort returns the options that finish the request's own run, or that abandon it if
-// whyAbort has a reason. on_pending: abort spares a run that has made no attempt yet, such as the
-// one that this command has just begun.
-func resumeOrAbort(req *request.Request, s *runstate.State) run.ResumeOptions {
-	why := whyAbort(req, s)
+// takeOver finishes the request's own run, or abandons it if whyAbort has a reason. on_pending: abort
+// spares a run that has made no attempt yet, such as the one that this command has just begun.
+func (req common) takeOver(s *runstate.State) run.ResumeOptions {
+	why := whyAbort(req.Request, s)
 	abortsStarted := why != "" && len(s.Attempts) > 0
 	if why == whyOtherKeys || why == whySnapshot || abortsStarted {
 		return run.ResumeOptions{Abandon: true, Why: why}
 	}
 	return run.OptionsFor(req.Plan)
+}
+
+// wantsKeyOnce reports whether a commit of the request's key satisfies it.
+func wantsKeyOnce(req *request.Request) bool { return req.Key != "" && !req.Plan.Overwrite }
+
+// isRequested reports whether a run has the request's key or, without one, its files.
+func isRequested(req *request.Request, b *runstate.Begun) bool {
+	sameFiles := req.Found != nil && b.Fingerprint == req.Found.Digest
+	return b.Key == req.Key && b.Again == req.Again && (b.Key != "" || sameFiles)
 }

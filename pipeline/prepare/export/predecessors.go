@@ -148,10 +148,10 @@ func canPublish(ctx context.Context, ledger *history.Ledger, s *runstate.State) 
 	return true
 }
 
-// lastKeylessLoad asks the destination database for the latest commit of a job of many tables that
-// has no key, and so no index. It returns nil for other jobs. That commit's table records guard
-// against deleting rows, so finding them must not depend on the state.
-func (d draft) lastKeylessLoad(ctx context.Context, req *request.Request) (*runstate.State, error) {
+// lastPlainLoad asks the destination database for the latest plain commit of a job of many tables. It
+// returns nil for other jobs. That commit's table records guard against deleting rows, so finding them
+// must not depend on the state.
+func (d draft) lastPlainLoad(ctx context.Context, req *request.Request) (*runstate.State, error) {
 	p := req.Expanded()
 	if _, toTables := p.Records(); !toTables || !p.ManyTables() || req.Key != "" {
 		return nil, nil
@@ -162,19 +162,9 @@ func (d draft) lastKeylessLoad(ctx context.Context, req *request.Request) (*runs
 	if err != nil {
 		return nil, nil // opening the sinks reports it, after the problems of the tables
 	}
-	isOwn := func(b *runstate.Begun) bool {
+
+	return ledger.LastPlain(ctx, p, func(b *runstate.Begun) bool {
 		similar := req.Compare(b)
 		return similar.SameJob || similar.OtherUser
-	}
-	last, err := ledger.LastKeyless(ctx, isOwn)
-	if err != nil || !p.FailExisting {
-		return last, err
-	}
-
-	// A guarded run has its commit record in a sequence that it shares with others.
-	mark, err := ledger.LastGuarded(ctx, p)
-	if mark != nil && isOwn(mark.State().Begun) && (last == nil || mark.Run > last.Begun.Run) {
-		return mark.State(), nil
-	}
-	return last, err
+	})
 }

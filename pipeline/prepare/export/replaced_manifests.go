@@ -16,11 +16,11 @@ import (
 )
 
 // removeReplacedManifests deletes the earlier manifests of the single files that a run without a key has
-// replaced, if the job has on_existing: fail. An old manifest is what allows a file to be replaced, so
+// replaced. An old manifest is what allows a file to be replaced, so
 // this happens only after the run has ended. What a crash leaves is deleted by the next run.
 func (c *command) removeReplacedManifests(ctx context.Context, r *outcome.Result) {
 	p := c.req.Plan
-	if !p.FailExisting || c.req.Key != "" || r.Outcome != runstate.Done || r.Already {
+	if c.req.Key != "" || r.Outcome != runstate.Done || r.Already {
 		return
 	}
 
@@ -57,12 +57,9 @@ func (c *command) removeManifestsAt(ctx context.Context, s plan.Sink, state *run
 			continue
 		}
 
-		// A run that also wrote to other destinations is still known there. The note tells that
-		// its manifest was not lost.
-		if len(b.OwnSinks()) > 1 {
-			if err := sinks.PutNote(ctx, sink, stage.ForgottenNote(old.Run), struct{}{}); err != nil {
-				return err
-			}
+		// The run still has its commit record. The note tells that its manifest was not lost.
+		if err := sinks.PutNote(ctx, sink, stage.ForgottenNote(old.Run), struct{}{}); err != nil {
+			return err
 		}
 		if err := sink.Remover.Remove(ctx, runstate.ManifestName(old.Run)); err != nil {
 			return err
@@ -74,7 +71,7 @@ func (c *command) removeManifestsAt(ctx context.Context, s plan.Sink, state *run
 // isObsolete reports whether the run of manifest now has replaced every file that the manifest old lists.
 // One without files, which an empty source leaves, must be of the same job.
 func isObsolete(old, now *publish.Manifest) bool {
-	if old.Run >= now.Run || !isKeyless(old) || old.Rejects || now.SingleFile() == "" {
+	if old.Run >= now.Run || !old.IsPlain() || old.Rejects || now.SingleFile() == "" {
 		return false
 	}
 	if slices.ContainsFunc(history.TablesOf(old), func(t publish.ManifestTable) bool { return path.Clean(t.To) != "." }) {

@@ -62,7 +62,7 @@ func (d draft) listTables(ctx context.Context, at placement) error {
 	last := d.lastCommit(at)
 	if last == nil {
 		var err error
-		last, err = d.lastKeylessLoad(ctx, at.req)
+		last, err = d.lastPlainLoad(ctx, at.req)
 		if err != nil {
 			return err
 		}

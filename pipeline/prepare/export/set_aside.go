@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/records/attempts"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -25,15 +26,15 @@ type unwanted struct {
 	situation
 }
 
-// setAsideVariants deals with the runs that stoppedVariants returns.
-func (c *command) setAsideVariants(ctx context.Context) (*outcome.Result, error) {
-	for _, r := range c.stoppedVariants() {
+// setAsideOtherJobs deals with the runs that otherJobsRuns returns.
+func (c *command) setAsideOtherJobs(ctx context.Context) (*outcome.Result, error) {
+	for _, r := range c.otherJobsRuns() {
 		if slices.Contains(c.req.Plan.IgnoredRuns, r.Export()) || len(c.differences(r.View.State)) == 0 {
 			continue
 		}
 		l, err := c.Store.Lock(r)
 		if err != nil {
-			continue // it is still stopping, or its own job reports the error
+			continue // it is alive, or its own job reports the error
 		}
 
 		ar := c.Runner.Attach(l)
@@ -56,7 +57,7 @@ func (c *command) setAside(ctx context.Context, ar *run.Active, differences []st
 		c.Log.Debug("could not look for the commit record of an interrupted run", "run", ar.ID(), "error", err)
 	}
 
-	u := unwanted{c: c, run: ar, differences: differences, situation: c.situationOf(ctx, ar.State(), ar.Plan)}
+	u := unwanted{c: c, run: ar, differences: differences, situation: c.situationOf(ctx, ar.State(), ar.Plan, differences)}
 	switch chooseAction(u.situation) {
 	case Discard:
 		return u.discard(ctx)
@@ -66,15 +67,20 @@ func (c *command) setAside(ctx context.Context, ar *run.Active, differences []st
 		return nil, u.refuse()
 	}
 
-	if !u.decided {
-		return c.finishOther(ctx, ar)
+	switch {
+	case !u.decided && ar.State().Begun.Job != c.req.Plan.Name:
+		return u.discard(ctx)
+	case !u.decided, len(c.req.ChangedSettings(ar.State().Begun)) == 0 && !u.mayTakeBack:
+		return nil, c.finishOther(ctx, ar)
+	case u.mayTakeBack:
+		return u.takeBack(ctx)
 	}
-	return u.takeBack(ctx)
+	return u.finish(ctx, "")
 }
 
 // why is the reason to record for ending the run.
 func (u unwanted) why() string {
-	return fmt.Sprintf("the job has changed since it began (%s)", strings.Join(u.differences, ", "))
+	return fmt.Sprintf("this command differs from it (%s)", strings.Join(u.differences, ", "))
 }
 
 func (u unwanted) describe() string { return run.Describe(u.run.State().Begun) }
@@ -125,8 +131,14 @@ func (u unwanted) markLeft() error {
 // leave keeps the run's staged rows, but releases its locks and claims.
 func (u unwanted) leave(ctx context.Context) (*outcome.Result, error) {
 	c, ar := u.c, u.run
-	if err := u.markLeft(); err != nil {
-		return nil, errors.Join(err, ar.Close())
+	b := ar.State().Begun
+
+	// resume still finishes a run that may have only crashed.
+	isCorrected := b.Key == c.req.Key || changesColumns(u.differences)
+	if b.Job == c.req.Plan.Name && isCorrected {
+		if err := u.markLeft(); err != nil {
+			return nil, errors.Join(err, ar.Close())
+		}
 	}
 	if err := run.Release(ctx, ar, u.onlyCopy); err != nil {
 		message.Warnf("held_locks", "could not release the locks of an interrupted run").Log(c.Log, "run", ar.ID(), "error", err)
@@ -138,9 +150,18 @@ func (u unwanted) leave(ctx context.Context) (*outcome.Result, error) {
 		return u.discard(ctx)
 	}
 
-	c.warnings = append(c.warnings, message.Warnf("earlier_run", "%s", c.Runner.LeftWarning(s, u.differences)))
+	c.warnings = append(c.warnings, message.Warnf("earlier_run", "%s%s", c.Runner.LeftWarning(s, u.differences), u.keyAdvice()))
 	_ = ar.Close() // whoever continues the run opens its journal anew
 	return nil, nil
+}
+
+// keyAdvice returns a further sentence if the run may be an earlier night's, whose paths a shell has filled in.
+func (u unwanted) keyAdvice() string {
+	hasOtherPath := slices.Contains(u.differences, plan.SourceSetting) || slices.Contains(u.differences, plan.DestinationSetting)
+	if !hasOtherPath || !u.otherKey {
+		return ""
+	}
+	return ". A schedule finishes its earlier keys by itself if it writes {key} in its paths"
 }
 
 // refuse returns the failure of a request that would take the place of a run whose rows must be kept.
@@ -197,31 +218,30 @@ func (u unwanted) takeBack(ctx context.Context) (*outcome.Result, error) {
 	return &r, nil
 }
 
-// finish completes a run whose decision stands, for the reason why.
+// finish completes a run whose decision stands. why says why it could not be taken back, or is "".
 func (u unwanted) finish(ctx context.Context, why string) (*outcome.Result, error) {
 	c, ar, s := u.c, u.run, u.run.State()
-	text := fmt.Sprintf("%s had started to commit before the job changed (%s), and cannot be taken back, because %s",
-		u.describe(), strings.Join(u.differences, ", "), why)
+	text := fmt.Sprintf("%s differs from this command (%s), but has started to commit", u.describe(), strings.Join(u.differences, ", "))
+	if why != "" {
+		text += ", and cannot be taken back, because " + why
+	} else if !run.MayTakeBack(ar.Plan) {
+		text += ", and cannot be taken back"
+	}
+
 	if s.Begun.Job != c.req.Plan.Name {
 		c.warnings = append(c.warnings, message.Warnf("earlier_run", "%s. Finish it with `%s`", text, c.Command("resume %s", ar.Export())))
 		return nil, ar.Close()
 	}
 	message.Warnf("earlier_run", "%s. It is finished with its own settings", text).Log(c.Log)
-
-	isOwn := policyOf(c.req).resumes(s.Begun)
-	switch {
-	case s.Final() && isOwn:
-		delete(c.tried, ar.ID())
-		return c.finishOwn(ctx, ar)
-	case s.Final():
-		return c.finishOther(ctx, ar)
+	if s.Final() {
+		return nil, c.finishOther(ctx, ar)
 	}
 
 	// Only one checkpoint is decided. The rest of the export is unwanted in its turn.
 	r := c.Runner.FinishLink(ctx, ar)
 	switch {
 	case r.Code == outcome.Done:
-	case isOwn:
+	case policyOf(c.req).resumes(s.Begun):
 		return &r, nil
 	default:
 		c.others = append(c.others, r)

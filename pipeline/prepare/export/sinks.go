@@ -321,7 +321,7 @@ func (o *opened) checkQuarantined(ctx context.Context) error {
 		// same source matches.
 		mayBeRequested := o.req.Key == ""
 		if b := a.Begun; b != nil {
-			mayBeRequested = policyOf(o.req).is(&runstate.Begun{Key: b.Key, Again: b.Again, PlanDigest: o.req.Digest, Fingerprint: b.Fingerprint})
+			mayBeRequested = isRequested(o.req, &runstate.Begun{Key: b.Key, Again: b.Again, Fingerprint: b.Fingerprint})
 		}
 		if !mayBeRequested {
 			continue

@@ -64,17 +64,11 @@ func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string,
 		return nil, err
 	}
 
-	var standing *Standing
-	if policyOf(req).commits().once {
-		runs, unreadable := exporter.runsFor(req)
-		if unreadable != nil {
-			return nil, unreadable
-		}
-		standing, err = exporter.standing(ctx, req, runs)
+	runs, err := exporter.runsFor(req)
+	if err != nil {
+		return nil, err
 	}
-	if standing == nil && err == nil && found != nil {
-		standing, err = exporter.foreseeRefusal(ctx, req)
-	}
+	standing, err := exporter.standing(ctx, req, runs)
 
 	// Run reports these two failures as a committed key, so do the same.
 	if r := exporter.presentEverywhere(ctx, req, err); r != nil {
@@ -89,36 +83,28 @@ func (exporter *Exporter) Standing(ctx context.Context, p plan.Plan, key string,
 	return standing, err
 }
 
-// standing does the work of Standing for a request in a mode that commits once. runs must come from
-// runsFor.
+// standing does the work of Standing. runs must come from runsFor.
 func (exporter *Exporter) standing(ctx context.Context, req *request.Request, runs []runstore.Entry) (*Standing, error) {
 	c := exporter.readOnlyCommand(req)
 	c.locateOpen(ctx, req, runs)
-	for {
-		own, err := c.ownRun(runs)
-		switch {
-		case err != nil:
-			return nil, err
-		case own == nil && policyOf(c.req).commits().recorded:
-			return c.standingOfKey(ctx)
-		case own == nil:
-			return nil, nil
-		case own.Open():
-			action, differences := c.foresee(ctx, own.View.State)
-			if action == Refuse {
+
+	for policyOf(req).commitsOnce() {
+		own := c.ownRun(runs)
+		if own == nil {
+			break
+		}
+
+		if own.Open() {
+			switch action, differences := c.foresee(ctx, own.View.State); {
+			case action == Refuse:
 				return nil, c.refusal(own.View.State, differences)
-			}
-			if action == TakeBack { // its commit record would be found next
+			case action == TakeBack: // its commit record would be found next
 				return nil, nil
+			case len(differences) == 0:
+				return standingOf(own.View.State, false), nil
 			}
-			if action != Finish && len(differences) > 0 {
-				c.tried[own.Run] = nil
-				continue
-			}
-			if _, err := policyOf(c.req).takeOver(own.View.State); err != nil {
-				return nil, err
-			}
-			return standingOf(own.View.State, false), nil
+			c.tried[own.Run] = nil
+			continue
 		}
 
 		// If the ended run no longer counts, confirm returns nil and the next round skips that run.
@@ -132,6 +118,34 @@ func (exporter *Exporter) standing(ctx context.Context, req *request.Request, ru
 			return standingOf(own.View.State, true), nil
 		}
 	}
+
+	if wantsKeyOnce(req) {
+		return c.standingOfKey(ctx)
+	}
+	if req.IsPlain() && req.Found != nil && !req.Plan.ManyTables() { // InspectTables checks many tables
+		return c.standingOfPlain(ctx)
+	}
+	return nil, nil
+}
+
+// standingOfPlain makes the checks that a new plain run would, and describes the export that it would repeat.
+func (c *command) standingOfPlain(ctx context.Context) (*Standing, error) {
+	req := new(*c.req)
+	req.Run = plan.NextRun(c.Retry.Now())
+	d := c.newDraft(true)
+	defer d.index.Close()
+
+	mark, err := policyOf(req).place(ctx, d.newPlacer(req), nil)
+	if r := repeatedResult(err); r != nil {
+		return standingOf(r.State(), true), r.Err()
+	}
+	if mark != nil {
+		return standingOf(mark.State(), true), nil
+	}
+	if ctx.Err() != nil { // comparing large files may take longer than a lookup is given
+		return nil, outcome.Fail(outcome.Unavailable, nil, ctx.Err()).Because(cause.Records)
+	}
+	return nil, err
 }
 
 // standingOfKey describes the run that the destinations have recorded for the key, if any.
@@ -142,7 +156,9 @@ func (c *command) standingOfKey(ctx context.Context) (*Standing, error) {
 		return nil, cmp.Or[error](outcome.KeyFailure(err), outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records))
 	}
 	if mark == nil {
-		return nil, nil
+		d := c.newDraft(true)
+		defer d.index.Close()
+		return nil, d.checkNewKey(ctx, d.newPlacer(c.req).placement, ledger)
 	}
 
 	s := mark.State()

@@ -40,7 +40,7 @@ func (pl *placer) supersedeUnrecorded(ctx context.Context) error {
 			deleted, _ := pl.ledger.Deleted(ctx, i, m.Run) // deleting it again does no harm
 			gone := deleted && trace != publish.Manifested
 
-			export := history.Describe(m, pl.ledger.Plans[i].To)
+			export := history.Describe(m)
 			verdict := ownership.Job{Plan: &pl.req.Plan}.Classify(export)
 			if !verdict.Replaceable() && !gone {
 				return foreignExport(m.Key, verdict.Why, export.Run)

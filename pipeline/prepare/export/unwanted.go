@@ -5,18 +5,18 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/internal/table/access"
 	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/pipeline/prepare/edits"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// A command publishes only what it asks for. An interrupted run that it does not describe, according to
-// package edits, is unwanted. This file chooses what happens to such a run, and set_aside.go does it.
+// A command publishes only what it asks for. An interrupted run whose request is not equal to its own is
+// unwanted, unless it is that of an earlier date of a schedule. This file chooses what happens to such a run, and set_aside.go does it.
 
 // Action is what a command does with an interrupted run.
 type Action string
@@ -33,7 +33,7 @@ const (
 // situation is what chooseAction needs to know about an unwanted run.
 type situation struct {
 	decided     bool
-	onlyTables  bool // no destination is a directory
+	mayTakeBack bool // it writes only to tables, and the command corrects it
 	hopeless    bool // see isHopeless
 	hadBadRow   bool // it has stopped at a bad row, which the changed job is taken to answer
 	otherKey    bool // it belongs to a key that the command does not export
@@ -46,7 +46,7 @@ type situation struct {
 // chooseAction chooses what to do with an unwanted run. It is a pure function.
 func chooseAction(s situation) Action {
 	switch {
-	case s.decided && s.onlyTables:
+	case s.decided && s.mayTakeBack:
 		return TakeBack
 	case s.decided:
 		return Finish
@@ -63,19 +63,23 @@ func chooseAction(s situation) Action {
 }
 
 // situationOf describes an unwanted run, whose plan is p.
-func (c *command) situationOf(ctx context.Context, s *runstate.State, p plan.Plan) situation {
+func (c *command) situationOf(ctx context.Context, s *runstate.State, p plan.Plan, differences []string) situation {
 	b := s.Begun
 	at := situation{
 		decided:     s.Decision == runstate.Commit,
-		onlyTables:  run.MayTakeBack(p),
 		hopeless:    isHopeless(p, s),
-		hadBadRow:   p.Source.ByRanges && c.Store.HadBadRow(b),
+		hadBadRow:   p.Source.ByRanges && b.Job == c.req.Plan.Name && c.Store.HadBadRow(b),
 		otherKey:    b.Key != "" && b.Key != c.req.Key,
 		replaced:    c.takesPlaceOf(b),
 		partialKey:  b.Continues() && b.Position == nil,
 		overwriting: c.req.Plan.Overwrite && c.req.Plan.Incremental == nil,
 	}
-	if at.hopeless || at.decided && !at.onlyTables {
+
+	// Another value of a variable is the next turn of a loop, and no correction.
+	isEdited := b.Key == c.req.Key && c.req.Compare(b).SameJob || c.Store.WasInterrupted(b)
+	isCorrected := isEdited && len(c.req.ChangedSettings(b)) > 0
+	at.mayTakeBack = run.MayTakeBack(p) && (at.replaced || isCorrected || changesColumns(differences))
+	if at.hopeless || at.decided && !at.mayTakeBack {
 		return at
 	}
 
@@ -95,8 +99,18 @@ func isHopeless(p plan.Plan, s *runstate.State) bool {
 // takesPlaceOf reports whether the request exports a run's key or position to the same destinations.
 func (c *command) takesPlaceOf(b *runstate.Begun) bool {
 	req := c.req
-	if c.missing != nil || !policyOf(req).resumes(b) || req.Compare(b).OtherValue {
+	sameKey := b.Key == req.Key && b.Again == req.Again && b.IsPlain() == req.IsPlain()
+	if c.missing != nil || !sameKey {
 		return false
+	}
+
+	// A first run has no position yet, so another selection may be a correction of it.
+	if b.Position != nil {
+		similar := req.Compare(b)
+		isCorrected := b.Follows == "" && b.Job == req.Plan.Name && !similar.OtherValue
+		if !similar.SamePosition && !isCorrected {
+			return false
+		}
 	}
 
 	var ours, theirs []string
@@ -116,56 +130,72 @@ func (c *command) hasMovedFiles(b *runstate.Begun) bool {
 	return len(c.req.Files()) > 0 && c.req.SameFiles(b, false)
 }
 
-// differences names the settings that make an incomplete run unwanted. It returns nil for a run that
-// the request describes, or that is aborted anyway.
+// changesColumns reports whether a command no longer asks for a run's columns or mode. The run may then
+// publish what the job now masks, whatever its key.
+func changesColumns(differences []string) bool {
+	return slices.ContainsFunc(differences, func(name string) bool {
+		return name == plan.SelectSetting || name == plan.ColumnsSetting || name == plan.ModeSetting
+	})
+}
+
+// differences names what makes an incomplete run unwanted. It returns nil for a run that the command
+// finishes, or that is aborted anyway.
 func (c *command) differences(s *runstate.State) []string {
 	req, b := c.req, s.Begun
 	isAborted := s.Decision == runstate.Abort || whyAbort(req, s) != "" && b.Job == req.Plan.Name
 	isAmended := req.Plan.Amendment != nil && policyOf(req).resumes(b)
-	then, err := plan.Decode(req.Located(b).Plan) // locking the run reports an unreadable plan
-	if s.Ended != nil || isAborted || isAmended || b.Export() == req.Run || err != nil {
+	if s.Ended != nil || isAborted || isAmended || b.Export() == req.Run {
 		return nil
 	}
 
-	r := edits.Run{Begun: b, Plan: then.RestoredFrom(req.Plan), Interrupted: c.Store.WasInterrupted(b)}
-	left, err := c.Store.Left(s)
-	if err != nil {
-		return []string{"settings"}
+	found := req.ChangedSettings(b)
+	if b.Again != req.Again {
+		found = append(found, "--again")
 	}
-	if left != nil {
-		r.LeftFor = left.Differences
-	}
-	found := edits.Find(edits.Command{Plan: req.Plan, Digest: req.Digest, Key: req.Key, Again: req.Again, SameFiles: c.hasMovedFiles(b)}, r)
 
-	// Another job's run is never finished, even if the settings that name it differ only in a date.
+	// A schedule finishes its earlier dates, unless a person has stopped them.
+	sameKey, sameDates := b.Key == req.Key, req.SameDates(b)
+	isEarlier := sameKey || datekey.Precedes(b.Key, req.Key)
 	switch {
-	case len(found) > 0 || b.Job == req.Plan.Name:
-		return found
-	case b.Origin != req.Plan.Origin || then.Source.Path != req.Plan.Source.Path:
-		return []string{edits.Source}
+	case sameKey && sameDates, isEarlier && !c.Store.WasInterrupted(b):
+	case sameKey:
+		found = append(found, "{date}")
+	default:
+		found = append(found, "--key")
 	}
-	return []string{edits.Destination}
+
+	if len(found) == 0 && checkDatabase(req, b) != nil {
+		found = append(found, "database or its user")
+	}
+	return found
 }
 
-// stoppedVariants returns the runs of other jobs that the request may be a correction of. A job without
-// a name is named after its source and destination, so correcting either makes it another job.
-func (c *command) stoppedVariants() []runstore.Entry {
+// otherJobsRuns returns the incomplete runs of other jobs that share a destination with the request. A job
+// without a name is named after its destination, so it also returns those of the same source that Ctrl-C
+// has stopped.
+func (c *command) otherJobsRuns() []runstore.Entry {
 	p := c.req.Plan
-	if p.Identity == nil || !p.Identity.GeneratedName || c.ownRunOnly {
+	if c.ownRunOnly {
 		return nil
 	}
-	runs, err := c.Store.Interrupted()
+
+	runs, err := c.Store.OpenAt(p)
+	var stopped []runstore.Entry
+	if err == nil && p.Identity != nil && p.Identity.GeneratedName {
+		stopped, err = c.Store.Interrupted()
+	}
 	if err != nil { // such runs are never finished by this job
-		c.Log.Debug("could not list the interrupted runs of other jobs", "error", err)
+		c.Log.Debug("could not list the incomplete runs of other jobs", "error", err)
 	}
 
-	return slices.DeleteFunc(runs, func(r runstore.Entry) bool {
-		b := r.Begun()
-		then := c.req.Compare(b).Plan
-		isUnnamed := then.Identity != nil && then.Identity.GeneratedName
-		sharesSource := b.Origin == p.Origin || then.Source.Path == p.Of(b.Export()).Source.Path
-		return b.Job == p.Name || !isUnnamed || !sharesSource && !p.MayHaveRun(b)
-	})
+	for _, r := range stopped {
+		isListed := slices.ContainsFunc(runs, func(o runstore.Entry) bool { return o.Run == r.Run })
+		then := c.req.Compare(r.Begun()).Plan.Identity
+		if !isListed && r.Job != p.Name && r.Begun().Origin == p.Origin && then != nil && then.GeneratedName {
+			runs = append(runs, r)
+		}
+	}
+	return runs
 }
 
 // InterruptedRun says what a command would do with an incomplete run, if no process is working on it.
@@ -192,7 +222,7 @@ func (exporter *Exporter) Interrupted(ctx context.Context, p plan.Plan, key stri
 	c.locateOpen(ctx, req, runs)
 
 	var all []InterruptedRun
-	for _, r := range slices.Concat(c.stoppedVariants(), runs) {
+	for _, r := range slices.Concat(c.otherJobsRuns(), runs) {
 		if r.Err != nil || !r.Open() || slices.Contains(p.IgnoredRuns, r.Export()) {
 			continue
 		}
@@ -228,7 +258,7 @@ func (c *command) foresee(ctx context.Context, s *runstate.State) (_ Action, dif
 	case hopeless || s.Decision == runstate.Abort:
 		return Discard, differences
 	case len(differences) > 0:
-		return chooseAction(c.situationOf(ctx, s, p)), differences
+		return chooseAction(c.situationOf(ctx, s, p, differences)), differences
 	case whyAbort(c.req, s) != "":
 		return Discard, nil
 	}

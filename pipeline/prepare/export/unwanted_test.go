@@ -17,7 +17,7 @@ func TestChooseAction(t *testing.T) {
 		{"--overwrite", situation{replaced: true, partialKey: true, onlyCopy: true, overwriting: true}, Discard},
 		{"half a snapshot", situation{hopeless: true}, Discard},
 		{"half of last night's snapshot", situation{hopeless: true, otherKey: true}, Finish},
-		{"decided, to tables", situation{decided: true, onlyTables: true}, TakeBack},
+		{"decided, to tables", situation{decided: true, mayTakeBack: true}, TakeBack},
 		{"decided, to files", situation{decided: true, replaced: true}, Finish},
 	} {
 		if got := chooseAction(tt.at); got != tt.want {

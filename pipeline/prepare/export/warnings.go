@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/concurrent"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -43,19 +42,7 @@ func (o *opened) warn(ctx context.Context) error {
 	isOwn := func(w message.Message) bool { return slices.ContainsFunc(own, w.Repeats) }
 	req.Warn(slices.DeleteFunc(message.Distinct(ofMembers), isOwn)...)
 
-	// Compare the run with earlier exports. Both searches only read, and neither can fail.
-	runs, err := o.Store.WorkingSet(req.Plan.Name)
-	mayDuplicate := slices.ContainsFunc(req.Plan.RowSinks(), o.keepsRows) && req.Plan.Incremental == nil && !isGuarded(req)
-	var overlaps []overlap
-	_ = concurrent.DoIf(features.CanOverlap(features.Sinks(o.root.Open)...),
-		func() error { return request.Each(ctx, o.tables, compareLayouts) },
-		func() error {
-			if mayDuplicate {
-				overlaps = overlapSearch{o}.find(ctx, o.Store.WithCommit(runs, o.Previous))
-			}
-			return nil
-		},
-	)
+	_ = request.Each(ctx, o.tables, compareLayouts) // it cannot fail
 
 	var empty []string
 	for _, f := range req.Files() {
@@ -68,15 +55,9 @@ func (o *opened) warn(ctx context.Context) error {
 			Log(o.Log, "files", outcome.Abbreviate(empty))
 	}
 
+	runs, err := o.Store.WorkingSet(req.Plan.Name)
 	o.warnNewIdentity(runs)
 	o.warnIfCopy(ctx, runs)
-	if mayDuplicate {
-		overlapSearch{o}.warn(overlaps)
-		overlapSearch{o}.warnOfGrownFiles(ctx, o.Store.WithCommit(runs, o.Previous))
-		if !req.Plan.Overwrite {
-			o.warnIncremental(ctx)
-		}
-	}
 	return err
 }
 
@@ -84,11 +65,6 @@ func (o *opened) warn(ctx context.Context) error {
 func compareLayouts(ctx context.Context, t *table) error {
 	t.resolver.CompareLayouts(ctx, t.Plan, t.Source, t.searched)
 	return nil
-}
-
-// keepsRows reports whether a sink will have the rows of earlier exports beside those of this run.
-func (o *opened) keepsRows(s plan.Sink) bool {
-	return accumulates(s) && !slices.Contains(o.root.dropped, s.To)
 }
 
 // sinkWarnings collects the warnings of the given sinks, which may include nil.
@@ -99,36 +75,6 @@ func sinkWarnings(open []*features.Sink) (warnings []message.Message) {
 		}
 	}
 	return warnings
-}
-
-// accumulates reports whether each export adds its rows to those of the earlier ones.
-func accumulates(s plan.Sink) bool {
-	adds := s.Records == nil || s.Appends()
-	return adds && s.Replace == plan.ReplaceNever
-}
-
-// warnIncremental warns if an incremental run of the job has already exported some of the files
-// that this run reads.
-func (o *opened) warnIncremental(ctx context.Context) {
-	for _, name := range o.index.Last.Positions {
-		key := o.ledgerOf(o.root).Key(name, 0)
-		tail, _ := key.Tail(ctx) // only a warning depends on the result
-		if tail.Mark == nil || tail.Successor != nil || !o.req.Compare(tail.Mark.State().Begun).SameFilter {
-			continue
-		}
-
-		at, _ := o.index.PositionAt(ctx, key, tail.Mark.State())
-		var repeated []string
-		for _, f := range o.req.Files() {
-			if _, exported := at.Files[f.Path]; exported {
-				repeated = append(repeated, f.Path)
-			}
-		}
-		if len(repeated) > 0 {
-			message.Warnf("duplicate_rows", "an incremental run of this job has already exported some of these source files, so their rows will be duplicated; use clinkctl position --redo-file to replace them instead").
-				Log(o.Log, "files", outcome.Abbreviate(repeated))
-		}
-	}
 }
 
 // warnNewIdentity warns if a destination's identity changed since the previous run, which

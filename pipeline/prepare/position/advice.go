@@ -41,19 +41,17 @@ func ResyncCommand(env *process.Env, tables ...string) shell.Words {
 func (j *Job) moveCommand(value string) shell.Words { return j.MoveCommand("", value) }
 
 // refuseToStart returns the failure for a job that has no position, although its destinations have
-// earlier exports that may be its own. The message lists the evidence, and the commands with which
-// the user can choose a position.
-func (s *search) refuseToStart(ctx context.Context, earlier earlierExports) error {
+// earlier exports that may be its own, or the destination occupied has other rows. The message lists the
+// evidence, and the commands with which the user can choose a position.
+func (s *search) refuseToStart(ctx context.Context, earlier earlierExports, occupied string) error {
 	j, own := s.Job, s.own
 	text := "this job has no position, but its destinations have earlier exports that may be its own"
-	others := slices.Clone(earlier.unknown)
-	for _, export := range earlier.complete {
-		others = append(others, export.Begun.Export())
+	if !earlier.own && earlier.unknown == "" && occupied != "" {
+		text = "this job has no position, but " + occupied + " already has rows, which may be the same"
 	}
-	if len(others) > 0 {
-		text += fmt.Sprintf(", such as run %s", slices.Max(others))
+	if earlier.unknown != "" {
+		text += fmt.Sprintf(", such as run %s", earlier.unknown)
 	}
-
 	if own.taken != nil {
 		text += "; a destination has been added, removed or recreated since run " + string(own.taken.Run)
 	}
@@ -72,7 +70,9 @@ func (s *search) refuseToStart(ctx context.Context, earlier earlierExports) erro
 
 	// If the latest incremental export has its commit record at a destination that the job no longer
 	// uses, continuing from that export needs --records.
-	later := func(q history.Sequence) bool { return !q.Moved && q.Mark.Run > earlier.elsewhere }
+	later := func(q history.Sequence) bool {
+		return !q.Moved && q.Mark.Run > earlier.elsewhere && j.mayOwn(q.Mark.State().Begun)
+	}
 	if earlier.elsewhere != "" && !slices.ContainsFunc(earlier.sequences, later) {
 		text += fmt.Sprintf("\n  to continue, if a former destination still has the commit records: %s",
 			j.PositionCommand("--move-to %s --records URL --yes", earlier.elsewhere))
@@ -93,10 +93,10 @@ func (j *Job) offers(ctx context.Context, sequences []history.Sequence) (text st
 		current = sequences
 	}
 
-	// Sequences with the job's name or filter are the most likely to be its own, so they come first.
+	// Sequences with the job's name or source are the most likely to be its own, so they come first.
 	var related, others []*runstate.State
 	for _, q := range current {
-		if last := q.Mark.State(); j.Compare(last.Begun).Related() {
+		if last := q.Mark.State(); j.mayOwn(last.Begun) {
 			related = append(related, last)
 		} else {
 			others = append(others, last)
@@ -116,7 +116,7 @@ func offerToStartOver(req *request.Request) string {
 	if req.Plan.CapturesChanges() {
 		return fmt.Sprintf("\n  to copy every table again, after a truncate: `%s`", ResyncCommand(req.Env))
 	}
-	return fmt.Sprintf("\n  to export everything, which duplicates the rows that a destination already has: `%s`",
+	return fmt.Sprintf("\n  to export everything, from a position of its own, which duplicates any rows that a destination already has: `%s`",
 		req.MoveCommand("", plan.StartBeginning))
 }
 
@@ -162,7 +162,7 @@ func (j *Job) offerToContinue(ctx context.Context, last *runstate.State) string 
 		remark += ", leaving " + j.Ledger.Plans[i].To + " without the earlier rows"
 	}
 
-	filter := "another filter"
+	filter := "another filter or sheet"
 	if similar.SameFilter {
 		filter = "the same filter"
 	}

@@ -243,7 +243,9 @@ func (a *amendment) moveToRun(ctx context.Context, export runstate.Token) (at hi
 		return at, err
 	}
 	_, _, err = key.Holder(ctx, tail, a.Ledger.Reachable())
-	if errors.Is(err, publish.ErrMoved) || !a.Compare(tail.Mark.State().Begun).Related() {
+	similar := a.Compare(tail.Mark.State().Begun)
+	isRenamed := similar.SamePosition || similar.SameFilter && !a.Plan.CapturesChanges()
+	if errors.Is(err, publish.ErrMoved) || !similar.SameJob && !isRenamed {
 		return at, nil
 	}
 	return at, a.takeOver(ctx, key, tail)

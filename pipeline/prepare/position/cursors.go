@@ -317,7 +317,7 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 		}
 	}
 	if ahead.run == "" {
-		return nil
+		return j.checkFirstExport(ctx, t)
 	}
 
 	gap := ""
@@ -329,6 +329,22 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 			"To export everything, which duplicates the rows that are there, run `%s`%s",
 		ahead.to, ahead.run, gap, t.MoveCommand(t.Name, ahead.value), t.MoveCommand(t.Name, plan.StartBeginning), j.orOverwrite()).
 		Because(cause.NoPosition)
+}
+
+// checkFirstExport fails if a member without a start_from would be appended to a table that has rows.
+func (j *Job) checkFirstExport(ctx context.Context, t *request.Table) error {
+	if t.Plan.Incremental.Start != "" || !t.Plan.AppendsRows() {
+		return nil
+	}
+
+	to, err := j.findOccupied(ctx, t.Plan, nil)
+	if to == "" || err != nil {
+		return err
+	}
+	return outcome.Failf(outcome.Usage, nil,
+		"it has no position, but %s already has rows. To continue after their last cursor value, run `%s`. "+
+			"To export everything, which duplicates any that are there, run `%s`",
+		to, t.MoveCommand(t.Name, "VALUE"), t.MoveCommand(t.Name, plan.StartBeginning)).Because(cause.NoPosition)
 }
 
 // CheckReturned checks a table that is back in the source after it was missing. It fails if the

@@ -1,50 +1,57 @@
 package position
 
 import (
-	"cmp"
 	"context"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
-	"github.com/clinkctl/clinkctl/pipeline/sources/tableset"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// earlierExports describes the exports at the destinations that may belong to a job which has no
-// position, for example because it was renamed.
+// earlierExports describes what the destinations of a job without a position have received.
 type earlierExports struct {
-	sequences []history.Sequence // the commit histories of incremental jobs
-	complete  []*runstate.State  // whole non-incremental exports with a known source, oldest first
-	unknown   []runstate.Token   // other exports, of which it is unclear what they covered
-	elsewhere runstate.Token     // the latest incremental export whose commit record is not here, or ""
-	startUsed bool               // an export has already begun at the request's start_from
+	sequences []history.Sequence // the positions of the job's name or source, or of the same kind of source
+	own       bool               // one of them has the job's name or source, but is not provably its position
+	complete  []*runstate.State  // whole exports without a position, of the job's selection, oldest first
+	unknown   runstate.Token     // the latest other export of its name or source, or ""
+	elsewhere runstate.Token     // the latest export with a position whose commit record is not here, or ""
+	startUsed bool               // one of them has already begun at the request's start_from
+
+	// accounted has the runs whose rows are no reason to refuse the job: those of complete, and those of
+	// its other variable values.
+	accounted map[runstate.Token]bool
 }
 
-// findEarlier returns the exports that may be the job's own. It scans the destinations, and adds
-// the exports that only the job's state records.
+// findEarlier scans the destinations, and adds the exports that only the job's state records.
 func (j *Job) findEarlier(ctx context.Context) (earlier earlierExports, _ error) {
+	earlier.accounted = map[runstate.Token]bool{}
+	if _, err := j.list(ctx); err != nil {
+		return earlier, err
+	}
+
 	commits, err := j.Ledger.Commits(ctx)
 	if err != nil {
 		return earlier, err
 	}
-
-	// Cache the source's files and tables, with which the exports are compared below.
-	if _, err := j.list(ctx); err != nil {
+	earlier.sequences, err = j.Ledger.Sequences(ctx, commits)
+	if err != nil {
 		return earlier, err
 	}
-	if err := j.listTableNames(ctx, commits); err != nil {
-		return earlier, err
-	}
+	earlier.sequences = slices.DeleteFunc(earlier.sequences, func(q history.Sequence) bool { return j.isOtherValue(q.Mark.State().Begun) })
+	for _, q := range earlier.sequences {
+		last := q.Mark.State().Begun
+		sameStart := j.startsFrom(last.Position.Start)
 
-	if err := j.addSequences(ctx, &earlier, commits); err != nil {
-		return earlier, err
+		// A renamed job with a bookmark has nothing in common with its former self but its start.
+		if j.mayOwn(last) || sameStart && j.Plan.Bookmarks() {
+			earlier.own = true
+			earlier.startUsed = earlier.startUsed || sameStart
+		}
 	}
 
 	manifests, err := j.Ledger.AddUnrecorded(ctx, j.Plan.Name, commits)
@@ -59,15 +66,14 @@ func (j *Job) findEarlier(ctx context.Context) (earlier earlierExports, _ error)
 
 	// The remaining exports have left a manifest here, but no commit record.
 	for _, m := range manifests {
-		if !j.mayOwnManifest(m) {
-			continue
-		}
-		earlier.startUsed = earlier.startUsed || j.startsFrom(m.StartFrom)
-		if m.Rows > 0 || m.Position != "" {
-			earlier.unknown = append(earlier.unknown, cmp.Or(m.Export, m.Run))
+		verdict := ownership.Job{Plan: &j.Plan}.Classify(history.Describe(m))
+		isOfJob := verdict.SameName || verdict.SameSource || slices.ContainsFunc(m.Sources, j.isListed)
+		if isOfJob && (m.Rows > 0 || m.Position != "") {
+			earlier.startUsed = earlier.startUsed || j.startsFrom(m.StartFrom)
+			earlier.unknown = max(earlier.unknown, m.ExportID())
 		}
 		if m.Position != "" {
-			earlier.elsewhere = max(earlier.elsewhere, cmp.Or(m.Export, m.Run))
+			earlier.elsewhere = max(earlier.elsewhere, m.ExportID())
 		}
 	}
 	return earlier, nil
@@ -76,56 +82,59 @@ func (j *Job) findEarlier(ctx context.Context) (earlier earlierExports, _ error)
 // startsFrom reports whether the job has a start_from, and its value is start.
 func (j *Job) startsFrom(start string) bool { return start != "" && start == j.Plan.Incremental.Start }
 
-// addSequences adds to earlier the incremental sequences that may be the job's: their last run
-// resembles the job, or one of their runs has exported a file that the job's source has.
-func (j *Job) addSequences(ctx context.Context, earlier *earlierExports, commits history.Commits) error {
-	sequences, err := j.Ledger.Sequences(ctx, commits)
-	if err != nil {
-		return err
-	}
-
-	for _, q := range sequences {
-		last := q.Mark.State().Begun
-		related := j.mayOwn(last)
-		for _, s := range commits.Lineage(last.Run) {
-			if !related && err == nil {
-				related, err = j.sharesFile(ctx, s.Begun.Position.Files)
-			}
-		}
-		if related {
-			earlier.sequences = append(earlier.sequences, q)
-			earlier.startUsed = earlier.startUsed || j.startsFrom(last.Position.Start)
-		}
-	}
-	return err
+// isOtherValue reports whether a run is the job's with another value of a variable that selects its rows.
+// Each value has a position of its own.
+func (j *Job) isOtherValue(b *runstate.Begun) bool {
+	similar := j.Compare(b)
+	sameSource := similar.SameSource || request.SourceSequence(similar.Plan) == request.SourceSequence(j.Plan.Of(b.Export()))
+	sameFilterText := similar.Plan.FilterDigest() == j.Plan.FilterDigest()
+	return similar.OtherValue && (!sameSource || sameFilterText && !similar.SameFilter)
 }
 
-// addExport adds the non-incremental export of commit s to earlier, if it may be the job's and the
-// destinations still have its rows. Of an export with several commits, only the last one counts.
+// mayOwn reports whether a run has the job's name or source. Two jobs that capture the changes of other
+// tables are separate, and the first copy of each table checks its destinations.
+func (j *Job) mayOwn(b *runstate.Begun) bool {
+	similar := j.Compare(b)
+	if b.Job == j.Plan.Name {
+		return true
+	}
+	if j.Plan.CapturesChanges() && b.Position != nil && b.Position.Cursor == runstate.LogCursor {
+		return similar.SamePosition
+	}
+	return similar.SameSource || j.Plan.Origin != "" && b.Origin == j.Plan.Origin
+}
+
+// addExport adds a commit to earlier. Of an export with several commits, only the last one counts.
 func (j *Job) addExport(ctx context.Context, earlier *earlierExports, commits history.Commits, s *runstate.State) error {
 	b := s.Begun
-	earlierLink := b.Chain != nil && commits.Links(b.Export())[0] != s
-	if b.Position != nil || s.Totals().Rows == 0 || earlierLink || commits.Redone(b) {
+	if j.isOtherValue(b) {
+		earlier.accounted[b.Export()] = true
 		return nil
 	}
 
-	var read []runstate.SourceFile
-	for _, f := range j.Inventory().Files(b.Source) {
-		read = append(read, f.SourceFile)
+	earlierLink := b.Chain != nil && commits.Links(b.Export())[0] != s
+	sharesFile := slices.ContainsFunc(b.Splits, func(split runstate.Split) bool { return j.isListed(split.Part) })
+	isOfJob := sharesFile || j.mayOwn(b)
+	if b.Position != nil {
+		earlier.own = earlier.own || sharesFile
+		earlier.startUsed = earlier.startUsed || sharesFile && j.startsFrom(b.Position.Start)
+		return nil
 	}
-	shared, err := j.sharesFile(ctx, read)
-	foreign := !shared && !j.mayOwn(b)
-	if err != nil || foreign {
-		return err
+	if !isOfJob || s.Totals().Rows == 0 || earlierLink || commits.Redone(b) {
+		return nil
 	}
 
 	if present, err := j.stillPresent(ctx, s); !present || err != nil {
 		return err
 	}
-	if s.Final() && len(s.Lost()) == 0 && j.Compare(b).Related() {
+
+	// A cursor cannot tell which rows another kind of export has covered.
+	isWhole := s.Final() && len(s.Lost()) == 0
+	if isWhole && cursorOf(j.Plan) == "" && j.Compare(b).SameFilter {
 		earlier.complete = append(earlier.complete, s)
+		earlier.accounted[b.Export()] = true
 	} else {
-		earlier.unknown = append(earlier.unknown, b.Export())
+		earlier.unknown = max(earlier.unknown, b.Export())
 	}
 	return nil
 }
@@ -135,6 +144,7 @@ func (j *Job) stillPresent(ctx context.Context, s *runstate.State) (bool, error)
 	if s.Begun.MarkKey() == "" {
 		return true, nil // the export has no commit record to check
 	}
+
 	loss, lost, err := j.findLoss(ctx, s)
 	if lost && err == nil {
 		message.Warnf("lost_export", "%s, so the source of an earlier export does not count as exported", loss.String()).
@@ -143,103 +153,26 @@ func (j *Job) stillPresent(ctx context.Context, s *runstate.State) (bool, error)
 	return !lost, err
 }
 
-// mayOwn reports whether a run may have been made by this job, because it has the job's name,
-// source or cursor column.
-func (j *Job) mayOwn(b *runstate.Begun) bool {
-	p, similar := j.Plan, j.Compare(b)
-
-	// If the source has a variable, each of its values has a separate position.
-	hasOtherSource := similar.OtherValue && !similar.SameSource &&
-		request.SourceSequence(similar.Plan) != request.SourceSequence(p.Of(b.Export()))
-	if hasOtherSource {
-		return false
+// findOccupied returns one of a plan's destinations with rows that the job's first run cannot account
+// for, or "". --mode append and --again accept any rows.
+func (j *Job) findOccupied(ctx context.Context, p plan.Plan, accounted map[runstate.Token]bool) (string, error) {
+	if !j.Plan.FailExisting || j.Again > 0 {
+		return "", nil
 	}
 
-	// A change capture job with another name and other tables is a separate job. Any overlap is found
-	// later, since the first copy of a table checks that table's destinations.
-	if similar.OtherTables && b.Job != p.Name {
-		return false
-	}
+	for _, s := range p.RowSinks() {
+		if !s.AddsRows() || s.Tables != "" {
+			continue
+		}
+		c, err := j.Ledger.ReadContents(ctx, s, nil)
+		if err != nil {
+			return "", err
+		}
 
-	sameOrigin := p.Origin != "" && b.Origin == p.Origin
-	if b.Job == p.Name || sameOrigin || similar.SameSource {
-		return true
-	}
-
-	// The name and the source may have changed at once, which leaves the cursor as the only clue. A
-	// command with bookmarks has no identity other than its starting position.
-	sameCursor := b.Position != nil && b.Position.Cursor != "" && b.Position.Cursor == cursorOf(p)
-	mayBeRenamed := sameCursor && p.Bookmarks() && b.Position.Start == p.Incremental.Start
-	mayContinue := sameCursor && p.Incremental.Start == "" && j.mayContinueTables(b)
-	return mayBeRenamed || mayContinue
-}
-
-// mayContinueTables reports whether the job may write to the same tables as a run that has another name
-// and another source. Mirrors do not count, since each of those is checked for its owner later.
-func (j *Job) mayContinueTables(b *runstate.Begun) bool {
-	if history.HasOnlyMirrors(j.Plan) {
-		return false
-	}
-
-	h := plan.HistoryOf(b)
-	if j.tableNames == nil || h == nil {
-		return true
-	}
-	return slices.ContainsFunc(h.Tables, func(r plan.TableRecord) bool { return j.tableNames[strings.ToLower(r.Name)] })
-}
-
-// listTableNames caches the names of the source's tables in tableNames, unless mayContinueTables is
-// not going to need them.
-func (j *Job) listTableNames(ctx context.Context, commits history.Commits) error {
-	src, hasTables := j.Source.(tableset.Source)
-	if !hasTables || len(commits) == 0 || history.HasOnlyMirrors(j.Plan) {
-		return nil
-	}
-
-	listing, err := src.List(ctx)
-	if err != nil {
-		return outcome.SourceFailure(err)
-	}
-
-	j.tableNames = map[string]bool{}
-	for _, t := range listing.Tables {
-		j.tableNames[strings.ToLower(t.Name.Table)] = true
-	}
-	return nil
-}
-
-// mayOwnManifest reports whether an export may have been made by this job, judging only by its
-// manifest. A manifest has no digests of its source files, so a moved file can be recognized only
-// by its base name.
-func (j *Job) mayOwnManifest(m *publish.Manifest) bool {
-	p := j.Plan
-	for _, name := range m.Sources {
-		mayHaveMoved := m.Position != "" && len(j.byName[path.Base(name)]) > 0
-		if mayHaveMoved || j.isListed(name) {
-			return true
+		isForeign := func(m *publish.Manifest) bool { return !accounted[m.ExportID()] }
+		if slices.ContainsFunc(c.Exports, isForeign) || c.HasRows && len(c.Exports) == 0 {
+			return s.To, nil
 		}
 	}
-
-	sameCursor := cursorOf(p) != "" && p.Incremental.Start == "" && strings.HasPrefix(m.Position, cursorOf(p)+" ")
-	mayContinue := sameCursor && !history.HasOnlyMirrors(p)
-	return m.Job == p.Name || m.Origin == p.Origin || mayContinue
-}
-
-// sharesFile reports whether the source has any of the files that an earlier run has read. A file
-// matches by its path or, in case it was moved, by its base name and digest. The source must have
-// been listed.
-func (j *Job) sharesFile(ctx context.Context, read []runstate.SourceFile) (bool, error) {
-	for _, then := range read {
-		for _, now := range j.byName[path.Base(then.Path)] {
-			if now.Path == then.Path {
-				return true, nil
-			}
-			if now.Bytes == then.Bytes && then.Digest != "" {
-				if same, err := j.hasDigest(ctx, now, then.Digest); same || err != nil {
-					return same, err
-				}
-			}
-		}
-	}
-	return false, nil
+	return "", nil
 }

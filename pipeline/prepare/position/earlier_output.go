@@ -18,8 +18,7 @@ type earlierOutput struct {
 	unrecorded [][]*publish.Manifest // by sink, those of the exports that have no commit record
 	sequences  []history.Sequence    // the open sequences of the exports, besides the job's own
 
-	// These are kept. The doubtful ones may have the rows that are about to be exported.
-	doubtful, similar []*storedRun
+	doubtful []*storedRun // these would be kept, but may have the rows that are about to be exported
 
 	lineage []*runstate.State // the commits that the job's position derives from, the latest first
 	skipped []string          // the source files that an operator has skipped, and that stay so
@@ -89,9 +88,6 @@ func (s *search) findOutput(ctx context.Context) (*earlierOutput, error) {
 	if _, err := s.list(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.listTableNames(ctx, commits); err != nil {
-		return nil, err
-	}
 	stored, err := s.storedRuns(ctx, commits)
 	if err != nil {
 		return nil, err
@@ -109,8 +105,6 @@ func (s *search) findOutput(ctx context.Context) (*earlierOutput, error) {
 			earlier.add(x)
 		case askForClaim:
 			earlier.doubtful = append(earlier.doubtful, x)
-		case keepWithWarning:
-			earlier.similar = append(earlier.similar, x)
 		}
 	}
 
@@ -153,7 +147,7 @@ func (j *Job) storedRuns(ctx context.Context, commits history.Commits) (all []*s
 				continue
 			}
 			if byID[m.Run] == nil {
-				byID[m.Run] = runOfManifest(m, sink.To)
+				byID[m.Run] = runOfManifest(m)
 			}
 			x := byID[m.Run]
 			if x.manifests == nil {
@@ -221,8 +215,8 @@ func runOfCommit(commit *runstate.State) *storedRun {
 	return x
 }
 
-func runOfManifest(m *publish.Manifest, to string) *storedRun {
-	x := &storedRun{Export: history.Describe(m, to), id: m.Run, incremental: m.Position != "", rows: map[string]int64{}}
+func runOfManifest(m *publish.Manifest) *storedRun {
+	x := &storedRun{Export: history.Describe(m), id: m.Run, incremental: m.Position != "", rows: map[string]int64{}}
 	for _, t := range m.Tables {
 		if t.Rows > 0 {
 			x.rows[t.Table] = t.Rows

@@ -55,7 +55,7 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	if err := j.hash(t.withSpool(ctx, j, candidates, from.At), candidates); err != nil {
 		return step, err
 	}
-	j.warnRenamed(candidates, from.At)
+	candidates = j.passRenamed(&step, candidates)
 
 	// A file that replaces a version without records counts as new, so forget that version.
 	superseded, err := j.superseded(ctx, from, candidates)
@@ -237,32 +237,35 @@ func (j *Job) changedFilesError(changed []string) error {
 			"\n  to ignore the changes, set %s", outcome.Abbreviate(changed), deliver, correct, advice.Value("on_changed_file", "skip")).Because(cause.ChangedFiles)
 }
 
-// warnRenamed warns about new files that have the content of exported files which are gone. If they
-// were only renamed, their rows are about to be exported twice.
-func (j *Job) warnRenamed(candidates []runstate.SourceFile, at history.Position) {
-	if len(at.Files) == 0 {
-		return
+// passRenamed adds to a step's position the candidates that are exported files under a new name. Such a
+// file has the content and modification time of one that is gone. It returns the other candidates.
+func (j *Job) passRenamed(step *Step, candidates []runstate.SourceFile) []runstate.SourceFile {
+	if len(candidates) == 0 {
+		return nil
 	}
-	fresh := map[string]string{} // the paths of the new files, by digest
-	for _, f := range candidates {
-		if _, seen := at.Files[f.Path]; !seen {
-			fresh[f.Digest] = f.Path
+
+	type version struct {
+		digest   string
+		modified int64
+	}
+	gone := map[version]bool{}
+	for _, old := range step.To.Files {
+		if !j.isListed(old.Path) && !step.To.IsPartial(old.Path) {
+			gone[version{old.Digest, old.ModTime.UnixNano()}] = true
 		}
 	}
 
-	var renamed []string
-	for _, old := range at.Files {
-		if name := fresh[old.Digest]; name != "" && !j.isListed(old.Path) {
-			renamed = append(renamed, name)
-			delete(fresh, old.Digest)
+	return slices.DeleteFunc(candidates, func(f runstate.SourceFile) bool {
+		if _, seen := step.To.Files[f.Path]; seen || !gone[version{f.Digest, f.ModTime.UnixNano()}] {
+			return false
 		}
-	}
 
-	if len(renamed) > 0 {
-		slices.Sort(renamed)
-		message.Warnf("duplicate_rows", "new files have the content of exported ones that are gone; if they were only renamed, their rows are exported twice").
-			Log(j.Log, "files", outcome.Abbreviate(renamed))
-	}
+		j.Log.Info("skipping a file that was exported under another name", "file", f.Path)
+		step.To.Files[f.Path] = f
+		step.Added = append(step.Added, f)
+		step.Changed = true
+		return true
+	})
 }
 
 // readRemainders makes the step export the remainders of all partial files, in one commit.

@@ -52,11 +52,12 @@ func (s *search) first(ctx context.Context) (at history.Position, _ error) {
 	if err != nil {
 		return at, err
 	}
-	// A cursor cannot tell which rows another kind of export covered.
-	uncovered := at.Cursor != "" && len(earlier.complete) > 0
-	hasUnclearExports := len(earlier.sequences) > 0 || len(earlier.unknown) > 0
-	if uncovered || hasUnclearExports || earlier.startUsed || s.own.taken != nil {
-		return at, s.refuseToStart(ctx, earlier)
+	occupied, err := s.findOccupied(ctx, s.Plan, earlier.accounted)
+	if err != nil {
+		return at, err
+	}
+	if earlier.own || earlier.unknown != "" || s.own.taken != nil || occupied != "" {
+		return at, s.refuseToStart(ctx, earlier, occupied)
 	}
 
 	s.absorb(&at, earlier.complete)
@@ -94,11 +95,9 @@ func (s *search) predecessors(ctx context.Context, sequences []history.Sequence)
 	for _, q := range sequences {
 		last := q.Mark.State()
 		similar := s.Compare(last.Begun)
-		sourceMoved := similar.SameJob && similar.SameFilter
-		renamedOrEdited := similar.SameSource && similar.Related()
-		plausible := sourceMoved || renamedOrEdited
+		mayHaveMoved := similar.SameJob && similar.SameFilter
 		canContinue := !q.Moved && q.Again == s.own.Again && q.SameSinks(s.own.Key)
-		if !canContinue || !plausible {
+		if !canContinue || !similar.SamePosition && !mayHaveMoved {
 			continue
 		}
 
@@ -210,7 +209,7 @@ func (s *search) keyedExport(ctx context.Context, r history.IndexedRun) (*runsta
 		s.Index.Last.Runs = slices.DeleteFunc(slices.Clone(s.Index.Last.Runs), func(o history.IndexedRun) bool { return o == r })
 	}
 
-	if tail.Mark == nil || tail.Closed || !s.Compare(tail.Mark.State().Begun).Related() {
+	if tail.Mark == nil || tail.Closed || !s.Compare(tail.Mark.State().Begun).SameFilter {
 		return nil, nil
 	}
 	export := tail.Mark.State()

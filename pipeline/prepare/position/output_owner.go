@@ -1,7 +1,6 @@
 package position
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
@@ -10,7 +9,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -18,9 +16,8 @@ import (
 type treatment int
 
 const (
-	keepRun         treatment = iota // it is another job's
-	keepWithWarning                  // it may be the job's, from before an edit
-	askForClaim                      // keeping it may duplicate rows, so --owns must decide
+	keepRun     treatment = iota // it is another job's
+	askForClaim                  // keeping it may duplicate rows, so --owns must decide
 	replaceRun
 )
 
@@ -52,67 +49,43 @@ func (s *search) newOutputOwner(sequences []history.Sequence, lineage []*runstat
 func (o outputOwner) judge(x *storedRun) treatment {
 	p := o.Plan
 	verdict := ownership.Job{Plan: &p}.Classify(x.Export)
-	if o.derived[x.id] || slices.Contains(p.Owns, string(x.Run)) || o.owns(x, verdict) {
+	isClaimed := slices.Contains(p.Owns, x.Name) && verdict.Relation == ownership.Own
+	if o.derived[x.id] || slices.Contains(p.Owns, string(x.Run)) || isClaimed {
 		return replaceRun
 	}
-	if len(x.rows) == 0 || verdict.OtherValue {
+
+	// Two selections that both have a position are two jobs.
+	isSibling := o.own.holdsPosition() && x.incremental && o.isContinued(x)
+	if verdict.OtherValue || isSibling && !verdict.SameSelection() {
 		return keepRun
 	}
 
+	// Whoever has used a key relies on it, so only a claim deletes its output.
+	isUnnamedEdit := verdict.SameSource && verdict.Unnamed && (verdict.SameName || !verdict.OtherFilter)
+	if x.Key == "" && (verdict.Relation == ownership.Own || isUnnamedEdit) {
+		return replaceRun
+	}
+
 	// Without a position, the job has the same doubts as in any first run.
-	readsSameSource := x.Origin == p.Origin || slices.ContainsFunc(x.sources, o.isListed)
-	switch {
-	case readsSameSource && !verdict.OtherFilter:
+	hasSameRows := (verdict.SameSource || slices.ContainsFunc(x.sources, o.isListed)) && verdict.SameRows()
+	mayBeEdited := !o.own.holdsPosition() && (verdict.SameName || verdict.SameSource)
+	if len(x.rows) > 0 && (hasSameRows || mayBeEdited) {
 		return askForClaim
-	case !o.own.holdsPosition() && o.mayOwnRun(x):
-		return askForClaim
-	case verdict.Relation != ownership.Foreign:
-		return keepWithWarning
-	case x.incremental && verdict.Unnamed && x.commit == nil && !o.isContinued(x):
-		return keepWithWarning
 	}
 	return keepRun
 }
 
-// owns reports whether a run outside the job's position is provably the job's.
-func (o outputOwner) owns(x *storedRun, verdict ownership.Verdict) bool {
-	p := o.Plan
-	switch {
-	case verdict.Relation == ownership.Foreign:
-		return false
-	case x.Key != "":
-		// Whoever has used a key relies on it, so only a claim deletes its output.
-		return slices.Contains(p.Owns, x.Name)
-	case verdict.Unnamed && verdict.OtherFilter && x.Name == p.Name:
-		// A generated name cannot tell an edited filter from another job's. Only a position that no
-		// other job continues can.
-		return x.incremental && o.own.holdsPosition() && !o.isContinued(x)
-	case verdict.Relation == ownership.Own:
-		return true
-	case x.Origin == p.Origin:
-		// A generated name changes with the format, and a position survives any change of the name.
-		return verdict.Unnamed || x.incremental && !o.isContinued(x)
-	}
-
-	// The job's name has had another source. That was an edit, unless both have positions now.
-	return x.incremental && !(o.own.holdsPosition() && o.isContinued(x))
-}
-
-// isContinued reports whether another open sequence has the name, source and filter of a run.
+// isContinued reports whether a run is in another open sequence, or has the name and selection of one.
 func (o outputOwner) isContinued(x *storedRun) bool {
-	filterOf := func(x ownership.Export) string { return cmp.Or(x.Identity, &runstate.JobIdentity{}).Filter }
 	return slices.ContainsFunc(o.others, func(q history.Sequence) bool {
 		last := ownership.Recorded(q.Mark.State().Begun)
-		return last.Name == x.Name && last.Origin == x.Origin && filterOf(last) == filterOf(x.Export)
+		if last.Plan == nil {
+			return false
+		}
+		last.Plan.Origin = last.Origin
+		verdict := ownership.Job{Plan: last.Plan}.Classify(x.Export)
+		return verdict.SameName && verdict.SameSelection()
 	})
-}
-
-// mayOwnRun is mayOwn or mayOwnManifest, according to what is known of a run.
-func (j *Job) mayOwnRun(x *storedRun) bool {
-	if x.commit != nil {
-		return j.mayOwn(x.commit.Begun)
-	}
-	return slices.ContainsFunc(x.manifests, func(m *publish.Manifest) bool { return m != nil && j.mayOwnManifest(m) })
 }
 
 // claimFlags returns the --owns flags that claim some runs.

@@ -77,11 +77,6 @@ func (j *Job) startOverwrite(ctx context.Context) (*search, *earlierOutput, erro
 	if len(earlier.doubtful) > 0 {
 		return nil, nil, s.unclaimedError(earlier.doubtful)
 	}
-	if len(earlier.similar) > 0 {
-		message.Warnf("not_deleted", "--overwrite keeps exports that resemble the job's, but have another source or name; to replace them too, add %s",
-			s.claimFlags(earlier.similar)).Log(s.Log)
-	}
-
 	// Finish the last runs of the other sequences too. Previous must remain the job's own last commit.
 	previous := s.Previous
 	for _, q := range earlier.sequences {

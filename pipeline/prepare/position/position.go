@@ -28,7 +28,6 @@ type Job struct {
 	Finish func(context.Context, *publish.Mark, history.Presence) (outcome.Result, error)
 
 	listing
-	tableNames  map[string]bool            // the source's tables, in lower case and without their schemas
 	lastInState map[string]*runstate.Begun // the state's latest commit in each of the job's sequences
 }
 

@@ -1,6 +1,7 @@
 package position
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +10,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/streams"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -30,52 +30,53 @@ type sequence struct {
 // another sequence.
 func (q sequence) holdsPosition() bool { return q.Mark != nil && q.Successor == nil }
 
-// chooseSequence returns the sequence in which the job commits. That is normally the sequence named
-// after its source, which survives renaming the job. If the job cannot use that one, it gets a
-// sequence with its own name; see jobSequence.
+// chooseSequence returns the sequence in which the job commits: the one whose last commit has the job's
+// selection, or else the first that is free. The first candidate is named after the source alone, and so
+// survives renaming the job.
 func (j *Job) chooseSequence(ctx context.Context) (sequence, error) {
-	own, err := j.readSequence(ctx, request.SourceSequence(j.Plan))
+	ofSource, err := j.readSequence(ctx, request.SourceSequence(j.Plan))
+	if err != nil || j.isOwn(ofSource) && ofSource.Mark.State().Begun.Job == j.Plan.Name {
+		return ofSource, err
+	}
+
+	// The others are needed if another selection has that one, or other sinks have claimed it.
+	variables := cmp.Or(j.Plan.Identity, &runstate.JobIdentity{}).Variables
+	name := ofSource.Name + " " + runstate.DigestOf(fmt.Appendf(nil, "%q %q %s", j.Plan.Name, variables, ofSource.ID()))
+	own, err := j.readSequence(ctx, name)
+	if err == nil && own.Mark != nil && !j.isOwn(own) {
+		own, err = j.sequenceOfSelection(ctx, own)
+	}
 	if err != nil {
 		return own, err
 	}
-	var similar request.Similarity
-	if own.Mark != nil {
-		similar = j.Compare(own.Mark.State().Begun)
-	}
+	own.taken = ofSource.taken
 
-	// Unless the source's sequence holds this very job's position, consider the job's sequence.
-	if !similar.SameJob || !own.holdsPosition() {
-		job, err := j.readSequence(ctx, jobSequence(j.Plan, own.Key))
-		if err != nil {
-			return own, err
-		}
-
-		job.taken = own.taken
-		ofAnotherJob := own.Mark != nil && !similar.Related()
-		bothClosed := job.Mark != nil && !own.holdsPosition()
-		if job.holdsPosition() || own.taken != nil || ofAnotherJob || bothClosed {
-			own = job
-		}
+	isFree := !ofSource.holdsPosition() && ofSource.taken == nil && own.Mark == nil
+	if !own.holdsPosition() && (isFree || j.isOwn(ofSource)) {
+		own = ofSource
 	}
 
 	// A database job may have a position from before its user was changed.
 	if !own.holdsPosition() && !j.Plan.Source.Traits().Files {
-		own, err = j.underOtherUser(ctx, own)
-		if err != nil {
-			return own, err
-		}
+		return j.underOtherUser(ctx, own)
 	}
 	return own, nil
 }
 
-// jobSequence names the sequence of a job that cannot use its source's, because a job with another
-// filter has it, or other sinks have claimed it.
-func jobSequence(p plan.Plan, ofSource publish.Key) string {
-	var variables map[string]string
-	if p.Identity != nil {
-		variables = p.Identity.Variables
+// sequenceOfSelection returns the sequence for a further selection of a job's name, unless the
+// sequence q of that name is free.
+func (j *Job) sequenceOfSelection(ctx context.Context, q sequence) (sequence, error) {
+	id := " " + runstate.DigestOf([]byte(j.Plan.FilterDigest()+j.Plan.Source.Part()))
+	next, err := j.readSequence(ctx, q.Name+id)
+	if err != nil || next.Mark != nil || q.holdsPosition() {
+		return next, err
 	}
-	return ofSource.Name + " " + runstate.DigestOf(fmt.Appendf(nil, "%q %q %s", p.Name, variables, ofSource.ID()))
+	return q, nil
+}
+
+// isOwn reports whether a sequence holds a position of the job's selection.
+func (j *Job) isOwn(q sequence) bool {
+	return q.holdsPosition() && j.Compare(q.Mark.State().Begun).SamePosition
 }
 
 // readSequence reads the end of the named sequence, and notes the state's latest commit in it in
@@ -186,8 +187,8 @@ func (s *search) takeOver(ctx context.Context, from publish.Key, tail publish.Ta
 }
 
 // compareSettings checks the request against last, the commit whose position it continues. It fails
-// if the position does not apply to the new settings, and warns about a changed start_from or
-// filter. It also keeps the commit's record of database access for the new run.
+// if the position does not apply to the new settings, and warns about a changed start_from.
+// It also keeps the commit's record of database access for the new run.
 func (s *search) compareSettings(last *runstate.Begun) error {
 	p, similar := s.Plan, s.Compare(last)
 	if p.CapturesChanges() && last.Position.Cursor != runstate.LogCursor {
@@ -217,16 +218,9 @@ func (s *search) compareSettings(last *runstate.Begun) error {
 			Log(s.Log, "position", last.Position.Describe())
 	}
 
-	if similar.SameFilter {
-		return nil
+	if !similar.SameFilter && p.CapturesChanges() {
+		message.Warnf("other_settings", "the filter differs from the previous run's; a destination that is not a mirror needs --resync to match it").
+			Log(s.Log, "previous_run", last.Export())
 	}
-	effect := "the job keeps its position, so rows that it has passed are not read again"
-	if p.CapturesChanges() {
-		effect = "a destination that is not a mirror needs --resync to match it"
-	} else if p.Identity != nil && p.Identity.GeneratedName {
-		effect += ". If these are two jobs, give each its own --name"
-	}
-	message.Warnf("other_settings", "the filter differs from the previous run's; %s%s", effect, s.orOverwrite()).
-		Log(s.Log, "previous_run", last.Export())
 	return nil
 }

@@ -29,8 +29,9 @@ func (j *Job) underOtherUser(ctx context.Context, own sequence) (sequence, error
 			similar := j.Compare(b)
 
 			// The present user may already have committed in the sequence of an earlier user.
-			sameUser := similar.SameJob && similar.SameSource && !strings.HasPrefix(b.Sequence, request.SourceSequence(j.Plan))
-			if !sameUser && !similar.OtherUser {
+			sameUser := similar.SameJob && similar.SamePosition && !strings.HasPrefix(b.Sequence, request.SourceSequence(j.Plan))
+			otherUser := similar.OtherUser && (similar.SameFilter || j.Plan.CapturesChanges())
+			if !sameUser && !otherUser {
 				continue
 			}
 

@@ -9,8 +9,10 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/pipeline/sources/tableset"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -24,14 +26,9 @@ type Similarity struct {
 	OtherUser  bool      // the job and its source are the same but for the database user; see CheckUser
 	OtherValue bool      // a variable is known to differ
 
-	// OtherTables means that the request captures changes and selects other tables than the run
-	// did. Unlike jobs with cursors, two such jobs cannot share a position, because each run moves
-	// past the changes of the tables that it does not select.
-	OtherTables bool
+	// SamePosition means that the run has the request's selection, so that its position applies.
+	SamePosition bool
 }
-
-// Related reports whether the run may be of the same job, which was renamed or had its filter edited.
-func (s Similarity) Related() bool { return s.SameJob || s.SameFilter }
 
 // Compare reports what an earlier run, given by its first journal record, has in common with the
 // request.
@@ -40,41 +37,36 @@ func (req *Request) Compare(b *runstate.Begun) Similarity {
 	then, _ := outline.Plan(b) // an unreadable plan has nothing in common
 
 	// The tables' records matter only for comparing the access of two users.
+	brief := b
 	if then.Source.Path == p.Source.Path {
-		b = outline.Of(b)
+		brief = outline.Of(b)
 	} else {
 		then, _ = plan.Decode(b.Plan)
 	}
 	then = then.RestoredFrom(p)
 
-	sameTables := slices.Equal(then.Source.Tables, p.Source.Tables) &&
-		slices.Equal(then.Source.ExcludeTables, p.Source.ExcludeTables)
 	sequence := SourceSequence(p)
-	s := Similarity{
-		Plan:        then,
-		SameFilter:  then.FilterDigest() == p.FilterDigest(),
-		SameSource:  strings.HasPrefix(b.Sequence, sequence),
-		OtherTables: p.CapturesChanges() && !sameTables,
-	}
-
-	for _, name := range p.FilterVariables() {
-		s.SameFilter = s.SameFilter && then.Source.Params[name] == p.Source.Params[name]
-	}
-
-	// A change capture job with another name and other tables must not count as Related.
-	if s.OtherTables && b.Job != p.Name {
-		s.SameFilter = false
-	}
+	s := Similarity{Plan: then, SameFilter: sameFilter(p, then, b), SameSource: strings.HasPrefix(b.Sequence, sequence)}
 
 	// Ignore the other jobs and runs that the plan claims to own. Such a claim permits deletion,
 	// but says nothing about a position.
 	p.Owns = nil
-	s.OtherValue = run.Ownership(p, b).OtherValue
+	s.OtherValue = run.Ownership(p, brief).OtherValue
 	s.SameJob = b.Job == p.Name && !s.OtherValue
 
 	// The run's sequence may be named after an earlier database user, so compare its plan too.
 	if b.Position != nil && !p.Source.Traits().Files && SourceSequence(then) == sequence {
 		s.SameSource = true
+	}
+
+	// A bookmark belongs to a name, which the source's path has.
+	//
+	// A job that captures changes selects its whole database, and checks each table's filter by itself. But
+	// it moves past the changes of the tables that it leaves out, so another job must have the same ones.
+	s.SamePosition = s.SameSource && (s.SameFilter || p.Bookmarks())
+	if p.CapturesChanges() {
+		sameTables := slices.Equal(then.Source.Tables, p.Source.Tables) && slices.Equal(then.Source.ExcludeTables, p.Source.ExcludeTables)
+		s.SamePosition = s.SameSource && (s.SameJob || s.SameFilter && sameTables)
 	}
 
 	// A generated job name changes with the user, so such jobs are matched by filter and variables.
@@ -84,6 +76,30 @@ func (req *Request) Compare(b *runstate.Begun) Similarity {
 	}
 
 	return s
+}
+
+// sameFilter reports whether a plan takes the same rows from a source as that of the run b. Of many
+// tables, only those count that have a position.
+func sameFilter(now, then plan.Plan, b *runstate.Begun) bool {
+	hasOtherValue := func(name string) bool { return then.Source.Params[name] != now.Source.Params[name] }
+	if then.Source.Part() != now.Source.Part() {
+		return false
+	}
+	if then.FilterDigest() == now.FilterDigest() {
+		return !slices.ContainsFunc(now.FilterVariables(), hasOtherValue)
+	}
+
+	h := plan.HistoryOf(b)
+	if h == nil || !now.ManyTables() || !then.ManyTables() || now.CapturesChanges() {
+		return false
+	}
+	selects := now.TableSelector()
+	return !slices.ContainsFunc(h.Tables, func(t plan.TableRecord) bool {
+		ours, _ := tableset.RuleOf(now, t.TableName()) // both jobs have been decoded
+		theirs, _ := tableset.RuleOf(then, t.TableName())
+		differs := ours.Where != theirs.Where || slices.ContainsFunc(sqlparse.Variables(ours.Where), hasOtherValue)
+		return t.Position != nil && selects(t) && differs
+	})
 }
 
 // bothGenerated reports whether both jobs have a generated name, as opposed to one that a user

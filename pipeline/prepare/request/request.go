@@ -3,6 +3,7 @@ package request
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
@@ -10,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -25,12 +27,14 @@ type Request struct {
 	Again        int                 // the value of --again, which numbers a re-export
 	Digest       string              // the digest of the plan
 	ExportDigest string              // the digest of the plan without tuning options
+	Settings     plan.Request        // identifies the plan as the command has given it
 	Source       source.Source       // nil until the source is opened
 	Found        *source.Fingerprint // nil if the source is missing
 	Exceptions   Exceptions
 	KeyWarnings  []message.Message // warnings about OpenPGP keys that expire soon
 	*Findings
 
+	given plan.Plan                // Plan, before a run is prepared
 	ctx   context.Context          // the context that Source was opened with; it also bounds CheckUser
 	users map[runstate.Token]error // caches the results of CheckUser
 }
@@ -59,6 +63,8 @@ func Described(env *process.Env, p plan.Plan, key string, again int, found *sour
 		Env:      env,
 		Plan:     p,
 		Digest:   digest,
+		Settings: plan.NewRequest(p),
+		given:    p,
 		Key:      key,
 		Again:    again,
 		Found:    found,
@@ -121,6 +127,35 @@ func (req *Request) OpenSource(ctx context.Context) error {
 	}
 	req.Source, req.Found = src, &found
 	return nil
+}
+
+// IsPlain reports whether the request has neither a key nor a position.
+func (req *Request) IsPlain() bool { return req.Key == "" && req.Plan.Incremental == nil }
+
+// ChangedSettings names the settings in which the request differs from that of a run.
+func (req *Request) ChangedSettings(b *runstate.Begun) []string {
+	then, err := outline.Plan(b)
+	if err != nil {
+		return nil // locking the run reports an unreadable plan
+	}
+
+	// A destination that has moved is the same one.
+	now := req.given
+	if moved := req.Located(b); moved != b {
+		now.Sinks = slices.Clone(now.Sinks)
+		for i, id := range moved.OwnSinks()[:min(len(moved.OwnSinks()), len(now.Sinks))] {
+			if id.To != b.Sinks[i].To {
+				now.Sinks[i].To = then.Sinks[i].To
+				now.Sinks[i].Template = then.Sinks[i].Template
+			}
+		}
+	}
+	return now.ChangedSettings(then, b)
+}
+
+// SameDates reports whether a run has the values that {date} has for the request.
+func (req *Request) SameDates(b *runstate.Begun) bool {
+	return req.given.SameDates(b.Export(), cmp.Or(req.Run, plan.NextRun(req.Retry.Now())))
 }
 
 // Expanded returns the plan with the {run} and {date} of a new run.

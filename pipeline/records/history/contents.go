@@ -30,18 +30,9 @@ type Contents struct {
 	Spent   []*publish.Manifest // of the runs that had no rows, or whose rows are gone
 }
 
-// ContentsQuery selects the exports that ReadContents considers.
-type ContentsQuery struct {
-	// Known are commits that count even if their manifests are gone.
-	Known []*runstate.State
-	// All asks for every export to a directory. Otherwise an empty one costs only its latest manifests.
-	All bool
-	// After lets the search end without any export, unless the latest manifests include a later run's.
-	After runstate.Token
-}
-
-// ReadContents looks into a destination, and modifies nothing. One that does not exist is empty.
-func (scanner *Scanner) ReadContents(ctx context.Context, s plan.Sink, q ContentsQuery) (Contents, error) {
+// ReadContents looks into a destination, and modifies nothing. One that does not exist is empty. The
+// known commits count even if their manifests are gone.
+func (scanner *Scanner) ReadContents(ctx context.Context, s plan.Sink, known []*runstate.State) (Contents, error) {
 	c := Contents{Sink: s}
 	hasRows, isCertain, err := scanner.findRows(ctx, s)
 	if err != nil || isCertain && !hasRows {
@@ -56,7 +47,7 @@ func (scanner *Scanner) ReadContents(ctx context.Context, s plan.Sink, q Content
 
 	if len(ledger.Open) > 0 {
 		c.Identity = ledger.Open[0].Identity()
-		if err := ledger.addExports(ctx, &c, q); err != nil {
+		if err := ledger.addExports(ctx, &c, known); err != nil {
 			return c, outcome.DestinationFailure(s.To, err)
 		}
 	}
@@ -83,21 +74,24 @@ func (scanner *Scanner) findRows(ctx context.Context, s plan.Sink) (hasRows, isC
 	return hasRows, true, nil
 }
 
-// addExports fills in the exports at the ledger's only sink.
-func (l *Ledger) addExports(ctx context.Context, c *Contents, q ContentsQuery) (err error) {
-	isDirectory := c.Sink.Records == nil
-
+// addExports fills in the exports at the ledger's only sink. Of a table, it has only the latest.
+func (l *Ledger) addExports(ctx context.Context, c *Contents, known []*runstate.State) (err error) {
 	var manifests []*publish.Manifest
-	if q.All && isDirectory {
+	if c.Sink.Records == nil {
 		manifests, err = l.Manifests(ctx, c.Sink)
+		if err != nil {
+			return err
+		}
 	} else {
-		manifests, err = l.LatestManifests(ctx, 0, func(run runstate.Token) bool { return run > q.After })
-	}
-	if err != nil {
-		return err
+		for m, err := range l.ExportsAfter(ctx, 0, "") {
+			if err != nil {
+				return err
+			}
+			manifests = append(manifests, m)
+		}
 	}
 
-	for _, s := range q.Known {
+	for _, s := range known {
 		i := SinkIndex(s.Begun, l.Open[0])
 		if i < 0 || slices.ContainsFunc(manifests, func(m *publish.Manifest) bool { return m.Run == s.Begun.Run }) {
 			continue
@@ -112,7 +106,6 @@ func (l *Ledger) addExports(ctx context.Context, c *Contents, q ContentsQuery) (
 	}
 	slices.SortFunc(manifests, func(a, b *publish.Manifest) int { return cmp.Compare(a.Run, b.Run) })
 
-	c.Exports, c.Spent = nil, nil
 	for _, m := range manifests {
 		switch {
 		case m.Rejects || len(m.Tables) > 0 || m.SingleFile() != "": // other destinations share the directory
@@ -123,9 +116,6 @@ func (l *Ledger) addExports(ctx context.Context, c *Contents, q ContentsQuery) (
 		}
 	}
 
-	if isDirectory && !q.All && len(c.Exports) > 0 {
-		return l.addExports(ctx, c, ContentsQuery{Known: q.Known, All: true})
-	}
 	return nil
 }
 
@@ -135,9 +125,14 @@ func (l *Ledger) hasOutput(ctx context.Context, m *publish.Manifest) bool {
 		return false
 	}
 
+	if l.Plans[0].Records != nil {
+		has, err := l.Has(ctx, 0, m.Run)
+		return has || err != nil
+	}
+
 	files := l.Open[0].Remover
-	if l.Plans[0].Records != nil || files == nil {
-		return l.MayHold(ctx, 0, m)
+	if files == nil {
+		return true
 	}
 	return slices.ContainsFunc(m.Artifacts, func(a publish.ManifestArtifact) bool {
 		_, err := files.File(ctx, a.Final())
@@ -145,13 +140,13 @@ func (l *Ledger) hasOutput(ctx context.Context, m *publish.Manifest) bool {
 	})
 }
 
-// KeylessKey returns the sequence of commits that all exports without a key or position share at the
-// ledger's sinks, if they have on_existing: fail. Two runs that have both found a destination empty
-// thus compete for one slot, whatever their jobs and states.
+// PlainKey returns the sequence of commits that plain exports share at the ledger's sinks. Two runs that
+// have both found a destination empty, or that replace one file, thus compete for one slot, whatever
+// their jobs and states.
 //
 // The name includes the sinks, so that its claims never stop a job that shares only some of them. It
 // also includes the patterns of a job of many tables, so that other tables can be loaded meanwhile.
-func (l *Ledger) KeylessKey(p plan.Plan) publish.Key {
+func (l *Ledger) PlainKey(p plan.Plan) publish.Key {
 	var identities []string
 	for _, sink := range l.Open {
 		identities = append(identities, sink.Identity())
@@ -159,20 +154,20 @@ func (l *Ledger) KeylessKey(p plan.Plan) publish.Key {
 	slices.Sort(identities)
 
 	id := fmt.Appendf(nil, "%q %q %q", identities, p.Source.Tables, p.Source.ExcludeTables)
-	return l.Key(guardedPrefix+runstate.DigestOf(id), 0)
+	return l.Key(plainPrefix+runstate.DigestOf(id), 0)
 }
 
-// guardedPrefix starts the name of every KeylessKey.
-const guardedPrefix = publish.ReservedKey + "keyless "
+// plainPrefix starts the name of every PlainKey.
+const plainPrefix = publish.ReservedKey + "keyless "
 
-// IsGuarded reports whether a run commits under a KeylessKey.
-func IsGuarded(b *runstate.Begun) bool { return strings.HasPrefix(b.Sequence, guardedPrefix) }
+// UsesPlainKey reports whether a run commits under a PlainKey.
+func UsesPlainKey(b *runstate.Begun) bool { return strings.HasPrefix(b.Sequence, plainPrefix) }
 
-// Redone reports whether a later export under the same KeylessKey has left nothing of a run. Such an
+// Redone reports whether a later export under the same PlainKey has left nothing of a run. Such an
 // export lists the runs whose files it deletes. Without any, it has replaced a table's rows or found its
 // destinations empty.
 func (c Commits) Redone(b *runstate.Begun) bool {
-	if !IsGuarded(b) {
+	if !UsesPlainKey(b) {
 		return false
 	}
 
@@ -189,23 +184,23 @@ func (c Commits) Redone(b *runstate.Begun) bool {
 	return false
 }
 
-// LastGuarded returns the latest commit record under KeylessKey, or nil.
-func (l *Ledger) LastGuarded(ctx context.Context, p plan.Plan) (*publish.Mark, error) {
+// LastCommit returns the latest commit record of a key, whatever other sinks have claimed it, or nil.
+func (l *Ledger) LastCommit(ctx context.Context, key publish.Key) (*publish.Mark, error) {
 	if len(l.Open) == 0 || len(l.Absent) > 0 {
 		return nil, nil
 	}
 
-	tail, err := l.KeylessKey(p).Tail(ctx)
+	tail, err := key.Tail(ctx)
 	if err != nil {
 		return nil, cmp.Or(outcome.KeyFailure(err), outcome.DestinationFailure(l.Plans[0].To, err))
 	}
 	return tail.Mark, nil
 }
 
-// OtherUnfinished returns a recent commit outside the sequence of KeylessKey whose run has not ended, or
+// OtherUnfinished returns a recent commit outside the sequence of PlainKey whose run has not ended, or
 // nil. Its rows may be visible without a manifest, or be about to appear.
 func (l *Ledger) OtherUnfinished(ctx context.Context, p plan.Plan) (*runstate.State, error) {
-	shared := strings.TrimSuffix(l.KeylessKey(p).ID(), ".json")
+	shared := strings.TrimSuffix(l.PlainKey(p).ID(), ".json")
 	commits := Commits{}
 	for i, sink := range l.Open {
 		names, err := slotNames(ctx, sink)

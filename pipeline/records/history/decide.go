@@ -23,8 +23,6 @@ const (
 	Recreated
 	// Replaced means that the destination of one of many tables no longer has its ID.
 	Replaced
-	// Unlisted means that a run without a key has lost its manifest, although its files remain.
-	Unlisted
 	// Displaced means that a later export has written to the file or table that a run without a key replaced.
 	Displaced
 	// Altered means that someone else has changed a table so that it lacks rows or values behind a position.
@@ -43,7 +41,6 @@ func (s State) String() string {
 	return [...]string{
 		Present:            "has the run",
 		Consumed:           "no longer has all files of the run",
-		Unlisted:           "has lost the run's manifest",
 		Displaced:          "has received a later export",
 		Unrecorded:         "has lost its commit records",
 		UnrecordedWithRows: "has lost its commit records but may still have the rows",
@@ -72,7 +69,7 @@ type Mode int
 
 // The modes.
 const (
-	Keyless     Mode = iota // the commit may be the requested export
+	Plain       Mode = iota // the commit may be the requested export
 	Keyed                   // the commit has the requested key
 	Incremental             // the request continues from the commit's position
 	EarlierKey              // the commit has another key of the job
@@ -105,10 +102,10 @@ func Decide(mode Mode, kind Kind, state State) Action {
 			return Proceed
 		}
 		return Warn
-	case Unrecorded, Unlisted:
+	case Unrecorded:
 		return decideUnrecorded(mode, kind)
 	case Displaced, Dropped:
-		if mode == Keyless {
+		if mode == Plain {
 			return Reload
 		}
 	case RolledBack: // an operator has removed the whole export on purpose

@@ -85,7 +85,7 @@ func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) str
 func TestDecideIsTheManual(t *testing.T) {
 	const page, header = "../../../docs/operations/recovery.md", "| What happened | Repeating a key | An incremental job |\n"
 	table := header + "|---|---|---|\n"
-	covered := map[State]bool{Unlisted: true, Displaced: true} // see TestDecideWithoutTheKey
+	covered := map[State]bool{Displaced: true} // see TestDecideWithoutTheKey
 	for _, s := range situations {
 		table += fmt.Sprintf("| %s | %s | %s |\n", s.happened, describe(t, Keyed, s.kinds, s.states, s.keyed), describe(t, Incremental, s.kinds, s.states, s.incremental))
 		for _, state := range s.states {
@@ -116,7 +116,7 @@ func TestDecideIsTheManual(t *testing.T) {
 }
 
 func TestPresentProceeds(t *testing.T) {
-	for _, mode := range []Mode{Keyless, Keyed, Incremental, EarlierKey} {
+	for _, mode := range []Mode{Plain, Keyed, Incremental, EarlierKey} {
 		for _, kind := range anyKind {
 			if got := Decide(mode, kind, Present); got != Proceed {
 				t.Errorf("mode %d, kind %d: got action %d", mode, kind, got)
@@ -125,9 +125,9 @@ func TestPresentProceeds(t *testing.T) {
 	}
 }
 
-func TestKeylessExportIsRepeatedUnlessDelivered(t *testing.T) {
+func TestPlainExportIsRepeatedUnlessDelivered(t *testing.T) {
 	for kind, want := range map[Kind]Action{Table: Reload, Directory: Reload, Receiver: Warn} {
-		if got := Decide(Keyless, kind, Unrecorded); got != want {
+		if got := Decide(Plain, kind, Unrecorded); got != want {
 			t.Errorf("kind %d: got action %d, want %d", kind, got, want)
 		}
 	}
@@ -153,15 +153,13 @@ func TestDecideWithoutTheKey(t *testing.T) {
 		keyless, nextKey Action
 	}{
 		{Directory, Consumed, Warn, Proceed},
-		{Directory, Unlisted, Reload, Proceed},
-		{Receiver, Unlisted, Warn, Proceed},
 		{Receiver, Unrecorded, Warn, Proceed},
 		{Table, Unrecorded, Reload, Warn},
 		{Table, Displaced, Reload, Proceed},
 		{Table, Dropped, Reload, Warn},
 		{Table, RolledBack, Warn, Proceed},
 	} {
-		keyless, nextKey := Decide(Keyless, c.kind, c.state), Decide(EarlierKey, c.kind, c.state)
+		keyless, nextKey := Decide(Plain, c.kind, c.state), Decide(EarlierKey, c.kind, c.state)
 		if keyless != c.keyless || nextKey != c.nextKey {
 			t.Errorf("kind %d, %q: got actions %d and %d, want %d and %d", c.kind, c.state, keyless, nextKey, c.keyless, c.nextKey)
 		}

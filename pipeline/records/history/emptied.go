@@ -99,3 +99,25 @@ func leftRows(ctx context.Context, table *features.Sink, run runstate.Token) (bo
 	leftEmpty, err := hasNote(ctx, table, leftEmptyNote(run))
 	return !leftEmpty, err
 }
+
+// FindEmptied returns a table without rows whose last export is the given run, or "".
+func (l *Ledger) FindEmptied(ctx context.Context, run runstate.Token) (string, error) {
+	for i, table := range l.Open {
+		if table.Populated == nil {
+			continue
+		}
+		if populated, err := table.Populated.HasRows(ctx); populated || err != nil {
+			continue // a table that cannot be read shows no loss
+		}
+
+		// A later export may have removed the rows.
+		names, err := manifestNames(ctx, table)
+		if err != nil {
+			return "", outcome.DestinationFailure(l.Plans[i].To, err)
+		}
+		if len(names) > 0 && names[len(names)-1] == runstate.ManifestName(run) {
+			return l.Plans[i].To, nil
+		}
+	}
+	return "", nil
+}

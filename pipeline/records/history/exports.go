@@ -273,7 +273,7 @@ func (v *Survey) merge(ctx context.Context, id runstate.Token, parts []*part) Ex
 		x.Ended = last.ended
 	}
 
-	described := Describe(m, last.site.To)
+	described := Describe(m)
 	if state := v.Commits[m.Run]; state != nil {
 		described = ownership.Recorded(state.Begun)
 		x.Rows = plan.ReportedRows(state.Begun, x.Rows)

@@ -112,6 +112,9 @@ func (l *Ledger) Manifests(ctx context.Context, s plan.Sink) (manifests []*publi
 		return nil, nil
 	}
 	stored, err := readManifests(ctx, notes)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil, nil
+	}
 	for _, m := range stored {
 		if m.Damage != nil {
 			return nil, fmt.Errorf("%s: %w", m.Name, m.Damage)

@@ -3,11 +3,13 @@ package history
 import (
 	"context"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -93,4 +95,17 @@ func (scanner *Scanner) LatestPlan(job string) (*plan.Plan, error) {
 	}
 	p.Name = job
 	return &p, nil
+}
+
+// FirstManifest returns the oldest manifest of a destination, or nil if it has none or that is damaged.
+func (scanner *Scanner) FirstManifest(ctx context.Context, s plan.Sink) (first *publish.Manifest, err error) {
+	err = scanner.Sinks.Peek(ctx, manifestPlace(s), func(notes *features.Sink) error {
+		names, err := manifestNames(ctx, notes)
+		i := slices.IndexFunc(names, IsManifest)
+		if err == nil && i >= 0 {
+			first, err = readManifest(ctx, notes, names[i])
+		}
+		return err
+	})
+	return first, outcome.IgnoreAbsent(err)
 }

@@ -25,7 +25,7 @@ import (
 func (scanner *Scanner) Outcome(ctx context.Context, b *runstate.Begun) (runstate.Outcome, error) {
 	worst := runstate.Done
 	for _, id := range b.OwnSinks() {
-		data, err := scanner.noteAt(ctx, b, id, runstate.ManifestName(b.Run), false)
+		data, err := scanner.noteAt(ctx, b, id, runstate.ManifestName(b.Run))
 		switch {
 		case id.Rejects && errors.Is(err, stage.ErrElsewhere):
 			message.Warnf("replaced_destination", "the run's rejects directory has been replaced").
@@ -57,7 +57,7 @@ func (scanner *Scanner) Ending(ctx context.Context, b *runstate.Begun) (ended ru
 
 	for _, id := range b.OwnSinks() {
 		for _, name := range []string{stage.ForgetNote(b.Run), stage.ForgottenNote(b.Run)} {
-			if _, err := scanner.noteAt(ctx, b, id, name, false); !errors.Is(err, fs.ErrNotExist) {
+			if _, err := scanner.noteAt(ctx, b, id, name); !errors.Is(err, fs.ErrNotExist) {
 				return "", err == nil, err
 			}
 		}
@@ -102,46 +102,6 @@ func (scanner *Scanner) doneOutcome(ctx context.Context, b *runstate.Begun) (fou
 	return found, nil
 }
 
-// WithoutManifest returns the addresses of the row sinks that no longer have a keyless run's
-// manifest. With renew, it also checks a destination that has lost its hidden directory, by creating
-// one. If no sink has the manifest and one of them has another ID now, it returns the addresses
-// together with an error that wraps stage.ErrElsewhere.
-func (scanner *Scanner) WithoutManifest(ctx context.Context, b *runstate.Begun, renew bool) (missing []string, _ error) {
-	published := false
-	var replaced error
-	manifest := runstate.ManifestName(b.Run)
-	for _, id := range b.OwnSinks() {
-		if id.Rejects {
-			continue
-		}
-
-		_, err := scanner.noteAt(ctx, b, id, manifest, false)
-		if errors.Is(err, fs.ErrNotExist) && renew {
-			if _, err := scanner.noteAt(ctx, b, id, stage.ForgetNote(b.Run), false); err == nil {
-				return nil, fmt.Errorf("an interrupted `clinkctl forget` left the previous export in %s partly deleted; repeat that command, then retry", id.To)
-			}
-			_, err = scanner.noteAt(ctx, b, id, manifest, true)
-		}
-		if err == nil {
-			published = true
-			continue
-		}
-
-		missing = append(missing, id.To)
-		err = fmt.Errorf("read the manifest of run %s in %s: %w", b.Run, id.To, err)
-		if errors.Is(err, stage.ErrElsewhere) {
-			replaced = err
-		} else if !errors.Is(err, fs.ErrNotExist) {
-			return nil, err
-		}
-	}
-
-	if !published {
-		return missing, replaced
-	}
-	return missing, nil
-}
-
 // MissingManifests returns the destinations that no longer have a run's manifest. It checks the
 // run's own destinations and, if those all have the manifest, the directories of its tables. An
 // unreachable destination proves nothing, and is not returned.
@@ -156,7 +116,7 @@ func (l *Ledger) MissingManifests(ctx context.Context, b *runstate.Begun) Losses
 			if err != nil || id.Rejects || checkedByOfKey {
 				return
 			}
-			if _, err := l.noteAt(ctx, b, id, runstate.ManifestName(b.Run), false); sinks.Deleted(err) {
+			if _, err := l.noteAt(ctx, b, id, runstate.ManifestName(b.Run)); sinks.Deleted(err) {
 				losses[i] = l.lossAt(s, state)
 			}
 		})
@@ -172,20 +132,19 @@ func (l *Ledger) MissingManifests(ctx context.Context, b *runstate.Begun) Losses
 }
 
 // noteAt reads a note from the place where a run has its manifest for one sink. That place must
-// still have the ID that the run recorded, unless renew is set: then a missing ID is created, and
-// any ID is accepted.
-func (scanner *Scanner) noteAt(ctx context.Context, b *runstate.Begun, id runstate.SinkID, name string, renew bool) (_ []byte, err error) {
+// still have the ID that the run recorded.
+func (scanner *Scanner) noteAt(ctx context.Context, b *runstate.Begun, id runstate.SinkID, name string) (_ []byte, err error) {
 	s, err := sinks.SinkOf(b, id)
 	if err != nil {
 		return nil, err
 	}
-	sink, err := scanner.Sinks.Open(ctx, manifestPlace(s), renew)
+	sink, err := scanner.Sinks.Open(ctx, manifestPlace(s), false)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, sink.Close()) }()
 
-	if err := sinks.CheckIdentity(sink, cmp.Or(id.Manifests, id.Identity)); err != nil && !renew {
+	if err := sinks.CheckIdentity(sink, cmp.Or(id.Manifests, id.Identity)); err != nil {
 		return nil, err
 	}
 	return sink.Note(ctx, name)
@@ -205,7 +164,7 @@ func (scanner *Scanner) LostTables(ctx context.Context, b *runstate.Begun) map[s
 		}
 
 		var m *publish.Manifest
-		data, err := scanner.noteAt(ctx, b, id, runstate.ManifestName(b.Run), false)
+		data, err := scanner.noteAt(ctx, b, id, runstate.ManifestName(b.Run))
 		if err == nil {
 			m, err = publish.ReadManifest(data)
 		}

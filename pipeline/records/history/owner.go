@@ -88,62 +88,42 @@ func (v *Survey) reaches(to string, b *runstate.Begun) bool {
 	return ok
 }
 
-// learnOwner sets up v.Owner, which decides whether an export is the job's. It collects the job's
-// earlier sources and its rivals, the other jobs with the same name. Both show in commit records and
-// journals even after their exports were deleted.
+// learnOwner sets up v.Owner, which decides whether an export is the job's.
 func (v *Survey) learnOwner() {
 	v.Owner = ownership.Job{Plan: v.job, Origins: map[string]bool{}}
-	var seen []ownership.Export
+
+	// Without a job file, the name stands for every source that the state has run under it.
 	for _, r := range v.Journals {
-		if b := r.Begun(); b != nil && v.Job != "" && len(v.SinksOf(b)) > 0 {
+		if b := r.Begun(); b != nil && v.Plan == nil {
 			v.Owner.Origins[b.Origin] = true
-			seen = append(seen, possibleRival(b))
 		}
 	}
 
-	// Without a job file, the name stands for every job that has it, so there are no rivals.
 	if v.Plan == nil {
 		return
 	}
-
-	// Add the runs that the destinations know.
-	for run, mark := range v.Marks {
-		if _, journaled := v.Journaled[run]; !journaled {
-			seen = append(seen, possibleRival(mark.Begun))
+	var seen []ownership.Export
+	for _, commit := range v.Commits {
+		if b := commit.Begun; b.Job == v.Job {
+			seen = append(seen, outlineOf(b))
 		}
 	}
-	for _, s := range v.Sites {
-		for run, m := range s.Manifests {
-			if v.Marks[run] == nil && s.Root(run) == nil {
-				seen = append(seen, Describe(m, s.To))
-			}
-		}
-	}
-	v.Owner.FindRivals(seen)
+	v.Owner.Learn(seen)
 }
 
-// possibleRival describes a run for FindRivals, in little memory. If the run has recorded its job's
-// identity, the plan is dropped except for a database source, which FindRivals needs to recognize a
-// rotated user.
-func possibleRival(b *runstate.Begun) ownership.Export {
+// outlineOf describes a run with only the source of its plan, in little memory.
+func outlineOf(b *runstate.Begun) ownership.Export {
 	x := ownership.Recorded(b)
-	if x.Identity == nil || x.Plan == nil {
-		return x
+	if x.Plan != nil {
+		source := x.Plan.Source
+		source.Access = ownership.AccessOf(*x.Plan)
+		x.Plan = &plan.Plan{Source: source, Where: x.Plan.Where}
 	}
-
-	if x.Plan.Source.Traits().Files {
-		x.Plan = nil
-		return x
-	}
-
-	source := x.Plan.Source
-	source.Access = ownership.AccessOf(*x.Plan)
-	x.Plan = &plan.Plan{Source: source}
 	return x
 }
 
-// Describe returns what a manifest at a destination says about its export's job.
-func Describe(m *publish.Manifest, to string) ownership.Export {
+// Describe returns what a manifest says about its export's job.
+func Describe(m *publish.Manifest) ownership.Export {
 	return ownership.Export{
 		Run:      cmp.Or(m.Export, m.Run),
 		Key:      m.Key,
@@ -151,8 +131,6 @@ func Describe(m *publish.Manifest, to string) ownership.Export {
 		Origin:   m.Origin,
 		Identity: m.Identity,
 		Sources:  m.Sources,
-		Columns:  m.Columns,
-		To:       []string{to},
 	}
 }
 
@@ -169,7 +147,7 @@ func (v *Survey) Selects(s *Site, m *publish.Manifest) bool {
 	if v.Key != "" && m.Key != v.Key {
 		return false
 	}
-	return !v.isForeign(m.Run, func() ownership.Export { return Describe(m, s.To) })
+	return !v.isForeign(m.Run, func() ownership.Export { return Describe(m) })
 }
 
 // IsForeign reports whether a run is known to be another job's. b is its journal's first record, or nil.
@@ -183,7 +161,7 @@ func (v *Survey) IsForeign(run runstate.Token, b *runstate.Begun) bool {
 
 	for _, s := range v.Sites {
 		if m := s.Manifests[run]; m != nil {
-			return v.isForeign(run, func() ownership.Export { return Describe(m, s.To) })
+			return v.isForeign(run, func() ownership.Export { return Describe(m) })
 		}
 	}
 	return false

@@ -2,7 +2,6 @@ package paths
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/names/template"
@@ -47,13 +46,4 @@ func (a address) scheme() string {
 		return scheme
 	}
 	return ""
-}
-
-// date matches a month with an optional day and hour, such as 2026-03, 20260314 or 2026/03/14/09.
-var date = regexp.MustCompile(`20\d\d[-/_]?[01]\d([-/_]?[0-3]\d([-/_T]?[0-2]\d)?)?`)
-
-// sameButDates reports whether two addresses are equal apart from any dates in them, as when a
-// script fills the date into the path.
-func (a address) sameButDates(b address) bool {
-	return date.ReplaceAllString(a.To, "") == date.ReplaceAllString(b.To, "")
 }

@@ -14,6 +14,5 @@
 // former path count for the present path, and [Job.Record] stores the present paths.
 //
 // A job is recognized by its name, source, filter and variables, so a command that also changes one
-// of those is not warned. For a job that is not incremental, paths that differ only in a date count
-// as one. After a link, history, verify, forget and --overwrite cover only the present path.
+// of those is not warned. After a link, history, verify, forget and --overwrite cover only the present path.
 package paths

@@ -110,17 +110,8 @@ func (j Job) previous(ctx context.Context, g *group) (note, error) {
 // the first removed path with the same URL scheme that is not yet paired. changed reports whether
 // any path was added or removed, paired or not.
 func (j Job) changes(before []address, g *group) (moved map[string]address, changed bool) {
-	// Another date in a path is not a change, except in an incremental job, whose destination is
-	// fixed.
-	contains := func(list []address, a address) bool {
-		if j.Plan.Incremental != nil {
-			return slices.Contains(list, a)
-		}
-		return slices.ContainsFunc(list, a.sameButDates)
-	}
-
-	removed := slices.DeleteFunc(slices.Clone(before), func(a address) bool { return contains(g.paths, a) })
-	added := slices.DeleteFunc(slices.Clone(g.paths), func(a address) bool { return contains(before, a) })
+	removed := slices.DeleteFunc(slices.Clone(before), func(a address) bool { return slices.Contains(g.paths, a) })
+	added := slices.DeleteFunc(slices.Clone(g.paths), func(a address) bool { return slices.Contains(before, a) })
 	changed = len(removed)+len(added) > 0
 
 	moved = map[string]address{}

@@ -81,7 +81,9 @@ func (h *History) OpenID(ctx context.Context, random io.Reader, at stage.Place, 
 			return "", missing
 		}
 		id, err = NewToken(random)
-		id = cmp.Or(h.ID, id)
+		if err == nil {
+			id = cmp.Or(h.ID, stage.PortableID(id))
+		}
 	}
 	if err != nil {
 		return "", err
@@ -129,8 +131,8 @@ func (h *History) recoverID(ctx context.Context) (string, error) {
 	if err != nil || identity == "" {
 		return "", err
 	}
-	id, ok := strings.CutPrefix(identity, h.Backend+":")
-	if !ok || !IsToken(id) {
+	_, id, _ := strings.Cut(identity, ":")
+	if !IsToken(id) || identity != (stage.Place{}).DirectoryIdentity(h.Backend, id) {
 		return "", stage.Refuse(fmt.Errorf("%s is missing, and the commit records beside it belong to another destination (%s); restore it from a backup or export to another prefix", stage.IDNote, identity))
 	}
 	return id, nil

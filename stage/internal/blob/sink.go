@@ -72,7 +72,7 @@ func (s *sink) open(ctx context.Context, create bool) (err error) {
 
 func (s *sink) Close() error { return errors.Join(s.Destination.Close(), s.release()) }
 
-func (s *sink) Identity() string    { return s.place.Identity(s.backend + ":" + s.id) }
+func (s *sink) Identity() string    { return s.place.DirectoryIdentity(s.backend, s.id) }
 func (s *sink) Late() time.Duration { return lateCommit }
 func (s *sink) Wide() int           { return concurrentCommits }
 func (s *sink) Widest() int         { return maxConcurrentCommits }

@@ -49,7 +49,7 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 	}
 
 	if opts.dryRun {
-		b.assignUnwanted()
+		b.assignInterrupted()
 		return b.printPlans()
 	}
 
@@ -63,7 +63,7 @@ func runBackfill(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, 
 	defer signal.Stop(b.signals)
 	b.bar = ui.NewKeysBar(a.err, b.first.session.progress, b.first.job.Plan.Name, len(b.keys), a.wiring.Now)
 
-	b.assignUnwanted()
+	b.assignInterrupted()
 	done := b.announce()
 	b.runKeys()
 	done()

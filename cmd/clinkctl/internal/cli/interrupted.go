@@ -17,7 +17,7 @@ func describeInterrupted(r export.InterruptedRun) string {
 	}
 	text += " to " + strings.Join(r.To, " and ")
 	if len(r.Differences) > 0 {
-		text += fmt.Sprintf(" (the job has changed: %s)", strings.Join(r.Differences, ", "))
+		text += fmt.Sprintf(" (it differs in: %s)", strings.Join(r.Differences, ", "))
 	}
 	if r.Action == export.TakeBack {
 		text += ", unless it has changed a table"
@@ -25,25 +25,18 @@ func describeInterrupted(r export.InterruptedRun) string {
 	return text
 }
 
-// assignUnwanted finds the interrupted runs whose settings differ from the command's. It makes one
-// key responsible for each, and has the other keys ignore it. That is the run's own key if the
-// command has it, since only that key's settings show every difference, and otherwise the first key.
-func (b *backfill) assignUnwanted() {
-	e := b.app.engine(b.first.session.state)
-	interrupted := func(o keyRequest) []export.InterruptedRun {
-		runs, _ := e.Exporter().Interrupted(context.Background(), o.job.Plan, o.key, o.again, nil) // each key reports an unreadable state
-		return runs
-	}
+// assignInterrupted makes one key responsible for each interrupted run, and has the other keys ignore it.
+// That is the run's own key if the command has it, and otherwise the first key.
+func (b *backfill) assignInterrupted() {
 	first := slices.IndexFunc(b.keys, func(o keyRequest) bool { return o.err == nil })
+	o := b.keys[first]
+	exporter := b.app.engine(b.first.session.state).Exporter()
+	runs, _ := exporter.Interrupted(context.Background(), o.job.Plan, o.key, o.again, nil) // each key reports an unreadable state
 
-	for _, r := range interrupted(b.keys[first]) {
+	for _, r := range runs {
 		owner := slices.IndexFunc(b.keys, func(o keyRequest) bool { return o.key == r.Key && o.err == nil })
 		if owner < 0 {
 			owner = first
-		}
-		isUnwanted := func(o export.InterruptedRun) bool { return o.Run == r.Run && len(o.Differences) > 0 }
-		if !slices.ContainsFunc(interrupted(b.keys[owner]), isUnwanted) {
-			continue
 		}
 
 		for i, o := range b.keys {

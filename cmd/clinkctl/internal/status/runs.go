@@ -214,7 +214,7 @@ func statusOf(r runstore.Entry, e *pipeline.Engine) Run {
 		s.LeftFor = e.LeftFor(r.View.State)
 		if s.LeftFor != nil && !s.Live {
 			s.Next, s.Code, s.awaitsWorker = "", outcome.Worst(s.Code, outcome.Incomplete), false
-			s.choice = fmt.Sprintf("The job has changed since this run began (%s). To publish the run, use `%s`; to discard it, use `%s`",
+			s.choice = fmt.Sprintf("A later command differed from this run (%s). To publish the run, use `%s`; to discard it, use `%s`",
 				strings.Join(s.LeftFor, ", "), s.command("resume %s", id), s.command("abandon %s", id))
 		}
 	}

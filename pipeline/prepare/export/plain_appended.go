@@ -18,7 +18,7 @@ import (
 
 // appendedExports returns the IDs of the exports that an overwrite would replace, oldest first, if a
 // destination has several. Otherwise it returns nil.
-func (req guard) appendedExports(found []history.Contents, known []*runstate.State) []string {
+func (req plain) appendedExports(found []history.Contents, known []*runstate.State) []string {
 	var all []*publish.Manifest
 	hasSeveral := false
 	since := lastWholeTables(known)
@@ -26,9 +26,9 @@ func (req guard) appendedExports(found []history.Contents, known []*runstate.Sta
 	for _, c := range found {
 		replaced := slices.DeleteFunc(slices.Clone(c.Exports), func(m *publish.Manifest) bool {
 			if c.Sink.Records != nil { // a table keeps the manifests of rows that were replaced
-				return exportID(m) < since
+				return m.ExportID() < since
 			}
-			return !isKeyless(m) || !req.isRedoOf(describeExport(c, m))
+			return !m.IsPlain() || !req.isRedoOf(describeExport(c, m))
 		})
 		hasSeveral = hasSeveral || len(exportIDs(replaced)) > 1
 		all = append(all, replaced...)
@@ -45,7 +45,7 @@ func (req guard) appendedExports(found []history.Contents, known []*runstate.Sta
 func lastWholeTables(known []*runstate.State) runstate.Token {
 	for _, s := range slices.Backward(known) {
 		then, _ := plan.Decode(s.Begun.Plan) // an unreadable plan has replaced nothing
-		if history.IsGuarded(s.Begun) || anyTableSink(then, plan.Sink.ReplacesAll) {
+		if history.UsesPlainKey(s.Begun) && then.FailExisting || anyTableSink(then, plan.Sink.ReplacesAll) {
 			return s.Begun.Export()
 		}
 	}
@@ -53,7 +53,7 @@ func lastWholeTables(known []*runstate.State) runstate.Token {
 }
 
 // refuseAppended returns the failure of an overwrite that does not name the appended exports in found.
-func (req guard) refuseAppended(found []history.Contents, known []*runstate.State) error {
+func (req plain) refuseAppended(found []history.Contents, known []*runstate.State) error {
 	appended := req.appendedExports(found, known)
 	first := slices.IndexFunc(found, func(c history.Contents) bool {
 		return req.appendedExports([]history.Contents{c}, known) != nil

@@ -20,7 +20,7 @@ import (
 // The refusals of on_existing: fail. Each offer is a line of advice, or "" if it does not fit the job.
 
 // refuse returns the failure of a run that would add to the destinations in found, which all have rows.
-func (req guard) refuse(found []history.Contents, known []*runstate.State) error {
+func (req plain) refuse(found []history.Contents, known []*runstate.State) error {
 	problem := found[0].Sink.To + " already has rows"
 	if exports := found[0].Exports; len(exports) > 0 {
 		problem = found[0].Sink.To + " already has " + nameExport(exports[len(exports)-1])
@@ -34,12 +34,12 @@ func (req guard) refuse(found []history.Contents, known []*runstate.State) error
 }
 
 // refuseOverwrite returns the failure of an overwrite that some exports in found are blocking.
-func (req guard) refuseOverwrite(found []history.Contents, known []*runstate.State) error {
+func (req plain) refuseOverwrite(found []history.Contents, known []*runstate.State) error {
 	var problem string
 	for _, c := range slices.Backward(found) {
 		for _, m := range req.planRedo(c).blocking {
 			why := "is of another source or job"
-			if !isKeyless(m) {
+			if !m.IsPlain() {
 				why = "has a key or a position"
 			}
 			problem = fmt.Sprintf("%s has %s, which --overwrite does not delete because it %s", c.Sink.To, nameExport(m), why)
@@ -49,7 +49,7 @@ func (req guard) refuseOverwrite(found []history.Contents, known []*runstate.Sta
 }
 
 // refuseUnfinished returns the failure of a run that comes after a commit which it cannot finish.
-func (req guard) refuseUnfinished(b *runstate.Begun) error {
+func (req plain) refuseUnfinished(b *runstate.Begun) error {
 	problem := fmt.Sprintf("%s is receiving the rows of run %s, which has another state", b.Sinks[0].To, b.Export())
 	offers := "\n  to keep those rows: let that run end or, if it has stopped, resume it where it began"
 	return occupied(problem, offers+req.offerOverwrite(nil, nil)+offerAppend(req.Request))
@@ -65,15 +65,15 @@ func occupied(problem, offers string) error {
 func nameExport(m *publish.Manifest) string {
 	switch {
 	case m.Key != "":
-		return fmt.Sprintf("the export of key %q (run %s)", m.Key, exportID(m))
+		return fmt.Sprintf("the export of key %q (run %s)", m.Key, m.ExportID())
 	case m.Position != "":
-		return fmt.Sprintf("the rows of an incremental job (run %s)", exportID(m))
+		return fmt.Sprintf("the rows of an incremental job (run %s)", m.ExportID())
 	}
-	return fmt.Sprintf("an earlier export (run %s)", exportID(m))
+	return fmt.Sprintf("an earlier export (run %s)", m.ExportID())
 }
 
 // canOverwrite reports whether --overwrite can replace the contents of every destination.
-func (req guard) canOverwrite() bool {
+func (req plain) canOverwrite() bool {
 	return !anyTableSink(req.Plan, func(s plan.Sink) bool {
 		backend, err := req.Catalog.Backend(s.To)
 		onlyAppends := s.Appends() && !slices.Contains(backend.Modes(), "replace")
@@ -83,7 +83,7 @@ func (req guard) canOverwrite() bool {
 }
 
 // offerOverwrite offers to replace what the destinations have, and claims the exports that are in the way.
-func (req guard) offerOverwrite(found []history.Contents, known []*runstate.State) string {
+func (req plain) offerOverwrite(found []history.Contents, known []*runstate.State) string {
 	p := req.Plan
 	if !req.canOverwrite() {
 		return ""
@@ -98,7 +98,7 @@ func (req guard) offerOverwrite(found []history.Contents, known []*runstate.Stat
 			blocking = append(blocking, req.planRedo(c).blocking...)
 		}
 	}
-	if slices.ContainsFunc(blocking, func(m *publish.Manifest) bool { return !isKeyless(m) }) {
+	if slices.ContainsFunc(blocking, func(m *publish.Manifest) bool { return !m.IsPlain() }) {
 		return ""
 	}
 
@@ -121,7 +121,7 @@ func (req guard) offerOverwrite(found []history.Contents, known []*runstate.Stat
 }
 
 // offerTracked takes the place of offerOverwrite for a table whose latest export has a key or a position.
-func (req guard) offerTracked(m *publish.Manifest) string {
+func (req plain) offerTracked(m *publish.Manifest) string {
 	offer := "\n  to continue that job: repeat its command, with its --key or --keys"
 	effect := "deletes the rows of every key"
 	if m.Key == "" {
@@ -136,7 +136,7 @@ func (req guard) offerTracked(m *publish.Manifest) string {
 }
 
 // nameTables names the tables whose rows an overwrite would delete.
-func (req guard) nameTables() string {
+func (req plain) nameTables() string {
 	if req.Plan.ManyTables() || len(req.Plan.RowSinks()) > 1 {
 		return "the job's tables"
 	}
@@ -144,7 +144,7 @@ func (req guard) nameTables() string {
 }
 
 // canBeIncremental reports whether the job's destinations can take an incremental export.
-func (req guard) canBeIncremental() bool {
+func (req plain) canBeIncremental() bool {
 	p := req.Plan
 	p.Incremental = &plan.Incremental{}
 	p.CommitCheckpoints = false
@@ -156,7 +156,7 @@ func (req guard) canBeIncremental() bool {
 
 // offerNewFiles offers an incremental job if files were only added since the last export. Its first run
 // counts that export's files as exported.
-func (req guard) offerNewFiles(known []*runstate.State) string {
+func (req plain) offerNewFiles(known []*runstate.State) string {
 	if len(known) == 0 || !req.Plan.Source.Traits().Files || !req.canBeIncremental() {
 		return ""
 	}
@@ -178,21 +178,21 @@ func byVersion(f source.File) string {
 }
 
 // hasOverlap reports whether any of the destinations has an export of the request's source.
-func (req guard) hasOverlap(found []history.Contents) bool {
+func (req plain) hasOverlap(found []history.Contents) bool {
 	return slices.ContainsFunc(found, func(c history.Contents) bool {
 		return slices.ContainsFunc(c.Exports, func(m *publish.Manifest) bool { return overlaps(req.Request, describeExport(c, m)) })
 	})
 }
 
 // readsDatabase reports whether the source is one table or query of a database.
-func (req guard) readsDatabase() bool {
+func (req plain) readsDatabase() bool {
 	src := req.Plan.Source
 	return (src.Table != "" || src.Query != "") && !req.Plan.InDuckDB() && !req.Plan.ManyTables()
 }
 
 // offerCursor offers an incremental job for a table that was exported whole. A cursor cannot tell which
 // rows that export had, so its first run must replace them or be told where they end.
-func (req guard) offerCursor(found []history.Contents) string {
+func (req plain) offerCursor(found []history.Contents) string {
 	if !req.readsDatabase() || !req.canBeIncremental() || !req.hasOverlap(found) {
 		return ""
 	}
@@ -210,7 +210,7 @@ func (req guard) offerCursor(found []history.Contents) string {
 
 // offerKey offers to add a file that the destinations have not received yet, under a key that makes
 // repeating the command safe.
-func (req guard) offerKey(found []history.Contents) string {
+func (req plain) offerKey(found []history.Contents) string {
 	files := req.Files()
 	isAtomic := slices.ContainsFunc(req.Plan.Sinks, func(s plan.Sink) bool { return s.File || s.Layout == plan.LayoutDir })
 	if len(files) != 1 || isAtomic || req.hasOverlap(found) {

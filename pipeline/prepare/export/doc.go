@@ -6,14 +6,14 @@
 //
 //   - Exporter, the entry point.
 //   - command, one call of Exporter.Run, which may take several attempts.
-//   - policy, the export mode (keyed, keyless, overwrite or incremental). It decides which runs
+//   - policy, the export mode (plain, keyed, overwrite or incremental). It decides which runs
 //     count as the requested export.
-//   - guard, which plans a keyless run under on_existing: fail, so that it never adds to earlier rows.
 //   - draft, one attempt to prepare a run. Its phases return a placement, a resolved and an opened.
 //
 // The package uses these terms:
 //
 //   - The state holds the journals of a job's runs. A journal's first record is a runstate.Begun.
+//   - A run is plain if it has neither a key nor a position.
 //   - A mark is a commit record: the object at a destination whose creation decides a run.
 //   - A slot is the numbered place of one mark, which only one run can take. The slots of one
 //     idempotency key or incremental job form a sequence.
@@ -23,7 +23,7 @@
 //     member, with its own plan and sinks.
 //
 // Start reading at Exporter.Run and command.loop. Then read existing.go for the runs that exist
-// already, unwanted.go for those that the job no longer describes, and draft.go for a new one.
+// already, unwanted.go for those with another request, and draft.go for a new one.
 // The command resume enters the loop through Exporter.Continue
 // when a run has to be replaced.
 package export

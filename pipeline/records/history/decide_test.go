@@ -61,7 +61,7 @@ var situations = []struct {
 func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) string {
 	t.Helper()
 	if mode == Incremental && states[0] == UnrecordedWithRows { // only a repeated key looks for the rows
-		return "Starts from the beginning, which **duplicates the rows that are left**"
+		return "Exit 64; choose where to start. With `mode: append`, starts from the beginning, which **duplicates the rows that are left**"
 	}
 	if mode == Keyed && states[0] == Altered { // only a position has the evidence
 		return "Not noticed"

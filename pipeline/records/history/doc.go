@@ -2,8 +2,9 @@
 // reads the commit records, manifests and notes at the destinations, and the journals in the job's
 // state. Any of these may be missing, for example after a restore.
 //
-// A [Scanner] offers two ways to read them:
+// A [Scanner] offers three ways to read them:
 //
+//   - [Exported] is a lazy sequence of a job's exports, newest first. Start with newest.go.
 //   - A [Ledger] answers questions about single commits, as a new run must before it relies on one.
 //     It reports a [State] for each destination, and [Decide] turns that into an [Action]. Start
 //     with decide.go, ledger.go and presence.go.
@@ -14,8 +15,8 @@
 // The package also reads the [Position] of an incremental job, and maintains the [JobIndex] through
 // which a run finds the job's recent exports.
 //
-// A ledger caches nothing, since another process may commit at any time. For a job without a key,
-// manifests stand in for a commit record, and a new key checks the previous one. A mirror is [Altered]
+// A ledger caches nothing, since another process may commit at any time. For an export that an earlier
+// release made without a key, manifests stand in for a commit record. A new key checks the previous one. A mirror is [Altered]
 // if it no longer matches the origin.Stamp of its last commit, and [Ledger.CheckRows] finds upserted
 // tables that were emptied. output.go checks the destinations of a single run, as when it is resumed.
 // The test of Decide generates the table in docs/operations/recovery.md.

@@ -120,7 +120,7 @@ func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outco
 		ledger, err := c.OpenLedger(ctx, tables, true)
 		var to string
 		if err == nil {
-			to, err = ledger.FindEmptied(ctx, s.Begun.Run)
+			to, err = ledger.FindEmptied(ctx, last.Run)
 		}
 		ledger.Release()
 		if err != nil {

@@ -5,6 +5,7 @@ package s3_test
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -62,6 +63,7 @@ func TestServerScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"put-object":    func(ts *testscript.TestScript, _ bool, args []string) { cmdPutObject(ts, client, args) },
+			"upload":        func(ts *testscript.TestScript, _ bool, args []string) { cmdUpload(ts, client, args) },
 			"objects":       func(ts *testscript.TestScript, _ bool, args []string) { cmdObjects(ts, client, args) },
 			"delete-prefix": func(ts *testscript.TestScript, _ bool, args []string) { cmdDeletePrefix(ts, client, args) },
 			"abort-uploads": func(ts *testscript.TestScript, _ bool, args []string) { cmdAbortUploads(ts, client, args) },
@@ -72,6 +74,17 @@ func TestServerScripts(t *testing.T) {
 // cmdPutObject puts a text behind the program's back: put-object KEY TEXT.
 func cmdPutObject(ts *testscript.TestScript, client *awss3.Client, args []string) {
 	_, err := client.PutObject(context.Background(), &awss3.PutObjectInput{Bucket: aws.String(ts.Getenv("BUCKET")), Key: aws.String(args[0]), Body: strings.NewReader(args[1])})
+	ts.Check(err)
+}
+
+// cmdUpload copies a local directory, with its hidden files, to the prefix of the same name: upload DIR.
+func cmdUpload(ts *testscript.TestScript, client *awss3.Client, args []string) {
+	err := fs.WalkDir(os.DirFS(ts.MkAbs(".")), args[0], func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			cmdPutObject(ts, client, []string{name, ts.ReadFile(name)})
+		}
+		return err
+	})
 	ts.Check(err)
 }
 

@@ -1,0 +1,49 @@
+//go:build integration
+
+package upserts
+
+import "testing"
+
+func TestPostgresRepeatedKeyFindsEmptiedTable(t *testing.T) { repeatAfterTruncate(t, postgres) }
+func TestMySQLRepeatedKeyFindsEmptiedTable(t *testing.T)    { repeatAfterTruncate(t, mysql) }
+
+func repeatAfterTruncate(t *testing.T, server func(*testing.T) sqlServer) {
+	for _, mode := range []string{"upsert", "replace", "append"} {
+		t.Run(mode, func(t *testing.T) {
+			d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY)")
+			args := d.job("t", "", "id\n1\n2\n", "--mode", mode)
+			d.exits(0, args...)
+			d.sql("TRUNCATE TABLE t")
+
+			if mode == "append" { // a consumer may have taken the rows
+				d.exits(0, args...).Prints("already exported")
+				return
+			}
+
+			for range 2 {
+				d.with(d.exits(4, args...).Says("was emptied"), `(--again \d)`, args)
+				d.assert("SELECT count(*) FROM t", "2")
+				d.exits(0, args...).Prints("already exported")
+				d.sql("TRUNCATE TABLE t")
+			}
+		})
+	}
+}
+
+func TestPostgresFirstIncrementRefusesFilledTable(t *testing.T) { firstIncrement(t, postgres) }
+func TestMySQLFirstIncrementRefusesFilledTable(t *testing.T)    { firstIncrement(t, mysql) }
+
+func firstIncrement(t *testing.T, server func(*testing.T) sqlServer) {
+	m := newMirror(t, server, "CREATE TABLE t (id int); CREATE TABLE s (id int PRIMARY KEY)", "INSERT INTO s VALUES (1), (2), (3)")
+	m.sql("INSERT INTO t VALUES (1), (2)")
+	m.WriteFile("in.csv", "id\n1\n2\n")
+
+	files := []string{"export", m.Path("in.csv"), "env:TARGET", "--table", m.schema + ".t", "--incremental=files"}
+	m.exits(64, files...).Says("already has rows")
+
+	rows := []string{"export", "env:SOURCE", "env:TARGET", "--from-table", m.source.schema + ".s", "--table", m.schema + ".t", "--cursor=id", "--lag=0s"}
+	m.exits(64, rows...).Says("already has rows", "--start-from")
+	m.exits(0, append(rows, "--start-from=2")...)
+	m.exits(0, rows...).Prints("up to date")
+	m.assert("SELECT id FROM t ORDER BY id", "1\n2\n3")
+}

@@ -155,7 +155,7 @@ func (c *collector) journalNeeded(ctx context.Context, s *runstate.State, p plan
 	}
 	switch {
 	case s.Decision == runstate.Abort:
-	case b.Key == "" && b.Position == nil && p.Source.Traits().Fingerprinted && published > 0:
+	case b.MarkKey() == "" && p.Source.Traits().Fingerprinted && published > 0:
 		return "it keeps an export without a key from being repeated"
 	case b.MarkKey() != "" && c.Marks[b.Run] == nil, strings.Contains(b.Guarantee, sinks.RetriesWithin):
 		return "it keeps the key committed"

@@ -32,7 +32,7 @@ func (c *console) shownName(job string) string {
 }
 
 // routineNotices are the codes of the notices that a brief log omits.
-var routineNotices = []message.Code{message.OfDestination, "nothing_recovered", "ephemeral_state", "no_guarantee"}
+var routineNotices = []message.Code{message.OfDestination, "nothing_recovered", "no_guarantee"}
 
 // summarizedNotices are the codes of the notices that a brief summary has instead of the log.
 var summarizedNotices = []message.Code{"rounded_column", "held_rows"}

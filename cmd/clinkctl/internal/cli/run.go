@@ -91,16 +91,6 @@ func runExport(a *app, cmd *cobra.Command, opts runFlags, s *config.Settings, w 
 		return runOnTemporal(a, cmd, o, opts.detach)
 	}
 
-	// The destination records what a keyed or incremental job has exported. Other jobs may duplicate
-	// rows if they lose their state.
-	reliesOnState := o.key == "" && o.job.Plan.Incremental == nil
-	if warning := o.session.state.ephemeralWarning(); !warning.IsZero() {
-		if !reliesOnState {
-			warning.Level = message.Notice
-		}
-		warning.Log(a.log)
-	}
-
 	if o.job.Plan.ManyTables() && a.wiring.RelaxGC != nil {
 		a.wiring.RelaxGC() // each table allocates its buffers anew
 	}

@@ -148,10 +148,10 @@ func (h stateLocation) ephemeralWarning() message.Message {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return message.Warnf("check_skipped", "cannot determine the file system of the state directory: %v", err)
 	case kind == "tmpfs":
-		return message.Warnf("ephemeral_state", "the state directory is in memory (tmpfs): after a reboot, a run without --key may duplicate rows").
+		return message.Warnf("ephemeral_state", "the state directory is in memory (tmpfs): a reboot loses its interrupted runs and findings").
 			WithFix("set --state to persistent storage")
 	case kind == "overlay":
-		return message.Warnf("ephemeral_state", "the state directory is inside the container (overlay): in a new container, a run without --key may duplicate rows").
+		return message.Warnf("ephemeral_state", "the state directory is inside the container (overlay): a new container lacks its interrupted runs and findings").
 			WithFix("mount a volume or use --state sink")
 	}
 	return message.Message{}

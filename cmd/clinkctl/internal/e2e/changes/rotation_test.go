@@ -5,7 +5,6 @@ package changes_test
 import (
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 )
 
@@ -18,11 +17,8 @@ func TestRotatedUser(t *testing.T) {
 		}
 		j.Env["SOURCE"] = j.source.url(user)
 		j.source.exec(fmt.Sprintf("INSERT INTO t VALUES (%d)", night+1))
-		r := j.sync("--quiet")
-		for line := range strings.Lines(r.Out + r.Err) {
-			if !strings.Contains(line, "is in memory (tmpfs)") { // where the test's files may be
-				t.Errorf("printed %s", line)
-			}
+		if r := j.sync("--quiet"); r.Out+r.Err != "" {
+			t.Errorf("printed %s", r.Out+r.Err)
 		}
 		must(t, os.RemoveAll(j.Path("state")))
 	}

@@ -77,7 +77,7 @@ func TestGCMaintains(t *testing.T) {
 		f.run(0, "--state", f.Path("lost"))
 		f.expect(shape+", check_files(t)", tenIDs+" 1 1 1")
 		check(t, os.Rename(f.Path("orders.csv"), f.Path("next.csv")))
-		if log := f.run(0, "--key", "next", "--from", f.Path("next.csv"), "--set", "sinks.0.iceberg.maintain=true").Err; strings.Contains(strings.ToLower(log), "warn") {
+		if log := f.run(0, "--key", "next", "--from", f.Path("next.csv"), "--mode", "append", "--set", "sinks.0.iceberg.maintain=true").Err; strings.Contains(strings.ToLower(log), "warn") {
 			t.Errorf("the next run warns: %s", log)
 		}
 		f.expect(operations, "replace append replace")
@@ -88,7 +88,7 @@ func TestMaintenanceWarnsIfItCannotDelete(t *testing.T) {
 	t.Parallel()
 	f := newFragmented(t, "sqlite")
 	f.python(`t.transaction().set_properties({"gc.enabled": "false"}).commit_transaction()`)
-	f.run(0, "--key", "next", "--set", "sinks.0.iceberg.maintain=true").Says("a compaction is due, but the table has gc.enabled=false")
+	f.run(0, "--key", "next", "--mode", "append", "--set", "sinks.0.iceberg.maintain=true").Says("a compaction is due, but the table has gc.enabled=false")
 	f.expect("len(t.snapshots())", "2")
 }
 

@@ -154,7 +154,7 @@ func TestWidenedColumns(t *testing.T) {
 		"('NONE', 'NONE', 0) ('DECIMAL', 'DECIMAL', 9) ('NONE', 'NONE', 0) ('DECIMAL', 'DECIMAL', 11)")
 	f.expect("check_files(t)", "1")
 	f.python(`t.update_schema().update_column("n", types.LongType()).update_column("d", types.DecimalType(30, 2)).commit()`)
-	f.run(0, "--key", "widened")
+	f.run(0, "--key", "widened", "--mode", "append")
 	f.expect(`*[f"{r['n']} {r['d']} {r['s']['l']} {r['s']['d']}" for r in t.scan(row_filter="d < 0.00").to_arrow().to_pylist()]`,
 		"7 -999999999999999999.99 [1] -0.1 7 -999999999999999999.99 [1] -0.1")
 }

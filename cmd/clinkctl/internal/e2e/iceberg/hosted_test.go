@@ -173,7 +173,7 @@ func TestVendedCredentials(t *testing.T) {
 	if gate.revoked == 0 || gate.lastUsed <= gate.revoked {
 		t.Errorf("key %d was used last, and those up to %d have expired", gate.lastUsed, gate.revoked)
 	}
-	f.WriteFile("job.yaml", fmt.Sprintf("source: {path: %q}\nsinks: [{to: %q, table: %s, iceberg: {vended_credentials: true, metadata_to: %q}}]\n",
+	f.WriteFile("job.yaml", fmt.Sprintf("source: {path: %q}\nsinks: [{to: %q, table: %s, iceberg: {vended_credentials: true, metadata_to: %q}}]\non_existing: add\n",
 		f.Path("orders.csv"), f.to, f.name, f.Path("records")))
 	f.call(0, "doctor", f.Path("job.yaml"), "--key", "next").Prints("vended credentials")
 	f.call(0, "run", f.Path("job.yaml"), "--key", "next")

@@ -47,7 +47,7 @@ func TestDoctorVerifyAndGC(t *testing.T) {
 }
 
 func (f *fixture) jobFile() string {
-	f.WriteFile("job.yaml", fmt.Sprintf("source: {path: %q}\nsinks: [{to: %q, table: %s, partition_by: [name], %s}]\n",
+	f.WriteFile("job.yaml", fmt.Sprintf("source: {path: %q}\nsinks: [{to: %q, table: %s, partition_by: [name], %s}]\non_existing: add\n",
 		f.Path("orders.csv"), f.to, f.name, f.sink))
 	return f.Path("job.yaml")
 }

@@ -17,7 +17,7 @@ func TestPartitioningOfAnotherWriter(t *testing.T) {
 	f.flags = []string{"--columns", "id:int32,order-date:date,price:decimal(9,2),name:string"}
 	f.run(0)
 	f.python(`t.update_spec().add_identity("order-date").add_field("price", transforms.TruncateTransform(50)).add_field("name", transforms.TruncateTransform(1)).commit()`)
-	f.run(0, "--key", "evolved", "--partition-by", "order-date, truncate(50, price), truncate(1,name)")
+	f.run(0, "--key", "evolved", "--mode", "append", "--partition-by", "order-date, truncate(50, price), truncate(1,name)")
 	f.expect(`check_files(t), t.spec().fields[0].name, len(t.scan(row_filter='"order-date" = \'2026-01-02\' and price > 10.00').to_arrow())`, "3 order-date 2")
 	f.run(0, "--key", "replaced", "--mode", "replace")
 	f.expect(ids, "[0, 1]")
@@ -30,10 +30,10 @@ func TestManifestsAreMerged(t *testing.T) {
 	f.flags = []string{"--columns", "id:int32,name:string", "--partition-by", "id,name", "--set", "sinks.0.iceberg.properties=[commit.manifest.min-count-to-merge=3]"}
 	f.run(0)
 	f.python(`t.update_schema().update_column("id", types.LongType()).commit()` + "\n" + appendRow)
-	f.run(0, "--key", "merges")
+	f.run(0, "--key", "merges", "--mode", "append")
 	f.expect(manifests+`, `+ids+`, len(t.scan(row_filter="id = 0 and name = ''").to_arrow()), "commit.manifest-merge.enabled" in t.properties`, "1 [0, 0, 8] 2 False")
 	f.python(`t.transaction().set_properties({"commit.manifest-merge.enabled": "false"}).commit_transaction()` + "\n" + appendRow)
-	f.run(0, "--key", "disabled")
+	f.run(0, "--key", "disabled", "--mode", "append")
 	f.expect(manifests, "3")
 }
 

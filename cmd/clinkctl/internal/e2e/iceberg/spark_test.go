@@ -62,7 +62,7 @@ func TestWarningAboutTypesThatSparkLacks(t *testing.T) {
 		f := newFixture(t, "rest")
 		f.WriteFile("orders.csv", "id,opens,at\n1,09:00:00,2026-01-01 09:00:00.000000000\n")
 		for _, want := range []int{1, 0} {
-			r := f.run(0, "--type", "at:timestamp_ns", "--key", strings.Repeat("k", 1+want))
+			r := f.run(0, "--type", "at:timestamp_ns", "--key", strings.Repeat("k", 1+want), "--mode", "append")
 			if got := strings.Count(r.Err, "Spark cannot read"); got != want {
 				t.Errorf("got %d warnings, want %d: %s", got, want, r.Err)
 			}
@@ -77,7 +77,7 @@ func TestUUIDPartitionsHaveNoSummaries(t *testing.T) {
 	f.flags = []string{"--columns", "id:int64,u:uuid", "--partition-by", "u,id"}
 	f.WriteFile("orders.csv", "id,u\n1,"+id+"\n2,00000000-0000-4000-8000-000000000001\n")
 	f.run(0)
-	f.run(0, "--key", "again")
+	f.run(0, "--key", "again", "--mode", "append")
 	f.WriteFile("orders.csv", "id,u\n1,"+id+"\n")
 	f.run(0, "--key", "part", "--replace-where", "id = 1")
 	f.expect(ids+`, len(t.scan("id = 2").to_arrow()), {m.partitions for m in t.current_snapshot().manifests(t.io)}`, "[1, 2, 2] 2 {None}")

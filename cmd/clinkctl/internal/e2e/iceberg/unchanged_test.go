@@ -27,9 +27,9 @@ func TestComputedColumnIsWidenedForAValue(t *testing.T) {
 	f.WriteFile("a.csv", "id\n1\n")
 	f.run(0, "--from", f.Path("a.csv"), "--type", "id:int32")
 
-	f.run(0, "--from", f.Path("a.csv"), "--key", "b", "--select", "id::BIGINT + 1 AS id")
+	f.run(0, "--from", f.Path("a.csv"), "--key", "b", "--select", "id::BIGINT + 1 AS id", "--mode", "append")
 	f.expect(fieldTypes+", "+ids, "id:int [1, 2]")
-	f.run(0, "--from", f.Path("a.csv"), "--key", "c", "--select", "id::BIGINT + 9999999999 AS id")
+	f.run(0, "--from", f.Path("a.csv"), "--key", "c", "--select", "id::BIGINT + 9999999999 AS id", "--mode", "append")
 	f.expect(fieldTypes+", "+ids, "id:long [1, 2, 10000000000]")
 }
 

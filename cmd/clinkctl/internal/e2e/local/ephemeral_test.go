@@ -18,7 +18,6 @@ type kindFS struct {
 
 func (f kindFS) Kind(string) (string, error) { return f.kind, nil }
 
-// Both run and plan warn about a state directory on ephemeral storage.
 func TestEphemeralStateWarning(t *testing.T) {
 	environ := harness.NewWorkspace(t).Environ
 	t.Chdir("../../../../..")
@@ -26,13 +25,12 @@ func TestEphemeralStateWarning(t *testing.T) {
 		w := production.Wiring()
 		w.Environ = environ
 		w.FS = kindFS{vfs.OS(), kind}
-		for _, command := range []string{"plan", "run"} {
-			var out, err strings.Builder
-			code := cli.Main([]string{command, "--from", "configs/data/orders.csv", "--to", t.TempDir(), "--key", kind, "--verbose"}, w, cli.Streams{Out: &out, Err: &err})
-			said := out.String() + err.String()
-			if code != 0 || !strings.Contains(said, want) || want == "" && strings.Contains(said, "may duplicate rows") {
-				t.Errorf("%s on %s: exit %d\n%s", command, kind, code, said)
-			}
+
+		var out, err strings.Builder
+		code := cli.Main([]string{"plan", "--from", "configs/data/orders.csv", "--to", t.TempDir()}, w, cli.Streams{Out: &out, Err: &err})
+		said := out.String() + err.String()
+		if code != 0 || !strings.Contains(said, want) || want == "" && strings.Contains(said, "interrupted runs") {
+			t.Errorf("plan on %s: exit %d\n%s", kind, code, said)
 		}
 	}
 }

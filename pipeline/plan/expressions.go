@@ -8,7 +8,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
-	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // Mentions reports whether an expression reads a column by its name.
@@ -59,13 +58,4 @@ func (p Plan) Warnings() []message.Message {
 		return program.Warnings
 	}
 	return nil
-}
-
-// SameDay reports whether two runs have the same values of the {date} variables that choose the plan's rows.
-func (p Plan) SameDay(a, b runstate.Token) bool {
-	text := p.Where
-	if p.InDuckDB() {
-		text += " " + p.Source.Query
-	}
-	return !slices.ContainsFunc(sqlparse.Variables(text), func(name string) bool { return name != VarRun && RunVariable(name, a) != RunVariable(name, b) })
 }

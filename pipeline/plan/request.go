@@ -212,9 +212,13 @@ func (p Plan) changedOutput(then Plan, b *runstate.Begun) []string {
 	return digestSettings(now.outputSettings()).differences(digestSettings(then.outputSettings()))
 }
 
-// SameDates reports whether every {date} of the plan has the same value in two runs.
+// SameDates reports whether the plan's {date} variables choose the same rows and destinations in two
+// runs. One that only stamps the rows, as now() does in a select list, is ignored.
 func (p Plan) SameDates(a, b runstate.Token) bool {
-	for _, value := range p.outputSettings() {
+	for path, value := range p.outputSettings() {
+		if setting := settingOf(path); setting == SelectSetting || setting == ColumnsSetting {
+			continue
+		}
 		for _, name := range VariablesOf(value) {
 			if name != VarRun && RunVariable(name, a) != RunVariable(name, b) {
 				return false
@@ -237,8 +241,14 @@ func (s Source) Part() string {
 	return ""
 }
 
-// UsesKeyInRows reports whether the key chooses the plan's rows, or is a part of them.
-func (p Plan) UsesKeyInRows() bool {
+// MixesKeys reports whether a file that is exported under two keys would leave duplicates at a sink.
+// A directory, file name, filter or column for each key keeps equal deliveries apart.
+func (p Plan) MixesKeys(s Sink) bool {
+	_, isNamedByKey := p.WithKey[string(s.Naming.File)]
+	if !s.AddsRows() || s.Layout == LayoutDir || isNamedByKey || template.UsesKey(s.Template) {
+		return false
+	}
+
 	hasKey := func(c runstate.Column) bool { return template.UsesKey(c.Value) }
-	return template.UsesKey(p.Where+p.Select+p.Source.Query) || slices.ContainsFunc(slices.Concat(p.Columns, p.Selected), hasKey)
+	return !template.UsesKey(p.Where+p.Select+p.Source.Query) && !slices.ContainsFunc(slices.Concat(p.Columns, p.Selected), hasKey)
 }

@@ -183,7 +183,7 @@ func reportChecks(log *slog.Logger, tables []checkedTable) error {
 		for _, r := range t.results {
 			switch {
 			case r.Skipped:
-				message.Warnf("no_previous_count", "skipped the check %s, because this job has no earlier export with rows", t.label(r)).
+				message.Warnf("no_previous_count", "skipped the check %s, because this job has no earlier export with rows; if its paths vary, give it a name", t.label(r)).
 					AboutTables(t.name).Log(log)
 			case !r.Passed:
 				failed = append(failed, t.label(r))

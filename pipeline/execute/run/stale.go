@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -101,7 +102,7 @@ func isStaleAt(ctx context.Context, ar *Active, sink int, commits func() (histor
 			return false, err
 		case competesForSlot(b, later):
 			continue
-		case needsEmpty || !s.Commutes() || repeatsRows(ar, later):
+		case needsEmpty || !s.Commutes() || repeatsRows(ar, s, later):
 			return true, nil
 		}
 
@@ -121,11 +122,13 @@ func competesForSlot(b *runstate.Begun, later *publish.Manifest) bool {
 	return b.Key != "" && later.Key == b.Key
 }
 
-// repeatsRows reports whether a later export may have some of a run's rows. Different keys and --again
-// state that it does not, or that the user wants both.
-func repeatsRows(ar *Active, later *publish.Manifest) bool {
-	b := ar.State().Begun
-	if b.Key != "" && later.Key != "" || b.Again != later.Again {
+// repeatsRows reports whether a later export to a sink may have some of a run's rows. --again states that
+// the user wants both. Different keys state that their rows differ, unless they have read the same files.
+func repeatsRows(ar *Active, sink plan.Sink, later *publish.Manifest) bool {
+	b, p := ar.State().Begun, ar.Plan
+	hasSameFiles := p.Source.Traits().Files && later.Fingerprint == b.Fingerprint
+	repeatsFiles := hasSameFiles && p.FailExisting && p.MixesKeys(sink) && sink.Naming.File == ""
+	if b.Key != "" && later.Key != "" && !repeatsFiles || b.Again != later.Again {
 		return false
 	}
 
@@ -134,7 +137,7 @@ func repeatsRows(ar *Active, later *publish.Manifest) bool {
 	job.Owns = nil
 	verdict := ownership.Job{Plan: &job}.Classify(history.Describe(later))
 	if len(later.Sources) == 0 || !job.Source.Traits().Files {
-		return verdict.SameSelection() && job.SameDay(b.Export(), later.Run)
+		return verdict.SameSelection() && job.SameDates(b.Export(), later.Run)
 	}
 
 	read := slices.Sorted(slices.Values(later.Sources))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
@@ -12,7 +11,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
-	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/publish"
@@ -104,36 +102,6 @@ func (c *command) followKeyAt(ctx context.Context, ledger *history.Ledger, mark 
 		return r, c.reportEmptied(ctx, mark.State(), &r)
 	}
 	return r, nil
-}
-
-// reportEmptied adds a finding if someone has emptied a table that a key has replaced or upserted. Nobody
-// is meant to take the rows of such a table, unlike those that are appended.
-func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outcome.Result) error {
-	last := c.Runner.LastOf(s.Begun)
-	for _, view := range history.Views(s) {
-		then, _ := plan.Decode(view.Begun.Plan) // reading the commit record has checked it
-		tables := slices.DeleteFunc(history.TableSinks(then.WithConnections(c.req.Plan)), plan.Sink.Appends)
-		if view.Rows() == 0 || len(tables) == 0 || then.Changelog() {
-			continue
-		}
-
-		ledger, err := c.OpenLedger(ctx, tables, true)
-		var to string
-		if err == nil {
-			to, err = ledger.FindEmptied(ctx, last.Run)
-		}
-		ledger.Release()
-		if err != nil {
-			return err
-		}
-
-		if to != "" {
-			command := c.RunCommand(nil, "--key %s --again %s", c.req.Key, last.Again+1)
-			r.Findings = append(r.Findings, lostKeysFinding(fmt.Sprintf("In detail, %s was emptied. Export the key again with `%s`", to, command), c.req.Key))
-			return nil
-		}
-	}
-	return nil
 }
 
 // checkKey returns what the destinations still have of a committed key, and fails if that is too little.

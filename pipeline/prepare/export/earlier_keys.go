@@ -150,12 +150,17 @@ func (pl *placer) lossesOf(ctx context.Context, p plan.Plan, s *runstate.State) 
 	})
 }
 
-// reloadCommand formats the command that exports keys again. It covers only the first key if --keys
-// cannot be used: the source is a pipe, or a key contains ".." or a comma.
-func reloadCommand(req *request.Request, keys []string) shell.Words {
+// canListKeys reports whether --keys can name some keys: the source is no pipe, and none has ".." or a comma.
+func canListKeys(req *request.Request, keys []string) bool {
 	list := strings.Join(keys, ",")
 	hasSeparator := strings.Contains(list, "..") || strings.Count(list, ",") >= len(keys)
-	if req.Plan.Source.Capabilities().Piped || hasSeparator {
+	return !req.Plan.Source.Capabilities().Piped && !hasSeparator
+}
+
+// reloadCommand formats the command that exports keys again. It covers only the first key if --keys
+// cannot be used.
+func reloadCommand(req *request.Request, keys []string) shell.Words {
+	if !canListKeys(req, keys) {
 		return req.OverwriteKeyCommand(req.Plan, keys[0], nil)
 	}
 

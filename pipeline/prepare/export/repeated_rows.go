@@ -9,7 +9,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
-	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/runindex"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
@@ -36,12 +35,8 @@ func (d draft) checkNewKey(ctx context.Context, at placement, ledger *history.Le
 		return err
 	}
 
-	// A directory, file name or column for each key keeps equal deliveries apart.
-	sink := slices.IndexFunc(ledger.Plans, func(s plan.Sink) bool {
-		_, isNamedByKey := p.WithKey[string(s.Naming.File)]
-		return s.AddsRows() && s.Layout != plan.LayoutDir && !isNamedByKey && !template.UsesKey(s.Template)
-	})
-	if sink < 0 || len(req.Files()) == 0 || p.UsesKeyInRows() {
+	sink := slices.IndexFunc(ledger.Plans, p.MixesKeys)
+	if sink < 0 || len(req.Files()) == 0 {
 		return nil
 	}
 
@@ -182,7 +177,7 @@ func (d draft) checkRepeatedFiles(ctx context.Context, req *request.Request, led
 	if b.Key != "" {
 		earlier = fmt.Sprintf("key %q (%s)", b.Key, earlier)
 	}
-	problem := fmt.Sprintf("%s already has the rows of %s, which is unchanged since %s", ledger.Plans[sink].To, outcome.Abbreviate(files), earlier)
+	problem := fmt.Sprintf("%s already has the rows of %s, which had the same content in %s", ledger.Plans[sink].To, outcome.Abbreviate(files), earlier)
 	return occupied(problem, fmt.Sprintf("\n  if it should have been replaced: repeat this command once the new file has arrived"+
 		"\n  to add its rows a second time: `%s`", req.RunCommand(nil, "--key %s --again 1", req.Key)))
 }

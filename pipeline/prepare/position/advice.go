@@ -45,10 +45,13 @@ func (j *Job) moveCommand(value string) shell.Words { return j.MoveCommand("", v
 // evidence, and the commands with which the user can choose a position.
 func (s *search) refuseToStart(ctx context.Context, earlier earlierExports, occupied string) error {
 	j, own := s.Job, s.own
-	text := "this job has no position, but its destinations have earlier exports that may be its own"
-	if !earlier.own && earlier.unknown == "" && occupied != "" {
-		text = "this job has no position, but " + occupied + " already has rows, which may be the same"
+	if own.taken == nil && own.otherUser == nil && !earlier.startUsed {
+		if err := s.refuseOtherRows(ctx, earlier, occupied); err != nil {
+			return err
+		}
 	}
+
+	text := "this job has no position, but its destinations have earlier exports that may be its own"
 	if earlier.unknown != "" {
 		text += fmt.Sprintf(", such as run %s", earlier.unknown)
 	}
@@ -80,6 +83,27 @@ func (s *search) refuseToStart(ctx context.Context, earlier earlierExports, occu
 
 	return outcome.Failf(outcome.Usage, nil, "%s%s%s%s", text, j.offers(ctx, earlier.sequences), s.offerToOverwrite(ctx), offerToStartOver(&j.Request)).
 		Because(cause.NoPosition)
+}
+
+// refuseOtherRows is refuseToStart for its two common causes: the source has a position for another
+// filter, or the destination has rows that no job like this one has written. Otherwise it returns nil.
+func (s *search) refuseOtherRows(ctx context.Context, earlier earlierExports, occupied string) error {
+	if !earlier.own && earlier.unknown == "" && len(earlier.sequences) == 0 {
+		return outcome.Failf(outcome.Usage, nil, "this job has no position, but %s already has rows, which may be the same. Nothing was exported. "+
+			"To continue after those rows, set --start-from.%s", occupied, offerToStartOver(&s.Request)).Because(cause.NoPosition)
+	}
+
+	isOtherCause := func(q history.Sequence) bool {
+		similar := s.Compare(q.Mark.State().Begun)
+		return similar.SameFilter || q.Mark.State().Begun.Origin != s.Plan.Origin
+	}
+	if len(earlier.sequences) == 0 || slices.ContainsFunc(earlier.sequences, isOtherCause) || s.Plan.CapturesChanges() {
+		return nil
+	}
+	return outcome.Failf(outcome.Usage, nil, "this job has no position, because that of its source belongs to another filter or sheet. Nothing was exported."+
+		"\nIf this is a second job, which exports other rows:\n  to give it a position of its own: `%s`"+
+		"\nIf you have edited the job, and its earlier form will not run again:%s%s",
+		s.moveCommand(plan.StartBeginning), s.offers(ctx, earlier.sequences), s.offerToOverwrite(ctx)).Because(cause.NoPosition)
 }
 
 // offers formats commands that give the job a position, one per line. Each continues one of the given
@@ -165,6 +189,8 @@ func (j *Job) offerToContinue(ctx context.Context, last *runstate.State) string 
 	filter := "another filter or sheet"
 	if similar.SameFilter {
 		filter = "the same filter"
+	} else {
+		remark += ", which skips the earlier rows that only this job selects"
 	}
 	from := strings.TrimSpace(similar.Plan.Source.Path + " " + similar.Plan.Source.Table)
 	return fmt.Sprintf("\n  to continue job %s (%s, %s, %s)%s: `%s`", b.Job, from, filter, b.Position.Describe(), remark, j.moveCommand(target))

@@ -286,16 +286,17 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 	column, start := t.Plan.Source.Cursor.Column, t.Plan.Incremental.Start
 	startMember(t)
 
-	// Find the last export with rows at each destination that appends. ahead is the newest of those
-	// exports, and behind is the oldest.
+	// Find the last export with rows at each destination. ahead is the newest of those exports, and
+	// behind is the oldest. Only another job's position matters to an upsert.
 	type lastExport struct {
 		to    string // the destination
 		value string // the cursor value that the export reached
 		run   runstate.Token
+		job   string
 	}
 	var ahead, behind lastExport
 	for _, s := range t.Plan.RowSinks() {
-		if s.Upserts() || start != "" {
+		if start != "" {
 			continue
 		}
 
@@ -305,14 +306,15 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 		}
 		last := lastExport{to: s.To}
 		for _, m := range manifests {
-			if m.Rows > 0 && m.Run > last.run {
-				last.value, last.run = history.CursorValue(m, column, "VALUE"), m.Run
+			matters := !s.Upserts() || m.Position != "" && m.Job != j.Plan.Name
+			if m.Rows > 0 && m.Run > last.run && matters {
+				last = lastExport{s.To, history.CursorValue(m, column, "VALUE"), m.Run, m.Job}
 			}
 		}
 		if last.run > ahead.run {
 			ahead = last
 		}
-		if behind.to == "" || last.run < behind.run {
+		if !s.Upserts() && (behind.to == "" || last.run < behind.run) {
 			behind = last
 		}
 	}
@@ -321,13 +323,13 @@ func (j *Job) join(ctx context.Context, t *request.Table) error {
 	}
 
 	gap := ""
-	if behind.run != ahead.run {
+	if behind.to != "" && behind.run != ahead.run {
 		gap = ", which may leave " + behind.to + " without the earlier rows"
 	}
 	return outcome.Failf(outcome.Usage, nil,
-		"it has no position, but %s has earlier exports, such as run %s. To continue after their last cursor value%s, run `%s`. "+
+		"it has no position, but %s has earlier exports, such as run %s of job %s. To continue after their last cursor value%s, run `%s`. "+
 			"To export everything, which duplicates the rows that are there, run `%s`%s",
-		ahead.to, ahead.run, gap, t.MoveCommand(t.Name, ahead.value), t.MoveCommand(t.Name, plan.StartBeginning), j.orOverwrite()).
+		ahead.to, ahead.run, ahead.job, gap, t.MoveCommand(t.Name, ahead.value), t.MoveCommand(t.Name, plan.StartBeginning), j.orOverwrite()).
 		Because(cause.NoPosition)
 }
 

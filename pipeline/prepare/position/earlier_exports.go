@@ -47,8 +47,10 @@ func (j *Job) findEarlier(ctx context.Context) (earlier earlierExports, _ error)
 		last := q.Mark.State().Begun
 		sameStart := j.startsFrom(last.Position.Start)
 
-		// A renamed job with a bookmark has nothing in common with its former self but its start.
-		if j.mayOwn(last) || sameStart && j.Plan.Bookmarks() {
+		// A renamed job with a bookmark has nothing in common with its former self but its start. One that
+		// has another database too has only its cursor, and an upsert would overwrite the rows of another job.
+		sameCursor := j.Plan.Source.Cursor != nil && last.Position.Cursor == cursorOf(j.Plan) && !j.Plan.ManyTables()
+		if j.mayOwn(last) || sameStart && j.Plan.Bookmarks() || sameCursor && j.Plan.Incremental.Start == "" {
 			earlier.own = true
 			earlier.startUsed = earlier.startUsed || sameStart
 		}

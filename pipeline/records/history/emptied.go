@@ -3,11 +3,13 @@ package history
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -100,24 +102,25 @@ func leftRows(ctx context.Context, table *features.Sink, run runstate.Token) (bo
 	return !leftEmpty, err
 }
 
-// FindEmptied returns a table without rows whose last export is the given run, or "".
-func (l *Ledger) FindEmptied(ctx context.Context, run runstate.Token) (string, error) {
-	for i, table := range l.Open {
-		if table.Populated == nil {
-			continue
-		}
-		if populated, err := table.Populated.HasRows(ctx); populated || err != nil {
-			continue // a table that cannot be read shows no loss
-		}
-
-		// A later export may have removed the rows.
-		names, err := manifestNames(ctx, table)
-		if err != nil {
-			return "", outcome.DestinationFailure(l.Plans[i].To, err)
-		}
-		if len(names) > 0 && names[len(names)-1] == runstate.ManifestName(run) {
-			return l.Plans[i].To, nil
-		}
+// LostByEmptying returns the manifests of a job's exports whose rows an empty table should have, oldest
+// first. It returns none unless that job has written the table's latest export, and that had rows.
+func (l *Ledger) LostByEmptying(ctx context.Context, sink int, job string) ([]*publish.Manifest, error) {
+	table := l.Open[sink]
+	if table.Populated == nil {
+		return nil, nil
 	}
-	return "", nil
+	if populated, err := table.Populated.HasRows(ctx); populated || err != nil {
+		return nil, nil // a table that cannot be read shows no loss
+	}
+
+	manifests, err := l.Manifests(ctx, l.Plans[sink])
+	isOther := func(m *publish.Manifest) bool { return m.Job != job || m.Rows == 0 }
+	if len(manifests) == 0 || isOther(manifests[len(manifests)-1]) || err != nil {
+		return nil, err
+	}
+
+	if ReplacesTable(l.Plans[sink]) {
+		return manifests[len(manifests)-1:], nil
+	}
+	return slices.DeleteFunc(manifests, isOther), nil
 }

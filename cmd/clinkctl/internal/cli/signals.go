@@ -159,7 +159,7 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 		}
 	}
 
-	signalled := false
+	var noted <-chan time.Time // nil until the first SIGINT or SIGTERM
 	for {
 		select {
 		case <-s.done:
@@ -177,13 +177,14 @@ func (s *signalHandler) listen(signals <-chan os.Signal, grace time.Duration, ca
 			s.exitNow()
 		case sig := <-signals:
 			if sig != syscall.SIGHUP {
-				if signalled {
-					s.exitNow()
+				if noted != nil {
+					s.exitOnce(noted)
+					return
 				}
 				if sig == os.Interrupt {
 					close(s.sigint)
 				}
-				signalled = true
+				noted = time.After(noteTime)
 			}
 			stop("interrupted by a signal", "signal", sig.String())
 		case <-s.timedOut:
@@ -204,6 +205,18 @@ func samplingContext(command bool) (context.Context, context.CancelFunc) {
 
 // cancelTimeout bounds the wait after cancellation, since a write can hang in the kernel forever.
 const cancelTimeout = 2 * time.Second
+
+// noteTime is how long the first signal has to be recorded in the state. timeout(1) sends a second at once.
+const noteTime = 250 * time.Millisecond
+
+// exitOnce exits when the first signal has been noted, unless the command ends before that.
+func (s *signalHandler) exitOnce(noted <-chan time.Time) {
+	select {
+	case <-noted:
+		s.exitNow()
+	case <-s.done:
+	}
+}
 
 // exitNow exits without cleanup. resume recovers from the journal.
 func (s *signalHandler) exitNow() {

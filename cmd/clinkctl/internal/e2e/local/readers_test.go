@@ -107,7 +107,7 @@ func TestHiddenColumnAtSecondDestination(t *testing.T) {
 	args := []string{"run", "-q", "--from", w.Path("in.csv"), "--select", "date", "--to", w.Path("plain") + "/"}
 
 	flags := w.Run(append(args, "--key", "1", "--set", "sinks.1.to="+w.Path("lake/date={key}")+"/")...).Exits(0, "").FlagsAfter(hiddenColumn)
-	r := w.Run(slices.Concat(args, []string{"--key", "2"}, flags)...).Exits(0, "")
+	r := w.Run(slices.Concat(args, []string{"--key", "2", "--set", "on_existing=add"}, flags)...).Exits(0, "")
 	if strings.Contains(r.Err, hiddenColumn) {
 		t.Errorf("the warning remains:\n%s", r.Err)
 	}

@@ -90,13 +90,19 @@ func TestSecondAttemptSuggestsAReplacement(t *testing.T) {
 
 func TestAppendedAttemptSuggestsAReplacement(t *testing.T) {
 	for name, flags := range secondAttempts {
+		if name == "filter" || name == "key" { // these are other rows, which --mode append adds
+			continue
+		}
+
 		t.Run(name, func(t *testing.T) {
 			s := newSales(t)
 			s.run(flags[0])
-			warned := s.run("--skip-footer 1 --mode append " + flags[1]).Says("will be duplicated")
+			refused := s.try("--skip-footer 1 --mode append " + flags[1]).Says("with other settings")
 
-			if r := s.call(s.Suggested(warned)...); strings.Contains(r.Err, "duplicated") {
-				t.Errorf("the suggested command warns again: %s", r.Err)
+			if r := s.Call(production.Wiring(), s.Suggested(refused)...); name == "renamed" {
+				s.replaceAfter(r)
+			} else {
+				r.Exits(0, "")
 			}
 			s.hasOneCopy()
 		})
@@ -110,7 +116,7 @@ func TestAdviceIncludesTheWayToReplace(t *testing.T) {
 			s := newSales(t)
 			advised := s.run(first).Says("--skip-footer 1").Says("which replaces")
 			r := s.try("--skip-footer 1 " + second + " " + hint.FindStringSubmatch(advised.Err)[1])
-			if name == "key" { // the advice was for an export without one
+			if name == "key" || name == "renamed" { // the advice was for another job
 				s.replaceAfter(r)
 			} else {
 				r.Exits(0, "")
@@ -123,34 +129,6 @@ func TestAdviceIncludesTheWayToReplace(t *testing.T) {
 		check(name, flags[0], flags[1])
 	}
 	check("same key", "--key k", "--key k --where eur>0")
-}
-
-func TestThirdAttemptReplacesBothEarlierOnes(t *testing.T) {
-	s := newSales(t)
-	s.run("--name a")
-	s.run("--name b --mode append")
-	s.call(s.Suggested(s.run("--skip-footer 1 --mode append"))...)
-	s.hasOneCopy()
-	s.call("status", "--check")
-	s.call("verify", "a")
-}
-
-func TestSecondAttemptAfterAKey(t *testing.T) {
-	s := newSales(t)
-	s.run("--key k")
-	forget := s.Suggested(s.run("--skip-footer 1 --name n --mode append"))
-	s.call(append(forget, "--yes")...)
-	s.hasOneCopy()
-}
-
-func TestExportWithOtherFilesIsNotOfferedForDeletion(t *testing.T) {
-	s := newSales(t)
-	s.WriteFile("t.csv", "region,eur\nEast,1\n")
-	s.run("--from DIR/?.csv")
-
-	if r := s.run("--skip-footer 1 --mode append").Says("will be duplicated"); strings.Contains(r.Err, "`clinkctl") {
-		t.Errorf("a command would delete the rows of t.csv: %s", r.Err)
-	}
 }
 
 func TestOtherRowsAreNoSecondAttempt(t *testing.T) {

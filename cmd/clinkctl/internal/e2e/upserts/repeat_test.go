@@ -30,6 +30,20 @@ func repeatAfterTruncate(t *testing.T, server func(*testing.T) sqlServer) {
 	}
 }
 
+func TestPostgresEmptiedTableLacksEveryUpsertedKey(t *testing.T) {
+	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY)")
+	d.Env["TARGET"] = d.to
+	d.WriteFile("1.csv", "id\n1\n")
+	d.WriteFile("2.csv", "id\n2\n")
+	job := []string{"export", d.Path("{key}.csv"), "env:TARGET", "--table", d.schema + ".t", "--mode=upsert"}
+	d.exits(0, append(job, "--keys=1,2")...)
+	d.sql("TRUNCATE TABLE t")
+
+	d.with(d.exits(4, append(job, "--key=1")...), `(--keys=1,2 --again 1)`, job)
+	d.assert("SELECT count(*) FROM t", "2")
+	d.exits(0, append(job, "--keys=1,2")...)
+}
+
 func TestPostgresFirstIncrementRefusesFilledTable(t *testing.T) { firstIncrement(t, postgres) }
 func TestMySQLFirstIncrementRefusesFilledTable(t *testing.T)    { firstIncrement(t, mysql) }
 

@@ -83,7 +83,7 @@ func TestPlainDataUnderAnEncryptedName(t *testing.T) {
 		w.ok(finish)
 		w.ok("verify orders.yaml --state absent")
 		w.ok(keyedArgs + confirmed)
-		w.ok("run orders.yaml --key next" + confirmed)
+		w.ok("run orders.yaml --key next" + confirmed + sameFile())
 		if got, want := w.glob("out/P_*"), []string{"out/P_1.csv.gpg", "out/P_2.csv.gpg"}; !slices.Equal(got, want) {
 			w.t.Errorf("got the files %v, want %v", got, want)
 		}

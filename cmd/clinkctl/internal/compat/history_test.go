@@ -234,11 +234,11 @@ func TestJournalsOfExpiringKeysStay(t *testing.T) {
 	eachRelease(t, second, func(t *testing.T, release string) {
 		w := restore(t, release, "expiring")
 		w.store.SetLifecycle(bucket, expiry)
-		w.ok("run orders.yaml --key new")
+		w.ok("run orders.yaml --key new" + sameFile())
 		w.store.SetLifecycle(bucket)
 		want := w.glob("state/orders/*/journal")
-		w.ok("run orders.yaml --key collected")
-		w.ok("run orders.yaml --key latest")
+		w.ok("run orders.yaml --key collected" + sameFile())
+		w.ok("run orders.yaml --key latest" + sameFile())
 		w.ok("gc orders.yaml --keep-journals 0 --yes")
 		left := w.glob("state/orders/*/journal")
 		if len(left) != len(want)+1 || slices.ContainsFunc(want, func(name string) bool { return !slices.Contains(left, name) }) {

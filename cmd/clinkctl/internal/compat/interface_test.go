@@ -302,7 +302,7 @@ func TestInterfaceMarkNames(t *testing.T) {
 		runs = append(runs, "--to f/ --name parts --key k --set sinks.0.file_name=P_{key}_{part:4}.dat")
 	}
 	for _, args := range runs {
-		w.ok("run "+args, "CLINKCTL_FROM=in.csv")
+		w.ok("run "+args+sameFile(), "CLINKCTL_FROM=in.csv")
 		for name := range w.contents("") {
 			startsIndex := strings.Contains(name, "/index-") && strings.HasSuffix(name, "-000001")
 			isPinned := strings.Contains(name, "/key-") || strings.Contains(name, "/parts-") || startsIndex

@@ -212,7 +212,7 @@ func TestInterfaceOutput(t *testing.T) {
 			w = restore(t, third, "failed-attempt")
 			observe(1, "status --check --failed-keys")
 			w.write("in.csv", ids(1, 2))
-			observe(4, "run orders.yaml --keys 2026-01-01..2026-01-02,2026-01-04 --var region=eu --where id>1")
+			observe(4, "run orders.yaml --keys 2026-01-01..2026-01-02,2026-01-04 --var region=eu --where id>1"+sameFile())
 			observe(0, "history orders.yaml --var region=eu")
 			f.addFields("manifest", decode(t, w.read(w.glob("out/_manifest-*")[0])))
 		})
@@ -220,8 +220,8 @@ func TestInterfaceOutput(t *testing.T) {
 	if offers(fourth) {
 		t.Run("file names", func(t *testing.T) {
 			w = restore(t, fourth, "parts-committed")
-			observe(0, "plan orders.yaml --key next")
-			observe(0, "run orders.yaml --keys 2026-01-01..2026-01-02")
+			observe(0, "plan orders.yaml --key next"+sameFile())
+			observe(0, "run orders.yaml --keys 2026-01-01..2026-01-02"+sameFile())
 			observe(0, "history orders.yaml --since 24h")
 			observe(0, "gc orders.yaml --prune")
 			f.addFields("manifest", decode(t, w.read(w.glob("out/_manifest-*")[0])))

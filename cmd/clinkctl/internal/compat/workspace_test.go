@@ -43,6 +43,14 @@ func offers(release string) bool {
 	return *recording == "" || slices.Contains(Since(release), *recording)
 }
 
+// sameFile returns the flag that lets a new key export a file again. No recorded release needs it.
+func sameFile() string {
+	if *recording != "" {
+		return ""
+	}
+	return " --set on_existing=add"
+}
+
 // eachRelease runs a test for the given release and the later ones.
 func eachRelease(t *testing.T, since string, test func(t *testing.T, release string)) {
 	t.Parallel()

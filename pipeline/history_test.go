@@ -173,7 +173,7 @@ func (s unfinishing) Create(ctx context.Context, name string, data []byte) error
 
 // listedStore counts the names that listings return.
 type listedStore struct {
-	runstate.Objects
+	*objectstest.Memory
 	names *atomic.Int64
 }
 
@@ -182,7 +182,7 @@ func (s listedStore) List(ctx context.Context, dir string) ([]string, error) {
 }
 
 func (s listedStore) ListAfter(ctx context.Context, dir, after string) ([]string, error) {
-	names, err := s.Objects.List(ctx, dir)
+	names, err := s.Memory.List(ctx, dir)
 	names = slices.DeleteFunc(names, func(name string) bool { return name <= after })
 	s.names.Add(int64(len(names)))
 	return names, err

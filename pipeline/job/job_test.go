@@ -113,15 +113,16 @@ func TestDefaults(t *testing.T) {
 		t.Fatal(problems)
 	}
 	want := &job.Job{Grace: 8 * time.Second, Brief: true, Plan: plan.Plan{
-		Name:       "orders",
-		Origin:     runstate.DigestOf([]byte("/home/ann/in/*.csv")),
-		Identity:   &runstate.JobIdentity{Variables: map[string]string{}},
-		Source:     plan.Source{Path: "/home/ann/in/*.csv", Format: "csv"},
-		Columns:    []runstate.Column{{Name: "id", Type: "int64", Required: true}, {Name: "zip", Type: "string"}},
-		Sinks:      []plan.Sink{{To: "/home/ann/out", Format: "ndjson", Ext: "ndjson"}},
-		Subtasks:   1,
-		Checkpoint: plan.Checkpoint{Bytes: 512 << 20},
-		OnEmpty:    plan.EmptySkip, OnPending: plan.PendingResume, CommitWait: plan.Duration(30 * time.Second),
+		Name:        "orders",
+		NamedByFile: true,
+		Origin:      runstate.DigestOf([]byte("/home/ann/in/*.csv")),
+		Identity:    &runstate.JobIdentity{Variables: map[string]string{}},
+		Source:      plan.Source{Path: "/home/ann/in/*.csv", Format: "csv"},
+		Columns:     []runstate.Column{{Name: "id", Type: "int64", Required: true}, {Name: "zip", Type: "string"}},
+		Sinks:       []plan.Sink{{To: "/home/ann/out", Format: "ndjson", Ext: "ndjson"}},
+		Subtasks:    1,
+		Checkpoint:  plan.Checkpoint{Bytes: 512 << 20},
+		OnEmpty:     plan.EmptySkip, OnPending: plan.PendingResume, CommitWait: plan.Duration(30 * time.Second),
 		MaxRun: plan.Duration(6 * time.Hour), MaxDowntime: plan.Duration(12 * time.Hour),
 		AddColumns: true, Evolve: true, Extend: true, OnlyOwnTables: true, FailIncomplete: true, FailExisting: true,
 	}}

@@ -40,11 +40,20 @@ func (d draft) checkNewKey(ctx context.Context, at placement, ledger *history.Le
 		return nil
 	}
 
+	lastRead := map[string]runstate.Token{} // by the path of a file
 	for s, err := range d.recentCommits(ctx, at, ledger, sink) {
 		if err != nil {
 			return outcome.DestinationFailure(ledger.Plans[sink].To, err)
 		}
-		if err := d.checkRepeatedFiles(ctx, req, ledger, sink, s); err != nil {
+		if !history.Wrote(s.Begun, ledger.Open[sink]) {
+			continue
+		}
+
+		for _, split := range s.Begun.Splits {
+			lastRead[split.Part] = max(lastRead[split.Part], s.Begun.Export())
+		}
+		files := d.repeatedFiles(ctx, req, s, lastRead)
+		if err := checkRepeatedFiles(ctx, req, ledger, sink, s.Begun, files); err != nil {
 			return err
 		}
 	}
@@ -156,18 +165,13 @@ func (d draft) commitOf(ctx context.Context, req *request.Request, ledger *histo
 	return commits[m.Run], err
 }
 
-// checkRepeatedFiles fails if a sink has the rows that a commit has read from some of the request's files.
-func (d draft) checkRepeatedFiles(ctx context.Context, req *request.Request, ledger *history.Ledger, sink int, s *runstate.State) error {
-	b := s.Begun
+// checkRepeatedFiles fails if a sink has the rows that the run b has read from some of the request's files.
+func checkRepeatedFiles(ctx context.Context, req *request.Request, ledger *history.Ledger, sink int, b *runstate.Begun, files []string) error {
 	isClaimed := req.Plan.Overwrite && slices.Contains(req.Plan.Owns, string(b.Export()))
-	if b.Key == req.Key || isClaimed || s.Totals().Rows == 0 || !history.Wrote(b, ledger.Open[sink]) {
+	if len(files) == 0 || isClaimed {
 		return nil
 	}
 
-	files := d.repeatedFiles(ctx, req, s)
-	if len(files) == 0 {
-		return nil
-	}
 	has, err := ledger.Has(ctx, sink, b.Run)
 	if !has || err != nil {
 		return err
@@ -182,10 +186,15 @@ func (d draft) checkRepeatedFiles(ctx context.Context, req *request.Request, led
 		"\n  to add its rows a second time: `%s`", req.RunCommand(nil, "--key %s --again 1", req.Key)))
 }
 
-// repeatedFiles returns the request's files of which a commit has read the same rows. Such a file has the
-// same content at the same path, or the same content and modification time if it was renamed.
-func (d draft) repeatedFiles(ctx context.Context, req *request.Request, s *runstate.State) (files []string) {
+// repeatedFiles returns the request's files of which a commit of another key has read the same rows. Such
+// a file has the same content and modification time, even if it was renamed. The content alone counts
+// unless a later export has read the path, because a small file may well return to an earlier value.
+func (d draft) repeatedFiles(ctx context.Context, req *request.Request, s *runstate.State, lastRead map[string]runstate.Token) (files []string) {
 	b := s.Begun
+	if b.Key == req.Key || s.Totals().Rows == 0 {
+		return nil
+	}
+
 	hasRecords := map[string]bool{}
 	for _, split := range b.Splits {
 		hasRecords[split.Part] = hasRecords[split.Part] || split.From != split.To
@@ -212,7 +221,7 @@ func (d draft) repeatedFiles(ctx context.Context, req *request.Request, s *runst
 			if old.Path != f.Path {
 				return sameTime && hasLostFile()
 			}
-			return sameTime && old.Version == f.Version || isIntact()
+			return sameTime && old.Version == f.Version || lastRead[f.Path] == b.Export() && isIntact()
 		})
 		if isRepeated {
 			files = append(files, f.Path)

@@ -174,6 +174,9 @@ func (p Plan) ChangedSettings(then Plan, b *runstate.Begun) []string {
 		changed = NewRequest(p).differences(then.Request)
 	} else {
 		changed = p.changedOutput(then, b)
+		if declared := (Plan{Types: p.Types}); len(changed) == 0 && !declared.TypesApplyTo(b) {
+			changed = []string{ColumnsSetting}
+		}
 	}
 
 	// A change of these ends text passthrough, which a plan has as a format of its own.

@@ -138,7 +138,7 @@ func testBadRowKeepsCheckpoints(t *testing.T, db *database) {
 	export(65, "b")
 	export(0, "b", "--where", "id <> 45").Prints("49 rows")
 	export(65, "c")
-	export(4, "d", "--where", "id <> 45").Says("still has a bad row")
+	export(4, "d", "--where", "id <> 45").Says("discarded the staged rows")
 	export(65, "f")
 	args[slices.Index(args, "--select")+1] = "id, version, TRY_CAST(name AS bigint) AS name"
 	export(4, "g").Says("discarded the staged rows")

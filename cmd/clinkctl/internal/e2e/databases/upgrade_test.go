@@ -33,9 +33,8 @@ func testUpgradeKeyRanges(t *testing.T, create func(*testing.T) *database) {
 				db.exec("UPDATE t SET version = 1")
 				if finish == "resume" {
 					db.call(0, "resume", db.Token())
-				} else { // the default type_map is a change of the job
-					db.call(0, args...).Says("discarded the staged rows")
-					kept = 0
+				} else {
+					db.call(0, args...)
 				}
 				db.assertVersions(kept, rows)
 

@@ -53,7 +53,7 @@ func TestVerifyAndGC(t *testing.T) {
 	f.run(0)
 	check(t, os.CopyFS(f.Path("state/.spool"), os.DirFS(f.Path("copy"))))
 	f.call(0, "gc", "job", "--yes").Prints("Removed 3 items")
-	f.run(0, "--key", "second")
+	f.run(0, "--key", "second", "--mode", "append")
 
 	verify := []string{"verify", f.url(), "--key", "k", "--source", "--state", f.Path("none")}
 	f.call(0, verify...).Prints("ok: receipts, source rows")

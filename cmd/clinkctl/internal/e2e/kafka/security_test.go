@@ -47,10 +47,10 @@ func TestSASL(t *testing.T) {
 
 	f.broker = "clink@" + host
 	f.Env["KAFKA_PASSWORD"], f.Options["sasl"] = "test-secret", "plain"
-	f.Wait(f.Start("clinkctl", f.command("--key", "variable")...)).Exits(0, "")
+	f.Wait(f.Start("clinkctl", f.command("--key", "variable", "--mode", "append")...)).Exits(0, "")
 	f.WriteFile("password", "test-secret\n")
 	f.Options["password"], f.Options["sasl"] = "file:"+f.Path("password"), "scram-sha-256"
-	f.run(0, "--key", "file")
+	f.run(0, "--key", "file", "--mode", "append")
 	if got := len(f.consume(f.topic, "%o")); got != 3*f.rows {
 		t.Errorf("three exports wrote %d records, want %d", got, 3*f.rows)
 	}

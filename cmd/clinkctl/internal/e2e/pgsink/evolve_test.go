@@ -71,7 +71,7 @@ func TestSelectKeepsText(t *testing.T) {
 	d.WriteFile("in.csv", "id,v,at\n1,3.1,2026-01-01T10:00:00+02:00\n")
 	d.WriteFile("in.ndjson", `{"id":2,"v":4.10,"at":"2026-01-01T11:00:00+02:00"}`+"\n")
 	for i, name := range []string{"in.csv", "in.ndjson", "in.ndjson"} {
-		d.load(0, name, fmt.Sprint(i), "--select=id, v, at AS t", "--where=id > 0")
+		d.load(0, name, fmt.Sprint(i), "--select=id, v, at AS t", "--where=id > 0", "--mode=append")
 	}
 	d.assert("SELECT DISTINCT * FROM orders ORDER BY id", "1|3.1|2026-01-01T10:00:00+02:00\n2|4.10|2026-01-01T11:00:00+02:00")
 }

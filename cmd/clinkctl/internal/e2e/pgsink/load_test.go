@@ -136,7 +136,7 @@ func TestPrivileges(t *testing.T) {
 	d.user = d.schema
 	d.sql(fmt.Sprintf(`CREATE USER %[1]s PASSWORD '%s'; GRANT USAGE ON SCHEMA %[1]s TO %[1]s; GRANT INSERT ON orders TO %[1]s;
 		GRANT SELECT, INSERT, UPDATE ON clinkctl_metadata, clinkctl_commits TO %[1]s; TRUNCATE orders`, d.user, password))
-	d.load(0, "orders.csv", "b")
+	d.load(0, "orders.csv", "b", "--mode", "append")
 	d.load(64, "orders.csv", "c", "--mode", "replace").Says("permission denied")
 	d.sql("GRANT DELETE ON orders TO " + d.user)
 	d.load(0, "orders.csv", "c", "--mode", "replace")

@@ -94,12 +94,12 @@ func TestKeylessReplace(t *testing.T) {
 	}
 }
 
-// With on_existing: add, a replace of an unchanged source has nothing to do.
 func TestKeylessScopesAreIndependent(t *testing.T) {
 	d := newNumbered(t)
 	d.loadKeyless(0, "1.csv", "--set=on_existing=add", "--replace-where", "id=1")
 	d.loadKeyless(0, "2.csv", "--set=on_existing=add", "--replace-where", "id=2")
-	d.loadKeyless(0, "1.csv", "--set=on_existing=add", "--replace-where", "id=1").Prints("nothing to do")
+	d.loadKeyless(0, "1.csv", "--set=on_existing=add", "--replace-where", "id=1").Prints("replaced 1 row")
+	d.assert("SELECT count(*) FROM orders", "2")
 }
 
 func TestKeylessAppendToDroppedTable(t *testing.T) {

@@ -26,7 +26,7 @@ func TestLostCommit(t *testing.T) {
 			fired := d.proxy.Once(action, match)
 			// In this process, the heartbeat is too slow to add commits of its own.
 			quiet := harness.Wiring(postgres.Backend(postgres.Env{Random: rand.Reader, Heartbeat: time.Hour}))
-			d.Call(quiet, d.args("orders.csv", fmt.Sprint("k", action))...).Exits(0, "")
+			d.Call(quiet, d.args("orders.csv", fmt.Sprint("k", action), "--mode", "append")...).Exits(0, "")
 			d.assertRows(6)
 			if !fired() {
 				t.Error("nothing was dropped")
@@ -120,7 +120,7 @@ func TestOldReplaceKeepsNewerRows(t *testing.T) {
 		newer  string
 		code   int
 	}{
-		"undecided": {func() func([]byte) bool { return after(lastStatement) }, "replace", 64},
+		"undecided": {func() func([]byte) bool { return after(lastStatement) }, "replace", 1},
 		"replaced":  {afterDecision, "replace", 0},
 		"appended":  {afterDecision, "append", 4},
 	} {

@@ -128,7 +128,7 @@ func TestOldScopedReplace(t *testing.T) {
 		want            string
 	}{
 		"undecided, other day": {undecided, where + monday, where + tuesday, "20,2026-01-02", 0, "3 10 20"},
-		"undecided, same day":  {undecided, where + monday, where + monday, "20,2026-01-01", 64, "2 3 20"},
+		"undecided, same day":  {undecided, where + monday, where + monday, "20,2026-01-01", 1, "2 3 20"},
 		"other day":            {afterDecision, where + monday, where + tuesday, "20,2026-01-02", 0, "3 10 20"},
 		"same day":             {afterDecision, where + monday, where + "day(day) = 20260101", "20,2026-01-01", 0, "2 3 20"},
 		"whole table":          {afterDecision, where + monday, "--mode=replace", "20,2026-01-02", 0, "20"},

@@ -23,9 +23,9 @@ func TestDuckDBReadsText(t *testing.T) {
 	)
 
 	w.export("1", text, "--columns", columns)
-	w.export("2", text, "--columns", columns, "--format", "csv", "--partition-by", "region")
-	w.export("3", text, "--columns", columns, "--format", "tsv", "--output-compression", "gzip")
-	w.export("4", text, "--columns", columns, "--format", "ndjson", "--output-compression", "zstd")
+	w.export("2", text, "--mode", "append", "--columns", columns, "--format", "csv", "--partition-by", "region")
+	w.export("3", text, "--mode", "append", "--columns", columns, "--format", "tsv", "--output-compression", "gzip")
+	w.export("4", text, "--mode", "append", "--columns", columns, "--format", "ndjson", "--output-compression", "zstd")
 	w.exec(0, w.load()...)
 
 	w.equal(w.query("sales", "SELECT id, typeof(tiny), name, price, hex(data), region, count(*) FROM t GROUP BY ALL ORDER BY id"),

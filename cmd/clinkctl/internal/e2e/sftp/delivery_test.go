@@ -118,13 +118,13 @@ func TestWeakServers(t *testing.T) {
 			p := newPartner(t, test.server, test.to, test.elsewhere)
 			p.run("1", "--set", "guarantee=exactly_once").Exits(64, "").Says(test.guarantee)
 			for _, key := range []string{"1", "2"} {
-				p.run(key, "--verbose").Exits(0, "").Prints("guarantee: " + test.guarantee + "\n").Says(test.warning)
+				p.run(key, "--verbose", "--set", "on_existing=add").Exits(0, "").Prints("guarantee: " + test.guarantee + "\n").Says(test.warning)
 			}
 			p.assertRows(2)
 			if len(p.leftovers()) != test.leftovers {
 				t.Errorf("the inbox still has %q", p.leftovers())
 			}
-			p.call("doctor", p.job, "--key", "3").Exits(0, "").Prints(test.guarantee+"\n", test.warning)
+			p.call("doctor", p.job, "--key", "3", "--set", "on_existing=add").Exits(0, "").Prints(test.guarantee+"\n", test.warning)
 		})
 	}
 }

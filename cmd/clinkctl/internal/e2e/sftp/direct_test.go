@@ -46,7 +46,7 @@ func TestDirectUpload(t *testing.T) {
 			p.run("1", "--expect-rows", "999999").Says("999")
 			p.assertInbox()
 			for _, key := range []string{"1", "2", "1"} {
-				p.run(key, "--marker", "READY", "--verbose").Exits(0, "").Prints(guarantee)
+				p.run(key, "--marker", "READY", "--verbose", "--set", "on_existing=add").Exits(0, "").Prints(guarantee)
 				p.LoseState()
 			}
 			p.assertRows(2)
@@ -207,7 +207,7 @@ func TestTemplatedNamesNeedNoListing(t *testing.T) {
 			t.Parallel()
 			p := newUploader(t, server, "", upload)
 			p.WriteFile("job.yaml", strings.Replace(p.ReadFile("job.yaml"), p.JobLines[0], "", 1))
-			names := []string{"--format", "csv", "--set", "sinks.0.file_name=O_{part}.dat", "--marker", "O_{part}.done"}
+			names := []string{"--format", "csv", "--set", "sinks.0.file_name=O_{part}.dat", "--marker", "O_{part}.done", "--set", "on_existing=add"}
 			for i, fault := range []string{"kill", "kill-after"} {
 				part := strconv.Itoa(i + 1)
 				p.killAt("publish[sftp:]="+fault, part, names...)

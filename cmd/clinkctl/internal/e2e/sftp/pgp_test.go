@@ -137,7 +137,7 @@ func TestEncryptingJobAbortsItsPlainRun(t *testing.T) {
 	check := func() harness.Result { return p.Wait(p.Start("clinkctl", "status", "--check", "--failed-keys", p.job)) }
 	check().Exits(4, "clinkctl status "+p.job).Prints("never committed: orders k")
 	p.Wait(p.Start("clinkctl", "history", "orders")).Exits(0, "").Prints("the job now encrypts")
-	p.Wait(p.Start("clinkctl", "run", p.job, "--key", "k")).Exits(0, "")
+	p.Wait(p.Start("clinkctl", "run", p.job, "--key", "k", "--set", "on_existing=add")).Exits(0, "")
 	check().Exits(0, "")
 }
 
@@ -146,8 +146,7 @@ func TestDecidedRunOfAnEditedJobIsResumed(t *testing.T) {
 	keys := newKeys(t)
 	p := killWhen(t, keys, func(s *runstate.State) bool { return s.Decision == runstate.Commit })
 	p.writeJob("")
-	p.Wait(p.Start("clinkctl", "run", p.job, "--key", "k")).Exits(64, p.ResumeCommand())
-	p.Wait(p.Start("clinkctl", "resume", p.Token())).Exits(0, "")
+	p.Wait(p.Start("clinkctl", "run", p.job, "--key", "k")).Exits(64, "").Says("finished with its own settings")
 	p.assertDecrypted(keys)
 }
 

@@ -20,7 +20,9 @@ func undetectedArgs(format string, key int, state string) string {
 func TestUpgradeKeepsColumnsAndDialect(t *testing.T) {
 	for name, format := range undetected {
 		t.Run(name, func(t *testing.T) {
-			args := func(key int, state string) string { return undetectedArgs(format, key, state) + oldSpelling + sameFile() }
+			args := func(key int, state string) string {
+				return undetectedArgs(format, key, state) + oldSpelling + sameFile()
+			}
 			w := restore(t, first, name)
 			want := w.read(w.glob("out/sub*")[0])
 			states := []string{"lost", "lost-again", "state", "state"}

@@ -94,7 +94,7 @@ func TestRetries(t *testing.T) {
 			want *= 2 // the run continues after it has failed to read the job's index
 		}
 		w.set(hdfs.PlainText, hdfs.On{Verb: verb})
-		w.run("--key", "k").Exits(1, "").Says("503")
+		w.run("--key", "k", "--mode", "append").Exits(1, "").Says("503")
 		if n = w.ns.Count(verb) - n; n != want {
 			t.Errorf("%s: %d tries, and not %d", verb, n, want)
 		}

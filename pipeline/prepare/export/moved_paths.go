@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
+	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
@@ -91,8 +92,9 @@ func (exporter *Exporter) checkMoves(ctx context.Context, p plan.Plan, key strin
 	problem := fmt.Sprintf("this job has commit records for %s, but its path is now %s", moves[0].Former.To, p.Sinks[moves[0].Sink].To)
 	effect := "its earlier keys are exported again"
 
-	// Without part numbers, a new path matters only to a key that the former one has.
-	if p.Incremental == nil && !slices.ContainsFunc(p.Sinks, plan.Sink.Numbered) {
+	// A shell may fill in another path for each key. That matters only to a key that the former one has.
+	mayBeOfOneKey := !template.UsesKey(moves[0].Former.To)
+	if mayBeOfOneKey && p.Incremental == nil && !slices.ContainsFunc(p.Sinks, plan.Sink.Numbered) {
 		if committed, _ := exporter.hasKey(ctx, paths.Before(p, moves).ForKey(key), key, again); !committed {
 			return nil
 		}

@@ -130,8 +130,13 @@ func (d draft) recentCommits(ctx context.Context, at placement, ledger *history.
 	return func(yield func(*runstate.State, error) bool) {
 		name := at.req.Plan.Name
 		runs, _ := d.Store.WorkingSet(name) // beginning the run reports the error
+		var known []runstate.Token
 		for _, r := range slices.Backward(d.Store.WithCommit(runs, at.Previous)) {
-			if r.Committed() && !yield(r.View.State, nil) {
+			if !r.Committed() {
+				continue
+			}
+			known = append(known, r.Run)
+			if !yield(r.View.State, nil) {
 				return
 			}
 		}
@@ -139,7 +144,7 @@ func (d draft) recentCommits(ctx context.Context, at placement, ledger *history.
 			return
 		}
 
-		for m, err := range ledger.ExportsAfter(ctx, sink, "") {
+		for m, err := range ledger.ExportsAfter(ctx, sink, "", known...) {
 			var commit *runstate.State
 			if err == nil {
 				commit, err = d.commitOf(ctx, at.req, ledger, m)

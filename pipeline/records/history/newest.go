@@ -219,11 +219,19 @@ func (scanner *Scanner) withSiblings(ctx context.Context, s plan.Sink, first Exp
 }
 
 // ExportsAfter returns any job's latest runs with rows at a sink that began after the given one, which
-// may be "". It skips damaged manifests.
-func (l *Ledger) ExportsAfter(ctx context.Context, sink int, after runstate.Token) iter.Seq2[*publish.Manifest, error] {
+// may be "". It skips damaged manifests, and does not read those of the known runs.
+func (l *Ledger) ExportsAfter(ctx context.Context, sink int, after runstate.Token, known ...runstate.Token) iter.Seq2[*publish.Manifest, error] {
+	s := l.Plans[sink]
+	unknown := func(yield func(unread) bool) {
+		for u := range l.storedManifests(ctx, s, l.Open[sink]) {
+			if !slices.Contains(known, u.run) && !yield(u) {
+				return
+			}
+		}
+	}
+
 	return func(yield func(*publish.Manifest, error) bool) {
-		s := l.Plans[sink]
-		for x, err := range readAll(after, l.storedManifests(ctx, s, l.Open[sink])) {
+		for x, err := range readAll(after, unknown) {
 			skips := errors.Is(err, ErrDamaged) || err == nil && !writesTo(x.Manifest, s)
 			if !skips && !yield(x.Manifest, err) {
 				return

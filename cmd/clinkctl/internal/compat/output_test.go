@@ -77,6 +77,9 @@ func TestInterfaceOutput(t *testing.T) {
 			f.addFields("manifest", decode(t, w.read(name)))
 		}
 		observe(0, "forget orders.yaml --keep-last 1 --yes")
+		if offers(seventh) {
+			observe(0, "run --from in.csv --to checked/ --check count(*)>=previous_count")
+		}
 		_, progress := w.run(0, "run --from in.csv --to other/ --progress json --log-format json")
 		for line := range strings.Lines(progress) {
 			if v := decode(t, line); v["level"] == nil {

@@ -14,8 +14,7 @@ func (s SplitStore) ExerciseNewPath() {
 	call("run", incremental("/b/"))
 	s.Deliver(2)
 
-	call("run", keyed("/c/{key}/"), "--key", "2")
-	warned := call("plan", keyed("/c/{key}/"), "--key", "1").Says("/a/dt={key}, but")
+	warned := call("run", keyed("/c/{key}/"), "--key", "2").Says("/a/dt={key}, but")
 	call(s.Suggested(warned)...)
 	call("run", keyed("/c/{key}/"), "--keys", "1,2").Prints("2 already committed")
 	s.Has("c/", "2")

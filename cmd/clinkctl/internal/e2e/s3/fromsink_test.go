@@ -1,7 +1,6 @@
 package s3_test
 
 import (
-	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -62,31 +61,28 @@ func (w *s3World) loseDecidedRun(args ...string) string {
 }
 
 // A run that has a commit record is never given up, and the same command finishes it.
-func TestFromSinkOfDecided(t *testing.T) {
+func TestFromSinkOfDecidedKey(t *testing.T) {
 	t.Parallel()
-	for advice, args := range map[string][]string{"rerun the job to finish it": nil, "rerun the job with that key to finish it": {"--key", "k"}} {
-		w := newS3World(t)
-		lost := w.loseDecidedRun(args...)
+	w := newS3World(t)
+	lost := w.loseDecidedRun("--key", "k")
 
-		w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost).Exits(4, "").Says(advice)
-		w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost, "--reason", "x").Exits(4, "")
-		w.shows(1, 1)
+	w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost).Exits(4, "").Says("rerun the job with that key to finish it")
+	w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost, "--reason", "x").Exits(4, "")
+	w.shows(1, 1)
 
-		w.run(args...).Exits(0, "")
-		w.exactlyOnce()
-	}
+	w.run("--key", "k").Exits(0, "")
+	w.exactlyOnce()
 }
 
 // An append without a key has no commit record, so only a published file shows that it was decided.
-func TestFromSinkOfDecidedAppend(t *testing.T) {
+func TestFromSinkFinishesDecidedPlainRun(t *testing.T) {
 	t.Parallel()
-	w := newS3World(t)
-	lost := w.loseDecidedRun("--mode", "append")
+	for _, args := range [][]string{nil, {"--mode", "append"}} {
+		w := newS3World(t)
+		lost := w.loseDecidedRun(args...)
 
-	next := fmt.Sprintf("clinkctl abandon --from-sink %s %s --reason '...'", w.Path("orders.yaml"), lost)
-	w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost).Exits(4, next)
-	w.shows(1, 1)
-
-	w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost, "--because", "x").Exits(0, "").Prints(w.names()[0])
-	w.shows(1, 0)
+		w.call("abandon", "--from-sink", w.Path("orders.yaml"), lost).Exits(64, "").Says("finished instead of abandoned")
+		w.run(args...).Exits(0, "")
+		w.exactlyOnce()
+	}
 }

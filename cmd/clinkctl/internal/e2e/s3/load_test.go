@@ -28,8 +28,8 @@ func TestCostOfLoad(t *testing.T) {
 
 			var busy, idle []int
 			for day := range 8 {
-				w.run("--to", url, "--key", fmt.Sprint(day)).Exits(0, "")
-				w.run("--to", url, "--key", fmt.Sprint("other", day), "--name", "other").Exits(0, "")
+				w.run("--to", url, "--key", fmt.Sprint(day), "--mode", "append").Exits(0, "")
+				w.run("--to", url, "--key", fmt.Sprint("other", day), "--name", "other", "--mode", "append").Exits(0, "")
 				busy = append(busy, len(load(1)))
 
 				requests := load(0)

@@ -130,7 +130,7 @@ func TestOptionTagsAreKept(t *testing.T) {
 		t.Errorf("the object has the tags %v and the metadata %v", o.Tags, o.Metadata)
 	}
 	w.set(s3test.DropTags, s3test.On{})
-	w.run("--key", "k").Exits(0, "")
+	w.run("--key", "k", "--mode", "append").Exits(0, "")
 	w.unset()
 }
 

@@ -154,7 +154,7 @@ func TestMetadataToOnALimitedServer(t *testing.T) {
 	t.Parallel()
 	w := newS3World(t)
 	run := func(key string) harness.Result {
-		return w.run("--key", key, "--marker", "_SUCCESS", "--set", "sinks.0.metadata_to="+w.Path("records"))
+		return w.run("--key", key, "--mode", "append", "--marker", "_SUCCESS", "--set", "sinks.0.metadata_to="+w.Path("records"))
 	}
 	w.reject(http.StatusNotImplemented, "NotImplemented", func(r *http.Request) bool { return r.Header.Get("If-None-Match") != "" })
 	run("rejects conditions").Exits(0, "")

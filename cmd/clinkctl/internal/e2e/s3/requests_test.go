@@ -84,7 +84,8 @@ func TestRequestsOfRunAgain(t *testing.T) {
 		t.Errorf("%v is asked of artifacts", artifacts)
 	}
 	for verb := range maps.Keys(others) {
-		if verb != s3test.GetObject {
+		findsLastCommit := verb == s3test.ListObjectsV2 && others[verb] == 1
+		if verb != s3test.GetObject && !findsLastCommit {
 			t.Errorf("%v is asked", others)
 		}
 	}

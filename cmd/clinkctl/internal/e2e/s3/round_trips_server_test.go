@@ -92,7 +92,7 @@ func TestServerIndependentRequestsOverlap(t *testing.T) {
 		{`^GET /\S+/out/.clinkctl/key-`, `prefix=out/.clinkctl/key-`, `keys-indexed`},
 		{`^HEAD .*/id\?`, `^HEAD .*/probe-`, `^POST .*/probe-`},
 		{`probe-.*partNumber=1`, `probe-.*partNumber=2`, `prefix=out/.clinkctl/probe-`},
-		{`prefix=out/$`, `prefix=out/.clinkctl/$`, `/out/sub0-`},
+		{`prefix=out/$`, `prefix=out/.clinkctl/$`},
 	} {
 		holdUntilAllArrive(s.Workspace, group)
 	}

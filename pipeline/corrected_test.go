@@ -125,8 +125,8 @@ func TestCorrectedCommand(t *testing.T) {
 			}
 			check()
 
-			// A plain export may not follow another into a directory.
-			hasRival := tt.first.to == tt.corrected.to && tt.first.key == ""
+			// A plain export may not follow another into a directory, nor may a key that has read the same file.
+			hasRival := tt.first.to == tt.corrected.to && (tt.first.key == "" || tt.first.from == tt.corrected.from)
 			if hasRival {
 				w.expect(w.resume(string(id)), outcome.Unavailable)
 				check()

@@ -48,7 +48,7 @@ func (store *Store) Begin(b runstate.Begun, exportDigest string, runs []Entry, b
 	if err != nil {
 		return nil, err
 	}
-	if err := store.register(&b, stamp); err != nil {
+	if err := errors.Join(store.register(&b, stamp), store.noteDestinations(&b)); err != nil {
 		return nil, errors.Join(err, lock.Release(), runstate.Unmake(store.FS, dir))
 	}
 	journal, err := runstate.Import(store.FS, dir, line, store.options())
@@ -142,7 +142,7 @@ func (store *Store) Complete(job string, line []byte) error {
 	if err := vfs.WriteNew(store.FS, path.Join(dir, "claimed"), nil); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	if err := store.register(s.Begun, ""); err != nil {
+	if err := errors.Join(store.register(s.Begun, ""), store.noteDestinations(s.Begun)); err != nil {
 		return err
 	}
 	journal, err := runstate.Import(store.FS, dir, line, store.options())

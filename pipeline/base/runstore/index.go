@@ -102,7 +102,7 @@ func (store *Store) register(b *runstate.Begun, stamp string) error {
 	if err != nil {
 		return fmt.Errorf("update the run index of job %s: %w", job, err)
 	}
-	return store.noteDestinations(b)
+	return nil
 }
 
 // prune indexes the ended runs that the working set no longer needs and returns the other names.

@@ -74,7 +74,6 @@ func TestFromSinkOfDecidedKey(t *testing.T) {
 	w.exactlyOnce()
 }
 
-// An append without a key has no commit record, so only a published file shows that it was decided.
 func TestFromSinkFinishesDecidedPlainRun(t *testing.T) {
 	t.Parallel()
 	for _, args := range [][]string{nil, {"--mode", "append"}} {

@@ -123,7 +123,7 @@ func TestPostgresDateOrder(t *testing.T) {
 	const guessed = "guessed the order of day and month in column "
 	isQuietAbout(t, d.exits(0, d.job("t", "", "id,d,at\n1,2026-04-03,3 April 2026\n")...), guessed)
 
-	for _, mode := range [][]string{{}, {"--mode=replace"}, {"--mode=upsert", "--primary-key=id"}, {"--select", "id, trim(d) AS d, at"}} {
+	for _, mode := range [][]string{{}, {"--mode=replace"}, {"--mode=upsert", "--primary-key=id"}, {"--mode=append", "--select", "id, trim(d) AS d, at"}} {
 		d.sql("DELETE FROM t")
 		rows := "id,d,at\n1,2026-04-03,2026-04-03\n2,03/04/2026,3.4.26 10:00\n"
 		d.exits(0, d.job("t", "", rows, append(mode, "--quiet")...)...).Says(guessed+"d ", guessed+"at ")

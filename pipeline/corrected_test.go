@@ -126,7 +126,8 @@ func TestCorrectedCommand(t *testing.T) {
 			check()
 
 			// A plain export may not follow another into a directory, nor may a key that has read the same file.
-			hasRival := tt.first.to == tt.corrected.to && (tt.first.key == "" || tt.first.from == tt.corrected.from)
+			repeatsFile := tt.first.to == keyedToDir.to && tt.first.from == tt.corrected.from
+			hasRival := tt.first.to == tt.corrected.to && (tt.first.key == "" || repeatsFile)
 			if hasRival {
 				w.expect(w.resume(string(id)), outcome.Unavailable)
 				check()

@@ -175,8 +175,11 @@ func (req plain) knownCommits(ctx context.Context, pl *placer) (known []*runstat
 			pl.Follows = mark.Run
 		}
 		pl.locate(ctx, req.Request, mark.State().Begun, pl.ledger)
-		runs = pl.Store.WithCommit(runs, mark.State())
+		if !slices.ContainsFunc(runs, func(r runstore.Entry) bool { return r.Run == mark.Run && r.Committed() }) {
+			runs = slices.Concat(runs, pl.Store.WithCommit(nil, mark.State()))
+		}
 	}
+	runs = slices.SortedFunc(slices.Values(runs), func(a, b runstore.Entry) int { return cmp.Compare(a.Run, b.Run) })
 
 	for _, r := range runs {
 		if r.Committed() && !r.View.State.Undone() {

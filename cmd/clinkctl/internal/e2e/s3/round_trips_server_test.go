@@ -78,7 +78,7 @@ func TestServerRequestsOfOneFile(t *testing.T) {
 	const probePart = `probe-.*partNumber=1`
 	log.expect(t, probePart, 2)
 	log.expect(t, `out/`, 41+len(log.matching(probePart)))
-	log.expect(t, `^GET .*state/`, 25) // the number of heartbeats, which are writes, depends on the time
+	log.expect(t, `^GET .*state/`, 26) // the number of heartbeats, which are writes, depends on the time
 	log.expect(t, `state/job/index/latest`, 3)
 }
 

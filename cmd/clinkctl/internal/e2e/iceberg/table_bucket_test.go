@@ -51,7 +51,7 @@ func TestBucket(t *testing.T) {
 	f.expect(ids, allIDs)
 	f.run(64, "--key", "strict", "--set", "guarantee=exactly_once").Says(condition)
 	f.call(0, "doctor", f.jobFile(), "--key", "next").Prints("a table bucket takes no test file", condition)
-	f.call(1, "run", "--from", f.Path("orders.csv"), "--to", f.to, "--table", f.name, "--key=next", "--set", "sinks.0.s3.endpoint="+variable(t, "S3")).Says("iceberg.sigv4 to s3tables")
+	f.call(1, "run", "--from", f.Path("orders.csv"), "--to", f.to, "--table", f.name, "--key=next", "--mode=append", "--set", "sinks.0.s3.endpoint="+variable(t, "S3")).Says("iceberg.sigv4 to s3tables")
 	f.Verify(f.jobFile(), "--deep")
 	f.run(0, f.other(7, "--mode", "replace")...)
 	f.expect(ids, "[7]")

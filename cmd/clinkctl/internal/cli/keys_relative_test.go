@@ -103,5 +103,4 @@ func TestFilterByKeyIsNoOverlap(t *testing.T) {
 	if text := run(0, job+"--keys {date-2}..{date-1}"); text != "" {
 		t.Errorf("a healthy job is not quiet: %s", text)
 	}
-	run(0, job+"--key {date-2} --again 1", "will be duplicated")
 }

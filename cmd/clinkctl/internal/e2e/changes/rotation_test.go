@@ -5,6 +5,7 @@ package changes_test
 import (
 	"fmt"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -17,8 +18,11 @@ func TestRotatedUser(t *testing.T) {
 		}
 		j.Env["SOURCE"] = j.source.url(user)
 		j.source.exec(fmt.Sprintf("INSERT INTO t VALUES (%d)", night+1))
-		if r := j.sync("--quiet"); r.Out+r.Err != "" {
-			t.Errorf("printed %s", r.Out+r.Err)
+		r := j.sync("--quiet")
+		for line := range strings.Lines(r.Out + r.Err) {
+			if !strings.Contains(line, "is in memory (tmpfs)") { // where the test's files may be
+				t.Errorf("printed %s", line)
+			}
 		}
 		must(t, os.RemoveAll(j.Path("state")))
 	}

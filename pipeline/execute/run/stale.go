@@ -21,7 +21,7 @@ import (
 var ErrStale = errors.New("another export has reached its destination")
 
 // discardIfStale aborts a resumed run that would duplicate or revert the rows of an export which its
-// destinations have received meanwhile. It stops for a person if the run has the only copy of its rows.
+// destinations have received meanwhile. It fails instead if the run has the only copy of its rows.
 func discardIfStale(ctx context.Context, ar *Active, settler *publish.Settler, opts ResumeOptions) error {
 	// The slot of an export's later checkpoint protects it.
 	s := ar.State()

@@ -153,7 +153,7 @@ func (c *command) differences(s *runstate.State) []string {
 		found = append(found, "--again")
 	}
 
-	// A schedule finishes its earlier dates, unless a person has stopped them.
+	// A schedule finishes its earlier dates, unless Ctrl-C has stopped them.
 	sameKey, sameDates := b.Key == req.Key, req.SameDates(b)
 	isEarlier := sameKey || datekey.Precedes(b.Key, req.Key)
 	switch {

@@ -13,7 +13,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/schema/tablechange"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -205,7 +204,7 @@ func (resolver *Resolver) tightenings(ctx context.Context, run runstate.Token, p
 		}
 
 		if wanted && !edits.IsEmpty() {
-			manifests, err := (&history.Ledger{Scanner: resolver.Scanner}).Manifests(ctx, s)
+			manifests, err := resolver.Manifests(ctx, s)
 			if err != nil {
 				return nil, err
 			}

@@ -117,7 +117,7 @@ const (
 	ExpiringRecords     Cause = "a lifecycle rule would delete the job's commit records"
 	Undone              Cause = "a destination has taken back the run's commit"
 	Unresumable         Cause = "the run was interrupted, and its source cannot be resumed"
-	UnreadPipe          Cause = "an interrupted run was finished instead of reading the pipe"
+	UnreadSource        Cause = "an interrupted run was finished instead of reading the source"
 	EarlierInDoubt      Cause = "it is unknown whether the receiver has an earlier run's files"
 	BusySource          Cause = "another transaction is using a table of the source"
 	StillLocked         Cause = "a table has stayed locked"

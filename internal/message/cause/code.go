@@ -24,7 +24,7 @@ var codes = map[Code][]Cause{
 	"damaged_record":         {Damaged},
 	"database_error":         {DatabaseError},
 	"disk_space":             {SpoolFull, TemporaryFiles},
-	"earlier_run":            {EarlierRun, UnreadPipe, EarlierInDoubt},
+	"earlier_run":            {EarlierRun, UnreadSource, EarlierInDoubt},
 	"empty_source":           {NoColumns},
 	"existing_rows":          {ExistingRows},
 	"failed_check":           {FailedCheck},

@@ -281,7 +281,7 @@ func (c *Tracker) checkFirstCopies(ctx context.Context, records *history.Scanner
 				populated, err = t.Open[i].Populated.HasRows(ctx)
 			} else if t.Name != "" { // a single-table job's sinks were checked in the search for its position
 				var manifests []*publish.Manifest
-				manifests, err = (&history.Ledger{Scanner: records}).Manifests(ctx, s)
+				manifests, err = records.Manifests(ctx, s)
 				populated = slices.ContainsFunc(manifests, func(m *publish.Manifest) bool { return m.Rows > 0 })
 			}
 

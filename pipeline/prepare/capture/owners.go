@@ -143,8 +143,7 @@ func (c *Tracker) refuseFirstRun(ctx context.Context, j *position.Job) error {
 
 	// The owner may be this same job under its former name, so offer to continue its position. Errors
 	// are ignored, because only this hint depends on the commits.
-	commits, _ := j.Ledger.Commits(ctx)
-	sequences, _ := j.Ledger.Sequences(ctx, commits)
+	sequences, _ := j.Ledger.Sequences(ctx)
 	for _, q := range sequences {
 		if last := q.Mark.State().Begun; last.Job == first.owner.Job && !q.Moved {
 			ways = advice.Textf("%s\n  if this is job %s with a new name and address, continue it: `%s`",

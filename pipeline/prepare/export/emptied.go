@@ -1,14 +1,17 @@
 package export
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
+	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -23,11 +26,20 @@ func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outco
 		}
 	}
 
-	for _, table := range slices.DeleteFunc(tables, plan.Sink.Appends) {
-		keys, again, err := c.keysLostAt(ctx, table, s.Begun.Job)
-		if err != nil {
-			return err
-		}
+	tables = slices.DeleteFunc(tables, plan.Sink.Appends)
+	slices.SortFunc(tables, func(a, b plan.Sink) int { return cmp.Compare(a.To, b.To) })
+
+	lost := make([][]*publish.Manifest, len(tables))
+	err := batch.UntilError(ctx, len(tables), batch.Width, func(ctx context.Context, i int) (err error) {
+		lost[i], err = c.LostByEmptying(ctx, tables[i], s.Begun.Job)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+
+	for i, table := range tables {
+		keys, again := keysOf(lost[i])
 		if !slices.Contains(keys, c.req.Key) {
 			continue
 		}
@@ -42,16 +54,9 @@ func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outco
 	return nil
 }
 
-// keysLostAt returns the sorted keys that an emptied table lacks, and an --again that none of them has used.
-func (c *command) keysLostAt(ctx context.Context, table plan.Sink, job string) (keys []string, again int, _ error) {
-	ledger, err := c.OpenLedger(ctx, []plan.Sink{table}, true)
-	defer ledger.Release()
-	if err != nil || len(ledger.Open) == 0 {
-		return nil, 0, err
-	}
-
-	lost, err := ledger.LostByEmptying(ctx, 0, job)
-	for _, m := range lost {
+// keysOf returns the sorted keys of some exports, and an --again that none of them has used.
+func keysOf(exports []*publish.Manifest) (keys []string, again int) {
+	for _, m := range exports {
 		if m.Key != "" {
 			keys = append(keys, m.Key)
 			again = max(again, m.Again+1)
@@ -60,5 +65,5 @@ func (c *command) keysLostAt(ctx context.Context, table plan.Sink, job string) (
 
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
-	return keys[max(0, len(keys)-maxLostKeys):], again, err
+	return keys[max(0, len(keys)-maxLostKeys):], again
 }

@@ -104,8 +104,19 @@ func (req plain) takeOver(s *runstate.State) run.ResumeOptions {
 	return req.common.takeOver(s)
 }
 
+// satisfiedBy accepts an earlier command's run unless the source may have other rows by now, and a new run
+// can replace that run's rows with them.
 func (req plain) satisfiedBy(s *runstate.State) bool {
-	return !req.Plan.Overwrite || overwrite{keyed(req)}.satisfiedBy(s)
+	b, src := s.Begun, req.Plan.Source
+	switch {
+	case req.Plan.Overwrite:
+		return overwrite{keyed(req)}.satisfiedBy(s)
+	case b.Export() == req.Run, req.Found == nil, src.Capabilities().Piped, src.ByRanges, anyTableSink(req.Plan, plan.Sink.AddsRows):
+		return true
+	}
+
+	_, changed := req.CompareFiles(b, request.ByContent)
+	return src.Traits().Fingerprinted && (len(changed) == 0 || req.SameFiles(b, false))
 }
 
 // place checks the destinations before any of them is created, and before the source's snapshot is
@@ -328,26 +339,32 @@ func (req plain) noteRemoved(ctx context.Context, o *opened, last *runstate.Stat
 	return nil
 }
 
-// compare reports in r what the command has not exported because it has only finished an earlier
-// run: the piped input, a database's current rows, or files that were added or changed since.
+// compare fails r if the command has only finished an earlier run, and so may have left rows unexported.
+// A database or command is exempt if the job does not append, because only a retry can have found that run.
 func (req plain) compare(_ context.Context, _ *Exporter, r *outcome.Result) {
 	src, b := req.Plan.Source, r.State().Begun
-	remedy := "run the command again to export the current data"
-	if req.needsEmpty() && !req.Plan.Overwrite {
-		remedy = "run the command again with --overwrite to replace its rows with the current ones"
+	_, changed := req.CompareFiles(b, request.ByContent)
+	fail := func(problem, remedy string) {
+		r.Failed(outcome.Failf(outcome.NeedsIntervention, nil, "finished the interrupted run %s and %s; %s", r.Run, problem, remedy).
+			Because(cause.UnreadSource))
 	}
 
-	_, others := req.CompareFiles(b, request.ByContent)
+	const ifNew = "if that is new data, run the command again. Use --key to make retries unambiguous"
+	remedy := "to export them, run the command again"
+	if req.needsEmpty() {
+		remedy = "to replace its rows with the current ones, run the command with --overwrite"
+	}
+
 	switch {
 	case src.Capabilities().Piped:
-		r.Failed(outcome.Failf(outcome.NeedsIntervention, nil,
-			"finished the interrupted run %s and did not read the piped input; if that is new data, run the command again. Use --key to make retries unambiguous",
-			r.Run).Because(cause.UnreadPipe))
-	case !src.Traits().Fingerprinted:
-		r.Warn(message.Warnf("earlier_run", "finished the interrupted run only; %s", remedy))
-	case len(others) > 0 && !(r.Already && req.SameFiles(b, false)):
-		r.Warn(message.Warnf("earlier_run", "finished the interrupted run only; these files were added or changed after it started, and their new rows were not exported: %s. "+
-			"Add --incremental files to export only new files, or %s", outcome.Abbreviate(others), remedy))
+		fail("did not read the piped input", ifNew)
+	case len(changed) > 0 && !req.SameFiles(b, false):
+		fail("did not export the files that were added or changed since ("+outcome.Abbreviate(changed)+")", remedy)
+	case src.Traits().Fingerprinted:
+	case req.needsEmpty() || src.ByRanges:
+		r.Warn(message.Notef("earlier_run", "finished the interrupted run, whose rows are as it read them at the time"))
+	default:
+		fail("did not read the source again", ifNew)
 	}
 }
 

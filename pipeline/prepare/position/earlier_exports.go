@@ -34,15 +34,11 @@ func (j *Job) findEarlier(ctx context.Context) (earlier earlierExports, _ error)
 		return earlier, err
 	}
 
-	commits, err := j.Ledger.Commits(ctx)
+	past, err := j.Ledger.Past(ctx, j.Plan.Name)
 	if err != nil {
 		return earlier, err
 	}
-	earlier.sequences, err = j.Ledger.Sequences(ctx, commits)
-	if err != nil {
-		return earlier, err
-	}
-	earlier.sequences = slices.DeleteFunc(earlier.sequences, func(q history.Sequence) bool { return j.isOtherValue(q.Mark.State().Begun) })
+	earlier.sequences = slices.DeleteFunc(past.Sequences, func(q history.Sequence) bool { return j.isOtherValue(q.Mark.State().Begun) })
 	for _, q := range earlier.sequences {
 		last := q.Mark.State().Begun
 		sameStart := j.startsFrom(last.Position.Start)
@@ -56,29 +52,27 @@ func (j *Job) findEarlier(ctx context.Context) (earlier earlierExports, _ error)
 		}
 	}
 
-	manifests, err := j.Ledger.AddUnrecorded(ctx, j.Plan.Name, commits)
-	if err != nil {
-		return earlier, err
-	}
-	for _, s := range slices.Backward(commits.NewestFirst()) {
-		if err := j.addExport(ctx, &earlier, commits, s); err != nil {
+	for _, x := range past.Runs {
+		if x.Commit == nil {
+			j.addUnrecorded(&earlier, x)
+		} else if err := j.addExport(ctx, &earlier, past.Commits, x.Commit); err != nil {
 			return earlier, err
 		}
 	}
-
-	// The remaining exports have left a manifest here, but no commit record.
-	for _, m := range manifests {
-		verdict := ownership.Job{Plan: &j.Plan}.Classify(history.Describe(m))
-		isOfJob := verdict.SameName || verdict.SameSource || slices.ContainsFunc(m.Sources, j.isListed)
-		if isOfJob && (m.Rows > 0 || m.Position != "") {
-			earlier.startUsed = earlier.startUsed || j.startsFrom(m.StartFrom)
-			earlier.unknown = max(earlier.unknown, m.ExportID())
-		}
-		if m.Position != "" {
-			earlier.elsewhere = max(earlier.elsewhere, m.ExportID())
-		}
-	}
 	return earlier, nil
+}
+
+// addUnrecorded adds to earlier a run that has left a manifest at the destinations, but no commit record.
+func (j *Job) addUnrecorded(earlier *earlierExports, x *history.Run) {
+	verdict := ownership.Job{Plan: &j.Plan}.Classify(x.Export)
+	isOfJob := verdict.SameName || verdict.SameSource || slices.ContainsFunc(x.Sources, j.isListed)
+	if isOfJob && (len(x.Rows) > 0 || x.Incremental) {
+		earlier.startUsed = earlier.startUsed || j.startsFrom(x.StartFrom)
+		earlier.unknown = max(earlier.unknown, x.Run)
+	}
+	if x.Incremental {
+		earlier.elsewhere = max(earlier.elsewhere, x.Run)
+	}
 }
 
 // startsFrom reports whether the job has a start_from, and its value is start.

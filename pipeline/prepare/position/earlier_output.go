@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/pipeline/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/publish"
@@ -14,33 +13,21 @@ import (
 
 // earlierOutput is what an overwrite replaces.
 type earlierOutput struct {
-	exports    []*storedRun
+	exports    []*history.Run
 	unrecorded [][]*publish.Manifest // by sink, those of the exports that have no commit record
 	sequences  []history.Sequence    // the open sequences of the exports, besides the job's own
 
-	doubtful []*storedRun // these would be kept, but may have the rows that are about to be exported
+	doubtful []*history.Run // these would be kept, but may have the rows that are about to be exported
 
 	lineage []*runstate.State // the commits that the job's position derives from, the latest first
 	skipped []string          // the source files that an operator has skipped, and that stay so
 }
 
-// storedRun is a run at the job's destinations. gc prunes commit records and consumers may delete
-// manifests, so either can describe it.
-type storedRun struct {
-	ownership.Export
-	id          runstate.Token
-	commit      *runstate.State     // nil if only manifests are left
-	manifests   []*publish.Manifest // by sink, or nil
-	incremental bool
-	rows        map[string]int64 // by table, if it has any; a job's only table has the name ""
-	sources     []string         // the source files of those rows
-}
-
 // recordedFiles lists the files of the exports that have a commit record.
 func (e *earlierOutput) recordedFiles() (all []runstate.Superseded) {
 	for _, x := range e.exports {
-		if x.commit != nil {
-			all = append(all, history.FilesOf(x.commit))
+		if x.Commit != nil {
+			all = append(all, history.FilesOf(x.Commit))
 		}
 	}
 	return all
@@ -50,7 +37,7 @@ func (e *earlierOutput) recordedFiles() (all []runstate.Superseded) {
 func (e *earlierOutput) rows() map[string]int64 {
 	sums := map[string]int64{}
 	for _, x := range e.exports {
-		for table, rows := range x.rows {
+		for table, rows := range x.Rows {
 			sums[table] += rows
 		}
 	}
@@ -68,7 +55,7 @@ func (e *earlierOutput) totalRows() (total int64) {
 // It returns "" if there is none.
 func (e *earlierOutput) precedesStart(p plan.Plan) runstate.Token {
 	for _, x := range e.exports {
-		if skipsFirstRows(p) && !x.incremental && len(x.rows) > 0 {
+		if skipsFirstRows(p) && !x.Incremental && len(x.Rows) > 0 {
 			return x.Run
 		}
 	}
@@ -77,27 +64,23 @@ func (e *earlierOutput) precedesStart(p plan.Plan) runstate.Token {
 
 // findOutput scans the destinations for the job's output. It modifies nothing.
 func (s *search) findOutput(ctx context.Context) (*earlierOutput, error) {
-	commits, err := s.Ledger.Commits(ctx)
-	if err != nil {
-		return nil, err
-	}
-	sequences, err := s.Ledger.Sequences(ctx, commits)
+	past, err := s.Ledger.Past(ctx, s.Plan.Name)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := s.list(ctx); err != nil {
 		return nil, err
 	}
-	stored, err := s.storedRuns(ctx, commits)
+	stored, err := s.remainingRuns(ctx, past)
 	if err != nil {
 		return nil, err
 	}
 
 	earlier := &earlierOutput{unrecorded: make([][]*publish.Manifest, len(s.Ledger.Open))}
 	if s.own.holdsPosition() {
-		earlier.lineage = commits.Lineage(s.own.Mark.Run)
+		earlier.lineage = past.Commits.Lineage(s.own.Mark.Run)
 	}
-	owner := s.newOutputOwner(sequences, earlier.lineage)
+	owner := s.newOutputOwner(past.Sequences, earlier.lineage)
 
 	for _, x := range stored {
 		switch owner.judge(x) {
@@ -109,7 +92,7 @@ func (s *search) findOutput(ctx context.Context) (*earlierOutput, error) {
 	}
 
 	for _, q := range owner.others {
-		inSequence := func(x *storedRun) bool { return x.commit != nil && x.commit.Begun.Sequence == q.Name }
+		inSequence := func(x *history.Run) bool { return x.Commit != nil && x.Commit.Begun.Sequence == q.Name }
 		if slices.ContainsFunc(earlier.exports, inSequence) {
 			earlier.sequences = append(earlier.sequences, q)
 		}
@@ -117,59 +100,34 @@ func (s *search) findOutput(ctx context.Context) (*earlierOutput, error) {
 	return earlier, nil
 }
 
-func (e *earlierOutput) add(x *storedRun) {
+func (e *earlierOutput) add(x *history.Run) {
 	e.exports = append(e.exports, x)
-	for sink, m := range x.manifests {
-		if m != nil && x.commit == nil {
+	for sink, m := range x.Manifests {
+		if m != nil && x.Commit == nil {
 			e.unrecorded[sink] = append(e.unrecorded[sink], m)
 		}
 	}
 }
 
-// storedRuns returns the runs whose output has not been deleted, oldest first. It adds the job's exports
-// that only the state records to commits.
-func (j *Job) storedRuns(ctx context.Context, commits history.Commits) (all []*storedRun, _ error) {
-	if _, err := j.Ledger.AddUnrecorded(ctx, j.Plan.Name, commits); err != nil {
-		return nil, err
-	}
-
-	byID := map[runstate.Token]*storedRun{}
-	for id, commit := range commits {
-		byID[id] = runOfCommit(commit)
-	}
-	for i, sink := range j.Ledger.Plans {
-		manifests, err := j.Ledger.Manifests(ctx, sink)
-		if err != nil {
-			return nil, err
+// remainingRuns returns the runs whose output has not been deleted, oldest first.
+func (j *Job) remainingRuns(ctx context.Context, past history.Past) (all []*history.Run, _ error) {
+	isSingleFile := func(m *publish.Manifest) bool { return m != nil && m.SingleFile() != "" }
+	leftBehind := tablesLeftBehind(past.Commits)
+	for _, x := range past.Runs {
+		if x.Commit == nil && slices.ContainsFunc(x.Manifests, isSingleFile) {
+			continue // it only shares the directory
 		}
-		for _, m := range manifests {
-			if m.Rejects || m.SingleFile() != "" {
-				continue
-			}
-			if byID[m.Run] == nil {
-				byID[m.Run] = runOfManifest(m)
-			}
-			x := byID[m.Run]
-			if x.manifests == nil {
-				x.manifests = make([]*publish.Manifest, len(j.Ledger.Plans))
-			}
-			x.manifests[i] = m
-		}
-	}
 
-	leftBehind := tablesLeftBehind(commits)
-	for _, id := range slices.Sorted(maps.Keys(byID)) {
-		x := byID[id]
-		if x.manifests == nil {
-			deleted, err := j.deletedEverywhere(ctx, id)
+		if x.Manifests == nil {
+			deleted, err := j.deletedEverywhere(ctx, x.ID)
 			if err != nil {
 				return nil, err
 			}
 			if deleted {
-				x.sources = nil
-				maps.DeleteFunc(x.rows, func(table string, _ int64) bool { return !leftBehind[id][table] })
+				x.Files = nil
+				maps.DeleteFunc(x.Rows, func(table string, _ int64) bool { return !leftBehind[x.ID][table] })
 			}
-			if deleted && len(x.rows) == 0 {
+			if deleted && len(x.Rows) == 0 {
 				continue
 			}
 		}
@@ -196,36 +154,4 @@ func tablesLeftBehind(commits history.Commits) map[runstate.Token]map[string]boo
 		}
 	}
 	return left
-}
-
-func runOfCommit(commit *runstate.State) *storedRun {
-	b := commit.Begun
-	x := &storedRun{Export: ownership.Recorded(b), id: b.Run, commit: commit, incremental: b.Position != nil, rows: map[string]int64{}}
-	for table, view := range history.Views(commit) {
-		if view.Rows() > 0 {
-			x.rows[table] = view.Rows()
-		}
-	}
-
-	if len(x.rows) > 0 && x.Plan != nil && x.Plan.Source.Traits().Files {
-		for _, r := range commit.Staged() {
-			x.sources = append(x.sources, b.Splits[r.Split].Part)
-		}
-	}
-	return x
-}
-
-func runOfManifest(m *publish.Manifest) *storedRun {
-	x := &storedRun{Export: history.Describe(m), id: m.Run, incremental: m.Position != "", rows: map[string]int64{}}
-	for _, t := range m.Tables {
-		if t.Rows > 0 {
-			x.rows[t.Table] = t.Rows
-		}
-	}
-
-	if len(m.Tables) == 0 && m.Rows > 0 {
-		x.rows[""] = m.Rows
-		x.sources = m.Sources
-	}
-	return x
 }

@@ -46,16 +46,16 @@ func (s *search) newOutputOwner(sequences []history.Sequence, lineage []*runstat
 }
 
 // judge chooses the treatment of a run.
-func (o outputOwner) judge(x *storedRun) treatment {
+func (o outputOwner) judge(x *history.Run) treatment {
 	p := o.Plan
 	verdict := ownership.Job{Plan: &p}.Classify(x.Export)
 	isClaimed := slices.Contains(p.Owns, x.Name) && verdict.Relation == ownership.Own
-	if o.derived[x.id] || slices.Contains(p.Owns, string(x.Run)) || isClaimed {
+	if o.derived[x.ID] || slices.Contains(p.Owns, string(x.Run)) || isClaimed {
 		return replaceRun
 	}
 
 	// Two selections that both have a position are two jobs.
-	isSibling := o.own.holdsPosition() && x.incremental && o.isContinued(x)
+	isSibling := o.own.holdsPosition() && x.Incremental && o.isContinued(x)
 	if verdict.OtherValue || isSibling && !verdict.SameSelection() {
 		return keepRun
 	}
@@ -67,16 +67,16 @@ func (o outputOwner) judge(x *storedRun) treatment {
 	}
 
 	// Without a position, the job has the same doubts as in any first run.
-	hasSameRows := (verdict.SameSource || slices.ContainsFunc(x.sources, o.isListed)) && verdict.SameRows()
+	hasSameRows := (verdict.SameSource || slices.ContainsFunc(x.Files, o.isListed)) && verdict.SameRows()
 	mayBeEdited := !o.own.holdsPosition() && (verdict.SameName || verdict.SameSource)
-	if len(x.rows) > 0 && (hasSameRows || mayBeEdited) {
+	if len(x.Rows) > 0 && (hasSameRows || mayBeEdited) {
 		return askForClaim
 	}
 	return keepRun
 }
 
 // isContinued reports whether a run is in another open sequence, or has the name and selection of one.
-func (o outputOwner) isContinued(x *storedRun) bool {
+func (o outputOwner) isContinued(x *history.Run) bool {
 	return slices.ContainsFunc(o.others, func(q history.Sequence) bool {
 		last := ownership.Recorded(q.Mark.State().Begun)
 		if last.Plan == nil {
@@ -89,13 +89,13 @@ func (o outputOwner) isContinued(x *storedRun) bool {
 }
 
 // claimFlags returns the --owns flags that claim some runs.
-func (j *Job) claimFlags(runs []*storedRun) shell.Words {
+func (j *Job) claimFlags(runs []*history.Run) shell.Words {
 	var claims []string
 	for _, x := range runs {
 		// A run ID claims the least, but an incremental job has too many. The job's own name would also
 		// allow the loss of rows.
 		claim := string(x.Run)
-		if x.incremental && x.Name != j.Plan.Name {
+		if x.Incremental && x.Name != j.Plan.Name {
 			claim = x.Name
 		}
 		if !slices.Contains(claims, claim) {
@@ -106,7 +106,7 @@ func (j *Job) claimFlags(runs []*storedRun) shell.Words {
 }
 
 // unclaimedError returns the refusal of an overwrite beside runs that may or may not be the job's.
-func (s *search) unclaimedError(runs []*storedRun) error {
+func (s *search) unclaimedError(runs []*history.Run) error {
 	first := runs[0]
 	why := "has another name, source or filter"
 	if first.Key != "" {

@@ -224,7 +224,7 @@ func (j *Job) goneFiles(step *Step, earlier *earlierOutput) (gone []string) {
 	}
 
 	for _, x := range earlier.exports {
-		for _, name := range x.sources {
+		for _, name := range x.Files {
 			if !readsPath[name] && !hasMoved(name) {
 				gone = append(gone, name)
 			}

@@ -118,11 +118,7 @@ func (j *Job) lostRowsError(ctx context.Context, last *publish.Mark, loss histor
 	}
 
 	// The job has no commit to go back to, so offer the positions that the destinations do have.
-	commits, err := j.Ledger.Commits(ctx)
-	if err != nil {
-		return err
-	}
-	sequences, err := j.Ledger.Sequences(ctx, commits)
+	sequences, err := j.Ledger.Sequences(ctx)
 	if err != nil {
 		return err
 	}

@@ -113,11 +113,7 @@ func (s *search) restart(ctx context.Context) (history.Position, error) {
 // Without such a sequence, it returns an empty position.
 func (s *search) restartMoved(ctx context.Context) (history.Position, error) {
 	none := history.Position{Cursor: runstate.LogCursor}
-	commits, err := s.Ledger.Commits(ctx)
-	if err != nil {
-		return none, err
-	}
-	sequences, err := s.Ledger.Sequences(ctx, commits)
+	sequences, err := s.Ledger.Sequences(ctx)
 	if err != nil {
 		return none, err
 	}

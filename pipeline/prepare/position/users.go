@@ -66,15 +66,15 @@ func (j *Job) indexedCommits(ctx context.Context) (commits []*runstate.Begun, _ 
 }
 
 // scannedCommits returns the last commit of each sequence, of any job, that holds a position for
-// these destinations. It reads every commit record. If no record is left, it returns the commits in
+// these destinations. It reads every commit record. If they hold none, it returns the commits in
 // the job's state, so that their loss is noticed.
 func (j *Job) scannedCommits(ctx context.Context) (commits []*runstate.Begun, _ error) {
-	all, err := j.Ledger.Commits(ctx)
+	sequences, err := j.Ledger.Sequences(ctx)
 	if err != nil {
 		return nil, err
 	}
 
-	if len(all) == 0 {
+	if len(sequences) == 0 {
 		runs, err := j.Ledger.Store.WorkingSet(j.Plan.Name)
 		for _, r := range slices.Backward(runs) {
 			if r.Committed() && r.Begun().Position != nil && j.SharesSink(r.Begun()) {
@@ -84,11 +84,10 @@ func (j *Job) scannedCommits(ctx context.Context) (commits []*runstate.Begun, _ 
 		return commits, err
 	}
 
-	sequences, err := j.Ledger.Sequences(ctx, all)
 	for _, q := range sequences {
 		if q.Successor == nil && q.ID() == j.Ledger.Key(q.Name, j.Again).ID() {
 			commits = append(commits, q.Mark.State().Begun)
 		}
 	}
-	return commits, err
+	return commits, nil
 }

@@ -8,10 +8,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/filename"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -85,8 +83,16 @@ type Sequence struct {
 	Displaced bool
 }
 
-// Sequences returns the incremental sequences among the commits, the most recently used first.
-func (l *Ledger) Sequences(ctx context.Context, c Commits) (all []Sequence, err error) {
+// Sequences reads all commit records, and returns their incremental sequences, the most recently used first.
+func (l *Ledger) Sequences(ctx context.Context) ([]Sequence, error) {
+	commits, err := l.Commits(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return l.sequencesIn(ctx, commits)
+}
+
+func (l *Ledger) sequencesIn(ctx context.Context, c Commits) (all []Sequence, err error) {
 	seen, at := map[string]bool{}, features.Sinks(l.Open)
 	for _, s := range c.NewestFirst() {
 		key, here := publish.KeyAt(s.Begun, at)
@@ -124,47 +130,6 @@ func (c Commits) continues(run runstate.Token) bool {
 		}
 	}
 	return false
-}
-
-// AddUnrecorded completes commits with the job's earlier exports, for a job that becomes
-// incremental. It adds the journaled runs that never had a commit record, or that still have a
-// manifest. Any other export whose record is gone was lost together with the record.
-//
-// It returns the manifests of the runs that are still not among commits afterwards. It fails if one
-// of the job's runs may yet commit.
-func (l *Ledger) AddUnrecorded(ctx context.Context, job string, commits Commits) (map[runstate.Token]*publish.Manifest, error) {
-	manifests := map[runstate.Token]*publish.Manifest{}
-	for _, s := range l.Plans {
-		stored, err := l.Manifests(ctx, s)
-		if err != nil {
-			return nil, err
-		}
-		for _, m := range stored {
-			if !m.Rejects {
-				manifests[m.Run] = m
-			}
-		}
-	}
-
-	runs, err := l.Store.Runs(job)
-	for _, r := range runs {
-		b := r.Begun()
-		wrote := func(sink *features.Sink) bool { return Wrote(b, sink) }
-		if b == nil || b.Position != nil || r.View.State.Decision == runstate.Abort || !slices.ContainsFunc(l.Open, wrote) {
-			continue
-		}
-
-		if r.Open() {
-			return nil, outcome.Failf(outcome.Incomplete, l.Command("resume %s", b.Export()),
-				"run %s must be finished or abandoned before the job can become incremental", b.Export()).Because(cause.EarlierRun)
-		}
-		if b.MarkKey() == "" || manifests[b.Run] != nil || commits[b.Run] != nil {
-			commits[b.Run] = r.View.State
-		}
-	}
-
-	maps.DeleteFunc(manifests, func(run runstate.Token, _ *publish.Manifest) bool { return commits[run] != nil })
-	return manifests, err
 }
 
 // FilesOf lists the files of a commit, for a run that replaces it.

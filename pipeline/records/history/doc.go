@@ -7,7 +7,7 @@
 //   - [Exported] is a lazy sequence of a job's exports, newest first. Start with newest.go.
 //   - A [Ledger] answers questions about single commits, as a new run must before it relies on one.
 //     It reports a [State] for each destination, and [Decide] turns that into an [Action]. Start
-//     with decide.go, ledger.go and presence.go.
+//     with decide.go, ledger.go and presence.go. A job without a position reads its whole [Past].
 //   - A [Survey] reads all exports of a job or destination, for commands such as verify, history,
 //     forget and gc. It has a [Site] for each directory, table or topic. Start with survey.go and
 //     site.go.

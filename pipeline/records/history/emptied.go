@@ -9,6 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -104,22 +105,23 @@ func leftRows(ctx context.Context, table *features.Sink, run runstate.Token) (bo
 
 // LostByEmptying returns the manifests of a job's exports whose rows an empty table should have, oldest
 // first. It returns none unless that job has written the table's latest export, and that had rows.
-func (l *Ledger) LostByEmptying(ctx context.Context, sink int, job string) ([]*publish.Manifest, error) {
-	table := l.Open[sink]
-	if table.Populated == nil {
-		return nil, nil
+func (scanner *Scanner) LostByEmptying(ctx context.Context, table plan.Sink, job string) ([]*publish.Manifest, error) {
+	l, err := scanner.OpenLedger(ctx, []plan.Sink{table}, true)
+	defer l.Release()
+	if err != nil || len(l.Open) == 0 || l.Open[0].Populated == nil {
+		return nil, err
 	}
-	if populated, err := table.Populated.HasRows(ctx); populated || err != nil {
+	if populated, err := l.Open[0].Populated.HasRows(ctx); populated || err != nil {
 		return nil, nil // a table that cannot be read shows no loss
 	}
 
-	manifests, err := l.Manifests(ctx, l.Plans[sink])
+	manifests, err := l.Manifests(ctx, table)
 	isOther := func(m *publish.Manifest) bool { return m.Job != job || m.Rows == 0 }
 	if len(manifests) == 0 || isOther(manifests[len(manifests)-1]) || err != nil {
 		return nil, err
 	}
 
-	if ReplacesTable(l.Plans[sink]) {
+	if ReplacesTable(table) {
 		return manifests[len(manifests)-1:], nil
 	}
 	return slices.DeleteFunc(manifests, isOther), nil

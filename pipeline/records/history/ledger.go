@@ -95,11 +95,11 @@ func (l *Ledger) Lookup(ctx context.Context, name string, again int) (*publish.M
 	return mark, err
 }
 
-// Manifests reads all manifests of a destination, which need not be one of the ledger's. An absent
-// destination has none. A damaged manifest is an error.
-func (l *Ledger) Manifests(ctx context.Context, s plan.Sink) (manifests []*publish.Manifest, err error) {
+// Manifests reads all manifests of a destination. An absent destination has none. A damaged
+// manifest is an error.
+func (scanner *Scanner) Manifests(ctx context.Context, s plan.Sink) (manifests []*publish.Manifest, err error) {
 	at := manifestPlace(s)
-	notes, err := l.Sinks.Open(ctx, at, false)
+	notes, err := scanner.Sinks.Open(ctx, at, false)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

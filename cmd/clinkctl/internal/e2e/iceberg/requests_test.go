@@ -82,7 +82,7 @@ func TestRequestsPerTable(t *testing.T) {
 	const few, many = 2, 10
 	for kind, limits := range map[string]map[string]int{
 		"sqlite": {"first": 28, "changed": 29, "idle": 4, "doctor": 24}, // at the storage
-		"rest":   {"first": 12, "changed": 9, "idle": 1, "doctor": 5},   // at the catalog
+		"rest":   {"first": 13, "changed": 9, "idle": 1, "doctor": 5},   // at the catalog
 	} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()

@@ -155,11 +155,34 @@ type Sample struct {
 	// yet. It is for a column that has no type so far.
 	Initial *Type
 
+	Readings *Readings // nil if no notation reads all of the values
+	Encoded  Encoded
+
 	Date string // the first value, if most are dates in a notation that is read as text
 
 	Rows int64 // sampled records of a text source
 	Extent
 	NonFinite bool // the column is a string only because no value is a finite number
+}
+
+// Encoded says whether all sampled values are bytes in base64, or in PostgreSQL's hexadecimal form.
+type Encoded uint8
+
+// The values of Encoded.
+const (
+	NotEncoded   Encoded = iota
+	MayBeEncoded         // they are valid base64, but may as well be words or tokens
+	IsEncoded
+)
+
+// Readings has the notations in which all sampled values of a column are numbers or dates.
+type Readings struct {
+	Columns []Column // each with its Notation, and with the Type and Sample that result
+	Example string   // a value that needs the notation
+
+	// At most one of these is set. With neither, the column's own type is the conventional reading.
+	Proven   bool // the source shows that the first is right
+	Doubtful bool // it has evidence of two readings, of which the column's own type is one unless that is string
 }
 
 // Extent measures the sampled values of a column that are not NULL.

@@ -124,3 +124,12 @@ func (s *spellings) add(number []byte, scale int) {
 		s.lengths[key] = uint8(len(number))
 	}
 }
+
+// clone returns a census that counts on independently.
+func (c *Census) clone() Census {
+	copied := Census{extent: c.extent}
+	for next := &copied.extent.Numbers; *next != nil; next = &(*next).Next {
+		*next = new(**next)
+	}
+	return copied
+}

@@ -83,21 +83,6 @@ func kindOfFormat(format string) columnar.Kind {
 	return columnar.Date
 }
 
-// DateFlags returns the flags that declare each possible reading of a date such as 03/04/2026 for a column,
-// as alternatives. It returns "" if it knows none.
-func DateFlags(column string, example []byte) string {
-	n := notationOf(example)
-	if !n.kind.Temporal() {
-		return ""
-	}
-
-	var flags []string
-	for _, options := range n.readings() {
-		flags = append(flags, TypeFlag(column, n.columnType(0), options))
-	}
-	return strings.Join(flags, " or ")
-}
-
 func numberNotation(text []byte, reason, decimal, thousands string) notation {
 	_, fraction, _ := bytes.Cut(text, []byte(decimal))
 	options := "decimal=" + decimal + " thousands=" + thousands

@@ -22,6 +22,8 @@ type Tally struct {
 
 	Census Census
 
+	encoded encodedBytes
+
 	nullWords, spaced, notated, others outliers
 
 	dates    outliers // of notated and others
@@ -69,6 +71,7 @@ func (o *outliers) add(text []byte) {
 
 // Add takes a value into account.
 func (t *Tally) Add(text []byte) {
+	t.encoded.add(text)
 	if len(text) == 1 && (text[0] == 't' || text[0] == 'f') {
 		t.letters++
 	}
@@ -172,6 +175,7 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 	isDecimal := t.Type().Kind == columnar.Decimal
 	s := &columnar.Sample{Extent: t.Census.Extent(), Integral: isDecimal && t.traits&fractional == 0, Codes: t.codes > t.fits}
 	s.NonFinite = t.shapes == shapeNonFinite
+	s.Encoded = t.encoded.verdict()
 	if t.shapes == shapeText && 2*t.dates.count > t.notated.count+t.others.count {
 		s.Date = t.dates.first
 	}

@@ -1,6 +1,7 @@
 package format
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/hex"
 	"math"
@@ -69,7 +70,11 @@ func (t BinaryText) Append(dst, data []byte) []byte {
 }
 
 // Decode makes bytes of their text, in place, and gives them. A text that is none is a columnar.Refusal.
+// Text that starts with \x, as PostgreSQL writes it, is hexadecimal in any case.
 func (t BinaryText) Decode(text []byte) ([]byte, error) {
+	if digits, ok := bytes.CutPrefix(text, []byte(`\x`)); ok {
+		return Hex.Decode(text[:copy(text, digits)])
+	}
 	if t == Hex {
 		n, err := hex.Decode(text, text)
 		if err != nil {

@@ -91,14 +91,28 @@ Besides the forms above, these spellings are read without options.
 | 'date' | '2026/03/04', '2026-3-4', '4 Mar 2026', '04-MAR-2026', 'March 4, 2026', 'Wed, 04 Mar 2026', for the years 1900 to 2199 and 9999 | '20260304', '2026.03.04' |
 | 'time' | '9:05:00', '9:05:00 PM', '09:05:00,25' | '09:05', '9:05 PM' |
 | 'timestamp' | Such a date, a space or 'T', and a time with or without seconds | |
-| 'timestamptz' | A timestamp followed by 'Z', 'UTC', 'GMT', '+01', '+0100' or '+01:00' | |
+| 'timestamptz' | A timestamp followed by 'Z', 'UTC', 'GMT', '+01', '+0100', '+01:00' or 'GMT+1' | |
 
 In CSV, a quoted empty field is NULL except in 'string' and 'binary' columns. A declared 'map'
 with string keys also accepts a JSON object. Duplicate map keys are not checked.
 
 ### Date formats and number separators
 
-The order of day and month is never guessed, and neither is a thousands separator. Declare them:
+A column gets its type if all its values fit one notation, and the file shows which. One column can show that for the others, and a job remembers it for
+later files. From text to text, values keep their spelling.
+
+| Values | Read as |
+|---|---|
+| '28/01/2026' and '03/02/2026' | Dates with the day first |
+| Only dates such as '03/02/2026' | 'string' in a new file or table. Exit 65 if the column has a date type already |
+| '1,250.50', '1.250,50', '1 250,50', '12,5', '$12.50', '12,50 €' | Decimals |
+| '1.250' | 1.25, or 1250 if the file has values such as '4.265.714' or '12,50'. Exit 65 if semicolons or values such as '869' leave a doubt |
+| Codes such as '007', '555 123 456' and 'CAD100'; a mix of currencies | 'string' |
+
+Text for a table's binary column is decoded if it is base64, or hexadecimal after '\x'. If no value has base64's padding, the run exits 65 and asks.
+Other text is stored as it is.
+
+To settle a doubt, or to read another notation, declare it:
 
     columns:
       - id                                   # the type is inferred
@@ -140,12 +154,10 @@ A column has one currency, so a value in another is a bad row. Leave a column wi
 ### Warnings about notations
 
 These CSV columns are inferred as 'string', with a warning that has the '--type' flag for the sampled values.
-If two readings fit, as for '3/4/09' or '$1,200', it has a flag for each.
+If two readings fit, as for '3/4/09', it has a flag for each.
 
 | Values | Suggested declaration | No warning for |
 |---|---|---|
-| '1 234,50', also with apostrophes | 'decimal(38,9) decimal=,' | Integers that mostly have one length of six digits or more, such as the phone number '555 123 456' |
-| '$12.50', '12,50 €', 'CHF 12.50' | 'decimal(38,9) format=$%n decimal=. thousands=,' | A mix of currencies; codes such as 'CAD100' |
 | '9/20/09', '20.09.09', '20-SEP-09' | 'date format=%m/%d/%y' | Versions such as '1.2.10' and '10.11.12' |
 | '1e3' or '12E+3' among numbers | 'decimal(38,0)' | IDs such as '1e3a' and '12e45' |
 | '9999-12-31 23:59:59.9999999', whose year is beyond 'timestamp_ns' | 'timestamp cast=lossy' | |

@@ -49,7 +49,7 @@ func TestKeylessRetryFinishesOnlyTheInterruptedRun(t *testing.T) {
 
 		joined := w.fork()
 		must(t, write(joined.mem.Outside(), "/src/3.csv", header+"99,new\n"))
-		if r := joined.run(t, w.plan(), "", outcome.Done); len(r) != 1 || !strings.Contains(show(r), "/src/3.csv") {
+		if r := joined.run(t, w.plan(), "", outcome.NeedsIntervention); len(r) != 1 || !strings.Contains(show(r), "/src/3.csv") {
 			t.Error(show(r))
 		}
 		joined.checkWhole(t, sourceRows(sweepRows))
@@ -60,7 +60,7 @@ func TestKeylessRetryFinishesOnlyTheInterruptedRun(t *testing.T) {
 			must(t, err)
 			grown.replace(t, name, append(data, "99,new\n"...))
 		}
-		grown.run(t, w.plan(), "", outcome.Done)
+		grown.run(t, w.plan(), "", outcome.NeedsIntervention)
 		grown.checkWhole(t, sourceRows(sweepRows))
 
 		// With another destination, a decided run is finished, and must then not be repeated.

@@ -261,6 +261,8 @@ func (r *repeater) runCommand(before []string) {
 		if isPlain && (len(before) == 0 || r.cmd.overwrite) && len(own.Warnings) == 0 {
 			r.checkCurrent()
 		}
+	case strings.Contains(own.Error, "did not export the files that were added or changed"):
+		r.seen["outdated"]++
 	case isPlain:
 		r.fail("a command has failed")
 	}

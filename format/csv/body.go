@@ -12,6 +12,8 @@ type fileHead struct {
 	size, lines int
 	// rows are the raw fields of the header and of the lines that skip_after_header skips.
 	rows [][]string
+	// start is the header's first bytes, by which to find a repetition that must be refused, or nil.
+	start []byte
 }
 
 // Below returns the format for the records below a head. With looseQuotes, a quote inside an
@@ -21,8 +23,16 @@ func (f *Format) Below(head []byte, looseQuotes bool) format.Text {
 	below.dialect, d.looseQuotes = &d, looseQuotes
 	d.head = fileHead{size: len(head), lines: bytes.Count(head, lineFeed)}
 	if from, _ := f.skipped(head); f.hasHeader && from < len(head) {
-		for _, r := range parseGrid(*f.dialect, lineEnded(head[from:])).rows {
+		g := parseGrid(*f.dialect, lineEnded(head[from:]))
+		for _, r := range g.rows {
 			d.head.rows = append(d.head.rows, r.cells)
+		}
+
+		// A single column may well have its name as a value.
+		if len(g.rows) > 0 && g.rows[0].filled() > 1 && !f.given("repeated_headers") {
+			const maxSearched = 32 // bytes.Contains is fastest for a short text
+			line := bytes.TrimRight(g.text[g.rows[0].start:g.rows[0].end], "\r\n")
+			d.head.start = bytes.Clone(line[:min(len(line), maxSearched)])
 		}
 	}
 	d.keepCR = d.dump == mysqlDump && !bytes.HasSuffix(head, []byte("\r\n"))

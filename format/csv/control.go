@@ -2,21 +2,15 @@ package csv
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
-// This file is about control characters as delimiters, such as the byte 0x01 that Hive writes. A run
-// never chooses one by itself, because that would change the columns of existing jobs.
+// This file is about control characters as delimiters, such as the byte 0x01 that Hive writes.
 
 var controlEscape = regexp.MustCompile(`^(?:\\([0-7]{1,3})|\\x([[:xdigit:]]{2})|\\u([[:xdigit:]]{4})|\^([@-_a-z?]))$`)
 
@@ -79,55 +73,24 @@ func adviseControl(c byte) advice.Text {
 // controlRecords is how many records must agree on a control character in a file without a header.
 const controlRecords = 100
 
-// noticeControl examines one of the first records of a file without a header.
-func (h *sampleHints) noticeControl(record []byte) {
-	if h.records == 1 {
-		h.control = controlIn(record)
-	} else if bytes.IndexByte(record, h.control) < 0 {
-		h.control = 0
-	}
-}
-
-// warnAboutControl replaces the first column's warning if a control character seems to be the delimiter.
-func (s *sampler) warnAboutControl(columns []columnar.Column) {
-	c := s.hints.control
-	if c == 0 || !s.usualDelimiter || len(columns) == 0 {
-		return
+// controlDelimiter returns the control character that separates the fields of a text, or 0. A header that has
+// one settles the question. Without a header, every line must have it.
+func controlDelimiter(text []byte, hasHeader bool) byte {
+	first, _, _ := bytes.Cut(text, lineFeed)
+	c := controlIn(first)
+	if c == 0 || hasHeader {
+		return c
 	}
 
-	// The values of a real table may have a rarer one, as barcodes have 0x1d.
-	if !s.hasHeader && len(columns) > 1 && strings.IndexByte(usualControls, c) < 0 {
-		return
-	}
-
-	sample := cmp.Or(columns[0].Sample, &columnar.Sample{})
-	sample.Declare, sample.DeclareOptions, sample.OtherOptions, sample.Example = nil, "", "", ""
-	sample.EvenIfCopied = true
-
-	unsplit := message.Warnf("dialect", "may hold several fields")
-	sample.Warning = unsplit.WithFix("%s", adviseControl(c))
-	columns[0].Sample = sample
-}
-
-// controlOfRefused returns the control character that seems to be the delimiter of a refused record, or
-// 0. line is the record's first.
-func (d *dialect) controlOfRefused(e *format.DataError, line []byte) byte {
-	if !d.usualDelimiter {
+	// The values of an ordinary table may have a rarer one, as barcodes have 0x1d.
+	if strings.IndexByte(usualControls, c) < 0 && bytes.ContainsAny(first, ",;\t|") {
 		return 0
 	}
-	c := controlIn(line)
-	if c == 0 {
-		return 0
-	}
-
-	// A header settles the question. Without one, the character must be in the refused value, if there is one.
-	if d.hasHeader {
-		isInHeader := slices.ContainsFunc(d.head.rows, func(names []string) bool { return controlInNames(names) == c })
-		if !isInHeader {
+	end, _ := skipLines(text, 0, controlRecords)
+	for line := range bytes.Lines(text[:end]) {
+		if len(bytes.TrimSpace(line)) > 0 && bytes.HasSuffix(line, lineFeed) && bytes.IndexByte(line, c) < 0 {
 			return 0
 		}
-	} else if e.Value != "" && strings.IndexByte(e.Value, c) < 0 {
-		return 0
 	}
 	return c
 }

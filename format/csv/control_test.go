@@ -23,28 +23,26 @@ func TestEscapedDelimiters(t *testing.T) {
 	}
 }
 
-func TestControlDelimiterWarns(t *testing.T) {
+func TestControlDelimiterIsDetected(t *testing.T) {
 	noHeader := options{"header": false}
 	for _, c := range []struct {
 		file  string
 		given options
 		want  string
 	}{
-		{"id\x01v\n1\x01a\n", options{}, `'\x01'`},
-		{"id\x1fv\n", options{}, `'\x1f'`},
-		{"a\x02b\x011\nc\x012\n", noHeader, `'\x01'`},
-		{"1\x01Doe, Jo\n2\x01Roe, Al\n", noHeader, `'\x01'`},
+		{"id\x01v\n1\x01a\n", options{}, "\x01"},
+		{"id\x1fv\n", options{}, "\x1f"},
+		{"a\x02b\x011\nc\x012\n", noHeader, "\x01"},
+		{"1\x01Doe, Jo\n2\x01Roe, Al\n", noHeader, "\x01"},
 		{"id\x01v\n1\x01a\n", options{"delimiter": ","}, ""},
-		{"id\x01v\n1\x01a\n", options{"delimiter": "^A"}, ""},
 		{"v\na\x01b\n", options{}, ""},
 		{"a\x01b\nc\n", noHeader, ""},
 		{"1,01\x1d21\n2,01\x1d22\n", noHeader, ""},
 		{"a\x1b[0mb\n", noHeader, ""},
 		{"\x02a\x03\n", noHeader, ""},
 	} {
-		warning := try([]byte(c.file), c.given).columns[0].Sample.Warning
-		if !strings.Contains(warning.String(), c.want) || c.want == "" && !warning.IsZero() {
-			t.Errorf("%q with %v: got %q, want %q", c.file, c.given, warning, c.want)
+		if got := detect(t, c.given, c.file).Options["delimiter"]; got != c.want {
+			t.Errorf("%q with %v: got %q, want %q", c.file, c.given, got, c.want)
 		}
 	}
 }

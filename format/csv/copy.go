@@ -10,7 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
-// copying checks that records end where they seem to, and leaves them as they are, except for endMarker.
+// copying checks that records end where they seem to and have as many fields as the header, and leaves them as they are, except for endMarker.
 type copying struct {
 	splitter
 	reject func(format.Rejected) error
@@ -47,8 +47,8 @@ func (c copying) carefully(chunk []byte, at int64, out *columnar.Batch) error {
 			break
 		}
 		next, fields, refused := c.check(chunk, i)
-		if refused == nil && c.looks {
-			refused = c.look(chunk[i:next], i, fields)
+		if refused == nil {
+			refused = c.look(chunk, i, next, fields)
 		}
 		if refused != nil {
 			c.explain(refused, chunk, at, c.fields)
@@ -79,19 +79,21 @@ func (c copying) carefully(chunk []byte, at int64, out *columnar.Batch) error {
 // of that, ok is false.
 func (c copying) tidy(b []byte) (rows int, ok bool) {
 	quote := c.nextQuote(b, 0)
-	if c.looks || !c.parity || c.trim || quote < len(b) && !c.simple {
+	if c.looks || !c.parity || c.trim || quote < len(b) && !c.simple || c.mayRepeatHeader(b) {
 		return 0, false
 	}
 	for i := 0; i < len(b); {
 		end := i + bytes.IndexByte(b[i:], '\n') + 1
+		quoted := 0 // delimiters
 		for quote < end {
 			if quote > i && b[quote-1] != c.delimiter[0] {
 				return 0, false
 			}
-			_, next, how := c.scanQuoted(b, quote)
+			f, next, how := c.scanQuoted(b, quote)
 			if how != delimited && how != recordOver {
 				return 0, false
 			}
+			quoted += bytes.Count(b[f.from:f.to], c.delimiter)
 			quote = c.nextQuote(b, next)
 			if how == recordOver {
 				end = next
@@ -103,6 +105,9 @@ func (c copying) tidy(b []byte) (rows int, ok bool) {
 			return 0, false
 		}
 		if c.blankLines == keepBlanks || !isBlank(b, i) {
+			if c.isRagged(bytes.Count(b[i:end], c.delimiter) - quoted + 1) {
+				return 0, false
+			}
 			rows++
 		}
 		i = end
@@ -110,12 +115,12 @@ func (c copying) tidy(b []byte) (rows int, ok bool) {
 	return rows, true
 }
 
-// check gives the end of the record that begins at b[start]. A line without quotes is not looked into.
+// check gives the end of the record that begins at b[start]. In a line without quotes, it only counts the fields.
 func (c copying) check(b []byte, start int) (next, fields int, _ *format.DataError) {
 	if c.parity && !c.looks {
 		line := bytes.IndexByte(b[start:], '\n')
 		if line >= 0 && (c.quote == 0 || bytes.IndexByte(b[start:start+line], c.quote) < 0) {
-			return start + line + 1, 0, nil
+			return start + line + 1, bytes.Count(b[start:start+line], c.delimiter) + 1, nil
 		}
 	}
 	for i, k := start, 1; ; {
@@ -136,13 +141,26 @@ func (c copying) check(b []byte, start int) (next, fields int, _ *format.DataErr
 	}
 }
 
-// look looks into a record of so many fields, as a decoder would.
-func (c copying) look(record []byte, start, fields int) *format.DataError {
+// isRagged reports whether a record with so many fields is refused.
+func (c copying) isRagged(fields int) bool {
+	return c.fields > 0 && (fields < c.fields && !c.shortRows || fields > c.fields && !c.longRows)
+}
+
+// look looks into the record chunk[start:end], which has so many fields, as a decoder would.
+func (c copying) look(chunk []byte, start, end, fields int) *format.DataError {
+	record := chunk[start:end]
 	e := &format.DataError{Offset: int64(start), Start: int64(start)}
 	switch {
-	case c.fields > 0 && (fields < c.fields && !c.shortRows || fields > c.fields && !c.longRows):
+	case c.refusesHeaderAt(chunk, start):
+		return refuseRepeatedHeader(start)
+	case c.isRagged(fields):
 		e.Reason = advice.Textf("the record has %s, but the header has %d", count(fields, "field"), c.fields)
-		e.Advice = advice.Plain("quote fields that contain a delimiter or a line break")
+		e.Advice = orSet("quote fields that contain a delimiter or a line break", `short_rows: "null"`)
+		if fields > c.fields {
+			e.Advice = orSet("quote fields that contain a delimiter or a line break", "long_rows: ignore")
+		}
+	case !c.looks:
+		return nil
 	case !utf8.Valid(record):
 		e.Offset += int64(format.NotUTF8(record))
 		e.Reason, e.Advice = advice.Plain("the record is not valid UTF-8"), textinput.AdviceEncoding

@@ -39,10 +39,10 @@ func TestCopying(t *testing.T) {
 		{"plain", "1,a\n2,b\n", 2},
 		{"blank lines", "\n1,a\r\n\r\n\n2,b\n\n", 2},
 		{"quotes", "1,\"a\nb\"\n2,\"c\"\"d\"\r\n", 2},
-		{"empty quoted", "\"\"\n\"\",\"\"\n", 2},
-		{"blank lines among quotes", "\n\"\"\n\n\r\n1\n", 2},
-		{"blank lines in quotes", "\"\n\n\r\n\"\n", 1},
-		{"lone CR", "a\rb\n\"x\",a\rb\n", 2},
+		{"empty quoted", "\"\",\n\"\",\"\"\n", 2},
+		{"blank lines among quotes", "\n\"\",\n\n\r\n1,\n", 2},
+		{"blank lines in quotes", "\"\n\n\r\n\",\n", 1},
+		{"lone CR", "1,a\rb\n\"x\",a\rb\n", 2},
 		{"nothing", "", 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {

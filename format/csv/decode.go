@@ -72,9 +72,12 @@ func (d *decoder) Decode(chunk []byte, at int64, out *columnar.Batch) error {
 	out.Reset(d.columns)
 	out.Data = chunk
 	n, refusals := len(chunk), 0
+	mayRepeatHeader := d.mayRepeatHeader(chunk)
 	for r := (record{}); ; {
-		d.inBulk(&r, n, out)
-		d.quickly(&r, n, out)
+		if !mayRepeatHeader {
+			d.inBulk(&r, n, out)
+			d.quickly(&r, n, out)
+		}
 		if r.field == 0 {
 			r.start = d.skipBlank(out.Data[:n], r.next)
 			if r.start >= n {
@@ -119,6 +122,10 @@ func (d *decoder) Decode(chunk []byte, at int64, out *columnar.Batch) error {
 // carefully reads the next field of a record, and tells whether it was the last one. The chunk is the first n bytes of out's Data.
 func (d *decoder) carefully(r *record, n int, out *columnar.Batch) (over bool, _ *format.DataError) {
 	start, k := r.start, r.field
+	if k == 0 && d.refusesHeaderAt(out.Data[:n], start) {
+		return false, refuseRepeatedHeader(start)
+	}
+
 	f, next, how := d.scan(out.Data[:n], r.next)
 	if k+1 == len(d.fields) {
 		next, how = d.passTrailing(out.Data[:n], next, how)

@@ -20,9 +20,10 @@ type detection struct {
 	format  *Format
 	grid    grid // the sample in the chosen dialect
 	skipped int  // bytes of the sample that the option skip covers
+	above   int  // lines before the grid
 }
 
-// Detect finds a file's dialect. It departs from the defaults only on evidence, and otherwise warns.
+// Detect finds a file's dialect. It departs from the defaults only on evidence.
 func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 	d := &detection{Sample: s, format: f}
 	d.Options = map[string]string{}
@@ -43,6 +44,9 @@ func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 	if textinput.TabSeparated(s.Ext) {
 		delimiters = []string{"\t"}
 	}
+	if c := controlDelimiter(text, f.hasHeader); c != 0 {
+		delimiters = []string{one(c)}
+	}
 	if m := sepLine.FindSubmatch(text); m != nil && !f.given("skip") {
 		delimiters = []string{string(m[1])}
 		skip = 1
@@ -55,19 +59,18 @@ func (f *Format) Detect(s textinput.Sample) textinput.Dialect {
 		d.chooseGrid(text, delimiters)
 	}
 	if len(d.grid.rows) > 0 {
+		d.above = f.skip + skip
 		d.detectUnquoted()
-		isDoubtful := d.checkMergedHeader(f.skip+skip) || d.checkHeader(f.skip+skip)
+		d.checkMergedHeader()
+		d.checkHeader()
 		skip += d.grid.titleLines()
 		d.checkTitle()
 		d.detectQuoting()
 		d.detectDecimal()
-		d.checkPoints()
+		d.detectPadding()
 		d.detectEmptyRows(skip > 0)
 		d.detectTrailingDelimiter()
-		if !isDoubtful {
-			d.checkBelowHeader()
-		}
-		d.checkRepeatedHeader()
+		d.checkBelowHeader()
 		d.checkFooter()
 		d.checkSkippedRows(skippedFooter)
 		d.checkDuplicates()
@@ -93,6 +96,18 @@ var sepLine = regexp.MustCompile(`^"?(?i:sep)=([^\r\n"\x00\x{fffd}])"?[,;\t]*\r?
 func (d *detection) warn(text string, args ...any) {
 	warning := advice.Textf(text, args...)
 	d.Warnings = append(d.Warnings, warning)
+}
+
+// refuse records a problem with the layout, unless an earlier one is known. line is 0 if it is unknown.
+func (d *detection) refuse(line int, text string, args ...any) {
+	if d.Refusal == nil {
+		d.Refusal = &textinput.Refusal{Line: line, Problem: advice.Textf(text, args...)}
+	}
+}
+
+// lineOf returns the line of the file on which a row of the grid begins.
+func (d *detection) lineOf(r gridRow) int {
+	return d.above + bytes.Count(d.grid.text[:r.start], lineFeed) + 1
 }
 
 // chooseGrid picks the delimiter that fits best. The first one wins a tie.
@@ -183,7 +198,7 @@ func (d *detection) detectDecimal() {
 	if d.Passthrough || d.format.given("decimal") || string(d.grid.delimiter) == "," {
 		return
 	}
-	certain, ambiguous := false, -1
+	certain := false
 	for c := range d.grid.width() {
 		values := d.grid.column(c, d.grid.body())
 		if slices.ContainsFunc(values, pointNumber.MatchString) {
@@ -192,21 +207,14 @@ func (d *detection) detectDecimal() {
 		if !every(values, commaNumber.MatchString) {
 			continue
 		}
-		for _, v := range values {
-			if thousands.MatchString(v) {
-				ambiguous = c
-			} else if strings.Contains(v, ",") {
-				certain = true
-			}
-		}
+		isFraction := func(v string) bool { return strings.Contains(v, ",") && !thousands.MatchString(v) }
+		certain = certain || slices.ContainsFunc(values, isFraction)
 	}
 	if certain {
 		d.Options["decimal"] = ","
 		if string(d.grid.delimiter) != ";" { // only a semicolon suggests such a locale
 			d.warn(`values such as 1,2 are read as decimal numbers; %s if they are lists, or "," to confirm`, set(`decimal: "."`))
 		}
-	} else if ambiguous >= 0 && len(d.Columns) == 0 {
-		d.warn(`the comma in field %d could separate decimals or thousands, so it is read as text; %s if it is a decimal comma`, ambiguous+1, set(`decimal: ","`))
 	}
 }
 
@@ -241,16 +249,6 @@ func (d *detection) detectEmptyRows(titled bool) {
 // checkShape warns about files that can be read, but probably not as intended.
 func (d *detection) checkShape() {
 	g, f := d.grid, d.format
-	if d.Passthrough && !f.looks {
-		if i := slices.IndexFunc(g.body(), func(r gridRow) bool { return !r.malformed && !r.empty && len(r.cells) != g.width() }); i >= 0 {
-			r := g.body()[i]
-			fix := advice.Textf("%s to check them all", set("short_rows: fail"))
-			if d.endsIn(r) {
-				fix = textinput.AdviseCutShort(fix)
-			}
-			d.warn("a record has %s instead of %d, but passthrough copies records unchecked; %s", count(len(r.cells), "field"), g.width(), fix)
-		}
-	}
 	names := g.header().cells
 	if !f.hasHeader || len(names) == 0 {
 		return
@@ -258,16 +256,28 @@ func (d *detection) checkShape() {
 	if i := strings.IndexAny(names[0], ",;\t|"); len(names) == 1 && i >= 0 && string(g.delimiter) != "," {
 		d.warn("the header has no %q, so the file is read as the single column %q; if the delimiter is wrong, %s", g.delimiter, names[0], set("delimiter: %q", names[0][i:i+1]))
 	}
-	padded := func(name string) bool { return strings.Trim(name, " ") != name }
-	if i := slices.IndexFunc(names, padded); i >= 0 && !d.Passthrough && !f.given("trim") {
-		d.warn("the header name %q has surrounding spaces; %s to remove them from names and values", names[i], set("trim: true"))
-	}
 }
 
-// endsIn reports whether a row of the grid is the file's last, and has no line break.
-func (d *detection) endsIn(r gridRow) bool {
-	isLast := d.Whole && d.format.skipFooter == 0 && r.end == len(d.grid.text)
-	return isLast && len(bytes.TrimRight(d.Start, "\r\n")) == len(d.Start)
+// detectPadding trims the fields of a file whose header has a space after every delimiter. One padded name
+// among others only causes a warning, because it says nothing about the values.
+func (d *detection) detectPadding() {
+	g, f := d.grid, d.format
+	names := g.header().cells
+	if !f.hasHeader || d.Passthrough || f.given("trim") {
+		return
+	}
+
+	startsWithSpace := func(name string) bool { return strings.HasPrefix(name, " ") }
+	canTrim := !f.cells && !bytes.ContainsAny(g.delimiter, " \t")
+	if canTrim && len(names) > 1 && every(names[1:], startsWithSpace) {
+		d.Options["trim"] = "true"
+		return
+	}
+
+	isPadded := func(name string) bool { return strings.Trim(name, " ") != name }
+	if i := slices.IndexFunc(names, isPadded); i >= 0 {
+		d.warn("the header name %q has surrounding spaces; %s to remove them from names and values", names[i], set("trim: true"))
+	}
 }
 
 // checkDoubledDelimiter warns if every second field is empty, as with the delimiter ||.

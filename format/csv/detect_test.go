@@ -50,16 +50,16 @@ func TestDetect(t *testing.T) {
 		"data, then a gap":   {text: "a,b,\nx,y,\n\nu,v,w\np,q,r\n"},
 
 		"decimal comma":     {text: "n;v\n1;2,5\n2;1,250\n", want: "decimal:, delimiter:;"},
-		"maybe thousands":   {text: "n;v\n1;1,250\n", want: "delimiter:;", warning: `{decimal: ","}`},
+		"maybe thousands":   {text: "n;v\n1;1,250\n", want: "delimiter:;"},
 		"lists and points":  {text: "l;v\n1,2;2.5\n", want: "delimiter:;"},
-		"spaces":            {text: "n, city\n1, Oslo\n", warning: "trim: true"},
+		"spaces":            {text: "n, city\n1, Oslo\n", want: "trim:true"},
 		"line of spaces":    {text: "n,city\n  \n1,Oslo\n", want: "empty_rows:skip", warning: "blank rows"},
 		"NULLs sorted last": {text: "a,b,c\n1,,\n,2,3\n,,\n,,\n", warning: "empty_rows: skip"},
 		"row of NULLs":      {text: "n,city\n1,Oslo\n,\n", warning: "empty_rows: skip"},
 		"blank rows":        {text: "n,city,km\r\n1,Oslo,\r\n,,\r\n,,\r\n", want: "empty_rows:skip", warning: "empty_rows: keep"},
 	} {
 		got := detect(t, c.given, c.text, strings.Fields(c.columns)...)
-		warnings := joinTexts(got.Warnings)
+		warnings := findings(got)
 		if fmt.Sprint(got.Options) != "map["+c.want+"]" || !strings.Contains(warnings, c.warning) || c.warning == "" && warnings != "" {
 			t.Errorf("%s: got %v, want %q and warning %q", name, got, c.want, c.warning)
 		}
@@ -88,7 +88,12 @@ func TestDetectOnRandomText(t *testing.T) {
 	}
 }
 
-func joinTexts(texts []advice.Text) (joined string) {
+// findings returns the refusal and the warnings of a detection.
+func findings(d textinput.Dialect) (joined string) {
+	texts := d.Warnings
+	if d.Refusal != nil {
+		texts = append([]advice.Text{d.Refusal.Problem}, texts...)
+	}
 	for _, text := range texts {
 		joined += text.String() + "\n"
 	}

@@ -81,7 +81,7 @@ func readDialect(o *format.Options) *dialect {
 
 		skipAfter:  int(o.Whole("skip_after_header", "number of lines to skip below the header, such as an underline or units", 0, 0, maxSkip)),
 		skipFooter: int(o.Whole("skip_footer", "number of lines to skip at the end of each file, including blank ones", 0, 0, maxSkip)),
-		skipRepeated: o.Said("repeated_headers", "action for records that equal the header or a line that skip_after_header skips; by default they are kept, with a warning",
+		skipRepeated: o.Said("repeated_headers", "action for records that equal the header or a line that skip_after_header skips; by default they are bad rows",
 			skipBlanks, keepBlanks) == skipBlanks,
 		trailing:  o.Bool("trailing_delimiter", "ignore a delimiter after the last field of a line; detected unless set"),
 		mixedEnds: o.Bool(textinput.MixedLineEnds, "end a line at any CR outside quotes, as well as at LF and CRLF; detected unless set"),

@@ -7,8 +7,8 @@ package csv
 // is local, uncompressed and UTF-8. An option that the job sets is never detected.
 //
 //   - The delimiter is the comma, semicolon, tab or | that gives every record the same number of
-//     fields. A first line such as Excel's "sep=;" names it. A doubled delimiter or a control
-//     character only causes a warning.
+//     fields. A first line such as Excel's "sep=;" names it, and so does a control character in
+//     the header. A doubled delimiter only causes a warning.
 //   - Up to 50 non-blank lines are skipped as a title if the line below them names the declared
 //     columns, follows a blank line or a comment, or has numbers or dates below it.
 //   - Lines of only spaces are skipped. Lines of only delimiters are rows of NULLs, unless the file
@@ -19,11 +19,12 @@ package csv
 //   - A header in single quotes makes ' the quote, and \" makes the backslash the escape.
 //   - Among mixed line endings, a lone CR ends a line only if the header ends in one, or if that gives
 //     every record the right number of fields.
-//   - An empty last field is ignored if every record has one and the header has none.
+//   - An empty last field is ignored if every record has one, and the header has none or no name for it.
+//   - Fields are trimmed if the header has a space after every delimiter.
 //
 // tsv.go has the rules for quotes in tab-separated files. Totals and notes are never dropped, but
-// footer.go and totals.go warn of a total among the last four rows, of a sampled subtotal, and of up
-// to 50 lines of notes.
+// footer.go and totals.go refuse a total among the last four rows, a sampled subtotal, and up to 50
+// lines of notes.
 //
 // A first line that has a number, date or similar value could be a record, so it is an error until
 // the job declares its columns or sets header. After the first field, years and two or more periods

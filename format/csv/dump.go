@@ -148,5 +148,4 @@ func (d *detection) detectInDump(text []byte) {
 	if f.dump == postgresDump && f.usualHeader && d.grid.header().matches(d.Columns) == 0 {
 		d.warn("the first line is read as the header, but COPY writes none by default; %s if it is a row, or %s to confirm", set("header: false"), set("header: true"))
 	}
-	d.checkRepeatedHeader()
 }

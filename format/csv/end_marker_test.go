@@ -55,10 +55,10 @@ func TestEndMarkerIsQuotedInPassthrough(t *testing.T) {
 		{nil, "\\.\na\n\n\\.\r\n\\.\nb\n", "\"\\.\"\na\n\n\"\\.\"\r\n\"\\.\"\nb\n"},
 		{options{"comment": "#"}, "#\"\n\\.\n", "\"\\.\"\n"},
 		{options{"bare_quotes": "keep"}, "a\"b\n\\.\n", "a\"b\n\"\\.\"\n"},
-		{nil, "\"a\n\\.\nb\"\n\"\\.\"\n\\.x\nx\\.\n\\.,\\.\n", ""},
+		{options{"long_rows": "ignore"}, "\"a\n\\.\nb\"\n\"\\.\"\n\\.x\nx\\.\n\\.,\\.\n", ""},
 		{options{"quote": "none"}, "\\.\n", ""},
 		{options{"null": `\.`}, "\\.\n", ""},
-		{options{"delimiter": "."}, "\\.\n", ""},
+		{options{"delimiter": ".", "long_rows": "ignore"}, "\\.\n", ""},
 	} {
 		d, err := mustNew(t, c.options).NewDecoder(format.Reading{Head: []byte("v\n")})
 		if err != nil {

@@ -89,13 +89,15 @@ func (e ending) isSparse(r gridRow) bool {
 }
 
 // isNote reports whether sparse row i is more than a record with NULLs: a blank row precedes it, or its
-// first cell is unlike those of the records.
+// first cell is a phrase below numbers or dates.
 func (e ending) isNote(i int, records []gridRow) bool {
 	r, c := e.rows[i], e.rows[i].firstFilled()
 	if i == 0 || c < 0 || isValue(r.cells[c]) {
 		return false
 	}
-	return r.isSeparatedFrom(e.rows[i-1]) || standsOut(r.cells[c], e.column(c, slices.Concat(e.first, records)), 2)
+	above := e.column(c, slices.Concat(e.first, records))
+	isPhrase := len(strings.Fields(r.cells[c])) > 1
+	return r.isSeparatedFrom(e.rows[i-1]) || isPhrase && len(above) > 0 && every(above, isValue)
 }
 
 // standsOut reports whether a text differs in shape from a column's values: they are numbers or dates,
@@ -132,7 +134,8 @@ func (d *dialect) adviseFooter(lines int) advice.Text {
 	return advice.Textf("%s to drop it", set("skip_footer: %d", d.skipFooter+lines))
 }
 
-// checkFooter warns about totals and notes at the end of the file.
+// checkFooter refuses totals and notes at the end of the file. It only warns if the job has a filter, which
+// may drop them.
 func (d *detection) checkFooter() {
 	f := d.format
 	if len(d.grid.body()) == 0 || f.given("skip_footer") && f.skipFooter == 0 {
@@ -140,18 +143,31 @@ func (d *detection) checkFooter() {
 	}
 	e := d.ending(nil)
 	lines := e.footer()
-	d.checkSubtotals(e, lines)
+	problem := advice.Textf("the file seems to end with a footer, such as a total or a note; %s, or %s if it is data", f.adviseFooter(lines), set("skip_footer: 0"))
+	if f.skipFooter > 0 {
+		problem = advice.Textf("the footer seems to be longer than the lines that are skipped; %s", f.adviseFooter(lines))
+	}
+
 	switch {
 	case lines == 0:
-	case f.skipFooter > 0:
-		d.warn("the footer seems to be longer than the lines that are skipped; %s", f.adviseFooter(lines))
+		d.checkSubtotals(e)
+	case d.Filtered || f.skipFooter > 0: // no option could confirm that the rest is data
+		d.warn("%s", problem)
 	default:
-		d.warn("the file seems to end with a footer, such as a total or a note; %s, or %s if it is data", f.adviseFooter(lines), set("skip_footer: 0"))
+		d.refuse(d.lineAtEnd(e, lines), "%s", problem)
 	}
 }
 
-// checkSubtotals warns about a total above the footer, unless the job has a filter, which may drop it.
-func (d *detection) checkSubtotals(e ending, footer int) {
+// lineAtEnd returns the number of the line from which so many are left, or 0 if the sample is not the whole file.
+func (d *detection) lineAtEnd(e ending, lines int) int {
+	if e.first != nil {
+		return 0
+	}
+	return d.above + bytes.Count(d.grid.text, lineFeed) - lines + 1
+}
+
+// checkSubtotals refuses a total among the records, unless the job has a filter, which may drop it.
+func (d *detection) checkSubtotals(e ending) {
 	if d.Filtered {
 		return
 	}
@@ -161,8 +177,8 @@ func (d *detection) checkSubtotals(e ending, footer int) {
 		if r.saysTotal() {
 			examined++
 		}
-		if examined <= maxExamined && e.isSubtotal(i) && e.lines(r) > footer {
-			d.warn("the record %.60q looks like a total of other records; drop such rows with %s, or %s if they are data",
+		if examined <= maxExamined && e.isSubtotal(i) {
+			d.refuse(d.lineAtEnd(e, e.lines(r)), "the record %.60q looks like a total of other records; drop such rows with %s, or %s if they are data",
 				strings.Join(r.cells, string(e.delimiter)), advice.Key("where"), set("skip_footer: 0"))
 			return
 		}

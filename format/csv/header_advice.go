@@ -9,8 +9,8 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
-// This file warns if the line that is read as the header may be above the real one. Unlike findHeader,
-// it changes nothing, so it needs less evidence.
+// This file refuses a file if the line that is read as the header may be above the real one. Unlike
+// findHeader, it has evidence for both readings.
 
 var (
 	// numberLabel matches what may name a column although it has only digits: 2024, 2023/24 and 15-64.
@@ -99,40 +99,40 @@ func (g grid) adviseHeader(r gridRow, skipped int) advice.Text {
 	return advice.Textf("if the header is %.60q on line %d, %s", strings.Join(r.cells, string(g.delimiter)), lines+1, fix)
 }
 
-// checkHeader warns, and returns true, if a row below the header looks more like one. skipped is the
-// number of lines before the grid.
-func (d *detection) checkHeader(skipped int) (doubtful bool) {
+// checkHeader refuses a header if a row below it looks more like one.
+func (d *detection) checkHeader() {
 	g := d.grid
 	f := d.format
 	header := d.grid.header()
 	body := d.grid.body()
 	if !f.hasHeader || len(body) == 0 || header.matches(d.Columns) > 0 {
-		return false
+		return
 	}
 	isConfirmed := f.given("skip") && (f.skip == 0 || f.given("header"))
 	if r, ok := widerHeader(body, g.width()); ok && !f.longRows && !isConfirmed {
-		d.warn("most records have more fields than the header; %s", g.adviseHeader(r, skipped))
-		return true
+		d.refuse(d.lineOf(g.header()), "most records have more fields than the header; %s", g.adviseHeader(r, d.above))
+		return
 	}
 	if f.given("header") {
-		return false
+		return
 	}
 	if repeatsPeriods(header.cells, body[0].cells) {
-		d.warn("the header has periods where the first record does; %s if the file has no header, or %s to confirm", set("header: false"), set("header: true"))
-		return true
+		d.refuse(d.lineOf(g.header()), "the header has periods where the first record does; %s if the file has no header, or %s to confirm", set("header: false"), set("header: true"))
+		return
 	}
 	if strings.HasPrefix(header.cells[0], "# ") && !f.given("skip") && !slices.ContainsFunc(body[0].cells, isValue) {
-		d.warn("the header looks like a comment; %s, or %s to confirm", g.adviseHeader(body[0], skipped), set("skip: %d", skipped+g.titleLines()))
-		return true
+		d.refuse(d.lineOf(g.header()), "the header looks like a comment; %s, or %s to confirm", g.adviseHeader(body[0], d.above), set("skip: %d", d.above+g.titleLines()))
+		return
 	}
-	return d.checkUnnamed(skipped) || d.checkSecondTable(skipped)
+	d.checkUnnamed()
+	d.checkSecondTable()
 }
 
 // maxLabelRows is the most rows of labels and values, below the first, that are taken for a title.
 const maxLabelRows = 8
 
 // checkSecondTable is the part of checkHeader for a title that is as wide as the table, and ends with a blank row.
-func (d *detection) checkSecondTable(skipped int) bool {
+func (d *detection) checkSecondTable() {
 	g, above := d.grid, d.grid.header()
 	for i, r := range g.body()[:min(len(g.body()), maxLabelRows)] {
 		separated := r.isSeparatedFrom(above)
@@ -142,36 +142,32 @@ func (d *detection) checkSecondTable(skipped int) bool {
 		}
 		hasOtherNames := r.filled() == g.width() && !r.hasMeasures() && !slices.Equal(r.cells, g.header().cells)
 		if hasOtherNames && g.typedBelow(r, g.body()[i+1:]) {
-			d.warn("a table seems to start below a blank row; %s, or %s to confirm the first", g.adviseHeader(r, skipped), set("header: true"))
-			return true
+			d.refuse(d.lineOf(g.header()), "a table seems to start below a blank row; %s, or %s to confirm the first", g.adviseHeader(r, d.above), set("header: true"))
+			return
 		}
 	}
-	return false
 }
 
 // checkUnnamed is the part of checkHeader for a header that leaves fields unnamed.
-func (d *detection) checkUnnamed(skipped int) bool {
+func (d *detection) checkUnnamed() {
 	g := d.grid
 	header := d.grid.header()
 	body := d.grid.body()
 	named := header.filled()
 	isOnlyIndexUnnamed := named == g.width()-1 && header.cells[0] == ""
 	if named == g.width() || isOnlyIndexUnnamed || named >= usualFill(body) {
-		return false
+		return
 	}
 	mostlyUnnamed := 2*named < g.width() || named == 1
 	const text = "the header leaves %d of %d fields unnamed and may be a title; %s, or %s to confirm it"
 	switch i := likelyHeader(body); {
 	case i >= 0 && body[i].filled() > named && (mostlyUnnamed || g.headsValues(body[i], body[i+1:])):
-		d.warn(text, g.width()-named, g.width(), g.adviseHeader(body[i], skipped), set("header: true"))
+		d.refuse(d.lineOf(g.header()), text, g.width()-named, g.width(), g.adviseHeader(body[i], d.above), set("header: true"))
 	case named == 1 && g.width() > 2:
 		first := body[slices.IndexFunc(body, func(r gridRow) bool { return r.filled() > 1 })]
-		fix := set("skip: %d, header: false", skipped+bytes.Count(g.text[:first.start], lineFeed))
-		d.warn(text, g.width()-named, g.width(), advice.Textf("if the table has no header, %s", fix), set("header: true"))
-	default:
-		return false
+		fix := set("skip: %d, header: false", d.above+bytes.Count(g.text[:first.start], lineFeed))
+		d.refuse(d.lineOf(g.header()), text, g.width()-named, g.width(), advice.Textf("if the table has no header, %s", fix), set("header: true"))
 	}
-	return true
 }
 
 // headsValues is typedBelow for a row whose names may also be periods.
@@ -179,21 +175,20 @@ func (g grid) headsValues(r gridRow, below []gridRow) bool {
 	return g.typedBelow(r, below) || slices.ContainsFunc(r.cells, period.MatchString) && len(below) > 0 && !slices.ContainsFunc(below[0].cells, period.MatchString)
 }
 
-// checkMergedHeader warns, and returns true, if a sheet's first record repeats some names of the header,
+// checkMergedHeader refuses a sheet whose first record repeats some names of the header,
 // as it does below cells that are merged over two rows.
-func (d *detection) checkMergedHeader(skipped int) bool {
+func (d *detection) checkMergedHeader() {
 	g := d.grid
 	f := d.format
 	names := d.grid.header().cells
 	body := d.grid.body()
 	if !f.cells || !f.hasHeader || f.given("skip_after_header") || len(body) == 0 || slices.Equal(names, body[0].cells) {
-		return false
+		return
 	}
 	for c, cell := range body[0].cells {
 		if c < len(names) && cell == names[c] && cell != "" && !isValue(cell) {
-			d.warn("the header seems to have two rows; %s, or %s if that is data", g.adviseHeader(body[0], skipped), set("skip_after_header: 0"))
-			return true
+			d.refuse(d.lineOf(g.header()), "the header seems to have two rows; %s, or %s if that is data", g.adviseHeader(body[0], d.above), set("skip_after_header: 0"))
+			return
 		}
 	}
-	return false
 }

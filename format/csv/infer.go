@@ -2,7 +2,6 @@ package csv
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -31,12 +30,13 @@ type sampler struct {
 	columns []guessed
 	byName  map[string]int // of columns, by key
 	kept    format.Names
-	inOrder bool // the file at hand has no names
-	hints   sampleHints
+	inOrder bool            // the file at hand has no names
+	footer  int             // lines of totals and notes at the end of the last chunk
 	found   []columnar.Span // see sampleInBulk
 	places  []int           // see UsePlaces
 
-	hasDecimalComma bool // in some file
+	hasDecimalComma bool               // in some file
+	punctuation     format.Punctuation // of the file at hand
 }
 
 // guessed is a column.
@@ -45,6 +45,8 @@ type guessed struct {
 	file  int // number of the last file that has it
 	guess format.Tally
 	cells cellTally
+
+	readings format.Readings
 }
 
 // AddHead is as format.Sampler has it. Names that are twice are refused: nobody could ask for them.
@@ -67,9 +69,7 @@ func (s *sampler) AddHead(head []byte) error {
 	if err := s.doubtful(h); err != nil {
 		return err
 	}
-	if s.format.hasHeader {
-		s.hints.control = cmp.Or(s.hints.control, controlInNames(h.names))
-	}
+
 	return s.name(h)
 }
 
@@ -147,14 +147,18 @@ func (s *sampler) column(name string) (int, bool) {
 // Sample is as format.Sampler has it. NUL bytes, and what is not UTF-8, it leaves to the decoder.
 func (s *sampler) Sample(chunk []byte, at int64) error {
 	s.hasDecimalComma = s.hasDecimalComma || s.comma
+	s.punctuation = format.Punctuation{OnlyDates: s.cells, Comma: s.comma, Given: s.given("decimal"), Delimiter: s.delimiter[0]}
 	var first error
+	mayRepeatHeader := s.mayRepeatHeader(chunk)
 	for i := s.skipBlank(chunk, 0); i < len(chunk); i = s.skipBlank(chunk, i) {
-		if next := s.sampleInBulk(chunk, i, at); next > i {
-			i = next
-			continue
+		if !mayRepeatHeader {
+			if next := s.sampleInBulk(chunk, i); next > i {
+				i = next
+				continue
+			}
 		}
 		end := s.endIn(chunk, i) // before quotes are taken away
-		s.notice(chunk, i, end, at)
+		s.notice(chunk, i, end)
 		if err := s.record(chunk, i); err != nil && first == nil {
 			s.explain(err, chunk, at, len(s.fields))
 			err.Offset += at
@@ -170,6 +174,9 @@ func (s *sampler) Sample(chunk []byte, at int64) error {
 func (s *sampler) record(b []byte, start int) *format.DataError {
 	if s.noBlank && isBlank(b, start) {
 		return refuseBlank(start, s.nameOf(0))
+	}
+	if s.refusesHeaderAt(b, start) {
+		return refuseRepeatedHeader(start)
 	}
 	n, err := s.fieldsOf(b, start)
 	if err != nil {
@@ -188,7 +195,9 @@ func (s *sampler) record(b []byte, start int) *format.DataError {
 		f, next, _ := s.scan(b, i)
 		hasValue := f.quoted && f.from < f.to || !f.quoted && !s.isNull(b[f.from:f.to]) // "" fits every type
 		if hasValue && !s.isInvalidCell(b[f.from:f.to]) {
-			c, text := &s.columns[s.fields[k]], s.withPoint(s.text(b, f))
+			c, text := &s.columns[s.fields[k]], s.text(b, f)
+			c.readings.Add(text, &c.guess, s.punctuation)
+			text = s.withPoint(text)
 			c.guess.Add(text)
 			if s.cells {
 				c.cells.add(text, f.mark, s.placesOf(k))
@@ -269,7 +278,9 @@ func isNumeric(text []byte) bool { return len(bytes.Trim(text, "-+0123456789,.eE
 // Columns is as format.Sampler has it.
 func (s *sampler) Columns() []columnar.Column {
 	columns := make([]columnar.Column, len(s.columns))
+	readings := make([]*format.Readings, len(s.columns))
 	for i := range s.columns {
+		readings[i] = &s.columns[i].readings
 		s.columns[i].guess.UseNulls(s.format.nullMarkers())
 		if s.hasDecimalComma {
 			s.columns[i].guess.UseDecimalComma()
@@ -277,5 +288,9 @@ func (s *sampler) Columns() []columnar.Column {
 		columns[i] = columnar.Column{Name: s.columns[i].name, Type: s.columns[i].guess.Type(), Sample: s.columns[i].guess.Sample(true)}
 		s.columns[i].cells.retype(&columns[i])
 	}
+
+	punctuation := s.punctuation
+	punctuation.Comma = s.hasDecimalComma
+	format.SettleReadings(columns, readings, punctuation)
 	return s.withHints(columns)
 }

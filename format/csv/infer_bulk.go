@@ -15,7 +15,7 @@ const (
 // sampleInBulk samples the records from chunk[from] on, up to the first unusual one, and returns where
 // that begins. It finds all their fields first, and then examines the columns in parallel. Each column
 // sees its values in order, so the result does not depend on the number of cores.
-func (s *sampler) sampleInBulk(chunk []byte, from int, at int64) int {
+func (s *sampler) sampleInBulk(chunk []byte, from int) int {
 	q := &s.quick
 	if q.fields == nil && len(chunk) >= minBulkChunk {
 		unparsed := decoder{splitter: s.splitter, layout: layout{fields: slices.Repeat([]int{-1}, len(s.fields))}}
@@ -29,7 +29,7 @@ func (s *sampler) sampleInBulk(chunk []byte, from int, at int64) int {
 		q.begin(chunk, from, len(chunk))
 		s.findFields(from)
 		for row := range q.rows {
-			s.notice(chunk, int(q.starts[row]), int(q.starts[row+1]), at)
+			s.notice(chunk, int(q.starts[row]), int(q.starts[row+1]))
 		}
 		s.undouble()
 		s.found = append(s.found, q.spans[:q.rows*len(s.fields)]...)
@@ -62,17 +62,18 @@ func (s *sampler) tallyAll(chunk []byte) {
 
 // tally examines field k of the records that were found, except for NULL and "", which fit every type.
 func (s *sampler) tally(k int, chunk []byte) {
-	guess := s.columns[s.fields[k]].guess // a copy, so that the cores do not write to one cache line
+	c := s.columns[s.fields[k]] // a copy, so that the cores do not write to one cache line
 	for i := k; i < len(s.found); i += len(s.fields) {
 		span := s.found[i]
 		if span.Len == 0 && s.quick.isQuoted(span) || (span.Len == 0 || s.quick.nulls) && s.isNullSpan(span) {
 			continue
 		}
 		text := chunk[span.Off : span.Off+span.Len]
+		c.readings.Add(text, &c.guess, s.punctuation)
 		if s.comma {
 			text = s.withPoint(text)
 		}
-		guess.Add(text)
+		c.guess.Add(text)
 	}
-	s.columns[s.fields[k]].guess = guess
+	s.columns[s.fields[k]] = c
 }

@@ -10,48 +10,53 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 )
 
-// This file recognizes lines that are probably not records. It only advises: dropping them takes
-// an option.
+// This file recognizes lines that are probably not records. Dropping them takes an option.
 
 var underline = regexp.MustCompile(`^[-=+ ]+$`)
 
-var adviceRepeated = advice.Textf("%s to drop repeated headers", set("repeated_headers: skip"))
-
-// checkBelowHeader warns about an underline or a row of units.
+// checkBelowHeader refuses an underline or a row of units.
 func (d *detection) checkBelowHeader() {
 	g, f := d.grid, d.format
 	body := g.body()
 	if !f.hasHeader || f.given("skip_after_header") || len(body) == 0 || body[0].malformed {
 		return
 	}
-	first, labels := body[0], 0
-	if len(first.cells) != g.width() || slices.ContainsFunc(first.cells, isValue) {
+
+	first := body[0]
+	if len(first.cells) != g.width() || slices.ContainsFunc(first.cells, isValue) || slices.Equal(first.cells, g.header().cells) {
 		return
 	}
+
+	// One word above a column of numbers may be an odd value, unless its row has nothing else.
+	labels := 0
 	for c := range first.cells {
 		label, values := g.column(c, body[:1]), g.column(c, body[1:])
-		if len(label) == 1 && !format.IsNullWord([]byte(label[0])) && every(values, isValue) {
-			labels += len(values)
+		if len(label) == 1 && !format.IsNullWord([]byte(label[0])) && len(values) > 0 && every(values, isValue) {
+			labels++
 		}
 	}
-	units := labels > 1 || labels == 1 && first.filled() < g.width()
-	if units || every(first.cells, underline.MatchString) && strings.Contains(strings.Join(first.cells, " "), "--") {
-		d.warn("the line below the header looks like an underline or units; %s to drop it, or %s if it is data", set("skip_after_header: %d",
-			bytes.Count(g.text[g.header().end:first.end], lineFeed)), set("skip_after_header: 0"))
+	isUnits := labels > 1 || labels == 1 && first.filled() == 1 && g.width() > 1
+	isUnderline := every(first.cells, underline.MatchString) && strings.Contains(strings.Join(first.cells, " "), "--")
+
+	if isUnits || isUnderline {
+		d.refuse(d.lineOf(first), "the line below the header looks like an underline or units; %s to drop it, or %s if it is data",
+			set("skip_after_header: %d", bytes.Count(g.text[g.header().end:first.end], lineFeed)), set("skip_after_header: 0"))
 	}
 }
 
-// checkRepeatedHeader warns about a record that equals the header.
-func (d *detection) checkRepeatedHeader() {
-	g := d.grid
-	if !d.format.hasHeader || d.format.given("repeated_headers") {
-		return
-	}
-	in := *g.dialect
-	in.head.rows = [][]string{g.header().cells}
-	if slices.ContainsFunc(g.body(), func(r gridRow) bool { return in.repeatedHeader(g.text, r.start) > 0 }) {
-		d.warn("a record equals the header; %s, or %s if it is data", adviceRepeated, set("repeated_headers: keep"))
-	}
+// mayRepeatHeader reports whether the records of a chunk must be passed to refusesHeaderAt.
+func (d *dialect) mayRepeatHeader(chunk []byte) bool {
+	return d.head.start != nil && bytes.Contains(chunk, d.head.start)
+}
+
+// refusesHeaderAt reports whether the record at b[start] equals the header, and no option says what that means.
+func (d *dialect) refusesHeaderAt(b []byte, start int) bool {
+	return d.head.start != nil && d.repeatedHeader(b, start) > 0
+}
+
+func refuseRepeatedHeader(start int) *format.DataError {
+	return advise(&format.DataError{Offset: int64(start), Start: int64(start), Reason: advice.Plain("the record equals the header")},
+		advice.Textf("%s to drop repeated headers, or %s if it is data", set("repeated_headers: skip"), set("repeated_headers: keep")))
 }
 
 // detectTrailingDelimiter accepts an empty field beyond the header's if every record has one. In
@@ -73,9 +78,9 @@ func (d *detection) detectTrailingDelimiter() {
 	case f.given("trailing_delimiter") || f.longRows || width == 0 || len(g.body()) == 0 || !every(g.body(), trailing):
 	case inHeader && (d.Passthrough || len(d.Columns) > 0):
 	case inHeader:
-		d.warn("every line ends with a delimiter, which adds an empty column; %s to drop it, or %s to confirm", set("trailing_delimiter: true"), set("trailing_delimiter: false"))
+		d.Options["trailing_delimiter"] = "true"
 	case d.Passthrough:
-		d.warn("records end with a delimiter that the header lacks, and passthrough copies it; %s to remove it", set("trailing_delimiter: true"))
+		d.refuse(d.lineOf(g.body()[0]), "records end with a delimiter that the header lacks; %s to remove it", set("trailing_delimiter: true"))
 	default:
 		d.Options["trailing_delimiter"] = "true"
 		if len(g.body()) == 1 {
@@ -91,14 +96,11 @@ func (d *dialect) explain(e *format.DataError, chunk []byte, at int64, width int
 	end, more := skipLines(chunk, start, maxFooter)
 	lines := bytes.Count(chunk[start:end], lineFeed)
 	line, _, _ := bytes.Cut(chunk[start:end], lineFeed)
-	switch control := d.controlOfRefused(e, line); {
-	case control != 0:
-		advise(e, adviseControl(control))
-	case e.Unterminated:
+	switch {
+	case e.Unterminated, d.refusesHeaderAt(chunk, start):
 	case d.escape == 0 && e.Column == "" && e.Value == "" && endsWithBackslash(line):
 		advise(e, advice.Textf("%s; otherwise %s", adviceEscapedBreak, e.Advice))
-	case !d.given("repeated_headers") && d.repeatedHeader(chunk, start) > 0:
-		advise(e, advice.Textf("the record equals the header; %s", adviceRepeated))
+
 	case (!more || end == len(chunk)) && d.notes(chunk[start:]) == lines && lines > 0:
 		advise(e, advice.Textf("if this is the file's footer, %s", d.adviseFooter(lines)))
 	case len(d.head.rows) > 0 && at == int64(d.head.size) && start < maxHead && e.Column == "" && e.Value == "":

@@ -18,11 +18,12 @@ func suggested(t *testing.T, text, option string, options map[string]any) string
 	if err != nil {
 		t.Fatal(err)
 	}
+	const detectionBytes = 64 << 10
 	s := textinput.Sample{Start: []byte(text), Whole: true, End: []byte(text)}
 	if len(text) > detectionBytes {
 		s = textinput.Sample{Start: s.Start[:detectionBytes], End: s.End[len(text)-4096:]}
 	}
-	m := regexp.MustCompile(`\b` + option + `: ([^}]+)`).FindStringSubmatch(joinTexts(f.Detect(s).Warnings))
+	m := regexp.MustCompile(`\b` + option + `: ([^}]+)`).FindStringSubmatch(findings(f.Detect(s)))
 	if m == nil {
 		return ""
 	}
@@ -41,15 +42,15 @@ func TestFooterByShape(t *testing.T) {
 		sales + "All regions,30\n":                                          "1",
 		sales + "South Total,30\n":                                          "1",
 		sales + "East,5\nSumme,35\n":                                        "1",
-		sales + "Inland Total,30\nEast,5\nWest,6\nCoast Total,11\n":         "0", // the subtotal comes first
+		sales + "Inland Total,30\nEast,5\nWest,6\nCoast Total,11\n":         "1",
 		sales + ",\nProvisional,\n\n":                                       "3",
-		sales + "* estimated,\nAnn,\n":                                      "2",
+		sales + "* estimated,\nAnn,\n":                                      "",
 		sales + "\n(2 rows)\n":                                              "1",
 		"ort;eur\nA;1.000,50\nB;2,25\nC;3,00\nGesamt;1.005,75\nD;1,00\n":    "",
 		"ort;eur\nA;10,50\nB;2,25\nC;3,00\nGesamt;15,75\n":                  "1",
 		"a,usd\nx,\"$1,000\"\ny,$250\nz,$5\nall,\"$1,255\"\n":               "1",
 		"a,n\nx,1001\ny,2502\nz,503\nall,4007\n":                            "1",
-		"id,name\n1,Ann\n2,Bob\nend,\n":                                     "1",
+		"id,name\n1,Ann\n2,Bob\nend,\n":                                     "",
 		"a,n\nx,5\ny,17\nz,9\nTotal,31\nAverage,10.33\n":                    "2",
 		"a,b,n\nx,1,5\ny,1,17\nz,2,9\n,Net,31\n,Tax,3.1\n,Gross,34.1\n":     "3",
 		"id\n1\n2\n(2 rows)\n":                                              "1",
@@ -67,6 +68,13 @@ func TestFooterByShape(t *testing.T) {
 		if got := suggested(t, text, "skip_footer", nil); got != want {
 			t.Errorf("%q: skip_footer is %q, want %q", text[max(0, len(text)-80):], got, want)
 		}
+	}
+}
+
+func TestSubtotalIsRefusedWithoutFooter(t *testing.T) {
+	const text = "region,eur\nNorth,10\nSouth,20\nInland Total,30\nEast,5\nWest,6\nCoast Total,11\n"
+	if got := detect(t, options{"skip_footer": 1}, text).Refusal; got == nil || got.Line != 4 {
+		t.Errorf("got the refusal %v, want one of line 4", got)
 	}
 }
 

@@ -26,7 +26,7 @@ func TestAmbiguousDetectionWarns(t *testing.T) {
 		"Cities\nEurope\n\nn;city\n1;Oslo\n":         `above the header "n;city"`,
 		"id\tparents\n1\t1,2\n2\t3,10\n":             `{decimal: "."}`,
 	} {
-		if got := detect(t, nil, text).Warnings; !strings.Contains(joinTexts(got), want) {
+		if got := findings(detect(t, nil, text)); !strings.Contains(got, want) {
 			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}

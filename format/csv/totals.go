@@ -14,8 +14,8 @@ import (
 var (
 	// sumFormula matches a sheet's row that sums a column.
 	sumFormula = regexp.MustCompile(`(^|,)\\[` + string(textinput.TotalMark) + `]`)
-	// totalLabel covers the totals that no sum confirms: averages, and those of rows beyond the sample.
-	totalLabel = regexp.MustCompile(`^(?i)\s*(grand |sub)?(totals?|sum)[: ]*$`)
+	// totalLabel matches a label that says nothing else, unlike the name of a shop such as Total Wine.
+	totalLabel = regexp.MustCompile(`^(?i)\s*(grand |sub)?(total[es]?|totaal|sum|summe|suma|somme|gesamt|gesamtsumme|итого|合计|合計)[: ]*$`)
 )
 
 func (r gridRow) hasTotalLabel() bool {
@@ -27,16 +27,51 @@ func (e ending) hasSumFormula(r gridRow) bool {
 	return e.cells && sumFormula.Match(e.text[r.start:r.end])
 }
 
-// isTotal reports whether the file marks row i as a total, or a number in it sums the rows above.
+// isTotal reports whether the file marks row i as a total, or a number in it sums the rows above. Its label
+// alone is enough only where the other rows have a number or a date.
 func (e ending) isTotal(i int) bool {
-	r, above := e.rows[i], e.rows[:i]
-	if e.lines(r) == e.totalsLine || r.hasTotalLabel() || e.hasSumFormula(r) {
+	r := e.rows[i]
+	if e.lines(r) == e.totalsLine || e.hasSumFormula(r) {
 		return true
 	}
-	if isValue(r.cells[0]) { // an ID or a date, unless the first column has a total too
-		return e.sums(r, 0, above, false)
+	if r.hasTotalLabel() {
+		above := e.column(r.firstFilled(), slices.Concat(e.first, e.rows[:i]))
+		if every(above, isValue) || e.exceedsSample(r) {
+			return true
+		}
 	}
-	return !slices.Contains(e.labels(i), r.cells[0]) && e.hasSum(i, e.hasUnusualLabel(i))
+
+	if isValue(r.cells[0]) { // an ID or a date, unless the first column has a total too
+		return i >= minPlainAddends && e.sums(r, 0, e.rows[:i], false)
+	}
+	if slices.Contains(e.labels(i), r.cells[0]) {
+		return false
+	}
+
+	// A few small numbers often add up by chance.
+	isUnusual := e.hasUnusualLabel(i)
+	isLarge := func(cell string) bool {
+		x, _ := e.amount(cell) // 0 unless it is a number
+		return math.Abs(x) >= 100
+	}
+	mayBeChance := i < 3 || i < minPlainAddends && !slices.ContainsFunc(r.cells, isLarge)
+	return (isUnusual || !mayBeChance) && e.hasSum(i, isUnusual)
+}
+
+// minPlainAddends is how many rows a sum needs to show a total without any other sign.
+const minPlainAddends = 5
+
+// exceedsSample reports whether a number of r is greater than the sums of its column at both ends of a file
+// that is not sampled whole.
+func (e ending) exceedsSample(r gridRow) bool {
+	above := slices.DeleteFunc(slices.Clone(e.rows), func(o gridRow) bool { return o.start >= r.start })
+	for c, cell := range r.cells {
+		total, ok := e.amount(cell)
+		if ok && e.first != nil && exceeds(total, e.amounts(c, above)) && exceeds(total, e.amounts(c, e.first)) {
+			return true
+		}
+	}
+	return false
 }
 
 // isGrandTotal is isTotal for a row that others follow, where both its label and a sum must show it.
@@ -127,7 +162,7 @@ func (e ending) sums(r gridRow, c int, above []gridRow, unusual bool) bool {
 	}
 	switch {
 	case e.first != nil:
-		return exceeds(total, addends) && exceeds(total, e.amounts(c, e.first))
+		return unusual && e.exceedsSample(r)
 	case len(addends) < 2:
 		return false
 	case len(addends) == 2 && (isRounded(addends[1], 2*addends[0]) || math.Abs(total) < 10): // as in 1, 2, 3

@@ -52,7 +52,7 @@ func (s splitter) looseLast(b []byte) (last int) {
 }
 
 // detectUnquoted turns quoting off if the file cannot be read with it, but every line is a record
-// without it. Where both readings are valid, it only warns.
+// without it. Where both readings are valid, it refuses the file.
 func (d *detection) detectUnquoted() {
 	g := d.grid
 	d.LooseQuotes = g.looseQuotes
@@ -79,7 +79,7 @@ func (d *detection) detectUnquoted() {
 		// The sample's only quotes are inside fields, so a later one does not enclose any.
 		d.grid, d.LooseQuotes = plain, false
 	case slices.ContainsFunc(g.rows, func(r gridRow) bool { return bytes.Count(g.text[r.start:r.end], lineFeed) > 1 }):
-		d.warn(`quotes join several lines into one record, although each line has %d fields; %s if the file does not use quoting, or %s to confirm`, g.width(), set("quote: none"), set(`quote: '"'`))
+		d.refuse(0, `quotes join several lines into one record, although each line has %d fields; %s if the file does not use quoting, or %s to confirm`, g.width(), set("quote: none"), set(`quote: '"'`))
 	}
 }
 

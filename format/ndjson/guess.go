@@ -21,11 +21,12 @@ const (
 
 // guess is what the values of a key, or the elements of arrays, say of their type. null says nothing.
 type guess struct {
-	kind    jsontext.Kind            // 0: none but null was seen
-	text    format.Tally             // of numbers or strings
-	element *guess                   // of arrays, if one has an element
-	fields  fields                   // of objects
-	counts  [jsontext.Object + 1]int // values of each kind, including null
+	kind     jsontext.Kind            // 0: none but null was seen
+	text     format.Tally             // of numbers or strings
+	readings format.Readings          // of the strings of a column
+	element  *guess                   // of arrays, if one has an element
+	fields   fields                   // of objects
+	counts   [jsontext.Object + 1]int // values of each kind, including null
 }
 
 // fields are the keys that objects have, in the order in which they come first.

@@ -27,14 +27,23 @@ type sampler struct {
 // AddHead has nothing to do: a byte order mark means nothing.
 func (*sampler) AddHead([]byte) error { return nil }
 
+// punctuation says that the strings of JSON may be dates, but never numbers.
+var punctuation = format.Punctuation{OnlyDates: true}
+
 // Columns is as format.Sampler has it.
 func (p *sampler) Columns() []columnar.Column {
 	columns := p.columns.columns()
+	readings := make([]*format.Readings, len(columns))
 	for i, c := range columns {
-		columns[i].Sample = p.columns.byName[c.Name].sample(p.records, len(columns))
+		g := p.columns.byName[c.Name]
+		columns[i].Sample = g.sample(p.records, len(columns))
+		readings[i] = &g.readings
 	}
+
 	if p.format.keepStrings {
 		timesToStrings(columns)
+	} else {
+		format.SettleReadings(columns, readings, punctuation)
 	}
 	return columns
 }
@@ -96,6 +105,9 @@ func (p *sampler) value(e jsontext.Entry, g *guess, depth int) {
 		g.text.AddNumber(raw)
 	case jsontext.String:
 		p.scratch, raw = jsontext.Characters(raw, p.scratch)
+		if depth == 0 {
+			g.readings.Add(raw, &g.text, punctuation)
+		}
 		g.text.Add(raw)
 	case jsontext.Array, jsontext.Object:
 		if depth == maxTypeDepth {

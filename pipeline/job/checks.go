@@ -52,7 +52,7 @@ func (d *decoding) addCheck(p *plan.Plan, text string) {
 		}
 	}
 	for _, err := range errs {
-		d.problem(checksKey, "`%s` at %d:%d: %v", text, err.Pos.Line, err.Pos.Column, err)
+		d.problem(checksKey, "`%.200s` at %d:%d: %v", text, err.Pos.Line, err.Pos.Column, err)
 	}
 
 	if names, _ := sqlparse.EnvNames(text); len(names) > 0 {

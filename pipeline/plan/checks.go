@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
@@ -18,6 +19,9 @@ type Checks struct {
 
 	Previous int64 `json:"previous,omitempty"` // the value of previous_count, or 0 if it has none
 
+	// Implied has those Conditions that the job has not asked for, each with what its failure means.
+	Implied map[string]string `json:"implied,omitempty"`
+
 	// Columns is set if the plan copies text records without parsing them. Only the checks then read these
 	// columns. Sampled means that types from all rows might differ.
 	Columns []runstate.Column `json:"columns,omitempty"`
@@ -29,6 +33,18 @@ type Checks struct {
 
 // Any reports whether there is a condition.
 func (c Checks) Any() bool { return len(c.Conditions) > 0 }
+
+// Implying returns a copy of c with another implied condition.
+func (c Checks) Implying(condition, problem string) Checks {
+	if !slices.Contains(c.Conditions, condition) {
+		c.Conditions = append(slices.Clip(c.Conditions), condition)
+	}
+
+	implied := map[string]string{condition: problem}
+	maps.Copy(implied, c.Implied)
+	c.Implied = implied
+	return c
+}
 
 // SkippingChecks returns a copy of p without the checks of any table, which says that it had some.
 func (p Plan) SkippingChecks() Plan {

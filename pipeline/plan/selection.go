@@ -73,6 +73,9 @@ type Resolved struct {
 type MappedType struct {
 	Key  string `json:"key"`  // that it matches
 	From string `json:"from"` // a type that holds its values unchanged
+
+	// Rounded means that its values are rounded only because a query computes them.
+	Rounded bool `json:"rounded,omitempty"`
 }
 
 // SampleLimit returns the most records that inference reads. To widen a column for any value,

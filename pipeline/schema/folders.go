@@ -1,35 +1,48 @@
 package schema
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"net/url"
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
+	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // Query engines take each name=value directory in a file's path for a column. If the file has a column of
 // that name, they return the directory's value in its place, or fail. DuckDB and Spark ignore case.
 
-// folderNames returns the names of the name=value directories in a sink's destination.
-func folderNames(s plan.Sink) (names []string) {
+// folder is a name=value directory.
+type folder struct{ name, value string }
+
+// foldersOf returns the name=value directories in a sink's destination.
+func foldersOf(s plan.Sink) (folders []folder) {
 	if s.Format == textinput.Workbook { // no reader of workbooks looks at the path
 		return nil
 	}
 
+	unescape := func(text string) string {
+		unescaped, _ := url.PathUnescape(text) // "" if it has a percent sign of its own
+		return cmp.Or(unescaped, text)
+	}
 	for segment := range strings.SplitSeq(s.Place().To, "/") {
-		name, _, isPartition := strings.Cut(segment, "=")
-		if !isPartition || name == "" {
-			continue
+		if name, value, isPartition := strings.Cut(segment, "="); isPartition && name != "" {
+			folders = append(folders, folder{unescape(name), unescape(value)})
 		}
-		if unescaped, err := url.PathUnescape(name); err == nil {
-			name = unescaped
-		}
-		names = append(names, name)
+	}
+	return folders
+}
+
+func folderNames(s plan.Sink) (names []string) {
+	for _, f := range foldersOf(s) {
+		names = append(names, f.name)
 	}
 	return names
 }
@@ -48,48 +61,56 @@ func partitionFields(s plan.Sink) (names []string) {
 	return names
 }
 
-// findFolderRisk adds a risk if the path of a destination hides some columns or partitions.
-func (r *resolution) findFolderRisk(ctx context.Context) {
-	p := r.Plan
-	sinks := slices.DeleteFunc(fileSinks(p), func(s plan.Sink) bool { return len(folderNames(s)) == 0 })
+// guardFolders adds a check for each column that a directory hides: every row must have the directory's value.
+// It refuses the job if no check can show that.
+func (r *resolution) guardFolders(ctx context.Context) error {
+	p := &r.Plan
+	sinks := slices.DeleteFunc(fileSinks(*p), func(s plan.Sink) bool { return len(foldersOf(s)) == 0 })
 	if len(sinks) == 0 {
-		return
+		return nil
 	}
 
 	output := namesOf(p.OutputColumns())
 	if !p.Infer && len(p.Columns) == 0 {
-		output = r.copiedNames(ctx, sinks)
+		output = r.copiedNames(ctx)
 	}
-
-	var hidden []string
 	taken := slices.Clone(output)
-	isNew := false
 	for _, s := range sinks {
 		taken = slices.Concat(taken, folderNames(s), partitionFields(s))
-		for _, name := range slices.Concat(output, partitionFields(s)) {
-			if hasFolder(s, name) && !slices.Contains(hidden, name) {
-				hidden = append(hidden, name)
-				isNew = isNew || !r.wasHidden(ctx, name, slices.Contains(output, name))
+	}
+
+	for _, s := range sinks {
+		for _, f := range foldersOf(s) {
+			names := slices.Concat(output, partitionFields(s))
+			at := slices.IndexFunc(names, func(name string) bool { return strings.EqualFold(name, f.name) })
+			if at < 0 {
+				continue
 			}
+
+			problem := advice.Textf("the name=value directory %s=%s in the destination hides other values of the column %s from DuckDB, Polars and Spark; %s",
+				f.name, f.value, names[at], r.unhideAdvice(names[at:at+1], taken))
+			if at >= len(output) || p.CapturesChanges() || p.CommitCheckpoints {
+				return outcome.Failf(outcome.Usage, nil, "%s", problem).Because(cause.InvalidPartitions)
+			}
+			p.Checks = p.Checks.Implying(r.sameValueCheck(names[at], f.value), problem.String())
 		}
 	}
-	if len(hidden) == 0 {
-		return
-	}
-
-	warning := message.Warnf("hidden_column", "the destination's path has a name=value directory for %s, so DuckDB, Polars and Spark "+
-		"return the directory's value in place of the column's, and pandas fails", strings.Join(hidden, ", "))
-	warning.Fix = r.unhideAdvice(hidden, taken)
-	r.Risks = append(r.Risks, Risk{Message: warning, IsNew: isNew})
+	return nil
 }
 
-// wasHidden reports whether a directory has hidden a column, or else a derived partition, in the job's
-// previous export.
-func (r *resolution) wasHidden(ctx context.Context, name string, isColumn bool) bool {
-	hides := func(s plan.Sink) bool {
-		return hasFolder(s, name) && (isColumn || containsFold(partitionFields(s), name))
+// sameValueCheck returns the check that a column has one value. It compares them in the column's type if that
+// is possible, since 01 may stand for 1.
+func (r *resolution) sameValueCheck(column, value string) string {
+	comparing := func(operand string) string {
+		return fmt.Sprintf("count(*) FILTER (WHERE %s IS DISTINCT FROM %s) = 0", operand, sqlparse.QuoteString(value))
 	}
-	return r.appliedBefore(ctx, hides, func(c runstate.Column) bool { return !isColumn || strings.EqualFold(c.Name, name) })
+
+	typed := r.Plan
+	typed.Checks = plan.Checks{Conditions: []string{comparing(sqlparse.QuoteName(column))}}
+	if len(typed.Columns) > 0 && validateChecks(typed) == nil {
+		return typed.Checks.Conditions[0]
+	}
+	return comparing("CAST(" + sqlparse.QuoteName(column) + " AS VARCHAR)")
 }
 
 // copiedSampleRows is the number of records whose keys stand for those of a source that is copied unparsed.
@@ -97,16 +118,8 @@ const copiedSampleRows = 100
 
 // copiedNames returns the column names of text that is copied unparsed, as far as its start shows them. The
 // run reports a source that cannot be read.
-func (r *resolution) copiedNames(ctx context.Context, sinks []plan.Sink) (names []string) {
+func (r *resolution) copiedNames(ctx context.Context) (names []string) {
 	p := r.Plan
-
-	// A job's later runs would not report the result, so they do not read for it.
-	hasNewFolder := func(s plan.Sink) bool {
-		return slices.ContainsFunc(folderNames(s), func(name string) bool { return !r.wasHidden(ctx, name, true) })
-	}
-	if r.OnlyNewRisks && !slices.ContainsFunc(sinks, hasNewFolder) {
-		return nil
-	}
 
 	f, err := r.Catalog.Format(p.Source.Format, p.Source.EffectiveOptions())
 	if err != nil {

@@ -127,7 +127,12 @@ func (r *resolution) mayBeAbsent(added []string) func(name string) bool {
 	if r.Plan.Extend {
 		policy = tablechange.Add
 	}
-	return func(name string) bool { return r.missingIsNull() || policy.AllowsAbsent(slices.Contains(added, name)) }
+	// Earlier releases made a column of the empty field after a delimiter at the end of each line.
+	hasTrailingDelimiter := r.Plan.Source.Detected.Dialect["trailing_delimiter"] != ""
+	return func(name string) bool {
+		isTrailing := hasTrailingDelimiter && name == fmt.Sprint("column", len(r.found)+1)
+		return isTrailing || r.missingIsNull() || policy.AllowsAbsent(slices.Contains(added, name))
+	}
 }
 
 // startsAfresh reports whether the job's earlier columns no longer bind it, because every destination

@@ -86,6 +86,13 @@ func (r *resolution) inferredKeys(now []columnar.Column) (keys []*columnar.Colum
 		if backend, err := r.Catalog.Backend(s.To); err == nil && backend.Capabilities != nil {
 			names = append(names, backend.Capabilities(s.Place()).Identifiers...)
 		}
+
+		// A number would make one key of 3.1 and 3.10.
+		for _, c := range now {
+			if s.Upserts() && slices.Contains(s.Records.PrimaryKey, c.Name) && hasFraction(c.Type) && r.notations[c.Name].Decimal == "" {
+				names = append(names, c.Name)
+			}
+		}
 	}
 
 	for i, c := range now {

@@ -16,7 +16,6 @@ func (r *resolution) warnAboutReaders(ctx context.Context) {
 	numbers := r.textNumbers()
 	r.markNumbers(numbers)
 	r.findNumberRisks(ctx, numbers)
-	r.findFolderRisk(ctx)
 	r.warnAboutUnreadableTypes(ctx)
 }
 

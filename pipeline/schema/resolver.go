@@ -2,6 +2,7 @@ package schema
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -106,6 +107,8 @@ type resolution struct {
 
 	sourceNames map[string]string // of the columns in found, if the plan converts names
 
+	notations map[string]columnar.Notation // of the undeclared columns that need one
+
 	earlierPlan *plan.Plan // of the previous export, if the state has it
 
 	createdKey []string // of a new table, whether or not one exists
@@ -174,6 +177,9 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 		return outcome.Fail(outcome.Usage, nil, err).Because(cause.InvalidScope)
 	}
 
+	if err := r.guardFolders(ctx); err != nil {
+		return err
+	}
 	if err := r.resolveChecks(ctx); err != nil {
 		return err
 	}
@@ -251,6 +257,11 @@ func (r *resolution) infer(ctx context.Context) error {
 	if err := r.describeTables(ctx); err != nil {
 		return err
 	}
+	if err := r.chooseNotations(ctx, now); errors.Is(err, errSampleInconclusive) {
+		return r.inferFromAll(ctx)
+	} else if err != nil {
+		return err
+	}
 	if err := r.keepInferredTypes(ctx, now); err != nil {
 		return err
 	}
@@ -287,6 +298,18 @@ func (r *resolution) infer(ctx context.Context) error {
 	return err
 }
 
+// inferFromAll repeats infer with every row of the source.
+func (r *resolution) inferFromAll(ctx context.Context) (err error) {
+	r.tables = nil
+	r.Plan.Resolved.Sampled = false
+	r.Plan.Resolved.InferredFromAll = true
+	r.Source, err = r.Bind(ctx, r.Plan, r.Source)
+	if err != nil {
+		return err
+	}
+	return r.infer(ctx)
+}
+
 // chooseColumns sets the plan's columns, given the wanted ones among those found in the source. It
 // reports whether a table decides their types.
 func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Column) (fromTable bool, err error) {
@@ -312,6 +335,7 @@ func (r *resolution) chooseColumns(ctx context.Context, now, found []columnar.Co
 	}
 	if err == nil {
 		err = r.applyDeclarations(found)
+		r.applyNotations()
 		r.restoreSourceNames(now, found)
 	}
 	if err == nil && r.Plan.Transforms() {

@@ -321,13 +321,15 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 
 		own, _ := t.inferredColumn(c.Name)
 		inferred := !backend.TypedColumns && t.infers(c.Name)
-		byServer := byServer && !inferred
+		byServer := byServer && !inferred && r.notations[c.Name] == columnar.Notation{}
 		if byServer {
 			r.warnAboutCodes(t, sampled, func(to columnar.Type) string { return "use " + p.TypeAdvice(format.TypeFlag(c.Name, to)) })
 		}
 
 		switch change := t.change(c.Name); {
 		case s.Upserts() && isRowKind(c):
+		case r.notations[c.Name] != columnar.Notation{} && sampled.Type.Kind != 0:
+			columns[i].Type = notatedType(sampled.Type, c.Type, change, backend)
 		case inferred && change == nil:
 			columns[i].Type = inferredType(sampled, own)
 			if columns[i].Type.Kind.Micros() == columnar.Timestamp { // a date is its midnight, as for the server
@@ -335,6 +337,10 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 			}
 		case byServer && change == nil && slices.ContainsFunc(s.ReplaceWhere(), func(on scope.Condition) bool { return on.Find(columns) == i }):
 			// The data path compares its values.
+		case change == nil && !backend.TypedColumns && t.isBinary(c.Name) && mayBeEncoded(sampled):
+			columns[i].Type = columnar.Type{Kind: columnar.Binary}
+		case byServer && t.isMoney(c.Name) && sampled.Type.Kind == columnar.Decimal: // the server's locale may have another point
+			columns[i].Type = format.Spacious(sampled.Type)
 		case byServer && r.rules.untyped:
 			columns[i].Type = columnar.Type{Kind: columnar.String}
 		case byServer:
@@ -379,6 +385,16 @@ func (r *resolution) storedTypes(ctx context.Context, s plan.Sink, backend stage
 		}
 	}
 	return columns, nil
+}
+
+func (t *table) isBinary(name string) bool {
+	at := t.find(name)
+	return at >= 0 && t.columns[at].Type.Kind == columnar.Binary
+}
+
+func (t *table) isMoney(name string) bool {
+	at := t.find(name)
+	return at >= 0 && t.columns[at].Declared == "money"
 }
 
 // change returns what the run will do to a column, or nil.

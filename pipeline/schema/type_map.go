@@ -66,7 +66,8 @@ func (r *resolution) mapTypes(ctx context.Context, found []columnar.Column) erro
 		d.Name = c.Name
 		d.Type = to.String()
 
-		if own.Computed && d.Cast == "" && mayNeedRounding(c.Type, own, element) {
+		isRounded := own.Computed && d.Cast == "" && mayNeedRounding(c.Type, own, element)
+		if isRounded {
 			d.Cast = columnar.CastLossy.String()
 			rounded = append(rounded, c.Name+" to "+element.String())
 		}
@@ -77,7 +78,7 @@ func (r *resolution) mapTypes(ctx context.Context, found []columnar.Column) erro
 			from = typemap.WithElement(from, columnar.Type{Kind: columnar.String})
 		}
 		p.Types = append(p.Types, d)
-		p.Resolved.Mapped[c.Name] = plan.MappedType{Key: key, From: from.String()}
+		p.Resolved.Mapped[c.Name] = plan.MappedType{Key: key, From: from.String(), Rounded: isRounded && own.Number != ""}
 	}
 
 	if len(rounded) > 0 {
@@ -107,7 +108,7 @@ func (r *resolution) isRetypedAtSource(d runstate.Column) bool {
 
 	earlier, wasMapped := then.Resolved.Mapped[d.Name]
 	if wasMapped {
-		return earlier != mapped
+		return earlier.Key != mapped.Key || earlier.From != mapped.From
 	}
 	return !declaresType(*then, d.Name)
 }

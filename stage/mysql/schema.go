@@ -37,6 +37,7 @@ type column struct {
 	precision, scale   int            // precision is in bits for integers
 	labels             []string       // the labels of an ENUM or SET
 	zone               *time.Location // the session's time zone; nil for UTC
+	serverZone         string         // set if a time without an offset is ambiguous; see reviewZone
 
 	notNull, hasDefault, autoIncrement, generated, primary, invisible bool
 
@@ -248,7 +249,7 @@ func (s *store) layout(ctx context.Context, source upsert.Source, create bool) (
 	if err != nil {
 		return l, err
 	}
-	s.otherZone, err = s.zoneWarning(ctx, source.Columns)
+	s.otherZone, err = s.reviewZone(ctx, source.Columns, matched)
 	if err == nil && s.Mode == "replace" {
 		_, err = s.checkRemoval(ctx)
 	}

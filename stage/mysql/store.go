@@ -53,7 +53,7 @@ type store struct {
 	database, bareName string          // unquoted; bareName is also the target of the records
 	name, metadata     string          // the table and the metadata table, qualified and quoted
 	zone               *time.Location  // the session's time zone; nil for UTC
-	otherZone          message.Message // a warning from Layout; see zoneWarning
+	otherZone          message.Message // a warning from Layout; see reviewZone
 	lostScales         string          // a warning from Layout; see scaleWarning
 	closed             sync.Once
 }

@@ -126,6 +126,11 @@ func (t *table) chooseStatements(ctx context.Context, all []*column, secondIndex
 
 	t.mayUpdate = denied == nil
 	t.traits.Keyed = true
+	for _, c := range t.key {
+		if !c.exact() {
+			t.traits.Collation = cmp.Or(t.traits.Collation, c.collation)
+		}
+	}
 	t.traits.Sequential = !t.separate || !t.mayUpdate
 	return nil
 }

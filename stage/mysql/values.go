@@ -41,6 +41,17 @@ func (c *column) encode(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) 
 		return dst, nil
 	}
 
+	if c.isDate() && from.Spans() && !c.fromMySQL {
+		dst, err = respellDate(dst[:start], text)
+		if err != nil {
+			return nil, err
+		}
+		text = dst[start:]
+	}
+	if c.serverZone != "" && !hasOffset(text) {
+		return nil, c.refuseLocalTime(text)
+	}
+
 	// both has the original text, followed by its canonical spelling.
 	both, ok := c.appendCanonical(dst, text)
 	if !ok && c.fromMySQL && c.isDate() {
@@ -219,7 +230,7 @@ func (c *column) appendTimestamp(dst, text []byte) ([]byte, bool) {
 		var days int32
 		days, err = columnar.ParseDate(text)
 		micros = int64(days) * day
-	} else if bytes.ContainsAny(text[len("2006-01-02"):], "Zz+-") {
+	} else if hasOffset(text) {
 		isInstant = true
 		micros, err = columnar.ParseTimestampTZ(text)
 	} else {

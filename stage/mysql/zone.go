@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"regexp"
@@ -10,8 +11,12 @@ import (
 	_ "time/tzdata" // containers often have no zone database
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // unknownTimeZone is the server's error number for a zone that it does not have.
@@ -92,10 +97,46 @@ func (c *column) inZone(micros int64, isInstant bool) (local, instant int64, ok 
 	return local, instants[0], true
 }
 
-// zoneWarning returns a warning if some columns get other values from this session, which is in
-// UTC, than from clients in the server's own zone. It returns "" if there are none, or if the job
-// sets time_zone.
-func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (message.Message, error) {
+// respellDate appends a date or timestamp in ISO 8601 to dst. text may be the end of dst's array.
+func respellDate(dst, text []byte) ([]byte, error) {
+	if spelling.IsPlainISO(text) {
+		return append(dst, text...), nil
+	}
+	if canonical, kind := spelling.Temporal(nil, text, true); kind != 0 {
+		return append(dst, canonical...), nil
+	}
+	if spelling.DateFormats(string(text)) != nil || spelling.ShortDateFormats(text) != nil {
+		return nil, upsert.NotADate(text)
+	}
+	return append(dst, text...), nil
+}
+
+// hasOffset reports whether a timestamp in ISO 8601 is an instant.
+func hasOffset(text []byte) bool {
+	return len(text) > len(time.DateOnly) && bytes.ContainsAny(text[len(time.DateOnly):], "Zz+-")
+}
+
+// refuseLocalTime returns the error for a time without an offset, which the server's other clients would take
+// to be in another zone than this session does.
+func (c *column) refuseLocalTime(text []byte) error {
+	return &format.DataError{Offset: format.Unplaced, Value: string(text),
+		Reason: advice.Textf("has no offset, and the server's time zone is %s", c.serverZone),
+		Advice: advice.Textf("say which zone it is in, with the server's as in %s, or with %s",
+			advice.Flags("--set sinks.0.mysql.time_zone="+c.suggestedZone()), advice.Flags("--set sinks.0.mysql.time_zone=UTC"))}
+}
+
+// suggestedZone returns the server's zone if time_zone accepts it, and otherwise an example.
+func (c *column) suggestedZone() string {
+	if zoneOffset.MatchString(c.serverZone) || strings.Contains(c.serverZone, "/") {
+		return c.serverZone
+	}
+	return "Europe/Berlin"
+}
+
+// reviewZone finds the columns that get other values from this session, which is in UTC, than from clients in
+// the server's own zone, unless the job sets time_zone. It makes those of matched, which are the columns of the
+// source, refuse a time without an offset. It returns a warning about those that default to the current time.
+func (s *store) reviewZone(ctx context.Context, source []columnar.Column, matched []*column) (message.Message, error) {
 	if s.timeZone != "" {
 		return message.Message{}, nil
 	}
@@ -123,7 +164,10 @@ func (s *store) zoneWarning(ctx context.Context, source []columnar.Column) (mess
 		// time the server puts into the other types.
 		readsAsUTC := row.DataType == "timestamp" && getsLocalTimes
 		defaultsToUTC := row.DataType != "timestamp" && !isWritten
-		if readsAsUTC || defaultsToUTC {
+		if readsAsUTC {
+			matched[i].serverZone = row.ServerZone
+		}
+		if defaultsToUTC {
 			names = append(names, quoteName(row.ColumnName))
 		}
 	}

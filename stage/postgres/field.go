@@ -144,6 +144,16 @@ func (f *field) checkedText(scratch *[]byte, b *columnar.Batch, cursor *columnar
 		}
 	}
 
+	if f.takesDateText() {
+		if text, bad = isoText(text); bad != nil {
+			return nil, bad
+		}
+	}
+	if f.base == "money" && !f.array && !f.money.local && hasDecimalComma(text) {
+		return nil, &format.DataError{Value: string(text), Reason: advice.Plain("has a comma that does not separate thousands"),
+			Advice: advice.Textf("if it separates decimals, %s", advice.DeclareAs("decimal(38,2) decimal=,"))}
+	}
+
 	text = f.trimInteger(text)
 	if f.exact != nil && !f.exact(text) {
 		return nil, upsert.Inexact(text, f.declared, f.hasMicros())

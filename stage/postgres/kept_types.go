@@ -43,6 +43,8 @@ func mappedLosses(columns []columnar.Column) features.TypeMatch {
 	for _, c := range columns {
 		source := tabledef.Decode[tabledef.Source](c.Native.Definition)
 		switch {
+		case source.Kind == tabledef.JSON && c.Native.Server == backendName:
+			continue
 		case source.Kind != "":
 			match.Lost.Add(c.Name, source.LostType(), "")
 		case source.Collation.Name != "":

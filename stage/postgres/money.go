@@ -75,3 +75,12 @@ func localizer(to column, from columnar.Column) func(text []byte) []byte {
 		})
 	}
 }
+
+// looseComma matches a comma that is not followed by a group of three digits, or that follows the point.
+var looseComma = regexp.MustCompile(`,(\d{0,2}([^\d,]|$)|\d{4})|\..*,`)
+
+// hasDecimalComma reports whether an amount has a comma that the C locale would ignore, although it is no
+// separator of thousands.
+func hasDecimalComma(text []byte) bool {
+	return bytes.IndexByte(text, ',') >= 0 && looseComma.Match(text)
+}

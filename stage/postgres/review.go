@@ -15,7 +15,7 @@ import (
 // Review implements stage.Reviewer. After a commit, it warns about dates whose order the server has
 // guessed, rows that a trigger has skipped, and sequences that are behind the values in the written columns.
 func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []string) (warnings []message.Message, err error) {
-	warnings = s.dateWarnings()
+
 	for _, h := range handles {
 		a, _, err := s.decode(h)
 		if err != nil {
@@ -40,7 +40,7 @@ func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []
 // Review implements stage.Reviewer. For upserts, it only checks the dates and the sequences.
 func (s upsertFeatures) Review(ctx context.Context, _ []runstate.Handle, written []string) ([]message.Message, error) {
 	behind, err := s.table.checkSequences(ctx, written)
-	return append(s.table.dateWarnings(), behind...), err
+	return behind, err
 }
 
 // checkSequences warns about the written columns whose sequence has yet to reach a value in the table.

@@ -44,8 +44,6 @@ type sink struct {
 	staged     map[string]*load          // open transactions that await the decision, by transaction ID
 	heartbeats map[runstate.Token]func() // the function that stops each run's heartbeat
 	warnings   []message.Message
-
-	unorderedDates map[string]message.Message // the warnings of watchDates, by column
 }
 
 var _ interface {

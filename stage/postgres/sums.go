@@ -48,9 +48,9 @@ func (c column) sumForm(source columnar.Native) (rowsums.Form, bool) {
 		return dialect.Printed(), isKept
 	}
 
-	// It also calls json jsonb, which the mirror has unless it keeps the source's definitions.
+	// A mirror may have jsonb for json, or the reverse.
 	declared := strings.TrimSuffix(c.declared, "[]")
-	isSame := declared == element || declared == "json" && element == "jsonb"
+	isSame := declared == element || kinds[declared] == columnar.JSON && kinds[element] == columnar.JSON
 	return dialect.As(c.unmodified), isSame && typeName.MatchString(c.unmodified)
 }
 

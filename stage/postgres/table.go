@@ -289,6 +289,10 @@ func (s *sink) create(ctx context.Context, schema *columnar.Schema) error {
 				c.Name, maxName, advice.Key("source.columns")))
 		}
 
+		if c.Native.Type == "json" && slices.Contains(s.CreatedKey(), c.Name) { // json has no equality
+			c.Native.Type = "jsonb"
+		}
+
 		definition := dbconn.QuotePostgres(c.Name) + " " + withDefinition(createdType(c), c.Native)
 		if c.Required || slices.Contains(s.notNull, c.Name) {
 			definition += " NOT NULL"

@@ -57,7 +57,7 @@ func (s store) layout(ctx context.Context, source upsert.Source, matched []colum
 	}
 
 	fields := make([]upsert.Field, len(matched))
-	for _, f := range s.watchDates(s.withOptions(newFields(source.Columns, matched))) {
+	for _, f := range s.withOptions(newFields(source.Columns, matched)) {
 		fields[f.index] = upsert.Field{Name: f.name, NotNull: f.notNull && !facts.MayFillIn, Encode: f.appendChecked,
 			Verify: func(ctx context.Context, values [][]byte) error { return s.verify(ctx, f.column, values) }}
 		if f.holdsSource() {

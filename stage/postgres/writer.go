@@ -109,7 +109,7 @@ func (s *sink) writableFields(ctx context.Context, lookup lookupFunc, schema *co
 		return nil, err
 	}
 
-	fields := s.watchDates(s.withOptions(newFields(schema.Columns, matched)))
+	fields := s.withOptions(newFields(schema.Columns, matched))
 	if len(fields) == 0 {
 		return nil, permanent{fmt.Errorf("the source has none of the writable columns of %s", s.name)}
 	}

@@ -12,16 +12,17 @@ const (
 	AllowCascade = "allow"
 )
 
-// CascadeChecker is a Retractor whose upserts can change other tables through foreign keys.
-type CascadeChecker interface {
-	// CheckCascades returns stage.ErrUnpublishable if applying the handles now would delete or change a
-	// row of another table, unless the job allows that. members has all upserted tables of the run. It
+// UpsertChecker is a Retractor whose upserts can change other tables through foreign keys, or merge keys.
+type UpsertChecker interface {
+	// CheckUpsert returns stage.ErrUnpublishable if applying the handles now would delete or change a
+	// row of another table, unless the job allows that, and a *format.DataError if it would merge different
+	// keys. members has all upserted tables of the run. It
 	// changes nothing, and is called before the commit decision, while the run holds the table's claim.
-	CheckCascades(ctx context.Context, handles []runstate.Handle, members []TableLoad) error
+	CheckUpsert(ctx context.Context, handles []runstate.Handle, members []TableLoad) error
 }
 
-// CascadeChecker returns the sink's Retractor if that is a CascadeChecker, and otherwise nil.
-func (s *Sink) CascadeChecker() CascadeChecker {
-	checker, _ := s.Retractor.(CascadeChecker)
+// UpsertChecker returns the sink's Retractor if that is a UpsertChecker, and otherwise nil.
+func (s *Sink) UpsertChecker() UpsertChecker {
+	checker, _ := s.Retractor.(UpsertChecker)
 	return checker
 }

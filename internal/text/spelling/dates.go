@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 )
 
 var numericDate = regexp.MustCompile(`^(\d{4}|\d\d?)([-./])(\d\d?)[-./](\d{4}|\d\d?)(?:([ T])\d\d?:\d\d(:\d\d)?( [AP]M)?)?\b`)
@@ -73,4 +74,25 @@ func clockFormat(separator string, hasSeconds, hasHalf bool) string {
 		clock = strings.Replace(clock, "%H", "%I", 1) + " %p"
 	}
 	return clock
+}
+
+// IsPlainISO is a fast test for the usual spelling of a date, or of a timestamp with seconds, which Temporal
+// would not improve. It does not validate the text.
+func IsPlainISO(text []byte) bool {
+	if len(text) < len(time.DateOnly) || text[4] != '-' || text[7] != '-' {
+		return false
+	}
+	if len(text) == len(time.DateOnly) {
+		return true
+	}
+
+	if len(text) < len(time.DateTime) || text[13] != ':' || text[16] != ':' {
+		return false
+	}
+	for _, c := range text[len(time.DateTime):] {
+		if c != 'Z' && (c < '+' || c > ':') {
+			return false
+		}
+	}
+	return true
 }

@@ -24,11 +24,11 @@ var (
 	utcNames = bytes.Fields([]byte("Z UTC GMT"))
 
 	// The first inferredDates formats are safe to infer. The others might be versions or numbers.
-	dateFormats  = []string{"%Y-%m-%d", "%Y/%m/%d", "%d %b %Y", "%d-%b-%Y", "%b %d, %Y", "%b %d %Y", "%a, %d %b %Y", "%Y.%m.%d", "%Y%m%d"}
+	dateFormats  = []string{"%Y-%m-%d", "%Y/%m/%d", "%d %b %Y", "%d-%b-%Y", "%b %d, %Y", "%b %d %Y", "%a, %d %b %Y", "%a %b %d %Y", "%Y.%m.%d", "%Y%m%d"}
 	clockFormats = []string{"%I:%M:%S %p", "%H:%M:%S", "%I:%M %p", "%H:%M"}
 )
 
-const inferredDates = 7
+const inferredDates = 8
 
 // Temporal appends the canonical text of an unambiguous date, time or timestamp and returns its
 // microsecond kind, or 0. Spellings that could be something else, such as 10:30 or 20260304, are
@@ -52,6 +52,9 @@ func Temporal(dst, text []byte, declared bool) ([]byte, columnar.Kind) {
 		if rest, ok = m.matchAny(clockFormats, rest[1:]); ok && len(rest) > 0 {
 			kind = columnar.TimestampTZ
 			rest, ok = m.matchAny([]string{" +0000 %Z", "%z", " %z"}, rest)
+			if bytes.HasPrefix(rest, []byte(" (")) && bytes.HasSuffix(rest, []byte(")")) { // JavaScript adds the zone's name
+				rest = nil
+			}
 		}
 	}
 	// 1042-1-3 is more likely a part number than a date.
@@ -117,11 +120,7 @@ func (m *moment) match(format string, text []byte) (rest []byte, ok bool) {
 		case 'f':
 			m.fraction, text, ok = span(text, digits)
 		case 'z', 'Z':
-			m.zone = utcNames[0]
-			if _, text, ok = name(text, utcNames); !ok {
-				m.zone, text, ok = span(text, "+-:"+digits)
-				ok = ok && (m.zone[0] == '+' || m.zone[0] == '-')
-			}
+			m.zone, text, ok = zone(text)
 		case '%':
 			text, ok = bytes.CutPrefix(text, []byte("%"))
 		}
@@ -134,6 +133,22 @@ func (m *moment) match(format string, text []byte) (rest []byte, ok bool) {
 		m.hour = m.hour%12 + 12*(half-1)
 	}
 	return text, ok
+}
+
+// zone matches UTC or an offset from it, and returns that in ISO 8601. GMT+2 is two hours ahead, as everywhere
+// but in POSIX and in the names of Etc/GMT+2.
+func zone(text []byte) (iso, rest []byte, ok bool) {
+	which, text, isNamed := name(text, utcNames)
+	hasSign := len(text) > 1 && (text[0] == '+' || text[0] == '-')
+	if !hasSign || which == 1 {
+		return utcNames[0], text, isNamed
+	}
+
+	offset, rest, ok := span(text[1:], ":"+digits)
+	if hours, _, _ := bytes.Cut(offset, []byte(":")); isNamed && len(hours) == 1 {
+		return slices.Concat(text[:1], []byte("0"), offset), rest, ok
+	}
+	return text[:1+len(offset)], rest, ok
 }
 
 const digits = "0123456789"

@@ -29,7 +29,7 @@ type Converted struct {
 	Places   []int // by field, the decimal places of its cells' format
 	// TotalsLine is the line that the file declares as a table's totals, counted from the end and from 1.
 	TotalsLine int
-	// Revised means that Text lacks hidden values that earlier releases read, so their positions are not valid in it.
+	// Revised means that Text differs from what earlier releases read, in hidden values or time zones, so their positions are not valid in it.
 	Revised bool
 }
 

@@ -24,6 +24,14 @@ type Dialect struct {
 	Warnings []advice.Text     // ambiguities, each with the option that resolves it
 	// LooseQuotes means that a quote inside an unquoted field is text.
 	LooseQuotes bool
+	// Refusal is set if the file has two readings with different rows, so that the job must choose one.
+	Refusal *Refusal
+}
+
+// Refusal is a problem with a file's layout, and the options that resolve it.
+type Refusal struct {
+	Line    int // from 1, or 0 if it is not known
+	Problem advice.Text
 }
 
 // MixedLineEnds is the option with which the source converts line ends before a format sees them.

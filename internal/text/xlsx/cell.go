@@ -89,6 +89,7 @@ func (s *sheet) field(e xml.StartElement, c content) (string, error) {
 		s.decimals[s.at.column] = &decimals{}
 	}
 	s.decimals[s.at.column].add(n)
+	s.hasInstants = s.hasInstants || n.utc
 	if !c.hasFormula || n.date || n.clock || n.elapsed {
 		return n.field(value, s.Properties.Date1904), err
 	}

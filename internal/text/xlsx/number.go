@@ -14,6 +14,7 @@ import (
 // numberFormat is what a format code says about the meaning of a number.
 type numberFormat struct {
 	date, clock, elapsed bool
+	utc                  bool   // the format shows the word UTC
 	mask                 string // of an identifier, such as 00000 or 000-00-0000
 	places               int    // decimal places that it shows, counting two for a percentage
 }
@@ -66,6 +67,7 @@ func parseFormat(code string) numberFormat {
 	if mask := maskNoise.ReplaceAllString(code, ""); zeroMask.MatchString(mask) {
 		return numberFormat{mask: mask}
 	}
+	utc := strings.Contains(strings.ReplaceAll(code, `\`, ""), "UTC")
 	code, _, _ = strings.Cut(literal.ReplaceAllString(strings.ToLower(code), ""), ";")
 	if elapsedUnit.MatchString(code) {
 		return numberFormat{elapsed: true}
@@ -77,7 +79,7 @@ func parseFormat(code string) numberFormat {
 	clock := strings.ContainsAny(code, "hs")
 	month := !clock && strings.Contains(code, "m")
 	weekday := strings.Contains(code, "aaa")
-	return numberFormat{date: strings.ContainsAny(code, "yd") || month || weekday, clock: clock}
+	return numberFormat{date: strings.ContainsAny(code, "yd") || month || weekday, clock: clock, utc: utc && clock}
 }
 
 var fractionDigits = regexp.MustCompile(`\.[0#?]+`)
@@ -181,6 +183,9 @@ func (n numberFormat) temporal(days float64, date1904 bool) string {
 	t := time.UnixMilli(millis - unixEpoch*dayMillis).UTC()
 	if !n.clock && millis%dayMillis == 0 {
 		return t.Format(time.DateOnly)
+	}
+	if n.utc {
+		return t.Format("2006-01-02 15:04:05.999Z")
 	}
 	return t.Format("2006-01-02 15:04:05.999")
 }

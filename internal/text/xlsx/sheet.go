@@ -18,6 +18,8 @@ type cell struct {
 
 // sheet holds the cells that are not empty, in order.
 type sheet struct {
+	hasInstants bool // a cell's format says that it is in UTC
+
 	*workbook
 	firstOnly bool // stop at the first such cell
 	at        position
@@ -133,6 +135,7 @@ func (s *sheet) findTotalsRow(ctx context.Context, part string) {
 func (s *sheet) convert(f sheetFormat) (c textinput.Converted, err error) {
 	columns := s.columns(f.positional)
 	s.cells, c.Revised = s.merged.dropHidden(s.cells)
+	c.Revised = c.Revised || s.hasInstants
 	if n := len(s.cells); n > 0 && s.totalsRow > 0 {
 		c.TotalsLine = int(s.cells[n-1].row - s.totalsRow + 1)
 	}

@@ -69,7 +69,7 @@ func (ar *Active) evaluateChecks(ctx context.Context) (lacking []runstate.Unit, 
 			return nil, err
 		}
 		lacking = append(lacking, missing...)
-		all = append(all, checkedTable{s.Table, rowchecks.Vars(s.Plan), results})
+		all = append(all, checkedTable{s.Table, rowchecks.Vars(s.Plan), s.Plan.Checks.Implied, results})
 	}
 	if len(lacking) > 0 {
 		return wholeUnits(ar.State(), lacking), nil
@@ -147,6 +147,7 @@ func CheckPrinted(log *slog.Logger, p plan.Plan, rows int64, partials transform.
 type checkedTable struct {
 	name    string // "" for a job's only table
 	vars    map[string]string
+	implied map[string]string // see plan.Checks
 	results []transform.CheckResult
 }
 
@@ -185,6 +186,8 @@ func reportChecks(log *slog.Logger, tables []checkedTable) error {
 			case r.Skipped:
 				message.Warnf("no_previous_count", "skipped the check %s, because this job has no earlier export with rows; if its paths vary, give it a name", t.label(r)).
 					AboutTables(t.name).Log(log)
+			case !r.Passed && t.implied[r.Check] != "":
+				return &format.DataError{Offset: format.Unplaced, Reason: advice.Plain(t.implied[r.Check]), Cause: cause.InvalidPartitions}
 			case !r.Passed:
 				failed = append(failed, t.label(r))
 				lines = append(lines, fmt.Sprintf("\n  %s\n    %s", t.label(r), t.explain(r)))

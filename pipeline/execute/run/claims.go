@@ -77,7 +77,7 @@ func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
 		stopHeartbeat = ar.Sinks[i].Stepper().Heartbeat(ctx, ar.ID())
 	}
 
-	err := ar.checkCascades(ctx)
+	err := ar.checkUpserts(ctx)
 	if err == nil {
 		err = settler.Decide(ctx)
 	}
@@ -99,8 +99,8 @@ func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
 	return outcome.Failf(outcome.NeedsIntervention, nil, "%w, so nothing was applied; run it again only if its rows should overwrite the newer ones", err).Because(cause.Overtaken)
 }
 
-// checkCascades fails if the run's upserts would change a table that the job does not name.
-func (ar *Active) checkCascades(ctx context.Context) error {
+// checkUpserts fails if the run's upserts would merge different keys, or change a table that the job does not name.
+func (ar *Active) checkUpserts(ctx context.Context) error {
 	handles := make([][]runstate.Handle, len(ar.Sinks))
 	for h := range ar.State().Kept() {
 		handles[h.Sink] = append(handles[h.Sink], h)
@@ -108,13 +108,13 @@ func (ar *Active) checkCascades(ctx context.Context) error {
 
 	var members []features.TableLoad
 	for i, sink := range ar.Sinks {
-		if len(handles[i]) > 0 && ar.Plan.Sinks[i].Upserts() && sink.CascadeChecker() != nil {
+		if len(handles[i]) > 0 && ar.Plan.Sinks[i].Upserts() && sink.UpsertChecker() != nil {
 			members = append(members, features.TableLoad{Table: sink, Handles: handles[i]})
 		}
 	}
 
 	return batch.UntilError(ctx, len(members), batch.Width, func(ctx context.Context, i int) error {
-		return features.Of(members[i].Table).CascadeChecker().CheckCascades(ctx, members[i].Handles, members)
+		return features.Of(members[i].Table).UpsertChecker().CheckUpsert(ctx, members[i].Handles, members)
 	})
 }
 

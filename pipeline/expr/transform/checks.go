@@ -35,7 +35,7 @@ func CompileChecks(texts []string, scope Scope, stored StoredTypes) (*Checks, er
 	all := &Checks{}
 	for _, text := range texts {
 		if err := all.compile(text, scope, stored); err != nil {
-			return nil, fmt.Errorf("check `%s`: %v", text, err)
+			return nil, fmt.Errorf("check `%.200s`: %v", text, err)
 		}
 	}
 	return all, nil

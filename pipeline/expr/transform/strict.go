@@ -13,6 +13,9 @@ import (
 // maxData limits the text of a batch, whose spans have 32 bits.
 const maxData = 1 << 31
 
+// maxValue limits a computed text.
+const maxValue = 256 << 20
+
 // row is the state of a kernel: its arguments without the rows in which any is NULL, and its result.
 type row struct {
 	*frame
@@ -210,7 +213,7 @@ func (r *row) putText(data []byte) {
 
 // fits fails the row unless the batch has room for a text of that size.
 func (r *row) fits(size int) bool {
-	if int64(size) > maxData-int64(len(r.Data)) {
+	if size > maxValue || int64(size) > maxData-int64(len(r.Data)) {
 		r.fail("yields too much text")
 		return false
 	}

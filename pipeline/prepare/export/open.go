@@ -194,8 +194,6 @@ func (o *opened) alterAndPrepare(ctx context.Context) error {
 		return err
 	}
 
-	o.warnFileOrder()
-
 	// A job's only table is split last, because splitting starts to read a pipe.
 	if o.root.Input == nil {
 		return nil

@@ -3,12 +3,12 @@ package export
 import (
 	"cmp"
 	"errors"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/outline"
@@ -20,35 +20,6 @@ import (
 // lastRowWins reports whether the order of rows and runs decides what an upsert leaves in the table.
 func lastRowWins(s plan.Sink) bool { return s.Upserts() && s.Records.VersionColumn == "" }
 
-var digits = regexp.MustCompile(`[0-9]+`)
-
-// warnFileOrder warns if an upsert reads numbered files out of order, such as part-11 before
-// part-9, so that older rows may overwrite newer ones.
-func (o *opened) warnFileOrder() {
-	if !slices.ContainsFunc(o.req.Plan.Sinks, lastRowWins) {
-		return
-	}
-
-	last := map[string]string{} // the previous path of each pattern (a path with its numbers masked)
-	for _, f := range o.req.Files() {
-		pattern := digits.ReplaceAllString(f.Path, "0")
-		earlier := last[pattern]
-		numericOrder := slices.CompareFunc(digits.FindAllString(earlier, -1), digits.FindAllString(f.Path, -1), compareNumbers)
-		if numericOrder > 0 && earlier < f.Path {
-			message.Warnf("key_order", "files are read in the text order of their names, so rows of a lower-numbered file overwrite those of a higher-numbered one; pad the numbers with zeros").
-				Log(o.Log, "first", earlier, "then", f.Path)
-			return
-		}
-		last[pattern] = f.Path
-	}
-}
-
-// compareNumbers compares two strings of decimal digits, of any length, by their values.
-func compareNumbers(a, b string) int {
-	a, b = strings.TrimLeft(a, "0"), strings.TrimLeft(b, "0")
-	return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b))
-}
-
 // replacesAll reports whether an export leaves nothing of the previous one at a destination.
 func replacesAll(s plan.Sink) bool {
 	replacesFile := s.File && s.Replace == plan.ReplaceOurs
@@ -59,7 +30,7 @@ func replacesAll(s plan.Sink) bool {
 // would overwrite those of the later key in History.LaterKey.
 var errOutdated = errors.New("a later key is committed")
 
-// checkKeyOrder warns if the run's rows would overwrite those of a later date key, or returns
+// checkKeyOrder fails if the run's rows would overwrite a table's rows of a later date key, or returns
 // errOutdated during a catch-up. It notes the later key in the run's history, because the job's
 // next run may see only this run's commit.
 func (o *opened) checkKeyOrder() error {
@@ -82,16 +53,25 @@ func (o *opened) checkKeyOrder() error {
 			return errOutdated
 		}
 
-		effect := "so these older rows overwrite newer ones with the same primary key; afterwards, apply the later keys again in order with --again"
-		if replaces {
-			effect = "so this older export replaces its rows; afterwards, export the later key again with --again"
-		}
-		if s.Records != nil {
-			message.Warnf("key_order", "the job has already committed a later key to this table, %s", effect).
-				Log(o.Log, "key", o.req.Key, "later_key", later, "destination", s.To)
+		isConfirmed := o.req.Again > 0 || p.Overwrite
+		if s.Records != nil && !isConfirmed {
+			return o.refuseOlderKey(s.To, later, replaces)
 		}
 	}
 	return nil
+}
+
+// refuseOlderKey returns the failure of a run that would overwrite the rows of a later key in a table.
+func (o *opened) refuseOlderKey(to, later string, replaces bool) error {
+	effect := "overwrite newer ones with the same primary key"
+	offer := advice.Textf("\n  to keep the newest row of each primary key, set %s", advice.Key("version_column")).String()
+	if replaces {
+		effect, offer = "replace the newer ones", ""
+	}
+
+	return outcome.Failf(outcome.Usage, nil, "%s already has the later key %s, so the rows of key %s would %s. Nothing was written. Choose what to do:%s"+
+		"\n  to write them anyway, after which the later keys may need --again too: `%s`",
+		to, later, o.req.Key, effect, offer, o.req.RunCommand(nil, "--key %s --again 1", o.req.Key)).Because(cause.ExistingRows)
 }
 
 // laterKey returns the latest date key after the run's own that the job has committed to the sink
@@ -141,7 +121,7 @@ func (o *opened) outdated() *outcome.Result {
 				Keys:   []string{r.Key},
 				Count:  1,
 				Cause:  "it was skipped, because it would overwrite the later key " + later,
-				Remedy: "To add its rows, run it with --key, and then the later keys again, in order, with --again",
+				Remedy: "To add its rows, run it and then the later keys, in order, each with --key and --again",
 			}}
 			return r
 		}
@@ -149,16 +129,4 @@ func (o *opened) outdated() *outcome.Result {
 
 	r.Warn(message.Notef("outdated_key", "key %s was skipped, because it would overwrite the later key %s", r.Key, later))
 	return r
-}
-
-// reportBackfill repeats the warning of checkKeyOrder in the result of an upsert that has just completed.
-func reportBackfill(p plan.Plan, r *outcome.Result) {
-	table := slices.IndexFunc(p.Sinks, lastRowWins)
-	if table < 0 || r.Outcome != runstate.Done || r.Already || r.Rows == 0 {
-		return
-	}
-	if h := outline.History(r.State().Begun); h != nil && h.LaterKey != "" {
-		r.Warn(message.Warnf("key_order", "key %s was upserted after the later key %s, so it may have reverted newer values in %s; "+
-			"to restore them, run the later keys again, in order, with --again", r.Key, h.LaterKey, p.Sinks[table].To))
-	}
 }

@@ -89,7 +89,6 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 		}
 	}
 
-	reportBackfill(req.Plan, r)
 	r.Warn(c.warnings...)
 	return append(c.others, *r)
 }

@@ -50,7 +50,7 @@ func (s *fileSource) convertedStream(ctx context.Context, f file, from int64) (*
 		return nil, fmt.Errorf("%w: %s has lost rows", source.ErrChanged, f.Path)
 	}
 	if from > int64(f.Head) && converted.Revised && !f.Revised {
-		return nil, fmt.Errorf("%w: the run began with a release that read the values that merged cells hide in %s", source.ErrChanged, f.Path)
+		return nil, fmt.Errorf("%w: the run began with a release that read merged cells or times in UTC differently in %s", source.ErrChanged, f.Path)
 	}
 	r := io.NopCloser(stall.From(ctx).Reader(bytes.NewReader(converted.Text[from:])))
 	return &stream{ReadCloser: r, kept: r, unreported: f.Size}, nil

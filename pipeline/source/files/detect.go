@@ -54,6 +54,7 @@ type detected struct {
 	SkipsValues bool `json:"skips_values,omitempty"`
 
 	warnings []advice.Text
+	refusal  *textinput.Refusal
 }
 
 // headDigest identifies the start of a file and its compression. Fingerprints store it.
@@ -65,7 +66,7 @@ func (d detected) headDigest(head []byte) string {
 func (t text) detect(ctx context.Context, f *file) (start []byte, whole bool, err error) {
 	if f.Path != t.print.Files[0].Path {
 		start, whole, err = t.detectIn(ctx, f, glanceBytes)
-		if err != nil || whole || len(f.Dialect)+len(f.warnings) == 0 && bytes.Count(start, lineFeed) > 10 {
+		if err != nil || whole || len(f.Dialect)+len(f.warnings) == 0 && f.refusal == nil && bytes.Count(start, lineFeed) > 10 {
 			return start, whole, err
 		}
 	}
@@ -133,6 +134,7 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	dialect := detector.Detect(sample)
 	f.Dialect = dialect.Options
 	f.LooseQuotes = dialect.LooseQuotes
+	f.refusal = dialect.Refusal
 	f.warnings = append(f.warnings, dialect.Warnings...)
 	if err == nil && f.Dialect[textinput.MixedLineEnds] != "" {
 		return t.start(ctx, *f, size)
@@ -253,6 +255,9 @@ func (s *fileSource) Detect(ctx context.Context) (found plan.Detected, warnings 
 	warnings = append(warnings, s.tableWarnings(ctx)...)
 	seen := map[string]bool{}
 	for _, f := range s.print.Files {
+		if r := f.refusal; r != nil {
+			return found, warnings, &format.DataError{File: f.Path, Line: int64(r.Line), Offset: format.Unplaced, Reason: r.Problem}
+		}
 		for _, w := range f.warnings {
 			if !seen[w.String()] && len(warnings) < maxWarnings {
 				seen[w.String()] = true

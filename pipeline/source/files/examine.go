@@ -20,17 +20,22 @@ type examined struct {
 	Empty    *sourcefiles.Empty `json:"empty,omitempty"`
 	Rows     int64              `json:"rows,omitempty"`
 	Warnings []message.Message  `json:"warnings,omitempty"` // only their text
+	Refused  bool               `json:"refused,omitempty"`
 }
 
 // examineAll completes the print, which has only paths, and returns the source's size in bytes.
 func (s *fileSource) examineAll(ctx context.Context) (bytes int64, err error) {
-	warned := map[string]bool{}
+	warned, refused := map[string]bool{}, false
 	isNew := func(w message.Message) bool { return !warned[w.String()] && len(warned) < maxWarnings }
 	err = inGroups(ctx, s, stepExamine, s.print.Files, opensEach, func(g group, all []examined) (err error) {
 		for i, e := range all {
 			f := e.File
 			f.empty, f.rows = e.Empty, e.Rows
-			if f.warnings == nil && slices.ContainsFunc(e.Warnings, isNew) { // another process cannot pass on their advice
+
+			// Another process cannot pass on the advice of a warning or a refusal.
+			isFirstRefusal := e.Refused && !refused
+			refused = refused || e.Refused
+			if f.warnings == nil && slices.ContainsFunc(e.Warnings, isNew) || f.refusal == nil && isFirstRefusal {
 				if f, err = s.examine(ctx, f.Path); err != nil {
 					return err
 				}
@@ -61,7 +66,7 @@ func (s *fileSource) examineGroup(ctx context.Context, g group) ([]examined, err
 		return f, s.store.CheckWithdrawn(ctx, listed.Path, paths, err)
 	}
 	err := inOrder(s, g.files, examine, func(i int, f file) error {
-		e := examined{Empty: f.empty, Rows: f.rows}
+		e := examined{Empty: f.empty, Rows: f.rows, Refused: f.refusal != nil}
 		_, isText := s.layout.(text)
 		isEarly := f.Size*int64(g.offset+i) < planningBytes || g.offset == 0 // the earlier files are likely to have a similar size
 		if ends, ok := s.cached(f.Path); ok && isText && isEarly {

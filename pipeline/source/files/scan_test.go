@@ -165,6 +165,17 @@ func TestCoordinatorMakesNoRequestPerFile(t *testing.T) {
 				result, _ := workers.Scan(ctx, p, scan)
 				return result
 			})
+			if name == "csv" {
+				src, _, err := files.Sources{Stores: workers.Stores, Formats: formats}.Find(ctx, p)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if _, _, err := src.(source.Detector).Detect(ctx); err == nil || !strings.Contains(err.Error(), "/src/290:") {
+					t.Errorf("the totals gave the error %v", err)
+				}
+				p.Where = "n > 0" // which may leave them out, so they only cause a warning
+			}
+
 			got := planSource(ctx, t, files.Sources{Stores: in(own), Formats: formats}, p)
 			if diff := cmp.Diff(planSource(t.Context(), t, workers, p), got); diff != "" {
 				t.Errorf("workers have changed the plan (-alone +with workers):\n%s", diff)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
+	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/runstate"
 )
@@ -32,6 +33,11 @@ func (s *fileSource) Split(ctx context.Context) ([]runstate.Split, error) {
 	})
 	if err != nil {
 		return nil, err
+	}
+
+	// The order of the files decides which row an upsert leaves.
+	if slices.ContainsFunc(s.plan.Sinks, plan.Sink.Upserts) {
+		sortNumbered(s.splits)
 	}
 	return s.splits, nil
 }

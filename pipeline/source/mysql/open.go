@@ -68,7 +68,7 @@ func openTables(ctx context.Context, conn *sqldb.Conn, members []*sqldb.Member, 
 		}
 		pending = slices.DeleteFunc(pending, func(o *opening) bool { return o.done })
 	}
-	return nil
+	return findJSON(ctx, conn, members)
 }
 
 // opening is a table that is being opened. SELECT * is not always enough for that: it leaves out

@@ -23,8 +23,7 @@ const nativeTypes = `WITH RECURSIVE chain(n, oid, modifier, dimensions, declared
 			dimensions + (typtype <> 'd')::int, declared, depth + 1, collation_id, table_id
 		FROM chain JOIN pg_catalog.pg_type USING (oid) WHERE typtype = 'd' OR typinput = 'array_in'::regproc)
 	SELECT ` + dbconn.PostgresFamily + ` AS family,
-		CASE WHEN typname = 'json' THEN 'jsonb'
-			WHEN typnamespace = 'pg_catalog'::regnamespace AND typtype IN ('b', 'r', 'm') AND typname !~ '^(reg|acl|gts|pg_(?!lsn|snap))' THEN format_type(oid, modifier)
+		CASE WHEN typnamespace = 'pg_catalog'::regnamespace AND typtype IN ('b', 'r', 'm') AND typname !~ '^(reg|acl|gts|pg_(?!lsn|snap))' THEN format_type(oid, modifier)
 			WHEN typdelim = ',' THEN 'text' END AS type,
 		dimensions, declared, ` + columnDefinition + ` AS definition
 	FROM (SELECT DISTINCT ON (n) * FROM chain ORDER BY n, depth DESC) innermost JOIN pg_catalog.pg_type t USING (oid)

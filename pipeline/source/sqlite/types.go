@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
@@ -72,7 +73,10 @@ func decoderFor(t columnar.Type, inferred bool) sqldb.DecodeFunc {
 	return func(v *columnar.Vector, cell []byte, at uint32) *sqldb.BadValue {
 		class, text := cell[0], cell[1:]
 		switch {
-		case inferred && class == classBlob && k != columnar.Binary:
+		case class == classText && len(text) == 0 && !k.Spans(): // as the shell's .import stores an empty field
+			v.Null()
+			return nil
+		case inferred && class == classBlob && k != columnar.Binary && (k != columnar.String || !utf8.Valid(text)):
 			return &sqldb.BadValue{
 				Value:  string(text),
 				Reason: "is a BLOB in a column inferred as " + t.String(),
@@ -148,7 +152,15 @@ func suggestedTypes(declared string) []columnar.Type {
 // candidate is a type that has held all values of a column so far.
 type candidate struct {
 	columnar.Type
-	decode sqldb.DecodeFunc
+	decode     sqldb.DecodeFunc
+	isDeclared bool
+}
+
+// holds reports whether the type holds a value. Only a declaration can show that a blob is text, or that an
+// empty string is NULL.
+func (c candidate) holds(scratch *columnar.Vector, cell []byte) bool {
+	isStray := cell[0] == classBlob && c.Kind == columnar.String || cell[0] == classText && len(cell) == 1 && !c.Kind.Spans()
+	return (c.isDeclared || !isStray) && c.decode(scratch, cell, 0) == nil
 }
 
 // candidates returns the types to try for a field, best first: those that its declaration suggests,
@@ -162,8 +174,10 @@ func (db *database) candidates(f sqldb.Field) (list []candidate) {
 		types = typesOf(columnar.Int64, columnar.Date, columnar.Timestamp, columnar.TimestampTZ)
 	}
 
-	for _, t := range append(types, typesOf(columnar.Int64, columnar.Float64, columnar.String, columnar.Binary)...) {
-		list = append(list, candidate{t, decoderFor(t, true)})
+	// A column of numbers may still have fractions.
+	isNumber := len(types) > 0 && types[0].Kind <= columnar.Decimal
+	for i, t := range append(types, typesOf(columnar.Int64, columnar.Float64, columnar.String, columnar.Binary)...) {
+		list = append(list, candidate{t, decoderFor(t, true), i < len(types) || isNumber && !t.Kind.Spans()})
 	}
 	return list
 }
@@ -211,7 +225,7 @@ func (db *database) Sample(ctx context.Context, r sqldb.Relation, fields []sqldb
 			var cell []byte
 			cell, _, offset = sqldb.NextCell(row, offset)
 			if cell != nil {
-				left[i] = slices.DeleteFunc(left[i], func(c candidate) bool { return c.decode(&scratch, cell, 0) != nil })
+				left[i] = slices.DeleteFunc(left[i], func(c candidate) bool { return !c.holds(&scratch, cell) })
 				fields[i].Type = left[i][0].Type // a candidate is always left, because binary holds everything
 				seen[i] = true
 			}

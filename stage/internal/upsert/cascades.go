@@ -53,9 +53,9 @@ func RefuseUncheckedCascade(action, child, link string) error {
 
 var allowCascades = advice.Value(features.OnCascade, features.AllowCascade).Set()
 
-// CheckCascades implements features.CascadeChecker.
-func (s *Sink) CheckCascades(ctx context.Context, handles []runstate.Handle, members []features.TableLoad) error {
-	if s.cfg.AllowsCascades() || len(handles) == 0 {
+// CheckUpsert implements features.UpsertChecker.
+func (s *Sink) CheckUpsert(ctx context.Context, handles []runstate.Handle, members []features.TableLoad) error {
+	if len(handles) == 0 {
 		return nil
 	}
 	run, _, err := s.decode(handles[0])
@@ -71,8 +71,11 @@ func (s *Sink) CheckCascades(ctx context.Context, handles []runstate.Handle, mem
 			return err
 		}
 		defer release(opened)
+		if err := s.checkFolded(ctx, opened, handles); err != nil {
+			return err
+		}
 		table, isReferenced := opened.(Referenced)
-		if !isReferenced {
+		if !isReferenced || s.cfg.AllowsCascades() {
 			return nil
 		}
 

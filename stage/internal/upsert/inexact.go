@@ -19,3 +19,11 @@ func Inexact(value []byte, declared string, hasMicros bool) *format.DataError {
 	}
 	return bad
 }
+
+// NotADate returns the error for a text that is no date or timestamp, or one of several.
+func NotADate(value []byte) *format.DataError {
+	fix := advice.Plain("write it like 2026-01-31 08:15:00, or declare the column with its format")
+	t := columnar.Type{Kind: columnar.Date}
+	return &format.DataError{Offset: format.Unplaced, Value: string(value), Reason: advice.Plain("is not a date or timestamp with a known format"),
+		Advice: format.AdviseType(t, value, fix)}
+}

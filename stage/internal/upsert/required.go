@@ -34,7 +34,7 @@ type SQLUpsertSink interface {
 	stage.Rewinder
 	stage.Replacer
 	stage.RowComparer
-	features.CascadeChecker
+	features.UpsertChecker
 	features.Screener
 	features.Retractor
 	features.Finalizer

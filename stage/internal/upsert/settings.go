@@ -133,7 +133,7 @@ func Place[S any](to, redacted string, s *Settings, all []options.Option[S], giv
 	s.Table = cmp.Or(s.Table, inURL)
 	switch {
 	case s.Table == "":
-		return stage.Place{}, errors.New("the destination needs a table; set --table, or `table` in the sink")
+		return stage.Place{}, errors.New("the destination needs a table; set --table, or `table` in the sink (a table is named after a file only if the name has no digits, wildcards or variables)")
 	case inURL != "" && inURL != s.Table:
 		return stage.Place{}, errors.New("the URL and `table` name different tables; remove one")
 	}

@@ -70,6 +70,8 @@ type Traits struct {
 	Name    string // the table's name, as in a ForeignKey
 	Keyed   bool   // rows are upserted by key, not appended
 	Version int    // the version column's position in Op.Values, from 1; 0 if there is none
+	// Collation is that of a key column whose different strings it may treat as equal, or "".
+	Collation string
 	// Sequential means that Fastest accepts equal keys and applies them in order.
 	Sequential bool
 

@@ -72,12 +72,27 @@ func (l *positionReader) notAJob(line int, name, why string) error {
 // unquoted matches values, such as globs and templates, that YAML misreads without quotes.
 var unquoted = regexp.MustCompile(":[ ]+([%@`]|\\*\\w*[^\\w\\s,}]|" + template.CodePattern + "[^,}\\s])[^\\s,}]*")
 
+// strays are what pasting from a web page or a chat leaves in a file.
+var strays = []struct {
+	pattern *regexp.Regexp
+	problem string
+}{
+	{regexp.MustCompile("(?m)^(```|~~~)"), "this line is a Markdown code fence; remove it and the one that closes it"},
+	{regexp.MustCompile(`(?m)^[ -]*(\w+: *)?\x{a0}`), "this line has a no-break space (U+00A0); replace it with a plain space"},
+}
+
 // sensitive matches lines that an error must not quote.
 var sensitive = regexp.MustCompile(`(?i)://|command|password|secret|token`)
 
 // syntax records a YAML syntax error, naming its likely cause where possible. The parser has no
 // error type for these, so the line number is taken from its message.
 func (l *positionReader) syntax(err error, data []byte) {
+	for _, stray := range strays {
+		if at := stray.pattern.FindIndex(data); at != nil {
+			l.problem(1+bytes.Count(data[:at[0]], []byte("\n")), "", "invalid YAML: %s", stray.problem)
+			return
+		}
+	}
 	if at := unquoted.FindIndex(data); at != nil {
 		if line := bytes.Count(data[:at[0]], []byte("\n")); sensitive.Match(bytes.Split(data, []byte("\n"))[line]) {
 			l.problem(1+line, "", "invalid YAML: the value must be quoted")

@@ -33,12 +33,16 @@ type Wanted struct {
 	// that can gain columns.
 	Invisible bool
 
+	// JSON is set if the job writes JSON text, in which a JSON value differs from a string that has its text.
+	JSON bool
+
 	Names []string // the columns that the job mentions, whose case may differ from the server's
 }
 
 // WantedBy returns the source columns that a job's plan asks for.
 func WantedBy(p plan.Plan) (w Wanted) {
 	w.Key = p.CapturesChanges()
+	w.JSON = !w.Key && slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Format == "ndjson" || s.Format == "json" })
 
 	// Start with the columns that the job lists or gives a type. A column with a Value is generated,
 	// so the source need not have it.

@@ -1,9 +1,13 @@
 package sqldb
 
 import (
+	"bytes"
+	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/pipeline/sources/typemap"
 )
 
@@ -108,4 +112,27 @@ func isCalculation(item []string) bool {
 		}
 	}
 	return false
+}
+
+// leadingDigits is how many digits of a computed number must be left after it is rounded.
+const leadingDigits = 3
+
+// keepingLeadingDigits wraps the decoder of a number's text. It refuses a number that rounding to scale would
+// change, and leave with too few digits. A short scale is the job's own choice, so it refuses nothing.
+// floatFlag declares the column as a float.
+func keepingLeadingDigits(decode DecodeFunc, scale int, floatFlag string) DecodeFunc {
+	return func(v *columnar.Vector, cell []byte, at uint32) *BadValue {
+		fraction, isSmall := bytes.CutPrefix(bytes.TrimPrefix(cell, []byte("-")), []byte("0."))
+		fraction = bytes.TrimRight(fraction, "0")
+		zeros := len(fraction) - len(bytes.TrimLeft(fraction, "0"))
+		if !isSmall || len(fraction) <= scale || scale < 2*leadingDigits || zeros+leadingDigits <= scale {
+			return decode(v, cell, at)
+		}
+
+		return &BadValue{
+			Value:  string(cell),
+			Reason: fmt.Sprintf("is too small for %d decimal places", scale),
+			Advice: advice.Textf("use %s to keep its digits, or round it in the query", advice.Verbatim(floatFlag)),
+		}
+	}
 }

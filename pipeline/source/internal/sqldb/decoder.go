@@ -69,6 +69,9 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 		if s.plan.PassesBinary(f.Name) {
 			f.Type, f.Decode = want.Type, DecodeBytes
 		}
+		if s.plan.Resolved.Mapped[want.Name].Rounded && f.Type.Kind == columnar.String {
+			f.Decode = keepingLeadingDigits(f.Decode, want.Type.Scale, s.plan.TypeAdvice(format.TypeFlag(want.Name, columnar.Type{Kind: columnar.Float64}, "cast=lossy")))
+		}
 		d.read = append(d.read, f)
 
 		from := f.Type

@@ -136,20 +136,21 @@ func testNumbersOfManyTables(t *testing.T, db *database) {
 	const hidden = "name=value directory"
 	job := []string{"--from-tables", "*", "--name", "j"}
 
+	// The column dt does not have the value of its directory.
+	renaming := db.night(65, "run", "0", "--from-tables", "*", "--name", "hiding").FlagsAfter(hidden)
+	job = append(job, "--to", db.Path("first/{table}/{key}")+"/")
+
 	r := db.night(0, "run", "1", append(job, "-q")...)
 	equal(t, strings.Count(r.Err, asText), textWarnings)
-	equal(t, strings.Count(r.Err, hidden), 1)
-	r.Says("8 tables")
 	equal(t, db.night(0, "run", "2", append(job, "-q")...).Err, "")
 	db.LoseState()
 	equal(t, db.night(0, "run", "3", append(job, "-q")...).Err, "")
 
 	report := db.night(0, "doctor", "4", job...).Out
 	equal(t, strings.Count(report, asText), textWarnings)
-	equal(t, strings.Count(report, hidden), 1)
-	planned := db.night(0, "plan", "4", job...).Prints(hidden)
+	planned := db.night(0, "plan", "4", job...)
 
-	fixed := append([]string{"--from-tables", "*", "--name", "fixed"}, r.FlagsAfter(hidden)...)
+	fixed := append([]string{"--from-tables", "*", "--name", "fixed"}, renaming...)
 	want := `{"n7":1.000000000,"dt":null}`
 	if db.isPostgres() {
 		planned.Prints(asText)
@@ -173,19 +174,20 @@ func testNumbersOfManyTables(t *testing.T, db *database) {
 	contains(t, db.glob(db.Path("lake/t/dt_dir=6/*.ndjson")), `"wide":"0.000000001600"`)
 
 	// A flag with this path would fix the variable's value.
-	r = db.night(0, "plan", "7", append(job, "--var", "r=eu", "--to", db.Path("{r}/{table}/dt={key}")+"/")...)
-	r.Prints("rename the directory to dt_dir=")
+	db.exec("UPDATE t SET wide = 1")
+	r = db.night(65, "run", "7", "--from-tables", "*", "--name", "regional", "--var", "r=eu", "--to", db.Path("{r}/{table}/dt={key}")+"/")
+	r.Says("rename the directory to dt_dir=")
 }
 
 func testRounding(t *testing.T, db *database) {
 	db.exec("UPDATE t SET wide = 0.0000000026")
-	const computed = "SELECT id, wide * 2 AS n FROM t"
+	const computed = "SELECT id, wide * 2 + 1 AS n FROM t"
 	db.call(0, db.command("--query", computed)...).Prints("rounded the query's computed columns: n to decimal(38,9)")
-	equal(t, db.published(), `{"id":1,"n":0.000000005}`)
+	equal(t, db.published(), `{"id":1,"n":1.000000005}`)
 
 	strict := []string{"--query", computed, "--type", "n:decimal(38,9)"}
 	r := db.call(65, db.command(strict...)...)
-	equal(t, db.export(append(strict, r.FlagsAfter("decimal places")...)...), `{"id":1,"n":0.000000005}`)
+	equal(t, db.export(append(strict, r.FlagsAfter("decimal places")...)...), `{"id":1,"n":1.000000005}`)
 
 	for _, query := range []string{
 		"SELECT wide AS n FROM t",

@@ -84,7 +84,11 @@ func TestHiddenColumnAdvice(t *testing.T) {
 			w.WriteFile("in.ndjson", `{"id":1,"date":"x"}`+"\n")
 			args := append([]string{"run", "-q", "--from", w.Path(c.source), "--to", w.Path("lake/"+c.folder+"={key}") + "/", "--key", "k"}, c.flags...)
 
-			flags := w.Run(args...).Exits(0, "").FlagsAfter(hiddenColumn)
+			code := 65
+			if c.name == "derived partition" {
+				code = 64
+			}
+			flags := w.Run(args...).Exits(code, "").FlagsAfter(hiddenColumn)
 			if strings.Contains(flags[1], "/eu/") {
 				t.Errorf("%s has the value of a variable", flags[1])
 			}
@@ -106,37 +110,30 @@ func TestHiddenColumnAtSecondDestination(t *testing.T) {
 	w.WriteFile("in.csv", "id,date\n1,x\n")
 	args := []string{"run", "-q", "--from", w.Path("in.csv"), "--select", "date", "--to", w.Path("plain") + "/"}
 
-	flags := w.Run(append(args, "--key", "1", "--set", "sinks.1.to="+w.Path("lake/date={key}")+"/")...).Exits(0, "").FlagsAfter(hiddenColumn)
-	r := w.Run(slices.Concat(args, []string{"--key", "2", "--set", "on_existing=add"}, flags)...).Exits(0, "")
-	if strings.Contains(r.Err, hiddenColumn) {
-		t.Errorf("the warning remains:\n%s", r.Err)
-	}
-	assertText(t, dataFiles(t, w.Path("lake")), "date=1: date\nx\ndate_dir=2: date\nx")
+	flags := w.Run(append(args, "--key", "1", "--set", "sinks.1.to="+w.Path("lake/date={key}")+"/")...).Exits(65, "").FlagsAfter(hiddenColumn)
+	w.Run(slices.Concat(args, []string{"--key", "1"}, flags)...).Exits(0, "")
+	assertText(t, dataFiles(t, w.Path("lake")), "date_dir=1: date\nx")
 }
 
-func TestHiddenColumnWarnsOnce(t *testing.T) {
+func TestDirectoryMayRepeatColumn(t *testing.T) {
 	for _, format := range []string{"csv", "ndjson", "parquet"} {
 		t.Run(format, func(t *testing.T) {
 			t.Parallel()
 			w := harness.NewWorkspace(t)
-			night := func(command, key string, flags ...string) harness.Result {
-				w.WriteFile(key+".csv", "id,date\n"+key+",2026-11-29\n")
-				job := []string{command, "--from", w.Path("{key}.csv"), "--to", w.Path("lake/date={key}") + "/", "--format", format, "--key", key}
-				return w.Run(append(job, flags...)...).Exits(0, "")
+			night := func(key, rows string) harness.Result {
+				w.WriteFile(key+".csv", "id,date\n"+rows)
+				return w.Run("run", "-q", "--from", w.Path("{key}.csv"), "--to", w.Path("lake/date={key}")+"/", "--format", format, "--key", key)
 			}
 
-			night("run", "1", "-q").Says(hiddenColumn)
-			assertQuiet(t, night("run", "2", "-q"))
-			w.LoseState()
-			assertQuiet(t, night("run", "3", "-q"))
-
-			night("plan", "4").Prints(hiddenColumn)
-			night("doctor", "4").Prints(hiddenColumn, "--select")
+			assertQuiet(t, night("2026-11-28", "1,2026-11-28\n"))
+			assertQuiet(t, night("2026-11-29", "2,2026-11-29\n"))
+			night("2026-11-30", "3,2026-11-30\n4,2026-11-29\n").Exits(65, "").Says(hiddenColumn)
+			assertQuiet(t, night("2026-11-30", "3,2026-11-30\n"))
 		})
 	}
 }
 
-func TestHiddenColumnWarnsOfNewColumn(t *testing.T) {
+func TestHiddenNewColumn(t *testing.T) {
 	t.Parallel()
 	w := harness.NewWorkspace(t)
 	night := func(key, text string) harness.Result {
@@ -146,8 +143,7 @@ func TestHiddenColumnWarnsOfNewColumn(t *testing.T) {
 	}
 
 	assertQuiet(t, night("1", "id\n1\n"))
-	night("2", "id,dt\n2,x\n").Exits(0, "").Says(hiddenColumn)
-	assertQuiet(t, night("3", "id,dt\n3,x\n"))
+	night("2", "id,dt\n2,x\n").Exits(65, "").Says(hiddenColumn)
 }
 
 // printed returns what a job writes to standard output, without the header.

@@ -157,6 +157,7 @@ type Sample struct {
 
 	Readings *Readings // nil if no notation reads all of the values
 	Encoded  Encoded
+	Uneven   bool // the values differ in length
 
 	Date string // the first value, if most are dates in a notation that is read as text
 

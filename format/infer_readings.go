@@ -2,6 +2,7 @@ package format
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -33,11 +34,25 @@ type reading struct {
 	amounts  amounts
 	hasPoint bool
 	hasComma bool
+
+	lengths, scales widths // of the values, and of their fractions after a comma
+	isPadded        bool   // such a fraction has ended in a zero
+}
+
+// widths tells whether some lengths are all the same.
+type widths struct {
+	first int
+	vary  bool
+}
+
+func (w *widths) add(n int) {
+	w.first = cmp.Or(w.first, n)
+	w.vary = w.vary || n != w.first
 }
 
 // Punctuation is what a source's dialect says about its numbers.
 type Punctuation struct {
-	OnlyDates bool // the source has numbers of its own, so text is never one
+	OnlyDates bool // the source has numbers of its own, which have no notation
 	Comma     bool // the decimal separator is a comma
 	Given     bool // the job has set the decimal separator
 	Delimiter byte
@@ -56,7 +71,8 @@ func (r *Readings) Add(text []byte, own *Tally, p Punctuation) {
 		r.begin(text, own, p)
 	}
 	if len(r.all) > 0 {
-		r.all = slices.DeleteFunc(r.all, func(x *reading) bool { return !x.add(text) })
+		isFraction := p.OnlyDates && bytes.IndexByte(text, '.') >= 0
+		r.all = slices.DeleteFunc(r.all, func(x *reading) bool { return isFraction && x.notation.Decimal == "," || !x.add(text) })
 	}
 }
 
@@ -129,6 +145,11 @@ func (x *reading) add(text []byte) bool {
 	_, number, _ := scanAmount(x.notation.Format, text) // a currency such as "Fr." has a point of its own
 	x.hasPoint = x.hasPoint || bytes.IndexByte(number, '.') >= 0
 	x.hasComma = x.hasComma || bytes.IndexByte(number, ',') >= 0
+	x.lengths.add(len(text))
+	if _, fraction, ok := bytes.Cut(number, []byte(",")); ok {
+		x.scales.add(len(fraction))
+		x.isPadded = x.isPadded || bytes.HasSuffix(fraction, []byte("0"))
+	}
 	x.tally.Add(canonical)
 	return x.tally.shapes != shapeText
 }
@@ -149,6 +170,16 @@ func (x *reading) mayBeList() bool {
 	return x.notation.Decimal == "," && x.notation.Format == "" && !x.hasPoint
 }
 
+// isList reports whether the values are lists, as 3,1 and 3,10 are: a program pads all of its fractions, or none.
+func (x *reading) isList(p Punctuation) bool {
+	return x.mayBeList() && p.Delimiter == ',' && x.scales.vary && x.isPadded
+}
+
+// mayBeIDs reports whether the values are integers of one length, such as 12.345.678.
+func (x *reading) mayBeIDs() bool {
+	return x.notation.Decimal == "," && x.tally.scale == 0 && !x.lengths.vary && x.earlier.Values == 0
+}
+
 // mayBeCodes reports whether the values look like phone numbers, addresses or lists of IDs: integers with
 // separators, of which most have the same great number of digits.
 func (x *reading) mayBeCodes() bool {
@@ -164,7 +195,7 @@ func (r *Readings) distinct(p Punctuation) (found []*reading) {
 	for _, x := range r.all {
 		isSame := slices.ContainsFunc(found, func(other *reading) bool { return other.claim() == x.claim() })
 		needsNoDecimal := x.kind == columnar.Decimal && !x.hasPoint && !x.hasComma
-		if !isSame && !x.mayBeCodes() && (!needsNoDecimal || x.claim() == p.decimal()) {
+		if !isSame && !x.mayBeCodes() && !x.isList(p) && (!needsNoDecimal || x.claim() == p.decimal()) {
 			found = append(found, x)
 		}
 	}
@@ -178,10 +209,10 @@ func SettleReadings(columns []columnar.Column, found []*Readings, p Punctuation)
 	mayBeComma := false
 	for i, c := range columns {
 		switch all := found[i].distinct(p); {
-		case len(all) == 0 && c.Type.Scale > 0:
+		case len(all) == 0 && c.Type.Scale > 0 && !p.OnlyDates:
 			proven[p.decimal()] = true
 		case len(all) != 1 || c.Type.Kind != columnar.String:
-		case all[0].mayBeList() && p.Delimiter != ';':
+		case (all[0].mayBeList() || all[0].mayBeIDs()) && p.Delimiter != ';':
 			mayBeComma = true
 		case all[0].kind != columnar.Decimal || all[0].hasPoint || all[0].hasComma:
 			proven[all[0].claim()] = true

@@ -23,6 +23,7 @@ type Tally struct {
 	Census Census
 
 	encoded encodedBytes
+	lengths widths
 
 	nullWords, spaced, notated, others outliers
 
@@ -72,6 +73,7 @@ func (o *outliers) add(text []byte) {
 // Add takes a value into account.
 func (t *Tally) Add(text []byte) {
 	t.encoded.add(text)
+	t.lengths.add(len(text))
 	if len(text) == 1 && (text[0] == 't' || text[0] == 'f') {
 		t.letters++
 	}
@@ -176,6 +178,7 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 	s := &columnar.Sample{Extent: t.Census.Extent(), Integral: isDecimal && t.traits&fractional == 0, Codes: t.codes > t.fits}
 	s.NonFinite = t.shapes == shapeNonFinite
 	s.Encoded = t.encoded.verdict()
+	s.Uneven = t.lengths.vary
 	if t.shapes == shapeText && 2*t.dates.count > t.notated.count+t.others.count {
 		s.Date = t.dates.first
 	}

@@ -107,9 +107,10 @@ later files. From text to text, values keep their spelling.
 | Only dates such as '03/02/2026' | 'string' in a new file or table. Exit 65 if the column has a date type already |
 | '1,250.50', '1.250,50', '1 250,50', '12,5', '$12.50', '12,50 €' | Decimals |
 | '1.250' | 1.25, or 1250 if the file has values such as '4.265.714' or '12,50'. Exit 65 if semicolons or values such as '869' leave a doubt |
-| Codes such as '007', '555 123 456' and 'CAD100'; a mix of currencies | 'string' |
+| '1,250' | 1250 in a file with commas. Exit 65 in one with semicolons |
+| Codes such as '007', '555 123 456' and 'CAD100'; lists such as '3,1' beside '3,10'; a mix of currencies | 'string' |
 
-Text for a table's binary column is decoded if it is base64, or hexadecimal after '\x'. If no value has base64's padding, the run exits 65 and asks.
+Text for a binary column of a table is decoded if it is base64, or hexadecimal after '\x'. If no base64 value ends in '=', the run exits 65 and asks.
 Other text is stored as it is.
 
 To settle a doubt, or to read another notation, declare it:

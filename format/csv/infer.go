@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
@@ -196,7 +198,9 @@ func (s *sampler) record(b []byte, start int) *format.DataError {
 		hasValue := f.quoted && f.from < f.to || !f.quoted && !s.isNull(b[f.from:f.to]) // "" fits every type
 		if hasValue && !s.isInvalidCell(b[f.from:f.to]) {
 			c, text := &s.columns[s.fields[k]], s.text(b, f)
-			c.readings.Add(text, &c.guess, s.punctuation)
+			punctuation := s.punctuation
+			punctuation.OnlyDates = s.cells && f.mark != textinput.TextMark && parses(strconv.ParseFloat(string(text), 64))
+			c.readings.Add(text, &c.guess, punctuation)
 			text = s.withPoint(text)
 			c.guess.Add(text)
 			if s.cells {
@@ -287,6 +291,9 @@ func (s *sampler) Columns() []columnar.Column {
 		}
 		columns[i] = columnar.Column{Name: s.columns[i].name, Type: s.columns[i].guess.Type(), Sample: s.columns[i].guess.Sample(true)}
 		s.columns[i].cells.retype(&columns[i])
+		if a := columns[i].Sample.Alternative; a != nil && spelling.IsNumber(a.Kind) { // numbers that are all stored as text
+			readings[i] = &format.Readings{}
+		}
 	}
 
 	punctuation := s.punctuation

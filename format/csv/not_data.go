@@ -12,7 +12,10 @@ import (
 
 // This file recognizes lines that are probably not records. Dropping them takes an option.
 
-var underline = regexp.MustCompile(`^[-=+ ]+$`)
+var (
+	underline = regexp.MustCompile(`^[-=+ ]+$`)
+	unit      = regexp.MustCompile(`[(\[%°/\pS]|^(k?g|[kcm]?m|m?s|min|h|m?l|pcs|USD|EUR|GBP|CHF)$`)
+)
 
 // checkBelowHeader refuses an underline or a row of units.
 func (d *detection) checkBelowHeader() {
@@ -27,15 +30,20 @@ func (d *detection) checkBelowHeader() {
 		return
 	}
 
-	// One word above a column of numbers may be an odd value, unless its row has nothing else.
-	labels := 0
+	// Words above columns of numbers may be odd values, unless their row has nothing else, or they are known units.
+	labels, others, hasUnit := 0, 0, false
 	for c := range first.cells {
 		label, values := g.column(c, body[:1]), g.column(c, body[1:])
-		if len(label) == 1 && !format.IsNullWord([]byte(label[0])) && len(values) > 0 && every(values, isValue) {
+		switch {
+		case len(label) == 0 || format.IsNullWord([]byte(label[0])):
+		case len(values) > 0 && every(values, isValue):
 			labels++
+			hasUnit = hasUnit || unit.MatchString(label[0])
+		default:
+			others++
 		}
 	}
-	isUnits := labels > 1 || labels == 1 && first.filled() == 1 && g.width() > 1
+	isUnits := g.width() > 1 && (labels > 0 && others == 0 || labels > 1 && hasUnit)
 	isUnderline := every(first.cells, underline.MatchString) && strings.Contains(strings.Join(first.cells, " "), "--")
 
 	if isUnits || isUnderline {

@@ -46,7 +46,7 @@ func TestFooterByShape(t *testing.T) {
 		sales + ",\nProvisional,\n\n":                                       "3",
 		sales + "* estimated,\nAnn,\n":                                      "",
 		sales + "\n(2 rows)\n":                                              "1",
-		"ort;eur\nA;1.000,50\nB;2,25\nC;3,00\nGesamt;1.005,75\nD;1,00\n":    "",
+		"ort;eur\nA;1.000,50\nB;2,25\nC;3,00\nGesamt;1.005,75\n":            "1",
 		"ort;eur\nA;10,50\nB;2,25\nC;3,00\nGesamt;15,75\n":                  "1",
 		"a,usd\nx,\"$1,000\"\ny,$250\nz,$5\nall,\"$1,255\"\n":               "1",
 		"a,n\nx,1001\ny,2502\nz,503\nall,4007\n":                            "1",

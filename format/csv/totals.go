@@ -153,6 +153,10 @@ func (e ending) sums(r gridRow, c int, above []gridRow, unusual bool) bool {
 		return false
 	}
 	addends := e.amounts(c, above)
+	if math.Abs(total) < 10 && len(addends) < minPlainAddends && r.cells[0] != "" && !r.hasTotalLabel() { // as in 2, 3, 5
+		return false
+	}
+
 	sum := 0.0
 	for n, x := range slices.Backward(addends) {
 		sum += x
@@ -192,10 +196,12 @@ func (g grid) amounts(c int, rows []gridRow) (numbers []float64) {
 	return numbers
 }
 
+var endsInCents = regexp.MustCompile(`\d,\d\d?\D*$`)
+
 // amount parses a number, which may have a currency sign and grouped digits.
 func (d *dialect) amount(text string) (float64, bool) {
 	group, point := ',', '.'
-	if d.comma {
+	if d.comma || endsInCents.MatchString(text) {
 		group, point = point, group
 	}
 	x, err := strconv.ParseFloat(strings.Map(func(c rune) rune {

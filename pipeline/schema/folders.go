@@ -47,8 +47,6 @@ func folderNames(s plan.Sink) (names []string) {
 	return names
 }
 
-func hasFolder(s plan.Sink, name string) bool { return containsFold(folderNames(s), name) }
-
 func containsFold(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, name) })
 }

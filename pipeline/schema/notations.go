@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -71,11 +72,15 @@ func (r *resolution) chooseNotation(c *columnar.Column, was runstate.Column) err
 		return nil
 	}
 
+	// What the job declares for one column holds for the others.
+	known.Decimal = cmp.Or(known.Decimal, r.declaredDecimal())
+	first := found.Columns[0].Notation
 	chosen := slices.IndexFunc(found.Columns, func(reading columnar.Column) bool { return isSameReading(*reading.Notation, known) })
-	if found.Proven {
+	if found.Proven && (r.declaredDecimal() != "." || first.Decimal != ",") {
 		chosen = 0
 	}
-	hasPlainFractions := !was.Unseen && known.Decimal == "" && strings.HasPrefix(was.Type, "decimal") && c.Type.Kind != columnar.String
+	hadPlainFractions := !was.Unseen && known.Decimal == "" && strings.HasPrefix(was.Type, "decimal")
+	hasPlainFractions := c.Type.Kind != columnar.String && (hadPlainFractions || known.Decimal == ".")
 
 	switch {
 	case chosen >= 0:
@@ -86,10 +91,20 @@ func (r *resolution) chooseNotation(c *columnar.Column, was runstate.Column) err
 	case !found.Doubtful || hasPlainFractions:
 	case r.canSampleMore():
 		return errSampleInconclusive
-	case needsType || c.Type.Kind != columnar.String:
+	case needsType || first.Decimal != "":
 		return r.refuseReadings(*c)
 	}
 	return nil
+}
+
+// declaredDecimal returns the decimal separator that the job declares for a column, or "".
+func (r *resolution) declaredDecimal() string {
+	for _, d := range slices.Concat(r.Plan.Types, r.Plan.Selected) {
+		if d.Decimal != "" {
+			return d.Decimal
+		}
+	}
+	return ""
 }
 
 // isSameReading reports whether two notations agree about the decimal separator, or the order of day and month.
@@ -128,23 +143,25 @@ func (r *resolution) isVersion(output string) bool {
 	return slices.ContainsFunc(r.Plan.RowSinks(), func(s plan.Sink) bool { return s.Upserts() && s.Records.VersionColumn == output })
 }
 
-// checkVersion fails if a table would compare a column's numbers or dates as text, to find a key's newest row.
+// checkVersion fails if a table would compare a column as text to find a key's newest row, although its values
+// do not sort as text.
 func (r *resolution) checkVersion(c columnar.Column) error {
 	output := r.Plan.ExportedName(c.Name)
-	sortsOtherwise := spelling.IsNumber(c.Type.Kind) || c.Sample.Readings != nil
-	if !sortsOtherwise || !r.isVersion(output) {
+	isNumbered := c.Type.Kind == columnar.String && c.Sample.Uneven && c.Sample.Readings == nil // as v9 and v10 are
+	storesText := func(t *table) bool {
+		at := t.find(output)
+		return at >= 0 && t.columns[at].Type.Kind == columnar.String
+	}
+	hasOtherOrder := spelling.IsNumber(c.Type.Kind) || c.Sample.Readings != nil
+	isMisordered := isNumbered || hasOtherOrder && slices.ContainsFunc(r.tables, storesText)
+	if !r.isVersion(output) || !isMisordered {
 		return nil
 	}
 
-	for _, t := range r.tables {
-		if at := t.find(output); at >= 0 && t.columns[at].Type.Kind == columnar.String {
-			return outcome.DestinationFailure(t.sink.To, stage.Refuse(advice.Errorf(
-				"the version column %s is text in the table, so its values would be compared letter by letter, and 9 would be newer than 10; "+
-					"give the table's column a number or date type or, if the values do sort as text, add: %s",
-				output, advice.Verbatim(r.Plan.TypeAdvice(format.TypeFlag(c.Name, columnar.Type{Kind: columnar.String}))))))
-		}
-	}
-	return nil
+	return outcome.Failf(outcome.Usage, nil,
+		"the version column %s is text, so its values would be compared letter by letter, and 9 would be newer than 10; "+
+			"give the table's column a number or date type or, if the values do sort as text, add: %s",
+		output, advice.Verbatim(r.Plan.TypeAdvice(format.TypeFlag(c.Name, columnar.Type{Kind: columnar.String})))).Because(cause.Columns)
 }
 
 // canSampleMore reports whether the source has rows beyond the sample that inference may read.

@@ -27,6 +27,9 @@ func TestSavedFormsGiveCleanValues(t *testing.T) {
 		"currency":         {"v\n$1250.50\n$2\n", `{"v":1250.5000} {"v":2.0000}`},
 		"three places":     {"v\n1.250\n2.500\n", `{"v":1.2500} {"v":2.5000}`},
 		"codes":            {"a,b,c\n007,555 123 456,192.168.100.200\n", `{"a":"007","b":"555 123 456","c":"192.168.100.200"}`},
+		"lists":            {"id,v\n1,\"3,1\"\n2,\"3,10\"\n", `{"id":1,"v":"3,1"} {"id":2,"v":"3,10"}`},
+		"small sum":        {"shop,n\nA,2\nB,3\nTotal Wine,5\n", `{"shop":"A","n":2} {"shop":"B","n":3} {"shop":"Total Wine","n":5}`},
+		"odd sizes":        {"k,a,b\nx,M,L\ny,4,3\n", `{"k":"x","a":"M","b":"L"} {"k":"y","a":"4","b":"3"}`},
 		"padding":          {"id, v\n1, 9\n2, 10\n", `{"id":1,"v":9} {"id":2,"v":10}`},
 		"final delimiter":  {"id,v,\n1,a,\n2,b,\n", `{"id":1,"v":"a"} {"id":2,"v":"b"}`},
 		"control":          {"id\x01v\n1\x01a\n", `{"id":1,"v":"a"}`},
@@ -45,13 +48,18 @@ func TestSavedFormsGiveCleanValues(t *testing.T) {
 
 func TestTwoReadingsAreRefused(t *testing.T) {
 	for name, c := range map[string]struct{ text, choice, want string }{
-		"points":    {"id,v\n1,869\n2,2.598\n", "a point thousands", `{"id":1,"v":869} {"id":2,"v":2598}`},
-		"fractions": {"id;v\n1;1.250\n", "a point separates", `{"id":1,"v":1.250000000}`},
-		"total":     {"k,v\na,20\nb,35\nTotal,55\n", "footer", `{"k":"a","v":20} {"k":"b","v":35}`},
-		"units":     {"id,v\n,$\n1,9\n2,20\n3,4\n", "units", `{"id":1,"v":9} {"id":2,"v":20} {"id":3,"v":4}`},
-		"headers":   {"Details,,Values,\nid,city,a,b\n1,Oslo,9,1\n", "on line 2", `{"id":1,"city":"Oslo","a":9,"b":1}`},
-		"repeated":  {"a,b\n1,2\na,b\n3,4\n", "equals the header", `{"a":1,"b":2} {"a":3,"b":4}`},
-		"quotes":    {"id\tv\n1\t\"a\n2\tb\"\n", "quotes join", `{"id":1,"v":"\"a"} {"id":2,"v":"b\""}`},
+		"points":       {"id,v\n1,869\n2,2.598\n", "a point thousands", `{"id":1,"v":869} {"id":2,"v":2598}`},
+		"fractions":    {"id;v\n1;1.250\n", "a point separates", `{"id":1,"v":1.250000000}`},
+		"beside IDs":   {"v,id\n1.250,12.345.678\n", "a point separates", `{"v":1.250000000,"id":"12.345.678"}`},
+		"two columns":  {"a;b\n52.520;13.405\n", "a point separates", `{"a":52.520000000,"b":13.4050}`},
+		"comma":        {"id;v\n1;1,250\n", "a comma separates", `{"id":1,"v":1.250000000}`},
+		"local total":  {"k;v\na;1.000,50\nb;20,00\nTotal;1.020,50\n", "footer", `{"k":"a","v":1000.5000} {"k":"b","v":20.0000}`},
+		"sparse units": {"k,a,b\n,$,-\nx,1,2\n", "units", `{"k":"x","a":1,"b":2}`},
+		"total":        {"k,v\na,20\nb,35\nTotal,55\n", "footer", `{"k":"a","v":20} {"k":"b","v":35}`},
+		"units":        {"id,v\n,$\n1,9\n2,20\n3,4\n", "units", `{"id":1,"v":9} {"id":2,"v":20} {"id":3,"v":4}`},
+		"headers":      {"Details,,Values,\nid,city,a,b\n1,Oslo,9,1\n", "on line 2", `{"id":1,"city":"Oslo","a":9,"b":1}`},
+		"repeated":     {"a,b\n1,2\na,b\n3,4\n", "equals the header", `{"a":1,"b":2} {"a":3,"b":4}`},
+		"quotes":       {"id\tv\n1\t\"a\n2\tb\"\n", "quotes join", `{"id":1,"v":"\"a"} {"id":2,"v":"b\""}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

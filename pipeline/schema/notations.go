@@ -66,7 +66,7 @@ func (r *resolution) chooseNotation(c *columnar.Column, was runstate.Column) err
 
 	needsType, needsText := r.expectedOf(*c, was)
 	if needsText {
-		if !r.Plan.Mentions(c.Name) { // text is what the job wants
+		if writesOnlyCSV(r.Plan) && !r.Plan.Mentions(c.Name) { // a type would change nothing
 			c.Sample.Warning, c.Sample.Declare = message.Message{}, nil
 		}
 		return nil
@@ -119,7 +119,8 @@ func isSameReading(a, b columnar.Notation) bool {
 func (r *resolution) expectedOf(c columnar.Column, was runstate.Column) (needsType, needsText bool) {
 	p := r.Plan
 	isString := c.Type.Kind == columnar.String
-	if isString && p.Transforms() && len(p.Forwarded([]columnar.Column{c})[0]) == 0 { // the job parses it, or leaves it out
+	isParsedByJob := isString && p.Transforms() && len(p.Forwarded([]columnar.Column{c})[0]) == 0
+	if isParsedByJob || r.isUnused(c.Name) {
 		return false, true
 	}
 
@@ -132,10 +133,13 @@ func (r *resolution) expectedOf(c columnar.Column, was runstate.Column) (needsTy
 	}
 
 	// JSON has numbers, so their notation matters even if their spelling is kept.
-	onlyCSV := !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Format != "csv" })
-	keepsSpelling := p.Source.KeepSpelling && (isString || onlyCSV && !p.Mentions(c.Name))
+	keepsSpelling := p.Source.KeepSpelling && (isString || writesOnlyCSV(p) && !p.Mentions(c.Name))
 	wasText := was.Type == columnar.String.String()
 	return !was.Unseen && !wasText || r.isVersion(output), keepsSpelling || wasText
+}
+
+func writesOnlyCSV(p plan.Plan) bool {
+	return !slices.ContainsFunc(p.RowSinks(), func(s plan.Sink) bool { return s.Format != "csv" })
 }
 
 // isVersion reports whether an output column decides which row of a key is the newest.

@@ -68,8 +68,7 @@ func (r *resolution) warnAboutTypes(ctx context.Context, now []columnar.Column, 
 			}
 		}
 
-		unused := !lineage.Parse("", r.Plan.Select).Publishes(c.Name) && !r.Plan.Mentions(c.Name)
-		if all || !unused || c.Sample.EvenIfCopied { // the last is about whole records
+		if all || !r.isUnused(c.Name) || c.Sample.EvenIfCopied { // the last is about whole records
 			doubtful = append(doubtful, c)
 		}
 	}
@@ -132,4 +131,9 @@ func typeFor(c columnar.Column, known columnar.Type) columnar.Type {
 		return c.Type
 	}
 	return *c.Sample.Alternative
+}
+
+// isUnused reports whether the select list leaves out a column that no expression reads.
+func (r *resolution) isUnused(column string) bool {
+	return !lineage.Parse("", r.Plan.Select).Publishes(column) && !r.Plan.Mentions(column)
 }

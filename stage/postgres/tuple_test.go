@@ -80,8 +80,8 @@ func TestTuplesAgreeWithText(t *testing.T) {
 }
 
 func TestTupleKeepsTextThatOnlyTheServerParses(t *testing.T) {
-	types, tuple := encodeRow(t, []string{"int4", "date", "text"}, []string{"int32", "string", "string"}, []string{"7", "Jan\t2 2026", "NULL"}, true)
-	if line := string(types.appendLine(nil, tuple)); !hasText(tuple) || line != "7\tJan\\t2 2026\t\\N\n" {
+	types, tuple := encodeRow(t, []string{"int4", "time", "text"}, []string{"int32", "string", "string"}, []string{"7", "at\t10:00", "NULL"}, true)
+	if line := string(types.appendLine(nil, tuple)); !hasText(tuple) || line != "7\tat\\t10:00\t\\N\n" {
 		t.Errorf("the tuple %x gives %q", tuple, line)
 	}
 }

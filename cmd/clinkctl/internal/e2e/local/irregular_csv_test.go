@@ -109,21 +109,25 @@ func TestIrregularCSVBeyondTheSample(t *testing.T) {
 	rows := strings.Repeat("1\tsome text\n", 7000)
 	for i, c := range []struct {
 		text, flags, warning string
-		rows                 int
+		rows                 int // 0 if the file is refused
 	}{
 		{"id\tv\n" + rows + "2\t12\" pipe\n3\tx\n", "", "", 7002},
 		{"id\tv\n2\t12\" pipe\n" + rows + "3\t\"Big\n4\tend 12\"\n", "", "", 7003},
 		{"id\tv\n" + rows[:48_000] + "2\t\"two\nlines\"\n", "", "", 4001},
 		{"id\tv\n1\tx\nTOTAL\t1\n\n", "--skip-footer 1", "--skip-footer 2", 2},
 		{"id\tv\n" + rows + strings.Repeat("x", 200_000) + "\nend\n", "--skip-footer 2", "", 7000},
-		{"id\tv\n" + rows + "id\tv\n", "", "repeated", 7001},
-		{"id\tv\n" + strings.ReplaceAll(rows, "1", "x") + "id\tv\n", "", "repeated", 7001},
-		{"id\tv\n" + rows + "Total\t\n", "", "if the last line is a footer", 7001},
+		{"id\tv\n" + rows + "id\tv\n", "", "repeated", 0},
+		{"id\tv\n" + strings.ReplaceAll(rows, "1", "x") + "id\tv\n", "", "repeated", 0},
+		{"id\tv\n" + rows + "Total\t\n", "", "--skip-footer 1", 0},
 	} {
 		name := fmt.Sprint("job", i)
 		w.WriteFile("a.tsv", c.text)
+		code := 0
+		if c.rows == 0 {
+			code = 65
+		}
 		w.Call(production.Wiring(), append([]string{"run", "--name", name, "--from", w.Path("a.tsv"), "--to", w.Path(name), "--format", "ndjson",
-			"--source-split-bytes", "50000"}, strings.Fields(c.flags)...)...).Exits(0, "").Says(c.warning)
+			"--source-split-bytes", "50000"}, strings.Fields(c.flags)...)...).Exits(code, "").Says(c.warning)
 		if got := strings.Count(dataLines(t, w.Path(name)), "{"); got != c.rows {
 			t.Errorf("case %d: got %d rows, want %d", i, got, c.rows)
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 )
 
-// sales is a workspace whose source ends with a total, so that a run advises --skip-footer 1.
+// sales is a workspace whose source ends with a total, so that a run with a filter advises --skip-footer 1.
 type sales struct{ *harness.Workspace }
 
 func newSales(t *testing.T) sales {
@@ -81,7 +81,7 @@ func TestSecondAttemptSuggestsAReplacement(t *testing.T) {
 	for name, flags := range secondAttempts {
 		t.Run(name, func(t *testing.T) {
 			s := newSales(t)
-			s.run(flags[0])
+			s.run("--skip-footer 0 " + flags[0])
 			s.replaceAfter(s.try("--skip-footer 1 " + flags[1]))
 			s.hasOneCopy()
 		})
@@ -96,7 +96,7 @@ func TestAppendedAttemptSuggestsAReplacement(t *testing.T) {
 
 		t.Run(name, func(t *testing.T) {
 			s := newSales(t)
-			s.run(flags[0])
+			s.run("--skip-footer 0 " + flags[0])
 			refused := s.try("--skip-footer 1 --mode append " + flags[1]).Says("with other settings")
 
 			if r := s.Call(production.Wiring(), s.Suggested(refused)...); name == "renamed" {
@@ -114,7 +114,11 @@ func TestAdviceIncludesTheWayToReplace(t *testing.T) {
 	check := func(name, first, second string) {
 		t.Run(name, func(t *testing.T) {
 			s := newSales(t)
-			advised := s.run(first).Says("--skip-footer 1").Says("which replaces")
+			advised := s.run("--where true " + first).Says("--skip-footer 1").Says("which replaces")
+			if !strings.Contains(second, "--where") {
+				second += " --where true"
+			}
+
 			r := s.try("--skip-footer 1 " + second + " " + hint.FindStringSubmatch(advised.Err)[1])
 			if name == "key" || name == "renamed" { // the advice was for another job
 				s.replaceAfter(r)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"hash/maphash"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -14,7 +15,7 @@ import (
 var errChangelog = errors.New("the rows are a changelog")
 
 // checkFolded returns a *format.DataError if two keys of the run differ, but the table's collation treats them
-// as equal, so that one row would replace the other. A changelog may well change the spelling of a key.
+// as equal, so that one row would replace the other. Rows with deletes are a changelog, which may respell a key.
 func (s *Sink) checkFolded(ctx context.Context, opened Table, handles []runstate.Handle) error {
 	table, isSQL := opened.(SQLTable)
 	if !isSQL || s.cfg.Changes || table.Traits().Collation == "" {
@@ -31,17 +32,23 @@ func (s *Sink) checkFolded(ctx context.Context, opened Table, handles []runstate
 	defer spellings.close()
 	seed := maphash.MakeSeed()
 
+	var refusal error
 	err = s.readBatches(ctx, handles, false, func(ops []Op) error {
+		if slices.ContainsFunc(ops, func(op Op) bool { return op.Delete }) {
+			return errChangelog
+		}
+		if refusal != nil {
+			return nil
+		}
+
 		ids, err := identify(ctx, table, tx, ops)
 		for i, id := range ids {
 			own := int64(maphash.Bytes(seed, ops[i].Key) | 1)
 			switch first := spellings.get(id); {
-			case ops[i].Delete:
-				return errChangelog
 			case first == 0:
 				spellings.set(id, own)
-			case first != own:
-				return refuseFolded(ops[i].Key, table.Traits())
+			case first != own && refusal == nil:
+				refusal = refuseFolded(ops[i].Key, table.Traits())
 			}
 		}
 		return cmp.Or(err, spellings.err)
@@ -49,7 +56,7 @@ func (s *Sink) checkFolded(ctx context.Context, opened Table, handles []runstate
 	if errors.Is(err, errChangelog) {
 		return nil
 	}
-	return err
+	return cmp.Or(err, refusal)
 }
 
 func refuseFolded(key Tuple, t Traits) error {

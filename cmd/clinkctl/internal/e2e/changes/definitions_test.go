@@ -112,7 +112,7 @@ func TestKeptDefinitionsOfAnExistingJob(t *testing.T) {
 	j := newJob(t, tickets+"CREATE TABLE note (id int PRIMARY KEY); CREATE TABLE memo (PRIMARY KEY (id)) INHERITS (note)", toMirror)
 	j.mirror.exec(textExtensions)
 	j.writeMirror("keep_definitions: false")
-	j.run().Exits(0, "").Says(lossSummary, "enum order: public.ticket.history, public.ticket.urgency", "type citext", "json as written",
+	j.run().Exits(0, "").Says(lossSummary, "enum order: public.ticket.history, public.ticket.urgency", "type citext",
 		"collation: public.ticket.owner", "inheriting tables: public.note;", "keep_definitions")
 	j.source.exec("DROP INDEX ticket_path_idx; UPDATE ticket SET tags = 'a=>2'")
 	j.runWithout(lossSummary)
@@ -120,7 +120,7 @@ func TestKeptDefinitionsOfAnExistingJob(t *testing.T) {
 
 	j.writeMirror()
 	j.source.exec("UPDATE ticket SET tags = 'a=>3'")
-	j.runWithout("copying").Says("--resync converts", "jsonb already")
+	j.runWithout("copying").Says("--resync converts")
 	j.hasCopiedIndexes("btree (owner)", "btree (urgency, email)")
 	j.run("--resync", "ticket").Exits(0, "")
 	j.answersAlike(ticketAnswers)

@@ -95,12 +95,12 @@ func indexWaitsForAllLoaders(t *testing.T, kind string) {
 	var mirror side
 	if kind == onPostgres {
 		j = newJobInSteps(t, table+pausingRows, toMirror)
-		j.mirror.exec(jsonbMirror)
 		mirror = side{t: t, kind: kind, pg: j.mirror}
 	} else { // only the PostgreSQL mirror pauses the copy
 		j = newJobInSteps(t, table+pausingRows, toMirror, toMySQL)
 		mirror = side{t: t, kind: kind, mysql: j.mysql, url: j.Env["MYSQL"]}
 	}
+	j.mirror.exec(jsonbMirror)
 	j.runUntilPause()
 	j.source.exec("DELETE FROM big WHERE id = 1")
 

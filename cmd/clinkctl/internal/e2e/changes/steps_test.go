@@ -24,8 +24,7 @@ func newJobInSteps(t *testing.T, schema string, sinks ...string) *job {
 
 func stepsOf(r harness.Result) int { return strings.Count(r.Err, "committed a step") + 1 }
 
-// jsonbMirror is a mirror that refuses a row of pausingRows. A job with two databases creates such a column
-// itself, because it keeps no definitions.
+// jsonbMirror is a mirror that refuses a row of pausingRows.
 const jsonbMirror = "CREATE TABLE big (id int PRIMARY KEY, doc jsonb)"
 
 // pausingRows fills the table big, with a row in the middle at which its copy to a jsonb column pauses.
@@ -50,6 +49,7 @@ func TestStepsReadMovedRowsAgain(t *testing.T) {
 	j := newJobInSteps(t, `CREATE TABLE big (id int, tag text DEFAULT 'a"\{', doc json, price money DEFAULT 1.5, body text, PRIMARY KEY (tag, id));
 		ALTER TABLE big ALTER body SET STORAGE EXTERNAL;`+pausingRows+`
 		INSERT INTO big (id, body) SELECT i, CASE WHEN i < 7005 THEN repeat(i::text, 700) END FROM generate_series(7001, 7500) i`, toMirror, toMySQL)
+	j.mirror.exec("CREATE TABLE big (id int, tag text, doc jsonb, price money, body text, PRIMARY KEY (tag, id))")
 	j.runUntilPause()
 
 	// A slot that another test is creating holds back VACUUM in every database.

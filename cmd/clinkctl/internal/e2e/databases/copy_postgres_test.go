@@ -143,7 +143,7 @@ func TestPostgresCopiesOtherTypes(t *testing.T) {
 		json | '{"a": 2}'
 		json[] | '{{1}}'`)
 	c.checkModes()
-	equal(t, c.postgresTypes("created"), "integer,numeric(7,2),numeric(7,2)[],integer[],text[],text,text[],text,text[],text,jsonb,jsonb[]")
+	equal(t, c.postgresTypes("created"), "integer,numeric(7,2),numeric(7,2)[],integer[],text[],text,text[],text,text[],text,json,json[]")
 
 	c.exec(`UPDATE src SET c9 = '{"b":1, "a":"\u0000","b":3}'`)
 	c.run(0, c.create("spelled"), "--mode", "upsert", "--primary-key", "id")

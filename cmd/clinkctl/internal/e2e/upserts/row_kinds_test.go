@@ -123,19 +123,21 @@ func TestPostgresCommitsNoHalfOfAPair(t *testing.T) {
 	}
 }
 
-func TestPostgresWarnsAboutOrder(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY)")
-	for _, name := range []string{"part-9", "part-11"} {
-		d.writePart(name, "id\n1\n")
-	}
-	for _, c := range []struct{ key, later string }{{"2026-01-05", ""}, {"2026-01-01", "2026-01-05"}, {"2026-01-02", "2026-01-05"}, {"2026-01-06", ""}} {
-		args := d.from("parts", d.job("t", "id", "", "--state", d.Path(c.key))) // only the table remembers
-		args[slices.Index(args, fmt.Sprint("--key=", d.loads))] = "--key=" + c.key
-		r := d.exits(0, args...)
-		r.Says("text order", "part-11.csv", c.later)
-		if warned := strings.Contains(r.Err, "a later key"); warned != (c.later != "") {
-			t.Errorf("key %s: %s", c.key, r.Err)
+func TestPostgresKeepsOrder(t *testing.T) {
+	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v text)")
+	for _, key := range []string{"2026-01-05", "2026-01-01", "2026-01-02", "2026-01-06"} {
+		for _, name := range []string{"part-9", "part-11"} {
+			d.writePart(name, "id,v\n1,"+name+" of "+key+"\n")
 		}
+		args := d.from("parts", d.job("t", "id", "", "--state", d.Path(key))) // only the table remembers
+		args[slices.Index(args, fmt.Sprint("--key=", d.loads))] = "--key=" + key
+
+		if key < "2026-01-05" {
+			d.exits(64, args...).Says("the later key 2026-01-05")
+		} else {
+			d.exits(0, args...)
+		}
+		d.assert("SELECT v FROM t", "part-11 of "+max(key, "2026-01-05"))
 	}
 }
 

@@ -120,18 +120,17 @@ func TestPostgresDeleteThatAPolicyPrevents(t *testing.T) {
 
 func TestPostgresDateOrder(t *testing.T) {
 	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, d date, at timestamptz)")
-	const guessed = "guessed the order of day and month in column "
-	isQuietAbout(t, d.exits(0, d.job("t", "", "id,d,at\n1,2026-04-03,3 April 2026\n")...), guessed)
+	d.exits(0, d.job("t", "", "id,d,at\n1,2026-04-03,3 April 2026\n")...)
 
 	for _, mode := range [][]string{{}, {"--mode=replace"}, {"--mode=upsert", "--primary-key=id"}, {"--mode=append", "--select", "id, trim(d) AS d, at"}} {
-		d.sql("DELETE FROM t")
-		rows := "id,d,at\n1,2026-04-03,2026-04-03\n2,03/04/2026,3.4.26 10:00\n"
-		d.exits(0, d.job("t", "", rows, append(mode, "--quiet")...)...).Says(guessed+"d ", guessed+"at ")
+		for _, row := range []string{"2,03/04/2026,2026-04-03", "2,2026-04-03,3.4.26 10:00"} {
+			d.exits(65, d.job("t", "", "id,d,at\n3,2026-04-03,2026-04-03\n"+row+"\n", mode...)...)
+		}
 	}
+	d.assert("SELECT id FROM t", "1")
 
-	r := d.exits(0, d.job("t", "id", "id,d\n2,03/04/2026\n")...)
-	declared := d.with(r, `(--type '[^']*%d/%m/%Y')`, d.job("t", "id", "id,d\n2,03/04/2026\n"))
-	isQuietAbout(t, declared, guessed)
+	r := d.exits(65, d.job("t", "id", "id,d\n2,03/04/2026\n")...)
+	d.with(r, `(--type '[^']*%d/%m/%Y')`, d.job("t", "id", "id,d\n2,03/04/2026\n"))
 	d.assert("SELECT d FROM t WHERE id = 2", "2026-04-03")
 }
 

@@ -117,10 +117,11 @@ func sqlSuite(t *testing.T, server func(*testing.T) sqlServer, caseless string) 
 		d.loads = 20261101 // the key counts up from here
 		d.exits(0, d.job("t", "id", "id\n1\n")...)
 		d.loads = 20261100
-		d.exits(0, d.job("t", "id", "id\n2\n")...).Says("20261101 was upserted after the later key 20261102")
-		if r := d.exits(0, d.job("t", "id", "id\n1\n", "--again=1")...); strings.Contains(r.Err, "later key") {
-			t.Error(r.Err)
-		}
+		refused := d.exits(64, d.job("t", "id", "id\n2\n")...).Says("the later key 20261102")
+		d.assert("SELECT id FROM t", "1")
+
+		d.exits(0, d.Suggested(refused)...)
+		d.assert("SELECT id FROM t ORDER BY id", "1\n2")
 	})
 	t.Run("TypedKeys", func(t *testing.T) {
 		d := newDatabase(t, server, "CREATE TABLE t (n decimal(30,2), at timestamp(3), f float4, c char(3), v int, PRIMARY KEY (n, at, f, c))")

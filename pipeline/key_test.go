@@ -38,12 +38,12 @@ func TestChangedSourceOfAKey(t *testing.T) {
 	w, p := small(t, *seed)
 	for _, at := range worlds(t, w, p, "k") {
 		s := at.view(t).State
-		at.replace(t, "/src/1.csv", []byte(header+"7,seven,and more than before\n"))
+		at.replace(t, "/src/1.csv", []byte(header+"7,seven and more than before\n"))
 		decided := s.Decision == runstate.Commit || at.marked(t)
 		at.run(t, p, "k", outcome.Done)
 		if decided {
 			at.checkWhole(t, sourceRows(smallRows))
-		} else if rows := at.visibleRows(t, outA); rows["7,seven,and more than before\n"] != 1 || len(rows) != 1+smallRows/2 {
+		} else if rows := at.visibleRows(t, outA); rows["7,seven and more than before\n"] != 1 || len(rows) != 1+smallRows/2 {
 			t.Fatal(rows)
 		}
 	}

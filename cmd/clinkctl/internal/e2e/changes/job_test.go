@@ -273,6 +273,10 @@ func (j *job) snapshot(url string, flags ...string) map[string][]string {
 	j.T.Helper()
 	dir, tables := j.T.TempDir(), map[string][]string{}
 	j.Env["SNAPSHOT"] = url
+	if strings.HasPrefix(url, "mysql:") { // change capture has MariaDB's JSON as text
+		flags = append([]string{"--set", "source.type_map.longtext=string"}, flags...)
+	}
+
 	j.Call(production.Wiring(), append([]string{"run", "--from", "env:SNAPSHOT", "--from-tables", "*", "--exclude-tables", "clinkctl_*,skip_*",
 		"--to", dir + "/out/{table}/", "--format", "ndjson", "--state", dir + "/state"}, flags...)...).Exits(0, "")
 	entries, err := os.ReadDir(dir + "/out")

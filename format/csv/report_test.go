@@ -56,6 +56,7 @@ func TestFooterByShape(t *testing.T) {
 		"id\n1\n2\n(2 rows)\n":                                              "1",
 		long + "Summe,,450000\n":                                            "1",
 		long:                                                                "",
+		"day,n\n" + strings.Repeat("2026-01-02,7\n", 9) + "unknown,14\n":    "",
 		sales + "East,30\n":                                                 "",
 		sales + "Mary Ann,\n":                                               "",
 		"id,n\n1,1\n2,2\n3,3\n":                                             "",

@@ -158,9 +158,10 @@ func (e ending) sums(r gridRow, c int, above []gridRow, unusual bool) bool {
 	}
 
 	sum := 0.0
+	maySumGroup := unusual && (r.saysTotal() || strings.TrimSpace(r.cells[0]) == "")
 	for n, x := range slices.Backward(addends) {
 		sum += x
-		if unusual && n < len(addends)-1 && isRounded(total, sum) {
+		if maySumGroup && n < len(addends)-1 && isRounded(total, sum) {
 			return true
 		}
 	}

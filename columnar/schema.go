@@ -159,6 +159,8 @@ type Sample struct {
 	Encoded  Encoded
 	Uneven   bool // the values differ in length
 
+	ZeroPadded string // the first value such as 007, or ""
+
 	Date string // the first value, if most are dates in a notation that is read as text
 
 	Rows int64 // sampled records of a text source

@@ -22,8 +22,9 @@ type Tally struct {
 
 	Census Census
 
-	encoded encodedBytes
-	lengths widths
+	encoded    encodedBytes
+	lengths    widths
+	zeroPadded string // the first value such as 007
 
 	nullWords, spaced, notated, others outliers
 
@@ -74,6 +75,9 @@ func (o *outliers) add(text []byte) {
 func (t *Tally) Add(text []byte) {
 	t.encoded.add(text)
 	t.lengths.add(len(text))
+	if len(text) > 1 && text[0] == '0' && t.zeroPadded == "" && countDigits(text) == len(text) {
+		t.zeroPadded = string(text[:min(len(text), longest)])
+	}
 	if len(text) == 1 && (text[0] == 't' || text[0] == 'f') {
 		t.letters++
 	}
@@ -179,6 +183,7 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 	s.NonFinite = t.shapes == shapeNonFinite
 	s.Encoded = t.encoded.verdict()
 	s.Uneven = t.lengths.vary
+	s.ZeroPadded = t.zeroPadded
 	if t.shapes == shapeText && 2*t.dates.count > t.notated.count+t.others.count {
 		s.Date = t.dates.first
 	}

@@ -110,6 +110,8 @@ later files. From text to text, values keep their spelling.
 | '1,250' | 1250 in a file with commas. Exit 65 in one with semicolons |
 | Codes such as '007', '555 123 456' and 'CAD100'; lists such as '3,1' beside '3,10'; a mix of currencies | 'string' |
 
+A code such as '007' exits 65 if the table has a number column for it, unless you declare it as a number.
+
 Text for a binary column of a table is decoded if it is base64, or hexadecimal after '\x'. If no base64 value ends in '=', the run exits 65 and asks.
 Other text is stored as it is.
 

@@ -39,7 +39,7 @@ func TestFooterByShape(t *testing.T) {
 	for text, want := range map[string]string{
 		sales + "Total,30\nSource: ledger,\n":                               "2",
 		sales + ",30\n":                                                     "1",
-		sales + "All regions,30\n":                                          "1",
+		sales + "East,7\nAll regions,37\n":                                  "1",
 		sales + "South Total,30\n":                                          "1",
 		sales + "East,5\nSumme,35\n":                                        "1",
 		sales + "Inland Total,30\nEast,5\nWest,6\nCoast Total,11\n":         "1",

@@ -45,7 +45,7 @@ func (r *resolution) chooseNotations(ctx context.Context, now []columnar.Column)
 		if at := slices.IndexFunc(recorded, named(c.Name)); at >= 0 {
 			was = recorded[at]
 		}
-		if err := cmp.Or(r.checkVersion(c), r.checkEncoded(c), r.chooseNotation(&now[i], was)); err != nil {
+		if err := cmp.Or(r.checkVersion(c), r.checkEncoded(c), r.checkCodes(c), r.chooseNotation(&now[i], was)); err != nil {
 			return err
 		}
 	}
@@ -263,4 +263,24 @@ func (r *resolution) checkEncoded(c columnar.Column) error {
 		Reason: advice.Plain("the table's column is binary, and the values may be base64 or plain text"),
 		Advice: advice.Plain("choose one\n  if they are base64, add: " + flag(columnar.Binary) + "\n  if they are the bytes themselves, add: " + flag(columnar.String)),
 	})
+}
+
+// checkCodes fails if a table's number column would drop the leading zeros of a code. A column whose type was
+// inferred becomes text instead.
+func (r *resolution) checkCodes(c columnar.Column) error {
+	output := r.Plan.ExportedName(c.Name)
+	for _, t := range r.tables {
+		at := t.find(output)
+		if at < 0 || c.Sample.ZeroPadded == "" || !spelling.IsNumber(t.columns[at].Type.Kind) || t.infers(output) || r.Plan.Evolve {
+			continue
+		}
+
+		flag := r.Plan.TypeAdvice(format.TypeFlag(c.Name, format.Spacious(t.columns[at].Type)))
+		return outcome.SourceFailure(&format.DataError{
+			File: r.Plan.Source.Path, Offset: format.Unplaced, Column: c.Name, Value: c.Sample.ZeroPadded, HasFlags: true,
+			Reason: advice.Plain("would lose its leading zeros in the table's number column"),
+			Advice: advice.Plain("if it is a code, change that column to text; if it is a number, add: " + flag),
+		})
+	}
+	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -25,6 +26,18 @@ func (f *field) takesDateText() bool {
 	isDate := f.kind == columnar.Date || f.kind == columnar.Timestamp || f.kind == columnar.TimestampTZ
 	isText := f.from.Kind == columnar.String || f.from.Kind == columnar.JSON
 	return isDate && isText && !f.array && f.binaryType == ""
+}
+
+// unambiguous returns a value's text in a spelling that the server cannot misread.
+func (f *field) unambiguous(text []byte) ([]byte, *format.DataError) {
+	switch {
+	case f.takesDateText():
+		return isoText(text)
+	case f.base == "money" && !f.array && !f.money.local && hasDecimalComma(text):
+		return nil, &format.DataError{Offset: format.Unplaced, Value: string(text), Reason: advice.Plain("has a comma that does not separate thousands"),
+			Advice: advice.Textf("if it separates decimals, %s", advice.DeclareAs("decimal(38,2) decimal=,"))}
+	}
+	return text, nil
 }
 
 // isoText returns a date or timestamp in a spelling that the server can read in only one way.

@@ -144,14 +144,8 @@ func (f *field) checkedText(scratch *[]byte, b *columnar.Batch, cursor *columnar
 		}
 	}
 
-	if f.takesDateText() {
-		if text, bad = isoText(text); bad != nil {
-			return nil, bad
-		}
-	}
-	if f.base == "money" && !f.array && !f.money.local && hasDecimalComma(text) {
-		return nil, &format.DataError{Value: string(text), Reason: advice.Plain("has a comma that does not separate thousands"),
-			Advice: advice.Textf("if it separates decimals, %s", advice.DeclareAs("decimal(38,2) decimal=,"))}
+	if text, bad = f.unambiguous(text); bad != nil {
+		return nil, bad
 	}
 
 	text = f.trimInteger(text)

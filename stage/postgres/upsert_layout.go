@@ -109,11 +109,15 @@ func (f *field) appendChecked(dst []byte, b *columnar.Batch, cursor *columnar.Cu
 	}
 
 	text, bad := f.withoutNUL(dst[start:])
+	if bad == nil {
+		text, bad = f.unambiguous(text)
+	}
 	if bad != nil {
 		return nil, bad
 	}
-	if len(text) != len(dst)-start { // NUL bytes were replaced
+	if !bytes.Equal(text, dst[start:]) {
 		dst = append(dst[:start], text...)
+		text = dst[start:]
 	}
 
 	valid := false

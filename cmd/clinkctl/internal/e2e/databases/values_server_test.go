@@ -28,6 +28,11 @@ func TestPostgresParsesDatesAndMoney(t *testing.T) {
 	db.loadCSV(0, "times", "v\n2026-03-05 09:00:00 GMT+2\nThu Mar 05 2026 09:00:00 GMT+0100\n2026-03-05 09:00:00 UTC+05:30\n")
 	equal(t, db.client("SELECT v AT TIME ZONE 'UTC' FROM times ORDER BY v"), "2026-03-05 03:30:00\n2026-03-05 07:00:00\n2026-03-05 08:00:00")
 
+	db.exec("CREATE TABLE keyed (id int PRIMARY KEY, v timestamptz, fee money)")
+	db.loadCSV(0, "keyed", "id,v\n1,2026-03-05 09:00:00 GMT+2\n", "--mode", "upsert")
+	db.loadCSV(65, "keyed", "id,fee\n1,\"12,50\"\n2,\"1,000.25\"\n", "--mode", "upsert")
+	equal(t, db.client("SELECT v AT TIME ZONE 'UTC' FROM keyed"), "2026-03-05 07:00:00")
+
 	db.loadCSV(0, "fees", "v\n\"12,50\"\n")
 	equal(t, db.client("SELECT v::numeric FROM fees"), "12.50")
 
@@ -69,6 +74,7 @@ func valueSuite(t *testing.T, create func(*testing.T) *database, binary string, 
 		"BinaryText":  func(db *database) { testBinaryText(db, binary) },
 		"RoundTrip":   func(db *database) { testRoundTrip(db, columns) },
 		"FractionKey": testFractionKey,
+		"Codes":       testCodes,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -84,6 +90,13 @@ func testVersions(db *database) {
 
 	db.loadCSV(0, "u", "id,v,day\n1,new,01/03/2026\n1,old,28/02/2026\n", "--mode", "upsert", "--primary-key", "id", "--version-column", "day")
 	equal(db.T, db.client("SELECT v FROM u"), "new")
+}
+
+func testCodes(db *database) {
+	db.exec("CREATE TABLE t (zip int)")
+	flags := db.loadCSV(65, "t", "zip\n80331\n01067\n").FlagsAfter("leading zeros")
+	db.loadCSV(0, "t", "zip\n80331\n01067\n", flags...)
+	equal(db.T, db.client("SELECT zip FROM t ORDER BY zip"), "1067\n80331")
 }
 
 func testFractionKey(db *database) {

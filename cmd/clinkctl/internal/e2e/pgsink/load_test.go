@@ -18,9 +18,9 @@ func TestMatchesPsql(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ columns, rows, formats string }{
 		"binary": {"a bool, b int2, c int8, d real, e float8, f numeric, g price, h date, i time, j timestamp, k timestamptz, l uuid, m jsonb, n bytea, o mood, p char(6), q json",
-			`t,-32768,007,0.1,-1e300,-0.00012300,1.5,0001-01-01,23:59:59.5,1969-12-31 23:59:59.000001,2020-01-02 03:04:05+05:30,f81d4fae-7dec-11d0-a765-00a0c91e6bf6,"{""a"": ""\n""}",\x00ff,ok,é\N,[1 ]
+			`t,-32768,+7,0.1,-1e300,-0.00012300,1.5,0001-01-01,23:59:59.5,1969-12-31 23:59:59.000001,2020-01-02 03:04:05+05:30,f81d4fae-7dec-11d0-a765-00a0c91e6bf6,"{""a"": ""\n""}",\x00ff,ok,é\N,[1 ]
 f,+1,9223372036854775807,NaN,-0,123456789012345678901234567890123456789012.5,-0,9999-12-31,00:00:00,2020-01-02T03:04:05,2020-01-02T03:04:05Z,,null,\x,sad,"",1
-,,,,,0010000,,,,,,,,,,,
+,,,,,10000.,,,,,,,,,,,
 `, "b"},
 		"text": {"a bool, b int[], c mood[], d interval, e inet, f date, g timestamptz, h text, i int4range, j numeric",
 			"yes,\"{{1,NULL},{3,4}}\",{ok},1 day,10.0.0.0/8,Jan 2 2020,2020-01-02 03:04,\"a\tb\r\n\\N\",\"[1,3)\",1e3\noff,[2:2]={5},{},,,infinity,epoch,\\.,empty,NaN\n", "t"},

@@ -125,8 +125,8 @@ func sqlSuite(t *testing.T, server func(*testing.T) sqlServer, caseless string) 
 	})
 	t.Run("TypedKeys", func(t *testing.T) {
 		d := newDatabase(t, server, "CREATE TABLE t (n decimal(30,2), at timestamp(3), f float4, c char(3), v int, PRIMARY KEY (n, at, f, c))")
-		const a, b = "10000000000000000000001.5,2026-01-02 03:04:05.1,0.1,x", "10000000000000000000002.5,2026-01-02 03:04:05.1,0.1,x"
-		d.exits(0, d.job("t", "n,at,f,c", "n,at,f,c,v\n"+a+",1\n"+b+",2\n10000000000000000000001.50,2026-01-02T03:04:05.100,1e-1,x ,3\n")...)
+		const a, b = "10000000000000000000001.5,2026-01-02 03:04:05.1Z,0.1,x", "10000000000000000000002.5,2026-01-02 03:04:05.1Z,0.1,x"
+		d.exits(0, d.job("t", "n,at,f,c", "n,at,f,c,v\n"+a+",1\n"+b+",2\n10000000000000000000001.50,2026-01-02T03:04:05.100Z,1e-1,x ,3\n")...)
 		d.assert("SELECT v FROM t ORDER BY v", "2\n3")
 		d.exits(0, d.job("t", "n,at,f,c", "n,at,f,c\n"+a+"\n", "--delete-missing")...)
 		d.assert("SELECT v FROM t", "3")

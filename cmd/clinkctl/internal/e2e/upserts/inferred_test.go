@@ -102,8 +102,8 @@ func inferredSuite(t *testing.T, open func(*testing.T) *nightly) {
 	})
 	run("Declared", func(t *testing.T, n *nightly) {
 		n.load(0, "id,n\n1,1\n", "--type=n:int64")
-		n.load(65, "id,n\n2,007\n3,4.0\n").Says("leading zeros", "--type n:int64")
-		n.load(0, "id,n\n2,007\n3,4.0\n4,008\n", "--type=n:int64")
+		n.load(0, "id,n\n2,007\n3,4.0\n").Says("stores a code such as 007 as 7", "--type n:int64")
+		n.load(0, "id,n\n4,008\n", "--type=n:int64")
 		n.assertRows("id, n", "1|1", "2|7", "3|4", "4|8")
 	})
 }

@@ -268,10 +268,15 @@ func (r *resolution) checkEncoded(c columnar.Column) error {
 // checkCodes fails if a table's number column would drop the leading zeros of a code. A column whose type was
 // inferred becomes text instead.
 func (r *resolution) checkCodes(c columnar.Column) error {
+	mayRetype := r.Plan.Evolve && !r.Plan.Extend
+	if c.Sample.ZeroPadded == "" || mayRetype {
+		return nil
+	}
+
 	output := r.Plan.ExportedName(c.Name)
 	for _, t := range r.tables {
 		at := t.find(output)
-		if at < 0 || c.Sample.ZeroPadded == "" || !spelling.IsNumber(t.columns[at].Type.Kind) || t.infers(output) || r.Plan.Evolve {
+		if at < 0 || !spelling.IsNumber(t.columns[at].Type.Kind) || t.infers(output) {
 			continue
 		}
 

@@ -102,8 +102,8 @@ func inferredSuite(t *testing.T, open func(*testing.T) *nightly) {
 	})
 	run("Declared", func(t *testing.T, n *nightly) {
 		n.load(0, "id,n\n1,1\n", "--type=n:int64")
-		n.load(0, "id,n\n2,007\n3,4.0\n").Says("stores a code such as 007 as 7", "--type n:int64")
-		n.load(0, "id,n\n4,008\n", "--type=n:int64")
+		n.load(65, "id,n\n2,007\n3,4.0\n").Says("leading zeros", "--type n:int64")
+		n.load(0, "id,n\n2,007\n3,4.0\n4,008\n", "--type=n:int64")
 		n.assertRows("id, n", "1|1", "2|7", "3|4", "4|8")
 	})
 }
@@ -129,7 +129,7 @@ func inferredSQLSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		n.load(0, "id,n,m\n007,1.5,1\n", evolve, "--select=CAST(id AS INT) AS id, n, m")
 		n.load(65, "id,n\n8,02\n").Says("--type n:string")
 		n.load(65, "id,m\n8,02\n").Says("--type m:string")
-		n.load(0, "id,n\n008,2\n")
+		n.load(0, "id,n\n008,2\n", "--type=id:int32")
 		n.assertRows("id", "6", "7", "8")
 	})
 	t.Run("Unmarked", func(t *testing.T) {

@@ -37,7 +37,7 @@ func TestDroppedColumnLeavesTheMirror(t *testing.T) {
 	c.run().Exits(64, "").Says("ssn")
 	c.under("follow")
 	c.from.query("ALTER TABLE u DROP ssn")
-	assertNoCopy(t, c.run().Says("keeps a column that its source has lost"))
+	c.run().Exits(4, "").Says("keeps a column that its source has lost")
 	c.to.expect("TABLE t ORDER BY id", "1 1", "2 2")
 	c.to.query("DROP VIEW v")
 	c.from.query("UPDATE u SET n = 3")

@@ -149,7 +149,7 @@ func (s *sampler) column(name string) (int, bool) {
 // Sample is as format.Sampler has it. NUL bytes, and what is not UTF-8, it leaves to the decoder.
 func (s *sampler) Sample(chunk []byte, at int64) error {
 	s.hasDecimalComma = s.hasDecimalComma || s.comma
-	s.punctuation = format.Punctuation{OnlyDates: s.cells, Comma: s.comma, Given: s.given("decimal"), Delimiter: s.delimiter[0]}
+	s.punctuation = format.Punctuation{OnlyDates: s.cells, Comma: s.comma, Given: s.given("decimal") && !s.cells, Delimiter: s.delimiter[0]}
 	var first error
 	mayRepeatHeader := s.mayRepeatHeader(chunk)
 	for i := s.skipBlank(chunk, 0); i < len(chunk); i = s.skipBlank(chunk, i) {

@@ -104,6 +104,7 @@ book(NAMES, ["1", 4, MOMENT, DAY]).save("night3.xlsx")
 calculated("due1.xlsx", ["due"], [("=1000.1-1000", 1000.1 - 1000)])
 calculated("due2.xlsx", ["due"], [("=1/3", 1 / 3)])
 book([], ["Vendors"], ["name", "city"], ["a", "b"]).save("title.xlsx")
+book(["eur", "n", "rate"], ["1.250,50", "1.200", 1.125], ["19,99", 3, 2]).save("local.xlsx")
 book(["id", "n"], ["a", 10], ["b", 25], ["Total Q4", 35], [], ["By Ann"]).save("note.xlsx")
 calculated("sum.xlsx", ["id", "n"], ["a", 1], ["b", 2], [None, ("=SUM(B2:B3)", 3)])
 

@@ -32,13 +32,13 @@ type sampler struct {
 	columns []guessed
 	byName  map[string]int // of columns, by key
 	kept    format.Names
-	inOrder bool            // the file at hand has no names
+	inOrder bool            // the current file has no names
 	footer  int             // lines of totals and notes at the end of the last chunk
 	found   []columnar.Span // see sampleInBulk
 	places  []int           // see UsePlaces
 
 	hasDecimalComma bool               // in some file
-	punctuation     format.Punctuation // of the file at hand
+	punctuation     format.Punctuation // of the current file
 }
 
 // guessed is a column.

@@ -125,12 +125,12 @@ func (c *column) refuseLocalTime(text []byte) error {
 			advice.Flags("--set sinks.0.mysql.time_zone="+c.suggestedZone()), advice.Flags("--set sinks.0.mysql.time_zone=UTC"))}
 }
 
-// suggestedZone returns the server's zone if time_zone accepts it, and otherwise an example.
+// suggestedZone returns the server's zone if time_zone accepts it, and otherwise a placeholder.
 func (c *column) suggestedZone() string {
 	if zoneOffset.MatchString(c.serverZone) || strings.Contains(c.serverZone, "/") {
 		return c.serverZone
 	}
-	return "Europe/Berlin"
+	return "AREA/CITY"
 }
 
 // reviewZone finds the columns that get other values from this session, which is in UTC, than from clients in

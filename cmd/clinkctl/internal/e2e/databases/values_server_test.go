@@ -86,7 +86,11 @@ func valueSuite(t *testing.T, create func(*testing.T) *database, binary string, 
 func testVersions(db *database) {
 	db.exec("CREATE TABLE t (id int PRIMARY KEY, v text, ver text)")
 	db.loadCSV(64, "t", "id,v,ver\n1,old,9\n1,new,10\n", "--mode", "upsert", "--version-column", "ver").Says("letter by letter")
-	db.loadCSV(64, "w", "id,ver\n1,v10\n1,v9\n", "--mode", "upsert", "--primary-key", "id", "--version-column", "ver").Says("letter by letter")
+
+	upsert := []string{"--mode", "upsert", "--primary-key", "id", "--version-column", "ver"}
+	declared := db.loadCSV(64, "w", "id,ver\n1,b\n1,aa\n", upsert...).FlagsAfter("do sort as text")
+	db.loadCSV(0, "w", "id,ver\n1,b\n1,aa\n", append(upsert, declared...)...)
+	equal(db.T, db.client("SELECT ver FROM w"), "b")
 
 	db.loadCSV(0, "u", "id,v,day\n1,new,01/03/2026\n1,old,28/02/2026\n", "--mode", "upsert", "--primary-key", "id", "--version-column", "day")
 	equal(db.T, db.client("SELECT v FROM u"), "new")

@@ -88,9 +88,6 @@ func (t *Tally) countAlikeNumber(text []byte) bool {
 		e.Min, e.Max = min(e.Min, n), max(e.Max, n)
 	}
 	t.Census.size(seen.whole, significant).Count++
-	if seen.scale > 0 {
-		t.addSpelling(text, seen.scale)
-	}
 	return true
 }
 

@@ -92,39 +92,6 @@ func (c *Census) findSize(whole, scale int) *columnar.Digits {
 // Extent returns the measurements.
 func (c *Census) Extent() columnar.Extent { return c.extent }
 
-// spellings notices when two texts, such as 3.1 and 3.10, are the same number.
-type spellings struct {
-	lengths map[[maxCodeLength]byte]uint8 // of the first text, by the text without trailing zeros
-	differ  bool
-
-	scale, streak int // of the last number, and how many in a row had it
-}
-
-// These bound the cost of spellings.
-const (
-	maxCodeLength = 8
-	maxCodes      = 2048
-	maxStreak     = 20_000
-)
-
-// add takes a number with a decimal point into account.
-func (s *spellings) add(number []byte, scale int) {
-	if scale != s.scale {
-		s.scale, s.streak = scale, 0
-	}
-	s.streak++
-	if s.differ || len(number) > maxCodeLength || s.streak > maxStreak {
-		return
-	}
-	var key [maxCodeLength]byte
-	copy(key[:], bytes.TrimRight(number, "0"))
-	if length, ok := s.lengths[key]; ok {
-		s.differ = int(length) != len(number)
-	} else if len(s.lengths) < maxCodes {
-		s.lengths[key] = uint8(len(number))
-	}
-}
-
 // clone returns a census that counts on independently.
 func (c *Census) clone() Census {
 	copied := Census{extent: c.extent}

@@ -31,11 +31,10 @@ type Tally struct {
 	dates    outliers // of notated and others
 	notation notation // of notated
 
-	codes     int        // values such as A17
-	letters   int        // values that are t or f
-	commas    int        // values such as 12,50 and 1.234,75
-	asNumbers Guess      // of those
-	spellings *spellings // a pointer, so that Tally stays comparable
+	codes     int   // values such as A17
+	letters   int   // values that are t or f
+	commas    int   // values such as 12,50 and 1.234,75
+	asNumbers Guess // of those
 
 	forms           *forms // of the values that typed lacks; nil if there are none, or with hasNoForm
 	hasNoForm       bool
@@ -96,9 +95,6 @@ func (t *Tally) Add(text []byte) {
 	t.Census.add(text, g)
 	t.Merge(g)
 	if t.shapes != shapeText {
-		if g.shapes == shapeDecimal && g.traits&floatSyntax == 0 {
-			t.addSpelling(text, g.scale)
-		}
 		t.typed = t.Guess
 		t.fits++
 		return
@@ -158,13 +154,6 @@ func (t *Tally) fitsMicros() bool {
 	return t.timestamps > 0 && t.timestamps == misfits && (typed == 0 || typed.Micros() == t.micros)
 }
 
-func (t *Tally) addSpelling(number []byte, scale int) {
-	if t.spellings == nil {
-		t.spellings = &spellings{lengths: map[[maxCodeLength]byte]uint8{}}
-	}
-	t.spellings.add(number, scale)
-}
-
 // AddNumber is like Add for a text that is known to be a number.
 func (t *Tally) AddNumber(text []byte) {
 	if t.countAlike(text) {
@@ -192,10 +181,6 @@ func (t *Tally) Sample(csv bool) *columnar.Sample {
 		return s
 	}
 	switch withCommas := t.asNumbers.Type(); {
-	case csv && isDecimal && t.spellings != nil && t.spellings.differ:
-		s.Warning = message.Warnf(inference.Lossy, "is read as a decimal, so values that differ only in trailing zeros, like 3.1 and 3.10, become equal").
-			WithFix("if they are codes")
-		s.Declare = &columnar.Type{Kind: columnar.String}
 	case csv && t.letters > 0 && t.letters == s.Values:
 		s.Warning = message.Warnf(inference.Notation, "is read as string").WithFix("if t and f are booleans")
 		s.Declare = &columnar.Type{Kind: columnar.Bool}
@@ -253,18 +238,16 @@ func (t *Tally) warning(s *columnar.Sample, csv bool) (_ message.Message, exampl
 		s.Declare = &columnar.Type{Kind: columnar.String}
 	}
 
-	code := inference.Outliers
-	if cause.first == `\N` {
-		code = inference.DumpNulls
-	}
-
 	// A word for NULL reveals nothing about a row, so it is never hidden.
 	suchAs := advice.Example{Shown: fmt.Sprintf(", such as %q", cause.first)}
 	if IsNullWord([]byte(cause.first)) {
 		suchAs.Hidden = suchAs.Shown
 	}
 
-	outliers := message.Warnf(code, "is read as string instead of %s because of %d of its sampled values%s", kind, cause.count, suchAs)
+	outliers := message.Warnf(inference.Outliers, "is read as string instead of %s because of %d of its sampled values%s", kind, cause.count, suchAs)
+	if cause.first == `\N` {
+		outliers.Code = inference.DumpNulls
+	}
 	return outliers.WithFix("%s", fix), cause.first
 }
 

@@ -75,6 +75,7 @@ type SourceFile struct {
 	Path    string    `json:"path"`
 	Bytes   int64     `json:"bytes"`
 	ModTime time.Time `json:"mtime"`
+	Change  int64     `json:"ctime,omitempty"` // of a local file's inode, in Unix nanoseconds
 	Version string    `json:"version,omitempty"`
 	Digest  string    `json:"digest,omitempty"` // of the whole file; empty if it predates the first run
 }

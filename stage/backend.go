@@ -12,9 +12,6 @@ import (
 type Backend struct {
 	Name   string // stored in handles
 	Scheme string // URL scheme; "" for local paths
-	// Barring names a failure that can void the guarantee, if there is one. Instead is the scheme
-	// of a backend that reaches the same storage without that risk.
-	Barring, Instead string
 	// NoSets explains why atomic directories are unsupported; "" if they are supported.
 	NoSets string
 	// Keeps explains why `replace: ours` is unsupported; "" if it is supported.
@@ -49,6 +46,8 @@ type Backend struct {
 	// NoCreate and NoAlter explain why create_table and on_schema_change have no effect on a record
 	// sink, which then causes a warning; "" if they have one.
 	NoCreate, NoAlter string
+	// RowSecurity means that a table's policies can hide rows, so the sink takes the option accept_row_security.
+	RowSecurity bool
 	// TypedColumns means that no server parses text, so the table's types always apply.
 	TypedColumns bool
 	// Namespaces says how a record sink's tables are qualified, so that mirror: true can name them

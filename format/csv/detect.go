@@ -110,7 +110,7 @@ func (d *detection) lineOf(r gridRow) int {
 	return d.above + bytes.Count(d.grid.text[:r.start], lineFeed) + 1
 }
 
-// chooseGrid picks the delimiter that fits best. The first one wins a tie.
+// chooseGrid picks the delimiter that fits best. It refuses a tie between two regular tables.
 func (d *detection) chooseGrid(text []byte, delimiters []string) {
 	f := d.format
 	d.grid = d.readGrid(text, delimiters[0])
@@ -133,11 +133,13 @@ func (d *detection) chooseGrid(text []byte, delimiters []string) {
 			d.warn("the file is read as a single column; if it is a table below a title, %s", set("delimiter: %q", delimiter))
 			continue
 		}
-		if slices.Compare(other.score(d.Columns), d.grid.score(d.Columns)) > 0 && (f.hasHeader || other.regular()) {
+		order := slices.Compare(other.score(d.Columns), d.grid.score(d.Columns))
+		if order > 0 && (f.hasHeader || other.regular()) {
 			d.grid, other = other, d.grid
 		}
-		if other.regular() && len(d.Columns) == 0 {
-			d.warn("both %q and %q could be the delimiter; using %[1]q. Set csv: {delimiter: ...} or --delimiter to choose", d.grid.delimiter, other.delimiter)
+		if order == 0 && other.regular() && len(d.Columns) == 0 {
+			d.refuse(0, "both %q and %q could be the delimiter; %s, or %s", d.grid.delimiter, other.delimiter,
+				set("delimiter: %q", d.grid.delimiter), set("delimiter: %q", other.delimiter))
 		}
 	}
 }
@@ -212,9 +214,6 @@ func (d *detection) detectDecimal() {
 	}
 	if certain {
 		d.Options["decimal"] = ","
-		if string(d.grid.delimiter) != ";" { // only a semicolon suggests such a locale
-			d.warn(`values such as 1,2 are read as decimal numbers; %s if they are lists, or "," to confirm`, set(`decimal: "."`))
-		}
 	}
 }
 

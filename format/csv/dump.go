@@ -121,7 +121,7 @@ var (
 
 var adviceDump = advice.Textf("%s if it is the output of COPY, or %s if it is that of mysql --batch", set("dump: postgres"), set("dump: mysql"))
 
-// checkDump warns about tab-separated text that looks like a dump but is not read as one.
+// checkDump reports tab-separated text that looks like a dump but is not read as one.
 func (d *detection) checkDump() {
 	f, g := d.format, d.grid
 	if f.given("dump") || string(g.delimiter) != "\t" && g.width() > 1 || bytes.IndexByte(g.text, '\\') < 0 {
@@ -134,8 +134,10 @@ func (d *detection) checkDump() {
 	case f.escape == '\\' && (bytes.Contains(g.text, []byte(`\n`)) || bytes.Contains(g.text, []byte(`\t`))) && escaped:
 		d.warn(`the option escape reads \n as n and \t as t; %s`, adviceDump)
 	case g.escape != 0:
-	case marked && (escaped || !f.isNull([]byte(`\N`))), escaped && g.width() > 1:
-		d.warn(`the file has \N or escapes such as \n, which are read as text; %s; %s to confirm`, adviceDump, set("dump: none"))
+	case marked && (escaped || !f.isNull([]byte(`\N`))) && !d.Passthrough:
+		d.refuse(0, `the file has \N, which is NULL in a dump; %s; %s if it is text`, adviceDump, set("dump: none"))
+	case escaped && g.width() > 1:
+		d.warn(`the file has escapes such as \n, which are read as text; %s; %s to confirm`, adviceDump, set("dump: none"))
 	}
 }
 
@@ -146,6 +148,6 @@ func (d *detection) detectInDump(text []byte) {
 		return
 	}
 	if f.dump == postgresDump && f.usualHeader && d.grid.header().matches(d.Columns) == 0 {
-		d.warn("the first line is read as the header, but COPY writes none by default; %s if it is a row, or %s to confirm", set("header: false"), set("header: true"))
+		d.refuse(0, "the first line may be a row, because COPY writes no header by default; %s if it is a row, or %s if it is the header", set("header: false"), set("header: true"))
 	}
 }

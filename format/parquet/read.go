@@ -145,7 +145,7 @@ func (t *tableFile) Columns() []columnar.Column {
 	for i, n := range t.nodes {
 		c := n.column()
 		if what := dropped[n.name]; len(what) > 0 {
-			c.Sample = &columnar.Sample{Declare: new(c.Type), Warning: message.Warnf(message.OfDestination,
+			c.Sample = &columnar.Sample{Declare: new(c.Type), Warning: message.Warnf("inferred_type",
 				"keeps its values as %s, but loses its type annotation (%s); to accept that", c.Type, strings.Join(what, ", "))}
 			c.Sample.EvenIfCopied = slices.ContainsFunc(what, func(s string) bool { return strings.HasPrefix(s, "Arrow ") })
 		}

@@ -25,7 +25,7 @@ func (f *Format) Warnings(schema *columnar.Schema, truncating func(columnar.Kind
 			if flags := truncating(kind); len(flags) > 0 {
 				warning += ", and truncate them: " + strings.Join(flags, " ")
 			}
-			warnings = append(warnings, message.Warnf(message.OfDestination, "%s", warning))
+			warnings = append(warnings, message.Warnf("unreadable_type", "%s", warning))
 		}
 	}
 	if f.compat {
@@ -36,7 +36,7 @@ func (f *Format) Warnings(schema *columnar.Schema, truncating func(columnar.Kind
 		withCompat string
 	}{{columnar.Time, "strings"}, {columnar.TimeNS, "strings"}, {columnar.UUID, "16-byte binary"}} {
 		if paths := pathsOfKind("", schema.Columns, rejected.kind); len(paths) > 0 {
-			warnings = append(warnings, message.Warnf(message.OfDestination,
+			warnings = append(warnings, message.Warnf("unreadable_type",
 				"Spark 3.5 cannot read Parquet files with %s columns (%s); if you use Spark, set the sink's parquet: {compat: true} (--set sinks.0.parquet.compat=true) to write them as %s",
 				rejected.kind, listPaths(paths), rejected.withCompat))
 		}

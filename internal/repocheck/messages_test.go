@@ -8,8 +8,12 @@ import (
 	"io/fs"
 	"path/filepath"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/clinkctl/clinkctl/internal/message"
 )
 
 // productCode calls visit for each syntax node of the product's own Go files.
@@ -63,18 +67,52 @@ func TestMessagesAreValues(t *testing.T) {
 	})
 }
 
-// TestMessageCodesStay keeps the codes of warnings, which scripts rely on. A release adds the new ones to the list.
-func TestMessageCodesStay(t *testing.T) {
-	literals := map[string]bool{}
-	productCode(t, func(_ token.Position, node ast.Node) {
-		if literal, ok := node.(*ast.BasicLit); ok {
-			literals[literal.Value] = true
+// TestWarningsHaveClasses keeps a warning from standing for a fault: its author must find a class for its code.
+func TestWarningsHaveClasses(t *testing.T) {
+	// These pass on a code that another place has chosen.
+	relayed := []string{"message.Code(f.Kind)", "message.Code(g[0].Kind)", "w.Code"}
+
+	used := map[string]token.Position{} // by quoted code
+	constants := map[string]bool{}
+	named := map[string]token.Position{}
+	productCode(t, func(at token.Position, node ast.Node) {
+		switch node := node.(type) {
+		case *ast.ValueSpec:
+			codeType := "message.Code"
+			if filepath.Dir(at.Filename) == "internal/message" {
+				codeType = "Code"
+			}
+			if node.Type != nil && types.ExprString(node.Type) == codeType && len(node.Values) == 1 {
+				constants[node.Names[0].Name] = true
+				used[types.ExprString(node.Values[0])] = at
+			}
+		case *ast.CallExpr:
+			if name := types.ExprString(node.Fun); name != "message.Warnf" && name != "message.Notef" {
+				return
+			}
+			if code := types.ExprString(node.Args[0]); strings.HasPrefix(code, `"`) {
+				used[code] = at
+			} else if !slices.Contains(relayed, code) {
+				named[code[strings.LastIndex(code, ".")+1:]] = at
+			}
 		}
 	})
-
-	for code := range strings.FieldsSeq(string(read(t, "internal/repocheck/testdata/message-codes.txt"))) {
-		if !literals[`"`+code+`"`] {
-			t.Errorf("no message has the code %s any more", code)
+	for name, at := range named {
+		if !constants[name] {
+			t.Errorf("%s: give the message a constant code", at)
 		}
+	}
+
+	for _, class := range message.Classes() {
+		for _, code := range class.Codes {
+			quoted := strconv.Quote(string(code))
+			if _, ok := used[quoted]; !ok {
+				t.Errorf("%s is in two classes, or no message has it", code)
+			}
+			delete(used, quoted)
+		}
+	}
+	for code, at := range used {
+		t.Errorf("%s: %s has no class in message.Classes; if rows may be wrong or missing, refuse the run or add a finding", at, code)
 	}
 }

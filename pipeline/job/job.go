@@ -141,6 +141,9 @@ type decoding struct {
 	failed   error         // of the machine
 
 	hasEmptyInbox bool // see Job
+
+	acceptsPolicies bool // it has source.accept_row_security
+	usesPolicies    bool // its source or a sink can have row-level security
 }
 
 // fork returns another decoding in the same environment, which gives no warnings.
@@ -197,6 +200,7 @@ func (d *decoding) job(top *section) *Job {
 	job.Grace = top.duration("grace", defaultGrace)
 	job.Lease = top.duration("lease", 0)
 	p.FailOnSourceChange = top.choice("on_source_change", "warn", "fail") == "fail"
+	p.ExportsEarly = top.choice("on_early_key", "fail", "export") == "export"
 	d.onSchemaChange(top, p)
 	p.Unmasked = top.columnNames("unmasked")
 	d.onTableError(top, p)
@@ -215,6 +219,9 @@ func (d *decoding) job(top *section) *Job {
 	d.incremental(top, p, from.database)
 	copyInSteps(p)
 	d.sinks(top, p, from)
+	if d.acceptsPolicies && !d.usesPolicies && !d.env.Loose {
+		top.problem("source.accept_row_security", "applies only to a PostgreSQL source or destination; remove it")
+	}
 	d.completeSource(top, p)
 	violations := d.onConstraint(top, p)
 	d.oneUnit(p, checkpoint)

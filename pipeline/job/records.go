@@ -92,6 +92,10 @@ func (d *decoding) recordSink(s *section, to string, redoes bool) *plan.Sink {
 			options[name] = v
 		}
 	}
+	if d.acceptsPolicies && backend.RowSecurity {
+		options["accept_row_security"] = true
+		d.usesPolicies = true
+	}
 	s.forbidFileKeys(*backend)
 	d.checkScope(s, backend, options)
 	if redoes && options["mode"] == nil && hasMode(*backend, "replace") {

@@ -49,9 +49,10 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 	handled, database := d.connector(s, p, at)
 	can := p.Source.Capabilities()
 	unknownDatabase := database && p.Source.Connector == "" // such as an unset env:NAME
-	p.Source.AcceptRowSecurity = s.truth("accept_row_security")
-	if p.Source.AcceptRowSecurity && !can.RowSecurity && !unknownDatabase {
-		s.problem("accept_row_security", "applies only to a PostgreSQL source; remove it")
+	if s.truth("accept_row_security") {
+		p.Source.AcceptRowSecurity = can.RowSecurity || unknownDatabase
+		d.acceptsPolicies = true
+		d.usesPolicies = d.usesPolicies || p.Source.AcceptRowSecurity
 	}
 	if !can.Yields && !unknownDatabase {
 		top.forbid([]string{"yield_after"}, advice.Plain("applies only to a PostgreSQL, MySQL or MariaDB source; remove it"))

@@ -395,9 +395,7 @@ func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector, at string) {
 	exact := known && asked == stage.ExactlyOnce
 
 	provided := stage.ExactlyOnce
-	barring := ""
 	if c.backend != nil {
-		barring = c.backend.Barring
 		provided = c.backend.InMode(t.option("mode").Text).Guarantee
 	}
 
@@ -409,8 +407,6 @@ func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector, at string) {
 		b.fail(option.Pos, "delivery_guarantee='exactly_once' and mode='upsert' exclude each other; an upsert is 'effectively_once'")
 	case !provided.Meets(asked):
 		b.fail(option.Pos, "connector '%s' does not provide %s here; it provides %s", name, asked, provided)
-	case exact && barring != "":
-		b.fail(option.Pos, "%s provides exactly_once only barring %s; use %s", c.backend.Name, barring, c.backend.Instead)
 	default: // the connector's options may still weaken it
 		if b.guarantees == nil {
 			b.guarantees = map[string]stage.Guarantee{}
@@ -421,7 +417,7 @@ func (b *binder) checkGuarantee(t *sqlTable, c sqlConnector, at string) {
 		}
 	}
 
-	b.weaker = b.weaker || barring != "" || !provided.Meets(stage.ExactlyOnce)
+	b.weaker = b.weaker || !provided.Meets(stage.ExactlyOnce)
 	if group := t.option("commit_group"); group.Text != "" && !exact {
 		b.fail(group.Pos, "commit_group needs delivery_guarantee='exactly_once'; add that, or remove the option, since all sinks of a job commit together")
 	}

@@ -19,6 +19,9 @@ type Checks struct {
 
 	Previous int64 `json:"previous,omitempty"` // the value of previous_count, or 0 if it has none
 
+	// Replaced is the number of rows that the run replaces, if it must keep at least half as many.
+	Replaced int64 `json:"replaced,omitempty"`
+
 	// Implied has those Conditions that the job has not asked for, each with what its failure means.
 	Implied map[string]string `json:"implied,omitempty"`
 
@@ -55,6 +58,7 @@ func (p Plan) SkippingChecks() Plan {
 		skipped = skipped || rule.Checks.Any()
 	}
 	p.Checks = Checks{Skipped: skipped}
+	p.SkipsChecks = true
 	return p
 }
 

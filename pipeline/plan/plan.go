@@ -131,6 +131,8 @@ type Prepared struct {
 type Command struct {
 	Overwrite          bool // replace the key's earlier exports
 	FailOnSourceChange bool // fail instead of warning if a committed key's source has changed
+	ExportsEarly       bool // export a key whose date has not ended
+	SkipsChecks        bool // --skip-checks, whether or not the job has any
 	Amendment          *Amendment
 	Env                map[string]string // the values of EnvDigests
 
@@ -294,3 +296,8 @@ const (
 	DefaultMaxRun      = 6 * time.Hour
 	DefaultMaxDowntime = 12 * time.Hour
 )
+
+// ExpectsEmpty reports whether the job itself says that a source without rows is to be committed.
+func (p Plan) ExpectsEmpty() bool {
+	return p.AcceptsEmpty || p.OnEmpty == EmptyWrite || p.ExpectRows != nil && *p.ExpectRows == 0
+}

@@ -6,10 +6,9 @@ import "slices"
 // for other sources than PostgreSQL, and in the runs of releases that did not check.
 type RowSecurity string
 
-// The values of RowSecurity.
+// The values of RowSecurity. Earlier releases also stored "active", for a policy that was not accepted.
 const (
 	RowSecurityNone     RowSecurity = "none"
-	RowSecurityActive   RowSecurity = "active"   // and the job has not accepted it
 	RowSecurityAccepted RowSecurity = "accepted" // by Source.AcceptRowSecurity
 )
 

@@ -143,7 +143,7 @@ type TableRecord struct {
 	// Missing is the run that first found it gone from the source. If it returns, that stays until its
 	// position is known to fit it.
 	Missing runstate.Token `json:"missing,omitempty"`
-	// LackingKeys has the keys that were exported while it was missing, and not again since it has returned.
+	// LackingKeys has the keys that were exported while it was missing, and not again since.
 	LackingKeys []string `json:"lacking_keys,omitempty"`
 	// RenamedTo is the Table that had its ID then, if any.
 	RenamedTo string `json:"renamed_to,omitempty"`

@@ -79,33 +79,26 @@ func dateShape(text string) string {
 
 func yearFirst(date string) bool { return len(digits.FindString(date)) == 4 }
 
-// findFallbacks gives the trait Fallback to the inferred columns that an expression orders as text, and
-// warns about them. It does not matter whether the sample, the history or a table has made them text.
+// findFallbacks gives the trait Fallback to the inferred columns that an expression orders as text, so that
+// a wrong result fails the run. It does not matter whether the sample, the history or a table has made them text.
 func (r *resolution) findFallbacks(now []columnar.Column) {
 	p := &r.Plan
 	traits := p.Resolved.Traits
-	sampled := map[string]bool{}
 	for _, c := range p.Columns {
 		at := r.sampledAs(now, c)
 		fromText := r.rules.text || r.isPartition(c.Name)
 		inferred := at >= 0 && !r.declares(c.Name)
 		if fromText && inferred && traits[c.Name] == "" && transform.MayBeFallback(now[at]) {
 			traits[c.Name] = transform.Fallback
-			sampled[c.Name] = transform.SampledScalars(now[at])
 		}
 	}
 
-	compared, warned := map[string]bool{}, map[string]bool{}
+	compared := map[string]bool{}
 	if program, _ := p.Program(); program != nil { // validation reports the error
 		for _, x := range program.TextComparisons {
 			compared[x.Column] = true
-			if (x.Literal || sampled[x.Column]) && !warned[x.Column] {
-				warned[x.Column] = true
-				message.Warnf("text_comparison", "%s", x.Warning).AboutOutput().Log(r.Log)
-			}
 		}
 	}
-
 	maps.DeleteFunc(traits, func(name, trait string) bool { return trait == transform.Fallback && !compared[name] })
 }
 

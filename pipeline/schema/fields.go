@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
@@ -62,10 +61,11 @@ func (k evolution) withoutDeferred(t columnar.Type) columnar.Type {
 	return t
 }
 
-// grownColumns returns the changes that the job makes inside the nested columns of a table.
-func (r *resolution) grownColumns(t *table, columns []columnar.Column) (grown []Difference) {
+// grownColumns returns the changes that the job makes inside the nested columns of a table. It fails if the
+// table lacks fields that the job may neither add nor ignore.
+func (r *resolution) grownColumns(t *table, columns []columnar.Column) (grown []Difference, _ error) {
 	if !r.rules.text && r.job().TakesDefinition(t.sink) { // they take the source's types instead
-		return nil
+		return nil, nil
 	}
 
 	for _, c := range columns {
@@ -85,12 +85,12 @@ func (r *resolution) grownColumns(t *table, columns []columnar.Column) (grown []
 		case r.Plan.AddColumns:
 			grown = append(grown, Difference{Column: c.Name, From: own.Type.String(), To: to.String(), NewFields: added,
 				source: c, change: stage.ColumnChange{Name: c.Name, Type: to}})
-		case r.Plan.Source.Options["extra"] != "ignore":
-			message.Warnf("missing_column", "the table lacks some nested fields; %s adds them", advice.Flags("--on-schema-change add")).
-				AboutOutput().Log(r.Log, "fields", outcome.Abbreviate(added), "destination", t.sink.To)
+		case len(added) > 0 && r.Plan.Source.Options["extra"] != "ignore":
+			return nil, stage.Refuse(advice.Errorf("the table lacks the nested fields %s; %s adds them, and %s leaves them out",
+				outcome.Abbreviate(added), advice.Flags("--on-schema-change add"), advice.Key("select")))
 		}
 	}
-	return grown
+	return grown, nil
 }
 
 // onlyAddsFields reports whether one type is another with more nested fields.

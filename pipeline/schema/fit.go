@@ -53,8 +53,11 @@ func (r *resolution) fitTables(ctx context.Context, columns []columnar.Column) e
 	}
 	r.distinguishTwins(columns)
 	for _, t := range r.tables {
-		f := r.newFitting(t, r.limitComputedText(t, columns))
-		if err := f.run(ctx); err != nil {
+		f, err := r.newFitting(t, r.limitComputedText(t, columns))
+		if err == nil {
+			err = f.run(ctx)
+		}
+		if err != nil {
 			return outcome.DestinationFailure(t.sink.To, err)
 		}
 	}
@@ -74,11 +77,16 @@ type fitting struct {
 	widenRefusals map[string]error // likewise, by column
 }
 
-func (r *resolution) newFitting(t *table, columns []columnar.Column) *fitting {
+func (r *resolution) newFitting(t *table, columns []columnar.Column) (*fitting, error) {
 	if t.sink.Mirrors() {
 		columns = slices.DeleteFunc(slices.Clone(columns), func(c columnar.Column) bool { return changecolumn.Is(c.Name) })
 	}
-	f := &fitting{r: r, table: t, grown: r.grownColumns(t, columns), widenRefusals: map[string]error{}}
+	grown, err := r.grownColumns(t, columns)
+	if err != nil {
+		return nil, err
+	}
+
+	f := &fitting{r: r, table: t, grown: grown, widenRefusals: map[string]error{}}
 	f.change = Change{Table: t.sink.To, Diff: r.rules.compareTable(columns, t.columns, t.exact...), sink: t.sink}
 
 	// A column that the source has dropped gets no more values, so it need not be widened.
@@ -99,7 +107,7 @@ func (r *resolution) newFitting(t *table, columns []columnar.Column) *fitting {
 	}
 	f.describeColumns(columns)
 	f.input.Doubtful = r.Plan.Extend && f.hasDoubtfulHeader()
-	return f
+	return f, nil
 }
 
 // hasDoubtfulHeader reports whether the new columns of a file are probably a mistake: one is another

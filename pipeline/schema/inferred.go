@@ -8,7 +8,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -16,9 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
-	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/pipeline/schema/tablechange"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -232,32 +229,6 @@ func (resolver *Resolver) AdviseText(ctx context.Context, p plan.Plan, bad *form
 		}
 		if fix, err := r.textAdvice(ctx, x); err == nil {
 			bad.Advice = advice.Plain(fix)
-		}
-	}
-}
-
-// warnAboutCodes logs a number column to which the server will convert text. Earlier releases did not
-// record what they inferred, so a table that the job may have created can have such a column by accident.
-// fix says how to make the text a number of the column's type.
-func (r *resolution) warnAboutCodes(t *table, c columnar.Column, fix func(columnar.Type) string) {
-	at := t.find(c.Name)
-	mayBeInferred := at >= 0 && tablechange.Creates(t.sink) && spelling.IsNumber(t.columns[at].Type.Kind)
-	if mayBeInferred && isText(c.Type) && !t.infers(c.Name) {
-		message.Warnf("lost_spelling", "column %s is read as text, but the table has numbers there, and stores a code such as 007 as 7; "+
-			"if the values are codes, change the table's column to text, and if not, %s", c.Name, fix(t.columns[at].Type)).
-			AboutOutput().Log(r.Log, "destination", t.sink.To)
-	}
-}
-
-// warnAboutSelectedCodes applies warnAboutCodes to the result of a select list.
-func (r *resolution) warnAboutSelectedCodes() {
-	if !r.rules.text || r.Plan.Select == "" {
-		return
-	}
-	output, _ := r.Plan.Schema() // validation reports the error
-	for _, t := range r.tables {
-		for _, c := range output.Columns {
-			r.warnAboutCodes(t, c, func(to columnar.Type) string { return "cast them to " + sqlparse.TypeName(to) + " in select" })
 		}
 	}
 }

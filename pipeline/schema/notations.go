@@ -38,7 +38,16 @@ func (r *resolution) chooseNotations(ctx context.Context, now []columnar.Column)
 	}
 
 	for i, c := range now {
-		if c.Declared || r.declares(c.Name) || c.Sample == nil {
+		if c.Sample == nil {
+			continue
+		}
+		if c.Declared || r.declares(c.Name) {
+			if !isText(c.Type) { // the job says that it has numbers
+				continue
+			}
+			if err := r.checkCodes(c); err != nil {
+				return err
+			}
 			continue
 		}
 		was := runstate.Column{Unseen: true}

@@ -189,7 +189,6 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 	}
 
 	r.planUndo()
-	r.warnAboutSelectedCodes()
 	r.warnAboutJSONLengths()
 	r.warnAboutReaders(ctx)
 	return nil

@@ -322,10 +322,6 @@ func (r *resolution) parseTypes(ctx context.Context, s plan.Sink, backend stage.
 		own, _ := t.inferredColumn(c.Name)
 		inferred := !backend.TypedColumns && t.infers(c.Name)
 		byServer := byServer && !inferred && r.notations[c.Name] == columnar.Notation{}
-		if byServer {
-			r.warnAboutCodes(t, sampled, func(to columnar.Type) string { return "use " + p.TypeAdvice(format.TypeFlag(c.Name, to)) })
-		}
-
 		switch change := t.change(c.Name); {
 		case s.Upserts() && isRowKind(c):
 		case r.notations[c.Name] != columnar.Notation{} && sampled.Type.Kind != 0:

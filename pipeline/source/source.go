@@ -72,8 +72,6 @@ type Source interface {
 	// Check verifies that ranges already read are unchanged, like Reopen. It is called before each
 	// unit is journaled and before the decision, so it should read data only if metadata changed.
 	Check(ctx context.Context, ranges []runstate.Range) (warnings []message.Message, err error)
-	// Unmatched returns the files that match the glob now but are not part of the run.
-	Unmatched(ctx context.Context) []string
 }
 
 // Step describes how far one Block advances a Reader.

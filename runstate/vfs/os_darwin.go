@@ -29,3 +29,6 @@ func allocate(fd int, size int64) error { return writeZeros(fd, size) }
 func writeBack(int, int64) error { return nil }
 
 func kindName(stat *unix.Statfs_t) string { return unix.ByteSliceToString(stat.Fstypename[:]) }
+
+// HasWriter reports that it is unknown whether a process has a file open for writing.
+func (osFS) HasWriter(string) (open, known bool) { return false, false }

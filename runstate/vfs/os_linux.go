@@ -3,6 +3,7 @@ package vfs
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"syscall"
 
 	"golang.org/x/sys/unix"
@@ -126,4 +127,27 @@ func kindName(stat *unix.Statfs_t) string {
 	default:
 		return fmt.Sprintf("0x%x", magic)
 	}
+}
+
+// HasWriter reports whether a process has a file open for writing, in which case the kernel denies a read
+// lease. Only the file's owner may ask, and only on a local file system; otherwise known is false.
+func (osFS) HasWriter(name string) (open, known bool) {
+	fd, err := unix.Open(name, unix.O_RDONLY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
+	if err != nil {
+		return false, false
+	}
+	defer unix.Close(fd) // it is only read
+
+	// These clients also deny a lease if their server has not delegated the file.
+	var fs unix.Statfs_t
+	remote := []uint32{unix.NFS_SUPER_MAGIC, unix.CIFS_SUPER_MAGIC, unix.SMB2_SUPER_MAGIC}
+	if unix.Fstatfs(fd, &fs) != nil || slices.Contains(remote, uint32(fs.Type)) {
+		return false, false
+	}
+
+	if _, err := unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_RDLCK); err != nil {
+		return err == unix.EAGAIN, err == unix.EAGAIN
+	}
+	_, _ = unix.FcntlInt(uintptr(fd), unix.F_SETLEASE, unix.F_UNLCK) // closing the file releases it too
+	return false, true
 }

@@ -243,3 +243,11 @@ type fileReader struct {
 }
 
 func (r *fileReader) Read(p []byte) (int, error) { return r.from.Read(p) }
+
+// HasWriter reports whether a process has a file open for writing, and whether that is known.
+func (s Store) HasWriter(name string) (open, known bool) {
+	if host, ok := s.fsys.(interface{ HasWriter(string) (bool, bool) }); ok {
+		return host.HasWriter(name)
+	}
+	return false, true
+}

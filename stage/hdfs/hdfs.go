@@ -1,8 +1,5 @@
 // Package hdfs is the backend of HDFS over its native protocol, with the client of github.com/colinmarc/hdfs. What is done
 // with it is in package namenode.
-//
-// The client cannot ask for what it writes to be synced to disks: what is published is in the memory of DataNodes until they
-// write it, and a power loss of all of them loses it. WebHDFS can.
 package hdfs
 
 import (
@@ -38,7 +35,6 @@ func Backend(env Env) stage.Backend {
 	pool := &clientpool.Pool[*client]{}
 	return stage.Backend{
 		Name: scheme, Scheme: scheme, Options: options.Known(knownOptions(), defaults()), Expand: expand, Memory: memory, Keeps: namenode.NoReplace,
-		Barring: "power loss at the cluster", Instead: "webhdfs://",
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
 			s, err := open(ctx, pool, env, at, create)
 			if err != nil {

@@ -58,7 +58,7 @@ func knownOptions() []options.Option[settings] {
 		{Name: "namenode_principal", Help: "Kerberos principal of the NameNodes, such as nn/_HOST; default: from hdfs-site.xml", Read: options.Text(func(s *settings) *string { return &s.principal }, nil)},
 		{Name: "data_transfer_protection", Help: "SASL protection for DataNode connections; default: from hdfs-site.xml", Read: options.Choice(func(s *settings) *string { return &s.transfer }, "authentication", "integrity", "privacy")},
 		{Name: "namenodes", Resource: setting.Host, Help: "NameNodes to fail over between, as host or host:port; default: the URL's host", Read: options.Texts(func(s *settings) *[]string { return &s.namenodes }, checkNode)},
-		{Name: "conf", Resource: setting.File, Help: "Directory with core-site.xml and hdfs-site.xml; default: HADOOP_CONF_DIR, then HADOOP_HOME/conf", Read: options.Text(func(s *settings) *string { return &s.conf }, nil)},
+		{Name: "conf", Resource: setting.File, Help: "Directory with core-site.xml and hdfs-site.xml; default: HADOOP_CONF_DIR, or else the first of HADOOP_HOME/etc/hadoop, HADOOP_HOME/conf and /etc/hadoop/conf that has them", Read: options.Text(func(s *settings) *string { return &s.conf }, nil)},
 		{Name: "user", Help: "User name for simple authentication; default: HADOOP_USER_NAME, then your login name", Read: options.Text(func(s *settings) *string { return &s.user }, nil)},
 		{Name: "checksum", Help: "Verify each upload against its HDFS checksum; length and fileId are always verified", Read: options.Truth(func(s *settings) *bool { return &s.checksum })},
 		{Name: "retries", Help: "Maximum attempts per request; " + retry.OutageHelp, Read: options.Whole(func(s *settings) *int { return &s.retries }, 1, 100)},
@@ -122,7 +122,7 @@ func settingsOf(at stage.Place) (settings, error) { return read(options.Join(at.
 
 // configure finds what the job does not say: Hadoop's configuration files and the environment have it.
 func (c *client) configure() error {
-	conf, err := c.hadoopConf()
+	conf, dir, err := c.hadoopConf()
 	if err != nil {
 		return err
 	}
@@ -136,8 +136,14 @@ func (c *client) configure() error {
 	if c.transfer != "" {
 		c.options.DataTransferProtection = c.transfer
 	}
-	if c.kerberos.Use || c.options.KerberosClient != nil {
+	if c.kerberos.Use {
 		return c.loginWithKerberos()
+	}
+	if c.options.KerberosClient != nil {
+		if err := c.loginWithKerberos(); err != nil {
+			return fmt.Errorf("the Hadoop configuration in %s asks for Kerberos; set the hdfs option conf to use another: %w", dir, err)
+		}
+		return nil
 	}
 	c.whose = "the user option"
 	if c.user == "" {
@@ -151,24 +157,6 @@ func (c *client) configure() error {
 		c.user, c.whose = u.Username, "your login name; set the user option or HADOOP_USER_NAME to change it"
 	}
 	return nil
-}
-
-// hadoopConf reads Hadoop's configuration files, where there are any. A folder that is named and has none is an error.
-func (c *client) hadoopConf() (conf hadoopconf.HadoopConf, err error) {
-	named, what := c.conf, "hdfs option conf"
-	if named == "" {
-		named, what = os.Getenv("HADOOP_CONF_DIR"), "HADOOP_CONF_DIR"
-	}
-	if named == "" {
-		conf, err = hadoopconf.LoadFromEnvironment()
-		what = "HADOOP_HOME"
-	} else if conf, err = hadoopconf.Load(named); err == nil && conf == nil {
-		err = fmt.Errorf("%s has no core-site.xml or hdfs-site.xml", named)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: read Hadoop configuration: %w", what, err)
-	}
-	return conf, nil
 }
 
 // loginWithKerberos prepares a login where the job or Hadoop's configuration asks for one.

@@ -21,7 +21,8 @@ type upload struct {
 	stop    func() bool
 	name    string
 	file    *colinmarc.FileWriter
-	begun   bool // it has a block
+	begun   bool  // it has a block
+	written int64 // bytes
 	failed  bool
 }
 
@@ -70,7 +71,7 @@ func (u *upload) Write(p []byte) (int, error) {
 	err := u.file.SetDeadline(time.Now().Add(u.client.timeout))
 	n := 0
 	if err == nil {
-		n, err = u.file.Write(p)
+		n, err = u.writeSynced(p)
 	}
 	if err == nil {
 		err = u.file.SetDeadline(time.Time{}) // whoever writes may take his time
@@ -80,6 +81,26 @@ func (u *upload) Write(p []byte) (int, error) {
 		return n, fmt.Errorf("write %s: %w", u.name, sort(u.ctx, err))
 	}
 	return n, nil
+}
+
+// writeSynced writes p, and has the DataNodes sync each block that it fills. The library syncs only the
+// current block, and leaves that with the next byte.
+func (u *upload) writeSynced(p []byte) (total int, _ error) {
+	for len(p) > 0 {
+		room := u.client.block - u.written%u.client.block
+		n, err := u.file.Write(p[:min(room, int64(len(p)))])
+		if err == nil && int64(n) == room {
+			err = u.file.Sync()
+		}
+
+		total += n
+		u.written += int64(n)
+		if err != nil {
+			return total, err
+		}
+		p = p[n:]
+	}
+	return total, nil
 }
 
 // begin asks the NameNode for the DataNodes of the first block, and again where there are none at the moment.
@@ -124,6 +145,9 @@ func (u *upload) Finish(ctx context.Context) error {
 		Sleep:     u.client.env.Sleep,
 	}.Do(ctx, func() error {
 		if err := u.file.SetDeadline(end); err != nil {
+			return err
+		}
+		if err := u.file.Sync(); err != nil {
 			return err
 		}
 		return u.file.Close()

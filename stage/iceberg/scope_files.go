@@ -6,9 +6,12 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"fmt"
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
+
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // fileSum identifies a set of files, in any order. It shows that a scope is unchanged even if the
@@ -21,6 +24,10 @@ type scopeFiles struct {
 	storage *storage
 	sums    map[string]fileSum // by manifest
 	mixed   iceberg.DataFile   // a data file that the scope does not decide, if one was seen
+
+	// These describe the files in the scope that sum has seen.
+	rows       int64
+	hasDeletes bool
 }
 
 func (s *sink) scopeFiles(t *table.Table) (*scopeFiles, error) {
@@ -28,18 +35,25 @@ func (s *sink) scopeFiles(t *table.Table) (*scopeFiles, error) {
 	return &scopeFiles{region: r, storage: s.storage, sums: map[string]fileSum{}}, err
 }
 
-// HasReplaceableRows implements features.Replaceable. It goes by the files, and ignores row-level deletes.
-func (s *sink) HasReplaceableRows(ctx context.Context) (bool, error) {
+// ReplaceableRows implements features.Replaceable. It goes by the files, so it cannot count rows to which
+// row-level deletes apply.
+func (s *sink) ReplaceableRows(ctx context.Context, _ int64) (int64, error) {
 	t, err := s.reload(ctx)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
 	files, err := s.scopeFiles(t)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
-	sum, err := files.sum(ctx, t.CurrentSnapshot())
-	return sum != 0, err
+
+	if _, err := files.sum(ctx, t.CurrentSnapshot()); err != nil {
+		return 0, err
+	}
+	if files.hasDeletes {
+		return 0, fmt.Errorf("table %s has row-level deletes, so its size %w", s.table, stage.ErrUnverifiable)
+	}
+	return files.rows, nil
 }
 
 // sum returns the sum of a snapshot's files. nil is the empty table.
@@ -75,6 +89,8 @@ func (f *scopeFiles) sumManifest(ctx context.Context, m iceberg.ManifestFile) (s
 			f.mixed = file
 		}
 		if covered != outside {
+			f.rows += file.Count()
+			f.hasDeletes = f.hasDeletes || file.ContentType() != iceberg.EntryContentData
 			digest := sha256.Sum256([]byte(file.FilePath()))
 			sum += fileSum(binary.BigEndian.Uint64(digest[:]))
 		}

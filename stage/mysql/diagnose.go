@@ -70,9 +70,6 @@ func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *colum
 	}
 	d.Try("columns, key and privileges", err, "correct the table or the job; the user needs SELECT, INSERT and UPDATE, and DELETE for a replace")
 
-	if !s.otherZone.IsZero() {
-		d.Report("time zone", s.otherZone)
-	}
 	if err := s.check(ctx, "DELETE FROM "+s.name+" WHERE false"); err != nil && s.Mode == "upsert" {
 		d.Warn("DELETE privilege", err.Error(), "grant it if the source has deletes")
 	}

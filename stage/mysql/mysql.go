@@ -196,11 +196,8 @@ func (s status) Warnings() (all []message.Message) {
 	if !s.store.durable && s.store.role != setMember { // a table set's root warns once for all tables
 		all = append(all, message.Warnf(message.OfDestination, notDurable))
 	}
-	if !s.store.otherZone.IsZero() {
-		all = append(all, s.store.otherZone)
-	}
 	if s.store.lostScales != "" {
-		all = append(all, message.Warnf(message.OfDestination, "%s", s.store.lostScales))
+		all = append(all, message.Warnf("table_definition", "%s", s.store.lostScales))
 	}
 	return all
 }

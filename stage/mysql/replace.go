@@ -9,6 +9,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/batch"
+	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
@@ -106,16 +107,21 @@ func (s *store) predicate(c *column, condition scope.Condition) (text string, ar
 	return text, args, nil
 }
 
-// HasReplaceableRows implements features.Replaceable. It reports whether a replace would delete any
-// row.
-func (s status) HasReplaceableRows(ctx context.Context) (bool, error) {
+// ReplaceableRows implements features.Replaceable.
+func (s status) ReplaceableRows(ctx context.Context, limit int64) (int64, error) {
+	if found, err := s.store.HasRows(ctx); err != nil || !found {
+		return 0, err
+	}
 	old, err := s.store.removal(ctx)
 	if err != nil {
-		return false, err
+		return 0, err
 	}
 
-	rows, err := s.store.query(ctx, "SELECT 1"+old.from+" LIMIT 1", old.args...)
-	return !rows.Empty(), err
+	rows, err := s.store.query(ctx, fmt.Sprintf("SELECT count(*) FROM (SELECT 1%s LIMIT %d) t", old.from, limit), old.args...)
+	if err != nil {
+		return 0, s.store.explainBusy(err)
+	}
+	return dbconn.Integer(rows.Value()), nil
 }
 
 // Clear implements upsert.Clearer. It deletes the rows that a replace removes, and returns their

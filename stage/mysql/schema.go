@@ -212,7 +212,7 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 
 // Layout implements upsert.Store. It maps the source's columns to the table's, and refuses a table
 // that cannot take the rows. With create, it first creates a missing table. It leaves its warnings
-// in s.lostScales and s.otherZone.
+// in s.lostScales.
 func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (upsert.Layout, error) {
 	l, err := s.layout(ctx, source, create)
 	return l, s.explainBusy(err)
@@ -249,7 +249,7 @@ func (s *store) layout(ctx context.Context, source upsert.Source, create bool) (
 	if err != nil {
 		return l, err
 	}
-	s.otherZone, err = s.reviewZone(ctx, source.Columns, matched)
+	err = s.reviewZone(ctx, source.Columns, matched)
 	if err == nil && s.Mode == "replace" {
 		_, err = s.checkRemoval(ctx)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 	"github.com/clinkctl/clinkctl/stage/options"
@@ -49,13 +48,13 @@ type store struct {
 	settings
 	*pool
 	role               role
-	to                 string          // the destination's URL
-	database, bareName string          // unquoted; bareName is also the target of the records
-	name, metadata     string          // the table and the metadata table, qualified and quoted
-	zone               *time.Location  // the session's time zone; nil for UTC
-	otherZone          message.Message // a warning from Layout; see reviewZone
-	lostScales         string          // a warning from Layout; see scaleWarning
-	closed             sync.Once
+	to                 string         // the destination's URL
+	database, bareName string         // unquoted; bareName is also the target of the records
+	name, metadata     string         // the table and the metadata table, qualified and quoted
+	zone               *time.Location // the session's time zone; nil for UTC
+
+	lostScales string // a warning from Layout; see scaleWarning
+	closed     sync.Once
 }
 
 // role is a store's part in a table set, which is a job with many tables.

@@ -13,9 +13,9 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -122,23 +122,23 @@ func (c *column) refuseLocalTime(text []byte) error {
 	return &format.DataError{Offset: format.Unplaced, Value: string(text),
 		Reason: advice.Textf("has no offset, and the server's time zone is %s", c.serverZone),
 		Advice: advice.Textf("say which zone it is in, with the server's as in %s, or with %s",
-			advice.Flags("--set sinks.0.mysql.time_zone="+c.suggestedZone()), advice.Flags("--set sinks.0.mysql.time_zone=UTC"))}
+			advice.Flags("--set sinks.0.mysql.time_zone="+suggestedZone(c.serverZone)), advice.Flags("--set sinks.0.mysql.time_zone=UTC"))}
 }
 
 // suggestedZone returns the server's zone if time_zone accepts it, and otherwise a placeholder.
-func (c *column) suggestedZone() string {
-	if zoneOffset.MatchString(c.serverZone) || strings.Contains(c.serverZone, "/") {
-		return c.serverZone
+func suggestedZone(serverZone string) string {
+	if zoneOffset.MatchString(serverZone) || strings.Contains(serverZone, "/") {
+		return serverZone
 	}
 	return "AREA/CITY"
 }
 
 // reviewZone finds the columns that get other values from this session, which is in UTC, than from clients in
 // the server's own zone, unless the job sets time_zone. It makes those of matched, which are the columns of the
-// source, refuse a time without an offset. It returns a warning about those that default to the current time.
-func (s *store) reviewZone(ctx context.Context, source []columnar.Column, matched []*column) (message.Message, error) {
+// source, refuse a time without an offset. It refuses those that default to the current time.
+func (s *store) reviewZone(ctx context.Context, source []columnar.Column, matched []*column) error {
 	if s.timeZone != "" {
-		return message.Message{}, nil
+		return nil
 	}
 
 	// Find the TIMESTAMP columns and those that the server sets to the current time, provided that
@@ -173,9 +173,10 @@ func (s *store) reviewZone(ctx context.Context, source []columnar.Column, matche
 	}
 
 	if names == nil {
-		return message.Message{}, err
+		return err
 	}
-	return message.Warnf("time_zone", "the server's time zone is %s, but times in %s of %s are written in UTC",
-		rows[0].ServerZone, strings.Join(names, ", "), s.name).
-		WithFix("set the mysql option time_zone to the server's zone, or to UTC to keep this"), nil
+	zone := suggestedZone(rows[0].ServerZone)
+	return stage.Refuse(advice.Errorf("the server's time zone is %s, so it would fill %s of %s with other times than it does for its other clients; "+
+		"choose its zone with %s, or UTC with %s", rows[0].ServerZone, strings.Join(names, ", "), s.name,
+		advice.Flags("--set sinks.0.mysql.time_zone="+zone), advice.Flags("--set sinks.0.mysql.time_zone=UTC")))
 }

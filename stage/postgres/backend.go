@@ -37,11 +37,12 @@ type backend struct {
 // settings are the decoded options of a destination.
 type settings struct {
 	upsert.Settings
-	twoPhase    string // whether to use prepared transactions: "auto", "on" or "off"
-	timeZone    string // see zoneOption
-	nul         string // see nulOption
-	lockTimeout time.Duration
-	advances    bool // the option advance_sequences
+	twoPhase        string // whether to use prepared transactions: "auto", "on" or "off"
+	timeZone        string // see zoneOption
+	nul             string // see nulOption
+	acceptsPolicies bool   // see policyOption
+	lockTimeout     time.Duration
+	advances        bool // the option advance_sequences
 
 	// A job of many tables opens a root, which holds the commit records, and a member for each
 	// table. A root's Table is the template for the tables' names.
@@ -73,7 +74,7 @@ var ownOptions = []options.Option[settings]{
 var modes = []string{"append", "replace", "upsert"}
 
 // allOptions are the options that a job may set.
-var allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
+var allOptions = slices.Concat(upsert.SQLOptions(common, modes...), ownOptions, []options.Option[settings]{policyOption})
 
 // storedOptions are the options that a stage.Place may hold. Only tableSets.Constrain sets
 // not_null.
@@ -99,6 +100,7 @@ func Backend(env Env) stage.Backend {
 		Columns: b.sourceColumns,
 		Tables:  tables{b},
 
+		RowSecurity:  true,
 		TableSets:    tableSets{},
 		Namespaces:   stage.NamespaceOptional,
 		ParseURL:     upsert.URLParser(dbconn.PostgresServer),

@@ -5,11 +5,29 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
+	"github.com/clinkctl/clinkctl/stage/options"
 )
 
 // Under row-level security, a delete can do less than it says.
+
+// policyOption receives the job's accept_row_security.
+var policyOption = options.Option[settings]{
+	Name: "accept_row_security",
+	Read: options.Truth(func(s *settings) *bool { return &s.acceptsPolicies }),
+}
+
+// checkPolicy refuses a load that must remove the table's other rows, if a policy may hide some of them.
+func (s *sink) checkPolicy(t traits) error {
+	removesOthers := s.Mode == "replace" || s.DeleteMissing
+	if !t.rowSecurity || !removesOthers || s.acceptsPolicies {
+		return nil
+	}
+	return stage.Refuse(cause.RowSecurity.Mark(fmt.Errorf("%s has row-level security, so old rows that it hides from this role would stay beside the new ones; "+
+		"load as a role with BYPASSRLS, or add --accept-row-security to replace only the role's own rows", s.name)))
+}
 
 // checkKeysGone fails if the role still sees a row with one of the keys of ops, which a statement
 // should have removed. The server skips a row that a policy protects, without an error.

@@ -47,11 +47,10 @@ func (s *sink) Removed(ctx context.Context, run runstate.Token) (int64, bool, er
 	return dbconn.Integer(string(count)), err == nil, err
 }
 
-// HasReplaceableRows implements features.Replaceable. It reports whether a replace would delete any
-// row.
-func (s *sink) HasReplaceableRows(ctx context.Context) (found bool, err error) {
-	if s.ReplaceWhere == "" {
-		return s.HasRows(ctx)
+// ReplaceableRows implements features.Replaceable.
+func (s *sink) ReplaceableRows(ctx context.Context, limit int64) (count int64, err error) {
+	if found, err := s.HasRows(ctx); err != nil || !found {
+		return 0, err
 	}
 
 	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
@@ -59,11 +58,20 @@ func (s *sink) HasReplaceableRows(ctx context.Context) (found bool, err error) {
 		if err != nil {
 			return err
 		}
-		rows, err := dbconn.Query(ctx, conn, "SELECT 1 FROM "+s.name+" WHERE "+f.sql+" LIMIT 1", f.args...)
-		found = !rows.Empty()
+
+		query := fmt.Sprintf("SELECT count(*) FROM (SELECT FROM %s WHERE %s LIMIT %d) t", s.name, f.condition(), limit)
+		rows, err := dbconn.Query(ctx, conn, query, f.args...)
+		if err == nil {
+			count = dbconn.Integer(rows.Value())
+		}
 		return err
 	})
-	return found, err
+	return count, err
+}
+
+// ReplaceableRows implements features.Replaceable.
+func (s upsertFeatures) ReplaceableRows(ctx context.Context, limit int64) (int64, error) {
+	return s.table.ReplaceableRows(ctx, limit)
 }
 
 // lockReplaced keeps out other replaces of the same rows. Readers can continue. For a scoped

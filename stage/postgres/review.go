@@ -8,7 +8,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -28,7 +27,7 @@ func (s *sink) Review(ctx context.Context, handles []runstate.Handle, written []
 			return nil, err
 		}
 		if len(stored) > 0 {
-			warnings = append(warnings, message.Warnf(message.OfDestination, "PostgreSQL stored %s of %d rows in %s; a trigger skipped the others or wrote them to another table",
+			warnings = append(warnings, message.Warnf("trigger", "PostgreSQL stored %s of %d rows in %s; a trigger skipped the others or wrote them to another table",
 				stored[0], h.Rows, s.name))
 		}
 	}
@@ -93,7 +92,7 @@ func (q sequence) warning(ctx context.Context, conn *pgconn.PgConn, shouldAdvanc
 
 	switch grants := q.missingGrants(); {
 	case shouldAdvance && grants != "":
-		return message.Warnf(cause.Privilege.Code(), "the role may not advance the sequence %s, so an insert that uses it may repeat a value in column %s; "+
+		return message.Warnf("privilege", "the role may not advance the sequence %s, so an insert that uses it may repeat a value in column %s; "+
 			"for this load and later ones, have its owner run: %s %s;", q.name, q.column, fix, grants), nil
 	case !q.checkable:
 		return message.Notef(message.OfDestination, "the load wrote to %s without advancing the sequence %s, and needs SELECT on both to compare them; "+

@@ -40,6 +40,14 @@ func (q sequence) missingGrants() string {
 	return strings.Join(grants, "; ")
 }
 
+// These patterns match a default as the server prints it.
+const (
+	// plainNextval is the next value of a sequence, perhaps with casts.
+	plainNextval = `^\(*nextval\(\(?'(?:[^']|'')+'(?:::text\))?::regclass\)(?:\)::[^()+*/-]+(?:\([0-9,]+\))?)*$`
+	// nextvalOfText captures the name in nextval('s'::text), of which the catalog records no dependency.
+	nextvalOfText = `nextval\(\('((?:[^']|'')+)'::text`
+)
+
 // findSequences returns the sequences of the written numeric columns, except sequences that cycle.
 // written maps each table's quoted name to the names of its columns.
 func findSequences(ctx context.Context, lookup lookupFunc, written map[string][]string) (found []sequence, _ error) {
@@ -57,12 +65,16 @@ func findSequences(ctx context.Context, lookup lookupFunc, written map[string][]
 			has_sequence_privilege(seqrelid, 'UPDATE') AS settable, has_sequence_privilege(seqrelid, 'USAGE') AS usable,
 			has_column_privilege(attrelid, attnum, 'SELECT') AS readable, quote_ident(current_user) AS role
 		FROM json_array_elements_text(arg1::json) t JOIN pg_attribute ON attrelid = to_regclass(t) CROSS JOIN LATERAL (
-				SELECT refobjid FROM pg_attrdef d JOIN pg_depend ON classid = 'pg_attrdef'::regclass AND objid = d.oid AND refclassid = 'pg_class'::regclass
-					WHERE adrelid = attrelid AND adnum = attnum AND pg_get_expr(adbin, adrelid) = format('nextval(%L::regclass)', refobjid::regclass)
+				SELECT coalesce(refobjid, to_regclass(replace(substring(expression FROM $r$`+nextvalOfText+`$r$), '''''', ''''))::oid)
+					FROM (SELECT tableoid, oid, pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = attrelid AND adnum = attnum
+						UNION ALL SELECT tableoid, oid, pg_get_expr(typdefaultbin, 0) FROM pg_type WHERE oid = atttypid AND NOT atthasdef) d (class, id, expression)
+					LEFT JOIN pg_depend ON classid = d.class AND objid = d.id AND refclassid = 'pg_class'::regclass AND refobjid <> attrelid
+					WHERE expression ~ $r$`+plainNextval+`$r$
 				UNION SELECT objid FROM pg_depend WHERE attidentity <> '' AND classid = 'pg_class'::regclass AND refclassid = classid
 					AND refobjid = attrelid AND refobjsubid = attnum AND deptype = 'i') used (id)
 			JOIN pg_sequence ON seqrelid = used.id JOIN pg_class c ON c.oid = seqrelid, concat(relnamespace::regnamespace, '.', quote_ident(relname)) name
-		WHERE NOT attisdropped AND NOT seqcycle AND atttypid = ANY ('{int2,int4,int8,numeric}'::regtype[]) ORDER BY t, attnum`,
+		WHERE NOT attisdropped AND NOT seqcycle AND (SELECT coalesce(nullif(typbasetype, 0), oid) FROM pg_type WHERE oid = atttypid)
+			= ANY ('{int2,int4,int8,numeric}'::regtype[]) ORDER BY t, attnum`,
 		jsonList(slices.Collect(maps.Keys(written)))))
 
 	for _, row := range rows {

@@ -257,7 +257,10 @@ func (s *sink) prepareTable(ctx context.Context, schema *columnar.Schema) ([]col
 	if err != nil {
 		return nil, err
 	}
-	return matched, s.warnAboutZone(ctx, newFields(schema.Columns, matched))
+	if err := s.checkPolicy(t); err != nil {
+		return nil, err
+	}
+	return matched, s.checkZone(ctx, newFields(schema.Columns, matched))
 }
 
 // lockCreation returns a statement that waits for others who are creating the same table. It also covers
@@ -352,9 +355,6 @@ func (s *sink) setWarnings(columns []column, t traits) {
 			"ordinary transaction backed by a spool file; use --set sinks.0.postgres.two_phase=off to hide this message"))
 	}
 
-	if t.rowSecurity && s.Mode == "replace" {
-		s.warnings = append(s.warnings, message.Warnf(message.OfDestination, "%s has row-level security, so only the rows that this role may delete are replaced", s.name))
-	}
 	if t.unlogged {
 		s.warnings = append(s.warnings, message.Warnf(message.OfDestination, "%s is unlogged: a server crash empties it, but its keys stay committed", s.name))
 	}

@@ -9,14 +9,15 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
 
 // zoneOption is the option time_zone. It is not part of the sink's shape, the options that identify
 // an export, so a job that adds it keeps its committed keys.
 var zoneOption = options.Option[settings]{
-	Name: "time_zone", Help: "time zone in which a timestamptz is written to a timestamp column, such as Europe/Berlin; default: UTC",
+	Name: "time_zone", Help: "time zone in which a timestamptz is written to a timestamp column, such as Europe/Berlin; needed unless the database's zone is UTC",
 	Read: options.Text(func(s *settings) *string { return &s.timeZone }, func(name string) error {
 		if _, err := time.LoadLocation(name); err != nil || name == "Local" {
 			return errors.New("must be UTC or a zone such as Europe/Berlin")
@@ -56,10 +57,9 @@ func (f *field) appendLocal(dst []byte, instant int64, kind columnar.Kind) []byt
 	return t.In(f.zone).AppendFormat(dst, "2006-01-02 15:04:05.999999999")
 }
 
-// warnAboutZone adds a warning if instants are written as UTC to columns without a time zone,
-// although the server's own conversion would use another zone. Setting time_zone silences the
-// warning.
-func (s *sink) warnAboutZone(ctx context.Context, fields []field) error {
+// checkZone refuses to write instants to columns without a time zone if the database's zone is not UTC,
+// unless the job says which of the two it means.
+func (s *sink) checkZone(ctx context.Context, fields []field) error {
 	var names []string
 	for _, f := range fields {
 		if f.dropsZone() {
@@ -73,12 +73,11 @@ func (s *sink) warnAboutZone(ctx context.Context, fields []field) error {
 	// Check two dates half a year apart, because a zone may equal UTC only in winter.
 	rows, err := s.lookup(ctx, `SELECT current_setting('TimeZone')
 		WHERE extract(timezone FROM now()) <> 0 OR extract(timezone FROM now() + interval '6 months') <> 0`)
-	if !rows.Empty() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.warnings = append(s.warnings, message.Warnf(message.OfDestination, "the database's time zone is %s, but times in %s of %s are written in UTC; "+
-			"set the postgres option time_zone to the database's zone, or to UTC to keep this",
-			rows.Value(), strings.Join(names, ", "), s.name))
+	if err != nil || rows.Empty() {
+		return err
 	}
-	return err
+
+	return stage.Refuse(advice.Errorf("%s of %s has no time zone, and the database's is %s; %s to store local times, or %s",
+		strings.Join(names, ", "), s.name, rows.Value(),
+		advice.SetOption(backendName, "time_zone", rows.Value()), advice.SetOption(backendName, "time_zone", "UTC")))
 }

@@ -279,9 +279,6 @@ func (s *sink) weaknesses() (barring []string, warnings []message.Message) {
 			barring = append(barring, failure)
 		}
 	}
-	if s.recordsBackend.Barring != "" {
-		barring = append(barring, s.recordsBackend.Barring)
-	}
 	if s.upload == uploadDirect {
 		barring = append(barring, "collection of an unfinished upload", "concurrent runs")
 	}

@@ -79,3 +79,6 @@ func (s store) readEnds(ctx context.Context, o stage.Object, n int64) (start, la
 	last, err = read(o.Size-block, block)
 	return start, last, err
 }
+
+// HasWriter reports that it is unknown whether an upload of a file has ended.
+func (store) HasWriter(string) (open, known bool) { return false, false }

@@ -19,7 +19,12 @@ const (
 	Refused           Cause = "connection refused"
 	NoPosition        Cause = "the job has no position, but its destinations have earlier exports"
 	SharedTable       Cause = "a table at the destination belongs to another job"
-	RowSecurity       Cause = "a new row-level security policy would hide rows"
+	NoInput           Cause = "the source has no bytes"
+	EarlyKey          Cause = "the key's date has not ended"
+	SkippedFiles      Cause = "the source has data files that would be skipped"
+	ReplacedFolder    Cause = "the destination directory is gone, or is another one"
+	newRowSecurity    Cause = "a new row-level security policy would hide rows" // stored by earlier releases
+	RowSecurity       Cause = "a row-level security policy may hide rows"
 	Postponed         Cause = "some tables are postponed"
 	ChangedFiles      Cause = "source files have changed since they were read"
 	ChangedSource     Cause = "the source has changed since the key was exported"

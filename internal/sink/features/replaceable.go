@@ -2,9 +2,9 @@ package features
 
 import "context"
 
-// Replaceable is a table in mode replace that can tell whether a run without rows has left old ones.
+// Replaceable is a table that can count the rows which a replace, or delete_missing, would remove.
 type Replaceable interface {
-	// HasReplaceableRows reports whether the table has a row that a replace would delete: one that
-	// matches replace_where, or any if there is no such condition.
-	HasReplaceableRows(ctx context.Context) (bool, error)
+	// ReplaceableRows counts the rows that match replace_where, or all if there is no such condition. It
+	// may stop at limit. It returns stage.ErrUnverifiable if it cannot count them.
+	ReplaceableRows(ctx context.Context, limit int64) (int64, error)
 }

@@ -74,6 +74,7 @@ const (
 
 	Emptied        Kind = "emptied"         // an upserted table was emptied or recreated
 	DeclaredLost   Kind = "declared_lost"   // an operator has given up the staged rows of a committed run
+	ReusedID       Kind = "reused_id"       // another row seems to have the ID of the last exported one
 	ReplacedSource Kind = "replaced_source" // the source table was replaced or reloaded
 )
 

@@ -18,6 +18,7 @@ type Identifier interface {
 type TableID struct {
 	Value         string
 	SurvivesAlter bool
+	ReusesIDs     bool   // a new row may get the ID of a deleted one
 	Storage       string // changes when the table or a partition is truncated or rebuilt; "" if unknown
 }
 
@@ -25,6 +26,10 @@ type TableID struct {
 type Sample struct {
 	Columns string `json:"columns"`        // of their names and types
 	Rows    string `json:"rows,omitempty"` // "" if there are none
+
+	// NumberNames and Numbers cover only the columns of numbers, whichever of their types these have.
+	NumberNames string `json:"number_names,omitempty"`
+	Numbers     string `json:"numbers,omitempty"`
 }
 
 // Identity describes the table that a position belongs to. Commits store it.

@@ -49,6 +49,9 @@ func (l Loss) String() string {
 		return "a destination lacks some or all of the rows " + l.span()
 	case ReplacedSource:
 		return "the table was replaced or rewritten, and its last exported row differs, so the rows up to " + l.Through + " may be new ones. If it was only altered or rebuilt, nothing is missing"
+	case ReusedID:
+		return "row " + l.Through + " has changed since its export. Without AUTOINCREMENT, SQLite gives the IDs of the last deleted rows to new ones, " +
+			"so that row and those just before it may be new. If it was only updated, no row is missing"
 	case AheadOfClock:
 		return fmt.Sprintf("the position %s was ahead of the server's clock, so new rows up to it are not exported; check the clock and the cursor's time zone", l.Through)
 	}
@@ -81,6 +84,8 @@ func (l Loss) Cause() string {
 		return "rows that the job has passed were declared lost"
 	case ReplacedSource:
 		return "the source table seems to have been replaced or reloaded, so its first rows are skipped"
+	case ReusedID:
+		return "the last exported row has changed, so its ID may have been used again"
 	case AheadOfClock:
 		return "the position was ahead of the server's clock, so new rows are skipped"
 	}

@@ -15,7 +15,6 @@ const (
 	Outliers  message.Code = "mixed_values"  // a few values keep the column from having the type of the others
 	DumpNulls message.Code = "dump_nulls"    // Outliers, if the first is \N
 	Notation  message.Code = "text_notation" // its numbers, dates or booleans are written in a way that is read as text
-	Lossy     message.Code = "lost_spelling" // its type does not tell all of its spellings apart
 	Other     message.Code = "inferred_type"
 )
 

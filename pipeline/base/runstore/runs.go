@@ -151,11 +151,11 @@ func (store *Store) LogRecovered(entries []Entry) {
 		}
 	}
 
-	code := message.Code("recovered")
+	recovered := message.Notef("recovered", "recovered")
 	if runs == 0 {
-		code = "nothing_recovered"
+		recovered = message.Notef("nothing_recovered", "recovered")
 	}
-	message.Notef(code, "recovered").Log(store.Log, "runs", runs, "handles", handles)
+	recovered.Log(store.Log, "runs", runs, "handles", handles)
 }
 
 // The state directory:

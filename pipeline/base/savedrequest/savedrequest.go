@@ -21,6 +21,8 @@ type Extras struct {
 	Origin             string       `json:"origin,omitempty"`
 	Overwrite          bool         `json:"overwrite,omitempty"`
 	FailOnSourceChange bool         `json:"fail_on_source_change,omitempty"`
+	ExportsEarly       bool         `json:"exports_early,omitempty"`
+	SkipsChecks        bool         `json:"skips_checks,omitempty"`
 	Former             *plan.Former `json:"former,omitempty"`
 
 	WithKey     map[string]string `json:"with_key,omitempty"`
@@ -36,6 +38,8 @@ func ExtrasOf(p plan.Plan) Extras {
 		Origin:             p.Origin,
 		Overwrite:          p.Overwrite,
 		FailOnSourceChange: p.FailOnSourceChange,
+		ExportsEarly:       p.ExportsEarly,
+		SkipsChecks:        p.SkipsChecks,
 		Former:             p.Former,
 		WithKey:            p.WithKey,
 		NamedByFile:        p.NamedByFile,
@@ -50,6 +54,8 @@ func (e Extras) Restore(p *plan.Plan) {
 	p.Origin = e.Origin
 	p.Overwrite = e.Overwrite
 	p.FailOnSourceChange = e.FailOnSourceChange
+	p.ExportsEarly = e.ExportsEarly
+	p.SkipsChecks = e.SkipsChecks
 	p.Former = e.Former
 	p.WithKey = e.WithKey
 	p.NamedByFile = e.NamedByFile

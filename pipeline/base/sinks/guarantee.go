@@ -9,7 +9,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/stage"
@@ -56,10 +55,9 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 	if p.Source.ByRanges {
 		text += " for each primary key (not one snapshot)"
 	}
-	var barring []string
 	weakest := stage.ExactlyOnce
 	for _, s := range p.Sinks {
-		b, err := opener.Catalog.Backend(s.To)
+		_, err := opener.Catalog.Backend(s.To)
 		if err != nil {
 			return "", err
 		}
@@ -71,20 +69,6 @@ func (opener *Opener) Guarantee(p plan.Plan, key string) (string, error) {
 				return "", err
 			}
 		}
-		if records := splitsink.Base(s.Reach).To; records != "" && b.Barring == "" {
-			b, _ = opener.Catalog.Backend(records) // opening the sink reports the error
-			s.To = records
-		}
-		if b.Barring != "" && p.ExactlyOnce {
-			return "", outcome.Failf(outcome.Usage, nil, "destination %s provides %s barring %s, but the job requires guarantee: %s; use %s for this destination instead", s.To, ExactlyOnce, b.Barring, ExactlyOnce, b.Instead).
-				Because(cause.Guarantee)
-		}
-		if b.Barring != "" && !slices.Contains(barring, b.Barring) {
-			barring = append(barring, b.Barring)
-		}
-	}
-	if len(barring) > 0 {
-		text += " barring " + strings.Join(barring, " and ")
 	}
 	if weakest != stage.ExactlyOnce {
 		if p.ExactlyOnce {

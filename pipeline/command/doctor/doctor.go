@@ -240,9 +240,6 @@ func (d *doctor) reviewSource(ctx context.Context, x *Examined, p plan.Plan, src
 	if diagnoser, ok := src.(features.SourceDiagnoser); ok {
 		diagnoser.Diagnose(ctx, &x.Diagnosis)
 	}
-	if err := d.examiner.CheckRowSecurity(ctx, p, src); err != nil {
-		x.Fail("deletes", err.Error(), fixAsNamed)
-	}
 }
 
 func (d *doctor) checkState(ctx context.Context) Examined {

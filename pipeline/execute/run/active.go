@@ -41,8 +41,6 @@ type Active struct {
 	tablesChecked bool         // checkEmptied has passed in this process
 
 	aggregates unitAggregates
-	// Replaces has, by table, the rows of the earlier files that a fresh run overwrites or replaces.
-	Replaces map[string]int64
 
 	// The remaining fields are for a link of a chain: one of the consecutive runs that make up an
 	// export with `commit: checkpoint`.

@@ -32,13 +32,14 @@ func whyRestart(ctx context.Context, ar *Active, opts ResumeOptions, err error) 
 		return nil
 	}
 
-	// The first command fails, because a file may still be in the making or be put back, and the resume
+	// The first command fails, because a file may be put back, and the resume
 	// command starts no new run. Only an incremental job can export a missing file later.
 	isRepeated := !ar.Fresh && !opts.named
+	why, _ := errors.AsType[cause.Cause](err)
 	switch {
 	case len(files.missing) > 0 && (isRepeated || s.Begun.Position != nil):
 		return cause.Tag(fmt.Errorf("%w: %s", ErrFilesGone, outcome.Abbreviate(files.missing)), source.ErrChanged)
-	case errors.Is(err, source.ErrChanged) && isRepeated:
+	case errors.Is(err, source.ErrChanged) && isRepeated, why == cause.GrowingFile:
 		return err
 	}
 	return nil

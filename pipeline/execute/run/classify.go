@@ -88,10 +88,10 @@ func (ar *Active) classify(err error) error {
 		return outcome.Fail(outcome.Locked, nil, err).Because(cause.DestinationLocked)
 	case ended && outcome.Misconfigured(err):
 		return outcome.Fail(outcome.Usage, nil, err).Because(cause.Unpublishable)
-	case ended && errors.Is(err, keyranges.ErrEmptied):
-		return outcome.Failf(outcome.Unavailable, nil, "run %s was aborted: %w; run the export again once the table is loaded, "+
-			"or it exports the empty table. To refuse that, set %s", run, err, advice.Value("on_empty", "fail")).Because(cause.Redefined)
-	case ended && keyranges.EndsRun(err):
+	case errors.Is(err, keyranges.ErrEmptied):
+		return outcome.Failf(outcome.Incomplete, nil, "%w; repeat the command once the table is loaded. To export it empty, first run `%s`",
+			err, runner.Command("abandon %s", run)).Because(cause.Redefined)
+	case ended && errors.Is(err, keyranges.ErrRedefined):
 		return outcome.Failf(outcome.Unavailable, nil, "run %s was aborted: %w; run the export again", run, err).Because(cause.Redefined)
 	case errors.Is(err, ErrDeleted), ended && errors.Is(err, ErrFilesGone):
 		return outcome.Failf(outcome.Unavailable, nil, "run %s was aborted, because %w; run the export again", run, err).Because(cause.Aborted)

@@ -356,7 +356,7 @@ func (ar *Active) abortIfPermanent(ctx context.Context, settler *publish.Settler
 	}
 
 	permanent := data || lostSlot || outcome.Misconfigured(err) ||
-		errors.Is(err, outcome.ErrPartialRead) || keyranges.EndsRun(err) || errors.Is(err, stage.ErrBusy)
+		errors.Is(err, outcome.ErrPartialRead) || errors.Is(err, keyranges.ErrRedefined) || errors.Is(err, stage.ErrBusy)
 	if !permanent {
 		return err
 	}

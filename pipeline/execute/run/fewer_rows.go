@@ -58,3 +58,21 @@ func FewerRows(env *process.Env, p plan.Plan, table string, now, before int64) e
 func ClaimCommand(env *process.Env, p plan.Plan) shell.Words {
 	return env.OverwriteCommand(p, nil, shell.Format("--owns %s", p.Name))
 }
+
+// checkShrinkage refuses a run that would leave under half of the rows that it replaces. What happens to a
+// source without any rows is for on_empty to decide.
+func (ar *Active) checkShrinkage() error {
+	rows, replaced := ar.State().Rows(), ar.Plan.Checks.Replaced
+	if rows == 0 || 2*rows >= replaced {
+		return nil
+	}
+
+	return &format.DataError{
+		Offset:  format.Unplaced,
+		Cause:   cause.FailedCheck,
+		Summary: string(cause.FailedCheck.With("the export has under half of the rows that it replaces")),
+		Reason: advice.Textf("%s: the export would replace %d rows with only %d, and plain text or a pipe cannot show whether it was cut short\n"+
+			"Correct the source and repeat the command. If these rows are right, add %s, or give the job its own check, such as %s",
+			string(cause.FailedCheck), replaced, rows, advice.Verbatim("--skip-checks"), advice.Flags("--check 'count(*) > 0'")),
+	}
+}

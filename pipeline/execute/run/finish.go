@@ -105,7 +105,6 @@ func (runner *Runner) finishRun(ctx context.Context, ar *Active, opts ResumeOpti
 	r.Changes = ar.changes(ctx)
 	r.Warn(warnReinserted(r.Changes)...)
 	ar.reportRemoved(ctx, &r)
-	r.Warn(ar.warnIfShrunk(&r)...)
 	if r.Outcome == runstate.Done && ar.deleted != nil {
 		r.Findings = append(r.Findings, lostInMembers(ar.State().Begun, ar.deleted))
 	}

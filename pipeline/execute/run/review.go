@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
@@ -65,7 +66,7 @@ func (ar *Active) reviewStream(ctx context.Context, s *streams.Stream) (warnings
 }
 
 // reportRemoved adds to r how many rows the run has removed from each table that it replaced, if
-// this process has just completed the run. It warns if replace_where matched fewer rows than the
+// this process has just completed the run. It adds a finding if replace_where matched fewer rows than the
 // overwritten export had added.
 func (ar *Active) reportRemoved(ctx context.Context, r *outcome.Result) {
 	if ended := ar.State().Ended; ended == nil || ended.Outcome != runstate.Done || ended.Superseded || r.Handles == 0 {
@@ -89,8 +90,14 @@ func (ar *Active) reportRemoved(ctx context.Context, r *outcome.Result) {
 
 		r.Removed = append(r.Removed, outcome.SinkRemoved{To: s.To, Rows: rows, Scope: s.Records.Scope})
 		if old := history.OverwrittenRows(ctx, sink, ar.State().Begun); s.Scoped() && rows < old {
-			r.Warn(message.Warnf("rows_outside_scope", "this key had added %s to %s, but only %d matched replace_where; if any are outside it, they are still in the table, so delete them yourself",
-				outcome.Count(old, "row", "rows"), s.To, rows))
+			r.Findings = append(r.Findings, health.Finding{
+				Kind:  health.StaleRows,
+				Keys:  []string{r.Key},
+				Count: old - rows,
+				Cause: "some rows of its earlier export did not match replace_where, so they may still be in the table",
+				Remedy: fmt.Sprintf("In detail, it had added %s to %s, of which %d were replaced. Delete the others yourself",
+					outcome.Count(old, "row", "rows"), s.To, rows),
+			})
 		}
 	}
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
-	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/streams"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -182,11 +181,10 @@ func checkDigests(ctx context.Context, src source.Source, at *runstate.Position)
 	return checker.CheckDigests(ctx, at.Files)
 }
 
-// checkRowCount enforces the plan's limits on the number of rows. It also refuses an empty export
-// for a future date, which would use up that date's key.
+// checkRowCount enforces the plan's limits on the number of rows.
 func (ar *Active) checkRowCount() error {
-	if s := ar.State(); s.Totals().Rows == 0 && ar.runner.Period(ar.Plan, s.Begun) == datekey.Future {
-		return &format.DataError{Offset: format.Unplaced, Reason: advice.Plain("the key's date is in the future and has no rows, so the key was not committed; run it once that date has ended")}
+	if err := ar.checkShrinkage(); err != nil {
+		return err
 	}
 	if err := ar.checkReplacedRows(); err != nil {
 		return err
@@ -293,14 +291,6 @@ func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []ru
 		return err
 	}
 	s.Source = src
-
-	// An incremental job needs no warning about new files, since its next run exports them.
-	if ar.State().Begun.Position == nil {
-		for _, name := range src.Unmatched(ctx) {
-			message.Warnf("skipped_files", "a file was added to the source after the run started and will not be exported by it").
-				Log(ar.runner.Log, "file", name)
-		}
-	}
 	return nil
 }
 

@@ -19,10 +19,7 @@ import (
 // TextComparison is an ordered comparison with a column that has the trait Fallback.
 type TextComparison struct {
 	Column string
-	// Literal means that it is compared with a constant number or time.
-	Literal bool
-	// Warning states the problem and the fix, and Advice only the fix.
-	Warning, Advice string
+	Advice string // how to compare its values as numbers or times
 }
 
 // fallback is the origin of a text that may stand for a number or time.
@@ -96,10 +93,8 @@ func (c *compiler) checkedOrder(t columnar.Type, values ...value) (_ rowOrder, c
 	}
 
 	comparison := TextComparison{
-		Column:  from.column,
-		Literal: example != nil && !values[at].untyped,
-		Advice:  from.advice(example),
-		Warning: fmt.Sprintf("column %s is read as text, so an expression orders it as text, and the run fails if a number or time gets the wrong result; %s", from.name, from.advice(example)),
+		Column: from.column,
+		Advice: from.advice(example),
 	}
 	c.comparisons = append(c.comparisons, comparison)
 

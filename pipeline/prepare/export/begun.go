@@ -132,7 +132,6 @@ func encodePlan(p plan.Plan) (json.RawMessage, error) {
 // holdsLocks means that the source's snapshot holds locks there. The caller holds the job lock,
 // under which it has listed runs.
 func (o *opened) begin(b *runstate.Begun, holdsLocks bool, runs []runstore.Entry) (*run.Active, error) {
-	replaces := o.replacedRows()
 	ar, err := o.Runner.Start(*b, o.req.ExportDigest, runs)
 	if _, claimed := errors.AsType[*runstate.ClaimedError](err); claimed {
 		return nil, err
@@ -146,7 +145,6 @@ func (o *opened) begin(b *runstate.Begun, holdsLocks bool, runs []runstore.Entry
 	}
 
 	o.started = true
-	ar.Replaces = replaces
 	for _, t := range o.all() {
 		ar.Sinks = append(ar.Sinks, t.Open...)
 		ar.ManifestSinks = append(ar.ManifestSinks, t.manifests...)

@@ -200,7 +200,7 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 	f := lostKeysFinding(fmt.Sprintf("Check with `%s`; %s", c.Command("verify %s", b.Job), hint), c.req.Key)
 	f.Cause = "it was already exported, but its manifest is gone from " + outcome.Abbreviate(missing) + ", and the data may be too"
 	if hasMark && len(ledger.Absent) == 0 {
-		r.Warn(f.Message())
+		r.Warn(message.Warnf("taken_output", "%s", f.String()))
 	} else {
 		r.Findings = append(r.Findings, f)
 	}

@@ -1,9 +1,11 @@
 package export
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/process"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -97,15 +99,23 @@ func (d draft) prepare(ctx context.Context, req *request.Request, tracker positi
 	if err != nil || p.mark != nil {
 		return p, err
 	}
+	if err := cmp.Or(d.checkPeriod(req), o.checkSourceBytes(), o.checkDirectories()); err != nil {
+		return p, err
+	}
 	if err := o.prepareChecks(ctx); err != nil {
 		return p, err
 	}
 	if err := o.check(ctx); err != nil {
 		return p, err
 	}
-	p.findings = append(p.findings, o.droppedKeys(ctx)...)
+	dropped, err := o.droppedKeys(ctx)
+	if err != nil {
+		o.undoAlterations(ctx)
+		return p, outcome.Fail(outcome.Unavailable, nil, err).Because(cause.Records)
+	}
+	p.findings = append(p.findings, dropped...)
 	if len(o.members) > 0 {
-		o.updateLackingKeys(ctx)
+		o.updateLackingKeys()
 	}
 
 	p.record, err = o.announce(ctx)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
@@ -45,19 +44,18 @@ func (pl *placer) reviewEarlierKeys(ctx context.Context) {
 // droppedKeys returns a finding for the earlier keys whose rows were in a table that the run has
 // found missing. It returns nil if reviewEarlierKeys has already made a finding, or if each key of
 // the job makes the earlier ones unnecessary.
-func (o *opened) droppedKeys(ctx context.Context) []health.Finding {
+func (o *opened) droppedKeys(ctx context.Context) ([]health.Finding, error) {
 	var dropped []string
 	for _, t := range o.all() {
 		dropped = append(dropped, t.dropped...)
 	}
 	if dropped == nil || o.findings != nil || o.req.Key == "" || history.CatchesUp(o.req.Plan) {
-		return nil
+		return nil, nil
 	}
 
 	exports, err := o.Exports(ctx, history.Scope{Job: o.req.Plan.Name, Plan: &o.req.Plan}, &history.Activity{})
 	if err != nil {
-		message.Warnf("check_skipped", "cannot list the keys of the missing table; clinkctl verify lists them").
-			Log(o.Log, "error", err)
+		return nil, fmt.Errorf("list the keys of the missing table: %w", err)
 	}
 
 	lost := map[string]bool{}
@@ -66,11 +64,11 @@ func (o *opened) droppedKeys(ctx context.Context) []health.Finding {
 	}
 	maps.DeleteFunc(lost, func(key string, isLost bool) bool { return !isLost || key == "" || key == o.req.Key })
 	if len(lost) == 0 {
-		return nil
+		return nil, nil
 	}
 
 	keys := slices.Sorted(maps.Keys(lost))
-	return []health.Finding{lostEarlierKeys(o.req, outcome.Abbreviate(dropped)+" was dropped", keys[max(0, len(keys)-maxLostKeys):])}
+	return []health.Finding{lostEarlierKeys(o.req, outcome.Abbreviate(dropped)+" was dropped", keys[max(0, len(keys)-maxLostKeys):])}, nil
 }
 
 // lostEarlierKeys returns the finding for lost keys, with the command that exports them again.

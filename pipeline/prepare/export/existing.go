@@ -419,18 +419,13 @@ func (c *command) needsReplacement(r outcome.Result, resumed, wasAborting bool) 
 }
 
 // logReplacement reports that an interrupted run was aborted because of a change to its source or
-// destination. An incremental job of files gets a warning about a new version of a file, which may
-// be another delivery.
+// destination.
 func (c *command) logReplacement(r outcome.Result) {
 	switch err := r.Err(); {
 	case errors.Is(err, run.ErrFilesGone) || errors.Is(err, run.ErrDeleted) || errors.Is(err, run.ErrStale):
 		message.Warnf("starting_over", "starting the export again").Log(c.Log, "reason", r.State().Why, "run", r.Run)
-	case !errors.Is(err, source.ErrChanged):
-	case c.req.SelectsFiles():
-		message.Warnf("changed_source", "a source file was replaced before its interrupted run had published it, so only the new version is exported").
-			Log(c.Log, "run", r.Run, "error", err)
-	default:
-		c.Log.Info("starting again, because the source of the interrupted run has changed", "run", r.Run)
+	case errors.Is(err, source.ErrChanged):
+		c.Log.Info("starting again, because the source of the interrupted run has changed", "run", r.Run, "error", err)
 	}
 }
 

@@ -16,7 +16,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/prepare/capture"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
-	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/schema"
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
@@ -170,7 +169,7 @@ func (exporter *Exporter) InspectTables(ctx context.Context, req *request.Reques
 		if err := r.split(ctx, t); err != nil {
 			return err
 		}
-		if err := r.checkRowSecurity(ctx, t, &history.Ledger{Scanner: d.Scanner}); err != nil || !newKey {
+		if err := r.recordAccess(ctx, t); err != nil || !newKey {
 			return err
 		}
 		return d.checkKeyFree(ctx, t)

@@ -149,8 +149,7 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 		return
 	case (sameContent || req.OnlyVersionsDiffer(b)) && !b.Continues() && exporter.sourceIntact(ctx, r.State()):
 		return
-	case sameContent && !then.Traits().Rereadable:
-		r.Warn(message.Warnf("changed_source", "the source files were written again since this key was exported; if their rows have changed, the changes were not exported"))
+	case sameContent && !then.Traits().Rereadable: // a query's files have their sizes and ends, and only new times
 		return
 	}
 
@@ -163,7 +162,7 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 
 // reportChange reports that the source, or the given files of it, have changed since the key was
 // committed. lacksRows means that the source may have rows that were not exported, which makes this
-// a finding instead of a warning. With Plan.FailOnSourceChange, r fails in either case.
+// a finding instead of a notice. With Plan.FailOnSourceChange, r fails in either case.
 func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool) {
 	changed := "the source has changed since this key was exported, and the changes were not exported"
 	if len(files) > 0 {
@@ -186,6 +185,6 @@ func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool)
 	if req.Plan.FailOnSourceChange {
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, nil, "%s", changed).Because(cause.ChangedSource))
 	} else if !lacksRows {
-		r.Warn(message.Warnf("changed_source", "%s", changed))
+		r.Warn(message.Notef("source_gone", "this key was already exported, and some of its source files have been removed since"))
 	}
 }

@@ -1,58 +1,40 @@
 package export
 
 import (
-	"context"
 	"fmt"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
-	"github.com/clinkctl/clinkctl/runstate"
 )
 
 // A table that is missing for a while, as when its grant is revoked, is absent from the keys of that time.
-// Once it returns, its record lists those keys, and each commit passes the list on. The finding therefore
-// survives the loss of the state.
+// Its record lists those keys, and each commit passes the list on. The finding therefore survives the loss
+// of the state.
 
-// updateLackingKeys adds the keys that a table has missed to its record if it has just returned, and
-// removes the key that the run exports.
-func (o *opened) updateLackingKeys(ctx context.Context) {
-	if o.req.Key == "" || history.CatchesUp(o.req.Plan) {
+// maxLackingKeys bounds the record of a table that never returns. The latest keys are kept.
+const maxLackingKeys = 100
+
+// updateLackingKeys adds the run's key to the records of the missing tables, and removes it from the others.
+func (o *opened) updateLackingKeys() {
+	key := o.req.Key
+	if key == "" || history.CatchesUp(o.req.Plan) {
 		return
 	}
 
-	members := o.Tables.Members()
-	missingSince := func(t *request.Table) runstate.Token {
-		record := o.Tables.Known[t.Name]
-		if record.PartitionOf != "" { // those keys have its rows in the parent
-			return ""
-		}
-		return record.Missing
-	}
-	var exports []history.Export
-	if slices.ContainsFunc(members, func(t *request.Table) bool { return missingSince(t) != "" }) {
-		var err error
-		exports, err = o.Exports(ctx, history.Scope{Job: o.req.Plan.Name, Plan: &o.req.Plan}, &history.Activity{})
-		if err != nil {
-			message.Warnf("check_skipped", "cannot list the keys that were exported while a table was missing").Log(o.Log, "error", err)
-		}
+	for _, t := range o.Tables.Members() {
+		t.Record.LackingKeys = slices.DeleteFunc(slices.Clone(t.Record.LackingKeys), func(k string) bool { return k == key })
 	}
 
-	for _, t := range members {
-		keys := slices.Clone(t.Record.LackingKeys)
-		for _, x := range exports {
-			if since := missingSince(t); since != "" && x.Run >= since && x.State == string(runstate.Done) {
-				keys = append(keys, x.Key)
-			}
+	for i, r := range o.Tables.Absent {
+		isLacking := r.Missing != "" && r.PartitionOf == "" // the parent has a partition's rows
+		if isLacking && !slices.Contains(r.LackingKeys, key) {
+			keys := append(slices.Clone(r.LackingKeys), key)
+			o.Tables.Absent[i].LackingKeys = keys[max(0, len(keys)-maxLackingKeys):]
 		}
-
-		slices.Sort(keys)
-		keys = slices.DeleteFunc(slices.Compact(keys), func(key string) bool { return key == "" || key == o.req.Key })
-		t.Record.LackingKeys = keys[max(0, len(keys)-maxLostKeys):]
 	}
 }
 

@@ -193,6 +193,9 @@ func (o *opened) alterAndPrepare(ctx context.Context) error {
 	if err := o.checkLoadOrder(ctx); err != nil {
 		return err
 	}
+	if err := o.guardReplacedRows(ctx); err != nil {
+		return err
+	}
 
 	// A job's only table is split last, because splitting starts to read a pipe.
 	if o.root.Input == nil {
@@ -204,7 +207,7 @@ func (o *opened) alterAndPrepare(ctx context.Context) error {
 // review checks the table's source, and the earlier exports that the run overwrites. It changes no
 // destination.
 func (o *opened) review(ctx context.Context, t *openTable) error {
-	if err := o.checkRowSecurity(ctx, t.table, o.ledgerOf(t)); err != nil {
+	if err := o.recordAccess(ctx, t.table); err != nil {
 		return err
 	}
 	if !o.Continues {

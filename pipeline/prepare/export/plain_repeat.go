@@ -193,9 +193,9 @@ func (req plain) stillCounts(ctx context.Context, pl *placer, known []*runstate.
 			Cause:  "this export is no longer in " + loss.Sink.To + " but is still in the other destinations, so it was not repeated",
 			Remedy: fmt.Sprintf("`%s` %s", again, effect)})
 	case action == history.Warn && loss.Kind == history.Receiver:
-		r.Warn(message.Warnf("lost_export", "the manifest of this export is gone, but the receiver may have its files, so it was not repeated; --again %d delivers it again", b.Again+1))
+		r.Warn(message.Warnf("taken_output", "the manifest of this export is gone, but the receiver may have its files, so it was not repeated; --again %d delivers it again", b.Again+1))
 	case action == history.Warn:
-		r.Warn(message.Warnf("lost_export", "%s, which may be intended, so this export was not repeated; `%s` %s", loss, again, effect))
+		r.Warn(message.Warnf("taken_output", "%s, which may be intended, so this export was not repeated; `%s` %s", loss, again, effect))
 	}
 	return true, nil
 }

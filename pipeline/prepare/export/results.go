@@ -8,7 +8,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/names/datekey"
 	"github.com/clinkctl/clinkctl/pipeline/base/capacity"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
@@ -52,8 +51,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 	}
 
 	r = c.includeEarlierParts(r)
-	c.warnOfPeriod(r)
-	c.warnOfEmptyPipe(r)
+	c.reportEarlyKey(r)
 
 	// Deleted output is normal if a catch-up's range of keys is longer than the retention.
 	if req.Plan.CatchUp && r.Reports(run.DeletedOutput) {
@@ -102,20 +100,6 @@ func (c *command) needsOverwrite(r *outcome.Result) bool {
 
 	isSingleFile := func(s plan.Sink) bool { return s.Place().File != "" }
 	return outcome.OverwriteRedoes(r.State().Begun) && !slices.ContainsFunc(c.req.Plan.Sinks, isSingleFile)
-}
-
-// warnOfPeriod warns if a database's rows for a date key were exported before that date had ended,
-// and the key has not been exported again since it ended.
-func (c *command) warnOfPeriod(r *outcome.Result) {
-	if r.Outcome != runstate.Done || r.State() == nil {
-		return
-	}
-
-	early := func(b *runstate.Begun) bool { return c.Runner.Period(c.req.Plan, b) != datekey.Past }
-	if b := r.State().Begun; early(b) && early(c.Runner.LastOf(b)) {
-		r.Warn(message.Warnf("early_key", "this key was exported before its date had ended, and repeating it adds no later rows. "+
-			"Schedule a date that has ended, such as yesterday's. Once this one has, %s", outcome.RedoHint(b)))
-	}
 }
 
 // compareWithCommitted reports in r what the request asks for that an earlier run, which satisfied

@@ -158,7 +158,7 @@ func (c *command) standingOfKey(ctx context.Context) (*Standing, error) {
 	if mark == nil {
 		d := c.newDraft(true)
 		defer d.index.Close()
-		return nil, d.checkNewKey(ctx, d.newPlacer(c.req).placement, ledger)
+		return nil, cmp.Or(d.checkPeriod(c.req), d.checkNewKey(ctx, d.newPlacer(c.req).placement, ledger))
 	}
 
 	s := mark.State()

@@ -5,14 +5,9 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
-	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
-	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
 )
 
 // warn logs the likely mistakes in a run that is about to start.
@@ -44,19 +39,7 @@ func (o *opened) warn(ctx context.Context) error {
 
 	_ = request.Each(ctx, o.tables, compareLayouts) // it cannot fail
 
-	var empty []string
-	for _, f := range req.Files() {
-		if f.Bytes == 0 {
-			empty = append(empty, f.Path)
-		}
-	}
-	if len(empty) > 0 && req.Plan.OnEmpty != plan.EmptyFail {
-		message.Warnf("empty_source", "the source has zero-byte files; if that means its producer failed, use %s so that an empty export is not committed", advice.Flags("--on-empty fail")).
-			Log(o.Log, "files", outcome.Abbreviate(empty))
-	}
-
 	runs, err := o.Store.WorkingSet(req.Plan.Name)
-	o.warnNewIdentity(runs)
 	o.warnIfCopy(ctx, runs)
 	return err
 }
@@ -75,24 +58,4 @@ func sinkWarnings(open []*features.Sink) (warnings []message.Message) {
 		}
 	}
 	return warnings
-}
-
-// warnNewIdentity warns if a destination's identity changed since the previous run, which
-// suggests an unmounted volume.
-func (o *opened) warnNewIdentity(runs []runstore.Entry) {
-	last := map[string]runstate.SinkID{}
-	for _, r := range runs {
-		if b := r.Begun(); b != nil {
-			for _, id := range b.OwnSinks() {
-				last[id.To] = id
-			}
-		}
-	}
-
-	for _, id := range o.root.ids {
-		if was, ok := last[id.To]; ok && stage.FolderOf(was.Identity) != stage.FolderOf(id.Identity) {
-			message.Warnf("replaced_destination", "the destination's ID has changed since the previous run; check that its volume is mounted").
-				Log(o.Log, "destination", id.To, "identity", id.Identity, "was", was.Identity)
-		}
-	}
 }

@@ -120,13 +120,8 @@ func (t *downloads) download(ctx context.Context, j *Job, copies downloader, at 
 
 	var search glob.Search
 	waiting, leftovers, err := copies.Fetch(glob.WithSearch(ctx, &search), j.Expanded())
-	if search.Noticed() {
-		message.Warnf("skipped_files", "wildcards skip names that start with _, so some files stay on the server; name them in the source's path").
-			Log(j.Log)
-	}
-
 	t.waiting = waiting
-	t.leftovers = append(leftovers, j.reportPassedOver(at, search.Others, search.Empty)...)
+	t.leftovers = append(leftovers, j.reportPassedOver(at, &search, search.Empty)...)
 	return err
 }
 

@@ -143,7 +143,7 @@ func (j *Job) stillPresent(ctx context.Context, s *runstate.State) (bool, error)
 
 	loss, lost, err := j.findLoss(ctx, s)
 	if lost && err == nil {
-		message.Warnf("lost_export", "%s, so the source of an earlier export does not count as exported", loss.String()).
+		message.Warnf("starting_over", "%s, so the source of an earlier export does not count as exported", loss.String()).
 			Log(j.Log, "run", s.Begun.Export(), "key", s.Begun.Key)
 	}
 	return !lost, err

@@ -48,7 +48,7 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	if !j.Plan.Overwrite { // which looks for missing files itself
 		j.noteLostFiles(&step, from)
 	}
-	t.passedOver = j.reportPassedOver(from.At, j.others, j.emptyFiles())
+	t.passedOver = j.reportPassedOver(from.At, j.search, j.emptyFiles())
 
 	now := j.Retry.Now()
 	candidates := j.candidates(from.At, now)
@@ -71,9 +71,9 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 		return step, err
 	}
 
-	// A remote file that was only uploaded again has no rows to export. Its new metadata is committed
-	// all the same, or every run would download it.
-	if j.readsRemoteFiles() && len(step.Added) > 0 {
+	// A file that was only touched or uploaded again has no rows to export. Its new metadata is committed
+	// all the same, or every run would read it.
+	if len(step.Added) > 0 {
 		step.Changed = true
 	}
 
@@ -88,7 +88,6 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	if err := j.readFiles(ctx, &step, paths); err != nil {
 		return step, err
 	}
-	j.warnUnterminated(ctx, step.Source, now)
 	markEmptyFiles(ctx, &step, from)
 	return step, nil
 }
@@ -135,35 +134,11 @@ func (j *Job) candidates(at history.Position, now time.Time) (found []runstate.S
 
 		young := minAge > 0 && !downloaded && now.Sub(f.ModTime) < minAge
 		ready := f.Bytes > 0 && !young
-		if ready && !sameMetadata(f.SourceFile, at.Files[f.Path]) && !at.IsPartial(f.Path) {
+		if ready && mayDiffer(f.SourceFile, at.Files[f.Path]) && !at.IsPartial(f.Path) {
 			found = append(found, f.SourceFile)
 		}
 	}
 	return found
-}
-
-// writingPause is how long a producer may leave a file unmodified while it is still writing it.
-const writingPause = time.Minute
-
-// lineSource is a source whose files may consist of lines.
-type lineSource interface {
-	// Unterminated returns the files that were modified after a time and have no final newline.
-	Unterminated(ctx context.Context, after time.Time) (paths []string)
-}
-
-// warnUnterminated warns about files that seem to be still being written. It says nothing if the
-// job has its own rule for when a file is complete, through min_age or download_to.
-func (j *Job) warnUnterminated(ctx context.Context, opened source.Source, now time.Time) {
-	src, ok := opened.(lineSource)
-	if !ok || j.Plan.Incremental.MinAge > 0 || j.Plan.Source.DownloadTo != "" {
-		return
-	}
-
-	if paths := src.Unterminated(ctx, now.Add(-writingPause)); len(paths) > 0 {
-		message.Warnf("growing_file", "source files were modified within the last minute and have no final newline, so their last rows may be cut off; set %s to wait for files that are still being written",
-			advice.Key("min_age")).
-			AboutOutput().Log(j.Log, "files", outcome.Abbreviate(paths))
-	}
 }
 
 // Advise says how to get past a file that cannot be read.
@@ -185,6 +160,13 @@ func (t *files) Advise(req *request.Request, err error) error {
 // sameMetadata reports whether two files have the same size, modification time and version.
 func sameMetadata(a, b runstate.SourceFile) bool {
 	return a.Bytes == b.Bytes && a.ModTime.Equal(b.ModTime) && a.Version == b.Version
+}
+
+// mayDiffer reports whether a file may have other content than the recorded one. A sender can choose a file's
+// size and modification time, but not the time of its inode. That also changes with chmod, so it counts only
+// if a digest can settle the doubt.
+func mayDiffer(f, recorded runstate.SourceFile) bool {
+	return !sameMetadata(f, recorded) || f.Change != recorded.Change && recorded.Digest != ""
 }
 
 // selectFiles returns the paths of the candidates to export, and records them in the step's
@@ -213,7 +195,7 @@ func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile) (paths [
 		return nil, j.changedFilesError(changed)
 	}
 	if len(changed) > 0 {
-		message.Warnf("changed_source", "skipping files that changed after they were exported").
+		message.Warnf("skipped_files", "skipping files that changed after they were exported").
 			Log(j.Log, "files", outcome.Abbreviate(changed))
 	}
 	return paths, nil

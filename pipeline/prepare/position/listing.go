@@ -13,7 +13,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/source"
-	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -21,7 +20,7 @@ import (
 // listing caches the files of an incremental source for one run.
 type listing struct {
 	listed      []source.File                    // the files that the source matches
-	others      []string                         // the files in the source's directories that have another format
+	search      *glob.Search                     // has the files that the listing has skipped
 	byName      map[string][]runstate.SourceFile // the listed files by base name; nil until they are listed
 	rebasedFrom string                           // the earlier source path, if the position's paths were moved from there
 }
@@ -37,9 +36,8 @@ func (j *Job) list(ctx context.Context) ([]source.File, error) {
 	if err != nil && !errors.Is(err, stage.ErrNoMatch) {
 		return nil, outcome.SourceFailure(err)
 	}
-	j.Warn(sourcefiles.UnderscoreWarnings(search.Skipped)...)
 
-	j.others = search.Others
+	j.search = &search
 	j.listed, j.byName = listed, map[string][]runstate.SourceFile{}
 	for _, f := range listed {
 		j.byName[path.Base(f.Path)] = append(j.byName[path.Base(f.Path)], f.SourceFile)

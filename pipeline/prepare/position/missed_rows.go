@@ -149,16 +149,8 @@ func (c *cursor) noteRegression(behind cursorcheck.Regression) {
 	case behind.Reused || hasRowsAgain:
 		c.addLoss(cursorcheck.Loss{Kind: behind.Kind, Through: at.High, Highest: highest})
 	case highest != at.Highest:
-		// More than the last range may be gone. A table that was loaded anew looks the same, so that
-		// deserves a warning.
-		if at.Highest == "" && hadIDs && isBelow(highest, c.lastRange().Low) {
-			message.Warnf("doubtful_position", "the rows of several runs are gone from the source; if its cursor was restarted, the rows that it has now are not exported, so run `%s"+
-				"`, which duplicates the rows that are not upserted", c.MoveCommand(c.Name, plan.StartBeginning)).
-				Log(c.Log, "highest", highest, "position", at.High)
-		} else {
-			c.Log.Info("the source's newest rows are gone; a later run reports a loss if their cursor values are used again",
-				"highest", highest, "position", at.High)
-		}
+		c.Log.Info("the source's newest rows are gone; a later run reports a loss if their cursor values are used again",
+			"highest", highest, "position", at.High)
 		at.Highest = highest
 		c.changed = true
 	}

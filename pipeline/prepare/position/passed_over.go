@@ -6,11 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/health"
-	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/pgp"
-	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
@@ -20,26 +18,26 @@ import (
 const maxEmptyAge = 24 * time.Hour
 
 // reportPassedOver returns findings for the files that look like deliveries, but that no run will
-// export, and warns about other skipped files. others has the files whose extension does not match
-// the source's format. empty has the modification times of the zero-byte files, by path.
-func (j *Job) reportPassedOver(at history.Position, others []string, empty map[string]time.Time) (findings []health.Finding) {
-	var encrypted, unrelated []string
-	for _, name := range others {
-		if j.isEncryptedDelivery(at, name) {
-			encrypted = append(encrypted, name)
+// export, and mentions the other files that a search has skipped. empty has the modification times of the
+// zero-byte files, by path.
+func (j *Job) reportPassedOver(at history.Position, search *glob.Search, empty map[string]time.Time) (findings []health.Finding) {
+	formatName := j.Plan.Source.Format
+	skipped := slices.Clone(search.Skipped)
+	var unrelated []string
+	for _, name := range search.Others {
+		plain, _ := pgp.CutExtension(name)
+		_, isExported := at.Files[plain]
+		if !isExported && !j.isListed(plain) && sourcefiles.Encrypted([]string{name}, nil, formatName) != nil {
+			skipped = append(skipped, name)
 		} else if !sourcefiles.IsEntry(name) { // a glob cannot select among the entries of an archive
 			unrelated = append(unrelated, name)
 		}
 	}
 
-	if len(unrelated) > 0 {
-		message.Warnf("skipped_files", "skipped files without a %s extension (%d, such as %s); select the source's files with a glob",
-			j.Plan.Source.Format, len(unrelated), unrelated[0]).
-			Log(j.Log)
-	}
-	if len(encrypted) > 0 {
-		findings = append(findings, missingFiles(encrypted, "it is encrypted, so the job skips it",
-			"To read such files, set source.pgp and select them with a glob. To ignore them, move them away, or select only the others"))
+	j.Warn(sourcefiles.OtherFiles(unrelated, formatName)...)
+	if len(skipped) > 0 {
+		why, remedy := sourcefiles.WhySkipped(skipped[0])
+		findings = append(findings, missingFiles(skipped, why+", so the job skips it", remedy))
 	}
 
 	if stale := j.staleEmptyFiles(at, empty); len(stale) > 0 {
@@ -50,17 +48,6 @@ func (j *Job) reportPassedOver(at history.Position, others []string, empty map[s
 		findings = append(findings, missingFiles(stale, "it has had zero bytes for more than a day", remedy))
 	}
 	return findings
-}
-
-// isEncryptedDelivery reports whether a skipped file is an OpenPGP message that may have rows for the job.
-func (j *Job) isEncryptedDelivery(at history.Position, name string) bool {
-	plain, isMessage := pgp.CutExtension(name)
-	extension := format.Extension(plain)
-	mayHaveRows := extension == "" || textinput.FormatOf(extension) == j.Plan.Source.Format
-
-	// Next to b.csv, a file b.csv.pgp is its signature, or the original from which it was decrypted.
-	_, isExported := at.Files[plain]
-	return isMessage && mayHaveRows && !isExported && !j.isListed(plain)
 }
 
 // emptyFiles returns the modification times of the listed zero-byte files.

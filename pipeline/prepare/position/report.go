@@ -178,7 +178,7 @@ func (j *Job) summary(ctx context.Context, at history.Position) *Summary {
 	for _, f := range listed {
 		if old, seen := at.Files[f.Path]; !seen {
 			s.Pending = append(s.Pending, f.Path)
-		} else if !sameMetadata(old, f.SourceFile) {
+		} else if mayDiffer(f.SourceFile, old) {
 			touched = append(touched, f.SourceFile)
 		}
 	}

@@ -194,7 +194,7 @@ func (req *Request) Located(b *runstate.Begun) *runstate.Begun {
 func (req *Request) WarnAboutSource() {
 	if reviewer, ok := req.Source.(features.SourceReviewer); ok {
 		for _, w := range reviewer.Review() {
-			message.Warnf("source", "%s; %s", w.Detail, w.Fix).Log(req.Log)
+			message.Warnf("source_columns", "%s; %s", w.Detail, w.Fix).Log(req.Log)
 		}
 	}
 }

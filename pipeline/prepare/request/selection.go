@@ -28,7 +28,7 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 	warnings := slices.Clone(listing.Warnings)
 	joining := joiningTables(listing, records)
 	if planned.Notice != "" {
-		warnings = append(warnings, message.Warnf(message.OfSource, "%s", planned.Notice))
+		warnings = append(warnings, message.Warnf("extended_mask", "%s", planned.Notice))
 	}
 
 	// An unused rule is only a warning if its table has disappeared, and no new table could be the
@@ -46,7 +46,7 @@ func (req *Request) reviewSelection(planned tableset.Planned, listing tableset.L
 					"A renamed table would be exported without that selection, so update the entry's match, or remove the entry",
 				rule.Pattern, outcome.Abbreviate(joining)))
 		default:
-			warnings = append(warnings, message.Warnf(message.OfSource, "tables: the entry for %s no longer applies to any table", rule.Pattern).
+			warnings = append(warnings, message.Warnf("no_effect", "tables: the entry for %s no longer applies to any table", rule.Pattern).
 				WithFix("update or remove it"))
 		}
 	}

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -26,7 +24,7 @@ func WithUpsertKeys(ctx context.Context, env *process.Env, p plan.Plan) (plan.Pl
 		return p, nil
 	}
 
-	chooser := keyChooser{env: env, follows: p.Follow}
+	chooser := keyChooser{}
 	if p.Source.Table != "" {
 		chooser.sourceKey, chooser.sourceErr = tableset.ReadKey(ctx, p, env.Catalog.Sources())
 	}
@@ -65,9 +63,6 @@ func withKey(s plan.Sink, backend stage.Backend, key []string) plan.Sink {
 
 // keyChooser chooses between the key of a source and those of its destinations.
 type keyChooser struct {
-	env     *process.Env
-	follows bool // the job has on_schema_change: follow
-
 	// These are the result of tableset.ReadKey. Both are nil if the source is not a table.
 	sourceKey []string
 	sourceErr error
@@ -81,8 +76,8 @@ func (c keyChooser) choose(ctx context.Context, s plan.Sink, backend stage.Backe
 		return c.sourceKey, nil
 	case c.sourceErr != nil && !lacksKey:
 		return nil, outcome.SourceFailure(c.sourceErr)
-	case c.sourceKey != nil:
-		return c.preferSourceKey(ctx, s, backend), nil
+	case c.sourceKey != nil: // opening the sink refuses a key that the table lacks
+		return c.sourceKey, nil
 	case backend.Tables == nil:
 		return nil, outcome.SourceFailure(needsKey(noKey.Error()))
 	}
@@ -103,31 +98,6 @@ func (c keyChooser) choose(ctx context.Context, s plan.Sink, backend stage.Backe
 		why = noKey.Error() + ", and " + why
 	}
 	return nil, outcome.DestinationFailure(s.To, needsKey(why))
-}
-
-// preferSourceKey returns the source's key, unless the destination cannot be upserted by it, and has a
-// primary key that may do instead.
-func (c keyChooser) preferSourceKey(ctx context.Context, s plan.Sink, backend stage.Backend) []string {
-	// With follow, the table is meant to get the source's key. Whole rows are upserted without an index.
-	if c.follows || s.Records.WholeRows || backend.Tables == nil {
-		return c.sourceKey
-	}
-
-	// Opening the sink reports an error, and refuses a key that the table lacks.
-	keys, err := c.destinationKeys(ctx, s, backend)
-	if err != nil || len(keys.Primary) == 0 || keys.Has(c.sourceKey) {
-		return c.sourceKey
-	}
-
-	// A part of the source's key would merge rows, as when a migration has extended that key.
-	if features.HasColumns(c.sourceKey, keys.Primary) {
-		return c.sourceKey
-	}
-
-	message.Warnf("other_key", "the table has no unique index on the source's primary key (%s), so rows are upserted by its own (%s); "+
-		"if that is unique in the source, set %s to confirm it", strings.Join(c.sourceKey, ", "), strings.Join(keys.Primary, ", "), advice.Key("primary_key")).
-		Log(c.env.Log, "destination", s.To)
-	return keys.Primary
 }
 
 func (c keyChooser) destinationKeys(ctx context.Context, s plan.Sink, backend stage.Backend) (features.Keys, error) {

@@ -95,8 +95,8 @@ func hasOldRows(ctx context.Context, scanner *history.Scanner, s plan.Sink) bool
 	if table.Replaceable == nil {
 		return true
 	}
-	found, err := table.Replaceable.HasReplaceableRows(ctx)
-	return found || err != nil
+	rows, err := table.Replaceable.ReplaceableRows(ctx, 1)
+	return rows > 0 || err != nil
 }
 
 // lastWriteHasRows reports whether the latest run that published the named file exported any rows.

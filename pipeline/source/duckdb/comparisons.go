@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 	"github.com/clinkctl/clinkctl/pipeline/expr/transform"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -31,7 +30,7 @@ func (t *table) watchComparisons(p plan.Plan) error {
 			items = append(items, fmt.Sprintf("(%s) AND %s AS c%d", condition, hasDigit, len(items)))
 		}
 		if hasOtherComparisons && transform.SampledScalars(c) {
-			t.warnings = append(t.warnings, message.Warnf(message.OfSource, "column %s has numbers or times, but is read as text, so the query orders it as text", c.Name))
+			t.guesses = append(t.guesses, guess{c.Name, "has numbers or times, but is read as text"})
 		}
 	}
 
@@ -42,13 +41,6 @@ func (t *table) watchComparisons(p plan.Plan) error {
 	}
 
 	t.comparisons = []*transform.Program{program}
-	for _, x := range program.TextComparisons {
-		warning := message.Warnf(message.OfSource, "%s", x.Warning)
-		if x.Literal && !slices.ContainsFunc(t.warnings, warning.Repeats) {
-			t.warnings = append(t.warnings, warning)
-		}
-	}
-
 	if len(p.Inputs) == 1 {
 		t.watchFilter(q, watched)
 	}

@@ -244,7 +244,6 @@ func (s *snapshot) Infer(context.Context) (columns []columnar.Column, err error)
 func (s *snapshot) Size(runstate.Range) int64            { return 0 }
 func (s *snapshot) Head(context.Context) ([]byte, error) { return nil, nil }
 func (s *snapshot) Copies(context.Context) (bool, error) { return false, nil }
-func (s *snapshot) Unmatched(context.Context) []string   { return nil }
 func (s *snapshot) Check(context.Context, []runstate.Range) ([]message.Message, error) {
 	return nil, nil
 }

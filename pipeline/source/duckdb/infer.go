@@ -119,7 +119,7 @@ func (t *table) reviewSample(c columnar.Column) {
 	}
 
 	if warning != "" {
-		t.warnings = append(t.warnings, message.Warnf(message.OfSource, "column %s %s", c.Name, warning))
+		t.warnings = append(t.warnings, message.Warnf("inferred_type", "column %s %s", c.Name, warning))
 	}
 }
 

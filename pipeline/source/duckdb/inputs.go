@@ -84,7 +84,7 @@ func (s *snapshot) openInputs() (err error) {
 	for ; s.opened < len(s.inputs); s.opened++ {
 		t, in := s.inputs[s.opened], &s.plan.Inputs[s.opened]
 		checkUse := func(t *table) error {
-			return cmp.Or(checkGuesses(s.plan, t), checkRowKinds(s.plan, t), t.watchComparisons(s.plan))
+			return cmp.Or(t.watchComparisons(s.plan), checkGuesses(s.plan, t), checkRowKinds(s.plan, t))
 		}
 		if err := t.open(checkUse); err != nil {
 			return fmt.Errorf("table %s: %w", in.Name, err)

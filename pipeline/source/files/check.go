@@ -32,29 +32,29 @@ func (s *fileSource) Check(ctx context.Context, ranges []runstate.Range) (warnin
 		}
 	}
 	slices.Sort(files)
-	return s.lookAt(ctx, files, touched, map[int]stage.Object{})
+	if err := s.lookAt(ctx, files, touched, map[int]stage.Object{}); err != nil {
+		return nil, err
+	}
+
+	s.finished.Do(func() { s.unfinished = s.checkWriters(ctx) })
+	return nil, s.unfinished
 }
 
 // lookAt calls look for the files with the given numbers, and adds those that differ from base to changed.
-func (s *fileSource) lookAt(ctx context.Context, files []int, ranges map[string][]runstate.Range, changed map[int]stage.Object) (warnings []message.Message, err error) {
-	type looked struct {
-		now      stage.Object
-		warnings []message.Message
-	}
+func (s *fileSource) lookAt(ctx context.Context, files []int, ranges map[string][]runstate.Range, changed map[int]stage.Object) error {
 	paths := make([]string, len(files))
 	for n, i := range files {
 		paths[n] = s.print.Files[i].Path
 	}
 	listed := features.StatAll(ctx, s.store.Store, paths)
 
-	look := func(f file) (l looked, err error) {
+	look := func(f file) (stage.Object, error) {
 		i, _ := s.place(f.Path)
 		if now, ok := listed[f.Path]; ok && same(now, s.base(i)) {
 			s.versions.LoadOrStore(f.Path, now.Version)
-			return looked{now: now}, nil
+			return now, nil
 		}
-		l.now, l.warnings, err = s.look(ctx, f, s.base(i), ranges[f.Path])
-		return l, err
+		return s.look(ctx, f, s.base(i), ranges[f.Path])
 	}
 
 	for numbers := range slices.Chunk(files, pendingResults) {
@@ -63,23 +63,17 @@ func (s *fileSource) lookAt(ctx context.Context, files []int, ranges map[string]
 			batch[n] = s.print.Files[i]
 		}
 
-		err := inOrder(s, batch, look, func(n int, l looked) error {
-			// Growth counts as reported only here, because inOrder may discard a result and look again.
-			if len(l.warnings) > 0 {
-				if _, isReported := s.grown.LoadOrStore(batch[n].Path, true); !isReported {
-					warnings = append(warnings, l.warnings...)
-				}
-			}
-			if !same(l.now, s.base(numbers[n])) {
-				changed[numbers[n]] = l.now
+		err := inOrder(s, batch, look, func(n int, now stage.Object) error {
+			if !same(now, s.base(numbers[n])) {
+				changed[numbers[n]] = now
 			}
 			return nil
 		})
 		if err != nil {
-			return warnings, err
+			return err
 		}
 	}
-	return warnings, nil
+	return nil
 }
 
 // byFile sorts ranges by the paths of their files.
@@ -93,24 +87,24 @@ func (s *fileSource) byFile(ranges []runstate.Range) map[string][]runstate.Range
 }
 
 // look tells what a file is now. Where that is not what it was, its ranges are compared.
-func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges []runstate.Range) (now stage.Object, warnings []message.Message, err error) {
+func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges []runstate.Range) (now stage.Object, err error) {
 	if s.store.MayOverlap(f.Path) || f.Size > stage.FingerprintBlock {
 		now, err = s.store.Fingerprint(ctx, f.Path)
 	} else { // the same read can show that the server keeps its files
 		now, _, err = s.peek(ctx, f.Path, stage.FingerprintBlock)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return now, nil, s.missing(ctx, f.Path)
+		return now, s.missing(ctx, f.Path)
 	}
 	if err != nil {
-		return now, nil, fmt.Errorf("source %s: %w", f.Path, err)
+		return now, fmt.Errorf("source %s: %w", f.Path, err)
 	}
 	stall.From(ctx).Advance()
 	if now.Version != "" {
 		s.versions.LoadOrStore(f.Path, now.Version)
 	}
 	if same(now, was) {
-		return now, nil, nil
+		return now, nil
 	}
 	s.setVersion(f.Path, now.Version) // what was read is compared with it
 	s.touched.Store(f.Path, true)
@@ -118,37 +112,15 @@ func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges 
 	s.store.Spool().Drop(f.Path)
 	s.converted.forget(f.Path)
 	if now.Size < f.Size {
-		return now, nil, fmt.Errorf("%w: %s has %d bytes, expected %d", source.ErrChanged, f.Path, now.Size, f.Size)
+		return now, fmt.Errorf("%w: %s has %d bytes, expected %d", source.ErrChanged, f.Path, now.Size, f.Size)
 	}
-	if err := s.compareBlocks(ctx, f, now); err != nil {
-		return now, nil, err
-	}
-	if now.Size > was.Size {
-		warnings = append(warnings, message.Warnf(message.OfSource, "%s has grown from %d to %d bytes; this run exports only the first %d bytes", f.Path, was.Size, now.Size, f.Size))
-	}
-	return now, warnings, s.compare(ctx, f, ranges)
-}
-
-// compareBlocks compares the first and the last block of what a file was when the run was begun. A file has only grown if
-// both are where they were.
-func (s *fileSource) compareBlocks(ctx context.Context, f file, now stage.Object) error {
-	first, last := now.First, now.Last
 	if now.Size > f.Size {
-		block := min(stage.FingerprintBlock, f.Size)
-		head, err := s.bytes(ctx, f.Path, 0, block)
-		if err != nil {
-			return err
-		}
-		tail, err := s.bytes(ctx, f.Path, f.Size-block, f.Size)
-		if err != nil {
-			return err
-		}
-		first, last = runstate.DigestOf(head), runstate.DigestOf(tail)
+		return now, growing(f.Path)
 	}
-	if first != f.First || last != f.Last {
-		return fmt.Errorf("%w: the first or last block of %s was modified", source.ErrChanged, f.Path)
+	if now.First != f.First || now.Last != f.Last {
+		return now, fmt.Errorf("%w: the first or last block of %s was modified", source.ErrChanged, f.Path)
 	}
-	return nil
+	return now, s.compare(ctx, f, ranges)
 }
 
 func same(a, b stage.Object) bool {

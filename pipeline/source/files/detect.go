@@ -244,15 +244,13 @@ func (r *normalized) Read(p []byte) (int, error) {
 
 // Detect implements source.Detector.
 func (s *fileSource) Detect(ctx context.Context) (found plan.Detected, warnings []message.Message, err error) {
-	if len(s.skipped) > 0 {
-		warning := message.Warnf("skipped_files", "skipped files without a %s extension (%d, such as %s)", s.plan.Source.Format, len(s.skipped), s.skipped[0])
-		if !sourcefiles.IsEntry(s.skipped[0]) { // a glob cannot select entries
-			warning = warning.WithFix("use a glob to select files explicitly")
-		}
-		warnings = append(warnings, warning)
+	if len(s.hidden) > 0 {
+		return found, nil, sourcefiles.RefuseSkipped(s.hidden)
 	}
-	warnings = append(warnings, sourcefiles.UnderscoreWarnings(s.hidden)...)
-	warnings = append(warnings, s.tableWarnings(ctx)...)
+	if err := s.checkTables(ctx); err != nil {
+		return found, nil, err
+	}
+	warnings = sourcefiles.OtherFiles(s.skipped, s.plan.Source.Format)
 	seen := map[string]bool{}
 	for _, f := range s.print.Files {
 		if r := f.refusal; r != nil {
@@ -278,7 +276,7 @@ func (s *fileSource) Detect(ctx context.Context) (found plan.Detected, warnings 
 	}
 	found.Partitions, err = s.findPartitions(ctx, files)
 	if err == nil {
-		warnings = append(warnings, s.mixedPartitions(ctx, files, found.Partitions)...)
+		err = s.checkMixedPartitions(ctx, files, found.Partitions)
 	}
 	return found, warnings, err
 }

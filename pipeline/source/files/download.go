@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 
@@ -47,15 +48,6 @@ func (s Sources) changeCopies(ctx context.Context, p plan.Plan, change func(sour
 	return errors.Join(change(copies), lock.Close())
 }
 
-// Download is Fetch with warnings in place of findings.
-func (s Sources) Download(ctx context.Context, p plan.Plan) (waiting bool, warnings []message.Message, _ error) {
-	waiting, leftovers, err := s.Fetch(ctx, p)
-	for _, f := range leftovers {
-		warnings = append(warnings, message.Warnf(message.OfSource, "%s", f.String()))
-	}
-	return waiting, warnings, err
-}
-
 // Fetch copies the server's files to the plan's DownloadTo, one at a time. It reports whether any must
 // wait on the server, because an earlier file of that name still has a copy, and the downloads that no run can export.
 func (s Sources) Fetch(ctx context.Context, p plan.Plan) (waiting bool, leftovers []health.Finding, _ error) {
@@ -74,6 +66,7 @@ func (s Sources) Fetch(ctx context.Context, p plan.Plan) (waiting bool, leftover
 		if err != nil {
 			return err
 		}
+		noteSkipped(ctx, server, p, names)
 		for _, name := range names {
 			_, err := copies.Stat(ctx, name)
 			waiting = waiting || err == nil
@@ -90,6 +83,26 @@ func (s Sources) Fetch(ctx context.Context, p plan.Plan) (waiting bool, leftover
 		return err
 	})
 	return waiting, leftovers, err
+}
+
+// noteSkipped sets Skipped in the glob.Search of ctx to the data files that stay on a server, given those
+// that are listed. It opens no archive, because reading a file may remove it there.
+func noteSkipped(ctx context.Context, server stage.Store, p plan.Plan, listed []string) {
+	search := glob.From(ctx)
+	if search == nil {
+		return
+	}
+
+	if search.Noticed() {
+		all, _ := listUnopened(glob.WithSearch(ctx, &glob.Search{Underscores: true}), server, p) // such a directory may be unreadable
+		search.Skipped = unlistedData(all, listed, p)
+	}
+	for _, name := range search.Others {
+		if sourcefiles.IsArchive(name) {
+			search.Skipped = append(search.Skipped, name)
+		}
+	}
+	search.Others = slices.DeleteFunc(search.Others, sourcefiles.IsArchive)
 }
 
 // downloadIfReady leaves a file on the server if it may still be arriving.
@@ -149,7 +162,7 @@ func (s Sources) Release(ctx context.Context, p plan.Plan, passed func(runstate.
 			} else if done {
 				kept, failed := copies.Keep(name, s.Now())
 				err = errors.Join(err, failed)
-				warnings = append(warnings, message.Warnf(message.OfSource, "not all of %s was exported, so its copy is kept as %s", name, kept))
+				warnings = append(warnings, message.Warnf("not_deleted", "not all of %s was exported, so its copy is kept as %s", name, kept))
 			}
 		}
 		return err

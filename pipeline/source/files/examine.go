@@ -73,7 +73,7 @@ func (s *fileSource) examineGroup(ctx context.Context, g group) ([]examined, err
 			e.Start = ends.start
 		}
 		for _, w := range f.warnings {
-			e.Warnings = append(e.Warnings, message.Warnf(message.OfSource, "%s", w.String()))
+			e.Warnings = append(e.Warnings, message.Warnf("dialect", "%s", w.String()))
 		}
 		e.File = f
 		all[i] = e

@@ -66,7 +66,7 @@ type fileSource struct {
 	piped      Stream // set for text that can be read only once
 	formats    func(name string, options map[string]any) (format.Format, error)
 	skipped    []string // files of other formats in the source's directories
-	hidden     []string // data files whose name or directory starts with "_"
+	hidden     []string // data files that the source's paths pass over
 	projection *projection
 	plan       plan.Plan
 	print      print                // as journaled
@@ -78,7 +78,8 @@ type fileSource struct {
 	fileRows   func() map[string]int64 // of each file in splits; for tables
 	versions   sync.Map                // of files that are read, by path: what they have now, and was compared with what was read of them before
 	touched    sync.Map                // the paths of the files whose metadata has changed since the run began
-	grown      sync.Map                // the paths of the files whose growth has been reported
+	finished   sync.Once               // checks for writers
+	unfinished error                   // its result
 	cache      *cache                  // shared by the sources of one export
 	exporting  atomic.Bool             // a subtask has begun to read
 	buffers    buffers
@@ -126,11 +127,12 @@ func (s Sources) Find(ctx context.Context, p plan.Plan) (source.Source, source.F
 	}
 	if names == nil {
 		var search glob.Search
-		names, src.skipped, err = list(glob.WithSearch(ctx, &search), src.store, p, true)
+		names, err = list(glob.WithSearch(ctx, &search), src.store, p)
 		if err != nil {
 			return nil, found, err
 		}
-		src.hidden = search.Skipped
+		src.hidden = slices.Concat(search.Skipped, sourcefiles.Encrypted(search.Others, names, p.Source.Format))
+		src.skipped = search.Others
 	}
 	src.print.Files = slices.Grow(src.print.Files, len(names))
 	for _, name := range names { // detection treats the first file differently
@@ -244,11 +246,10 @@ func (s *fileSource) resume(ctx context.Context, splits []runstate.Split, kept [
 // adopt makes s the source of a run's splits, after looking at the files with the given numbers.
 func (s *fileSource) adopt(ctx context.Context, splits []runstate.Split, files []int, kept []runstate.Range) (source.Source, []message.Message, error) {
 	s.splits, s.changed = splits, map[int]stage.Object{}
-	warnings, err := s.lookAt(ctx, files, s.byFile(kept), s.changed)
-	if err != nil {
-		return nil, warnings, err
+	if err := s.lookAt(ctx, files, s.byFile(kept), s.changed); err != nil {
+		return nil, nil, err
 	}
-	return s, warnings, nil
+	return s, nil, nil
 }
 
 // base returns a file as this process first saw it. The kept ranges were compared with that.

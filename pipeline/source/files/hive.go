@@ -3,6 +3,7 @@ package files
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net/url"
 	"path"
 	"regexp"
@@ -12,11 +13,11 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // partitionsOf returns the name=value directories of a file's path, outermost first. One with an
@@ -99,9 +100,9 @@ func (s *fileSource) findPartitions(ctx context.Context, sample []file) (names [
 	}), err
 }
 
-// mixedPartitions warns if the last file stores other partition columns than the first, as happens
+// checkMixedPartitions fails if the last file stores other partition columns than the first, as happens
 // when a table's writer is replaced. Sampling every file would double the cost of small ones.
-func (s *fileSource) mixedPartitions(ctx context.Context, files []file, first []string) (warnings []message.Message) {
+func (s *fileSource) checkMixedPartitions(ctx context.Context, files []file, first []string) error {
 	if len(files) < 2 {
 		return nil
 	}
@@ -113,11 +114,11 @@ func (s *fileSource) mixedPartitions(ctx context.Context, files []file, first []
 	}
 	for _, name := range slices.Concat(first, last) {
 		if slices.Contains(first, name) != slices.Contains(last, name) {
-			warnings = append(warnings, message.Warnf("mixed_partitions", "only some files store the partition column %s, but all are read like %s; "+
-				"export the files with and without it separately", name, files[0].Path))
+			return stage.Refuse(fmt.Errorf("only one of %s and %s stores the partition column %s; export the files with and without it separately",
+				files[0].Path, reversed[0].Path, name))
 		}
 	}
-	return warnings
+	return nil
 }
 
 // positional reports whether fields are matched to columns by position.

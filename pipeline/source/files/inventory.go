@@ -36,7 +36,11 @@ func (Sources) Files(own json.RawMessage) (files []source.File) {
 }
 
 func describe(o stage.Object) runstate.SourceFile {
-	return runstate.SourceFile{Path: o.Path, Bytes: o.Size, ModTime: o.ModTime.UTC(), Version: o.Version}
+	f := runstate.SourceFile{Path: o.Path, Bytes: o.Size, ModTime: o.ModTime.UTC(), Version: o.Version}
+	if !o.Change.IsZero() {
+		f.Change = o.Change.UnixNano()
+	}
+	return f
 }
 
 // List implements source.Inventory.
@@ -46,7 +50,7 @@ func (s Sources) List(ctx context.Context, p plan.Plan) ([]source.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	names, _, err := list(ctx, store, p, true)
+	names, err := list(ctx, store, p)
 	if err != nil {
 		return nil, err
 	}

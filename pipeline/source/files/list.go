@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
@@ -21,23 +20,51 @@ import (
 )
 
 // list is listPaths. If ctx has a glob.Search, it also sets that search's Skipped and Others.
-func list(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, refuseTables bool) (names, skipped []string, err error) {
-	names, skipped, err = listPaths(ctx, store, p, refuseTables)
+func list(ctx context.Context, store *sourcefiles.Archives, p plan.Plan) (names []string, err error) {
+	names, others, err := listPaths(ctx, store, p, true)
 	search := glob.From(ctx)
+	if search == nil {
+		return names, err
+	}
+
 	if search.Noticed() {
 		search.Skipped = underscoreFiles(ctx, store, p, names)
 	}
-	if search != nil {
-		search.Others = skipped
+	for _, name := range others {
+		if sourcefiles.IsArchive(name) && hasOtherRows(ctx, store, p, name, names) {
+			search.Skipped = append(search.Skipped, name)
+		} else {
+			search.Others = append(search.Others, name)
+		}
 	}
-	return names, skipped, err
+	return names, err
+}
+
+// hasOtherRows reports whether an archive in a source's directory may have rows that the listed files lack.
+// It has none if it holds no file of the format, or if it was extracted there.
+func hasOtherRows(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, archive string, listed []string) bool {
+	entries, err := store.Entries(ctx, archive)
+	if err != nil {
+		return true
+	}
+
+	return slices.ContainsFunc(entries, func(entry string) bool {
+		isData := textinput.FormatOf(format.Extension(p.Source.PlainName(entry))) == p.Source.Format
+		return isData && !slices.ContainsFunc(listed, func(name string) bool { return path.Base(name) == path.Base(entry) })
+	})
 }
 
 // underscoreFiles returns the data files that are missing from listed only because their name or
 // directory starts with "_".
 func underscoreFiles(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, listed []string) []string {
 	ctx = glob.WithSearch(ctx, &glob.Search{Underscores: true})
-	all, _, _ := listPaths(ctx, store, p, false) // the result is only a warning, and such a directory may be unreadable
+	all, _, _ := listPaths(ctx, store, p, false) // such a directory may be unreadable
+	return unlistedData(all, listed, p)
+}
+
+// unlistedData returns the files among all that are not listed, but have an extension of the listed ones or
+// of the source's format.
+func unlistedData(all, listed []string, p plan.Plan) []string {
 	isListed, extensions := map[string]bool{}, map[string]bool{}
 	for _, name := range listed {
 		isListed[name] = true
@@ -148,16 +175,19 @@ func openArchives(ctx context.Context, store *sourcefiles.Archives, p plan.Plan,
 	return names, skipped, nil
 }
 
-// tableWarnings warns if the source selects data files inside the directory of a table format.
-func (s *fileSource) tableWarnings(ctx context.Context) (warnings []message.Message) {
+// checkTables fails if the source selects data files inside the directory of a table format.
+func (s *fileSource) checkTables(ctx context.Context) error {
 	if _, ok := s.layout.(table); !ok || !s.plan.Source.Traits().Files {
 		return nil
 	}
+
 	names := s.paths()
 	for _, pattern := range s.plan.Source.Paths() {
-		warnings = append(warnings, sourcefiles.TableWarnings(ctx, s.store, pattern, names)...)
+		if err := sourcefiles.RefuseInsideTable(ctx, s.store, pattern, names); err != nil {
+			return err
+		}
 	}
-	return slices.CompactFunc(warnings, message.Message.Repeats)
+	return nil
 }
 
 // dataFiles selects the files with an extension of the format or, if there are none, those without

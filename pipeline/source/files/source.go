@@ -131,18 +131,6 @@ func (s *fileSource) Open(ctx context.Context, r runstate.Range) (source.Reader,
 	return s.open(ctx, f, r)
 }
 
-// Unmatched names the files that the pattern matches now and the run does not read.
-func (s *fileSource) Unmatched(ctx context.Context) []string {
-	names, _, err := list(ctx, s.store, s.plan, false)
-	if err != nil { // it is a remark for people: what the run reads is checked elsewhere
-		return nil
-	}
-	return slices.DeleteFunc(names, func(name string) bool {
-		_, read := s.place(name)
-		return read
-	})
-}
-
 // bytes reads bytes [from, to) of a file as it is kept. Fewer mean that it has changed.
 func (s *fileSource) bytes(ctx context.Context, path string, from, to int64) (data []byte, err error) {
 	r, err := s.openBytes(ctx, path, from)

@@ -158,7 +158,7 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 		if unchanged && expression != sqldb.MySQL.Quote(f.Name) {
 			unchanged = false
 			if orderBy.MatchString(query) {
-				db.pending.add(message.Warnf(message.OfSource, "%s", "column "+f.Name+
+				db.pending.add(message.Warnf("row_order", "%s", "column "+f.Name+
 					" makes the query run as a subquery, whose ORDER BY the server may ignore; if the order matters, add LIMIT 18446744073709551615 after it"))
 			}
 		}
@@ -209,7 +209,7 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	}
 
 	if r.flagged && r.result.Values[0] == int64(1) {
-		r.db.pending.add(message.Warnf(message.OfSource, repeatedHour))
+		return data, sqldb.Refusef(repeatedHour)
 	}
 	for field, i := range r.indexes {
 		data = r.appendCell(data, r.result.Values[i], r.kinds[field])

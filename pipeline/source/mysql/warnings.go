@@ -105,7 +105,7 @@ func (db *database) serverWarnings(ctx context.Context) (texts []message.Message
 	for _, w := range warnings {
 		if !slices.Contains(codes, w.Code) {
 			codes = append(codes, w.Code)
-			texts = append(texts, message.Warnf(message.OfSource,
+			texts = append(texts, message.Warnf("query_warning",
 				"the source's server reported warning %s: %s; check that the query returns what you expect", w.Code, w.Message))
 		}
 	}
@@ -116,7 +116,7 @@ func (db *database) serverWarnings(ctx context.Context) (texts []message.Message
 		return texts, err
 	}
 	if total, _ := strconv.Atoi(count.Value()); total > len(warnings) {
-		texts = append(texts, message.Warnf(message.OfSource,
+		texts = append(texts, message.Warnf("query_warning",
 			"the query caused %d warnings, and the server keeps only %d (max_error_count), so another may say that the result is incomplete; "+
 				"change the query so that it does not cause them", total, len(warnings)))
 	}

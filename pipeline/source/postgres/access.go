@@ -58,6 +58,6 @@ func (db *database) Access(ctx context.Context, r sqldb.Relation) (*access.Acces
 	}
 
 	functions, err := db.Query(ctx, tableFunctions, sql)
-	found.PerUser = db.security.policy != "" || access.NamesUser(sql) || !functions.Empty()
+	found.PerUser = db.security.applies || access.NamesUser(sql) || !functions.Empty()
 	return found, err
 }

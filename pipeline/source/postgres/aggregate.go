@@ -18,7 +18,7 @@ func (t *table) Aggregate(ctx context.Context, r sqldb.Relation, query string) (
 	if err != nil {
 		return dbconn.Result{}, err
 	}
-	defer t.release(conn)
+	defer t.catalog.pool.release(conn)
 
 	if err := t.prepare(ctx, conn, r); err != nil {
 		return dbconn.Result{}, err

@@ -70,7 +70,7 @@ func (t *table) Export(ctx context.Context, _ sqldb.Relation) (json.RawMessage, 
 // export returns an exportedSnapshot as JSON, given the quoted name of the snapshot and a table's
 // name or OID. It returns nil if the snapshot has no name, or if row-level security applies.
 func (db *database) export(ctx context.Context, snapshot, table string) (json.RawMessage, error) {
-	if snapshot == "" || db.security.policy != "" { // a policy can depend on anything in the session
+	if snapshot == "" || db.security.applies { // a policy can depend on anything in the session
 		return nil, nil
 	}
 

@@ -133,7 +133,7 @@ func (r *relation) warnings() (warnings []message.Message) {
 	}
 
 	if len(named) > 0 {
-		warnings = append(warnings, message.Warnf(message.OfSource, "the rows of %s are exported only as part of %s"+
+		warnings = append(warnings, message.Warnf("table_selection", "the rows of %s are exported only as part of %s"+
 			"; exclude that table to export its partitions separately", sqldb.Some(named), r.ref()))
 	}
 	if len(foreign) > 0 {

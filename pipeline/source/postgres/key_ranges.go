@@ -75,7 +75,7 @@ func (db *database) Define(ctx context.Context, r sqldb.Relation) (sqldb.Definit
 	if t.Partitioned && r.Filter == "" {
 		t.Descendants = ""
 	}
-	if db.security.policy == "" {
+	if !db.security.applies {
 		t.User = ""
 	}
 

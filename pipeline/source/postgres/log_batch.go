@@ -298,7 +298,7 @@ func (b *batch) describeSetup(identities, publish []string, slot *slotInfo) (set
 	for _, t := range b.tables {
 		if len(t.Omitted) > 0 {
 			// The first run that omits a column warns. Later runs only print a notice.
-			omitted := message.Notef(message.OfSource, "the generated column %s is left out, because the log lacks it", strings.Join(t.Omitted, ", ")).
+			omitted := message.Notef("source_columns", "the generated column %s is left out, because the log lacks it", strings.Join(t.Omitted, ", ")).
 				OfTable(t.Table.Ref)
 			old := b.from.Tables[t.Table.Ref]
 			for _, name := range t.Omitted {

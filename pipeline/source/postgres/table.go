@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/pipeline/sources/remote"
 )
@@ -26,8 +24,6 @@ type table struct {
 	firstField int    // the index of the table's first column in catalog.fields
 	settings   string // statements to append before a read
 
-	mu       sync.Mutex
-	warnings []message.Message // collected by release until Warnings is called
 }
 
 // checkPolicy records whether a row-level security policy applies to the table. It asks the server
@@ -82,7 +78,7 @@ func (t *table) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.Field
 			return nil, err
 		}
 		if err = t.prepare(ctx, conn, r); err == nil {
-			return startRows(ctx, conn, r, fields, func() { t.release(conn) }), nil
+			return startRows(ctx, conn, r, fields, func() { t.catalog.pool.release(conn) }), nil
 		}
 
 		pool.release(conn)
@@ -130,25 +126,4 @@ func (t *table) prepare(ctx context.Context, conn *pgconn.PgConn, r sqldb.Relati
 		return errors.New("the table was replaced or truncated after the snapshot was taken; run the job again")
 	}
 	return err
-}
-
-// release returns a connection to the pool. It first collects warnings about tables with row-level
-// security that a view's functions have read on the connection.
-func (t *table) release(conn *pgconn.PgConn) {
-	defer t.catalog.pool.release(conn)
-
-	if t.security.watched {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		t.warnings = append(t.warnings, t.security.newlySecured(t.catalog.pool.ctx, conn)...)
-	}
-}
-
-// Warnings implements sqldb.Warner. It returns the warnings collected since its previous call.
-func (t *table) Warnings(context.Context) (warnings []message.Message) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-
-	warnings, t.warnings = t.warnings, nil
-	return warnings
 }

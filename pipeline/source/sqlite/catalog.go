@@ -74,7 +74,7 @@ func (c catalog) List(ctx context.Context, s *sqldb.Selector) (l tableset.Listin
 	// Unlike a view, a virtual table may hold the only copy of its rows, so skipping it needs a
 	// warning.
 	if len(skipped) > 0 {
-		l.Warnings = append(l.Warnings, message.Warnf(message.OfSource, "wildcards do not select virtual tables, so these are not exported: "+
+		l.Warnings = append(l.Warnings, message.Warnf("table_selection", "wildcards do not select virtual tables, so these are not exported: "+
 			"%s; name them in --from-tables or --exclude-tables", sqldb.Some(skipped)))
 	}
 

@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"regexp"
 
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
@@ -26,4 +27,14 @@ func (db *database) Origins(ctx context.Context, r sqldb.Relation, fields []sqld
 		t.Columns = append(t.Columns, origin.Column{Name: f.Name})
 	}
 	return []origin.Table{t}, nil
+}
+
+var autoIncrement = regexp.MustCompile(`(?i)\bAUTOINCREMENT\b`)
+
+// ReusesIDs implements sqldb.IDReuser. Without AUTOINCREMENT, a new row gets the ID after the highest one
+// that the table has at that time.
+func (db *database) ReusesIDs(ctx context.Context, table sqldb.Relation) (bool, error) {
+	_, name := table.Name()
+	definition, err := db.Query(ctx, "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE", name)
+	return !definition.Empty() && !autoIncrement.MatchString(definition.Value()), err
 }

@@ -18,6 +18,8 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -62,8 +64,28 @@ func (e Env) open(ctx context.Context, p plan.Plan, from producer) (source.Snaps
 func (s *snapshot) Bind(ctx context.Context, p plan.Plan) (err error) {
 	defer s.in.watch(ctx)()
 	s.plan = p
+	if err := s.checkSilence(); err != nil {
+		return err
+	}
 	s.Source, err = s.files.OpenStream(ctx, p, s.in.spool)
 	return err
+}
+
+// checkSilence refuses a pipe that ends before its first byte, as one does whose producer has failed.
+func (s *snapshot) checkSilence() error {
+	if !s.plan.Source.Capabilities().Piped || s.plan.ExpectsEmpty() {
+		return nil
+	}
+	if _, err := s.in.spool.ReadAt(make([]byte, 1), 0); err != io.EOF { // reading the rows reports other errors
+		return nil
+	}
+
+	return &format.DataError{
+		Offset: format.Unplaced,
+		Cause:  cause.NoInput,
+		Reason: advice.Plain("the pipe has given no bytes, so its producer may have failed"),
+		Advice: advice.Textf("if that is normal, add %s; --from-command also checks the producer's exit status", advice.Flags("--on-empty skip")),
+	}
 }
 
 // Detect implements source.Detector.

@@ -78,11 +78,8 @@ type Database interface {
 var ErrRedefined = errors.New("the table was altered, replaced or dropped during the export")
 
 // ErrEmptied means that a table has lost all its rows during the run, and has not been loaded again. The
-// run is aborted, and does not start again by itself, because it would publish the table as empty.
+// run stays unfinished, because a new one would take the empty table for an ordinary result.
 var ErrEmptied = errors.New("the table was emptied during the export, and has no rows yet")
-
-// EndsRun reports whether an error makes a run's checkpoints useless.
-func EndsRun(err error) bool { return errors.Is(err, ErrRedefined) || errors.Is(err, ErrEmptied) }
 
 // ReadError is any other failure to read a range. The run keeps its checkpoints.
 type ReadError struct{ Err error }

@@ -134,3 +134,11 @@ func Reader(c plan.Checks) func(column string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, column) })
 	}
 }
+
+// LimitsCount reports whether a condition depends on the number of rows.
+func LimitsCount(c plan.Checks) bool {
+	countsAll := func(a sqlparse.Aggregate) bool { return a.Argument == nil && a.Filter == nil }
+	return slices.ContainsFunc(parsed(c), func(check sqlparse.Check) bool {
+		return check.UsesPrevious || slices.ContainsFunc(check.Aggregates, countsAll)
+	})
+}

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/stage"
@@ -88,14 +87,22 @@ func RefuseTables(ctx context.Context, store stage.Store, pattern string, files 
 	if t == nil {
 		return err
 	}
+	return t.refusal(pattern)
+}
+
+// everyDataFile ends a glob that reads a table's files regardless of its metadata.
+const everyDataFile = glob.Recursive + "/*.parquet"
+
+// refusal returns the error for a source with the table's files. pattern ends in **.
+func (t table) refusal(pattern string) error {
 	return stage.Refuse(fmt.Errorf("source %s; %s. To read every data file regardless, use --from %s", t, tableAdvice, shell.Quote(pattern+"/*.parquet")))
 }
 
-// TableWarnings warns if a glob or directory has selected data files inside a table. It looks for
+// RefuseInsideTable fails if a glob or directory has selected data files inside a table. It looks for
 // the root up to the second directory that is neither a wildcard nor a partition.
-func TableWarnings(ctx context.Context, store stage.Store, pattern string, files []string) []message.Message {
-	if slices.Contains(files, pattern) {
-		return nil // one file, chosen by name
+func RefuseInsideTable(ctx context.Context, store stage.Store, pattern string, files []string) error {
+	if slices.Contains(files, pattern) || strings.HasSuffix(pattern, everyDataFile) {
+		return nil // chosen on purpose
 	}
 	for dir, plain := strings.TrimSuffix(pattern, "/"), 0; plain < 2; {
 		slash := strings.LastIndexByte(dir, '/')
@@ -112,7 +119,7 @@ func TableWarnings(ctx context.Context, store stage.Store, pattern string, files
 		}
 		// The job may have no access above its source, which must not fail it.
 		if t, _ := findTable(ctx, store, dir, files); t != nil {
-			return []message.Message{message.Warnf(message.OfSource, "%s; to get only its current rows, %s", t, tableAdvice)}
+			return t.refusal(t.root + glob.Recursive)
 		}
 	}
 	return nil

@@ -59,7 +59,7 @@ func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 			m.Problems = append(m.Problems, tablename.Wrap(t.Ref, err))
 		}
 		if fitted.Notice != "" {
-			m.Warnings = append(m.Warnings, message.Warnf(message.OfSource, "%s", fitted.Notice).OfTable(t.Ref))
+			m.Warnings = append(m.Warnings, message.Warnf("extended_mask", "%s", fitted.Notice).OfTable(t.Ref))
 		}
 
 		m.Selects[t.Ref] = fitted.Select
@@ -71,7 +71,7 @@ func MatchMasks(p plan.Plan, tables []Table, history MaskHistory) (m Masks) {
 			m.Records[t.Ref] = &fitted.Record
 			m.Selects[t.Ref] = withoutMasks(fitted.Select, skipped)
 		} else if len(skipped) > 0 && len(m.Warnings) == 0 {
-			m.Warnings = append(m.Warnings, message.Warnf(message.OfSource, "every table must have the columns in EXCLUDE and REPLACE, because only an incremental job "+
+			m.Warnings = append(m.Warnings, message.Warnf("setting", "every table must have the columns in EXCLUDE and REPLACE, because only an incremental job "+
 				"can always tell whether one was renamed; move the select list to an entry of tables that matches the tables which have them"))
 		}
 

@@ -54,8 +54,10 @@ func (s status) tableName() string { return s.store.name }
 
 func (s status) HasRows(ctx context.Context) (bool, error) { return s.store.HasRows(ctx) }
 
-// HasReplaceableRows implements features.Replaceable. These tables have no replace_where.
-func (s status) HasReplaceableRows(ctx context.Context) (bool, error) { return s.store.HasRows(ctx) }
+// ReplaceableRows implements features.Replaceable. These tables have no replace_where.
+func (s status) ReplaceableRows(ctx context.Context, _ int64) (int64, error) {
+	return s.store.Count(ctx)
+}
 
 func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stamp, error) {
 	now, err := s.store.read(ctx, "describe", s.store.name)

@@ -49,11 +49,7 @@ type backendInfo struct {
 // guaranteeIn returns the label of a keyed run in a mode.
 func guaranteeIn(b stage.Backend, mode string) string {
 	c := b.InMode(mode)
-	label := strings.TrimSpace(c.Guarantee.String() + " " + c.Condition)
-	if b.Barring != "" {
-		label += " barring " + b.Barring
-	}
-	return label
+	return strings.TrimSpace(c.Guarantee.String() + " " + c.Condition)
 }
 
 // isSource reports whether a backend's URLs can be read, as files or through a source connector.

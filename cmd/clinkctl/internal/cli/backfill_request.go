@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -28,6 +27,11 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 	keys, err := parseKeys(a.expandDates(strings.Join(opts.keys, ",")))
 	if err != nil {
 		return first, nil, err
+	}
+	for _, key := range keys {
+		if err := checkExpanded("--keys", key); err != nil {
+			return first, nil, err
+		}
 	}
 
 	all, err = a.decodeKeys(cmd, s, w, keys)
@@ -53,9 +57,8 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 
 	for i := 1; i < len(valid); i++ {
 		if !readsByKey(valid[i-1].request, valid[i].request) {
-			message.Warnf("unused_key", "the source does not use {key}, or only a part of its date, so several keys export the same rows").
-				Log(a.log)
-			break
+			return first, nil, config.UsageErrorf("the keys %s and %s would export the same rows, because the source does not use {key}, or only a part of its date; "+
+				"use {key} in its path, query or filter, or export one snapshot with --key", valid[i-1].key, valid[i].key)
 		}
 	}
 

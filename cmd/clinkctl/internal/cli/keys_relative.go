@@ -3,20 +3,26 @@ package cli
 import (
 	"slices"
 	"strings"
+	"uuid"
 
-	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 )
 
 // expandDates replaces {date} and {date-N} in the value of --key or --keys with days in UTC.
 func (a *app) expandDates(text string) string {
-	text = template.ExpandRelativeDates(text, a.wiring.Now())
-	if literal := template.Unexpanded(text, template.InName); literal != "" {
-		message.Warnf("unused_key", "only {date} and {date-N} are expanded in a key, so this text is the same on every run, and later runs export nothing; "+
-			"use --key '{date}', and write {key} or {key:%%Y%%m%%d} in paths").
-			Log(a.log, "text", literal)
+	return template.ExpandRelativeDates(text, a.wiring.Now())
+}
+
+// checkExpanded refuses a key with a date format or a variable in it. It would be the same on every run,
+// so only the first would export anything.
+func checkExpanded(flag, key string) error {
+	literal := template.Unexpanded(key, template.InName)
+	if _, err := uuid.Parse(literal); literal == "" || err == nil { // Windows writes a UUID in braces
+		return nil
 	}
-	return text
+	return config.UsageErrorf("%s has the unexpanded text %s, so it would be the same on every run; "+
+		"use '{date}' or '{date-1}' in the key, and write {key} or {key:%%Y%%m%%d} in paths", flag, literal)
 }
 
 // hasRelativeRange reports whether the value of --keys has a range that moves with the date.

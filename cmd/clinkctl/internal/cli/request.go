@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strconv"
@@ -202,7 +203,7 @@ func (a *app) parseKey(cmd *cobra.Command, s *config.Settings) (string, error) {
 	if key == "" && cmd.Flags().Changed("key") {
 		return "", config.UsageErrorf("--key is empty; check for an unset shell variable, or omit --key")
 	}
-	return key, checkKey("--key", key)
+	return key, cmp.Or(checkKey("--key", key), checkExpanded("--key", key))
 }
 
 // checkKey validates a key that was given with flag.

@@ -112,8 +112,9 @@ func runOnTemporal(a *app, cmd *cobra.Command, o request, detach bool) error {
 	// A workflow that another client started has that client's settings and may have seen an older source.
 	for w.Attached && results[len(results)-1].Code == outcome.Done {
 		if o.key == "" && o.job.Plan.Incremental == nil { // a second request could export the rows again
-			message.Warnf("earlier_run", "this export began before the command and has no key, so later changes to the source were not exported").
-				Log(a.log)
+			results[len(results)-1].Failed(outcome.Failf(outcome.NeedsIntervention, nil,
+				"finished an export that began before this command, and did not read the source again; "+
+					"if it has new data, run the command again. Use --key to make retries unambiguous").Because(cause.UnreadSource))
 			break
 		}
 		w, err = submit()

@@ -139,6 +139,7 @@ func JobKeys() []Option {
 		{"on_pending", "", "Action for the job's interrupted runs that have not begun to commit: resume first finishes those with the same settings and the same key or an earlier date; abort discards them"},
 		{"on_existing", FileOnly, "Action if a run could duplicate rows: it has no key or position yet and its destination has rows, or a new key reads a file that was exported there. fail exits with code 64, unless --overwrite asks to replace those rows. mode: append implies add"},
 		{"on_source_change", "", "Action if you repeat a key that is already exported and its source has changed since. Nothing is exported in either case; fail exits with code 4"},
+		{"on_early_key", FileOnly, "Action if the key selects a database's rows by a date that has not ended: fail exits with code 64, unless --overwrite is given; export is for a source that already has all rows of that date"},
 		{"on_incomplete", FileOnly, "Action on every run while the job knows that exported data is missing or stale, as after a failed day or with a postponed table; fail exits with code 4"},
 		{"on_empty", "", "Action if the source has no rows: skip writes no file, write writes an empty output, and both mark the key as exported; fail leaves the key unused. With mode replace, only write empties the table; set skip to confirm that the old rows should stay"},
 		{"expect_rows", "", "Fail unless the source has exactly this many records, including rejected and filtered ones"},

@@ -1,6 +1,7 @@
 package sqldb
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -12,7 +13,7 @@ import (
 
 // With lag: auto, an integer cursor does not wait for a fixed time. It reads its highest committed
 // value, and then waits for the transactions that may have been given a lower one. Nothing else protects
-// their rows, so a server that cannot show all such transactions is refused.
+// their rows, so it needs proof that the server assigns the values, and shows all such transactions.
 
 // onlyWaitsForWriters reports whether the cursor, which must be open, is an integer with lag: auto.
 func (s *snapshot) onlyWaitsForWriters() bool {
@@ -31,9 +32,9 @@ const OnReplica = "a replica does not show the primary's open transactions"
 
 // IDWriterLister is a WriterLister that can also list the transactions that have only drawn a value.
 type IDWriterLister interface {
-	// WatchIDWriters is like WatchWriters. Its list fails with NeedsLag unless it has every
-	// transaction that may have been given a value of the column.
-	WatchIDWriters(ctx context.Context, column string) (list func(context.Context) ([]Writer, error), err error)
+	// WatchIDWriters is like WatchWriters. Its list fails if no lag is safe for the cursor. With needsAll,
+	// it also fails, with NeedsLag, unless it has every transaction that may have been given a value.
+	WatchIDWriters(ctx context.Context, cursor Field, needsAll bool) (list func(context.Context) ([]Writer, error), err error)
 }
 
 // DirtyIDReader is a DirtyReader that knows the limits of its dirty reads. Its methods are called
@@ -41,26 +42,33 @@ type IDWriterLister interface {
 type DirtyIDReader interface {
 	DirtyReader
 
-	// CheckDirtyIDs fails with NeedsLag unless dirty reads show every row that is written to r.
-	CheckDirtyIDs(ctx context.Context, r Relation) error
-	// HasBlockedStatement reports whether any statement waits for a row lock. It may have been given a
-	// value for a row that no read shows yet.
-	HasBlockedStatement(ctx context.Context) (bool, error)
+	// CheckDirtyIDs fails with NeedsLag unless dirty reads of r show every value of the cursor that is in use.
+	CheckDirtyIDs(ctx context.Context, r Relation, cursor Field) error
+	// HasBlockedStatement reports whether a statement on a table may be waiting for a row lock. It may have
+	// been given a value for a row that no read shows yet.
+	HasBlockedStatement(ctx context.Context, table Relation) (bool, error)
 	// QueryCommitted returns the only value of a query on the committed rows.
 	QueryCommitted(ctx context.Context, query string, args ...string) (string, error)
 }
 
-// openIDGuard is openGuard for an integer cursor with lag: auto. It returns nil for a database that has
-// one writer at a time, and so commits its values in order.
+// openIDGuard is openGuard for an integer cursor. It returns nil for a database that has one writer at a
+// time, and so commits its values in order.
 func (s *snapshot) openIDGuard(ctx context.Context) (guard, error) {
+	isAuto := s.onlyWaitsForWriters()
+	field, err := s.field(s.plan.Source.Cursor.Column)
+	if err != nil {
+		return nil, err
+	}
+
 	switch db := s.db.(type) {
 	case IDWriterLister:
-		list, err := db.WatchIDWriters(ctx, s.plan.Source.Cursor.Column)
+		list, err := db.WatchIDWriters(ctx, field, isAuto)
 		return writerGuard{s, list}.bound, err
 	case DirtyIDReader:
-		return dirtyIDGuard{dirtyGuard{s, db}, db}.bound, nil
-	case Server:
-		return nil, NeedsLag("this server does not show its open transactions")
+		if isAuto {
+			return dirtyIDGuard{dirtyGuard{s, db}, db, field}.bound, nil
+		}
+		return dirtyGuard{s, db}.bound, nil
 	}
 	return nil, nil
 }
@@ -69,12 +77,13 @@ func (s *snapshot) openIDGuard(ctx context.Context) (guard, error) {
 // committed or rolled back.
 type dirtyIDGuard struct {
 	dirtyGuard
-	ids DirtyIDReader
+	ids   DirtyIDReader
+	field Field
 }
 
 // bound implements guard. After longestWait, it returns the value below the rows that are still open.
 func (g dirtyIDGuard) bound(ctx context.Context, b bounds) (_ *columnar.Int128, hold cursorcheck.Hold, err error) {
-	if err := g.ids.CheckDirtyIDs(ctx, g.relation); err != nil {
+	if err := g.ids.CheckDirtyIDs(ctx, g.relation, g.field); err != nil {
 		return nil, hold, err
 	}
 
@@ -84,7 +93,7 @@ func (g dirtyIDGuard) bound(ctx context.Context, b bounds) (_ *columnar.Int128, 
 	for began := time.Now(); ; {
 		if mayHideRows {
 			mayHideRows, err = g.mayHideRows(ctx, b)
-			hold = cursorcheck.Hold{Reason: "a statement on the server waits for a row lock, and may have been given a lower cursor value", Overdue: true}
+			hold = cursorcheck.Hold{Reason: "a statement on the table seems to wait for a row lock, and may have been given a lower cursor value", Overdue: true}
 		}
 		if err == nil && !mayHideRows {
 			b.low, hold, err = g.dirtyGuard.bound(ctx, b)
@@ -108,12 +117,13 @@ func (g dirtyIDGuard) bound(ctx context.Context, b bounds) (_ *columnar.Int128, 
 // mayHideRows reports whether a blocked statement may hold a value within b. That takes a value without
 // a committed row.
 func (g dirtyIDGuard) mayHideRows(ctx context.Context, b bounds) (bool, error) {
-	blocked, err := g.ids.HasBlockedStatement(ctx)
-	if err != nil || !blocked || b.low == nil {
-		return blocked, err
+	blocked, err := g.ids.HasBlockedStatement(ctx, g.relation)
+	if err != nil || !blocked {
+		return false, err
 	}
 
 	c := g.cursor
+	b.low = cmp.Or(b.low, new(columnar.Int128)) // the server assigns values from 1
 	isComplete := fmt.Sprintf("count(DISTINCT %s) = %s - (%s)", c.Expression, c.text(b.high), c.text(b.low))
 	complete, err := g.ids.QueryCommitted(ctx, g.relation.Where(c.between(b.low, b.high)).Select(isComplete), g.relation.Args...)
 	return complete != "1", err

@@ -25,7 +25,7 @@ type guard func(ctx context.Context, b bounds) (*columnar.Int128, cursorcheck.Ho
 // openGuard returns the guard that the database supports, or nil if the database cannot show open
 // transactions. It must be called in a snapshot.
 func (s *snapshot) openGuard(ctx context.Context) (guard, error) {
-	if s.onlyWaitsForWriters() {
+	if s.cursor.kind == columnar.Int64 {
 		return s.openIDGuard(ctx)
 	}
 

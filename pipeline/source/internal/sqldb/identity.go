@@ -4,9 +4,11 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"math/big"
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 )
 
@@ -21,6 +23,12 @@ type StorageMarker interface {
 	StorageMark(ctx context.Context, r Relation, fields []Field) (string, error)
 	// IsStoredSince reports whether some rows of a table may be in storage that is newer than a mark.
 	IsStoredSince(ctx context.Context, rows Relation, mark string) (bool, error)
+}
+
+// IDReuser is a Database that may give a new row the ID of a deleted one.
+type IDReuser interface {
+	// ReusesIDs reports whether it does so in a table.
+	ReusesIDs(ctx context.Context, table Relation) (bool, error)
 }
 
 // maxSampleRows bounds the sample of a cursor whose values are not unique.
@@ -42,6 +50,9 @@ func (s *snapshot) TableID(ctx context.Context) (cursorcheck.TableID, error) {
 	id := cursorcheck.TableID{Value: tables[0].ID, SurvivesAlter: tables[0].Storage != ""}
 	if db, ok := s.db.(StorageMarker); ok {
 		id.Storage, err = db.StorageMark(ctx, s.relation, s.fields)
+	}
+	if db, ok := s.db.(IDReuser); ok {
+		id.ReusesIDs, err = db.ReusesIDs(ctx, s.relation)
 	}
 	return id, s.failed(err)
 }
@@ -66,14 +77,11 @@ func (s *snapshot) Sample(ctx context.Context, value string) (cursorcheck.Sample
 		return cursorcheck.Sample{}, err
 	}
 
-	// Masked and omitted columns stay out, since even a checksum says something about their values.
-	selected := []string{s.cursor.Expression}
+	quoted, fields := s.exportedColumns()
+	selected := append([]string{s.cursor.Expression}, quoted...)
 	var columns []string
-	for _, f := range s.fields {
-		if s.plan.ExportedName(f.Name) != "" {
-			selected = append(selected, s.dialect.Quote(f.Name))
-			columns = append(columns, f.Name+" "+f.Type.String())
-		}
+	for _, f := range fields {
+		columns = append(columns, f.Name+" "+f.Type.String())
 	}
 
 	query := s.relation.Where(s.cursor.compare("=", at)).Select(strings.Join(selected, ", "))
@@ -95,7 +103,40 @@ func (s *snapshot) Sample(ctx context.Context, value string) (cursorcheck.Sample
 	case len(rows) > 0:
 		sample.Rows = checksum(rows)
 	}
+	if len(rows) == 1 {
+		sample.NumberNames, sample.Numbers = numberChecksums(fields, result.Rows[0][1:])
+	}
 	return sample, nil
+}
+
+// numberChecksums returns checksums of the names and of the values of a row's exact numbers. Widening their
+// types changes neither.
+func numberChecksums(fields []Field, row []string) (names, values string) {
+	var allNames, allValues []string
+	for i, f := range fields {
+		k := f.Type.Kind
+		isExact := columnar.Int8 <= k && k <= columnar.Uint64 || k == columnar.Decimal
+		if !isExact {
+			continue
+		}
+		if number, ok := new(big.Rat).SetString(row[i]); ok {
+			allNames = append(allNames, f.Name)
+			allValues = append(allValues, number.String())
+		}
+	}
+	return checksum(allNames), checksum(allValues)
+}
+
+// exportedColumns returns the fields that a sample may cover, and their quoted names. Masked and omitted
+// columns stay out, since even a checksum says something about their values.
+func (s *snapshot) exportedColumns() (quoted []string, fields []Field) {
+	for _, f := range s.fields {
+		if s.plan.ExportedName(f.Name) != "" {
+			quoted = append(quoted, s.dialect.Quote(f.Name))
+			fields = append(fields, f)
+		}
+	}
+	return quoted, fields
 }
 
 // checksum returns a short hash of a list of strings, as eight hexadecimal digits.

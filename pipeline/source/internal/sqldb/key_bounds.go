@@ -91,23 +91,24 @@ func (k Key) Highest(d Dialect, r Relation) string { return k.selectBounds(d, r,
 // selectBounds returns a query for the bounds of the rows that a LIMIT clause leaves, once they are
 // sorted in a direction.
 func (k Key) selectBounds(d Dialect, r Relation, direction, limit string) string {
-	var texts, inner, order []string
+	var texts, order []string
 	for _, c := range k {
 		r = r.Where(c.Valid)
 		texts = append(texts, c.Text)
-		inner = append(inner, d.Quote(c.Name)+direction)
 		order = append(order, "q."+d.Quote(c.Name)) // a bare name would mean the text
 	}
 
-	keys := Relation{Query: r.Select(k.list(d)) + " ORDER BY " + strings.Join(inner, ", ") + " " + limit}
+	keys := Relation{Query: r.Select(k.list(d)) + " ORDER BY " + strings.Join(k.sorted(d, direction), ", ") + " " + limit}
 	return keys.Select(texts...) + " ORDER BY " + strings.Join(order, ", ")
 }
 
-// list returns the quoted names of the columns, separated by commas.
-func (k Key) list(d Dialect) string {
-	var quoted []string
+// sorted returns the quoted names of the columns, each followed by a direction of ORDER BY.
+func (k Key) sorted(d Dialect, direction string) (terms []string) {
 	for _, c := range k {
-		quoted = append(quoted, d.Quote(c.Name))
+		terms = append(terms, d.Quote(c.Name)+direction)
 	}
-	return strings.Join(quoted, ", ")
+	return terms
 }
+
+// list returns the quoted names of the columns, separated by commas.
+func (k Key) list(d Dialect) string { return strings.Join(k.sorted(d, ""), ", ") }

@@ -201,6 +201,9 @@ func (r *keyReader) endRange(ctx context.Context) (source.Block, error) {
 
 	rows := ended.rows.at - r.open.From
 	isReloaded, err := r.isReloaded(ctx, ended, rows)
+	if err == nil && !ended.last {
+		ended.to.Sample, err = r.sampleUpTo(ctx, ended.to.After)
+	}
 	if err == nil {
 		err = r.snapshot.end(ctx)
 	}
@@ -237,7 +240,7 @@ func (r *keyReader) endRange(ctx context.Context) (source.Block, error) {
 // fail notes that the session is unusable, and marks err as an error of the source.
 func (r *keyReader) fail(err error) error {
 	r.broken = true
-	if _, isBadRow := errors.AsType[*format.DataError](err); isBadRow || keyranges.EndsRun(err) {
+	if _, isBadRow := errors.AsType[*format.DataError](err); isBadRow || errors.Is(err, keyranges.ErrRedefined) || errors.Is(err, keyranges.ErrEmptied) {
 		return err
 	}
 	return keyranges.ReadError{Err: err}

@@ -2,7 +2,9 @@ package sqldb
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/retry"
@@ -18,6 +20,8 @@ const (
 	reloadPause = 5 * time.Second
 	// reloadTimeout bounds the wait for the first row of a load.
 	reloadTimeout = 30 * time.Second
+	// boundaryRows is the number of rows at each end of a boundary's sample.
+	boundaryRows = 8
 )
 
 // isReloaded reports whether the table has lost the rows that it had when the run began. It must be
@@ -28,6 +32,9 @@ func (r *keyReader) isReloaded(ctx context.Context, ended *keyRange, rows int64)
 	isWholeTable := from == nil && ended.to.End && ended.to.After == nil
 	if isWholeTable && rows > 0 {
 		return false, nil
+	}
+	if isWholeTable && r.table.layout.IsLarge {
+		return true, nil
 	}
 
 	// A new partition is harmless. Runs of earlier releases have no storage in their layout.
@@ -44,13 +51,40 @@ func (r *keyReader) isReloaded(ctx context.Context, ended *keyRange, rows int64)
 		}
 	}
 
-	// DELETE keeps the storage, and some users cannot see it. But then all earlier rows are gone.
+	// DELETE keeps the storage, and some users cannot see it. But then none of the earlier rows is as it was.
+	if before := r.rest.From.Sample; before != nil {
+		now, err := r.sampleUpTo(ctx, from)
+		survives := slices.ContainsFunc(now, func(row string) bool { return slices.Contains(before, row) })
+		return !survives, err
+	}
+
+	// The first range of a split has no sample to compare.
 	if from == nil || !ended.last {
 		return false, nil
 	}
 	s := r.snapshot
 	hasEarlierRows, err := r.hasRows(ctx, r.key.Between(s.dialect, s.relation, nil, from))
 	return !hasEarlierRows, err
+}
+
+// sampleUpTo returns checksums of the table's first rows, and of the last ones up to a bound. Ordinary
+// writes rarely change all of them at both places.
+func (r *keyReader) sampleUpTo(ctx context.Context, high Bound) ([]string, error) {
+	s := r.snapshot
+	columns, _ := s.exportedColumns()
+	rows := func(relation Relation, direction string) string {
+		order := strings.Join(r.key.sorted(s.dialect, direction), ", ")
+		return fmt.Sprintf("(%s ORDER BY %s LIMIT %d)", relation.Select(append(columns, "1")...), order, boundaryRows)
+	}
+
+	before := r.key.Between(s.dialect, s.relation, nil, high)
+	result, err := r.db.Query(ctx, rows(s.relation, "")+" UNION ALL "+rows(before, " DESC"), before.Args...)
+
+	var sums []string
+	for _, row := range result.Rows {
+		sums = append(sums, checksum(row))
+	}
+	return sums, err
 }
 
 func (r *keyReader) hasRows(ctx context.Context, relation Relation) (bool, error) {

@@ -89,6 +89,9 @@ type position struct {
 type boundary struct {
 	After Bound `json:"after,omitempty"` // nil at the table's start, and at its end
 	End   bool  `json:"end,omitempty"`   // no key of the split follows
+
+	// Sample has checksums of some rows before it, as they were in the range that ends here.
+	Sample []string `json:"sample,omitempty"`
 }
 
 // span is the content of runstate.Range.Digest: the keys that a checkpoint has read of a split.
@@ -158,7 +161,6 @@ func (t *keyedTable) warn(warnings []message.Message) {
 
 func (*keyedTable) Head(context.Context) ([]byte, error) { return nil, nil }
 func (*keyedTable) Copies(context.Context) (bool, error) { return false, nil }
-func (*keyedTable) Unmatched(context.Context) []string   { return nil }
 
 func (*keyedTable) Split(context.Context) ([]runstate.Split, error) {
 	return nil, errors.ErrUnsupported

@@ -130,7 +130,7 @@ func (s *Selector) complete(l *tableset.Listing) {
 			l.Unmatched = append(l.Unmatched, p.String())
 		}
 		if !s.matched[i] && s.passedOver[i] != "" {
-			l.Warnings = append(l.Warnings, message.Warnf(message.OfSource, "the pattern %s matches %s", p, s.passedOver[i]))
+			l.Warnings = append(l.Warnings, message.Warnf("table_selection", "the pattern %s matches %s", p, s.passedOver[i]))
 		}
 	}
 }

@@ -243,8 +243,5 @@ func (s *snapshot) Head(context.Context) ([]byte, error) { return nil, nil }
 // Copies implements source.Source. A database's rows can never be copied without decoding.
 func (s *snapshot) Copies(context.Context) (bool, error) { return false, nil }
 
-// Unmatched implements source.Source. It applies only to sources that consist of files.
-func (s *snapshot) Unmatched(context.Context) []string { return nil }
-
 // Close ends the database session.
 func (s *snapshot) Close() error { return s.db.Close() }

@@ -24,7 +24,6 @@ type local interface {
 	Copies(ctx context.Context) (bool, error)
 	Size(r runstate.Range) int64
 	Check(ctx context.Context, ranges []runstate.Range) ([]message.Message, error)
-	Unmatched(ctx context.Context) []string
 	Held() *cursorcheck.Hold
 	Recent() int64
 	LogWaits(log *slog.Logger)

@@ -215,5 +215,4 @@ func (*tables) Open(context.Context, runstate.Range) (source.Reader, error) {
 func (*tables) Check(context.Context, []runstate.Range) ([]message.Message, error) {
 	return nil, errManyTables
 }
-func (*tables) Size(runstate.Range) int64          { return 0 }
-func (*tables) Unmatched(context.Context) []string { return nil }
+func (*tables) Size(runstate.Range) int64 { return 0 }

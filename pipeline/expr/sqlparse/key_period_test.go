@@ -1,0 +1,30 @@
+package sqlparse
+
+import "testing"
+
+func TestSelectsKeyPeriod(t *testing.T) {
+	for query, want := range map[string]bool{
+		"SELECT * FROM t WHERE day = {key}":                                  true,
+		"SELECT * FROM t WHERE {key} = day":                                  true,
+		"SELECT * FROM t WHERE day <> {key}":                                 true,
+		"SELECT * FROM t WHERE day = {key:%Y%m%d}":                           true,
+		"SELECT * FROM t WHERE at >= {key}":                                  true,
+		"SELECT * FROM t WHERE at > {key} AND at < {key}::date + 1":          true,
+		"SELECT * FROM t WHERE at < DATE_ADD({key}, INTERVAL 1 DAY)":         true,
+		"SELECT * FROM report({key})":                                        true,
+		"SELECT * FROM t":                                                    false,
+		"SELECT * FROM t WHERE shop = {shop}":                                false,
+		"SELECT {key} AS day, * FROM t":                                      false,
+		"SELECT * FROM t WHERE created < {key}":                              false,
+		"SELECT * FROM t WHERE since <= {key} AND until > {key}":             false,
+		"SELECT * FROM t WHERE day = {key}::date - 1":                        false,
+		"SELECT * FROM t WHERE day = CAST({key} AS date) - INTERVAL '1 day'": false,
+		"SELECT * FROM t WHERE day = DATE_SUB({key}, INTERVAL 1 DAY)":        false,
+		"SELECT * FROM t WHERE day = date({key}, '-1 day')":                  false,
+		"SELECT * FROM t WHERE at >= {key}::date - 7 AND at < date({key})":   false,
+	} {
+		if got := SelectsKeyPeriod(query); got != want {
+			t.Errorf("%s: got %t, want %t", query, got, want)
+		}
+	}
+}

@@ -332,7 +332,7 @@ func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 		"Env",                           // each worker reads its own
 		"Command", "WorkDir", "Literal", // only in plans that a cluster rejects
 	}
-	handled = append(handled, "WithKey", "NamedByFile", "CatchUp", "PastKey", "IgnoredRuns") // in storedSubmission
+	handled = append(handled, "WithKey", "NamedByFile", "CatchUp", "PastKey", "IgnoredRuns", "ExportsEarly", "SkipsChecks") // in storedSubmission
 
 	for _, field := range reflect.VisibleFields(reflect.TypeFor[plan.Plan]()) {
 		_, isStored := reflect.TypeFor[plan.Stored]().FieldByName(field.Name)

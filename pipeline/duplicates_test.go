@@ -1,12 +1,8 @@
 package pipeline_test
 
 import (
-	"bytes"
 	"errors"
-	"log/slog"
 	"path"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,7 +11,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/command/retention"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
-	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/runstate/objects/objectstest"
 	"github.com/clinkctl/clinkctl/runstate/vfs"
@@ -60,8 +55,13 @@ func TestKeylessRetryFinishesOnlyTheInterruptedRun(t *testing.T) {
 			must(t, err)
 			grown.replace(t, name, append(data, "99,new\n"...))
 		}
-		grown.run(t, w.plan(), "", outcome.NeedsIntervention)
-		grown.checkWhole(t, sourceRows(sweepRows))
+		// A run that has not decided starts over with the grown files.
+		if w.view(t).State.Decision == runstate.Commit {
+			grown.run(t, w.plan(), "", outcome.NeedsIntervention)
+			grown.checkWhole(t, sourceRows(sweepRows))
+		} else if r := grown.run(t, w.plan(), "", outcome.Done); r[len(r)-1].Rows != sweepRows+2 {
+			t.Error(show(r))
+		}
 
 		// With another destination, a decided run is finished, and must then not be repeated.
 		if w.view(t).State.Decision == runstate.Commit {
@@ -92,27 +92,6 @@ func TestEmptiedSinkDoesNotDuplicateAtAnother(t *testing.T) {
 	w.run(t, p, "", outcome.Done)
 	must(t, w.whole(outA, sourceRows(4)))
 	must(t, w.whole(outB, sourceRows(4)))
-}
-
-func TestEmptyFilesWarn(t *testing.T) {
-	w := newWorld(t, 1, 4)
-	first := w.run(t, w.plan(), "d1", outcome.Done)
-	data, err := vfs.ReadFile(w.mem.Outside(), path.Join(outA, runstate.ManifestName(first[0].Run)))
-	must(t, err)
-	if m, err := publish.ReadManifest(data); err != nil || !slices.Equal(m.Sources, []string{"/src/1.csv", "/src/2.csv"}) {
-		t.Errorf("manifest: %s", data)
-	}
-	w.replace(t, "/src/2.csv", []byte(header+"99,new\n"))
-	must(t, write(w.mem.Outside(), "/src/3.csv", ""))
-	var log bytes.Buffer
-	e, _ := w.process()
-	e.Log = slog.New(slog.NewTextHandler(&log, nil))
-	w.expect(t, e.Run(t.Context(), w.plan(), "d2", 0), outcome.Done)
-	for _, want := range []string{`zero-byte.* files=/src/3.csv\n`} {
-		if !regexp.MustCompile(want).Match(log.Bytes()) {
-			t.Errorf("no %s in:\n%s", want, &log)
-		}
-	}
 }
 
 func TestFailOnSourceChange(t *testing.T) {

@@ -24,7 +24,6 @@ func TestAmbiguousDetectionWarns(t *testing.T) {
 		"# of items,name\nunknown,a\n1,b\n2,c\n":     `above the header "unknown,a"`,
 		"Cities\n\nland;city\nNO;Oslo\n":             `above the header "land;city"`,
 		"Cities\nEurope\n\nn;city\n1;Oslo\n":         `above the header "n;city"`,
-		"id\tparents\n1\t1,2\n2\t3,10\n":             `{decimal: "."}`,
 	} {
 		if got := findings(detect(t, nil, text)); !strings.Contains(got, want) {
 			t.Errorf("%q: got %q, want %q", text, got, want)

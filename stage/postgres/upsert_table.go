@@ -303,6 +303,14 @@ func hasClass(e *pgconn.PgError, classes ...string) bool {
 // exactOutput makes the server print keys in a form that reads back as the same value.
 const exactOutput = "SELECT set_config('datestyle', 'ISO', true), set_config('extra_float_digits', '3', true), set_config('jit', 'off', true)"
 
+// asText returns SQL for the text of a value of the column's type. A cast would drop the trailing spaces of a bpchar.
+func (c column) asText(value string) string {
+	if c.base == "bpchar" && !c.array {
+		return "textin(bpcharout(" + value + "))"
+	}
+	return value + "::text"
+}
+
 // Lookup calls found for each operation whose key exists, with its index in ops, the key as it is
 // stored, and whether the row already has the operation's values.
 func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int, upsert.Tuple, bool)) error {
@@ -313,8 +321,9 @@ func (t *keyedTable) Lookup(ctx context.Context, ops []upsert.Op, found func(int
 	if slices.ContainsFunc(ops, func(op upsert.Op) bool { return !op.Delete }) {
 		for ; width < len(t.written); width++ {
 			c := t.written[width]
-			same += fmt.Sprintf(` AND CASE WHEN b.c%[2]d IS NULL THEN t.%[1]s IS NULL ELSE t.%[1]s::text = b.c%[2]d::%[3]s::text COLLATE "C" END`,
-				dbconn.QuotePostgres(c.name), width, c.declared)
+			stored, wanted := "t."+dbconn.QuotePostgres(c.name), fmt.Sprintf("b.c%d", width)
+			same += fmt.Sprintf(` AND CASE WHEN %s IS NULL THEN %s IS NULL ELSE %s = %s COLLATE "C" END`,
+				wanted, stored, c.asText(stored), c.asText(wanted+"::"+c.declared))
 		}
 	}
 	sql := "SELECT b.n, " + same + ", " + upsert.Join(t.key, ", ", storedKey) +

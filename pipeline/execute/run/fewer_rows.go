@@ -72,7 +72,7 @@ func (ar *Active) checkShrinkage() error {
 		Cause:   cause.FailedCheck,
 		Summary: string(cause.FailedCheck.With("the export has under half of the rows that it replaces")),
 		Reason: advice.Textf("%s: the export would replace %d rows with only %d, and plain text or a pipe cannot show whether it was cut short\n"+
-			"Correct the source and repeat the command. If these rows are right, add %s, or give the job its own check, such as %s",
-			string(cause.FailedCheck), replaced, rows, advice.Verbatim("--skip-checks"), advice.Flags("--check 'count(*) > 0'")),
+			"Correct the source and repeat the command. If these rows are right, add %s, or give the job its own check on count(*)",
+			string(cause.FailedCheck), replaced, rows, advice.Verbatim("--skip-checks")),
 	}
 }

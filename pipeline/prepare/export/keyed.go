@@ -3,6 +3,7 @@ package export
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/health"
@@ -16,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // keyed is the policy of an export with an idempotency key, which commits once at its destinations.
@@ -149,7 +151,7 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 		return
 	case (sameContent || req.OnlyVersionsDiffer(b)) && !b.Continues() && exporter.sourceIntact(ctx, r.State()):
 		return
-	case sameContent && !then.Traits().Rereadable: // a query's files have their sizes and ends, and only new times
+	case sameContent && !then.Traits().Rereadable && !slices.ContainsFunc(req.Files(), exceedsFingerprint):
 		return
 	}
 
@@ -188,3 +190,6 @@ func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool)
 		r.Warn(message.Notef("source_gone", "this key was already exported, and some of its source files have been removed since"))
 	}
 }
+
+// exceedsFingerprint reports whether a file has bytes between the two blocks that its fingerprint covers.
+func exceedsFingerprint(f source.File) bool { return f.Bytes > 2*stage.FingerprintBlock }

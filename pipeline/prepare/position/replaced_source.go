@@ -66,8 +66,9 @@ func (c *cursor) compareLastRow(ctx context.Context, windowed source.Windowed, t
 
 	isRetyped := now.Columns != then.Columns
 	hasOtherNumbers := then.Numbers != "" && now.NumberNames == then.NumberNames && now.Numbers != then.Numbers
+	hasRegressed := slices.ContainsFunc(at.Losses, func(l cursorcheck.Loss) bool { return l.Kind == cursorcheck.Regressed })
 	switch {
-	case !isRewritten && !isRetyped && now.Rows != "" && then.Rows != "":
+	case !isRewritten && !isRetyped && !hasRegressed && now.Rows != "" && then.Rows != "":
 		return &cursorcheck.Loss{Kind: cursorcheck.ReusedID, Through: at.Identity.At}, nil
 	case !isRewritten:
 		return nil, nil

@@ -31,10 +31,14 @@ func (db *database) Origins(ctx context.Context, r sqldb.Relation, fields []sqld
 
 var autoIncrement = regexp.MustCompile(`(?i)\bAUTOINCREMENT\b`)
 
-// ReusesIDs implements sqldb.IDReuser. Without AUTOINCREMENT, a new row gets the ID after the highest one
-// that the table has at that time.
-func (db *database) ReusesIDs(ctx context.Context, table sqldb.Relation) (bool, error) {
+// ReusesIDs implements sqldb.IDReuser. In an INTEGER PRIMARY KEY without AUTOINCREMENT, a new row gets the ID
+// after the highest one that the table has at that time.
+func (db *database) ReusesIDs(ctx context.Context, table sqldb.Relation, column string) (bool, error) {
+	const ofRowID = `SELECT s.sql FROM sqlite_schema s, pragma_table_info(s.name) c
+		WHERE s.type = 'table' AND s.name = ? COLLATE NOCASE AND c.pk > 0
+		GROUP BY s.sql HAVING count(*) = 1 AND upper(min(c.type)) = 'INTEGER' AND min(c.name) = ? COLLATE NOCASE`
+
 	_, name := table.Name()
-	definition, err := db.Query(ctx, "SELECT sql FROM sqlite_schema WHERE type = 'table' AND name = ? COLLATE NOCASE", name)
+	definition, err := db.Query(ctx, ofRowID, name, column)
 	return !definition.Empty() && !autoIncrement.MatchString(definition.Value()), err
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/template"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
@@ -57,8 +58,9 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 
 	for i := 1; i < len(valid); i++ {
 		if !readsByKey(valid[i-1].request, valid[i].request) {
-			return first, nil, config.UsageErrorf("the keys %s and %s would export the same rows, because the source does not use {key}, or only a part of its date; "+
-				"use {key} in its path, query or filter, or export one snapshot with --key", valid[i-1].key, valid[i].key)
+			message.Warnf("unused_key", "the source does not use {key}, or only a part of its date, so several keys export the same rows").
+				Log(a.log)
+			break
 		}
 	}
 

@@ -1,9 +1,9 @@
 package cli
 
 import (
+	"regexp"
 	"slices"
 	"strings"
-	"uuid"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
 	"github.com/clinkctl/clinkctl/internal/names/template"
@@ -14,11 +14,14 @@ func (a *app) expandDates(text string) string {
 	return template.ExpandRelativeDates(text, a.wiring.Now())
 }
 
+// standsForDate matches a strftime format, a shell's or cmd.exe's variable, or a placeholder that names a date.
+var standsForDate = regexp.MustCompile(`^%|^\$\{?\w|(?i:date|day|now|time|yy|\bds\b|ds_nodash)`)
+
 // checkExpanded refuses a key with a date format or a variable in it. It would be the same on every run,
 // so only the first would export anything.
 func checkExpanded(flag, key string) error {
 	literal := template.Unexpanded(key, template.InName)
-	if _, err := uuid.Parse(literal); literal == "" || err == nil { // Windows writes a UUID in braces
+	if !standsForDate.MatchString(literal) {
 		return nil
 	}
 	return config.UsageErrorf("%s has the unexpanded text %s, so it would be the same on every run; "+

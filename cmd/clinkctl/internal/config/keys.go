@@ -33,7 +33,7 @@ func JobKeys() []Option {
 		{"source.exclude_tables", "exclude-tables", "Tables to leave out of --from-tables, such as '*.tmp_*'"},
 		{"source.skip_work_tables", FileOnly, "Leave out a table such as _orders_gho or _orders_old beside orders, as gh-ost and pt-online-schema-change create them, unless the job already has it or source.tables spells out its name. A mirror sets this"},
 		{"source.query", "query", "SQL query to export; template variables such as {key} become bound parameters"},
-		{"source.accept_row_security", "accept-row-security", "Accept that PostgreSQL's row-level security hides some rows from the role, and export the visible rows without a warning. A job that replaces or deletes rows then removes the hidden rows from the destination"},
+		{"source.accept_row_security", "accept-row-security", "Accept that PostgreSQL's row-level security hides some rows from the role, at the source or at a destination. A job that replaces rows then removes those that the source hides, and keeps those that the destination hides"},
 		{"source.command", "from-command", "Shell command whose output is exported if it exits with status 0; a list in a job file runs without a shell"},
 		{"source.format", "from-format", "Source format (default: from the file extension, and csv for a pipe or command)"},
 		{"source.encoding", "encoding", "Encoding of a text source, such as windows-1252 (default: UTF-8, or as a byte order mark says)"},

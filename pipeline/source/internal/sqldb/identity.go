@@ -27,8 +27,8 @@ type StorageMarker interface {
 
 // IDReuser is a Database that may give a new row the ID of a deleted one.
 type IDReuser interface {
-	// ReusesIDs reports whether it does so in a table.
-	ReusesIDs(ctx context.Context, table Relation) (bool, error)
+	// ReusesIDs reports whether it does so in a table's column.
+	ReusesIDs(ctx context.Context, table Relation, column string) (bool, error)
 }
 
 // maxSampleRows bounds the sample of a cursor whose values are not unique.
@@ -52,7 +52,7 @@ func (s *snapshot) TableID(ctx context.Context) (cursorcheck.TableID, error) {
 		id.Storage, err = db.StorageMark(ctx, s.relation, s.fields)
 	}
 	if db, ok := s.db.(IDReuser); ok {
-		id.ReusesIDs, err = db.ReusesIDs(ctx, s.relation)
+		id.ReusesIDs, err = db.ReusesIDs(ctx, s.relation, s.plan.Source.Cursor.Column)
 	}
 	return id, s.failed(err)
 }

@@ -84,7 +84,7 @@ func TestCursorJobsAdoptDefaults(t *testing.T) {
 	j.createMySQL()
 	j.execMySQL("CREATE TABLE t (id int PRIMARY KEY, n decimal(20,4))")
 	job := func(command, to string, flags ...string) harness.Result {
-		return j.command(append([]string{command, "--from", "env:SOURCE", "--from-table", "t", "--cursor", "id", "--lag", "auto", "--to", to}, flags...)...)
+		return j.command(append([]string{command, "--from", "env:SOURCE", "--from-table", "t", "--cursor", "id", "--lag", "0s", "--to", to}, flags...)...)
 	}
 	lake := j.Path("lake") + "/"
 	job("run", lake, numbersAsText).Exits(0, "")

@@ -38,7 +38,7 @@ func TestNewPolicyStopsAKeylessReplaceUnderAnyUser(t *testing.T) {
 	j.call("status", "--check", "--max-age", "1h").Exits(0, "")
 	j.source.exec("ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (id = 1)")
 	for range 2 {
-		j.call("run").Exits(64, "").Says("policy now applies")
+		j.call("run").Exits(64, "").Says("row-level security may hide rows")
 		j.LoseState()
 	}
 	j.assertMirrorHas("t", "TABLE t")

@@ -2,8 +2,11 @@ package databases
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 )
 
 // withLag returns a copy of the job with another lag.
@@ -14,6 +17,12 @@ func (j cursorJob) withLag(lag string) *cursorJob {
 }
 
 func testAutoLag(t *testing.T, db *database) {
+	id := "serial"
+	if strings.HasPrefix(db.url, "sqlite") {
+		id = "INTEGER PRIMARY KEY"
+	}
+	db.exec("CREATE TABLE t (id " + id + ", at " + db.timestamp + ", day date)")
+
 	now := time.Now().UTC()
 	db.insertAt(1, now.Add(-6*time.Minute))
 	db.insertAt(2, now.Add(-4*time.Minute))
@@ -32,4 +41,27 @@ func testAutoLag(t *testing.T, db *database) {
 	}
 	byTime.withLag("2m").run("1 2").Prints("2 rows held back for a later run")
 	byTime.run("1 2").Prints("2 rows held back for a later run")
+}
+
+func TestSQLiteNoticesAReusedID(t *testing.T) {
+	t.Parallel()
+	db := newSQLite(t)
+	db.exec("CREATE TABLE t (id INTEGER PRIMARY KEY, name text)", "INSERT INTO t (name) VALUES ('a'), ('b')")
+	j := db.cursorJob("id", "auto")
+	j.run("1 2")
+
+	db.exec("DELETE FROM t WHERE id = 2", "INSERT INTO t (name) VALUES ('c'), ('d')")
+	j.runIncomplete("1 2 3")
+	j.reports(0, cursorcheck.ReusedID)
+}
+
+func TestSQLiteAutoIncrementMayUpdateItsLastRow(t *testing.T) {
+	t.Parallel()
+	db := newSQLite(t)
+	db.exec("CREATE TABLE t (id INTEGER PRIMARY KEY AUTOINCREMENT, name text)", "INSERT INTO t (name) VALUES ('a')")
+	j := db.cursorJob("id", "auto")
+	j.run("1")
+
+	db.exec("UPDATE t SET name = 'b'", "INSERT INTO t (name) VALUES ('c')")
+	j.run("1 2")
 }

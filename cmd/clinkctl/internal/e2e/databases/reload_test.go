@@ -101,8 +101,8 @@ func TestPostgresRangesOfATableThatStaysEmpty(t *testing.T) {
 	db.killAt(3, args...)
 
 	db.exec("TRUNCATE t")
-	db.call(1, args...).Says("was emptied during the export")
-	db.assertVersions(50, 50)
+	db.call(3, args...).Says("was emptied during the export")
+	equal(t, len(db.RunDirs()), 2) // the run stays open, so a retry cannot commit the empty table
 
 	db.fill(20)
 	db.call(0, args...)
@@ -142,4 +142,30 @@ func TestPostgresCursorOverPartitions(t *testing.T) {
 	db.exec("TRUNCATE low", "INSERT INTO t VALUES (3, 1, ''), (4, 1, '')")
 	j.runIncomplete("1 2 3 4")
 	j.reports(0, cursorcheck.ReplacedSource)
+}
+
+func TestPostgresRangesOfATableThatIsReloadedAtOnce(t *testing.T) {
+	t.Parallel()
+	db := newPostgres(t)
+	db.Env["SOURCE"] = db.url
+	db.fill(50)
+	db.killAt(3, db.rangeCommand("--from-table", "t", "--key", "k")...)
+
+	db.exec("DELETE FROM t; INSERT INTO t SELECT i, 1, '' FROM generate_series(1, 60) i")
+	db.call(0, "resume").Says("starting the export again")
+	db.assertVersions(0, 60)
+}
+
+func TestPostgresCursorNoticesConvertedNumbers(t *testing.T) {
+	t.Parallel()
+	db := newPostgres(t)
+	db.exec("CREATE TABLE t (id serial, price int); INSERT INTO t (price) VALUES (5)")
+	j := db.cursorJob("id", "auto")
+	j.run("1")
+
+	db.exec("ALTER TABLE t ALTER price TYPE bigint")
+	j.run("1")
+
+	db.exec("ALTER TABLE t ALTER price TYPE numeric(12,2) USING price * 100")
+	db.call(4, j.args...).Says("converted the numbers")
 }

@@ -3,8 +3,6 @@
 package databases
 
 import (
-	"os"
-	"slices"
 	"strings"
 	"testing"
 
@@ -12,8 +10,7 @@ import (
 )
 
 const (
-	policyWarning = "row-level security applies"
-	policyRefusal = "policy now applies"
+	policyRefusal = "row-level security may hide rows"
 	acceptPolicy  = "--accept-row-security"
 )
 
@@ -35,7 +32,7 @@ func lacks(t *testing.T, r harness.Result, text string) {
 // asDoctor turns the arguments of run into those of doctor.
 func asDoctor(run []string) []string { return append([]string{"doctor"}, run[1:]...) }
 
-func TestPostgresRowSecurityWarns(t *testing.T) {
+func TestPostgresRowSecurityIsRefused(t *testing.T) {
 	t.Parallel()
 	db := newPostgres(t)
 	role, url := db.newRole()
@@ -49,104 +46,49 @@ func TestPostgresRowSecurityWarns(t *testing.T) {
 		"CREATE FUNCTION f() RETURNS SETOF t LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT * FROM t; END'",
 		"GRANT SELECT ON ALL TABLES IN SCHEMA public TO "+role)
 	db.url = url
-	exports := func(rows int, warning string, args ...string) {
+	exports := func(rows int, args ...string) {
 		t.Helper()
-		r := db.call(0, db.command(args...)...)
+		lacks(t, db.call(0, db.command(args...)...), "row-level")
 		equal(t, strings.Count(db.published(), `"id"`), rows)
-		if warning == "" {
-			lacks(t, r, "row-level")
-		} else {
-			r.Says(warning, acceptPolicy)
-		}
 	}
-	exports(2, policyWarning, "--from-table", "t", "--subtasks", "2")
-	exports(2, "", "--from-table", "t", acceptPolicy)
-	exports(2, policyWarning, "--query", "SELECT id FROM by_owner WHERE id IN (SELECT id FROM t)")
-	exports(2, policyWarning, "--from-table", "by_invoker")
-	exports(5, "", "--from-table", "by_owner")
-	exports(5, "", "--from-table", "parent")
-	exports(0, policyWarning, "--from-table", "child")
-	exports(2, "a function has read table t", "--query", "SELECT * FROM f()")
-	exports(2, "", "--query", "SELECT * FROM f()", acceptPolicy)
-	db.call(0, asDoctor(db.command("--from-table", "t"))...).Prints(policyWarning)
+	hides := func(visible int, args ...string) {
+		t.Helper()
+		db.call(64, db.command(args...)...).Says(policyRefusal, acceptPolicy)
+		equal(t, db.published(), "")
+		exports(visible, append(args, acceptPolicy)...)
+	}
+
+	hides(2, "--from-table", "t", "--subtasks", "2")
+	hides(2, "--from-table", "t", "--cursor", "id", "--lag", "1ms")
+	hides(2, "--query", "SELECT id FROM by_owner WHERE id IN (SELECT id FROM t)")
+	hides(2, "--query", "SELECT * FROM f()")
+	hides(2, "--from-table", "by_invoker")
+	hides(0, "--from-table", "child")
+	exports(5, "--from-table", "by_owner")
+	exports(5, "--from-table", "parent")
+	db.call(4, asDoctor(db.command("--from-table", "t"))...).Prints(policyRefusal)
 	lacks(t, db.call(0, asDoctor(db.command("--from-table", "t", acceptPolicy))...), "row-level")
 
-	// The setting changes neither a key nor a position, and a run without new rows warns too.
-	keyed := db.command("--from-table", "t", "--key", "k")
-	db.call(0, keyed...)
-	db.call(0, append(keyed, acceptPolicy)...)
-	equal(t, strings.Count(db.published(), `"id"`), 2)
-	incremental := db.command("--from-table", "t", "--incremental", "cursor", "--cursor", "id", "--lag", "1ms")
-	db.call(0, incremental...)
-	db.call(0, incremental...).Says(policyWarning).Prints("up to date")
-	db.call(0, append(incremental, acceptPolicy)...).Prints("up to date")
-
 	db.exec("ALTER TABLE t FORCE ROW LEVEL SECURITY")
-	exports(2, policyWarning, "--from-table", "by_owner")
+	hides(2, "--from-table", "by_owner")
 	db.exec("ALTER ROLE " + role + " BYPASSRLS")
-	exports(5, "", "--from-table", "t")
+	exports(5, "--from-table", "t")
 }
 
-func TestPostgresNewPolicyStopsDeletes(t *testing.T) {
+func TestPostgresPolicyAtTheDestinationIsRefused(t *testing.T) {
 	t.Parallel()
 	db := newPostgres(t)
 	role, url := db.newRole()
 	db.fill(5)
-	db.exec("GRANT SELECT ON t TO "+role, "CREATE POLICY p ON t USING (id <= 2)")
-	run := func(code int, job []string, more ...string) harness.Result {
-		t.Helper()
-		return db.call(code, slices.Concat([]string{"run", "--from", url, "--from-table", "t"}, job, more)...)
-	}
-	table := func(name string, args ...string) []string {
-		return append([]string{"--to", db.url, "--table", name, "--create-table"}, args...)
-	}
-	rows := func() string {
-		return db.client("SELECT (SELECT count(*) FROM synced), (SELECT count(*) FROM replaced), (SELECT count(*) FROM scoped)") +
-			"\t" + strings.Repeat("x", strings.Count(db.glob(db.Path("out/*.ndjson")), "id"))
-	}
-	upsert := table("synced", "--mode", "upsert", "--primary-key", "id")
-	jobs := [][]string{
-		append(slices.Clip(upsert), "--delete-missing"),
-		table("replaced", "--mode", "replace"),
-		table("scoped", "--replace-where", "version = 0"),
-		{"--to", db.Path("out") + "/", "--format", "ndjson", "--key", "k", "--overwrite"},
-		table("appended", "--incremental", "cursor", "--cursor", "id", "--lag", "1ms"),
-	}
-	file := []string{"--to", db.Path("one.csv"), "--replace", "ours"}
-	for _, job := range append(jobs, file) {
-		run(0, job)
-	}
-	db.exec("ALTER TABLE t ENABLE ROW LEVEL SECURITY")
-	run(0, upsert).Says(policyWarning) // a run that only warns does not accept the policy
-	for _, job := range append(jobs, file) {
-		run(64, job).Says(policyRefusal, acceptPolicy)
-	}
-	check(t, os.RemoveAll(db.Path("state")))
-	for _, job := range jobs {
-		run(64, job).Says(policyRefusal)
-	}
-	r := db.call(4, slices.Concat([]string{"doctor", "--from", url, "--from-table", "t"}, jobs[1])...)
-	r.Prints(policyRefusal)
-	other, otherURL := db.newRole() // which changes the generated name of the job
-	db.exec("GRANT SELECT ON t TO " + other)
-	db.call(64, append([]string{"run", "--from", otherURL, "--from-table", "t"}, jobs[1]...)...).Says(policyRefusal)
-	db.call(64, append([]string{"run", "--from", url, "--query", "TABLE t"}, jobs[1]...)...).Says(policyRefusal)
-	equal(t, rows(), "5\t5\t5\txxxxx")
+	db.exec("GRANT ALL ON t TO "+role, "GRANT CREATE ON SCHEMA public TO "+role,
+		"ALTER TABLE t ENABLE ROW LEVEL SECURITY", "CREATE POLICY p ON t USING (id <= 2)")
+	db.WriteFile("t.csv", "id,version,name\n1,1,a\n")
+	load := []string{"run", "--from", db.Path("t.csv"), "--to", url, "--table", "t"}
 
-	for _, job := range jobs {
-		lacks(t, run(0, job, acceptPolicy), "row-level")
-	}
-	equal(t, rows(), "2\t2\t2\txx")
-	run(0, jobs[1]).Says(policyWarning)
+	db.call(64, append(load, "--mode", "upsert", "--delete-missing")...).Says("row-level security", acceptPolicy)
+	db.call(64, append(load, "--mode", "replace")...).Says("row-level security", acceptPolicy)
+	equal(t, db.client("SELECT count(*) FROM t"), "5")
 
-	// A job that has never read without the policy only warns.
-	for range 2 {
-		run(0, table("fresh", "--mode", "replace")).Says(policyWarning, "deleted from the destination")
-	}
-
-	db.exec("CREATE FUNCTION f() RETURNS SETOF t LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT * FROM t; END'")
-	hidden := append([]string{"run", "--from", url, "--query", "SELECT * FROM f()"}, table("called", "--mode", "replace")...)
-	db.call(64, hidden...).Says("would delete the rows", acceptPolicy)
-	db.call(0, append(hidden, acceptPolicy)...)
-	equal(t, db.client("SELECT count(*) FROM called"), "2")
+	db.call(0, append(load, "--mode", "replace", acceptPolicy)...)
+	equal(t, db.client("SELECT count(*) FROM t"), "4")
 }

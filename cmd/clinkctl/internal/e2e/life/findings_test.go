@@ -19,6 +19,7 @@ var reasons = []struct {
 	{regexp.MustCompile("the source has changed since this key"), []string{"corrected file", "interrupted correction", "unfinished file"}},
 	{regexp.MustCompile("has lost the exported rows|its manifest is gone|before the run had finished|a restored destination lacks"), append([]string{"lost key"}, damage...)},
 	{regexp.MustCompile("behind the job's position|the cursor has gone back"), []string{"restarted source"}},
+	{regexp.MustCompile("its ID may have been used again"), []string{"restarted source", "deleted newest row"}},
 	{regexp.MustCompile("the source no longer has it"), []string{"removed table"}},
 	{regexp.MustCompile("the old rows were kept"), []string{"corrected file"}},
 }

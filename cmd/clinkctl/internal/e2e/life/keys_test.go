@@ -1,6 +1,7 @@
 package life_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"strings"
@@ -56,7 +57,9 @@ func (l *life) unfinishedFile(j *job, _ int) {
 		return
 	}
 	f := l.addFile(j, false)
-	l.must(os.Truncate(l.sourcePath(f), 0))
+	text, err := os.ReadFile(l.sourcePath(f))
+	l.must(err)
+	l.must(os.Truncate(l.sourcePath(f), int64(bytes.IndexByte(text, '\n')+1))) // only the header has arrived
 	l.succeed(j, f, l.runArguments(j, f)...)
 	l.rewrite(f)
 	l.succeed(j, f, l.runArguments(j, f)...)

@@ -13,6 +13,7 @@ var choices = []struct {
 	message string // a regular expression
 	after   []string
 }{
+	{"is not the directory to which this job has exported", damage},
 	{"has no closing quote", []string{"bad file"}},
 	{"source files changed after they were exported", []string{"corrected file"}},
 	{"already published and now differ|cannot rebuild from the source", []string{"corrected file"}},

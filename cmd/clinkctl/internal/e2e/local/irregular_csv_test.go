@@ -35,7 +35,7 @@ var irregularCSVs = map[string]irregularCSV{
 	"duplicate names":  {"id,id\n1,a\n2,b\n3,c\n", "", strings.ReplaceAll(threeJSON, "v", "id_2"), threeCSV},
 	"quotes in fields": {"id\tv\n1\t5\"\n2\t\"b\tb\"\n3\tc\n", "", `{"id":1,"v":"5\""} {"id":2,"v":"b\tb"} {"id":3,"v":"c"}`, "1\t5\" 2\t\"b\tb\" 3\tc"},
 	"no quoting":       {"id\tv\n1\t\"a\n2\tb\n3\tc\n", "", `{"id":1,"v":"\"a"} {"id":2,"v":"b"} {"id":3,"v":"c"}`, "1\t\"a 2\tb 3\tc"},
-	"dump":             {"id\tv\n1\t\"\\t\n2\t\\N\n3\t\\\\N\n", "--dump postgres", `{"id":1,"v":"\"\t"} {"id":2,"v":null} {"id":3,"v":"\\N"}`, "1,\"\"\"\t\" 2, 3,\\N"},
+	"dump":             {"id\tv\n1\t\"\\t\n2\t\\N\n3\t\\\\N\n", "--dump postgres --set source.csv.header=true", `{"id":1,"v":"\"\t"} {"id":2,"v":null} {"id":3,"v":"\\N"}`, "1,\"\"\"\t\" 2, 3,\\N"},
 }
 
 // The records do not depend on how the text arrives, how it is split or whether it is parsed.

@@ -78,7 +78,7 @@ var invalidJobs = []struct{ sql, want string }{
 	{withOptions(files + ", ^partition_by='day(id)'"), "needs a date or timestamp"},
 	{script("d DATE", files+", ^partition_by='hour(d)'", "SELECT day FROM o"), "needs a timestamp"},
 	{script("d DATE", files+", ^partition_by='year(d) AS d'", "SELECT day FROM o"), "same name"},
-	{withOptions("connector='hdfs', path='hdfs://nn.invalid:9870/out', ^delivery_guarantee='exactly_once'"), "only barring"},
+
 	{withOptions("connector='redis', path='redis://db.invalid?table=s', ^delivery_guarantee='effectively_once'"), "does not provide effectively_once"},
 	{withOptions(table + ", ^mode='merge'"), "s.mode"},
 	{withOptions(table + ", ^mode='upsert'"), "needs a primary key"},

@@ -41,13 +41,12 @@ func (r *resolution) chooseNotations(ctx context.Context, now []columnar.Column)
 		if c.Sample == nil {
 			continue
 		}
-		if c.Declared || r.declares(c.Name) {
-			if !isText(c.Type) { // the job says that it has numbers
-				continue
-			}
+		if slices.ContainsFunc(r.Plan.Types, func(t runstate.Column) bool { return t.Name == c.Name && t.Type == columnar.String.String() }) {
 			if err := r.checkCodes(c); err != nil {
 				return err
 			}
+		}
+		if c.Declared || r.declares(c.Name) {
 			continue
 		}
 		was := runstate.Column{Unseen: true}
@@ -277,7 +276,7 @@ func (r *resolution) checkEncoded(c columnar.Column) error {
 // checkCodes fails if a table's number column would drop the leading zeros of a code. A column whose type was
 // inferred becomes text instead.
 func (r *resolution) checkCodes(c columnar.Column) error {
-	mayRetype := r.Plan.Evolve && !r.Plan.Extend
+	mayRetype := r.Plan.Evolve && !r.Plan.Extend && !r.declares(c.Name)
 	if c.Sample.ZeroPadded == "" || mayRetype {
 		return nil
 	}

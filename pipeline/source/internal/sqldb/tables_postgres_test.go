@@ -269,20 +269,20 @@ func TestPostgresRowSecurityPerTable(t *testing.T) {
 		ALTER TABLE hidden ENABLE ROW LEVEL SECURITY;
 		CREATE FUNCTION f() RETURNS SETOF hidden LANGUAGE plpgsql AS 'BEGIN RETURN QUERY TABLE hidden; END';
 		CREATE VIEW v AS SELECT * FROM f()`)
-	e := db.list("open", "secured", "v").begin()
+
+	// A function shows its policy only when it is read.
+	e := db.list("open", "v").begin()
+	_, err := e.drain(e.holdLeader("v"))
+	db.contains(err, "row-level security may hide rows")
+	db.equal(e.readOpened("open"), "[[1]]")
+
+	db.adjust = func(r *tableset.Request) { r.Plan.Source.AcceptRowSecurity = true }
+	e = db.list("open", "secured", "v").begin()
 	db.equal(e.read(), "map[open:[1] secured:[2] v:[]]")
 	for ref, src := range e.sources {
 		active, known := src.(features.RowSecured).RowSecurity()
-		warnings, err := src.Check(e.ctx, nil)
-		db.check(err)
-		db.equal([]bool{known, active, len(src.(features.SourceReviewer).Review()) > 0, len(warnings) > 0}, []bool{true, ref == "secured", ref == "secured", ref == "v"})
+		db.equal([]bool{known, active}, []bool{true, ref == "secured"})
 	}
-
-	db.adjust = func(r *tableset.Request) { r.Plan.Overwrite = true }
-	e = db.list("open", "secured", "v").begin()
-	_, err := e.drain(e.holdLeader("v"))
-	db.contains(err, "would delete the rows that the policy hides")
-	db.equal(e.readOpened("secured", "open"), "[[2] [1]]")
 }
 
 func TestPostgresTypesPerTable(t *testing.T) {

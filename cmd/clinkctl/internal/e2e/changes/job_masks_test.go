@@ -49,7 +49,7 @@ func eachMaskedExport(t *testing.T, create jobConstructor, test func(j *job, arg
 		"mirror":        "mirror env:SOURCE env:MIRROR --from-tables * --table {table}",
 		"one mirror":    "mirror env:SOURCE env:MIRROR --from-table users",
 		"table":         "export env:SOURCE env:MIRROR --from-table users --table users --overwrite",
-		"cursor":        "export env:SOURCE OUT --from-table users --format csv --cursor id",
+		"cursor":        "export env:SOURCE OUT --from-table users --format csv --cursor id --lag 0s",
 		"files":         "export env:SOURCE OUT --from-table users --format csv --key KEY",
 		"files of many": "export env:SOURCE OUT{table}/ --from-tables * --format csv --key KEY",
 	} {

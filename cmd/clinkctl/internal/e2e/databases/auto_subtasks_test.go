@@ -131,7 +131,7 @@ func checkFewConnections(t *testing.T, db *database, rows string) {
 
 // checkSmallIncrement checks that only the new rows of a cursor job count. It adds rows to the table.
 func checkSmallIncrement(t *testing.T, db *database) {
-	args := db.command("--from-table", "t", "--cursor", "id")
+	args := db.command("--from-table", "t", "--cursor", "id", "--lag", "0s")
 	db.runOnCores(2, args)
 	equal(t, db.subtasksOfFiles(), "sub0 sub1")
 

@@ -34,7 +34,7 @@ func TestPostgresNewPolicyStopsAKey(t *testing.T) {
 	runAll(0, "", "2026-11-01")
 	db.exec("ALTER TABLE t ENABLE ROW LEVEL SECURITY")
 	runAll(0, "", "2026-11-01")
-	runAll(64, "would leave out the rows", "2026-11-02")
+	runAll(64, policyRefusal, "2026-11-02")
 	db.LoseState()
 	runAll(64, policyRefusal, "2026-11-02")
 

@@ -50,7 +50,7 @@ func testOverwritePosition(t *testing.T, db *database) {
 func testKilledOverwrites(t *testing.T, db *database) {
 	db.exec("CREATE TABLE a (id bigint)", "CREATE TABLE b (id bigint)", "INSERT INTO a VALUES (1), (2)", "INSERT INTO b VALUES (1)")
 	args := []string{"run", "--name", "job", "--from", db.url, "--from-tables", "*", "--to", db.Path("out") + "/{table}",
-		"--format", "ndjson", "--cursor", "id", "--lag", "auto"}
+		"--format", "ndjson", "--cursor", "id", "--lag", "0s"}
 	rows := func() int { return strings.Count(db.glob(db.Path("out/*/*.ndjson")), "{") }
 	records := func() int { return strings.Count(db.glob(db.Path("state/job/*/journal")), "\n") }
 	db.call(0, args...)

@@ -70,20 +70,21 @@ func TestPostgresSinkTimeZone(t *testing.T) {
 	db := newPostgres(t)
 	db.exec("CREATE TABLE t (id int, at timestamptz, ats timestamptz[])", "CREATE TABLE local (id int PRIMARY KEY, at timestamp, ats timestamp[])",
 		"INSERT INTO t SELECT 1, at, ARRAY[at + '180 days', NULL] FROM (SELECT timestamptz '2026-01-02 11:00:00.5Z' at) v")
-	const warning, utc, berlin = "are written in UTC", `2026-01-02 11:00:00.5	{"2026-07-01 11:00:00.5",NULL}`, `2026-01-02 12:00:00.5	{"2026-07-01 13:00:00.5",NULL}`
+	const refusal, utc, berlin = "has no time zone", `2026-01-02 11:00:00.5	{"2026-07-01 11:00:00.5",NULL}`, `2026-01-02 12:00:00.5	{"2026-07-01 13:00:00.5",NULL}`
 	job := []string{"run", "--from", db.url, "--from-table", "t", "--to", db.url, "--table", "local"}
 	zone := func(name string) []string { return []string{"--set", "sinks.0.postgres.time_zone=" + name} }
 	stored := func() string { return db.client("SELECT at, ats FROM local") }
-	lacks(t, db.call(0, job...), warning)
+	lacks(t, db.call(0, job...), refusal)
 	db.setDefaults("timezone = 'Europe/Berlin'")
 	for _, mode := range [][]string{{"--mode", "replace"}, {"--mode", "upsert", "--primary-key", "id"}} {
-		db.call(0, slices.Concat(job, mode)...).Says(warning, "ats", "Europe/Berlin")
+		db.call(64, slices.Concat(job, mode)...).Says(refusal, "ats", "Europe/Berlin")
+		db.call(0, slices.Concat(job, mode, zone("UTC"))...)
 		equal(t, stored(), utc)
-		lacks(t, db.call(0, slices.Concat(job, mode, zone("Europe/Berlin"))...), warning)
+		lacks(t, db.call(0, slices.Concat(job, mode, zone("Europe/Berlin"))...), refusal)
 		equal(t, stored(), berlin)
 	}
 	keyed := append(job, "--mode", "replace", "--key", "k")
-	lacks(t, db.call(0, slices.Concat(keyed, zone("UTC"))...), warning)
+	lacks(t, db.call(0, slices.Concat(keyed, zone("UTC"))...), refusal)
 	db.call(0, slices.Concat(keyed, zone("Europe/Berlin"))...) // the key stays committed
 	equal(t, stored(), utc)
 	db.call(64, slices.Concat(job, zone("Mars"))...).Says("must be UTC or a zone")

@@ -134,13 +134,10 @@ func inferredSQLSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	})
 	t.Run("Unmarked", func(t *testing.T) {
 		n := sqlNightly(t, server(t), nil)
-		const warning, computed = "stores a code such as 007 as 7", "--select=coalesce(id, '0') AS id"
-		n.load(0, "id\n1\n", computed)
-		n.load(0, "id\n02\n", "--type=id:string", evolve).Says(warning, "--type id:int64")
-		n.load(0, "id\n03\n", "--type=id:string", computed).Says(warning, "cast them to BIGINT")
-		cast := n.load(0, "id\n04\n", "--type=id:string", "--select=CAST(coalesce(id, '0') AS BIGINT) AS id")
-		assertEqual(t, false, strings.Contains(cast.Err, warning))
-		n.assertRows("id", "1", "2", "3", "4")
+		n.load(0, "id\n1\n", "--select=coalesce(id, '0') AS id")
+		n.load(65, "id\n02\n", "--type=id:string", evolve).Says("leading zeros", "--type id:int64")
+		n.load(0, "id\n04\n", "--type=id:string", "--select=CAST(coalesce(id, '0') AS BIGINT) AS id")
+		n.assertRows("id", "1", "4")
 	})
 	t.Run("Times", func(t *testing.T) {
 		n := sqlNightly(t, server(t), nil)

@@ -19,8 +19,9 @@ func TestMySQLTimeZone(t *testing.T) {
 			t.Error(r.Err)
 		}
 	}
-	d.exits(65, d.job("t", "id", "id,at\n1,2026-01-01 10:00:00\n")...).Says("has no offset", zone[len("--set="):]+"+02:00")
-	d.exits(0, d.job("t", "id", "id,at\n1,2026-01-01 10:00:00Z\n")...).Says("time zone is +02:00", "`created`", "time_zone")
+	d.exits(65, d.job("t", "id", "id,at,created\n1,2026-01-01 10:00:00,\n")...).Says("has no offset", zone[len("--set="):]+"+02:00")
+	d.exits(64, d.job("t", "id", "id,at\n1,2026-01-01 10:00:00Z\n")...).Says("time zone is +02:00", "`created`", "time_zone")
+	quiet(d.job("t", "id", "id,at\n1,2026-01-01 10:00:00Z\n", zone+"UTC"))
 	quiet(d.job("t", "id", "id,at\n2,2026-01-01 10:00:00\n", zone+"UTC"))
 	quiet(d.job("t", "id", "id,at\n3,2026-01-01 10:00:00\n", zone+"+02:00"))
 	quiet(d.job("t", "id", "id,at\n4,2026-01-01T10:00:00Z\n", zone+"+02:00"))

@@ -108,7 +108,7 @@ func TestPostgresDeleteThatAPolicyPrevents(t *testing.T) {
 	const refusal = "row-level security keeps the role from removing a row"
 	d.exits(0, as("doctor", d.job("t", "id", "id\n1\n"))...).Prints("no policy lets this role delete")
 	d.exits(65, d.job("t", "id", "id,__row_kind\n2,delete\n")...).Says(refusal)
-	d.exits(65, d.job("t", "id", "id\n1\n", "--delete-missing")...).Says(refusal)
+	d.exits(65, d.job("t", "id", "id\n1\n", "--delete-missing", "--accept-row-security")...).Says(refusal)
 	d.exits(0, d.job("t", "id", "id,__row_kind\n9,delete\n")...)
 	d.assert("SELECT count(*) FROM t", "3")
 

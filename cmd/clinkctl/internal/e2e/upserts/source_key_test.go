@@ -59,7 +59,7 @@ func destinationKeySuite(t *testing.T, server func(*testing.T) sqlServer) {
 	for name, c := range map[string]struct{ source, destination, want, says string }{
 		"SourceHasNone":     {source: "", destination: ", PRIMARY KEY (code)", want: "1|7|new"},
 		"SourceKeyIsUnique": {source: ", PRIMARY KEY (id)", destination: ", PRIMARY KEY (code), UNIQUE (id)", want: "1|7|new\n2|8|old"},
-		"OtherKey":          {source: ", PRIMARY KEY (id)", destination: ", PRIMARY KEY (code)", want: "1|7|new", says: "upserted by its own (code)"},
+		"OtherKey":          {source: ", PRIMARY KEY (id)", destination: ", PRIMARY KEY (code)", says: "no unique index"},
 		"PartOfSourceKey":   {source: ", PRIMARY KEY (id, code)", destination: ", PRIMARY KEY (code)", says: "no unique index"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -199,6 +199,10 @@ func TestSourceChangesWhileRead(t *testing.T) {
 				e, _ := w.process()
 				r := w.expect(t, e.Run(t.Context(), p, key, 0), test.want)
 				w.mem.OnOp(nil)
+				if test.want == outcome.Done {
+					w.checkWhole(t, sourceRows(trapRows))
+					return
+				}
 				isAborted := test.want == outcome.Unavailable && r[0].Outcome == runstate.Aborted
 				if !isAborted && !strings.Contains(r[0].Next.String(), "abandon") {
 					t.Fatal(show(r))

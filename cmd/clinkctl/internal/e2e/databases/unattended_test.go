@@ -174,6 +174,9 @@ func (db *database) refusesRotation(table, why string, change func()) {
 	for _, flags := range []string{"/ --from-table ", "/{table}/ --from-tables "} {
 		for _, mode := range []string{byID, " --key k"} {
 			name := uniqueName()
+			if db.isPostgres() {
+				mode += " " + acceptPolicy
+			}
 			jobs = append(jobs, db.rotated("--name "+name+" --to DIR/"+name+flags+table+mode))
 			db.call(0, jobs[len(jobs)-1]...)
 		}

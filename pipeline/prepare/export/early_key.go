@@ -37,8 +37,8 @@ func (exporter *Exporter) checkPeriod(req *request.Request) error {
 	}
 
 	return outcome.Failf(outcome.Usage, nil, "the date of key %s has not ended, so the export would lack its later rows, and repeating the key would not add them. "+
-		"Use one that has ended, such as '{date-1}'. If the source already has all its rows, set %s",
-		req.Key, advice.Value("on_early_key", "export")).Because(cause.EarlyKey)
+		"Use one that has ended, such as '{date-1}', or add --overwrite for the rows so far. If the source already has them all, %s",
+		req.Key, advice.Value("on_early_key", "export").Set()).Because(cause.EarlyKey)
 }
 
 // reportEarlyKey adds a finding if the request repeats a key whose latest export began before its date had ended.

@@ -15,8 +15,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// reportEmptied adds a finding if someone has emptied a table that a key has loaded. A schedule that repeats
-// its past keys passes over appended tables, from which a consumer may take the rows.
+// reportEmptied adds a finding if someone has emptied a table that a key has replaced or upserted. Nobody
+// is meant to take the rows of such a table, unlike those that are appended.
 func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outcome.Result) error {
 	var tables []plan.Sink
 	for _, view := range history.Views(s) {
@@ -26,9 +26,7 @@ func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outco
 		}
 	}
 
-	if c.req.Plan.CatchUp {
-		tables = slices.DeleteFunc(tables, plan.Sink.Appends)
-	}
+	tables = slices.DeleteFunc(tables, plan.Sink.Appends)
 	slices.SortFunc(tables, func(a, b plan.Sink) int { return cmp.Compare(a.To, b.To) })
 
 	lost := make([][]*publish.Manifest, len(tables))

@@ -41,7 +41,8 @@ func (o *opened) checkDirectories() error {
 	}
 	for i, id := range o.root.ids {
 		s := o.root.plans[i]
-		if s.Records != nil || plan.IsShared(s.To) {
+		hasRows := slices.ContainsFunc(o.root.Plan.RowSinks(), func(own plan.Sink) bool { return own.To == s.To }) // unlike one of rejects
+		if !hasRows || s.Records != nil || plan.IsShared(s.To) {
 			continue
 		}
 

@@ -209,7 +209,7 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	}
 
 	if r.flagged && r.result.Values[0] == int64(1) {
-		return data, sqldb.Refusef(repeatedHour)
+		r.db.pending.add(message.Warnf("query_warning", repeatedHour))
 	}
 	for field, i := range r.indexes {
 		data = r.appendCell(data, r.result.Values[i], r.kinds[field])

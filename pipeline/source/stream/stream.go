@@ -84,7 +84,7 @@ func (s *snapshot) checkSilence() error {
 		Offset: format.Unplaced,
 		Cause:  cause.NoInput,
 		Reason: advice.Plain("the pipe has given no bytes, so its producer may have failed"),
-		Advice: advice.Textf("if that is normal, add %s; --from-command also checks the producer's exit status", advice.Flags("--on-empty skip")),
+		Advice: advice.Textf("to commit that as an empty export, add %s; --from-command also checks the producer's exit status", advice.Flags("--on-empty skip")),
 	}
 }
 

@@ -59,7 +59,7 @@ func TestRelativeKeys(t *testing.T) {
 	}
 	run(0, job+"--keys 2026-02-26..2026-02-28", "has since deleted")
 	run(1, job+"--keys {date-4}..{date-1}", "--keys='{date-4}..{date-1}'")
-	run(0, "plan --from 2026-02-28.csv --to x/ --key eu-{date}-{date+1}", "eu-2026-03-01-{date+1}", "only {date} and {date-N}")
+	run(64, "plan --from 2026-02-28.csv --to x/ --key eu-{date}-{date+1}", "unexpanded text {date+1}")
 }
 
 func TestRelativeRangeKeepsALaterKey(t *testing.T) {

@@ -23,7 +23,7 @@ func (s *snapshot) onlyWaitsForWriters() bool {
 // NeedsLag returns the refusal of lag: auto for an integer cursor. why says what hides the transactions
 // that may commit lower values.
 func NeedsLag(why string) error {
-	return Refusef("an integer cursor needs a fixed lag here, because %s; set it above the duration of the longest write transaction, as with %s",
+	return Refusef("an integer cursor needs a fixed lag here, because %s; set it above the duration of the longest write transaction, as with %s, which each run then waits",
 		why, advice.Flags("--lag 5m"))
 }
 

@@ -45,9 +45,6 @@ type layout struct {
 
 	Storage []string `json:"storage,omitempty"` // as in its Definition
 
-	// IsLarge means that it had more rows than a first range takes, so it cannot just have been drained.
-	IsLarge bool `json:"large,omitempty"`
-
 	Cuts []Bound `json:"cuts,omitempty"` // between its splits
 	Rows int64   `json:"rows,omitempty"` // an estimate
 }
@@ -92,11 +89,6 @@ func (s *snapshot) Divide(ctx context.Context) (d keyranges.Division, _ error) {
 	if err != nil {
 		return d, s.failed(err)
 	}
-	beyond, err := s.db.Query(ctx, fmt.Sprintf("%s LIMIT 1 OFFSET %d", s.relation.Select("1"), firstRangeRows), s.relation.Args...)
-	if err != nil {
-		return d, s.failed(err)
-	}
-	l.IsLarge = !beyond.Empty()
 	l.Cuts, err = s.sampleCuts(ctx, defined.Key, l.Rows)
 	if err != nil {
 		return d, s.failed(err)

@@ -33,9 +33,6 @@ func (r *keyReader) isReloaded(ctx context.Context, ended *keyRange, rows int64)
 	if isWholeTable && rows > 0 {
 		return false, nil
 	}
-	if isWholeTable && r.table.layout.IsLarge {
-		return true, nil
-	}
 
 	// A new partition is harmless. Runs of earlier releases have no storage in their layout.
 	if journaled := r.table.layout.Storage; journaled != nil {
@@ -51,14 +48,16 @@ func (r *keyReader) isReloaded(ctx context.Context, ended *keyRange, rows int64)
 		}
 	}
 
-	// DELETE keeps the storage, and some users cannot see it. But then none of the earlier rows is as it was.
+	// DELETE keeps the storage, and some users cannot see it. But then the earlier keys are gone: others
+	// have taken their places, or none are left.
 	if before := r.rest.From.Sample; before != nil {
 		now, err := r.sampleUpTo(ctx, from)
-		survives := slices.ContainsFunc(now, func(row string) bool { return slices.Contains(before, row) })
-		return !survives, err
+		survives := slices.ContainsFunc(now, func(key string) bool { return slices.Contains(before, key) })
+		isFull := len(now) == len(before) // otherwise the oldest rows may just have been purged
+		if err != nil || isFull && !survives {
+			return err == nil, err
+		}
 	}
-
-	// The first range of a split has no sample to compare.
 	if from == nil || !ended.last {
 		return false, nil
 	}
@@ -67,14 +66,13 @@ func (r *keyReader) isReloaded(ctx context.Context, ended *keyRange, rows int64)
 	return !hasEarlierRows, err
 }
 
-// sampleUpTo returns checksums of the table's first rows, and of the last ones up to a bound. Ordinary
-// writes rarely change all of them at both places.
+// sampleUpTo returns checksums of the table's first keys, and of the last ones up to a bound. Ordinary
+// writes rarely replace all of them at both places.
 func (r *keyReader) sampleUpTo(ctx context.Context, high Bound) ([]string, error) {
 	s := r.snapshot
-	columns, _ := s.exportedColumns()
 	rows := func(relation Relation, direction string) string {
 		order := strings.Join(r.key.sorted(s.dialect, direction), ", ")
-		return fmt.Sprintf("(%s ORDER BY %s LIMIT %d)", relation.Select(append(columns, "1")...), order, boundaryRows)
+		return fmt.Sprintf("(%s ORDER BY %s LIMIT %d)", relation.Select(r.key.list(s.dialect)), order, boundaryRows)
 	}
 
 	before := r.key.Between(s.dialect, s.relation, nil, high)

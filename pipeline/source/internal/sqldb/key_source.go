@@ -90,7 +90,7 @@ type boundary struct {
 	After Bound `json:"after,omitempty"` // nil at the table's start, and at its end
 	End   bool  `json:"end,omitempty"`   // no key of the split follows
 
-	// Sample has checksums of some rows before it, as they were in the range that ends here.
+	// Sample has checksums of some keys before it, as they were in the range that ends here.
 	Sample []string `json:"sample,omitempty"`
 }
 

@@ -40,9 +40,11 @@ func testShrinking(t *testing.T, db *database, mode ...string) {
 	contains(t, db.call(65, append(job, "--key", "2", "--check", halfCheck)...).Err, "count(*) = 10, previous_count = 200")
 	equal(t, db.client("SELECT count(*) FROM dst"), "200")
 
-	warning := db.call(0, append(job, "--key", "2")...).Err
-	contains(t, warning, "replaced 200 rows")
-	contains(t, warning, "--check '"+halfCheck+"'")
+	// A database proves that it is whole, but a CSV file does not.
+	db.WriteFile("few.csv", "id,version,name\n1,0,a\n")
+	fromFile := slices.Concat([]string{"run", "--from", db.Path("few.csv"), "--to", db.url, "--table", "dst"}, mode)
+	contains(t, db.call(65, fromFile...).Err, "replace 200 rows with only 1")
+	db.call(0, append(job, "--key", "2")...)
 	equal(t, db.client("SELECT count(*) FROM dst"), "10")
 }
 

@@ -107,7 +107,7 @@ func TestMySQLSourceTimeZone(t *testing.T) {
 	}
 	lacks(t, db.call(0, db.command("--from-table", db.name+".t")...), "daylight")
 	lacks(t, db.call(0, db.command("--query", "SELECT DISTINCT * FROM t WHERE id = 3")...), "daylight")
-	db.call(64, db.command("--query", "SELECT max(at) AS at FROM t GROUP BY id")...).Says("hour that daylight saving time repeats")
+	db.call(0, db.command("--query", "SELECT max(at) AS at FROM t GROUP BY id")...).Says("hour that daylight saving time repeats")
 	equal(t, db.export("--query", "SELECT * FROM days ORDER BY d"), `{"d":"2024-10-27","n":2}`+"\n"+`{"d":"2024-10-28","n":1}`)
 	equal(t, db.export("--from-table", "odd", "--columns", "at:string"), `{"at":"0000-00-00 00:00:00"}`+"\n"+`{"at":null}`)
 	db.window(cursor("at", 0, ""), "2024-10-27T00:30:00.499Z", 1, 2, 3)

@@ -21,7 +21,7 @@ func (db *database) runSuggested(text string) {
 
 func testOverwritePosition(t *testing.T, db *database) {
 	db.exec("CREATE TABLE t (id bigint, v int)", "INSERT INTO t VALUES (1, 0), (3, 0)")
-	j := db.cursorJob("id", "auto")
+	j := db.cursorJob("id", "0s")
 	j.run("1 3")
 	db.exec("INSERT INTO t VALUES (2, 0), (4, 0)")
 	j.runIncomplete("1 3 4")

@@ -151,7 +151,7 @@ func TestPostgresRangesOfATableThatIsReloadedAtOnce(t *testing.T) {
 	db.fill(50)
 	db.killAt(3, db.rangeCommand("--from-table", "t", "--key", "k")...)
 
-	db.exec("DELETE FROM t; INSERT INTO t SELECT i, 1, '' FROM generate_series(1, 60) i")
+	db.exec("DELETE FROM t; INSERT INTO t SELECT i, 1, '' FROM generate_series(-60, -1) i")
 	db.call(0, "resume").Says("starting the export again")
 	db.assertVersions(0, 60)
 }

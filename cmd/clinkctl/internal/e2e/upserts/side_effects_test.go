@@ -114,7 +114,7 @@ func TestPostgresDeleteThatAPolicyPrevents(t *testing.T) {
 
 	d.sql("CREATE POLICY d ON t FOR DELETE USING (id > 1)")
 	isQuietAbout(t, d.exits(0, as("doctor", d.job("t", "id", "id\n1\n"))...), "no policy")
-	d.exits(0, d.job("t", "id", "id\n1\n", "--delete-missing")...)
+	d.exits(0, d.job("t", "id", "id\n1\n", "--delete-missing", "--accept-row-security")...)
 	d.assert("SELECT id FROM t", "1")
 }
 

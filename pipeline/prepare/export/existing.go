@@ -356,7 +356,10 @@ func (exporter *Exporter) sourceIntact(ctx context.Context, s *runstate.State) b
 
 	p.Vars = p.RunVars(s.Begun.Key, s.Begun.Export())
 	_, _, err = exporter.Catalog.Sources().Reopen(ctx, p, s.Begun.Source, s.Begun.Splits, s.Staged())
-	return err == nil
+
+	// A file that has grown still has the run's rows, which a new export would repeat.
+	why, _ := errors.AsType[cause.Cause](err)
+	return err == nil || why == cause.GrowingFile
 }
 
 // finishOwn finishes the request's own run, new or interrupted, and returns its result. It

@@ -114,13 +114,38 @@ func (s *fileSource) look(ctx context.Context, f file, was stage.Object, ranges 
 	if now.Size < f.Size {
 		return now, fmt.Errorf("%w: %s has %d bytes, expected %d", source.ErrChanged, f.Path, now.Size, f.Size)
 	}
+	if err := s.compareBlocks(ctx, f, now); err != nil {
+		return now, err
+	}
+	if err := s.compare(ctx, f, ranges); err != nil {
+		return now, err
+	}
 	if now.Size > f.Size {
 		return now, growing(f.Path)
 	}
-	if now.First != f.First || now.Last != f.Last {
-		return now, fmt.Errorf("%w: the first or last block of %s was modified", source.ErrChanged, f.Path)
+	return now, nil
+}
+
+// compareBlocks compares the first and the last block of what a file was when the run was begun. A file has only grown if
+// both are where they were.
+func (s *fileSource) compareBlocks(ctx context.Context, f file, now stage.Object) error {
+	first, last := now.First, now.Last
+	if now.Size > f.Size {
+		block := min(stage.FingerprintBlock, f.Size)
+		head, err := s.bytes(ctx, f.Path, 0, block)
+		if err != nil {
+			return err
+		}
+		tail, err := s.bytes(ctx, f.Path, f.Size-block, f.Size)
+		if err != nil {
+			return err
+		}
+		first, last = runstate.DigestOf(head), runstate.DigestOf(tail)
 	}
-	return now, s.compare(ctx, f, ranges)
+	if first != f.First || last != f.Last {
+		return fmt.Errorf("%w: the first or last block of %s was modified", source.ErrChanged, f.Path)
+	}
+	return nil
 }
 
 func same(a, b stage.Object) bool {

@@ -134,8 +134,7 @@ func (d *dialect) adviseFooter(lines int) advice.Text {
 	return advice.Textf("%s to drop it", set("skip_footer: %d", d.skipFooter+lines))
 }
 
-// checkFooter refuses totals and notes at the end of the file. It only warns if the job has a filter, which
-// may drop them.
+// checkFooter refuses totals and notes at the end of the file. It only warns if the job's filter may drop them.
 func (d *detection) checkFooter() {
 	f := d.format
 	if len(d.grid.body()) == 0 || f.given("skip_footer") && f.skipFooter == 0 {
@@ -145,17 +144,38 @@ func (d *detection) checkFooter() {
 	lines := e.footer()
 	problem := advice.Textf("the file seems to end with a footer, such as a total or a note; %s, or %s if it is data", f.adviseFooter(lines), set("skip_footer: 0"))
 	if f.skipFooter > 0 {
-		problem = advice.Textf("the footer seems to be longer than the lines that are skipped; %s", f.adviseFooter(lines))
+		problem = advice.Textf("the footer seems to be longer than the lines that are skipped; %s, or %s if the rest is data", f.adviseFooter(lines), advice.Value("source.detect", "false").Set())
 	}
 
 	switch {
 	case lines == 0:
 		d.checkSubtotals(e)
-	case d.Filtered || f.skipFooter > 0: // no option could confirm that the rest is data
+	case d.mayFilter(slices.DeleteFunc(slices.Clone(e.rows), func(r gridRow) bool { return r.empty || e.lines(r) > lines })...):
 		d.warn("%s", problem)
 	default:
 		d.refuse(d.lineAtEnd(e, lines), "%s", problem)
 	}
+}
+
+// mayFilter reports whether the job's filter can tell some totals or notes from records, because it reads a
+// column in which each of them has no number or date.
+func (d *detection) mayFilter(rows ...gridRow) bool {
+	if d.Filters == nil {
+		return false
+	}
+
+	names := d.grid.header().cells
+	var read []int
+	for i, name := range names {
+		if d.Filters(strings.TrimSpace(name)) {
+			read = append(read, i)
+		}
+	}
+
+	looksLikeRecord := func(r gridRow) bool {
+		return !slices.ContainsFunc(read, func(i int) bool { return i >= len(r.cells) || !isValue(r.cells[i]) })
+	}
+	return len(read) == 0 || !slices.ContainsFunc(rows, looksLikeRecord) // the filter may use other names than the header
 }
 
 // lineAtEnd returns the number of the line from which so many are left, or 0 if the sample is not the whole file.
@@ -166,18 +186,15 @@ func (d *detection) lineAtEnd(e ending, lines int) int {
 	return d.above + bytes.Count(d.grid.text, lineFeed) - lines + 1
 }
 
-// checkSubtotals refuses a total among the records, unless the job has a filter, which may drop it.
+// checkSubtotals refuses a total among the records, unless the job's filter may drop it.
 func (d *detection) checkSubtotals(e ending) {
-	if d.Filtered {
-		return
-	}
 	const maxExamined = 10
 	examined := 0
 	for i, r := range e.rows {
 		if r.saysTotal() {
 			examined++
 		}
-		if examined <= maxExamined && e.isSubtotal(i) {
+		if examined <= maxExamined && e.isSubtotal(i) && !d.mayFilter(r) {
 			d.refuse(d.lineAtEnd(e, e.lines(r)), "the record %.60q looks like a total of other records; drop such rows with %s, or %s if they are data",
 				strings.Join(r.cells, string(e.delimiter)), advice.Key("where"), set("skip_footer: 0"))
 			return

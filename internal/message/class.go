@@ -52,7 +52,7 @@ func Classes() []Class {
 		{
 			Name:    "Settings",
 			Meaning: "A setting or flag has no effect here, or may not be what was meant",
-			Codes:   []Code{"how_to_redo", "no_effect", "no_previous_count", "nothing_found", "omitted_secret", "setting", "unused_key"},
+			Codes:   []Code{"how_to_redo", "no_effect", "no_previous_count", "nothing_found", "omitted_secret", "setting"},
 		},
 		{
 			Name:    "Environment",

@@ -14,6 +14,8 @@ type History struct {
 
 	PartNotes []int `json:"part_notes,omitempty"` // the same for the part counter of each sink, if any has one
 
+	Volumes map[string]string `json:"volumes,omitempty"` // the mount point of each local destination, unless it is "/"
+
 	LaterKey string `json:"later_key,omitempty"` // the latest date key that the job had committed, if it is after the run's
 
 	// For an incremental job.

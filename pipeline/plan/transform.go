@@ -156,4 +156,6 @@ func (p Plan) onlyRow(out *columnar.Batch) (t columnar.Type, err error) {
 func (p Plan) FilterVariables() []string { return sqlparse.Variables(p.filter()) }
 
 // FiltersKeyPeriod reports whether Where may select the rows of the period that the key names.
-func (p Plan) FiltersKeyPeriod() bool { return sqlparse.SelectsKeyPeriod("FROM t WHERE " + p.filter()) }
+func (p Plan) FiltersKeyPeriod(key string) bool {
+	return sqlparse.SelectsKeyPeriod("FROM t WHERE "+p.filter(), key)
+}

@@ -14,8 +14,10 @@ type Sample struct {
 	End         []byte   // the end of the text, if known
 	TotalsLine  int      // as in Converted
 	Columns     []string // declared source columns
-	Filtered    bool     // the job has a filter
 	Passthrough bool     // records will be copied without parsing
+
+	// Filters reports whether the job's filter reads a column. It is nil for a job without a filter.
+	Filters func(column string) bool
 }
 
 // Dialect is the result of detection.

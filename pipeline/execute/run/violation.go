@@ -62,14 +62,13 @@ func (ar *Active) prepareTables(ctx context.Context, settler *publish.Settler, o
 }
 
 // continueAt lifts the run's suspension at a table, after claiming the table again unless the run
-// only appends. If a newer run has written there in the meantime, only a command that is about this
+// only appends. If a newer run has written there in the meantime, only a command that names this
 // run may apply the remaining rows over the newer ones.
 func (ar *Active) continueAt(ctx context.Context, settler *publish.Settler, t publish.Table, opts ResumeOptions) error {
 	runner, to := ar.runner, ar.Plan.Sinks[t.Sink].To
 	if !ar.Plan.Sinks[t.Sink].Appends() {
 		err := ar.claimTable(ctx, t.Sink, ar.Export())
-		aboutThisRun := opts.named || opts.requested != nil
-		if errors.Is(err, stage.ErrSuperseded) && aboutThisRun {
+		if errors.Is(err, stage.ErrSuperseded) && opts.named {
 			message.Warnf("overtaken", "a newer run has written to the table since this one stopped; the remaining rows overwrite those with the same keys").
 				Log(runner.Log, "run", ar.Export(), "destination", to)
 

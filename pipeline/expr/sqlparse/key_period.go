@@ -15,6 +15,7 @@ const (
 )
 
 var (
+	isToday    = regexp.MustCompile(`([^<>!]=\s*)(?:current_date\b(?:\(\))?|curdate\(\)|date\((?:'now'|now\(\))\)|now\(\)::date)`)
 	fromClause = regexp.MustCompile(`\bfrom\b`)
 	asBound    = regexp.MustCompile(`(?:<=?|[^<]>)` + opening + `$`)
 	subtracted = regexp.MustCompile(`(?:date_sub|subdate)\(` + opening + `$`)
@@ -22,16 +23,18 @@ var (
 	plus       = regexp.MustCompile(`^` + closing + `(?:\+|,\s*(?:'\+|interval))`)
 )
 
-// SelectsKeyPeriod reports whether a query may select the rows of the period that {key} names. It does
-// not if it uses the key only in its select list, to compute an earlier date, or as the bound of a
-// snapshot, as in "created < {key}".
-func SelectsKeyPeriod(query string) bool {
+// SelectsKeyPeriod reports whether a query may select the rows of the period that a key names, with
+// {key}, the key's text or "= current_date". It does not if it uses the key only in its select list, to
+// compute an earlier date, or as the bound of a snapshot, as in "created < {key}".
+func SelectsKeyPeriod(query, key string) bool {
 	text := strings.ToLower(template.ExpandSQL(query, func(name string) string {
 		if template.IsKey(name) {
 			return keyMark
 		}
 		return "''"
 	}))
+	text = strings.ReplaceAll(text, "'"+strings.ToLower(key)+"'", keyMark)
+	text = isToday.ReplaceAllString(text, "${1}"+keyMark)
 	if from := fromClause.FindStringIndex(text); from != nil {
 		text = text[from[0]:]
 	}

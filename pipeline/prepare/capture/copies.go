@@ -101,6 +101,8 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 		partial = j.Ledger.LostTables(ctx, from.Previous.Begun)
 	}
 
+	isRefiltered := refilteredSince(j, from.Previous)
+
 	var mu sync.Mutex           // guards gaps, c.foreign and c.freshness
 	gaps := map[string]string{} // why a table needs a copy, by Ref
 	err = request.Each(ctx, c.tables.All, func(ctx context.Context, t *request.Table) error {
@@ -112,6 +114,8 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 			copied:   c.request.Copy[t.Listed.Ref],
 			partial:  partial[t.Name],
 			owned:    map[string]int{},
+
+			refiltered: isRefiltered(t),
 		}
 		gap, err := check.run(ctx, j.Ledger)
 
@@ -143,6 +147,21 @@ func (c *Tracker) chooseCopies(ctx context.Context, j *position.Job, from positi
 		return &changes.Diverged{Tables: gaps}
 	}
 	return err
+}
+
+// refilteredSince returns a function that reports whether a table has another filter than in a commit, which may be nil.
+func refilteredSince(j *position.Job, commit *runstate.State) func(*request.Table) bool {
+	similar := request.Similarity{SameFilter: true}
+	if commit != nil {
+		similar = j.Compare(commit.Begun)
+	}
+
+	return func(t *request.Table) bool {
+		if similar.SameFilter || t.Name == "" {
+			return !similar.SameFilter
+		}
+		return t.Record.Position != nil && request.FiltersDiffer(j.Plan, similar.Plan, t.Listed.Name)
+	}
 }
 
 // resyncedTables returns the tables that --resync matches.

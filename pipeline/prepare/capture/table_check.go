@@ -25,6 +25,8 @@ type tableCheck struct {
 	copied   bool // the run copies the table again, for --resync or another reason
 	partial  bool // the previous commit has lost the table's staged changes
 
+	refiltered bool // the previous commit has exported the table with another filter
+
 	owned map[string]int // receives the takeovers of each mirror that the job may write to, by address
 }
 
@@ -59,6 +61,8 @@ func (t tableCheck) run(ctx context.Context, root *history.Ledger) (gap string, 
 		return "run " + string(t.previous.Begun.Run) + " has lost staged changes", nil
 	case hasMoved: // all databases of a MySQL server share one log, so the position fits any of them
 		return "its destinations have the rows of another database, " + t.known.Schema, nil
+	case t.refiltered && !t.Plan.OnlyMirrors(): // a mirror has a stamp of its filter
+		return "its filter has changed", nil
 	case changedOwner:
 		return "another job has written to its mirror", nil
 	}

@@ -63,6 +63,10 @@ func (d draft) prepare(ctx context.Context, req *request.Request, tracker positi
 		return p, err
 	}
 
+	if err := d.checkVolumes(req.Plan); err != nil {
+		return p, err
+	}
+
 	at, mark, err := d.place(ctx, req, tracker)
 	p = prepared{mark: mark, tables: at.Tables, finished: at.finished, findings: at.findings}
 	if err != nil || mark != nil {
@@ -99,7 +103,7 @@ func (d draft) prepare(ctx context.Context, req *request.Request, tracker positi
 	if err != nil || p.mark != nil {
 		return p, err
 	}
-	if err := cmp.Or(d.checkPeriod(req), o.checkSourceBytes(), o.checkDirectories()); err != nil {
+	if err := cmp.Or(d.checkPeriod(req), o.checkSourceBytes(), o.checkDirectories(ctx)); err != nil {
 		return p, err
 	}
 	if err := o.prepareChecks(ctx); err != nil {

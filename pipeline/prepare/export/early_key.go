@@ -26,7 +26,7 @@ func (exporter *Exporter) isEarly(req *request.Request, at time.Time) bool {
 
 	tableDate, _ := datekey.Parse(strings.ReplaceAll(p.Source.Table, "_", "-"))
 	namesTable := strings.Contains(p.Source.Table, req.Key) || tableDate.Time.Equal(key.Time)
-	selects := namesTable || sqlparse.SelectsKeyPeriod(p.Source.Query) || p.FiltersKeyPeriod()
+	selects := namesTable || sqlparse.SelectsKeyPeriod(p.Source.Query, req.Key) || p.FiltersKeyPeriod(req.Key)
 	return selects && !key.HasEnded(at.In(exporter.Retry.Now().Location()))
 }
 

@@ -15,8 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// reportEmptied adds a finding if someone has emptied a table that a key has replaced or upserted. Nobody
-// is meant to take the rows of such a table, unlike those that are appended.
+// reportEmptied adds a finding if someone has emptied a table that a key has loaded.
 func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outcome.Result) error {
 	var tables []plan.Sink
 	for _, view := range history.Views(s) {
@@ -26,7 +25,6 @@ func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outco
 		}
 	}
 
-	tables = slices.DeleteFunc(tables, plan.Sink.Appends)
 	slices.SortFunc(tables, func(a, b plan.Sink) int { return cmp.Compare(a.To, b.To) })
 
 	lost := make([][]*publish.Manifest, len(tables))

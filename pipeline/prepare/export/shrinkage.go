@@ -10,7 +10,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/sources/rowchecks"
-	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -35,6 +34,12 @@ func (o *opened) guardReplacedRows(ctx context.Context) error {
 	}
 
 	rows := o.replacedFileRows()
+	inFile, err := o.singleFileRows(ctx)
+	if err != nil {
+		return err
+	}
+	rows = max(rows, inFile)
+
 	for i, s := range t.plans {
 		if s.Records == nil || !s.Records.Replaces && !s.Records.DeleteMissing {
 			continue
@@ -84,15 +89,24 @@ func (o *opened) replacedFileRows() (rows int64) {
 			rows = max(rows, old.Totals().Rows)
 		}
 	}
+	return rows
+}
 
-	for _, s := range o.root.Plan.Sinks {
+// singleFileRows returns the rows of the largest single file that the run replaces, whichever job has written it.
+func (o *opened) singleFileRows(ctx context.Context) (rows int64, _ error) {
+	ledger := o.ledgerOf(o.root)
+	for i, s := range ledger.Plans {
 		if s.Replace != plan.ReplaceOurs {
 			continue
 		}
-		last := o.lastCommit(o.placement)
-		if last != nil && slices.ContainsFunc(last.Begun.Sinks, func(id runstate.SinkID) bool { return id.To == s.To }) {
-			rows = max(rows, last.Totals().Rows)
+
+		for latest, err := range ledger.ExportsAfter(ctx, i, "") {
+			if err != nil {
+				return 0, outcome.DestinationFailure(s.To, err)
+			}
+			rows = max(rows, latest.Rows)
+			break
 		}
 	}
-	return rows
+	return rows, nil
 }

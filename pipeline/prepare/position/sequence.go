@@ -217,10 +217,5 @@ func (s *search) compareSettings(last *runstate.Begun) error {
 		message.Warnf("no_effect", "ignoring --start-from, which applies only to a job's first run; use clinkctl position to move it").
 			Log(s.Log, "position", last.Position.Describe())
 	}
-
-	if !similar.SameFilter && p.CapturesChanges() {
-		message.Warnf("other_settings", "the filter differs from the previous run's; a destination that is not a mirror needs --resync to match it").
-			Log(s.Log, "previous_run", last.Export())
-	}
 	return nil
 }

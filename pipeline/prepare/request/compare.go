@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/base/outline"
 	"github.com/clinkctl/clinkctl/pipeline/base/ownership"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
@@ -95,11 +96,16 @@ func sameFilter(now, then plan.Plan, b *runstate.Begun) bool {
 	}
 	selects := now.TableSelector()
 	return !slices.ContainsFunc(h.Tables, func(t plan.TableRecord) bool {
-		ours, _ := tableset.RuleOf(now, t.TableName()) // both jobs have been decoded
-		theirs, _ := tableset.RuleOf(then, t.TableName())
-		differs := ours.Where != theirs.Where || slices.ContainsFunc(sqlparse.Variables(ours.Where), hasOtherValue)
-		return t.Position != nil && selects(t) && differs
+		return t.Position != nil && selects(t) && FiltersDiffer(now, then, t.TableName())
 	})
+}
+
+// FiltersDiffer reports whether two plans of many tables take other rows from one of them.
+func FiltersDiffer(now, then plan.Plan, table tablename.Name) bool {
+	ours, _ := tableset.RuleOf(now, table) // both jobs have been decoded
+	theirs, _ := tableset.RuleOf(then, table)
+	hasOtherValue := func(name string) bool { return then.Source.Params[name] != now.Source.Params[name] }
+	return ours.Where != theirs.Where || slices.ContainsFunc(sqlparse.Variables(ours.Where), hasOtherValue)
 }
 
 // bothGenerated reports whether both jobs have a generated name, as opposed to one that a user

@@ -239,6 +239,7 @@ func (x *JobIndex) Announce(ctx context.Context, p plan.Plan, b *runstate.Begun,
 
 	h.Index = x.Last.Number + 1
 	if err != nil && !errors.Is(err, fs.ErrExist) {
+		h.Index = x.Last.Number
 		message.Warnf("not_recorded", "cannot write the job's index, so a run with another state may overlook this one; allow writing to %s there", stage.Hidden).
 			Log(x.Log, "directory", at.To, "error", err)
 	}

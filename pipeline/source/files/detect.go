@@ -123,7 +123,10 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	if err != nil || !hasDialect {
 		return start, whole, err
 	}
-	sample := textinput.Sample{Ext: ext, Start: start, Whole: whole, Columns: t.declared(), Filtered: t.plan.Where != "", Passthrough: t.passthrough()}
+	sample := textinput.Sample{Ext: ext, Start: start, Whole: whole, Columns: t.declared(), Passthrough: t.passthrough()}
+	if t.plan.Where != "" {
+		sample.Filters = t.plan.Filters
+	}
 	if t.converted != nil {
 		err = t.describeConverted(ctx, *f, &sample)
 	} else if whole {

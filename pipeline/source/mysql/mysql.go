@@ -174,6 +174,7 @@ func (db *database) Read(ctx context.Context, r sqldb.Relation, fields []sqldb.F
 		}
 	}
 
+	out.query = query
 	out.result, err = db.Start(ctx, query, r.Args...)
 	if err != nil {
 		return nil, err
@@ -188,6 +189,7 @@ var orderBy = regexp.MustCompile("(?i)\\border\\s+by(\\s*[\\w.`]+(\\s+(asc|desc)
 type rows struct {
 	ctx     context.Context // the context of Read
 	db      *database
+	query   string
 	result  *sqldb.Result
 	indexes []int // each field's column in the result
 	kinds   []columnar.Kind
@@ -209,7 +211,7 @@ func (r *rows) Append(data []byte) ([]byte, error) {
 	}
 
 	if r.flagged && r.result.Values[0] == int64(1) {
-		r.db.pending.add(message.Warnf("query_warning", repeatedHour))
+		return data, sqldb.Refusef(repeatedHour)
 	}
 	for field, i := range r.indexes {
 		data = r.appendCell(data, r.result.Values[i], r.kinds[field])
@@ -239,7 +241,7 @@ func (r *rows) appendCell(data []byte, value driver.Value, kind columnar.Kind) [
 func (r *rows) finish() error {
 	r.result.Close()
 	r.complete = true
-	warnings, err := r.db.serverWarnings(r.ctx)
+	warnings, err := r.db.serverWarnings(r.ctx, r.query)
 	r.db.pending.add(warnings...)
 	return err
 }

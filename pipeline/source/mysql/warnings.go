@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"errors"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +21,9 @@ var truncations = map[string]string{
 	"1301": "raise the server's max_allowed_packet",
 	"1931": "raise the server's max_recursive_iterations, or remove LIMIT ROWS EXAMINED",
 }
+
+// mayTruncate matches the parts of a query whose results the server limits with only a warning.
+var mayTruncate = regexp.MustCompile(`(?i)\b(group_concat|json_(array|object)agg|recursive|rows\s+examined)\b`)
 
 // pending holds warnings until they are reported. It drops repetitions.
 type pending struct {
@@ -94,7 +98,7 @@ func (db *database) checkComplete(ctx context.Context) ([]warning, error) {
 
 // serverWarnings fails if the result of the previous statement is incomplete. Otherwise it
 // describes the first warning of each kind.
-func (db *database) serverWarnings(ctx context.Context) (texts []message.Message, err error) {
+func (db *database) serverWarnings(ctx context.Context, query string) (texts []message.Message, err error) {
 	warnings, err := db.checkComplete(ctx)
 	hadNone := len(warnings) == 0 && db.keepsWarnings
 	if err != nil || hadNone {
@@ -110,15 +114,18 @@ func (db *database) serverWarnings(ctx context.Context) (texts []message.Message
 		}
 	}
 
+	if !mayTruncate.MatchString(query) {
+		return texts, nil
+	}
+
 	// The server keeps a limited number of warnings, so one about a truncation may be missing.
 	count, err := db.Unprepared(ctx, "SHOW COUNT(*) WARNINGS")
 	if err != nil || count.Empty() {
 		return texts, err
 	}
 	if total, _ := strconv.Atoi(count.Value()); total > len(warnings) {
-		texts = append(texts, message.Warnf("query_warning",
-			"the query caused %d warnings, and the server keeps only %d (max_error_count), so another may say that the result is incomplete; "+
-				"change the query so that it does not cause them", total, len(warnings)))
+		return texts, sqldb.Refusef("the query caused %d warnings, and the server keeps only %d (max_error_count), so another may say that the result is incomplete; "+
+			"change the query so that it does not cause them", total, len(warnings))
 	}
 	return texts, nil
 }

@@ -39,7 +39,7 @@ func (db *database) inZone(name string, c sqldb.Cursor) sqldb.Cursor {
 	return c
 }
 
-// repeatedHour is the warning for a row that meets repeatedHourCondition.
+// repeatedHour is the refusal of a row that meets repeatedHourCondition.
 const repeatedHour = "some TIMESTAMP values are in the hour that daylight saving time repeats, which the server may return an hour early from a view or query; " +
 	"export the table itself, select UNIX_TIMESTAMP of its column, or use an offset as time_zone"
 

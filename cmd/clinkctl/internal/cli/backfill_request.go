@@ -9,8 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/config"
-	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/names/template"
+	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 )
 
@@ -56,12 +58,8 @@ func (a *app) parseBackfill(cmd *cobra.Command, opts runFlags, s *config.Setting
 		return first, nil, err
 	}
 
-	for i := 1; i < len(valid); i++ {
-		if !readsByKey(valid[i-1].request, valid[i].request) {
-			message.Warnf("unused_key", "the source does not use {key}, or only a part of its date, so several keys export the same rows").
-				Log(a.log)
-			break
-		}
+	if err := checkKeysDiffer(valid); err != nil {
+		return first, nil, err
 	}
 
 	for i := range all {
@@ -130,6 +128,23 @@ func checkBackfillJob(p plan.Plan) error {
 		return config.UsageErrorf("an incremental job tracks its own position; remove --keys")
 	case p.Source.Capabilities().Piped:
 		return config.UsageErrorf("--keys reads the source once per key, but a pipe can be read only once; use --from-command with $CLINKCTL_VAR_KEY")
+	}
+	return nil
+}
+
+// checkKeysDiffer refuses keys that would read the same rows of a database. The runs themselves compare files.
+func checkKeysDiffer(keys []keyRequest) error {
+	p := keys[0].job.Plan
+	if !p.FailExisting || p.Source.Traits().Fingerprinted {
+		return nil
+	}
+
+	for i := 1; i < len(keys); i++ {
+		if !readsByKey(keys[i-1].request, keys[i].request) {
+			return outcome.Failf(outcome.Usage, nil, "the keys %s and %s would export the same rows, because the source does not use {key}, or only a part of its date. "+
+				"Select each key's rows with {key} in the query or filter. If each key is meant to have them all, %s",
+				keys[i-1].key, keys[i].key, advice.Value("on_existing", "add").Set()).Because(cause.ExistingRows)
+		}
 	}
 	return nil
 }

@@ -30,7 +30,8 @@ func TestMySQLWarnings(t *testing.T) {
 	db.fails(64, "max_allowed_packet", "--query", "SELECT repeat(name, 100000000) AS n FROM t WHERE id = 1")
 	// Each sum with a name causes a warning, and the server keeps only the first.
 	db.fails(64, incomplete, "--query", "SELECT concat(name, id) + 0 AS a, if(id = 300, "+cut+", 0) AS n FROM t")
-	db.call(0, db.command("--query", "SELECT sum(concat(a.name, b.id) + 0) AS n FROM t a, t b")...).Says("max_error_count")
+	db.call(0, db.command("--query", "SELECT sum(concat(a.name, b.id) + 0) AS n FROM t a, t b")...).Says("warning 1292")
+	db.fails(64, "max_error_count", "--query", "SELECT sum(concat(a.name, b.id) + 0) AS n, length(group_concat(DISTINCT a.id)) AS ids FROM t a, t b")
 	equal(t, db.export("--query", "SELECT sum(a.id / b.version) AS n FROM t a, t b"), `{"n":null}`)
 
 	r := db.call(0, db.command("--query", "SELECT id FROM t WHERE concat(name, id) + 0 = {key}", "--key", "1")...)
@@ -107,7 +108,7 @@ func TestMySQLSourceTimeZone(t *testing.T) {
 	}
 	lacks(t, db.call(0, db.command("--from-table", db.name+".t")...), "daylight")
 	lacks(t, db.call(0, db.command("--query", "SELECT DISTINCT * FROM t WHERE id = 3")...), "daylight")
-	db.call(0, db.command("--query", "SELECT max(at) AS at FROM t GROUP BY id")...).Says("hour that daylight saving time repeats")
+	db.fails(64, "hour that daylight saving time repeats", "--query", "SELECT max(at) AS at FROM t GROUP BY id")
 	equal(t, db.export("--query", "SELECT * FROM days ORDER BY d"), `{"d":"2024-10-27","n":2}`+"\n"+`{"d":"2024-10-28","n":1}`)
 	equal(t, db.export("--from-table", "odd", "--columns", "at:string"), `{"at":"0000-00-00 00:00:00"}`+"\n"+`{"at":null}`)
 	db.window(cursor("at", 0, ""), "2024-10-27T00:30:00.499Z", 1, 2, 3)

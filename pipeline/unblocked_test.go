@@ -66,6 +66,21 @@ func TestUnmountedDestinationStopsItsJob(t *testing.T) {
 	}
 }
 
+func TestMissingVolumeIsRefusedWithoutAKey(t *testing.T) {
+	w := newDesk(t, *seed)
+	must(t, w.mem.Mount(outA))
+	c := keyedToDir.with(func(c *commandLine) { c.key = "" })
+	c.run(w, outcome.Done)
+
+	must(t, w.mem.Unmount(outA))
+	c.run(w, outcome.NeedsIntervention, "is not mounted there now", "mkdir -p "+outA+"/.clinkctl")
+	w.checkRuns(outA, rowCounts{})
+
+	must(t, mkdirAll(w.mem.Outside(), outA+"/.clinkctl"))
+	r := c.run(w, outcome.Done)
+	w.checkRuns(outA, rowCounts{r.Run: personRows})
+}
+
 func TestCorrectedCommandAfterItsOnlyFolderIsDeleted(t *testing.T) {
 	w := newDesk(t, *seed)
 	id := keyedToDir.stoppedAt(w, aCheckpoint, true)

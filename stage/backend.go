@@ -37,6 +37,8 @@ type Backend struct {
 	Memory func(at Place, writers int) (int64, error)
 	// Store opens a location as a source. Its paths include the scheme. It is nil if unsupported.
 	Store func(ctx context.Context, at Place) (Store, error)
+	// Volumes is nil unless a destination can be unmounted.
+	Volumes Volumes
 
 	// Aliases are other schemes that Expand accepts. It may rewrite them to Scheme.
 	Aliases []string
@@ -73,6 +75,14 @@ type Backend struct {
 	// Diagnose checks what a record sink needs for commit and recovery, and reports every problem. It
 	// works before the first run and leaves nothing behind. schema is nil if the source is unreadable.
 	Diagnose func(ctx context.Context, at Place, schema *columnar.Schema) Diagnosis
+}
+
+// Volumes describes the file systems of directories, which need not exist.
+type Volumes interface {
+	// MountPoint returns the root of the file system that holds a directory, or would hold it. It is "" for "/".
+	MountPoint(dir string) string
+	// IsEmpty reports whether a directory is missing or has no entries.
+	IsEmpty(dir string) bool
 }
 
 // Namespaces is the meaning of the first part of a table name such as shop.orders.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -132,9 +131,9 @@ func (r Registry) Find(ctx context.Context, p plan.Plan) (Source, Fingerprint, e
 }
 
 // Reopen implements Opener.
-func (r Registry) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (Source, []message.Message, error) {
+func (r Registry) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (Source, error) {
 	if !p.Source.Traits().Rereadable {
-		return nil, nil, ErrNotReplayable
+		return nil, ErrNotReplayable
 	}
 	return r.Default.Reopen(ctx, p, own, splits, kept)
 }

@@ -32,8 +32,8 @@ type Opener interface {
 	Find(ctx context.Context, p plan.Plan) (Source, Fingerprint, error)
 	// Reopen opens the source of an existing run from its journaled fingerprint and splits, without
 	// matching the glob again. If the metadata has changed, it verifies the digests of the kept
-	// ranges and returns ErrChanged on a mismatch. It also returns warnings.
-	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (Source, []message.Message, error)
+	// ranges and returns ErrChanged on a mismatch.
+	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (Source, error)
 }
 
 // Inventory is an Opener whose sources may consist of files.

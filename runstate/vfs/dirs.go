@@ -70,24 +70,6 @@ func syncEntry(fsys FS, dir string) error {
 	return nil
 }
 
-// MountPoint returns the root of the file system that holds a path, or that would hold it if it were created.
-func MountPoint(fsys FS, name string) string {
-	if real, err := fsys.Real(name); err == nil {
-		name = real
-	}
-
-	for up := path.Dir(name); up != name; name, up = up, path.Dir(up) {
-		mine, err := fsys.Stat(name)
-		if err != nil {
-			continue
-		}
-		if parents, err := fsys.Stat(up); err == nil && mine.Device != parents.Device {
-			break
-		}
-	}
-	return name
-}
-
 func isDir(fsys FS, name string) error {
 	info, err := fsys.Stat(name)
 	if err == nil && !info.Dir {

@@ -36,6 +36,7 @@ func Backend(fsys vfs.FS, random io.Reader) stage.Backend {
 		Store: func(_ context.Context, at stage.Place) (stage.Store, error) {
 			return literalStore{NewStore(fsys), at.Literal}, nil
 		},
+		Volumes: volumes{fsys},
 	}
 }
 

@@ -291,7 +291,7 @@ func (node *Node) stageTask(ctx context.Context, ref TaskRef, spec taskSpec, war
 	if spec.Snapshot != nil {
 		cfg.Source, err = node.importSplit(ctx, cfg.Plan, spec.Snapshot)
 	} else { // the coordinator has already reported the source's warnings
-		cfg.Source, _, err = node.Catalog.Sources().Reopen(ctx, cfg.Plan, spec.Source, spec.Splits, nil)
+		cfg.Source, err = node.Catalog.Sources().Reopen(ctx, cfg.Plan, spec.Source, spec.Splits, nil)
 	}
 	if err != nil {
 		return err

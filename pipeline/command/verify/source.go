@@ -162,11 +162,7 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 
 	if state := v.Commits[x.last().Run]; state != nil {
 		r.Splits = state.Begun.Splits
-		var grown []message.Message
-		r.Source, grown, err = v.Catalog.Sources().Reopen(ctx, p, state.Begun.Source, r.Splits, state.Staged())
-		if err == nil && len(grown) > 0 {
-			v.note("the source of run %s has grown since; only the part that it read was compared", x.Run)
-		}
+		r.Source, err = v.Catalog.Sources().Reopen(ctx, p, state.Begun.Source, r.Splits, state.Staged())
 	}
 
 	// A source whose files have changed may still have the same rows.

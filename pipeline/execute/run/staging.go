@@ -236,7 +236,7 @@ func CheckRowCount(p plan.Plan, totals runstate.Chain, replaces bool) error {
 
 // reopener is a source.Opener, or a source that reopens itself to avoid a second copy of its file list.
 type reopener interface {
-	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []message.Message, error)
+	Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, error)
 }
 
 // streams returns the run's streams, one for each table. A stream has its source only if that is
@@ -285,8 +285,7 @@ func (ar *Active) reopenStream(ctx context.Context, s *streams.Stream, kept []ru
 	if !ok {
 		from = ar.runner.Catalog.Sources()
 	}
-	src, warnings, err := from.Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, s.Ranges(kept))
-	ar.runner.Warn(warnings...)
+	src, err := from.Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, s.Ranges(kept))
 	if err != nil {
 		return err
 	}

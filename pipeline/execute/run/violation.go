@@ -111,7 +111,7 @@ func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) 
 	var err error
 	intact = ar.Plan.Source.Traits().Rereadable
 	if intact {
-		s.Source, _, err = ar.runner.Catalog.Sources().Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, ar.State().Staged())
+		s.Source, err = ar.runner.Catalog.Sources().Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, ar.State().Staged())
 		if err == nil {
 			cfg, err = ar.taskConfig(ctx, ar.baseConfig(), s, ar.Sinks)
 		}

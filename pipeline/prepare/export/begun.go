@@ -58,7 +58,7 @@ func (o *opened) announce(ctx context.Context) (*runstate.Begun, error) {
 		b.Chain = &runstate.Chain{Export: b.Run, Number: 1}
 	}
 
-	h.Volumes = volumesOf(p)
+	h.Volumes = o.mountPoints(p)
 	if !b.IsPlain() {
 		o.index.Announce(ctx, p, b, &h)
 	}

@@ -355,7 +355,7 @@ func (exporter *Exporter) sourceIntact(ctx context.Context, s *runstate.State) b
 	}
 
 	p.Vars = p.RunVars(s.Begun.Key, s.Begun.Export())
-	_, _, err = exporter.Catalog.Sources().Reopen(ctx, p, s.Begun.Source, s.Begun.Splits, s.Staged())
+	_, err = exporter.Catalog.Sources().Reopen(ctx, p, s.Begun.Source, s.Begun.Splits, s.Staged())
 
 	// A file that has grown still has the run's rows, which a new export would repeat.
 	why, _ := errors.AsType[cause.Cause](err)

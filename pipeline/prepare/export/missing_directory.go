@@ -13,7 +13,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/runstore"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/runstate/vfs"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -29,25 +28,33 @@ func lastCommitted(runs []runstore.Entry) *runstate.Begun {
 	return nil
 }
 
-// volumesOf returns the value of plan.History.Volumes for a plan.
-func volumesOf(p plan.Plan) map[string]string {
-	volumes := map[string]string{}
+// volumesOf returns the directories of a plan that can be unmounted.
+func (d draft) volumesOf(p plan.Plan) map[string]stage.Volumes {
+	dirs := map[string]stage.Volumes{}
 	for _, s := range p.RowSinks() {
-		if !isLocalDirectory(s) {
-			continue
-		}
-		dir := s.Root().To
-		if volume := vfs.MountPoint(vfs.OS(), dir); path.Dir(volume) != volume {
-			volumes[dir] = volume
+		if backend, _ := d.Catalog.Backend(s.To); backend.Volumes != nil { // opening the sink reports the error
+			dirs[s.Root().To] = backend.Volumes
 		}
 	}
-	return volumes
+	return dirs
 }
 
-// checkVolumes refuses a local directory that is missing or empty, and no longer on the volume to which the
-// job has last exported. It must be called before anything is created there.
+// mountPoints returns the value of plan.History.Volumes for a plan.
+func (d draft) mountPoints(p plan.Plan) map[string]string {
+	points := map[string]string{}
+	for dir, volumes := range d.volumesOf(p) {
+		if point := volumes.MountPoint(dir); point != "" {
+			points[dir] = point
+		}
+	}
+	return points
+}
+
+// checkVolumes refuses a directory that is missing or empty, and no longer on the volume to which the job
+// has last exported. It must be called before anything is created there.
 func (d draft) checkVolumes(p plan.Plan) error {
-	if !slices.ContainsFunc(p.RowSinks(), isLocalDirectory) {
+	dirs := d.volumesOf(p)
+	if len(dirs) == 0 {
 		return nil
 	}
 	runs, _ := d.Store.WorkingSet(p.Name) // beginning the run reports the error
@@ -56,15 +63,10 @@ func (d draft) checkVolumes(p plan.Plan) error {
 		return nil
 	}
 
-	then := cmp.Or(outline.History(last), &plan.History{}).Volumes
-	for _, s := range p.RowSinks() {
-		dir := s.Root().To
-		if then[dir] == "" || then[dir] == vfs.MountPoint(vfs.OS(), dir) {
-			continue
-		}
-		if names, _ := vfs.OS().List(dir); len(names) == 0 {
+	for dir, point := range cmp.Or(outline.History(last), &plan.History{}).Volumes {
+		if volumes := dirs[dir]; volumes != nil && volumes.MountPoint(dir) != point && volumes.IsEmpty(dir) {
 			return outcome.Failf(outcome.NeedsIntervention, nil, "%s was on the volume at %s, which is not mounted there now, so nothing was written. "+
-				"Mount it or, to do without that volume, run `%s`", dir, then[dir], shell.Format("mkdir -p %s", path.Join(dir, stage.Hidden))).Because(cause.ReplacedFolder)
+				"Mount it or, to do without that volume, run `%s`", dir, point, shell.Format("mkdir -p %s", path.Join(dir, stage.Hidden))).Because(cause.ReplacedFolder)
 		}
 	}
 	return nil

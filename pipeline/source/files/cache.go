@@ -30,6 +30,8 @@ type cache struct {
 	mu     sync.Mutex
 	byPath map[string]fileEnds
 	bytes  int64
+
+	endsWithLine sync.Map // the versions of small files that end with a whole line, by path; they outlast byPath
 }
 
 func newCache() *cache { return &cache{byPath: map[string]fileEnds{}} }

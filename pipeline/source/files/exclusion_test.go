@@ -81,7 +81,7 @@ func readFiltered(t *testing.T, data, where string, skips bool, declared ...runs
 	if !skips {
 		own = bytes.ReplaceAll(own, []byte(`,"skips_groups":true,"skips_values":true`), nil)
 	}
-	src, _, err = sources.Reopen(t.Context(), p, own, splits, nil)
+	src, err = sources.Reopen(t.Context(), p, own, splits, nil)
 	must(err)
 	reader, err := src.Open(t.Context(), runstate.Range{To: 100})
 	must(err)
@@ -108,7 +108,7 @@ func readFiltered(t *testing.T, data, where string, skips bool, declared ...runs
 		}
 	}
 	sources.Stores = in(odd{Store: store, change: func(o *stage.Object) { o.Device += 7 }})
-	_, _, err = sources.Reopen(t.Context(), p, found.Own, splits, kept)
+	_, err = sources.Reopen(t.Context(), p, found.Own, splits, kept)
 	must(err)
 	return got
 }

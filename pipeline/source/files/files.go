@@ -14,7 +14,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
@@ -190,26 +189,26 @@ func (p print) digest(times bool) string {
 }
 
 // Reopen is the source of a run that was begun: its files are the journal's, whatever matches now.
-func (s Sources) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []message.Message, error) {
+func (s Sources) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, error) {
 	src, err := s.open(ctx, p)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if src.print, err = decodePrint(own); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	return src.resume(ctx, splits, kept)
 }
 
 // Reopen is Sources.Reopen for the run that s was found for. It shares the list of files.
-func (s *fileSource) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, []message.Message, error) {
+func (s *fileSource) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, splits []runstate.Split, kept []runstate.Range) (source.Source, error) {
 	src, err := Sources{Formats: s.formats}.over(s.store, p)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if src.print = s.print; !bytes.Equal(own, s.own) {
 		if src.print, err = decodePrint(own); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	} else if len(kept) == 0 {
 		src.cache = s.cache
@@ -220,7 +219,7 @@ func (s *fileSource) Reopen(ctx context.Context, p plan.Plan, own json.RawMessag
 
 // begin is resume for files that this process has just examined, and of which nothing is staged. It need
 // not look at one whose rows can only come from that version, because they are cached or any other read fails.
-func (s *fileSource) begin(ctx context.Context, splits []runstate.Split) (source.Source, []message.Message, error) {
+func (s *fileSource) begin(ctx context.Context, splits []runstate.Split) (source.Source, error) {
 	var uncertain []int
 	for i, f := range s.print.Files {
 		s.setVersion(f.Path, f.Version)
@@ -235,7 +234,7 @@ func (s *fileSource) begin(ctx context.Context, splits []runstate.Split) (source
 func unversioned(f file) bool { return f.Version == "" || f.First != "" }
 
 // resume compares the files with the print, and the kept ranges of those that differ.
-func (s *fileSource) resume(ctx context.Context, splits []runstate.Split, kept []runstate.Range) (source.Source, []message.Message, error) {
+func (s *fileSource) resume(ctx context.Context, splits []runstate.Split, kept []runstate.Range) (source.Source, error) {
 	all := make([]int, len(s.print.Files))
 	for i := range all {
 		all[i] = i
@@ -244,12 +243,12 @@ func (s *fileSource) resume(ctx context.Context, splits []runstate.Split, kept [
 }
 
 // adopt makes s the source of a run's splits, after looking at the files with the given numbers.
-func (s *fileSource) adopt(ctx context.Context, splits []runstate.Split, files []int, kept []runstate.Range) (source.Source, []message.Message, error) {
+func (s *fileSource) adopt(ctx context.Context, splits []runstate.Split, files []int, kept []runstate.Range) (source.Source, error) {
 	s.splits, s.changed = splits, map[int]stage.Object{}
 	if err := s.lookAt(ctx, files, s.byFile(kept), s.changed); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return s, nil, nil
+	return s, nil
 }
 
 // base returns a file as this process first saw it. The kept ranges were compared with that.

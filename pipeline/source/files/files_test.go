@@ -147,7 +147,7 @@ func TestSplits(t *testing.T) {
 			if rapid.Bool().Draw(t, "without the last line end") {
 				records = strings.TrimSuffix(records, "\n")
 			}
-			texts[fmt.Sprintf("%d.csv", i)] = "a,b\n" + records
+			texts[fmt.Sprintf("%d.csv", i)] = "A,B\n" + records // no record equals this header
 		}
 		store := odd{Store: file.NewStore(disk(t, texts)), read: rapid.IntRange(0, 9).Draw(t, "read")}
 		sources := files.Sources{Stores: in(store), Formats: formats}
@@ -183,7 +183,7 @@ func TestSplits(t *testing.T) {
 		}
 		// The same again, by another process, with other reads.
 		again := files.Sources{Stores: in(file.NewStore(disk(t, texts))), Formats: formats}
-		src, _, err = again.Reopen(context.Background(), p, found.Own, splits, nil)
+		src, err = again.Reopen(context.Background(), p, found.Own, splits, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -91,7 +91,7 @@ func (s Sources) Hash(ctx context.Context, p plan.Plan, files []runstate.SourceF
 		store.UseSpool(ctx)
 	}
 
-	src := &fileSource{store: store, plan: p}
+	src := &fileSource{store: store, plan: p, cache: newCache()}
 	for _, f := range files {
 		src.print.Files = append(src.print.Files, file{Object: stage.Object{Path: f.Path, Size: f.Bytes, Version: f.Version}})
 	}

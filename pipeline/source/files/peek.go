@@ -52,6 +52,9 @@ func (s *fileSource) peek(ctx context.Context, name string, n int64) (stage.Obje
 	ends := fileEnds{version: o.Version, size: o.Size, start: start}
 	if len(start) > 0 && ends.isWhole() {
 		s.store.NoteReadWhole(ctx, name)
+		if endsLine(start[len(start)-1]) {
+			s.cache.endsWithLine.Store(name, o.Version)
+		}
 	}
 	return o, ends, nil
 }

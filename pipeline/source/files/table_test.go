@@ -63,7 +63,7 @@ func TestRowsAreRecognised(t *testing.T) {
 	}
 	reopen := func(text []byte, kept []runstate.Range) error {
 		moved := odd{Store: file.NewStore(disk(t, map[string]string{"1": string(text)})), change: func(o *stage.Object) { o.Device += 7 }}
-		_, _, err := files.Sources{Stores: in(moved), Formats: formats}.Reopen(t.Context(), p, found.Own, splits, kept)
+		_, err := files.Sources{Stores: in(moved), Formats: formats}.Reopen(t.Context(), p, found.Own, splits, kept)
 		return err
 	}
 	if err := reopen(text, kept); err != nil {

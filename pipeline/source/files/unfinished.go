@@ -2,7 +2,9 @@ package files
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -91,16 +93,24 @@ func (s *fileSource) isUnfinished(ctx context.Context, store writtenInPlace, i i
 	return now.Size > f.Size || open && isCut, err
 }
 
-// endsInsideLine reports whether a file ends with neither a line break nor the brace of a JSON object. In
-// UTF-16, their last byte may be zero.
+// endsInsideLine reports whether a file's last line may be incomplete.
 func (s *fileSource) endsInsideLine(ctx context.Context, f file) (bool, error) {
 	if f.Size == 0 {
 		return true, nil
 	}
+	if version, _ := s.cache.endsWithLine.Load(f.Path); version == f.Version {
+		return false, nil
+	}
 
 	last, err := s.bytes(ctx, f.Path, f.Size-1, f.Size)
-	return err == nil && !strings.Contains("\n\r\x00}", string(last)), err
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, s.missing(ctx, f.Path)
+	}
+	return err == nil && !endsLine(last[0]), err
 }
+
+// endsLine reports whether a byte is a line break or the brace of a JSON object. In UTF-16, their last byte may be zero.
+func endsLine(b byte) bool { return strings.IndexByte("\n\r\x00}", b) >= 0 }
 
 // growing returns the error for a file that is still being written.
 func growing(path string) error {

@@ -9,7 +9,7 @@ func TestAddedNestedFields(t *testing.T) {
 	f.flags = append(f.flags, "--mode", "upsert", "--primary-key", "id")
 	f.load(0, "a.ndjson", `{"id":1,"u":{"a":1,"tags":[]},"l":[{"x":1}]}`)
 	const grown = `{"id":2,"u":{"b":{"c":"x"},"a":2,"tags":[1],"later":null},"l":[{"y":true}]}`
-	f.load(65, "b.ndjson", grown, "--on-schema-change", "fail").Says("--on-schema-change add")
+	f.load(64, "b.ndjson", grown, "--on-schema-change", "fail").Says("--on-schema-change add")
 	f.load(0, "b.ndjson", grown, "--on-schema-change", "add").Says("ADD COLUMN `l`.`element`.`y` boolean")
 	for _, id := range []string{"3", "4", "5", "6", "7", "8", "9", "10"} {
 		f.load(0, id+".ndjson", `{"id":`+id+`,"u":{"later":7},"l":[]}`, "--on-schema-change", "evolve")

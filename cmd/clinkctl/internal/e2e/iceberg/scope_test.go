@@ -72,11 +72,11 @@ func TestCorrectingOneDay(t *testing.T) {
 	f.call(64, load("f", "", byDay, "--overwrite")...).Says("replaced all of")
 }
 
-func TestOverwriteWarnsOfAppendedRowsOutsideScope(t *testing.T) {
+func TestOverwriteReportsAppendedRowsOutsideScope(t *testing.T) {
 	f := newFixture(t, "sqlite")
 	load := f.daily()
 	f.call(0, load("a", "1,a 2,b")...)
-	f.call(0, load("a", "3,a", byDay, "--overwrite")...).Says("had added 2 rows", "only 1 matched")
+	f.call(4, load("a", "3,a", byDay, "--overwrite")...).Says("had added 2 rows", "of which 1 were replaced")
 	f.expect(ids, "[2, 3]")
 }
 

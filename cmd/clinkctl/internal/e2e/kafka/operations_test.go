@@ -60,7 +60,7 @@ func TestVerifyAndGC(t *testing.T) {
 	f.generate(999)
 	f.call(4, verify...).Prints("at least 1 unexpected")
 	f.generate(1002)
-	f.call(0, verify...).Prints("has grown")
+	f.call(4, verify...).Prints("2 missing")
 	f.generate(1000)
 	f.source("in.csv", strings.Replace(f.ReadFile("in.csv"), "u7", "u8", 1))
 	f.call(4, verify...).Prints("1 missing, 1 unexpected")

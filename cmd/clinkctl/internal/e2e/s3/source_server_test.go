@@ -192,14 +192,7 @@ func TestSourceChangesAfterItIsCached(t *testing.T) {
 			b := newSourceBucket(t)
 			b.putFiles(3, 1)
 
-			// The second listing follows planning, and precedes the reading of rows.
-			var listings atomic.Int64
-			b.allow.Store(new(func(r *http.Request) bool {
-				if r.URL.Query().Has("list-type") && listings.Add(1) == 2 {
-					change(b)
-				}
-				return true
-			}))
+			b.afterCaching("001.csv", func() { change(b) })
 			b.export("*.csv", "out").Says("the source has changed", "001.csv")
 			b.assertRows("out", "")
 		})
@@ -216,13 +209,7 @@ func TestSourceOfKeyIsComparedWithItsExportedRows(t *testing.T) {
 		return b.export("*.csv", "out", "--key", "k", "--on-source-change", "fail")
 	}
 
-	var listings atomic.Int64
-	b.allow.Store(new(func(r *http.Request) bool {
-		if r.URL.Query().Has("list-type") && listings.Add(1) == 2 {
-			b.put("000.csv", harness.Header+hashedRows(7, 1))
-		}
-		return true
-	}))
+	b.afterCaching("000.csv", func() { b.put("000.csv", harness.Header+hashedRows(7, 1)) })
 	export().Says("the source has changed", "000.csv")
 	export().Exits(0, "")
 	export().Exits(0, "")
@@ -268,4 +255,22 @@ func TestSourceIsReadInRanges(t *testing.T) {
 	}))
 	b.export("000.csv", "replaced").Says("the source has changed")
 	b.assertRows("replaced", "")
+}
+
+// afterCaching calls change once, before the next request for a file that planning has read.
+func (b *sourceBucket) afterCaching(name string, change func()) {
+	var isRead atomic.Bool
+	once := sync.OnceFunc(change)
+	b.allow.Store(new(func(r *http.Request) bool {
+		if !strings.HasSuffix(r.URL.Path, "/"+name) {
+			return true
+		}
+
+		if isRead.Load() {
+			once()
+		} else {
+			isRead.Store(r.Method == http.MethodGet)
+		}
+		return true
+	}))
 }

@@ -104,7 +104,8 @@ func TestUnfinishedDayIsOverwritten(t *testing.T) {
 	t.Parallel()
 	p := newPartner(t, "INBOX", "{key}.csv", true)
 	p.readDatabase()
-	p.run("2099-01-01").Exits(0, "").Says("use --overwrite", "as on HDFS")
-	p.run("2099-01-01", "--again", "1").Exits(64, "").Says("use --overwrite")
+	p.run("2099-01-01").Exits(64, "").Says("has not ended", "add --overwrite")
+	p.run("2099-01-01", "--overwrite").Exits(0, "")
+	p.run("2099-01-01", "--again", "1").Exits(64, "").Says("--overwrite")
 	p.run("2099-01-01", "--overwrite").Exits(0, "")
 }

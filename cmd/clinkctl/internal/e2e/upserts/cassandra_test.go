@@ -234,7 +234,8 @@ func TestCassandraDeleteMissingReadsAllPages(t *testing.T) {
 	f.snapshot("a", 1, 2100)
 	f.run(0, "a")
 	f.snapshot("b", 1, 1)
-	f.run(0, "b", "--delete-missing")
+	f.run(65, "b", "--delete-missing")
+	f.run(0, "b", "--delete-missing", "--skip-checks")
 	f.assertModel()
 }
 

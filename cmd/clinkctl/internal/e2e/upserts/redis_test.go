@@ -168,7 +168,8 @@ func TestRedisDeleteMissingKeepsOtherKeys(t *testing.T) {
 	r.do("MSET", others[0], 1, others[1], 1, others[2], 1)
 	r.do("LPUSH", others[3], 1)
 	f.snapshot("b", 1, 2)
-	f.run(0, "b", "--delete-missing")
+	f.run(65, "b", "--delete-missing")
+	f.run(0, "b", "--delete-missing", "--skip-checks")
 	assertEqual(t, "4", r.do(append([]any{"DEL"}, others...)...))
 	f.assertModel()
 }

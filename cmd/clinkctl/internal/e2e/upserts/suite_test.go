@@ -117,7 +117,7 @@ func deleteMissing(f *fixture, random *rand.Rand) {
 	f.changelog("a", random, 50)
 	f.run(0, "a")
 	f.snapshot("b", 1, 40)
-	f.run(0, "b", "--delete-missing", f.batchRows(9))
+	f.run(0, "b", "--delete-missing", "--skip-checks", f.batchRows(9))
 	f.assertModel()
 	f.snapshot("c", 31, 50)
 	f.run(0, "c", "--delete-missing").Prints("deleted 30 rows")

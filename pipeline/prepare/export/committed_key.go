@@ -175,9 +175,11 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 	ctx, cancel := context.WithTimeout(ctx, sinks.LookupTimeout)
 	defer cancel()
 	var missing []string
+	isTaken := hasMark && len(ledger.Absent) == 0
 	for _, loss := range ledger.MissingManifests(ctx, b) {
 		if loss.Action(history.Keyed) == history.Warn {
 			missing = append(missing, loss.Sink.To)
+			isTaken = isTaken && loss.State != history.Replaced
 		}
 	}
 	if len(missing) == 0 {
@@ -199,7 +201,7 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 	}
 	f := lostKeysFinding(fmt.Sprintf("Check with `%s`; %s", c.Command("verify %s", b.Job), hint), c.req.Key)
 	f.Cause = "it was already exported, but its manifest is gone from " + outcome.Abbreviate(missing) + ", and the data may be too"
-	if hasMark && len(ledger.Absent) == 0 {
+	if isTaken {
 		r.Warn(message.Warnf("taken_output", "%s", f.String()))
 	} else {
 		r.Findings = append(r.Findings, f)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/sinks"
 	"github.com/clinkctl/clinkctl/publish"
@@ -106,7 +107,7 @@ func (scanner *Scanner) doneOutcome(ctx context.Context, b *runstate.Begun) (fou
 // run's own destinations and, if those all have the manifest, the directories of its tables. An
 // unreachable destination proves nothing, and is not returned.
 func (l *Ledger) MissingManifests(ctx context.Context, b *runstate.Begun) Losses {
-	// missing returns a loss with the given state for each of the sinks that lacks the manifest.
+	// missing returns a loss for each of the sinks that lacks the manifest. One that is gone itself gets the given state.
 	missing := func(ids []runstate.SinkID, state State) Losses {
 		losses := make(Losses, len(ids))
 		batch.Each(ctx, len(ids), batch.Width, func(ctx context.Context, i int) {
@@ -116,7 +117,11 @@ func (l *Ledger) MissingManifests(ctx context.Context, b *runstate.Begun) Losses
 			if err != nil || id.Rejects || checkedByOfKey {
 				return
 			}
-			if _, err := l.noteAt(ctx, b, id, runstate.ManifestName(b.Run)); sinks.Deleted(err) {
+
+			switch _, err := l.noteAt(ctx, b, id, runstate.ManifestName(b.Run)); {
+			case errors.Is(err, errOnlyNoteGone):
+				losses[i] = l.lossAt(s, Consumed)
+			case sinks.Deleted(err):
 				losses[i] = l.lossAt(s, state)
 			}
 		})
@@ -147,8 +152,16 @@ func (scanner *Scanner) noteAt(ctx context.Context, b *runstate.Begun, id runsta
 	if err := sinks.CheckIdentity(sink, cmp.Or(id.Manifests, id.Identity)); err != nil {
 		return nil, err
 	}
-	return sink.Note(ctx, name)
+
+	data, err := sink.Note(ctx, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = cause.Tag(err, errOnlyNoteGone)
+	}
+	return data, err
 }
+
+// errOnlyNoteGone marks an error of noteAt for a place that still exists.
+var errOnlyNoteGone = errors.New("the note is gone")
 
 // LostTables returns the tables of which a partial run has lost rows. A run's only table has the
 // name "". If a manifest cannot be read, any table may be affected, so all are returned.

@@ -132,10 +132,12 @@ func checkBackfillJob(p plan.Plan) error {
 	return nil
 }
 
-// checkKeysDiffer refuses keys that would read the same rows of a database. The runs themselves compare files.
+// checkKeysDiffer refuses keys that would read the same rows of a database, and keep them all. The runs themselves
+// compare files. A schedule's range may put snapshots in a place for each key, since usually only its last key is new.
 func checkKeysDiffer(keys []keyRequest) error {
 	p := keys[0].job.Plan
-	if !p.FailExisting || p.Source.Traits().Fingerprinted {
+	repeatsRows := func(s plan.Sink) bool { return p.MixesKeys(s) || s.AddsRows() && !p.CatchUp }
+	if !p.FailExisting || p.Source.Traits().Fingerprinted || !slices.ContainsFunc(p.RowSinks(), repeatsRows) {
 		return nil
 	}
 

@@ -140,6 +140,20 @@ func TestFilterAndSelect(t *testing.T) {
 	check("n < 3")
 }
 
+func TestEditedFilterOfChangeFilesNeedsACopy(t *testing.T) {
+	j := newJob(t, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3)", toFiles)
+	j.write(`tables: t`, "where: id > 2")
+	j.run().Exits(0, "")
+
+	j.write(`tables: t`, "where: id > 1")
+	r := j.run().Says("its filter has changed", "--resync")
+	if r.Code != 4 {
+		t.Errorf("exit %d, want 4", r.Code)
+	}
+	j.run("--resync", "t").Exits(0, "")
+	j.run().Exits(0, "")
+}
+
 const shop = `CREATE TABLE customers (id int PRIMARY KEY, email varchar(40) UNIQUE, boss int, FOREIGN KEY (boss) REFERENCES customers (id) ON DELETE SET NULL);
 	CREATE TABLE a_orders (id int PRIMARY KEY, customer int NOT NULL, FOREIGN KEY (customer) REFERENCES customers (id) ON DELETE CASCADE ON UPDATE CASCADE);
 	CREATE TABLE a_a_items (id int PRIMARY KEY, parent int NOT NULL, FOREIGN KEY (parent) REFERENCES a_orders (id) ON DELETE CASCADE);`

@@ -182,7 +182,7 @@ func TestSumsFindEveryDamage(t *testing.T) {
 		{"pair", "'(,)'", "NULL"}, {"text[]", "'{}'", "NULL"}, {"bytea", "''", "NULL"}, {"numeric", "1.0", "1.00"}, {"float8", "'0'", "'-0'"},
 		{"interval", "'1 day'", "'24 hours'"}, {"int[][]", "'{{1,2}}'", "'{{1},{2}}'"}, {"citext", "'a'", "'A'"}, {"hstore", "'a=>1'", "'a=>NULL'"},
 		{"xml", "'<a/>'", "'<b/>'"}, {"tsvector", "'a:1'", "'a:2'"}, {"regclass", "'pg_class'", "'pg_type'"}, {"varbit", "'1'", "'10'"},
-		{"text COLLATE caseless", "'a'", "'A'"},
+		{"text COLLATE caseless", "'a'", "'A'"}, {"bpchar", "'a'", "'a '"},
 	})
 	columns, values := everyType()
 	for i, column := range columns {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
 func TestPostgresNewPolicyStopsAKey(t *testing.T) {
@@ -44,6 +46,27 @@ func TestPostgresNewPolicyStopsAKey(t *testing.T) {
 
 	db.exec("ALTER ROLE " + role + " NOBYPASSRLS")
 	runAll(0, "", "2026-11-03", acceptPolicy)
+}
+
+func TestMySQLDatedDirectoryThatLacksATable(t *testing.T) {
+	t.Parallel()
+	db := newMySQL(t)
+	db.fill(5)
+	db.exec("CREATE TABLE u (id int)", "INSERT INTO u VALUES (1)")
+	db.asUser("SELECT ON t")
+	user, _, _ := strings.Cut(strings.TrimPrefix(db.url, "mysql://"), ":")
+	db.exec("GRANT SELECT ON u TO " + user)
+
+	db.Env["SOURCE"] = db.url
+	export := func(code int, key string) harness.Result {
+		return db.call(code, "export", "env:SOURCE", db.Path("lake")+"/{key}/{table}/", "--from-tables", "*", "--key", key)
+	}
+	export(0, "2026-11-01")
+	db.exec("REVOKE SELECT ON u FROM " + user)
+	export(4, "2026-11-02")
+	db.exec("GRANT SELECT ON u TO " + user)
+	export(4, "2026-11-03").Says("key 2026-11-02: the export lacks a table", "it lacks u")
+	export(4, "2026-11-04").Says("key 2026-11-02: the export lacks a table")
 }
 
 func TestMySQLKeysThatLackATable(t *testing.T) {

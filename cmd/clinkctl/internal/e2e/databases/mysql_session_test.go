@@ -115,7 +115,7 @@ func TestMySQLSourceTimeZone(t *testing.T) {
 	db.window(cursor("at", 0, ""), "2024-10-27T00:45:00Z", 2, 3)
 	db.window(cursor("at", 0, ""), "2024-10-27T01:30:00.5Z", 3)
 
-	const ordered = "SELECT * FROM t ORDER BY id DESC"
+	const ordered = "SELECT * FROM t WHERE id > 1 ORDER BY id DESC"
 	db.call(0, db.command("--query", ordered)...).Says("add LIMIT 18446744073709551615")
 	lacks(t, db.call(0, db.command("--query", ordered+" LIMIT 18446744073709551615")...), "ORDER BY")
 	equal(t, db.published()[:8], `{"id":3,`)

@@ -146,6 +146,17 @@ func TestSetAdvancesSequences(t *testing.T) {
 	d.assert("SELECT nextval('near_id_seq')", "702")
 }
 
+func TestSequencesBehindDomainsAndCasts(t *testing.T) {
+	t.Parallel()
+	d := newSetDatabase(t, `CREATE DOMAIN serial_number AS int; CREATE SEQUENCE a; CREATE SEQUENCE b; CREATE SEQUENCE c;
+		CREATE TABLE of_domain (id serial_number DEFAULT nextval('a'), ref int);
+		CREATE TABLE of_cast (id int DEFAULT nextval('b')::int, ref int);
+		CREATE TABLE of_text (id int DEFAULT nextval('c'::text), ref int)`)
+	d.sql("GRANT USAGE, UPDATE ON a, b, c TO " + d.user)
+	d.openSet("of_domain append", "of_cast append", "of_text append").export(rows{500: 0}, rows{600: 0}, rows{700: 0})
+	d.assert("SELECT nextval('a'), nextval('b'), nextval('c')", "501|601|701")
+}
+
 func TestSetSharesConnections(t *testing.T) {
 	t.Parallel()
 	d := newSetDatabase(t, "")

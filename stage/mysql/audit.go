@@ -8,13 +8,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Dropped implements stage.Droppable. It reports whether the table was missing when the sink was
-// opened.
-func (s status) Dropped() bool { return s.dropped }
-
-// HasRows implements stage.Populated.
-func (s status) HasRows(ctx context.Context) (bool, error) { return s.store.HasRows(ctx) }
-
 // firstRow returns a query that has one row unless the table is empty.
 func (s *store) firstRow() string { return "SELECT 1 FROM " + s.name + " LIMIT 1" }
 
@@ -29,10 +22,10 @@ func denied(err error) bool {
 	return errorNumber(err) == tableDenied || errorNumber(err) == columnDenied
 }
 
-// absent reports whether the server says that the table does not exist. It prepares statements to
+// Absent reports whether the server says that the table does not exist. It prepares statements to
 // find out, because information_schema also omits a table on which the user has no privileges. If
 // both statements are denied, the table counts as present.
-func (s *store) absent(ctx context.Context) (bool, error) {
+func (s *store) Absent(ctx context.Context) (bool, error) {
 	err := s.checkReadable(ctx)
 	if denied(err) {
 		err = s.check(ctx, "INSERT INTO "+s.name+" () VALUES ()")
@@ -53,22 +46,27 @@ func (s *store) HasRows(ctx context.Context) (bool, error) {
 	case errorNumber(err) == noSuchTable:
 		return false, nil
 	case denied(err):
-		if missing, err := s.absent(ctx); missing || err != nil {
+		if missing, err := s.Absent(ctx); missing || err != nil {
 			return false, err
 		}
 		return false, fmt.Errorf("the user may not read %s, so its contents %w", s.name, stage.ErrUnverifiable)
 	}
-	return !rows.Empty(), s.explainBusy(err)
+	return !rows.Empty(), s.ExplainBusy(err)
 }
 
 // Count implements upsert.Counter.
 func (s *store) Count(ctx context.Context) (int64, error) {
-	rows, err := s.query(ctx, "SELECT count(*) FROM "+s.name)
+	return s.QueryInt(ctx, "SELECT count(*) FROM "+s.name)
+}
+
+// QueryInt implements sqlsink.Store.
+func (s *store) QueryInt(ctx context.Context, query string, args ...any) (int64, error) {
+	rows, err := s.query(ctx, query, args...)
 	if denied(err) {
 		return 0, fmt.Errorf("the user may not read %s, so its contents %w", s.name, stage.ErrUnverifiable)
 	}
-	if err != nil {
-		return 0, err
+	if err != nil || rows.Empty() {
+		return 0, s.ExplainBusy(err)
 	}
 	return dbconn.Integer(rows.Value()), nil
 }

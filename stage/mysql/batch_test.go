@@ -153,7 +153,7 @@ func createTables(names ...string) string {
 }
 
 func doSetUp(ctx context.Context, s *store) (any, error)   { return "ok", s.setUp(ctx) }
-func doAbsent(ctx context.Context, s *store) (any, error)  { return s.absent(ctx) }
+func doAbsent(ctx context.Context, s *store) (any, error)  { return s.Absent(ctx) }
 func doHasRows(ctx context.Context, s *store) (any, error) { return s.HasRows(ctx) }
 func doList(ctx context.Context, s *store) (any, error)    { return s.List(ctx, "n") }
 
@@ -260,7 +260,7 @@ func TestLockedTablesInABatch(t *testing.T) {
 
 func TestKeyScanOfALockedTable(t *testing.T) {
 	set := newTestSetWithTimeout(t, "2s", grantAll+createTables("t")+"LOCK TABLES t WRITE", "t")
-	m := mirrorSink{status: status{store: set.stores[0]}}
+	m := mirrorSink{store: set.stores[0]}
 
 	scan := features.KeyScan{Key: []features.QueryColumn{{Name: "k", Kind: columnar.Int64}}, Limit: 1}
 	if _, err := m.ScanKeys(t.Context(), scan, nil); !errors.Is(err, stage.ErrBusy) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 )
 
 // diagnose implements stage.Backend.Diagnose, for the doctor command. It prepares the statements
@@ -43,7 +44,7 @@ func (shared *pools) diagnose(ctx context.Context, at stage.Place, schema *colum
 	d.Try("metadata table", err, "give the user the privileges CREATE, SELECT, INSERT and UPDATE on "+s.metadata)
 
 	// The root of a table set has metadata records, but no table.
-	if s.role == setRoot {
+	if s.role == sqlsink.SetRoot {
 		return d
 	}
 

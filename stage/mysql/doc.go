@@ -13,9 +13,8 @@
 //   - column: a column's definition, which validates and encodes its values.
 //   - tables: reads and changes table definitions.
 //
-// A table set is a job with many tables, its members. One more sink, the root, holds the commit
-// records, and loads the appended and replaced members in one transaction. A mirror is a table that
-// receives the changes captured from a source's log.
+// Package sqlsink has the kinds of sink and the rules of a table set, which is a job with many tables. A
+// mirror is a table that receives the changes captured from a source's log.
 //
 // The tables of a job combine their small requests; see package batch. Metadata records (recordTable)
 // and definitions (catalogQuery) take one statement for all tables. Statements that must name their

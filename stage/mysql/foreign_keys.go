@@ -7,6 +7,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -69,7 +70,8 @@ func (p *pool) readForeignKeys(ctx context.Context, condition, database string) 
 				OnUpdate: actions[rules.UpdateRule],
 			}
 			key.Root = upsert.TableName{Qualified: key.Child, Schema: quoteName(row.TableSchema), Bare: row.TableName}
-			key.Link = "the foreign key " + quoteName(row.ConstraintName)
+			key.Name = quoteName(row.ConstraintName)
+			key.Link = "the foreign key " + key.Name
 			key.Drop = fmt.Sprintf("ALTER TABLE %s DROP FOREIGN KEY %s;", key.Child, quoteName(row.ConstraintName))
 			keys = append(keys, foreignKey{ForeignKey: key, database: row.TableSchema, table: row.TableName, name: row.ConstraintName})
 		}
@@ -131,7 +133,7 @@ func (p *pool) referencesTo(ctx context.Context, database, name string) ([]forei
 // ownReferences returns the foreign keys from the table to itself. It looks for them only if the
 // table is a mirror or one of the tables of a table set.
 func (s *store) ownReferences(ctx context.Context) ([]foreignKey, error) {
-	if s.role != setMember && !s.Changes {
+	if s.role != sqlsink.SetMember && !s.Changes {
 		return nil, nil
 	}
 	keys, err := s.referencesTo(ctx, s.database, s.catalogName())
@@ -162,7 +164,7 @@ func definitions(keys []foreignKey) (all []upsert.ForeignKey) {
 // others.
 func (t *table) foreignKeys(ctx context.Context) ([]upsert.ForeignKey, error) {
 	read := t.databaseKeys
-	if t.role == setMember {
+	if t.role == sqlsink.SetMember {
 		read = t.descendantKeys
 	}
 	found, err := read(ctx)

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -51,6 +52,9 @@ func (p *pool) beginJoint(ctx context.Context) (*jointTx, error) {
 	x.stop = retry.Every(context.WithoutCancel(ctx), p.key.idleLimit()/3, x.ping)
 	return x, nil
 }
+
+// BeginJoint implements sqlsink.Store.
+func (s *store) BeginJoint(ctx context.Context) (upsert.JointTx, error) { return s.beginJoint(ctx) }
 
 // ping keeps the server from closing the idle connection, while the transaction waits for the
 // commit decision and for the run's upserts. If the process stalls, the pings stop, and the server
@@ -109,11 +113,7 @@ func (x *jointTx) Rows(opened upsert.SQLTable) upsert.Tx {
 // CheckDeletes returns stage.ErrRefused if a foreign key would prevent clearing the tables, or
 // would change rows that are not replaced.
 func (x *jointTx) CheckDeletes(ctx context.Context, cleared []upsert.Store) error {
-	stores := make([]*store, len(cleared))
-	for i, s := range cleared {
-		stores[i] = s.(*store)
-	}
-	return checkDeletes(ctx, stores)
+	return sqlsink.CheckDeletes(ctx, cleared...)
 }
 
 // jointRecords is the view that jointTx.Records returns.

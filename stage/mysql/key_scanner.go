@@ -28,12 +28,12 @@ func (t tables) Constraints(ctx context.Context, at stage.Place) (features.Const
 	rows, err := s.readCatalog(ctx, uniqueQuery, parentsQuery)
 	parts, err := dbconn.Collect[uniquePart](rows[uniqueQuery], err)
 	if err != nil {
-		return features.Constraints{}, s.explainBusy(err)
+		return features.Constraints{}, s.ExplainBusy(err)
 	}
 
 	children, err := s.referencesTo(ctx, s.database, s.catalogName())
 	if err != nil {
-		return features.Constraints{}, s.explainBusy(err)
+		return features.Constraints{}, s.ExplainBusy(err)
 	}
 
 	return features.Constraints{
@@ -59,7 +59,7 @@ func (m mirrorSink) ScanKeys(ctx context.Context, scan features.KeyScan, visit f
 	s := m.store
 	all, err := s.columns(ctx)
 	if err != nil {
-		return nil, s.explainBusy(err)
+		return nil, s.ExplainBusy(err)
 	}
 	if all == nil {
 		return nil, s.checkHidden(ctx)
@@ -146,7 +146,7 @@ func newKeyPager(ctx context.Context, s *store, key []*column) (*keyPager, error
 		rest:   "AND non_unique = 0 AND index_type = 'BTREE' ORDER BY seq_in_index",
 	}))
 	if err != nil {
-		return nil, s.explainBusy(err)
+		return nil, s.ExplainBusy(err)
 	}
 
 	indexes := wholeColumns(parts)

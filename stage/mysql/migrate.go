@@ -91,7 +91,7 @@ func (t tables) IsFilled(ctx context.Context, at stage.Place, wanted features.Fi
 	all, err := s.columns(ctx)
 	i := slices.IndexFunc(all, func(c *column) bool { return strings.EqualFold(c.name, wanted.Name) })
 	if err != nil || i < 0 {
-		return false, s.explainBusy(err)
+		return false, s.ExplainBusy(err)
 	}
 	c := all[i]
 

@@ -2,6 +2,7 @@ package mysql
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -13,13 +14,15 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // mirrorSink is a table that receives captured changes.
 type mirrorSink struct {
 	*upsert.Mirror
-	status
+	sqlsink.Status
+	store *store
 }
 
 // checkMirror refuses a table that could come to differ from its source, because the collation of
@@ -73,9 +76,9 @@ func (s *store) IsBusy(err error) bool {
 	return errorNumber(err) == lockWaitTimeout || errorNumber(err) == deadlock
 }
 
-// explainBusy turns such an error into stage.ErrBusy. Other errors, and nil, are unchanged.
-func (s *store) explainBusy(err error) error {
-	if !s.IsBusy(err) {
+// ExplainBusy turns such an error into stage.ErrBusy. Other errors, and nil, are unchanged.
+func (s *store) ExplainBusy(err error) error {
+	if !s.IsBusy(err) || errors.Is(err, stage.ErrBusy) {
 		return err
 	}
 	return advice.Errorf("%w: %w; %s", stage.ErrBusy, err, upsert.LockAdvice(backendName))

@@ -19,7 +19,7 @@ import (
 func (s *store) CheckBounds(ctx context.Context, bounds []migration.Bound) error {
 	all, err := s.columns(ctx)
 	if err != nil {
-		return s.explainBusy(err)
+		return s.ExplainBusy(err)
 	}
 
 	_, err = boundColumns(s.name, all, bounds)

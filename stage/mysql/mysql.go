@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
@@ -34,7 +35,6 @@ type settings struct {
 func common(s *settings) *upsert.Settings { return &s.Settings }
 
 var (
-	modes      = []string{"append", "replace", "upsert"}
 	defaults   = settings{Settings: upsert.Settings{Mode: "append", BatchRows: 16384, AtomicAppend: true}, lockTimeout: 30 * time.Second}
 	ownOptions = []options.Option[settings]{
 		{Name: "lock_timeout", Help: "maximum time to wait for a lock that another transaction holds",
@@ -45,7 +45,7 @@ var (
 			Read: options.Truth(func(s *settings) *bool { return &s.AtomicAppend })},
 		upsert.BatchOption(common),
 	}
-	allOptions = append(upsert.SQLOptions(common, modes...), ownOptions...)
+	allOptions = append(upsert.SQLOptions(common, sqlsink.Modes()...), ownOptions...)
 
 	// placeOptions adds the option that only tableSets.Constrain sets, never a job.
 	placeOptions = append(slices.Clip(allOptions),
@@ -65,11 +65,11 @@ func Backend(random io.Reader) stage.Backend {
 		Expand:       expand,
 		Columns:      shared.sourceColumns,
 		Tables:       tables{shared},
-		TableSets:    tableSets{},
+		TableSets:    newTableSets(),
 		Namespaces:   stage.NamespaceIsDatabase,
 		ParseURL:     upsert.URLParser(dbconn.MySQLServer),
 		Diagnose:     shared.diagnose,
-		Capabilities: capabilities,
+		Capabilities: sqlsink.Capabilities,
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
 			return open(ctx, shared, at, create, random)
 		},
@@ -125,25 +125,6 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	return at, err
 }
 
-// sink is a table that commits by itself: a table outside a table set, or an upserted table of one.
-type sink struct {
-	*upsert.Sink
-	status
-}
-
-// jointSink is an appended or replaced table of a table set, which is a job with many tables. The
-// set's root loads all such tables in one transaction.
-type jointSink struct {
-	upsert.Member
-	status
-}
-
-// status has the methods that report on a table. Each kind of table sink embeds it.
-type status struct {
-	store   *store
-	dropped bool // the table did not exist when the sink was opened
-}
-
 // open connects to a destination, and returns the kind of sink that its role and mode need. With
 // create, it first creates the metadata table and the sink's identity if they are missing.
 func open(ctx context.Context, shared *pools, at stage.Place, create bool, random io.Reader) (stage.Sink, error) {
@@ -158,46 +139,23 @@ func open(ctx context.Context, shared *pools, at stage.Place, create bool, rando
 		}
 	}
 
-	cfg := upsert.Config{
-		Settings: s.Settings,
-		Place:    at,
-		Backend:  backendName,
-		Prefix:   identityPrefix,
-		Atomic:   true,
-		Random:   random,
+	cfg := upsert.Config{Place: at, Backend: backendName, Prefix: identityPrefix, Random: random}
+	opened, err := sqlsink.Open(ctx, cfg, s, create)
+	if table, ok := opened.(sqlsink.Table); ok && s.Changes {
+		return mirrorSink{upsert.NewMirror(table.Sink, s), table.Status, s}, nil
 	}
-	core, err := upsert.Open(ctx, cfg, s, create)
-	if err != nil {
-		return nil, dbconn.Refuse(err)
-	}
-
-	if s.role == setRoot {
-		return &root{Member: core, store: s}, nil
-	}
-
-	dropped, err := s.absent(ctx)
-	if err != nil {
-		return nil, errors.Join(err, core.Close())
-	}
-
-	if s.Changes {
-		return mirrorSink{upsert.NewMirror(core, s), status{s, dropped}}, nil
-	}
-	if s.role == setMember && s.Mode != "upsert" {
-		return jointSink{core, status{s, dropped}}, nil
-	}
-	return sink{core, status{s, dropped}}, nil
+	return opened, dbconn.Refuse(err)
 }
 
 const notDurable = "innodb_flush_log_at_trx_commit is not 1, so a server crash can undo a completed export"
 
 // Warnings returns the warnings about the server, and those that Layout has found for the table.
-func (s status) Warnings() (all []message.Message) {
-	if !s.store.durable && s.store.role != setMember { // a table set's root warns once for all tables
+func (s *store) Warnings() (all []message.Message) {
+	if !s.durable && s.role != sqlsink.SetMember { // a table set's root warns once for all tables
 		all = append(all, message.Warnf(message.OfDestination, notDurable))
 	}
-	if s.store.lostScales != "" {
-		all = append(all, message.Warnf("table_definition", "%s", s.store.lostScales))
+	if s.lostScales != "" {
+		all = append(all, message.Warnf("table_definition", "%s", s.lostScales))
 	}
 	return all
 }

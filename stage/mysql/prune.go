@@ -19,8 +19,8 @@ const (
 )
 
 // NoteSizes implements features.NotePruner.
-func (s status) NoteSizes(ctx context.Context) (map[string]int64, error) {
-	return batch.Do(ctx, s.store.recordTable(), s.store.bareName, s.store.measureNotes)
+func (s *store) NoteSizes(ctx context.Context) (map[string]int64, error) {
+	return batch.Do(ctx, s.recordTable(), s.bareName, s.measureNotes)
 }
 
 // measureNotes answers NoteSizes for several tables of the store's database.
@@ -53,16 +53,16 @@ func (s *store) measureNotes(ctx context.Context, targets []string) []batch.Resu
 }
 
 // PruneNotes implements features.NotePruner.
-func (s status) PruneNotes(ctx context.Context, names []string) error {
+func (s *store) PruneNotes(ctx context.Context, names []string) error {
 	notes := make([]recordKey, len(names))
 	for i, name := range names {
-		notes[i] = recordKey{s.store.bareName, name}
+		notes[i] = recordKey{s.bareName, name}
 	}
 
 	send := func(ctx context.Context, requests [][]recordKey) []batch.Result[struct{}] {
-		return batch.Failed[struct{}](len(requests), s.store.deleteNotes(ctx, slices.Concat(requests...)))
+		return batch.Failed[struct{}](len(requests), s.deleteNotes(ctx, slices.Concat(requests...)))
 	}
-	_, err := batch.Do(ctx, s.store.recordTable(), notes, send)
+	_, err := batch.Do(ctx, s.recordTable(), notes, send)
 	return err
 }
 
@@ -94,14 +94,4 @@ func (s *store) adviseDeleteGrant(ctx context.Context, refusal error) error {
 		return refusal
 	}
 	return advice.Errorf("%w; have an administrator run: %s", refusal, advice.SQL(grant))
-}
-
-// NoteSizes implements features.NotePruner.
-func (r *root) NoteSizes(ctx context.Context) (map[string]int64, error) {
-	return status{store: r.store}.NoteSizes(ctx)
-}
-
-// PruneNotes implements features.NotePruner.
-func (r *root) PruneNotes(ctx context.Context, names []string) error {
-	return status{store: r.store}.PruneNotes(ctx, names)
 }

@@ -9,11 +9,11 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/batch"
-	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 )
 
 // removal selects the rows that a replace deletes.
@@ -65,8 +65,8 @@ func (s *store) checkRemoval(ctx context.Context) (removal, error) {
 		return r, err
 	}
 
-	if s.role == singleTable && !s.Changes { // a table set or a mirror checks all its tables together
-		if err := checkDeletes(ctx, []*store{s}); err != nil {
+	if s.role == sqlsink.Single && !s.Changes { // a table set or a mirror checks all its tables together
+		if err := sqlsink.CheckDeletes(ctx, s); err != nil {
 			return r, err
 		}
 	}
@@ -107,21 +107,10 @@ func (s *store) predicate(c *column, condition scope.Condition) (text string, ar
 	return text, args, nil
 }
 
-// ReplaceableRows implements features.Replaceable.
-func (s status) ReplaceableRows(ctx context.Context, limit int64) (int64, error) {
-	if found, err := s.store.HasRows(ctx); err != nil || !found {
-		return 0, err
-	}
-	old, err := s.store.removal(ctx)
-	if err != nil {
-		return 0, err
-	}
-
-	rows, err := s.store.query(ctx, fmt.Sprintf("SELECT count(*) FROM (SELECT 1%s LIMIT %d) t", old.from, limit), old.args...)
-	if err != nil {
-		return 0, s.store.explainBusy(err)
-	}
-	return dbconn.Integer(rows.Value()), nil
+// Replaced implements sqlsink.Store.
+func (s *store) Replaced(ctx context.Context) (sqlsink.Selection, error) {
+	r, err := s.removal(ctx)
+	return sqlsink.Selection{Condition: r.condition, Args: r.args}, err
 }
 
 // Clear implements upsert.Clearer. It deletes the rows that a replace removes, and returns their
@@ -145,15 +134,7 @@ func (x transaction) Clear(ctx context.Context) (int64, error) {
 		return removed, classify(err)
 	}
 
-	return 0, cause.Tag(advice.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to", classify(err), x.inPlaceMode()), stage.ErrRejected)
-}
-
-// inPlaceMode returns the flags that do the work of a replace without deleting the rows that stay.
-func (s *store) inPlaceMode() advice.Setting {
-	if s.ReplaceWhere != "" {
-		return advice.Flags("--mode upsert")
-	}
-	return advice.Flags("--mode upsert", "--delete-missing")
+	return 0, cause.Tag(advice.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to", classify(err), sqlsink.InPlaceMode(x.Settings)), stage.ErrRejected)
 }
 
 // delete deletes the selected rows in the transaction tx, and returns their number.

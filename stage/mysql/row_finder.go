@@ -14,7 +14,7 @@ func (t tables) TableHasRows(ctx context.Context, at stage.Place) (bool, error) 
 	}
 	defer s.Close()
 
-	if missing, err := s.absent(ctx); missing || err != nil {
+	if missing, err := s.Absent(ctx); missing || err != nil {
 		return false, err
 	}
 	return s.HasRows(ctx)

@@ -215,7 +215,7 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 // in s.lostScales.
 func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (upsert.Layout, error) {
 	l, err := s.layout(ctx, source, create)
-	return l, s.explainBusy(err)
+	return l, s.ExplainBusy(err)
 }
 
 // layout does the work of Layout.

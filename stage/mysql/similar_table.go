@@ -6,6 +6,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 )
 
 // checkNoSimilarTable refuses a missing table if another one differs from it only in case. The source of
@@ -22,7 +23,7 @@ func (s *store) checkNoSimilarTable(ctx context.Context) error {
 			continue
 		}
 
-		if s.role == setMember {
+		if s.role == sqlsink.SetMember {
 			ids, err := s.query(ctx, "SELECT 1 FROM "+s.metadata+" WHERE target = ? AND name = ?", other, stage.IDNote)
 			if err != nil && errorNumber(err) != noSuchTable {
 				return err
@@ -31,7 +32,7 @@ func (s *store) checkNoSimilarTable(ctx context.Context) error {
 				continue
 			}
 		}
-		return alter.SimilarTable(s.name, quoteName(s.database)+"."+quoteName(other), s.role == setMember)
+		return alter.SimilarTable(s.name, quoteName(s.database)+"."+quoteName(other), s.role == sqlsink.SetMember)
 	}
 	return nil
 }

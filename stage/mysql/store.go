@@ -13,7 +13,9 @@ import (
 	"github.com/go-sql-driver/mysql"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
+	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
@@ -47,7 +49,7 @@ func errorNumber(err error) uint16 {
 type store struct {
 	settings
 	*pool
-	role               role
+	role               sqlsink.Role
 	to                 string         // the destination's URL
 	database, bareName string         // unquoted; bareName is also the target of the records
 	name, metadata     string         // the table and the metadata table, qualified and quoted
@@ -57,19 +59,21 @@ type store struct {
 	closed     sync.Once
 }
 
-// role is a store's part in a table set, which is a job with many tables.
-type role int
+// Info implements sqlsink.Store.
+func (s *store) Info() sqlsink.Info {
+	return sqlsink.Info{
+		Settings: s.Settings, Role: s.role, Server: "MySQL", To: s.to, Name: s.name, Catalog: s.catalogName(),
+		Session: map[string]string{"time_zone": s.timeZone},
+	}
+}
 
-const (
-	singleTable role = iota // not part of a set
-	setMember               // one table of a set
-	setRoot                 // holds the set's commit records, and has no table
-)
+// blame attributes an error, which may be nil, to the table.
+func (s *store) blame(err error) error { return tablename.Blame(s.to, err) }
 
 // connect decodes a destination's URL and options, and returns its store, which the caller must
 // close. The table need not exist.
 func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error) {
-	s := &store{settings: defaults, to: at.To}
+	s := &store{settings: defaults, to: at.To, role: sqlsink.RoleOf(at)}
 	s.AtomicAppend = false // expand stores the option, so a run that lacks it has begun to append in batches
 	_, s.settings.Table = upsert.CutTable(at.To)
 	to, err := dbconn.Connection(at)
@@ -86,13 +90,10 @@ func connect(ctx context.Context, shared *pools, at stage.Place) (*store, error)
 
 	// The stores of a table set share a pool. A single table gets a private one.
 	key := poolKey{url: connection, lockTimeout: s.lockTimeout, timeZone: s.timeZone}
-	switch {
-	case at.Tables != "":
-		s.role = setRoot
+	switch s.role {
+	case sqlsink.SetRoot:
 		s.database, s.bareName = rootTarget(s.database, s.bareName)
-	case at.Under != "":
-		s.role = setMember
-	default:
+	case sqlsink.Single:
 		shared = nil
 	}
 	if s.pool, err = shared.acquire(ctx, key); err != nil {
@@ -238,7 +239,7 @@ func (s *store) insertRecord() string {
 // setUp creates the metadata table if it is missing. It creates nothing if the run is bound to fail
 // because the destination table does not exist.
 func (s *store) setUp(ctx context.Context) error {
-	if !s.CreateTable && s.role != setRoot {
+	if !s.CreateTable && s.role != sqlsink.SetRoot {
 		columns, err := s.columns(ctx)
 		if err != nil {
 			return err

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -30,8 +31,8 @@ func TestMemberNames(t *testing.T) {
 		{"{table}", "{table}", "{table}"},
 		{"{table}", strings.Repeat("é", 64), strings.Repeat("é", 64)},
 	} {
-		member, err := tableSets{}.Member(at, c.template, stage.SourceTable{Schema: "s", Name: c.name})
-		root, _ := tableSets{}.Root(at, c.template)
+		member, err := newTableSets().Member(at, c.template, stage.SourceTable{Schema: "s", Name: c.name})
+		root, _ := newTableSets().Root(at, c.template)
 		if _, got := upsert.CutTable(member.To); err != nil || got != c.want || member.Under != root.To || member.To == root.To || member.URL != root.URL {
 			t.Errorf("%s with %q: %+v, %v; want the table %s", c.template, c.name, member, err, c.want)
 		}
@@ -52,7 +53,7 @@ func TestInvalidMembers(t *testing.T) {
 		{"{table}", "a", map[string]any{"mode": "upsert"}, "set primary_key"},
 		{"{table}", "a", map[string]any{"on_constraint": "reject"}, "on_constraint"},
 	} {
-		if _, err := (tableSets{}).Member(place(t, c.options), c.template, stage.SourceTable{Name: c.name}); !strings.Contains(fmt.Sprint(err), c.want) {
+		if _, err := (newTableSets()).Member(place(t, c.options), c.template, stage.SourceTable{Name: c.name}); !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%s with %q: %v; want %q", c.template, c.name, err, c.want)
 		}
 	}
@@ -66,8 +67,8 @@ func TestMemberKeys(t *testing.T) {
 		"map[mode:upsert primary_key:[id]] map[atomic_append:true] effectively_once":                                     {"mode": "upsert"},
 		"map[mode:upsert primary_key:[k]] map[atomic_append:true create_table:true new_not_null:[v]] effectively_once":   {"create_table": true, "mode": "upsert", "primary_key": []any{"k"}},
 	} {
-		at, err := tableSets{}.Member(place(t, options), "{table}", source)
-		if got := fmt.Sprint(at.Shape, " ", at.Reach, " ", capabilities(at).Guarantee); err != nil || got != want {
+		at, err := newTableSets().Member(place(t, options), "{table}", source)
+		if got := fmt.Sprint(at.Shape, " ", at.Reach, " ", sqlsink.Capabilities(at).Guarantee); err != nil || got != want {
 			t.Errorf("got %s, %v; want %s", got, err, want)
 		}
 	}

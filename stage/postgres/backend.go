@@ -79,7 +79,7 @@ var allOptions = slices.Concat(upsert.SQLOptions(common, modes...), ownOptions, 
 // storedOptions are the options that a stage.Place may hold. Only tableSets.Constrain sets
 // not_null.
 var storedOptions = append(slices.Clip(allOptions),
-	options.Option[settings]{Name: "not_null", Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
+	options.Option[settings]{Name: notNullOption, Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
 
 // common selects the settings that the options of package upsert are decoded into.
 func common(s *settings) *upsert.Settings { return &s.Settings }

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/opentx"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 )
 
 // ledger is the part of a sink that only uses the bookkeeping tables.
@@ -50,7 +51,7 @@ func resolveRoot(ctx context.Context, lookup lookupFunc, template string) (relat
 	}
 	r := relation{name: template, bareName: fmt.Sprintf("%s %x", template, sha256.Sum256([]byte(template)))}
 
-	hasFixedSchema := len(parts) == 2 && fill(parts[0], "", "") == parts[0]
+	hasFixedSchema := len(parts) == 2 && sqlsink.Fill(parts[0], stage.SourceTable{}) == parts[0]
 	if hasFixedSchema {
 		rows, err := lookup(ctx, "SELECT quote_ident(arg1)", parts[0])
 		if err == nil {

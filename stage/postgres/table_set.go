@@ -1,9 +1,9 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"regexp"
 	"strings"
@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -19,9 +20,12 @@ import (
 // member for each table.
 type tableSets struct{}
 
+// notNullOption lists the columns that a new table declares NOT NULL.
+const notNullOption = "not_null"
+
 // Root validates the template and the options, and returns the place of the set's root.
 func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
-	parts, _, err := parseSet(at, template)
+	parts, err := parseSet(at, template)
 	if err != nil {
 		return stage.Place{}, err
 	}
@@ -32,15 +36,15 @@ func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
 }
 
 // Member returns the place of the table that receives a source table.
-func (sets tableSets) Member(at stage.Place, template string, table stage.SourceTable) (stage.Place, error) {
-	parts, s, err := parseSet(at, template)
+func (tableSets) Member(at stage.Place, template string, table stage.SourceTable) (stage.Place, error) {
+	parts, err := parseSet(at, template)
 	if err != nil {
 		return stage.Place{}, err
 	}
 	root := rootOf(at, parts).To
 
 	for i := range parts {
-		parts[i] = fill(parts[i], table.Schema, table.Name)
+		parts[i] = sqlsink.Fill(parts[i], table)
 		if err := checkName(parts[i]); err != nil {
 			return stage.Place{}, err
 		}
@@ -53,32 +57,12 @@ func (sets tableSets) Member(at stage.Place, template string, table stage.Source
 	at = withTable(at, name)
 	at.Tables, at.Under = "", root
 
-	// Unless the job names a key, an upsert uses the source's. Only a mirror can do without a key.
-	switch {
-	case len(s.CreatedKey()) > 0:
-	case s.Mode == "upsert" && len(table.PrimaryKey) == 0 && !s.Changes:
-		return stage.Place{}, fmt.Errorf("cannot upsert into %s, because the source table has no primary key, or not all of it is exported; "+
-			"set primary_key or another mode for this table in a job file, or exclude it", name)
-	case s.Mode == "upsert":
-		at.Shape = withList(at.Shape, "primary_key", table.PrimaryKey)
-	}
-	return sets.Constrain(at, table)
+	return sqlsink.Keys{NotNullOption: notNullOption}.Member(at, name, table)
 }
 
-// Constrain gives a new table the source's primary key and NOT NULL columns, unless it is appended to.
+// Constrain implements features.Constrainer.
 func (tableSets) Constrain(at stage.Place, table stage.SourceTable) (stage.Place, error) {
-	s, err := settingsOf(at)
-	if err != nil {
-		return at, err
-	}
-
-	if s.Mode == "replace" && s.CreateTable && len(s.CreatedKey()) == 0 {
-		at.Reach = withList(at.Reach, "new_primary_key", table.PrimaryKey)
-	}
-	if s.Mode != "append" && s.CreateTable {
-		at.Reach = withList(at.Reach, "not_null", table.NotNull)
-	}
-	return at, nil
+	return sqlsink.Keys{NotNullOption: notNullOption}.Constrain(at, table)
 }
 
 // checkForSet rejects the options that need a transaction per table.
@@ -93,15 +77,13 @@ func (s settings) checkForSet() error {
 	return nil
 }
 
-// parseSet validates the options of a table set, and returns them with the parts of its template.
-func parseSet(at stage.Place, template string) (parts []string, s settings, err error) {
-	if s, err = settingsOf(at); err == nil {
-		err = s.checkForSet()
+// parseSet validates the options of a table set, and returns the parts of its template.
+func parseSet(at stage.Place, template string) ([]string, error) {
+	s, err := settingsOf(at)
+	if err = cmp.Or(err, s.checkForSet()); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		parts, err = parseTemplate(template)
-	}
-	return parts, s, err
+	return parseTemplate(template)
 }
 
 var (
@@ -114,7 +96,8 @@ var (
 // parseTemplate splits a template into the schema, if there is one, and the table. As the server
 // would, it unquotes quoted names and lowercases the others. The parts still contain the variables.
 func parseTemplate(template string) ([]string, error) {
-	if !strings.Contains(template, "{table}") || !tableName().MatchString(fill(template, "x", "x")) {
+	anyTable := stage.SourceTable{Schema: "x", Name: "x"}
+	if !strings.Contains(template, "{table}") || !tableName().MatchString(sqlsink.Fill(template, anyTable)) {
 		return nil, fmt.Errorf(`invalid table name %q; write it as in SQL and include {table}, as in shop.{table} or "Raw-{table}"`, template)
 	}
 
@@ -125,7 +108,7 @@ func parseTemplate(template string) ([]string, error) {
 		} else {
 			parts[i] = strings.Map(lowerASCII, part)
 		}
-		if err := checkName(fill(parts[i], "x", "x")); err != nil {
+		if err := checkName(sqlsink.Fill(parts[i], anyTable)); err != nil {
 			return nil, err
 		}
 	}
@@ -138,11 +121,6 @@ func lowerASCII(r rune) rune {
 		return r - 'A' + 'a'
 	}
 	return r
-}
-
-// fill substitutes the variables {schema} and {table} in a template.
-func fill(template, schema, table string) string {
-	return strings.NewReplacer("{schema}", schema, "{table}", table).Replace(template)
 }
 
 // checkName refuses a schema or table name that the server would reject or truncate.
@@ -181,16 +159,4 @@ func rootOf(at stage.Place, parts []string) stage.Place {
 	at = withTable(at, joinName(parts, true))
 	at.To = strings.NewReplacer("%7Btable%7D", "{table}", "%7Bschema%7D", "{schema}").Replace(at.To)
 	return at
-}
-
-// withList returns a copy of options in which option is set to names. Without names, the copy is
-// unchanged.
-func withList(options map[string]any, option string, names []string) map[string]any {
-	options = maps.Collect(maps.All(options))
-	var list []any
-	for _, name := range names {
-		list = append(list, name)
-		options[option] = list
-	}
-	return options
 }

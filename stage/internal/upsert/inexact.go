@@ -27,3 +27,12 @@ func NotADate(value []byte) *format.DataError {
 	return &format.DataError{Offset: format.Unplaced, Value: string(value), Reason: advice.Plain("is not a date or timestamp with a known format"),
 		Advice: format.AdviseType(t, value, fix)}
 }
+
+// CheckCode returns an error if a text for a number column has leading zeros, which the server would drop.
+func CheckCode(text []byte) *format.DataError {
+	if len(text) < 2 || text[0] != '0' || text[1] < '0' || text[1] > '9' {
+		return nil
+	}
+	return &format.DataError{Offset: format.Unplaced, Value: string(text), Reason: advice.Plain("would lose its leading zeros in the table's number column"),
+		Advice: advice.Plain("if it is a code, change that column to text; if it is a number, declare it as one, or cast it in the select list")}
+}

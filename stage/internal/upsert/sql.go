@@ -119,6 +119,7 @@ type ForeignKey struct {
 	Root         TableName // names Child or, if that is a partition, its whole table
 	KeptOnDelete []string  // those of Columns that OnDelete does not overwrite
 	Drop         string    // the statement that removes the key
+	Name         string    // of the constraint, quoted; only package sqlsink needs it
 	Link         string    // names the key in a message
 	RowSecurity  bool      // policies may hide rows of Child from the user, but not from the key's action
 }

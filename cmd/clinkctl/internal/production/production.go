@@ -31,6 +31,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage/redis"
 	"github.com/clinkctl/clinkctl/stage/s3"
 	"github.com/clinkctl/clinkctl/stage/sftp"
+	sqlitesink "github.com/clinkctl/clinkctl/stage/sqlite"
 	"github.com/clinkctl/clinkctl/stage/webhdfs"
 )
 
@@ -49,6 +50,7 @@ func Wiring() wiring.Wiring {
 			webhdfs.Backend(webhdfs.Env{Random: rand.Reader, Sleep: retry.Sleep}),
 			pgsink.Backend(pgsink.Env{Random: rand.Reader}),
 			mysqlsink.Backend(rand.Reader),
+			sqlitesink.Backend(rand.Reader),
 			cassandra.Backend(rand.Reader),
 			redis.Backend(rand.Reader),
 			kafka.Backend(rand.Reader),

@@ -134,7 +134,7 @@ func (d *dialect) adviseFooter(lines int) advice.Text {
 	return advice.Textf("%s to drop it", set("skip_footer: %d", d.skipFooter+lines))
 }
 
-// checkFooter refuses totals and notes at the end of the file. It only warns if the job's filter may drop them.
+// checkFooter refuses totals and notes at the end of the file. The job's filter may drop them instead.
 func (d *detection) checkFooter() {
 	f := d.format
 	if len(d.grid.body()) == 0 || f.given("skip_footer") && f.skipFooter == 0 {
@@ -147,35 +147,32 @@ func (d *detection) checkFooter() {
 		problem = advice.Textf("the footer seems to be longer than the lines that are skipped; %s, or %s if the rest is data", f.adviseFooter(lines), advice.Value("source.detect", "false").Set())
 	}
 
-	switch {
-	case lines == 0:
+	if lines == 0 {
 		d.checkSubtotals(e)
-	case d.mayFilter(slices.DeleteFunc(slices.Clone(e.rows), func(r gridRow) bool { return r.empty || e.lines(r) > lines })...):
-		d.warn("%s", problem)
-	default:
+		return
+	}
+
+	footer := slices.DeleteFunc(slices.Clone(e.rows), func(r gridRow) bool { return r.empty || e.lines(r) > lines })
+	switch kept, known := d.keeps(footer...); {
+	case kept:
 		d.refuse(d.lineAtEnd(e, lines), "%s", problem)
+	case !known:
+		d.warn("%s", problem)
 	}
 }
 
-// mayFilter reports whether the job's filter can tell some totals or notes from records, because it reads a
-// column in which each of them has no number or date.
-func (d *detection) mayFilter(rows ...gridRow) bool {
-	if d.Filters == nil {
-		return false
+// keeps reports whether the job's filter accepts any of some rows. If not, known says whether it drops them all.
+func (d *detection) keeps(rows ...gridRow) (kept, known bool) {
+	if d.Keeps == nil {
+		return true, true
 	}
 
-	names := d.grid.header().cells
-	var read []int
-	for i, name := range names {
-		if d.Filters(strings.TrimSpace(name)) {
-			read = append(read, i)
-		}
+	known = true
+	for _, r := range rows {
+		isKept, isKnown := d.Keeps(d.grid.header().cells, r.cells)
+		kept, known = kept || isKept, known && isKnown
 	}
-
-	looksLikeRecord := func(r gridRow) bool {
-		return !slices.ContainsFunc(read, func(i int) bool { return i >= len(r.cells) || !isValue(r.cells[i]) })
-	}
-	return len(read) == 0 || !slices.ContainsFunc(rows, looksLikeRecord) // the filter may use other names than the header
+	return kept, known
 }
 
 // lineAtEnd returns the number of the line from which so many are left, or 0 if the sample is not the whole file.
@@ -194,7 +191,10 @@ func (d *detection) checkSubtotals(e ending) {
 		if r.saysTotal() {
 			examined++
 		}
-		if examined <= maxExamined && e.isSubtotal(i) && !d.mayFilter(r) {
+		if examined > maxExamined || !e.isSubtotal(i) {
+			continue
+		}
+		if kept, _ := d.keeps(r); kept {
 			d.refuse(d.lineAtEnd(e, e.lines(r)), "the record %.60q looks like a total of other records; drop such rows with %s, or %s if they are data",
 				strings.Join(r.cells, string(e.delimiter)), advice.Key("where"), set("skip_footer: 0"))
 			return

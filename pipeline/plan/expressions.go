@@ -10,13 +10,6 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
-// Filters reports whether the filter reads a column of the source, under its own name or a declared one.
-func (p Plan) Filters(column string) bool {
-	p.Select = "" // the filter precedes it
-	all, _ := lineage.Parse(p.Where, "").Uses(p.ExportedName(column))
-	return all > 0
-}
-
 // Mentions reports whether an expression reads a column by its name.
 func (p Plan) Mentions(column string) bool {
 	all, _ := lineage.Parse(p.Where, p.Select).Uses(column)

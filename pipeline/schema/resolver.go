@@ -108,7 +108,6 @@ type resolution struct {
 	sourceNames map[string]string // of the columns in found, if the plan converts names
 
 	notations map[string]columnar.Notation // of the undeclared columns that need one
-	codes     []columnar.Column            // the source's columns whose sample has leading zeros
 
 	earlierPlan *plan.Plan // of the previous export, if the state has it
 
@@ -169,9 +168,6 @@ func (r *resolution) resolve(ctx context.Context) (err error) {
 	}
 
 	if err := r.convertInferred(ctx); err != nil {
-		return err
-	}
-	if err := r.checkComputedCodes(); err != nil {
 		return err
 	}
 	if err := r.relaxTables(ctx); err != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -39,6 +40,13 @@ func (c *column) encode(dst []byte, b *columnar.Batch, cursor *columnar.Cursor) 
 	text := dst[start:]
 	if c.signedZero && string(text) == "-0.0" {
 		return dst, nil
+	}
+
+	keepsZeros := c.base == "bit" || c.base == "year" || c.fromMySQL
+	if from.Spans() && spelling.IsNumber(c.kind) && !keepsZeros && !strings.Contains(c.declared, "zerofill") {
+		if bad := upsert.CheckCode(text); bad != nil {
+			return nil, bad
+		}
 	}
 
 	if c.isDate() && from.Spans() && !c.fromMySQL {

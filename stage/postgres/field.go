@@ -148,6 +148,12 @@ func (f *field) checkedText(scratch *[]byte, b *columnar.Batch, cursor *columnar
 		return nil, bad
 	}
 
+	if f.from.Kind.Spans() && spelling.IsNumber(f.kind) && !f.array {
+		if bad = upsert.CheckCode(text); bad != nil {
+			return nil, bad
+		}
+	}
+
 	text = f.trimInteger(text)
 	if f.exact != nil && !f.exact(text) {
 		return nil, upsert.Inexact(text, f.declared, f.hasMicros())

@@ -16,8 +16,8 @@ type Sample struct {
 	Columns     []string // declared source columns
 	Passthrough bool     // records will be copied without parsing
 
-	// Filters reports whether the job's filter reads a column. It is nil for a job without a filter.
-	Filters func(column string) bool
+	// Keeps reports whether the job's filter accepts a row, if that is known. It is nil for a job without a filter.
+	Keeps func(header, cells []string) (kept, known bool)
 }
 
 // Dialect is the result of detection.

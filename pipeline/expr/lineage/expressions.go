@@ -31,16 +31,6 @@ func refers(e *sqlparse.Expr, column string) bool {
 	return e.Op == sqlparse.Column && strings.EqualFold(e.Text, column)
 }
 
-// Computes reports whether an output of the select list is computed from a column, and is no mere copy of it.
-func (x Expressions) Computes(output, column string) (found bool) {
-	for _, item := range x.items {
-		if item.Name == output && item.Expr.Op != sqlparse.Column {
-			item.Expr.Walk(func(e *sqlparse.Expr) { found = found || refers(e, column) })
-		}
-	}
-	return found
-}
-
 // Uses counts the references to a column, and those of them that only pass it to a column of text.
 func (x Expressions) Uses(column string) (all, asText int) {
 	for _, root := range x.Roots {

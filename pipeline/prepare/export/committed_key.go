@@ -198,6 +198,8 @@ func (c *command) warnAboutKey(ctx context.Context, ledger *history.Ledger, b *r
 	hint := outcome.RedoHint(b)
 	if _, tables := c.req.Plan.Records(); tables && len(ledger.Absent) > 0 {
 		hint = "use --overwrite to refill it"
+	} else if outcome.OverwriteRedoes(b) {
+		hint = "to export it again, run `" + overwriteCommand(c.req).String() + "`"
 	}
 	f := lostKeysFinding(fmt.Sprintf("Check with `%s`; %s", c.Command("verify %s", b.Job), hint), c.req.Key)
 	f.Cause = "it was already exported, but its manifest is gone from " + outcome.Abbreviate(missing) + ", and the data may be too"

@@ -29,7 +29,7 @@ func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outco
 
 	lost := make([][]*publish.Manifest, len(tables))
 	err := batch.UntilError(ctx, len(tables), batch.Width, func(ctx context.Context, i int) (err error) {
-		lost[i], err = c.LostByEmptying(ctx, tables[i], s.Begun.Job)
+		lost[i], err = c.LostByEmptying(ctx, tables[i], s.Begun, c.readOnly)
 		return err
 	})
 	if err != nil {

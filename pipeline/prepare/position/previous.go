@@ -174,7 +174,7 @@ func (j *Job) checkStartOver(ctx context.Context) error {
 			loss.Sink.To, offerToSkip(&j.Request, j.latestInState()), offerToStartOver(&j.Request)).Because(cause.LostPosition)
 	}
 
-	message.Warnf("lost_position", "this job has exported before, but these destinations hold no position for it, so it starts over").
+	message.Warnf("lost_position", "this job has exported before, but these destinations hold no position for it, so its next export starts over").
 		Log(j.Log)
 	return nil
 }

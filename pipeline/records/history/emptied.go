@@ -17,7 +17,7 @@ import (
 
 // A table keeps its commit records when it is truncated or recreated, so only its rows show the loss.
 // An upserted table is expected to have rows after a run that wrote to it, unless that run has noted
-// that its own deletes left none. Appended tables are not checked, because a consumer may drain them.
+// that its own deletes left none. An appended table is checked only for a repeated key, because a consumer may drain it.
 
 // leftEmptyNote names the note that records that a run's own deletes left a table without rows.
 func leftEmptyNote(run runstate.Token) string { return stage.Hidden + "/left-empty-" + string(run) }
@@ -103,26 +103,56 @@ func leftRows(ctx context.Context, table *features.Sink, run runstate.Token) (bo
 	return !leftEmpty, err
 }
 
-// LostByEmptying returns the manifests of a job's exports whose rows an empty table should have, oldest
-// first. It returns none unless that job has written the table's latest export, and that had rows.
-func (scanner *Scanner) LostByEmptying(ctx context.Context, table plan.Sink, job string) ([]*publish.Manifest, error) {
-	l, err := scanner.OpenLedger(ctx, []plan.Sink{table}, true)
+// LostByEmptying returns the manifests of the exports whose rows an emptied table should have, oldest first.
+// It returns none unless the job of the run b has written the table's latest export, and that had rows. For an
+// appended table, notes keep the evidence, so that the loss of b is still found after other keys have added rows.
+func (scanner *Scanner) LostByEmptying(ctx context.Context, table plan.Sink, b *runstate.Begun, readOnly bool) ([]*publish.Manifest, error) {
+	l, err := scanner.OpenLedger(ctx, []plan.Sink{table}, readOnly)
 	defer l.Release()
 	if err != nil || len(l.Open) == 0 || l.Open[0].Populated == nil {
 		return nil, err
 	}
-	if populated, err := l.Open[0].Populated.HasRows(ctx); populated || err != nil {
+
+	populated, err := l.Open[0].Populated.HasRows(ctx)
+	switch {
+	case err != nil, populated && !table.Appends():
 		return nil, nil // a table that cannot be read shows no loss
+	case populated:
+		return l.notedAsEmptied(ctx, b.Run)
 	}
 
 	manifests, err := l.Manifests(ctx, table)
-	isOther := func(m *publish.Manifest) bool { return m.Job != job || m.Rows == 0 }
+	isOther := func(m *publish.Manifest) bool { return m.Job != b.Job || m.Rows == 0 }
 	if len(manifests) == 0 || isOther(manifests[len(manifests)-1]) || err != nil {
 		return nil, err
 	}
-
 	if ReplacesTable(table) {
 		return manifests[len(manifests)-1:], nil
 	}
-	return slices.DeleteFunc(manifests, isOther), nil
+
+	manifests = slices.DeleteFunc(manifests, isOther)
+	for i := 0; i < len(manifests) && err == nil && table.Appends() && !readOnly; i++ {
+		err = sinks.PutNote(ctx, l.Open[0], foundEmptyNote(manifests[i].Run), struct{}{})
+	}
+	return manifests, err
+}
+
+// notedAsEmptied returns the manifests of a run's key, if the ledger's only table was found empty after the last of them.
+func (l *Ledger) notedAsEmptied(ctx context.Context, run runstate.Token) ([]*publish.Manifest, error) {
+	if noted, err := hasNote(ctx, l.Open[0], foundEmptyNote(run)); !noted || err != nil {
+		return nil, err
+	}
+
+	manifests, err := l.Manifests(ctx, l.Plans[0])
+	at := slices.IndexFunc(manifests, func(m *publish.Manifest) bool { return m.Run == run })
+	if at < 0 || err != nil {
+		return nil, err
+	}
+
+	key := manifests[at].Key
+	manifests = slices.DeleteFunc(manifests, func(m *publish.Manifest) bool { return m.Key != key })
+	if noted, err := hasNote(ctx, l.Open[0], foundEmptyNote(manifests[len(manifests)-1].Run)); !noted || err != nil {
+		return nil, err
+	}
+	return manifests, nil
 }

@@ -125,7 +125,7 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 	}
 	sample := textinput.Sample{Ext: ext, Start: start, Whole: whole, Columns: t.declared(), Passthrough: t.passthrough()}
 	if t.plan.Where != "" {
-		sample.Filters = t.plan.Filters
+		sample.Keeps = t.plan.Keeps
 	}
 	if t.converted != nil {
 		err = t.describeConverted(ctx, *f, &sample)

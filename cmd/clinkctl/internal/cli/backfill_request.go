@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -133,11 +134,10 @@ func checkBackfillJob(p plan.Plan) error {
 }
 
 // checkKeysDiffer refuses keys that would read the same rows of a database, and keep them all. The runs themselves
-// compare files. A schedule's range may put snapshots in a place for each key, since usually only its last key is new.
+// compare files.
 func checkKeysDiffer(keys []keyRequest) error {
 	p := keys[0].job.Plan
-	repeatsRows := func(s plan.Sink) bool { return p.MixesKeys(s) || s.AddsRows() && !p.CatchUp }
-	if !p.FailExisting || p.Source.Traits().Fingerprinted || !slices.ContainsFunc(p.RowSinks(), repeatsRows) {
+	if !p.FailExisting || p.Source.Traits().Fingerprinted || !slices.ContainsFunc(p.RowSinks(), plan.Sink.AddsRows) {
 		return nil
 	}
 
@@ -150,6 +150,9 @@ func checkKeysDiffer(keys []keyRequest) error {
 	}
 	return nil
 }
+
+// lineComment matches a SQL comment that follows the last quote of its line.
+var lineComment = regexp.MustCompile(`(?m)--[^'\n]*$`)
 
 // readsByKey reports whether the requests of two keys can select different rows.
 func readsByKey(a, b request) bool {
@@ -168,6 +171,7 @@ func readsByKey(a, b request) bool {
 		return fields
 	}
 
+	text = lineComment.ReplaceAllString(text, "")
 	otherSQL := template.ExpandKey(text, a.key) != template.ExpandKey(text, b.key)
 	return p.Source.Command != nil || otherSQL || !maps.Equal(sources(p), sources(other))
 }

@@ -24,7 +24,7 @@ jobs:
           - group: postgres
             stages: changes postgres postgres-sink upsert-postgres bookmarks recipes sql verdicts
           - group: mysql
-            stages: binlog-mysql binlog-mariadb mariadb upsert-mysql upsert-mariadb bastion
+            stages: binlog-mysql binlog-mariadb mariadb upsert-mysql upsert-mariadb upsert-sqlite bastion
           - group: storage
             stages: s3 cloud sftp hdfs webhdfs
           - group: iceberg

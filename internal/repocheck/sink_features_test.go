@@ -42,7 +42,8 @@ these by type assertions, so a type that lacks a method still compiles. Check ea
 // sinkKinds has the types that each connector's Open can return, as DIRECTORY.TYPE below stage.
 var sinkKinds = map[string][]string{
 	"postgres":  {"postgres.sink", "postgres.upsertSink", "postgres.mirrorSink", "postgres.member", "postgres.root"},
-	"mysql":     {"mysql.sink", "mysql.mirrorSink", "mysql.jointSink", "mysql.root"},
+	"mysql":     {"internal/sqlsink.Table", "mysql.mirrorSink", "internal/sqlsink.Member", "internal/sqlsink.Root"},
+	"sqlite":    {"sqlite.root"},
 	"iceberg":   {"iceberg.sink", "iceberg.upsertSink", "iceberg.root"},
 	"cassandra": {"cassandra.sink"},
 	"redis":     {"redis.sink"},

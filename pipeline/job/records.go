@@ -114,7 +114,7 @@ func (d *decoding) recordSink(s *section, to string, redoes bool) *plan.Sink {
 
 	out.URL = d.fillName(s.at("to"), to)
 	if d.many && backend.TableSets == nil {
-		s.problem("to", "%s:// cannot receive many tables; use files, Iceberg, PostgreSQL or MySQL, or one job per table", backend.Scheme)
+		s.problem("to", "%s:// cannot receive many tables; use files, Iceberg or a SQL database, or one job per table", backend.Scheme)
 		return out
 	}
 	if d.many && tableInURL.MatchString(to) {

@@ -26,7 +26,7 @@ func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[st
 	case err != nil:
 		s.problem("replace_where", "%v", err)
 	case backend.Capabilities(stage.Place{Shape: map[string]any{"mode": "replace", "replace_where": text}}).Scope == "":
-		s.problem("replace_where", "the %s backend cannot replace rows; remove it, or write to PostgreSQL, MySQL or Iceberg", backend.Name)
+		s.problem("replace_where", "the %s backend cannot replace rows; remove it, or write to PostgreSQL, MySQL, SQLite or Iceberg", backend.Name)
 	case mode != nil && mode != "replace":
 		s.problem("replace_where", "cannot be combined with %s; remove the mode", advice.Value("mode", fmt.Sprint(mode)))
 	default:

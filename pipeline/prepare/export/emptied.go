@@ -15,7 +15,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// reportEmptied adds a finding if someone has emptied a table that a key has loaded.
+// reportEmptied adds a finding if someone has emptied a table that a key has loaded. A job that states
+// mode: append may have a consumer, so its tables are exempt.
 func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outcome.Result) error {
 	var tables []plan.Sink
 	for _, view := range history.Views(s) {
@@ -25,6 +26,9 @@ func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outco
 		}
 	}
 
+	if !c.req.Plan.FailExisting {
+		tables = slices.DeleteFunc(tables, plan.Sink.Appends)
+	}
 	slices.SortFunc(tables, func(a, b plan.Sink) int { return cmp.Compare(a.To, b.To) })
 
 	lost := make([][]*publish.Manifest, len(tables))

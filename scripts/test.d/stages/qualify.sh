@@ -13,6 +13,7 @@ qualify:postgres() { kills=30 long:kill-postgres-sink; }
 qualify:kafka() { kills=20 long:kill-kafka; }
 qualify:upsert-postgres() { kills=20 long:kill-upsert-postgres; }
 qualify:upsert-mariadb() { kills=20 long:kill-upsert-mariadb; }
+qualify:sqlite() { kills=20 long:kill-sqlite; }
 qualify:redis() { kills=20 long:kill-redis; }
 qualify:cassandra() { kills=20 long:kill-cassandra; }
 qualify:key-ranges() { kills=20 long:kill-key-ranges; }

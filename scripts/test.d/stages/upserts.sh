@@ -13,6 +13,11 @@ upsert_kills() {
   integration_long -run "^$2\$/^Kills\$" ./cmd/clinkctl/internal/e2e/upserts -kills "${kills:-50}"
 }
 
+default:upsert-sqlite() {
+  files_in_memory
+  need sqlite3
+  integration -parallel 4 -run '^TestSQLite' ./cmd/clinkctl/internal/e2e/upserts
+}
 default:upsert-postgres() { upsert_suite postgres TestPostgres; }
 default:upsert-mariadb() {
   REPLICA=yes upsert_suite mariadb 'Test(MySQL|MariaDB)'
@@ -27,6 +32,10 @@ upsert_mysql() {
 conda:upsert-mysql() { MYSQL_VERSION=8.4 upsert_mysql; }
 long:upsert-mysql-9() { upsert_mysql; }
 
+long:kill-sqlite() {
+  need sqlite3
+  integration_long -run '^TestSQLiteKills$' ./cmd/clinkctl/internal/e2e/upserts -kills "${kills:-50}"
+}
 long:kill-upsert-postgres() { upsert_kills postgres TestPostgres; }
 long:kill-upsert-mariadb() { upsert_kills mariadb 'TestMySQL(Replaces|AtomicAppends)?'; }
 long:kill-upsert-mysql() { upsert_kills mysql 'TestMySQL(Replaces|AtomicAppends)?'; }

@@ -34,7 +34,7 @@ func newExportCommand(a *app) *cobra.Command {
 	cmd.Example = `  clinkctl export orders.csv orders.parquet
   clinkctl export 'orders-*.csv' lake/ --format parquet --incremental files
 
-  # With DB=postgres://user@host/shop (or mysql://...; to read, sqlite://...)
+  # With DB=postgres://user@host/shop (or mysql://..., or sqlite://shop.db)
   clinkctl export orders.csv env:DB --mode upsert --primary-key id
   clinkctl export env:DB orders.xlsx --table orders --where 'amount > 0'
   clinkctl export env:DB 'backup/{table}.csv.gz'

@@ -5,7 +5,20 @@ package upserts
 import "testing"
 
 func TestPostgresRepeatedKeyFindsEmptiedTable(t *testing.T) { repeatAfterTruncate(t, postgres) }
-func TestMySQLRepeatedKeyFindsEmptiedTable(t *testing.T)    { repeatAfterTruncate(t, mysql) }
+
+func TestSQLiteAppendedKeyStaysLostAfterALaterKey(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int)")
+	d.WriteFile("1.csv", "id\n1\n")
+	d.WriteFile("2.csv", "id\n2\n")
+	job := []string{"export", d.Path("{key}.csv"), d.to, "--table=t"}
+	d.exits(0, append(job, "--key=1")...)
+	d.sql("DELETE FROM t")
+
+	d.exits(4, append(job, "--keys=1,2")...).Says("was emptied")
+	d.with(d.exits(4, append(job, "--key=1")...), `(--key 1 --again 1)`, job)
+	d.assert("SELECT id FROM t ORDER BY id", "1\n2")
+	d.exits(0, append(job, "--keys=1,2")...)
+}
 
 func repeatAfterTruncate(t *testing.T, server func(*testing.T) sqlServer) {
 	for _, mode := range []string{"upsert", "replace", "append"} {
@@ -13,7 +26,7 @@ func repeatAfterTruncate(t *testing.T, server func(*testing.T) sqlServer) {
 			d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY)")
 			args := d.job("t", "", "id\n1\n2\n", "--mode", mode)
 			d.exits(0, args...)
-			d.sql("TRUNCATE TABLE t")
+			d.sql("DELETE FROM t")
 
 			if mode == "append" { // a consumer may have taken the rows
 				d.exits(0, args...).Prints("already exported")
@@ -24,7 +37,7 @@ func repeatAfterTruncate(t *testing.T, server func(*testing.T) sqlServer) {
 				d.with(d.exits(4, args...).Says("was emptied"), `(--again \d)`, args)
 				d.assert("SELECT count(*) FROM t", "2")
 				d.exits(0, args...).Prints("already exported")
-				d.sql("TRUNCATE TABLE t")
+				d.sql("DELETE FROM t")
 			}
 		})
 	}

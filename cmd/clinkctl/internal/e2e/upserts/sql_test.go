@@ -37,8 +37,14 @@ func newSQLServer(t *testing.T, at target, schema, use string, client ...string)
 	}
 	s.sql("CREATE SCHEMA " + schema)
 	prefix = use + schema + ";"
-	s.flags, s.stall = []string{"--table", schema + ".t", "--create-table"}, []string{"--set=sinks.0." + s.backend + ".lock_timeout=20s"}
 	s.names = [2]string{schema + ".t", map[string]string{"postgres": schema + `."t"`, "mysql": "t"}[s.backend]}
+	s.describeTable(t)
+	return s
+}
+
+// describeTable makes the table t the server's target.
+func (s *sqlServer) describeTable(t *testing.T) {
+	s.flags, s.stall = []string{"--table", s.schema + ".t", "--create-table"}, []string{"--set=sinks.0." + s.backend + ".lock_timeout=20s"}
 	s.exec = func(statement string) { s.sql(strings.ReplaceAll(statement, "@", "t")) }
 	s.ids = func() []int64 { return integers(t, strings.Fields(s.sql("SELECT id FROM t"))) }
 	s.rows = func() map[key]string {
@@ -50,7 +56,6 @@ func newSQLServer(t *testing.T, at target, schema, use string, client ...string)
 		}
 		return rows
 	}
-	return s
 }
 
 // database is a fixture for tables that the test defines.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/shell"
 	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/sink/splitsink"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
@@ -76,6 +77,11 @@ func (d *decoding) checkImpliedFormat(s *sink, ext string) {
 
 	if needsLoader := d.sinkRecipe(ext + "://"); needsLoader != "" { // as for warehouse.duckdb
 		s.problem("to", "%s", needsLoader)
+		return
+	}
+
+	if ext == "db" {
+		s.problem("to", "is named like a SQLite database; write it as %s, or name a format with %s", shell.Quote("sqlite://"+s.written), advice.Key(s.at("format")))
 		return
 	}
 

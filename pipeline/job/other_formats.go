@@ -3,6 +3,7 @@ package job
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
@@ -70,4 +71,18 @@ func (d *decoding) offerSQLite(s *section, src plan.Source, at string) bool {
 	url := shell.Quote("sqlite://" + at)
 	s.problem("path", "is a SQLite database; write it as %s, and list its tables with `clinkctl preview %[1]s`", url)
 	return true
+}
+
+// checkSameFile refuses to load the SQLite database that the job reads, unless it is in WAL mode. The job would
+// otherwise wait for its own read lock.
+func (d *decoding) checkSameFile(s *sink, src plan.Source) {
+	const versionOffset, walVersion = 18, 2 // in the file's header
+	path, isSQLite := strings.CutPrefix(src.Path, "sqlite://")
+	if !isSQLite || !strings.HasPrefix(s.records.To, src.Path+"?") || d.env.Loose {
+		return
+	}
+
+	if header := d.env.firstBytes(plan.Source{Path: path}, path, versionOffset+1); header != "" && header[versionOffset] != walVersion {
+		s.problem("to", "is also the source, which needs WAL mode; use another file, or run `%s`", shell.Format("sqlite3 %s %s", path, "PRAGMA journal_mode = WAL"))
+	}
 }

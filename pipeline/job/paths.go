@@ -253,10 +253,6 @@ func (d *decoding) backend(s *section, name, at, what string, can func(stage.Bac
 		s.problem(name, "%s:// needs the form %[1]s://CONTAINER@ACCOUNT.dfs.core.windows.net/PATH, and works only as a source or sink; otherwise use az://CONTAINER/PATH", want)
 		return stage.Backend{}, false
 	}
-	if i < 0 && s.path != "source" && d.env.connectorFor(at) != nil && d.recordBackend(at) == nil {
-		s.problem(name, "%s:// can only be a source; supported destinations: %s", want, d.places(can))
-		return stage.Backend{}, false
-	}
 	if i < 0 {
 		supported := []string{d.places(can)}
 		if s.path == "source" {

@@ -40,6 +40,7 @@ func (d *decoding) sinks(top *section, p *plan.Plan, from sourceFormat) {
 		for _, s := range wanted {
 			if s.records != nil {
 				s.checkRecordInput(from)
+				d.checkSameFile(s, p.Source)
 				p.Sinks = append(p.Sinks, *s.records)
 				continue
 			}

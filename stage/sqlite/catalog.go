@@ -25,6 +25,8 @@ type definition struct {
 	key     []string      // the primary key
 	unique  [][]indexPart // the indexes that an upsert can use, including the primary key
 	sql     string        // the statement that has created it
+
+	dependents []string // those of its indexes and triggers; only an edit reads them
 }
 
 type indexPart struct{ column, collation string }

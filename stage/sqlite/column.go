@@ -15,6 +15,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format/jsontext"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
@@ -197,7 +198,12 @@ func (c *column) appendNumber(dst, text []byte, from columnar.Kind) ([]byte, err
 			return number, nil
 		}
 	}
-	return nil, upsert.Inexact(text, c.declared, false)
+
+	bad := upsert.Inexact(text, c.declared, false)
+	if c.inferred {
+		bad.Advice = advice.Plain("to keep all its digits, declare the column as a string").Declaring("string")
+	}
+	return nil, bad
 }
 
 // isDecimal tells the numbers of SQL from the others that package strconv accepts.
@@ -224,8 +230,8 @@ func appendExact(dst, text []byte) (_ []byte, ok bool) {
 	return appendValue(dst, f), ok && exact.Cmp(shortest) == 0
 }
 
-// appendTime appends a date or time as SQLite's own functions write it, and an instant in UTC with its offset.
-// An integer stays as it is, since many applications store Unix times.
+// appendTime appends a date or time as SQLite's own functions write it. An instant is in UTC, and only a
+// TIMESTAMPTZ has the offset. An integer stays as it is, since many applications store Unix times.
 func (c *column) appendTime(dst, text []byte, from columnar.Kind) ([]byte, error) {
 	if !from.Temporal() {
 		if n, err := strconv.ParseInt(string(text), 10, 64); err == nil {
@@ -245,15 +251,15 @@ func (c *column) appendTime(dst, text []byte, from columnar.Kind) ([]byte, error
 	switch {
 	case from == c.kind && !hasClock:
 		return append(dst, text...), nil
-	case from == columnar.Date && hasClock:
-		return append(append(dst, text...), " 00:00:00"...), nil
 	case from == columnar.Time || !hasClock:
 		return nil, upsert.Inexact(text, c.declared, false)
 	}
 
-	local, isUTC := bytes.CutSuffix(text, []byte("Z"))
-	dst = append(dst, bytes.Replace(local, []byte("T"), []byte(" "), 1)...)
-	if isUTC {
+	dst = append(dst, bytes.Replace(bytes.TrimSuffix(text, []byte("Z")), []byte("T"), []byte(" "), 1)...)
+	if from == columnar.Date {
+		dst = append(dst, " 00:00:00"...)
+	}
+	if c.kind == columnar.TimestampTZ {
 		dst = append(dst, "+00:00"...)
 	}
 	return dst, nil

@@ -27,7 +27,12 @@ func (s *store) edit(ctx context.Context, dryRun bool, change func(*definition) 
 			return old, next, err
 		}
 
-		next.key = old.key
+		dependents, err := x.texts(ctx, "SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND type <> 'table' AND sql IS NOT NULL", s.table)
+		if err != nil {
+			return old, next, err
+		}
+
+		old.dependents, next.key = slices.Concat(dependents...), old.key
 		for _, c := range old.columns {
 			next.columns = append(next.columns, new(*c))
 		}
@@ -80,12 +85,14 @@ func (d definition) kept() definition {
 
 func (s *store) statementsFor(old, next definition) (statements []string, _ error) {
 	if needsCopy(old, next) {
-		created := "CREATE TABLE " + s.name + next.kept().body()
 		if !strings.HasSuffix(old.sql, old.body()) { // the copy would lose a default, a constraint or an option
 			return nil, stage.Refuse(fmt.Errorf("SQLite cannot change a column of %s in place, and only a table that clinkctl has defined is rebuilt; "+
 				"recreate it with these columns: %s", s.name, upsert.Join(next.kept().columns, ", ", func(_ int, c *column) string { return c.definition() })))
 		}
-		return []string{created}, nil
+		copied := list(copiedColumns(old, next), "")
+		create, replace := s.rebuildStatements(old, next)
+		insert := "INSERT INTO " + copyName + " (" + copied + ") SELECT " + copied + " FROM " + s.name
+		return slices.Concat([]string{ignoreKeys + "BEGIN", create, insert}, replace, []string{"COMMIT"}), nil
 	}
 
 	for i, c := range next.columns {
@@ -115,16 +122,26 @@ func (s *store) checkEmpty(ctx context.Context, x *session, next definition) err
 	return nil
 }
 
-// rebuild gives a table a new definition, and keeps its indexes and triggers. It fails if a value would change.
+func copiedColumns(old, next definition) []*column {
+	return definition{columns: next.columns[:len(old.columns)]}.kept().columns
+}
+
+// rebuildStatements returns the statement that creates a table's copy, and those that put it in the table's place.
+func (s *store) rebuildStatements(old, next definition) (create string, replace []string) {
+	replace = []string{"DROP TABLE " + s.name, "ALTER TABLE " + copyName + " RENAME TO " + s.name}
+	return "CREATE TABLE " + copyName + next.kept().body(), append(replace, old.dependents...)
+}
+
+// rebuild gives a table a new definition. Unlike the INSERT of statementsFor, it fails if a value would change.
 func (s *store) rebuild(ctx context.Context, x *session, old, next definition) error {
-	dependents, err := x.texts(ctx, "SELECT sql FROM sqlite_schema WHERE tbl_name = ? COLLATE NOCASE AND type <> 'table' AND sql IS NOT NULL", s.table)
-	if err = execAll(ctx, x, err, "CREATE TABLE "+copyName+next.kept().body()); err != nil {
+	create, replace := s.rebuildStatements(old, next)
+	if _, err := x.exec(ctx, create); err != nil {
 		return err
 	}
 
-	copied := definition{columns: next.columns[:len(old.columns)]}.kept().columns
+	copied := copiedColumns(old, next)
 	insert := "INSERT INTO " + copyName + " (" + list(copied, "") + ") VALUES " + placeholders(len(copied))
-	err = x.query(ctx, "SELECT "+list(copied, "+")+" FROM "+s.name, nil, func(row []any) error {
+	err := x.query(ctx, "SELECT "+list(copied, "+")+" FROM "+s.name, nil, func(row []any) error {
 		for i, c := range copied {
 			if row[i] == nil || c.declared == old.column(c.name).declared {
 				continue
@@ -140,6 +157,5 @@ func (s *store) rebuild(ctx context.Context, x *session, old, next definition) e
 	})
 
 	x.unprepare()
-	statements := []string{"DROP TABLE " + s.name, "ALTER TABLE " + copyName + " RENAME TO " + s.name}
-	return execAll(ctx, x, err, slices.Concat(statements, slices.Concat(dependents...))...)
+	return execAll(ctx, x, err, replace...)
 }

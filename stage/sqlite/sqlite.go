@@ -94,7 +94,7 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 
 	location, inURL := upsert.CutTable(to)
 	path, err := filepath.Abs(strings.TrimPrefix(location, prefix))
-	if err != nil || location == prefix || strings.Contains(location, "?") {
+	if err != nil || location == prefix || location == prefix+":memory:" || strings.Contains(location, "?") {
 		return stage.Place{}, errors.New("invalid SQLite URL; use sqlite:///absolute/path.db or sqlite://relative/path.db, without parameters")
 	}
 
@@ -111,8 +111,14 @@ func checkName(table string) error {
 	return nil
 }
 
-// bareName removes the only schema that a database has. Any other dot is part of the name.
-func bareName(table string) string { return strings.TrimPrefix(table, "main.") }
+// bareName removes the only schema that a database has. Any other dot is part of the name, which may be quoted.
+func bareName(table string) string {
+	name := strings.TrimPrefix(table, "main.")
+	if len(name) > 2 && name[0] == '"' && name[len(name)-1] == '"' {
+		return strings.ReplaceAll(name[1:len(name)-1], `""`, `"`)
+	}
+	return name
+}
 
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
@@ -163,18 +169,21 @@ func (r root) CommitAll(ctx context.Context, loads []features.TableLoad) error {
 type tableSets struct{ sqlsink.Keys }
 
 func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
-	root := sqlsink.RootOf(at, withTable(at.To, template), template, "lock_timeout")
+	root := sqlsink.RootOf(at, withTable(at.To, bareName(template)), template, "lock_timeout")
 	root.URL = root.To
 	return root, sqlsink.CheckSet(at, template)
 }
 
 func (sets tableSets) Member(at stage.Place, template string, source stage.SourceTable) (stage.Place, error) {
 	root, err := sets.Root(at, template)
-	name := sqlsink.Fill(template, source)
+	name := sqlsink.Fill(bareName(template), source)
 	if err = cmp.Or(err, checkName(name)); err != nil {
 		return stage.Place{}, err
 	}
 
+	if bareName(name) != name { // its quotes or its prefix are part of it
+		name = quote(name)
+	}
 	at.To, at.Under = withTable(at.To, name), root.To
 	at.URL = at.To
 	return sets.Keys.Member(at, name, source)
@@ -182,7 +191,7 @@ func (sets tableSets) Member(at stage.Place, template string, source stage.Sourc
 
 func withTable(to, table string) string {
 	location, _ := upsert.CutTable(to)
-	return location + "?table=" + url.QueryEscape(bareName(table))
+	return location + "?table=" + url.QueryEscape(table)
 }
 
 // diagnose implements stage.Backend.Diagnose.

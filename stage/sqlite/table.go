@@ -60,6 +60,12 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 		return l, err
 	}
 
+	for i, c := range t.key {
+		if err := t.checkSpelling(ctx, c, source.Columns[source.Key[i]].Type.Kind); err != nil {
+			return l, err
+		}
+	}
+
 	if len(t.key) == 0 && len(t.omitted) > 0 { // an upsert needs those columns only for a new key
 		l.Check = func(upsert.Op) error { return errors.New(upsert.Omitted(t.omitted[0])) }
 	}
@@ -67,6 +73,36 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 		err = sqlsink.CheckDeletes(ctx, s)
 	}
 	return l, err
+}
+
+// checkSpelling refuses a key column whose stored values an upsert would not find, although they mean the
+// same as the source's. It reads the whole key only if the column has a type of time, or none.
+func (t *table) checkSpelling(ctx context.Context, c *column, from columnar.Kind) error {
+	usual := map[columnar.Kind]string{
+		columnar.Date: "date(%[1]s)", columnar.Time: "time(%[1]s)", columnar.Timestamp: "datetime(%[1]s)", columnar.TimestampTZ: "datetime(%[1]s) || '+00:00'",
+	}
+	condition := "typeof(%[1]s) = 'text' AND %[1]s IS NOT " + usual[c.kind]
+	remedy := "rewrite them, as with datetime(), or make the column TEXT"
+	switch {
+	case c.declared == "" && from.Spans():
+		condition, remedy = "typeof(%[1]s) IN ('integer', 'real')", "give the column a type, or declare the source's as a number"
+	case c.declared == "":
+		condition, remedy = "typeof(%[1]s) = 'text'", "give the column a type, or declare the source's as a string"
+	case c.kind.Temporal():
+		from = columnar.String
+	default:
+		return nil
+	}
+
+	return t.read(ctx, func(x *session) error {
+		return x.query(ctx, fmt.Sprintf("SELECT +%[1]s FROM %[2]s WHERE "+condition, quote(c.name), t.name), nil, func(row []any) error {
+			written, err := c.canonical(nil, appendValue(nil, row[0]), from)
+			if err != nil || bytes.Equal(written, c.stored(row[0])) {
+				return nil
+			}
+			return stage.Refuse(fmt.Errorf("the key column %q of %s stores values in another form than an upsert writes, so their rows would be doubled; %s", c.name, t.name, remedy))
+		})
+	})
 }
 
 func (s *store) createTable(ctx context.Context, source []columnar.Column) (d definition, err error) {

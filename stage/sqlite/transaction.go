@@ -10,6 +10,7 @@ import (
 
 	"modernc.org/sqlite"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -155,19 +156,20 @@ func (x transaction) Delete(ctx context.Context, ops []upsert.Op) (deleted int64
 	return deleted, nil
 }
 
+// Outdated compares the text of a time in its canonical form, because the table may spell it in another way.
 func (x transaction) Outdated(ctx context.Context, ops []upsert.Op, _ bool) (outdated []bool, err error) {
 	t, version := x.t, x.t.version()
-	stored, wanted := quote(version.name), "?"
-	if version.kind.Temporal() { // the table may spell it in another way
-		stored, wanted = "(julianday("+stored+", 'auto'), "+stored+")", "(julianday(?1, 'auto'), ?1)"
-	}
-	query := "SELECT 1 FROM " + t.name + " WHERE coalesce(" + stored + " > " + wanted + ", " + quote(version.name) + " IS NOT NULL) AND " + t.hasKey
+	query := fmt.Sprintf("SELECT +%[1]s, coalesce(%[1]s > ?, %[1]s IS NOT NULL) FROM %s WHERE %s", quote(version.name), t.name, t.hasKey)
 
 	outdated = make([]bool, len(ops))
 	for i := 0; i < len(ops) && err == nil; i++ {
-		args := []any{version.argument(ops[i].Values.Field(t.traits.Version - 1))}
-		err = x.query(ctx, query, arguments(args, t.key, ops[i].Key), func([]any) error {
-			outdated[i] = true
+		wanted := ops[i].Values.Field(t.traits.Version - 1)
+		err = x.query(ctx, query, arguments([]any{version.argument(wanted)}, t.key, ops[i].Key), func(row []any) error {
+			outdated[i] = row[1] == int64(1)
+			if text, isText := row[0].(string); isText && version.kind.Temporal() {
+				stored, err := version.canonical(nil, []byte(text), columnar.String)
+				outdated[i] = err == nil && bytes.Compare(stored, wanted) > 0
+			}
 			return nil
 		})
 	}

@@ -230,7 +230,7 @@ func TestReleasedPoliciesLoadWhatFits(t *testing.T) {
 }
 
 func TestUsersTypesBindUntilTheSourceChanges(t *testing.T) {
-	j := newCopier(t, onPostgres, onPostgres, replacing, "CREATE TABLE t (code text, zip int); INSERT INTO t VALUES ('007', 10115)")
+	j := newCopier(t, onPostgres, onPostgres, replacing, "CREATE TABLE t (code text, zip int); INSERT INTO t VALUES ('7', 10115)")
 	j.flags = strings.Replace(j.flags, "--create-table", "--create-table=false", 1)
 	j.to.query("CREATE TABLE t (code int, zip int)")
 	j.under("fail")

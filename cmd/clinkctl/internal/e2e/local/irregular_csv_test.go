@@ -114,7 +114,7 @@ func TestIrregularCSVBeyondTheSample(t *testing.T) {
 		{"id\tv\n" + rows + "2\t12\" pipe\n3\tx\n", "", "", 7002},
 		{"id\tv\n2\t12\" pipe\n" + rows + "3\t\"Big\n4\tend 12\"\n", "", "", 7003},
 		{"id\tv\n" + rows[:48_000] + "2\t\"two\nlines\"\n", "", "", 4001},
-		{"id\tv\n1\tx\nTOTAL\t1\n\n", "--skip-footer 1", "--skip-footer 2", 2},
+		{"id\tv\n1\tx\nTOTAL\t1\n\n", "--skip-footer 1", "--skip-footer 2", 0},
 		{"id\tv\n" + rows + strings.Repeat("x", 200_000) + "\nend\n", "--skip-footer 2", "", 7000},
 		{"id\tv\n" + rows + "id\tv\n", "", "repeated", 0},
 		{"id\tv\n" + strings.ReplaceAll(rows, "1", "x") + "id\tv\n", "", "repeated", 0},

@@ -114,9 +114,10 @@ func TestAdviceIncludesTheWayToReplace(t *testing.T) {
 	check := func(name, first, second string) {
 		t.Run(name, func(t *testing.T) {
 			s := newSales(t)
-			advised := s.run("--where true " + first).Says("--skip-footer 1").Says("which replaces")
+			const filter = " --where {row}<>'' " // which detection cannot evaluate, so that the footer is only a warning
+			advised := s.run(filter + first).Says("--skip-footer 1").Says("which replaces")
 			if !strings.Contains(second, "--where") {
-				second += " --where true"
+				second += filter
 			}
 
 			r := s.try("--skip-footer 1 " + second + " " + hint.FindStringSubmatch(advised.Err)[1])

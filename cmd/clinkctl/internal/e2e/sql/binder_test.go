@@ -66,7 +66,6 @@ var invalidJobs = []struct{ sql, want string }{
 	{withFilter("TRUE") + "SET ^subtask = 2; SET ^checkpoint.rows = 'x'", "unknown setting|integer"},
 
 	{withOptions("^connector='parqet', path='out/'"), "unknown connector"},
-	{withOptions("^connector='sqlite', path='sqlite://a.db'"), "cannot be a sink"},
 	{strings.Replace(withFilter("TRUE"), "connector='file'", "^connector='kafka'", 1), "cannot be a source"},
 	{withOptions("connector='s3', ^path='out/'"), "starts with s3://"},
 	{withOptions("connector='file', ^path='postgres://u:secret@/db?host=/nonexistent'"), "is for files"},

@@ -107,6 +107,29 @@ func TestSQLiteOwnConstraints(t *testing.T) {
 	d.assert("SELECT k FROM t ORDER BY k", "A\nq")
 }
 
+func TestSQLiteOtherSpellings(t *testing.T) {
+	d := newDatabase(t, sqlite, `CREATE TABLE times (k DATETIME PRIMARY KEY); INSERT INTO times VALUES ('2026-11-30T08:00:00');
+		CREATE TABLE untyped (k PRIMARY KEY); INSERT INTO untyped VALUES (1);
+		CREATE TABLE t (id INT PRIMARY KEY, v TEXT, at DATETIME); INSERT INTO t VALUES (1, 'old', '2026-11-30T10:00:00.000000'), (2, 'old', '2026-11-30T10:00:00.0001')`)
+	d.exits(64, d.job("times", "k", "k\n2026-11-30T08:00:00\n")...).Says("would be doubled", "datetime()")
+	d.sql("UPDATE times SET k = datetime(k)")
+	d.exits(0, d.job("times", "k", "k\n2026-11-30T09:00:00+01:00\n")...)
+	d.exits(64, d.job("untyped", "k", "k\n1\n")...).Says("would be doubled")
+	d.exits(0, d.job("untyped", "k", "k\n1\n", "--type=k:int64")...)
+	d.exits(0, d.job("t", "id", "id,v,at\n1,new,2026-11-30 10:00:00\n2,new,2026-11-30 10:00:00\n", "--version-column=at")...)
+	d.assert("SELECT * FROM times; SELECT * FROM untyped; SELECT v FROM t ORDER BY id", "2026-11-30 08:00:00\n1\nnew\nold")
+}
+
+func TestSQLiteLoadsItsOwnSource(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE s (id INT); INSERT INTO s VALUES (1)")
+	args := []string{"export", d.to, d.to, "--from-table=s", "--table=t"}
+	_, command, _ := strings.Cut(d.exits(64, args...).Err, "run `")
+	command, _, _ = strings.Cut(command, "`")
+	d.ends(0, d.Start("sh", "-c", command))
+	d.exits(0, args...)
+	d.assert("SELECT * FROM t", "1")
+}
+
 func TestSQLiteRebuildKeepsWhatDependsOnTheTable(t *testing.T) {
 	d := newDatabase(t, sqlite, "SELECT 1")
 	d.exits(0, d.job("t", "id", "id,n\n1,5\n")...)
@@ -116,6 +139,8 @@ func TestSQLiteRebuildKeepsWhatDependsOnTheTable(t *testing.T) {
 	d.assert("SELECT name, type FROM pragma_table_info('t')", "id|INTEGER\nn|INTEGER")
 	d.exits(0, d.job("t", "id", "id,n,extra\n2,10.5,x\n")...)
 	d.assert("SELECT n, typeof(n) FROM v ORDER BY n; SELECT * FROM child; SELECT name FROM pragma_index_list('t')", "5|integer\n10.5|real\n1\nby_n")
+
+	d.exits(65, d.job("t", "id", "id,n\n3,12345678901234567.5\n")...).Says("--type n:string")
 
 	d.sql("ALTER TABLE t ADD note TEXT DEFAULT 'kept'")
 	d.exits(64, d.job("t", "id", "id,n\n3,1.234567\n")...).Says("only a table that clinkctl has defined is rebuilt")

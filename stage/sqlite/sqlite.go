@@ -68,6 +68,7 @@ func Backend(random io.Reader) stage.Backend {
 		Expand:       expand,
 		Tables:       tables{shared},
 		TableSets:    tableSets{sqlsink.Keys{NotNullOption: notNullOption}},
+		ParseURL:     upsert.URLParser(parseURL),
 		Diagnose:     shared.diagnose,
 		Capabilities: capabilities,
 		Open: func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
@@ -93,14 +94,23 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	}
 
 	location, inURL := upsert.CutTable(to)
-	path, err := filepath.Abs(strings.TrimPrefix(location, prefix))
-	if err != nil || location == prefix || location == prefix+":memory:" || strings.Contains(location, "?") {
-		return stage.Place{}, errors.New("invalid SQLite URL; use sqlite:///absolute/path.db or sqlite://relative/path.db, without parameters")
+	server, err := parseURL(location)
+	if err != nil {
+		return stage.Place{}, err
 	}
 
-	at, err := upsert.Place(to, prefix+path, &s.Settings, allOptions, given)
+	at, err := upsert.Place(to, prefix+server.Address, &s.Settings, allOptions, given)
 	at.URL = at.To
 	return at, cmp.Or(err, checkName(cmp.Or(s.Table, inURL)))
+}
+
+// parseURL describes a database, whose address is its absolute path.
+func parseURL(location string) (stage.Server, error) {
+	path, err := filepath.Abs(strings.TrimPrefix(location, prefix))
+	if err != nil || location == prefix || location == prefix+":memory:" || strings.Contains(location, "?") {
+		return stage.Server{}, errors.New("invalid SQLite URL; use sqlite:///absolute/path.db or sqlite://relative/path.db, without parameters")
+	}
+	return stage.Server{Address: path, Resources: []string{"file:" + path}}, nil
 }
 
 // checkName refuses the names of SQLite's and clinkctl's own tables.

@@ -32,13 +32,13 @@ var situations = []struct {
 	keyed, incremental cell
 }{
 	{"Someone has taken or deleted the exported files and their manifest", anyKind, []State{Consumed},
-		cell{Warn, ""}, cell{Proceed, ""}},
+		cell{Warn, "exit 4 if `.clinkctl/` is gone too"}, cell{Proceed, ""}},
 	{"The job's only destination, a table or topic, was restored with its metadata. Or it has lost both rows and metadata, as with a recreated topic or Iceberg table, or Redis `FLUSHALL`", []Kind{Table}, []State{Unrecorded},
 		cell{Reload, "warns if the state shows that the key was committed"}, cell{Reload, "continues from the restored position, or from the beginning if none is left"}},
 	{"The job's only destination, a directory, was restored", []Kind{Directory}, []State{Unrecorded},
 		cell{Warn, "a consumer may have taken the files, so only `--overwrite` exports the key again. If the state is lost too, the key is simply exported"}, cell{Reload, "continues from the restored position"}},
 	{"The commit records of an [SFTP](../connectors/sftp.md#delivering-to-a-partner) destination were restored", []Kind{Receiver}, []State{Unrecorded},
-		cell{Warn, ""}, cell{Refuse, "choose the position to continue from, because the receiver may have the later files"}},
+		cell{Warn, "nothing is delivered again"}, cell{Refuse, "choose the position to continue from, because the receiver may have the later files"}},
 	{"A table that the job appends to has lost its metadata, but still has rows", []Kind{Table}, []State{UnrecordedWithRows},
 		cell{Refuse, "restore the metadata, or use `--overwrite`"}, cell{}},
 	{"One of the job's several destinations was restored", anyKind, []State{Restored, Recreated},
@@ -64,7 +64,7 @@ func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) str
 		return "Exit 64; choose where to start. With `mode: append`, starts from the beginning, which **duplicates the rows that are left**"
 	}
 	if mode == Keyed && states[0] == Altered { // only a position has the evidence
-		return "Not noticed"
+		return "[Needs `verify --source`](../limits.md)"
 	}
 	var action Action
 	for _, kind := range kinds {
@@ -76,6 +76,9 @@ func describe(t *testing.T, mode Mode, kinds []Kind, states []State, c cell) str
 		}
 	}
 	text := [...]string{Proceed: "Continues", Warn: "Exit 0 and a warning", Reload: "Exports the lost rows again", Refuse: "Exit 4"}[action]
+	if action == Warn && states[0] != Consumed { // the key counts, but with a finding
+		text = "Exit 4"
+	}
 	if c.remark != "" {
 		text += "; " + c.remark
 	}

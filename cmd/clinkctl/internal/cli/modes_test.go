@@ -57,6 +57,7 @@ func sinksAt(dir, address string) map[string]modetest.Sink {
 		"iceberg":   {To: "iceberg+" + endpoint, Table: "shop.t"},
 		"postgres":  {To: "postgres://" + address + "/db", Table: "t"},
 		"mysql":     {To: "mysql://clink@" + address + "/db", Table: "t"},
+		"sqlite":    {To: "sqlite://" + dir + "/shop.db", Table: "t"},
 		"cassandra": {To: "cassandra://" + address + "/shop", Table: "t"},
 		"redis":     {To: "redis://" + address, Table: "t"},
 		"kafka":     {To: "kafka://" + address + "/t"},

@@ -23,5 +23,5 @@ func TestDryRunsWarnOfAMissingTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	run(0, job+"--dry-run --key b", "no longer has table gone")
-	run(0, job+"--dry-run --keys b,c", "no longer has table gone")
+	run(0, job+"--dry-run --keys b,c --set on_existing=add", "no longer has table gone")
 }

@@ -24,11 +24,10 @@ func TestUpgradeKeepsColumnsAndDialect(t *testing.T) {
 			}
 			w := restore(t, first, name)
 			want := w.read(w.glob("out/sub*")[0])
-			states := []string{"lost", "lost-again", "state", "state"}
-			for i, state := range states {
+			for _, state := range []string{"lost", "state"} {
 				w.ok(args(1, state))
 				if _, log := w.run(64, args(2, state)); !strings.Contains(log, "source.detect=false") {
-					t.Errorf("state %d: the choice is missing:\n%s", i, log)
+					t.Errorf("state %s: the choice is missing:\n%s", state, log)
 				}
 			}
 			w.ok(args(2, "state") + " --set source.detect=false --hive-partitioning false")

@@ -50,7 +50,11 @@ func (c *command) reportEmptied(ctx context.Context, s *runstate.State, r *outco
 		if len(keys) > 1 && canListKeys(c.req, keys) {
 			command = c.RunCommand(nil, "--keys="+health.KeyList+" --again %s", again)
 		}
-		r.Findings = append(r.Findings, lostKeysFinding(fmt.Sprintf("In detail, %s was emptied. To load it again, run `%s`", table.To, command), keys...))
+		remedy := fmt.Sprintf("In detail, %s was emptied. To load it again, run `%s`", table.To, command)
+		if table.Appends() {
+			remedy += ". If a consumer takes its rows, give the sink mode: append instead"
+		}
+		r.Findings = append(r.Findings, lostKeysFinding(remedy, keys...))
 		return nil
 	}
 	return nil

@@ -137,7 +137,8 @@ func checkBackfillJob(p plan.Plan) error {
 // compare files.
 func checkKeysDiffer(keys []keyRequest) error {
 	p := keys[0].job.Plan
-	if !p.FailExisting || p.Source.Traits().Fingerprinted || !slices.ContainsFunc(p.RowSinks(), plan.Sink.AddsRows) {
+	isRepair := p.Overwrite || keys[0].again > 0
+	if isRepair || !p.FailExisting || p.Source.Traits().Fingerprinted || !slices.ContainsFunc(p.RowSinks(), plan.Sink.AddsRows) {
 		return nil
 	}
 

@@ -99,7 +99,7 @@ func testVersions(db *database) {
 func testCodes(db *database) {
 	db.exec("CREATE TABLE t (zip int)")
 	db.loadCSV(65, "t", "zip\n80331\n01067\n", "--select", "trim(zip) AS zip").Says("leading zeros", "cast it")
-	db.loadCSV(65, "t", "zip\n80331\n01067\n", "--sample-rows", "1").Says(":3:", "leading zeros")
+	db.loadCSV(65, "t", "zip\n"+strings.Repeat("80331\n", 50_000)+"01067\n").Says("leading zeros")
 	flags := db.loadCSV(65, "t", "zip\n80331\n01067\n").FlagsAfter("leading zeros")
 	db.loadCSV(0, "t", "zip\n80331\n01067\n", flags...)
 	equal(db.T, db.client("SELECT zip FROM t ORDER BY zip"), "1067\n80331")

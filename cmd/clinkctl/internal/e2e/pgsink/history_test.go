@@ -35,8 +35,8 @@ func TestDroppedTable(t *testing.T) {
 		d.exits(64, "run", job, "--key", "a", "--overwrite")
 		d.assertRows(6)
 
-		d.sql("TRUNCATE orders") // as a consumer may
-		d.exits(0, "run", job, "--key", "a")
+		d.sql("TRUNCATE orders")
+		d.exits(4, "run", job, "--key", "a").Says("was emptied", "mode: append")
 		d.assertRows(0)
 	})
 }

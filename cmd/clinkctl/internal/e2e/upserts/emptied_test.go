@@ -119,11 +119,7 @@ func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 				d.assert("SELECT id FROM t ORDER BY id", "5\n6\n9")
 				d.sql("TRUNCATE TABLE t")
 				d.loseState()
-				if key == "" {
-					d.exits(0, args...).Prints("already exported")
-				} else {
-					d.exits(4, args...).Says("was emptied")
-				}
+				d.exits(4, args...).Says("was emptied")
 			})
 		})
 	}

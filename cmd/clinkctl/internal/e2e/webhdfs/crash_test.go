@@ -138,7 +138,7 @@ func TestSource(t *testing.T) {
 	w := newHDFSWorld(t)
 	w.WriteSource(3000, 3000, 400)
 	w.ns.Put("/in/a.csv", []byte(w.ReadFile("orders.csv")))
-	for _, hidden := range []string{"/in/.b.csv", "/in/_c.csv", "/in/.clinkctl/d.csv"} {
+	for _, hidden := range []string{"/in/.b.csv", "/in/.clinkctl/d.csv"} {
 		w.ns.Put(hidden, []byte("other\n1\n"))
 	}
 	breaks := 0

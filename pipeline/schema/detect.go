@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -33,15 +33,20 @@ func (resolver *Resolver) detect(ctx context.Context, spec plan.Plan, src source
 			return spec, src, err
 		}
 		if found.Off && unusual {
-			return spec, src, outcome.Failf(outcome.Usage, nil, "the source looks like {%s}, but the job's earlier exports did not read it so; to switch, %s, and to keep their dialect, %s",
-				describeDialect(found), advice.Value("source.detect", "true").Set(), advice.Value("source.detect", "false").Set()).Because(cause.OtherSettings)
+			kept := message.Warnf("dialect", "the source looks like {%s}, but the job keeps the dialect of its earlier exports", describeDialect(found))
+			warnings = message.List{kept.WithFix("use --set source.detect=true to switch, or false to confirm")}
+			found.Dialect = nil
+			found.Framing = ""
 		}
 	}
 
 	// A declared column that is not in the files can only mean the directory.
 	if found.Off && s.Hive == nil && len(found.Partitions) > 0 && len(spec.Columns)+len(spec.Selected) == 0 {
-		return spec, src, outcome.Failf(outcome.Usage, nil, "the job's earlier exports lack the partition columns %s; use %s to export them, or %s to drop them",
-			strings.Join(found.Partitions, ", "), advice.Flags("--hive-partitioning true", "--on-schema-change add"), advice.Flags("--hive-partitioning false")).Because(cause.OtherSettings)
+		dropped := message.Warnf("missing_column", "the job keeps its columns, so these partition columns are dropped: %s", strings.Join(found.Partitions, ", ")).
+			WithFix("use %s to export them, or %s to confirm",
+				advice.Flags("--hive-partitioning true", "--on-schema-change add"), advice.Flags("--hive-partitioning false"))
+		warnings = append(warnings, dropped)
+		found.Partitions = nil
 	}
 
 	if dialect := describeDialect(found); dialect != "" {

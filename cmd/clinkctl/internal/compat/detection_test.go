@@ -15,7 +15,8 @@ func undetectedArgs(format string, key int, state string) string {
 	return fmt.Sprintf("run --name j --from in/*/*.csv --to out --format %s --key %d --state %s", format, key, state)
 }
 
-// A job that the first release exported asks how to read a file that a new job would read differently.
+// A job that the first release exported keeps its output, although a new job would read the file
+// differently.
 func TestUpgradeKeepsColumnsAndDialect(t *testing.T) {
 	for name, format := range undetected {
 		t.Run(name, func(t *testing.T) {
@@ -24,23 +25,24 @@ func TestUpgradeKeepsColumnsAndDialect(t *testing.T) {
 			}
 			w := restore(t, first, name)
 			want := w.read(w.glob("out/sub*")[0])
-			for _, state := range []string{"lost", "state"} {
+			states := []string{"lost", "lost-again", "state", "state"}
+			for i, state := range states {
 				w.ok(args(1, state))
-				if _, log := w.run(64, args(2, state)); !strings.Contains(log, "source.detect=false") {
-					t.Errorf("state %s: the choice is missing:\n%s", state, log)
+				_, log := w.run(0, args(i+2, state))
+				if !strings.Contains(log, "partition columns are dropped: year") || !strings.Contains(log, "keeps the dialect") {
+					t.Errorf("state %s: a warning is missing:\n%s", state, log)
 				}
 			}
-			w.ok(args(2, "state") + " --set source.detect=false --hive-partitioning false")
 			w.ok(args(1, "state") + " --hive-partitioning true --set source.detect=true")
 			files := w.contents("out/sub")
 			for file, got := range files {
-				if got != want || len(files) != 2 {
+				if got != want || len(files) != 1+len(states) {
 					t.Errorf("%s, one of %d files: got %q, want %q", file, len(files), got, want)
 				}
 			}
 			preview := strings.Replace(args(9, "state"), "run", "preview", 1)
-			if got := w.ok(preview + " --set source.detect=true --hive-partitioning true --on-schema-change add"); !strings.Contains(got, "2026") {
-				t.Errorf("the advice does not add the column:\n%s", got)
+			if got := w.ok(preview + " --hive-partitioning true --on-schema-change add"); !strings.Contains(got, "2026") {
+				t.Errorf("the warning's advice does not add the column:\n%s", got)
 			}
 		})
 	}

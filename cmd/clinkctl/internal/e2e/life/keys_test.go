@@ -20,7 +20,7 @@ func (l *life) unattended(args ...string) result {
 func (l *life) namesake(j *job, n int) {
 	if f := l.pick(j, n); l.Keyed && f != nil {
 		l.export(j, f)
-		l.must(os.WriteFile(l.path("users.csv"), []byte("name\nann\n"), 0o600))
+		l.must(os.WriteFile(l.path("users.csv"), []byte("name\n"+j.name()+f.name+"\n"), 0o600))
 		l.succeed(j, f, "run", "--name", j.name(), "--from", l.path("users.csv"), "--to", l.path("users/"), "--format", "ndjson", "--key", f.name)
 	}
 }

@@ -149,7 +149,7 @@ func (s mortalSink) Publish(ctx context.Context, h runstate.Handle) error {
 
 var (
 	nextLine = regexp.MustCompile(`(?m)^next: (clinkctl .*)$`)
-	gone     = regexp.MustCompile(`permanently gone, run: (clinkctl .*)`) // no volume is ever unmounted
+	gone     = regexp.MustCompile(`permanently gone, run: (clinkctl .*'\.\.\.')`) // no volume is ever unmounted
 	dropped  = regexp.MustCompile(`42P01\); fix the table and resume\nnext: clinkctl resume (\S+)`)
 	offered  = regexp.MustCompile("([^\n`]*)`(clinkctl [^`]*)`")
 )

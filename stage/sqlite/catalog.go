@@ -45,7 +45,9 @@ func (s *store) describeIn(ctx context.Context, x *session) (d definition, _ err
 	if err != nil || len(rows) == 0 {
 		return d, err
 	}
-	if d.sql = rows[0][0]; !strings.HasPrefix(d.sql, "CREATE TABLE") {
+
+	d.sql = rows[0][0]
+	if !strings.HasPrefix(d.sql, "CREATE TABLE") {
 		return d, stage.Refuse(fmt.Errorf("%s is a view or a virtual table; load an ordinary table", s.name))
 	}
 
@@ -121,7 +123,8 @@ func (s *store) foreignKeys(ctx context.Context) (keys []upsert.ForeignKey, err 
 
 		version, err := x.texts(ctx, "PRAGMA schema_version")
 		if err == nil && version[0][0] != cache.version {
-			if cache.keys, err = readForeignKeys(ctx, x); err == nil {
+			cache.keys, err = readForeignKeys(ctx, x)
+			if err == nil {
 				cache.version = version[0][0]
 			}
 		}

@@ -61,7 +61,8 @@ func (shared *databases) release(db *database) error {
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 
-	if db.users--; db.users > 0 {
+	db.users--
+	if db.users > 0 {
 		return nil
 	}
 	delete(shared.open, db.path)
@@ -131,7 +132,8 @@ func (db *database) begin(ctx context.Context, timeout time.Duration, setup, beg
 	}
 
 	err := x.whileLocked(ctx, func() (err error) {
-		if x.conn, err = db.pool.Conn(ctx); err != nil {
+		x.conn, err = db.pool.Conn(ctx)
+		if err != nil {
 			return err
 		}
 		if _, err = x.conn.ExecContext(ctx, setup+begin); err != nil {

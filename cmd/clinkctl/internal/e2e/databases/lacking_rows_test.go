@@ -48,7 +48,8 @@ func TestPostgresNewPolicyStopsAKey(t *testing.T) {
 	runAll(0, "", "2026-11-03", acceptPolicy)
 }
 
-func TestMySQLDatedDirectoryThatLacksATable(t *testing.T) {
+// newGrantedTables returns a source with the tables t and u, and the user who may read them.
+func newGrantedTables(t *testing.T) (*database, string) {
 	t.Parallel()
 	db := newMySQL(t)
 	db.fill(5)
@@ -58,6 +59,11 @@ func TestMySQLDatedDirectoryThatLacksATable(t *testing.T) {
 	db.exec("GRANT SELECT ON u TO " + user)
 
 	db.Env["SOURCE"] = db.url
+	return db, user
+}
+
+func TestMySQLDatedDirectoryThatLacksATable(t *testing.T) {
+	db, user := newGrantedTables(t)
 	export := func(code int, key string) harness.Result {
 		return db.call(code, "export", "env:SOURCE", db.Path("lake")+"/{key}/{table}/", "--from-tables", "*", "--key", key)
 	}
@@ -70,15 +76,7 @@ func TestMySQLDatedDirectoryThatLacksATable(t *testing.T) {
 }
 
 func TestMySQLKeysThatLackATable(t *testing.T) {
-	t.Parallel()
-	db := newMySQL(t)
-	db.fill(5)
-	db.exec("CREATE TABLE u (id int)", "INSERT INTO u VALUES (1)")
-	db.asUser("SELECT ON t")
-	user, _, _ := strings.Cut(strings.TrimPrefix(db.url, "mysql://"), ":")
-	db.exec("GRANT SELECT ON u TO " + user)
-
-	db.Env["SOURCE"] = db.url
+	db, user := newGrantedTables(t)
 	db.WriteFile("job.yaml", `{source: {path: "env:SOURCE", tables: "*"},
 		sinks: [{to: "`+db.Path("lake")+`/{table}/dt={key}/", format: ndjson}]}`)
 	job := db.Path("job.yaml")

@@ -29,7 +29,9 @@ func (resolver *Resolver) ExplainDrift(ctx context.Context, changes []Change, fa
 		if len(statements) > 0 {
 			lines = append(lines, strings.Join(statements, "; ")+";")
 		}
-		canFollow = canFollow || !c.follows
+
+		lacksUpsertKey := len(c.pending.AddKey) > 0 && c.sink.Upserts() && !c.sink.Mirrors() // no policy adds it
+		canFollow = canFollow || !c.follows && !lacksUpsertKey
 	}
 
 	if lines == nil && refusals == nil {

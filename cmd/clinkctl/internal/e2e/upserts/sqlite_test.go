@@ -146,6 +146,25 @@ func TestSQLiteRebuildKeepsWhatDependsOnTheTable(t *testing.T) {
 	d.exits(64, d.job("t", "id", "id,n\n3,1.234567\n")...).Says("only a table that clinkctl has defined is rebuilt")
 }
 
+func TestSQLiteSuggestsTheKeyOfAnUpsert(t *testing.T) {
+	d := newDatabase(t, sqlite, "SELECT 1")
+	source := sqlite(t)
+	source.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT); INSERT INTO t VALUES (1, 'old')")
+	export := func(code int, mode string) harness.Result {
+		return d.exits(code, "export", source.url(""), d.to, "--name="+mode, "--mode="+mode)
+	}
+	export(0, "append")
+	source.sql("UPDATE t SET v = 'new'")
+
+	_, script, _ := strings.Cut(export(64, "upsert").Err, "To alter them yourself, run:")
+	if strings.Contains(script, "--on-schema-change") {
+		t.Fatalf("no policy adds the key, but one is suggested: %s", script)
+	}
+	d.sql(script)
+	export(0, "upsert")
+	d.assert("SELECT * FROM t", "1|new")
+}
+
 func TestSQLiteManyTables(t *testing.T) {
 	d := newDatabase(t, sqlite, fmt.Sprintf(shop, "CASCADE"))
 	source := sqlite(t)

@@ -19,10 +19,7 @@ import (
 
 // stallingSink calls stall before it writes a mark, claim or tombstone.
 type stallingSink struct {
-	stage.Sink
-	stage.Bytes
-	stage.Sweeper
-	stage.Remover
+	stage.Directory
 	stall func()
 }
 
@@ -30,14 +27,14 @@ func (s stallingSink) PutNote(ctx context.Context, name string, data []byte) err
 	if strings.Contains(name, "/key-") {
 		s.stall()
 	}
-	return s.Sink.PutNote(ctx, name, data)
+	return s.Directory.PutNote(ctx, name, data)
 }
 
 // stallAt makes e run meanwhile before its nth write of a slot.
 func stallAt(e *pipeline.Engine, nth int, meanwhile func()) *pipeline.Engine {
 	c := e.Catalog.(catalog)
 	c.wrap = func(s stage.Sink) stage.Sink {
-		return stallingSink{s, s.(stage.Bytes), s.(stage.Sweeper), s.(stage.Remover), func() {
+		return stallingSink{s.(stage.Directory), func() {
 			nth--
 			if nth == 0 {
 				meanwhile()

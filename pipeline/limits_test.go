@@ -13,8 +13,7 @@ import (
 
 // forgetful is a sink that deletes staged files after a while only.
 type forgetful struct {
-	stage.Sink
-	stage.Bytes
+	stage.Directory
 	limits stage.Limits
 }
 
@@ -38,7 +37,7 @@ func TestHoldIsCompared(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			w := newWorld(t, 1, 20)
 			w.wrap = func(s stage.Sink) stage.Sink {
-				return forgetful{s, s.(stage.Bytes), stage.Limits{Hold: test.hold, HoldBy: "a rule"}}
+				return forgetful{s.(stage.Directory), stage.Limits{Hold: test.hold, HoldBy: "a rule"}}
 			}
 			p := w.plan()
 			p.MaxRun, p.MaxDowntime = plan.Duration(test.run), plan.Duration(test.downtime)

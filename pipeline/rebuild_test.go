@@ -138,20 +138,18 @@ func TestRebuiltCopyIsFoundWithoutState(t *testing.T) {
 
 // provingSink claims that a missing file was never published, as S3 does for a damaged upload.
 type provingSink struct {
-	stage.Sink
-	stage.Bytes
-	stage.Sweeper
+	stage.Directory
 }
 
 func (s provingSink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, error) {
-	e, err := s.Sink.Inspect(ctx, h)
+	e, err := s.Directory.Inspect(ctx, h)
 	e.NeverPublished = e.State == stage.Gone
 	return e, err
 }
 
 func TestRebuildIsAutomaticWithProof(t *testing.T) {
 	w, p := small(t, *seed)
-	w.wrap = func(s stage.Sink) stage.Sink { return provingSink{s, s.(stage.Bytes), s.(stage.Sweeper)} }
+	w.wrap = func(s stage.Sink) stage.Sink { return provingSink{s.(stage.Directory)} }
 	w.loseStaged(t, w.interrupt(t, p, "", isDecision), 1)
 	w.resumeWith(t, run.ResumeOptions{CommitOnly: true}, outcome.NeedsIntervention)
 	w.resumeWith(t, run.ResumeOptions{}, outcome.Done)

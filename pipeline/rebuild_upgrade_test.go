@@ -68,13 +68,11 @@ func TestPartitionsAreRebuiltWithOtherBytes(t *testing.T) {
 
 // receiptSink recognizes any copy of a file by its name, as a sink with receipts or tokens does.
 type receiptSink struct {
-	stage.Sink
-	stage.Bytes
-	stage.Sweeper
+	stage.Directory
 }
 
 func (s receiptSink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evidence, error) {
-	e, err := s.Sink.Inspect(ctx, h)
+	e, err := s.Directory.Inspect(ctx, h)
 	if e.State == stage.Foreign {
 		e.State = stage.Published
 	}
@@ -82,17 +80,17 @@ func (s receiptSink) Inspect(ctx context.Context, h runstate.Handle) (stage.Evid
 }
 
 func (s receiptSink) Publish(ctx context.Context, h runstate.Handle) error {
-	if e, err := s.Sink.Inspect(ctx, h); err != nil || e.State == stage.Foreign {
+	if e, err := s.Directory.Inspect(ctx, h); err != nil || e.State == stage.Foreign {
 		return err
 	}
-	return s.Sink.Publish(ctx, h)
+	return s.Directory.Publish(ctx, h)
 }
 
 // The process that writes the manifest has only the commit record, which describes the lost bytes.
 func TestManifestDescribesAnotherProcessCopy(t *testing.T) {
 	for name, wrap := range map[string]func(stage.Sink) stage.Sink{
 		"by content": nil,
-		"by receipt": func(s stage.Sink) stage.Sink { return receiptSink{s, s.(stage.Bytes), s.(stage.Sweeper)} },
+		"by receipt": func(s stage.Sink) stage.Sink { return receiptSink{s.(stage.Directory)} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, p := parquetWorld(t)

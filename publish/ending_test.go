@@ -111,6 +111,8 @@ func (f *folder) Ready(context.Context) error {
 	return f.taken
 }
 
+func (f *folder) Supersede(runstate.Token, []string) {}
+
 func (f *folder) Appear(context.Context) error {
 	f.called("appear", "")
 	return f.taken

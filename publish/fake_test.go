@@ -328,3 +328,6 @@ func problems(t *testing.T, err error) []publish.Fate {
 	}
 	return fates
 }
+
+// Manifests is not called, because the protocol lists only a stage.Directory.
+func (l *liar) Manifests(context.Context) ([]string, error) { return nil, errors.ErrUnsupported }

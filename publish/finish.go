@@ -254,10 +254,10 @@ func (s *Settler) end(ctx context.Context, ended runstate.Ended) error {
 			}
 		}
 		for _, at := range []stage.Sink{sink, s.ending(i).Manifests} {
-			if at == nil || features.Of(at).Sweeper == nil {
+			if at == nil {
 				continue
 			}
-			if err := features.Of(at).Sweeper.Sweep(ctx, s.state().Begun.Run, nil); err != nil && holdsLocks(at) {
+			if err := features.Of(at).Sweep(ctx, s.state().Begun.Run, nil); err != nil && holdsLocks(at) {
 				return fmt.Errorf("roll back the transactions in %s: %w", s.state().Begun.Sinks[i].To, err)
 			} else if err != nil {
 				// Leftovers are invisible to readers and no handle refers to them.

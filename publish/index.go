@@ -21,7 +21,7 @@ const indexNote = stage.Hidden + "/keys-indexed"
 // runs once per directory.
 func indexKeys(ctx context.Context, sink stage.Sink) error {
 	lister := features.Of(sink)
-	if lister.Finder == nil || lister.Remover == nil {
+	if lister.Finder == nil || lister.Directory == nil {
 		return nil
 	}
 	if _, err := sink.Note(ctx, indexNote); !errors.Is(err, fs.ErrNotExist) {
@@ -32,11 +32,11 @@ func indexKeys(ctx context.Context, sink stage.Sink) error {
 	err := concurrent.DoIf(features.CanOverlap(sink),
 		func() (err error) {
 			marks, err = lister.Finder.Marks(ctx)
-			return ignoreUnsupported(err)
+			return err
 		},
 		func() (err error) {
-			manifests, err = lister.Remover.Manifests(ctx)
-			return ignoreUnsupported(err)
+			manifests, err = lister.Manifests(ctx)
+			return err
 		},
 	)
 	if err != nil || len(marks)+len(manifests) == 0 {
@@ -66,13 +66,6 @@ func indexKeys(ctx context.Context, sink stage.Sink) error {
 		return err
 	}
 	return putJSON(ctx, sink, indexNote, struct{}{})
-}
-
-func ignoreUnsupported(err error) error {
-	if errors.Is(err, errors.ErrUnsupported) {
-		return nil
-	}
-	return err
 }
 
 // committedClaim returns the claim that a mark or manifest implies for a directory, or nil. A

@@ -41,11 +41,11 @@ func (s *Settler) jointGroups() (groups []jointGroup) {
 			}
 			table := features.Of(s.Sinks[i])
 			load := features.TableLoad{Table: table.Sink, Handles: handles[i]}
-			if table.Mirror != nil {
+			if table.JointMirror != nil {
 				load.Confirm = s.confirmLatest
 				mirrors.loads, mirrors.sinks = append(mirrors.loads, load), append(mirrors.sinks, i)
 				if mirrors.loader == nil {
-					mirrors.loader = table.Mirror
+					mirrors.loader = table.JointMirror
 				}
 			}
 			if i != root {

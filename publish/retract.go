@@ -103,11 +103,9 @@ func (s *Settler) Retractable(ctx context.Context) (bool, error) {
 // there. It returns ErrRetracted.
 func (s *Settler) Retract(ctx context.Context, first Table) error {
 	b := s.state().Begun
-	if table := features.Of(s.Sinks[first.Sink]).Finalizer; table != nil {
-		isIncomplete := func(standing features.Standing) bool { return !standing.Complete }
-		if err := table.Finalize(ctx, b.Run, isIncomplete); err != nil {
-			return err
-		}
+	isIncomplete := func(standing features.Standing) bool { return !standing.Complete }
+	if err := first.Finalize(ctx, b.Run, isIncomplete); err != nil {
+		return err
 	}
 	if err := first.Retract(ctx, b.Run, series(b)); err != nil {
 		return err
@@ -147,7 +145,7 @@ func (s *Settler) removeMark(ctx context.Context, tombstone fence) error {
 	q, b := s.key().own(), s.state().Begun
 	name := q.name(b.Slot)
 	for h := range s.state().Kept() {
-		if remover := features.Of(s.Sinks[h.Sink]).Remover; h.As != "" && remover != nil {
+		if remover := features.Of(s.Sinks[h.Sink]).Directory; h.As != "" && remover != nil {
 			if err := remover.Remove(ctx, name); err != nil {
 				return err
 			}

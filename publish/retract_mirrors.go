@@ -16,7 +16,7 @@ import (
 // the other databases keep the notes that have announced the commit (see trace.go).
 
 // FenceMirrors keeps every process from applying any more of a decided run, all of whose outstanding
-// artifacts must be at a features.Mirror. It waits for a transaction that is applying them, and returns
+// artifacts must be at a features.JointMirror. It waits for a transaction that is applying them, and returns
 // those that will never be applied.
 func FenceMirrors(ctx context.Context, s *Settler) (unapplied []runstate.Handle, _ error) {
 	// Once a run's records have been pruned, its missing receipts prove nothing.

@@ -232,12 +232,8 @@ func (s *Settler) checkVisible(ctx context.Context) error {
 		known[h.ID()] = true
 	}
 	return s.eachSink(ctx, func(ctx context.Context, i int) error {
-		lister := features.Of(s.Sinks[i]).Lister
-		if lister == nil {
-			return nil
-		}
 		id := s.state().Begun.Sinks[i]
-		names, err := lister.Visible(ctx, s.state().Begun.Run, id.Folders)
+		names, err := features.Of(s.Sinks[i]).Visible(ctx, s.state().Begun.Run, id.Folders)
 		if err != nil {
 			return fmt.Errorf("list the run's files in %s: %w", s.state().Begun.Sinks[i].To, err)
 		}

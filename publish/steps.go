@@ -96,7 +96,7 @@ func (s *Settler) publishUnder(ctx context.Context, root int, tables []Table) (s
 	var parentsFirst []memberTable
 	for _, i := range order {
 		if t, ok := own[sinks[i]]; ok {
-			parentsFirst = append(parentsFirst, memberTable{t, features.Of(s.Sinks[t.Sink]).Stepper()})
+			parentsFirst = append(parentsFirst, memberTable{t, features.Of(s.Sinks[t.Sink]).Retractor})
 		}
 	}
 	childrenFirst := slices.Clone(parentsFirst)

@@ -31,7 +31,7 @@ func (s *Settler) endIfDeleted(ctx context.Context) (bool, error) {
 			continue
 		}
 		swaps := features.Of(s.Sinks[i]).Set != nil
-		if notes := features.Of(s.manifests(i)).Remover; notes != nil && !swaps && err == nil {
+		if notes := features.Of(s.manifests(i)).Directory; notes != nil && !swaps && err == nil {
 			err = notes.Remove(ctx, runstate.ManifestName(b.Run))
 		}
 		deleted = true
@@ -79,7 +79,7 @@ func (s *Settler) removeRun(ctx context.Context, sink int, run runstate.Token, f
 	if at := features.Of(s.Sinks[sink]); at.Set != nil || at.Stager != nil || at.JointLoader != nil {
 		return nil // Appear deletes the whole directory, and a table has lost, replaced or upserted the rows
 	}
-	data, notes := features.Of(s.Sinks[sink]).Remover, features.Of(s.manifests(sink)).Remover
+	data, notes := features.Of(s.Sinks[sink]).Directory, features.Of(s.manifests(sink)).Directory
 	if data == nil || notes == nil {
 		return errors.ErrUnsupported
 	}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io/fs"
 	"strings"
 	"time"
 
@@ -18,21 +16,7 @@ import (
 // Optional interfaces of a Sink for verify, doctor and gc. Those commands report what they cannot
 // check for lack of one.
 type (
-	// ManifestLister lists a sink's runs. Every Remover is one. A record sink also implements Lister,
-	// whose Visible returns the artifacts that have a complete receipt.
-	ManifestLister interface {
-		// Manifests returns the names of all manifests and forget notes.
-		Manifests(ctx context.Context) ([]string, error)
-	}
-	// Tree is a file sink that can list everything it holds.
-	Tree interface {
-		// Walk visits every file below dir, in any order and not concurrently. dir is Hidden, a
-		// directory in it, or "" for the destination, which may omit Hidden. An absent dir is empty.
-		Walk(ctx context.Context, dir string, visit func(Entry)) error
-		// RemoveHidden deletes a file or an empty directory that passes CheckHidden. It is idempotent.
-		RemoveHidden(ctx context.Context, name string) error
-	}
-	// Unmaker is a Tree with real directories.
+	// Unmaker is a Directory on a file system, where an empty directory can exist.
 	Unmaker interface {
 		// Unmake removes Hidden and its parents, if they are empty and a passive Open found them absent.
 		Unmake(ctx context.Context) error
@@ -98,22 +82,6 @@ const ScratchAge = 24 * time.Hour
 
 // DoctorScratch returns the name under which doctor writes its test files.
 func DoctorScratch(run runstate.Token) string { return Hidden + "/doctor-" + string(run) }
-
-// Entry is a file of a Tree or, where the storage has them, a directory.
-type Entry struct {
-	Name    string // relative to the destination, like a note name
-	Bytes   int64
-	ModTime time.Time
-	Dir     bool
-}
-
-// CheckHidden accepts only a clean path below Hidden.
-func CheckHidden(name string) error {
-	if !fs.ValidPath(name) || !strings.HasPrefix(name, Hidden+"/") {
-		return fmt.Errorf("%q is not in %s", name, Hidden)
-	}
-	return nil
-}
 
 // RowDiff is the result of a comparison of rows, or of keys at an upsert sink.
 type RowDiff struct {

@@ -9,20 +9,8 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Optional interfaces of a Sink, detected by type assertion.
+// Interfaces that not every Sink has.
 type (
-	// Lister lists a run's published artifacts.
-	Lister interface {
-		// Visible returns their sorted names. folders is the partition pattern of runstate.SinkID,
-		// or AllFolders; other directories need not be searched.
-		Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error)
-	}
-	// Sweeper removes staged data that a crash left without a handle.
-	Sweeper interface {
-		// Sweep removes the run's staged data, except that of the live handles. It must not touch
-		// other runs.
-		Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error
-	}
 	// Finder lists staged data of all runs, including those whose state is lost.
 	Finder interface {
 		Found(ctx context.Context) ([]Found, error)
@@ -82,27 +70,14 @@ type (
 		// the directory holds anything else, it stays and Vanish returns ErrUnlisted. An
 		// interrupted call can be repeated.
 		Vanish(ctx context.Context, run runstate.Token, files []string) error
-	}
-	// Swapper is a Set that can take the place of an earlier run's directory.
-	Swapper interface {
-		// Supersede is called after Open and before Probe, once per earlier run, and does no I/O.
-		// files are that run's artifacts, manifest and marker. Free and Ready then accept its
-		// directory, but return ErrUnlisted if it holds anything else. Appear swaps the directories,
-		// atomically if the destination can, and deletes those files. The next Appear or Sweep
-		// finishes an interrupted deletion.
+		// Supersede lets the directory take the place of an earlier run's. It is called after Open and
+		// before Probe, once per earlier run, and does no I/O. files are that run's artifacts, manifest
+		// and marker. Free and Ready then accept its directory, but return ErrUnlisted if it holds
+		// anything else. Appear swaps the directories, atomically if the destination can, and deletes
+		// those files. The next Appear or Sweep finishes an interrupted deletion.
 		Supersede(run runstate.Token, files []string)
 	}
-	// Remover deletes published output, for retention.
-	Remover interface {
-		// Manifests returns the names of all manifests and forget notes.
-		Manifests(ctx context.Context) ([]string, error)
-		// File returns the metadata of an artifact or note: fs.ErrNotExist if it is absent, and
-		// ErrForeign if it is not a regular file.
-		File(ctx context.Context, name string) (File, error)
-		// Remove durably deletes an artifact or note. It is idempotent.
-		Remove(ctx context.Context, name string) error
-	}
-	// LinkChecker is a Remover whose directories can be symbolic links.
+	// LinkChecker is a Directory whose subdirectories can be symbolic links.
 	LinkChecker interface {
 		// CheckLinks returns ErrLinked if a directory between the destination and one of the named
 		// files is a link. Callers do not delete such files.
@@ -125,19 +100,6 @@ type (
 
 // ErrLinked is the error of LinkChecker.
 var ErrLinked = errors.New("clinkctl does not delete through a symbolic link")
-
-// File is the metadata of a published file.
-type File struct {
-	Bytes   int64
-	ModTime time.Time // modification time, which users can set
-	Changed time.Time // change time, which they cannot; zero if unavailable
-	Number  int64     // increases with each file created; 0 if unavailable
-}
-
-// Untouched reports whether f is certainly unmodified since note was last modified beside it.
-func (f File) Untouched(note File) bool {
-	return !f.Changed.IsZero() && f.Changed.Before(note.ModTime) && f.Number <= note.Number
-}
 
 // Found describes a staged artifact.
 type Found struct {

@@ -12,13 +12,27 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// This file is the contract of record sinks: tables and topics. Such a sink implements Stager, and
-// its Backend sets Capabilities. An artifact is a prepared transaction or a spool file, and the
-// evidence for Published is a receipt that was written atomically with the rows. A missing receipt
-// is proof too, so Inspect sets NeverPublished and a lost artifact is rebuilt automatically.
+// Table is a sink that stores rows: a table or a topic, also called a record sink. Its Backend sets
+// Capabilities. An artifact is a prepared transaction or a spool file, and the evidence for Published
+// is a receipt that was written atomically with the rows. A missing receipt is proof too, so Inspect
+// sets NeverPublished and a lost artifact is rebuilt automatically.
 //
-// The sink's Identity must not contain a slash. The sink whose identity sorts first stores the
-// marks, so a database uses the prefix "db:" and a store that is less suited uses "~".
+// Its Identity must not contain a slash. The sink whose identity sorts first stores the marks, so a
+// database uses the prefix "db:" and a store that is less suited uses "~".
+type Table interface {
+	Sink
+	Stager
+	MarkLister
+
+	// CheckSchema is called before a new run starts. It returns ErrRefused if the table cannot store
+	// the columns. It creates the table if the job asks for that.
+	CheckSchema(ctx context.Context, schema *columnar.Schema) error
+	// RestageRows is Open for a second copy of a lost artifact, with the same receipt. If a receipt
+	// or a partly applied run depends on the bytes, Prepare must return ErrNotReproduced, and prepare
+	// nothing, unless the digest equals that of lost. Only a table that consists of files (see
+	// FileLocator) may return other bytes, whose rows the caller then checks.
+	RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (Writer, error)
+}
 
 // Capabilities describes a record sink as configured. It is journaled with the plan.
 type Capabilities struct {
@@ -41,7 +55,7 @@ type Capabilities struct {
 	// TombstoneKey is the key column of a topic that receives a delete as a record without a value.
 	TombstoneKey string `json:"tombstone_key,omitempty"`
 	// Mirrors means that the upserts are captured changes, and that a new copy of the table replaces its
-	// rows. Mirrors share a transaction only if they implement features.Mirror.
+	// rows. Mirrors share a transaction only if they implement features.JointMirror.
 	Mirrors bool `json:"mirrors,omitempty"`
 	// WholeRows means that an upsert replaces the row, so it cannot keep a value that the update lacks.
 	// Such a sink needs no index on its key, which cannot have floating-point or nested columns.
@@ -54,27 +68,12 @@ type Capabilities struct {
 	Identifiers []string `json:"-"`
 }
 
-// SchemaChecker validates the columns before a new run starts.
-type SchemaChecker interface {
-	// CheckSchema returns ErrRefused if the sink cannot store them. It creates the target if asked to.
-	CheckSchema(ctx context.Context, schema *columnar.Schema) error
-}
-
 // GroupPublisher commits a run's artifacts in source order.
 type GroupPublisher interface {
 	// PublishAll receives all of the run's handles at this sink, including those already published.
 	// It is idempotent, stops at the first error, and returns ErrRestage if staged data is missing.
 	// After it succeeds, Publish is called for each handle and only has to clean up.
 	PublishAll(ctx context.Context, handles []runstate.Handle) error
-}
-
-// RowRestager is the Restager of a sink that implements Stager.
-type RowRestager interface {
-	// RestageRows is Open for a second copy of a lost artifact, with the same receipt. If a receipt
-	// or a partly applied run depends on the bytes, Prepare must return ErrNotReproduced, and prepare
-	// nothing, unless the digest equals that of lost. Only a table that consists of files (see
-	// FileLocator) may return other bytes, whose rows the caller then checks.
-	RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (Writer, error)
 }
 
 // Replacer is a sink whose commits can remove rows.
@@ -93,10 +92,10 @@ type Sifter interface {
 	Sift(ctx context.Context, b *columnar.Batch) ([]*format.DataError, error)
 }
 
-// Reconciler is a Sweeper whose staged data holds locks on the server. A run does not end until
+// Reconciler is a Table whose staged data holds locks on the server. A run does not end until
 // its leftovers are gone, and every run cleans up after dead ones.
 type Reconciler interface {
-	Sweeper
+	Sink
 	// Register is called before an attempt stages. It durably stores owner for the run and keeps a
 	// heartbeat until the run is swept or the sink is closed. It rolls back the run's transactions of
 	// lower attempts that live does not list.

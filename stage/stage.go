@@ -5,6 +5,9 @@
 // decision it is either published or aborted. The process can die between any two steps, and
 // another must be able to continue with only the handle. Package stagetest has the conformance
 // tests that every backend runs.
+//
+// Every [Sink] that receives rows is a [Directory] or a [Table], and a table that receives captured
+// changes is a [Mirror]. The other interfaces of sinks are optional.
 package stage
 
 import (
@@ -17,7 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
-// Stager stages rows. A Sink implements either Stager or Bytes.
+// Stager stages rows.
 type Stager interface {
 	// Open starts an artifact. It must not be visible to readers of the destination.
 	Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (Writer, error)
@@ -142,6 +145,17 @@ type Sink interface {
 	Inspector
 	Publisher
 	Notes
+
+	// Visible returns the sorted names of a run's published artifacts; at a Table, those that have a
+	// complete receipt. folders is the partition pattern of runstate.SinkID, or AllFolders. Other
+	// directories need not be searched.
+	Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error)
+	// Manifests returns the names of all manifests and forget notes.
+	Manifests(ctx context.Context) ([]string, error)
+	// Sweep removes the staged data that a crash has left of a run, except that of the live handles.
+	// It must not touch other runs.
+	Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error
+
 	// Identity uniquely identifies the destination, normally by a random ID stored there.
 	Identity() string
 	io.Closer

@@ -129,8 +129,7 @@ type Claimer interface {
 	Claim(ctx context.Context, run, export runstate.Token, owner []byte) error
 	// Release gives up the claim of a run that has ended or can never commit, if it holds it.
 	Release(ctx context.Context, run runstate.Token) error
-	// Fence keeps every process from applying the rest of an artifact.
-	Fence(ctx context.Context, h runstate.Handle) error
+	Fencer
 	// Changes returns what a run and the earlier runs of its export have applied.
 	Changes(ctx context.Context, run runstate.Token) (Changes, error)
 }
@@ -151,14 +150,6 @@ type Violation struct {
 func (v *Violation) Error() string { return v.Err.Error() }
 
 func (v *Violation) Unwrap() error { return v.Err }
-
-// Rewinder is a GroupPublisher that applies a run in several steps.
-type Rewinder interface {
-	// Rewind makes PublishAll start over if the run is partly applied and the table is empty, and
-	// reports whether it did. finished are the run's handles that the caller cannot rebuild; if the
-	// staged data of one is gone, Rewind changes nothing and returns ErrRestage.
-	Rewind(ctx context.Context, run runstate.Token, finished []runstate.Handle) (bool, error)
-}
 
 // Changes counts applied operations. Upserts, Deletes, Netted and Skipped add up to the rows read.
 type Changes struct {

@@ -173,7 +173,7 @@ func (resolver *Resolver) lastManifest(ctx context.Context, p plan.Plan, s plan.
 
 	ledger, err := resolver.OpenLedger(ctx, []plan.Sink{s}, true)
 	defer ledger.Release()
-	if err != nil || len(ledger.Open) == 0 || ledger.Open[0].ManifestLister == nil {
+	if err != nil || len(ledger.Open) == 0 {
 		return nil, nil // opening the sink reports the error
 	}
 

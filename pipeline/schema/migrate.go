@@ -70,7 +70,7 @@ func (f *fitting) tryMigration(ctx context.Context, v tablechange.Verdict) error
 
 	for _, name := range v.CheckFilled {
 		isFilled, err := migrator.IsFilled(ctx, at, f.filled(name))
-		if err != nil && !errors.Is(err, features.ErrUnsearchable) {
+		if err != nil && !errors.Is(err, stage.ErrUnsearchable) {
 			return alterFailure(f.table.sink.To, err)
 		}
 		if !isFilled {

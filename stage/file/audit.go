@@ -24,7 +24,7 @@ func (s *sink) openPassive() (err error) {
 	return err
 }
 
-// Walk implements stage.Tree. Like readers, it follows symbolic links outside the hidden directory.
+// Walk implements stage.Directory. Like readers, it follows symbolic links outside the hidden directory.
 func (s *sink) Walk(ctx context.Context, dir string, visit func(stage.Entry)) error {
 	leave, err := s.enter(ctx)
 	if err != nil {
@@ -64,7 +64,7 @@ func (s *sink) walk(ctx context.Context, dir string, follow bool, parents []vfs.
 	return nil
 }
 
-// RemoveHidden implements stage.Tree.
+// RemoveHidden implements stage.Directory.
 func (s *sink) RemoveHidden(ctx context.Context, name string) error {
 	leave, err := s.enter(ctx)
 	if err != nil {

@@ -4,13 +4,9 @@ import (
 	"context"
 	"path"
 	"strings"
-
-	"github.com/clinkctl/clinkctl/stage"
 )
 
-var _ stage.Browser = (*sink)(nil)
-
-// Subdirectories implements stage.Browser. Like readers, it follows symbolic links.
+// Subdirectories implements stage.Directory. Like readers, it follows symbolic links.
 func (s *sink) Subdirectories(ctx context.Context, dir, prefix string) (dirs []string, err error) {
 	leave, err := s.enter(ctx)
 	if err != nil {

@@ -128,7 +128,7 @@ func tellPublish(s *scene) error {
 		return err
 	}
 	s.published = true
-	return sink.(stage.Sweeper).Sweep(s.Context(), runA, nil)
+	return sink.Sweep(s.Context(), runA, nil)
 }
 
 var abortStory = story{name: "abort", keepsRenames: true, whole: func(s *scene) {
@@ -153,7 +153,7 @@ var abortStory = story{name: "abort", keepsRenames: true, whole: func(s *scene) 
 		return err
 	}
 	s.aborted = true
-	return sink.(stage.Sweeper).Sweep(s.Context(), runA, nil)
+	return sink.Sweep(s.Context(), runA, nil)
 }}
 
 // Of an artifact that is found published when it should be aborted, that answer lasts, too.
@@ -188,7 +188,7 @@ var noteStory = story{name: "notes", keepsRenames: true, whole: func(s *scene) {
 			return err
 		}
 	}
-	return sink.(stage.Sweeper).Sweep(s.Context(), runA, nil)
+	return sink.Sweep(s.Context(), runA, nil)
 }}
 
 // tellNote makes sure that a note is there, as whoever looks for it first and puts it then.

@@ -71,13 +71,7 @@ type sink struct {
 }
 
 var (
-	_ stage.Sink       = (*sink)(nil)
-	_ stage.Bytes      = (*sink)(nil)
-	_ stage.Lister     = (*sink)(nil)
-	_ stage.Sweeper    = (*sink)(nil)
-	_ stage.Prober     = (*sink)(nil)
-	_ stage.Finder     = (*sink)(nil)
-	_ stage.Remover    = (*sink)(nil)
+	_ stage.Directory  = (*sink)(nil)
 	_ stage.MarkLister = (*sink)(nil)
 	_ stage.Warner     = (*sink)(nil)
 )

@@ -71,7 +71,7 @@ func TestPublishOnThisMachine(t *testing.T) {
 	if err != nil || !bytes.Equal(got, data) {
 		t.Fatal("other bytes are published", err)
 	}
-	if err := s.(stage.Sweeper).Sweep(t.Context(), runA, nil); err != nil {
+	if err := s.Sweep(t.Context(), runA, nil); err != nil {
 		t.Fatal(err)
 	}
 	left, err := os.ReadDir(filepath.Join(to, stage.Hidden))

@@ -28,7 +28,7 @@ var others = map[string]func(t *testing.T, fsys vfs.FS, h runstate.Handle) (publ
 	"sweep": func(t *testing.T, fsys vfs.FS, h runstate.Handle) (published, aborted bool) {
 		other := runstate.Token("20261130t013000z00000002")
 		s := openMem(t, fsys, 99)
-		if err := s.(stage.Sweeper).Sweep(t.Context(), other, nil); err != nil {
+		if err := s.Sweep(t.Context(), other, nil); err != nil {
 			t.Fatal(err)
 		}
 		return false, false
@@ -175,11 +175,11 @@ func unmountAt(t *testing.T, verb string, published bool, k int) (fired bool) {
 	case "abort":
 		err = s.Abort(t.Context(), h)
 	case "visible":
-		names, err = s.(stage.Lister).Visible(t.Context(), runA, "")
+		names, err = s.Visible(t.Context(), runA, "")
 	case "note":
 		_, err = s.Note(t.Context(), stage.MarkNote("a"))
 	case "sweep":
-		err = s.(stage.Sweeper).Sweep(t.Context(), runA, []runstate.Handle{h})
+		err = s.Sweep(t.Context(), runA, []runstate.Handle{h})
 	}
 	mem.OnOp(nil)
 	if !fired {

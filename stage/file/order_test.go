@@ -264,7 +264,7 @@ func TestEachLookDenied(t *testing.T) {
 			t.Errorf("look %d denied: %s (%s)", k, e.State, e.Detail)
 		}
 		n = 0
-		if names, err := s.(stage.Lister).Visible(t.Context(), runB, ""); err == nil && len(names) != 1 {
+		if names, err := s.Visible(t.Context(), runB, ""); err == nil && len(names) != 1 {
 			t.Errorf("look %d denied: %q is visible", k, names)
 		}
 		if err != nil {

@@ -145,7 +145,7 @@ func TestUnusablePartitionIsRejectedBeforeStaging(t *testing.T) {
 func TestRemoveKeepsLinkedPartition(t *testing.T) {
 	to, moved := t.TempDir(), t.TempDir()
 	noErrors(t, os.Symlink(moved, to+"/a=1"), os.WriteFile(moved+"/other", nil, 0o666))
-	noErrors(t, openOS(t, to).(stage.Remover).Remove(t.Context(), "a=1/"+artifactA.Name()))
+	noErrors(t, openOS(t, to).(stage.Directory).Remove(t.Context(), "a=1/"+artifactA.Name()))
 	_, err := os.Stat(to + "/a=1/other")
 	noErrors(t, err)
 }

@@ -187,7 +187,7 @@ func TestProbeDies(t *testing.T) {
 		died = s.(stage.Prober).Probe(t.Context(), runA) != nil
 		mem.ProcessDeath(false)
 		mem.OnOp(nil)
-		if err := openMem(t, mem, 2).(stage.Sweeper).Sweep(t.Context(), runA, nil); err != nil {
+		if err := openMem(t, mem, 2).Sweep(t.Context(), runA, nil); err != nil {
 			t.Fatal(err)
 		}
 		if left := staged(t, mem, memTo); len(left) > 0 {
@@ -322,7 +322,7 @@ func TestSweepOfUnfinishedManifests(t *testing.T) {
 	mem, s := newMem(t)
 	sweep := func(run runstate.Token) {
 		t.Helper()
-		if err := s.(stage.Sweeper).Sweep(t.Context(), run, nil); err != nil {
+		if err := s.Sweep(t.Context(), run, nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -371,7 +371,7 @@ func TestOnlyMarkListingReadsHiddenDirectory(t *testing.T) {
 	for _, slot := range []string{"a", "a-1", "b-1"} {
 		noErrors(t, s.PutNote(t.Context(), stage.MarkNote(slot), nil))
 		_, err := s.Note(t.Context(), stage.MarkNote(slot))
-		noErrors(t, err, s.(stage.Sweeper).Sweep(t.Context(), runA, nil))
+		noErrors(t, err, s.Sweep(t.Context(), runA, nil))
 	}
 	mem.OnOp(nil)
 	got, err := s.(stage.MarkLister).MarksWithPrefix(t.Context(), stage.Hidden+"/key-a-")

@@ -23,15 +23,13 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-var _ stage.Swapper = (*set)(nil)
-
 // predecessor is an earlier run whose directory a set may replace.
 type predecessor struct {
 	run   runstate.Token
 	files []string
 }
 
-// Supersede implements stage.Swapper.
+// Supersede implements stage.Set.
 func (s *set) Supersede(run runstate.Token, files []string) {
 	s.predecessors = append(s.predecessors, predecessor{run, files})
 }

@@ -34,7 +34,7 @@ func openSet(t *testing.T, fsys vfs.FS, run runstate.Token) stage.Sink {
 	s, err := file.Backend(fsys, random(1)).Open(t.Context(), stage.Place{To: memTo, Set: true, Run: run}, true)
 	noErrors(t, err)
 	if run == runA {
-		s.(stage.Swapper).Supersede(runB, setFiles(runB))
+		s.(stage.Set).Supersede(runB, setFiles(runB))
 	}
 	return s
 }
@@ -97,7 +97,7 @@ func interruptSwap(t *testing.T, mem *vfs.Mem, h runstate.Handle, atomic bool, k
 	s = openSet(t, fsys, runA)
 	noErrors(t, s.Publish(t.Context(), h))
 	if swapped && k%2 == 0 { // either call must finish the deletion
-		noErrors(t, s.(stage.Sweeper).Sweep(t.Context(), runA, nil))
+		noErrors(t, s.Sweep(t.Context(), runA, nil))
 	} else {
 		noErrors(t, s.(stage.Set).Appear(t.Context()))
 	}
@@ -119,7 +119,7 @@ func TestSwapKeepsFileAddedAtLastMoment(t *testing.T) {
 		return vfs.Fault{}
 	})
 	kept := "/data/.clinkctl/set-to/gone-" + string(runB) + "/theirs"
-	for _, err := range []error{s.(stage.Set).Appear(t.Context()), s.(stage.Sweeper).Sweep(t.Context(), runA, nil)} {
+	for _, err := range []error{s.(stage.Set).Appear(t.Context()), s.Sweep(t.Context(), runA, nil)} {
 		if !errors.Is(err, stage.ErrUnlisted) || !strings.Contains(err.Error(), kept) {
 			t.Errorf("got %v, want ErrUnlisted naming %s", err, kept)
 		}

@@ -352,7 +352,7 @@ func (c *commit) publishFiles(ctx context.Context, m table.Metadata) error {
 		}
 	}
 
-	err := c.eachFile(ctx, c.files, func(dir directory, h runstate.Handle) error {
+	err := c.eachFile(ctx, c.files, func(dir stage.Directory, h runstate.Handle) error {
 		err := dir.Publish(ctx, h)
 		if errors.Is(err, stage.ErrRestage) { // make Inspect report the loss
 			return errors.Join(err, dir.Abort(ctx, h))

@@ -177,7 +177,7 @@ func (r *rewrite) mergeDeletes(ctx context.Context, f tableFile) error {
 
 // announcing is a data directory that records an intent before it creates each file of a rewrite.
 type announcing struct {
-	directory
+	stage.Directory
 	rewrite *rewrite
 }
 
@@ -185,7 +185,7 @@ func (d announcing) Create(ctx context.Context, a runstate.Artifact) (stage.Byte
 	if err := d.rewrite.announce(ctx, dataDir(d.rewrite.opened)+"/"+a.Name()); err != nil {
 		return nil, err
 	}
-	return d.directory.Create(ctx, a)
+	return d.Directory.Create(ctx, a)
 }
 
 // rewriteData writes the live rows of some files of one partition as a run writes a checkpoint.

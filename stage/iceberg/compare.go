@@ -10,13 +10,12 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// CompareTable implements features.TableComparer for the current snapshot.
-func (s *sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (features.Comparison, error) {
+// CompareTable implements stage.TableComparer for the current snapshot.
+func (s *sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (stage.Comparison, error) {
 	t, err := s.reload(ctx)
 	if err != nil {
 		return nil, err

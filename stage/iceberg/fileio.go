@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	icebergio "github.com/apache/iceberg-go/io"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // fileIO lets iceberg-go read and write table metadata through the file backends, which make each
@@ -63,7 +64,7 @@ func (f fileIO) Create(location string) (icebergio.FileWriter, error) {
 }
 
 func (f fileIO) WriteFile(location string, data []byte) error {
-	return f.modify(location, func(dir directory, name string) error {
+	return f.modify(location, func(dir stage.Directory, name string) error {
 		err := dir.PutNote(f.ctx, name, data)
 		if err == nil {
 			f.storage.remember(location, data)
@@ -81,12 +82,12 @@ func (f fileIO) WriteFile(location string, data []byte) error {
 
 func (f fileIO) Remove(location string) error {
 	f.storage.shared.files.remove(f.storage.cacheKey(location))
-	return f.modify(location, func(dir directory, name string) error { return dir.Remove(f.ctx, name) })
+	return f.modify(location, func(dir stage.Directory, name string) error { return dir.Remove(f.ctx, name) })
 }
 
 // modify calls change with the directory and name of a file. If the directory has lost its ID file, it
 // opens the directory again and retries once.
-func (f fileIO) modify(location string, change func(dir directory, name string) error) error {
+func (f fileIO) modify(location string, change func(dir stage.Directory, name string) error) error {
 	parent, name := split(location)
 	for retried := false; ; retried = true {
 		dir, err := f.storage.directory(f.ctx, parent, true)

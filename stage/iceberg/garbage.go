@@ -4,7 +4,6 @@ package iceberg
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -156,18 +155,14 @@ func (m *maintainer) deleteFile(ctx context.Context, t *table.Table, location st
 	return fileIO{ctx, m.storage}.Remove(location)
 }
 
-// walk lists the files in a directory of the table, as stage.Tree does.
+// walk lists the files in a directory of the table, as stage.Directory does.
 func (m *maintainer) walk(ctx context.Context, location, subdirectory string) (entries []stage.Entry, _ error) {
 	dir, err := m.storage.directory(ctx, location, !m.DryRun)
 	if err != nil {
 		return nil, ignore(err, fs.ErrNotExist)
 	}
-	tree, ok := dir.(stage.Tree)
-	if !ok {
-		return nil, fmt.Errorf("list %s: %w", location, errors.ErrUnsupported)
-	}
 
-	err = tree.Walk(ctx, subdirectory, func(e stage.Entry) {
+	err = dir.Walk(ctx, subdirectory, func(e stage.Entry) {
 		if !e.Dir {
 			entries = append(entries, e)
 		}

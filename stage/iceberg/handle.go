@@ -81,7 +81,7 @@ func (s *sink) payloads(handles []runstate.Handle) ([]payload, error) {
 }
 
 // eachFile calls do concurrently. It returns ErrRestage if a file's directory has been cleaned out.
-func (s *sink) eachFile(ctx context.Context, files []dataFile, do func(directory, runstate.Handle) error) error {
+func (s *sink) eachFile(ctx context.Context, files []dataFile, do func(stage.Directory, runstate.Handle) error) error {
 	return parallel(len(files), func(i int) error {
 		dir, err := s.storage.directory(ctx, files[i].dir(), !s.storage.passive) // cleanup may have deleted only its ID
 		if err == nil {
@@ -96,7 +96,7 @@ func (s *sink) eachFile(ctx context.Context, files []dataFile, do func(directory
 
 // checkFiles returns ErrRestage unless every file is intact and in one of the given states.
 func (s *sink) checkFiles(ctx context.Context, files []dataFile, states ...stage.State) error {
-	return s.eachFile(ctx, files, func(dir directory, h runstate.Handle) error {
+	return s.eachFile(ctx, files, func(dir stage.Directory, h runstate.Handle) error {
 		e, err := dir.Inspect(ctx, h)
 		if err == nil && !slices.Contains(states, e.State) {
 			return fmt.Errorf("%s: %w", e.Detail, stage.ErrRestage)
@@ -170,7 +170,7 @@ func (s *sink) Abort(ctx context.Context, h runstate.Handle) error {
 		return cmp.Or(err, stage.ErrPublished)
 	}
 
-	err = s.eachFile(ctx, files, func(dir directory, h runstate.Handle) error {
+	err = s.eachFile(ctx, files, func(dir stage.Directory, h runstate.Handle) error {
 		return ignore(dir.Abort(ctx, h), stage.ErrPublished)
 	})
 	return ignore(err, stage.ErrRestage)

@@ -47,7 +47,7 @@ func (in intent) pending(t *table.Table) bool {
 	return atBase || mayReturnToBase
 }
 
-func (m *maintainer) intentDir(ctx context.Context) (directory, error) {
+func (m *maintainer) intentDir(ctx context.Context) (stage.Directory, error) {
 	return m.storage.directory(ctx, m.workDir(metadataDir(m.opened)), !m.DryRun)
 }
 
@@ -104,7 +104,7 @@ func (m *maintainer) storedIntents(ctx context.Context) (intents []intent, _ err
 		in := intent{note: e.Name}
 		abandoned := strings.HasPrefix(e.Name, stage.Hidden+"/tmp-") && m.Now.Sub(e.ModTime) > stage.ScratchAge
 		if abandoned && !m.DryRun {
-			err = dir.(stage.Tree).RemoveHidden(ctx, e.Name)
+			err = dir.RemoveHidden(ctx, e.Name)
 		} else if strings.HasPrefix(e.Name, intentPrefix) {
 			err = notes.readJSON(ctx, e.Name, &in)
 		}

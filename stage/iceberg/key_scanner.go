@@ -13,15 +13,13 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-var _ features.KeyScanner = upsertSink{}
-
-// ScanKeys implements features.KeyScanner. It also visits the rows that have been deleted since the
+// ScanKeys implements stage.Mirror. It also visits the rows that have been deleted since the
 // series began, or only by an equality delete; see keyBookmark.
-func (s upsertSink) ScanKeys(ctx context.Context, scan features.KeyScan, visit func([][]byte) error) ([]byte, error) {
+func (s upsertSink) ScanKeys(ctx context.Context, scan stage.KeyScan, visit func([][]byte) error) ([]byte, error) {
 	t, err := s.reload(ctx)
 	if err != nil {
 		return nil, err
@@ -58,8 +56,8 @@ func (s upsertSink) ScanKeys(ctx context.Context, scan features.KeyScan, visit f
 
 // scannedKey returns the fields of a scan. They must be the key by which the sink deletes rows, and
 // the schema's identifier fields if it has any.
-func (s settings) scannedKey(schema *iceberg.Schema, key []features.QueryColumn) ([]iceberg.NestedField, error) {
-	returns := func(f iceberg.NestedField, wanted features.QueryColumn) bool {
+func (s settings) scannedKey(schema *iceberg.Schema, key []stage.QueryColumn) ([]iceberg.NestedField, error) {
+	returns := func(f iceberg.NestedField, wanted stage.QueryColumn) bool {
 		c, err := columnOf(f)
 		return err == nil && !c.Type.Kind.Nested() && wanted.IsStoredAs(c.Type.Kind)
 	}

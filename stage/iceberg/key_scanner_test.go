@@ -10,7 +10,7 @@ import (
 	"github.com/apache/iceberg-go/table"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/stagetest/recordtest"
 )
 
@@ -28,7 +28,7 @@ func (t *testTable) upsertRange(first, last int64) upsertSink {
 
 // scanInto adds the IDs of one scan to a set.
 func (t *testTable) scanInto(visited map[int]bool, s upsertSink, after []byte, limit int) []byte {
-	scan := features.KeyScan{Key: []features.QueryColumn{{Name: "id", Kind: columnar.Int64}}, After: after, Limit: limit}
+	scan := stage.KeyScan{Key: []stage.QueryColumn{{Name: "id", Kind: columnar.Int64}}, After: after, Limit: limit}
 	next, err := s.ScanKeys(t.Context(), scan, func(key [][]byte) error {
 		id, err := strconv.Atoi(string(key[0]))
 		visited[id] = true

@@ -125,7 +125,7 @@ func (s *sink) recordDirectories(ctx context.Context, t *table.Table, ofRoot ice
 
 // noteStore is the directory of a table's or a table set's notes.
 type noteStore struct {
-	notes directory
+	notes stage.Directory
 	dir   string // its location
 }
 

@@ -15,7 +15,7 @@ var _ features.NotePruner = (*noteStore)(nil)
 func (s *noteStore) NoteSizes(ctx context.Context) (map[string]int64, error) {
 	sizes := map[string]int64{}
 	for _, dir := range []string{"", stage.Hidden} {
-		err := features.Of(s.notes).Tree.Walk(ctx, dir, func(e stage.Entry) { sizes[e.Name] = e.Bytes })
+		err := s.notes.Walk(ctx, dir, func(e stage.Entry) { sizes[e.Name] = e.Bytes })
 		if err != nil {
 			return nil, err
 		}

@@ -24,15 +24,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage/options"
 )
 
-// directory is what a table needs from the sink of a file backend.
-type directory interface {
-	stage.Sink
-	stage.Bytes
-	stage.Sweeper
-	stage.Finder
-	stage.Remover
-}
-
 // storage reaches Iceberg locations through the file backends, and keeps what it opens.
 type storage struct {
 	backends []stage.Backend
@@ -50,14 +41,14 @@ type storage struct {
 	vending   vending
 
 	mu          sync.Mutex
-	directories map[string]directory
+	directories map[string]stage.Directory
 	stores      map[string]stage.Store
 	closers     []io.Closer
 	closed      bool
 }
 
 func newStorage(backends []stage.Backend, options map[string]any) *storage {
-	return &storage{backends: backends, options: options, directories: map[string]directory{}, stores: map[string]stage.Store{}}
+	return &storage{backends: backends, options: options, directories: map[string]stage.Directory{}, stores: map[string]stage.Store{}}
 }
 
 var (
@@ -107,8 +98,8 @@ func (s *storage) inTable(location string) bool {
 
 // directory opens a directory for writing. It returns fs.ErrNotExist if create is not set and
 // clinkctl has not written there.
-func (s *storage) directory(ctx context.Context, location string, create bool) (directory, error) {
-	return cached(ctx, s, s.directories, location, func(ctx context.Context, b stage.Backend, at stage.Place) (directory, error) {
+func (s *storage) directory(ctx context.Context, location string, create bool) (stage.Directory, error) {
+	return cached(ctx, s, s.directories, location, func(ctx context.Context, b stage.Backend, at stage.Place) (stage.Directory, error) {
 		at.Passive = s.passive && !create
 		at.Cleaned = s.inTable(location)
 		at.DataOnly = at.Cleaned && location != s.notesDir
@@ -119,7 +110,7 @@ func (s *storage) directory(ctx context.Context, location string, create bool) (
 			return nil, errors.Join(fmt.Errorf("%s/%s: %w", location, stage.IDNote, fs.ErrNotExist), sink.Close())
 		}
 
-		dir, ok := sink.(directory)
+		dir, ok := sink.(stage.Directory)
 		if err == nil && !ok {
 			err = errors.Join(stage.Refuse(fmt.Errorf("backend %s cannot store Iceberg tables", b.Name)), sink.Close())
 		}
@@ -204,10 +195,10 @@ func (s *storage) close() (err error) {
 
 func (c *client) probe(ctx context.Context, run runstate.Token, location string) error {
 	dir, err := c.storage.directory(ctx, location, true)
-	if prober, ok := dir.(stage.Prober); ok {
-		return prober.Probe(ctx, run)
+	if err != nil {
+		return err
 	}
-	return err
+	return dir.Probe(ctx, run)
 }
 
 func (c *client) limits(ctx context.Context, location string) (stage.Limits, error) {

@@ -39,8 +39,14 @@ func (s *storage) isBare(location string) bool {
 	return s.tableBucket && s3Location.MatchString(location) && s.inTable(location)
 }
 
-// bareDirectory hides the optional interfaces of a directory, all of which list it or write test files.
-type bareDirectory struct{ directory }
+// bareDirectory is a directory that may not be listed, and takes no test files.
+type bareDirectory struct{ stage.Directory }
+
+func (bareDirectory) Probe(context.Context, runstate.Token) error { return nil }
+
+func (bareDirectory) Walk(context.Context, string, func(stage.Entry)) error {
+	return fmt.Errorf("list a table bucket: %w", errors.ErrUnsupported)
+}
 
 // Found finds nothing, because no file stays staged.
 func (bareDirectory) Found(context.Context) ([]stage.Found, error) { return nil, nil }

@@ -36,7 +36,7 @@ type upsertSink struct {
 
 var _ interface {
 	stage.Claimer
-	stage.Populated
+	stage.Mirror
 	features.Screener
 } = upsertSink{}
 
@@ -171,7 +171,7 @@ func (s upsertSink) HasRows(ctx context.Context) (bool, error) {
 	return false, nil
 }
 
-// Stamp implements features.Stamper with the field IDs.
+// Stamp implements stage.Mirror with the field IDs.
 func (s upsertSink) Stamp(ctx context.Context, columns []columnar.Column) (origin.Stamp, error) {
 	m, err := s.stagingTable(ctx, s.storedColumns(columns))
 	if err != nil {

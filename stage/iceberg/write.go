@@ -48,7 +48,7 @@ func (s *sink) newWriter(ctx context.Context, a runstate.Artifact, schema *colum
 	return w, nil
 }
 
-func (s *sink) writerIn(ctx context.Context, l *layout, dir directory, a runstate.Artifact) *writer {
+func (s *sink) writerIn(ctx context.Context, l *layout, dir stage.Directory, a runstate.Artifact) *writer {
 	w := &writer{layout: l, ctx: ctx, sink: s, dir: dir, artifact: a, open: map[string]*openFile{}}
 	w.rows = regroup.New(regroup.Config{Files: w, Columns: l.stored.Columns, PieceBytes: s.PartBytes(), MaxFileBytes: l.maxFileBytes,
 		MaxOpen: s.maxOpen, Workers: min(runtime.GOMAXPROCS(0), width), Width: width, Unbuffered: !l.regroup, TempDir: s.spillDir})
@@ -61,7 +61,7 @@ type writer struct {
 	*layout
 	ctx      context.Context // outlives the uploads
 	sink     *sink
-	dir      directory
+	dir      stage.Directory
 	artifact runstate.Artifact
 	rebuilds bool // the artifact replaces a lost copy
 
@@ -75,7 +75,7 @@ type writer struct {
 // openFile counts and hashes what its encoder writes.
 type openFile struct {
 	stage.ByteWriter // nil once the file is finished
-	dir              directory
+	dir              stage.Directory
 	staged           dataFile
 	encoder          format.Encoder
 	hasher           *runstate.Hasher
@@ -157,7 +157,7 @@ func (w *writer) fileFor(ctx context.Context, p *regroup.Piece) (*openFile, erro
 
 // completesEarly reports whether a directory's files are completed before they are journaled, because an
 // unfinished upload could not be found again.
-func (w *writer) completesEarly(dir directory) bool {
+func (w *writer) completesEarly(dir stage.Directory) bool {
 	_, bare := dir.(bareDirectory)
 	return bare || w.sink.vended
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Manifests implements stage.ManifestLister.
+// Manifests implements stage.Sink.
 func (s *sink) Manifests(ctx context.Context) ([]string, error) {
 	names, err := s.notesWithPrefix(ctx, "")
 	return stage.Manifests(names, nil), err
@@ -40,7 +40,7 @@ func (s *sink) eachReceipt(ctx context.Context, visit func(name string, r receip
 	return nil
 }
 
-// Visible implements stage.Lister.
+// Visible implements stage.Sink.
 func (s *sink) Visible(ctx context.Context, run runstate.Token, _ string) (names []string, err error) {
 	err = s.eachReceipt(ctx, func(name string, r receipt) {
 		if r.Complete && strings.Contains(name, "-"+string(run)+"-") {

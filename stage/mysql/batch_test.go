@@ -17,7 +17,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/batch"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -262,7 +261,7 @@ func TestKeyScanOfALockedTable(t *testing.T) {
 	set := newTestSetWithTimeout(t, "2s", grantAll+createTables("t")+"LOCK TABLES t WRITE", "t")
 	m := mirrorSink{store: set.stores[0]}
 
-	scan := features.KeyScan{Key: []features.QueryColumn{{Name: "k", Kind: columnar.Int64}}, Limit: 1}
+	scan := stage.KeyScan{Key: []stage.QueryColumn{{Name: "k", Kind: columnar.Int64}}, Limit: 1}
 	if _, err := m.ScanKeys(t.Context(), scan, nil); !errors.Is(err, stage.ErrBusy) {
 		t.Errorf("got %v, want ErrBusy", err)
 	}

@@ -54,8 +54,8 @@ func wholeColumns(parts []uniquePart) map[string][]string {
 	return indexes
 }
 
-// ScanKeys implements features.KeyScanner.
-func (m mirrorSink) ScanKeys(ctx context.Context, scan features.KeyScan, visit func([][]byte) error) ([]byte, error) {
+// ScanKeys implements stage.Mirror.
+func (m mirrorSink) ScanKeys(ctx context.Context, scan stage.KeyScan, visit func([][]byte) error) ([]byte, error) {
 	s := m.store
 	all, err := s.columns(ctx)
 	if err != nil {
@@ -83,7 +83,7 @@ func (m mirrorSink) ScanKeys(ctx context.Context, scan features.KeyScan, visit f
 }
 
 // spellBooleans replaces the numbers that stand for a source's booleans.
-func spellBooleans(key []features.QueryColumn, values [][]byte) error {
+func spellBooleans(key []stage.QueryColumn, values [][]byte) error {
 	for i, c := range key {
 		if c.Kind != columnar.Bool {
 			continue
@@ -99,7 +99,7 @@ func spellBooleans(key []features.QueryColumn, values [][]byte) error {
 }
 
 // returnsKey extends returns to the columns that are created for types which MySQL or columnar lacks.
-func (c *column) returnsKey(source features.QueryColumn) bool {
+func (c *column) returnsKey(source stage.QueryColumn) bool {
 	switch {
 	case c.generated:
 		return false

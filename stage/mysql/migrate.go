@@ -101,7 +101,7 @@ func (t tables) IsFilled(ctx context.Context, at stage.Place, wanted features.Fi
 		kind := wanted.Type.Kind
 		isText := kind.Spans() || kind.Nested()
 		comparesBytes := c.comparable() != quoteName(c.name)
-		hasSameType := isText && comparesBytes || c.returnsKey(features.QueryColumn{Kind: kind})
+		hasSameType := isText && comparesBytes || c.returnsKey(stage.QueryColumn{Kind: kind})
 		if !hasSameType {
 			return false, nil
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
@@ -24,6 +25,8 @@ type mirrorSink struct {
 	sqlsink.Status
 	store *store
 }
+
+var _ features.JointMirror = mirrorSink{}
 
 // checkMirror refuses a table that could come to differ from its source, because the collation of
 // its key can merge rows or because it has a trigger.
@@ -185,7 +188,7 @@ func (t *table) ScanDigests(ctx context.Context, visit func([]byte)) error {
 	})
 }
 
-// Stamp implements features.Stamper. It returns the position of each column, by which a later run
+// Stamp implements stage.Mirror. It returns the position of each column, by which a later run
 // can tell that the mirror was altered. The server has no IDs that survive OPTIMIZE TABLE.
 func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stamp, error) {
 	type position struct {

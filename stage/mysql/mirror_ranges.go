@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -29,7 +28,7 @@ func (s *store) CheckBounds(ctx context.Context, bounds []migration.Bound) error
 // boundColumns returns the column of each bound, provided that it has the source's values. A CHAR drops
 // their trailing spaces.
 func boundColumns(table string, all []*column, bounds []migration.Bound) ([]*column, error) {
-	returns := func(c *column, wanted features.QueryColumn) bool {
+	returns := func(c *column, wanted stage.QueryColumn) bool {
 		if wanted.Kind == columnar.String {
 			return c.returns(wanted) && c.charset != "" && c.base != "char"
 		}

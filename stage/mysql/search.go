@@ -25,7 +25,7 @@ type search struct {
 	missingIndex string    // the statement that creates an index on by, or "" if there is one
 }
 
-// Search implements features.Searcher. It prepares a search, and fails if the table's columns would
+// Search implements features.JointMirror. It prepares a search, and fails if the table's columns would
 // not find or return the source's values faithfully.
 func (m mirrorSink) Search(ctx context.Context, q features.Query) (features.Search, error) {
 	t := m.store
@@ -36,7 +36,7 @@ func (m mirrorSink) Search(ctx context.Context, q features.Query) (features.Sear
 
 	// If the source's collation treats different strings as equal (Loose), only the same collation
 	// finds them all.
-	finds := func(c *column, wanted features.QueryColumn) bool {
+	finds := func(c *column, wanted stage.QueryColumn) bool {
 		return c.returns(wanted) && (!wanted.Loose || c.collation == wanted.Collation)
 	}
 	name := func(c *column) string { return c.name }
@@ -52,7 +52,7 @@ func (m mirrorSink) Search(ctx context.Context, q features.Query) (features.Sear
 
 // returns reports whether reading the column gives back the source column's values as they were
 // written.
-func (c *column) returns(source features.QueryColumn) bool {
+func (c *column) returns(source stage.QueryColumn) bool {
 	switch {
 	case c.generated:
 		return false

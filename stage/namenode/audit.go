@@ -9,7 +9,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Walk implements stage.Tree.
+// Walk implements stage.Directory.
 func (s *Sink) Walk(ctx context.Context, dir string, visit func(stage.Entry)) error {
 	leave, err := s.enter(ctx)
 	if err != nil {
@@ -39,7 +39,7 @@ func (s *Sink) Walk(ctx context.Context, dir string, visit func(stage.Entry)) er
 	return nil
 }
 
-// RemoveHidden implements stage.Tree.
+// RemoveHidden implements stage.Directory.
 func (s *Sink) RemoveHidden(ctx context.Context, name string) error {
 	leave, err := s.enter(ctx)
 	if err != nil {

@@ -6,13 +6,9 @@ import (
 	"io/fs"
 	"path"
 	"strings"
-
-	"github.com/clinkctl/clinkctl/stage"
 )
 
-var _ stage.Browser = (*Sink)(nil)
-
-// Subdirectories implements stage.Browser.
+// Subdirectories implements stage.Directory.
 func (s *Sink) Subdirectories(ctx context.Context, dir, prefix string) (dirs []string, err error) {
 	leave, err := s.enter(ctx)
 	if err != nil {

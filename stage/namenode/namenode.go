@@ -141,15 +141,9 @@ type Sink struct {
 }
 
 var (
-	_ stage.Sink     = (*Sink)(nil)
-	_ stage.Bytes    = (*Sink)(nil)
-	_ stage.Lister   = (*Sink)(nil)
-	_ stage.Sweeper  = (*Sink)(nil)
-	_ stage.Prober   = (*Sink)(nil)
-	_ stage.Finder   = (*Sink)(nil)
-	_ stage.Remover  = (*Sink)(nil)
-	_ stage.Restager = (*Sink)(nil)
-	_ stage.Warner   = (*Sink)(nil)
+	_ stage.Directory = (*Sink)(nil)
+	_ stage.Restager  = (*Sink)(nil)
+	_ stage.Warner    = (*Sink)(nil)
 )
 
 // Open opens a destination. create makes it if it is absent; otherwise an absent one is fs.ErrNotExist.

@@ -21,8 +21,6 @@ import (
 // cannot move the new output away: its target either exists or has no parent.
 const swapPrefix = "swap-"
 
-var _ stage.Swapper = (*set)(nil)
-
 func (s *Sink) swapDir() string   { return path.Join(s.hidden, swapPrefix+string(s.Run)) }
 func (s *Sink) displaced() string { return path.Join(s.swapDir(), "old") }
 

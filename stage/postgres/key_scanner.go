@@ -52,15 +52,15 @@ func (b tables) Constraints(ctx context.Context, at stage.Place) (features.Const
 	return features.Constraints{ForeignKey: !results[0].Empty(), Unique: !c.KeySatisfies(indexes)}, err
 }
 
-// ScanKeys implements features.KeyScanner.
-func (m mirrorSink) ScanKeys(ctx context.Context, scan features.KeyScan, visit func([][]byte) error) ([]byte, error) {
+// ScanKeys implements stage.Mirror.
+func (m mirrorSink) ScanKeys(ctx context.Context, scan stage.KeyScan, visit func([][]byte) error) ([]byte, error) {
 	t := m.table
 	all, err := t.columns(ctx, t.lookup)
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
 
-	returns := func(c column, wanted features.QueryColumn) bool {
+	returns := func(c column, wanted stage.QueryColumn) bool {
 		return t.returns(c, wanted) || wanted.Kind == columnar.String && c.isReadAsString()
 	}
 	key, err := upsert.MatchQuery(t.name, all, func(c column) string { return c.name }, scan.Key, returns)

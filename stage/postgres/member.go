@@ -19,7 +19,7 @@ import (
 // *sink hides the other optional interfaces of a single table.
 type memberFeatures interface {
 	ledger
-	stage.SchemaChecker
+	CheckSchema(ctx context.Context, schema *columnar.Schema) error
 	stage.Warner
 	stage.Replacer
 	features.Replaceable
@@ -37,10 +37,13 @@ type member struct {
 	staged atomic.Value // the receipt of the artifact that this process has staged in a first attempt
 }
 
-var _ interface {
-	stage.Stager
-	stage.Sweeper
-} = (*member)(nil)
+var _ stage.Table = (*member)(nil)
+
+// RestageRows implements stage.Table. The rebuilt file gets a receipt of its own, because no transaction
+// that has loaded the lost one can commit any more.
+func (m *member) RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, _ runstate.Handle) (stage.Writer, error) {
+	return m.Open(ctx, a, schema)
+}
 
 // Open implements stage.Stager. It matches the source's columns with the table's, and creates a
 // spool file.

@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -23,6 +24,8 @@ type mirrorSink struct {
 	*upsert.Mirror
 	upsertFeatures
 }
+
+var _ features.JointMirror = mirrorSink{}
 
 // Visible lists the artifacts that a run has committed to the table.
 func (s mirrorSink) Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error) {
@@ -179,7 +182,7 @@ func (t *keyedTable) ScanDigests(ctx context.Context, visit func([]byte)) error 
 	})
 }
 
-// Stamp implements features.Stamper. It returns the table's OID and column numbers, which change if
+// Stamp implements stage.Mirror. It returns the table's OID and column numbers, which change if
 // the table or a column is recreated. Restoring a dump changes them too, so the stamp includes the
 // OID of the metadata table, which reveals a restore.
 func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stamp, error) {

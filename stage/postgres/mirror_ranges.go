@@ -6,7 +6,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -25,7 +24,7 @@ func (s store) CheckBounds(ctx context.Context, bounds []migration.Bound) error 
 
 // boundColumns returns the column of each bound, provided that it has the source's values.
 func (s store) boundColumns(all []column, bounds []migration.Bound) ([]column, error) {
-	returns := func(c column, wanted features.QueryColumn) bool { return s.returns(c, wanted) && c.base != "bpchar" }
+	returns := func(c column, wanted stage.QueryColumn) bool { return s.returns(c, wanted) && c.base != "bpchar" }
 	return upsert.MatchBounds(s.name, all, func(c column) string { return c.name }, bounds, returns)
 }
 

@@ -49,7 +49,7 @@ func (s *sink) Marks(ctx context.Context) ([]string, error) {
 	return s.MarksWithPrefix(ctx, stage.Hidden)
 }
 
-// Manifests implements stage.ManifestLister. It lists the manifests among the table's notes.
+// Manifests implements stage.Sink. It lists the manifests among the table's notes.
 func (s *sink) Manifests(ctx context.Context) ([]string, error) {
 	names, err := s.list(ctx, s.selectNames()+" ORDER BY 1", s.bareName, "")
 	return stage.Manifests(names, nil), err

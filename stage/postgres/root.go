@@ -17,9 +17,7 @@ import (
 // ledger is the part of a sink that only uses the bookkeeping tables.
 type ledger interface {
 	stage.Sink
-	stage.Lister
 	stage.MarkLister
-	stage.ManifestLister
 	stage.Announcer
 	features.NoteReplacer
 }
@@ -36,7 +34,6 @@ type root struct {
 
 var _ interface {
 	features.JointLoader
-	stage.Sweeper
 	stage.Finder
 	stage.Warner
 } = (*root)(nil)

@@ -23,8 +23,8 @@ import (
 // columns, so that change capture can repeat the foreign key actions that a source's log omits.
 type search struct {
 	table        *sink
-	by           []features.QueryColumn // the columns that are searched
-	arrays       []array                // a parameter for each column of by
+	by           []stage.QueryColumn // the columns that are searched
+	arrays       []array             // a parameter for each column of by
 	sql          string
 	missingIndex string // a CREATE INDEX statement, or "" if the table has a suitable index
 }
@@ -34,13 +34,13 @@ type search struct {
 const notPlain = " "
 
 // looseKey returns the expression by which a column is searched if the source's collation treats
-// some different strings as equal (features.QueryColumn.Loose). Plain ASCII text is lowercased. All
+// some different strings as equal (stage.QueryColumn.Loose). Plain ASCII text is lowercased. All
 // other texts become notPlain, which every search includes, since they might equal anything.
 func looseKey(name string) string {
 	return fmt.Sprintf(`(CASE WHEN %s COLLATE "C" ~ '[^ -~]| $' THEN '%s' ELSE lower(%[1]s COLLATE "C") END)`, name, notPlain)
 }
 
-// Search implements features.Searcher. It prepares a query, without running it.
+// Search implements features.JointMirror. It prepares a query, without running it.
 func (m mirrorSink) Search(ctx context.Context, q features.Query) (features.Search, error) {
 	s := &search{table: m.table, by: q.By}
 	err := m.table.request(ctx, func(ctx context.Context, conn *pgconn.PgConn) error { return s.prepare(ctx, conn, q) })
@@ -82,7 +82,7 @@ func (s *search) prepare(ctx context.Context, conn *pgconn.PgConn, q features.Qu
 }
 
 // returns reports whether a column gives back the source's values unchanged.
-func (s *sink) returns(c column, wanted features.QueryColumn) bool {
+func (s *sink) returns(c column, wanted stage.QueryColumn) bool {
 	mayReplace := s.nul == "replace" && wanted.Kind == columnar.String
 	return wanted.IsStoredAs(kinds[c.base]) && !c.array && !c.generated && !mayReplace
 }

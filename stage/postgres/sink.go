@@ -47,13 +47,9 @@ type sink struct {
 }
 
 var _ interface {
-	stage.Stager
-	stage.RowRestager
-	stage.SchemaChecker
+	stage.Table
 	stage.Reconciler
 	stage.Finder
-	stage.Lister
-	stage.MarkLister
 	stage.Warner
 	stage.Replacer
 	features.Replaceable

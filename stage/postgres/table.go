@@ -226,7 +226,7 @@ func (b *backend) sourceColumns(ctx context.Context, at stage.Place, inferred []
 	return columns, dbconn.Refuse(err)
 }
 
-// CheckSchema implements stage.SchemaChecker. It creates a missing table if the job asks for that,
+// CheckSchema implements stage.Table. It creates a missing table if the job asks for that,
 // checks that the table has the source's columns and that a replace is safe, and records warnings.
 func (s *sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
 	_, err := s.prepareTable(ctx, schema)

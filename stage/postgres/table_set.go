@@ -60,7 +60,7 @@ func (tableSets) Member(at stage.Place, template string, table stage.SourceTable
 	return sqlsink.Keys{NotNullOption: notNullOption}.Member(at, name, table)
 }
 
-// Constrain implements features.Constrainer.
+// Constrain implements stage.TableSets.
 func (tableSets) Constrain(at stage.Place, table stage.SourceTable) (stage.Place, error) {
 	return sqlsink.Keys{NotNullOption: notNullOption}.Constrain(at, table)
 }

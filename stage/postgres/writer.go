@@ -33,7 +33,7 @@ func (s *sink) Open(ctx context.Context, a runstate.Artifact, schema *columnar.S
 	return s.newWriter(ctx, a, schema, payload{ID: s.id, Mode: s.Mode, Scope: s.ReplaceWhere}, "")
 }
 
-// RestageRows implements stage.RowRestager. It begins a rebuild, which loads the rows of a lost
+// RestageRows implements stage.Table. It begins a rebuild, which loads the rows of a lost
 // artifact from the source again, under the same receipt.
 func (s *sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (stage.Writer, error) {
 	_, p, err := s.decode(lost)

@@ -18,7 +18,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -158,7 +157,7 @@ func (s sink) Warnings() []message.Message {
 }
 
 // CompareTable refuses keys that may have expired.
-func (s sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (features.Comparison, error) {
+func (s sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (stage.Comparison, error) {
 	if s.store.ttl > 0 {
 		return nil, fmt.Errorf("keys with a ttl expire, so they %w", stage.ErrUnverifiable)
 	}

@@ -15,7 +15,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// RemoveHidden implements stage.Tree.
+// RemoveHidden implements stage.Directory.
 func (s *sink) RemoveHidden(ctx context.Context, name string) error {
 	leave, err := s.Enter(ctx)
 	if err != nil {

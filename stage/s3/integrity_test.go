@@ -55,7 +55,7 @@ func testConsumedObject(t *testing.T, st *store) {
 	h, err := prepare(t, create(t, s), []byte("row"))
 	must(t, err)
 	must(t, s.Publish(t.Context(), h))
-	must(t, s.(stage.Remover).Remove(t.Context(), h.Name))
+	must(t, s.(stage.Directory).Remove(t.Context(), h.Name))
 	if e, err := s.Inspect(t.Context(), h); err != nil || e.State != stage.Gone || e.NeverPublished {
 		t.Errorf("Inspect: %+v, %v", e, err)
 	}

@@ -21,7 +21,7 @@ func openMembers(t *testing.T, st *store, n int) ([]stage.Sink, []error) {
 		at.Under = st.at("lake", nil).To
 		at.Passive = true
 		if reader, err := backend.Open(ctx, at, false); err == nil {
-			_, _ = reader.(stage.Remover).Manifests(ctx) // only its requests matter
+			_, _ = reader.Manifests(ctx) // only its requests matter
 			_ = reader.Close()
 		}
 
@@ -84,7 +84,7 @@ func TestMembersSweepUploadOfLostReply(t *testing.T) {
 
 		before := fake.Count(s3test.ListMultipartUploads)
 		must(t, batch.UntilError(t.Context(), len(sinks), batch.Width, func(ctx context.Context, i int) error {
-			return sinks[i].(stage.Sweeper).Sweep(ctx, artifactOfTests.Run, nil)
+			return sinks[i].Sweep(ctx, artifactOfTests.Run, nil)
 		}))
 		listings := fake.Count(s3test.ListMultipartUploads) - before
 		if left := fake.Uploads(st.bucket); len(left) > 0 || listings >= len(sinks) {

@@ -27,9 +27,9 @@ func TestProbeNamesAreReserved(t *testing.T) {
 	st, _ := fakeStore(t)
 	s, name := st.sink(t, nil), stage.Hidden+"/probe-1"
 	_, read := s.Note(t.Context(), name)
-	_, stat := s.(stage.Remover).File(t.Context(), name)
+	_, stat := s.(stage.Directory).File(t.Context(), name)
 	for call, err := range map[string]error{"Note": read, "File": stat,
-		"PutNote": s.PutNote(t.Context(), name, nil), "Remove": s.(stage.Remover).Remove(t.Context(), name)} {
+		"PutNote": s.PutNote(t.Context(), name, nil), "Remove": s.(stage.Directory).Remove(t.Context(), name)} {
 		if err == nil || errors.Is(err, fs.ErrNotExist) {
 			t.Errorf("%s: got %v, want an invalid name", call, err)
 		}

@@ -96,19 +96,12 @@ type sink struct {
 }
 
 var (
-	_ stage.Sink       = (*sink)(nil)
-	_ stage.Bytes      = (*sink)(nil)
-	_ stage.Lister     = (*sink)(nil)
-	_ stage.Sweeper    = (*sink)(nil)
-	_ stage.Prober     = (*sink)(nil)
 	_ stage.Versioned  = (*sink)(nil)
 	_ stage.Restager   = (*sink)(nil)
 	_ stage.MarkLister = (*sink)(nil)
 	_ stage.Recognizer = (*sink)(nil)
 	_ stage.Limited    = (*sink)(nil)
-	_ stage.Finder     = (*sink)(nil)
-	_ stage.Remover    = (*sink)(nil)
-	_ stage.Tree       = (*sink)(nil)
+	_ stage.Directory  = (*sink)(nil)
 
 	_ features.Surveyor = (*sink)(nil)
 )

@@ -54,9 +54,9 @@ func TestServerTableSet(t *testing.T) {
 		if found, err := root.(stage.Finder).Found(t.Context()); len(found) > 0 || err != nil {
 			t.Errorf("the root claims %v, %v", found, err)
 		}
-		must(t, root.(stage.Sweeper).Sweep(t.Context(), a.Run, nil))
+		must(t, root.Sweep(t.Context(), a.Run, nil))
 		must(t, member.Publish(t.Context(), h))
-		must(t, member.(stage.Sweeper).Sweep(t.Context(), a.Run, nil))
+		must(t, member.Sweep(t.Context(), a.Run, nil))
 		must(t, member.Close())
 	}
 	must(t, root.Close())

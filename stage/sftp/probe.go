@@ -77,8 +77,8 @@ func (s *sink) Probe(ctx context.Context, run runstate.Token) error {
 			return err
 		}
 	}
-	if prober, ok := s.records.(stage.Prober); ok && s.metadataTo != "" && s.place.Under == "" {
-		if err := prober.Probe(ctx, run); err != nil {
+	if s.metadataTo != "" && s.place.Under == "" {
+		if err := s.records.Probe(ctx, run); err != nil {
 			return fmt.Errorf("sftp.metadata_to: %w", err)
 		}
 	}

@@ -16,23 +16,12 @@ import (
 	"github.com/clinkctl/clinkctl/stage/namenode"
 )
 
-// records is the directory that holds a destination's ID, notes and manifests.
-type records interface {
-	stage.Sink
-	stage.Bytes
-	stage.Sweeper
-	stage.Finder
-	stage.Remover
-	stage.Tree
-	stage.Browser
-}
-
 // sink is an open destination.
 type sink struct {
 	session
 	place   stage.Place
-	dir     *namenode.Sink // the destination's files
-	records records        // the same directory, unless metadata_to is set
+	dir     *namenode.Sink  // the destination's files
+	records stage.Directory // the same directory, unless metadata_to is set
 
 	*probeResult
 	releaseProbe func() error
@@ -46,8 +35,7 @@ type sink struct {
 }
 
 var _ interface {
-	records
-	stage.Lister
+	stage.Directory
 	stage.Prober
 	stage.Limited
 	stage.Warner
@@ -104,7 +92,7 @@ func (s *sink) openInPlace(ctx context.Context, create bool) error {
 	o.Passive, o.Cleaned = s.place.Passive, s.place.Cleaned
 	opened, err := namenode.Open(ctx, o, create)
 	if err == nil {
-		s.records = opened.(records)
+		s.records = opened.(stage.Directory)
 	} else if create && isReply(err) {
 		return fmt.Errorf("%v; %s", err, adviceRecords)
 	}
@@ -133,7 +121,7 @@ func isRecord(name string) bool {
 }
 
 // holder returns the directory that has a name.
-func (s *sink) holder(name string) records {
+func (s *sink) holder(name string) stage.Directory {
 	if s.metadataTo == "" || isRecord(name) {
 		return s.records
 	}

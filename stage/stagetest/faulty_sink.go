@@ -14,22 +14,22 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Sink wraps an open destination. The result is stage.Bytes or stage.Stager as the destination is. It has all optional
-// abilities: one that the destination lacks does nothing, and that without an error; but nothing can be taken away then.
+// Sink wraps an open stage.Directory or stage.Table. The result has some optional interfaces even if the
+// destination lacks them. They then do nothing.
 func (f *Faults) Sink(s stage.Sink, to string) stage.Sink {
 	wrapped := faultySink{Sink: s, faults: f, to: to}
 	switch s := s.(type) {
-	case stage.Bytes:
+	case stage.Directory:
 		// MarkLister has no neutral default: an empty listing would hide committed keys.
 		if lister, ok := s.(stage.MarkLister); ok {
 			return struct {
-				*faultyBytes
+				*faultyDirectory
 				stage.MarkLister
-			}{&faultyBytes{wrapped, s}, lister}
+			}{&faultyDirectory{wrapped, s}, lister}
 		}
-		return &faultyBytes{wrapped, s}
-	case stage.Stager:
-		return &faultyStager{wrapped, s}
+		return &faultyDirectory{wrapped, s}
+	case stage.Table:
+		return &faultyTable{wrapped, s, s}
 	}
 	return &wrapped
 }
@@ -122,36 +122,13 @@ func (s *faultySink) PublishedBy(ctx context.Context, name string) (runstate.Tok
 	return "", nil
 }
 
-func (s *faultySink) Found(ctx context.Context) ([]stage.Found, error) {
-	if f, ok := s.Sink.(stage.Finder); ok {
-		return f.Found(ctx)
-	}
-	return nil, nil
-}
-
-func (s *faultySink) Marks(ctx context.Context) ([]string, error) {
-	if f, ok := s.Sink.(stage.Finder); ok {
-		return f.Marks(ctx)
-	}
-	return nil, nil
-}
-
-func (s *faultySink) Wide() int {
-	if w, ok := s.Sink.(interface{ Wide() int }); ok {
-		return w.Wide()
-	}
-	return 1
-}
-
 func (s *faultySink) Close() error {
 	return s.do(context.Background(), "close", s.Sink.Close)
 }
 
 func (s *faultySink) Visible(ctx context.Context, run runstate.Token, folders string) (names []string, err error) {
 	err = s.do(ctx, "visible", func() (err error) {
-		if lister, ok := s.Sink.(stage.Lister); ok {
-			names, err = lister.Visible(ctx, run, folders)
-		}
+		names, err = s.Sink.Visible(ctx, run, folders)
 		return err
 	})
 	if err != nil {
@@ -162,18 +139,7 @@ func (s *faultySink) Visible(ctx context.Context, run runstate.Token, folders st
 
 func (s *faultySink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
 	return s.do(ctx, "sweep", func() error {
-		if sweeper, ok := s.Sink.(stage.Sweeper); ok {
-			return sweeper.Sweep(ctx, run, live)
-		}
-		return nil
-	})
-}
-
-func (s *faultySink) Probe(ctx context.Context, run runstate.Token) error {
-	return s.do(ctx, "probe", func() error {
-		if prober, ok := s.Sink.(stage.Prober); ok {
-			return prober.Probe(ctx, run)
-		}
+		return s.Sink.Sweep(ctx, run, live)
 		return nil
 	})
 }
@@ -186,7 +152,7 @@ func (s *faultySink) Free(ctx context.Context) error {
 }
 
 func (s *faultySink) Supersede(run runstate.Token, files []string) {
-	if swapper, ok := s.Sink.(stage.Swapper); ok {
+	if swapper, ok := s.Sink.(stage.Set); ok {
 		swapper.Supersede(run, files)
 	}
 }
@@ -212,37 +178,46 @@ func (s *faultySink) Vanish(ctx context.Context, run runstate.Token, files []str
 	return nil
 }
 
-func (s *faultySink) Manifests(ctx context.Context) ([]string, error) {
-	if r, ok := s.Sink.(stage.Remover); ok {
-		return r.Manifests(ctx)
-	}
-	return nil, errors.ErrUnsupported
-}
-
-func (s *faultySink) File(ctx context.Context, name string) (stage.File, error) {
-	if r, ok := s.Sink.(stage.Remover); ok {
-		return r.File(ctx, name)
-	}
-	return stage.File{}, errors.ErrUnsupported
-}
-
-func (s *faultySink) Remove(ctx context.Context, name string) error {
-	if r, ok := s.Sink.(stage.Remover); ok {
-		return s.do(ctx, "remove", func() error { return r.Remove(ctx, name) })
-	}
-	return errors.ErrUnsupported
-}
-
-// faultyBytes is of a destination that stages bytes.
-type faultyBytes struct {
+// faultyDirectory wraps a stage.Directory.
+type faultyDirectory struct {
 	faultySink
-	bytes stage.Bytes
+	dir stage.Directory
 }
 
-func (s *faultyBytes) Create(ctx context.Context, a runstate.Artifact) (w stage.ByteWriter, err error) {
+func (s *faultyDirectory) Wide() int { return s.dir.Wide() }
+
+func (s *faultyDirectory) Found(ctx context.Context) ([]stage.Found, error) { return s.dir.Found(ctx) }
+
+func (s *faultyDirectory) Marks(ctx context.Context) ([]string, error) { return s.dir.Marks(ctx) }
+
+func (s *faultyDirectory) Probe(ctx context.Context, run runstate.Token) error {
+	return s.do(ctx, "probe", func() error { return s.dir.Probe(ctx, run) })
+}
+
+func (s *faultyDirectory) File(ctx context.Context, name string) (stage.File, error) {
+	return s.dir.File(ctx, name)
+}
+
+func (s *faultyDirectory) Remove(ctx context.Context, name string) error {
+	return s.do(ctx, "remove", func() error { return s.dir.Remove(ctx, name) })
+}
+
+func (s *faultyDirectory) RemoveHidden(ctx context.Context, name string) error {
+	return s.dir.RemoveHidden(ctx, name)
+}
+
+func (s *faultyDirectory) Walk(ctx context.Context, dir string, visit func(stage.Entry)) error {
+	return s.dir.Walk(ctx, dir, visit)
+}
+
+func (s *faultyDirectory) Subdirectories(ctx context.Context, dir, prefix string) ([]string, error) {
+	return s.dir.Subdirectories(ctx, dir, prefix)
+}
+
+func (s *faultyDirectory) Create(ctx context.Context, a runstate.Artifact) (w stage.ByteWriter, err error) {
 	scoped := s.forArtifact(a.Subtask, a.Checkpoint)
 	err = scoped.do(ctx, "create", func() (err error) {
-		w, err = s.bytes.Create(ctx, a)
+		w, err = s.dir.Create(ctx, a)
 		return err
 	})
 	if err != nil {
@@ -252,7 +227,7 @@ func (s *faultyBytes) Create(ctx context.Context, a runstate.Artifact) (w stage.
 }
 
 // Restage counts as a create call.
-func (s *faultyBytes) Restage(ctx context.Context, a runstate.Artifact, lost runstate.Handle) (w stage.ByteWriter, err error) {
+func (s *faultyDirectory) Restage(ctx context.Context, a runstate.Artifact, lost runstate.Handle) (w stage.ByteWriter, err error) {
 	r, ok := s.Sink.(stage.Restager)
 	if !ok {
 		return s.Create(ctx, a)
@@ -308,16 +283,25 @@ func (w *faultyByteWriter) ReadBack() (io.ReaderAt, int64, error) {
 	return nil, 0, errors.ErrUnsupported
 }
 
-// faultyStager is of a destination that stages rows.
-type faultyStager struct {
+// faultyTable wraps a stage.Table.
+type faultyTable struct {
 	faultySink
-	stager stage.Stager
+	stage.MarkLister
+	table stage.Table
 }
 
-func (s *faultyStager) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (w stage.Writer, err error) {
+func (s *faultyTable) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
+	return s.table.CheckSchema(ctx, schema)
+}
+
+func (s *faultyTable) RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (stage.Writer, error) {
+	return s.table.RestageRows(ctx, a, schema, lost)
+}
+
+func (s *faultyTable) Open(ctx context.Context, a runstate.Artifact, schema *columnar.Schema) (w stage.Writer, err error) {
 	scoped := s.forArtifact(a.Subtask, a.Checkpoint)
 	err = scoped.do(ctx, "create", func() (err error) {
-		w, err = s.stager.Open(ctx, a, schema)
+		w, err = s.table.Open(ctx, a, schema)
 		return err
 	})
 	if err != nil {

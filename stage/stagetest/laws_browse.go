@@ -6,13 +6,10 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-var browseLaws = []law{{name: "subdirectories are listed one level at a time", check: subdirectories, needs: func(p Place) bool {
-	_, ok := p.Open().(stage.Browser)
-	return ok
-}}}
+var browseLaws = []law{{name: "subdirectories are listed one level at a time", check: subdirectories}}
 
 func subdirectories(k *kit) {
-	browser := k.Open().(stage.Browser)
+	browser := k.Open().(stage.Directory)
 	for _, name := range []string{"dt=1/a.csv", "dt=1/h=2/a.csv", "dt=a b/deep/a.csv", "dt=file", "other/a.csv"} {
 		k.Plant(name, []byte("x"))
 	}

@@ -28,12 +28,8 @@ func (k *kit) calls(ctx context.Context, s stage.Sink, h runstate.Handle) map[st
 	if b, ok := s.(stage.Bytes); ok && k.Place.Create == nil {
 		_, errs["create"] = b.Create(ctx, artifact(runA, 5, 5))
 	}
-	if l, ok := s.(stage.Lister); ok {
-		_, errs["visible"] = l.Visible(ctx, runA, "")
-	}
-	if w, ok := s.(stage.Sweeper); ok {
-		errs["sweep"] = w.Sweep(ctx, runA, nil)
-	}
+	_, errs["visible"] = s.Visible(ctx, runA, "")
+	errs["sweep"] = s.Sweep(ctx, runA, nil)
 	if p, ok := s.(stage.Prober); ok {
 		errs["probe"] = p.Probe(ctx, runA)
 	}

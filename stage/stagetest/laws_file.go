@@ -46,10 +46,8 @@ func filePublished(k *kit) {
 			k.Errorf("a published file was aborted: %v", err)
 		}
 	}
-	if lister, ok := k.Open().(stage.Lister); ok {
-		if names, err := lister.Visible(k.Context(), runA, ""); err != nil || slices.Contains(names, fileName) {
-			k.Errorf("a name without a run's token is told to be one's: %q, %v", names, err)
-		}
+	if names, err := k.Open().Visible(k.Context(), runA, ""); err != nil || slices.Contains(names, fileName) {
+		k.Errorf("a name without a run's token is told to be one's: %q, %v", names, err)
 	}
 }
 

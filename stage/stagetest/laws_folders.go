@@ -120,28 +120,20 @@ func foreignInFolder(k *kit) {
 
 func sweepFolders(k *kit) {
 	s := k.Open()
-	sweeper, ok := s.(stage.Sweeper)
-	if !ok {
-		return
-	}
 	live, orphan, other := inFolder(runA, "dt=1"), inFolder(runA, "dt=2"), inFolder(runB, "dt=2")
 	hl, ho, hb := k.stage(s, live, dataOf(live)), k.stage(s, orphan, dataOf(orphan)), k.stage(s, other, dataOf(other))
-	k.must(sweeper.Sweep(k.Context(), runA, []runstate.Handle{hl}))
+	k.must(s.Sweep(k.Context(), runA, []runstate.Handle{hl}))
 	k.is(s, hl, stage.Staged)
 	k.is(s, ho, stage.Gone)
 	k.is(s, hb, stage.Staged)
 	k.must(s.Publish(k.Context(), hl))
-	k.must(sweeper.Sweep(k.Context(), runA, nil))
+	k.must(s.Sweep(k.Context(), runA, nil))
 	k.sees(seen(live))
 	k.stages(1)
 }
 
 func visibleInFolders(k *kit) {
 	s := k.Open()
-	lister, ok := s.(stage.Lister)
-	if !ok {
-		return
-	}
 	all := map[string]bool{}
 	for _, folder := range []string{"", "dt=1/region=eu", "dt=1/region=us", "dt=2/region=eu"} {
 		for _, run := range []runstate.Token{runA, runB} {
@@ -161,7 +153,7 @@ func visibleInFolders(k *kit) {
 		"dt=3/region=*":  nil,
 		stage.AllFolders: {"", "dt=1/region=eu", "dt=1/region=us", "dt=2/region=eu"},
 	} {
-		got, err := lister.Visible(k.Context(), runA, pattern)
+		got, err := s.Visible(k.Context(), runA, pattern)
 		k.must(err)
 		for _, folder := range folders {
 			if name := inFolder(runA, folder).Name(); !slices.Contains(got, name) {

@@ -86,14 +86,10 @@ func noteNames(k *kit) {
 	for _, name := range someNotes() {
 		k.must(s.PutNote(k.Context(), name, []byte("{}")))
 	}
-	if lister, ok := s.(stage.Lister); ok {
-		if names, err := lister.Visible(k.Context(), runA, ""); err != nil || len(names) > 0 {
-			k.Errorf("notes are listed as artifacts: %q, %v", names, err)
-		}
+	if names, err := s.Visible(k.Context(), runA, ""); err != nil || len(names) > 0 {
+		k.Errorf("notes are listed as artifacts: %q, %v", names, err)
 	}
-	if sweeper, ok := s.(stage.Sweeper); ok {
-		k.must(sweeper.Sweep(k.Context(), runA, nil))
-	}
+	k.must(s.Sweep(k.Context(), runA, nil))
 	for _, name := range someNotes() {
 		if _, err := s.Note(k.Context(), name); err != nil {
 			k.Error(err)

@@ -124,10 +124,8 @@ func crashBeforePrepare(k *kit) {
 	k.must(err)
 	recovering := k.Open()
 	k.sees(nil)
-	if sweeper, ok := recovering.(stage.Sweeper); ok {
-		k.must(sweeper.Sweep(k.Context(), runA, nil))
-		k.stages(0)
-	}
+	k.must(recovering.Sweep(k.Context(), runA, nil))
+	k.stages(0)
 	k.sees(nil)
 }
 
@@ -176,10 +174,8 @@ func attempts(k *kit) {
 	k.must(err)
 	s := k.Open()
 	h := k.stage(s, second, dataOf(second))
-	if sweeper, ok := s.(stage.Sweeper); ok {
-		k.must(sweeper.Sweep(k.Context(), runA, []runstate.Handle{h}))
-		k.stages(1)
-	}
+	k.must(s.Sweep(k.Context(), runA, []runstate.Handle{h}))
+	k.stages(1)
 	k.must(s.Publish(k.Context(), h))
 	k.sees(seen(second))
 }

@@ -16,24 +16,9 @@ var removeLaws = []law{
 	{name: "nothing else is removed", check: removeRefuses},
 }
 
-// remover is the sink as one from which things can be taken away; nil where it lacks that.
-func (k *kit) remover(s stage.Sink) stage.Remover {
-	r, ok := s.(stage.Remover)
-	if !ok {
-		return nil
-	}
-	if _, err := r.Manifests(k.Context()); errors.Is(err, errors.ErrUnsupported) { // a wrapper of one that lacks it
-		return nil
-	}
-	return r
-}
-
 func removeLists(k *kit) {
 	s := k.Open()
-	remover := k.remover(s)
-	if remover == nil {
-		return
-	}
+	remover := s.(stage.Directory)
 	if names, err := remover.Manifests(k.Context()); err != nil || len(names) > 0 {
 		k.Errorf("an empty destination has the manifests %q, %v", names, err)
 	}
@@ -53,10 +38,7 @@ func removeLists(k *kit) {
 
 func removeRemoves(k *kit) {
 	s := k.Open()
-	remover := k.remover(s)
-	if remover == nil {
-		return
-	}
+	remover := s.(stage.Directory)
 	a, b, manifest := inFolder(runA, "dt=1/region=eu"), artifact(runA, 0, 2), runstate.ManifestName(runA)
 	h := k.stage(s, a, dataOf(a))
 	k.must(s.Publish(k.Context(), h))
@@ -83,10 +65,7 @@ func removeRemoves(k *kit) {
 
 func removeRefuses(k *kit) {
 	s := k.Open()
-	remover := k.remover(s)
-	if remover == nil {
-		return
-	}
+	remover := s.(stage.Directory)
 	k.Plant("notes.txt", []byte("theirs"))
 	a := artifact(runA, 0, 1)
 	h := k.stage(s, a, dataOf(a))

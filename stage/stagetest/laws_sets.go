@@ -105,7 +105,7 @@ func setAppears(k *setKit) {
 		k.must(k.publish(sink, runA, handles...))
 		k.must(sink.(stage.Set).Free(k.Context()))
 		k.must(sink.(stage.Set).Ready(k.Context()))
-		k.must(sink.(stage.Sweeper).Sweep(k.Context(), runA, nil))
+		k.must(sink.Sweep(k.Context(), runA, nil))
 	}
 	if err := s.Abort(k.Context(), handles[0]); !errors.Is(err, stage.ErrPublished) {
 		k.Errorf("abort of an artifact of a set that has appeared: %v", err)
@@ -183,11 +183,11 @@ func setBySeveral(k *setKit) {
 func setAborted(k *setKit) {
 	s, a := k.place.Open(runA), artifact(runA, 0, 1)
 	h := k.stage(s, a, dataOf(a))
-	k.must(s.(stage.Sweeper).Sweep(k.Context(), runA, []runstate.Handle{h}))
+	k.must(s.Sweep(k.Context(), runA, []runstate.Handle{h}))
 	k.is(s, h, stage.Staged)
 	k.must(s.(stage.Set).Ready(k.Context()))
 	k.must(s.Abort(k.Context(), h))
-	k.must(s.(stage.Sweeper).Sweep(k.Context(), runA, nil))
+	k.must(s.Sweep(k.Context(), runA, nil))
 	k.is(s, h, stage.Gone)
 	k.shows(nil)
 	if found, err := s.(stage.Finder).Found(k.Context()); err != nil || len(found) > 0 {
@@ -198,9 +198,9 @@ func setAborted(k *setKit) {
 	if found, err := s.(stage.Finder).Found(k.Context()); err != nil || len(found) != 1 || found[0].Run != runA || found[0].Bytes != int64(len(dataOf(a))) {
 		k.Errorf("%v is found, %v", found, err)
 	}
-	k.must(s.(stage.Sweeper).Sweep(k.Context(), runA, nil))
-	k.must(s.(stage.Sweeper).Sweep(k.Context(), runA, nil))
-	if names, err := s.(stage.Lister).Visible(k.Context(), runA, stage.AllFolders); err != nil || len(names) > 0 {
+	k.must(s.Sweep(k.Context(), runA, nil))
+	k.must(s.Sweep(k.Context(), runA, nil))
+	if names, err := s.Visible(k.Context(), runA, stage.AllFolders); err != nil || len(names) > 0 {
 		k.Errorf("%v is left, %v", names, err)
 	}
 	b := artifact(runB, 0, 1) // the name is free for another run

@@ -15,7 +15,7 @@ import (
 func swapLaw(check func(k *swapKit)) func(k *setKit) {
 	return func(set *setKit) {
 		s, b := set.place.Open(runB), inFolder(runB, "dt=1")
-		if _, ok := s.(stage.Swapper); !ok {
+		if _, ok := s.(stage.Set); !ok {
 			return
 		}
 		a := artifact(runA, 0, 1)
@@ -40,7 +40,7 @@ type swapKit struct {
 
 func (k *swapKit) open() stage.Sink {
 	s := k.place.Open(runA)
-	s.(stage.Swapper).Supersede(runB, slices.Sorted(maps.Keys(k.before)))
+	s.(stage.Set).Supersede(runB, slices.Sorted(maps.Keys(k.before)))
 	return s
 }
 
@@ -61,7 +61,7 @@ func swapHappensOnce(k *swapKit) {
 	k.must(processes.Wait())
 	k.shows(k.after)
 	k.must(k.commit(k.open(), runA, k.handle))
-	k.must(k.open().(stage.Sweeper).Sweep(k.Context(), runA, nil))
+	k.must(k.open().Sweep(k.Context(), runA, nil))
 	k.shows(k.after)
 }
 
@@ -82,6 +82,6 @@ func swapKeepsUnlisted(k *swapKit) {
 func swapAborted(k *swapKit) {
 	s := k.open()
 	k.must(s.Abort(k.Context(), k.handle))
-	k.must(s.(stage.Sweeper).Sweep(k.Context(), runA, nil))
+	k.must(s.Sweep(k.Context(), runA, nil))
 	k.shows(k.before)
 }

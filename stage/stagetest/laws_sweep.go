@@ -20,31 +20,23 @@ var sweepLaws = []law{
 
 func sweepKeeps(k *kit) {
 	s := k.Open()
-	sweeper, ok := s.(stage.Sweeper)
-	if !ok {
-		return
-	}
 	live, orphan, other := artifact(runA, 0, 1), artifact(runA, 0, 2), artifact(runB, 0, 1)
 	hl, ho, hb := k.stage(s, live, dataOf(live)), k.stage(s, orphan, dataOf(orphan)), k.stage(s, other, dataOf(other))
 	for range 2 {
-		k.must(sweeper.Sweep(k.Context(), runA, []runstate.Handle{hl}))
+		k.must(s.Sweep(k.Context(), runA, []runstate.Handle{hl}))
 		k.is(s, hl, stage.Staged)
 		k.is(s, ho, stage.Gone)
 		k.is(s, hb, stage.Staged)
 	}
 	k.must(s.Publish(k.Context(), hl))
 	k.must(s.Publish(k.Context(), hb))
-	k.must(sweeper.Sweep(k.Context(), runA, nil))
+	k.must(s.Sweep(k.Context(), runA, nil))
 	k.sees(seen(live, other))
 	k.stages(0)
 }
 
 func sweepStrangers(k *kit) {
 	s := k.Open()
-	sweeper, ok := s.(stage.Sweeper)
-	if !ok {
-		return
-	}
 	a := artifact(runA, 0, 1)
 	k.stage(s, a, dataOf(a))
 	strangers := []string{
@@ -62,7 +54,7 @@ func sweepStrangers(k *kit) {
 	for _, name := range strangers {
 		k.PlantStaged(runA, name)
 	}
-	k.must(sweeper.Sweep(k.Context(), runA, nil))
+	k.must(s.Sweep(k.Context(), runA, nil))
 	left := k.Staged()
 	for _, name := range strangers {
 		if !slices.ContainsFunc(left, func(l string) bool { return strings.HasSuffix(l, name) }) {
@@ -74,10 +66,6 @@ func sweepStrangers(k *kit) {
 
 func sweepVisible(k *kit) {
 	s := k.Open()
-	sweeper, ok := s.(stage.Sweeper)
-	if !ok {
-		return
-	}
 	a := artifact(runA, 0, 1)
 	k.must(s.Publish(k.Context(), k.stage(s, a, dataOf(a))))
 	want := seen(a)
@@ -85,16 +73,14 @@ func sweepVisible(k *kit) {
 		k.Plant(name, []byte(name))
 		want[name] = []byte(name)
 	}
-	k.must(sweeper.Sweep(k.Context(), runA, nil))
+	k.must(s.Sweep(k.Context(), runA, nil))
 	k.sees(want)
 }
 
 func sweepNothing(k *kit) {
-	if sweeper, ok := k.Open().(stage.Sweeper); ok {
-		k.must(sweeper.Sweep(k.Context(), runA, nil))
-		if err := sweeper.Sweep(k.Context(), "../x", nil); err == nil {
-			k.Error("a sweep of what is no run")
-		}
+	k.must(k.Open().Sweep(k.Context(), runA, nil))
+	if err := k.Open().Sweep(k.Context(), "../x", nil); err == nil {
+		k.Error("a sweep of what is no run")
 	}
 	k.sees(nil)
 	k.stages(0)
@@ -102,10 +88,6 @@ func sweepNothing(k *kit) {
 
 func visibleExactly(k *kit) {
 	s := k.Open()
-	lister, ok := s.(stage.Lister)
-	if !ok {
-		return
-	}
 	var want []string
 	for _, run := range []runstate.Token{runA, runB} {
 		for sub := range 3 {
@@ -122,7 +104,7 @@ func visibleExactly(k *kit) {
 		k.Plant(name, fmt.Append(nil, i))
 	}
 	slices.Sort(want)
-	got, err := lister.Visible(k.Context(), runA, "")
+	got, err := s.Visible(k.Context(), runA, "")
 	if err != nil || !slices.Equal(got, want) {
 		k.Errorf("%q are visible and not %q, %v", got, want, err)
 	}

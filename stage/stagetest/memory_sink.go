@@ -32,13 +32,7 @@ type memorySink struct {
 	closed bool
 }
 
-var (
-	_ stage.Sink    = (*memorySink)(nil)
-	_ stage.Bytes   = (*memorySink)(nil)
-	_ stage.Lister  = (*memorySink)(nil)
-	_ stage.Sweeper = (*memorySink)(nil)
-	_ stage.Prober  = (*memorySink)(nil)
-)
+var _ stage.Directory = (*memorySink)(nil)
 
 // memoryPayload is what a handle says to this backend.
 type memoryPayload struct {

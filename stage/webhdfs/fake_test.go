@@ -359,7 +359,7 @@ func TestSweepOfUnfinishedManifest(t *testing.T) {
 	for _, run := range []runstate.Token{fakeRun, other} {
 		fake.Put(path.Join(c.root, "to", stage.Hidden, "tmp-"+runstate.ManifestName(run)+"-0123456789abcdef", "file"), []byte("half"))
 	}
-	if err := s.(stage.Sweeper).Sweep(t.Context(), fakeRun, nil); err != nil {
+	if err := s.Sweep(t.Context(), fakeRun, nil); err != nil {
 		t.Fatal(err)
 	}
 	for name := range fake.Files() {

@@ -45,7 +45,6 @@ func (w swap) ok(err error) {
 type swapSink interface {
 	stage.Sink
 	stage.Set
-	stage.Sweeper
 }
 
 // openSet opens the directory. beforeRename, if not nil, runs before the first rename is sent.
@@ -64,7 +63,7 @@ func (w swap) openSet(run runstate.Token, beforeRename func()) swapSink {
 	w.ok(err)
 	w.t.Cleanup(func() { w.ok(s.Close()) })
 	if run == newRun {
-		s.(stage.Swapper).Supersede(fakeRun, []string{runstate.ManifestName(fakeRun)})
+		s.(stage.Set).Supersede(fakeRun, []string{runstate.ManifestName(fakeRun)})
 	}
 	return s.(swapSink)
 }

@@ -4,6 +4,8 @@ package features
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -12,47 +14,44 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Sink is an open sink with its optional interfaces. A field is nil if the sink lacks the feature.
+// Sink is an open sink with its contract and its optional interfaces. A field is nil if the sink lacks the feature.
 // To wrap a sink, copy the struct and replace some fields; the others keep working.
 type Sink struct {
 	stage.Sink
 
-	// Staging. A sink has either Stager or Bytes.
-	Stager      stage.Stager
-	Bytes       stage.Bytes
-	Restager    stage.Restager
-	RowRestager stage.RowRestager
-	Grouped     format.Grouped
-	Screener    Screener
-	Sweeper     stage.Sweeper
-	Batcher     Batcher
-	Surveyor    Surveyor
+	// The contract of the sink's kind. The root of a database's tables may have none.
+	Directory stage.Directory
+	Table     stage.Table
+	Mirror    stage.Mirror
+
+	// Staging. Stager and Bytes are those of the contract, unless a wrapper has replaced them.
+	Stager   stage.Stager
+	Bytes    stage.Bytes
+	Restager stage.Restager
+	Grouped  format.Grouped
+	Screener Screener
+	Batcher  Batcher
+	Surveyor Surveyor
 
 	// Checks before a run.
-	Prober        stage.Prober
-	ProbeSharer   ProbeSharer
-	Limited       stage.Limited
-	Conditional   stage.Conditional
-	SchemaChecker stage.SchemaChecker
-	Warner        stage.Warner
-	Diagnoser     SinkDiagnoser
-	Locator       Locator
-	Announcer     stage.Announcer
+	Prober      stage.Prober
+	ProbeSharer ProbeSharer
+	Limited     stage.Limited
+	Conditional stage.Conditional
+	Warner      stage.Warner
+	Diagnoser   SinkDiagnoser
+	Locator     Locator
+	Announcer   stage.Announcer
 
 	// Committing.
 	Set            stage.Set
-	Swapper        stage.Swapper
 	GroupPublisher stage.GroupPublisher
 	JointLoader    JointLoader
-	Mirror         Mirror
-	Searcher       Searcher
-	KeyScanner     KeyScanner
-	Fencer         Fencer
+	JointMirror    JointMirror
+	Fencer         stage.Fencer
 	Reconciler     stage.Reconciler
 	Claimer        stage.Claimer
-	Rewinder       stage.Rewinder
 	Retractor      Retractor
-	Finalizer      Finalizer
 	Revoker        Revoker
 	NoteReplacer   NoteReplacer
 	Replacer       stage.Replacer
@@ -62,35 +61,29 @@ type Sink struct {
 	Inbox          Inbox
 
 	// Listing and deleting.
-	Lister         stage.Lister
-	Finder         stage.Finder
-	MarkLister     stage.MarkLister
-	ManifestLister stage.ManifestLister
-	Remover        stage.Remover
-	Recognizer     stage.Recognizer
-	LinkChecker    stage.LinkChecker
-	NoteLinker     stage.NoteLinker
-	Tree           stage.Tree
-	Browser        stage.Browser
-	Unmaker        stage.Unmaker
-	Collector      stage.Collector
-	Maintainer     Maintainer
-	NotePruner     NotePruner
+	Finder      stage.Finder
+	MarkLister  stage.MarkLister
+	Recognizer  stage.Recognizer
+	LinkChecker stage.LinkChecker
+	NoteLinker  stage.NoteLinker
+	Unmaker     stage.Unmaker
+	Collector   stage.Collector
+	Maintainer  Maintainer
+	NotePruner  NotePruner
 
 	// Verifying.
 	SpaceReporter stage.SpaceReporter
 	FileLocator   stage.FileLocator
 	RowComparer   stage.RowComparer
-	TableComparer TableComparer
+	TableComparer stage.TableComparer
 	SumComparer   SumComparer
 	Droppable     stage.Droppable
 	Revertible    stage.Revertible
-	Stamper       Stamper
 	FileTable     FileTable
 	Populated     stage.Populated
 	Reviewer      stage.Reviewer
 
-	wide    interface{ Wide() int }
+	serial  bool // see Serial
 	widest  interface{ Widest() int }
 	overlap interface{ AllowsOverlap() bool }
 }
@@ -137,37 +130,32 @@ func Of(sink stage.Sink) *Sink {
 		return s
 	}
 	s := &Sink{Sink: sink}
+	resolve(sink, &s.Directory)
+	resolve(sink, &s.Table)
+	resolve(sink, &s.Mirror)
 	resolve(sink, &s.Stager)
 	resolve(sink, &s.Bytes)
 	resolve(sink, &s.Restager)
-	resolve(sink, &s.RowRestager)
 	resolve(sink, &s.Grouped)
 	resolve(sink, &s.Screener)
-	resolve(sink, &s.Sweeper)
 	resolve(sink, &s.Batcher)
 	resolve(sink, &s.Surveyor)
 	resolve(sink, &s.Prober)
 	resolve(sink, &s.ProbeSharer)
 	resolve(sink, &s.Limited)
 	resolve(sink, &s.Conditional)
-	resolve(sink, &s.SchemaChecker)
 	resolve(sink, &s.Warner)
 	resolve(sink, &s.Diagnoser)
 	resolve(sink, &s.Locator)
 	resolve(sink, &s.Announcer)
 	resolve(sink, &s.Set)
-	resolve(sink, &s.Swapper)
 	resolve(sink, &s.GroupPublisher)
 	resolve(sink, &s.JointLoader)
-	resolve(sink, &s.Mirror)
-	resolve(sink, &s.Searcher)
-	resolve(sink, &s.KeyScanner)
+	resolve(sink, &s.JointMirror)
 	resolve(sink, &s.Fencer)
 	resolve(sink, &s.Reconciler)
 	resolve(sink, &s.Claimer)
-	resolve(sink, &s.Rewinder)
 	resolve(sink, &s.Retractor)
-	resolve(sink, &s.Finalizer)
 	resolve(sink, &s.Revoker)
 	resolve(sink, &s.NoteReplacer)
 	resolve(sink, &s.Replacer)
@@ -175,16 +163,11 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.Versioned)
 	resolve(sink, &s.Late)
 	resolve(sink, &s.Inbox)
-	resolve(sink, &s.Lister)
 	resolve(sink, &s.Finder)
 	resolve(sink, &s.MarkLister)
-	resolve(sink, &s.ManifestLister)
-	resolve(sink, &s.Remover)
 	resolve(sink, &s.Recognizer)
 	resolve(sink, &s.LinkChecker)
 	resolve(sink, &s.NoteLinker)
-	resolve(sink, &s.Tree)
-	resolve(sink, &s.Browser)
 	resolve(sink, &s.Unmaker)
 	resolve(sink, &s.Collector)
 	resolve(sink, &s.Maintainer)
@@ -196,11 +179,9 @@ func Of(sink stage.Sink) *Sink {
 	resolve(sink, &s.SumComparer)
 	resolve(sink, &s.Droppable)
 	resolve(sink, &s.Revertible)
-	resolve(sink, &s.Stamper)
 	resolve(sink, &s.FileTable)
 	resolve(sink, &s.Populated)
 	resolve(sink, &s.Reviewer)
-	resolve(sink, &s.wide)
 	resolve(sink, &s.widest)
 	resolve(sink, &s.overlap)
 	return s
@@ -210,10 +191,10 @@ func resolve[T any](sink stage.Sink, feature *T) { *feature, _ = sink.(T) }
 
 // Wide implements publish.Wide.
 func (s *Sink) Wide() int {
-	if s.wide == nil {
+	if s.Directory == nil || s.serial {
 		return 1
 	}
-	return max(1, s.wide.Wide())
+	return max(1, s.Directory.Wide())
 }
 
 // Formatted returns a copy of a sink with Bytes that also has a Stager, which encodes rows with w.
@@ -231,7 +212,27 @@ func Open(ctx context.Context, backend stage.Backend, at stage.Place, create boo
 	if err != nil {
 		return nil, err
 	}
-	return Of(sink), nil
+
+	s := Of(sink)
+	if contract := s.unmetContract(backend, at); contract != "" {
+		return nil, errors.Join(fmt.Errorf("a sink of the %s backend does not implement %s", backend.Name, contract), s.Close())
+	}
+	return s, nil
+}
+
+// unmetContract names the interface that a sink needs for its place and lacks, or returns "".
+func (s *Sink) unmetContract(backend stage.Backend, at stage.Place) string {
+	switch {
+	case backend.Capabilities == nil && s.Directory == nil:
+		return "stage.Directory"
+	case backend.Capabilities == nil, at.Tables != "":
+		return ""
+	case s.Table == nil:
+		return "stage.Table"
+	case s.Mirror == nil && backend.Capabilities(at).Mirrors:
+		return "stage.Mirror"
+	}
+	return ""
 }
 
 // Sinks converts a list for the functions that take stage.Sink. Nil elements stay nil.

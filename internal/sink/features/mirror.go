@@ -3,16 +3,18 @@ package features
 import (
 	"context"
 
-	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
-	"github.com/clinkctl/clinkctl/internal/table/origin"
-	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Mirror is a table to which captured changes are applied. The mirrors of a run that have one root share
-// a transaction, which the first of them holds. Its Sweep and Close roll that back.
-type Mirror interface {
+// JointMirror is a mirror in a SQL database. The mirrors of a run that have one root share a transaction,
+// which the first of them holds. Its Sweep and Close roll that back, and Fence stops the artifact's whole
+// run, at all of them.
+type JointMirror interface {
+	stage.Mirror
+
+	// Search prepares a query for committed rows by any columns, and modifies nothing.
+	Search(ctx context.Context, q Query) (Search, error)
 	// LoadAll and CommitAll are as in JointLoader, and receive all those mirrors.
 	LoadAll(ctx context.Context, loads []TableLoad) error
 	CommitAll(ctx context.Context, loads []TableLoad) error
@@ -28,26 +30,13 @@ type Mirror interface {
 	// Referrers returns the table's name in its database, and those of the tables whose foreign keys
 	// forbid deleting and inserting its rows again in one transaction, or would act on that.
 	Referrers(ctx context.Context) (table string, referrers []string, err error)
-	// CheckBounds returns ErrUnsearchable unless a load can delete ranges that have these bounds; see
+	// CheckBounds returns stage.ErrUnsearchable unless a load can delete ranges that have these bounds; see
 	// changecolumn.Truncate. It modifies nothing.
 	CheckBounds(ctx context.Context, bounds []migration.Bound) error
-	Fencer // it stops the artifact's whole run, at all of them
-}
-
-// Fencer is the part of a stage.Claimer that a Mirror has too.
-type Fencer interface {
-	Fence(ctx context.Context, h runstate.Handle) error
 }
 
 // CanMirror reports whether a backend can apply captured changes to a table.
 func CanMirror(b stage.Backend) bool {
 	at := stage.Place{Shape: map[string]any{"mode": "upsert", "changes": true}}
 	return b.Capabilities != nil && b.Capabilities(at).Mirrors
-}
-
-// Stamper is a mirror that can say which table and columns are behind its names.
-type Stamper interface {
-	// Stamp describes all columns of the table. With the columns of a run whose schema has been checked,
-	// it describes the table as that run will leave it.
-	Stamp(ctx context.Context, columns []columnar.Column) (origin.Stamp, error)
 }

@@ -25,13 +25,39 @@ type Retractor interface {
 	// Inherit lets a decided run skip those of its first rows that a retracted run of the series has
 	// applied. It returns ErrOtherRows if applying the others again is unsafe. With repeat it skips none.
 	Inherit(ctx context.Context, handles []runstate.Handle, series string, repeat bool) (skipped int64, err error)
-}
-
-// Finalizer is a Retractor that can check a run's standing atomically with retracting it.
-type Finalizer interface {
 	// Finalize makes a suspension final, if allowed accepts the run's standing at that very moment.
 	// Otherwise it returns stage.ErrBusy, unless the suspension is final already.
 	Finalize(ctx context.Context, run runstate.Token, allowed func(Standing) bool) error
+	// Rewind makes PublishAll start over if the run is partly applied and the table is empty, and
+	// reports whether it did. finished are the run's handles that the caller cannot rebuild; if the
+	// staged data of one is gone, Rewind changes nothing and returns stage.ErrRestage.
+	Rewind(ctx context.Context, run runstate.Token, finished []runstate.Handle) (bool, error)
+	// CheckUpsert returns stage.ErrUnpublishable if applying the handles now would delete or change a
+	// row of another table, unless the job allows that, and a *format.DataError if it would merge different
+	// keys. members has all upserted tables of the run. It
+	// changes nothing, and is called before the commit decision, while the run holds the table's claim.
+	CheckUpsert(ctx context.Context, handles []runstate.Handle, members []TableLoad) error
+
+	Stepper
+}
+
+// Stepper divides PublishAll into three steps, so that tables with foreign keys between them can take
+// each step in turn. Each step is idempotent and has the errors of PublishAll.
+type Stepper interface {
+	// DeleteUnreferenced deletes, with delete_missing, the missing keys that no row refers to. That
+	// frees their unique values.
+	DeleteUnreferenced(ctx context.Context, handles []runstate.Handle) error
+	// ApplyRows applies the rows. That completes the table, unless it still has missing keys.
+	ApplyRows(ctx context.Context, handles []runstate.Handle) error
+	// DeleteRest deletes those keys and completes the table. It returns stage.ErrRejected rather than
+	// let a foreign key's action change a member with delete_missing, which has only exported rows by now.
+	DeleteRest(ctx context.Context, handles []runstate.Handle, members []TableLoad) error
+
+	// Holder returns at once the run that holds the claim, or "", and a value that changes whenever that
+	// run makes progress at the table.
+	Holder(ctx context.Context) (run runstate.Token, progress string, err error)
+	// Heartbeat shows progress while the holder has other work to do.
+	Heartbeat(ctx context.Context, run runstate.Token) (stop func())
 }
 
 // Standing is the progress of a decided run at a Retractor.

@@ -3,7 +3,7 @@ package features
 // Serial returns a copy of a sink that gets one request at a time, so its files are published in order.
 func (s *Sink) Serial() *Sink {
 	c := *s
-	c.wide = nil
+	c.serial = true
 	c.widest = nil
 	c.Batcher = nil
 	return &c

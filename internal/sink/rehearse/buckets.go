@@ -87,20 +87,20 @@ func tryPrefix(ctx context.Context, backend stage.Backend, at stage.Place, rando
 		return stage.Limits{}, err
 	}
 	defer sink.Close()
-	if sink.Tree == nil || sink.Limited == nil {
+	if sink.Directory == nil || sink.Limited == nil {
 		return stage.Limits{}, errors.ErrUnsupported
 	}
 
 	// Write nothing that cannot be deleted.
 	name := stage.DoctorScratch(run)
-	if err := sink.Tree.RemoveHidden(ctx, name); err != nil {
+	if err := sink.Directory.RemoveHidden(ctx, name); err != nil {
 		return stage.Limits{}, err
 	}
 	written := sink.PutNote(ctx, name, []byte(run))
 
 	cleanup, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTime)
 	defer cancel()
-	if err := errors.Join(written, sink.Tree.RemoveHidden(cleanup, name)); err != nil {
+	if err := errors.Join(written, sink.Directory.RemoveHidden(cleanup, name)); err != nil {
 		return stage.Limits{}, err
 	}
 	return sink.Limited.Limits(ctx)

@@ -48,8 +48,8 @@ func Files(ctx context.Context, d *stage.Diagnosis, backend stage.Backend, at st
 	}
 	r := rehearsal{Diagnosis: d, run: run}
 	err = errors.ErrUnsupported
-	if sink.Tree != nil {
-		err = sink.Tree.RemoveHidden(ctx, stage.DoctorScratch(run))
+	if sink.Directory != nil {
+		err = sink.Directory.RemoveHidden(ctx, stage.DoctorScratch(run))
 	}
 	if err != nil {
 		r.withoutDeleting(ctx, sink, err)
@@ -110,7 +110,7 @@ func (r rehearsal) probe(ctx context.Context, sink *features.Sink) {
 
 // writeBeside creates and deletes a hidden file where the output will be.
 func (r rehearsal) writeBeside(ctx context.Context, sink *features.Sink) {
-	if remover := sink.Remover; remover != nil && sink.Unmaker != nil {
+	if remover := sink.Directory; remover != nil && sink.Unmaker != nil {
 		name := "." + path.Base(stage.DoctorScratch(r.run))
 		r.Try("write to the directory", cmp.Or(sink.PutNote(ctx, name, nil), remover.Remove(context.WithoutCancel(ctx), name)), fixAccess)
 	}
@@ -129,7 +129,7 @@ func (r rehearsal) notes(ctx context.Context, sink *features.Sink) {
 		err = errors.New("the storage replaced an existing file, so two runs could both commit")
 	}
 	r.Try("conditional write", err, "use storage that supports put-if-absent, and check any proxy in front of it")
-	if remover := sink.Remover; remover != nil {
+	if remover := sink.Directory; remover != nil {
 		if f, err := remover.File(ctx, name); err == nil && time.Since(f.ModTime).Abs() > maxSkew {
 			r.Warn("clock", fmt.Sprintf("this host and the storage differ by %s", time.Since(f.ModTime).Abs().Round(time.Second)), "synchronize the clocks")
 		}
@@ -138,9 +138,7 @@ func (r rehearsal) notes(ctx context.Context, sink *features.Sink) {
 
 // commit publishes one file and aborts another.
 func (r rehearsal) commit(ctx context.Context, sink *features.Sink) {
-	if sweeper := sink.Sweeper; sweeper != nil {
-		defer func() { r.Try("list and sweep", sweeper.Sweep(context.WithoutCancel(ctx), r.run, nil), fixAccess) }()
-	}
+	defer func() { r.Try("list and sweep", sink.Sweep(context.WithoutCancel(ctx), r.run, nil), fixAccess) }()
 	h, err := r.stage(ctx, sink, 1)
 	if set := sink.Set; set != nil && err == nil {
 		err = set.Ready(ctx)
@@ -185,7 +183,7 @@ func expect(ctx context.Context, sink *features.Sink, h runstate.Handle, want st
 func (r rehearsal) cleanUp(ctx context.Context, sink *features.Sink) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTime)
 	defer cancel()
-	err := RemoveAll(ctx, sink.Tree, stage.DoctorScratch(r.run))
+	err := RemoveAll(ctx, sink.Directory, stage.DoctorScratch(r.run))
 	if unmaker := sink.Unmaker; unmaker != nil && err == nil {
 		err = unmaker.Unmake(ctx)
 	}
@@ -193,7 +191,7 @@ func (r rehearsal) cleanUp(ctx context.Context, sink *features.Sink) {
 }
 
 // RemoveAll deletes a file or directory below stage.Hidden, with everything in it.
-func RemoveAll(ctx context.Context, tree stage.Tree, name string) error {
+func RemoveAll(ctx context.Context, tree stage.Directory, name string) error {
 	names := []string{name}
 	err := tree.Walk(ctx, name, func(e stage.Entry) { names = append(names, e.Name) })
 	slices.Sort(names)

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -63,7 +62,7 @@ func (b Backends) Locate(at stage.Place) (base, records stage.Place, err error) 
 // directory opens one of the two directories of a sink.
 func (b Backends) directory(ctx context.Context, at stage.Place, create bool) (*features.Sink, error) {
 	s, err := b.open(ctx, at, create)
-	if err == nil && slices.Contains([]any{s.Prober, s.Sweeper, s.Finder, s.Remover, s.Tree, s.Browser}, nil) {
+	if err == nil && s.Directory == nil {
 		return nil, errors.Join(stage.Refuse(fmt.Errorf("%s does not support metadata_to", at.To)), s.Close())
 	}
 	return s, err
@@ -129,19 +128,19 @@ func (b Backends) checkUnused(ctx context.Context, at stage.Place, reset bool) e
 		return err
 	}
 	defer data.Close() // nothing is buffered
-	manifests, err := data.Remover.Manifests(ctx)
+	manifests, err := data.Manifests(ctx)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	used := isLinked(data) || len(manifests) > 0
-	err = data.Tree.Walk(ctx, stage.Hidden, func(e stage.Entry) { used = used || runRecord.MatchString(e.Name) })
+	err = data.Directory.Walk(ctx, stage.Hidden, func(e stage.Entry) { used = used || runRecord.MatchString(e.Name) })
 	switch {
 	case err != nil:
 		return err
 	case used:
 		return misplaced(at, data)
 	case reset && stage.HasID(data):
-		return data.Tree.RemoveHidden(ctx, stage.IDNote)
+		return data.Directory.RemoveHidden(ctx, stage.IDNote)
 	}
 	return nil
 }

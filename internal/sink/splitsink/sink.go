@@ -16,28 +16,24 @@ import (
 
 // sink implements the features that involve both directories.
 type sink struct {
-	stage.Sink    // of data
-	data, records *features.Sink
-	identity      string
+	stage.Directory // of data
+	data, records   *features.Sink
+	identity        string
 }
 
 // join returns the features of data, except for those that concern records.
 func join(at stage.Place, data, records *features.Sink) *features.Sink {
 	// The identity is the same wherever the records are, so that they can be moved.
 	backend, _, _ := strings.Cut(data.Identity(), ":")
-	s := &sink{data.Sink, data, records, at.DirectoryIdentity(backend, idOf(records))}
+	s := &sink{data.Directory, data, records, at.DirectoryIdentity(backend, idOf(records))}
 	joined := *data
 	joined.Sink = s
+	joined.Directory = s
 	joined.Prober = s
+	joined.Finder = s
 	joined.Limited = s
 	joined.Warner = s
-	joined.Sweeper = s
-	joined.Finder = s
-	joined.Remover = s
-	joined.Tree = s
-	joined.Browser = s
 	joined.MarkLister = records.MarkLister
-	joined.ManifestLister = records.ManifestLister
 	joined.NoteLinker = records.NoteLinker
 	if !stage.HasID(data) {
 		joined.Bytes, joined.Restager = absent(at.To), nil
@@ -74,17 +70,17 @@ func (s *sink) PutNote(ctx context.Context, name string, data []byte) error {
 
 // File omits the time of the last change, which cannot be compared between two stores.
 func (s *sink) File(ctx context.Context, name string) (stage.File, error) {
-	f, err := s.holder(name).Remover.File(ctx, name)
+	f, err := s.holder(name).Directory.File(ctx, name)
 	f.Changed = time.Time{}
 	return f, err
 }
 
 func (s *sink) Remove(ctx context.Context, name string) error {
-	return s.holder(name).Remover.Remove(ctx, name)
+	return s.holder(name).Directory.Remove(ctx, name)
 }
 
 func (s *sink) Manifests(ctx context.Context) ([]string, error) {
-	return s.records.Remover.Manifests(ctx)
+	return s.records.Manifests(ctx)
 }
 
 func (s *sink) Marks(ctx context.Context) ([]string, error) { return s.records.Finder.Marks(ctx) }
@@ -97,24 +93,24 @@ func (s *sink) Found(ctx context.Context) ([]stage.Found, error) {
 }
 
 func (s *sink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
-	return errors.Join(s.data.Sweeper.Sweep(ctx, run, live), ofRecords(s.records.Sweeper.Sweep(ctx, run, nil)))
+	return errors.Join(s.data.Sweep(ctx, run, live), ofRecords(s.records.Sweep(ctx, run, nil)))
 }
 
 func (s *sink) Walk(ctx context.Context, dir string, visit func(stage.Entry)) error {
-	return errors.Join(s.data.Tree.Walk(ctx, dir, visit), ofRecords(s.records.Tree.Walk(ctx, dir, visit)))
+	return errors.Join(s.data.Directory.Walk(ctx, dir, visit), ofRecords(s.records.Directory.Walk(ctx, dir, visit)))
 }
 
 func (s *sink) RemoveHidden(ctx context.Context, name string) error {
-	return errors.Join(s.data.Tree.RemoveHidden(ctx, name), ofRecords(s.records.Tree.RemoveHidden(ctx, name)))
+	return errors.Join(s.data.Directory.RemoveHidden(ctx, name), ofRecords(s.records.Directory.RemoveHidden(ctx, name)))
 }
 
 // Subdirectories includes those of which only the records remain.
 func (s *sink) Subdirectories(ctx context.Context, dir, prefix string) ([]string, error) {
-	present, err := s.data.Browser.Subdirectories(ctx, dir, prefix)
+	present, err := s.data.Directory.Subdirectories(ctx, dir, prefix)
 	if err != nil {
 		return nil, err
 	}
-	recorded, err := s.records.Browser.Subdirectories(ctx, dir, prefix)
+	recorded, err := s.records.Directory.Subdirectories(ctx, dir, prefix)
 	return slices.Compact(slices.Sorted(slices.Values(append(present, recorded...)))), ofRecords(err)
 }
 

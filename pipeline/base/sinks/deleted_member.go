@@ -20,24 +20,23 @@ func Deleted(err error) bool {
 // its root is intact. Its files are gone, so the run is aborted or has them declared lost, and does not
 // block the job's other tables. committed reports whether the run has decided to commit.
 func DeletedMember(s plan.Sink, id runstate.SinkID, committed func() bool) *features.Sink {
+	d := deletedMember{id, committed, "the directory was deleted or replaced, or its volume is not mounted"}
+	sink := &features.Sink{Sink: &d, Directory: &d} // an overwrite deletes through the Directory
 	if s.Records != nil {
-		return features.Of(droppedTable{deletedMember{id, committed, "the table was dropped, renamed or recreated"}})
+		d.detail = "the table was dropped, renamed or recreated"
+		sink.Droppable = &d
 	}
-	return features.Of(deletedMember{id, committed, "the directory was deleted or replaced, or its volume is not mounted"})
+	return sink
 }
 
+// deletedMember is an empty directory that takes no files.
 type deletedMember struct {
 	id        runstate.SinkID
 	committed func() bool
 	detail    string
 }
 
-// droppedTable is a deletedMember that is also a stage.Droppable.
-type droppedTable struct{ deletedMember }
-
-func (droppedTable) Dropped() bool { return true }
-
-var _ stage.Remover = deletedMember{} // for an overwrite
+func (deletedMember) Dropped() bool { return true }
 
 func (d deletedMember) Identity() string { return d.id.Identity }
 
@@ -66,5 +65,31 @@ func (deletedMember) File(context.Context, string) (stage.File, error) {
 }
 
 func (deletedMember) Remove(context.Context, string) error { return nil }
+
+func (deletedMember) RemoveHidden(context.Context, string) error { return nil }
+
+func (deletedMember) Create(context.Context, runstate.Artifact) (stage.ByteWriter, error) {
+	return nil, stage.ErrElsewhere
+}
+
+func (deletedMember) Probe(context.Context, runstate.Token) error { return stage.ErrElsewhere }
+
+func (deletedMember) Visible(context.Context, runstate.Token, string) ([]string, error) {
+	return nil, nil
+}
+
+func (deletedMember) Sweep(context.Context, runstate.Token, []runstate.Handle) error { return nil }
+
+func (deletedMember) Found(context.Context) ([]stage.Found, error) { return nil, nil }
+
+func (deletedMember) Marks(context.Context) ([]string, error) { return nil, nil }
+
+func (deletedMember) Walk(context.Context, string, func(stage.Entry)) error { return nil }
+
+func (deletedMember) Subdirectories(context.Context, string, string) ([]string, error) {
+	return nil, nil
+}
+
+func (deletedMember) Wide() int { return 1 }
 
 func (deletedMember) Close() error { return nil }

@@ -18,7 +18,7 @@ import (
 // PrepareSwaps tells each atomic directory which runs' output it may replace.
 func PrepareSwaps(b *runstate.Begun, sinks []*features.Sink) {
 	for i, sink := range sinks {
-		if swapper := sink.Swapper; swapper != nil {
+		if swapper := sink.Set; swapper != nil {
 			for _, old := range b.Supersedes {
 				swapper.Supersede(old.Run, append([]string{runstate.ManifestName(old.Run)}, old.Files[b.Sinks[i].Identity]...))
 			}
@@ -30,11 +30,7 @@ func PrepareSwaps(b *runstate.Begun, sinks []*features.Sink) {
 func VisibleIn(ctx context.Context, run runstate.Token, sinks []*features.Sink, ids []runstate.SinkID) ([]runstore.AsideNames, error) {
 	visible := []runstore.AsideNames{}
 	for i, s := range sinks {
-		lister := s.Lister
-		if lister == nil {
-			continue
-		}
-		names, err := lister.Visible(ctx, run, ids[i].Folders)
+		names, err := s.Visible(ctx, run, ids[i].Folders)
 		if err != nil {
 			return nil, err
 		}

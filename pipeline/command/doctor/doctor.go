@@ -473,7 +473,7 @@ func (d *doctor) checkContents(ctx context.Context, x *Examined, s plan.Sink) er
 	if d.standing == nil && !d.Plan.Overwrite {
 		if set := sink.Set; set != nil && at.Set {
 			x.Try("name", set.Free(ctx), "move the directory away, or put {key} in its name")
-		} else if files := sink.Remover; files != nil && s.File && !at.Ours {
+		} else if files := sink.Directory; files != nil && s.File && !at.Ours {
 			if _, err := files.File(ctx, at.File); err == nil {
 				x.Report("name", message.Failf("file_exists", "%s already exists", s.To).
 					WithFix("move it away, put {key} in the name, or %s", advice.Value("replace", "ours").Set()))

@@ -245,17 +245,14 @@ func (c *collector) sweep(ctx context.Context, s *history.Site, run runstate.Tok
 		}
 		defer sink.Close()
 	}
-	if sweeper := sink.Sweeper; sweeper != nil {
-		return sweeper.Sweep(ctx, run, nil)
-	}
-	return errors.ErrUnsupported
+	return sink.Sweep(ctx, run, nil)
 }
 
 var scratchName = regexp.MustCompile(`^` + regexp.QuoteMeta(stage.Hidden) + `/(probe|doctor|tmp)-[^/]+`)
 
 // scratch handles probes and half-written notes. They precede any journal, so only age can tell.
 func (c *collector) scratch(ctx context.Context, to string, sink *features.Sink) error {
-	tree := sink.Tree
+	tree := sink.Directory
 	if tree == nil {
 		return nil
 	}

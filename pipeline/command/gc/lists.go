@@ -12,7 +12,7 @@ import (
 
 // positionLists handles the lists of exported files that later ones have superseded.
 func (c *collector) positionLists(ctx context.Context, s *history.Site) error {
-	tree := s.Data.Tree
+	tree := s.Data.Directory
 	if !c.Prune || tree == nil {
 		return nil
 	}

@@ -45,7 +45,7 @@ var sharedSpoolName = regexp.MustCompile(`^([0-9a-f]{16})/(.*)`)
 func (c *collector) sharedSpool(ctx context.Context, url string) error {
 	dirs := map[string][]stage.Entry{}
 	err := c.withStaging(ctx, url, func(s *history.Site) error {
-		tree := s.Data.Tree
+		tree := s.Data.Directory
 		if tree == nil {
 			return errors.ErrUnsupported
 		}
@@ -58,7 +58,7 @@ func (c *collector) sharedSpool(ctx context.Context, url string) error {
 	})
 	for _, dir := range slices.Sorted(maps.Keys(dirs)) {
 		err = errors.Join(err, c.withStaging(ctx, strings.TrimSuffix(url, "/")+"/"+dir, func(s *history.Site) error {
-			remover := s.Data.Remover
+			remover := s.Data.Directory
 			for _, e := range dirs[dir] {
 				if a, err := runstate.ParseName(e.Name); remover != nil && err == nil && path.Ext(e.Name) == ".spool" {
 					c.spoolFile(ctx, s.At.To, a.Run, e, func() error { return remover.Remove(ctx, e.Name) })

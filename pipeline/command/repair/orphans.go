@@ -134,11 +134,7 @@ func (operator *Operator) AbandonFromSink(ctx context.Context, lost LostRun) ([]
 	}
 	for _, at := range located {
 		err := operator.withFinder(ctx, at.Of(lost.Run), func(_ stage.Finder, sink *features.Sink) error {
-			sweeper := sink.Sweeper
-			if sweeper == nil {
-				return nil
-			}
-			return sweeper.Sweep(ctx, lost.Run, nil)
+			return sink.Sweep(ctx, lost.Run, nil)
 		})
 		if err != nil {
 			return nil, err
@@ -192,10 +188,8 @@ func (operator *Operator) undecided(ctx context.Context, finder stage.Finder, si
 	if err := operator.unmarked(ctx, finder, sink, to, lost.Run); err != nil {
 		return nil, err
 	}
-	if lister := sink.Lister; lister != nil {
-		if visible, err = lister.Visible(ctx, lost.Run, stage.AllFolders); err != nil {
-			return nil, err
-		}
+	if visible, err = sink.Visible(ctx, lost.Run, stage.AllFolders); err != nil {
+		return nil, err
 	}
 	shows := visible
 	if _, err := sink.Note(ctx, runstate.ManifestName(lost.Run)); err == nil {

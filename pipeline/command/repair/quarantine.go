@@ -106,8 +106,8 @@ func (operator *Operator) quarantine(ctx context.Context, r runstore.Entry, lock
 func (operator *Operator) sweepQuarantined(ctx context.Context, r runstore.Entry, begun *runstate.Begun) {
 	sinks, _, err := operator.Sinks.OpenAll(ctx, r, begun)
 	for _, s := range sinks {
-		if sweeper := s.Sweeper; sweeper != nil && err == nil {
-			err = sweeper.Sweep(ctx, r.Run, nil)
+		if err == nil {
+			err = s.Sweep(ctx, r.Run, nil)
 		}
 		err = errors.Join(err, s.Close())
 	}

@@ -111,7 +111,7 @@ func (f *retention) forget(ctx context.Context, s *Export) error {
 		return err
 	}
 	for _, p := range noted { // last, or a retry could keep only some destinations
-		if err := p.at.Notes.Remover.Remove(ctx, stage.ForgetNote(p.manifest.Run)); err != nil {
+		if err := p.at.Notes.Directory.Remove(ctx, stage.ForgetNote(p.manifest.Run)); err != nil {
 			return err
 		}
 	}
@@ -137,7 +137,7 @@ func (f *retention) removePart(ctx context.Context, s *Export, p exportPart) (go
 func removeManifests(ctx context.Context, parts []exportPart) error {
 	parts = slices.DeleteFunc(slices.Clone(parts), func(p exportPart) bool { return p.at.Layout == plan.LayoutDir })
 	for _, p := range parts {
-		if err := p.at.Notes.Remover.Remove(ctx, runstate.ManifestName(p.manifest.Run)); err != nil {
+		if err := p.at.Notes.Directory.Remove(ctx, runstate.ManifestName(p.manifest.Run)); err != nil {
 			return err
 		}
 	}
@@ -191,7 +191,7 @@ func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left [
 		}
 		names = append(names, a.Final())
 		if !whole {
-			if err := p.at.Data.Remover.Remove(ctx, a.Final()); err != nil {
+			if err := p.at.Data.Directory.Remove(ctx, a.Final()); err != nil {
 				return false, left, err
 			}
 		}
@@ -206,7 +206,7 @@ func (f *retention) remove(ctx context.Context, p exportPart) (gone bool, left [
 func (p exportPart) removeSet(ctx context.Context, names []string) (left []string, err error) {
 	names = append([]string{runstate.ManifestName(p.manifest.Run)}, names...)
 	if m := p.at.Marker; m != "" {
-		is, err := p.at.Data.Remover.File(ctx, m)
+		is, err := p.at.Data.Directory.File(ctx, m)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, stage.ErrForeign) {
 			return nil, err
 		}
@@ -225,7 +225,7 @@ func (p exportPart) removeSet(ctx context.Context, names []string) (left []strin
 func removeMarker(ctx context.Context, at *history.Site) error {
 	others := func() (bool, error) {
 		for _, notes := range []*features.Sink{at.Notes, at.Data} {
-			names, err := notes.Remover.Manifests(ctx)
+			names, err := notes.Manifests(ctx)
 			if err != nil {
 				return false, err
 			}
@@ -243,14 +243,14 @@ func removeMarker(ctx context.Context, at *history.Site) error {
 	if counts, err := others(); err != nil || counts {
 		return err
 	}
-	is, err := at.Data.Remover.File(ctx, at.Marker)
+	is, err := at.Data.Directory.File(ctx, at.Marker)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, stage.ErrForeign) || err == nil && is.Bytes > 0 {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if err := at.Data.Remover.Remove(ctx, at.Marker); err != nil {
+	if err := at.Data.Directory.Remove(ctx, at.Marker); err != nil {
 		return err
 	}
 	if counts, err := others(); err != nil || !counts { // a concurrent run may have relied on it
@@ -262,7 +262,7 @@ func removeMarker(ctx context.Context, at *history.Site) error {
 // same reports whether a file matches its manifest entry. It computes the digest only if the
 // metadata is inconclusive.
 func (f *retention) same(ctx context.Context, p exportPart, a publish.ManifestArtifact) (bool, error) {
-	is, err := p.at.Data.Remover.File(ctx, a.Final())
+	is, err := p.at.Data.Directory.File(ctx, a.Final())
 	if err != nil || is.Bytes != a.Bytes {
 		return false, err
 	}
@@ -285,7 +285,7 @@ func (f *retention) same(ctx context.Context, p exportPart, a publish.ManifestAr
 	if err != nil || digest != a.Digest {
 		return false, err
 	}
-	now, err := p.at.Data.Remover.File(ctx, a.Final()) // it may have been replaced while it was read
+	now, err := p.at.Data.Directory.File(ctx, a.Final()) // it may have been replaced while it was read
 	return now == is, err
 }
 

@@ -57,7 +57,7 @@ func (p *exportPart) date(ctx context.Context) error {
 		return nil
 	}
 
-	published, err := p.at.Notes.Remover.File(ctx, p.undated)
+	published, err := p.at.Notes.Directory.File(ctx, p.undated)
 	switch {
 	case err == nil:
 		p.note.Published = published

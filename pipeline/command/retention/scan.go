@@ -128,7 +128,7 @@ func (f *retention) partsAt(ctx context.Context, at *history.Site) (parts []expo
 	if at.Err != nil || len(at.Stored) == 0 {
 		return nil, at.Err
 	}
-	if at.Data.Remover == nil || at.Notes.Remover == nil {
+	if at.Data.Directory == nil || at.Notes.Directory == nil {
 		return nil, errCannotDelete
 	}
 	for _, m := range at.Stored {

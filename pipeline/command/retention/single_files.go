@@ -27,7 +27,7 @@ func (f *retention) singleFilesOf(ctx context.Context, p exportPart) (*singleFil
 	files := &singleFiles{p, map[string]stage.File{}, map[string]bool{}, map[string][]publish.ManifestArtifact{}, map[string]bool{}}
 	for _, a := range p.manifest.Artifacts {
 		if a.As != "" {
-			files.before[a.As], _ = p.at.Data.Remover.File(ctx, a.As) // same reports the error
+			files.before[a.As], _ = p.at.Data.Directory.File(ctx, a.As) // same reports the error
 		}
 	}
 	if len(files.before)+len(p.manifest.Triggers) == 0 {
@@ -40,7 +40,7 @@ func (f *retention) singleFilesOf(ctx context.Context, p exportPart) (*singleFil
 			}
 		}
 	}
-	names, err := p.at.Notes.Remover.Manifests(ctx)
+	names, err := p.at.Notes.Manifests(ctx)
 	for _, name := range names {
 		if run, invalid := runstate.ParseManifestName(name); invalid != nil || run == p.manifest.Run {
 			continue
@@ -63,7 +63,7 @@ func (f *retention) singleFilesOf(ctx context.Context, p exportPart) (*singleFil
 
 // removeTriggers deletes the part's trigger files, unless they have content or another export shares them.
 func (files *singleFiles) removeTriggers(ctx context.Context) error {
-	data := files.part.at.Data.Remover
+	data := files.part.at.Data.Directory
 	for _, name := range files.part.manifest.Triggers {
 		if files.triggers[name] || stage.CheckFinal(name) != nil {
 			continue
@@ -87,7 +87,7 @@ func (files *singleFiles) ofAnother(ctx context.Context, a publish.ManifestArtif
 	}) {
 		return true
 	}
-	now, err := files.part.at.Data.Remover.File(ctx, a.As)
+	now, err := files.part.at.Data.Directory.File(ctx, a.As)
 	return err == nil && now != files.before[a.As]
 }
 

@@ -54,7 +54,7 @@ func (f *retention) tableAt(at *history.Site, run runstate.Token) (*exportPart, 
 		return nil, fmt.Errorf("%s: %w", at.At.To, at.Err)
 	case !at.Exists():
 		return nil, nil
-	case at.Data.Remover == nil || at.Notes.Remover == nil:
+	case at.Data.Directory == nil || at.Notes.Directory == nil:
 		return nil, errCannotDelete
 	}
 	p := &exportPart{at: at, manifest: at.Manifests[run]}

@@ -18,10 +18,10 @@ func (v *verifier) upserted(x *exportCheck) bool {
 
 // compareChangelog checks that a table reflects the last change of each key in an export's source.
 // It ignores the table's other keys, which belong to other exports. The sink must be a
-// features.TableComparer.
+// stage.TableComparer.
 func (v *verifier) compareChangelog(ctx context.Context, x *exportCheck) error {
 	var sink *features.Sink
-	var comparison features.Comparison
+	var comparison stage.Comparison
 	defer func() {
 		if comparison != nil {
 			comparison.Close()
@@ -54,7 +54,7 @@ func (v *verifier) compareChangelog(ctx context.Context, x *exportCheck) error {
 		}
 
 		diff := stage.RowDiff{Missing: found.Missing.Rows, Altered: found.Altered.Rows, Extra: found.Undeleted.Rows, Mutable: true}
-		example := func(s features.KeySample, problem string) {
+		example := func(s stage.KeySample, problem string) {
 			if len(s.Keys) > 0 {
 				diff.Examples = append(diff.Examples, fmt.Sprintf("key %s %s", s.Keys[0], problem))
 			}

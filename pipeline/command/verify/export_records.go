@@ -128,14 +128,9 @@ func (v *verifier) lacksPredecessor(m *publish.Manifest, b *runstate.Begun) bool
 // checkReceipts checks that a table or topic has exactly one receipt for each artifact of an export,
 // and no others.
 func (v *verifier) checkReceipts(ctx context.Context, x *exportCheck) error {
-	lister := x.site.Data.Lister
-	if lister == nil {
-		return fmt.Errorf("the receipts %w", stage.ErrUnverifiable)
-	}
-
 	v.Activity.Begin("checking the receipts in "+x.site.At.To, 0)
 	for _, m := range x.manifests {
-		names, err := lister.Visible(ctx, m.Run, stage.AllFolders)
+		names, err := x.site.Data.Visible(ctx, m.Run, stage.AllFolders)
 		if err != nil {
 			return err
 		}

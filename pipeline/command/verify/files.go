@@ -64,7 +64,7 @@ func (v *verifier) list(ctx context.Context, s *history.Site, whole bool) (*list
 		return l, err
 	}
 
-	tree := s.Data.Tree
+	tree := s.Data.Directory
 	if tree == nil {
 		v.note("%s cannot be searched for unlisted files", s.At.To)
 		return l, nil

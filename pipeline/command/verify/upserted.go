@@ -12,7 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/health"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/yield"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/base/process"
@@ -21,6 +20,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
 	"github.com/clinkctl/clinkctl/pipeline/schema"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // ComparedTable is one table at one destination, compared with its source.
@@ -30,12 +30,12 @@ type ComparedTable struct {
 	OK      bool   `json:"ok"`
 	Skipped string `json:"skipped,omitempty"` // why it was not compared
 
-	Equal    int64              `json:"equal"`
-	Missing  features.KeySample `json:"missing"`
-	Extra    features.KeySample `json:"extra"`
-	Altered  features.KeySample `json:"altered"`
-	SetAside int64              `json:"set_aside"` // keys that have changed since the job's position
-	Kept     int64              `json:"kept"`      // rows that the source lacks, and that the job does not delete
+	Equal    int64           `json:"equal"`
+	Missing  stage.KeySample `json:"missing"`
+	Extra    stage.KeySample `json:"extra"`
+	Altered  stage.KeySample `json:"altered"`
+	SetAside int64           `json:"set_aside"` // keys that have changed since the job's position
+	Kept     int64           `json:"kept"`      // rows that the source lacks, and that the job does not delete
 }
 
 // tableVerifier is the state of CompareTables, which starts with a new one whenever it retries.
@@ -144,7 +144,7 @@ func (v *tableVerifier) note(text string, args ...any) {
 
 // examine returns the schema changes that the next run would make to a table, and its differences by
 // destination. A table that cannot be compared has neither.
-func (v *tableVerifier) examine(ctx context.Context, t *position.Expected, resolve func() ([]schema.Change, error)) ([]schema.Change, map[string]features.TableDiff, error) {
+func (v *tableVerifier) examine(ctx context.Context, t *position.Expected, resolve func() ([]schema.Change, error)) ([]schema.Change, map[string]stage.TableDiff, error) {
 	if t.Skipped != "" || v.attempt.defers(t) || !slices.ContainsFunc(t.Plan.Sinks, plan.Sink.Upserts) {
 		return nil, nil, nil
 	}
@@ -158,7 +158,7 @@ func (v *tableVerifier) examine(ctx context.Context, t *position.Expected, resol
 }
 
 // report adds the results of examine to the verification, and reports whether the table needs a repair.
-func (v *tableVerifier) report(ctx context.Context, t *position.Expected, changes []schema.Change, diffs map[string]features.TableDiff, err error) (differs bool) {
+func (v *tableVerifier) report(ctx context.Context, t *position.Expected, changes []schema.Change, diffs map[string]stage.TableDiff, err error) (differs bool) {
 	// Look for the reason why the comparison has failed, if it has.
 	kind := foundUnverifiable
 	alters := slices.ContainsFunc(changes, func(c schema.Change) bool { return len(c.DDL) > 0 })
@@ -209,7 +209,7 @@ func (v *tableVerifier) report(ctx context.Context, t *position.Expected, change
 }
 
 // judge fills in a table's counts, and reports its differences.
-func (v *tableVerifier) judge(t *position.Expected, row *ComparedTable, diff features.TableDiff) {
+func (v *tableVerifier) judge(t *position.Expected, row *ComparedTable, diff stage.TableDiff) {
 	row.Equal = diff.Equal
 	row.SetAside = diff.SetAside
 	row.Missing = diff.Missing
@@ -240,7 +240,7 @@ func (v *tableVerifier) judge(t *position.Expected, row *ComparedTable, diff fea
 }
 
 // describe returns a text such as "2 missing (17; 42)", or "" if the sample has no rows.
-func describe(s features.KeySample, what string) string {
+func describe(s stage.KeySample, what string) string {
 	switch {
 	case s.Rows == 0:
 		return ""

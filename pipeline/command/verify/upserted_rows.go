@@ -22,10 +22,11 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/position"
 	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // compare passes a table's source through the data path, and returns the differences by destination.
-func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[string]features.TableDiff, error) {
+func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[string]stage.TableDiff, error) {
 	p, err := v.WithEnv(t.Plan)
 	if err != nil {
 		return nil, err
@@ -52,7 +53,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 	cfg.Plan.MaxRejects = math.MaxInt64
 
 	// A comparison takes the place of each upserted table as a sink. Rejects are discarded.
-	comparisons := map[string]features.Comparison{}
+	comparisons := map[string]stage.Comparison{}
 	for _, s := range p.Sinks {
 		if s.Rejects {
 			cfg.Plan.Sinks = append(cfg.Plan.Sinks, s)
@@ -92,7 +93,7 @@ func (v *tableVerifier) compare(ctx context.Context, t *position.Expected) (map[
 // mirror, the two servers may compare most rows themselves, and the source then yields only the rest.
 func (v *tableVerifier) startComparison(
 	ctx context.Context, t *position.Expected, to string, sink *features.Sink, columns *columnar.Schema, ignored []string,
-) (features.Comparison, error) {
+) (stage.Comparison, error) {
 	source, canSum := t.Input.(rowsums.Source)
 	hasOtherMirror := slices.ContainsFunc(t.Plan.Sinks, func(s plan.Sink) bool { return s.Upserts() && s.To != to })
 	if canSum && sink.SumComparer != nil && !hasOtherMirror {
@@ -105,7 +106,7 @@ func (v *tableVerifier) startComparison(
 }
 
 // feed gives the comparisons, which are the sinks of cfg, the expected rows and then the pending ones.
-func (v *tableVerifier) feed(ctx context.Context, t *position.Expected, cfg task.Config, comparisons map[string]features.Comparison) (map[string]features.TableDiff, error) {
+func (v *tableVerifier) feed(ctx context.Context, t *position.Expected, cfg task.Config, comparisons map[string]stage.Comparison) (map[string]stage.TableDiff, error) {
 	if err := v.read(ctx, t, cfg); err != nil {
 		return nil, err
 	}
@@ -123,7 +124,7 @@ func (v *tableVerifier) feed(ctx context.Context, t *position.Expected, cfg task
 		}
 	}
 
-	diffs := map[string]features.TableDiff{}
+	diffs := map[string]stage.TableDiff{}
 	for to, c := range comparisons {
 		diff, err := c.Result(ctx)
 		if err != nil {

@@ -72,9 +72,9 @@ func (ar *Active) decide(ctx context.Context, settler *publish.Settler) error {
 	// In a run of many tables, Decide first loads the appended and replaced tables. A heartbeat
 	// keeps the run's claims from looking abandoned in the meantime.
 	stopHeartbeat := func() {}
-	i := slices.IndexFunc(ar.Sinks, func(s *features.Sink) bool { return s.Stepper() != nil })
+	i := slices.IndexFunc(ar.Sinks, func(s *features.Sink) bool { return s.Retractor != nil })
 	if i >= 0 && ar.Plan.ManyTables() {
-		stopHeartbeat = ar.Sinks[i].Stepper().Heartbeat(ctx, ar.ID())
+		stopHeartbeat = ar.Sinks[i].Retractor.Heartbeat(ctx, ar.ID())
 	}
 
 	err := ar.checkUpserts(ctx)
@@ -108,13 +108,13 @@ func (ar *Active) checkUpserts(ctx context.Context) error {
 
 	var members []features.TableLoad
 	for i, sink := range ar.Sinks {
-		if len(handles[i]) > 0 && ar.Plan.Sinks[i].Upserts() && sink.UpsertChecker() != nil {
+		if len(handles[i]) > 0 && ar.Plan.Sinks[i].Upserts() && sink.Retractor != nil {
 			members = append(members, features.TableLoad{Table: sink, Handles: handles[i]})
 		}
 	}
 
 	return batch.UntilError(ctx, len(members), batch.Width, func(ctx context.Context, i int) error {
-		return features.Of(members[i].Table).UpsertChecker().CheckUpsert(ctx, members[i].Handles, members)
+		return features.Of(members[i].Table).Retractor.CheckUpsert(ctx, members[i].Handles, members)
 	})
 }
 

@@ -283,11 +283,9 @@ func (ar *Active) drive(ctx context.Context, opts ResumeOptions) error {
 // no other process could finish it.
 func (ar *Active) withdraw(ctx context.Context, err error) error {
 	for i, sink := range ar.Sinks {
-		if sweeper := sink.Sweeper; sweeper != nil {
-			if err := sweeper.Sweep(ctx, ar.ID(), nil); err != nil {
-				message.Warnf("not_deleted", "could not delete leftover staged files").
-					Log(ar.runner.Log, "destination", ar.State().Begun.Sinks[i].To, "error", err)
-			}
+		if err := sink.Sweep(ctx, ar.ID(), nil); err != nil {
+			message.Warnf("not_deleted", "could not delete leftover staged files").
+				Log(ar.runner.Log, "destination", ar.State().Begun.Sinks[i].To, "error", err)
 		}
 	}
 

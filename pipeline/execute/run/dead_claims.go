@@ -27,7 +27,7 @@ func (runner *Runner) clearClaims(ctx context.Context, b *runstate.Begun, sinks 
 	// These holders need no watching. The empty ID stands for an unclaimed table.
 	alive := map[runstate.Token]bool{"": true, b.Run: true}
 	for i, sink := range sinks {
-		if sink.Stepper() != nil && alive[claims[i].holder] {
+		if sink.Retractor != nil && alive[claims[i].holder] {
 			continue
 		}
 
@@ -140,7 +140,7 @@ type claimState struct {
 func readClaims(ctx context.Context, sinks []*features.Sink) ([]claimState, error) {
 	claims := make([]claimState, len(sinks))
 	err := batch.UntilError(ctx, len(sinks), batch.Width, func(ctx context.Context, i int) (err error) {
-		if stepper := sinks[i].Stepper(); stepper != nil {
+		if stepper := sinks[i].Retractor; stepper != nil {
 			claims[i].holder, claims[i].progress, err = stepper.Holder(ctx)
 		}
 		return err

@@ -66,9 +66,9 @@ func isMounted(ctx context.Context, ar *Active, sink int) (mounted bool) {
 	err := ar.runner.Sinks.Peek(ctx, parent, func(dir *features.Sink) (err error) {
 		if isIndexed {
 			mounted, err = history.IsIndexed(ctx, dir, b, ar.Plan.History.Index)
-		} else if dir.Browser != nil {
+		} else if dir.Directory != nil {
 			var names []string
-			names, err = dir.Browser.Subdirectories(ctx, "", "")
+			names, err = dir.Directory.Subdirectories(ctx, "", "")
 			mounted = len(names) > 0
 		}
 		return err

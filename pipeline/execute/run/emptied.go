@@ -181,7 +181,7 @@ func (ar *Active) lacksEarlierLinks(ctx context.Context, sink int) (bool, error)
 // rewind starts a partly applied run over if its table is empty. It reports whether that was needed
 // but impossible.
 func (ar *Active) rewind(ctx context.Context, sink int) (impossible bool, _ error) {
-	rewinder, s := ar.Sinks[sink].Rewinder, ar.State()
+	rewinder, s := ar.Sinks[sink].Retractor, ar.State()
 	if rewinder == nil {
 		return false, nil
 	}

@@ -84,10 +84,10 @@ func (ar *Active) firstPart(ctx context.Context, sink int) (int64, error) {
 
 // exists reports whether a name is known to be in use.
 func exists(ctx context.Context, sink *features.Sink, name string) bool {
-	if sink.Remover == nil {
+	if sink.Directory == nil {
 		return false
 	}
-	_, err := sink.Remover.File(ctx, name)
+	_, err := sink.Directory.File(ctx, name)
 	return err == nil || errors.Is(err, stage.ErrForeign)
 }
 

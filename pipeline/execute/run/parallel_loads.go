@@ -15,7 +15,7 @@ func allowParallelLoads(ar *Active) {
 
 	for _, s := range ar.streams() {
 		for _, i := range s.Sinks {
-			if mirror := ar.Sinks[i].Mirror; mirror != nil && slices.Contains(history.Parallel, s.Table) {
+			if mirror := ar.Sinks[i].JointMirror; mirror != nil && slices.Contains(history.Parallel, s.Table) {
 				mirror.LoadInParallel(plan.CopyConnections(ar.Plan))
 			}
 		}

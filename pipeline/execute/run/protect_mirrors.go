@@ -24,8 +24,8 @@ func (ar *Active) protectMirrors() {
 	}
 
 	for _, sink := range ar.Sinks {
-		if sink.Mirror != nil {
-			sink.Mirror.Protect(identities)
+		if sink.JointMirror != nil {
+			sink.JointMirror.Protect(identities)
 		}
 	}
 }

@@ -73,8 +73,8 @@ func (r restager) Open(ctx context.Context, a runstate.Artifact, schema *columna
 		return droppedRows{}, nil
 	}
 
-	if r.sink.RowRestager != nil {
-		return r.sink.RowRestager.RestageRows(ctx, a, schema, old)
+	if r.sink.Table != nil {
+		return r.sink.Table.RestageRows(ctx, a, schema, old)
 	}
 	return r.sink.Stager.Open(ctx, a, schema)
 }

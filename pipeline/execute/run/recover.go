@@ -165,7 +165,7 @@ func (r *recoverer) noteLosses(problems []publish.Problem) {
 	// A table of files cannot be fenced, and a dropped table may yet be put back.
 	cannotFence := func(h runstate.Handle) bool {
 		table := r.run.Sinks[h.Sink]
-		return table.Mirror == nil || table.IsDropped()
+		return table.JointMirror == nil || table.IsDropped()
 	}
 	r.hasLosses = len(lostAt) > 0
 	r.facts.LostChanges = r.hasLosses && !slices.ContainsFunc(r.run.State().Outstanding(), cannotFence)

@@ -320,11 +320,7 @@ func (ar *Active) newAttempt(subtasks int) error {
 // names that a journal restored from a backup would reuse.
 func (ar *Active) sweepOrphans(ctx context.Context) {
 	sweep := func(ctx context.Context, i int) {
-		sweeper := ar.Sinks[i].Sweeper
-		if sweeper == nil {
-			return
-		}
-		if err := sweeper.Sweep(ctx, ar.ID(), ar.keptAt(i)); err != nil {
+		if err := ar.Sinks[i].Sweep(ctx, ar.ID(), ar.keptAt(i)); err != nil {
 			message.Warnf("not_deleted", "could not delete the staged files of earlier attempts; will retry when the run ends").
 				Log(ar.runner.Log, "sink", ar.State().Begun.Sinks[i].To, "error", err)
 		}

@@ -21,7 +21,7 @@ func sweepStaleSpools(ctx context.Context, ar *Active) {
 
 	earlier := map[string][]runstate.Token{} // by directory
 	for i, table := range ar.Sinks {
-		if table.Mirror == nil || table.Sweeper == nil {
+		if table.JointMirror == nil {
 			continue
 		}
 
@@ -32,7 +32,7 @@ func sweepStaleSpools(ctx context.Context, ar *Active) {
 
 		// Other jobs may share the directory, but a table sweeps only its own files.
 		for _, run := range earlier[dir] {
-			if err := table.Sweeper.Sweep(ctx, run, nil); err != nil { // the files only take up space
+			if err := table.Sweep(ctx, run, nil); err != nil { // the files only take up space
 				message.Warnf("not_deleted", "could not delete leftover staged files").Log(ar.runner.Log, "run", run, "error", err)
 			}
 		}

@@ -88,9 +88,7 @@ func homeOf(ar *Active) *features.Sink {
 func onlySQLTables(ar *Active) bool {
 	for i, s := range ar.Plan.Sinks {
 		receivesRows := !s.Rejects && s.Tables == ""
-		sink := ar.Sinks[i]
-		canFence := sink.Revoker != nil && (sink.Retractor == nil || sink.Finalizer != nil)
-		if receivesRows && !canFence {
+		if receivesRows && ar.Sinks[i].Revoker == nil {
 			return false
 		}
 	}
@@ -202,7 +200,7 @@ func (r *recoverer) retractUnwanted(ctx context.Context) error {
 		return publish.RetractUnapplied(ctx, r.settler)
 	}
 
-	if err := r.run.Sinks[tables[0].Sink].Finalizer.Finalize(ctx, r.run.ID(), isUntouched); err != nil {
+	if err := r.run.Sinks[tables[0].Sink].Retractor.Finalize(ctx, r.run.ID(), isUntouched); err != nil {
 		return err
 	}
 	return r.settler.Retract(ctx, tables[0])

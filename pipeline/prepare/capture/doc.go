@@ -23,10 +23,10 @@
 // A source reports a table as diverged, and this package copies it again or stops. gaps.go copies all
 // tables after the server has discarded its log. protect.go repairs the subscription before anything
 // else happens, so that the application can write. search.go looks up the rows of a mirror for
-// changerows.Cascades, with a features.Searcher.
+// changerows.Cascades, with a features.JointMirror.
 //
 // A destination has three separate capabilities. With Mirrors, changes apply by primary key and a copy
-// replaces the rows. With WholeRows, it cannot keep a value that an update omits. A features.Mirror
+// replaces the rows. With WholeRows, it cannot keep a value that an update omits. A features.JointMirror
 // commits all tables in one transaction.
 //
 // freshness.go writes clinkctl_freshness outside that transaction. It publishes a window's time after

@@ -78,10 +78,10 @@ func (r *references) read(ctx context.Context, j *position.Job, tables []*reques
 		}
 
 		for i, s := range ledger.Plans {
-			if ledger.Open[i].Mirror == nil { // this kind of destination has no foreign keys
+			if ledger.Open[i].JointMirror == nil { // this kind of destination has no foreign keys
 				continue
 			}
-			name, referrers, err := ledger.Open[i].Mirror.Referrers(ctx)
+			name, referrers, err := ledger.Open[i].JointMirror.Referrers(ctx)
 			if err != nil {
 				return outcome.DestinationFailure(s.To, err)
 			}

@@ -66,17 +66,17 @@ func (m *mirrors) HasReferrers(ctx context.Context, ref string) (bool, error) {
 	}
 
 	for i, sink := range ledger.Open {
-		if sink.Mirror == nil {
+		if sink.JointMirror == nil {
 			continue
 		}
-		if _, referrers, err := sink.Mirror.Referrers(ctx); err != nil || len(referrers) > 0 {
+		if _, referrers, err := sink.JointMirror.Referrers(ctx); err != nil || len(referrers) > 0 {
 			return true, searchFailure(ref, ledger.Plans[i], err)
 		}
 	}
 	return false, nil
 }
 
-// CheckBounds returns features.ErrUnsearchable unless every mirror of the table ref can delete ranges
+// CheckBounds returns stage.ErrUnsearchable unless every mirror of the table ref can delete ranges
 // with these bounds.
 func (m *mirrors) CheckBounds(ctx context.Context, ref string, bounds []migration.Bound) error {
 	ledger, err := m.ledgerOf(ctx, ref)
@@ -85,7 +85,7 @@ func (m *mirrors) CheckBounds(ctx context.Context, ref string, bounds []migratio
 	}
 
 	for i, sink := range ledger.Open {
-		if err := sink.Mirror.CheckBounds(ctx, bounds); err != nil {
+		if err := sink.JointMirror.CheckBounds(ctx, bounds); err != nil {
 			return searchFailure(ref, ledger.Plans[i], err)
 		}
 	}
@@ -93,25 +93,25 @@ func (m *mirrors) CheckBounds(ctx context.Context, ref string, bounds []migratio
 }
 
 // Search prepares a query at the first mirror of the table ref that can answer it. It returns
-// features.ErrUnsearchable if none can.
+// stage.ErrUnsearchable if none can.
 func (m *mirrors) Search(ctx context.Context, ref string, q features.Query) (changes.FindFunc, error) {
 	ledger, err := m.ledgerOf(ctx, ref)
 	if err != nil {
 		return nil, err
 	}
 
-	err = features.ErrUnsearchable
+	err = stage.ErrUnsearchable
 	for i, sink := range ledger.Open {
-		if sink.Searcher == nil {
+		if sink.JointMirror == nil {
 			continue
 		}
 
 		var search features.Search
-		search, err = sink.Searcher.Search(ctx, q)
+		search, err = sink.JointMirror.Search(ctx, q)
 		if err == nil {
 			err = m.addIndex(ctx, ledger.Plans[i], search)
 		}
-		if !errors.Is(err, features.ErrUnsearchable) {
+		if !errors.Is(err, stage.ErrUnsearchable) {
 			return limitScans(ref, ledger.Plans[i], search), searchFailure(ref, ledger.Plans[i], err)
 		}
 	}
@@ -126,7 +126,7 @@ func (m *mirrors) addIndex(ctx context.Context, sink plan.Sink, search features.
 
 	m.job.Log.Info("adding an index to follow a foreign key", "statement", search.MissingIndex())
 	err := search.AddIndex(ctx)
-	if errors.Is(err, features.ErrUnsearchable) {
+	if errors.Is(err, stage.ErrUnsearchable) {
 		message.Warnf("missing_index", "cannot add the index, so the search reads the whole table").Log(m.job.Log, "error", err)
 		return nil
 	}
@@ -134,7 +134,7 @@ func (m *mirrors) addIndex(ctx context.Context, sink plan.Sink, search features.
 }
 
 // limitScans returns the function that runs a search. Without an index, each call reads the whole
-// mirror, so the function fails with features.ErrUnsearchable after maxScans such calls.
+// mirror, so the function fails with stage.ErrUnsearchable after maxScans such calls.
 func limitScans(ref string, sink plan.Sink, search features.Search) changes.FindFunc {
 	scans := 0
 	return func(ctx context.Context, values [][][]byte, visit func([][]byte) error) error {
@@ -142,7 +142,7 @@ func limitScans(ref string, sink plan.Sink, search features.Search) changes.Find
 			scans++
 		}
 		if scans > maxScans {
-			return fmt.Errorf("%w so often without an index; have its owner run: %s;", features.ErrUnsearchable, search.MissingIndex())
+			return fmt.Errorf("%w so often without an index; have its owner run: %s;", stage.ErrUnsearchable, search.MissingIndex())
 		}
 		return searchFailure(ref, sink, search.Find(ctx, values, visit))
 	}
@@ -151,7 +151,7 @@ func limitScans(ref string, sink plan.Sink, search features.Search) changes.Find
 // searchFailure attributes an error, which may be nil, to a table's destination.
 func searchFailure(ref string, sink plan.Sink, err error) error {
 	switch {
-	case err == nil, errors.Is(err, features.ErrUnsearchable):
+	case err == nil, errors.Is(err, stage.ErrUnsearchable):
 		return err
 	case errors.Is(err, stage.ErrBusy):
 		// Coming from a log, ErrBusy would mean that another process is running the job, so it is

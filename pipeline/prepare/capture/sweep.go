@@ -116,7 +116,7 @@ type sweptKeys struct {
 }
 
 // ScanKeys visits the next keys of each of a table's mirrors. The result is JSON.
-func (m *mirrors) ScanKeys(ctx context.Context, ref string, scan features.KeyScan, visit func([][]byte) error) ([]byte, error) {
+func (m *mirrors) ScanKeys(ctx context.Context, ref string, scan stage.KeyScan, visit func([][]byte) error) ([]byte, error) {
 	swept := sweptKeys{After: map[string][]byte{}}
 	if scan.After != nil {
 		if err := json.Unmarshal(scan.After, &swept); err != nil {
@@ -142,12 +142,12 @@ func (m *mirrors) ScanKeys(ctx context.Context, ref string, scan features.KeySca
 		if sink.IsDropped() || slices.Contains(swept.Finished, mirror) {
 			continue
 		}
-		if sink.KeyScanner == nil {
-			return nil, features.ErrUnsearchable
+		if sink.Mirror == nil {
+			return nil, stage.ErrUnsearchable
 		}
 
 		scan.After = swept.After[mirror]
-		after, err := sink.KeyScanner.ScanKeys(ctx, scan, watched)
+		after, err := sink.Mirror.ScanKeys(ctx, scan, watched)
 		switch {
 		case visitErr != nil:
 			return nil, visitErr

@@ -173,7 +173,7 @@ func (exporter *Exporter) isSeparate(ctx context.Context, req *request.Request, 
 		return false // moved or unreachable, so nothing can be written there either
 	}
 	defer theirs.Close()
-	if ours.Remover == nil || theirs.Identity() != ours.Identity() {
+	if ours.Directory == nil || theirs.Identity() != ours.Identity() {
 		return false
 	}
 
@@ -183,7 +183,7 @@ func (exporter *Exporter) isSeparate(ctx context.Context, req *request.Request, 
 		return false // the run's own probe reports that
 	}
 	_, err = theirs.Note(ctx, probe)
-	_ = ours.Remover.Remove(ctx, probe) // gc removes a leftover
+	_ = ours.Directory.Remove(ctx, probe) // gc removes a leftover
 	return errors.Is(err, fs.ErrNotExist)
 }
 

@@ -41,7 +41,7 @@ func (c *command) removeReplacedManifests(ctx context.Context, r *outcome.Result
 func (c *command) removeManifestsAt(ctx context.Context, s plan.Sink, state *runstate.State) error {
 	ledger, err := c.OpenLedger(ctx, []plan.Sink{s}, false)
 	defer ledger.Release()
-	if err != nil || len(ledger.Open) == 0 || ledger.Open[0].Remover == nil {
+	if err != nil || len(ledger.Open) == 0 || ledger.Open[0].Directory == nil {
 		return err
 	}
 
@@ -61,7 +61,7 @@ func (c *command) removeManifestsAt(ctx context.Context, s plan.Sink, state *run
 		if err := sinks.PutNote(ctx, sink, stage.ForgottenNote(old.Run), struct{}{}); err != nil {
 			return err
 		}
-		if err := sink.Remover.Remove(ctx, runstate.ManifestName(old.Run)); err != nil {
+		if err := sink.Directory.Remove(ctx, runstate.ManifestName(old.Run)); err != nil {
 			return err
 		}
 	}

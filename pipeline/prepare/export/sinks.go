@@ -134,10 +134,10 @@ func checkSchema(ctx context.Context, t *openTable) error {
 	}
 
 	for i, sink := range t.Open {
-		if sink.SchemaChecker == nil {
+		if sink.Table == nil {
 			continue
 		}
-		if err := sink.SchemaChecker.CheckSchema(ctx, columns); err != nil {
+		if err := sink.Table.CheckSchema(ctx, columns); err != nil {
 			return tableFailure(t.plans[i].To, err)
 		}
 	}
@@ -297,7 +297,7 @@ func (o *opened) checkLoadOrder(ctx context.Context) error {
 
 		var tables []stage.Sink
 		for _, t := range o.members {
-			if t.Open[i].Mirror == nil { // mirrors apply changes in the source's order
+			if t.Open[i].JointMirror == nil { // mirrors apply changes in the source's order
 				tables = append(tables, t.Open[i].Sink)
 			}
 		}

@@ -45,7 +45,7 @@ func (t *openTable) stamp(ctx context.Context, sink int, written *origin.Written
 		return origin.Stamp{}, err
 	}
 
-	now, err := mirror.Stamper.Stamp(ctx, schema.Columns)
+	now, err := mirror.Mirror.Stamp(ctx, schema.Columns)
 	stamp := written.Restrict(now)
 	stamp.Run = string(t.Run)
 	stamp.Takeovers = t.Claims[mirror.Identity()].Takeovers

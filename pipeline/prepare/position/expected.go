@@ -33,7 +33,7 @@ type Expecter interface {
 }
 
 // Expected is a table whose source yields the rows that its destinations should have. The rows go
-// to a features.Comparison.
+// to a stage.Comparison.
 type Expected struct {
 	*request.Table
 	Skipped   string // why the table cannot be compared now, or ""

@@ -76,7 +76,7 @@ func (l *Ledger) alteration(ctx context.Context, sink int, run runstate.Token, c
 	if columns == nil || !l.Plans[sink].Mirrors() {
 		return "", nil
 	}
-	now, err := table.Stamper.Stamp(ctx, nil)
+	now, err := table.Mirror.Stamp(ctx, nil)
 	if err != nil {
 		return "", fmt.Errorf("read the table's columns: %w", err)
 	}

@@ -130,7 +130,7 @@ func (l *Ledger) hasOutput(ctx context.Context, m *publish.Manifest) bool {
 		return has || err != nil
 	}
 
-	files := l.Open[0].Remover
+	files := l.Open[0].Directory
 	if files == nil {
 		return true
 	}

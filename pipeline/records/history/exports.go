@@ -211,8 +211,8 @@ func (p *part) findEnd(ctx context.Context) time.Time {
 		return r.LastRecord().UTC()
 	}
 
-	if p.stored && p.site.Notes.Remover != nil {
-		if f, err := p.site.Notes.Remover.File(ctx, runstate.ManifestName(run)); err == nil && !f.ModTime.Before(run.Began()) {
+	if p.stored && p.site.Notes.Directory != nil {
+		if f, err := p.site.Notes.Directory.File(ctx, runstate.ManifestName(run)); err == nil && !f.ModTime.Before(run.Began()) {
 			return f.ModTime.UTC()
 		}
 	}

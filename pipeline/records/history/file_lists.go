@@ -220,10 +220,10 @@ func (all FileLists) Maintain(ctx context.Context, now time.Time, commits bool) 
 // modification time, as a cleanup of old files does. Records in a table have no such time, and never
 // count as old.
 func (all FileLists) olderThan(ctx context.Context, limit time.Time) bool {
-	if all.home.Remover == nil {
+	if all.home.Directory == nil {
 		return false
 	}
-	oldest, err := all.home.Remover.File(ctx, all.lists[len(all.lists)-1].note)
+	oldest, err := all.home.Directory.File(ctx, all.lists[len(all.lists)-1].note)
 	return err == nil && oldest.ModTime.Before(limit)
 }
 
@@ -231,13 +231,13 @@ func (all FileLists) olderThan(ctx context.Context, limit time.Time) bool {
 // lists, because keeping them would take quadratic space.
 func (all FileLists) renew(ctx context.Context) error {
 	created, err := all.merge(ctx, all.lists)
-	if !created || all.home.Remover == nil {
+	if !created || all.home.Directory == nil {
 		return err
 	}
 
 	for _, list := range all.lists {
 		if list.merged {
-			_ = all.home.Remover.Remove(ctx, list.note) // without the permission, it is left to gc
+			_ = all.home.Directory.Remove(ctx, list.note) // without the permission, it is left to gc
 		}
 	}
 	return nil

@@ -74,7 +74,7 @@ const listedPerMember = 200
 // listManifestsBelow adds to found the addresses of the manifests below a root in an object store. It
 // gives up after limit objects. Other storage would need a request for each directory.
 func (s *Site) listManifestsBelow(ctx context.Context, limit int, found map[string]bool) {
-	if !sinks.InObjectStore(s.At.To) || len(s.Sets) == 0 || s.ManifestTo != nil || s.Data == nil || s.Data.Tree == nil {
+	if !sinks.InObjectStore(s.At.To) || len(s.Sets) == 0 || s.ManifestTo != nil || s.Data == nil || s.Data.Directory == nil {
 		return
 	}
 
@@ -82,7 +82,7 @@ func (s *Site) listManifestsBelow(ctx context.Context, limit int, found map[stri
 	defer stop()
 
 	// An error only leaves more members to be opened.
-	_ = s.Data.Tree.Walk(ctx, "", func(e stage.Entry) {
+	_ = s.Data.Directory.Walk(ctx, "", func(e stage.Entry) {
 		if IsManifest(e.Name) && runOfManifest(path.Base(e.Name)) >= s.survey.Since {
 			found[below(s.At.To, e.Name)] = true
 		}

@@ -305,10 +305,10 @@ func (l *Ledger) Has(ctx context.Context, sink int, run runstate.Token) (bool, e
 	if trace == publish.NoTrace {
 		// The run has not ended here, but a table or topic may have receipts, which record its
 		// loads.
-		if open.Stager == nil || open.Lister == nil {
+		if open.Stager == nil {
 			return false, nil
 		}
-		if receipts, err := open.Lister.Visible(ctx, run, stage.AllFolders); len(receipts) == 0 || err != nil {
+		if receipts, err := open.Visible(ctx, run, stage.AllFolders); len(receipts) == 0 || err != nil {
 			return false, err
 		}
 	}

@@ -47,8 +47,8 @@ func (scanner *Scanner) ListManifests(ctx context.Context, s plan.Sink, below bo
 	}
 
 	err := scanner.Sinks.Peek(ctx, at, func(sink *features.Sink) error {
-		if (isTemplate || below) && sink.Tree != nil {
-			return sink.Tree.Walk(ctx, "", func(e stage.Entry) { add(e.Name) })
+		if (isTemplate || below) && sink.Directory != nil {
+			return sink.Directory.Walk(ctx, "", func(e stage.Entry) { add(e.Name) })
 		}
 
 		names, err := manifestNames(ctx, sink)

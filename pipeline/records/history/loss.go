@@ -102,12 +102,8 @@ func (l *Ledger) RecordDrop(ctx context.Context, sink int) (exports int, _ error
 // noteDropped notes all of a table's exports as dropped, provided that gone confirms the loss. It
 // returns how many of the exports had rows.
 func noteDropped(ctx context.Context, table *features.Sink, gone func() (bool, error)) (exports int, _ error) {
-	if table.ManifestLister == nil {
-		return 0, nil
-	}
-
 	// List before calling gone, so that an export that arrives after the check is not noted.
-	names, err := table.ManifestLister.Manifests(ctx)
+	names, err := table.Manifests(ctx)
 	if err != nil || len(names) == 0 {
 		return 0, err
 	}

@@ -54,7 +54,7 @@ func LastTakeover(ctx context.Context, table *features.Sink, expected int) (coun
 // LastMirrorWriter returns the job of a table's newest manifest if that job captures changes, and
 // otherwise nil. It lists all manifests, so it is only for a table that is about to be copied.
 func LastMirrorWriter(ctx context.Context, table *features.Sink) (*MirrorOwner, error) {
-	names, err := table.ManifestLister.Manifests(ctx)
+	names, err := table.Manifests(ctx)
 	if err != nil || len(names) == 0 {
 		return nil, err
 	}

@@ -92,9 +92,6 @@ func failed(err error) unread { return unread{"~", func() (Found, error) { retur
 func (scanner *Scanner) storedManifests(ctx context.Context, s plan.Sink, notes *features.Sink) iter.Seq[unread] {
 	return func(yield func(unread) bool) {
 		list := func(notes *features.Sink) error {
-			if notes.ManifestLister == nil {
-				return nil
-			}
 			names, err := manifestNames(ctx, notes)
 			names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, stage.Hidden) })
 

@@ -130,7 +130,7 @@ type search struct {
 	pattern
 	sink     plan.Sink // the sink whose address is the template
 	root     string    // the address of the directory before the first variable
-	browser  stage.Browser
+	browser  stage.Directory
 	listings int // how many more directories may be listed; negative is unlimited
 	visit    func(plan.Sink) error
 }
@@ -154,7 +154,7 @@ func (scanner *Scanner) eachDirectory(ctx context.Context, s plan.Sink, listings
 	defer root.Close() // read-only
 
 	w.root = strings.TrimSuffix(at.To, "/")
-	w.browser = root.Browser
+	w.browser = root.Directory
 	if w.browser == nil {
 		return errors.ErrUnsupported
 	}

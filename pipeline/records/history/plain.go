@@ -84,7 +84,7 @@ func (l *Ledger) plainState(ctx context.Context, i int, s *runstate.State) (Stat
 
 	// Look for each file, if the sink can do that. A receiver always takes the files, so their
 	// absence means nothing there.
-	if open.Remover == nil || l.lossAt(sink, Present).Kind == Receiver {
+	if open.Directory == nil || l.lossAt(sink, Present).Kind == Receiver {
 		return Present, nil
 	}
 	for h := range s.Kept() {
@@ -92,7 +92,7 @@ func (l *Ledger) plainState(ctx context.Context, i int, s *runstate.State) (Stat
 			continue
 		}
 		// No other error proves that the file is gone.
-		if _, err := open.Remover.File(ctx, h.Final()); errors.Is(err, fs.ErrNotExist) {
+		if _, err := open.Directory.File(ctx, h.Final()); errors.Is(err, fs.ErrNotExist) {
 			if sink.File && sink.Marker == "" { // nobody waits to take it
 				return Dropped, nil
 			}

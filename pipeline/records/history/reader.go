@@ -62,10 +62,7 @@ func readManifests(ctx context.Context, sink *features.Sink) ([]StoredManifest, 
 
 // manifestNames returns the sorted names of a sink's manifests and forget notes.
 func manifestNames(ctx context.Context, sink *features.Sink) ([]string, error) {
-	if sink.ManifestLister == nil {
-		return nil, errors.New("this destination cannot list its manifests")
-	}
-	names, err := sink.ManifestLister.Manifests(ctx)
+	names, err := sink.Manifests(ctx)
 	slices.Sort(names)
 	return names, err
 }
@@ -132,9 +129,6 @@ func slotNames(ctx context.Context, sink *features.Sink) (names []string, err er
 		names, err = sink.Finder.Marks(ctx)
 	}
 
-	if errors.Is(err, errors.ErrUnsupported) {
-		return nil, nil
-	}
 	return names, outcome.IgnoreAbsent(err)
 }
 

@@ -24,7 +24,7 @@ var recordPath = regexp.MustCompile(`^(.*/)?` + regexp.QuoteMeta(stage.Hidden) +
 // commit records. Records count because only they remain after rm DIR/*. In a survey for leftovers,
 // an ID is enough. A failure to walk the site is stored in s.Err.
 func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
-	if s.Data == nil || s.Data.Tree == nil {
+	if s.Data == nil || s.Data.Directory == nil {
 		return nil
 	}
 
@@ -37,7 +37,7 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 	}
 
 	dirs := []string{""}
-	s.Err = s.Data.Tree.Walk(ctx, "", func(e stage.Entry) {
+	s.Err = s.Data.Directory.Walk(ctx, "", func(e stage.Entry) {
 		visit(e.Name)
 		if e.Dir {
 			dirs = append(dirs, e.Name)
@@ -59,10 +59,10 @@ func (v *Survey) exportDirs(ctx context.Context, s *Site) (addresses []string) {
 		at := s.At
 		at.To, at.Set = strings.TrimSuffix(at.To+"/"+dir, "/"), false
 		err := v.Sinks.Visit(ctx, at, func(sink *features.Sink) error {
-			if sink.Tree == nil {
+			if sink.Directory == nil {
 				return nil
 			}
-			return sink.Tree.Walk(ctx, stage.Hidden, func(e stage.Entry) { visit(path.Join(dir, e.Name)) })
+			return sink.Directory.Walk(ctx, stage.Hidden, func(e stage.Entry) { visit(path.Join(dir, e.Name)) })
 		})
 		if outcome.IgnoreAbsent(err) != nil && dir != "" {
 			found[dir] = true // the caller reports the error if the directory is in its scope

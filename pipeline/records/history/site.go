@@ -271,11 +271,11 @@ func (s *Site) Holds(ctx context.Context, m *publish.Manifest) (bool, error) {
 	}
 
 	// No record says where the run wrote, so look for any of the manifest's files.
-	if s.Data == nil || s.Data.Remover == nil {
+	if s.Data == nil || s.Data.Directory == nil {
 		return false, nil
 	}
 	for _, a := range m.Artifacts {
-		_, err := s.Data.Remover.File(ctx, a.Final())
+		_, err := s.Data.Directory.File(ctx, a.Final())
 		if err == nil || errors.Is(err, stage.ErrForeign) {
 			return true, nil
 		}

@@ -149,7 +149,7 @@ func (l *Lease) advance(ctx context.Context) error {
 	if l.number == 1 {
 		return nil
 	}
-	return sink.Tree.RemoveHidden(ctx, l.noteName(l.number-1))
+	return sink.Directory.RemoveHidden(ctx, l.noteName(l.number-1))
 }
 
 func (l *Lease) noteName(number int) string {
@@ -165,7 +165,7 @@ func (l *Lease) Release(ctx context.Context) {
 	if l.Lost() {
 		return
 	}
-	if err := l.progress.sink.Tree.RemoveHidden(ctx, l.noteName(l.number)); err != nil {
+	if err := l.progress.sink.Directory.RemoveHidden(ctx, l.noteName(l.number)); err != nil {
 		l.env.Log.Debug("cannot release the loader's lease", "error", err)
 	}
 }

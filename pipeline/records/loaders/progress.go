@@ -86,10 +86,10 @@ func listAll(ctx context.Context, sink *features.Sink, home string) (map[string]
 		}
 	}
 
-	if sink.Tree == nil {
+	if sink.Directory == nil {
 		return nil, stage.Refuse(fmt.Errorf("%s cannot list its files", home))
 	}
-	if err := outcome.IgnoreAbsent(sink.Tree.Walk(ctx, stage.Hidden, visit)); err != nil {
+	if err := outcome.IgnoreAbsent(sink.Directory.Walk(ctx, stage.Hidden, visit)); err != nil {
 		return nil, fmt.Errorf("list the loaders' records: %w", err)
 	}
 

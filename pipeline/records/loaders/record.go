@@ -119,7 +119,7 @@ func (p *Progress) put(ctx context.Context, kind string, content any, ids ...str
 
 func (p *Progress) remove(ctx context.Context, kind string, ids ...string) error {
 	err := batch.UntilError(ctx, len(ids), p.sink.Wide(), func(ctx context.Context, i int) error {
-		return p.sink.Tree.RemoveHidden(ctx, p.noteName(kind, ids[i]))
+		return p.sink.Directory.RemoveHidden(ctx, p.noteName(kind, ids[i]))
 	})
 	if err != nil {
 		return fmt.Errorf("delete a record of loader %s: %w", p.Name, err)

@@ -96,11 +96,11 @@ func (c *Counter) Read(ctx context.Context) error {
 // cannot list its files.
 func (c *Counter) lastListed(ctx context.Context) (highest int, data []byte, err error) {
 	sink, prefix := c.Sinks[c.Sink], c.prefix()
-	if sink.Tree == nil {
+	if sink.Directory == nil {
 		return 0, nil, nil
 	}
 
-	err = sink.Tree.Walk(ctx, stage.Hidden, func(e stage.Entry) {
+	err = sink.Directory.Walk(ctx, stage.Hidden, func(e stage.Entry) {
 		if digits, ok := strings.CutPrefix(e.Name, prefix); ok {
 			number, _ := strconv.Atoi(digits) // 0 for any other file
 			highest = max(highest, number)

@@ -144,10 +144,10 @@ func (j Job) leftRecords(ctx context.Context, m Move) (left bool, _ error) {
 	// path, the records may be in a subdirectory for each key instead.
 	err = j.Opener.Peek(ctx, theirs, func(dir *features.Sink) error {
 		left = stage.HasID(dir)
-		if left || m.Former.Template == "" || dir.Browser == nil {
+		if left || m.Former.Template == "" || dir.Directory == nil {
 			return nil
 		}
-		keys, err := dir.Browser.Subdirectories(ctx, "", "")
+		keys, err := dir.Directory.Subdirectories(ctx, "", "")
 		left = len(keys) > 0
 		return err
 	})

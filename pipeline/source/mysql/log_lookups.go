@@ -13,9 +13,9 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/changerows"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 const (
@@ -103,7 +103,7 @@ func (s slicer) newLookup(key []sqldb.Field) (*lookup, error) {
 	for _, f := range key {
 		column, usable := l.db.keyColumn(s.column(f.Name))
 		if !usable {
-			return nil, cause.Tag(fmt.Errorf("the key column %s has a type that cannot be looked up", f.Name), features.ErrUnsearchable)
+			return nil, cause.Tag(fmt.Errorf("the key column %s has a type that cannot be looked up", f.Name), stage.ErrUnsearchable)
 		}
 
 		// Unlike a boundary, a mirror's text is UTF-8 whatever the column's character set is.
@@ -182,7 +182,7 @@ func (l *lookup) arguments(keys [][][]byte) (args []string, _ error) {
 		for i, text := range key {
 			value, fits := canonicalKey(&l.scratch, l.key[i], text)
 			if !fits {
-				return nil, cause.Tag(errors.New("one of their keys does not fit the source's type"), features.ErrUnsearchable)
+				return nil, cause.Tag(errors.New("one of their keys does not fit the source's type"), stage.ErrUnsearchable)
 			}
 
 			if strings.Contains(l.operands[i], fromHex) {

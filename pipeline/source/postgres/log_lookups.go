@@ -11,8 +11,8 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // keyList is the SQL for a list of keys, which is the relation k with one text column for each of the key's.
@@ -111,7 +111,7 @@ func (s slicer) Missing(ctx context.Context, key []sqldb.Field, keys [][][]byte)
 
 	const dataException, violatedDomain = "22", "23"
 	if code := errorCode(err); strings.HasPrefix(code, dataException) || strings.HasPrefix(code, violatedDomain) {
-		return nil, cause.Tag(errors.New("one of their keys does not fit the source's type"), features.ErrUnsearchable)
+		return nil, cause.Tag(errors.New("one of their keys does not fit the source's type"), stage.ErrUnsearchable)
 	}
 	return missing, err
 }

@@ -100,18 +100,18 @@ type CopyRules struct {
 }
 
 // Mirrors has the rows of the followed tables at the request's position, by Ref. It is valid during Begin.
-// Errors are those of a features.Searcher.
+// Errors are those of a features.JointMirror.
 type Mirrors interface {
 	Search(ctx context.Context, table string, q features.Query) (FindFunc, error)
-	// HasReferrers reports whether a mirror of the table has any; see features.Mirror.
+	// HasReferrers reports whether a mirror of the table has any; see features.JointMirror.
 	HasReferrers(ctx context.Context, table string) (bool, error)
-	// CheckBounds is that of features.Mirror, for all mirrors of the table.
+	// CheckBounds is that of features.JointMirror, for all mirrors of the table.
 	CheckBounds(ctx context.Context, table string, bounds []migration.Bound) error
 
-	// These combine the answers of all mirrors of a table; see features.KeyScanner. ScanKeys returns JSON.
+	// These combine the answers of all mirrors of a table; see stage.Mirror. ScanKeys returns JSON.
 	Constraints(ctx context.Context, tables []string) (map[string]features.Constraints, error)
 	HasRows(ctx context.Context, table string) (bool, error)
-	ScanKeys(ctx context.Context, table string, scan features.KeyScan, visit func(key [][]byte) error) ([]byte, error)
+	ScanKeys(ctx context.Context, table string, scan stage.KeyScan, visit func(key [][]byte) error) ([]byte, error)
 }
 
 // FindFunc is features.Search.Find.

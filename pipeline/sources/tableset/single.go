@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -52,8 +51,8 @@ func loadsWholeTables(p plan.Plan, key string) bool {
 // constrained returns a sink that creates its table with the source's constraints. An append to a
 // database server is treated as a replace.
 func constrained(backend stage.Backend, s plan.Sink, t stage.SourceTable) (plan.Sink, error) {
-	sets, ok := backend.TableSets.(features.Constrainer)
-	if !ok || s.Appends() && backend.Columns == nil {
+	sets := backend.TableSets
+	if sets == nil || s.Appends() && backend.Columns == nil {
 		return s, nil
 	}
 

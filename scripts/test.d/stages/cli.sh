@@ -14,7 +14,6 @@ default:cli() {
   serve_postgres
   integration -run '^TestDocumentedCommandsWithTools$' ./cmd/clinkctl/internal/e2e/local
   gotest -short ./cmd/clinkctl/internal/{allowlist,cli,production} # with the connectors that the quick tier leaves out
-  gotest -run TestSinkFeatures ./internal/repocheck
 
   scripts/quickstart-check "${work:?}"
 }

@@ -3,13 +3,9 @@ package blob
 import (
 	"context"
 	"strings"
-
-	"github.com/clinkctl/clinkctl/stage"
 )
 
-var _ stage.Browser = (*Destination)(nil)
-
-// Subdirectories implements stage.Browser.
+// Subdirectories implements stage.Directory.
 func (d *Destination) Subdirectories(ctx context.Context, dir, prefix string) ([]string, error) {
 	parent := d.Dir.at.Key(strings.TrimPrefix(dir+"/", "/"))
 	return query(ctx, d, nil, func() (dirs []string, err error) {

@@ -34,21 +34,14 @@ type sink struct {
 }
 
 var _ interface {
-	stage.Sink
-	stage.Bytes
 	stage.Collector
 	stage.Conditional
-	stage.Finder
 	stage.Limited
-	stage.Lister
 	stage.MarkLister
-	stage.Prober
 	stage.Recognizer
-	stage.Remover
 	stage.Restager
 	stage.Reviewer
-	stage.Sweeper
-	stage.Tree
+	stage.Directory
 	stage.Versioned
 	stage.Warner
 } = (*sink)(nil)

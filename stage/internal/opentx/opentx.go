@@ -6,7 +6,7 @@
 // load is replayed from the staged files. The transaction also inserts receipts, which are rows
 // that prove its commit, and these keep a replay from loading the same rows twice.
 //
-// [Holder] implements this sequence for every features.JointLoader and features.Mirror. A connector
+// [Holder] implements this sequence for every features.JointLoader and features.JointMirror. A connector
 // supplies the statements, as a [LoadFunc] and a [Tx]. Start reading at [Holder.Commit].
 package opentx
 

@@ -36,15 +36,6 @@ type fileVersion struct {
 	size, modified  int64
 }
 
-// fileSink is what shared staging needs of a backend.
-type fileSink interface {
-	stage.Sink
-	stage.Bytes
-	stage.Lister
-	stage.Remover
-	stage.Sweeper
-}
-
 // artifact returns the artifact under which a handle's spool file is stored. Its extension includes
 // the attempt, so that the files of different attempts have different names.
 func artifact(h runstate.Handle) runstate.Artifact {
@@ -73,7 +64,7 @@ func (s *shared) place() (stage.Place, error) {
 
 // connect opens the spool directory for modifications, and the caller must close the result. create
 // says whether to set up a directory that does not exist yet.
-func (s *shared) connect(create bool) (fileSink, error) {
+func (s *shared) connect(create bool) (stage.Directory, error) {
 	at, err := s.place()
 	if err != nil {
 		return nil, err
@@ -83,7 +74,7 @@ func (s *shared) connect(create bool) (fileSink, error) {
 		return nil, err
 	}
 
-	sink, ok := opened.(fileSink)
+	sink, ok := opened.(stage.Directory)
 	if !ok {
 		return nil, errors.Join(s.unsupported(), opened.Close())
 	}
@@ -223,7 +214,7 @@ func (s *shared) sweep(run runstate.Token, live []runstate.Handle) error {
 // upload is a spool file on its way to shared staging.
 type upload struct {
 	dir  *shared
-	sink fileSink // nil once closed
+	sink stage.Directory // nil once closed
 	file stage.ByteWriter
 }
 

@@ -98,9 +98,9 @@ type Member struct {
 }
 
 var (
-	_ upsert.SQLUpsertSink = Table{} // it also appends and replaces
-	_ upsert.SQLMemberSink = Member{}
-	_ upsert.SQLRootSink   = (*Root)(nil)
+	_ stage.Table          = Table{} // it also appends and replaces
+	_ stage.Table          = Member{}
+	_ features.JointLoader = (*Root)(nil)
 )
 
 // Open returns the Table, Member or *Root that a store's role and mode need. It closes the store on failure.

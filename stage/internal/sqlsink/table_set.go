@@ -11,7 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// Keys gives the tables of a job the keys of their source tables. It implements features.Constrainer.
+// Keys gives the tables of a job the keys of their source tables. It implements stage.TableSets.
 type Keys struct {
 	// NotNullOption lists the columns that a new table declares NOT NULL. Its name is stored in journals.
 	NotNullOption string

@@ -53,7 +53,7 @@ func RefuseUncheckedCascade(action, child, link string) error {
 
 var allowCascades = advice.Value(features.OnCascade, features.AllowCascade).Set()
 
-// CheckUpsert implements features.UpsertChecker.
+// CheckUpsert implements features.Retractor.
 func (s *Sink) CheckUpsert(ctx context.Context, handles []runstate.Handle, members []features.TableLoad) error {
 	if len(handles) == 0 {
 		return nil

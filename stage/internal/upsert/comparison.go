@@ -7,7 +7,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/batch"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/internal/table/multiset"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -25,7 +24,7 @@ type matcher interface {
 	// setAside takes pending changes, whose rows are excluded from the comparison.
 	setAside(ctx context.Context, ops []Op) error
 	// result returns the differences, after all operations have been passed.
-	result(ctx context.Context) (features.TableDiff, error)
+	result(ctx context.Context) (stage.TableDiff, error)
 	close()
 }
 
@@ -35,7 +34,7 @@ type Ignorer interface {
 	Ignore(names []string)
 }
 
-// comparison implements features.Comparison. It is its own stage.Writer: it receives the source's
+// comparison implements stage.Comparison. It is its own stage.Writer: it receives the source's
 // rows as if to stage them, but passes them to a matcher in batches.
 type comparison struct {
 	writer          *writer // only encodes rows, and has no spool file
@@ -45,9 +44,9 @@ type comparison struct {
 	settingAside    bool   // all further rows go to aside
 }
 
-// CompareTable implements features.TableComparer. It scans the table, and returns a comparison to
+// CompareTable implements stage.TableComparer. It scans the table, and returns a comparison to
 // which the caller writes the rows that the table should have.
-func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (features.Comparison, error) {
+func (s *Sink) CompareTable(ctx context.Context, schema *columnar.Schema, ignored []string) (stage.Comparison, error) {
 	c, err := s.newComparison(ctx, schema, ignored)
 	if err != nil {
 		return nil, err
@@ -183,7 +182,7 @@ func (c *comparison) Prepare(ctx context.Context) (runstate.Handle, error) {
 	return runstate.Handle{}, c.flush(ctx)
 }
 
-func (c *comparison) Result(ctx context.Context) (features.TableDiff, error) {
+func (c *comparison) Result(ctx context.Context) (stage.TableDiff, error) {
 	return c.matcher.result(ctx)
 }
 

@@ -21,16 +21,9 @@ import (
 
 // Member is the part of a Sink that a table of a joint load exposes.
 type Member interface {
-	stage.Sink
-	stage.Stager
-	stage.RowRestager
-	stage.SchemaChecker
+	stage.Table
 	stage.Replacer
 	stage.RowComparer
-	stage.Sweeper
-	stage.Lister
-	stage.MarkLister
-	stage.ManifestLister
 	features.Screener
 	features.NoteReplacer
 	features.Revoker

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // keysPerPage bounds the memory of a scan. Servers limit an indexed key to about 3 KB.
@@ -24,12 +24,12 @@ type KeyPager interface {
 	ReadPage(ctx context.Context, after [][]byte, limit int, visit func(key [][]byte) error) error
 }
 
-// ScanKeys implements features.KeyScanner.ScanKeys by keyset pagination. It buffers each page, so
+// ScanKeys implements stage.Mirror.ScanKeys by keyset pagination. It buffers each page, so
 // that no query is open during a visit.
 //
 // A bookmark is a digest of the order, followed by the last visited key as a Tuple. It says nothing
 // about a table with another order, whose scan therefore starts again.
-func ScanKeys(ctx context.Context, pager KeyPager, scan features.KeyScan, visit func([][]byte) error) ([]byte, error) {
+func ScanKeys(ctx context.Context, pager KeyPager, scan stage.KeyScan, visit func([][]byte) error) ([]byte, error) {
 	digest := sha256.Sum256([]byte(pager.Order()))
 	order := digest[:8]
 
@@ -90,7 +90,7 @@ func KeyOrder(index, key []string) (positions []int) {
 	return positions
 }
 
-// NoKeyIndex returns the features.ErrUnsearchable of a table that has no index to scan a key by.
+// NoKeyIndex returns the stage.ErrUnsearchable of a table that has no index to scan a key by.
 func NoKeyIndex(table string, key []string) error {
 	return Unsearchable(fmt.Errorf("%s has no primary key or equivalent index on (%s)", table, strings.Join(key, ", ")))
 }

@@ -3,8 +3,8 @@ package upsert
 import (
 	"context"
 
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/multiset"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // The states of a key, besides the results of a lookup (absent, different and equal). A state takes
@@ -76,7 +76,7 @@ func (m *keyMatcher) setAside(ctx context.Context, ops []Op) error {
 }
 
 // result counts the keys by their last state.
-func (m *keyMatcher) result(ctx context.Context) (diff features.TableDiff, _ error) {
+func (m *keyMatcher) result(ctx context.Context) (diff stage.TableDiff, _ error) {
 	if err := m.aside.drain(ctx, m.results.put); err != nil {
 		return diff, err
 	}
@@ -164,7 +164,7 @@ func (m *rowMatcher) setAside(ctx context.Context, ops []Op) error {
 
 // result counts the rows that only one side has. Without a key, an altered row shows as one missing
 // and one unexpected row.
-func (m *rowMatcher) result(context.Context) (diff features.TableDiff, _ error) {
+func (m *rowMatcher) result(context.Context) (diff stage.TableDiff, _ error) {
 	diff.Missing.Rows, diff.Unexpected.Rows = m.rows.Result()
 	diff.Equal = m.copied - m.pending - diff.Missing.Rows
 	diff.SetAside = m.pending

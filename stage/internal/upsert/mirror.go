@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -39,9 +40,9 @@ type MirrorStore interface {
 	// IsBusy reports whether an error is about another transaction's lock.
 	IsBusy(err error) bool
 	// Referrers returns the table's name, and those of the tables whose foreign keys would forbid or
-	// act on deleting and inserting its rows again. See features.Mirror.
+	// act on deleting and inserting its rows again. See features.JointMirror.
 	Referrers(ctx context.Context) (table string, referrers []string, err error)
-	// CheckBounds returns features.ErrUnsearchable unless the table compares the bounds as the source does.
+	// CheckBounds returns stage.ErrUnsearchable unless the table compares the bounds as the source does.
 	CheckBounds(ctx context.Context, bounds []migration.Bound) error
 }
 
@@ -94,17 +95,12 @@ func (e *ConstraintError) Unwrap() error { return e.Err }
 
 // mirrorBase is the part of a Sink that a Mirror exposes.
 type mirrorBase interface {
-	stage.Sink
-	stage.Stager
-	stage.SchemaChecker
-	stage.Lister
-	stage.MarkLister
-	stage.ManifestLister
+	stage.Table
+	stage.TableComparer
 	features.NoteReplacer
-	features.TableComparer
 }
 
-// Mirror implements features.Mirror for a Sink with Settings.Changes and a MirrorStore. Without a
+// Mirror implements features.JointMirror for a Sink with Settings.Changes and a MirrorStore. Without a
 // primary key, it takes only inserts and truncates.
 type Mirror struct {
 	mirrorBase
@@ -120,11 +116,10 @@ type Mirror struct {
 	connections atomic.Int64 // see LoadInParallel
 }
 
-var _ interface {
-	features.Mirror
-	features.Revoker
-	stage.Sweeper
-} = (*Mirror)(nil)
+// RestageRows implements stage.Table. A mirror applies a file at once, so no part of it can have been applied.
+func (m *Mirror) RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, _ runstate.Handle) (stage.Writer, error) {
+	return m.Open(ctx, a, schema)
+}
 
 // NewMirror wraps a sink, which must have been opened on store.
 func NewMirror(s *Sink, store MirrorStore) *Mirror {
@@ -138,10 +133,10 @@ func mirrorOf(load features.TableLoad) *Mirror {
 	return features.Of(load.Table).Sink.(interface{ core() *Mirror }).core()
 }
 
-// LoadInParallel implements features.Mirror.
+// LoadInParallel implements features.JointMirror.
 func (m *Mirror) LoadInParallel(connections int) { m.connections.Store(int64(connections)) }
 
-// Protect implements features.Mirror. It takes the identities of all the job's mirrors, whose rows
+// Protect implements features.JointMirror. It takes the identities of all the job's mirrors, whose rows
 // no foreign key may change unless the run's own changes do so too.
 func (m *Mirror) Protect(identities map[string]bool) {
 	m.mu.Lock()
@@ -155,7 +150,7 @@ func (m *Mirror) protectedTables() map[string]bool {
 	return m.protected
 }
 
-// LoadAll implements features.Mirror. It applies the changes before the commit decision, and leaves
+// LoadAll implements features.JointMirror. It applies the changes before the commit decision, and leaves
 // the transaction open. A row that violates a constraint becomes a data error.
 func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error {
 	switch err := m.open.Load(ctx, loads, m.firstLoad); {
@@ -172,7 +167,7 @@ func (m *Mirror) LoadAll(ctx context.Context, loads []features.TableLoad) error 
 	}
 }
 
-// CommitAll implements features.Mirror. It commits the open transaction, or replays it if it is
+// CommitAll implements features.JointMirror. It commits the open transaction, or replays it if it is
 // lost.
 func (m *Mirror) CommitAll(ctx context.Context, loads []features.TableLoad) error {
 	return m.open.Commit(ctx, loads, m.replay)
@@ -277,12 +272,12 @@ func unapplied(ctx context.Context, loads []features.TableLoad) ([]*mirrorTable,
 	return slices.DeleteFunc(tables, func(t *mirrorTable) bool { return t == nil }), err
 }
 
-// Referrers implements features.Mirror.
+// Referrers implements features.JointMirror.
 func (m *Mirror) Referrers(ctx context.Context) (table string, referrers []string, err error) {
 	return m.store.Referrers(ctx)
 }
 
-// Fence implements features.Mirror. It keeps every process from applying an uncommitted run, by
+// Fence implements features.JointMirror. It keeps every process from applying an uncommitted run, by
 // storing a receipt that declares the file lost. The run's transaction then cannot insert its own.
 func (m *Mirror) Fence(ctx context.Context, h runstate.Handle) error {
 	if err := m.sink.Revoke(ctx, h); err != nil {
@@ -296,7 +291,7 @@ func (m *Mirror) Fence(ctx context.Context, h runstate.Handle) error {
 // Revoke implements features.Revoker.
 func (m *Mirror) Revoke(ctx context.Context, h runstate.Handle) error { return m.Fence(ctx, h) }
 
-// Sweep implements stage.Sweeper. It also rolls back the run's open transaction, if there is one.
+// Sweep implements stage.Sink. It also rolls back the run's open transaction, if there is one.
 func (m *Mirror) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
 	m.early.rollbackRun(run)
 	m.open.RollbackRun(run)

@@ -5,19 +5,18 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/internal/message/cause"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// CheckBounds implements features.Mirror.
+// CheckBounds implements features.JointMirror.
 func (m *Mirror) CheckBounds(ctx context.Context, bounds []migration.Bound) error {
 	table, referrers, err := m.Referrers(ctx)
 	if err != nil {
 		return err
 	}
 	if len(referrers) > 0 {
-		return cause.Tag(fmt.Errorf("a foreign key of %s refers to its mirror %s", referrers[0], table), features.ErrUnsearchable)
+		return cause.Tag(fmt.Errorf("a foreign key of %s refers to its mirror %s", referrers[0], table), stage.ErrUnsearchable)
 	}
 
 	return m.store.CheckBounds(ctx, bounds)
@@ -26,11 +25,11 @@ func (m *Mirror) CheckBounds(ctx context.Context, bounds []migration.Bound) erro
 // MatchBounds returns the table's column for each bound. Its other arguments and its errors are those
 // of MatchQuery.
 func MatchBounds[C any](
-	table string, all []C, name func(C) string, bounds []migration.Bound, returns func(C, features.QueryColumn) bool,
+	table string, all []C, name func(C) string, bounds []migration.Bound, returns func(C, stage.QueryColumn) bool,
 ) (columns []C, _ error) {
 	// Several bounds may have the same column.
 	for _, b := range bounds {
-		matched, err := MatchQuery(table, all, name, []features.QueryColumn{{Name: b.Column, Kind: b.Kind}}, returns)
+		matched, err := MatchQuery(table, all, name, []stage.QueryColumn{{Name: b.Column, Kind: b.Kind}}, returns)
 		if err != nil {
 			return nil, err
 		}

@@ -25,7 +25,7 @@ type mirrorTable struct {
 	receipt receipt
 	rank    int // a referenced table has a lower rank than those that refer to it
 
-	connections int // how many may load its slice, or 0; see features.Mirror
+	connections int // how many may load its slice, or 0; see features.JointMirror
 	loaders     loaders
 	skipped     *skippedRows // if not nil, an early load has inserted the other rows of its slice
 

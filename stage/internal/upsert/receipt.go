@@ -295,7 +295,7 @@ func (s *Sink) Changes(ctx context.Context, run runstate.Token) (stage.Changes, 
 	return r.Changes, err
 }
 
-// Visible implements stage.Lister. It returns the names of the run's completely applied files.
+// Visible implements stage.Sink. It returns the names of the run's completely applied files.
 func (s *Sink) Visible(ctx context.Context, run runstate.Token, _ string) (names []string, err error) {
 	r, err := s.receipt(ctx, run)
 	for _, f := range r.applied(0) {

@@ -98,7 +98,7 @@ func (s *Sink) Continue(ctx context.Context, run runstate.Token) error {
 	})
 }
 
-// Finalize implements features.Finalizer. Another process may have continued the run, and suspended it
+// Finalize implements features.Retractor. Another process may have continued the run, and suspended it
 // again, since the caller read its standing.
 func (s *Sink) Finalize(ctx context.Context, run runstate.Token, allowed func(features.Standing) bool) error {
 	return untilSwapped(func() error {

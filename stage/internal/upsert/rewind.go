@@ -8,7 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// Rewind implements stage.Rewinder. If a partly applied run finds its table emptied, Rewind resets
+// Rewind implements features.Retractor. If a partly applied run finds its table emptied, Rewind resets
 // the run's receipt, the record of its progress, so that all rows are written again. finished are
 // the spool files that the caller cannot rebuild. It does nothing unless the Store is a
 // stage.Populated and the user may read the table.

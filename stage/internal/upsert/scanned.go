@@ -7,7 +7,6 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/changecolumn"
 	"github.com/clinkctl/clinkctl/internal/table/multiset"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -23,7 +22,7 @@ type ScannedTable interface {
 	Scan(ctx context.Context, columns []columnar.Column, visit func(*columnar.Batch) error) error
 }
 
-// scanComparison implements features.Comparison, and is its own stage.Writer. It reduces each row of
+// scanComparison implements stage.Comparison, and is its own stage.Writer. It reduces each row of
 // the table and of the source to a tally, which has a count and a digest of the values, and adds the
 // tallies up by key. Without a primary key, a row's digest is its key.
 type scanComparison struct {
@@ -38,12 +37,12 @@ type scanComparison struct {
 	settingAside bool // all further rows are pending changes, whose keys are not compared
 }
 
-// CompareScanned does the work of features.TableComparer for a ScannedTable. It reads the table, and
+// CompareScanned does the work of stage.TableComparer for a ScannedTable. It reads the table, and
 // returns a comparison to which the caller writes the rows that the table should have. Of the
 // settings, it uses only PrimaryKey and Changes.
 func CompareScanned(
 	ctx context.Context, table ScannedTable, s Settings, schema *columnar.Schema, ignored []string,
-) (features.Comparison, error) {
+) (stage.Comparison, error) {
 	source, err := s.Source(schema)
 	if err != nil {
 		return nil, err
@@ -120,11 +119,11 @@ func (c *scanComparison) Prepare(context.Context) (runstate.Handle, error) {
 	return runstate.Handle{}, nil
 }
 
-// Result implements features.Comparison. It counts each key as equal, missing from the table,
+// Result implements stage.Comparison. It counts each key as equal, missing from the table,
 // altered (other values, or stored more than once), undeleted (stored although the source deletes
 // it), unexpected (not in the source), or set aside because it has a pending change. Without a
 // primary key, it counts rows, and an altered row shows as one missing and one unexpected row.
-func (c *scanComparison) Result(ctx context.Context) (diff features.TableDiff, _ error) {
+func (c *scanComparison) Result(ctx context.Context) (diff stage.TableDiff, _ error) {
 	err := c.tallies.drain(ctx, func(op Op) error {
 		if c.keys == 0 {
 			tally(op.Values).judgeRows(&diff)

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 func TestTalliesSurviveSpills(t *testing.T) {
@@ -50,6 +50,6 @@ func TestTalliesSurviveSpills(t *testing.T) {
 	}
 }
 
-func countsOf(d features.TableDiff) [6]int64 {
+func countsOf(d stage.TableDiff) [6]int64 {
 	return [6]int64{d.Equal, d.Altered.Rows, d.Missing.Rows, d.Undeleted.Rows, d.Unexpected.Rows, d.SetAside}
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
@@ -15,9 +14,9 @@ const SearchIndexPrefix = "clinkctl_search_"
 
 // MatchQuery returns the column of a table, out of all, for each column that a search wants. The
 // last argument reports whether a column gives back the values that were written to it. If a column
-// is missing or does not, the error is a features.ErrUnsearchable.
+// is missing or does not, the error is a stage.ErrUnsearchable.
 func MatchQuery[C any](
-	table string, all []C, name func(C) string, wanted []features.QueryColumn, returns func(C, features.QueryColumn) bool,
+	table string, all []C, name func(C) string, wanted []stage.QueryColumn, returns func(C, stage.QueryColumn) bool,
 ) ([]C, error) {
 	var source []columnar.Column
 	for _, c := range wanted {
@@ -36,10 +35,10 @@ func MatchQuery[C any](
 	return matched, nil
 }
 
-// Unsearchable marks an error with features.ErrUnsearchable.
-func Unsearchable(err error) error { return fmt.Errorf("%w: %v", features.ErrUnsearchable, err) }
+// Unsearchable marks an error with stage.ErrUnsearchable.
+func Unsearchable(err error) error { return fmt.Errorf("%w: %v", stage.ErrUnsearchable, err) }
 
-// UnsearchableIfRefused turns a stage.ErrRefused into a features.ErrUnsearchable. It returns other
+// UnsearchableIfRefused turns a stage.ErrRefused into a stage.ErrUnsearchable. It returns other
 // errors, and nil, as they are.
 func UnsearchableIfRefused(err error) error {
 	if errors.Is(err, stage.ErrRefused) {

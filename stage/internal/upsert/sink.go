@@ -63,21 +63,12 @@ type Sink struct {
 }
 
 var _ interface {
-	stage.Sink
-	stage.Stager
-	stage.RowRestager
-	stage.SchemaChecker
-	stage.GroupPublisher
+	stage.Table
 	stage.Claimer
-	stage.Rewinder
-	features.Retractor
-	features.Finalizer
-	features.NoteReplacer
+	stage.GroupPublisher
 	stage.Replacer
-	stage.Sweeper
-	stage.Lister
-	stage.MarkLister
-	stage.ManifestLister
+	features.Retractor
+	features.NoteReplacer
 } = (*Sink)(nil)
 
 // Open reads the table's ID, which it first stores if create is set. It closes the store on failure.
@@ -230,13 +221,13 @@ func (s *Sink) MarksWithPrefix(ctx context.Context, prefix string) ([]string, er
 	return stage.Marks(names), err
 }
 
-// Manifests implements stage.ManifestLister.
+// Manifests implements stage.Sink.
 func (s *Sink) Manifests(ctx context.Context) ([]string, error) {
 	names, err := s.list(ctx, "")
 	return stage.Manifests(names, nil), err
 }
 
-// Sweep implements stage.Sweeper. It removes the run's spool files, except those in live.
+// Sweep implements stage.Sink. It removes the run's spool files, except those in live.
 func (s *Sink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
 	return s.guarded(ctx, func() error { return s.spool.Sweep(run, live) })
 }

@@ -21,8 +21,6 @@ const (
 	applyingRows                     // stop before deleting the remaining missing keys
 )
 
-var _ features.Stepper = (*Sink)(nil)
-
 // DeleteUnreferenced implements features.Stepper. It deletes the missing keys that no row refers to.
 func (s *Sink) DeleteUnreferenced(ctx context.Context, handles []runstate.Handle) error {
 	if !s.cfg.DeleteMissing {

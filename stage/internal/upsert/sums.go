@@ -8,8 +8,8 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/batch"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/rowsums"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Summer is a Table whose server can sum the hashes of its rows.
@@ -26,7 +26,7 @@ type Summer interface {
 }
 
 // CompareSums implements features.SumComparer.
-func (m *Mirror) CompareSums(ctx context.Context, schema *columnar.Schema, ignored []string, source rowsums.Source) (features.Comparison, error) {
+func (m *Mirror) CompareSums(ctx context.Context, schema *columnar.Schema, ignored []string, source rowsums.Source) (stage.Comparison, error) {
 	c, err := m.sink.newComparison(ctx, schema, ignored)
 	if err != nil {
 		return nil, err

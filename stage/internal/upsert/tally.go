@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 
-	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // rowRole is what a row means to a scanComparison, which compares a table with its source.
@@ -65,7 +65,7 @@ func addTally(earlier, later Tuple) {
 
 // judgeKey adds a key to the category of diff that its tally shows. A key with a pending change is
 // set aside without being compared. A key that is stored more than once counts as altered.
-func (t tally) judgeKey(key Tuple, diff *features.TableDiff) {
+func (t tally) judgeKey(key Tuple, diff *stage.TableDiff) {
 	stored, expected := t.count(storedRow), t.count(expectedRow) > 0
 
 	switch {
@@ -88,7 +88,7 @@ func (t tally) judgeKey(key Tuple, diff *features.TableDiff) {
 
 // judgeRows adds a tally of identical rows to diff, for a mirror without a key. Such a mirror's
 // pending changes are all inserts, which the source has already and the table does not.
-func (t tally) judgeRows(diff *features.TableDiff) {
+func (t tally) judgeRows(diff *stage.TableDiff) {
 	stored := t.count(storedRow)
 	due := max(0, t.count(expectedRow)-t.count(pendingRow))
 

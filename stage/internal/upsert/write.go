@@ -119,7 +119,7 @@ func (s *Sink) encodingOf(ctx context.Context, schema *columnar.Schema, create b
 	return e, nil
 }
 
-// CheckSchema implements stage.SchemaChecker. It checks that the table can store the schema, after
+// CheckSchema implements stage.Table. It checks that the table can store the schema, after
 // creating the table if create_table is set. It also notes whether the table was last written by a
 // host whose clock was ahead.
 func (s *Sink) CheckSchema(ctx context.Context, schema *columnar.Schema) error {
@@ -154,7 +154,7 @@ func (s *Sink) Open(ctx context.Context, a runstate.Artifact, schema *columnar.S
 	return s.RestageRows(ctx, a, schema, runstate.Handle{})
 }
 
-// RestageRows implements stage.RowRestager. It returns a writer that must reproduce the lost spool
+// RestageRows implements stage.Table. It returns a writer that must reproduce the lost spool
 // file byte for byte. Open passes a zero handle, for a file that has nothing to reproduce.
 func (s *Sink) RestageRows(ctx context.Context, a runstate.Artifact, schema *columnar.Schema, lost runstate.Handle) (stage.Writer, error) {
 	e, err := s.stagingEncoding(ctx, schema)

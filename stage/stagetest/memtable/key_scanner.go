@@ -12,8 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-var _ features.KeyScanner = mirrorSink{}
-
 // Constraints implements features.ConstraintFinder. A table's only unique constraint is its primary key.
 func (c *client) Constraints(ctx context.Context, at stage.Place) (features.Constraints, error) {
 	s, err := c.storeAt(at)
@@ -35,8 +33,8 @@ func (c *client) Constraints(ctx context.Context, at stage.Place) (features.Cons
 	}, nil
 }
 
-// ScanKeys implements features.KeyScanner.
-func (m mirrorSink) ScanKeys(ctx context.Context, scan features.KeyScan, visit func([][]byte) error) ([]byte, error) {
+// ScanKeys implements stage.Mirror.
+func (m mirrorSink) ScanKeys(ctx context.Context, scan stage.KeyScan, visit func([][]byte) error) ([]byte, error) {
 	name := m.store.name
 	now, err := m.store.read(ctx, "scan keys", name)
 	if err != nil || now.tables[name] == nil {
@@ -44,7 +42,7 @@ func (m mirrorSink) ScanKeys(ctx context.Context, scan features.KeyScan, visit f
 	}
 
 	t := now.tables[name]
-	returns := func(c columnar.Column, wanted features.QueryColumn) bool { return wanted.IsStoredAs(c.Type.Kind) }
+	returns := func(c columnar.Column, wanted stage.QueryColumn) bool { return wanted.IsStoredAs(c.Type.Kind) }
 	key, err := upsert.MatchQuery(name, t.Columns, func(c columnar.Column) string { return c.Name }, scan.Key, returns)
 	if err != nil {
 		return nil, err

@@ -84,7 +84,7 @@ func (s *store) CheckBounds(ctx context.Context, bounds []migration.Bound) error
 		return err
 	}
 
-	returns := func(c columnar.Column, wanted features.QueryColumn) bool {
+	returns := func(c columnar.Column, wanted stage.QueryColumn) bool {
 		return wanted.Kind == columnar.Int64 && wanted.IsStoredAs(c.Type.Kind)
 	}
 	_, err = upsert.MatchBounds(s.name, now.tables[s.name].Columns, func(c columnar.Column) string { return c.Name }, bounds, returns)

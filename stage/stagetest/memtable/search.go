@@ -8,6 +8,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -24,13 +25,13 @@ func (m mirrorSink) Search(ctx context.Context, q features.Query) (features.Sear
 	if err != nil {
 		return nil, err
 	}
-	returns := func(c columnar.Column, wanted features.QueryColumn) bool { return wanted.IsStoredAs(c.Type.Kind) }
-	for _, columns := range [][]features.QueryColumn{q.By, q.Columns} {
+	returns := func(c columnar.Column, wanted stage.QueryColumn) bool { return wanted.IsStoredAs(c.Type.Kind) }
+	for _, columns := range [][]stage.QueryColumn{q.By, q.Columns} {
 		if _, err := upsert.MatchQuery(m.store.name, t.Columns, func(c columnar.Column) string { return c.Name }, columns, returns); err != nil {
 			return nil, err
 		}
 	}
-	index := upsert.Join(q.By, ", ", func(_ int, c features.QueryColumn) string { return c.Name })
+	index := upsert.Join(q.By, ", ", func(_ int, c stage.QueryColumn) string { return c.Name })
 	return &search{store: m.store, query: q, index: index, indexed: slices.Contains(t.Indexes, index)}, nil
 }
 

@@ -35,11 +35,8 @@ type mirrorSink struct {
 }
 
 var _ interface {
-	features.Mirror
-	features.Searcher
-	features.Stamper
+	features.JointMirror
 	stage.Droppable
-	stage.Populated
 } = mirrorSink{}
 
 // status has the methods that report on a table.

@@ -78,11 +78,10 @@ func sweep(f *fixture) {
 	a := f.newRun()
 	h := f.stage(a, 1)
 	f.restart()
-	sweeper := f.sink.(stage.Sweeper)
-	f.check(sweeper.Sweep(f.ctx, f.newRun().Run, nil))
-	f.check(sweeper.Sweep(f.ctx, a.Run, []runstate.Handle{h}))
+	f.check(f.sink.Sweep(f.ctx, f.newRun().Run, nil))
+	f.check(f.sink.Sweep(f.ctx, a.Run, []runstate.Handle{h}))
 	f.expect(h, stage.Staged)
-	f.check(sweeper.Sweep(f.ctx, a.Run, nil))
+	f.check(f.sink.Sweep(f.ctx, a.Run, nil))
 	f.expect(h, stage.Gone)
 }
 
@@ -92,7 +91,7 @@ func rebuild(f *fixture) {
 	f.check(f.sink.Abort(f.ctx, lost))
 	restage := func(ids ...int64) (runstate.Handle, error) {
 		a = f.nextAttempt(a)
-		w, err := f.sink.(stage.RowRestager).RestageRows(f.ctx, a, schema, lost)
+		w, err := f.sink.(stage.Table).RestageRows(f.ctx, a, schema, lost)
 		f.check(err)
 		if _, grouped := f.sink.(format.Grouped); grouped { // its bytes depend on the parts
 			f.write(w, ids...)

@@ -104,8 +104,8 @@ func (d *database) open(at stage.Place, schema *columnar.Schema) *features.Sink 
 	sink, err := features.Open(d.ctx, d.Backend, at, true)
 	d.check(err)
 	d.Cleanup(func() { _ = sink.Close() }) // a law may have closed it
-	if sink.SchemaChecker != nil {
-		d.check(sink.SchemaChecker.CheckSchema(d.ctx, schema))
+	if sink.Table != nil {
+		d.check(sink.Table.CheckSchema(d.ctx, schema))
 	}
 	return sink
 }
@@ -165,8 +165,8 @@ func (d *database) load(at stage.Place, columns string, rows ...string) {
 	if sink.Claimer != nil {
 		d.check(sink.Claimer.Claim(d.ctx, run, run, []byte("{}")))
 	}
-	if sink.Mirror != nil {
-		d.check(sink.Mirror.CommitAll(d.ctx, []features.TableLoad{{Table: sink, Handles: []runstate.Handle{h}}}))
+	if sink.JointMirror != nil {
+		d.check(sink.JointMirror.CommitAll(d.ctx, []features.TableLoad{{Table: sink, Handles: []runstate.Handle{h}}}))
 	}
 	if sink.GroupPublisher != nil {
 		d.check(sink.GroupPublisher.PublishAll(d.ctx, []runstate.Handle{h}))

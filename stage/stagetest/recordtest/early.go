@@ -78,7 +78,7 @@ func earlySliceFollowsChanges(d *database) {
 func earlySliceEndsWithItsRun(d *database) {
 	changes, rows := withSlice()
 	for _, end := range []func(*mirrors, window){
-		func(m *mirrors, w window) { m.check(m.tables[0].Sweeper.Sweep(m.ctx, w.run, nil)) },
+		func(m *mirrors, w window) { m.check(m.tables[0].Sweep(m.ctx, w.run, nil)) },
 		func(m *mirrors, _ window) { m.close() },
 		func(m *mirrors, _ window) { m.apply("children insert 7 1") },
 	} {

@@ -72,7 +72,7 @@ func otherNotes(f *fixture, run runstate.Token) {
 	}
 	marks, err := f.sink.(stage.MarkLister).MarksWithPrefix(f.ctx, stage.Hidden+"/")
 	only(marks, err, mark)
-	manifests, err := f.sink.(stage.ManifestLister).Manifests(f.ctx)
+	manifests, err := f.sink.Manifests(f.ctx)
 	only(manifests, err)
 	if finder, ok := f.sink.(stage.Finder); ok {
 		marks, err := finder.Marks(f.ctx)
@@ -83,7 +83,7 @@ func otherNotes(f *fixture, run runstate.Token) {
 			f.Errorf("the garbage is %v, %v", garbage, err)
 		}
 	}
-	f.check(f.sink.(stage.Sweeper).Sweep(f.ctx, run, nil))
+	f.check(f.sink.Sweep(f.ctx, run, nil))
 	f.restart()
 	for _, name := range names {
 		if data, err := f.sink.Note(f.ctx, name); string(data) != name || err != nil {
@@ -111,7 +111,7 @@ func dropped(f *fixture, run runstate.Token) {
 			_, err := f.sink.Note(f.ctx, stage.DoneNote(run))
 			f.check(err)
 			if create && !createTable {
-				f.wantError(f.sink.(stage.SchemaChecker).CheckSchema(f.ctx, schema), stage.ErrRefused)
+				f.wantError(f.sink.(stage.Table).CheckSchema(f.ctx, schema), stage.ErrRefused)
 			}
 		}
 	}

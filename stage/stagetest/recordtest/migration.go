@@ -24,7 +24,7 @@ func rangeIsDeleted(d *database) {
 		{Column: "v", Kind: columnar.Int64, Values: []string{"1"}, Null: true},
 	}
 	m.check(m.CheckBounds(m.ctx, r))
-	if err := m.CheckBounds(m.ctx, migration.Range{{Column: "v", Kind: columnar.Date}}); !errors.Is(err, features.ErrUnsearchable) {
+	if err := m.CheckBounds(m.ctx, migration.Range{{Column: "v", Kind: columnar.Date}}); !errors.Is(err, stage.ErrUnsearchable) {
 		m.Fatalf("a bound of another type: got %v, want ErrUnsearchable", err)
 	}
 

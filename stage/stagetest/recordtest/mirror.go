@@ -18,7 +18,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage"
 )
 
-// RunMirror checks the laws of features.Mirror and features.Searcher. newDatabase must return a different database each time,
+// RunMirror checks the laws of features.JointMirror. newDatabase must return a different database each time,
 // which has foreign keys.
 func RunMirror(t *testing.T, newDatabase func(*testing.T) Database) {
 	runLaws(t, newDatabase, []law{
@@ -54,7 +54,7 @@ type mirrors struct {
 	*database
 	schema *columnar.Schema
 	tables []*features.Sink
-	features.Mirror
+	features.JointMirror
 }
 
 var mirrorNames = []string{"parents", "children"}
@@ -78,7 +78,7 @@ func (d *database) openMirrorsWith(valueType string, options map[string]any) *mi
 		d.check(err)
 		m.tables = append(m.tables, d.open(at, m.schema))
 	}
-	m.Mirror = m.tables[0].Mirror
+	m.JointMirror = m.tables[0].JointMirror
 	return m
 }
 
@@ -245,7 +245,7 @@ func sweepRollsBack(d *database) {
 	w := m.stageWindow(twoInserts...)
 	m.check(m.LoadAll(m.ctx, m.loads(w)))
 	for _, t := range m.tables {
-		m.check(t.Sweeper.Sweep(m.ctx, w.run, nil))
+		m.check(t.Sweep(m.ctx, w.run, nil))
 	}
 	d.openMirrors().apply("parents insert 1 11") // which would wait for the row's lock
 	m.wantError(m.CommitAll(m.ctx, m.loads(w)), stage.ErrRestage)
@@ -280,7 +280,7 @@ func fenceStops(d *database) {
 	m := d.openMirrors()
 	w := m.stageWindow(twoInserts...)
 	for range 2 {
-		m.check(m.tables[1].Mirror.Fence(m.ctx, w.handles[1][0]))
+		m.check(m.tables[1].JointMirror.Fence(m.ctx, w.handles[1][0]))
 	}
 	other := d.openMirrors()
 	m.wantError(other.CommitAll(m.ctx, other.loads(w)), stage.ErrRejected)
@@ -302,9 +302,9 @@ func referrers(d *database) {
 	d.openMirrors()
 	d.AddForeignKey("children", "v", "parents")
 	m := d.openMirrors()
-	parents, ofParents, err := m.tables[0].Mirror.Referrers(m.ctx)
+	parents, ofParents, err := m.tables[0].JointMirror.Referrers(m.ctx)
 	m.check(err)
-	children, ofChildren, err := m.tables[1].Mirror.Referrers(m.ctx)
+	children, ofChildren, err := m.tables[1].JointMirror.Referrers(m.ctx)
 	m.check(err)
 	if parents == children || !slices.Equal(ofParents, []string{children}) || len(ofChildren) > 0 {
 		m.Fatalf("%s has the referrers %q, and %s has %q", parents, ofParents, children, ofChildren)

@@ -11,7 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// This file has the laws of features.Mirror.LoadInParallel.
+// This file has the laws of features.JointMirror.LoadInParallel.
 
 var fourCopies = []string{"parents copy 1 10", "parents copy 2 20", "parents copy 3 30", "parents copy 4 40"}
 
@@ -31,7 +31,7 @@ func parallelSliceWaits(d *database) {
 
 	aborted := m.stageWindow(fourCopies...)
 	m.check(m.LoadAll(m.ctx, m.loads(aborted)))
-	m.check(m.tables[0].Sweeper.Sweep(m.ctx, aborted.run, nil))
+	m.check(m.tables[0].Sweep(m.ctx, aborted.run, nil))
 
 	w := m.stageWindow(fourCopies...)
 	m.check(m.LoadAll(m.ctx, m.loads(w)))
@@ -74,11 +74,11 @@ func parallelSliceKnowsChangedKeys(d *database) {
 
 		// Batches have one row, so all but the first would go to a loader.
 		connections := len(changes)/2 + 1
-		table.Mirror.LoadInParallel(connections)
+		table.JointMirror.LoadInParallel(connections)
 		h := d.stage(table, runstate.Artifact{Run: d.newRun(), Attempt: 1, Checkpoint: 1}, schema, rowsOf(changes))
 		loads := []features.TableLoad{{Table: table, Handles: []runstate.Handle{h}}}
-		d.check(table.Mirror.LoadAll(d.ctx, loads))
-		d.check(table.Mirror.CommitAll(d.ctx, loads))
+		d.check(table.JointMirror.LoadAll(d.ctx, loads))
+		d.check(table.JointMirror.CommitAll(d.ctx, loads))
 
 		d.expectLoaders(table, connections-1)
 		d.check(table.Close())

@@ -62,7 +62,7 @@ func newFixture(t *testing.T, target Target) *fixture {
 	f.Place.Spool = t.TempDir()
 	f.Place.Schema = func(context.Context) (*columnar.Schema, error) { return schema, nil }
 	f.sink = f.open()
-	if checker, ok := f.sink.(stage.SchemaChecker); ok {
+	if checker, ok := f.sink.(stage.Table); ok {
 		f.check(checker.CheckSchema(f.ctx, schema))
 	}
 	return f

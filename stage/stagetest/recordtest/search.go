@@ -7,11 +7,12 @@ import (
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
-// These laws are those of features.Searcher.
+// These laws are those of features.JointMirror.Search.
 
-var idColumn = features.QueryColumn{Name: "id", Kind: columnar.Int64}
+var idColumn = stage.QueryColumn{Name: "id", Kind: columnar.Int64}
 
 // find returns the sorted rows that a search by one column visits.
 func (m *mirrors) find(s features.Search, values ...string) (rows []string) {
@@ -32,15 +33,15 @@ func searchFinds(d *database) {
 	m := d.openMirrors()
 	m.apply("children insert 7 1", "children insert 8 2", "children insert 9 1", "children insert 10 -", "children insert 11 3")
 	m.check(m.LoadAll(m.ctx, m.loads(m.stageWindow("parents insert 1 1"))))
-	v := features.QueryColumn{Name: "v", Kind: columnar.Int32}
-	q := features.Query{By: []features.QueryColumn{v}, Columns: []features.QueryColumn{idColumn, v}}
-	uncommitted, err := m.tables[0].Searcher.Search(m.ctx, q)
+	v := stage.QueryColumn{Name: "v", Kind: columnar.Int32}
+	q := features.Query{By: []stage.QueryColumn{v}, Columns: []stage.QueryColumn{idColumn, v}}
+	uncommitted, err := m.tables[0].JointMirror.Search(m.ctx, q)
 	m.check(err)
 	if rows := m.find(uncommitted, "1"); rows != nil {
 		m.Fatalf("found %q before the commit", rows)
 	}
 	for _, isIndexed := range []bool{false, true} {
-		s, err := m.tables[1].Searcher.Search(m.ctx, q)
+		s, err := m.tables[1].JointMirror.Search(m.ctx, q)
 		m.check(err)
 		if (s.MissingIndex() == "") != isIndexed {
 			m.Fatalf("the missing index is %q", s.MissingIndex())
@@ -52,9 +53,9 @@ func searchFinds(d *database) {
 			m.check(s.AddIndex(m.ctx))
 		}
 	}
-	for _, other := range []features.QueryColumn{{Name: "v", Kind: columnar.String}, {Name: "w", Kind: columnar.Int64}} {
-		_, err := m.tables[1].Searcher.Search(m.ctx, features.Query{By: q.By, Columns: []features.QueryColumn{other}})
-		m.wantError(err, features.ErrUnsearchable)
+	for _, other := range []stage.QueryColumn{{Name: "v", Kind: columnar.String}, {Name: "w", Kind: columnar.Int64}} {
+		_, err := m.tables[1].JointMirror.Search(m.ctx, features.Query{By: q.By, Columns: []stage.QueryColumn{other}})
+		m.wantError(err, stage.ErrUnsearchable)
 	}
 }
 
@@ -62,9 +63,9 @@ func searchFinds(d *database) {
 func looseSearch(d *database) {
 	m := d.openMirrorsOf("string")
 	m.apply("children insert 1 ab", "children insert 2 AB", "children insert 3 áb", "children insert 4 ac")
-	v := features.QueryColumn{Name: "v", Kind: columnar.String, Collation: "utf8mb4_unicode_ci", Loose: true}
-	s, err := m.tables[1].Searcher.Search(m.ctx, features.Query{By: []features.QueryColumn{v}, Columns: []features.QueryColumn{idColumn}})
-	if errors.Is(err, features.ErrUnsearchable) {
+	v := stage.QueryColumn{Name: "v", Kind: columnar.String, Collation: "utf8mb4_unicode_ci", Loose: true}
+	s, err := m.tables[1].JointMirror.Search(m.ctx, features.Query{By: []stage.QueryColumn{v}, Columns: []stage.QueryColumn{idColumn}})
+	if errors.Is(err, stage.ErrUnsearchable) {
 		return
 	}
 	m.check(err)

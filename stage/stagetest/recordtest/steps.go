@@ -15,7 +15,7 @@ import (
 )
 
 // RunCopyInSteps checks the laws of a mirror that can be copied in steps: it is a
-// features.KeyScanner, and upserts the rows of a copy that no truncate precedes. newDatabase must
+// stage.Mirror, and upserts the rows of a copy that no truncate precedes. newDatabase must
 // return a different database each time.
 func RunCopyInSteps(t *testing.T, newDatabase func(*testing.T) Database) {
 	runLaws(t, newDatabase, []law{
@@ -35,7 +35,7 @@ type steppedTable struct {
 	*database
 	at   stage.Place
 	list string // of all columns
-	key  []features.QueryColumn
+	key  []stage.QueryColumn
 }
 
 // steppedTable describes a table with the key columns in a list, and the column v. The first write
@@ -48,7 +48,7 @@ func (d *database) steppedTable(name, key string) *steppedTable {
 	var names []any
 	for _, c := range d.columns(key) {
 		names = append(names, c.Name)
-		t.key = append(t.key, features.QueryColumn{Name: c.Name, Kind: c.Type.Kind})
+		t.key = append(t.key, stage.QueryColumn{Name: c.Name, Kind: c.Type.Kind})
 	}
 
 	root := d.place(name, map[string]any{"changes": true, "primary_key": names})
@@ -88,20 +88,20 @@ func (t *steppedTable) copyKeys(keys ...string) {
 }
 
 // inspect opens the table without a schema and without creating anything.
-func (t *steppedTable) inspect(use func(features.KeyScanner)) {
+func (t *steppedTable) inspect(use func(stage.Mirror)) {
 	t.Helper()
 	sink, err := features.Open(t.ctx, t.Backend, t.at, false)
 	t.check(err)
 	defer func() { t.check(sink.Close()) }()
 
-	use(sink.KeyScanner)
+	use(sink.Mirror)
 }
 
 // scan returns the keys that one scan visits, as columnar prints them.
 func (t *steppedTable) scan(after []byte, limit int) (keys []string, next []byte, err error) {
 	t.Helper()
-	t.inspect(func(s features.KeyScanner) {
-		next, err = s.ScanKeys(t.ctx, features.KeyScan{Key: t.key, After: after, Limit: limit}, func(key [][]byte) error {
+	t.inspect(func(s stage.Mirror) {
+		next, err = s.ScanKeys(t.ctx, stage.KeyScan{Key: t.key, After: after, Limit: limit}, func(key [][]byte) error {
 			var values []string
 			for i, value := range key {
 				values = append(values, t.reprint(t.key[i], value))
@@ -118,7 +118,7 @@ func (t *steppedTable) scan(after []byte, limit int) (keys []string, next []byte
 }
 
 // reprint parses a scanned value and prints it again, since its spelling depends on the server.
-func (t *steppedTable) reprint(c features.QueryColumn, value []byte) string {
+func (t *steppedTable) reprint(c stage.QueryColumn, value []byte) string {
 	t.Helper()
 	if c.Kind.Spans() {
 		return string(value)
@@ -247,8 +247,8 @@ func scanOtherKey(d *database) {
 	t.copyKeys("1 1")
 
 	n := t.key[1]
-	v := features.QueryColumn{Name: "v", Kind: columnar.Int64}
-	for _, key := range [][]features.QueryColumn{
+	v := stage.QueryColumn{Name: "v", Kind: columnar.Int64}
+	for _, key := range [][]stage.QueryColumn{
 		{idColumn},
 		{idColumn, v},
 		{idColumn, n, v},
@@ -257,7 +257,7 @@ func scanOtherKey(d *database) {
 	} {
 		t.key = key
 		_, _, err := t.scan(nil, 1)
-		t.wantError(err, features.ErrUnsearchable)
+		t.wantError(err, stage.ErrUnsearchable)
 	}
 }
 
@@ -266,8 +266,8 @@ func scanStops(d *database) {
 	t.copyKeys("1", "2")
 
 	stop := errors.New("stop")
-	t.inspect(func(s features.KeyScanner) {
-		_, err := s.ScanKeys(t.ctx, features.KeyScan{Key: t.key, Limit: 5}, func([][]byte) error { return stop })
+	t.inspect(func(s stage.Mirror) {
+		_, err := s.ScanKeys(t.ctx, stage.KeyScan{Key: t.key, Limit: 5}, func([][]byte) error { return stop })
 		t.wantError(err, stop)
 	})
 }

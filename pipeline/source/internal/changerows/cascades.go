@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Some servers apply the actions of foreign keys, such as ON DELETE CASCADE, without logging them.
@@ -286,13 +286,13 @@ func (d doubt) Error() string { return string(d) }
 
 // Is makes a doubt match the error of a mirror that cannot be searched, so that both are handled
 // alike.
-func (doubt) Is(target error) bool { return target == features.ErrUnsearchable }
+func (doubt) Is(target error) bool { return target == stage.ErrUnsearchable }
 
 // divergeOnDoubt handles the result of repeating a key's action. If err is a doubt or another
-// features.ErrUnsearchable, it marks the tables that the action can reach for a copy, and returns
+// stage.ErrUnsearchable, it marks the tables that the action can reach for a copy, and returns
 // nil. It returns any other error unchanged.
 func (c *Cascades) divergeOnDoubt(l *link, t trigger, err error) error {
-	if !errors.Is(err, features.ErrUnsearchable) {
+	if !errors.Is(err, stage.ErrUnsearchable) {
 		return err
 	}
 	c.divergeThrough(l, t, err.Error())

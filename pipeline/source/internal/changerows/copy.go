@@ -69,7 +69,7 @@ type Slicer interface {
 	Slice(ctx context.Context, rest json.RawMessage, bytes int64) (Slice, error)
 
 	// Missing returns those keys that no row has byte for byte. It takes them as a features.Search gives
-	// values, and returns them as the log does. The error is features.ErrUnsearchable if the key's
+	// values, and returns them as the log does. The error is stage.ErrUnsearchable if the key's
 	// columns cannot have such values.
 	Missing(ctx context.Context, key []sqldb.Field, keys [][][]byte) ([][][]byte, error)
 }

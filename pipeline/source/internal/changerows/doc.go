@@ -25,7 +25,7 @@
 //   - schedule.go chooses the tables that a window copies, and the connector's [Slicer] their next
 //     rows: pages in PostgreSQL, and primary keys in MySQL.
 //   - reread.go supplies a value that an update omits and the mirror does not have yet.
-//   - sweep.go deletes stale keys before the slices of a repeated copy, with a features.KeyScanner.
+//   - sweep.go deletes stale keys before the slices of a repeated copy, with a stage.Mirror.
 //   - cascade_copies.go and cascade_sweep.go handle the cascades that the log omits.
 //   - [Progress] is stored in the source's position. capture/steps.go keeps a summary of it in
 //     plan.History.Unfinished, and capture/report.go reports it.

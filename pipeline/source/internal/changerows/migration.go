@@ -8,10 +8,10 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/migration"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Some migrations need no copy, because SQL mirrors can repeat them. A connector records those that it
@@ -94,7 +94,7 @@ func (b *Builder) checkRanges(ctx context.Context, t *Captured) error {
 	bounds := slices.Concat(t.deleted...)
 	for _, bound := range bounds {
 		isExported := func(f sqldb.Field) bool {
-			return f.Name == bound.Column && features.QueryColumn{Kind: bound.Kind}.IsStoredAs(f.Type.Kind)
+			return f.Name == bound.Column && stage.QueryColumn{Kind: bound.Kind}.IsStoredAs(f.Type.Kind)
 		}
 		if !slices.ContainsFunc(t.Fields, isExported) {
 			b.Diverge(t, "it has lost the rows of a partition, and its column %s is exported with another name or type", bound.Column)
@@ -103,7 +103,7 @@ func (b *Builder) checkRanges(ctx context.Context, t *Captured) error {
 	}
 
 	err := b.request.Mirrors.CheckBounds(ctx, t.Table.Ref, bounds)
-	if errors.Is(err, features.ErrUnsearchable) {
+	if errors.Is(err, stage.ErrUnsearchable) {
 		b.Diverge(t, "it has lost the rows of a partition, and %v", err)
 		return nil
 	}

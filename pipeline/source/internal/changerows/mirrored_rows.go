@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/pipeline/source/internal/sqldb"
 	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // maxKeptBytes limits the memory for the keys of all tables that foreign keys act on.
@@ -104,7 +105,7 @@ func canSearch(k columnar.Kind) bool {
 func (m *mirroredRows) searchBy(ctx context.Context, by []string, loosely bool) (changes.FindFunc, error) {
 	var q features.Query
 	for i, name := range m.columns {
-		q.Columns = append(q.Columns, features.QueryColumn{
+		q.Columns = append(q.Columns, stage.QueryColumn{
 			Name:      name,
 			Kind:      m.table.Fields[m.fields[i]].Type.Kind,
 			Collation: m.collations[i].Name,

@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/pipeline/sources/changes"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Slices only add and replace rows. A repeated copy therefore begins with a sweep, which looks up the
@@ -21,9 +21,9 @@ const (
 // sweep spools the deletes for a step's worth of keys, and updates the copy's progress.
 func (b *Builder) sweep(ctx context.Context, c *Copy) error {
 	t := c.Table
-	scan := features.KeyScan{After: c.next.Swept, Limit: int(max(1, c.budget/bytesPerSweptKey))}
+	scan := stage.KeyScan{After: c.next.Swept, Limit: int(max(1, c.budget/bytesPerSweptKey))}
 	for _, f := range t.fieldsNamed(t.sourceKey()) {
-		scan.Key = append(scan.Key, features.QueryColumn{Name: f.Name, Kind: f.Type.Kind})
+		scan.Key = append(scan.Key, stage.QueryColumn{Name: f.Name, Kind: f.Type.Kind})
 	}
 	c.chooseCompared()
 
@@ -38,14 +38,14 @@ func (b *Builder) sweep(ctx context.Context, c *Copy) error {
 		c.next.Sweeping = c.next.Swept != nil
 	}
 
-	if errors.Is(err, features.ErrUnsearchable) {
+	if errors.Is(err, stage.ErrUnsearchable) {
 		return &changes.Unsweepable{Table: t.Table.Ref, Err: err}
 	}
 	return err
 }
 
 // sweepKeys deletes the scanned keys that the snapshot lacks, and returns where the next scan starts.
-func (b *Builder) sweepKeys(ctx context.Context, c *Copy, scan features.KeyScan) ([]byte, error) {
+func (b *Builder) sweepKeys(ctx context.Context, c *Copy, scan stage.KeyScan) ([]byte, error) {
 	t := c.Table
 	layout := NewLayout(t, t.sourceKey())
 

@@ -33,7 +33,7 @@ func newMirrorServer(t *testing.T, kind string) mirrorServer {
 type keyedMirror struct {
 	*features.Sink
 	t   *testing.T
-	key []features.QueryColumn
+	key []stage.QueryColumn
 
 	constraints func(context.Context) (features.Constraints, error)
 }
@@ -46,7 +46,7 @@ func (s mirrorServer) openMirror(table, key string, more map[string]any) keyedMi
 	source := stage.SourceTable{Name: table}
 	for _, c := range columns {
 		source.PrimaryKey = append(source.PrimaryKey, c.Name)
-		m.key = append(m.key, features.QueryColumn{Name: c.Name, Kind: c.Type.Kind})
+		m.key = append(m.key, stage.QueryColumn{Name: c.Name, Kind: c.Type.Kind})
 	}
 
 	options := map[string]any{"table": table, "mode": "upsert", "changes": true}
@@ -67,7 +67,7 @@ func (s mirrorServer) openMirror(table, key string, more map[string]any) keyedMi
 }
 
 func (m keyedMirror) scan(after []byte, limit int) (keys []string, next []byte, err error) {
-	next, err = m.KeyScanner.ScanKeys(m.t.Context(), features.KeyScan{Key: m.key, After: after, Limit: limit}, func(key [][]byte) error {
+	next, err = m.Mirror.ScanKeys(m.t.Context(), stage.KeyScan{Key: m.key, After: after, Limit: limit}, func(key [][]byte) error {
 		keys = append(keys, fmt.Sprintf("%s", key))
 		return nil
 	})
@@ -80,7 +80,7 @@ func (m keyedMirror) scanEach() string {
 	var after []byte
 	for range 10 {
 		keys, next, err := m.scan(after, 1)
-		if errors.Is(err, features.ErrUnsearchable) {
+		if errors.Is(err, stage.ErrUnsearchable) {
 			return "unsearchable"
 		}
 		must(m.t, err)
@@ -181,7 +181,7 @@ func (s mirrorServer) checkPages() {
 	m := s.openMirror("paged", "a:int32,b:int32", nil)
 
 	visited := 0
-	after, err := m.KeyScanner.ScanKeys(s.t.Context(), features.KeyScan{Key: m.key, Limit: 140*140 - 1}, func(key [][]byte) error {
+	after, err := m.Mirror.ScanKeys(s.t.Context(), stage.KeyScan{Key: m.key, Limit: 140*140 - 1}, func(key [][]byte) error {
 		if visited == 0 {
 			s.query("ALTER TABLE paged ADD v int")
 		}

@@ -23,7 +23,7 @@ func (m keyedMirror) commitSlice(list string, rows ...string) {
 	columns, err := columnar.ParseColumns(fmt.Sprintf("%s:int64,%s:int64,%s:string,%s", changecolumn.Position, changecolumn.Sequence, stage.RowKind, list))
 	must(m.t, err)
 	schema := &columnar.Schema{Columns: columns}
-	must(m.t, m.SchemaChecker.CheckSchema(ctx, schema))
+	must(m.t, m.Table.CheckSchema(ctx, schema))
 
 	var b columnar.Batch
 	b.Reset(columns)
@@ -46,7 +46,7 @@ func (m keyedMirror) commitSlice(list string, rows ...string) {
 	must(m.t, stage.Write(ctx, w, &b))
 	h, err := w.Prepare(ctx)
 	must(m.t, err)
-	must(m.t, m.Mirror.CommitAll(ctx, []features.TableLoad{{Table: m.Sink, Handles: []runstate.Handle{h}}}))
+	must(m.t, m.JointMirror.CommitAll(ctx, []features.TableLoad{{Table: m.Sink, Handles: []runstate.Handle{h}}}))
 }
 
 func TestSliceReturnsToBulkAfterACollision(t *testing.T) {

@@ -36,7 +36,6 @@ func Main(m *testing.M, programs map[string]func()) {
 
 func allPrograms(programs map[string]func()) map[string]func() {
 	all := map[string]func(){"clinkctl": func() { Exec(production.Wiring()) }, "clinkctl-faulty": mainFaulty, "clinkctl-clock": mainClock}
-	all["clinkctl-split"] = mainSplit
 	all["clinkctl-resident"] = mainResident
 	maps.Copy(all, programs)
 	return all

@@ -1,17 +1,10 @@
 package harness
 
 import (
-	"context"
 	"fmt"
-	"os"
 	"path"
 	"slices"
 	"strings"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
-	"github.com/clinkctl/clinkctl/internal/sink/features"
-	"github.com/clinkctl/clinkctl/stage"
-	"github.com/clinkctl/clinkctl/stage/stagetest"
 )
 
 // SplitStore is an empty directory of a file store, for jobs with metadata_to.
@@ -38,34 +31,11 @@ func (s SplitStore) Exec(code int, args ...string) Result {
 	return r
 }
 
-// mainSplit is clinkctl with the faults in $FAULTS, in sinks that keep the listings that metadata_to needs.
-func mainSplit() {
-	faults, err := stagetest.ParseFaults(os.Getenv("FAULTS"))
-	if err != nil {
-		panic(err)
-	}
-	w := production.Wiring()
-	for i, b := range w.Backends {
-		w.Backends[i].Open = func(ctx context.Context, at stage.Place, create bool) (stage.Sink, error) {
-			sink, err := features.Open(ctx, b, at, create)
-			if err != nil {
-				return nil, err
-			}
-			faulty := features.Of(faults.Sink(sink.Sink, at.To))
-			faulty.Tree = sink.Tree
-			faulty.Browser = sink.Browser
-			faulty.Finder = sink.Finder
-			return faulty, nil
-		}
-	}
-	Exec(w)
-}
-
 // Kill runs a command that dies at a call to the backend.
 func (s SplitStore) Kill(call string, args ...string) {
 	s.T.Helper()
 	s.Env["FAULTS"] = call + "=kill"
-	if r := s.Wait(s.Start("clinkctl-split", args...)); r.Code >= 0 {
+	if r := s.Wait(s.Start("clinkctl-faulty", args...)); r.Code >= 0 {
 		s.T.Fatalf("%v was not killed: exit %d\n%s", args, r.Code, r.Err)
 	}
 }

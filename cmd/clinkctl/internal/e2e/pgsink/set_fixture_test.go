@@ -81,7 +81,7 @@ func (d *database) tryOpenSet(template string, tables ...string) (*tableSet, err
 			if s.members[i], err = features.Open(d.T.Context(), b, at, true); err != nil {
 				return err
 			}
-			return s.members[i].SchemaChecker.CheckSchema(d.T.Context(), idAndRef)
+			return s.members[i].Table.CheckSchema(d.T.Context(), idAndRef)
 		})
 	}
 	return s, opening.Wait()

@@ -86,7 +86,7 @@ func (j *jointRun) member(name string, options map[string]any) *features.Sink {
 	at, err := j.backend.TableSets.Member(j.expand(options), "{table}", stage.SourceTable{Name: name, PrimaryKey: []string{"id"}, NotNull: []string{"ref", "absent"}})
 	assertEqual(j.T, nil, err)
 	sink := j.open(at)
-	assertEqual(j.T, nil, sink.SchemaChecker.CheckSchema(j.T.Context(), jointSchema))
+	assertEqual(j.T, nil, sink.Table.CheckSchema(j.T.Context(), jointSchema))
 	return sink
 }
 
@@ -116,7 +116,7 @@ func (j *jointRun) commit() error { return j.root.JointLoader.CommitAll(j.T.Cont
 // loadAndLose leaves the run as one that died after its decision.
 func (j *jointRun) loadAndLose() *jointRun {
 	assertEqual(j.T, nil, j.load())
-	assertEqual(j.T, nil, j.root.Sweeper.Sweep(j.T.Context(), j.run, nil))
+	assertEqual(j.T, nil, j.root.Sweep(j.T.Context(), j.run, nil))
 	return j
 }
 

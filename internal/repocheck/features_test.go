@@ -59,7 +59,7 @@ func TestSinksAreNotAsserted(t *testing.T) {
 func TestEveryFeatureIsResolved(t *testing.T) {
 	code := string(read(t, "internal/sink/features/features.go"))
 	for field := range reflect.TypeFor[features.Sink]().Fields() {
-		if line := "resolve(sink, &s." + field.Name + ")"; !field.Anonymous && !strings.Contains(code, line) {
+		if line := "resolve(sink, &s." + field.Name + ")"; !field.Anonymous && field.Type.Kind() == reflect.Interface && !strings.Contains(code, line) {
 			t.Errorf("add %s to features.Of", line)
 		}
 	}

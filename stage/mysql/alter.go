@@ -82,7 +82,7 @@ func (t tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 	d.Columns = alter.Public(d.Columns)
 	d.Inferred = inferredNames(all)
 	d.Key = s.CreatedKey()
-	d.NotNull = s.notNull
+	d.NotNull = s.NotNull
 	d.Fit = func(i int, c columnar.Column) features.Fit {
 		return all[i].fit(s.wantedType(all[i], c, d.Key))
 	}
@@ -216,20 +216,22 @@ func (s *store) alterSQL(ctx context.Context, changes []stage.ColumnChange) ([]s
 		return nil, err
 	}
 
-	t := alter.Table{
-		Name:     s.name,
-		Stored:   storedType,
-		Inferred: inferredNames(all),
-		Add:      func(to stage.ColumnChange) (string, error) { return s.addColumn(ctx, to) },
-		Widen:    func(i int, to stage.ColumnChange) (string, error) { return s.widen(all, all[i], to, created) },
-		Relax:    func(i int) (string, error) { return all[i].relax(created) },
-	}
-	for _, c := range all {
-		t.Columns = append(t.Columns, c.capacity())
-	}
+	t := s.alterable(all)
+	t.Add = func(to stage.ColumnChange) (string, error) { return s.addColumn(ctx, to) }
+	t.Widen = func(i int, to stage.ColumnChange) (string, error) { return s.widen(all, all[i], to, created) }
+	t.Relax = func(i int) (string, error) { return all[i].relax(created) }
 
 	clauses, err := t.Clauses(changes)
 	return alter.Statement(s.name, clauses), err
+}
+
+// alterable describes the table to package alter, which decides what has to change.
+func (s *store) alterable(all []*column) alter.Table {
+	t := alter.Table{Name: s.name, Stored: storedType, Inferred: inferredNames(all)}
+	for _, c := range all {
+		t.Columns = append(t.Columns, c.capacity())
+	}
+	return t
 }
 
 // integerKinds maps an integer's width in bits to the kinds that hold its values.

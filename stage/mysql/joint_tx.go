@@ -10,7 +10,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/stage"
-	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -108,12 +107,6 @@ func (x *jointTx) Rows(opened upsert.SQLTable) upsert.Tx {
 	t := opened.(*table)
 	t.prepared = x.prepared
 	return transaction{table: t, tx: x.conn}
-}
-
-// CheckDeletes returns stage.ErrRefused if a foreign key would prevent clearing the tables, or
-// would change rows that are not replaced.
-func (x *jointTx) CheckDeletes(ctx context.Context, cleared []upsert.Store) error {
-	return sqlsink.CheckDeletes(ctx, cleared...)
 }
 
 // jointRecords is the view that jointTx.Records returns.

@@ -28,7 +28,6 @@ type settings struct {
 	upsert.Settings
 	lockTimeout time.Duration
 	timeZone    string
-	notNull     []string // the columns that a new table declares NOT NULL
 }
 
 // common returns the settings that all connectors built on package upsert share.
@@ -47,9 +46,8 @@ var (
 	}
 	allOptions = append(upsert.SQLOptions(common, sqlsink.Modes()...), ownOptions...)
 
-	// placeOptions adds the option that only tableSets.Constrain sets, never a job.
-	placeOptions = append(slices.Clip(allOptions),
-		options.Option[settings]{Name: notNullOption, Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
+	// placeOptions adds the option that only sqlsink.TableSets sets, never a job.
+	placeOptions = append(slices.Clip(allOptions), upsert.NotNullOption(notNullOption, common))
 )
 
 // Backend returns the backend for mysql:// and mariadb:// URLs.

@@ -97,7 +97,7 @@ func (s *store) scaleWarning(columns []columnar.Column) string {
 		}
 
 		clause := "MODIFY " + quoteName(c.Name) + " " + n.String()
-		if c.Required || slices.Contains(s.notNull, c.Name) {
+		if s.IsRequired(c) {
 			clause += " NOT NULL"
 		}
 		clauses = append(clauses, clause)

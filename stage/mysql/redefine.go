@@ -28,14 +28,10 @@ const savedKeysRecord = "saved_foreign_keys"
 // editedTable is the plan for one table in a call of Redefine. Its column names are quoted.
 type editedTable struct {
 	*store
-	created  string   // the output of SHOW CREATE TABLE; "" if no column is edited
-	clauses  []string // the clauses of its ALTER TABLE statement
-	changed  []string // columns whose type changes
-	retyped  []string // those of changed whose indexes may not suit their new type
-	dropped  []string // columns to drop
-	oldKey   []string // the columns of the primary key, if that key is dropped
-	released []string // columns that get no more values, so that references to them are dropped
-	detached bool     // the table gets no more rows, so foreign keys must not tie it to tables that do
+	alter.Effects
+	created string   // the output of SHOW CREATE TABLE; "" if no column is edited
+	clauses []string // the clauses of its ALTER TABLE statement
+	oldKey  []string // the columns of the primary key, if that key is dropped
 
 	dropKeys []string          // names of its foreign keys to drop first
 	saved    map[string]string // definitions of the foreign keys to add again, by name
@@ -55,7 +51,7 @@ func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 
 		// Do not detach a dropped source table if another table has taken over its name.
 		taken := slices.ContainsFunc(tables, func(t *editedTable) bool { return t.name == s.name })
-		table := &editedTable{store: s, detached: wanted.Detach && !taken}
+		table := &editedTable{store: s, Effects: alter.Effects{Detached: wanted.Detach && !taken}}
 		if err := table.plan(ctx, wanted); err != nil {
 			return nil, table.blame(err)
 		}
@@ -89,7 +85,7 @@ func (t tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 // they affect. It changes nothing on the server.
 func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) error {
 	for _, name := range wanted.Release {
-		t.released = append(t.released, quoteName(name))
+		t.Released = append(t.Released, quoteName(name))
 	}
 	if wanted.KeepsColumns() {
 		return nil
@@ -110,8 +106,12 @@ func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) er
 	}
 
 	t.clauses = dropKey
-	for _, c := range all {
-		clause, err := t.editColumn(ctx, c, wanted)
+	key := t.CreatedKey()
+	if wanted.AddKey != nil {
+		key = wanted.AddKey
+	}
+	for i, edit := range t.alterable(all).Edits(wanted) {
+		clause, err := t.editColumn(ctx, all[i], edit, key)
 		if err != nil {
 			return err
 		}
@@ -120,14 +120,14 @@ func (t *editedTable) plan(ctx context.Context, wanted features.Redefinition) er
 		}
 	}
 
-	t.clauses = append(t.clauses, dropIndexes(searchIndex, t.created, t.changed)...)
-	t.clauses = append(t.clauses, dropIndexes(copiedIndex, t.created, t.retyped)...)
+	t.clauses = append(t.clauses, dropIndexes(searchIndex, t.created, t.Changed)...)
+	t.clauses = append(t.clauses, dropIndexes(copiedIndex, t.created, t.Retyped)...)
 	t.clauses = append(t.clauses, addKey...)
 	return nil
 }
 
 // planKey returns the clauses that drop the table's primary key, and those that add the next one. A
-// surrogate stands for no key. It notes the affected columns in t.oldKey and t.dropped.
+// surrogate stands for no key. It notes the affected columns in t.oldKey and t.Dropped.
 func (t *editedTable) planKey(ctx context.Context, all []*column, wanted features.Redefinition) (drop, add []string, _ error) {
 	if wanted.AddKey != nil {
 		add = []string{"ADD PRIMARY KEY (" + nameList(wanted.AddKey) + ")"}
@@ -143,7 +143,7 @@ func (t *editedTable) planKey(ctx context.Context, all []*column, wanted feature
 	}
 	surrogate := findSurrogate(all, written)
 	if surrogate != nil && add != nil {
-		t.dropped = append(t.dropped, quoteName(surrogate.name))
+		t.Dropped = append(t.Dropped, quoteName(surrogate.name))
 		return append(drop, "DROP COLUMN "+quoteName(surrogate.name)), add, nil
 	}
 	if surrogate != nil || !wanted.DropKey {
@@ -175,17 +175,14 @@ var (
 )
 
 // editColumn returns the clause that drops or modifies a column, or "" if it needs none. It adds
-// the column to t.dropped if it is dropped, and to t.changed if its type changes.
-func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features.Redefinition) (string, error) {
-	among := func(names []string) bool {
-		return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, c.name) })
+// the column to t.Dropped if it is dropped, and to t.Changed if its type changes.
+// key is the primary key that the table will have.
+func (t *editedTable) editColumn(ctx context.Context, c *column, edit alter.Edit, key []string) (string, error) {
+	if edit.Revert != nil {
+		return t.revert(ctx, c, *edit.Revert)
 	}
-	reverted := slices.IndexFunc(wanted.Revert, func(was features.Original) bool { return strings.EqualFold(was.Name, c.name) })
-	if reverted >= 0 {
-		return t.revert(ctx, c, wanted.Revert[reverted])
-	}
-	if among(wanted.Drop) {
-		t.dropped = append(t.dropped, quoteName(c.name))
+	if edit.Drop {
+		t.Dropped = append(t.Dropped, quoteName(c.name))
 		return "DROP COLUMN " + quoteName(c.name), nil
 	}
 
@@ -196,25 +193,17 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 	definition := c.declared + head[1]
 	attributes = attributes[len(head[0]):]
 
-	staysNotNull := c.notNull && !among(wanted.Relax)
-	notNull := staysNotNull || among(wanted.Require)
+	notNull := edit.NotNull(c.notNull)
 	changes := notNull != c.notNull
 
-	// A converted column gets the type that its source column calls for. A widened column gets a type
-	// that holds its present values too.
-	source, written := alter.Named(wanted.Columns, c.name)
-	if written && (among(wanted.Widen) || among(wanted.Convert)) {
-		key := t.CreatedKey()
-		if wanted.AddKey != nil {
-			key = wanted.AddKey
-		}
-		to := t.wantedType(c, source, key)
-		if among(wanted.Widen) {
+	if edit.Source != nil {
+		to := t.wantedType(c, *edit.Source, key)
+		if edit.Widens {
 			to, _ = c.holding(to)
 		}
 
 		// hasType ignores the collation of a column that is not yet in the key.
-		becomesKey := among(wanted.AddKey) && to.collation != "" && to.collation != c.collation
+		becomesKey := edit.JoinsKey && to.collation != "" && to.collation != c.collation
 		if !c.hasType(to) || becomesKey {
 			var err error
 			if definition, err = t.definitionOf(ctx, to); err != nil {
@@ -223,9 +212,9 @@ func (t *editedTable) editColumn(ctx context.Context, c *column, wanted features
 			definition = strings.TrimSuffix(definition, " NULL")
 			attributes = jsonCheck.ReplaceAllString(attributes, "")
 			changes = true
-			t.changed = append(t.changed, quoteName(c.name))
+			t.Changed = append(t.Changed, quoteName(c.name))
 			if !c.keepsIndexesAs(to) {
-				t.retyped = append(t.retyped, quoteName(c.name))
+				t.Retyped = append(t.Retyped, quoteName(c.name))
 			}
 		}
 	}
@@ -284,7 +273,7 @@ func planForeignKeys(ctx context.Context, tables []*editedTable) error {
 func (t *editedTable) changesColumnOf(definition string) bool {
 	_, columns, _ := strings.Cut(definition, " FOREIGN KEY ")
 	columns, _, _ = strings.Cut(columns, " REFERENCES ")
-	return slices.ContainsFunc(t.changed, func(name string) bool { return strings.Contains(columns, name) })
+	return slices.ContainsFunc(t.Changed, func(name string) bool { return strings.Contains(columns, name) })
 }
 
 // parentsFirst sorts each table after the tables that its saved foreign keys refer to, so that the
@@ -311,9 +300,7 @@ func parentsFirst(tables []*editedTable) (sorted []*editedTable) {
 // planForeignKey decides what happens to fk, a foreign key from t to parent. It may add a clause to
 // the parent's statement.
 func (t *editedTable) planForeignKey(fk foreignKey, parent *editedTable) {
-	// Drop the foreign key for good if it loses a column, or only one of its tables still gets rows.
-	losesColumn := alter.Overlap(fk.Columns, t.dropped) || alter.Overlap(fk.Referenced, slices.Concat(parent.dropped, parent.released))
-	if losesColumn || t.detached != parent.detached {
+	if (alter.Link{Child: &t.Effects, Parent: &parent.Effects, Columns: fk.Columns, Referenced: fk.Referenced}).IsObsolete() {
 		t.dropKeys = append(t.dropKeys, fk.name)
 		return
 	}
@@ -327,7 +314,7 @@ func (t *editedTable) planForeignKey(fk foreignKey, parent *editedTable) {
 	}
 
 	// If one of its columns changes type, drop the foreign key and add it again with the edits.
-	if alter.Overlap(fk.Columns, t.changed) {
+	if alter.Overlap(fk.Columns, t.Changed) {
 		start := "\n  CONSTRAINT " + quoteName(fk.name) + " FOREIGN KEY "
 		if _, rest, found := strings.Cut(t.created, start); found {
 			line, _, _ := strings.Cut(rest, "\n")

@@ -65,10 +65,8 @@ func (s *store) checkRemoval(ctx context.Context) (removal, error) {
 		return r, err
 	}
 
-	if s.role == sqlsink.Single && !s.Changes { // a table set or a mirror checks all its tables together
-		if err := sqlsink.CheckDeletes(ctx, s); err != nil {
-			return r, err
-		}
+	if err := sqlsink.CheckReplace(ctx, s); err != nil {
+		return r, err
 	}
 	return r, s.check(ctx, "DELETE"+r.from)
 }
@@ -134,7 +132,7 @@ func (x transaction) Clear(ctx context.Context) (int64, error) {
 		return removed, classify(err)
 	}
 
-	return 0, cause.Tag(advice.Errorf("%v; MySQL cannot defer a foreign key, so use %s for rows that others refer to", classify(err), sqlsink.InPlaceMode(x.Settings)), stage.ErrRejected)
+	return 0, cause.Tag(advice.Errorf("%v; %s", classify(err), x.Info().ReferencedAdvice()), stage.ErrRejected)
 }
 
 // delete deletes the selected rows in the transaction tx, and returns their number.

@@ -19,7 +19,7 @@ const maxRevertedRows = 1_000_000
 func (t *editedTable) revert(ctx context.Context, c *column, was features.Original) (string, error) {
 	name := quoteName(c.name)
 	if was.Declared == "" {
-		t.dropped = append(t.dropped, name)
+		t.Dropped = append(t.Dropped, name)
 		return "DROP COLUMN " + name, t.refuseRows(ctx, c, name+" IS NOT NULL")
 	}
 	if was.Declared == c.declared && was.Collation == c.collation && (c.notNull || !was.NotNull) {
@@ -50,7 +50,7 @@ func (t *editedTable) revert(ctx context.Context, c *column, was features.Origin
 	}
 
 	if was.Declared != c.declared {
-		t.changed = append(t.changed, name)
+		t.Changed = append(t.Changed, name)
 	}
 	if was.NotNull || c.notNull {
 		definition += " NOT"

@@ -187,7 +187,7 @@ func (s *store) createTable(ctx context.Context, source upsert.Source, run func(
 
 	for i, c := range source.Columns {
 		definition := definitions[i]
-		if c.Required || slices.Contains(s.notNull, c.Name) {
+		if s.IsRequired(c) {
 			definition += " NOT NULL"
 		}
 		if c.Inferred {

@@ -18,42 +18,27 @@ const (
 	notNullOption = "new_not_null" // lists the columns that a new table declares NOT NULL
 )
 
-// tableSets implements stage.TableSets.
-type tableSets struct{ sqlsink.Keys }
-
-func newTableSets() tableSets { return tableSets{sqlsink.Keys{NotNullOption: notNullOption}} }
-
-// Root validates the template of the tables' names, such as "copy_{table}", and returns the place
-// of the set's root. It keeps the options that select a connection pool, so that the root shares its members'.
-func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
-	database, table, err := splitName(template)
-	if err = cmp.Or(err, sqlsink.CheckSet(at, template)); err != nil {
-		return stage.Place{}, err
-	}
-	return sqlsink.RootOf(at, withTable(at.To, database, table), template, "lock_timeout", "time_zone"), nil
+// newTableSets returns the stage.TableSets. A root keeps the options that select a connection pool, so that it
+// shares its members'.
+func newTableSets() sqlsink.TableSets {
+	return sqlsink.TableSets{NotNullOption: notNullOption, RootOptions: []string{"lock_timeout", "time_zone"}, Split: splitTemplate, Name: placeOf}
 }
 
-// Member returns the place of the table that receives a source table. Its name is the template with
-// the variables filled in.
-func (sets tableSets) Member(at stage.Place, template string, source stage.SourceTable) (stage.Place, error) {
-	root, err := sets.Root(at, template)
-	if err != nil {
-		return stage.Place{}, err
+func splitTemplate(_ stage.Place, template string) ([]string, error) {
+	database, table, err := splitName(template)
+	return []string{database, table}, err
+}
+
+// placeOf returns the place of another table on the same server, given its database and its name.
+func placeOf(at stage.Place, parts []string, isTemplate bool) (stage.Place, error) {
+	at.To = withTable(at.To, parts[0], parts[1])
+	if isTemplate {
+		return at, nil
 	}
 
-	database, table, _ := splitName(template) // Root has validated it
-	database, table = sqlsink.Fill(database, source), sqlsink.Fill(table, source)
-	if err := errors.Join(checkName(database), checkName(table)); err != nil {
-		return stage.Place{}, err
-	}
-
-	at.To = withTable(at.To, database, table)
-	at.Under = root.To
 	_, name := upsert.CutTable(at.To)
-	if _, _, err := splitName(name); err != nil {
-		return stage.Place{}, err
-	}
-	return sets.Keys.Member(at, name, source)
+	_, _, err := splitName(name)
+	return at, cmp.Or(errors.Join(checkName(parts[0]), checkName(parts[1])), err)
 }
 
 // checkName returns an error if MySQL does not allow name for a database or table.

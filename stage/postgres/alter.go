@@ -54,7 +54,7 @@ func (b tables) Definition(ctx context.Context, at stage.Place) (d features.Defi
 		Inferred:      t.Inferred,
 		Created:       r.created,
 		Key:           c.CreatedKey(),
-		NotNull:       c.notNull,
+		NotNull:       c.NotNull,
 		CaseSensitive: true,
 		Fit:           func(i int, wanted columnar.Column) features.Fit { return columns[i].fit(wanted) },
 	}, dbconn.Refuse(err)

@@ -12,9 +12,6 @@ import (
 // opened.
 func (s *sink) Dropped() bool { return !s.exists }
 
-// Dropped implements stage.Droppable.
-func (s upsertFeatures) Dropped() bool { return s.table.Dropped() }
-
 // neverWritten is a lookup that returns a row if neither the table arg1 nor its descendants have a
 // page on disk, which proves that they are empty. It needs no privilege.
 const neverWritten = `WITH RECURSIVE tree(oid) AS (
@@ -47,6 +44,3 @@ func (s *sink) HasRows(ctx context.Context) (bool, error) {
 	}
 	return false, fmt.Errorf("the role may not read every row of %s, so its contents %w", s.name, stage.ErrUnverifiable)
 }
-
-// HasRows implements stage.Populated.
-func (s upsertFeatures) HasRows(ctx context.Context) (bool, error) { return s.table.HasRows(ctx) }

@@ -47,7 +47,6 @@ type settings struct {
 	// A job of many tables opens a root, which holds the commit records, and a member for each
 	// table. A root's Table is the template for the tables' names.
 	root, member bool
-	notNull      []string // the columns that are NOT NULL if the table is created
 }
 
 var defaults = settings{
@@ -76,10 +75,9 @@ var modes = []string{"append", "replace", "upsert"}
 // allOptions are the options that a job may set.
 var allOptions = slices.Concat(upsert.SQLOptions(common, modes...), ownOptions, []options.Option[settings]{policyOption})
 
-// storedOptions are the options that a stage.Place may hold. Only tableSets.Constrain sets
+// storedOptions are the options that a stage.Place may hold. Only sqlsink.TableSets sets
 // not_null.
-var storedOptions = append(slices.Clip(allOptions),
-	options.Option[settings]{Name: notNullOption, Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
+var storedOptions = append(slices.Clip(allOptions), upsert.NotNullOption(notNullOption, common))
 
 // common selects the settings that the options of package upsert are decoded into.
 func common(s *settings) *upsert.Settings { return &s.Settings }
@@ -101,7 +99,7 @@ func Backend(env Env) stage.Backend {
 		Tables:  tables{b},
 
 		RowSecurity:  true,
-		TableSets:    tableSets{},
+		TableSets:    newTableSets(),
 		Namespaces:   stage.NamespaceOptional,
 		ParseURL:     upsert.URLParser(dbconn.PostgresServer),
 		Diagnose:     b.diagnoseMode,
@@ -163,8 +161,7 @@ func settingsOf(at stage.Place) (settings, error) {
 
 	s.root = at.Tables != ""
 	s.member = at.Under != ""
-	if err == nil && (s.root || s.member) {
-		err = s.checkForSet()
+	if s.root || s.member {
 		s.twoPhase = "off" // a table set is always staged in spool files
 	}
 	return s, stage.Refuse(err)

@@ -95,9 +95,6 @@ func (s *sink) createBookkeeping(ctx context.Context, role string, withSchema bo
 // Announcements implements stage.Announcer. It returns the warning of createBookkeeping, if any.
 func (s *sink) Announcements() []message.Message { return s.announcements }
 
-// Announcements implements stage.Announcer.
-func (s upsertFeatures) Announcements() []message.Message { return s.table.announcements }
-
 // publicationRisk returns a warning that names the publications which include every new table of
 // the schema, and thus the bookkeeping tables. It returns "" if there are none.
 func (r relation) publicationRisk(ctx context.Context, lookup lookupFunc) (string, error) {

@@ -12,8 +12,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/retry"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -138,16 +136,7 @@ func (s *sink) replay(ctx context.Context, h runstate.Handle, a runstate.Artifac
 			err = l.fail(ctx, err)
 		}
 	}
-	return afterDecision(err)
-}
-
-// afterDecision turns a replay's bad row or refusal into stage.ErrRejected. The run has decided to
-// commit and can no longer abort, so an operator must fix the table. Other errors are unchanged.
-func afterDecision(err error) error {
-	if _, bad := errors.AsType[*format.DataError](err); bad || errors.Is(err, stage.ErrRefused) {
-		return advice.Errorf("%w: %v; fix the table and resume", stage.ErrRejected, err)
-	}
-	return err
+	return upsert.AfterDecision(err)
 }
 
 // commitFile sends the rows of a spool file, completes the receipt and commits.

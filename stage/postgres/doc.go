@@ -28,8 +28,8 @@
 //     or a trigger rules them out (traits.go). It stays open until the decision, and is replayed
 //     if it is lost. It uses the same files; look for payload.Spooled.
 //  3. A joint transaction loads all appended and replaced members of a table set. The members only
-//     write spool files (member.go). The root (root.go, joint*.go) loads these before the decision,
-//     in the order of the foreign keys (graph.go, order.go), and keeps the transaction open.
+//     write spool files (member.go). sqlsink.Joint drives the root (root.go, joint*.go), which loads
+//     them with the steps of the first way. graph.go reads the foreign keys.
 //  4. Batched upserts are spooled, and applied after the decision with a transaction per batch.
 //     Package upsert drives them, and upsert*.go supplies the statements.
 //  5. A mirror's transaction applies captured changes to all of a run's tables, and stays open

@@ -3,68 +3,50 @@ package postgres
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/stage/internal/loadorder"
+	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// outside is the index of a table that is not in the graph.
-const outside = -1
-
-// graph holds some tables and the foreign keys that refer to them.
+// graph is the sqlsink.Graph of some tables, in which partitions count as their table.
 type graph struct {
-	tables []node
-	keys   []foreignKey
+	sqlsink.Graph
+	warnings []message.Message // about foreign keys that make a replace take quadratic time
 }
 
-// node is a table of a graph, with what the catalog says about it.
-type node struct {
-	*sink
-	found, rowSecurity bool // the table exists; row-level security applies to the role
-	readable           bool // the role may select its rows
-	oid                string
-	lacks              string // the missing privileges for an append or replace, or ""
-	role               string // the current user, quoted
-	keptChild          string // a table that inherits from this one and is not wholly replaced, or ""
-}
-
-// isEmptied reports whether the load deletes all of the table's rows.
-func (t node) isEmptied() bool {
-	return t.found && t.Mode == "replace" && t.ReplaceWhere == "" && !t.rowSecurity
-}
-
-// emptiesChild reports whether the load deletes all the rows that could refer to a deleted one.
-func (g graph) emptiesChild(k foreignKey) bool {
-	if k.Child == k.Parent {
-		return g.tables[k.Child].ReplaceWhere == ""
+func (s *sink) Info() sqlsink.Info {
+	role := sqlsink.Single
+	if s.member {
+		role = sqlsink.SetMember
 	}
-	return k.Child != outside && g.tables[k.Child].isEmptied()
+	return sqlsink.Info{Settings: s.Settings, Role: role, Server: "PostgreSQL", To: s.to, Name: s.name, Catalog: s.name, Defers: true}
 }
 
-// foreignKey is a reference from the table Child to the table Parent. Both are indexes into
-// graph.tables, but Child may be the constant outside. Partitions count as their table.
-type foreignKey struct {
-	loadorder.Reference
-	child, columns string // the quoted names of the referring table and its columns
-	onDelete       string // pg_constraint.confdeltype: "a" is NO ACTION, and "r" is RESTRICT
-	indexed        bool   // an index can find the rows that refer to a key
-	readable       bool   // the role may select the columns
-
-	parent, referenced string // the quoted names of the referenced table or partition, and its columns
-	checkable          bool   // the role may select from both tables, and sees all rows of the child
+// tableRows implements sqlsink.Rows in a transaction.
+type tableRows struct {
+	table *sink
+	conn  *pgconn.PgConn
 }
 
-// modifiesChildren reports whether deleting a parent row deletes or updates the rows that refer to
-// it.
-func (k foreignKey) modifiesChildren() bool { return k.onDelete != "a" && k.onDelete != "r" }
+func (r tableRows) Replaced(ctx context.Context) (sqlsink.Selection, error) {
+	f, err := r.table.bindScope(ctx, r.conn, r.table.ReplaceWhere)
+	return sqlsink.Selection{Condition: f.condition(), Args: f.args, Numbered: true}, err
+}
 
-// allowsReinsert reports whether a referenced row may be deleted and inserted again in one
-// transaction.
-func (k foreignKey) allowsReinsert() bool { return k.Deferrable && k.onDelete == "a" }
-
-func (k foreignKey) String() string { return k.Name + " of " + k.child }
+func (r tableRows) QueryInt(ctx context.Context, query string, args ...any) (int64, error) {
+	rows, err := dbconn.Query(ctx, r.conn, query, args...)
+	if rows.Empty() {
+		return 0, err
+	}
+	return dbconn.Integer(rows.Value()), err
+}
 
 // jsonList encodes names as a JSON array, never null, so that a query can take them as one
 // parameter.
@@ -114,8 +96,15 @@ func readGraph(ctx context.Context, conn *pgconn.PgConn, tables []*sink) (g grap
 		return g, err
 	}
 	for i, row := range nodes {
-		g.tables = append(g.tables, node{sink: tables[i], found: row.Found, rowSecurity: row.RowSecurity,
-			readable: row.Readable, oid: row.OID, lacks: row.Lacks, role: row.Role, keptChild: row.KeptChild})
+		t := tables[i]
+		g.Tables = append(g.Tables, sqlsink.Node{Info: t.Info(), Rows: tableRows{t, conn}, Filtered: row.RowSecurity})
+	}
+	for i := range tables {
+		err := g.checkTable(ctx, conn, nodes, i)
+		if err != nil && !errors.Is(err, stage.ErrRefused) {
+			return g, err
+		}
+		g.Tables[i].Problem = err
 	}
 
 	// The catalog has a copy of a constraint for each partition. A copy matters only if its
@@ -136,10 +125,73 @@ func readGraph(ctx context.Context, conn *pgconn.PgConn, tables []*sink) (g grap
 		FROM pg_constraint JOIN tree parent ON parent.id = confrelid LEFT JOIN tree child ON child.id = conrelid
 		WHERE contype = 'f' AND (conparentid = 0 OR parent.is_partition OR child.is_partition) ORDER BY 2, 1, 5, 3`, jsonList(names)))
 	for _, row := range keys {
-		reference := loadorder.Reference{Child: row.Child, Parent: row.Parent, Name: row.Name, Deferrable: row.IsDeferrable}
-		g.keys = append(g.keys, foreignKey{Reference: reference, child: row.ChildName, columns: row.Columns,
-			onDelete: row.OnDelete, indexed: row.Indexed, readable: row.Readable,
-			parent: row.ParentName, referenced: row.Referenced, checkable: row.Readable && row.Checkable})
+		g.add(row)
 	}
 	return g, err
+}
+
+// add adds a foreign key.
+func (g *graph) add(row keyRow) {
+	action := keyActions[row.OnDelete]
+	if row.IsDeferrable && row.OnDelete == "a" {
+		action = upsert.Tolerate
+	}
+
+	k := sqlsink.Reference{From: row.Child, To: row.Parent, Unreadable: !row.Readable || !row.Checkable}
+	k.ForeignKey = upsert.ForeignKey{
+		Child: row.ChildName, Columns: []string{row.Columns},
+		Parent: row.ParentName, Referenced: []string{row.Referenced},
+		OnDelete: action, Deferrable: row.IsDeferrable,
+		Name: row.Name, Link: "the foreign key " + row.Name,
+	}
+	g.Keys = append(g.Keys, k)
+
+	if parent := g.Tables[k.To]; parent.Mode == "replace" && !row.Indexed {
+		g.warnings = append(g.warnings, message.Notef(message.OfDestination, "the foreign key %s has no index, so each row that is deleted from %s takes a scan of that table; "+
+			"if it is large, run: CREATE INDEX ON %s (%s)", k, parent.Name, k.Child, row.Columns))
+	}
+}
+
+// checkTable returns stage.ErrRefused if the ith table is missing, the role may not load it, or its replace
+// would delete rows of an inheriting table that is not wholly replaced too.
+func (g graph) checkTable(ctx context.Context, conn *pgconn.PgConn, rows []nodeRow, i int) error {
+	t, row := g.Tables[i], rows[i]
+	action := "replacing the rows of " + t.Name
+	switch {
+	case !row.Found:
+		return upsert.MissingTable(t.Name)
+	case row.Lacks != "":
+		return permanent{fmt.Errorf("the role may not %s the rows of %s; have its owner run: GRANT %s ON %[2]s TO %[4]s", t.Mode, t.Name, row.Lacks, row.Role)}
+	case t.Mode != "replace" || t.AllowsCascades() || row.KeptChild == "":
+		return nil
+	case !row.Readable || row.RowSecurity:
+		return upsert.RefuseUncheckedCascade(action, row.KeptChild, "inheritance")
+	}
+
+	deleted, err := t.Replaced(ctx)
+	if err != nil {
+		return err
+	}
+	replaced := row.OID
+	for j, other := range g.Tables {
+		if rows[j].Found && other.IsEmptied() {
+			replaced += ", " + rows[j].OID
+		}
+	}
+
+	inheritor, err := dbconn.Query(ctx, conn, "SELECT tableoid::regclass FROM "+t.Name+
+		" WHERE tableoid NOT IN ("+replaced+") AND "+deleted.Condition+" LIMIT 1", deleted.Args...)
+	if err != nil || inheritor.Empty() {
+		return err
+	}
+	return upsert.RefuseCascade(action, inheritor.Value(), "inheritance")
+}
+
+// checkDeleteEffects refuses the replace of a single table if it would fail, or change rows that it does not replace.
+func (s *sink) checkDeleteEffects(ctx context.Context, conn *pgconn.PgConn) error {
+	g, err := readGraph(ctx, conn, []*sink{s})
+	if err == nil {
+		_, err = g.Order(ctx)
+	}
+	return err
 }

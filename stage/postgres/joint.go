@@ -10,14 +10,13 @@ import (
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
-	"github.com/clinkctl/clinkctl/stage"
-	"github.com/clinkctl/clinkctl/stage/internal/opentx"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 )
 
-// memberLoad is one table's share of a joint transaction, which loads all appended and replaced
-// tables of a set (its members) from their spool files.
+// memberLoad implements sqlsink.Load. It loads one table of a set from its spool file.
 type memberLoad struct {
 	load
+	tx     *jointTx
 	handle runstate.Handle
 
 	// receipt is the value that proves the commit. It is kept here because load.payload has it only
@@ -25,92 +24,94 @@ type memberLoad struct {
 	receipt string
 }
 
-// memberLoads returns a load, still without a connection, for each table that has a staged file.
-// The sink of every table must be a *member.
-func memberLoads(tables []features.TableLoad) (loads []*memberLoad, _ error) {
-	for _, t := range tables {
-		if len(t.Handles) == 0 {
-			continue
-		}
-
-		m := features.Of(t.Table).Sink.(*member)
-		if len(t.Handles) > 1 {
-			return nil, fmt.Errorf("%s has %d artifacts, but a load takes one", m.table.name, len(t.Handles))
-		}
-		a, p, err := m.table.decode(t.Handles[0])
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", m.table.name, err)
-		}
-
-		loads = append(loads, &memberLoad{
-			load:    load{sink: m.table, artifact: a, payload: p, resumed: m.staged.Load() != p.Receipt},
-			handle:  t.Handles[0],
-			receipt: p.Receipt,
-		})
+// newMemberLoad returns the load of a member's staged file, still without a transaction.
+func newMemberLoad(t features.TableLoad) (*memberLoad, error) {
+	m := features.Of(t.Table).Sink.(*member)
+	if len(t.Handles) > 1 {
+		return nil, fmt.Errorf("%s has %d artifacts, but a load takes one", m.table.name, len(t.Handles))
 	}
-	return loads, nil
+
+	a, p, err := m.table.decode(t.Handles[0])
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", m.table.name, err)
+	}
+	return &memberLoad{
+		load:    load{sink: m.table, artifact: a, payload: p, resumed: m.staged.Load() != p.Receipt},
+		handle:  t.Handles[0],
+		receipt: p.Receipt,
+	}, nil
 }
 
-// LoadAll implements features.JointLoader. It loads the members before the run's commit decision,
-// and leaves the transaction open.
-func (r *root) LoadAll(ctx context.Context, tables []features.TableLoad) error {
-	return r.open.Load(ctx, opentx.TablesOfType[*member](tables), r.load)
+// Reserve implements sqlsink.Load. A superseded replace only records that it has changed nothing.
+func (l *memberLoad) Reserve(ctx context.Context) (writes bool, _ error) {
+	if err := l.reserve(ctx); err != nil || l.committed {
+		return false, err
+	}
+	if !l.superseded {
+		return true, nil
+	}
+
+	if err := l.clear(ctx); err != nil {
+		return false, err
+	}
+	return false, l.fillReceipt(ctx)
 }
 
-// CommitAll implements features.JointLoader. It commits the transaction of LoadAll, or replays it
-// if it was lost, and then advances the tables' sequences.
-func (r *root) CommitAll(ctx context.Context, tables []features.TableLoad) error {
-	if err := r.open.Commit(ctx, opentx.TablesOfType[*member](tables), r.replay); err != nil {
+// Clear implements sqlsink.Load.
+func (l *memberLoad) Clear(ctx context.Context) error { return l.clear(ctx) }
+
+// Fill implements sqlsink.Load.
+func (l *memberLoad) Fill(ctx context.Context) error {
+	l.tx.keepAlive() // a large file takes long to verify
+	file, err := l.spool.Open(ctx, l.handle)
+	l.tx.stopKeepAlive()
+	if err != nil {
+		return fmt.Errorf("load %s: %w", l.name, err)
+	}
+	defer file.Close()
+
+	if err := l.sendFile(ctx, file); err != nil {
 		return err
 	}
-	return r.advanceSequences(ctx, tables)
+	l.payload.Receipt = l.receipt
+	return l.fillReceipt(ctx)
 }
 
-// load is the opentx.LoadFunc that runs before the commit decision. It loads the tables and keeps
-// the idle transaction alive.
-func (r *root) load(ctx context.Context, tables []features.TableLoad) (opentx.Tx, error) {
-	// A load that begins with a receipt would count as a replay.
-	tx, err := r.transaction(ctx, tables, func(l *memberLoad) { l.payload.Receipt = "" })
-	if err != nil || tx == nil {
-		return nil, err
+// begin is the root's sqlsink.Joint.Begin.
+func (r *root) begin(ctx context.Context, members []features.TableLoad, decided bool) (sqlsink.JointTx, []sqlsink.Load, error) {
+	tx := &jointTx{root: r.notes, decided: decided}
+	for _, m := range members {
+		l, err := newMemberLoad(m)
+		if err != nil {
+			return nil, nil, err
+		}
+		tx.loads = append(tx.loads, l)
 	}
 
-	tx.keepAlive()
-	if err := r.savePositions(ctx, tx); err != nil {
-		tx.Rollback()
-		return nil, err
+	if len(tx.loads) == 0 {
+		return nil, nil, nil
 	}
-	return tx, nil
-}
-
-// replay is the opentx.LoadFunc that repeats a lost transaction after the commit decision. It
-// returns nil if the receipts show that the transaction has committed after all.
-func (r *root) replay(ctx context.Context, tables []features.TableLoad) (opentx.Tx, error) {
-	loads, err := memberLoads(tables)
-	if err != nil || len(loads) == 0 {
-		return nil, err
+	if decided {
+		if committed, err := haveReceipts(ctx, tx.loads); err != nil || committed {
+			return nil, nil, err
+		}
+		if err := tx.restorePositions(ctx); err != nil {
+			return nil, nil, err
+		}
 	}
-	if committed, err := haveReceipts(ctx, loads); err != nil || committed {
-		return nil, err
+	if err := tx.begin(ctx); err != nil {
+		return nil, nil, tx.Fail(ctx, err, nil)
 	}
 
-	positions := map[string]position{}
-	data, err := r.Note(ctx, positionsNote(loads[0].artifact.Run))
-	if err == nil {
-		err = json.Unmarshal(data, &positions)
+	var loads []sqlsink.Load
+	for _, l := range tx.loads {
+		l.tx, l.conn = tx, tx.conn
+		if !decided {
+			l.payload.Receipt = "" // a load that begins with a receipt counts as a replay
+		}
+		loads = append(loads, l)
 	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) { // without a position, every other commit counts as later
-		return nil, err
-	}
-
-	tx, err := r.transaction(ctx, tables, func(l *memberLoad) {
-		l.payload.Seq = positions[l.id].Seq
-		l.payload.Deleted = positions[l.id].Deleted
-	})
-	if err != nil {
-		return nil, afterDecision(err)
-	}
-	return tx, nil
+	return tx, loads, nil
 }
 
 // haveReceipts reports whether all of the loads have already been committed.
@@ -136,7 +137,7 @@ func positionsNote(run runstate.Token) string { return "positions/" + string(run
 
 // savePositions stores the position of each replace in tx. It commits them on another connection,
 // so that they survive if tx is lost.
-func (r *root) savePositions(ctx context.Context, tx *jointTx) error {
+func (tx *jointTx) savePositions(ctx context.Context) error {
 	positions := map[string]position{}
 	for _, l := range tx.loads {
 		if l.payload.Mode == "replace" && !l.committed {
@@ -148,44 +149,26 @@ func (r *root) savePositions(ctx context.Context, tx *jointTx) error {
 	}
 
 	data, _ := json.Marshal(positions) // it has only strings and integers
-	_, err := r.notes.query(ctx, r.notes.insertNote("UPDATE SET data = excluded.data"),
-		r.notes.bareName, positionsNote(tx.run), hex.EncodeToString(data))
+	_, err := tx.root.query(ctx, tx.root.insertNote("UPDATE SET data = excluded.data"),
+		tx.root.bareName, positionsNote(tx.loads[0].artifact.Run), hex.EncodeToString(data))
 	return err
 }
 
-// transaction loads the tables in a new transaction, and leaves it open. It calls adjust on each
-// load first. It returns nil if there is nothing to load.
-func (r *root) transaction(ctx context.Context, tables []features.TableLoad, adjust func(*memberLoad)) (*jointTx, error) {
-	evicted := false
-	for {
-		loads, err := memberLoads(tables)
-		if err != nil || len(loads) == 0 {
-			return nil, err
-		}
-
-		conn, err := r.notes.acquireForLoad(ctx)
-		if err != nil {
-			return nil, err
-		}
-		for _, l := range loads {
-			l.conn = conn
-			adjust(l)
-		}
-
-		tx := &jointTx{root: r.notes, conn: conn, run: loads[0].artifact.Run, loads: loads}
-		if err = tx.write(ctx); err == nil {
-			return tx, nil
-		}
-
-		// If a stalled joint transaction has locked the table, end that transaction and retry once.
-		err = tx.fail(ctx, err)
-		isTableLocked := errors.Is(err, stage.ErrBusy) && tx.current != nil
-		if evicted || !isTableLocked {
-			return nil, err
-		}
-		evicted = tx.current.evictStalled(ctx)
-		if !evicted {
-			return nil, err
-		}
+// restorePositions gives the loads of a replay their stored positions. Without one, every other commit
+// counts as later.
+func (tx *jointTx) restorePositions(ctx context.Context) error {
+	data, err := tx.root.Note(ctx, positionsNote(tx.loads[0].artifact.Run))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
+
+	positions := map[string]position{}
+	if err == nil {
+		err = json.Unmarshal(data, &positions)
+	}
+	for _, l := range tx.loads {
+		l.payload.Seq = positions[l.id].Seq
+		l.payload.Deleted = positions[l.id].Deleted
+	}
+	return err
 }

@@ -5,65 +5,33 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// jointTx is the single transaction that loads all appended and replaced tables of a set. It
-// implements opentx.Tx.
+// jointTx implements sqlsink.JointTx.
 type jointTx struct {
 	root      *sink
 	conn      *pgconn.PgConn // nil after Commit or Rollback
-	run       runstate.Token
-	loads     []*memberLoad // in the caller's order
-	current   *memberLoad   // the load whose step is running or has failed, or nil
-	stopPings func()        // set by keepAlive
-}
-
-// write does everything but commit: it locks the tables, deletes the replaced rows, copies the new
-// rows and checks the constraints.
-func (tx *jointTx) write(ctx context.Context) error {
-	if err := tx.begin(ctx); err != nil {
-		return err
-	}
-
-	// All runs lock their tables in the order of the names, to avoid deadlocks.
-	byName := slices.SortedFunc(slices.Values(tx.loads), func(a, b *memberLoad) int { return strings.Compare(a.name, b.name) })
-	if err := tx.each(ctx, byName, (*memberLoad).reserve); err != nil {
-		return err
-	}
-
-	// Foreign keys require deleting from children first, and inserting into parents first.
-	parentsFirst, err := tx.sort(ctx)
-	if err != nil {
-		return err
-	}
-	childrenFirst := slices.Clone(parentsFirst)
-	slices.Reverse(childrenFirst)
-	if err := tx.each(ctx, childrenFirst, (*memberLoad).clear); err != nil {
-		return err
-	}
-	fillTable := func(l *memberLoad, ctx context.Context) error { return tx.fill(ctx, l) }
-	if err := tx.each(ctx, parentsFirst, fillTable); err != nil {
-		return err
-	}
-
-	if err := dbconn.Exec(ctx, tx.conn, checkConstraints); err != nil {
-		return err
-	}
-	return tx.each(ctx, tx.loads, (*memberLoad).checkScope)
+	decided   bool
+	loads     []*memberLoad
+	current   *memberLoad // the load that has failed, or nil
+	stopPings func()      // set by keepAlive
 }
 
 // begin starts the transaction with deferred constraints. The idle timeout and the advisory lock
 // allow it to be ended if this process stalls; see joint_stall.go.
-func (tx *jointTx) begin(ctx context.Context) error {
+func (tx *jointTx) begin(ctx context.Context) (err error) {
+	if tx.conn, err = tx.root.acquireForLoad(ctx); err != nil {
+		return err
+	}
 	if err := tx.root.begin(ctx, tx.conn); err != nil {
 		return err
 	}
@@ -71,72 +39,38 @@ func (tx *jointTx) begin(ctx context.Context) error {
 		deferConstraints, milliseconds(tx.root.stallLimit()), jointLockClass, jointLockObject))
 }
 
-// each runs a step for each load in turn. After an error, tx.current is the load that failed.
-func (tx *jointTx) each(ctx context.Context, loads []*memberLoad, step func(*memberLoad, context.Context) error) error {
-	for _, l := range loads {
-		tx.current = l
-		if err := step(l, ctx); err != nil {
-			return err
-		}
-	}
-
-	tx.current = nil
-	return nil
-}
-
-// sort returns the loads with referenced tables first, and sets their rowSecurity. It checks the
-// foreign keys again, now that the locks keep them from changing. Tables that a replay skips count
-// as outside the export, so that no deletion cascades into them.
-func (tx *jointTx) sort(ctx context.Context) (sorted []*memberLoad, _ error) {
-	var written []*memberLoad
+// Graph implements sqlsink.JointTx. It also sets the loads' rowSecurity.
+func (tx *jointTx) Graph(ctx context.Context, loads []sqlsink.Load) (sqlsink.Graph, error) {
 	var tables []*sink
-	for _, l := range tx.loads {
-		if l.committed || l.superseded {
-			sorted = append(sorted, l)
-		} else {
-			written = append(written, l)
-			tables = append(tables, l.sink)
-		}
+	for _, l := range loads {
+		tables = append(tables, l.(*memberLoad).sink)
 	}
 
 	g, err := readGraph(ctx, tx.conn, tables)
-	if err != nil {
-		return nil, err
+	for i, t := range g.Tables {
+		loads[i].(*memberLoad).rowSecurity = t.Filtered
 	}
-	order, err := g.sort()
-	if err != nil {
-		return nil, permanent{err}
-	}
-	if err := g.checkCascades(ctx, tx.conn); err != nil {
-		return nil, err
-	}
-
-	for _, i := range order {
-		written[i].rowSecurity = g.tables[i].rowSecurity
-		sorted = append(sorted, written[i])
-	}
-	return sorted, nil
+	return g.Graph, err
 }
 
-// fill copies the rows of a table's spool file, unless they are already committed or replaced by a
-// later run. It then completes the receipt, which is the row that proves the commit.
-func (tx *jointTx) fill(ctx context.Context, l *memberLoad) error {
-	if !l.committed && !l.superseded {
-		tx.keepAlive() // a large file takes long to verify
-		file, err := l.spool.Open(ctx, l.handle)
-		tx.stopKeepAlive()
-		if err != nil {
-			return fmt.Errorf("load %s: %w", l.name, err)
-		}
-		defer file.Close()
-
-		if err := l.sendFile(ctx, file); err != nil {
+// Complete implements sqlsink.JointTx. Before the decision, it also keeps the idle transaction alive, and
+// stores what a replay needs.
+func (tx *jointTx) Complete(ctx context.Context) error {
+	if err := dbconn.Exec(ctx, tx.conn, checkConstraints); err != nil {
+		return err
+	}
+	for _, l := range tx.loads {
+		if err := l.checkScope(ctx); err != nil {
+			tx.current = l
 			return err
 		}
 	}
 
-	l.payload.Receipt = l.receipt
-	return l.fillReceipt(ctx)
+	if tx.decided {
+		return nil
+	}
+	tx.keepAlive()
+	return tx.savePositions(ctx)
 }
 
 // Commit implements opentx.Tx.
@@ -146,12 +80,22 @@ func (tx *jointTx) Commit(ctx context.Context) error {
 	return finish(ctx, tx.conn, "COMMIT", "")
 }
 
-// fail rolls back, explains err, and attributes it to a table if it can.
-func (tx *jointTx) fail(ctx context.Context, err error) error {
+// Fail implements sqlsink.JointTx. If a stalled joint transaction has locked a table, it ends that one, and
+// has the load repeated.
+func (tx *jointTx) Fail(ctx context.Context, err error, at sqlsink.Load) error {
+	if at != nil {
+		tx.current = at.(*memberLoad)
+	}
 	tx.Rollback()
+
 	explained := tx.explain(ctx, err)
-	if at := tx.culprit(ctx, err); at != nil {
-		return at.blame(explained)
+	isTableLocked := errors.Is(explained, stage.ErrBusy) && tx.current != nil
+	if isTableLocked && tx.current.evictStalled(ctx) {
+		return upsert.ErrConflict
+	}
+
+	if l := tx.culprit(ctx, err); l != nil {
+		return l.blame(explained)
 	}
 	return explained
 }

@@ -20,7 +20,6 @@ import (
 type memberFeatures interface {
 	ledger
 	CheckSchema(ctx context.Context, schema *columnar.Schema) error
-	stage.Warner
 	stage.Replacer
 	features.Replaceable
 	features.Revoker

@@ -79,23 +79,3 @@ func (s *sink) adviseDeleteGrant(ctx context.Context, denied error) error {
 	grant := fmt.Sprintf("GRANT DELETE ON %s, %s TO %s;", s.metadata, s.commits, role.Value())
 	return advice.Errorf("%w; have the owner run: %s", denied, advice.SQL(grant))
 }
-
-// NoteSizes implements features.NotePruner.
-func (r *root) NoteSizes(ctx context.Context) (map[string]int64, error) {
-	return r.notes.NoteSizes(ctx)
-}
-
-// PruneNotes implements features.NotePruner.
-func (r *root) PruneNotes(ctx context.Context, names []string) error {
-	return r.notes.PruneNotes(ctx, names)
-}
-
-// NoteSizes implements features.NotePruner.
-func (s upsertFeatures) NoteSizes(ctx context.Context) (map[string]int64, error) {
-	return s.table.NoteSizes(ctx)
-}
-
-// PruneNotes implements features.NotePruner.
-func (s upsertFeatures) PruneNotes(ctx context.Context, names []string) error {
-	return s.table.PruneNotes(ctx, names)
-}

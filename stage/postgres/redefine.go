@@ -53,14 +53,11 @@ func (b tables) Redefine(ctx context.Context, all []features.Redefinition, dryRu
 // editedTable holds the planned edits of one table in a call of Redefine.
 type editedTable struct {
 	relation
+	alter.Effects
+
 	clauses  []string // the clauses of its ALTER TABLE statement
 	checks   []string // conditions that its rows must meet before that
-	changed  []string // columns whose type changes, which a foreign key cannot use meanwhile
-	retyped  []string // those of changed that get more than a higher limit
-	dropped  []string // columns that are dropped
 	dropsKey bool     // its primary key is dropped
-	released []string // columns that get no more values, so that no foreign key may refer to them
-	detached bool     // the table gets no more rows
 	losesKey bool     // one of its foreign keys is dropped
 }
 
@@ -83,7 +80,7 @@ func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Re
 	tables := map[string]*editedTable{}
 	var names []string
 	for i, wanted := range all {
-		t := &editedTable{released: wanted.Release, detached: wanted.Detach}
+		t := &editedTable{Effects: alter.Effects{Released: wanted.Release, Detached: wanted.Detach}}
 		t.relation, err = relationOf(lookups[i].args[0], found[i])
 
 		// A dropped table has no foreign keys left to edit. Its name may be unused now, or belong
@@ -104,11 +101,11 @@ func redefinitionSQL(ctx context.Context, conn *pgconn.PgConn, all []features.Re
 		tables[t.name] = t
 		names = append(names, t.name)
 
-		searchIndexes, err := t.dropIndexes(ctx, conn, upsert.SearchIndexPrefix, t.changed)
+		searchIndexes, err := t.dropIndexes(ctx, conn, upsert.SearchIndexPrefix, t.Changed)
 		if err != nil {
 			return nil, nil, err
 		}
-		copiedIndexes, err := t.dropIndexes(ctx, conn, tabledef.IndexPrefix, t.retyped)
+		copiedIndexes, err := t.dropIndexes(ctx, conn, tabledef.IndexPrefix, t.Retyped)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -133,17 +130,6 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 	}
 	table := t.alterable(columns)
 
-	// each adds a clause for every named column that exists, unless the clause is "".
-	each := func(names []string, clause func(c column, name string) string) {
-		for _, name := range names {
-			if at := table.Column(name); at >= 0 {
-				if text := clause(columns[at], name); text != "" {
-					t.clauses = append(t.clauses, text)
-				}
-			}
-		}
-	}
-
 	hasKey := slices.ContainsFunc(columns, func(c column) bool { return c.primary })
 	t.dropsKey = wanted.DropKey && hasKey
 	if t.dropsKey {
@@ -155,43 +141,8 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 		t.clauses = append(t.clauses, "DROP CONSTRAINT "+key.Value())
 	}
 
-	// A converted column gets the source's type. A widened one must also hold its present values.
-	each(slices.Concat(wanted.Widen, wanted.Convert), func(c column, name string) string {
-		source, _ := alter.Named(wanted.Columns, name)
-		clause := c.retypeFor(source, slices.Contains(wanted.Widen, name))
-		if clause == "" {
-			return ""
-		}
-
-		t.changed = append(t.changed, c.name)
-		if !c.fit(source).Longer {
-			t.retyped = append(t.retyped, c.name)
-		}
-		return clause
-	})
-
-	each(slices.Concat(wanted.Relax, wanted.Require), func(c column, name string) string {
-		switch required := slices.Contains(wanted.Require, name); {
-		case required == c.notNull:
-			return ""
-		case required:
-			return "ALTER COLUMN " + dbconn.QuotePostgres(c.name) + " SET NOT NULL"
-		}
-		return "ALTER COLUMN " + dbconn.QuotePostgres(c.name) + " DROP NOT NULL"
-	})
-
-	each(wanted.Drop, func(c column, name string) string {
-		if c.name != name { // the column is gone already, and c is another that differs in case
-			return ""
-		}
-		t.dropped = append(t.dropped, c.name)
-		return "DROP COLUMN " + dbconn.QuotePostgres(c.name)
-	})
-
-	for _, was := range wanted.Revert {
-		if at := slices.IndexFunc(columns, func(c column) bool { return c.name == was.Name }); at >= 0 {
-			t.revert(columns[at], was)
-		}
+	for i, edit := range table.Edits(wanted) {
+		t.planColumn(columns[i], edit)
 	}
 
 	if wanted.AddKey != nil && (!hasKey || t.dropsKey) {
@@ -204,6 +155,39 @@ func (t *editedTable) plan(ctx context.Context, conn *pgconn.PgConn, wanted feat
 		t.clauses = append(t.clauses, "ADD PRIMARY KEY ("+keyColumns+")")
 	}
 	return nil
+}
+
+// planColumn adds the clauses that a column still needs.
+func (t *editedTable) planColumn(c column, edit alter.Edit) {
+	name := dbconn.QuotePostgres(c.name)
+	switch {
+	case edit.Revert != nil:
+		t.revert(c, *edit.Revert)
+		return
+	case edit.Drop:
+		t.Dropped = append(t.Dropped, c.name)
+		t.clauses = append(t.clauses, "DROP COLUMN "+name)
+		return
+	}
+
+	var retype string
+	if edit.Source != nil {
+		retype = c.retypeFor(*edit.Source, edit.Widens)
+	}
+	if retype != "" {
+		t.clauses = append(t.clauses, retype)
+		t.Changed = append(t.Changed, c.name)
+		if !c.fit(*edit.Source).Longer {
+			t.Retyped = append(t.Retyped, c.name)
+		}
+	}
+
+	switch notNull := edit.NotNull(c.notNull); {
+	case notNull && !c.notNull:
+		t.clauses = append(t.clauses, "ALTER COLUMN "+name+" SET NOT NULL")
+	case !notNull && c.notNull:
+		t.clauses = append(t.clauses, "ALTER COLUMN "+name+" DROP NOT NULL")
+	}
 }
 
 // joiningKeys is a query for the foreign keys between some tables, with a row for each pair of
@@ -234,17 +218,6 @@ type joiningKey struct {
 	columns, referenced       []string
 }
 
-// uses reports whether the key has one of the columns that choose returns for its tables.
-func (k joiningKey) uses(choose func(*editedTable) []string) bool {
-	return alter.Overlap(k.columns, choose(k.child)) || alter.Overlap(k.referenced, choose(k.parent))
-}
-
-// isObsolete reports whether the source has lost one of the key's tables or columns.
-func (k joiningKey) isObsolete() bool {
-	losesColumn := alter.Overlap(k.referenced, k.parent.released) || k.uses(func(t *editedTable) []string { return t.dropped })
-	return losesColumn || k.child.detached != k.parent.detached
-}
-
 // aroundForeignKeys returns the statements to run before and after the edits. The former drop the
 // foreign keys that are in the way, and the latter add them again unless they are obsolete. It sets
 // losesKey for the referring table of each dropped key.
@@ -265,14 +238,15 @@ func aroundForeignKeys(ctx context.Context, conn *pgconn.PgConn, names []string,
 
 	for _, k := range keys {
 		losesIndex := k.usesPrimaryKey && k.parent.dropsKey
-		changesType := k.uses(func(t *editedTable) []string { return t.changed })
-		if !losesIndex && !k.isObsolete() && !changesType {
+		changesType := alter.Overlap(k.columns, k.child.Changed) || alter.Overlap(k.referenced, k.parent.Changed)
+		isObsolete := alter.Link{Child: &k.child.Effects, Parent: &k.parent.Effects, Columns: k.columns, Referenced: k.referenced}.IsObsolete()
+		if !losesIndex && !isObsolete && !changesType {
 			continue
 		}
 
 		before = append(before, "ALTER TABLE "+k.child.name+" DROP CONSTRAINT "+k.name)
 		k.child.losesKey = true
-		if k.isObsolete() {
+		if isObsolete {
 			continue
 		}
 

@@ -18,21 +18,13 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // scopedMode starts the mode that clinkctl_commits records for a scoped replace, which deletes only
 // the rows that match replace_where. That condition, the scope, follows.
 const scopedMode = "replace where "
-
-// replacedScope parses a mode from clinkctl_commits, and reports whether it is a replace. The scope
-// is nil unless the replace was limited to some rows.
-func replacedScope(mode string) (scope.Scope, bool) {
-	if text, scoped := strings.CutPrefix(mode, scopedMode); scoped {
-		s, err := scope.Parse(text)
-		return s, err == nil
-	}
-	return nil, mode == "replace"
-}
 
 // removedNote names the metadata row with the number of rows that a run's replace deleted.
 func removedNote(run runstate.Token) string { return "removed/" + string(run) }
@@ -53,25 +45,11 @@ func (s *sink) ReplaceableRows(ctx context.Context, limit int64) (count int64, e
 		return 0, err
 	}
 
-	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) error {
-		f, err := s.bindScope(ctx, conn, s.ReplaceWhere)
-		if err != nil {
-			return err
-		}
-
-		query := fmt.Sprintf("SELECT count(*) FROM (SELECT FROM %s WHERE %s LIMIT %d) t", s.name, f.condition(), limit)
-		rows, err := dbconn.Query(ctx, conn, query, f.args...)
-		if err == nil {
-			count = dbconn.Integer(rows.Value())
-		}
+	err = s.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+		count, err = sqlsink.CountReplaced(ctx, s.name, tableRows{s, conn}, limit)
 		return err
 	})
 	return count, err
-}
-
-// ReplaceableRows implements features.Replaceable.
-func (s upsertFeatures) ReplaceableRows(ctx context.Context, limit int64) (int64, error) {
-	return s.table.ReplaceableRows(ctx, limit)
 }
 
 // lockReplaced keeps out other replaces of the same rows. Readers can continue. For a scoped
@@ -124,23 +102,34 @@ func (l *load) clear(ctx context.Context) (err error) {
 	return err
 }
 
-// modeCommit is a mode in clinkctl_commits, with the oldest of the selected runs that committed in
-// it.
-type modeCommit struct{ Run, Mode string }
+// overtaker applies upsert.Replacement.Overtaker to the table's receipts that meet a condition, in which $2 is
+// the load's run.
+func (l *load) overtaker(ctx context.Context, sparesAdded bool, condition string, args ...any) (_ upsert.Commit, covers bool, _ error) {
+	type modeCommit struct{ Run, Mode string }
+	rows, err := dbconn.Collect[modeCommit](dbconn.Query(ctx, l.conn, "SELECT min(run) AS run, mode FROM "+l.commits+
+		" WHERE target = $1 AND "+condition+" GROUP BY mode", append([]any{l.bareName, l.artifact.Run}, args...)...))
+
+	var commits []upsert.Commit
+	for _, row := range rows {
+		c := upsert.Commit{Run: runstate.Token(row.Run), Replaces: row.Mode == "replace"}
+		if text, isScoped := strings.CutPrefix(row.Mode, scopedMode); isScoped {
+			parsed, err := scope.Parse(text)
+			c.Scope, c.Replaces = parsed, err == nil
+		}
+		commits = append(commits, c)
+	}
+
+	found, covers := upsert.Replacement{Scope: l.filter.Scope, Overlaps: l.filter.overlaps, SparesAdded: sparesAdded}.Overtaker(commits)
+	return found, covers, err
+}
 
 // checkNewerRuns keeps a replace that has not yet decided to commit from overwriting a run that
 // started after it. Run IDs sort by their start. As an exception, a first attempt may follow a
 // concurrent append.
 func (l *load) checkNewerRuns(ctx context.Context) error {
-	newer, err := dbconn.Collect[modeCommit](dbconn.Query(ctx, l.conn, "SELECT min(run) AS run, mode FROM "+l.commits+
-		" WHERE target = $1 AND run > $2 AND "+notRevoked+" GROUP BY mode", l.bareName, l.artifact.Run))
-
-	for _, commit := range newer {
-		other, replaces := replacedScope(commit.Mode)
-		if l.filter.overlaps(other) && (replaces || l.resumed) {
-			return permanent{fmt.Errorf("the newer run %s has already loaded %s; start a new run if you still want to replace its rows",
-				commit.Run, l.name)}
-		}
+	newer, _, err := l.overtaker(ctx, l.resumed, "run > $2 AND "+notRevoked)
+	if newer.Run != "" {
+		return permanent{fmt.Errorf("the newer run %s has already loaded %s; start a new run if you still want to replace its rows", newer.Run, l.name)}
 	}
 	return err
 }
@@ -152,24 +141,19 @@ func (l *load) checkNewerRuns(ctx context.Context) error {
 // The locks make seq follow the order of the commits that are compared. An append has no scope to
 // compare, so a scoped replace relies on deleteRows to notice appended rows.
 func (l *load) checkLaterCommits(ctx context.Context) error {
-	later, err := dbconn.Collect[modeCommit](dbconn.Query(ctx, l.conn, "SELECT min(run) AS run, mode FROM "+l.commits+
-		" WHERE target = $1 AND run <> $2 AND seq > $3 AND row_count IS NOT NULL AND (mode NOT LIKE 'replace%' OR run > $2) GROUP BY mode",
-		l.bareName, l.artifact.Run, l.payload.Seq))
+	later, covers, err := l.overtaker(ctx, l.payload.Scope == "",
+		"run <> $2 AND seq > $3 AND row_count IS NOT NULL AND (mode NOT LIKE 'replace%' OR run > $2)", l.payload.Seq)
+	l.superseded = covers
 
-	for _, commit := range later {
-		switch other, replaces := replacedScope(commit.Mode); {
-		case replaces && other.Covers(l.filter.Scope):
-			l.superseded = true
-			return nil
-		case replaces && l.filter.overlaps(other):
-			err = fmt.Errorf("%w: run %s has replaced the rows of %s where %s since this replace was interrupted, and that would be undone; resolve this run as lost",
-				features.ErrTooLate, commit.Run, l.name, other)
-		case !replaces && l.payload.Scope == "":
-			err = fmt.Errorf("%w: run %s has appended to %s since this replace was interrupted, and its rows would be deleted; resolve this run as lost",
-				features.ErrTooLate, commit.Run, l.name)
-		}
+	switch {
+	case covers || later.Run == "":
+		return err
+	case later.Replaces:
+		return fmt.Errorf("%w: run %s has replaced the rows of %s where %s since this replace was interrupted, and that would be undone; resolve this run as lost",
+			features.ErrTooLate, later.Run, l.name, later.Scope)
 	}
-	return err
+	return fmt.Errorf("%w: run %s has appended to %s since this replace was interrupted, and its rows would be deleted; resolve this run as lost",
+		features.ErrTooLate, later.Run, l.name)
 }
 
 // deleteRows deletes the rows that the load replaces, and returns their number.
@@ -221,13 +205,7 @@ func (l *load) explainReferenced(err error) error {
 		return err
 	}
 
-	upsert := advice.Flags("--mode upsert", "--delete-missing")
-	if l.payload.Scope != "" {
-		upsert = advice.Flags("--mode upsert")
-	}
-	return permanent{advice.Errorf("cannot replace the rows of %s, because the foreign key %s of %s refers to them; "+
-		"make it ON DELETE NO ACTION DEFERRABLE, or update the rows in place with %s and %s",
-		l.name, e.ConstraintName, e.TableName, upsert, advice.Flags("--primary-key"))}
+	return l.Info().Referenced(e.ConstraintName + " of " + e.TableName)
 }
 
 // checkScope fails if a stored row is outside the scope, where no later replace would find it.

@@ -20,14 +20,14 @@ func (t *editedTable) revert(c column, was features.Original) {
 	name := dbconn.QuotePostgres(c.name)
 	if was.Declared == "" {
 		t.checks = append(t.checks, "num_nonnulls("+name+") = 0") // IS NULL also holds for a row of NULLs
-		t.dropped = append(t.dropped, c.name)
+		t.Dropped = append(t.Dropped, c.name)
 		t.clauses = append(t.clauses, "DROP COLUMN "+name)
 		return
 	}
 
 	if was.Declared != c.declared {
 		t.checks = append(t.checks, fmt.Sprintf("%s::%s::text::%s::text = %[1]s::text", name, was.Declared, c.declared))
-		t.changed = append(t.changed, c.name)
+		t.Changed = append(t.Changed, c.name)
 		t.clauses = append(t.clauses, fmt.Sprintf("ALTER COLUMN %s TYPE %s%s USING %[1]s::%[2]s", name, was.Declared, c.collation))
 	}
 	if was.NotNull && !c.notNull {

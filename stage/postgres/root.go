@@ -6,12 +6,12 @@ import (
 	"fmt"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/opentx"
 	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // ledger is the part of a sink that only uses the bookkeeping tables.
@@ -19,23 +19,36 @@ type ledger interface {
 	stage.Sink
 	stage.MarkLister
 	stage.Announcer
+	stage.Warner
 	features.NoteReplacer
+}
+
+// rootFeatures are the methods of sink that a root exposes.
+type rootFeatures interface {
+	ledger
+	features.NotePruner
+	Marks(ctx context.Context) ([]string, error)
 }
 
 // root is the sink that stands for a whole table set, the destination of a job of many tables. It
 // has no table of its own. It holds the set's notes (metadata such as commit records), and loads
 // the appended and replaced tables, its members, in one transaction.
 type root struct {
-	ledger
-	notes *sink // the sink behind ledger
+	rootFeatures
+	notes *sink // the sink behind rootFeatures
 
-	open opentx.Holder // the transaction that awaits the commit decision
+	joint sqlsink.Joint
+}
+
+func newRoot(s *sink) *root {
+	r := &root{rootFeatures: s, notes: s}
+	r.joint = sqlsink.Joint{Members: opentx.TablesOfType[*member], Begin: r.begin}
+	return r
 }
 
 var _ interface {
 	features.JointLoader
 	stage.Finder
-	stage.Warner
 } = (*root)(nil)
 
 // resolveRoot determines where a root keeps its notes. The schema is that of the template if it is
@@ -88,24 +101,56 @@ func resolveRoot(ctx context.Context, lookup lookupFunc, template string) (relat
 	return r, nil
 }
 
-// Marks lists the names of the set's commit records.
-func (r *root) Marks(ctx context.Context) ([]string, error) { return r.notes.Marks(ctx) }
-
 // Found implements stage.Finder. A set leaves nothing staged on the server.
 func (r *root) Found(context.Context) ([]stage.Found, error) { return nil, nil }
 
-// Warnings returns the warnings that the last call of Order has recorded.
-func (r *root) Warnings() []message.Message { return r.notes.Warnings() }
+// Order implements features.JointLoader. It also records warnings about unindexed foreign keys.
+func (r *root) Order(ctx context.Context, members []stage.Sink) (order []int, err error) {
+	tables := make([]*sink, len(members))
+	for i, m := range members {
+		if tables[i], err = tableOf(m); err != nil {
+			return nil, err
+		}
+	}
 
-// Sweep rolls back the open transaction if it belongs to the run.
-func (r *root) Sweep(_ context.Context, run runstate.Token, _ []runstate.Handle) error {
-	r.open.RollbackRun(run)
-	return nil
+	var g graph
+	err = r.notes.transact(ctx, func(ctx context.Context, conn *pgconn.PgConn) (err error) {
+		if err = dbconn.Exec(ctx, conn, "SET LOCAL jit = off"); err != nil {
+			return err
+		}
+		if g, err = readGraph(ctx, conn, tables); err == nil {
+			order, err = g.Order(ctx)
+		}
+		return err
+	})
+
+	r.notes.mu.Lock()
+	defer r.notes.mu.Unlock()
+	r.notes.warnings = g.warnings
+	return order, dbconn.Refuse(err)
+}
+
+// LoadAll implements features.JointLoader.
+func (r *root) LoadAll(ctx context.Context, tables []features.TableLoad) error {
+	return r.joint.LoadAll(ctx, tables)
+}
+
+// CommitAll implements features.JointLoader. It also advances the tables' sequences.
+func (r *root) CommitAll(ctx context.Context, tables []features.TableLoad) error {
+	if err := r.joint.CommitAll(ctx, tables); err != nil {
+		return err
+	}
+	return r.advanceSequences(ctx, tables)
+}
+
+// Sweep implements stage.Sink.
+func (r *root) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
+	return r.joint.Sweep(ctx, run, live)
 }
 
 // Close rolls back the open transaction, if any, and closes the sink.
 func (r *root) Close() error {
-	r.open.Rollback()
+	r.joint.Rollback()
 	return r.notes.Close()
 }
 

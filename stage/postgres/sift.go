@@ -12,6 +12,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sift"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
 )
 
@@ -99,7 +100,7 @@ func (s *sifter) attempt(ctx context.Context, check string, f func() error) (ref
 }
 
 // try stores all of rows, or stores none and returns the server's refusal.
-func (s *sifter) try(ctx context.Context, rows []candidate) (*pgconn.PgError, error) {
+func (s *sifter) try(ctx context.Context, rows []candidate) (*sift.Refusal, error) {
 	s.tried.Reset()
 	for _, r := range rows {
 		s.tried.Add(r.data)
@@ -114,10 +115,12 @@ func (s *sifter) try(ctx context.Context, rows []candidate) (*pgconn.PgError, er
 		}
 		return err
 	})
-	if refusal != nil {
-		s.rows, s.stored = sent, stored
+	if refusal == nil {
+		return nil, err
 	}
-	return refusal, err
+
+	s.rows, s.stored = sent, stored
+	return &sift.Refusal{Row: int(s.rowError(refusal, 0).Row), Err: refusal}, err
 }
 
 // sift stores the acceptable rows of a batch, and returns the errors of the others in row order.
@@ -147,48 +150,22 @@ func (s *sifter) sift(ctx context.Context, b *columnar.Batch) ([]*format.DataErr
 	return refused, nil
 }
 
-// pass stores rows in order and returns those that it had to leave out. After a failure it bisects,
-// unless the server names the line. The steps then grow again, so that frequent failures resend little.
+// pass stores rows in order, and returns those that it had to leave out.
 func (s *sifter) pass(ctx context.Context, rows []candidate) (failed []candidate, err error) {
-	step := len(rows) // the number of rows to try at once
-	suspects := 0     // if positive, a bad row is among this many leading rows
-	for len(rows) > 0 {
-		if suspects > 0 {
-			step = (suspects + 1) / 2
-		}
-		step = min(step, len(rows))
-
-		refusal, err := s.try(ctx, rows[:step])
-		if err != nil {
-			return nil, err
-		}
-		if refusal == nil {
-			rows = rows[step:]
-			suspects = max(0, suspects-step)
-			step *= 2
-			continue
+	try := func(rows []candidate) (*sift.Refusal, error) { return s.try(ctx, rows) }
+	err = sift.Rows(rows, try, func(r candidate, err error) error {
+		refusal := err.(*pgconn.PgError)
+		if s.stopAt != nil && s.stopAt(r.row, refusal) {
+			return refusal
 		}
 
-		switch rejected := s.rowError(refusal, 0); {
-		case step == 1 || rejected.Row == 1: // the first row is bad
-			r := rows[0]
-			if s.stopAt != nil && s.stopAt(r.row, refusal) {
-				return nil, refusal
-			}
-			r.err = rejected.Err
-			r.err.Row = int64(r.row) + 1
-			r.code = refusal.Code
-			failed = append(failed, r)
-			rows = rows[1:]
-			suspects = 0
-		case rejected.Row > 1 && rejected.Row <= int64(step): // resend the rows before the bad one
-			step = int(rejected.Row) - 1
-			suspects = 0
-		default: // the bad row is unknown, so bisect
-			suspects = step
-		}
-	}
-	return failed, nil
+		r.err = s.rowError(refusal, 0).Err
+		r.err.Row = int64(r.row) + 1
+		r.code = refusal.Code
+		failed = append(failed, r)
+		return nil
+	})
+	return failed, err
 }
 
 // encode returns a batch's encoded rows, and an error for each row that cannot be encoded.

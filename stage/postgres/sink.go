@@ -74,7 +74,7 @@ func (b *backend) open(ctx context.Context, at stage.Place, create bool) (stage.
 	s.spool = spool.At(at, s.Identity())
 	switch {
 	case s.root:
-		return &root{ledger: s, notes: s}, nil
+		return newRoot(s), nil
 	case s.Mode == "upsert":
 		return s.openForUpserts(ctx, at)
 	case s.member:

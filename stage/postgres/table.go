@@ -14,7 +14,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tabledef"
 	"github.com/clinkctl/clinkctl/stage"
@@ -79,10 +78,7 @@ func relationOf(table string, result dbconn.Result) (relation, error) {
 func reserved(table string) bool { return table == "clinkctl_metadata" || table == "clinkctl_commits" }
 
 // missing returns the error for a table that does not exist.
-func (r relation) missing() error {
-	return stage.Refuse(cause.MissingTable.Mark(
-		advice.Errorf("table %s does not exist; create it, or use %s", r.name, advice.Flags("--create-table"))))
-}
+func (r relation) missing() error { return upsert.MissingTable(r.name) }
 
 // column is a table's column. For a domain or array, base and modifier describe the underlying type.
 type column struct {
@@ -297,7 +293,7 @@ func (s *sink) create(ctx context.Context, schema *columnar.Schema) error {
 		}
 
 		definition := dbconn.QuotePostgres(c.Name) + " " + withDefinition(createdType(c), c.Native)
-		if c.Required || slices.Contains(s.notNull, c.Name) {
+		if s.IsRequired(c) {
 			definition += " NOT NULL"
 		}
 		definitions = append(definitions, definition)

@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -9,79 +8,23 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// tableSets implements stage.TableSets, for jobs of many tables. From a template such as
-// shop.{table}, it derives the places of the set's root, which holds the commit records, and of a
-// member for each table.
-type tableSets struct{}
-
 // notNullOption lists the columns that a new table declares NOT NULL.
 const notNullOption = "not_null"
 
-// Root validates the template and the options, and returns the place of the set's root.
-func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
-	parts, err := parseSet(at, template)
-	if err != nil {
-		return stage.Place{}, err
-	}
-
-	at = rootOf(at, parts)
-	at.Tables = template
-	return at, nil
-}
-
-// Member returns the place of the table that receives a source table.
-func (tableSets) Member(at stage.Place, template string, table stage.SourceTable) (stage.Place, error) {
-	parts, err := parseSet(at, template)
-	if err != nil {
-		return stage.Place{}, err
-	}
-	root := rootOf(at, parts).To
-
-	for i := range parts {
-		parts[i] = sqlsink.Fill(parts[i], table)
-		if err := checkName(parts[i]); err != nil {
-			return stage.Place{}, err
-		}
-	}
-	if name := parts[len(parts)-1]; reserved(name) {
-		return stage.Place{}, fmt.Errorf("the table name %s is reserved; exclude the table, or add a prefix to --table", name)
-	}
-
-	name := joinName(parts, false)
-	at = withTable(at, name)
-	at.Tables, at.Under = "", root
-
-	return sqlsink.Keys{NotNullOption: notNullOption}.Member(at, name, table)
-}
-
-// Constrain implements stage.TableSets.
-func (tableSets) Constrain(at stage.Place, table stage.SourceTable) (stage.Place, error) {
-	return sqlsink.Keys{NotNullOption: notNullOption}.Constrain(at, table)
-}
-
-// checkForSet rejects the options that need a transaction per table.
-func (s settings) checkForSet() error {
-	switch {
-	case s.twoPhase == "on":
-		return errors.New("two_phase: on cannot be used with many tables, which are staged in spool files; remove it")
-	case s.OnConstraint == "reject":
-		return advice.Errorf("%s cannot be used with many tables, whose rows may refer to each other; remove it",
-			advice.Value("on_constraint", "reject"))
-	}
-	return nil
+// newTableSets returns the stage.TableSets, for templates such as shop.{table}.
+func newTableSets() sqlsink.TableSets {
+	return sqlsink.TableSets{NotNullOption: notNullOption, Split: parseSet, Name: placeOf}
 }
 
 // parseSet validates the options of a table set, and returns the parts of its template.
 func parseSet(at stage.Place, template string) ([]string, error) {
-	s, err := settingsOf(at)
-	if err = cmp.Or(err, s.checkForSet()); err != nil {
-		return nil, err
+	if at.Reach["two_phase"] == "on" {
+		return nil, errors.New("two_phase: on cannot be used with many tables, which are staged in spool files; remove it")
 	}
 	return parseTemplate(template)
 }
@@ -145,18 +88,21 @@ func joinName(parts []string, template bool) string {
 	})
 }
 
-// withTable returns the place of another table in the same database. The table is the last
-// parameter of at.To.
-func withTable(at stage.Place, table string) stage.Place {
+// placeOf returns the place of another table in the same database. The table is the last parameter of at.To.
+func placeOf(at stage.Place, parts []string, isTemplate bool) (stage.Place, error) {
 	at.URL, _ = upsert.CutTable(at.URL)
-	at.To = at.To[:strings.LastIndex(at.To, "=")+1] + url.QueryEscape(table)
-	return at
-}
+	at.To = at.To[:strings.LastIndex(at.To, "=")+1] + url.QueryEscape(joinName(parts, isTemplate))
+	if isTemplate {
+		return at, nil
+	}
 
-// rootOf returns a place whose table is the template with the given parts. The variables are not
-// URL-escaped, so that they stay readable.
-func rootOf(at stage.Place, parts []string) stage.Place {
-	at = withTable(at, joinName(parts, true))
-	at.To = strings.NewReplacer("%7Btable%7D", "{table}", "%7Bschema%7D", "{schema}").Replace(at.To)
-	return at
+	for _, part := range parts {
+		if err := checkName(part); err != nil {
+			return at, err
+		}
+	}
+	if name := parts[len(parts)-1]; reserved(name) {
+		return at, fmt.Errorf("the table name %s is reserved; exclude the table, or add a prefix to --table", name)
+	}
+	return at, nil
 }

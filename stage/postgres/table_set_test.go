@@ -37,8 +37,8 @@ func TestMemberNames(t *testing.T) {
 		{"raw-{table}", "t", "", "invalid table name"},
 		{"a.b.{table}", "t", "", "invalid table name"},
 	} {
-		root, _ := tableSets{}.Root(at, c.template)
-		member, err := tableSets{}.Member(at, c.template, stage.SourceTable{Schema: "Src", Name: c.table})
+		root, _ := newTableSets().Root(at, c.template)
+		member, err := newTableSets().Member(at, c.template, stage.SourceTable{Schema: "Src", Name: c.table})
 		_, template := upsert.CutTable(root.To)
 		_, name := upsert.CutTable(member.To)
 		if template != c.root || name != c.want && !strings.Contains(fmt.Sprint(err), c.want) {
@@ -68,7 +68,7 @@ func TestMemberOptions(t *testing.T) {
 	} {
 		at := anyTable(t, c.options)
 		before := fmt.Sprint(at)
-		member, err := tableSets{}.Member(at, "{table}", c.table)
+		member, err := newTableSets().Member(at, "{table}", c.table)
 		if got := fmt.Sprint(member.Reach, member.Shape, err); !strings.Contains(got, c.want) || fmt.Sprint(at) != before {
 			t.Errorf("%v: got %s from %v, want %s", c.options, got, at, c.want)
 		}

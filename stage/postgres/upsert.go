@@ -12,7 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/clinkctl/clinkctl/internal/connector/dbconn"
-	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
@@ -27,7 +27,20 @@ type upsertSink struct {
 }
 
 // upsertFeatures has the methods that upsertSink and mirrorSink share.
-type upsertFeatures struct{ table *sink }
+type upsertFeatures struct {
+	status
+	table *sink
+}
+
+// status is the part of a sink that reports on its table in any mode.
+type status interface {
+	stage.Announcer
+	stage.Warner
+	stage.Droppable
+	stage.Populated
+	features.Replaceable
+	features.NotePruner
+}
 
 // openForUpserts wraps the table in an upsertSink, or in a mirrorSink if it receives captured
 // changes.
@@ -41,12 +54,10 @@ func (s *sink) openForUpserts(ctx context.Context, at stage.Place) (stage.Sink, 
 	}
 
 	if s.Changes {
-		return mirrorSink{upsert.NewMirror(core, store{s}), upsertFeatures{s}}, nil
+		return mirrorSink{upsert.NewMirror(core, store{s}), upsertFeatures{s, s}}, nil
 	}
-	return upsertSink{core, upsertFeatures{s}}, nil
+	return upsertSink{core, upsertFeatures{s, s}}, nil
 }
-
-func (s upsertFeatures) Warnings() []message.Message { return s.table.Warnings() }
 
 // Visible lists the artifacts that a run has committed to the table.
 func (s upsertSink) Visible(ctx context.Context, run runstate.Token, folders string) ([]string, error) {

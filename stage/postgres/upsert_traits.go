@@ -66,6 +66,9 @@ func (t *keyedTable) examine(ctx context.Context) error {
 	return nil
 }
 
+// keyActions maps the catalog's codes for the actions of a foreign key. NO ACTION and RESTRICT are upsert.Restrict.
+var keyActions = map[string]upsert.Action{"t": upsert.Tolerate, "c": upsert.Cascade, "n": upsert.Overwrite, "d": upsert.Overwrite}
+
 // foreignKeys returns the foreign keys that lead to the table, directly or through other tables.
 //
 // If the table has several unique indexes, a delete may free a value that another row needs. A
@@ -95,17 +98,14 @@ func (r relation) foreignKeys(ctx context.Context, lookup lookupFunc) (keys []up
 			JOIN pg_attribute a ON a.attrelid = conrelid AND a.attnum = own JOIN pg_attribute r ON r.attrelid = confrelid AND r.attnum = referenced
 		ORDER BY 1`, r.name))
 
-	// NO ACTION and RESTRICT map to the zero value, upsert.Restrict.
-	actions := map[string]upsert.Action{"t": upsert.Tolerate, "c": upsert.Cascade, "n": upsert.Overwrite, "d": upsert.Overwrite}
-
 	// Consecutive rows with the same OID are the column pairs of one key.
 	for i, row := range rows {
 		if i == 0 || row.OID != rows[i-1].OID {
 			keys = append(keys, upsert.ForeignKey{
 				Child:      row.Child,
 				Parent:     row.Parent,
-				OnUpdate:   actions[row.OnUpdate],
-				OnDelete:   actions[row.OnDelete],
+				OnUpdate:   keyActions[row.OnUpdate],
+				OnDelete:   keyActions[row.OnDelete],
 				Deferrable: row.IsDeferrable,
 				Inherited:  row.IsInherited,
 				Root:       upsert.TableName{Qualified: row.Root, Schema: row.RootSchema, Bare: row.RootName},

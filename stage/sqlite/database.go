@@ -47,11 +47,11 @@ func (shared *databases) acquire(path string) *database {
 	defer shared.mu.Unlock()
 
 	if shared.open[path] == nil {
-		dsn := url.URL{Scheme: "file", Path: filepath.ToSlash(path), RawQuery: pragmas}
-		pool, _ := sql.Open("sqlite", dsn.String()) // it fails only for an unknown driver
-		pool.SetMaxOpenConns(4)
-		pool.SetMaxIdleConns(4)
-		shared.open[path] = &database{path: path, pool: pool, writing: make(chan struct{}, 1)}
+		db := &database{path: path, writing: make(chan struct{}, 1)}
+		db.pool, _ = sql.Open("sqlite", db.dsn()) // it fails only for an unknown driver
+		db.pool.SetMaxOpenConns(4)
+		db.pool.SetMaxIdleConns(4)
+		shared.open[path] = db
 	}
 	shared.open[path].users++
 	return shared.open[path]
@@ -67,6 +67,10 @@ func (shared *databases) release(db *database) error {
 	}
 	delete(shared.open, db.path)
 	return db.pool.Close()
+}
+
+func (db *database) dsn() string {
+	return (&url.URL{Scheme: "file", Path: filepath.ToSlash(db.path), RawQuery: pragmas}).String()
 }
 
 func (db *database) isMissing() bool {
@@ -110,7 +114,7 @@ type session struct {
 	conn     *sql.Conn
 	timeout  time.Duration
 	prepared map[string]*sql.Stmt
-	unqueue  func() // lets the next writer begin
+	ended    func() // lets the next writer begin, or deletes the copy of a trial
 }
 
 // The ways to begin a transaction. The query takes the read lock, so that no later statement has to wait.
@@ -121,11 +125,11 @@ const (
 
 // begin starts a transaction, which the caller must roll back even after a commit. setup runs before it.
 func (db *database) begin(ctx context.Context, timeout time.Duration, setup, begin string) (*session, error) {
-	x := &session{db: db, timeout: timeout, prepared: map[string]*sql.Stmt{}, unqueue: func() {}}
+	x := &session{db: db, timeout: timeout, prepared: map[string]*sql.Stmt{}, ended: func() {}}
 	if begin == beginWrite {
 		select {
 		case db.writing <- struct{}{}:
-			x.unqueue = sync.OnceFunc(func() { <-db.writing })
+			x.ended = sync.OnceFunc(func() { <-db.writing })
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -142,7 +146,7 @@ func (db *database) begin(ctx context.Context, timeout time.Duration, setup, beg
 		return err
 	})
 	if err != nil {
-		x.unqueue()
+		x.ended()
 		return nil, refuse(err)
 	}
 	return x, nil
@@ -172,7 +176,7 @@ func (x *session) commit(ctx context.Context) error {
 // Rollback ends the transaction, unless it has committed, and frees its connection. It is idempotent.
 func (x *session) Rollback() {
 	x.release()
-	x.unqueue()
+	x.ended()
 }
 
 func (x *session) release() {

@@ -36,7 +36,6 @@ const (
 type settings struct {
 	upsert.Settings
 	lockTimeout time.Duration
-	notNull     []string // the columns that a new table declares NOT NULL
 }
 
 func common(s *settings) *upsert.Settings { return &s.Settings }
@@ -50,9 +49,8 @@ var (
 	}
 	allOptions = append(upsert.SQLOptions(common, sqlsink.Modes()...), ownOptions...)
 
-	// placeOptions adds the option that only sqlsink.Keys sets, never a job.
-	placeOptions = append(slices.Clip(allOptions),
-		options.Option[settings]{Name: notNullOption, Read: options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)})
+	// placeOptions adds the option that only sqlsink.TableSets sets, never a job.
+	placeOptions = append(slices.Clip(allOptions), upsert.NotNullOption(notNullOption, common))
 )
 
 // Backend returns the backend for sqlite:// URLs.
@@ -67,7 +65,7 @@ func Backend(random io.Reader) stage.Backend {
 		Options:      options.Known(ownOptions, defaults),
 		Expand:       expand,
 		Tables:       tables{shared},
-		TableSets:    tableSets{sqlsink.Keys{NotNullOption: notNullOption}},
+		TableSets:    newTableSets(),
 		ParseURL:     upsert.URLParser(parseURL),
 		Diagnose:     shared.diagnose,
 		Capabilities: capabilities,
@@ -175,33 +173,22 @@ func (r root) CommitAll(ctx context.Context, loads []features.TableLoad) error {
 	return r.Root.CommitAll(withJointLoad(ctx), loads)
 }
 
-// tableSets implements stage.TableSets.
-type tableSets struct{ sqlsink.Keys }
-
-func (tableSets) Root(at stage.Place, template string) (stage.Place, error) {
-	root := sqlsink.RootOf(at, withTable(at.To, bareName(template)), template, "lock_timeout")
-	root.URL = root.To
-	return root, sqlsink.CheckSet(at, template)
+func newTableSets() sqlsink.TableSets {
+	split := func(_ stage.Place, template string) ([]string, error) { return []string{bareName(template)}, nil }
+	return sqlsink.TableSets{NotNullOption: notNullOption, RootOptions: []string{"lock_timeout"}, Split: split, Name: placeOf}
 }
 
-func (sets tableSets) Member(at stage.Place, template string, source stage.SourceTable) (stage.Place, error) {
-	root, err := sets.Root(at, template)
-	name := sqlsink.Fill(bareName(template), source)
-	if err = cmp.Or(err, checkName(name)); err != nil {
-		return stage.Place{}, err
-	}
-
-	if bareName(name) != name { // its quotes or its prefix are part of it
+// placeOf returns the place of another table in the same database.
+func placeOf(at stage.Place, parts []string, isTemplate bool) (stage.Place, error) {
+	name := parts[0]
+	if !isTemplate && bareName(name) != name { // its quotes or its prefix are part of it
 		name = quote(name)
 	}
-	at.To, at.Under = withTable(at.To, name), root.To
-	at.URL = at.To
-	return sets.Keys.Member(at, name, source)
-}
 
-func withTable(to, table string) string {
-	location, _ := upsert.CutTable(to)
-	return location + "?table=" + url.QueryEscape(table)
+	location, _ := upsert.CutTable(at.To)
+	at.To = location + "?table=" + url.QueryEscape(name)
+	at.URL = at.To
+	return at, checkName(parts[0])
 }
 
 // diagnose implements stage.Backend.Diagnose.

@@ -11,7 +11,6 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
-	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/table/scope"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
@@ -129,9 +128,7 @@ func (s *store) setUp(ctx context.Context) error {
 	})
 }
 
-func (s *store) missing() error {
-	return stage.Refuse(cause.MissingTable.Mark(advice.Errorf("table %s does not exist; create it, or use %s", s.name, advice.Flags("--create-table"))))
-}
+func (s *store) missing() error { return upsert.MissingTable(s.name) }
 
 func (s *store) Get(ctx context.Context, name string) ([]byte, error) {
 	rows, err := s.readTable(ctx, metadataTable, "SELECT data FROM "+metadataTable+" WHERE target = ? AND name = ?", s.target, name)

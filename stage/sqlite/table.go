@@ -69,8 +69,8 @@ func (s *store) Layout(ctx context.Context, source upsert.Source, create bool) (
 	if len(t.key) == 0 && len(t.omitted) > 0 { // an upsert needs those columns only for a new key
 		l.Check = func(upsert.Op) error { return errors.New(upsert.Omitted(t.omitted[0])) }
 	}
-	if _, err = s.selection(d); err == nil && s.Mode == "replace" && s.role == sqlsink.Single { // a root checks all its tables together
-		err = sqlsink.CheckDeletes(ctx, s)
+	if _, err = s.selection(d); err == nil {
+		err = sqlsink.CheckReplace(ctx, s)
 	}
 	return l, err
 }
@@ -109,7 +109,7 @@ func (s *store) createTable(ctx context.Context, source []columnar.Column) (d de
 	d.key = s.CreatedKey()
 	for _, from := range source {
 		c := newColumn(from.Name, declare(from.Type, from.Inferred))
-		c.notNull = from.Required || slices.Contains(s.notNull, c.name) || slices.Contains(d.key, c.name)
+		c.notNull = s.IsRequired(from) || slices.Contains(d.key, c.name)
 		c.inferred = from.Inferred
 		d.columns = append(d.columns, c)
 	}

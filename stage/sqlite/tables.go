@@ -41,7 +41,7 @@ func (t tables) Definition(ctx context.Context, at stage.Place) (found features.
 			Inferred: d.inferred(),
 			Created:  strings.Contains(d.sql, createdComment),
 			Key:      s.CreatedKey(),
-			NotNull:  s.notNull,
+			NotNull:  s.NotNull,
 			Fit: func(i int, c columnar.Column) features.Fit {
 				own, wanted := d.columns[i], declare(c.Type, c.Inferred)
 				if own.generated || newColumn("", wanted).valueType().Equal(own.valueType()) {
@@ -124,6 +124,10 @@ func (c *column) widened(t columnar.Type) string {
 
 // retype gives the column another declared type.
 func (c *column) retype(declared string) {
+	if declared == c.declared {
+		return
+	}
+
 	changed := newColumn(c.name, declared)
 	changed.notNull, changed.inferred = c.notNull, c.inferred && features.HasSpellings(changed.valueType())
 	*c = *changed
@@ -183,29 +187,21 @@ func (d *definition) redefine(r features.Redefinition) {
 		d.key = r.AddKey
 	}
 
-	for _, c := range d.columns {
-		in := func(names []string) bool { return slices.Contains(names, c.name) }
-		wanted, isWritten := alter.Named(r.Columns, c.name)
-		switch {
-		case isWritten && in(r.Convert):
-			c.retype(declare(wanted.Type, wanted.Inferred))
-		case isWritten && in(r.Widen):
-			c.retype(c.holding(wanted.Type))
-		}
-		c.notNull = c.notNull && !in(r.Relax) || in(r.Require) || in(r.AddKey)
-		c.dropped = in(r.Drop)
-	}
+	for i, edit := range (alter.Table{Columns: d.public()}).Edits(r) {
+		c := d.columns[i]
+		c.dropped = edit.Drop
+		c.notNull = edit.NotNull(c.notNull) || edit.JoinsKey
 
-	for _, was := range r.Revert {
-		switch c := d.column(was.Name); {
-		case c == nil:
-		case was.Declared == "":
+		switch was := edit.Revert; {
+		case was != nil && was.Declared == "":
 			c.dropped, c.mustBeEmpty = true, true
-		case was.Declared != c.declared:
-			c.retype(was.Declared)
-			fallthrough
-		default:
+		case was != nil:
 			c.notNull = was.NotNull
+			c.retype(was.Declared)
+		case edit.Source != nil && edit.Widens:
+			c.retype(c.holding(edit.Source.Type))
+		case edit.Source != nil:
+			c.retype(declare(edit.Source.Type, edit.Source.Inferred))
 		}
 	}
 }

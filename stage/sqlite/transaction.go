@@ -26,7 +26,12 @@ type transaction struct {
 	t *table
 }
 
-func (t *table) Begin(ctx context.Context, _ bool) (upsert.Tx, error) {
+func (t *table) Begin(ctx context.Context, trial bool) (upsert.Tx, error) {
+	if trial {
+		x, err := t.db.beginTrial(ctx, t.lockTimeout)
+		return transaction{x, t}, err
+	}
+
 	x, err := t.db.begin(ctx, t.lockTimeout, enforceKeys, beginWrite)
 	return transaction{x, t}, err
 }
@@ -58,8 +63,8 @@ func (x transaction) Clear(ctx context.Context) (int64, error) {
 	s := x.t.store
 	ctx = withSession(ctx, x.session)
 	old, err := s.Replaced(ctx)
-	if err == nil && s.role == sqlsink.Single {
-		err = sqlsink.CheckDeletes(ctx, s)
+	if err == nil {
+		err = sqlsink.CheckReplace(ctx, s)
 	}
 	if err != nil {
 		return 0, err
@@ -221,10 +226,6 @@ func (x jointTx) Records(s upsert.Store) upsert.Tx {
 func (x jointTx) Rows(t upsert.SQLTable) upsert.Tx {
 	x.unprepare() // those of the previous table
 	return transaction{x.session, t.(*table)}
-}
-
-func (jointTx) CheckDeletes(ctx context.Context, cleared []upsert.Store) error {
-	return sqlsink.CheckDeletes(ctx, cleared...)
 }
 
 type sessionKey struct{}

@@ -36,13 +36,14 @@ type hold struct{ entered, released chan struct{} }
 // place is a destination.
 type place struct {
 	ID      string            `json:"id"`
-	Staged  map[string][]byte `json:"staged"` // by <run>/<stem>.a<attempt>
+	Created time.Time         `json:"created"` // also the time of every file
+	Staged  map[string][]byte `json:"staged"`  // by <run>/<stem>.a<attempt>
 	Objects map[string][]byte `json:"objects"`
 	Hidden  map[string][]byte `json:"hidden"` // notes under stage.Hidden
 }
 
 func newPlace(id string) *place {
-	return &place{ID: id, Staged: map[string][]byte{}, Objects: map[string][]byte{}, Hidden: map[string][]byte{}}
+	return &place{ID: id, Created: time.Now(), Staged: map[string][]byte{}, Objects: map[string][]byte{}, Hidden: map[string][]byte{}}
 }
 
 // NewWorld makes an empty world that lasts as long as its process.

@@ -15,12 +15,17 @@ import (
 func (s *memorySink) Wide() int { return 1 }
 
 // files returns a copy of the destination's files and notes, by name.
+func (p *place) files() map[string][]byte {
+	all := maps.Clone(p.Objects)
+	for name, data := range p.Hidden {
+		all[stage.Hidden+"/"+name] = data
+	}
+	return all
+}
+
 func (s *memorySink) files(ctx context.Context) (all map[string][]byte, err error) {
 	err = s.call(ctx, s.id, func(p *place) error {
-		all = maps.Clone(p.Objects)
-		for name, data := range p.Hidden {
-			all[stage.Hidden+"/"+name] = data
-		}
+		all = p.files()
 		return nil
 	})
 	return all, err
@@ -57,17 +62,20 @@ func (s *memorySink) Found(ctx context.Context) (found []stage.Found, err error)
 	return found, err
 }
 
-func (s *memorySink) File(ctx context.Context, name string) (stage.File, error) {
+func (s *memorySink) File(ctx context.Context, name string) (f stage.File, err error) {
 	if err := stage.CheckRemovable(name); err != nil {
 		return stage.File{}, err
 	}
 
-	all, err := s.files(ctx)
-	data, exists := all[name]
-	if err == nil && !exists {
-		err = &fs.PathError{Op: "stat", Path: name, Err: fs.ErrNotExist}
-	}
-	return stage.File{Bytes: int64(len(data))}, err
+	err = s.call(ctx, s.id, func(p *place) error {
+		data, exists := p.files()[name]
+		if !exists {
+			return &fs.PathError{Op: "stat", Path: name, Err: fs.ErrNotExist}
+		}
+		f = stage.File{Bytes: int64(len(data)), ModTime: p.Created}
+		return nil
+	})
+	return f, err
 }
 
 func (s *memorySink) Remove(ctx context.Context, name string) error {

@@ -4,7 +4,7 @@
 // A connector describes a table and its server's syntax in a [Table]. [Table.Clauses] turns the
 // requested changes into clauses, and [Statement] joins them. To widen a column is to give it a
 // type that holds more values, and to relax it is to drop its NOT NULL. Start reading at
-// [Table.Clauses].
+// [Table.Clauses], and at [Table.Edits] for a table that follows its source's definition.
 package alter
 
 import (

@@ -1,16 +1,19 @@
-// Package sqlsink has the rules for SQL tables that do not depend on a server: which kind of sink a place
-// needs, the default keys of a table set, the order of a joint load, and when rows may be replaced.
-// Package upsert stages and applies the rows.
+// Package sqlsink has the rules for SQL tables that do not depend on a server. A table set is a job of many
+// tables, its members. One more sink, the root, holds the commit records, and loads the appended and replaced
+// members in one transaction.
 //
-// A connector implements [Store], and returns the result of [Open] from its backend. A table set is a job
-// of many tables, its members. One more sink, the [Root], holds the commit records, and loads the appended
-// and replaced members in one transaction.
+//   - [TableSets] names the members, and gives them the keys of their sources.
+//   - [Graph] orders tables by their foreign keys, and says when their rows may be replaced.
+//   - [Joint] has the steps of the root's transaction.
+//
+// A connector implements [Store], and returns the result of [Open] from its backend. Package upsert then stages
+// and applies the rows. PostgreSQL appends and replaces through its own prepared transactions, so it supplies
+// a [JointTx] and a Graph instead.
 package sqlsink
 
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
@@ -21,6 +24,7 @@ import (
 // Store is a connector's open table, or the root of a table set.
 type Store interface {
 	upsert.Store
+	Rows
 	stage.Warner
 	stage.Populated
 	features.NotePruner
@@ -33,11 +37,6 @@ type Store interface {
 	ReferringKeys(ctx context.Context) ([]upsert.ForeignKey, error)
 	// ForgetKeys empties that cache.
 	ForgetKeys(ctx context.Context)
-	// Replaced selects the rows that a replace deletes. It returns stage.ErrRefused for an invalid scope.
-	Replaced(ctx context.Context) (Selection, error)
-	// QueryInt returns the first value of a query, or 0 if it has no rows. It returns stage.ErrUnverifiable
-	// if the user may not run it.
-	QueryInt(ctx context.Context, query string, args ...any) (int64, error)
 	// BeginJoint starts the transaction of a joint load.
 	BeginJoint(ctx context.Context) (upsert.JointTx, error)
 	// ExplainBusy turns an error that another transaction's lock has caused into stage.ErrBusy, and returns
@@ -54,14 +53,10 @@ type Info struct {
 	Name    string // the table's quoted name
 	Catalog string // its name in a upsert.ForeignKey, which is the same for all its spellings
 
+	Defers bool // a load can defer a foreign key that is DEFERRABLE
+
 	// Session has the options, by name, that must be equal for all tables of a transaction.
 	Session map[string]string
-}
-
-// Selection is a SQL condition on a table's rows.
-type Selection struct {
-	Condition string
-	Args      []any // the values of its parameters
 }
 
 // Role is a place's part in a table set.
@@ -112,7 +107,7 @@ func Open(ctx context.Context, cfg upsert.Config, store Store, create bool) (sta
 		return nil, err
 	}
 	if info.Role == SetRoot {
-		return &Root{Member: core, Warner: store, NotePruner: store, store: store}, nil
+		return newRoot(core, store), nil
 	}
 
 	dropped, err := store.Absent(ctx)
@@ -148,13 +143,7 @@ func (s Status) ReplaceableRows(ctx context.Context, limit int64) (int64, error)
 	if found, err := s.table.HasRows(ctx); err != nil || !found {
 		return 0, err
 	}
-	old, err := s.table.Replaced(ctx)
-	if err != nil {
-		return 0, err
-	}
-
-	query := fmt.Sprintf("SELECT count(*) FROM (SELECT 1 FROM %s WHERE %s LIMIT %d) t", s.table.Info().Name, old.Condition, limit)
-	return s.table.QueryInt(ctx, query, old.Args...)
+	return CountReplaced(ctx, s.table.Info().Name, s.table, limit)
 }
 
 // storeOf returns the store of any kind of table sink.

@@ -11,33 +11,80 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// Keys gives the tables of a job the keys of their source tables. It implements stage.TableSets.
-type Keys struct {
-	// NotNullOption lists the columns that a new table declares NOT NULL. Its name is stored in journals.
+// TableSets implements stage.TableSets, given a server's syntax of names.
+type TableSets struct {
+	// NotNullOption is the connector's name for upsert.NotNullOption, which is stored in journals.
 	NotNullOption string
+	// RootOptions, if set, are the only options that a root keeps.
+	RootOptions []string
+	// Split validates a template for a place, and returns its unquoted parts, such as a schema and a table.
+	Split func(at stage.Place, template string) ([]string, error)
+	// Name returns the place of another table in the same database. It refuses parts that are not valid names,
+	// unless they are those of a template.
+	Name func(at stage.Place, parts []string, isTemplate bool) (stage.Place, error)
 }
 
-// Member completes the place of a table set's member, whose table has the given name. An upsert uses the
-// source's primary key by default, and only a mirror can do without one.
-func (k Keys) Member(at stage.Place, name string, source stage.SourceTable) (stage.Place, error) {
+// Root implements stage.TableSets.
+func (sets TableSets) Root(at stage.Place, template string) (stage.Place, error) {
+	parts, err := sets.Split(at, template)
+	switch {
+	case err != nil:
+		return stage.Place{}, err
+	case !strings.Contains(template, "{table}"):
+		return stage.Place{}, fmt.Errorf("the table name %q must contain {table}", template)
+	case at.Shape["on_constraint"] != nil:
+		return stage.Place{}, advice.Errorf("%s cannot be used with many tables, because a row may refer to a table that is not loaded yet; remove it",
+			advice.Value("on_constraint", "reject"))
+	}
+
+	// No table has the same URL, because braces in a table's name are escaped.
+	root, err := sets.Name(at, parts, true)
+	root.To = strings.NewReplacer("%7Btable%7D", "{table}", "%7Bschema%7D", "{schema}").Replace(root.To)
+	root.Tables = template
+
+	if sets.RootOptions != nil {
+		root.Reach = only(root.Reach, sets.RootOptions)
+		root.Shape = only(root.Shape, sets.RootOptions)
+	}
+	return root, err
+}
+
+// Member implements stage.TableSets. An upsert uses the source's primary key by default, and only a mirror
+// can do without one.
+func (sets TableSets) Member(at stage.Place, template string, source stage.SourceTable) (stage.Place, error) {
+	root, err := sets.Root(at, template)
+	if err != nil {
+		return stage.Place{}, err
+	}
+
+	parts, _ := sets.Split(at, template) // Root has validated it
+	for i, part := range parts {
+		parts[i] = Fill(part, source)
+	}
+	if at, err = sets.Name(at, parts, false); err != nil {
+		return stage.Place{}, err
+	}
+	at.Tables, at.Under = "", root.To
+
 	if at.Shape["mode"] == "upsert" {
 		at.Shape = withDefault(at.Shape, "primary_key", source.PrimaryKey)
 		if at.Shape["primary_key"] == nil && at.Shape["changes"] != true {
+			_, name := upsert.CutTable(at.To)
 			return stage.Place{}, fmt.Errorf("table %s cannot be upserted, because the source table has no primary key or not all of it is exported; "+
 				"set primary_key or another mode for it in the job file, or exclude it", name)
 		}
 	}
-	return k.Constrain(at, source)
+	return sets.Constrain(at, source)
 }
 
 // Constrain gives a new table the source's primary key and NOT NULL columns, unless it is appended to.
-func (k Keys) Constrain(at stage.Place, source stage.SourceTable) (stage.Place, error) {
+func (sets TableSets) Constrain(at stage.Place, source stage.SourceTable) (stage.Place, error) {
 	mode := at.Shape["mode"]
 	if at.Reach["create_table"] != true || mode != "upsert" && mode != "replace" {
 		return at, nil
 	}
 
-	at.Reach = withDefault(at.Reach, k.NotNullOption, source.NotNull)
+	at.Reach = withDefault(at.Reach, sets.NotNullOption, source.NotNull)
 	if mode == "replace" {
 		at.Reach = withDefault(at.Reach, "new_primary_key", source.PrimaryKey)
 	}
@@ -55,27 +102,6 @@ func withDefault(options map[string]any, name string, values []string) map[strin
 		options[name] = list
 	}
 	return options
-}
-
-// CheckSet refuses a template of table names, or an option, that a table set cannot have.
-func CheckSet(at stage.Place, template string) error {
-	switch {
-	case !strings.Contains(template, "{table}"):
-		return fmt.Errorf("the table name %q must contain {table}", template)
-	case at.Shape["on_constraint"] != nil:
-		return advice.Errorf("%s cannot be used with many tables, because a row may refer to a table that is not loaded yet; remove it", advice.Value("on_constraint", "reject"))
-	}
-	return nil
-}
-
-// RootOf returns the place of a table set's root, given its URL with the template as the table. It keeps
-// only the named options, so that the root does not depend on those of the tables.
-func RootOf(at stage.Place, to, template string, options ...string) stage.Place {
-	// No table has the same URL, because braces in a table's name are escaped.
-	at.To = strings.NewReplacer("%7Btable%7D", "{table}", "%7Bschema%7D", "{schema}").Replace(to)
-	at.Tables = template
-	at.Reach, at.Shape = only(at.Reach, options), only(at.Shape, options)
-	return at
 }
 
 func only(options map[string]any, names []string) map[string]any {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sift"
 )
 
 // Apply implements Table.Apply for a SQL table. The result is that of one statement per operation,
@@ -249,35 +250,30 @@ func (a *applier) skipOverwritten(ops []Op) func(Op, error) error {
 // with its stage.Violation, and goes on unless that returns an error.
 func (a *applier) inOrder(ctx context.Context, ops []Op, refused func(Op, error) error) error {
 	for _, step := range a.orderedSteps(ops) {
-		if err := a.bisect(ctx, step, refused); err != nil {
+		if err := a.sift(ctx, step, refused); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// bisect writes one step. If a row violates a constraint, it writes each half in turn, down to
-// single operations, and passes those that still fail to refused.
-func (a *applier) bisect(ctx context.Context, ops []Op, refused func(Op, error) error) error {
-	err := a.try(ctx, "step", func() error { return a.write(ctx, ops, Separately) })
+// sift writes one step, and passes the operations that violate a constraint to refused.
+func (a *applier) sift(ctx context.Context, ops []Op, refused func(Op, error) error) error {
+	try := func(ops []Op) (*sift.Refusal, error) {
+		err := a.try(ctx, "step", func() error { return a.write(ctx, ops, Separately) })
 
-	// A change of a key fails if the new key exists, or if the old one cannot be updated. Delete the
-	// row and insert it again instead.
-	if errors.Is(err, stage.ErrRejected) && changesKey(ops[0]) {
-		err = a.try(ctx, "step", func() error { return a.writeAll(ctx, stretches(a.splitMoves(ops)), Separately) })
-	}
+		// A change of a key fails if the new key exists, or if the old one cannot be updated. Delete the
+		// row and insert it again instead.
+		if errors.Is(err, stage.ErrRejected) && changesKey(ops[0]) {
+			err = a.try(ctx, "step", func() error { return a.writeAll(ctx, stretches(a.splitMoves(ops)), Separately) })
+		}
 
-	switch {
-	case !isViolation(err):
-		return err
-	case len(ops) == 1:
-		return refused(ops[0], err)
+		if isViolation(err) {
+			return &sift.Refusal{Err: err}, nil
+		}
+		return nil, err
 	}
-
-	if err := a.bisect(ctx, ops[:len(ops)/2], refused); err != nil {
-		return err
-	}
-	return a.bisect(ctx, ops[len(ops)/2:], refused)
+	return sift.Rows(ops, try, refused)
 }
 
 // writeAll writes the steps in order, and stops at the first error.

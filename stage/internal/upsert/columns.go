@@ -130,3 +130,8 @@ func Join[T any](items []T, separator string, format func(int, T) string) string
 	}
 	return strings.Join(texts, separator)
 }
+
+// MissingTable refuses a table that does not exist.
+func MissingTable(name string) error {
+	return stage.Refuse(cause.MissingTable.Mark(advice.Errorf("table %s does not exist; create it, or use %s", name, advice.Flags("--create-table"))))
+}

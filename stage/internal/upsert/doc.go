@@ -9,7 +9,7 @@
 // is no netting and no claim.
 //
 // A [SQLTable] can also be replaced in one transaction (replace.go), loaded together with other
-// tables ([JointLoader]), or kept up to date from a database's log ([Mirror]).
+// tables ([JointLoad]), or kept up to date from a database's log ([Mirror]).
 //
 // # Terms
 //
@@ -24,8 +24,8 @@
 //
 // # Where to start
 //
-// upsert.go and sql.go have the contracts of a connector, and required.go the features that a SQL
-// connector must add. A row passes through write.go and part.go into a spool file, and through
+// upsert.go and sql.go have the contracts of a connector.
+// A row passes through write.go and part.go into a spool file, and through
 // publish.go and, for SQL, apply.go into the table. receipt.go and claim.go coordinate processes,
 // and retract.go handles a row that is rejected after the decision.
 // cascades.go checks before the decision that no other table would change.

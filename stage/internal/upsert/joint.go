@@ -1,11 +1,9 @@
 package upsert
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
@@ -36,8 +34,6 @@ type JointTx interface {
 	Records(store Store) Tx
 	// Rows returns a Tx on a table, which is valid until the next call.
 	Rows(table SQLTable) Tx
-	// CheckDeletes returns stage.ErrRefused if clearing these stores would affect the rows of others.
-	CheckDeletes(ctx context.Context, cleared []Store) error
 }
 
 // TableError is an error at one table of a joint load.
@@ -58,95 +54,54 @@ func (s *Sink) blame(err error) error {
 	return &TableError{s.cfg.Table, tablename.Blame(s.cfg.Place.To, err)}
 }
 
-// jointTable is one table's part of a joint load, with its uncommitted receipt. Its store must accept
-// a nil Swap.Old in a transaction.
-type jointTable struct {
+// JointLoad is one table's part of a joint load, with its uncommitted receipt; see sqlsink.Load. Its store
+// must accept a nil Swap.Old in a transaction. After ErrConflict, the caller rolls back and starts over.
+type JointLoad struct {
 	sink    *Sink
+	tx      JointTx
 	handles []runstate.Handle
+	decided bool
 	receipt
 }
 
-// loadJointly writes tables that have no receipt, given parents first, and leaves the transaction
-// open. After ErrConflict, the caller rolls back and starts over.
+// JointLoad returns the load of a run's files in tx, which need not have begun, or nil if the run has a receipt.
 //
 // decided says whether the run has already decided to commit. Before the decision, a newer replace
-// of a table causes stage.ErrSuperseded. After it, that table keeps the newer rows.
-func loadJointly(ctx context.Context, tx JointTx, tables []*jointTable, decided bool) error {
-	// Runs lock their tables in one order, so they cannot deadlock.
-	byIdentity := slices.SortedFunc(slices.Values(tables), func(a, b *jointTable) int {
-		return cmp.Compare(a.sink.Identity(), b.sink.Identity())
-	})
-	lock := func(t *jointTable) error { return t.lock(ctx, tx.Records(t.sink.store), decided) }
-	if err := eachTable(byIdentity, lock); err != nil {
-		return err
+// of the table causes stage.ErrSuperseded. After it, the table keeps the newer rows.
+func (s *Sink) JointLoad(ctx context.Context, tx JointTx, handles []runstate.Handle, decided bool) (*JointLoad, error) {
+	r, err := s.receiptOf(ctx, handles[0])
+	if err != nil || r.stored != nil {
+		return nil, err
 	}
 
-	// A table whose receipt is complete already has given way to a newer replace.
-	tables = slices.DeleteFunc(tables, func(t *jointTable) bool { return t.File == len(t.files) })
-
-	// Clear the replaced tables, children first.
-	var replaced []*jointTable
-	var stores []Store
-	for _, t := range slices.Backward(tables) {
-		if t.sink.replaces() {
-			replaced = append(replaced, t)
-			stores = append(stores, t.sink.store)
-		}
+	for _, h := range handles {
+		r.files = append(r.files, fileOf(h))
 	}
-	if err := tx.CheckDeletes(ctx, stores); err != nil {
-		return err
-	}
-	if err := eachTable(replaced, func(t *jointTable) error { return t.clear(ctx, tx.Records(t.sink.store)) }); err != nil {
-		return err
-	}
-
-	return eachTable(tables, func(t *jointTable) error {
-		return t.sink.guarded(ctx, func() error { return t.load(ctx, tx) })
-	})
+	return &JointLoad{sink: s, tx: tx, handles: handles, decided: decided, receipt: r}, nil
 }
 
-// eachTable calls do for each table in order. It stops at the first error, and attributes it to its
-// table.
-func eachTable(tables []*jointTable, do func(*jointTable) error) error {
-	for _, t := range tables {
-		if err := do(t); err != nil {
-			return t.sink.blame(err)
-		}
-	}
-	return nil
-}
-
-// lock inserts the table's receipt, which makes other processes that load the same run wait, and its
-// list of files. For a replace, it also locks out other runs.
-func (t *jointTable) lock(ctx context.Context, tx Tx, decided bool) (err error) {
-	t.run, _, err = t.sink.decode(t.handles[0])
-	if err != nil {
-		return err
-	}
-	for _, h := range t.handles {
-		t.files = append(t.files, fileOf(h))
-	}
-
+// Reserve inserts the table's receipt and its list of files. For a replace, it also locks out other runs.
+func (t *JointLoad) Reserve(ctx context.Context) (writes bool, _ error) {
+	tx := t.tx.Records(t.sink.store)
 	t.Base = t.sink.cfg.Now().UnixMicro()
 	if err := tx.Swap(ctx, t.advance()); err != nil {
-		return err
+		return false, err
 	}
 
-	err = tx.Swap(ctx, Swap{Name: filesRecord(t.run), New: marshal(t.files)})
+	err := tx.Swap(ctx, Swap{Name: filesRecord(t.run), New: marshal(t.files)})
 	if errors.Is(err, ErrConflict) {
-		return missingReceipt(t.run)
+		return false, missingReceipt(t.run)
 	}
-	if err != nil || !t.sink.replaces() {
-		return err
+	if err == nil && t.sink.replaces() {
+		err = t.takeTurn(ctx, tx)
 	}
-
-	return t.takeTurn(ctx, tx, decided)
+	return t.File < len(t.files), err
 }
 
 // takeTurn orders a replace among the table's other runs. It locks the claim record by recording the
 // run as the last writer, and then looks for newer runs. If the run has decided to commit and a
 // newer replace covers its rows, takeTurn completes the receipt, so that the table is not loaded.
-func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
+func (t *JointLoad) takeTurn(ctx context.Context, tx Tx) error {
 	var c claim
 	old, err := t.sink.load(ctx, ClaimRecord, &c)
 	if err != nil {
@@ -163,7 +118,7 @@ func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
 		return err
 	}
 
-	if !decided {
+	if !t.decided {
 		return t.sink.checkReplace(ctx, t.run)
 	}
 	if dropped, err := t.sink.yieldToNewer(ctx, &t.receipt, 0); !dropped {
@@ -172,15 +127,19 @@ func (t *jointTable) takeTurn(ctx context.Context, tx Tx, decided bool) error {
 	return tx.Swap(ctx, t.advance())
 }
 
-// clear deletes the rows that the run replaces, and notes their number in the receipt.
-func (t *jointTable) clear(ctx context.Context, tx Tx) (err error) {
+// Clear deletes the rows that the run replaces, and notes their number in the receipt.
+func (t *JointLoad) Clear(ctx context.Context) (err error) {
 	t.Replaced = &replaced{Scope: t.sink.cfg.ReplaceWhere}
-	t.Replaced.Removed, err = tx.(Clearer).Clear(ctx)
+	t.Replaced.Removed, err = t.tx.Records(t.sink.store).(Clearer).Clear(ctx)
 	return err
 }
 
-// load inserts the table's rows, if it has any, and completes its receipt.
-func (t *jointTable) load(ctx context.Context, joint JointTx) error {
+// Fill inserts the table's rows, if it has any, and completes its receipt.
+func (t *JointLoad) Fill(ctx context.Context) error {
+	return t.sink.guarded(ctx, func() error { return t.fill(ctx) })
+}
+
+func (t *JointLoad) fill(ctx context.Context) error {
 	t.Upserts = totalRows(t.files)
 	if t.Upserts > 0 {
 		opened, err := t.sink.table(ctx, t.handles)
@@ -190,11 +149,11 @@ func (t *jointTable) load(ctx context.Context, joint JointTx) error {
 		defer release(opened)
 
 		table := opened.(SQLTable)
-		if err := t.sink.insertAll(ctx, table, joint.Rows(table), t.handles); err != nil {
+		if err := t.sink.insertAll(ctx, table, t.tx.Rows(table), t.handles); err != nil {
 			return err
 		}
 	}
 
 	t.File = len(t.files)
-	return joint.Records(t.sink.store).Swap(ctx, t.advance())
+	return t.tx.Records(t.sink.store).Swap(ctx, t.advance())
 }

@@ -203,7 +203,7 @@ func (m *Mirror) replay(ctx context.Context, loads []features.TableLoad) (opentx
 	if errors.As(err, new(*TooLargeError)) { // it stays a refusal, for which the run can be taken back
 		return nil, err
 	}
-	return tx, afterDecision(err)
+	return tx, AfterDecision(err)
 }
 
 // load returns an open transaction that has applied the changes, or nil if they are committed.

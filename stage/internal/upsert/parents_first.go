@@ -173,7 +173,7 @@ func (a *applier) writeParentsFirst(ctx context.Context, ops []Op) error {
 		if len(step) == 0 {
 			continue
 		}
-		if err := a.bisect(ctx, step, a.skipOverwritten(nil)); err != nil {
+		if err := a.sift(ctx, step, a.skipOverwritten(nil)); err != nil {
 			return err
 		}
 	}

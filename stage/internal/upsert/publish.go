@@ -67,7 +67,7 @@ func (s *Sink) publishUntil(ctx context.Context, handles []runstate.Handle, unti
 		})
 	})
 	if err != nil || !complete {
-		return afterDecision(err)
+		return AfterDecision(err)
 	}
 	return s.Release(ctx, run)
 }

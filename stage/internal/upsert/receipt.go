@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
@@ -303,4 +305,13 @@ func (s *Sink) Visible(ctx context.Context, run runstate.Token, _ string) (names
 	}
 	slices.Sort(names)
 	return names, err
+}
+
+// AfterDecision turns a refusal or a bad row into stage.ErrRejected. A run that has decided to commit can no
+// longer be aborted: it stays pending until someone repairs the table. Other errors are unchanged.
+func AfterDecision(err error) error {
+	if _, isBadRow := errors.AsType[*format.DataError](err); isBadRow || errors.Is(err, stage.ErrRefused) {
+		return advice.Errorf("%w: %v; fix the table and resume", stage.ErrRejected, err)
+	}
+	return err
 }

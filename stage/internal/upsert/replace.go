@@ -63,33 +63,31 @@ func (s *Sink) overtaker(ctx context.Context, run runstate.Token, since int64) (
 	firstAttempt := s.firstAttempt == run
 	s.mu.Unlock()
 
+	var commits []Commit
 	for _, name := range names {
 		other := runstate.Token(strings.TrimPrefix(name, receiptRecord("")))
 		if other <= latest {
 			continue
 		}
+
 		var r receipt
 		if _, err := s.load(ctx, name, &r); err != nil {
 			return "", false, err
 		}
-
-		if r.Replaced == nil {
-			if !firstAttempt && r.Upserts+r.Deletes > 0 && other.Began().Unix() >= since {
-				newer = other
+		switch {
+		case r.Replaced == nil && r.Upserts+r.Deletes > 0 && other.Began().Unix() >= since:
+			commits = append(commits, Commit{Run: other})
+		case r.Replaced != nil && !r.Replaced.Dropped:
+			theirs, err := scope.Parse(r.Replaced.Scope)
+			if err != nil {
+				return "", false, fmt.Errorf("decode the metadata record %s: %w", name, err)
 			}
-			continue
-		}
-
-		switch theirs, err := scope.Parse(r.Replaced.Scope); {
-		case err != nil:
-			return "", false, fmt.Errorf("decode the metadata record %s: %w", name, err)
-		case theirs.Covers(ours):
-			return other, true, nil
-		case theirs.Overlaps(ours) && !r.Replaced.Dropped:
-			newer = other
+			commits = append(commits, Commit{Run: other, Replaces: true, Scope: theirs})
 		}
 	}
-	return newer, false, nil
+
+	found, covers := Replacement{Scope: ours, Overlaps: ours.Overlaps, SparesAdded: !firstAttempt}.Overtaker(commits)
+	return found.Run, covers, nil
 }
 
 // checkReplace returns stage.ErrSuperseded if a replace might delete the rows of a newer run. It is

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
@@ -29,12 +30,24 @@ type Settings struct {
 	Changes       bool   // the rows are captured changes; see Mirror
 	AtomicAppend  bool   // an append is one transaction, instead of one per batch
 
+	NotNull []string // further columns that a new table declares NOT NULL; see NotNullOption
+
 	// newKey is the job's primary_key in modes other than upsert. Unlike PrimaryKey, it is not part of the Shape.
 	newKey []string
 }
 
 // CreatedKey returns the primary key that create_table gives a new table.
 func (s Settings) CreatedKey() []string { return slices.Concat(s.PrimaryKey, s.newKey) }
+
+// IsRequired reports whether a new table declares a column NOT NULL, even if it is not in the key.
+func (s Settings) IsRequired(c columnar.Column) bool {
+	return c.Required || slices.Contains(s.NotNull, c.Name)
+}
+
+// NotNullOption returns the option for Settings.NotNull. Only stage.TableSets sets it, never a job.
+func NotNullOption[S any](name string, of func(*S) *Settings) options.Option[S] {
+	return options.Option[S]{Name: name, Read: options.Texts(func(s *S) *[]string { return &of(s).NotNull }, nil)}
+}
 
 // Options returns the sink's job settings that a backend receives among its options. The first
 // argument finds the Settings in the backend's configuration, and modes are the modes that the

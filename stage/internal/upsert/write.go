@@ -16,7 +16,7 @@ import (
 )
 
 // This file stages rows. They are validated, encoded and written to spool files, one per artifact.
-// The table receives them after the commit decision; see publish.go. A JointLoader or Mirror writes
+// The table receives them after the commit decision; see publish.go. A JointLoad or Mirror writes
 // them earlier, in a transaction that commits only after the decision.
 
 // Source returns the columns of a schema that the table stores, and the positions of the primary key

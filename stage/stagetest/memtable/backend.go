@@ -3,16 +3,14 @@ package memtable
 import (
 	"context"
 	"crypto/rand"
-	"fmt"
 	"io"
-	"maps"
 	"net/url"
-	"strings"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 	"github.com/clinkctl/clinkctl/stage/options"
 )
@@ -66,17 +64,13 @@ func (c *client) read(ctx context.Context, name, table string) (s *state, _ erro
 	return s, err
 }
 
-type settings struct {
-	upsert.Settings
-	notNull []string // columns of a new table
-}
+type settings struct{ upsert.Settings }
 
 var modes = []string{"append", "replace", "upsert"}
 
 func allOptions() []options.Option[settings] {
 	common := func(s *settings) *upsert.Settings { return &s.Settings }
-	notNull := options.Texts(func(s *settings) *[]string { return &s.notNull }, nil)
-	return append(upsert.SQLOptions(common, modes...), upsert.BatchOption(common), options.Option[settings]{Name: notNullOption, Read: notNull})
+	return append(upsert.SQLOptions(common, modes...), upsert.BatchOption(common), upsert.NotNullOption(notNullOption, common))
 }
 
 func defaults() settings {
@@ -95,9 +89,9 @@ func (db *Database) Backend(cfg Client) stage.Backend {
 		NoSets:       "a table has no directories",
 		Keeps:        "use mode: replace for a table",
 		Expand:       expand,
-		Capabilities: capabilities,
+		Capabilities: sqlsink.Capabilities,
 		Tables:       c,
-		TableSets:    tableSets{},
+		TableSets:    newTableSets(),
 		Open:         c.open,
 	}
 }
@@ -113,25 +107,8 @@ func expand(to string, given map[string]any, _ int64) (stage.Place, error) {
 	return upsert.Place(to, URL, &s.Settings, allOptions(), given)
 }
 
-// loadsJointly reports whether a place is a root, or a member that its root loads.
-func loadsJointly(at stage.Place) bool {
-	return at.Tables != "" || at.Under != "" && at.Shape["mode"] != "upsert"
-}
-
-func capabilities(at stage.Place) stage.Capabilities {
-	c := upsert.SQLCapabilities(at, modes...)
-	if loadsJointly(at) {
-		c.SingleUnit = true
-		c.Sifts = false
-	}
-	if c.Guarantee == stage.AtLeastOnce { // every append is one transaction
-		c.Guarantee = ""
-	}
-	return c
-}
-
 func (c *client) storeAt(at stage.Place) (*store, error) {
-	s := &store{client: c, settings: defaults()}
+	s := &store{client: c, settings: defaults(), at: at}
 	_, s.name = upsert.CutTable(at.To)
 	s.settings.Table = s.name
 	return s, stage.Refuse(options.Read(backendName, allOptions(), options.Join(at.Reach, at.Shape), &s.settings))
@@ -152,72 +129,20 @@ func (c *client) open(ctx context.Context, at stage.Place, create bool) (stage.S
 		return nil, missing(s.name)
 	}
 	s.AtomicAppend = s.Mode == "append"
-	cfg := upsert.Config{Settings: s.Settings, Place: at, Backend: backendName, Prefix: "db:memtable:", Atomic: true,
-		Random: c.Random, Now: c.Now, Watch: claimWatch}
-	core, err := upsert.Open(ctx, cfg, s, create)
-	switch {
-	case err != nil:
-		return nil, err
-	case at.Tables != "":
-		return &root{NotePruner: s, Member: core, client: c}, nil
-	case s.Changes:
-		return mirrorSink{upsert.NewMirror(core, s), status{s, absent}}, nil
-	case loadsJointly(at):
-		return jointSink{core, status{s, absent}}, nil
+	cfg := upsert.Config{Place: at, Backend: backendName, Prefix: "db:memtable:", Random: c.Random, Now: c.Now, Watch: claimWatch}
+	s.absent = absent
+	opened, err := sqlsink.Open(ctx, cfg, s, create)
+	if table, ok := opened.(sqlsink.Table); ok && s.Changes {
+		return mirrorSink{upsert.NewMirror(table.Sink, s), table.Status, s}, nil
 	}
-	return sink{core, status{s, absent}}, nil
+	return opened, err
 }
 
-// tableSets implements stage.TableSets.
-type tableSets struct{}
-
-func (tableSets) Root(_ stage.Place, template string) (stage.Place, error) {
-	if !strings.Contains(template, "{table}") {
-		return stage.Place{}, fmt.Errorf("the table name %q must contain {table}", template)
-	}
-	// No table has this To, because the braces in theirs are escaped.
-	return stage.Place{URL: URL, To: URL + "?table=" + template, Tables: template, Reach: map[string]any{}, Shape: map[string]any{}}, nil
-}
-
-func (sets tableSets) Member(at stage.Place, template string, source stage.SourceTable) (stage.Place, error) {
-	root, err := sets.Root(at, template)
-	if err != nil {
-		return stage.Place{}, err
-	}
-	name := strings.NewReplacer("{schema}", source.Schema, "{table}", source.Name).Replace(template)
-	at.To = URL + "?table=" + url.QueryEscape(name)
-	at.Under = root.To
-	if at.Shape["mode"] == "upsert" {
-		at.Shape = withDefault(at.Shape, "primary_key", source.PrimaryKey)
-		if at.Shape["primary_key"] == nil && at.Shape["changes"] == nil {
-			return stage.Place{}, fmt.Errorf("table %s cannot be upserted, because the source table has no primary key", name)
-		}
-	}
-	return sets.Constrain(at, source)
-}
-
-// Constrain gives a new table the source's primary key and NOT NULL columns, unless it is appended to.
-func (tableSets) Constrain(at stage.Place, source stage.SourceTable) (stage.Place, error) {
-	if at.Reach["create_table"] == nil || at.Shape["mode"] == "append" {
+func newTableSets() sqlsink.TableSets {
+	split := func(_ stage.Place, template string) ([]string, error) { return []string{template}, nil }
+	name := func(at stage.Place, parts []string, _ bool) (stage.Place, error) {
+		at.To = URL + "?table=" + url.QueryEscape(parts[0])
 		return at, nil
 	}
-	at.Reach = withDefault(at.Reach, notNullOption, source.NotNull)
-	if at.Shape["mode"] == "replace" {
-		at.Reach = withDefault(at.Reach, "new_primary_key", source.PrimaryKey)
-	}
-	return at, nil
-}
-
-// withDefault returns a copy of some options in which one has a value, unless that is empty.
-func withDefault(given map[string]any, name string, values []string) map[string]any {
-	all := maps.Collect(maps.All(given))
-	if all[name] != nil || len(values) == 0 {
-		return all
-	}
-	var list []any
-	for _, value := range values {
-		list = append(list, value)
-	}
-	all[name] = list
-	return all
+	return sqlsink.TableSets{NotNullOption: notNullOption, RootOptions: []string{}, Split: split, Name: name}
 }

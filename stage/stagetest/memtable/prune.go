@@ -3,11 +3,7 @@ package memtable
 import (
 	"context"
 	"maps"
-
-	"github.com/clinkctl/clinkctl/internal/sink/features"
 )
-
-var _ = []features.NotePruner{(*root)(nil), mirrorSink{}}
 
 func (s *store) NoteSizes(ctx context.Context) (map[string]int64, error) {
 	now, err := s.read(ctx, "list", s.name)
@@ -33,14 +29,6 @@ func (s *store) PruneNotes(ctx context.Context, names []string) error {
 			return nil
 		})
 	})
-}
-
-func (s status) NoteSizes(ctx context.Context) (map[string]int64, error) {
-	return s.store.NoteSizes(ctx)
-}
-
-func (s status) PruneNotes(ctx context.Context, names []string) error {
-	return s.store.PruneNotes(ctx, names)
 }
 
 // RecordSizes returns the bytes of each metadata record, by its table, a space and its name.

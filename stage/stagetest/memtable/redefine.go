@@ -48,7 +48,7 @@ func (c *client) Definition(ctx context.Context, at stage.Place) (d features.Def
 		return d, err
 	}
 	d.Key = s.CreatedKey()
-	d.NotNull = s.notNull
+	d.NotNull = s.NotNull
 	if t := now.tables[s.name]; t != nil {
 		d.Columns = t.describe()
 		d.Created = t.Created

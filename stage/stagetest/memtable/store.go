@@ -13,48 +13,18 @@ import (
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/internal/table/origin"
 	"github.com/clinkctl/clinkctl/stage"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
-
-// sink is a table that commits by itself.
-type sink struct {
-	*upsert.Sink
-	status
-}
-
-// jointSink is an appended or replaced member of a table set, which its root loads.
-type jointSink struct {
-	upsert.Member
-	status
-}
 
 // mirrorSink is a table that receives captured changes.
 type mirrorSink struct {
 	*upsert.Mirror
-	status
+	sqlsink.Status
+	store *store
 }
 
-var _ interface {
-	features.JointMirror
-	stage.Droppable
-} = mirrorSink{}
-
-// status has the methods that report on a table.
-type status struct {
-	store   *store
-	dropped bool
-}
-
-func (s status) Dropped() bool { return s.dropped }
-
-func (s status) tableName() string { return s.store.name }
-
-func (s status) HasRows(ctx context.Context) (bool, error) { return s.store.HasRows(ctx) }
-
-// ReplaceableRows implements features.Replaceable. These tables have no replace_where.
-func (s status) ReplaceableRows(ctx context.Context, _ int64) (int64, error) {
-	return s.store.Count(ctx)
-}
+var _ features.JointMirror = mirrorSink{}
 
 func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stamp, error) {
 	now, err := s.store.read(ctx, "describe", s.store.name)
@@ -72,7 +42,9 @@ func (s mirrorSink) Stamp(ctx context.Context, _ []columnar.Column) (origin.Stam
 type store struct {
 	*client
 	settings
-	name string
+	at     stage.Place
+	name   string
+	absent bool // when it was opened
 }
 
 var _ interface {
@@ -159,7 +131,7 @@ func (s *store) load(ctx context.Context, call string) (*table, error) {
 func (s *store) createTable(ctx context.Context, columns []columnar.Column) error {
 	definition := Table{Key: s.CreatedKey(), Created: true}
 	for _, c := range columns {
-		notNull := c.Required || slices.Contains(s.notNull, c.Name)
+		notNull := s.IsRequired(c)
 		definition.Columns = append(definition.Columns, columnar.Column{Name: c.Name, Type: c.Type, Required: notNull})
 	}
 	return s.call(ctx, Call{Name: "create", Table: s.name, Modifies: true}, func() error {

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -212,17 +211,4 @@ func (x *transaction) Rows(table upsert.SQLTable) upsert.Tx { return x.On(table)
 
 func (x *transaction) Records(s upsert.Store) upsert.Tx {
 	return tableTx{transaction: x, name: s.(*store).name}
-}
-
-func (x *transaction) CheckDeletes(_ context.Context, cleared []upsert.Store) error {
-	isCleared := map[string]bool{}
-	for _, s := range cleared {
-		isCleared[s.(*store).name] = true
-	}
-	for _, fk := range x.client.db.committed().foreignKeys() {
-		if isCleared[fk.Parent] && !isCleared[fk.Child] {
-			return stage.Refuse(fmt.Errorf("table %s cannot be replaced, because %s refers to it", fk.Parent, fk.Child))
-		}
-	}
-	return nil
 }

@@ -32,11 +32,11 @@ func indexKeys(ctx context.Context, sink stage.Sink) error {
 	err := concurrent.DoIf(features.CanOverlap(sink),
 		func() (err error) {
 			marks, err = lister.Finder.Marks(ctx)
-			return err
+			return ignoreUnsupported(err)
 		},
 		func() (err error) {
 			manifests, err = lister.Manifests(ctx)
-			return err
+			return ignoreUnsupported(err)
 		},
 	)
 	if err != nil || len(marks)+len(manifests) == 0 {
@@ -66,6 +66,13 @@ func indexKeys(ctx context.Context, sink stage.Sink) error {
 		return err
 	}
 	return putJSON(ctx, sink, indexNote, struct{}{})
+}
+
+func ignoreUnsupported(err error) error {
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil
+	}
+	return err
 }
 
 // committedClaim returns the claim that a mark or manifest implies for a directory, or nil. A

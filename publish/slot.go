@@ -190,7 +190,7 @@ func (q sequence) list(ctx context.Context, long bool) (number int, err error) {
 	} else if finder := features.Of(q.home).Finder; finder != nil && long {
 		names, err = finder.Marks(ctx)
 	}
-	if err != nil {
+	if err != nil && !errors.Is(err, errors.ErrUnsupported) {
 		return 0, fmt.Errorf("list the commit records: %w", err)
 	}
 	for _, name := range names {

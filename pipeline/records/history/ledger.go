@@ -109,6 +109,9 @@ func (scanner *Scanner) Manifests(ctx context.Context, s plan.Sink) (manifests [
 	defer func() { err = errors.Join(err, notes.Close()) }()
 
 	stored, err := readManifests(ctx, notes)
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil, nil
+	}
 	for _, m := range stored {
 		if m.Damage != nil {
 			return nil, fmt.Errorf("%s: %w", m.Name, m.Damage)

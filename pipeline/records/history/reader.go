@@ -129,6 +129,9 @@ func slotNames(ctx context.Context, sink *features.Sink) (names []string, err er
 		names, err = sink.Finder.Marks(ctx)
 	}
 
+	if errors.Is(err, errors.ErrUnsupported) {
+		return nil, nil
+	}
 	return names, outcome.IgnoreAbsent(err)
 }
 

@@ -233,8 +233,8 @@ func TestMySQLJointOrder(t *testing.T) {
 	}
 	for members, texts := range map[string][]string{
 		"a:append b:append":           {"to_a", "to_b", "cycle"},
-		"child:upsert parent:append":  {"to_parent", "upsert both or neither"},
-		"child:replace parent:upsert": {"to_parent", "upsert both or neither"},
+		"child:upsert parent:append":  {"to_parent", "upsert both tables or neither"},
+		"child:replace parent:upsert": {"to_parent", "upsert both tables or neither"},
 		"child:append parent:replace": {"to_parent", cascadeRefusal},
 		"parent:replace a:replace":    {"to_parent", "to_a", "replace that table too"},
 	} {

@@ -160,7 +160,7 @@ func (g graph) checkTable(ctx context.Context, conn *pgconn.PgConn, rows []nodeR
 	switch {
 	case !row.Found:
 		return upsert.MissingTable(t.Name)
-	case row.Lacks != "":
+	case row.Lacks != "" && t.Role != sqlsink.Single: // a single table's first statement reports it
 		return permanent{fmt.Errorf("the role may not %s the rows of %s; have its owner run: GRANT %s ON %[2]s TO %[4]s", t.Mode, t.Name, row.Lacks, row.Role)}
 	case t.Mode != "replace" || t.AllowsCascades() || row.KeptChild == "":
 		return nil

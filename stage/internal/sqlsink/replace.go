@@ -123,13 +123,18 @@ func (info Info) Referenced(key string) error {
 
 // ReferencedAdvice says how to replace rows that another table refers to.
 func (info Info) ReferencedAdvice() advice.Text {
-	inPlace := advice.Flags("--mode upsert", "--delete-missing")
+	flags := advice.Flags("--mode upsert", "--delete-missing")
 	if info.ReplaceWhere != "" {
-		inPlace = advice.Flags("--mode upsert")
+		flags = advice.Flags("--mode upsert")
+	}
+
+	inPlace := advice.Textf("replace that table too, or update the rows in place with %s", flags)
+	if info.Role == Single {
+		inPlace = advice.Textf("replace both tables in one job, or update the rows in place with %s and %s", flags, advice.Flags("--primary-key"))
 	}
 
 	if info.Defers {
-		return advice.Textf("%s, replace that table too, or update the rows in place with %s", makeDeferrable, inPlace)
+		return advice.Textf("%s, %s", makeDeferrable, inPlace)
 	}
-	return advice.Textf("replace that table too, or update the rows in place with %s", inPlace)
+	return inPlace
 }

@@ -206,12 +206,21 @@ func (c *column) appendNumber(dst, text []byte, from columnar.Kind) ([]byte, err
 	return nil, bad
 }
 
+// parseInteger parses an int64. It looks for a fraction first, because package strconv allocates its errors.
+func parseInteger(text []byte) (_ int64, ok bool) {
+	if bytes.IndexByte(text, '.') >= 0 {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(string(text), 10, 64)
+	return n, err == nil
+}
+
 // isDecimal tells the numbers of SQL from the others that package strconv accepts.
 func isDecimal(text []byte) bool { return !bytes.ContainsAny(text, "xXnN_") }
 
 // appendExact appends a number as a NUMERIC column returns it, if that has the same value.
 func appendExact(dst, text []byte) (_ []byte, ok bool) {
-	if n, err := strconv.ParseInt(string(text), 10, 64); err == nil {
+	if n, isInteger := parseInteger(text); isInteger {
 		return strconv.AppendInt(dst, n, 10), true
 	}
 	f, err := strconv.ParseFloat(string(text), 64)
@@ -296,7 +305,7 @@ func (c *column) argument(value []byte) any {
 	case isBlob:
 		return value
 	case isNumber:
-		if n, err := strconv.ParseInt(string(value), 10, 64); err == nil {
+		if n, isInteger := parseInteger(value); isInteger {
 			return n
 		}
 		if f, err := strconv.ParseFloat(string(value), 64); err == nil {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
 	"modernc.org/sqlite"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -16,8 +17,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// insertParameters limits one INSERT. The driver takes quadratic time to bind them.
-const insertParameters = 64
+// insertParameters limits one INSERT.
+const insertParameters = 2048
 
 // transaction implements upsert.Tx. Its statements say OR ABORT, because a table's own ON CONFLICT clause
 // could drop rows.
@@ -111,21 +112,41 @@ func (x transaction) insert(ctx context.Context, ops []upsert.Op, onConflict str
 	}
 
 	size := max(1, insertParameters/len(t.all))
-	text := statement(size)
-	var args []any
-	for chunk := range slices.Chunk(ops, size) {
-		args = args[:0]
-		for _, op := range chunk {
-			args = arguments(arguments(args, t.key, op.Key), t.values, op.Values)
+	full := statement(min(size, len(ops)))
+
+	// One core converts the values while another writes the rows.
+	group, ctx := errgroup.WithContext(ctx)
+	converted := make(chan []any, 4)
+	group.Go(func() error {
+		defer close(converted)
+		for chunk := range slices.Chunk(ops, size) {
+			args := make([]any, 0, len(chunk)*len(t.all))
+			for _, op := range chunk {
+				args = arguments(arguments(args, t.key, op.Key), t.values, op.Values)
+			}
+
+			select {
+			case converted <- args:
+			case <-ctx.Done():
+				return ctx.Err()
+			}
 		}
-		if len(chunk) < size {
-			text = statement(len(chunk))
+		return nil
+	})
+
+	group.Go(func() error {
+		for args := range converted {
+			text := full
+			if rows := len(args) / len(t.all); rows < min(size, len(ops)) {
+				text = statement(rows)
+			}
+			if _, err := x.exec(ctx, text, args...); err != nil {
+				return err
+			}
 		}
-		if _, err := x.exec(ctx, text, args...); err != nil {
-			return err
-		}
-	}
-	return nil
+		return nil
+	})
+	return group.Wait()
 }
 
 // update sets the last columns of the rows with some keys, and returns the operations that have no row.

@@ -26,6 +26,10 @@ type Database struct {
 	// separated by spaces. NULL is "-".
 	Rows func(table string, columns ...string) []string
 
+	// OneIntegerType means that int32 and int64 get the same column. The laws then use two decimals
+	// in their place, of which one is wider.
+	OneIntegerType bool
+
 	// AddForeignKey makes child.column refer to parent.id, without deferring or cascading. It and
 	// ForeignKeys are nil if the server has no foreign keys.
 	AddForeignKey func(child, column, parent string)
@@ -92,7 +96,7 @@ func (d *database) place(table string, more map[string]any) stage.Place {
 // columns parses a list such as "id:int64!,name:string".
 func (d *database) columns(list string) []columnar.Column {
 	d.Helper()
-	columns, err := columnar.ParseColumns(list)
+	columns, err := columnar.ParseColumns(d.withOwnIntegers(list))
 	d.check(err)
 	return columns
 }

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/internal/sink/features"
 	"github.com/clinkctl/clinkctl/stage"
 )
@@ -37,6 +36,14 @@ func RunRedefiner(t *testing.T, newDatabase func(*testing.T) Database) {
 }
 
 const itemColumns = "id:int32!,n:int32!,note:string"
+
+// withOwnIntegers replaces int32 and int64 in a text with the types that stand for them in this database.
+func (d *database) withOwnIntegers(text string) string {
+	if !d.OneIntegerType {
+		return text
+	}
+	return strings.NewReplacer("int32", "decimal(9,0)", "int64", "decimal(15,0)").Replace(text)
+}
 
 // newItems creates a table with two rows.
 func (d *database) newItems() stage.Place {
@@ -73,6 +80,7 @@ func (d *database) shape(at stage.Place) string {
 
 func (d *database) expectShape(at stage.Place, want string) {
 	d.Helper()
+	want = d.withOwnIntegers(want)
 	if got := d.shape(at); got != want {
 		d.Fatalf("the table has %s, want %s", got, want)
 	}
@@ -272,7 +280,7 @@ func (d *database) expectFamily(foreignKeys int) {
 
 func foreignKeysSurvive(d *database) {
 	parents, children := d.newFamily()
-	wide := columnar.Type{Kind: columnar.Int64}
+	wide := d.columns("id:int64")[0].Type
 	parents.Columns[0].Type = wide
 	parents.Widen = []string{"id"}
 	children.Columns[1].Type = wide

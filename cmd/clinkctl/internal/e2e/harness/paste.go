@@ -15,9 +15,15 @@ func (w *Workspace) Suggested(r Result) []string {
 	if len(found) != 1 {
 		w.T.Fatalf("got %d suggested commands, want 1:\n%s", len(found), r.Err)
 	}
-	words, err := exec.Command("sh", "-c", `printf '%s\n' `+found[0][1]).Output()
+	return w.Words(found[0][1])
+}
+
+// Words returns the words of a command line, as a shell reads them.
+func (w *Workspace) Words(line string) []string {
+	w.T.Helper()
+	words, err := exec.Command("sh", "-c", `printf '%s\n' `+line).Output()
 	if err != nil {
-		w.T.Fatalf("%s: %v", found[0][1], err)
+		w.T.Fatalf("%s: %v", line, err)
 	}
 	return strings.Split(strings.TrimSuffix(string(words), "\n"), "\n")
 }

@@ -1,5 +1,3 @@
-//go:build integration
-
 package upserts
 
 import (
@@ -8,8 +6,8 @@ import (
 	"testing"
 )
 
-func TestPostgresVersionedBackfillIsNotWarnedAbout(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int)")
+func TestVersionedBackfillIsNotWarnedAbout(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY, v int)")
 	d.loads = 20261101 // the key counts up from here
 	d.exits(0, d.job("t", "id", "id,v\n1,2\n", "--version-column=v")...)
 	d.loads = 20261100
@@ -19,10 +17,10 @@ func TestPostgresVersionedBackfillIsNotWarnedAbout(t *testing.T) {
 	d.assert("SELECT id, v FROM t ORDER BY id", "1|2\n2|1")
 }
 
-func TestPostgresRelativeRangeKeepsALaterKey(t *testing.T) {
+func TestRelativeRangeKeepsALaterKey(t *testing.T) {
 	for mode, primaryKey := range map[string]string{"upsert": "id", "replace": ""} {
 		t.Run(mode, func(t *testing.T) {
-			d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int)")
+			d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY, v int)")
 			job := func(csv string, flags ...string) []string {
 				args := slices.DeleteFunc(d.job("t", primaryKey, csv), func(arg string) bool {
 					return strings.HasPrefix(arg, "--key=") || strings.HasPrefix(arg, "--mode=")
@@ -42,4 +40,16 @@ func TestPostgresRelativeRangeKeepsALaterKey(t *testing.T) {
 			d.assert("SELECT id, v FROM t", "1|2")
 		})
 	}
+}
+
+func TestOlderDateKey(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY)")
+	d.loads = 20261101 // the key counts up from here
+	d.exits(0, d.job("t", "id", "id\n1\n")...)
+	d.loads = 20261100
+	refused := d.exits(64, d.job("t", "id", "id\n2\n")...).Says("the later key 20261102")
+	d.assert("SELECT id FROM t", "1")
+
+	d.exits(0, d.Suggested(refused)...)
+	d.assert("SELECT id FROM t ORDER BY id", "1\n2")
 }

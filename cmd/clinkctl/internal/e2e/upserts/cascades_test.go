@@ -1,5 +1,3 @@
-//go:build integration
-
 package upserts
 
 import (
@@ -21,8 +19,7 @@ const cascadingTables = `CREATE TABLE customers (id int PRIMARY KEY, boss int, v
 
 const cascadingRows = "SELECT (SELECT sum(id) FROM customers), (SELECT sum(customer) FROM orders)"
 
-func TestPostgresCascades(t *testing.T) { cascadesSuite(t, postgres) }
-func TestMySQLCascades(t *testing.T)    { cascadesSuite(t, mysql) }
+func TestCascades(t *testing.T) { cascadesSuite(t, sqlite) }
 
 func cascadesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Run("Refused", func(t *testing.T) {
@@ -57,7 +54,6 @@ func cascadesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.with(d.exits(64, job...), `intended for this sink, use (--set \S+)`, job)
 		d.assert(cascadingRows, "9|4")
 
-		d.loads++ // the refused key has been committed since
 		job = d.job("customers", "", "id\n1\n", "--mode=replace")
 		d.with(d.exits(64, job...), `intended for this sink, use (--set \S+)`, job)
 		d.assert("SELECT count(*) FROM orders", "0")
@@ -86,4 +82,17 @@ func cascadesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.exits(0, job("customers", "orders")...)
 		d.assert(cascadingRows, "14|4")
 	})
+}
+
+func TestReplaceOfReferencedRows(t *testing.T) {
+	d := newDatabase(t, sqlite, `CREATE TABLE t (id int PRIMARY KEY, parent int REFERENCES t ON DELETE CASCADE); CREATE TABLE child (id int REFERENCES t);
+		INSERT INTO t VALUES (1, NULL), (2, 1), (3, NULL); INSERT INTO child VALUES (3)`)
+	d.exits(64, d.job("t", "", "id\n3\n", "--mode=replace")...).Says("child", "--mode upsert", "--delete-missing")
+	d.exits(64, d.job("t", "", "id\n1\n", "--replace-where=id = 1")...).Says(cascadeRefusal)
+	d.assert("SELECT id FROM t ORDER BY id", "1\n2\n3")
+
+	// The table's own references go with its rows.
+	d.sql("DELETE FROM child")
+	d.exits(0, d.job("t", "", "id\n4\n", "--mode=replace")...)
+	d.assert("SELECT id FROM t", "4")
 }

@@ -256,3 +256,7 @@ func TestCassandraNoteSizes(t *testing.T) {
 		}
 	}
 }
+
+func TestCassandraKeyTypes(t *testing.T) {
+	everyKeyType(t, func(t *testing.T) target { return newCassandraTable(t).target() })
+}

@@ -1,5 +1,3 @@
-//go:build integration
-
 package upserts
 
 import (
@@ -51,8 +49,11 @@ func dropped(f *fixture) {
 	f.assertModel()
 }
 
+func TestRecreated(t *testing.T) { emptiedSuite(t, sqlite, "append", "upsert") }
+
 // emptiedSuite recreates a table that has rejected the fifth of six rows.
-func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer) {
+func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer, modes ...string) {
+	t.Parallel()
 	backend := server(t).backend
 	const all = "1\n2\n3\n4\n5\n6"
 	stopped := func(t *testing.T, key string, flags ...string) (*database, []string) {
@@ -80,7 +81,8 @@ func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.exits(0, append(slices.Clip(args), "--again=1")...)
 		d.assert("SELECT id FROM t ORDER BY id", all)
 	}
-	for mode, key := range map[string]string{"append": "", "upsert": "id"} {
+	for _, mode := range modes {
+		key := map[string]string{"append": "", "upsert": "id"}[mode]
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
 			var flags []string
@@ -88,9 +90,12 @@ func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 				flags = []string{inBatches}
 			}
 
-			links := "2" // PostgreSQL rejects an appended row before the third commits
+			links := "3"
+			if key == "" && backend == "postgres" { // it rejects an appended row before the third commits
+				links = "2"
+			}
+
 			if key != "" || backend == "mysql" {
-				links = "3"
 				t.Run("Replay", func(t *testing.T) {
 					d, args := stopped(t, key, flags...)
 					d.exits(0, args...).Says("being written again")
@@ -117,7 +122,7 @@ func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 				d.sql("INSERT INTO t VALUES (9)")
 				d.exits(0, suggested(d, d.exits(4, args...).Err, "continue with")...)
 				d.assert("SELECT id FROM t ORDER BY id", "5\n6\n9")
-				d.sql("TRUNCATE TABLE t")
+				d.sql("DELETE FROM t")
 				d.loseState()
 				d.exits(4, args...).Says("was emptied")
 			})

@@ -12,11 +12,6 @@ import (
 	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 )
 
-const add, evolve = "--on-schema-change=add", "--on-schema-change=evolve"
-
-// keepTypes makes a value that is too large for its column a bad row. By default, the column is widened.
-const keepTypes = "--on-schema-change=fail"
-
 // evolveSuite tests on_schema_change through the command line.
 func evolveSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	for format, mode := range map[string][]string{"csv": nil, "ndjson": {"--mode=upsert", "--primary-key=id"}} {

@@ -1,6 +1,6 @@
-//go:build integration
-
-// Package upserts tests the upsert sinks on real servers. A connector joins by passing a target to suite.
+// Package upserts tests the table sinks. The rules that they share are tested in process on SQLite, in the
+// files without a build tag. What depends on a server is tested on that server, and a connector joins by
+// passing a target to suite.
 package upserts
 
 import (
@@ -16,12 +16,20 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/production"
 	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 )
 
 func TestMain(m *testing.M) { harness.Main(m, nil) }
 
 const password = "test-secret"
+
+func assertEqual[T any](t *testing.T, want, got T) {
+	t.Helper()
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Fatalf("-want +got:\n%s", diff)
+	}
+}
 
 func service(t *testing.T, name string) string {
 	t.Helper()
@@ -123,6 +131,9 @@ func (f *fixture) batchRows(n int) string {
 
 func (f *fixture) exits(code int, args ...string) harness.Result {
 	f.T.Helper()
+	if f.backend == "sqlite" { // it reads no variable from the process's own environment
+		return f.expect(code, f.Call(production.Wiring(), args...))
+	}
 	return f.expect(code, f.Run(args...))
 }
 

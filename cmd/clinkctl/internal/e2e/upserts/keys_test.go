@@ -1,5 +1,3 @@
-//go:build integration
-
 package upserts
 
 import (
@@ -104,78 +102,4 @@ func everyKeyType(t *testing.T, newTarget func(*testing.T) target) {
 			createdKeys(t, newTarget(t), types...)
 		})
 	}
-}
-
-func TestPostgresKeyTypes(t *testing.T) {
-	everyKeyType(t, func(t *testing.T) target { return postgres(t).target })
-}
-
-func TestMySQLKeyTypes(t *testing.T) {
-	everyKeyType(t, func(t *testing.T) target { return mysql(t).target })
-}
-
-func TestCassandraKeyTypes(t *testing.T) {
-	everyKeyType(t, func(t *testing.T) target { return newCassandraTable(t).target() })
-}
-
-func TestRedisKeyTypes(t *testing.T) {
-	everyKeyType(t, func(t *testing.T) target {
-		r := newRedisTable(t)
-		at := r.target("hash")
-		at.ids = func() (ids []int64) {
-			for _, key := range r.Keys(t.Context(), r.id+"*").Val() {
-				ids = append(ids, integers(t, []string{r.do("HGET", key, "id")})...)
-			}
-			return ids
-		}
-		return at
-	})
-}
-
-func TestPostgresCountsTheKeysThatItDeletes(t *testing.T) {
-	d := newDatabase(t, postgres, `CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3), (4);
-		CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
-		CREATE TRIGGER keep BEFORE DELETE ON t FOR EACH ROW WHEN (OLD.id = 2) EXECUTE FUNCTION keep()`)
-	d.exits(0, d.job("t", "id", "id\n1\n", "--delete-missing")...).Prints("deleted 2 rows")
-}
-
-// A copy of a MySQL table has the types of its source.
-func TestMySQLOwnKeyTypes(t *testing.T) {
-	d, source := newDatabase(t, mysql, "SELECT 1"), mysql(t)
-	keys := map[string][2]string{
-		"char(3)": {"'a'", "'b'"}, "varchar(768) CHARACTER SET utf8mb4": {"'a'", "'b'"}, "varchar(3000) CHARACTER SET latin1": {"'a'", "'b'"},
-		"binary(16)": {"'a'", "x'ff'"}, "varbinary(9)": {"'a'", "x'6100'"}, "enum('a','b')": {"'a'", "'b'"}, "set('a','b')": {"''", "'a,b'"},
-		"boolean": {"0", "2"}, "mediumint unsigned": {"0", "16777215"}, "int(5) zerofill": {"1", "2"}, "bit(64)": {"0", "x'ffffffffffffffff'"},
-		"float": {"0.1", "0.2"}, "double(9,2)": {"0.11", "0.12"}, "decimal(65,30)": {"1", "1.000000000000000000000000000001"},
-		"year": {"1901", "2155"}, "date": {"'2026-01-01'", "'2026-01-02'"}, "time(3)": {"'-100:00:00'", "'00:00:00.001'"},
-		"datetime(3)": {"'2026-01-01'", "'2026-01-01 00:00:00.001'"}, "timestamp": {"'2026-01-01'", "'2026-01-02'"},
-	}
-	if strings.Contains(d.sql("SELECT version()"), "MariaDB") {
-		keys["uuid"] = [2]string{"'f81d4fae-7dec-11d0-a765-00a0c91e6bf6'", "'00000000-0000-0000-0000-000000000001'"}
-		keys["inet4"] = [2]string{"'10.0.0.1'", "'10.0.0.2'"}
-		keys["inet6"] = [2]string{"'::1'", "'::ffff:10.0.0.1'"}
-	}
-	const inUTC = "SET time_zone = '+00:00';"
-	create := inUTC
-	change := ""
-	query := inUTC
-	for declared, values := range keys {
-		table := newSchemaName()
-		create += fmt.Sprintf("CREATE TABLE %s (id %s PRIMARY KEY, n int); INSERT INTO %[1]s VALUES (%[3]s, 0), (%[4]s, 1);", table, declared, values[0], values[1])
-		change += fmt.Sprintf("DELETE FROM %s WHERE n = 0; UPDATE %[1]s SET n = 2;", table)
-		query += fmt.Sprintf("SELECT %q, hex(concat(id)), n FROM %s ORDER BY n;", declared, table)
-	}
-	for _, statements := range []string{create, change} {
-		source.sql(statements)
-		d.exits(0, "run", "--from", source.url(source.address), "--from-tables", "*", "--to", d.to, "--table", "{table}",
-			"--mode", "upsert", "--delete-missing", "--create-table")
-		d.assert(query, source.sql(query))
-	}
-}
-
-func TestPostgresTypeThatCannotBeAKey(t *testing.T) {
-	d := newDatabase(t, postgres, "SELECT 1")
-	d.exits(64, "run", "--from", d.to, "--query", "SELECT point(1, 2) AS id", "--to", d.to, "--table", d.schema+".t",
-		"--mode", "upsert", "--primary-key", "id", "--create-table").Says("point")
-	d.assert("SELECT to_regclass('t')", "")
 }

@@ -7,61 +7,15 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
 func TestPostgresManyTablesChange(t *testing.T) { changesSuite(t, postgres) }
 func TestMySQLManyTablesChange(t *testing.T)    { changesSuite(t, mysql) }
 
-// newCopy is a mirror whose tables do not exist yet.
-func newCopy(t *testing.T, server func(*testing.T) sqlServer, tables string) mirror {
-	m := newMirror(t, server, "SELECT 1", "SELECT 1")
-	m.source.sql(tables)
-	return m
-}
-
-// incremental is command for a job with a cursor.
-func (m mirror) incremental(sink, tables string) []string {
-	return append(m.command("", sink, tables)[:2], "--incremental=cursor", "--cursor=id", "--lag=1ms")
-}
-
-// quoted returns the text that the first group of a pattern matches in a command's messages.
-func (m mirror) quoted(r harness.Result, pattern string) string {
-	m.T.Helper()
-	found := regexp.MustCompile(pattern).FindStringSubmatch(r.Out + r.Err)
-	if found == nil {
-		m.T.Fatalf("no %s in %s%s", pattern, r.Out, r.Err)
-	}
-	return found[1]
-}
-
 func changesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Parallel()
-	const tables = `CREATE TABLE a (id int PRIMARY KEY, v varchar(9) NOT NULL, w int NOT NULL, own int); CREATE TABLE b (id int PRIMARY KEY, v varchar(9) NOT NULL);
-		INSERT INTO a VALUES (1, 'x', 1, 1); INSERT INTO b VALUES (1, 'x')`
-	t.Run("Cursors", func(t *testing.T) {
-		m := newCopy(t, server, tables)
-		job := m.incremental("", "{match: b, mode: upsert}")
-		m.exits(0, job...)
-		m.source.sql("INSERT INTO a VALUES (2, 'y', 2, 2); INSERT INTO b VALUES (2, 'y')")
-		m.loseState()
-		m.exits(0, job...).Prints("2 rows")
-		m.exits(0, job...).Prints("up to date")
-		m.assert("SELECT id FROM a ORDER BY 1; SELECT id FROM b ORDER BY 1", "1\n2\n1\n2")
-
-		// A replace goes past the position, so no earlier export knows where to continue.
-		m.source.sql("INSERT INTO a VALUES (3, 'z', 3, 3)")
-		m.exits(0, m.incremental("", "{match: a, mode: replace}, {match: b, mode: upsert}")...)
-		job = m.incremental("", "{match: b, mode: upsert}")
-		move := m.quoted(m.exits(64, job...), "`clinkctl (position [^`]* --move-to VALUE --yes)`")
-		m.exits(0, strings.Fields(strings.Replace(move, "VALUE", "3", 1))...)
-		m.source.sql("INSERT INTO a VALUES (4, 'z', 4, 4)")
-		m.exits(0, job...)
-		m.assert("SELECT id FROM a ORDER BY 1", "1\n2\n3\n4")
-	})
 	t.Run("NotNull", func(t *testing.T) {
-		m := newCopy(t, server, tables)
+		m := newCopy(t, server, twoTables)
 		job := func(key, sink string) []string {
 			return m.command(key, "mode: replace"+sink, "{match: b, mode: upsert}")
 		}
@@ -89,7 +43,7 @@ func changesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		m.assert("SELECT column_name FROM information_schema.columns WHERE table_schema = '"+m.schema+"' AND table_name = 'a' AND is_nullable = 'NO' ORDER BY 1", "id\nown")
 	})
 	t.Run("Guess", func(t *testing.T) {
-		m := newCopy(t, server, tables)
+		m := newCopy(t, server, twoTables)
 		m.WriteFile("in.csv", "id,v\n5,x\n")
 		for _, from := range [][]string{
 			{"env:SOURCE", "--from-tables", m.source.schema + ".*", "--set=sinks.0.table=" + m.schema + ".{table}"},

@@ -1,10 +1,7 @@
-//go:build integration
-
 package upserts
 
 import (
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -21,7 +18,7 @@ const shop = `CREATE TABLE users (id int PRIMARY KEY, email varchar(20) NOT NULL
 const shopRows = `INSERT INTO users VALUES (3, 'c', NULL), (2, 'b', NULL), (1, 'a', 3); INSERT INTO orders VALUES (10, 1, 5), (20, 2, 5), (30, 3, 5);
 	INSERT INTO items VALUES (10, 1), (20, 1), (20, 2), (30, 1); INSERT INTO audit VALUES (1)`
 
-// mirror is a destination, written by a user with few privileges, and a source on the same server.
+// mirror is a destination and a source of the same kind. On a server, the job writes as a user with few privileges.
 type mirror struct {
 	*database
 	source sqlServer
@@ -30,14 +27,28 @@ type mirror struct {
 func newMirror(t *testing.T, server func(*testing.T) sqlServer, tables, rows string) mirror {
 	m := mirror{newDatabase(t, server, tables), server(t)}
 	m.source.sql(tables + ";" + rows)
-	if m.backend == "mysql" {
+	switch m.backend {
+	case "mysql":
 		m.restrict("SELECT, INSERT, UPDATE, DELETE, CREATE")
-	} else {
+	case "postgres":
 		m.sql(fmt.Sprintf(`CREATE ROLE %s LOGIN PASSWORD '%s'; GRANT USAGE, CREATE ON SCHEMA %[1]s TO %[1]s;
 			GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA %[1]s TO %[1]s`, m.schema, password))
 		m.to = strings.Replace(m.url(m.proxy.Addr), "clink:", m.schema+":", 1)
 	}
 	m.Env["SOURCE"], m.Env["TARGET"] = m.source.url(m.address), m.to
+	return m
+}
+
+// restrict makes the commands use a user that has only these privileges on the database.
+func (d *database) restrict(privileges string) {
+	d.sql(fmt.Sprintf("CREATE USER %s IDENTIFIED BY '%s'; GRANT %s ON %[1]s.* TO %[1]s", d.schema, password, privileges))
+	d.to = strings.Replace(d.url(d.proxy.Addr), "clink:", d.schema+":", 1)
+}
+
+// newCopy is a mirror whose tables do not exist yet.
+func newCopy(t *testing.T, server func(*testing.T) sqlServer, tables string) mirror {
+	m := newMirror(t, server, "SELECT 1", "SELECT 1")
+	m.source.sql(tables)
 	return m
 }
 
@@ -49,6 +60,21 @@ func (m mirror) command(key, sink, tables string) []string {
 	}
 	m.WriteFile("job.yaml", text)
 	return []string{"run", m.Path("job.yaml"), "--key", key}
+}
+
+// incremental is command for a job with a cursor.
+func (m mirror) incremental(sink, tables string) []string {
+	return append(m.command("", sink, tables)[:2], "--incremental=cursor", "--cursor=id", "--lag=1ms")
+}
+
+// quoted returns the text that the first group of a pattern matches in a command's messages.
+func (m mirror) quoted(r harness.Result, pattern string) string {
+	m.T.Helper()
+	found := regexp.MustCompile(pattern).FindStringSubmatch(r.Out + r.Err)
+	if found == nil {
+		m.T.Fatalf("no %s in %s%s", pattern, r.Out, r.Err)
+	}
+	return found[1]
 }
 
 func (m mirror) assertMirrored() {
@@ -73,11 +99,11 @@ func (m mirror) suggested(code int, r harness.Result, verb string) {
 
 const mirrored = "mode: upsert, delete_missing: true"
 
-func TestPostgresManyTables(t *testing.T) { manyTablesSuite(t, postgres) }
-func TestMySQLManyTables(t *testing.T)    { manyTablesSuite(t, mysql) }
+func TestManyTables(t *testing.T)            { foreignKeysSuite(t, sqlite) }
+func TestManyTablesRejectedRow(t *testing.T) { rejectedRowSuite(t, sqlite) }
 
-func manyTablesSuite(t *testing.T, server func(*testing.T) sqlServer) {
-	t.Parallel()
+// foreignKeysSuite upserts tables that refer to each other.
+func foreignKeysSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Run("Mirror", func(t *testing.T) {
 		m := newMirror(t, server, fmt.Sprintf(shop, "RESTRICT"), shopRows)
 		m.exits(0, m.command("1", mirrored, "")...)
@@ -97,30 +123,6 @@ func manyTablesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		m.exits(4, m.command("1", mirrored, "{match: orders, where: 'id <> 20'}")...).Says("orders", `the key "20" is not in the export`, "items")
 		m.assertMirrored()
 	})
-	t.Run("RejectedRow", func(t *testing.T) { rejectedRowSuite(t, server) })
-	t.Run("DeadClaimsOfTheJob", func(t *testing.T) { testDeadClaims(t, server, "mirror", 0) })
-	t.Run("DeadClaimsOfAnotherJob", func(t *testing.T) { testDeadClaims(t, server, "other", 1) })
-}
-
-// testDeadClaims runs a job on the tables that a killed run has claimed. It must watch that run at most
-// once, and not for each claim.
-func testDeadClaims(t *testing.T, server func(*testing.T) sqlServer, job string, wantWaits int) {
-	var tables, rows, counts []string
-	for i := range 14 { // more than the role has connections
-		tables = append(tables, fmt.Sprintf("CREATE TABLE t%d (id int PRIMARY KEY, v text)", i))
-		rows = append(rows, fmt.Sprintf("INSERT INTO t%d VALUES (1, 'row-%[1]d-')", i))
-		counts = append(counts, fmt.Sprintf("(SELECT count(*) FROM t%d)", i))
-	}
-	m := newMirror(t, server, strings.Join(tables, ";"), strings.Join(rows, ";"))
-	m.sql(map[string]string{"mysql": "ALTER USER " + m.schema + " WITH MAX_USER_CONNECTIONS 12", "postgres": "ALTER ROLE " + m.schema + " CONNECTION LIMIT 12"}[m.backend])
-	sink := "mode: upsert, staging: " + m.Path("spool")
-	m.killAt("row-1-", m.command("1", sink, "")...)
-	m.loseState()
-	r := m.exits(0, append(m.command("2", sink, ""), "--name", job, "--verbose")...).Says("finishing a committed run")
-	if waits := strings.Count(r.Err, "makes no progress"); waits != wantWaits {
-		t.Errorf("the dead run was watched %d times, want %d:\n%s", waits, wantWaits, r.Err)
-	}
-	m.assert("SELECT "+strings.Join(counts, " + "), "14")
 }
 
 // rejectedRowSuite tests the ways out of a job that upserts some tables and appends to audit.
@@ -167,46 +169,26 @@ func rejectedRowSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	})
 }
 
-func TestMySQLManyTablesKilledBeforeCommit(t *testing.T) {
-	t.Parallel()
-	kill := func(t *testing.T) (mirror, []string) {
-		m := newMirror(t, mysql, fmt.Sprintf(shop, "RESTRICT"), shopRows)
-		m.sql("INSERT INTO users VALUES (9, 'a', NULL); INSERT INTO orders VALUES (90, 9, 1)")
-		job := m.command("1", "mode: replace, staging: "+m.Path("spool"), "{match: audit, mode: append}")
-		m.killAt("COMMIT", job...)
-		m.assert("SELECT id FROM users", "9")
-		return m, job
-	}
-	t.Run("LostState", func(t *testing.T) {
-		m, job := kill(t)
-		m.loseState()
-		m.exits(0, append(job, "--json")...).Prints(`"exactly_once"`)
-		m.assertMirrored()
-		m.exits(0, job...)
-		m.assertMirrored()
-	})
-	t.Run("LostSpool", func(t *testing.T) {
-		m, job := kill(t)
-		assertEqual(t, nil, os.RemoveAll(m.Path("spool")))
-		m.suggested(0, m.exits(4, job...), "resolve")
-		m.assert("SELECT id FROM users", "9")
-		m.exits(0, append(job, "--again=1")...)
-		m.assertMirrored()
-	})
-	t.Run("RejectedReplayGivenUp", func(t *testing.T) {
-		m, job := kill(t)
-		m.sql("INSERT INTO audit VALUES (1)")
-		m.exits(0, "resolve", m.Token(), "--all", "--as", "lost", "--reason", "test")
-		m.assert("SELECT id FROM users", "9")
-		m.exits(4, job...).Says("partial")
-	})
-	t.Run("RejectedReplay", func(t *testing.T) {
-		m, job := kill(t)
-		m.sql("INSERT INTO audit VALUES (1)")
-		r := m.exits(4, job...).Says("table audit", "Duplicate entry")
-		m.assert("SELECT id FROM users", "9")
-		m.sql("DELETE FROM audit")
-		m.suggested(0, r, "resume")
-		m.assertMirrored()
-	})
+const twoTables = `CREATE TABLE a (id int PRIMARY KEY, v varchar(9) NOT NULL, w int NOT NULL, own int); CREATE TABLE b (id int PRIMARY KEY, v varchar(9) NOT NULL);
+	INSERT INTO a VALUES (1, 'x', 1, 1); INSERT INTO b VALUES (1, 'x')`
+
+func TestManyTablesCursors(t *testing.T) {
+	m := newCopy(t, sqlite, twoTables)
+	job := m.incremental("", "{match: b, mode: upsert}")
+	m.exits(0, job...)
+	m.source.sql("INSERT INTO a VALUES (2, 'y', 2, 2); INSERT INTO b VALUES (2, 'y')")
+	m.loseState()
+	m.exits(0, job...).Prints("2 rows")
+	m.exits(0, job...).Prints("up to date")
+	m.assert("SELECT id FROM a ORDER BY 1; SELECT id FROM b ORDER BY 1", "1\n2\n1\n2")
+
+	// A replace goes past the position, so no earlier export knows where to continue.
+	m.source.sql("INSERT INTO a VALUES (3, 'z', 3, 3)")
+	m.exits(0, m.incremental("", "{match: a, mode: replace}, {match: b, mode: upsert}")...)
+	job = m.incremental("", "{match: b, mode: upsert}")
+	move := m.quoted(m.exits(64, job...), "`clinkctl (position [^`]* --move-to VALUE --yes)`")
+	m.exits(0, strings.Fields(strings.Replace(move, "VALUE", "3", 1))...)
+	m.source.sql("INSERT INTO a VALUES (4, 'z', 4, 4)")
+	m.exits(0, job...)
+	m.assert("SELECT id FROM a ORDER BY 1", "1\n2\n3\n4")
 }

@@ -13,7 +13,6 @@ import (
 
 const (
 	exactlyOnce = "--guarantee=exactly_once"
-	inBatches   = "--set=sinks.0.mysql.atomic_append=false"
 	appendTable = "CREATE TABLE t (n int AUTO_INCREMENT PRIMARY KEY, v varchar(20), CHECK (v <> 'bad'))"
 	appended    = "SELECT group_concat(v ORDER BY n) FROM t"
 )

@@ -1,5 +1,3 @@
-//go:build integration
-
 package upserts
 
 import (
@@ -12,16 +10,13 @@ import (
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
-func TestPostgresOverwriteAppended(t *testing.T) { overwriteAppendedSuite(t, postgres) }
-func TestMySQLOverwriteAppended(t *testing.T)    { overwriteAppendedSuite(t, mysql) }
-
-// overwriteAppendedSuite tests that --overwrite without a key deletes several appended exports only if
+// TestOverwriteAppended tests that --overwrite without a key deletes several appended exports only if
 // the command names them.
-func overwriteAppendedSuite(t *testing.T, server func(*testing.T) sqlServer) {
+func TestOverwriteAppended(t *testing.T) {
 	t.Parallel()
 	for name, tables := range map[string][]string{"OneTable": {"a"}, "ManyTables": {"a", "b"}} {
 		t.Run(name+"/Appended", func(t *testing.T) {
-			j := newKeylessJob(t, server, tables)
+			j := newKeylessJob(t, tables)
 			for id := 1; id <= 3; id++ {
 				j.export(0, id, "--mode=append")
 			}
@@ -45,7 +40,7 @@ func overwriteAppendedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		})
 
 		t.Run(name+"/Overwritten", func(t *testing.T) {
-			j := newKeylessJob(t, server, tables)
+			j := newKeylessJob(t, tables)
 			for id := 1; id <= 3; id++ {
 				j.export(0, id, "--overwrite")
 			}
@@ -56,7 +51,7 @@ func overwriteAppendedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		})
 
 		t.Run(name+"/Replaced", func(t *testing.T) {
-			j := newKeylessJob(t, server, tables)
+			j := newKeylessJob(t, tables)
 			j.export(0, 1, "--mode=replace")
 			j.export(0, 2, "--mode=replace")
 			j.export(0, 3, "--overwrite")
@@ -65,15 +60,15 @@ func overwriteAppendedSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	}
 }
 
-// keylessJob copies tables from another schema, without a key or a position.
+// keylessJob copies tables from another database, without a key or a position.
 type keylessJob struct {
 	*database
 	source sqlServer
 	tables []string
 }
 
-func newKeylessJob(t *testing.T, server func(*testing.T) sqlServer, tables []string) keylessJob {
-	j := keylessJob{newDatabase(t, server, "SELECT 1"), server(t), tables}
+func newKeylessJob(t *testing.T, tables []string) keylessJob {
+	j := keylessJob{newDatabase(t, sqlite, "SELECT 1"), sqlite(t), tables}
 	j.Env["SOURCE"] = j.source.url(j.address)
 	j.Env["TARGET"] = j.to
 	j.source.sql(j.forEachTable("CREATE TABLE @ (id int); INSERT INTO @ VALUES (0)"))

@@ -4,6 +4,8 @@ package upserts
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -65,4 +67,42 @@ func TestPostgresEvidenceWithoutPrivileges(t *testing.T) {
 	d.assertEvidence("present, unverifiable")
 	d.sql("DROP TABLE t")
 	d.assertEvidence("dropped, empty")
+}
+
+func TestPostgresCountsTheKeysThatItDeletes(t *testing.T) {
+	d := newDatabase(t, postgres, `CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1), (2), (3), (4);
+		CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+		CREATE TRIGGER keep BEFORE DELETE ON t FOR EACH ROW WHEN (OLD.id = 2) EXECUTE FUNCTION keep()`)
+	d.exits(0, d.job("t", "id", "id\n1\n", "--delete-missing")...).Prints("deleted 2 rows")
+}
+
+func TestPostgresTypeThatCannotBeAKey(t *testing.T) {
+	d := newDatabase(t, postgres, "SELECT 1")
+	d.exits(64, "run", "--from", d.to, "--query", "SELECT point(1, 2) AS id", "--to", d.to, "--table", d.schema+".t",
+		"--mode", "upsert", "--primary-key", "id", "--create-table").Says("point")
+	d.assert("SELECT to_regclass('t')", "")
+}
+
+func TestPostgresRejectsViolations(t *testing.T) {
+	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int CONSTRAINT positive CHECK (v > 0), pad text)")
+	var csv strings.Builder
+	csv.WriteString("id,v,pad\n0,-1,\n")
+	for id := 1; id <= 3000; id++ { // several blocks
+		fmt.Fprintf(&csv, "%d,1,%0300d\n", id, 0)
+	}
+	csv.WriteString("1,2,\n")
+	d.exits(65, d.sifting("", csv.String(), "--max-rejects=1")...).Says("max-rejects is 1")
+	d.exits(65, d.sifting("", "id,v\n1,-1\n2,x\n")...).Says("in.csv:3: column v")
+	d.exits(0, d.sifting("", csv.String())...)
+	d.assertRejected("2 3003")
+	files, _ := filepath.Glob(d.Path("bad") + "/*.ndjson")
+	if data, err := os.ReadFile(files[0]); err != nil || !strings.Contains(string(data), "positive") || !strings.Contains(string(data), `"raw":"0,-1,"`) {
+		t.Errorf("the rejects are %s, %v", data, err)
+	}
+	d.verifyPrints("job", "refused 2 rows")
+
+	d.clearRejects()
+	d.exits(4, d.sifting("", "id,v\n1,-1\n2,x\n", "--mode=replace", "--on-bad-row=reject")...)
+	d.assertRejected("2 3")
+	d.assert("SELECT count(*), sum(v) FROM t", "3000|3000") // no row was left to replace them with
 }

@@ -12,19 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/google/go-cmp/cmp"
 	"github.com/redis/go-redis/v9"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 )
-
-func assertEqual[T any](t *testing.T, want, got T) {
-	t.Helper()
-	if diff := cmp.Diff(want, got); diff != "" {
-		t.Fatalf("-want +got:\n%s", diff)
-	}
-}
 
 // redisTable is a private key prefix. It contains glob characters.
 type redisTable struct {
@@ -302,4 +294,18 @@ func TestRedisVerifiesACursor(t *testing.T) {
 			f.exits(4, verify...).Prints("1 missing (1), 1 altered (2)")
 		})
 	}
+}
+
+func TestRedisKeyTypes(t *testing.T) {
+	everyKeyType(t, func(t *testing.T) target {
+		r := newRedisTable(t)
+		at := r.target("hash")
+		at.ids = func() (ids []int64) {
+			for _, key := range r.Keys(t.Context(), r.id+"*").Val() {
+				ids = append(ids, integers(t, []string{r.do("HGET", key, "id")})...)
+			}
+			return ids
+		}
+		return at
+	})
 }

@@ -5,34 +5,9 @@ package upserts
 import (
 	"fmt"
 	"os"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 )
-
-func (d *database) rejecting(csv string, flags ...string) []string {
-	return d.job("t", "id", csv, append(flags, "--on-bad-row=reject", "--rejects-to", d.Path("bad"))...)
-}
-
-// assertRejected checks the source lines in the reject files.
-func (d *database) assertRejected(want string) {
-	d.T.Helper()
-	var lines []string
-	files, _ := filepath.Glob(d.Path("bad") + "/*.ndjson")
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			d.T.Fatal(err)
-		}
-		for _, m := range regexp.MustCompile(`"line":(\d+)`).FindAllSubmatch(data, -1) {
-			lines = append(lines, string(m[1]))
-		}
-	}
-	if got := strings.Join(lines, " "); got != want {
-		d.T.Fatalf("rejected lines %q, want %q", got, want)
-	}
-}
 
 func TestPostgresRejectsUnfitValues(t *testing.T) { rejectsUnfitValues(t, postgres) }
 func TestMySQLRejectsUnfitValues(t *testing.T)    { rejectsUnfitValues(t, mysql) }
@@ -45,23 +20,6 @@ func rejectsUnfitValues(t *testing.T, server func(*testing.T) sqlServer) {
 	d.exits(65, d.rejecting("id\n5\n", keepTypes)...).Says(`lacks column "v"`)
 	d.assertRejected("3 4 5 6")
 	d.assert("SELECT concat(id, v, l) FROM t", "4ok[4]")
-}
-
-func TestPostgresNeverRejectsHalfAnUpdate(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
-	const before, columns = "__row_kind,id,v\nupdate_before,1,1\n", "--columns=__row_kind:string,id:int32,v:int64"
-	const cast = "--select=__row_kind, id, CAST(v AS INT) AS v"
-	for _, after := range []string{"update_after,1", "update_after,1,2,3", "update,1,2"} {
-		d.exits(65, d.rejecting(before+after+"\n", columns, cast)...).Says("in.csv:3", "cannot be rejected")
-	}
-	d.exits(65, d.rejecting(before+"update_after,1,1\nupdate_before\nupdate_after,2,2\n", columns, cast)...).Says("in.csv:4", "cannot be rejected")
-	const pair = "update_before,1,1\nupdate_after,"
-	d.exits(0, d.rejecting(before+"UPDATE_AFTER,1,2\n"+pair+",2\n"+pair+"1,x\n"+pair+"1,3000000000\nupdate_before,x,1\nupdate_after,2,2\n", columns, cast)...)
-	d.assertRejected("2 3 4 5 6 7 8 9 10 11")
-	d.assert("SELECT * FROM t", "1|1")
-	d.exits(0, d.rejecting(before+"update_after,1,2\nupdate_after,2,x\ninsert,3,update_after\n", columns, cast)...)
-	d.assertRejected("2 3 4 5 6 7 8 9 10 11 4 5")
-	d.assert("SELECT * FROM t", "1|2")
 }
 
 func TestPostgresRejectsAgainInReplays(t *testing.T) {
@@ -88,4 +46,17 @@ func TestPostgresHstore(t *testing.T) {
 		d.exits(0, d.job("t", key, "id,m\n1,{}\n"+`2,"{""a"":null,""b"":""x=>\""y""}"`+"\n", "--columns=id:int32,m:map<string,string>")...)
 		d.assert("SELECT string_agg(m::text, ';' ORDER BY id) FROM t", `;"a"=>NULL, "b"=>"x=>\"y"`)
 	}
+}
+
+func TestPostgresKeepsTextDespiteRejectsAndFilters(t *testing.T) {
+	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, j jsonb, n numeric)")
+	const csv = "id,j,n\n1,null,1.5\n2,,2.25\n3,{},\"\"\n"
+	for _, key := range []string{"", "id"} {
+		for _, flags := range [][]string{{"--where=id > 0"}, {"--on-bad-row=reject", "--rejects-to", d.Path("bad")}} {
+			d.sql("DELETE FROM t")
+			d.exits(0, d.job("t", key, csv+strings.Repeat("4,{,1\n5,1,x\n", len(flags)/2), flags...)...)
+			d.assert("SELECT * FROM t ORDER BY id", "1|null|1.5\n2||2.25\n3|{}|")
+		}
+	}
+	d.assertRejected("5 6 5 6")
 }

@@ -1,12 +1,8 @@
-//go:build integration
-
 package upserts
 
 import "testing"
 
-func TestPostgresRepeatedKeyFindsEmptiedTable(t *testing.T) { repeatAfterTruncate(t, postgres) }
-
-func TestSQLiteAppendedKeyStaysLostAfterALaterKey(t *testing.T) {
+func TestAppendedKeyStaysLostAfterALaterKey(t *testing.T) {
 	d := newDatabase(t, sqlite, "CREATE TABLE t (id int)")
 	d.WriteFile("1.csv", "id\n1\n")
 	d.WriteFile("2.csv", "id\n2\n")
@@ -20,10 +16,10 @@ func TestSQLiteAppendedKeyStaysLostAfterALaterKey(t *testing.T) {
 	d.exits(0, append(job, "--keys=1,2")...)
 }
 
-func repeatAfterTruncate(t *testing.T, server func(*testing.T) sqlServer) {
+func TestRepeatedKeyFindsEmptiedTable(t *testing.T) {
 	for _, mode := range []string{"upsert", "replace", "append"} {
 		t.Run(mode, func(t *testing.T) {
-			d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY)")
+			d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY)")
 			args := d.job("t", "", "id\n1\n2\n", "--mode", mode)
 			d.exits(0, args...)
 			d.sql("DELETE FROM t")
@@ -43,25 +39,22 @@ func repeatAfterTruncate(t *testing.T, server func(*testing.T) sqlServer) {
 	}
 }
 
-func TestPostgresEmptiedTableLacksEveryUpsertedKey(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY)")
+func TestEmptiedTableLacksEveryUpsertedKey(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY)")
 	d.Env["TARGET"] = d.to
 	d.WriteFile("1.csv", "id\n1\n")
 	d.WriteFile("2.csv", "id\n2\n")
 	job := []string{"export", d.Path("{key}.csv"), "env:TARGET", "--table", d.schema + ".t", "--mode=upsert"}
 	d.exits(0, append(job, "--keys=1,2")...)
-	d.sql("TRUNCATE TABLE t")
+	d.sql("DELETE FROM t")
 
 	d.with(d.exits(4, append(job, "--key=1")...), `(--keys=1,2 --again 1)`, job)
 	d.assert("SELECT count(*) FROM t", "2")
 	d.exits(0, append(job, "--keys=1,2")...)
 }
 
-func TestPostgresFirstIncrementRefusesFilledTable(t *testing.T) { firstIncrement(t, postgres) }
-func TestMySQLFirstIncrementRefusesFilledTable(t *testing.T)    { firstIncrement(t, mysql) }
-
-func firstIncrement(t *testing.T, server func(*testing.T) sqlServer) {
-	m := newMirror(t, server, "CREATE TABLE t (id int); CREATE TABLE s (id int PRIMARY KEY)", "INSERT INTO s VALUES (1), (2), (3)")
+func TestFirstIncrementRefusesFilledTable(t *testing.T) {
+	m := newMirror(t, sqlite, "CREATE TABLE t (id int); CREATE TABLE s (id int PRIMARY KEY)", "INSERT INTO s VALUES (1), (2), (3)")
 	m.sql("INSERT INTO t VALUES (1), (2)")
 	m.WriteFile("in.csv", "id\n1\n2\n")
 

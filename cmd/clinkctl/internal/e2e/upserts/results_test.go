@@ -1,27 +1,30 @@
-//go:build integration
-
 package upserts
 
 import (
 	"fmt"
-	"strings"
 	"testing"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
-	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 )
-
-func TestPostgresResults(t *testing.T) { resultSuite(t, postgres, "smallserial") }
-func TestMySQLResults(t *testing.T)    { resultSuite(t, mysql, "smallint AUTO_INCREMENT UNIQUE") }
 
 const tree = `CREATE TABLE t (id int PRIMARY KEY, parent int, name int UNIQUE, kept int, FOREIGN KEY (parent) REFERENCES t (id) ON DELETE %s);
 	INSERT INTO t VALUES (1, NULL, 1, 1), (2, NULL, 2, 2), (3, 1, 3, 3), (4, 3, 4, 4), (5, 1, 5, 5), (6, 5, 6, 6), (7, 6, 7, 7)`
 
-// resultSuite tests tables whose rows depend on each other.
-func resultSuite(t *testing.T, server func(*testing.T) sqlServer, serial string) {
+// resultCases are changelogs for a table t, each with a query for its result.
+type resultCases map[string]struct{ setUp, csv, query, want string }
+
+func (cases resultCases) run(t *testing.T, server func(*testing.T) sqlServer) {
+	for name, c := range cases {
+		t.Run(name, func(t *testing.T) {
+			d := newDatabase(t, server, c.setUp)
+			d.exits(0, d.job("t", "id", c.csv)...)
+			d.assert(c.query, c.want)
+		})
+	}
+}
+
+// TestNetting tests the changelogs that repeat a key.
+func TestNetting(t *testing.T) {
 	t.Parallel()
-	for name, c := range map[string]struct{ setUp, csv, query, want string }{
-		"MoveBeforeCascade": {fmt.Sprintf(tree, "CASCADE"), "id,parent,__row_kind\n3,2,\n1,,delete\n3,2,\n", "SELECT kept FROM t ORDER BY id", "2\n3\n4"},
+	resultCases{
 		"DeleteThenInsert": {"CREATE TABLE t (id int PRIMARY KEY, admin int DEFAULT 0); INSERT INTO t VALUES (1, 1)",
 			"id,__row_kind\n1,delete\n1,insert\n", "SELECT admin FROM t", "0"},
 		"FreedUniqueValue": {"CREATE TABLE t (id int PRIMARY KEY, email int UNIQUE); INSERT INTO t VALUES (1, 7)",
@@ -29,19 +32,22 @@ func resultSuite(t *testing.T, server func(*testing.T) sqlServer, serial string)
 		"ParentRepeated": {"CREATE TABLE t (id int PRIMARY KEY, parent int, FOREIGN KEY (parent) REFERENCES t (id))",
 			"id,parent\n1,\n2,1\n1,\n", "SELECT count(*) FROM t", "2"},
 		"OnlyNettedIsValid": {fmt.Sprintf(tree, "NO ACTION"), "id,parent,__row_kind\n2,99,\n1,,delete\n1,,\n2,1,\n", "SELECT kept FROM t WHERE id < 3 ORDER BY id", "1\n2"},
+	}.run(t, sqlite)
+}
+
+func TestResults(t *testing.T) { resultSuite(t, sqlite) }
+
+// resultSuite tests tables whose rows depend on each other.
+func resultSuite(t *testing.T, server func(*testing.T) sqlServer) {
+	t.Parallel()
+	resultCases{
+		"MoveBeforeCascade": {fmt.Sprintf(tree, "CASCADE"), "id,parent,__row_kind\n3,2,\n1,,delete\n3,2,\n", "SELECT kept FROM t ORDER BY id", "2\n3\n4"},
 		"MoveOntoExistingKey": {"CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1), (2, 2)",
 			"id,v,__row_kind\n1,,update_before\n2,3,update_after\n", "SELECT id, v FROM t", "2|3"},
 		"SubsetOfColumns": {"CREATE TABLE t (id int PRIMARY KEY, price int, name text NOT NULL); INSERT INTO t VALUES (1, 1, 'a'), (2, 2, 'b')",
 			"id,price\n1,5\n2,6\n", "SELECT price, name FROM t ORDER BY id", "5|a\n6|b"},
-		"UpdatesUseNoNumbers": {"CREATE TABLE t (id int PRIMARY KEY, v int, n " + serial + "); INSERT INTO t (id) VALUES (1); INSERT INTO t (id) VALUES (2)",
-			"id,v\n1,1\n2,2\n3,3\n", "INSERT INTO t (id) VALUES (4); SELECT n FROM t ORDER BY id", "1\n2\n3\n4"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			d := newDatabase(t, server, c.setUp)
-			d.exits(0, d.job("t", "id", c.csv)...)
-			d.assert(c.query, c.want)
-		})
-	}
+	}.run(t, server)
+
 	for _, action := range []string{"CASCADE", "NO ACTION"} {
 		t.Run("DeleteMissing "+action, func(t *testing.T) {
 			d := newDatabase(t, server, fmt.Sprintf(tree, action))
@@ -51,13 +57,6 @@ func resultSuite(t *testing.T, server func(*testing.T) sqlServer, serial string)
 			d.assert("SELECT kept FROM t ORDER BY id", "2\n3\n4")
 		})
 	}
-	t.Run("DeleteMissingThroughAnotherTable", func(t *testing.T) {
-		d := newDatabase(t, server, `CREATE TABLE t (id int PRIMARY KEY, team int, kept int);
-			CREATE TABLE teams (id int PRIMARY KEY, boss int, FOREIGN KEY (boss) REFERENCES t (id) ON DELETE CASCADE);
-			INSERT INTO t VALUES (1, NULL, 1), (2, 10, 2); INSERT INTO teams VALUES (10, 1); ALTER TABLE t ADD FOREIGN KEY (team) REFERENCES teams (id) ON DELETE CASCADE`)
-		d.exits(0, d.job("t", "id", "id,team\n2,\n", "--delete-missing", allowCascades)...)
-		d.assert("SELECT id, kept FROM t", "2|2")
-	})
 	t.Run("Versions", func(t *testing.T) {
 		d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, v int, s text); INSERT INTO t VALUES (1, 9, 'a'), (2, 5, 'b'), (3, NULL, 'c'), (4, 9, 'd'), (5, 9, 'e'), (7, 9, 'g')")
 		const csv = "id,v,s,__row_kind\n1,8,old,\n2,5,tie,\n3,1,set,\n3,,null,\n4,8,,delete\n5,,,delete\n6,10,new,\n6,9,old,\n7,1,,update_before\n8,2,old,update_after\n"
@@ -69,58 +68,4 @@ func resultSuite(t *testing.T, server func(*testing.T) sqlServer, serial string)
 		d.sql("UPDATE t SET s = 'changed' WHERE id = 6")
 		d.exits(4, "verify", d.Path("job.yaml"), "--source").Prints(`"6" has other values`)
 	})
-	t.Run("Sink", func(t *testing.T) { sinkSuite(t, server) })
-	harness.EachRelease(t, harness.Slim, func(t *testing.T, release harness.Release) { finishChangelog(t, server, release) })
-}
-
-// finishChangelog finishes a changelog that a release has spooled.
-func finishChangelog(t *testing.T, server func(*testing.T) sqlServer, release harness.Release) {
-	d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, v text, kept int); INSERT INTO t VALUES (1, '', 1), (2, '', 2)")
-	d.to = d.url(d.proxy.Addr)
-	args := d.job("t", "id", "id,v,__row_kind\n1,,update_before\n2,,update_before\n1,second-value,update_after\n2,b,update_after\n")
-	d.Using(release, func() { d.killAt("second-value", args...) })
-	d.loseState() // with the spool, which must get the same digest again
-	d.exits(0, append(args, "--wait=1m")...)
-	d.assert("SELECT v, kept FROM t ORDER BY id", "second-value|1\nb|2")
-}
-
-// Another writer adds the key between the UPDATE that missed it and the INSERT.
-func TestPostgresConcurrentInsert(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v text, n serial)")
-	d.to = d.url(d.proxy.Addr)
-	p, action := d.pauseAfter("RETURNING b.n", "OVERRIDING SYSTEM", d.job("t", "id", "id,v\n1,ours\n")...)
-	d.sql("INSERT INTO t (id, v) VALUES (1, 'theirs')")
-	action <- tcpproxy.Forward
-	d.ends(0, p)
-	d.assert("SELECT v FROM t", "ours")
-}
-
-func TestMySQLPairChangesSpelling(t *testing.T) {
-	d := newDatabase(t, mysql, `CREATE TABLE t (id varchar(9) PRIMARY KEY, v int); INSERT INTO t VALUES ('bob', 1), ('eve', 1);
-		CREATE TABLE orders (c varchar(9), FOREIGN KEY (c) REFERENCES t (id) ON DELETE CASCADE); INSERT INTO orders VALUES ('bob')`)
-	d.exits(0, d.job("t", "id", "id,v,__row_kind\nbob,1,update_before\nBob,2,update_after\n\"eve \",1,update_before\nEve,2,update_after\n")...)
-	d.assert("SELECT id, v, (SELECT count(*) FROM orders) FROM t ORDER BY id", "bob|2|1\nEve|2|1")
-}
-
-// The statement that updates several rows must store every type as an INSERT does.
-func TestMySQLUpdatesAllTypes(t *testing.T) {
-	d := newDatabase(t, mysql, "SELECT 1")
-	d.exits(0, d.job("t", "id", allTypes, "--columns", allColumns, "--create-table")...)
-	const query = "SELECT id, b, f, g, n, d, t, ts, tz, u, j, l, s, hex(bin) FROM t ORDER BY id"
-	inserted := d.sql(query)
-	d.sql("DELETE FROM t; INSERT INTO t (id, s) VALUES (1, 'x'), (18446744073709551615, 'y'); ALTER TABLE t ADD other int UNIQUE, ADD UNIQUE (d)")
-	d.exits(0, d.job("t", "id", allTypes, "--columns", allColumns)...)
-	d.assert(query, inserted)
-	d.sql(`CREATE TABLE own (a binary(2), k decimal(4,1), e enum('2','1'), s set('a','b'), b bit(3), y year, l varchar(5) CHARACTER SET latin1, required int NOT NULL, PRIMARY KEY (a, k));
-		INSERT INTO own (a, k, required) VALUES ('x', 1.5, 1), ('x', 2, 2), ('y', 2, 3)`)
-	d.exits(0, d.job("own", "a,k", "a,k,e,s,b,y,l,__row_kind\nx,1.5,1,\"b,a\",5,2026,é,\nx,2,2,,0,,,\ny,2,,,,,,update_before\nz,3,1,a,1,2000,a,update_after\n")...)
-	d.assert("SELECT hex(a), k, e, s, b + 0, y, l FROM own ORDER BY required", "7800|1.5|1|a,b|5|2026|é\n7800|2.0|2|NULL|0|NULL|NULL\n7A00|3.0|1|a|1|2000|a")
-}
-
-func TestPostgresPairsKeysOfAnySpelling(t *testing.T) {
-	const id = "00000000-0000-0000-0000-00000000000a"
-	d := newDatabase(t, postgres, "CREATE TABLE t (n numeric, u uuid, kept int, PRIMARY KEY (n, u)); INSERT INTO t VALUES (10, '"+id+"', 1), (-10, '"+id+"', 2), (1.5, '"+id+"', 3)")
-	csv := strings.NewReplacer("a-id", id, "b-id", "{"+id+"}").Replace("n,u,__row_kind\n10.0,a-id,update_before\n-10,a-id,update_before\n1.50,a-id,update_before\n10,b-id,update_after\n1.5,a-id,update_after\n")
-	d.exits(0, d.job("t", "n,u", csv, "--columns=n:string,u:string,__row_kind:string", d.batchRows(1))...)
-	d.assert("SELECT kept FROM t ORDER BY 1", "1\n3")
 }

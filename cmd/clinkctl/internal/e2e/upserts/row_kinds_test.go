@@ -1,10 +1,10 @@
-//go:build integration
-
 package upserts
 
 import (
 	"fmt"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -31,14 +31,37 @@ func (d *database) verifyPrints(job, text string) {
 	}
 }
 
+func (d *database) rejecting(csv string, flags ...string) []string {
+	return d.job("t", "id", csv, append(flags, "--on-bad-row=reject", "--rejects-to", d.Path("bad"))...)
+}
+
+// assertRejected checks the source lines in the reject files.
+func (d *database) assertRejected(want string) {
+	d.T.Helper()
+	var lines []string
+	files, _ := filepath.Glob(d.Path("bad") + "/*.ndjson")
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			d.T.Fatal(err)
+		}
+		for _, m := range regexp.MustCompile(`"line":(\d+)`).FindAllSubmatch(data, -1) {
+			lines = append(lines, string(m[1]))
+		}
+	}
+	if got := strings.Join(lines, " "); got != want {
+		d.T.Fatalf("rejected lines %q, want %q", got, want)
+	}
+}
+
 func (d *database) clearRejects() {
 	if err := os.RemoveAll(d.Path("bad")); err != nil {
 		d.T.Fatal(err)
 	}
 }
 
-func TestPostgresValidatesOnlyTheKeyOfADelete(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int, region text)")
+func TestValidatesOnlyTheKeyOfADelete(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY, v int, region text)")
 	const columns = "--columns=id:int32,v:int32,region:string,__row_kind:string"
 	const csv = "id,v,region,__row_kind\n1,zz,,delete\n2,\"z\"\"\",eu,update_before\n20,2,eu,update_after\n3,zz,us,delete\n"
 	d.WriteFile("in.ndjson", `{"v":{"a":"\n"},"id":1,"__row_kind":"delete"}
@@ -60,17 +83,17 @@ func TestPostgresValidatesOnlyTheKeyOfADelete(t *testing.T) {
 		{d.from("in.ndjson", d.rejecting(csv, columns, "--where=region = 'eu'")), "3,20"},
 		{d.from("in.parquet", d.job("t", "id", csv, "--set=source.columns=[{name: id, type: int32}, {name: v, type: int32, cast: exact}, {name: __row_kind, type: string}]")), "20"},
 	} {
-		d.sql("DELETE FROM t; INSERT INTO t VALUES (1), (2), (3)")
+		d.sql("DELETE FROM t; INSERT INTO t (id) VALUES (1), (2), (3)")
 		d.exits(0, c.args...)
-		d.assert("SELECT string_agg(id::text, ',' ORDER BY id) FROM t", c.want)
+		d.assert("SELECT string_agg(id, ',' ORDER BY id) FROM t", c.want)
 	}
 	d.assertRejected("")
 	d.exits(65, d.job("t", "id", "id,v,region,__row_kind\n1,zz,,delete\n2,zz,,insert\n", columns)...).Says("in.csv:3: column v")
 }
 
 // Each old row has a note, which only an update keeps.
-func TestPostgresRemovesPairsAlikeAtAnyBoundary(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int, note text)")
+func TestRemovesPairsAlikeAtAnyBoundary(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY, v int, note text)")
 	lines := []string{
 		"1,1,update_before", "1,x,update_after", // both are rejected
 		"2,2,update_before", "2,-2,update_after", // leaves the filtered set
@@ -84,7 +107,7 @@ func TestPostgresRemovesPairsAlikeAtAnyBoundary(t *testing.T) {
 		d.writePart(fmt.Sprintf("%02d", i), header+line+"\n")
 	}
 	for i, tuning := range [][]string{nil, {"--checkpoint-rows=1"}, {"--checkpoint-rows=3", "--commit=checkpoint"}, {"--subtasks=3", "--set=source.split_bytes=40"}, {"--subtasks=2"}} {
-		d.sql("DELETE FROM t; INSERT INTO t SELECT i, i, 'old' FROM unnest('{1,2,4,5,6}'::int[]) i")
+		d.sql("DELETE FROM t; INSERT INTO t SELECT value, value, 'old' FROM json_each('[1,2,4,5,6]')")
 		d.clearRejects()
 		job := fmt.Sprint("--name=job", i)
 		args := d.rejecting(header+strings.Join(lines, "\n")+"\n", append(tuning, "--where=v > 0", "--columns=id:int32,v:int32,__row_kind:string")...)
@@ -100,10 +123,10 @@ func TestPostgresRemovesPairsAlikeAtAnyBoundary(t *testing.T) {
 	}
 }
 
-func TestPostgresRebuildsExtendedCheckpoints(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v int, CONSTRAINT stop CHECK (id < 2)); INSERT INTO t VALUES (1, 1)")
+func TestRebuildsExtendedCheckpoints(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY, v int, CONSTRAINT stop CHECK (id < 2)); INSERT INTO t VALUES (1, 1)")
 	args := d.rejecting("id,v,__row_kind\n0,0,insert\n0,0,delete\n1,1,update_before\n1,x,update_after\n2,1,update_before\n2,2,update_after\n3,3,insert\n",
-		"--staging", d.Path("spool"), "--checkpoint-rows=1", "--set=sinks.0.postgres.batch_rows=1")
+		"--staging", d.Path("spool"), "--checkpoint-rows=1", d.batchRows(1))
 	d.exits(4, args...)
 	if err := os.Rename(d.Path("spool"), d.Path("lost")); err != nil {
 		t.Fatal(err)
@@ -114,8 +137,8 @@ func TestPostgresRebuildsExtendedCheckpoints(t *testing.T) {
 	d.assert("SELECT * FROM t ORDER BY id", "1|1\n2|2\n3|3")
 }
 
-func TestPostgresCommitsNoHalfOfAPair(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v text, note text); INSERT INTO t SELECT i, 'a', 'keep' FROM generate_series(1, 3) i")
+func TestCommitsNoHalfOfAPair(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY, v text, note text); INSERT INTO t SELECT value, 'a', 'keep' FROM json_each('[1,2,3]')")
 	const csv = "id,v,__row_kind\n1,,update_before\n1,b,update_after\n2,,update_before\n3,,update_before\n2,b,update_after\n3,b,update_after\n4,b,insert\n"
 	for _, limit := range []string{"--checkpoint-rows=1", "--checkpoint-bytes=1"} {
 		d.exits(0, d.job("t", "id", csv, "--commit=checkpoint", limit)...)
@@ -123,8 +146,8 @@ func TestPostgresCommitsNoHalfOfAPair(t *testing.T) {
 	}
 }
 
-func TestPostgresKeepsOrder(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, v text)")
+func TestKeepsOrder(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY, v text)")
 	for _, key := range []string{"2026-01-05", "2026-01-01", "2026-01-02", "2026-01-06"} {
 		for _, name := range []string{"part-9", "part-11"} {
 			d.writePart(name, "id,v\n1,"+name+" of "+key+"\n")
@@ -141,15 +164,19 @@ func TestPostgresKeepsOrder(t *testing.T) {
 	}
 }
 
-func TestPostgresKeepsTextDespiteRejectsAndFilters(t *testing.T) {
-	d := newDatabase(t, postgres, "CREATE TABLE t (id int PRIMARY KEY, j jsonb, n numeric)")
-	const csv = "id,j,n\n1,null,1.5\n2,,2.25\n3,{},\"\"\n"
-	for _, key := range []string{"", "id"} {
-		for _, flags := range [][]string{{"--where=id > 0"}, {"--on-bad-row=reject", "--rejects-to", d.Path("bad")}} {
-			d.sql("DELETE FROM t")
-			d.exits(0, d.job("t", key, csv+strings.Repeat("4,{,1\n5,1,x\n", len(flags)/2), flags...)...)
-			d.assert("SELECT * FROM t ORDER BY id", "1|null|1.5\n2||2.25\n3|{}|")
-		}
+func TestNeverRejectsHalfAnUpdate(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
+	const before, columns = "__row_kind,id,v\nupdate_before,1,1\n", "--columns=__row_kind:string,id:int32,v:int64"
+	const cast = "--select=__row_kind, id, CAST(v AS INT) AS v"
+	for _, after := range []string{"update_after,1", "update_after,1,2,3", "update,1,2"} {
+		d.exits(65, d.rejecting(before+after+"\n", columns, cast)...).Says("in.csv:3", "cannot be rejected")
 	}
-	d.assertRejected("5 6 5 6")
+	d.exits(65, d.rejecting(before+"update_after,1,1\nupdate_before\nupdate_after,2,2\n", columns, cast)...).Says("in.csv:4", "cannot be rejected")
+	const pair = "update_before,1,1\nupdate_after,"
+	d.exits(0, d.rejecting(before+"UPDATE_AFTER,1,2\n"+pair+",2\n"+pair+"1,x\n"+pair+"1,3000000000\nupdate_before,x,1\nupdate_after,2,2\n", columns, cast)...)
+	d.assertRejected("2 3 4 5 6 7 8 9 10 11")
+	d.assert("SELECT * FROM t", "1|1")
+	d.exits(0, d.rejecting(before+"update_after,1,2\nupdate_after,2,x\ninsert,3,update_after\n", columns, cast)...)
+	d.assertRejected("2 3 4 5 6 7 8 9 10 11 4 5")
+	d.assert("SELECT * FROM t", "1|2")
 }

@@ -4,13 +4,10 @@ package upserts
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
 // These tests check that a load changes only what it was asked to change, and all of that.
@@ -18,7 +15,7 @@ import (
 func sideEffectsSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Parallel()
 	for name, test := range map[string]func(*testing.T, func(*testing.T) sqlServer){
-		"HeaderCase": testHeaderCase, "RespelledHeader": testRespelledHeader, "SimilarTable": testSimilarTable,
+		"HeaderCase": testHeaderCase, "SimilarTable": testSimilarTable,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, server) })
 	}
@@ -26,25 +23,6 @@ func sideEffectsSuite(t *testing.T, server func(*testing.T) sqlServer) {
 
 func TestPostgresSideEffects(t *testing.T) { sideEffectsSuite(t, postgres) }
 func TestMySQLSideEffects(t *testing.T)    { sideEffectsSuite(t, mysql) }
-
-func as(command string, run []string) []string { return append([]string{command}, run[1:]...) }
-
-func isQuietAbout(t *testing.T, r harness.Result, text string) {
-	t.Helper()
-	if strings.Contains(r.Out+r.Err, text) {
-		t.Errorf("unexpected %q in: %s%s", text, r.Out, r.Err)
-	}
-}
-
-// with repeats a command with the flags that match the first group of a pattern in a result's messages.
-func (d *database) with(r harness.Result, pattern string, args []string) harness.Result {
-	d.T.Helper()
-	flags := regexp.MustCompile(pattern).FindStringSubmatch(r.Err)
-	if flags == nil {
-		d.T.Fatalf("no match for %s in: %s", pattern, r.Err)
-	}
-	return d.ends(0, d.Start("sh", append([]string{"-c", `clinkctl "$@" ` + flags[1], "sh"}, args...)...))
-}
 
 func testHeaderCase(t *testing.T, server func(*testing.T) sqlServer) {
 	d := newDatabase(t, server, "SELECT 1")
@@ -70,13 +48,6 @@ func testHeaderCase(t *testing.T, server func(*testing.T) sqlServer) {
 		d.exits(0, d.job("t", "id", "id,amt,AMT\n5,5,6\n", "--create-table", "--on-schema-change", "add")...)
 		d.assert(`SELECT amt, "AMT" FROM t WHERE id = 5`, "5|6")
 	}
-}
-
-func testRespelledHeader(t *testing.T, server func(*testing.T) sqlServer) {
-	d := newDatabase(t, server, "CREATE TABLE t (id int, first_name text, last_login date)")
-	job := d.job("t", "", "id,First Name,LastLogin\n1,Ada,2026-01-02\n")
-	d.with(d.exits(64, job...), "to accept the change, add: (.*)", job)
-	d.assert("SELECT * FROM t", "1|Ada|2026-01-02")
 }
 
 func testSimilarTable(t *testing.T, server func(*testing.T) sqlServer) {

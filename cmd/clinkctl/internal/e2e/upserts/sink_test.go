@@ -1,5 +1,3 @@
-//go:build integration
-
 package upserts
 
 import (
@@ -81,6 +79,9 @@ func (s staging) publish(words string) int64 {
 	return 0
 }
 
+func TestSink(t *testing.T) { sinkSuite(t, sqlite) }
+
+// sinkSuite tests the search for the rows that a table rejects.
 func sinkSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Parallel()
 	const table = "CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE CHECK (v > 0)); INSERT INTO t VALUES (1, 1), (2, 2)"
@@ -94,12 +95,14 @@ func sinkSuite(t *testing.T, server func(*testing.T) sqlServer) {
 	})
 	t.Run("ViolationOfOwnKind", func(t *testing.T) {
 		d := newDatabase(t, server, table)
-		options := map[string]any{} // MySQL appends; PostgreSQL defers constraints
+		options := map[string]any{} // PostgreSQL defers constraints; the others append
+		rows := "3 3  1 4  5 5"
 		if d.backend == "postgres" {
 			options = upsert(9)
+			rows = "3 3  4 99  5 5"
 			d.sql("ALTER TABLE t ADD FOREIGN KEY (v) REFERENCES t INITIALLY DEFERRED")
 		}
-		assertEqual(t, int64(2), d.stage(options, "id", "v").publish(map[string]string{"mysql": "3 3  1 4  5 5", "postgres": "3 3  4 99  5 5"}[d.backend]))
+		assertEqual(t, int64(2), d.stage(options, "id", "v").publish(rows))
 		d.assert("SELECT count(*) FROM t", "2")
 	})
 	t.Run("Sift", func(t *testing.T) {

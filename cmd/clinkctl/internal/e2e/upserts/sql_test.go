@@ -3,23 +3,12 @@
 package upserts
 
 import (
-	"crypto/rand"
 	"fmt"
 	"os/exec"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 )
-
-// sqlServer is a private schema, queried with the server's own client.
-type sqlServer struct {
-	target
-	schema string
-	sql    func(statements string) string // returns lines of fields separated by |
-}
-
-func newSchemaName() string { return "s" + strings.ToLower(rand.Text()) }
 
 func newSQLServer(t *testing.T, at target, schema, use string, client ...string) sqlServer {
 	s := sqlServer{at, schema, nil}
@@ -42,70 +31,12 @@ func newSQLServer(t *testing.T, at target, schema, use string, client ...string)
 	return s
 }
 
-// describeTable makes the table t the server's target.
-func (s *sqlServer) describeTable(t *testing.T) {
-	s.flags, s.stall = []string{"--table", s.schema + ".t", "--create-table"}, []string{"--set=sinks.0." + s.backend + ".lock_timeout=20s"}
-	s.exec = func(statement string) { s.sql(strings.ReplaceAll(statement, "@", "t")) }
-	s.ids = func() []int64 { return integers(t, strings.Fields(s.sql("SELECT id FROM t"))) }
-	s.rows = func() map[key]string {
-		rows := map[key]string{}
-		for line := range strings.Lines(s.sql("SELECT region, id, coalesce(name, ''), '' FROM t")) {
-			fields := strings.Split(line, "|")
-			id, _ := strconv.ParseInt(fields[1], 10, 64)
-			rows[key{fields[0], id}] = fields[2]
-		}
-		return rows
-	}
-}
-
-// database is a fixture for tables that the test defines.
-type database struct {
-	*fixture
-	schema string
-	sql    func(string) string
-	to     string
-	loads  int
-}
-
-func newDatabase(t *testing.T, server func(*testing.T) sqlServer, setUp string) *database {
-	t.Parallel()
-	s := server(t)
-	s.sql(setUp)
-	return &database{fixture: newFixture(t, s.target), schema: s.schema, sql: s.sql, to: s.url(s.address)}
-}
-
-// job returns the command that writes a CSV text to a table. It upserts unless key is empty.
-// Each command exports the next number, or retries the last one if that has failed.
-func (d *database) job(table, key, csv string, flags ...string) []string {
-	d.WriteFile("in.csv", csv)
-	d.Env["TARGET"] = d.to
-	if last := fmt.Sprint("--key=", d.loads); d.hasFailed[last] {
-		delete(d.hasFailed, last)
-	} else {
-		d.loads++
-	}
-	if key != "" {
-		flags = append(flags, "--mode=upsert", "--primary-key", key)
-	}
-	return append([]string{"run", "--name=job", "--from", d.Path("in.csv"), "--to=env:TARGET", "--table", d.schema + "." + table, fmt.Sprint("--key=", d.loads)}, flags...)
-}
-
-func (d *database) assert(query, want string) {
-	d.T.Helper()
-	if got := d.sql(query); got != want {
-		d.T.Fatalf("%s:\n got %q\nwant %q", query, got, want)
-	}
-}
-
 // sqlSuite runs the tests that PostgreSQL and MySQL share. caseless creates t (k, v) with a key that
 // ignores case and accents.
 func sqlSuite(t *testing.T, server func(*testing.T) sqlServer, caseless string) {
 	t.Parallel()
 	suite(t, func(t *testing.T) target { return server(t).target })
-	t.Run("Recreated", func(t *testing.T) {
-		t.Parallel()
-		emptiedSuite(t, server)
-	})
+	t.Run("Recreated", func(t *testing.T) { emptiedSuite(t, server, "append") }) // each server appends in its own way
 	t.Run("Violations", func(t *testing.T) {
 		t.Parallel()
 		violationSuite(t, server)
@@ -116,17 +47,6 @@ func sqlSuite(t *testing.T, server func(*testing.T) sqlServer, caseless string) 
 		d.assert("SELECT k, v FROM t ORDER BY v", "A|4\nc|6\nd|7")
 		d.exits(0, d.job("t", "k", "k\na\nC\n", "--delete-missing")...).Prints("deleted 1 row")
 		d.assert("SELECT k, v FROM t ORDER BY v", "a|4\nC|6")
-	})
-	t.Run("OlderDateKey", func(t *testing.T) {
-		d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY)")
-		d.loads = 20261101 // the key counts up from here
-		d.exits(0, d.job("t", "id", "id\n1\n")...)
-		d.loads = 20261100
-		refused := d.exits(64, d.job("t", "id", "id\n2\n")...).Says("the later key 20261102")
-		d.assert("SELECT id FROM t", "1")
-
-		d.exits(0, d.Suggested(refused)...)
-		d.assert("SELECT id FROM t ORDER BY id", "1\n2")
 	})
 	t.Run("TypedKeys", func(t *testing.T) {
 		d := newDatabase(t, server, "CREATE TABLE t (n decimal(30,2), at timestamp(3), f float4, c char(3), v int, PRIMARY KEY (n, at, f, c))")
@@ -153,15 +73,6 @@ func sqlSuite(t *testing.T, server func(*testing.T) sqlServer, caseless string) 
 		d.exits(64, d.job("t", "x,y", "id,s\n1,a\n")...).Says(`"x" is not exported`, `"y" is not exported`)
 		d.exits(64, d.job("t", "id", "id,__row_kind\n1,delete\n", "--columns=id:int64")...).Says("deletes would become upserts")
 		d.assert("SELECT count(*) FROM t", "0")
-	})
-	t.Run("RejectedAfterDecision", func(t *testing.T) {
-		d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, CONSTRAINT no2 CHECK (id <> 2), CONSTRAINT no4 CHECK (id <> 4))")
-		d.exits(4, d.job("t", "id", "id\n1\n2\n3\n4\n5\n", d.batchRows(1), "--checkpoint-rows=2")...).Says("no2")
-		d.sql("ALTER TABLE t DROP CONSTRAINT no2")
-		d.exits(4, "resume").Says("no4")
-		d.exits(0, "resolve", d.Token(), "--all", "--as=lost", "--reason=test")
-		d.exits(0, d.job("t", "id", "id\n6\n")...)
-		d.assert("SELECT id FROM t ORDER BY id", "1\n2\n3\n6")
 	})
 	t.Run("DoctorAndVerifyFindProblems", func(t *testing.T) {
 		d := newDatabase(t, server, "CREATE TABLE t (region varchar(9), id int, name text)")

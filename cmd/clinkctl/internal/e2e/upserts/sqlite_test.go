@@ -7,67 +7,24 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
-	"github.com/clinkctl/clinkctl/stage/stagetest/recordtest"
 )
 
-// sqlite is a private database, queried with the sqlite3 shell.
-func sqlite(t *testing.T) sqlServer {
-	path := filepath.Join(t.TempDir(), "shop.db")
-	s := sqlServer{schema: "main", target: target{backend: "sqlite", url: func(string) string { return "sqlite://" + path }}}
-	s.sql = func(statements string) string {
-		t.Helper()
+// sqliteShell is sqlite, queried with the sqlite3 shell as an independent reader.
+func sqliteShell(t *testing.T) sqlServer {
+	return newSQLite(t, func(path, statements string) (string, error) {
 		out, err := exec.Command("sqlite3", "-bail", "-cmd", ".timeout 30000", "-cmd", "PRAGMA foreign_keys = ON", path, statements).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%s: %v: %s", statements, err, out)
-		}
-		return strings.TrimSuffix(string(out), "\n")
-	}
-	s.names = [2]string{"main.t", "T"}
-	s.describeTable(t)
-	return s
-}
-
-func TestSQLite(t *testing.T) {
-	t.Parallel()
-	for name, test := range map[string]func(*fixture, *rand.Rand){
-		"RandomChangelogs": randomChangelogs, "Counts": counts, "BadRows": badRows, "DeleteMissing": deleteMissing,
-		"DoctorAndVerify": doctorAndVerify, "UnexportedColumn": unexportedColumn,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(newFixture(t, sqlite(t).target), rand.New(rand.NewPCG(*seed, 0)))
-		})
-	}
-}
-
-func TestSQLiteConformance(t *testing.T) {
-	t.Parallel()
-	recordtest.Run(t, func(t *testing.T) recordtest.Target {
-		f := newFixture(t, sqlite(t).target)
-		target := recordtest.Target{Rows: f.ids, Drop: func() { f.exec("DROP TABLE @") }}
-		target.Backend, target.Place = f.place(f.url(""), f.names[0], map[string]any{})
-		_, target.Alias = f.place(f.url(""), f.names[1], map[string]any{})
-		return target
+		return string(out), err
 	})
 }
 
-func TestSQLiteCascades(t *testing.T)                { cascadesSuite(t, sqlite) }
-func TestSQLiteRejectsViolatingPairs(t *testing.T)   { rejectsViolatingPairs(t, sqlite) }
-func TestSQLiteOverwriteAppended(t *testing.T)       { overwriteAppendedSuite(t, sqlite) }
-func TestSQLiteRepeatedKeyFindsEmptied(t *testing.T) { repeatAfterTruncate(t, sqlite) }
-func TestSQLiteKeyTypes(t *testing.T) {
-	everyKeyType(t, func(t *testing.T) target { return sqlite(t).target })
-}
-
 func TestSQLiteTypes(t *testing.T) {
-	d := newDatabase(t, sqlite, `CREATE TABLE own (id INT PRIMARY KEY, n DECIMAL(10,2), r REAL, d DATE, s STRING, j JSON, u, kept DEFAULT 7)`)
+	d := newDatabase(t, sqliteShell, `CREATE TABLE own (id INT PRIMARY KEY, n DECIMAL(10,2), r REAL, d DATE, s STRING, j JSON, u, kept DEFAULT 7)`)
 	d.exits(0, d.job("t", "id", allTypes, "--columns", allColumns)...)
 	d.verifySource("t", "columns: '"+allColumns+"'")
 	d.assert("SELECT id, b, f, g = 1e300, n, d, t, ts, tz, u, j, l, hex(bin) FROM t WHERE s = ''", "18446744073709551615|1|0.1|1|-1.50|2026-01-02|03:04:05.000006|"+
@@ -90,7 +47,7 @@ func TestSQLiteTypes(t *testing.T) {
 }
 
 func TestSQLiteOwnConstraints(t *testing.T) {
-	d := newDatabase(t, sqlite, `CREATE TABLE quiet (id INT UNIQUE ON CONFLICT IGNORE); CREATE TABLE t (k TEXT COLLATE NOCASE PRIMARY KEY, v INT, at DATETIME) WITHOUT ROWID;
+	d := newDatabase(t, sqliteShell, `CREATE TABLE quiet (id INT UNIQUE ON CONFLICT IGNORE); CREATE TABLE t (k TEXT COLLATE NOCASE PRIMARY KEY, v INT, at DATETIME) WITHOUT ROWID;
 		CREATE TABLE child (k TEXT REFERENCES t DEFERRABLE INITIALLY DEFERRED); INSERT INTO t VALUES ('a', 1, '2026-01-02T10:00:00'), ('b', 1, NULL)`)
 	d.exits(65, d.job("quiet", "", "id\n1\n1\n")...).Says("in.csv:3", "UNIQUE")
 	d.exits(65, d.job("child", "", "k\na\nx\n")...).Says("foreign key")
@@ -108,7 +65,7 @@ func TestSQLiteOwnConstraints(t *testing.T) {
 }
 
 func TestSQLiteOtherSpellings(t *testing.T) {
-	d := newDatabase(t, sqlite, `CREATE TABLE times (k DATETIME PRIMARY KEY); INSERT INTO times VALUES ('2026-11-30T08:00:00');
+	d := newDatabase(t, sqliteShell, `CREATE TABLE times (k DATETIME PRIMARY KEY); INSERT INTO times VALUES ('2026-11-30T08:00:00');
 		CREATE TABLE untyped (k PRIMARY KEY); INSERT INTO untyped VALUES (1);
 		CREATE TABLE t (id INT PRIMARY KEY, v TEXT, at DATETIME); INSERT INTO t VALUES (1, 'old', '2026-11-30T10:00:00.000000'), (2, 'old', '2026-11-30T10:00:00.0001')`)
 	d.exits(64, d.job("times", "k", "k\n2026-11-30T08:00:00\n")...).Says("would be doubled", "datetime()")
@@ -121,7 +78,7 @@ func TestSQLiteOtherSpellings(t *testing.T) {
 }
 
 func TestSQLiteLoadsItsOwnSource(t *testing.T) {
-	d := newDatabase(t, sqlite, "CREATE TABLE s (id INT); INSERT INTO s VALUES (1)")
+	d := newDatabase(t, sqliteShell, "CREATE TABLE s (id INT); INSERT INTO s VALUES (1)")
 	args := []string{"export", d.to, d.to, "--from-table=s", "--table=t"}
 	_, command, _ := strings.Cut(d.exits(64, args...).Err, "run `")
 	command, _, _ = strings.Cut(command, "`")
@@ -131,7 +88,7 @@ func TestSQLiteLoadsItsOwnSource(t *testing.T) {
 }
 
 func TestSQLiteRebuildKeepsWhatDependsOnTheTable(t *testing.T) {
-	d := newDatabase(t, sqlite, "SELECT 1")
+	d := newDatabase(t, sqliteShell, "SELECT 1")
 	d.exits(0, d.job("t", "id", "id,n\n1,5\n")...)
 	d.sql(`CREATE INDEX by_n ON t (n); CREATE VIEW v AS SELECT n FROM t; CREATE TABLE child (id REFERENCES t ON DELETE CASCADE); INSERT INTO child VALUES (1)`)
 
@@ -147,8 +104,8 @@ func TestSQLiteRebuildKeepsWhatDependsOnTheTable(t *testing.T) {
 }
 
 func TestSQLiteSuggestsTheKeyOfAnUpsert(t *testing.T) {
-	d := newDatabase(t, sqlite, "SELECT 1")
-	source := sqlite(t)
+	d := newDatabase(t, sqliteShell, "SELECT 1")
+	source := sqliteShell(t)
 	source.sql("CREATE TABLE t (id INTEGER PRIMARY KEY, v TEXT); INSERT INTO t VALUES (1, 'old')")
 	export := func(code int, mode string) harness.Result {
 		return d.exits(code, "export", source.url(""), d.to, "--name="+mode, "--mode="+mode)
@@ -166,8 +123,8 @@ func TestSQLiteSuggestsTheKeyOfAnUpsert(t *testing.T) {
 }
 
 func TestSQLiteManyTables(t *testing.T) {
-	d := newDatabase(t, sqlite, fmt.Sprintf(shop, "CASCADE"))
-	source := sqlite(t)
+	d := newDatabase(t, sqliteShell, fmt.Sprintf(shop, "CASCADE"))
+	source := sqliteShell(t)
 	source.sql(fmt.Sprintf(shop, "CASCADE") + ";" + shopRows)
 	export := func(code int, flags ...string) harness.Result {
 		return d.exits(code, append([]string{"export", source.url(""), d.to, "--name=shop"}, flags...)...)
@@ -189,7 +146,7 @@ func TestSQLiteManyTables(t *testing.T) {
 }
 
 func TestSQLiteWaitsForAnotherWriter(t *testing.T) {
-	d := newDatabase(t, sqlite, "CREATE TABLE t (id INT)")
+	d := newDatabase(t, sqliteShell, "CREATE TABLE t (id INT)")
 	d.exits(0, d.job("t", "", "id\n1\n")...)
 	db, err := sql.Open("sqlite", strings.TrimPrefix(d.to, "sqlite://")+"?_txlock=immediate&_pragma=busy_timeout(30000)")
 	assertEqual(t, nil, err)
@@ -212,7 +169,7 @@ func TestSQLiteKills(t *testing.T) {
 	const rows = 20_000
 	for _, variant := range []string{"append", "replace", "upsert", "append many", "replace many"} {
 		t.Run(variant, func(t *testing.T) {
-			d, source := newDatabase(t, sqlite, "SELECT 1"), sqlite(t)
+			d, source := newDatabase(t, sqliteShell, "SELECT 1"), sqliteShell(t)
 			mode, isMany := strings.CutSuffix(variant, " many")
 			random := rand.New(rand.NewPCG(*seed, 0))
 			var duration time.Duration

@@ -69,25 +69,7 @@ func (d *database) connect() func(string) ([][]string, error) {
 	db := sql.OpenDB(connector)
 	db.SetMaxOpenConns(1)
 	d.T.Cleanup(func() { _ = db.Close() })
-	return func(statement string) (all [][]string, err error) {
-		rows, err := db.QueryContext(ctx, statement)
-		if err != nil {
-			return nil, err
-		}
-		defer rows.Close()
-		for names, _ := rows.Columns(); err == nil && rows.Next(); {
-			targets, row := make([]any, len(names)), []string{}
-			for i := range targets {
-				targets[i] = new(sql.NullString)
-			}
-			err = rows.Scan(targets...)
-			for _, target := range targets {
-				row = append(row, target.(*sql.NullString).String)
-			}
-			all = append(all, row)
-		}
-		return all, err
-	}
+	return func(statement string) ([][]string, error) { return queryTexts(ctx, db, statement) }
 }
 
 const twinKeys = 12

@@ -1,19 +1,12 @@
-//go:build integration
-
 package upserts
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
-
-	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
-	"github.com/clinkctl/clinkctl/internal/testenv/tcpproxy"
 )
 
 const checked = "CREATE TABLE t (id int PRIMARY KEY, v int, CONSTRAINT positive CHECK (v >= 0))"
@@ -38,37 +31,23 @@ func (d *database) otherJob(row string) {
 	d.exits(0, "run", "--from", d.Path("other.csv"), "--to=env:TARGET", "--table", d.schema+".t", "--mode=upsert", "--primary-key=id", "--state", d.Path("other"))
 }
 
-// violationSuite tests the recovery from a row that the server rejects after the commit decision.
-func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
-	for name, mode := range map[string]func([]string) []string{
-		"Keyed":       func(args []string) []string { return args },
-		"Keyless":     withoutKey,
-		"Incremental": func(args []string) []string { return append(withoutKey(args), "--incremental=files") },
-		"Checkpoints": func(args []string) []string { return append(args, "--commit=checkpoint", "--checkpoint-rows=4") },
-	} {
-		t.Run("CorrectedSource/"+name, func(t *testing.T) {
-			d := newDatabase(t, server, checked)
-			job := mode(d.job("t", "id", numbered(9, 1, 2), d.batchRows(2)))
-			d.exits(65, job...).Says("in.csv:3:", "positive", "wrote nothing")
-			d.assert("SELECT count(*) FROM t", "0")
-			d.WriteFile("in.csv", numbered(9, 1, 7))
-			d.exits(4, job...).Says("in.csv:8:", "stopped after 6 rows")
-			if name != "Checkpoints" { // whose later checkpoints it would supersede
-				d.otherJob("10,1")
-			}
-			d.WriteFile("in.csv", numbered(10, 1, 0))
-			if name != "Keyless" && d.backend == "mysql" {
-				d.loseState()
-			}
-			d.exits(0, job...)
-			d.assert("SELECT count(*), sum(v) FROM t", "10|10")
-			d.exits(0, job...)
-			d.exits(0, "status", "--check")
-			d.Verify("job")
-		})
+// identities are the ways in which a command can identify its export.
+var identities = map[string]func([]string) []string{
+	"Keyed":       func(args []string) []string { return args },
+	"Keyless":     withoutKey,
+	"Incremental": func(args []string) []string { return append(withoutKey(args), "--incremental=files") },
+	"Checkpoints": func(args []string) []string { return append(args, "--commit=checkpoint", "--checkpoint-rows=4") },
+}
+
+// TestViolations tests the recovery from a row that the table rejects after the commit decision.
+func TestViolations(t *testing.T) {
+	t.Parallel()
+	for name := range identities {
+		t.Run("CorrectedSource/"+name, func(t *testing.T) { correctedSource(t, sqlite, name) })
 	}
+	t.Run("ChangedKeysAreNotRepeated", func(t *testing.T) { changedKeysAreNotRepeated(t, sqlite) })
 	t.Run("CorrectedTable", func(t *testing.T) {
-		d := newDatabase(t, server, checked)
+		d := newDatabase(t, sqlite, checked)
 		job := d.job("t", "id", numbered(3, 1, 3), d.batchRows(1))
 		d.exits(4, job...)
 		run := d.Token()
@@ -80,7 +59,7 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.assert("SELECT v FROM t ORDER BY id", "1\n1\n-1\n1")
 	})
 	t.Run("UndoneRows", func(t *testing.T) {
-		d := newDatabase(t, server, checked+"; INSERT INTO t VALUES (0, 1)")
+		d := newDatabase(t, sqlite, checked+"; INSERT INTO t VALUES (0, 1)")
 		job := d.job("t", "id", numbered(5, 1, 5), d.batchRows(2))
 		d.exits(4, job...)
 		d.sql("DELETE FROM t WHERE id = 2")
@@ -88,20 +67,8 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.exits(0, job...)
 		d.assert("SELECT sum(v) FROM t", "6")
 	})
-	t.Run("ChangedKeysAreNotRepeated", func(t *testing.T) {
-		d := newDatabase(t, server, `CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE, kept int); INSERT INTO t VALUES (1, 1, 1), (2, 2, 2)`)
-		const changes = "__row_kind,id,v\nupdate_before,1,\nupdate_after,10,%d\nupdate_before,2,\nupdate_after,1,2\ninsert,6,6\ninsert,7,%d\ninsert,9,9\n"
-		job := d.job("t", "id", fmt.Sprintf(changes, 1, 9), d.batchRows(2))
-		d.exits(4, job...).Says("in.csv:8:")
-		d.WriteFile("in.csv", fmt.Sprintf(changes, 5, 7))
-		d.exits(4, job...).Says("has changed keys")
-		d.WriteFile("in.csv", fmt.Sprintf(changes, 1, 7))
-		d.exits(0, job...).Says("rows=5")
-		d.assert("SELECT id, v, coalesce(kept, 0) FROM t ORDER BY id", "1|2|2\n6|6|0\n7|7|0\n9|9|0\n10|1|1")
-		d.exits(0, d.job("t", "id", "__row_kind,id,v\nupdate_before,6,\nupdate_after,7,7\n")...).Says("refused 1 change of a key")
-	})
 	t.Run("AnotherConfiguration", func(t *testing.T) {
-		d := newDatabase(t, server, checked)
+		d := newDatabase(t, sqlite, checked)
 		job := d.job("t", "id", numbered(3, 1, 3), d.batchRows(1))
 		d.exits(4, job...)
 		d.loseState()
@@ -111,7 +78,7 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.exits(0, "history", d.to, "--table", d.schema+".t").Prints("job")
 	})
 	t.Run("CorrectedPipe", func(t *testing.T) {
-		d := newDatabase(t, server, checked)
+		d := newDatabase(t, sqlite, checked)
 		job := d.job("t", "id", numbered(3, 1, 3), d.batchRows(1), "--from-format=csv")
 		job[2], job[3] = "--from-command", "cat "+job[3]
 		d.exits(4, job...).Says("row 3 of the export")
@@ -120,7 +87,7 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.assert("SELECT sum(v) FROM t", "6")
 	})
 	t.Run("FilesWaitForTheTable", func(t *testing.T) {
-		d := newDatabase(t, server, checked)
+		d := newDatabase(t, sqlite, checked)
 		job := d.job("t", "id", numbered(3, 1, 1), d.batchRows(1), "--set=sinks.1.to="+d.Path("out"))
 		published := func() []string { names, _ := filepath.Glob(d.Path("out/sub*")); return names }
 		d.exits(65, job...)
@@ -138,86 +105,48 @@ func violationSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		d.assert("SELECT sum(v) FROM t", "6")
 		d.Verify("job")
 	})
-	t.Run("KilledWhileRetracting", func(t *testing.T) { killedWhileRetracting(newDatabase(t, server, "SELECT 1")) })
-	t.Run("Queue", func(t *testing.T) {
-		d := newDatabase(t, server, checked)
-		var jobs []*harness.Process
-		for i := range 4 {
-			name := fmt.Sprint("in", i, ".csv")
-			d.WriteFile(name, fmt.Sprintf("id,v\n%d,1\n1%[1]d,1\n", i))
-			jobs = append(jobs, d.Start("clinkctl", "run", "--from", d.Path(name), "--to", d.to, "--table", d.schema+".t", "--mode=upsert", "--primary-key=id", "--queue", d.batchRows(1)))
-		}
-		for _, p := range jobs {
-			d.ends(0, p)
-		}
-		d.assert("SELECT sum(v) FROM t", "8")
-	})
 }
 
-func TestMySQLAppendInBatchesIsNotRepeatedAfterAViolation(t *testing.T) {
-	d := newDatabase(t, mysql, "CREATE TABLE t (id int, v int, CONSTRAINT positive CHECK (v >= 0))")
-	job := d.job("t", "", numbered(9, 1, 5), d.batchRows(2), inBatches, "--checkpoint-rows=3")
-	d.exits(4, job...).Says("in.csv:6:")
-	d.WriteFile("in.csv", numbered(9, 2, 0))
-	d.exits(4, job...).Says("has appended 4 rows", "--rebuild")
-	d.WriteFile("in.csv", numbered(9, 1, 8))
-	d.exits(4, job...).Says("in.csv:9:")
-	d.WriteFile("in.csv", numbered(9, 1, 0))
+func correctedSource(t *testing.T, server func(*testing.T) sqlServer, name string) {
+	d := newDatabase(t, server, checked)
+	job := identities[name](d.job("t", "id", numbered(9, 1, 2), d.batchRows(2)))
+	d.exits(65, job...).Says("in.csv:3:", "positive", "wrote nothing")
+	d.assert("SELECT count(*) FROM t", "0")
+	d.WriteFile("in.csv", numbered(9, 1, 7))
+	d.exits(4, job...).Says("in.csv:8:", "stopped after 6 rows")
+	if name != "Checkpoints" { // whose later checkpoints it would supersede
+		d.otherJob("10,1")
+	}
+	d.WriteFile("in.csv", numbered(10, 1, 0))
+	if name != "Keyless" && d.backend != "postgres" {
+		d.loseState()
+	}
 	d.exits(0, job...)
-	d.assert("SELECT count(*), sum(v) FROM t", "9|9")
+	d.assert("SELECT count(*), sum(v) FROM t", "10|10")
+	d.exits(0, job...)
+	d.exits(0, "status", "--check")
 	d.Verify("job")
-
-	job = d.job("t", "", numbered(3, 5, 3), d.batchRows(2), inBatches)
-	d.exits(4, job...)
-	d.WriteFile("in.csv", numbered(3, 5, 0))
-	d.sql("DELETE FROM t WHERE v = 5")
-	_, hint, _ := strings.Cut(d.exits(4, job...).Err, "run `clinkctl resume ")
-	d.exits(0, "resume", strings.Fields(hint)[0], "--rebuild")
-	d.assert("SELECT count(*), sum(v) FROM t", "12|24")
 }
 
-var retractionStep = flag.Int64("retraction-step", 171, "kill a retraction at every such request")
+func changedKeysAreNotRepeated(t *testing.T, server func(*testing.T) sqlServer) {
+	d := newDatabase(t, server, `CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE, kept int); INSERT INTO t VALUES (1, 1, 1), (2, 2, 2)`)
+	const changes = "__row_kind,id,v\nupdate_before,1,\nupdate_after,10,%d\nupdate_before,2,\nupdate_after,1,2\ninsert,6,6\ninsert,7,%d\ninsert,9,9\n"
+	job := d.job("t", "id", fmt.Sprintf(changes, 1, 9), d.batchRows(2))
+	d.exits(4, job...).Says("in.csv:8:")
+	d.WriteFile("in.csv", fmt.Sprintf(changes, 5, 7))
+	d.exits(4, job...).Says("has changed keys")
+	d.WriteFile("in.csv", fmt.Sprintf(changes, 1, 7))
+	d.exits(0, job...).Says("rows=5")
+	d.assert("SELECT id, v, coalesce(kept, 0) FROM t ORDER BY id", "1|2|2\n6|6|0\n7|7|0\n9|9|0\n10|1|1")
+	d.exits(0, d.job("t", "id", "__row_kind,id,v\nupdate_before,6,\nupdate_after,7,7\n")...).Says("refused 1 change of a key")
+}
 
-// killedWhileRetracting kills the command that follows a correction. A MySQL table is appended to in
-// batches, and has no key, so that a repeated row shows.
-func killedWhileRetracting(d *database) {
-	key, primary := "", ""
-	if d.backend == "postgres" {
-		key, primary = "id", "PRIMARY KEY"
-	}
-	d.to = d.url(d.proxy.Addr)
-	for at, killed := *retractionStep/2+1, true; killed; at += *retractionStep {
-		table := fmt.Sprint("t", at)
-		d.sql(fmt.Sprintf("CREATE TABLE %s (id int %s, v int CHECK (v >= 0))", table, primary))
-		job := d.job(table, key, numbered(5, 1, 4), d.batchRows(2), "--set=sinks.1.to="+d.Path(table))
-		job[1] = "--name=" + table
-		if d.backend == "mysql" {
-			job = append(job, inBatches)
-		}
-		d.exits(4, job...)
-		d.WriteFile("in.csv", numbered(5, 1, 0))
-		var seen atomic.Int64
-		process := make(chan *harness.Process, 1)
-		d.proxy.Intercept(func([]byte) tcpproxy.Action {
-			if seen.Add(1) == at {
-				_ = (<-process).Cmd.Process.Kill()
-			}
-			return tcpproxy.Forward
-		})
-		p := d.Start("clinkctl", job...)
-		process <- p
-		killed = d.Wait(p).Code == -1
-		d.proxy.Intercept(nil)
-		if at%2 == 0 {
-			d.loseState()
-		}
-		d.exits(0, append(job, "--wait=1m")...)
-		d.assert("SELECT count(*), sum(v) FROM "+table, "5|5")
-		if names, _ := filepath.Glob(d.Path(table + "/sub*")); len(names) != 1 {
-			d.T.Fatalf("killed at request %d: published %v", at, names)
-		}
-		d.Verify(d.Path(table))
-		d.Verify(d.to, "--table", d.schema+"."+table)
-		d.T.Logf("killed at request %d: %v", at, killed)
-	}
+func TestRejectedAfterDecision(t *testing.T) {
+	d := newDatabase(t, sqlite, "CREATE TABLE t (id int PRIMARY KEY, CONSTRAINT no2 CHECK (id <> 2), CONSTRAINT no4 CHECK (id <> 4))")
+	d.exits(4, d.job("t", "id", "id\n1\n2\n3\n4\n5\n", d.batchRows(1), "--checkpoint-rows=2")...).Says("no2")
+	d.sql("ALTER TABLE t DROP CONSTRAINT no2")
+	d.exits(4, "resume").Says("no4")
+	d.exits(0, "resolve", d.Token(), "--all", "--as=lost", "--reason=test")
+	d.exits(0, d.job("t", "id", "id\n6\n")...)
+	d.assert("SELECT id FROM t ORDER BY id", "1\n2\n3\n6")
 }

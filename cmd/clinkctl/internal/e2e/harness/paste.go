@@ -27,3 +27,13 @@ func (w *Workspace) Words(line string) []string {
 	}
 	return strings.Split(strings.TrimSuffix(string(words), "\n"), "\n")
 }
+
+// Offered returns the arguments of the command that a result offers for a purpose, which precedes it on its line.
+func (w *Workspace) Offered(r Result, purpose string) []string {
+	w.T.Helper()
+	offer := regexp.MustCompile(purpose + "[^`\n]*`clinkctl ([^`]*)`").FindStringSubmatch(r.Err)
+	if offer == nil {
+		w.T.Fatalf("no command follows %q: %s", purpose, r.Err)
+	}
+	return w.Words(offer[1])
+}

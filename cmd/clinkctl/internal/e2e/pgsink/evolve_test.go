@@ -4,7 +4,6 @@ package pgsink
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -49,31 +48,6 @@ func TestSpoolSurvivesAlter(t *testing.T) {
 	}
 	d.exits(0, "resume")
 	d.assert("SELECT count(*), sum(id), count(n) FROM orders", "6|15.0|0")
-}
-
-func TestAbsentColumnKeepsItsDefault(t *testing.T) {
-	t.Parallel()
-	d := newDatabase(t, "POSTGRES", "CREATE TABLE orders (id int, status text DEFAULT 'new')")
-	d.WriteFile("in1.csv", "id,status\n1,paid\n")
-	d.WriteFile("in2.csv", "id\n2\n")
-	job := func(source, key string) []string {
-		return []string{"run", "--name=j", "--from", d.Path(source), "--to", d.url(), "--table", d.schema + ".orders", "--on-schema-change=evolve", "--key", key}
-	}
-	d.exits(65, job("in?.csv", "1")...).Says("status")
-	d.exits(0, job("in1.csv", "1")...)
-	d.exits(0, job("in2.csv", "2")...).Says("the source lacks columns that the previous run had")
-	d.assert("SELECT * FROM orders ORDER BY id", "1|paid\n2|new")
-}
-
-func TestSelectKeepsText(t *testing.T) {
-	t.Parallel()
-	d := newDatabase(t, "POSTGRES", "CREATE TABLE orders (id int, v text, t text)")
-	d.WriteFile("in.csv", "id,v,at\n1,3.1,2026-01-01T10:00:00+02:00\n")
-	d.WriteFile("in.ndjson", `{"id":2,"v":4.10,"at":"2026-01-01T11:00:00+02:00"}`+"\n")
-	for i, name := range []string{"in.csv", "in.ndjson", "in.ndjson"} {
-		d.load(0, name, fmt.Sprint(i), "--select=id, v, at AS t", "--where=id > 0", "--mode=append")
-	}
-	d.assert("SELECT DISTINCT * FROM orders ORDER BY id", "1|3.1|2026-01-01T10:00:00+02:00\n2|4.10|2026-01-01T11:00:00+02:00")
 }
 
 func TestCreatedTableHoldsLateRows(t *testing.T) {

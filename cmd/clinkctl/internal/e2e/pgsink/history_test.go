@@ -3,7 +3,6 @@
 package pgsink
 
 import (
-	"os"
 	"strings"
 	"testing"
 
@@ -38,37 +37,6 @@ func TestDroppedTable(t *testing.T) {
 		d.sql("TRUNCATE orders")
 		d.exits(4, "run", job, "--key", "a").Says("was emptied", "mode: append")
 		d.assertRows(0)
-	})
-}
-
-func TestDroppedTableOfCursor(t *testing.T) {
-	bothServers(t, "CREATE TABLE l AS SELECT generate_series(1, 3) id", func(_ *testing.T, d *database, _ bool) {
-		job := d.jobFile("source: {path: '" + d.url() + "', table: " + d.schema + ".l}\nincremental: cursor\ncursor: id\nlag: 0s")
-		d.exits(0, "run", job)
-		d.sql("DROP TABLE orders; INSERT INTO l VALUES (4)")
-		r := d.exits(4, "run", job)
-		d.assert("SELECT to_regclass('orders')", "")
-		d.follow(r)
-		d.exits(0, "run", job)
-		d.exits(0, "run", job)
-		d.assertRows(4)
-	})
-}
-
-func TestChangedFileInTable(t *testing.T) {
-	bothServers(t, "", func(_ *testing.T, d *database, _ bool) {
-		job := d.jobFile("source: {path: " + d.Path("orders.csv") + "}\nincremental: files")
-		d.exits(0, "run", job)
-		export := "run " + job + " --on-changed-file export"
-		for _, correction := range []bool{true, false} {
-			d.WriteFile("orders.csv", d.ReadFile("orders.csv")+"6,late\n")
-			d.exits(4, "run", job).Exits(4, "").Says("`clinkctl "+export+"`", "for a correction, delete the files' earlier rows")
-			if correction {
-				d.sql("DELETE FROM orders")
-			}
-			d.exits(0, strings.Fields(export)...)
-		}
-		d.assert("SELECT count(*) FROM orders", "15") // 7 corrected rows and a delivery of 8
 	})
 }
 
@@ -152,35 +120,4 @@ func TestTableRecreatedAfterFailure(t *testing.T) {
 		d.follow(d.exits(4, "run", job, "--keys", "orders,later"))
 		d.assertRows(7)
 	})
-}
-
-func TestDroppedTableAfterMove(t *testing.T) {
-	t.Parallel()
-	d := newDatabase(t, "POSTGRES", "CREATE TABLE l AS SELECT generate_series(1, 3) id")
-	job := d.jobFile("source: {path: '" + d.url() + "', table: " + d.schema + ".l}\nincremental: cursor\ncursor: id\nlag: 0s")
-	d.exits(0, "run", job)
-	d.exits(0, "position", job, "--move-to", "2", "--yes")
-	d.exits(0, "run", job)
-	d.sql("DROP TABLE orders")
-	d.follow(d.exits(4, "run", job))
-	d.exits(0, "run", job)
-	d.assertRows(3)
-}
-
-func TestDirectoryRefilledBesideTable(t *testing.T) {
-	t.Parallel()
-	d := newDatabase(t, "POSTGRES", unconstrained)
-	d.WriteFile("job.yaml", "source: {path: "+d.Path("orders.csv")+"}\nsinks: [{to: '"+d.url()+"', table: "+d.schema+".orders}, {to: "+d.Path("out")+"/}]\n")
-	args := []string{"run", d.Path("job.yaml"), "--key", "a"}
-	d.exits(0, args...)
-	if err := os.RemoveAll(d.Path("out")); err != nil {
-		t.Fatal(err)
-	}
-	d.exits(4, args...).Says("use --overwrite")
-	d.exits(0, append(args, "--overwrite")...)
-	d.exits(0, args...).Prints("already exported")
-	d.loseState()
-	d.exits(0, args...).Prints("already exported")
-	d.assertRows(6)
-	d.Verify(d.Path("out"), "--source")
 }

@@ -117,5 +117,5 @@ func (d *database) next(r harness.Result, verb string) {
 	if command == nil {
 		d.T.Fatalf("the next command is not %s: %s", verb, r.Err)
 	}
-	d.exits(0, strings.Fields(command[1])...).Exits(0, "")
+	d.exits(0, d.Words(command[1])...).Exits(0, "")
 }

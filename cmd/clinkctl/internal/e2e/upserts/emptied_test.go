@@ -63,19 +63,10 @@ func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer, modes ...stri
 		d.sql("DROP TABLE t; CREATE TABLE t (id int PRIMARY KEY)")
 		return d, args
 	}
-	// suggested returns the arguments of the command that follows a phrase.
-	suggested := func(d *database, message, phrase string) []string {
-		_, rest, _ := strings.Cut(message, phrase+" `clinkctl ")
-		command, _, found := strings.Cut(rest, "`")
-		if !found {
-			d.T.Fatalf("no command follows %q: %s", phrase, message)
-		}
-		return strings.Fields(command)
-	}
 	reload := func(d *database, args []string) {
 		r := d.exits(4, args...)
 		r.Says("emptied or recreated", "--again 1")
-		d.exits(0, suggested(d, r.Err, "again, run")...)
+		d.exits(0, d.Offered(r, "again, run")...)
 		d.exits(4, args...)
 		d.assert("SELECT count(*) FROM t", "0")
 		d.exits(0, append(slices.Clip(args), "--again=1")...)
@@ -120,7 +111,7 @@ func emptiedSuite(t *testing.T, server func(*testing.T) sqlServer, modes ...stri
 				d.loseState()
 				d.exits(4, args...)
 				d.sql("INSERT INTO t VALUES (9)")
-				d.exits(0, suggested(d, d.exits(4, args...).Err, "continue with")...)
+				d.exits(0, d.Offered(d.exits(4, args...), "continue with")...)
 				d.assert("SELECT id FROM t ORDER BY id", "5\n6\n9")
 				d.sql("DELETE FROM t")
 				d.loseState()

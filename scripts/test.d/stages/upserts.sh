@@ -13,6 +13,7 @@ upsert_kills() {
   integration_long -run "^$2\$/^Kills\$" ./cmd/clinkctl/internal/e2e/upserts -kills "${kills:-50}"
 }
 
+# The stage quick runs the tests of the shared rules, whose names have no connector.
 default:upsert-sqlite() {
   files_in_memory
   need sqlite3

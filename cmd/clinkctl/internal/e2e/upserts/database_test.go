@@ -31,9 +31,6 @@ type sqlServer struct {
 	sql    func(statements string) string // returns lines of fields separated by |
 }
 
-// ownSource lets a job read the SQLite database that it writes.
-const ownSource = "PRAGMA journal_mode = WAL;"
-
 func newSchemaName() string { return "s" + strings.ToLower(rand.Text()) }
 
 // describeTable makes the table t the server's target.

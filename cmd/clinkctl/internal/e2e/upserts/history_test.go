@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-const cursorSource = ownSource + "CREATE TABLE l (id int); INSERT INTO l VALUES (1), (2), (3)"
+const cursorSource = "CREATE TABLE l (id int); INSERT INTO l VALUES (1), (2), (3)"
 
 // ordersJob writes a job that creates the table orders.
 func (d *database) ordersJob(settings string) string {
@@ -17,7 +17,7 @@ func (d *database) ordersJob(settings string) string {
 }
 
 func TestDroppedTableOfCursor(t *testing.T) {
-	d := newDatabase(t, sqlite, cursorSource)
+	d := newDatabase(t, sqliteWithWAL, cursorSource)
 	job := d.ordersJob("source: {path: '" + d.to + "', table: " + d.schema + ".l}\nincremental: cursor\ncursor: id\nlag: 0s")
 	d.exits(0, "run", job)
 	d.sql("DROP TABLE orders; INSERT INTO l VALUES (4)")
@@ -30,7 +30,7 @@ func TestDroppedTableOfCursor(t *testing.T) {
 }
 
 func TestDroppedTableAfterMove(t *testing.T) {
-	d := newDatabase(t, sqlite, cursorSource)
+	d := newDatabase(t, sqliteWithWAL, cursorSource)
 	job := d.ordersJob("source: {path: '" + d.to + "', table: " + d.schema + ".l}\nincremental: cursor\ncursor: id\nlag: 0s")
 	d.exits(0, "run", job)
 	d.exits(0, "position", job, "--move-to", "2", "--yes")

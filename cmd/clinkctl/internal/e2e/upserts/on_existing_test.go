@@ -71,7 +71,7 @@ func TestRefusalLeavesAnotherTableUntouched(t *testing.T) {
 }
 
 func TestRepeatedExportOfManyTables(t *testing.T) {
-	d := newDatabase(t, sqlite, ownSource+"CREATE TABLE a AS SELECT 1 AS id; CREATE TABLE b AS SELECT 2 AS id")
+	d := newDatabase(t, sqliteWithWAL, "CREATE TABLE a AS SELECT 1 AS id; CREATE TABLE b AS SELECT 2 AS id")
 	d.Env["DB"] = d.to
 	tables := func(names string, flags ...string) []string {
 		patterns := d.schema + "." + strings.ReplaceAll(names, ",", ","+d.schema+".")
@@ -98,7 +98,7 @@ func TestRepeatedExportOfManyTables(t *testing.T) {
 
 // A cursor that starts where an export without a key has ended adds only the later rows.
 func TestCursorAfterRefusal(t *testing.T) {
-	d := newDatabase(t, sqlite, ownSource+keylessOrders+"CREATE TABLE source (id int PRIMARY KEY, name text); INSERT INTO source VALUES (1, 'a')")
+	d := newDatabase(t, sqliteWithWAL, keylessOrders+"CREATE TABLE source (id int PRIMARY KEY, name text); INSERT INTO source VALUES (1, 'a')")
 	load := d.guarded("--from-table", d.schema+".source")
 	load[2] = "env:DB"
 

@@ -16,7 +16,7 @@ func TestOverwriteAppended(t *testing.T) {
 	t.Parallel()
 	for name, tables := range map[string][]string{"OneTable": {"a"}, "ManyTables": {"a", "b"}} {
 		t.Run(name+"/Appended", func(t *testing.T) {
-			j := newKeylessJob(t, tables)
+			j := newKeylessJob(t, sqlite, tables)
 			for id := 1; id <= 3; id++ {
 				j.export(0, id, "--mode=append")
 			}
@@ -39,19 +39,10 @@ func TestOverwriteAppended(t *testing.T) {
 			j.assertIDs("5")
 		})
 
-		t.Run(name+"/Overwritten", func(t *testing.T) {
-			j := newKeylessJob(t, tables)
-			for id := 1; id <= 3; id++ {
-				j.export(0, id, "--overwrite")
-			}
-
-			j.loseState()
-			j.export(0, 4, "--overwrite")
-			j.assertIDs("4")
-		})
+		t.Run(name+"/Overwritten", func(t *testing.T) { overwritten(t, sqlite, tables...) })
 
 		t.Run(name+"/Replaced", func(t *testing.T) {
-			j := newKeylessJob(t, tables)
+			j := newKeylessJob(t, sqlite, tables)
 			j.export(0, 1, "--mode=replace")
 			j.export(0, 2, "--mode=replace")
 			j.export(0, 3, "--overwrite")
@@ -60,15 +51,26 @@ func TestOverwriteAppended(t *testing.T) {
 	}
 }
 
-// keylessJob copies tables from another database, without a key or a position.
+func overwritten(t *testing.T, server func(*testing.T) sqlServer, tables ...string) {
+	j := newKeylessJob(t, server, tables)
+	for id := 1; id <= 3; id++ {
+		j.export(0, id, "--overwrite")
+	}
+
+	j.loseState()
+	j.export(0, 4, "--overwrite")
+	j.assertIDs("4")
+}
+
+// keylessJob copies tables from another schema, without a key or a position.
 type keylessJob struct {
 	*database
 	source sqlServer
 	tables []string
 }
 
-func newKeylessJob(t *testing.T, tables []string) keylessJob {
-	j := keylessJob{newDatabase(t, sqlite, "SELECT 1"), sqlite(t), tables}
+func newKeylessJob(t *testing.T, server func(*testing.T) sqlServer, tables []string) keylessJob {
+	j := keylessJob{newDatabase(t, server, "SELECT 1"), server(t), tables}
 	j.Env["SOURCE"] = j.source.url(j.address)
 	j.Env["TARGET"] = j.to
 	j.source.sql(j.forEachTable("CREATE TABLE @ (id int); INSERT INTO @ VALUES (0)"))

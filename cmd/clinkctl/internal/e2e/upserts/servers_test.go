@@ -23,5 +23,8 @@ func TestMySQLWholeTables(t *testing.T)    { wholeTablesSuite(t, mysql) }
 func TestPostgresCreatesOneTableAlike(t *testing.T) { oneTableSuite(t, postgres) }
 func TestMySQLCreatesOneTableAlike(t *testing.T)    { oneTableSuite(t, mysql) }
 
-func TestPostgresUpsertTakesDestinationKey(t *testing.T) { takesDestinationKey(t, postgres) }
-func TestMySQLUpsertTakesDestinationKey(t *testing.T)    { takesDestinationKey(t, mysql) }
+func TestPostgresUpsertTakesDestinationKey(t *testing.T) { destinationKeySuite(t, postgres) }
+func TestMySQLUpsertTakesDestinationKey(t *testing.T)    { destinationKeySuite(t, mysql) }
+
+func TestPostgresOverwritten(t *testing.T) { overwritten(t, postgres, "a") }
+func TestMySQLOverwritten(t *testing.T)    { overwritten(t, mysql, "a") }

@@ -22,26 +22,25 @@ func TestUpsertTakesSourceKey(t *testing.T) {
 	m.exits(0, "status", job, "--check")
 }
 
-func TestUpsertTakesDestinationKey(t *testing.T) { takesDestinationKey(t, sqlite) }
+func TestUpsertTakesDestinationKey(t *testing.T) { destinationKeySuite(t, sqliteWithWAL) }
 
-func takesDestinationKey(t *testing.T, server func(*testing.T) sqlServer) {
-	d := newDatabase(t, server, "CREATE TABLE t (line int, ord int, v int, PRIMARY KEY (ord, line)); INSERT INTO t VALUES (1, 1, 0)")
-	job := d.job("t", "", "ORD,line,v\n1,1,5\n1,2,6\n", "--mode=upsert")
-	d.exits(0, as("plan", job)...).Prints("- ord\n")
-	d.exits(0, append(as("plan", job), "--summary")...).Prints("Primary key: ORD, line")
-	d.exits(0, as("doctor", job)...)
-	d.exits(0, job...)
-	d.assert("SELECT sum(v) FROM t", "11")
-
-	d.loseState()
-	d.exits(0, append(job, "--primary-key=ord,line")...).Prints("already")
-	d.exits(64, d.job("t", "", "ord,v\n1,1\n", "--mode=upsert")...).Says(`"line" is not exported`, "--primary-key")
-}
-
-func TestChoiceOfKey(t *testing.T) {
+func destinationKeySuite(t *testing.T, server func(*testing.T) sqlServer) {
 	t.Parallel()
+	t.Run("File", func(t *testing.T) {
+		d := newDatabase(t, server, "CREATE TABLE t (line int, ord int, v int, PRIMARY KEY (ord, line)); INSERT INTO t VALUES (1, 1, 0)")
+		job := d.job("t", "", "ORD,line,v\n1,1,5\n1,2,6\n", "--mode=upsert")
+		d.exits(0, as("plan", job)...).Prints("- ord\n")
+		d.exits(0, append(as("plan", job), "--summary")...).Prints("Primary key: ORD, line")
+		d.exits(0, as("doctor", job)...)
+		d.exits(0, job...)
+		d.assert("SELECT sum(v) FROM t", "11")
+
+		d.loseState()
+		d.exits(0, append(job, "--primary-key=ord,line")...).Prints("already")
+		d.exits(64, d.job("t", "", "ord,v\n1,1\n", "--mode=upsert")...).Says(`"line" is not exported`, "--primary-key")
+	})
 	t.Run("NoKey", func(t *testing.T) {
-		d := newDatabase(t, sqlite, ownSource+"CREATE TABLE t (id int); CREATE TABLE s (n int PRIMARY KEY, id int)")
+		d := newDatabase(t, server, "CREATE TABLE t (id int); CREATE TABLE s (n int PRIMARY KEY, id int)")
 		tables := []string{"run", "--from", d.to, "--to", d.to, "--table", d.schema + ".t", "--mode=upsert", "--select=id"}
 		d.exits(64, append(tables, "--from-table", d.schema+".s")...).Says("(n) is not exported unchanged, and the destination table has none", "--primary-key")
 		d.exits(64, append(tables, "--from-table", d.schema+".t")...).Says(".t has none, and the destination table has none")
@@ -66,7 +65,7 @@ func TestChoiceOfKey(t *testing.T) {
 			if name == "SourceKeyIsUnique" {
 				rows = "INSERT INTO s VALUES (1, 7, 'new'); INSERT INTO t VALUES (1, 9, 'old'), (2, 8, 'old')"
 			}
-			d := newDatabase(t, sqlite, ownSource+fmt.Sprintf(table, "s", c.source)+fmt.Sprintf(table, "t", c.destination)+rows)
+			d := newDatabase(t, server, fmt.Sprintf(table, "s", c.source)+fmt.Sprintf(table, "t", c.destination)+rows)
 			job := []string{"run", "--from", d.to, "--from-table", d.schema + ".s", "--to", d.to, "--table", d.schema + ".t", "--mode=upsert"}
 
 			if c.want == "" {

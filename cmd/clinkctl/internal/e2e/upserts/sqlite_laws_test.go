@@ -16,6 +16,13 @@ import (
 // sqlite is a private database, queried in this process.
 func sqlite(t *testing.T) sqlServer { return newSQLite(t, querySQLite) }
 
+// sqliteWithWAL is sqlite for a job that reads the database that it writes.
+func sqliteWithWAL(t *testing.T) sqlServer {
+	s := sqlite(t)
+	s.sql("PRAGMA journal_mode = WAL")
+	return s
+}
+
 func newSQLite(t *testing.T, query func(path, statements string) (string, error)) sqlServer {
 	path := filepath.Join(t.TempDir(), "shop.db")
 	s := sqlServer{schema: "main", target: target{backend: "sqlite", url: func(string) string { return "sqlite://" + path }}}

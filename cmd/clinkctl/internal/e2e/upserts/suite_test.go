@@ -20,11 +20,18 @@ var kills = flag.Int("kills", 4, "number of kills")
 
 // suite runs the tests that every connector must pass.
 func suite(t *testing.T, newTarget func(*testing.T) target) {
-	for name, test := range map[string]func(*fixture, *rand.Rand){
-		"RandomChangelogs": randomChangelogs, "Counts": counts, "BadRows": badRows, "DeleteMissing": deleteMissing, "Kills": randomKills,
+	at := newTarget(t)
+	tests := map[string]func(*fixture, *rand.Rand){
+		"RandomChangelogs": randomChangelogs, "DeleteMissing": deleteMissing, "Kills": randomKills,
 		"LostReply": lostReply, "StalledBeforeDecision": stalledBeforeDecision, "StalledWhileApplying": stalledWhileApplying, "LostSpool": lostSpool,
 		"DoctorAndVerify": doctorAndVerify, "UnexportedColumn": unexportedColumn,
-	} {
+	}
+	if at.backend == "redis" || at.backend == "cassandra" { // SQLite runs these for the SQL sinks
+		tests["Counts"] = counts
+		tests["BadRows"] = badRows
+	}
+
+	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			t.Logf("-seed %d", *seed)
@@ -37,7 +44,7 @@ func suite(t *testing.T, newTarget func(*testing.T) target) {
 		t.Parallel()
 		metadata(newFixture(t, newTarget(t)), map[string]any{"mode": "upsert", "primary_key": []any{"id"}})
 	})
-	if at := newTarget(t); at.exec != nil {
+	if at.exec != nil {
 		t.Run("Emptied", func(t *testing.T) {
 			t.Parallel()
 			emptied(newFixture(t, newTarget(t)))

@@ -175,9 +175,9 @@ func TestJointOrder(t *testing.T) {
 
 func TestJointRefusesTwoNamesForOneTable(t *testing.T) {
 	j := newDatabase(t, sqlite, family).jointRun(time.Now())
-	j.add("log", "append", "1 1").add("LOG", "append", "2 2")
-	assertError(t, j.load(), stage.ErrUnpublishable, "are one table")
-	j.assert(familyRows, "9|9|0")
+	tables := []stage.Sink{j.member("log", nil).Sink, j.member("LOG", nil).Sink}
+	_, err := j.root.JointLoader.Order(t.Context(), tables)
+	assertError(t, err, stage.ErrRefused, "are one table")
 }
 
 // jointOrder needs the family, and the tables a and b, which refer to each other. The texts are those

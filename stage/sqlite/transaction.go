@@ -105,6 +105,10 @@ func (t *table) assigned() []*column {
 }
 
 func (x transaction) insert(ctx context.Context, ops []upsert.Op, onConflict string) error {
+	if len(ops) == 0 {
+		return nil
+	}
+
 	t := x.t
 	row := placeholders(len(t.all))
 	statement := func(rows int) string {

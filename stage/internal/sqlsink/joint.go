@@ -102,6 +102,15 @@ func (j *Joint) load(ctx context.Context, members []features.TableLoad, decided 
 
 // write does everything but commit. With an error, it returns the load that has failed, if it is one's.
 func write(ctx context.Context, tx JointTx, loads []Load) (failed Load, _ error) {
+	// A table that is listed twice would conflict with its own receipt.
+	var listed Graph
+	for _, l := range loads {
+		listed.Tables = append(listed.Tables, Node{Info: l.Info()})
+	}
+	if err := errors.Join(listed.tableProblems()...); err != nil {
+		return nil, stage.Refuse(err)
+	}
+
 	// All runs lock their tables in one order, so they cannot deadlock.
 	byName := func(a, b Load) int { return strings.Compare(a.Info().Catalog, b.Info().Catalog) }
 	isWritten := map[Load]bool{}

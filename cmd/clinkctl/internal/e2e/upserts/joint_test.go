@@ -178,6 +178,8 @@ func TestJointRefusesTwoNamesForOneTable(t *testing.T) {
 	tables := []stage.Sink{j.member("log", nil).Sink, j.member("LOG", nil).Sink}
 	_, err := j.root.JointLoader.Order(t.Context(), tables)
 	assertError(t, err, stage.ErrRefused, "are one table")
+
+	assertError(t, j.add("log", "append", "1 1").add("LOG", "append", "2 2").load(), stage.ErrRefused, "are one table")
 }
 
 // jointOrder needs the family, and the tables a and b, which refer to each other. The texts are those

@@ -43,7 +43,7 @@ func changesSuite(t *testing.T, server func(*testing.T) sqlServer) {
 		m.assert("SELECT column_name FROM information_schema.columns WHERE table_schema = '"+m.schema+"' AND table_name = 'a' AND is_nullable = 'NO' ORDER BY 1", "id\nown")
 	})
 	t.Run("Guess", func(t *testing.T) {
-		m := newCopy(t, server, twoTables)
+		m := newOwnedCopy(t, server, twoTables)
 		m.WriteFile("in.csv", "id,v\n5,x\n")
 		for _, from := range [][]string{
 			{"env:SOURCE", "--from-tables", m.source.schema + ".*", "--set=sinks.0.table=" + m.schema + ".{table}"},

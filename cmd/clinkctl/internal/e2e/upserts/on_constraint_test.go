@@ -2,6 +2,10 @@ package upserts
 
 import (
 	"testing"
+	"time"
+
+	"github.com/clinkctl/clinkctl/runstate"
+	"github.com/clinkctl/clinkctl/stage"
 )
 
 func (d *database) sifting(key, csv string, flags ...string) []string {
@@ -24,4 +28,25 @@ func TestOnConstraintChecksOtherOptions(t *testing.T) {
 	d.exits(64, d.sifting("id", "id\n1\n", "--delete-missing")...).Says("delete")
 	d.exits(64, d.sifting("", "id\n1\n", "--set=sinks.1.to="+d.Path("copy/"))...).Says("single sink")
 	d.exits(64, "run", "--from", d.Path("in.csv"), "--to", d.Path("out")+"/", "--on-constraint=reject", "--rejects-to", d.Path("bad")).Says("not supported")
+}
+
+func TestTrialLeavesTheWriteLockFree(t *testing.T) {
+	for name, server := range map[string]func(*testing.T) sqlServer{"journal": sqlite, "WAL": sqliteWithWAL} {
+		t.Run(name, func(t *testing.T) {
+			d := newDatabase(t, server, family+"; INSERT INTO parent VALUES (1, 0)")
+			j := d.jointRun(time.Now())
+			table := j.open(j.expand(map[string]any{"table": "child", "mode": "replace", "on_constraint": "reject"}))
+			w, err := table.Stager.Open(t.Context(), runstate.Artifact{Run: j.run, Attempt: 1, Checkpoint: 1}, jointSchema)
+			assertEqual(t, nil, err)
+
+			refused, err := w.(stage.Sifter).Sift(t.Context(), staging{schema: jointSchema}.batch("1 1  2 7"))
+			assertEqual(t, nil, err)
+			assertEqual(t, 1, len(refused))
+			assertEqual(t, int64(2), refused[0].Row)
+
+			d.sql("INSERT INTO parent VALUES (2, 0)")
+			assertEqual(t, nil, w.Discard(t.Context()))
+			d.assert("SELECT (SELECT count(*) FROM parent), (SELECT count(*) FROM child)", "2|0")
+		})
+	}
 }

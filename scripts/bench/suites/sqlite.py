@@ -44,8 +44,12 @@ def load(b: Bench) -> Iterator[Row]:
 def measure_load(b: Bench, data: Table) -> Row:
     database = b.out / "bench.db"
     tools = {OURS: b.export("--from", data.file(), "--to", f"sqlite://{database}", "--table=t"), shell_label(): shell_import(data, database)}
-    samples = b.compare(tools, lambda _: holds(database, data), 3, warm_up=True)
-    return versus(f"CSV to SQLite, {data.rows:,} mixed rows", samples)
+
+    # The shell parses some floats inexactly, so only its rows are counted.
+    def correct(tool: str) -> bool:
+        return holds(database, data) if tool == OURS else run("sqlite3", database, "SELECT count(*) FROM t") == str(data.rows)
+
+    return versus(f"CSV to SQLite, {data.rows:,} mixed rows", b.compare(tools, correct, 3, warm_up=True))
 
 
 def export(b: Bench) -> Iterator[Row]:

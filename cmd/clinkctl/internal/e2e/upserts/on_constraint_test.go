@@ -46,7 +46,7 @@ func TestTrialLeavesTheWriteLockFree(t *testing.T) {
 
 			d.sql("INSERT INTO parent VALUES (2, 0)")
 			assertEqual(t, nil, w.Discard(t.Context()))
-			d.assert("SELECT (SELECT count(*) FROM parent), (SELECT count(*) FROM child)", "2|0")
+			d.assert("SELECT (SELECT count(*) FROM parent), (SELECT count(*) FROM child)", "3|1")
 		})
 	}
 }

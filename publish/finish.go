@@ -257,7 +257,7 @@ func (s *Settler) end(ctx context.Context, ended runstate.Ended) error {
 			if at == nil {
 				continue
 			}
-			if err := features.Of(at).Sweep(ctx, s.state().Begun.Run, nil); err != nil && holdsLocks(at) {
+			if err := at.Sweep(ctx, s.state().Begun.Run, nil); err != nil && holdsLocks(at) {
 				return fmt.Errorf("roll back the transactions in %s: %w", s.state().Begun.Sinks[i].To, err)
 			} else if err != nil {
 				// Leftovers are invisible to readers and no handle refers to them.

@@ -233,7 +233,7 @@ func (s *Settler) checkVisible(ctx context.Context) error {
 	}
 	return s.eachSink(ctx, func(ctx context.Context, i int) error {
 		id := s.state().Begun.Sinks[i]
-		names, err := features.Of(s.Sinks[i]).Visible(ctx, s.state().Begun.Run, id.Folders)
+		names, err := s.Sinks[i].Visible(ctx, s.state().Begun.Run, id.Folders)
 		if err != nil {
 			return fmt.Errorf("list the run's files in %s: %w", s.state().Begun.Sinks[i].To, err)
 		}

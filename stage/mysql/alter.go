@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -39,6 +40,8 @@ var indexErrors = []uint16{1071, 1089, 1170, 1283, 3152}
 
 // tables implements stage.Tables: it reads and changes table definitions without an open sink.
 type tables struct{ shared *pools }
+
+var _ sqlsink.MirrorTables = tables{}
 
 // Describe returns the table's columns in order, or nil if the table does not exist.
 func (t tables) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {

@@ -5,12 +5,10 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/stage"
-	"github.com/clinkctl/clinkctl/stage/internal/alter"
-	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
-// checkNoSimilarTable refuses a missing table if another one differs from it only in case. The source of
-// many tables may really have both, so a member may be created beside a table that clinkctl has loaded.
+// checkNoSimilarTable refuses a missing table if another one differs from it only in case.
 func (s *store) checkNoSimilarTable(ctx context.Context) error {
 	// All tables of a database share this statement, and so its answer.
 	listed, err := s.ask(ctx, step{sql: "SELECT table_name FROM information_schema.tables WHERE table_schema = " + textLiteral(s.database)})
@@ -18,21 +16,18 @@ func (s *store) checkNoSimilarTable(ctx context.Context) error {
 		return err
 	}
 
+	var similar []upsert.TableName
 	for _, other := range listed.Values() {
-		if s.foldName(other) == s.foldName(s.bareName) || !strings.EqualFold(other, s.bareName) {
-			continue
+		if s.foldName(other) != s.foldName(s.bareName) && strings.EqualFold(other, s.bareName) {
+			similar = append(similar, upsert.TableName{Qualified: quoteName(s.database) + "." + quoteName(other), Bare: other})
 		}
-
-		if s.role == sqlsink.SetMember {
-			ids, err := s.query(ctx, "SELECT 1 FROM "+s.metadata+" WHERE target = ? AND name = ?", other, stage.IDNote)
-			if err != nil && errorNumber(err) != noSuchTable {
-				return err
-			}
-			if !ids.Empty() {
-				continue
-			}
-		}
-		return alter.SimilarTable(s.name, quoteName(s.database)+"."+quoteName(other), s.role == sqlsink.SetMember)
 	}
-	return nil
+
+	return s.Info().CheckNoSimilarTable(similar, func(other upsert.TableName) (bool, error) {
+		ids, err := s.query(ctx, "SELECT 1 FROM "+s.metadata+" WHERE target = ? AND name = ?", other.Bare, stage.IDNote)
+		if errorNumber(err) == noSuchTable {
+			return false, nil
+		}
+		return !ids.Empty(), err
+	})
 }

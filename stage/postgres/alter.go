@@ -17,6 +17,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/tablename"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
@@ -25,6 +26,8 @@ const maxVarchar = 10 << 20
 
 // tables implements stage.Tables, which reads and changes columns without an open sink.
 type tables struct{ *backend }
+
+var _ sqlsink.MirrorTables = tables{}
 
 // Describe returns the columns of a table, or nil if the table does not exist.
 func (b tables) Describe(ctx context.Context, at stage.Place) ([]stage.TableColumn, error) {

@@ -12,10 +12,13 @@ import (
 	"github.com/clinkctl/clinkctl/internal/table/widen"
 	"github.com/clinkctl/clinkctl/stage"
 	"github.com/clinkctl/clinkctl/stage/internal/alter"
+	"github.com/clinkctl/clinkctl/stage/internal/sqlsink"
 )
 
-// tables implements stage.Tables and features.Redefiner.
+// tables reads and changes the definitions of tables, without an open sink.
 type tables struct{ shared *databases }
+
+var _ sqlsink.Tables = tables{}
 
 // with calls f with the store of a place.
 func (t tables) with(at stage.Place, f func(*store) error) error {

@@ -18,9 +18,9 @@ import (
 // PrepareSwaps tells each atomic directory which runs' output it may replace.
 func PrepareSwaps(b *runstate.Begun, sinks []*features.Sink) {
 	for i, sink := range sinks {
-		if swapper := sink.Set; swapper != nil {
+		if sink.Set != nil {
 			for _, old := range b.Supersedes {
-				swapper.Supersede(old.Run, append([]string{runstate.ManifestName(old.Run)}, old.Files[b.Sinks[i].Identity]...))
+				sink.Set.Supersede(old.Run, append([]string{runstate.ManifestName(old.Run)}, old.Files[b.Sinks[i].Identity]...))
 			}
 		}
 	}

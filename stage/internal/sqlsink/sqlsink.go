@@ -44,6 +44,24 @@ type Store interface {
 	ExplainBusy(err error) error
 }
 
+// Tables is the stage.Backend.Tables of a SQL connector.
+type Tables interface {
+	stage.Tables
+	features.Redefiner
+	features.KeyReader
+	features.RowFinder
+	features.JSONTables
+}
+
+// MirrorTables is the Tables of a connector whose tables can be mirrors.
+type MirrorTables interface {
+	Tables
+	features.Migrator
+	features.DefinitionKeeper
+	features.ConstraintFinder
+	features.FreshnessWriter
+}
+
 // Info describes a Store.
 type Info struct {
 	upsert.Settings

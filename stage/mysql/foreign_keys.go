@@ -130,12 +130,14 @@ func (p *pool) referencesTo(ctx context.Context, database, name string) ([]forei
 	return c.byParent[database][name], nil
 }
 
-// ownReferences returns the foreign keys from the table to itself. It looks for them only if the
-// table is a mirror or one of the tables of a table set.
+// ownReferences returns the foreign keys from the table to itself. A single table does not fill the cache,
+// which would open every table of the server.
 func (s *store) ownReferences(ctx context.Context) ([]foreignKey, error) {
 	if s.role != sqlsink.SetMember && !s.Changes {
-		return nil, nil
+		return s.readForeignKeys(ctx, "table_schema = ? AND table_name = "+textLiteral(s.bareName)+
+			" AND referenced_table_schema = table_schema AND referenced_table_name = table_name", s.database)
 	}
+
 	keys, err := s.referencesTo(ctx, s.database, s.catalogName())
 	return slices.DeleteFunc(slices.Clone(keys), func(fk foreignKey) bool { return fk.Child != fk.Parent }), err
 }

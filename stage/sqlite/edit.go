@@ -87,7 +87,7 @@ func (s *store) statementsFor(old, next definition) (statements []string, _ erro
 	if needsCopy(old, next) {
 		if !strings.HasSuffix(old.sql, old.body()) { // the copy would lose a default, a constraint or an option
 			return nil, stage.Refuse(fmt.Errorf("SQLite cannot change a column of %s in place, and only a table that clinkctl has defined is rebuilt; "+
-				"recreate it with these columns: %s", s.name, upsert.Join(next.kept().columns, ", ", func(_ int, c *column) string { return c.definition() })))
+				"recreate it with its own keys and constraints, and these columns: %s", s.name, upsert.Join(next.kept().columns, ", ", func(_ int, c *column) string { return c.definition() })))
 		}
 		copied := list(copiedColumns(old, next), "")
 		create, replace := s.rebuildStatements(old, next)

@@ -70,7 +70,14 @@ func (x transaction) Clear(ctx context.Context) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	return x.exec(ctx, "DELETE FROM "+s.name+" WHERE "+old.Condition, old.Args...)
+
+	// The DELETE would not count the rows that a foreign key of the table to itself removes first.
+	from := " FROM " + s.name + " WHERE " + old.Condition
+	removed, err := s.QueryInt(ctx, "SELECT count(*)"+from, old.Args...)
+	if err == nil {
+		_, err = x.exec(ctx, "DELETE"+from, old.Args...)
+	}
+	return removed, err
 }
 
 func (x transaction) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) error {

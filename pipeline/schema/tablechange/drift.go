@@ -124,7 +124,8 @@ func (f *driftFinder) compareKey(present []bool) {
 	is := func(key []string) bool { return maps.Equal(own, f.namesIn(key)) }
 	wanted := f.Table.Key
 	addedToKeyless := len(wanted) == 0 && !is(f.Written.Key)
-	if !f.Table.created() || usersKey || is(wanted) || addedToKeyless {
+	sourceKeyUnknown := len(wanted) == 0 && f.Table.Sink.Appends() // the key also keeps an append from doubling rows
+	if !f.Table.created() || usersKey || is(wanted) || addedToKeyless || sourceKeyUnknown {
 		f.strict = slices.DeleteFunc(f.strict, func(name string) bool { return own[name] })
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -73,5 +74,25 @@ func TestReplaceAfterANewerRun(t *testing.T) {
 			removed, known, err := sink.(stage.Replacer).Removed(ctx, old)
 			assertEqual(t, []any{c.removed, !c.rejected, nil}, []any{removed, known, err})
 		})
+	}
+}
+
+func TestChildBeforeParent(t *testing.T) { childBeforeParent(t, sqlite) }
+
+func childBeforeParent(t *testing.T, server func(*testing.T) sqlServer) {
+	d := newDatabase(t, server, "CREATE TABLE t (id int PRIMARY KEY, ref int, FOREIGN KEY (ref) REFERENCES t (id) ON DELETE CASCADE)")
+	d.exits(0, d.job("t", "", "id,ref\n2,3\n3,1\n1,\n")...)
+	d.exits(0, d.job("t", "", "id,ref\n4,5\n5,\n", "--mode=replace")...).Prints("replaced 3 rows")
+	d.assert("SELECT id FROM t ORDER BY id", "4\n5")
+}
+
+func TestAppendKeepsTheKeyOfReplacedTables(t *testing.T) {
+	source := sqlite(t)
+	source.sql("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); INSERT INTO a VALUES (1); INSERT INTO b VALUES (1)")
+	d := newDatabase(t, sqlite, "SELECT 1")
+	d.exits(0, "export", source.url(""), d.to, "--mode=replace")
+
+	if r := d.exits(65, "export", source.url(""), d.to, "--mode=append"); strings.Contains(r.Err, "differ from their sources") {
+		t.Errorf("the message advises dropping the key: %s", r.Err)
 	}
 }

@@ -28,3 +28,5 @@ func TestMySQLUpsertTakesDestinationKey(t *testing.T)    { destinationKeySuite(t
 
 func TestPostgresOverwritten(t *testing.T) { overwritten(t, postgres, "a") }
 func TestMySQLOverwritten(t *testing.T)    { overwritten(t, mysql, "a") }
+
+func TestMySQLChildBeforeParent(t *testing.T) { childBeforeParent(t, mysql) }

@@ -2,6 +2,8 @@ package parquet
 
 import (
 	"bytes"
+	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/parquet-go/parquet-go"
@@ -22,9 +24,11 @@ type leaf struct {
 	rep, def byte   // the most levels
 	chunk    *page.Chunk
 
-	reps  []byte // repetition levels of rows about to be written; none of a column that is no list or struct
+	reps  []byte // repetition levels of rows about to be written; none outside lists
 	defs  []byte // their definition levels
 	first int    // the first of their values
+
+	spareReps, spareDefs []byte // the memory that repeat writes to
 }
 
 // step is a vector on the way to a leaf.
@@ -37,6 +41,8 @@ type step struct {
 	v     *columnar.Vector
 	row   int // the next of the vector's rows
 	value int // and of its values that are not NULL
+
+	rows, values int // of each, how many follow in the rows of the batch that were measured last
 }
 
 // bind puts the leaf before a row of a batch.
@@ -84,14 +90,20 @@ func (l *leaf) gather(row, to int) (int, error) {
 	if l.flat() {
 		return to, l.gatherFlat(row, to)
 	}
-	l.reps, l.defs = l.reps[:0], l.defs[:0]
-	for row < to && len(l.defs) < maxEntries {
-		if err := l.pass(0, 0, 0); err != nil {
-			return row, format.AtRow(err, row)
-		}
-		row++
+
+	// Fewer rows have fewer levels, and end before a forbidden NULL or at its row.
+	rows := to - row
+	entries, err := l.measure(rows)
+	for rows > 1 && (entries > maxEntries || err != nil) {
+		rows /= 2
+		entries, err = l.measure(rows)
 	}
-	return row, nil
+	if err != nil {
+		return row, format.AtRow(err, row)
+	}
+
+	l.pass(rows)
+	return row + rows, nil
 }
 
 // gatherFlat is gather for a column. Its validity is its definition levels, but for those of a required one, which has none.
@@ -108,43 +120,103 @@ func (l *leaf) gatherFlat(row, to int) error {
 	return nil
 }
 
-// pass passes a row of the d-th step's vector. rep and def are its levels as far as the steps before it make them.
-func (l *leaf) pass(d int, rep, def byte) error {
-	s := &l.steps[d]
-	s.row++
-	if s.v.Valid[s.row-1] == 0 {
-		if s.required {
-			return l.refuseNull(d)
+// measure counts what each step has in the next rows of the batch, and returns an upper bound of their
+// levels. It fails if a required vector has a NULL there.
+func (l *leaf) measure(rows int) (entries int, err error) {
+	entries = rows
+	for d := range l.steps {
+		s := &l.steps[d]
+		s.rows = rows
+		s.values = bytes.Count(s.v.Valid[s.row:][:rows], []byte{1})
+		if s.required && s.values < rows {
+			return 0, l.refuseNull(d)
 		}
-		l.entry(rep, def)
-		return nil
-	}
-	if !s.required {
-		def++
-	}
-	s.value++
-	switch s.kind {
-	case columnar.Struct:
-		return l.pass(d+1, rep, def)
-	case columnar.List:
-		n := s.v.Len[s.value-1]
-		if n == 0 {
-			l.entry(rep, def)
-		}
-		for range n {
-			if err := l.pass(d+1, rep, def+1); err != nil {
-				return err
+
+		rows = s.values
+		if s.kind == columnar.List {
+			rows = 0
+			for _, n := range s.v.Len[s.value:][:s.values] {
+				rows += int(n)
 			}
-			rep = s.rep
+			entries += rows
 		}
-		return nil
 	}
-	l.entry(rep, def)
-	return nil
+	return entries, nil
 }
 
-func (l *leaf) entry(rep, def byte) {
-	l.reps, l.defs = append(l.reps, rep), append(l.defs, def)
+// pass passes the rows that were measured last, and makes their levels, one step at a time. Each row
+// begins as one entry. The entries that reach a step, one for each row of its vector, are those with
+// the highest definition level so far.
+func (l *leaf) pass(rows int) {
+	l.defs = filled(l.defs, rows, 0)
+	if l.rep > 0 {
+		l.reps = filled(l.reps, rows, 0)
+	}
+
+	level := byte(0)
+	for d := range l.steps {
+		s := &l.steps[d]
+		if !s.required {
+			define(l.defs, level, s.v.Valid[s.row:][:s.rows])
+			level++
+		}
+		if s.kind == columnar.List {
+			l.repeat(s, level, l.steps[d+1].rows)
+			level++
+		}
+
+		s.row += s.rows
+		s.value += s.values
+	}
+}
+
+// define raises the definition levels that equal level, each by the next of valid.
+func define(defs []byte, level byte, valid []byte) {
+	if len(valid) == len(defs) { // all are at that level
+		for ; len(defs) >= 8; defs, valid = defs[8:], valid[8:] {
+			binary.LittleEndian.PutUint64(defs, binary.LittleEndian.Uint64(defs)+binary.LittleEndian.Uint64(valid))
+		}
+	}
+
+	next := 0
+	for i, def := range defs {
+		if def == level {
+			defs[i] += valid[next]
+			next++
+		}
+	}
+}
+
+// repeat replaces each entry at a definition level, which is a list of the step, by one for each of its
+// elements. An empty list keeps its entry. elements is their number in all lists.
+func (l *leaf) repeat(s *step, level byte, elements int) {
+	reps := filled(l.spareReps, len(l.defs)+elements, s.rep)
+	defs := filled(l.spareDefs, len(l.defs)+elements, level+1)
+
+	lengths, at := s.v.Len[s.value:], 0
+	for i, def := range l.defs {
+		n := 0
+		if def == level {
+			n = int(lengths[0])
+			lengths = lengths[1:]
+		}
+		reps[at] = l.reps[i]
+		defs[at] = def + byte(min(n, 1))
+		at += max(n, 1)
+	}
+
+	l.spareReps, l.spareDefs = l.reps, l.defs
+	l.reps, l.defs = reps[:at], defs[:at]
+}
+
+// filled returns n times a level, in the memory of levels. n is at least 1.
+func filled(levels []byte, n int, level byte) []byte {
+	levels = slices.Grow(levels[:0], n)[:n]
+	levels[0] = level
+	for done := 1; done < n; done *= 2 {
+		copy(levels[done:], levels[:done])
+	}
+	return levels
 }
 
 // refuseNull is the error of a NULL of the d-th step.
@@ -165,7 +237,7 @@ func (l *leaf) rowOf(b *columnar.Batch, value int) int {
 	l.rewind(b)
 	row := 0
 	for ; row < b.Rows && l.next() <= value; row++ {
-		if l.pass(0, 0, 0) != nil {
+		if _, err := l.gather(row, row+1); err != nil {
 			break
 		}
 	}

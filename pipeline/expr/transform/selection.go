@@ -11,6 +11,8 @@ import (
 type selection struct {
 	truth, allTrue []byte
 	rows, values   []int32
+
+	inner *selection // of the fields or elements of a nested vector
 }
 
 // all returns truth values that select n rows.
@@ -35,11 +37,6 @@ func (s *selection) set(truth []byte) []int32 {
 
 // copy fills the empty vector dst.
 func (s *selection) copy(dst, src *columnar.Vector, c columnar.Column) {
-	if c.Type.Kind.Nested() {
-		s.copyNested(dst, src, c)
-		return
-	}
-
 	// A vector stores no value for NULL, so with NULLs the indexes of values differ from those of rows.
 	values := s.rows
 	if src.Nulls > 0 {
@@ -55,7 +52,11 @@ func (s *selection) copy(dst, src *columnar.Vector, c columnar.Column) {
 
 	dst.Valid = gather(dst.Valid, src.Valid, s.rows)
 	dst.Nulls = len(s.rows) - len(values)
-	gatherValues(dst, src, values)
+	if c.Type.Kind.Nested() {
+		s.copyNested(dst, src, c.Type, values)
+	} else {
+		gatherValues(dst, src, values)
+	}
 }
 
 // gatherValues is gather for the values of a type that is not nested.
@@ -69,19 +70,42 @@ func gatherValues(dst, src *columnar.Vector, values []int32) {
 	dst.I128 = gather(dst.I128, src.I128, values)
 }
 
-func (s *selection) copyNested(dst, src *columnar.Vector, c columnar.Column) {
-	s.values = resize(s.values, len(s.truth))
-	for row, t := range s.truth {
-		s.values[row] = int32(t / isTrue)
+// copyNested copies the lists or structs that have the given indexes among those that are not NULL.
+func (s *selection) copyNested(dst, src *columnar.Vector, t columnar.Type, values []int32) {
+	if len(values) == 0 || len(t.Fields) == 0 {
+		return
+	}
+	if s.inner == nil {
+		s.inner = &selection{}
 	}
 
-	columns := []columnar.Column{c}
-	in := columnar.Batch{Columns: []columnar.Vector{*src}}
-	kept := columnar.Batch{Columns: []columnar.Vector{*dst}}
-	dropped := columnar.Batch{}
-	dropped.Reset(columns)
-	in.Deal(columns, s.values, []*columnar.Batch{&dropped, &kept})
-	*dst = kept.Columns[0]
+	truth := repeat(s.inner.truth, []byte{isFalse}, src.Kids[0].Rows())
+	if t.Kind == columnar.Struct {
+		for _, at := range values {
+			truth[at] = isTrue
+		}
+	} else {
+		dst.Len = gather(dst.Len, src.Len, values)
+		markElements(truth, src.Len, values)
+	}
+
+	s.inner.set(truth)
+	for i, field := range t.Fields {
+		s.inner.copy(&dst.Kids[i], &src.Kids[i], field)
+	}
+}
+
+// markElements selects the elements of some lists, given the lengths of all.
+func markElements(truth []byte, lengths []uint32, lists []int32) {
+	next := int32(0) // the list whose elements truth begins with
+	for _, list := range lists {
+		for ; next < list; next++ {
+			truth = truth[lengths[next]:]
+		}
+		for i := range lengths[list] {
+			truth[i] = isTrue
+		}
+	}
 }
 
 // gather returns the elements of src at the indexes, or none if src is unused.

@@ -2,7 +2,9 @@ package textinput
 
 import (
 	"bytes"
+	"encoding/binary"
 	"fmt"
+	"math/bits"
 	"regexp"
 
 	"golang.org/x/text/transform"
@@ -99,6 +101,12 @@ type jsonLines struct {
 
 func (t *jsonLines) Transform(dst, src []byte, atEOF bool) (written, read int, err error) {
 	for ; read < len(src); read++ {
+		if t.depth > 0 && !t.escaped && !t.indented { // one byte is left for the rest of this turn
+			n := t.copyPlain(dst[written:], src[read:len(src)-1])
+			written += n
+			read += n
+		}
+
 		if len(dst)-written < 2 {
 			return written, read, transform.ErrShortDst
 		}
@@ -143,6 +151,36 @@ func (t *jsonLines) Transform(dst, src []byte, atEOF bool) (written, read int, e
 		err = t.invalid("the file is truncated")
 	}
 	return written, read, err
+}
+
+// copyPlain copies the start of src, within an object, eight bytes at a time. It stops at a bracket, a
+// brace, a backslash or a control character, if not before, and returns the number of bytes.
+func (t *jsonLines) copyPlain(dst, src []byte) (n int) {
+	const each = 0x0101010101010101 // a byte, times this, is eight of it
+	const high, low = 0x80 * each, 0x7f * each
+
+	// These masks mark bytes by their highest bits. Only the first mark of control is reliable.
+	parity := uint64(0)
+	for end := min(len(dst), len(src)) - 8; n <= end; n += 8 {
+		word := binary.LittleEndian.Uint64(src[n:])
+		binary.LittleEndian.PutUint64(dst[n:], word)
+
+		folded := word&low | 0x20*each // [ \ ] become { | }
+		brackets := (folded + (0x80-'{')*each) &^ (folded + (0x7f-'}')*each)
+		control := word - ' '*each
+		stops := (brackets | control) &^ word & high
+		quotes := ^(((word&low ^ '"'*each) + low) | word) & high
+
+		if stops != 0 {
+			parity ^= quotes & (stops - 1) &^ stops
+			n += bits.TrailingZeros64(stops) / 8
+			break
+		}
+		parity ^= quotes
+	}
+
+	t.inString = t.inString != (bits.OnesCount64(parity)%2 == 1)
+	return n
 }
 
 // between consumes a byte outside any object and reports whether it is valid there.

@@ -277,6 +277,27 @@ func isZero(number []byte) bool {
 	return true
 }
 
+// ParseInstant reads a timestamp of RFC 3339 with at most six fractional digits, as microseconds since
+// 1970. Nearly all timestamps with an offset are written so, and inference takes each for a timestamptz.
+func ParseInstant(text []byte) (micros int64, ok bool) {
+	const least, most = len("2006-01-02T15:04:05"), len("2006-01-02T15:04:05.999999")
+	if len(text) <= least {
+		return 0, false
+	}
+
+	zone := len(text) - len("Z")
+	if text[zone] != 'Z' {
+		zone = len(text) - len("+07:00")
+	}
+	hasZone := text[zone] == 'Z' || (text[zone] == '+' || text[zone] == '-') && text[zone+3] == ':'
+	if !hasZone || zone < least || zone > most || text[zone-1] == ' ' {
+		return 0, false
+	}
+
+	micros, err := columnar.ParseTimestampTZ(text)
+	return micros, err == nil
+}
+
 // guessTime is guess for dates, times and timestamps.
 func guessTime(text []byte) Guess {
 	switch {
@@ -285,6 +306,10 @@ func guessTime(text []byte) Guess {
 	case parses(columnar.ParseTimestamp(text)):
 		return Guess{shapes: shapeTimestamp}
 	}
+	if _, ok := ParseInstant(text); ok {
+		return Guess{shapes: shapeTimestampTZ}
+	}
+
 	text, kind := spelling.Temporal(nil, text, false)
 	g, ok := Guess{}, false
 	switch kind {

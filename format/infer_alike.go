@@ -29,6 +29,11 @@ func (t *Tally) countAlike(text []byte) bool {
 			return false
 		}
 		e.Others++
+	case shapeTimestampTZ:
+		if _, ok := ParseInstant(text); !ok || string(text[:2]) != "19" && string(text[:2]) != "20" {
+			return false
+		}
+		e.Others++
 	default:
 		if !t.countAlikeNumber(text) {
 			return false

@@ -22,6 +22,9 @@ func TestCountingAlikeValuesChangesNothing(t *testing.T) {
 		func() string {
 			return pick("2024|1970|1600|2300") + "-01-02 03:04:05" + pick("|.5|.123456|.1234567|.1234560")
 		},
+		func() string {
+			return pick("2024|1970|1600|2300") + "-01-02T03:04:05" + pick("|.5|.123456|.1234567") + pick("Z|Z|+01:00|-0730")
+		},
 	}
 	counted := 0
 	for range 3000 {

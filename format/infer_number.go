@@ -2,6 +2,8 @@ package format
 
 import (
 	"bytes"
+	"math"
+	"math/bits"
 	"strconv"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -95,6 +97,10 @@ func survivesFloat(number, digits []byte) bool {
 	if err != nil || len(digits) == 0 {
 		return err == nil
 	}
+	if roundsTo(f, number) {
+		return true
+	}
+
 	var buf [2 * longest]byte
 	for _, precision := range [...]int{-1, len(digits) - 1} {
 		printed := strconv.AppendFloat(buf[:0], f, 'e', precision, 64)
@@ -107,6 +113,40 @@ func survivesFloat(number, digits []byte) bool {
 		}
 	}
 	return false
+}
+
+// roundsTo reports whether f, rounded to the decimal places of an unsigned fraction, is that fraction.
+// It is much cheaper than printing f. It is false for an exponent, a tie, or more than 19 digits.
+func roundsTo(f float64, number []byte) bool {
+	const maxDigits, mantissaBits = 19, 53
+	point := countDigits(number)
+	if point == len(number) || number[point] != '.' || len(number) > maxDigits+len(".") {
+		return false
+	}
+
+	unscaled, power := uint64(0), uint64(1)
+	for _, c := range number[:point] {
+		unscaled = 10*unscaled + uint64(c-'0')
+	}
+	for _, c := range number[point+1:] {
+		if c-'0' > 9 {
+			return false
+		}
+		unscaled = 10*unscaled + uint64(c-'0')
+		power *= 10
+	}
+
+	// f is mantissa / 2^shift, so f * power has the low shift bits of this product as its fraction.
+	fraction, exponent := math.Frexp(f)
+	shift := mantissaBits - exponent
+	if shift < 1 || shift > 63 {
+		return false
+	}
+	high, low := bits.Mul64(uint64(fraction*(1<<mantissaBits)), power)
+	whole, rest := high<<(64-shift)|low>>shift, low<<(64-shift)
+
+	const half = 1 << 63
+	return rest != half && whole+rest/half == unscaled
 }
 
 // keepsNumber is Keeps for numbers. To stay fast, it does not check that a fraction of 16 or 17

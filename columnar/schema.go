@@ -247,6 +247,9 @@ type Schema struct {
 	// Closed says that the columns were inferred. The source has these and no others: one more is an error, unless an option says
 	// otherwise. So is a value that is not written as those are that they were inferred from.
 	Closed bool
+	// Strict says that the inferred types stand for those of the whole source, although they come from
+	// a sample. A record that might have led to other types is an error, even if it fits.
+	Strict bool
 }
 
 // Equal tells whether two types hold the same values. The name of a list's element, and casts, do not matter.

@@ -32,7 +32,9 @@ type Decoder struct {
 
 // NewDecoder makes a decoder of values of some columns. Where there are none, objects are only checked.
 func NewDecoder(columns []columnar.Column, p Policy) *Decoder {
-	return &Decoder{policy: p, root: newMembers(columns), seen: make([]bool, len(columns))}
+	d := &Decoder{policy: p, seen: make([]bool, len(columns))}
+	d.root = d.newMembers(columns)
+	return d
 }
 
 // Lines puts the decoder at the beginning of out's Data, which are lines: each value is on one, and the last one ends with a line
@@ -122,16 +124,17 @@ type members struct {
 	start    *member
 }
 
-func newMembers(columns []columnar.Column) members {
+func (d *Decoder) newMembers(columns []columnar.Column) members {
 	start := &member{name: neverPlain, index: -1}
 	start.next = start
 	m := members{members: make([]member, len(columns)), index: make(map[string]int, len(columns)), start: start}
 	last := start
 	for i := range columns {
 		c := &columns[i]
-		m.members[i] = member{index: i, plainForm: newPlainForm(c.Type), column: c, width: widthOf(c.Type)}
+		m.members[i] = member{index: i, plainForm: d.newPlainForm(c), column: c, width: widthOf(c.Type)}
 		if c.Type.Kind.Nested() {
-			m.members[i].fields = newMembers(c.Type.Fields)
+			m.members[i].fields = d.newMembers(c.Type.Fields)
+			m.members[i].fields.inferred = c.Inferred
 		}
 		m.index[c.Name] = i
 		last.next = &m.members[i]
@@ -164,7 +167,15 @@ func (d *Decoder) members(m *members, into []columnar.Vector, depth int) fault {
 func (d *Decoder) each(m *members, into []columnar.Vector, row, depth int) fault {
 	start := d.At
 	m.last = m.start
-	empty, err := d.open(depth, '}')
+
+	var empty bool
+	var err fault
+	if d.B[start+1] == '"' && depth <= MaxDepth { // as most objects begin
+		d.At++
+	} else {
+		empty, err = d.open(depth, '}')
+	}
+
 	read := 0
 	for more := !empty; more && err == nil; {
 		if d.words {
@@ -224,7 +235,7 @@ func (d *Decoder) member(m *members, into []columnar.Vector, row, depth int) fau
 	switch {
 	case err != nil:
 		return err
-	case i < 0 && m != &d.root && d.policy.Extra != ExtraFail && d.policy.Closed && d.nullFollows():
+	case i < 0 && m != &d.root && d.policy.defersNullFields() && d.nullFollows():
 		return d.skip(depth + 1) // a new field is added once it has a value
 	case i < 0 && d.policy.refusesExtra() && !d.salvaging(m), i < 0 && m.inferred && d.policy.Extra != ExtraIgnore:
 		return d.extra(at, key)

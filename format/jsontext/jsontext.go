@@ -73,8 +73,8 @@ type Policy struct {
 	// MaxElements limits the values in all lists and maps of one record; 0 is no limit.
 	MaxElements int64
 
-	// Closed says that the schema is.
-	Closed bool
+	// Closed and Strict are those of the columnar.Schema.
+	Closed, Strict bool
 	// Format is whose options errors advise about, and Options are the names of those that it has.
 	Format  string
 	Options []string
@@ -103,6 +103,11 @@ func ReadPolicy(formatName string, o *format.Options) Policy {
 
 func (p *Policy) refusesExtra() bool {
 	return p.Extra == ExtraFail || p.Closed && p.Extra != ExtraIgnore
+}
+
+// defersNullFields reports whether an unknown key of a nested object is skipped while its value is null.
+func (p *Policy) defersNullFields() bool {
+	return p.Extra != ExtraFail && p.Closed && !p.Strict
 }
 
 // advise gives the advice to set an option, where there is one: what that does, and "name: value"; after other, which is what else can

@@ -57,10 +57,7 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 	case kind == Array:
 		err = d.list(&m.fields.members[0], v, depth)
 	case kind == Object:
-		m.fields.inferred = column.Inferred
-		if err = d.members(&m.fields, v.Kids, depth); err == nil {
-			v.AddStruct()
-		}
+		err = d.object(&m.fields, v, depth)
 	case kind == String:
 		return d.inColumn(d.stringValue(column, v), column, false)
 	case kind == Bool:
@@ -113,22 +110,41 @@ func (d *Decoder) inColumn(err fault, column *columnar.Column, nested bool) faul
 	return err
 }
 
+// object appends the object at the spot as a struct.
+func (d *Decoder) object(fields *members, v *columnar.Vector, depth int) fault {
+	err := d.members(fields, v.Kids, depth)
+	if err == nil {
+		v.AddStruct()
+	}
+	return err
+}
+
+// list appends the array at the spot.
 func (d *Decoder) list(element *member, v *columnar.Vector, depth int) fault {
-	before := v.Kids[0].Rows()
+	elements := &v.Kids[0]
+	before := elements.Rows()
 	empty, err := d.open(depth, ']')
-	n := 0
-	for more := !empty; more && err == nil; n++ {
+	for more := !empty; more && err == nil; {
 		if !d.hasRoomFor(element) {
 			err = d.tooManyElements()
-		} else if err = d.value(element, &v.Kids[0], depth+1); err == nil {
+			break
+		}
+		if err = d.element(element, elements, depth); err != nil {
+			break
+		}
+
+		if d.B[d.At] == ',' {
+			d.At++
+			d.Space()
+		} else {
 			more, err = d.more(']')
 		}
 	}
 	if err != nil {
-		v.Kids[0].Pop(element.column.Type, v.Kids[0].Rows()-before)
+		elements.Pop(element.column.Type, elements.Rows()-before)
 		return err
 	}
-	v.AddList(n)
+	v.AddList(elements.Rows() - before)
 	return nil
 }
 
@@ -292,8 +308,15 @@ func (d *Decoder) parse(at int, column *columnar.Column, v *columnar.Vector, val
 		}
 		return refuse(at, column, value, reason, fix)
 	}
-	if d.inferred(column) && !format.Keeps(column.Type, value) {
+	if !d.inferred(column) {
+		return nil
+	}
+
+	if !format.Keeps(column.Type, value) {
 		return format.LosesSpelling(refuse(at, column, value, string(format.RefuseKept(column.Type)), advice.Text{}))
+	}
+	if d.policy.Strict && !format.Confirms(column.Type, value) {
+		return refuse(at, column, value, "may need another type than "+column.Type.String(), advice.Text{})
 	}
 	return nil
 }

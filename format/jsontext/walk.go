@@ -18,29 +18,37 @@ type Entry struct {
 // JSON; its error ends the walk. The entries of an entry are walked over by another Scanner, of the same text, whose At is
 // the entry's From.
 func (s *Scanner) Each(visit func(Entry) *format.DataError) *format.DataError {
+	return s.Walk(func(key []byte) fault {
+		e := Entry{Key: key, Kind: s.Kind(), From: s.At}
+		if err := s.Value(2); err != nil {
+			return err
+		}
+		e.To = s.At
+		return visit(e)
+	})
+}
+
+// Walk is like Each, but calls pass with the scanner before each entry's value, which pass must consume.
+// It may do so with another Walk, so that nested text is read only once. The key is as in an Entry.
+func (s *Scanner) Walk(pass func(key []byte) *format.DataError) *format.DataError {
 	closing := byte('}')
 	if s.Kind() == Array {
 		closing = ']'
 	} else if s.Kind() != Object {
 		return s.Expected("an object or an array")
 	}
+
 	empty, err := s.open(1, closing)
-	var scratch []byte
+	var scratch, characters []byte
 	for more := !empty; more && err == nil; {
-		var e Entry
 		if closing == '}' {
 			var key text
 			if key, err = s.key(); err != nil {
 				break
 			}
-			scratch, e.Key = key.characters(s.B, scratch)
+			scratch, characters = key.characters(s.B, scratch)
 		}
-		e.Kind, e.From = s.Kind(), s.At
-		if err = s.Value(2); err != nil {
-			break
-		}
-		e.To = s.At
-		if err = visit(e); err == nil {
+		if err = pass(characters); err == nil {
 			more, err = s.more(closing)
 		}
 	}

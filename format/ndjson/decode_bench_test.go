@@ -52,6 +52,23 @@ func members(r *rand.Rand, i int) []string {
 
 func record(members []string) string { return "{" + strings.Join(members, ",") + "}\n" }
 
+const nested = "id:int64 at:timestamptz user:struct<name:string,place:struct<city:string,lat:decimal(18,9),lon:decimal(18,9)>> " +
+	"tags:list<string> items:list<struct<sku:string,qty:int64,price:decimal(18,4)>>"
+
+func nestedRecord(r *rand.Rand, i int) string {
+	var tags, items []string
+	for range r.IntN(5) {
+		tags = append(tags, []string{`"new"`, `"gift"`, `"return"`}[r.IntN(3)])
+	}
+	for range 1 + r.IntN(4) {
+		items = append(items, fmt.Sprintf(`{"sku":"SKU-%05d","qty":%d,"price":%v}`, r.IntN(5000), 1+r.IntN(9), float64(r.IntN(50_000))/100))
+	}
+
+	place := fmt.Sprintf(`{"city":"City %d","lat":%.5f,"lon":%.5f}`, r.IntN(300), 180*r.Float64()-90, 360*r.Float64()-180)
+	return fmt.Sprintf(`{"id":%d,"at":"2026-11-30T%02d:%02d:00Z","user":{"name":"user %d","place":%s},"tags":[%s],"items":[%s]}`+"\n",
+		i, r.IntN(24), r.IntN(60), r.IntN(100_000), orNull(r, 1, place), strings.Join(tags, ","), strings.Join(items, ","))
+}
+
 // decoded are the files that decoding is measured with. The same seed makes the same ones.
 var decoded = []struct {
 	name, schema string
@@ -79,6 +96,7 @@ var decoded = []struct {
 	{"numbers", "a:int64 b:int32 c:decimal(18,2) d:float64 e:uint64", func(r *rand.Rand, i int) string {
 		return fmt.Sprintf(`{"a":%d,"b":%d,"c":%d.%02d,"d":%v,"e":%d}`+"\n", r.Int64()>>r.IntN(60), r.Int32()-1<<30, r.IntN(1e9), r.IntN(100), r.NormFloat64(), r.Uint64()>>r.IntN(60))
 	}},
+	{"nested", nested, nestedRecord},
 	{"texts", "a:string b:string", func(r *rand.Rand, i int) string {
 		return `{"a":` + comment(r, 100) + `,"b":` + comment(r, 200) + "}\n"
 	}},
@@ -106,6 +124,17 @@ func BenchmarkDecodeChunk(b *testing.B) {
 		benchmarkDecode(b, schema, chunkOf(decoded[0].record, format.BlockSize))
 	})
 	b.Run("copied", func(b *testing.B) { benchmarkDecode(b, nil, chunkOf(decoded[0].record, format.BlockSize)) })
+}
+
+func BenchmarkSampleNested(b *testing.B) {
+	chunk := chunkOf(nestedRecord, format.BlockSize)
+	sampler := made().NewSampler()
+	b.SetBytes(int64(len(chunk)))
+	for b.Loop() {
+		if err := sampler.Sample(chunk, 0); err != nil {
+			b.Fatal(err)
+		}
+	}
 }
 
 func benchmarkDecode(b *testing.B, schema *columnar.Schema, file []byte) {

@@ -27,12 +27,17 @@ type guess struct {
 	element  *guess                   // of arrays, if one has an element
 	fields   fields                   // of objects
 	counts   [jsontext.Object + 1]int // values of each kind, including null
+	isText   bool                     // the strings of a field are not all dates or times of one kind, which no later one changes
+
+	key  string
+	next *guess // of the key that last followed this one
 }
 
 // fields are the keys that objects have, in the order in which they come first.
 type fields struct {
 	names  []string
 	byName map[string]*guess
+	last   *guess // of the latest key
 }
 
 // see notes the kind of a value, and tells whether more of it matters.
@@ -47,11 +52,26 @@ func (g *guess) see(k jsontext.Kind) bool {
 }
 
 func (g *guess) giveUp() {
-	*g = guess{kind: anything, counts: g.counts, text: format.Tally{Census: g.text.Census}}
+	*g = guess{kind: anything, key: g.key, next: g.next, counts: g.counts, text: format.Tally{Census: g.text.Census}}
 }
 
 // of gives the guess of a key, nil if it is new and there is no room for it.
 func (f *fields) of(key []byte, names *format.Names) *guess {
+	// Keys mostly come in the same order, and comparing one is cheaper than hashing it.
+	last := f.last
+	if last != nil && last.next != nil && last.next.key == string(key) {
+		f.last = last.next
+		return f.last
+	}
+
+	f.last = f.findOrAdd(key, names)
+	if last != nil {
+		last.next = f.last
+	}
+	return f.last
+}
+
+func (f *fields) findOrAdd(key []byte, names *format.Names) *guess {
 	if g := f.byName[string(key)]; g != nil {
 		return g
 	}
@@ -62,7 +82,7 @@ func (f *fields) of(key []byte, names *format.Names) *guess {
 	if f.byName == nil {
 		f.byName = map[string]*guess{}
 	}
-	g := &guess{}
+	g := &guess{key: name}
 	f.names, f.byName[name] = append(f.names, name), g
 	return g
 }

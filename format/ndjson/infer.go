@@ -17,9 +17,9 @@ type sampler struct {
 	format  Format
 	columns fields
 	records int
-	names   format.Names // of columns
-	nested  format.Names // of the keys in their objects
-	b       []byte       // the current piece's text
+	names   format.Names     // of columns
+	nested  format.Names     // of the keys in their objects
+	text    jsontext.Scanner // of the current piece
 	pieces  []piece
 	scratch []byte
 }
@@ -61,7 +61,9 @@ func timesToStrings(columns []columnar.Column) {
 func (p *sampler) Sample(chunk []byte, at int64) error {
 	var first error
 	for _, piece := range p.parse(chunk, at) {
-		p.b, first = piece.text, cmp.Or(first, piece.err)
+		first = cmp.Or(first, piece.err)
+		p.text = jsontext.Lines(piece.text)
+		p.text.NonFinite = true
 		for _, o := range piece.objects {
 			if err := p.record(piece.members[o.from:o.to]); err != nil && first == nil {
 				first = placed(err, int(err.Offset), o.start, piece.at)
@@ -82,66 +84,81 @@ func (p *sampler) record(members []jsontext.Entry) fault {
 			return err
 		}
 		g.counts[e.Kind]++
-		p.value(e, g, 0)
+		p.column(e, g)
 	}
 	return nil
 }
 
-// value looks at a value that stands in so many others.
-func (p *sampler) value(e jsontext.Entry, g *guess, depth int) {
+// column looks at the value of a column.
+func (p *sampler) column(e jsontext.Entry, g *guess) {
 	if e.Kind == jsontext.Null {
 		return
 	}
-	raw := p.b[e.From:e.To]
-	if !g.see(e.Kind) {
-		if e.Kind == jsontext.String {
-			p.scratch, raw = jsontext.Characters(raw, p.scratch)
-		}
-		g.text.Census.Add(raw, e.Kind == jsontext.Number)
-		return
-	}
-	switch e.Kind {
-	case jsontext.Number:
-		g.text.AddNumber(raw)
-	case jsontext.String:
+
+	raw := p.text.B[e.From:e.To]
+	if e.Kind == jsontext.String {
 		p.scratch, raw = jsontext.Characters(raw, p.scratch)
-		if depth == 0 {
-			g.readings.Add(raw, &g.text, punctuation)
-		}
+	}
+
+	switch {
+	case !g.see(e.Kind):
+		g.text.Census.Add(raw, e.Kind == jsontext.Number)
+	case e.Kind == jsontext.Number:
+		g.text.AddNumber(raw)
+	case e.Kind == jsontext.String:
+		g.readings.Add(raw, &g.text, punctuation)
 		g.text.Add(raw)
-	case jsontext.Array, jsontext.Object:
-		if depth == maxTypeDepth {
-			g.giveUp()
-			return
-		}
-		p.entries(e.From, g, depth+1)
+	case e.Kind == jsontext.Array, e.Kind == jsontext.Object:
+		p.text.At = e.From
+		p.entries(g, 1)
 	}
 }
 
-// entries looks at what is in an array or an object.
-func (p *sampler) entries(from int, g *guess, depth int) {
-	s := jsontext.Lines(p.b)
-	s.At, s.NonFinite = from, true
-	_ = s.Each(func(e jsontext.Entry) fault { // it is known to be JSON
-		if g.kind == anything {
-			return nil
-		}
-		if of := p.entry(e, g); of != nil {
-			p.value(e, of, depth)
-		}
+// entries passes the array or object at the spot, which is known to be JSON, and looks at what is in it.
+func (p *sampler) entries(g *guess, depth int) {
+	_ = p.text.Walk(func(key []byte) fault {
+		p.field(p.entry(key, g), depth)
 		return nil
 	})
 }
 
+// field passes a value that stands in so many others. Only its type matters, and nothing if g is nil.
+func (p *sampler) field(g *guess, depth int) {
+	kind, from := p.text.Kind(), p.text.At
+	matters := g != nil && kind != jsontext.Null && g.see(kind)
+	isNested := kind == jsontext.Array || kind == jsontext.Object
+	if matters && isNested && depth < maxTypeDepth {
+		p.entries(g, depth+1)
+		return
+	}
+
+	_ = p.text.Value(1) // it is known to be JSON
+	raw := p.text.B[from:p.text.At]
+	switch {
+	case !matters:
+	case isNested:
+		g.giveUp()
+	case kind == jsontext.Number:
+		g.text.AddNumber(raw)
+	case kind == jsontext.String && !g.isText:
+		p.scratch, raw = jsontext.Characters(raw, p.scratch)
+		g.text.Guess.Add(raw)
+		g.isText = !g.text.Type().Kind.Temporal()
+	}
+}
+
 // entry gives the guess of an entry, nil if none is kept.
-func (p *sampler) entry(e jsontext.Entry, g *guess) *guess {
+func (p *sampler) entry(key []byte, g *guess) *guess {
+	if g.kind == anything {
+		return nil
+	}
 	if g.kind == jsontext.Array {
 		if g.element == nil {
 			g.element = &guess{}
 		}
 		return g.element
 	}
-	of := g.fields.of(e.Key, &p.nested)
+	of := g.fields.of(key, &p.nested)
 	if of == nil || len(g.fields.names) > maxFields {
 		g.giveUp()
 		return nil

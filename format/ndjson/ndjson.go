@@ -140,6 +140,10 @@ func (f Format) NewDecoder(r format.Reading) (format.Decoder, error) {
 	}
 	policy := f.policy
 	policy.Closed = r.Schema.Closed
+	policy.Strict = r.Schema.Strict
+	if policy.Strict {
+		policy.Duplicates = jsontext.DuplicatesFail // inference also looks at the value that is dropped
+	}
 	return &decoder{columns: r.Schema.Columns, values: jsontext.NewDecoder(r.Schema.Columns, policy), records: lines, flawed: r.Flawed}, nil
 }
 

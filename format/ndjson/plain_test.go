@@ -33,7 +33,8 @@ var plainTexts = []string{"null", "true", "false", "0", "-0", "1", "-1", "00", "
 	"18446744073709551615", "18446744073709551616", "9999999999999999999", "10000000000000000000", "0.1234567890123456789", "0.123456789012345678", "9007199254740993", "9007199254740992.5", "0.30000000000000004",
 	"-1432.4547714231137", "123456789012345.6789", "5e-324", "1234567890123456789012345678901234567.8", `""`, `"x"`, `"12345678"`, `"a string of some length"`, `"é, and then a string of some length"`, `"eightch\"r"`, `"\n\u00e9\ud83d\ude00"`, `"\ud800"`,
 	"\"1234567\xff\"", "\"1234567\x01\"", `"open`, `"\x"`, `"2026-11-30"`, `"2026-02-30"`, `"2026-11-3"`, `"2026-11-300"`, `"2026-11-30 01:02:03"`, `"2026-11-30T01:02:03.5"`, `"2026-11-30 01:02:03.123456"`,
-	`"2026-11-30 01:02:03.1234560"`, `"2026-11-30 01:02:03.1234567"`, `"2026-11-30 01:02:03Z"`, `"2026-11-30 24:02:03"`, `"2026-11-30 01:02:03."`, `"NaN"`, "[]", "{}", `{"a":1,"f":"x"}`, `{"f":"\n","a":-1,"b":[{"e":1.5,"h":null}]}`,
+	`"2026-11-30 01:02:03.1234560"`, `"2026-11-30 01:02:03.1234567"`, `"2026-11-30 01:02:03Z"`, `"2026-11-30T01:02:03.123456-07:30"`, `"2026-11-30T01:02:03+99:00"`,
+	`"2026-11-30 24:02:03"`, `"2026-11-30 01:02:03."`, `"NaN"`, "[]", "{}", `{"a":1,"f":"x"}`, `{"f":"\n","a":-1,"b":[{"e":1.5,"h":null}]}`,
 	`[1,2]`, `"AP8="`, `"f81d4fae-7dec-11d0-a765-00a0c91e6bf6"`, "NaN", "", "x"}
 
 var plainKeys = []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j", "a rather long name", "a rather long namf", "a rather long namg", "", "née", `\"`, `\\`, `\u0061`, "n\xc3e", "other",
@@ -147,6 +148,24 @@ func TestPlainValues(t *testing.T) {
 					file = fmt.Appendf(file, "{%q:%s}\n{%q:%s }\n", c.Name, text, c.Name, text)
 				}
 				samePlain(t, made(), &columnar.Schema{Columns: []columnar.Column{c}, Closed: closed}, file, true)
+			}
+		}
+	}
+}
+
+// TestPlainElements has each text in a list of each type.
+func TestPlainElements(t *testing.T) {
+	var file []byte
+	for _, text := range plainTexts {
+		file = fmt.Appendf(file, "{\"a\":[%s]}\n{\"a\":[%[1]s,%[1]s, %[1]s ]}\n", text)
+	}
+
+	for i := range plainSchemas {
+		for _, closed := range []bool{false, true} {
+			for _, element := range plainSchema(t, i, closed).Columns {
+				element.Name = columnar.Element
+				list := columnar.Column{Name: "a", Type: columnar.Type{Kind: columnar.List, Fields: []columnar.Column{element}}}
+				samePlain(t, made(), &columnar.Schema{Columns: []columnar.Column{list}, Closed: closed}, file, true)
 			}
 		}
 	}

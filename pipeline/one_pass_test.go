@@ -71,6 +71,56 @@ func TestEvolveReadsOnceIfTheSampleHolds(t *testing.T) {
 	}
 }
 
+func TestNestedJSONIsReadOnceIfTheSampleHolds(t *testing.T) {
+	for _, c := range []struct {
+		usual, last, want string
+		readsOnce         bool
+	}{
+		{`{"a":[1]}`, `{"a":[2,null]}`, "struct<a:list<int64>>", true},
+		{`[{"a":1.5}]`, `[{"a":2.125},{}]`, "list<struct<a:decimal(18,4)>>", true},
+		{`[1,"a"]`, `[{}]`, "list<json>", true},
+		{`{"a":1}`, `{"a":1.0}`, "struct<a:decimal(18,4)>", false},
+		{`{"a":1}`, `{"a":"x"}`, "struct<a:json>", false},
+		{`{"a":1}`, `{"b":true}`, "struct<a:int64,b:bool>", false},
+		{`[1.5]`, `[123456789012.5]`, "list<decimal(38,4)>", false},
+		{`[1.5]`, `[1.50000]`, "list<decimal(18,9)>", false},
+		{`[0.30000000000000004]`, `[1.50]`, "list<decimal(38,20)>", false},
+		{`["2026-01-02"]`, `["1042-1-3"]`, "list<string>", false},
+		{`[]`, `[1]`, "list<int64>", false},
+		{`{"a":null,"b":1}`, `{"a":1}`, "struct<a:int64,b:int64>", false},
+	} {
+		t.Run(c.usual+" then "+c.last, func(t *testing.T) {
+			t.Parallel()
+			w, p, _ := evolving(t, "", "")
+			p.Source = plan.Source{Path: "/src/late.ndjson", Format: "ndjson", SampleRows: 100}
+			line := `{"id":"` + strings.Repeat("x", 100) + `","v":%s}` + "\n"
+			text := strings.Repeat(fmt.Sprintf(line, c.usual), 39_999) + fmt.Sprintf(line, c.last)
+			must(t, write(w.mem.Outside(), p.Source.Path, text))
+
+			var read atomic.Int64
+			w.mem.OnOp(func(op vfs.Op) vfs.Fault {
+				if op.Name == vfs.OpRead && op.Path == p.Source.Path {
+					read.Add(int64(op.Bytes))
+				}
+				return vfs.Fault{}
+			})
+			e, _ := w.process()
+			results := e.Run(t.Context(), p, "k", 0)
+			if len(results) != 1 || outcome.WorstOf(results) != outcome.Done {
+				t.Fatal(show(results))
+			}
+
+			state := results[0].State()
+			if got := state.Begun.Columns[1].Type; got != c.want || state.Rows() != 40_000 {
+				t.Errorf("%d rows of the type %s, want %s", state.Rows(), got, c.want)
+			}
+			if passes := read.Load() / int64(len(text)); (passes == 1) != c.readsOnce {
+				t.Errorf("the source was read %d times", passes)
+			}
+		})
+	}
+}
+
 // A run that was interrupted before it met the row is replaced too.
 func TestInterruptedRunFromASample(t *testing.T) {
 	t.Parallel()

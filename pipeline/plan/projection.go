@@ -80,7 +80,8 @@ type projected struct {
 
 // Projection returns a new Projection. It is not safe for concurrent use.
 func (p Plan) Projection() (*Projection, error) {
-	pr := &Projection{Read: &columnar.Schema{Closed: p.Infer && len(p.Selected) == 0}, vars: p.Vars}
+	read := &columnar.Schema{Closed: p.Infer && len(p.Selected) == 0, Strict: p.Resolved.Strict}
+	pr := &Projection{Read: read, vars: p.Vars}
 	named := map[string]int{} // columns read, by name
 	optional, lenient := setOf(p.Resolved.Optional), setOf(p.Resolved.Lenient)
 	for _, c := range p.Columns {

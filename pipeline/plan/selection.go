@@ -24,7 +24,9 @@ type Resolved struct {
 	// Sampled means that the types come from a sample although the plan has Evolve. After a bad row, the run
 	// is replaced by one that infers them from the whole source.
 	Sampled bool `json:"sampled,omitempty"`
-	// Provisional means the same for a plan without Evolve, whose run is the first to give some columns a type.
+	// Strict means that a Sampled run also stops at a row that fits, but might have led to other types.
+	Strict bool `json:"strict,omitempty"`
+	// Provisional means the same as Sampled for a plan without Evolve, whose run is the first to give some columns a type.
 	Provisional bool `json:"provisional,omitempty"`
 	// InferredFromAll means that such a plan's sample is the whole source.
 	InferredFromAll bool `json:"inferred_from_all,omitempty"`

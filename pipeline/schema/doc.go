@@ -36,10 +36,13 @@
 // # Changes in text sources
 //
 // Under evolve and extend, any row of a file can widen or add a column; see one_pass.go. A later
-// value that fits keeps the sampled type, so 1.0 among integers is exported as 1. A new column that
-// is all NULL has no evident type, so evolve leaves it out of a table or Parquet file until it has
-// values, unless the job has where or select, or lists the column. extend keeps such a column. The
-// same deferral applies to a new field of a struct.
+// value that fits keeps the sampled type, so 1.0 among integers is exported as 1. JSON with nested
+// or mixed values always gets the types of the whole source, although it is read only once if its
+// destinations are files and the sample shows the type of every field.
+//
+// A new column that is all NULL has no evident type, so evolve leaves it out of a table or Parquet
+// file until it has values, unless the job has where or select, or lists the column. extend keeps
+// such a column. The same deferral applies to a new field of a struct.
 //
 // With on_bad_row: reject, a column keeps its type, and the rows that do not fit are rejected. It
 // counts as changed only if more than 10 values and most of the sample do not fit.

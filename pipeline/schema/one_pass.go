@@ -6,14 +6,19 @@ import (
 	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
+	"github.com/clinkctl/clinkctl/runstate"
 	"github.com/clinkctl/clinkctl/stage"
 )
 
 // Under evolve and follow, any row may widen a column. Most runs have no such row, so a run first assumes
 // that its sample is typical. That is safe if it changes nothing beforehand, and if the decoder refuses
 // every value for which inference would have chosen another kind of column.
+//
+// JSON with nested or mixed values is held to more: its decoder refuses whatever might have led to another
+// type or field at any depth, so its columns are exactly those of the whole source.
 
 // trySample returns a resolution from a sample, or nil if inference must read the whole source.
 func (r *resolution) trySample(ctx context.Context) *resolution {
@@ -38,6 +43,14 @@ func (r *resolution) trySample(ctx context.Context) *resolution {
 	}
 
 	trial.Plan.Resolved.Sampled = !sawAll
+	if !sawAll && trial.needsStrictDecoder() {
+		trial.Plan.Resolved.Strict = true
+		trial.Source, err = trial.Bind(ctx, trial.Plan, trial.Source)
+		if err != nil {
+			return nil
+		}
+	}
+
 	log.release()
 	return trial
 }
@@ -61,6 +74,13 @@ func (r *resolution) canStartOver() bool {
 		return false
 	}
 
+	// A table's types, and its checks, depend on more of a sample than the strict decoder confirms.
+	isStrict := r.needsStrictDecoder()
+	readsAsInferred := len(tables)+len(p.Resolved.Lenient)+len(p.Resolved.Verbatim) == 0
+	if isStrict && (!readsAsInferred || p.Source.Format != "ndjson") {
+		return false
+	}
+
 	for _, c := range p.Columns {
 		if c.Value != "" || r.declares(c.Name) {
 			continue
@@ -68,6 +88,40 @@ func (r *resolution) canStartOver() bool {
 		read, err := plan.ParseColumn(c)
 		at := indexOf(r.found, c.Name)
 		if err != nil || c.Unseen || at < 0 || !r.checksValues(r.found[at], read.Type) {
+			return false
+		}
+		if isStrict && !canConfirm(r.found[at].Type, read.Type) {
+			return false
+		}
+	}
+	return true
+}
+
+// needsStrictDecoder reports whether an inferred column is nested or json.
+func (r *resolution) needsStrictDecoder() bool {
+	return slices.ContainsFunc(r.Plan.Columns, func(c runstate.Column) bool {
+		read, _ := plan.ParseColumn(c) // canStartOver refuses an invalid column
+		isCompound := read.Type.Kind.Nested() || read.Type.Kind == columnar.JSON
+		return isCompound && c.Value == "" && !r.declares(c.Name)
+	})
+}
+
+// canConfirm reports whether the sample has shown every part of the type that is read, and a strict
+// decoder can tell which values would change it.
+func canConfirm(sampled, read columnar.Type) bool {
+	if !read.Kind.Nested() {
+		isWidened := sampled.Kind == columnar.Int64 && read.Kind == columnar.Decimal
+		return (sampled.Kind == read.Kind || isWidened) && format.CanConfirm(read)
+	}
+	if sampled.Kind != read.Kind || read.Map || len(sampled.Fields) != len(read.Fields) {
+		return false
+	}
+
+	for at, field := range read.Fields {
+		if read.Kind == columnar.Struct {
+			at = indexOf(sampled.Fields, field.Name)
+		}
+		if at < 0 || !canConfirm(sampled.Fields[at].Type, field.Type) {
 			return false
 		}
 	}
@@ -84,8 +138,6 @@ func (r *resolution) checksValues(c columnar.Column, read columnar.Type) bool {
 	sampled := c.Type
 	switch {
 	case sampled.Kind == 0, c.Sample != nil && c.Sample.NonFinite:
-		return false
-	case read.Kind.Nested(), read.Kind == columnar.JSON:
 		return false
 	case sampled.Kind == columnar.Int64 && read.Kind == columnar.Decimal:
 		return true

@@ -2,14 +2,14 @@ package textinput
 
 import "sync"
 
-// cacheBytes is the size above which a Cache drops its earlier texts.
+// cacheBytes is the size, in memory and temporary files, above which a Cache drops its earlier texts.
 const cacheBytes = 128 << 20
 
 // Cache holds the text of converted files. The zero value is empty.
 type Cache struct {
 	mu    sync.Mutex
 	texts map[string]Converted
-	size  int
+	size  int64
 }
 
 // Get returns the text for a key, which must not be modified. If it is missing, Get calls convert,
@@ -26,7 +26,7 @@ func (c *Cache) Get(key string, convert func() (Converted, error)) (Converted, e
 	text, err := convert()
 	if err == nil {
 		c.texts[key] = text
-		c.size += len(text.Text)
+		c.size += text.Text.Size()
 	}
 	return text, err
 }

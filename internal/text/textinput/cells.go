@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/spill"
 )
 
 // Workbook is the name of the spreadsheet format.
@@ -18,13 +19,14 @@ func IsWorkbook(ext string) bool { return FormatOf(ext) == Workbook }
 // Converter is a text format whose files must be converted whole before they are text.
 type Converter interface {
 	// Convert returns the text of a file of size bytes. Journals hold positions in that text, so it
-	// must depend only on the file and the format's options, in every release.
-	Convert(ctx context.Context, file io.Reader, size int64) (Converted, error)
+	// must depend only on the file and the format's options, in every release. Temporary files go
+	// to tempDir; see spill.Create.
+	Convert(ctx context.Context, file io.Reader, size int64, tempDir string) (Converted, error)
 }
 
 // Converted is the result of a Converter.
 type Converted struct {
-	Text     []byte
+	Text     *spill.Buffer // shared, so it must not be written or closed
 	Warnings []advice.Text
 	Places   []int // by field, the decimal places of its cells' format
 	// TotalsLine is the line that the file declares as a table's totals, counted from the end and from 1.
@@ -58,10 +60,24 @@ func CellMark(field []byte) byte {
 	return 0
 }
 
-var cellEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`, ",", `\,`)
+// cellEscapes has the character that follows the backslash, for those that are escaped.
+var cellEscapes = [256]byte{'\\': '\\', '"': '"', '\n': 'n', '\r': 'r', ',': ','}
 
 // EscapeCell returns the field for a cell's text.
-func EscapeCell(text string) string { return cellEscaper.Replace(text) }
+func EscapeCell(text string) string { return string(AppendCell(nil, []byte(text))) }
+
+// AppendCell appends the field for a cell's text.
+func AppendCell(dst, text []byte) []byte {
+	from := 0
+	for i, c := range text {
+		if escape := cellEscapes[c]; escape != 0 {
+			dst = append(dst, text[from:i]...)
+			dst = append(dst, '\\', escape)
+			from = i + 1
+		}
+	}
+	return append(dst, text[from:]...)
+}
 
 // UnescapeCell reverses EscapeCell in place.
 func UnescapeCell(field []byte) []byte {

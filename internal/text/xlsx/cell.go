@@ -1,8 +1,7 @@
 package xlsx
 
 import (
-	"cmp"
-	"encoding/xml"
+	"bytes"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -12,113 +11,153 @@ import (
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
-// content is what a cell or a shared string contains.
+// content is what a cell or a shared string contains. Its buffers are reused.
 type content struct {
-	value, formula       string
+	kind, style          []byte // the attributes t and s
+	value, formula       []byte
 	hasValue, hasFormula bool
 	fills                string // the range of an array formula, whose other cells have only a value
 }
 
-// readContent consumes the current element. It joins runs of rich text, without phonetic guides.
-func readContent(d *xml.Decoder) (c content, _ error) {
-	var value, formula []byte
+// read consumes the current element. It joins runs of rich text, without phonetic guides.
+func (c *content) read(e *scanner) error {
+	c.kind = append(c.kind[:0], e.attribute("t")...)
+	c.style = append(c.style[:0], e.attribute("s")...)
+	c.value, c.formula = c.value[:0], c.formula[:0]
+	c.hasValue, c.hasFormula = false, false
+	c.fills = ""
+
 	var inValue, inFormula bool
 	for depth := 1; depth > 0; {
-		token, err := d.Token()
-		switch t := token.(type) {
-		case xml.StartElement:
-			if t.Name.Local == "rPh" {
-				err = d.Skip()
+		t, err := e.scan()
+		switch t {
+		case startToken:
+			if e.is("rPh") {
+				err = e.skip()
 				break
 			}
 			depth++
-			if t.Name.Local == "is" { // some writers put the text in v as well
-				value = nil
+			if e.is("is") { // some writers put the text in v as well
+				c.value = c.value[:0]
 			}
-			inValue = t.Name.Local == "v" || t.Name.Local == "t"
+			inValue = e.is("v") || e.is("t")
 			c.hasValue = c.hasValue || inValue
-			inFormula = t.Name.Local == "f"
+			inFormula = e.is("f")
 			c.hasFormula = c.hasFormula || inFormula
-			if inFormula && attribute(t, "t") != "shared" {
-				c.fills = attribute(t, "ref")
+			if inFormula && string(e.attribute("t")) != "shared" {
+				c.fills = string(e.attribute("ref"))
 			}
-		case xml.EndElement:
+		case endToken:
 			depth--
 			inValue, inFormula = false, false
-		case xml.CharData:
+		case textToken:
 			if inValue {
-				value = append(value, t...)
+				c.value = append(c.value, e.text...)
 			} else if inFormula {
-				formula = append(formula, t...)
+				c.formula = append(c.formula, e.text...)
 			}
 		}
 		if err != nil {
-			return c, err
+			return err
 		}
 	}
-	c.value, c.formula = string(value), string(formula)
-	return c, nil
+	return nil
 }
 
-// field returns the CSV field of a cell.
-func (s *sheet) field(e xml.StartElement, c content) (string, error) {
-	kind, value := attribute(e, "t"), strings.TrimSpace(c.value)
+// cell returns the current cell. Its field is valid until the next call.
+func (s *sheet) cell(c *content) (cell, error) {
+	value := bytes.TrimSpace(c.value)
+	field := s.field[:0]
+	var err error
+
 	switch {
-	case c.hasValue && (kind == "str" || kind == "inlineStr"):
-		return textField(c.value), nil
-	case c.hasFormula && value == "":
-		return uncached(s.at), nil
-	case value == "":
-		return "", nil
-	case kind == "s":
-		i, err := strconv.Atoi(value)
-		if err != nil || i < 0 || i >= len(s.strings) {
-			return "", fmt.Errorf("shared string %.20q is missing", value)
+	case c.hasValue && (string(c.kind) == "str" || string(c.kind) == "inlineStr"):
+		field = appendText(field, c.value)
+	case c.hasFormula && len(value) == 0:
+		field = append(field, uncached(s.at)...)
+	case len(value) == 0:
+	case string(c.kind) == "s":
+		i, err := strconv.Atoi(string(value))
+		if err != nil || i < 0 || i >= s.strings.len() {
+			return cell{}, fmt.Errorf("shared string %.20q is missing", value)
 		}
-		return s.strings[i], nil
-	case kind == "b":
-		truth, err := strconv.ParseBool(value)
-		return strconv.FormatBool(truth), err
-	case kind == "e":
-		return textinput.ErrorCell + textinput.EscapeCell(value), nil
-	case kind == "d": // ISO 8601
-		return textField(value), nil
+		return cell{position: s.at, field: s.strings.field(i), shared: i + 1}, nil
+	case string(c.kind) == "b":
+		var truth bool
+		truth, err = strconv.ParseBool(string(value))
+		field = strconv.AppendBool(field, truth)
+	case string(c.kind) == "e":
+		field = append(field, textinput.ErrorCell...)
+		field = textinput.AppendCell(field, value)
+	case string(c.kind) == "d": // ISO 8601
+		field = appendText(field, value)
+	default:
+		field, err = s.appendNumber(field, c, value)
 	}
-	n, err := s.styles.format(cmp.Or(attribute(e, "s"), "0"))
-	if s.decimals[s.at.column] == nil {
-		s.decimals[s.at.column] = &decimals{}
+
+	s.field = field
+	return cell{position: s.at, field: field}, err
+}
+
+// appendNumber appends the field of the current cell, which stores a number, and tallies its format.
+func (s *sheet) appendNumber(dst []byte, c *content, stored []byte) ([]byte, error) {
+	n, err := s.styles.format(c.style)
+	if err != nil {
+		return nil, err
 	}
-	s.decimals[s.at.column].add(n)
+	s.currentColumn().decimals.add(n)
 	s.hasInstants = s.hasInstants || n.utc
-	if !c.hasFormula || n.date || n.clock || n.elapsed {
-		return n.field(value, s.Properties.Date1904), err
+
+	if c.hasFormula && !n.isTemporal() {
+		mark := byte(textinput.FormulaMark)
+		if sumsColumn(c.formula, s.at) {
+			mark = textinput.TotalMark
+		}
+		dst = append(dst, '\\', mark)
+		stored = withoutNoise(stored)
 	}
-	mark := textinput.FormulaMark
-	if m := columnSum.FindStringSubmatch(c.formula); m != nil && (m[1] == "" || fmt.Sprint(m[1], s.at.row) == s.at.String()) {
-		mark = textinput.TotalMark
-	}
-	return `\` + string(mark) + n.field(withoutNoise(value), s.Properties.Date1904), err
+	return n.appendField(dst, stored, s.Properties.Date1904), nil
 }
 
 // columnSum matches the sum of a range, whose first column it captures, or the total of a table.
 var columnSum = regexp.MustCompile(`^(?:SUM\(|SUBTOTAL\((?:10)?9,)\$?([A-Z]+)\$?\d+:|^SUBTOTAL\(109,\w*\[`)
 
+// sumsColumn reports whether the formula of a cell sums the cell's own column.
+func sumsColumn(formula []byte, at position) bool {
+	m := columnSum.FindSubmatch(formula)
+	return m != nil && (len(m[1]) == 0 || string(m[1])+strconv.Itoa(int(at.row)) == at.String())
+}
+
 // codeUnits matches the escapes of ST_Xstring, such as _x000D_ for a carriage return.
 var codeUnits = regexp.MustCompile(`(_x[0-9A-Fa-f]{4}_)+`)
 
-func textField(text string) string {
-	if strings.Contains(text, "_x") {
-		text = codeUnits.ReplaceAllStringFunc(text, func(escapes string) string {
+// appendText appends the field for a string.
+func appendText(dst, text []byte) []byte {
+	if bytes.Contains(text, []byte("_x")) {
+		text = codeUnits.ReplaceAllFunc(text, func(escapes []byte) []byte {
 			var units []uint16
-			for ; escapes != ""; escapes = escapes[len("_x0000_"):] {
-				unit, _ := strconv.ParseUint(escapes[2:6], 16, 16) // the pattern has checked it
+			for ; len(escapes) > 0; escapes = escapes[len("_x0000_"):] {
+				unit, _ := strconv.ParseUint(string(escapes[2:6]), 16, 16) // the pattern has checked it
 				units = append(units, uint16(unit))
 			}
-			return string(utf16.Decode(units))
+			return []byte(string(utf16.Decode(units)))
 		})
 	}
-	if _, err := strconv.ParseFloat(strings.TrimSpace(text), 64); err == nil {
-		return `\` + string(textinput.TextMark) + textinput.EscapeCell(text)
+
+	if isFloat(text) {
+		dst = append(dst, '\\', textinput.TextMark)
 	}
-	return textinput.EscapeCell(text)
+	return textinput.AppendCell(dst, text)
+}
+
+// isFloat reports whether a text is a number, apart from surrounding spaces.
+func isFloat(text []byte) bool {
+	text = bytes.TrimSpace(text)
+
+	// ParseFloat allocates its error, so most words are ruled out first. It accepts Inf and NaN.
+	if len(text) == 0 || strings.IndexByte("0123456789+-.iInN", text[0]) < 0 {
+		return false
+	}
+	_, err := strconv.ParseFloat(string(text), 64)
+	return err == nil
 }

@@ -2,15 +2,15 @@ package xlsx
 
 import (
 	"archive/zip"
-	"bytes"
+	"bufio"
 	"context"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 
-	"golang.org/x/net/html/charset"
+	"github.com/klauspost/compress/flate"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/stall"
@@ -20,6 +20,9 @@ import (
 
 // Neither the decompressed parts that are read nor a sheet's text may exceed maxBytes, or spill.MaxExpanded.
 const maxBytes = 1 << 30
+
+// searchBytes is how much of a part is read at once if little of it may be needed.
+const searchBytes = 4 << 10
 
 // compoundMagic starts a Compound File, the container of .xls files and of encrypted workbooks.
 const compoundMagic = "\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1"
@@ -34,15 +37,20 @@ type container struct {
 func partKey(name string) string { return strings.ToLower(strings.ReplaceAll(name, `\`, "/")) }
 
 // openContainer refuses other formats without decompressing anything.
-func openContainer(data []byte) (*container, error) {
-	if bytes.HasPrefix(data, []byte(compoundMagic)) {
+func openContainer(file *spill.Buffer) (*container, error) {
+	magic := make([]byte, len(compoundMagic))
+	if _, err := file.ReadAt(magic, 0); err == nil && string(magic) == compoundMagic {
 		return nil, refuse("the workbook is encrypted or in the old .xls format", "save it as .xlsx without a password")
 	}
-	archive, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
+	archive, err := zip.NewReader(file, file.Size())
 	if err != nil {
 		return nil, refuse("the file is not an XLSX workbook, or is incomplete", "copy it again or, if it is text, use %s", advice.Flags("--from-format csv"))
 	}
-	limit := min(maxBytes, spill.MaxExpanded(int64(len(data))))
+	archive.RegisterDecompressor(zip.Deflate, func(r io.Reader) io.ReadCloser {
+		return flate.NewReader(bufio.NewReaderSize(r, 32<<10))
+	})
+
+	limit := min(maxBytes, spill.MaxExpanded(file.Size()))
 	c := &container{parts: map[string]*zip.File{}, limit: limit, left: limit}
 	for _, part := range archive.File {
 		if part.Name == "content.xml" || part.Name == "xl/workbook.bin" {
@@ -54,19 +62,26 @@ func openContainer(data []byte) (*container, error) {
 }
 
 // visitor is called at the start of an element.
-type visitor func(*xml.Decoder, xml.StartElement) error
+type visitor func(*scanner) error
 
 // elements calls visit for each element of a part, and verifies the part's checksum. visit may
 // consume the element.
 func (c *container) elements(ctx context.Context, name string, visit visitor) error {
-	if part := c.parts[partKey(name)]; part != nil && part.UncompressedSize64 > uint64(c.left) {
+	part := c.parts[partKey(name)]
+	if part != nil && part.UncompressedSize64 > uint64(c.left) {
 		return tooLarge(c.limit)
 	}
-	return c.search(ctx, name, visit)
+	isLarge := part != nil && part.UncompressedSize64 > chunkBytes
+	return c.walk(ctx, name, isLarge, visit)
 }
 
 // search is like elements, but visit may return io.EOF to leave the rest unread and unverified.
 func (c *container) search(ctx context.Context, name string, visit visitor) error {
+	return c.walk(ctx, name, false, visit)
+}
+
+// walk visits the elements of a part. With ahead, another goroutine decompresses it meanwhile.
+func (c *container) walk(ctx context.Context, name string, ahead bool, visit visitor) error {
 	part := c.parts[partKey(name)]
 	if part == nil || part.UncompressedSize64 == 0 {
 		return fmt.Errorf("%q is missing", name)
@@ -76,12 +91,21 @@ func (c *container) search(ctx context.Context, name string, visit visitor) erro
 		return fmt.Errorf("%q: %w", name, err)
 	}
 	defer content.Close()
-	d := xml.NewDecoder(stall.From(ctx).Reader(&partReader{ctx, c, content}))
-	d.CharsetReader = charset.NewReaderLabel
+
+	source := &partReader{ctx, c, content}
+	readBytes := searchBytes
+	if ahead {
+		var stop func()
+		source.content, stop = readAhead(content)
+		defer stop()
+		readBytes = chunkBytes
+	}
+
+	s := newScanner(stall.From(ctx).Reader(source), readBytes)
 	for {
-		token, err := d.Token()
-		if e, ok := token.(xml.StartElement); ok {
-			err = visit(d, e)
+		t, err := s.scan()
+		if t == startToken {
+			err = visit(s)
 		}
 		if err == io.EOF {
 			return nil
@@ -92,6 +116,24 @@ func (c *container) search(ctx context.Context, name string, visit visitor) erro
 		if err != nil {
 			return err
 		}
+	}
+}
+
+// readAhead returns a reader of r that has the next chunk ready. Once stop returns, r is no longer read.
+func readAhead(r io.Reader) (_ io.Reader, stop func()) {
+	reader, writer := io.Pipe()
+
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		chunks := bufio.NewWriterSize(writer, chunkBytes)
+		_, err := chunks.ReadFrom(r)
+		_ = chunks.Flush() // it fails only after stop
+		writer.CloseWithError(err)
+	})
+
+	return reader, func() {
+		reader.Close()
+		reading.Wait()
 	}
 }
 
@@ -112,31 +154,6 @@ func (r *partReader) Read(p []byte) (int, error) {
 	}
 	r.container.left -= int64(n)
 	return n, err
-}
-
-// children consumes the current element and calls visit for each child, which visit must consume.
-func children(d *xml.Decoder, visit func(xml.StartElement) error) error {
-	for {
-		token, err := d.Token()
-		switch t := token.(type) {
-		case xml.StartElement:
-			err = visit(t)
-		case xml.EndElement:
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-func attribute(e xml.StartElement, name string) string {
-	for _, a := range e.Attr {
-		if a.Name.Local == name {
-			return a.Value
-		}
-	}
-	return ""
 }
 
 func tooLarge(limit int64) error {

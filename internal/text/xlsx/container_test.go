@@ -82,7 +82,7 @@ func TestElementsCountOnlyInTheirPlace(t *testing.T) {
 func TestPositions(t *testing.T) {
 	for name, want := range map[string]string{"A1": "A1", "$z$9": "Z9", "AA10": "AA10", "XFD1048576": "XFD1048576",
 		"XFE1": "", "A1048577": "", "A0": "", "A": "", "1": "", "AAAAAAAAAAAAAAAAAAAA1": ""} {
-		if p, err := parsePosition(name); (err != nil) != (want == "") || err == nil && p.String() != want {
+		if p, err := parsePosition([]byte(name)); (err != nil) != (want == "") || err == nil && p.String() != want {
 			t.Errorf("%s: got %s, %v", name, p, err)
 		}
 	}

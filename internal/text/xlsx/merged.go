@@ -1,10 +1,9 @@
 package xlsx
 
 import (
+	"bytes"
 	"maps"
 	"slices"
-	"strconv"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
@@ -22,41 +21,58 @@ type merges struct {
 	repeated position              // the first of those whose number has gone to a further row
 }
 
-// dropHidden removes the cells that merged ranges cover, and reports whether there were any. Text that
-// only repeats a label across columns stays, since it names them.
-func (m *merges) dropHidden(cells []cell) (_ []cell, revised bool) {
-	firsts := slices.SortedFunc(maps.Keys(m.last), position.compare)
+// cover finds the cells that merged ranges hide.
+type cover struct {
+	last   map[position]position
+	firsts []position // of the ranges that have not begun, in order
 	// Ranges do not overlap, so each column is in at most one at a time.
-	var covering [maxColumns + 1]struct {
-		first cell
-		until int32
+	columns []coveringRange
+}
+
+type coveringRange struct {
+	first cell
+	until int32 // the last row
+}
+
+func (m *merges) cover() *cover {
+	v := &cover{last: m.last, firsts: slices.SortedFunc(maps.Keys(m.last), position.compare)}
+	if len(m.last) > 0 {
+		v.columns = make([]coveringRange, maxColumns+1)
 	}
-	for i, c := range cells {
-		for ; len(firsts) > 0 && firsts[0].compare(c.position) <= 0; firsts = firsts[1:] {
-			first, last := cell{position: firsts[0]}, m.last[firsts[0]]
-			if first.position == c.position {
-				first = c
-			}
-			for column := first.column; column <= last.column && covering[column].until < first.row; column++ {
-				covering[column].first, covering[column].until = first, last.row
-			}
+	return v
+}
+
+// hides must be called for each cell, in order, and reports whether a range covers it. Text that only
+// repeats a label across columns is not hidden, since it names them.
+func (v *cover) hides(c cell) bool {
+	if v.columns == nil {
+		return false
+	}
+
+	for ; len(v.firsts) > 0 && v.firsts[0].compare(c.position) <= 0; v.firsts = v.firsts[1:] {
+		first, last := cell{position: v.firsts[0]}, v.last[v.firsts[0]]
+		if first.position == c.position {
+			first.field = bytes.Clone(c.field)
 		}
-		r := covering[c.column]
-		isLabel := c.field == r.first.field && !isNumber(c.field) && c.column != r.first.column
-		if c.row <= r.until && c.position != r.first.position && !isLabel {
-			cells[i].field, revised = "", true
+		for column := first.column; column <= last.column && v.columns[column].until < first.row; column++ {
+			v.columns[column] = coveringRange{first, last.row}
 		}
 	}
-	return slices.DeleteFunc(cells, func(c cell) bool { return c.field == "" }), revised
+
+	r := &v.columns[c.column]
+	if c.row > r.until || c.position == r.first.position {
+		return false
+	}
+	isLabel := bytes.Equal(c.field, r.first.field) && !isNumber(c.field) && c.column != r.first.column
+	return !isLabel
 }
 
 // isNumber reports whether a field was stored as a number.
-func isNumber(field string) bool {
-	if mark := textinput.CellMark([]byte(field)); mark != 0 {
+func isNumber(field []byte) bool {
+	if mark := textinput.CellMark(field); mark != 0 {
 		return mark != textinput.TextMark
 	}
-	_, err := strconv.ParseFloat(strings.TrimSpace(field), 64)
-	return err == nil
+	return isFloat(field)
 }
 
 func (m *merges) warnings() []advice.Text {

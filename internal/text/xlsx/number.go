@@ -1,6 +1,7 @@
 package xlsx
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"regexp"
@@ -19,6 +20,8 @@ type numberFormat struct {
 	places               int    // decimal places that it shows, counting two for a percentage
 }
 
+func (n numberFormat) isTemporal() bool { return n.date || n.clock || n.elapsed }
+
 // decimals tallies the formats of a column's numbers.
 type decimals struct{ numbers, withPlaces, most int }
 
@@ -28,9 +31,9 @@ func (d *decimals) add(n numberFormat) {
 	d.most = max(d.most, n.places)
 }
 
-// usual returns the most decimal places, if at least half of the numbers have any. d may be nil.
+// usual returns the most decimal places, if at least half of the numbers have any.
 func (d *decimals) usual() int {
-	if d == nil || 2*d.withPlaces < d.numbers {
+	if 2*d.withPlaces < d.numbers {
 		return 0
 	}
 	return d.most
@@ -92,49 +95,87 @@ func placesOf(code string) int {
 	return max(0, len(fractionDigits.FindString(code))-1) + 2*strings.Count(code, "%")
 }
 
-// field returns the CSV field for a numeric cell's stored value.
-func (n numberFormat) field(stored string, date1904 bool) string {
-	v, err := strconv.ParseFloat(stored, 64)
+// appendField appends the CSV field for a numeric cell's stored value.
+func (n numberFormat) appendField(dst, stored []byte, date1904 bool) []byte {
+	if !n.isTemporal() && n.mask == "" && isShortDecimal(stored) {
+		return append(dst, stored...)
+	}
+
+	v, err := strconv.ParseFloat(string(stored), 64)
 	switch {
 	case err != nil || math.IsNaN(v) || math.IsInf(v, 0):
-		return textinput.EscapeCell(stored)
-	case n.date || n.clock || n.elapsed:
-		return n.temporal(v, date1904)
-	case !isDigits(strings.TrimPrefix(stored, "-")): // an integer keeps all its digits
-		stored = decimal(v)
+		return textinput.AppendCell(dst, stored)
+	case n.isTemporal():
+		return n.appendTemporal(dst, v, date1904)
+	case !isDigits(bytes.TrimPrefix(stored, []byte("-"))): // an integer keeps all its digits
+		stored = appendDecimal(make([]byte, 0, 32), v)
 	}
 	if n.mask == "" || !isDigits(stored) {
-		return stored
+		return append(dst, stored...)
 	}
+
 	padded := []byte(n.mask)
-	for i := len(padded) - 1; i >= 0 && stored != ""; i-- {
+	for i := len(padded) - 1; i >= 0 && len(stored) > 0; i-- {
 		if padded[i] == '0' {
 			padded[i], stored = stored[len(stored)-1], stored[:len(stored)-1]
 		}
 	}
-	return stored + string(padded)
+	dst = append(dst, stored...)
+	return append(dst, padded...)
 }
 
-func isDigits(text string) bool { return strings.Trim(text, "0123456789") == "" }
+func isDigits(text []byte) bool { return countDigits(text) == len(text) }
 
-// decimal rounds a number to the 15 digits that spreadsheets show, unless it is an exact integer.
-func decimal(v float64) string {
+// countDigits returns the number of digits that a text starts with.
+func countDigits(text []byte) int {
+	for i, c := range text {
+		if c < '0' || c > '9' {
+			return i
+		}
+	}
+	return len(text)
+}
+
+// shownDigits is the precision of the numbers that spreadsheets show.
+const shownDigits = 15
+
+// isShortDecimal reports whether a stored number is already its field, as most are: an integer, or a
+// fraction that needs no rounding and has no zeros to spare.
+func isShortDecimal(stored []byte) bool {
+	number := bytes.TrimPrefix(stored, []byte("-"))
+	whole := countDigits(number)
+	if whole == len(number) {
+		return true
+	}
+
+	isFraction := whole > 0 && number[whole] == '.' && whole+1 < len(number) && isDigits(number[whole+1:])
+	hasSpareZero := whole > 1 && number[0] == '0' || number[len(number)-1] == '0'
+	return isFraction && !hasSpareZero && len(number)-len(".") <= shownDigits
+}
+
+// appendDecimal rounds a number to the digits that spreadsheets show, unless it is an exact integer.
+func appendDecimal(dst []byte, v float64) []byte {
 	size := math.Abs(v)
 	if extreme := size >= 1e38 || size < 1e-20; extreme {
-		return strconv.FormatFloat(v, 'g', 15, 64)
+		return strconv.AppendFloat(dst, v, 'g', shownDigits, 64)
 	}
 	if v != math.Trunc(v) || size > 1<<53 {
-		v, _ = strconv.ParseFloat(strconv.FormatFloat(v, 'e', 14, 64), 64)
+		v, _ = strconv.ParseFloat(string(appendShown(make([]byte, 0, 32), v)), 64)
 	}
-	return strconv.FormatFloat(v, 'f', -1, 64)
+	return strconv.AppendFloat(dst, v, 'f', -1, 64)
+}
+
+// appendShown appends the digits that spreadsheets show, and an exponent.
+func appendShown(dst []byte, v float64) []byte {
+	return strconv.AppendFloat(dst, v, 'e', shownDigits-1, 64)
 }
 
 // withoutNoise removes the error of binary arithmetic from a formula's stored result. A subtraction
 // moves that error into the 15 digits, where it shows as a short decimal, six or more zeros or nines,
 // and a tail that fills the remaining digits.
-func withoutNoise(stored string) string {
-	v, err := strconv.ParseFloat(stored, 64)
-	if err != nil || v == math.Trunc(v) || strings.Contains(strconv.FormatFloat(v, 'e', 14, 64), "000e") {
+func withoutNoise(stored []byte) []byte {
+	v, err := strconv.ParseFloat(string(stored), 64)
+	if err != nil || v == math.Trunc(v) || bytes.Contains(appendShown(make([]byte, 0, 32), v), []byte("000e")) {
 		return stored
 	}
 	for scale := 1e2; scale <= 1e9; scale *= 10 {
@@ -142,9 +183,9 @@ func withoutNoise(stored string) string {
 		switch {
 		case math.Abs(v-short)*scale >= 1e-6:
 		case short != 0:
-			return decimal(short)
-		case decimal(float64(float32(v))) == decimal(v): // unlike a small quotient, a residue has few bits
-			return "0"
+			return appendDecimal(nil, short)
+		case bytes.Equal(appendDecimal(nil, float64(float32(v))), appendDecimal(nil, v)): // unlike a small quotient, a residue has few bits
+			return []byte("0")
 		}
 	}
 	return stored
@@ -160,34 +201,34 @@ const (
 	year10000   = 2958466
 )
 
-// temporal formats a number of days to the millisecond, keeping any part that the format hides.
-func (n numberFormat) temporal(days float64, date1904 bool) string {
+// appendTemporal formats a number of days to the millisecond, keeping any part that the format hides.
+func (n numberFormat) appendTemporal(dst []byte, days float64, date1904 bool) []byte {
 	if days < year1 || days >= year10000 {
-		return textinput.ErrorCell + "###"
+		return append(dst, textinput.ErrorCell+"###"...)
 	}
 	millis := int64(math.Round(days * dayMillis))
 	day := millis / dayMillis
 	onlyTime := !date1904 && millis > 0 && day == 0
 	switch {
 	case n.elapsed, onlyTime, !n.date && day <= leapDay1900:
-		return duration(millis)
+		return append(dst, duration(millis)...)
 	case date1904:
 		millis += epoch1904 * dayMillis
 	case millis == 0:
-		return textinput.ErrorCell + "1900-01-00"
+		return append(dst, textinput.ErrorCell+"1900-01-00"...)
 	case day == leapDay1900:
-		return textinput.ErrorCell + "1900-02-29"
+		return append(dst, textinput.ErrorCell+"1900-02-29"...)
 	case millis > 0 && day < leapDay1900:
 		millis += dayMillis
 	}
 	t := time.UnixMilli(millis - unixEpoch*dayMillis).UTC()
 	if !n.clock && millis%dayMillis == 0 {
-		return t.Format(time.DateOnly)
+		return t.AppendFormat(dst, time.DateOnly)
 	}
 	if n.utc {
-		return t.Format("2006-01-02 15:04:05.999Z")
+		return t.AppendFormat(dst, "2006-01-02 15:04:05.999Z")
 	}
-	return t.Format("2006-01-02 15:04:05.999")
+	return t.AppendFormat(dst, "2006-01-02 15:04:05.999")
 }
 
 // duration formats a time of day, or any other number of hours.

@@ -1,6 +1,7 @@
 package xlsx
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"strconv"
@@ -17,26 +18,36 @@ const (
 type position struct{ row, column int32 }
 
 // parsePosition reads a name such as B7 or $B$7.
-func parsePosition(name string) (position, error) {
+func parsePosition(name []byte) (position, error) {
+	p, ok := plainPosition(name)
+	if !ok {
+		p, ok = plainPosition(bytes.ToUpper(bytes.ReplaceAll(name, []byte("$"), nil)))
+	}
+	if !ok {
+		return position{}, fmt.Errorf("%.20q is not a cell name", string(name))
+	}
+	return p, nil
+}
+
+// plainPosition reads a name such as B7, and reports whether it is valid.
+func plainPosition(name []byte) (position, bool) {
 	var column int32
-	rest := strings.ToUpper(strings.ReplaceAll(name, "$", ""))
-	for rest != "" && 'A' <= rest[0] && rest[0] <= 'Z' && column <= maxColumns {
-		column = 26*column + int32(rest[0]-'A') + 1
-		rest = rest[1:]
+	for len(name) > 0 && 'A' <= name[0] && name[0] <= 'Z' && column <= maxColumns {
+		column = 26*column + int32(name[0]-'A') + 1
+		name = name[1:]
 	}
-	row, err := strconv.Atoi(rest)
-	if err != nil || row < 1 || row > maxRows || column < 1 || column > maxColumns {
-		return position{}, fmt.Errorf("%.20q is not a cell name", name)
-	}
-	return position{int32(row), column}, nil
+
+	row, err := strconv.Atoi(string(name))
+	inRange := row >= 1 && row <= maxRows && column >= 1 && column <= maxColumns
+	return position{int32(row), column}, err == nil && inRange
 }
 
 // parseRange returns the corners of a range such as B2:C4. An invalid corner is zero, so that the
 // range covers no cell.
 func parseRange(ref string) (first, last position) {
 	from, to, _ := strings.Cut(ref, ":")
-	first, _ = parsePosition(from)
-	last, _ = parsePosition(to)
+	first, _ = parsePosition([]byte(from))
+	last, _ = parsePosition([]byte(to))
 	return first, last
 }
 

@@ -1,9 +1,8 @@
 package xlsx
 
 import (
-	"encoding/xml"
+	"bytes"
 	"strconv"
-	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
@@ -34,32 +33,33 @@ type results struct {
 	zeros    map[position]bool     // the cells with a zero after the first of those
 }
 
-func uncached(at position) string { return textinput.UncachedCell + at.String() }
+func uncached(at position) []byte { return []byte(textinput.UncachedCell + at.String()) }
 
-// check returns a cell's field, or that of a formula without a result.
-func (r *results) check(at position, e xml.StartElement, c content, field string) string {
-	switch {
-	case !c.hasFormula:
-		if len(r.arrays) > 0 && isZero(e, c) {
+// check records a cell, and reports whether its field can be trusted. If not, it is that of a formula
+// without a result.
+func (r *results) check(at position, c *content, field []byte) bool {
+	if !c.hasFormula {
+		if len(r.arrays) > 0 && isZero(c) {
 			r.zeros[at] = true
 		}
-		return field
-	case !r.stale:
-	case field == "" || isZero(e, c):
-		field = uncached(at)
-	case r.doubtful.row == 0 && field != uncached(at):
+		return true
+	}
+
+	isPlaceholder := r.stale && (len(field) == 0 || isZero(c))
+	hasResult := !isPlaceholder && !bytes.HasPrefix(field, []byte(textinput.UncachedCell))
+	if r.stale && hasResult && r.doubtful.row == 0 {
 		r.doubtful = at
 	}
-	if c.fills != "" && (r.stale || field == uncached(at)) {
+	if c.fills != "" && (r.stale || !hasResult) {
 		_, r.arrays[at] = parseRange(c.fills)
 	}
-	return field
+	return hasResult
 }
 
 // isZero reports whether a cell of any type stores 0 as its value.
-func isZero(e xml.StartElement, c content) bool {
-	v, err := strconv.ParseFloat(strings.TrimSpace(c.value), 64)
-	isIndex := attribute(e, "t") == "s"
+func isZero(c *content) bool {
+	v, err := strconv.ParseFloat(string(bytes.TrimSpace(c.value)), 64)
+	isIndex := string(c.kind) == "s"
 	return err == nil && v == 0 && !isIndex
 }
 

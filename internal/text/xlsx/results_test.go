@@ -2,13 +2,11 @@ package xlsx
 
 import (
 	"archive/zip"
-	"bytes"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/format"
-	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
 func TestUncalculatedFormulas(t *testing.T) {
@@ -38,14 +36,14 @@ func TestUncalculatedFormulas(t *testing.T) {
 			book := parts(c.rows, "<si><t>a</t></si>")
 			insert(book, "xl/workbook.xml", "<calcPr "+calcPr+"/>", "</workbook>")
 			file := pack(t, book, zip.Store)
-			got, err := sheetFormat{cache: &textinput.Cache{}}.Convert(t.Context(), bytes.NewReader(file), int64(len(file)))
+			text, got, err := convertAs(t, sheetFormat{}, file)
 			want := c.current
 			if stale {
 				want = c.stale
 			}
 			warned := len(got.Warnings) == 1 && strings.Contains(got.Warnings[0].String(), "cell A1 may be outdated")
-			if err != nil || string(got.Text) != format.BOM+want+"\n" || warned != (stale && c.warns) {
-				t.Errorf("%s with %s: got %q, %v, %v; want %q", c.rows, calcPr, got.Text, got.Warnings, err, want)
+			if err != nil || text != format.BOM+want+"\n" || warned != (stale && c.warns) {
+				t.Errorf("%s with %s: got %q, %v, %v; want %q", c.rows, calcPr, text, got.Warnings, err, want)
 			}
 		}
 	}

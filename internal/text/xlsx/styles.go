@@ -3,7 +3,6 @@ package xlsx
 import (
 	"cmp"
 	"context"
-	"encoding/xml"
 	"errors"
 	"strconv"
 	"strings"
@@ -18,7 +17,8 @@ const noFormat = -1
 
 // styles has the number format of each cell style.
 type styles struct {
-	formatIDs []int // by style
+	formats   []numberFormat // by style
+	formatIDs []int          // likewise
 	custom    map[int]numberFormat
 	lost      bool // the workbook refers to styles that it does not contain
 }
@@ -28,24 +28,34 @@ func (s *styles) read(ctx context.Context, c *container) error {
 		return nil
 	}
 	s.custom = map[int]numberFormat{}
-	return c.elements(ctx, stylesPart, func(d *xml.Decoder, _ xml.StartElement) error {
-		return children(d, func(list xml.StartElement) error {
-			return children(d, func(e xml.StartElement) error {
-				return cmp.Or(s.add(list.Name.Local, e), d.Skip())
+	err := c.elements(ctx, stylesPart, func(e *scanner) error {
+		return e.children(func() error {
+			list := string(e.name)
+			return e.children(func() error {
+				return cmp.Or(s.add(list, e), e.skip())
 			})
 		})
 	})
+
+	for _, id := range s.formatIDs {
+		n, isCustom := s.custom[id]
+		if !isCustom {
+			n = builtinFormat(id)
+		}
+		s.formats = append(s.formats, n)
+	}
+	return err
 }
 
 // add takes an entry of one of the part's lists into account.
-func (s *styles) add(list string, e xml.StartElement) error {
-	isStyle := list == "cellXfs" && e.Name.Local == "xf"
-	isFormat := list == "numFmts" && e.Name.Local == "numFmt"
+func (s *styles) add(list string, e *scanner) error {
+	isStyle := list == "cellXfs" && e.is("xf")
+	isFormat := list == "numFmts" && e.is("numFmt")
 	if !isStyle && !isFormat {
 		return nil
 	}
 	id := noFormat
-	if text := strings.TrimSpace(attribute(e, "numFmtId")); text != "" {
+	if text := strings.TrimSpace(string(e.attribute("numFmtId"))); text != "" {
 		var err error
 		id, err = strconv.Atoi(text)
 		if err != nil {
@@ -55,23 +65,24 @@ func (s *styles) add(list string, e xml.StartElement) error {
 	if isStyle {
 		s.formatIDs = append(s.formatIDs, id)
 	} else if id != noFormat {
-		s.custom[id] = parseFormat(cmp.Or(attribute(e, "formatCode"), attribute(e, "formatCode16")))
+		s.custom[id] = parseFormat(cmp.Or(string(e.attribute("formatCode")), string(e.attribute("formatCode16"))))
 	}
 	return nil
 }
 
 // format returns the number format for the attribute s of a cell.
-func (s *styles) format(style string) (numberFormat, error) {
-	i, err := strconv.Atoi(style)
+func (s *styles) format(style []byte) (numberFormat, error) {
+	var i int
+	var err error
+	if len(style) > 0 {
+		i, err = strconv.Atoi(string(style))
+	}
+
 	if i > 0 && s.lost {
 		return numberFormat{}, errors.New("its style is missing")
 	}
-	if i < 0 || i >= len(s.formatIDs) {
+	if i < 0 || i >= len(s.formats) {
 		return numberFormat{}, err
 	}
-	id := s.formatIDs[i]
-	if n, ok := s.custom[id]; ok {
-		return n, err
-	}
-	return builtinFormat(id), err
+	return s.formats[i], err
 }

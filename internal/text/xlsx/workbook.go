@@ -1,20 +1,20 @@
 package xlsx
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/xml"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path"
 	"strconv"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/spill"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 )
 
@@ -26,7 +26,7 @@ type workbook struct {
 	*container
 	index
 	sheets  map[string]string // the paths of worksheets, by relationship ID
-	strings []string          // shared strings, escaped
+	strings sharedStrings
 	styles  styles
 }
 
@@ -44,99 +44,116 @@ type index struct {
 }
 
 // Convert implements textinput.Converter.
-func (f sheetFormat) Convert(ctx context.Context, file io.Reader, size int64) (textinput.Converted, error) {
+func (f sheetFormat) Convert(ctx context.Context, file io.Reader, size int64, tempDir string) (textinput.Converted, error) {
 	if size > maxBytes {
 		return textinput.Converted{}, tooLarge(maxBytes)
 	}
-	data := bytes.NewBuffer(make([]byte, 0, size+bytes.MinRead)) // so that it never grows
-	if _, err := data.ReadFrom(io.LimitReader(file, size)); err != nil {
+
+	// An archive needs random access, and a copy cannot change after it is hashed.
+	copied, hash := &spill.Buffer{Dir: tempDir}, sha256.New()
+	defer copied.Close()
+	if _, err := io.Copy(io.MultiWriter(copied, hash), io.LimitReader(file, size)); err != nil {
 		return textinput.Converted{}, err
 	}
-	key := fmt.Sprintf("%x %t %q %s", sha256.Sum256(data.Bytes()), f.positional, f.merged, f.sheet)
+
+	key := fmt.Sprintf("%x %t %q %s", hash.Sum(nil), f.positional, f.merged, f.sheet)
 	converted, err := f.cache.Get(key, func() (textinput.Converted, error) {
-		s, err := readSheet(ctx, data.Bytes(), f.sheet)
-		if s == nil {
-			return textinput.Converted{}, err
-		}
-		return s.convert(f)
+		return f.convertSheet(ctx, copied, tempDir)
 	})
-	if err != nil && !errors.As(err, new(*format.DataError)) {
+
+	isTempFileError := errors.As(err, new(*fs.PathError))
+	if err != nil && !isTempFileError && !errors.As(err, new(*format.DataError)) {
 		err = refuse("the workbook is damaged ("+err.Error()+")", "fetch or export it again, or repair it in a spreadsheet program")
 	}
 	return converted, cmp.Or(ctx.Err(), err)
 }
 
-// readSheet reads the sheet that choose finds in a file. It returns nil if there is none.
-func readSheet(ctx context.Context, file []byte, name string) (*sheet, error) {
-	c, err := openContainer(file)
+// convertSheet converts the sheet that choose finds in a file. If there is none, the text is empty.
+func (f sheetFormat) convertSheet(ctx context.Context, file *spill.Buffer, tempDir string) (textinput.Converted, error) {
+	w, err := openWorkbook(ctx, file)
 	if err != nil {
-		return nil, err
+		return textinput.Converted{}, err
 	}
-	w := &workbook{container: c, sheets: map[string]string{}}
-	if err := w.follow(ctx, ""); err != nil {
-		return nil, err
+	part, err := w.choose(ctx, f.sheet)
+	if err != nil {
+		return textinput.Converted{}, err
 	}
-	if err := w.styles.read(ctx, c); err != nil {
-		return nil, err
+	if part == "" {
+		return textinput.Converted{Text: &spill.Buffer{}}, nil
 	}
-	part, err := w.choose(ctx, name)
-	if err != nil || part == "" {
-		return nil, err
-	}
+
 	s := &sheet{workbook: w}
+	s.cells.stored.Dir = tempDir
+	defer s.cells.stored.Close()
 	if err := s.read(ctx, part); err != nil {
-		return nil, err
+		return textinput.Converted{}, err
 	}
 	if s.hasTables {
 		s.findTotalsRow(ctx, part)
 	}
-	return s, nil
+
+	return s.convert(ctx, f, tempDir)
+}
+
+// openWorkbook reads the parts that all sheets need.
+func openWorkbook(ctx context.Context, file *spill.Buffer) (*workbook, error) {
+	c, err := openContainer(file)
+	if err != nil {
+		return nil, err
+	}
+
+	w := &workbook{container: c, sheets: map[string]string{}}
+	if err := w.follow(ctx, ""); err != nil {
+		return nil, err
+	}
+	return w, w.styles.read(ctx, c)
 }
 
 // relationships visits those of a part, or of the package if from is empty.
-func (w *workbook) relationships(ctx context.Context, from string, visit func(e xml.StartElement, kind, part string) error) error {
+func (w *workbook) relationships(ctx context.Context, from string, visit func(e *scanner, kind, part string) error) error {
 	dir, name := path.Split(from)
-	return w.elements(ctx, dir+"_rels/"+name+".rels", func(_ *xml.Decoder, e xml.StartElement) error {
-		target := attribute(e, "Target")
+	return w.elements(ctx, dir+"_rels/"+name+".rels", func(e *scanner) error {
+		target := string(e.attribute("Target"))
 		part, absolute := strings.CutPrefix(target, "/")
 		if !absolute {
 			part = path.Join(dir, target)
 		}
-		return visit(e, path.Base(attribute(e, "Type")), part)
+		return visit(e, path.Base(string(e.attribute("Type"))), part)
 	})
 }
 
 // follow reads the parts that all sheets need, starting from a part or the package.
 func (w *workbook) follow(ctx context.Context, from string) error {
-	return w.relationships(ctx, from, func(e xml.StartElement, kind, part string) error {
+	return w.relationships(ctx, from, func(e *scanner, kind, part string) error {
 		switch {
 		case kind == "officeDocument" && from == "" && part != "" && len(w.sheets) == 0:
 			if err := w.elements(ctx, part, w.readIndex); err != nil {
 				return err
 			}
 			return w.follow(ctx, part)
-		case kind == "sharedStrings" && w.strings == nil && w.parts[partKey(part)] != nil: // else a cell that needs one fails
-			return w.elements(ctx, part, w.addString)
+		case kind == "sharedStrings" && w.strings.len() == 0 && w.parts[partKey(part)] != nil: // else a cell that needs one fails
+			return w.readStrings(ctx, part)
 		case kind == "styles":
 			w.styles.lost = w.parts[partKey(part)] == nil && w.parts[stylesPart] == nil
 		case kind == "worksheet":
-			w.sheets[attribute(e, "Id")] = part
+			w.sheets[string(e.attribute("Id"))] = part
 		}
 		return nil
 	})
 }
 
-func (w *workbook) readIndex(d *xml.Decoder, root xml.StartElement) error {
-	return d.DecodeElement(&w.index, &root)
-}
+func (w *workbook) readIndex(root *scanner) error { return root.decode(&w.index) }
 
-func (w *workbook) addString(d *xml.Decoder, e xml.StartElement) error {
-	if e.Name.Local != "si" {
-		return nil
-	}
-	c, err := readContent(d)
-	w.strings = append(w.strings, textField(c.value))
-	return err
+func (w *workbook) readStrings(ctx context.Context, part string) error {
+	var c content
+	return w.elements(ctx, part, func(e *scanner) error {
+		if !e.is("si") {
+			return nil
+		}
+		err := c.read(e)
+		w.strings.add(c.value)
+		return err
+	})
 }
 
 // choose returns the part of the named sheet or, by default, of the only visible one with data. It
@@ -164,7 +181,7 @@ func (w *workbook) choose(ctx context.Context, name string) (string, error) {
 			return "", err
 		}
 		switch {
-		case len(s.cells) == 0:
+		case s.isEmpty():
 			label += " (empty)"
 		case entry.State == "hidden" || entry.State == "veryHidden":
 			label += " (hidden)"
@@ -172,7 +189,7 @@ func (w *workbook) choose(ctx context.Context, name string) (string, error) {
 			candidates = append(candidates, part)
 		}
 		labels = append(labels, label)
-		hasData = hasData || len(s.cells) > 0
+		hasData = hasData || !s.isEmpty()
 	}
 	reason := fmt.Sprintf("the workbook has %d visible sheets with data", len(candidates))
 	switch {

@@ -136,11 +136,11 @@ func TestWrittenCells(t *testing.T) {
 
 // convertWritten returns the lines of a written workbook as a source reads them.
 func convertWritten(t *testing.T, file []byte) string {
-	converted, err := writerOf(t, nil).Convert(t.Context(), bytes.NewReader(file), int64(len(file)))
+	text, err := convert(t, file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return strings.TrimPrefix(string(converted.Text), format.BOM)
+	return strings.TrimPrefix(text, format.BOM)
 }
 
 func TestSerialsKeepMicroseconds(t *testing.T) {
@@ -287,7 +287,7 @@ func TestSheetNames(t *testing.T) {
 
 	const name = `R&D "Q4" <é>`
 	file := write(t, map[string]any{"sheet": name}, formattest.ParseSchema("a:int64"))
-	if s, err := readSheet(t.Context(), file, name); err != nil || len(s.cells) != 1 {
+	if text, _, err := convertAs(t, sheetFormat{sheet: name}, file); err != nil || text != format.BOM+"a\n" {
 		t.Errorf("the sheet %s cannot be read: %v", name, err)
 	}
 }

@@ -4,7 +4,12 @@
 // to package csv. Journals hold positions in that CSV text, so the conversion must not change between
 // releases.
 //
-// The file and the cells of one sheet are held in memory. Only that sheet, the shared strings, the
+// A sheet takes two passes, because its columns and merged ranges are known only at its end. The
+// first (sheet.go) scans the XML while another goroutine decompresses it, and logs the cells. The
+// second (lines.go) writes them as lines. The file, the log and the text move to temporary files when
+// they are large; the shared strings and the ranges stay in memory.
+//
+// Only the chosen sheet, the shared strings, the
 // styles and the list of sheets are decompressed. If the job names no sheet, the others are read up
 // to their first value. For January and February 1900, where Excel and LibreOffice show different
 // days for one cell, the reader follows Excel. results.go decides which saved formula results can be

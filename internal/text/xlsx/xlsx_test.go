@@ -40,7 +40,7 @@ func insert(parts map[string]string, name, text, before string) {
 	parts[name] = strings.Replace(parts[name], before, text+before, 1)
 }
 
-func pack(t *testing.T, parts map[string]string, method uint16) []byte {
+func pack(t testing.TB, parts map[string]string, method uint16) []byte {
 	var file bytes.Buffer
 	archive := zip.NewWriter(&file)
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
@@ -58,13 +58,26 @@ func pack(t *testing.T, parts map[string]string, method uint16) []byte {
 	return file.Bytes()
 }
 
-func build(t *testing.T, rows, shared string) []byte {
+func build(t testing.TB, rows, shared string) []byte {
 	return pack(t, parts(rows, shared), zip.Deflate)
 }
 
-func convert(t *testing.T, file []byte) (string, error) {
-	converted, err := sheetFormat{cache: &textinput.Cache{}}.Convert(t.Context(), bytes.NewReader(file), int64(len(file)))
-	return string(converted.Text), err
+// convertAs returns the text of a file, and what else Convert knows.
+func convertAs(t testing.TB, f sheetFormat, file []byte) (string, textinput.Converted, error) {
+	f.cache = &textinput.Cache{}
+	converted, err := f.Convert(t.Context(), bytes.NewReader(file), int64(len(file)), "")
+	if err != nil {
+		return "", converted, err
+	}
+	defer converted.Text.Close()
+
+	text, err := io.ReadAll(converted.Text.From(0))
+	return string(text), converted, err
+}
+
+func convert(t testing.TB, file []byte) (string, error) {
+	text, _, err := convertAs(t, sheetFormat{}, file)
+	return text, err
 }
 
 const (
@@ -79,6 +92,8 @@ func TestText(t *testing.T) {
 		"rich text":     {sharedRow, "<si><r><t>a </t></r> <r><t>b</t></r><rPh><t>c</t></rPh></si>", "a b\n"},
 		"escapes":       {sharedRow, "<si><t>_x000D_\n,_x005F_x0041__xD83D__xDE00_</t></si>", `\r\n\,_x0041_😀` + "\n"},
 		"formulas":      {`<row><c><f/><v>0</v></c><c t="str"><f/></c><c t="e"><f/><v>#REF!</v></c></row>`, "", `\=0,\?B1,\!#REF!` + "\n"},
+		"prefixes":      {`<x:row xmlns:x="u"><x:c x:r='B1' t="inlineStr"><x:is><x:t>a</x:t></x:is></x:c></x:row>`, "", "a\n"},
+		"CDATA":         {sharedRow, "<si><t>a<![CDATA[</t>&]]><!-- b -->&#99;</t></si>", "a</t>&c\n"},
 		"hidden time":   {`<row><c s="1"><v>61</v></c></row><row><c s="1"><v>61.5</v></c></row>`, "", "1900-03-01\n1900-03-01 12:00:00\n"},
 		"numeric text":  {sharedRow, "<si><t>1.10</t></si>", `\'1.10` + "\n"},
 		"sums":          {"<row><c><f>SUM(A2:A3)</f><v>1</v></c><c><f>SUM(A$1:A1)</f><v>1</v></c><c><f>SUBTOTAL(109,T[n])</f><v>1</v></c></row>", "", `\+1,\=1,\+1` + "\n"},
@@ -114,7 +129,7 @@ func TestNumbers(t *testing.T) {
 		{"h:mm", "46356.5", "2026-11-30 12:00:00"},
 		{"[mm]", "-100.5", "-2412:00:00"},
 	} {
-		if got := parseFormat(c.code).field(c.stored, false); got != c.want {
+		if got := string(parseFormat(c.code).appendField(nil, []byte(c.stored), false)); got != c.want {
 			t.Errorf("%s as %s: got %s, want %s", c.stored, c.code, got, c.want)
 		}
 	}
@@ -122,12 +137,12 @@ func TestNumbers(t *testing.T) {
 
 func TestNoise(t *testing.T) {
 	for stored, want := range map[string]string{"-0.0999999999767169": "-0.1", "2.27318164292001E-14": "0", "-5.5511151231257827E-17": "0"} {
-		if got := withoutNoise(stored); got != want {
+		if got := string(withoutNoise([]byte(stored))); got != want {
 			t.Errorf("%s: got %s, want %s", stored, got, want)
 		}
 	}
 	for _, exact := range []string{"0.333333333333333", "3.33333333333333E-13", "1E-12", "1.0000000001", "12345678901234567891", "NaN"} {
-		if got := withoutNoise(exact); got != exact {
+		if got := string(withoutNoise([]byte(exact))); got != exact {
 			t.Errorf("%s became %s", exact, got)
 		}
 	}
@@ -135,7 +150,7 @@ func TestNoise(t *testing.T) {
 		for cents := 1.0; cents < 20000; cents++ {
 			for _, digits := range []int{15, 17} { // as LibreOffice and Excel save them
 				stored := strconv.FormatFloat((base+cents)/100-base/100, 'g', digits, 64)
-				if got := (numberFormat{}).field(withoutNoise(stored), false); got != decimal(cents/100) {
+				if got := (numberFormat{}).appendField(nil, withoutNoise([]byte(stored)), false); !bytes.Equal(got, appendDecimal(nil, cents/100)) {
 					t.Errorf("%s became %s", stored, got)
 				}
 			}
@@ -161,7 +176,7 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
 	}
-	if _, err := (sheetFormat{}).Convert(t.Context(), nil, maxBytes+1); err == nil || !strings.Contains(err.Error(), "1GiB") {
+	if _, err := (sheetFormat{}).Convert(t.Context(), nil, maxBytes+1, ""); err == nil || !strings.Contains(err.Error(), "1GiB") {
 		t.Errorf("oversized file: got %v", err)
 	}
 }

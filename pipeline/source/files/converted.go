@@ -1,7 +1,6 @@
 package files
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +31,7 @@ func (s *fileSource) convert(ctx context.Context, f file) (textinput.Converted, 
 		if err != nil {
 			return textinput.Converted{}, err
 		}
-		converted, err := s.converted.converter.Convert(ctx, stall.From(ctx).Reader(r), size)
+		converted, err := s.converted.converter.Convert(ctx, stall.From(ctx).Reader(r), size, s.plan.TempDir())
 		if err = errors.Join(err, r.Close()); err != nil {
 			return textinput.Converted{}, s.inFile(f.Path, err)
 		}
@@ -46,21 +45,25 @@ func (s *fileSource) convertedStream(ctx context.Context, f file, from int64) (*
 	if err != nil {
 		return nil, err
 	}
-	if from > int64(len(converted.Text)) {
+	if from > converted.Text.Size() {
 		return nil, fmt.Errorf("%w: %s has lost rows", source.ErrChanged, f.Path)
 	}
 	if from > int64(f.Head) && converted.Revised && !f.Revised {
 		return nil, fmt.Errorf("%w: the run began with a release that read merged cells or times in UTC differently in %s", source.ErrChanged, f.Path)
 	}
-	r := io.NopCloser(stall.From(ctx).Reader(bytes.NewReader(converted.Text[from:])))
+	r := io.NopCloser(stall.From(ctx).Reader(converted.Text.From(from)))
 	return &stream{ReadCloser: r, kept: r, unreported: f.Size}, nil
 }
 
 // describeConverted completes the sample of a converted file.
 func (s *fileSource) describeConverted(ctx context.Context, f file, sample *textinput.Sample) error {
 	converted, err := s.convert(ctx, f)
-	sample.End = converted.Text[max(0, len(converted.Text)-sampleBytes):]
+	if err != nil {
+		return err
+	}
+
 	sample.TotalsLine = converted.TotalsLine
+	sample.End, err = io.ReadAll(converted.Text.From(max(0, converted.Text.Size()-sampleBytes)))
 	return err
 }
 

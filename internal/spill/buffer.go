@@ -20,7 +20,7 @@ type Buffer struct {
 
 	file     *os.File // has the first fileSize bytes
 	fileSize int64
-	rest     []byte
+	rest     bytes.Buffer
 	failed   bool // the file cannot be created or extended
 }
 
@@ -28,7 +28,7 @@ type Buffer struct {
 func (b *Buffer) Write(p []byte) (int, error) {
 	isLarge := b.Size()+int64(len(p)) > bufferBytes
 	if !isLarge || !b.store(p) {
-		b.rest = append(b.rest, p...)
+		return b.rest.Write(p)
 	}
 	return len(p), nil
 }
@@ -45,7 +45,7 @@ func (b *Buffer) store(p []byte) bool {
 		b.file, err = Create(b.Dir, "clinkctl-buffer-")
 	}
 	if err == nil {
-		_, err = b.file.Write(b.rest)
+		_, err = b.file.Write(b.rest.Bytes())
 	}
 	if err == nil {
 		_, err = b.file.Write(p)
@@ -56,17 +56,17 @@ func (b *Buffer) store(p []byte) bool {
 	}
 
 	b.fileSize = b.Size() + int64(len(p))
-	b.rest = nil
+	b.rest = bytes.Buffer{}
 	return true
 }
 
 // Size returns the number of bytes written.
-func (b *Buffer) Size() int64 { return b.fileSize + int64(len(b.rest)) }
+func (b *Buffer) Size() int64 { return b.fileSize + int64(b.rest.Len()) }
 
 // ReadAt implements io.ReaderAt.
 func (b *Buffer) ReadAt(p []byte, offset int64) (int, error) {
 	if offset >= b.fileSize || offset < 0 {
-		return bytes.NewReader(b.rest).ReadAt(p, offset-b.fileSize)
+		return bytes.NewReader(b.rest.Bytes()).ReadAt(p, offset-b.fileSize)
 	}
 
 	n, err := b.file.ReadAt(p[:min(int64(len(p)), b.fileSize-offset)], offset)
@@ -74,7 +74,7 @@ func (b *Buffer) ReadAt(p []byte, offset int64) (int, error) {
 		return n, err
 	}
 
-	n += copy(p[n:], b.rest)
+	n += copy(p[n:], b.rest.Bytes())
 	if n < len(p) {
 		return n, io.EOF
 	}

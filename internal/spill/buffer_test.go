@@ -46,8 +46,8 @@ func TestOnlyLargeBufferUsesFile(t *testing.T) {
 		if size > bufferBytes && runtime.GOOS != "windows" {
 			want = 0
 		}
-		if len(b.rest) != want {
-			t.Errorf("%d of %d bytes are in memory, want %d", len(b.rest), size, want)
+		if b.rest.Len() != want {
+			t.Errorf("%d of %d bytes are in memory, want %d", b.rest.Len(), size, want)
 		}
 	}
 }

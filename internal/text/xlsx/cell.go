@@ -16,7 +16,7 @@ type content struct {
 	kind, style          []byte // the attributes t and s
 	value, formula       []byte
 	hasValue, hasFormula bool
-	fills                string // the range of an array formula, whose other cells have only a value
+	fills                []byte // the range of an array formula, whose other cells have only a value
 }
 
 // read consumes the current element. It joins runs of rich text, without phonetic guides.
@@ -25,7 +25,7 @@ func (c *content) read(e *scanner) error {
 	c.style = append(c.style[:0], e.attribute("s")...)
 	c.value, c.formula = c.value[:0], c.formula[:0]
 	c.hasValue, c.hasFormula = false, false
-	c.fills = ""
+	c.fills = c.fills[:0]
 
 	var inValue, inFormula bool
 	for depth := 1; depth > 0; {
@@ -45,7 +45,7 @@ func (c *content) read(e *scanner) error {
 			inFormula = e.is("f")
 			c.hasFormula = c.hasFormula || inFormula
 			if inFormula && string(e.attribute("t")) != "shared" {
-				c.fills = string(e.attribute("ref"))
+				c.fills = append(c.fills[:0], e.attribute("ref")...)
 			}
 		case endToken:
 			depth--
@@ -77,7 +77,7 @@ func (s *sheet) cell(c *content) (cell, error) {
 		field = append(field, uncached(s.at)...)
 	case len(value) == 0:
 	case string(c.kind) == "s":
-		i, err := strconv.Atoi(string(value))
+		i, err := parseInt(value)
 		if err != nil || i < 0 || i >= s.strings.len() {
 			return cell{}, fmt.Errorf("shared string %.20q is missing", value)
 		}

@@ -125,8 +125,10 @@ func readAhead(r io.Reader) (_ io.Reader, stop func()) {
 
 	var reading sync.WaitGroup
 	reading.Go(func() {
+		// A part of the wrong size loses its last read, so small reads place the damage better. The
+		// struct hides ReadFrom, which would make large ones.
 		chunks := bufio.NewWriterSize(writer, chunkBytes)
-		_, err := chunks.ReadFrom(r)
+		_, err := io.CopyBuffer(struct{ io.Writer }{chunks}, r, make([]byte, searchBytes))
 		_ = chunks.Flush() // it fails only after stop
 		writer.CloseWithError(err)
 	})

@@ -47,12 +47,14 @@ func TestLargeSheet(t *testing.T) {
 }
 
 func TestDamageInPartThatIsReadAhead(t *testing.T) {
-	book, _ := largeBook(3000)
+	book, _ := largeBook(6000)
 	file := pack(t, book, zip.Store)
 
 	for _, c := range []struct{ from, to, want string }{
 		{"<v>2999.25<", "<v>2999.35<", `"xl/data.xml" has a wrong checksum`},
 		{"2999.25</v>", "2999.25</w>", "cell A2999: XML syntax error on line 2999: element <v> closed by </w>"},
+		{`"B2" t="s"`, `"B2" t="b"`, "cell B2: strconv.ParseBool"},
+		{`<c r="A2999"`, `<c r="A1999"`, "cell A1999 is out of order"},
 		{`r="A2"`, `r="A0"`, `"A0" is not a cell name`},
 	} {
 		damaged := bytes.Replace(file, []byte(c.from), []byte(c.to), 1)

@@ -136,6 +136,22 @@ func countDigits(text []byte) int {
 	return len(text)
 }
 
+// parseInt is strconv.Atoi for bytes, which it need not copy if they are a few digits.
+func parseInt(text []byte) (int, error) {
+	if len(text) == 0 || len(text) > 9 {
+		return strconv.Atoi(string(text))
+	}
+
+	n := 0
+	for _, c := range text {
+		if c < '0' || c > '9' {
+			return strconv.Atoi(string(text))
+		}
+		n = 10*n + int(c-'0')
+	}
+	return n, nil
+}
+
 // shownDigits is the precision of the numbers that spreadsheets show.
 const shownDigits = 15
 
@@ -221,14 +237,26 @@ func (n numberFormat) appendTemporal(dst []byte, days float64, date1904 bool) []
 	case millis > 0 && day < leapDay1900:
 		millis += dayMillis
 	}
-	t := time.UnixMilli(millis - unixEpoch*dayMillis).UTC()
-	if !n.clock && millis%dayMillis == 0 {
-		return t.AppendFormat(dst, time.DateOnly)
-	}
+
+	hasTime := n.clock || millis%dayMillis != 0
+	dst = appendTime(dst, time.UnixMilli(millis-unixEpoch*dayMillis).UTC(), hasTime)
 	if n.utc {
-		return t.AppendFormat(dst, "2006-01-02 15:04:05.999Z")
+		dst = append(dst, 'Z')
 	}
-	return t.AppendFormat(dst, "2006-01-02 15:04:05.999")
+	return dst
+}
+
+// appendTime is like t.AppendFormat for 2006-01-02 or, with hasTime, for 2006-01-02 15:04:05.999.
+func appendTime(dst []byte, t time.Time, hasTime bool) []byte {
+	start := len(dst)
+	dst = t.AppendFormat(dst, time.RFC3339Nano) // unlike those layouts, it has a fast path
+	dateEnd := start + bytes.IndexByte(dst[start:], 'T')
+	if !hasTime {
+		return dst[:dateEnd]
+	}
+
+	dst[dateEnd] = ' '
+	return dst[:len(dst)-len("Z")]
 }
 
 // duration formats a time of day, or any other number of hours.

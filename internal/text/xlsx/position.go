@@ -37,7 +37,7 @@ func plainPosition(name []byte) (position, bool) {
 		name = name[1:]
 	}
 
-	row, err := strconv.Atoi(string(name))
+	row, err := parseInt(name)
 	inRange := row >= 1 && row <= maxRows && column >= 1 && column <= maxColumns
 	return position{int32(row), column}, err == nil && inRange
 }

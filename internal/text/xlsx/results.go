@@ -50,8 +50,8 @@ func (r *results) check(at position, c *content, field []byte) bool {
 	if r.stale && hasResult && r.doubtful.row == 0 {
 		r.doubtful = at
 	}
-	if c.fills != "" && (r.stale || !hasResult) {
-		_, r.arrays[at] = parseRange(c.fills)
+	if len(c.fills) > 0 && (r.stale || !hasResult) {
+		_, r.arrays[at] = parseRange(string(c.fills))
 	}
 	return hasResult
 }

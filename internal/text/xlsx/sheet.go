@@ -15,17 +15,19 @@ type sheet struct {
 	*workbook
 	firstOnly bool // stop at the first cell that is not empty
 
-	at      position
-	content content // of the cell at that position
-	field   []byte  // reused for its field
+	// These are set by scan.
+	merged    merges
+	hasTables bool
 
+	// These are set by addCell, which may run at the same time.
+	at          position
+	field       []byte // reused for the field of the cell at that position
 	cells       cellLog
 	usage       []columnUsage // by column
-	merged      merges
-	hasInstants bool // a cell's format says that it is in UTC
-	hasTables   bool
-	totalsRow   int32 // the last of its tables, or 0
+	hasInstants bool          // a cell's format says that it is in UTC
 	results
+
+	totalsRow int32 // the last of its tables, or 0
 }
 
 type columnUsage struct {
@@ -36,19 +38,35 @@ type columnUsage struct {
 func (s *sheet) read(ctx context.Context, part string) error {
 	s.merged.last = map[position]position{}
 	s.results = results{stale: s.Calculation.isStale(), arrays: map[position]position{}, zeros: map[position]bool{}}
-	walk := s.elements
+
 	if s.firstOnly {
-		walk = s.search
+		return s.search(ctx, part, s.scan(s.addCell))
 	}
-	return walk(ctx, part, func(e *scanner) error {
+	return overlap(func(visit cellVisitor) error { return s.elements(ctx, part, s.scan(visit)) }, s.addCell)
+}
+
+// scan returns the visitor of the sheet's elements, which passes the cells to visit.
+func (s *sheet) scan(visit cellVisitor) visitor {
+	var at position
+	var c content
+	return func(e *scanner) (err error) {
 		switch string(e.name) {
 		case "row":
-			s.at = position{row: s.at.row + 1}
+			at = position{row: at.row + 1}
 			if number, err := strconv.ParseInt(string(e.attribute("r")), 10, 32); err == nil {
-				s.at.row = int32(number)
+				at.row = int32(number)
 			}
 		case "c":
-			return s.addCell(e)
+			at.column++
+			if name := e.attribute("r"); len(name) > 0 {
+				if at, err = parsePosition(name); err != nil {
+					return err
+				}
+			}
+			if err := c.read(e); err != nil {
+				return fmt.Errorf("cell %s: %w", at, err)
+			}
+			return visit(at, &c)
 		case "mergeCell":
 			first, last := parseRange(string(e.attribute("ref")))
 			if first.row > 0 {
@@ -58,31 +76,28 @@ func (s *sheet) read(ctx context.Context, part string) error {
 			s.hasTables = true
 		}
 		return nil
-	})
+	}
 }
 
-func (s *sheet) addCell(e *scanner) (err error) {
-	s.at.column++
-	if name := e.attribute("r"); len(name) > 0 {
-		s.at, err = parsePosition(name)
-		if err != nil {
-			return err
-		}
-	}
-
-	c, err := s.readCell(e)
+// addCell logs a cell, unless it is empty.
+func (s *sheet) addCell(at position, content *content) error {
+	s.at = at
+	c, err := s.cell(content)
 	if err != nil {
-		return fmt.Errorf("cell %s: %w", s.at, err)
+		return fmt.Errorf("cell %s: %w", at, err)
+	}
+	if !s.results.check(at, content, c.field) {
+		c = cell{position: at, field: uncached(at)}
 	}
 	if len(c.field) == 0 {
 		return nil
 	}
 
 	last := s.cells.last
-	inOrder := s.at.row > last.row || s.at.row == last.row && s.at.column > last.column
-	inRange := s.at.row >= 1 && s.at.row <= maxRows && s.at.column <= maxColumns
+	inOrder := at.row > last.row || at.row == last.row && at.column > last.column
+	inRange := at.row >= 1 && at.row <= maxRows && at.column <= maxColumns
 	if !inOrder || !inRange {
-		return fmt.Errorf("cell %s is out of order or out of range", s.at)
+		return fmt.Errorf("cell %s is out of order or out of range", at)
 	}
 
 	s.currentColumn().hasValue = true
@@ -91,22 +106,6 @@ func (s *sheet) addCell(e *scanner) (err error) {
 	}
 	s.cells.add(c)
 	return nil
-}
-
-// readCell consumes the current cell.
-func (s *sheet) readCell(e *scanner) (cell, error) {
-	if err := s.content.read(e); err != nil {
-		return cell{}, err
-	}
-
-	c, err := s.cell(&s.content)
-	if err != nil {
-		return cell{}, err
-	}
-	if !s.results.check(s.at, &s.content, c.field) {
-		return cell{position: s.at, field: uncached(s.at)}, nil
-	}
-	return c, nil
 }
 
 // currentColumn returns the usage of the current cell's column. Those out of range share one.

@@ -75,7 +75,7 @@ func (s *styles) format(style []byte) (numberFormat, error) {
 	var i int
 	var err error
 	if len(style) > 0 {
-		i, err = strconv.Atoi(string(style))
+		i, err = parseInt(style)
 	}
 
 	if i > 0 && s.lost {

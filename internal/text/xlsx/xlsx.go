@@ -5,15 +5,14 @@
 // releases.
 //
 // A sheet takes two passes, because its columns and merged ranges are known only at its end. The
-// first (sheet.go) scans the XML while another goroutine decompresses it, and logs the cells. The
-// second (lines.go) writes them as lines. The file, the log and the text move to temporary files when
-// they are large; the shared strings and the ranges stay in memory.
+// first, in sheet.go, has three goroutines: one decompresses the XML, one scans it, and one turns the
+// cells into fields and logs them. The second, in lines.go, writes the log as lines. The file, the log
+// and the text move to temporary files when they are large. The shared strings stay in memory.
 //
-// Only the chosen sheet, the shared strings, the
-// styles and the list of sheets are decompressed. If the job names no sheet, the others are read up
-// to their first value. For January and February 1900, where Excel and LibreOffice show different
-// days for one cell, the reader follows Excel. results.go decides which saved formula results can be
-// trusted.
+// Only the chosen sheet, the shared strings, the styles and the list of sheets are decompressed. If
+// the job names no sheet, the others are read up to their first value. For January and February 1900,
+// where Excel and LibreOffice show different days for one cell, the reader follows Excel. results.go
+// decides which saved formula results can be trusted.
 //
 // Options can also be given under csv, which takes precedence. In a range that is merged across a row,
 // only the first column has the value. Without a header, empty columns stay, so that column3 is C.

@@ -57,7 +57,7 @@ func (s *fileSource) readers() int {
 		return min(concurrentReads, runtime.GOMAXPROCS(0))
 	case !sourcefiles.MayWithdraw(path):
 		return concurrentReads
-	case s.converted != nil: // each reader holds a whole workbook
+	case s.converted != nil: // each reader copies a whole workbook
 		return 1
 	case s.exporting.Load(): // together, the subtasks open no more files than planning did
 		return max(1, concurrentSFTPReads/max(1, s.plan.Subtasks))

@@ -16,6 +16,10 @@ const (
 // that begins. It finds all their fields first, and then examines the columns in parallel. Each column
 // sees its values in order, so the result does not depend on the number of cores.
 func (s *sampler) sampleInBulk(chunk []byte, from int) int {
+	if s.cells { // record also tallies the kinds of cells
+		return from
+	}
+
 	q := &s.quick
 	if q.fields == nil && len(chunk) >= minBulkChunk {
 		unparsed := decoder{splitter: s.splitter, layout: layout{fields: slices.Repeat([]int{-1}, len(s.fields))}}

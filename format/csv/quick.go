@@ -1,6 +1,7 @@
 package csv
 
 import (
+	"cmp"
 	"encoding/binary"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -33,11 +34,15 @@ type quickField struct {
 
 // newQuick makes what a decoder needs to be quick.
 func (d *decoder) newQuick() (q quick) {
-	if !d.simple || d.comment != 0 || len(d.fields) > mostFields {
+	// A sheet has no quotes, and its escapes and marks are stops that leave a field to the careful way.
+	// No line of several fields is an empty row, because a row without values is a blank line.
+	isPlainSheet := d.cells && len(d.fields) > 1 && !d.trim && !d.skipRepeated
+	isPlain := d.simple || isPlainSheet
+	if !isPlain || d.comment != 0 || len(d.fields) > mostFields {
 		return q
 	}
 	q.quoteByte = d.quote
-	q.setStops(d.delimiter[0], d.quote)
+	q.setStops(d.delimiter[0], cmp.Or(d.quote, d.escape))
 	for _, null := range d.nulls {
 		if len(null) > 0 {
 			q.nulls, q.nullStart[null[0]] = true, true

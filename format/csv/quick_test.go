@@ -2,6 +2,7 @@ package csv
 
 import (
 	"fmt"
+	"maps"
 	"strings"
 	"testing"
 
@@ -27,6 +28,11 @@ func decodeBoth(t fataler, chunk string, dialect, schema int, closed, reject boo
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
+	decodeBothAs(t, f, chunk, schema, closed, reject)
+}
+
+func decodeBothAs(t fataler, f *Format, chunk string, schema int, closed, reject bool) {
+	t.Helper()
 	s := formattest.ParseSchema(quickSchemas[schema%len(quickSchemas)])
 	s.Closed = closed
 	head := strings.ReplaceAll("a,b,c,d\n", ",", string(f.delimiter))
@@ -62,7 +68,7 @@ func decodeBoth(t fataler, chunk string, dialect, schema int, closed, reject boo
 		seen[i] = log.String()
 	}
 	if diff := cmp.Diff(seen[1], seen[0]) + cmp.Diff(rows[1], rows[0]); diff != "" {
-		t.Fatalf("%q, dialect %d, schema %d, closed %v, reject %v: %s", chunk, dialect, schema, closed, reject, diff)
+		t.Fatalf("%q, schema %d, closed %v, reject %v: %s", chunk, schema, closed, reject, diff)
 	}
 }
 
@@ -84,6 +90,37 @@ func TestQuickAgreesWithCareful(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		chunk := strings.Join(rapid.SliceOfN(piece, 0, 40).Draw(t, "chunk"), "") + "\n"
 		decodeBoth(t, chunk, rapid.IntRange(0, 15).Draw(t, "dialect"), rapid.IntRange(0, 15).Draw(t, "schema"), rapid.Bool().Draw(t, "closed"), rapid.Bool().Draw(t, "reject"))
+	})
+}
+
+func TestQuickAgreesWithCarefulOnSheets(t *testing.T) {
+	value := rapid.SampledFrom([]string{"1", "-7", "007", "1.50", "x", " ", "é", "a\tb", "\x00", "true", "NA", "2026-11-30", "2026-11-30 00:00:00",
+		"2026-11-30 12:00:00.5Z", `a\,b`, `a\\`, `\"a\"`, `a\nb`, `\'1`, `\=1`, `\+1.5`, `\!#N/A`, `\?B1`, strings.Repeat("x", 70)})
+	row := rapid.SliceOfN(rapid.OneOf(value, rapid.Just("1"), rapid.Just("")), 4, 4)
+	extra := rapid.SampledFrom([]options{{}, {"null": []any{"NA", "#N/A", "1"}}, {"trim": true}, {"nul": "keep"}})
+
+	rapid.Check(t, func(t *rapid.T) {
+		dialect := options{"quote": "none", "escape": `\`, "blank_lines": "skip", "empty_rows": "skip"}
+		maps.Copy(dialect, extra.Draw(t, "options"))
+		f, err := New(dialect)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f = f.Cells()
+
+		var chunk string
+		for _, fields := range rapid.SliceOfN(row, 1, 20).Draw(t, "rows") {
+			if strings.Join(fields, "") != "" {
+				chunk += strings.Join(fields, ",")
+			}
+			chunk += "\n"
+		}
+		decodeBothAs(t, f, chunk, rapid.IntRange(0, 15).Draw(t, "schema"), rapid.Bool().Draw(t, "closed"), rapid.Bool().Draw(t, "reject"))
+
+		start := []byte(chunk[:rapid.IntRange(0, len(chunk)).Draw(t, "cut")])
+		if end, _ := f.splitter.Rows(start, len(start)); f.splitter.Last(start) != end {
+			t.Fatalf("the last record of %q ends at %d, want %d", start, f.splitter.Last(start), end)
+		}
 	})
 }
 

@@ -21,6 +21,9 @@ func (d *dialect) odd(b []byte) bool {
 
 // Last is as format.Splitter has it.
 func (s splitter) Last(b []byte) int {
+	if s.cells { // a sheet has no quotes, and the line breaks in its cells are letters after an escape
+		return bytes.LastIndexByte(b, '\n') + 1
+	}
 	if !s.parity {
 		end := 0
 		for next := s.slowEnd(b, 0); next > 0; next = s.slowEnd(b, end) {

@@ -26,6 +26,7 @@ from . import (
     temporal,
     uploads,
     upserts,
+    workbook,
 )
 
 Benchmark = Callable[[Bench], Iterator[Row]]
@@ -41,6 +42,7 @@ RELEASE: dict[str, Benchmark] = {
     "ndjson-csv": partial(files.convert, "ndjson", "csv"),
     "ndjson-parquet": partial(files.convert, "ndjson", "parquet", headline=True),
     "nested": nested.convert,
+    "workbook": workbook.to_parquet,
     "everyday": partial(everyday.compare, everyday.READING),
     "partitions": partial(everyday.compare, everyday.PARTITIONS),
     "sql": sql.queries,
@@ -74,6 +76,9 @@ RELEASE: dict[str, Benchmark] = {
 
 EXTRAS: dict[str, Benchmark] = {
     "ndjson-shuffled": partial(files.convert, "ndjson-shuffled", "parquet"),
+    "workbook-inline": partial(workbook.to_parquet, writer="openpyxl"),
+    "workbook-numeric": partial(workbook.to_parquet, table="numeric"),
+    "workbook-wide": partial(workbook.to_parquet, table="wide", rows=3000),
     "passthrough": files.passthrough,
     "tables-1000": partial(sources.small_tables, tables=1000, rounds=1),
     "upsert-constraints": partial(upserts.postgres, rows=500_000, constraints=True),

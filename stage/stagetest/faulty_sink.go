@@ -140,7 +140,6 @@ func (s *faultySink) Visible(ctx context.Context, run runstate.Token, folders st
 func (s *faultySink) Sweep(ctx context.Context, run runstate.Token, live []runstate.Handle) error {
 	return s.do(ctx, "sweep", func() error {
 		return s.Sink.Sweep(ctx, run, live)
-		return nil
 	})
 }
 

@@ -29,7 +29,8 @@ type jointTx struct {
 // begin starts the transaction with deferred constraints. The idle timeout and the advisory lock
 // allow it to be ended if this process stalls; see joint_stall.go.
 func (tx *jointTx) begin(ctx context.Context) (err error) {
-	if tx.conn, err = tx.root.acquireForLoad(ctx); err != nil {
+	tx.conn, err = tx.root.acquireForLoad(ctx)
+	if err != nil {
 		return err
 	}
 	if err := tx.root.begin(ctx, tx.conn); err != nil {

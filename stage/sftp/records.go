@@ -94,7 +94,8 @@ func (c connector) openElsewhere(ctx context.Context, s *sink, create bool) erro
 		return fmt.Errorf("sftp.metadata_to: %w", err)
 	}
 	var ok bool
-	if s.records, ok = opened.(stage.Directory); !ok {
+	s.records, ok = opened.(stage.Directory)
+	if !ok {
 		return errors.Join(stage.Refuse(fmt.Errorf("backend %s cannot hold commit records", b.Name)), opened.Close())
 	}
 	s.recordsBackend, s.recordsAt = b, at

@@ -3,6 +3,7 @@
 from collections.abc import Callable, Iterator
 from functools import partial
 
+from .. import jobs
 from ..harness import Bench
 from ..results import Row
 from . import (
@@ -11,11 +12,11 @@ from . import (
     coordinator,
     distant,
     everyday,
+    exported,
     files,
     iceberg,
     loads,
     memory,
-    nested,
     pgp,
     remote,
     sources,
@@ -41,11 +42,17 @@ RELEASE: dict[str, Benchmark] = {
     "csv-ndjson": partial(files.convert, "csv", "ndjson"),
     "ndjson-csv": partial(files.convert, "ndjson", "csv"),
     "ndjson-parquet": partial(files.convert, "ndjson", "parquet", headline=True),
-    "nested": nested.convert,
+    "parquet-ndjson": partial(files.convert, "parquet", "ndjson"),
     "workbook": workbook.to_parquet,
-    "everyday": partial(everyday.compare, everyday.READING),
-    "partitions": partial(everyday.compare, everyday.PARTITIONS),
+    "reading": partial(jobs.compare, everyday.READING),
+    "json": partial(jobs.compare, everyday.JSON),
+    "writing": partial(jobs.compare, everyday.WRITING),
+    "partitions": partial(jobs.compare, everyday.PARTITIONS),
+    "guards": partial(jobs.compare, everyday.GUARDS),
+    "functions": partial(jobs.compare, everyday.FUNCTIONS),
     "sql": sql.queries,
+    "verify": exported.verify,
+    "load": exported.load,
     "postgres-parquet": sources.postgres_parquet,
     "postgres-bastion": sources.postgres_bastion,
     "postgres-postgres": sources.postgres_postgres,
@@ -54,6 +61,8 @@ RELEASE: dict[str, Benchmark] = {
     "tables": sources.large_tables,
     "tables-100": partial(sources.small_tables, tables=100, rounds=3),
     "postgres-load": loads.postgres,
+    "postgres-documents": loads.postgres_documents,
+    "mariadb-load": loads.mariadb,
     "sqlite-load": sqlite.load,
     "sqlite-csv": sqlite.export,
     "kafka": loads.kafka,

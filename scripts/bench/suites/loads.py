@@ -1,14 +1,16 @@
-"""Appends to PostgreSQL and Kafka."""
+"""Loads of a file into PostgreSQL, MariaDB and Kafka."""
 
 import json
 import re
 from collections.abc import Iterator
+from functools import partial
 
-from ..databases import Postgres
-from ..datasets import write_lines
+from ..databases import MySQL, Postgres
+from ..datasets import Table, write_lines
 from ..harness import OURS, RUN, Bench
 from ..programs import Command, need, run
 from ..results import Row, versus
+from .sources import MYSQL_COLUMNS, load_data
 
 ORDERS = """SELECT i::int8 id, (i::int8*7919%100000)::int4 customer, (i%100)::int2 quantity,
   (i::int8*104729%10000000/100.0)::numeric(12,2) price, sin(i) score, i%3=0 paid, date '2020-01-01'+i%2000 due,
@@ -26,6 +28,42 @@ def postgres(b: Bench) -> Iterator[Row]:
     task = f"CSV to PostgreSQL {pg.version}, {rows:,} rows"
     yield versus(f"{task}, `two_phase: on`", samples, "clinkctl on")
     yield versus(f"{task}, `two_phase: off`", samples, "clinkctl off", headline="CSV to PostgreSQL")  # a stock server allows only this
+
+
+DOCUMENTS = """SELECT md5(i::text)::uuid id, md5((i%5000)::text)::uuid account,
+  jsonb_build_object('plan', 'plan '||i%7, 'seats', i%40, 'device', jsonb_build_object('os', 'linux', 'build', md5('b'||i%300)), 'trial', i%3=0) profile,
+  (ARRAY['new','vip','on hold','beta'])[1+i%2:2+i%3] tags, ARRAY[i%900, i%77, i%13] route,
+  timestamptz '2020-01-01Z'+i*interval '7.000123 s' created FROM generate_series(1,{}) i"""
+
+
+def postgres_documents(b: Bench) -> Iterator[Row]:
+    pg, rows, source = Postgres(b, "postgres-sink"), b.size(1_000_000), b.work / "documents.csv"
+    pg.sql(f"CREATE TABLE bench AS {DOCUMENTS.format(rows)}", f"\\copy bench TO '{source}' csv header")
+    expected = pg.digest("bench")
+
+    tools = {
+        OURS: b.export("--from", source, "--to", pg.url, "--table=bench", "--set=sinks.0.postgres.two_phase=off"),
+        f"`psql \\copy` {pg.version}": pg.psql(f"\\copy bench FROM '{source}' csv header"),
+    }
+    samples = b.compare(tools, lambda _: pg.digest("bench") == expected, 3, before_run=lambda: pg.sql("TRUNCATE bench", "CHECKPOINT"))
+    yield versus(f"CSV with `jsonb`, arrays and UUIDs to PostgreSQL, {rows:,} rows", samples)
+
+
+def mariadb(b: Bench) -> Iterator[Row]:
+    """Both tools fill an empty table, and then replace all its rows in one transaction."""
+    db, data = MySQL(b, "mariadb", tls=False), Table(b, b.size(500_000))
+    db.sql("SET GLOBAL innodb_buffer_pool_size = 1 << 30, local_infile = 1")
+    create, load = f"DROP TABLE IF EXISTS t; CREATE TABLE t {MYSQL_COLUMNS}", load_data(data)
+    db.sql(f"{create}; {load}")
+    expected = db.sql("CHECKSUM TABLE t")
+
+    tools: dict[str, Command] = {
+        OURS: b.export("--from", data.file(), "--to", db.url, "--table=t", "--mode=replace"),
+        f"`LOAD DATA LOCAL` {db.version}": [*db.client, "--local-infile", "-e", f"BEGIN; DELETE FROM t; {load}; COMMIT", "bench"],
+    }
+    for table, reset in {"an empty table": create, "a full table": f"{create}; {load}"}.items():
+        samples = b.compare(tools, lambda _: db.sql("CHECKSUM TABLE t") == expected, 3, before_run=partial(db.sql, reset))
+        yield versus(f"CSV to MariaDB, replacing {table}, {data.rows:,} mixed rows", samples)
 
 
 def event(i: int) -> str:

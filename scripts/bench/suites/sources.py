@@ -14,6 +14,14 @@ from ..results import MIB, Row, versus
 COLUMNS = """(id bigint PRIMARY KEY, order_id bigint, part_id int, qty int, price decimal(12,2), discount decimal(4,2), tax decimal(4,2),
   flag text, status text, ship_date date, created_at timestamp, instruct text, mode text, country text, user_key text,
   score double precision, note text, comment text)"""
+MYSQL_COLUMNS = COLUMNS.replace("timestamp", "datetime(3)") + " CHARACTER SET utf8mb4"
+
+
+def load_data(data: Table) -> str:
+    """Returns the MySQL statement that adds the mixed table's CSV file to the table t."""
+    fields = ", ".join(f"@{name}" if name in ("score", "note") else name for name in data.types)
+    return f"""LOAD DATA LOCAL INFILE '{data.file()}' INTO TABLE t CHARACTER SET utf8mb4 FIELDS TERMINATED BY ',' ENCLOSED BY '"' ESCAPED BY ''
+      IGNORE 1 LINES ({fields}) SET score = nullif(@score, ''), note = nullif(@note, '')"""
 
 
 def postgres_with(b: Bench, sizes: list[int]) -> tuple[Postgres, Table]:
@@ -88,11 +96,8 @@ def postgres_replace(b: Bench) -> Iterator[Row]:
 
 def mariadb_parquet(b: Bench) -> Iterator[Row]:
     db, data, dump = MySQL(b, "mariadb", tls=False), Table(b, b.size(1_000_000)), b.out / "dump.sql"
-    fields = ", ".join(f"@{name}" if name in ("score", "note") else name for name in data.types)
     db.sql(f"""SET sql_log_bin = 0; SET GLOBAL innodb_buffer_pool_size = 1 << 30, local_infile = 1;
-      CREATE TABLE t {COLUMNS.replace("timestamp", "datetime(3)")} CHARACTER SET utf8mb4;
-      LOAD DATA LOCAL INFILE '{data.file()}' INTO TABLE t CHARACTER SET utf8mb4 FIELDS TERMINATED BY ',' ENCLOSED BY '"' ESCAPED BY ''
-      IGNORE 1 LINES ({fields}) SET score = nullif(@score, ''), note = nullif(@note, ''); SET GLOBAL innodb_max_dirty_pages_pct = 0""")
+      CREATE TABLE t {MYSQL_COLUMNS}; {load_data(data)}; SET GLOBAL innodb_max_dirty_pages_pct = 0""")
     tools: dict[str, Command] = {
         OURS: b.export("--from", db.url, "--from-table=t", "--to", f"{b.out}/"),
         f"`mariadb-dump` {db.version}": ["mariadb-dump", *db.login, "--single-transaction", "--result-file", dump, "bench", "t"],

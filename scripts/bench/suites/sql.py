@@ -1,12 +1,12 @@
 """Filtered exports of CSV to Parquet, against the same query in the DuckDB CLI."""
 
-import os
 from collections.abc import Iterator
 
 from ..datasets import Table, query
 from ..harness import OURS, Bench, data_files
+from ..jobs import duckdb_cli
 from ..peers.convert import duckdb_type
-from ..programs import Command, Packages
+from ..programs import Command
 from ..results import Row, versus
 
 QUERIES = {
@@ -20,8 +20,7 @@ QUERIES = {
 
 def compare(b: Bench, data: Table, name: str) -> Row:
     """Both tools get the column types and write zstd."""
-    packages = Packages("duckdb-cli==2.0.1")
-    cli = next(packages.bin.parent.glob("lib/*/site-packages/duckdb_cli/duckdb"))  # pip's launcher would add CPU time
+    peer, cli = duckdb_cli()
     types = {column: duckdb_type(kind) for column, kind in data.types.items()}
     job, select = b.work / "job.sql", QUERIES[name]
     job.write_text(f"""CREATE TABLE orders ({", ".join(map(" ".join, types.items()))}) WITH (connector='csv', path='{data.file()}');
@@ -30,7 +29,7 @@ def compare(b: Bench, data: Table, name: str) -> Row:
     copy = f"{view}; COPY ({select}) TO '{b.out}/peer.parquet' (COMPRESSION zstd)"
     digest = "SELECT count(*), sum(hash(t)) FROM ({}) t"
     expected = query(f"{view}; {digest.format(select)}")
-    tools: dict[str, Command] = {OURS: b.export(job), f"DuckDB {packages.versions['duckdb-cli']}": [cli, "-init", os.devnull, "-c", copy]}
+    tools: dict[str, Command] = {OURS: b.export(job), peer: [*cli, copy]}
     samples = b.compare(tools, lambda _: query(digest.format(f"FROM read_parquet({list(map(str, data_files(b.out)))})")) == expected, 3)
     return versus(f"SQL with {name}, CSV to Parquet, {data.rows:,} mixed rows", samples)
 

@@ -1,13 +1,14 @@
 """Commands that work on finished exports: verify and load."""
 
+import json
 import shutil
 import sys
 from collections.abc import Iterator
 
-from ..datasets import Table, query
+from ..datasets import Table, query, write_lines
 from ..harness import OURS, RUN, Bench, data_files
-from ..jobs import SMALL, duckdb_cli
-from ..programs import ROOT, Command, run
+from ..jobs import SMALL, Expected, duckdb_cli
+from ..programs import ROOT, Command, need, run, version
 from ..results import Row, versus
 
 
@@ -17,25 +18,28 @@ def exported(b: Bench, rows: int) -> tuple[Table, Command]:
     for directory in b.work / "lake", state:
         shutil.rmtree(directory, ignore_errors=True)
 
-    job: Command = [data.file(), f"{b.work}/lake/", "--format=parquet", "--name=mixed", "--state", state]
-    run(b.binary(), "export", *job)
+    settings = {"source": {"path": str(data.file())}, "sinks": [{"to": f"{b.work}/lake/", "format": "parquet"}]}
+    job: Command = [write_lines(b.work / "mixed.yaml", [json.dumps(settings)]), "--state", state]
+    run(b.binary(), "run", *job)
     return data, job
 
 
 def verify(b: Bench) -> Iterator[Row]:
-    """The peer compares a sum of the rows' hashes, as clinkctl does."""
+    """Each tool exits with an error if it finds a difference. DuckDB compares sums of the rows' hashes."""
+    need("xxh128sum", "xxhash")
     peer, cli = duckdb_cli()
     for rows in b.size(1_000_000), SMALL:
         data, job = exported(b, rows)
         files = f"'{b.work}/lake/*.parquet'"
         digest = "(SELECT (count(*), sum(hash(t))) FROM {} t)"
-        source = f"read_csv('{data.file()}', types={{'price': 'DECIMAL(18,2)', 'discount': 'DECIMAL(18,2)', 'tax': 'DECIMAL(18,2)'}})"
+        source = f"read_csv('{data.file()}', columns={Expected(f'FROM {files}').types})"
         same = f"SELECT if({digest.format(source)} = {digest.format(files)}, 'same', error('the rows differ'))"
 
         tools: dict[str, Command] = {OURS: [b.binary(), "verify", *job, "--source"], peer: [*cli, same]}
         yield versus(f"`verify --source` of CSV to Parquet, {rows:,} mixed rows", b.compare(tools, lambda _: True, 5, warm_up=True))
 
-        tools = {OURS: [b.binary(), "verify", *job, "--deep"], "`sha256sum`": ["sha256sum", *data_files(b.work / "lake")]}
+        sums = write_lines(b.work / "sums", [run("xxh128sum", *data_files(b.work / "lake"))])
+        tools = {OURS: [b.binary(), "verify", *job, "--deep"], f"`xxh128sum` {version('xxh128sum', '--version')}": ["xxh128sum", "--check", sums]}
         yield versus(f"`verify --deep` of Parquet, {rows:,} mixed rows", b.compare(tools, lambda _: True, 5, warm_up=True))
 
 

@@ -3,6 +3,7 @@ package jsontext
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -26,6 +27,18 @@ type Scanner struct {
 
 // Lines makes a scanner of a text that is lines: each value is on one, and the last one ends with a line feed.
 func Lines(b []byte) Scanner { return Scanner{B: b} }
+
+// Piece makes a scanner of a copy of one value's text, which may have line feeds. It reuses the memory of buffer.
+func Piece(buffer, text []byte) Scanner {
+	b := append(append(buffer[:0], text...), 0)
+	return Scanner{B: slices.Grow(b, format.Slack), piece: true, end: len(text)}
+}
+
+// AtEnd passes white space, and reports whether that ends a piece.
+func (s *Scanner) AtEnd() bool {
+	s.Space()
+	return s.At == s.end
+}
 
 // fault is what is wrong at a spot. It is nil, almost always.
 type fault = *format.DataError

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
@@ -141,10 +142,34 @@ func appendJSONString(dst, text []byte) []byte {
 	return append(dst, '"')
 }
 
+var anyNames = jsontext.AllowDuplicateNames(true)
+
+// validJSON also rejects half a surrogate pair.
+func validJSON(text []byte) bool { return jsontext.Value(text).IsValid(anyNames) }
+
+// jsonCharacters returns the text of a valid string token.
+func jsonCharacters(token []byte) []byte {
+	if bytes.IndexByte(token, '\\') < 0 {
+		return token[1 : len(token)-1]
+	}
+	text, _ := jsontext.AppendUnquote(nil, token) // it is valid
+	return text
+}
+
+// jsonReader is a decoder of text in memory.
+type jsonReader struct {
+	jsontext.Decoder
+	text bytes.Buffer
+}
+
+var jsonReaders = sync.Pool{New: func() any { return new(jsonReader) }}
+
 // appendCompactJSON rewrites valid JSON as DuckDB does, which reads a number with a fraction or an
 // exponent as a float.
 func appendCompactJSON(dst, text []byte) []byte {
-	r := readJSON(text)
+	r := jsonReaders.Get().(*jsonReader)
+	r.text = *bytes.NewBuffer(text)
+	r.Reset(&r.text, anyNames)
 	defer jsonReaders.Put(r)
 
 	for kind := r.PeekKind(); kind != jsontext.KindInvalid; kind = r.PeekKind() {

@@ -2,15 +2,14 @@ package transform
 
 import (
 	"bytes"
-	"encoding/json/jsontext"
-	"iter"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
+	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
+	"github.com/clinkctl/clinkctl/format/jsontext"
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
 )
 
@@ -50,8 +49,9 @@ func (c *compiler) jsonPath(arg *sqlparse.Expr, v value) (steps []pathStep, ok b
 	return steps, true
 }
 
-// atJSONPath compiles a function of a document and an optional path. put gets the value there, or nil.
-func (c *compiler) atJSONPath(e *sqlparse.Expr, t columnar.Type, args []value, put func(r *row, found []byte)) value {
+// atJSONPath compiles a function of a document and an optional path, which is NULL if the path is
+// missing. Otherwise put gets a scanner at the value there.
+func (c *compiler) atJSONPath(e *sqlparse.Expr, t columnar.Type, args []value, put func(r *row, s *jsontext.Scanner)) value {
 	var steps []pathStep
 	if len(args) > 1 {
 		var ok bool
@@ -65,109 +65,102 @@ func (c *compiler) atJSONPath(e *sqlparse.Expr, t columnar.Type, args []value, p
 		document = toJSON(c, e, args[:1])
 	}
 
+	var d jsonDocument
 	return c.strict(e, t, []value{c.text(e, e.Args[0], document)}, rowwise(func(r *row) {
-		found := r.text(0)
-		if !validJSON(found) {
-			r.refuse(found, "is not valid JSON")
-			return
+		switch {
+		case !d.read(r.text(0), steps):
+			r.refuse(r.text(0), "is not valid JSON")
+		case d.found < 0:
+			r.putNull()
+		default:
+			d.At = d.found
+			put(r, &d.Scanner)
 		}
-		for _, step := range steps {
-			found = step.follow(found)
-		}
-		put(r, found)
 	}))
 }
 
 func jsonArrayLength(c *compiler, e *sqlparse.Expr, args []value) value {
-	return c.atJSONPath(e, columnar.Type{Kind: columnar.Uint64}, args, func(r *row, found []byte) {
-		switch jsontext.Value(found).Kind() {
-		case jsontext.KindInvalid:
-			r.putNull()
-		case '[':
-			r.putInteger(int64(len(slices.Collect(jsonChildren(found)))))
-		default:
-			r.putInteger(0)
-		}
+	return c.atJSONPath(e, columnar.Type{Kind: columnar.Uint64}, args, func(r *row, s *jsontext.Scanner) {
+		r.putInteger(countElements(s))
 	})
 }
 
 func jsonExtractString(c *compiler, e *sqlparse.Expr, args []value) value {
-	return c.atJSONPath(e, stringType, args, func(r *row, found []byte) {
-		switch jsontext.Value(found).Kind() {
-		case jsontext.KindInvalid, 'n':
+	return c.atJSONPath(e, stringType, args, func(r *row, s *jsontext.Scanner) {
+		from, kind := s.At, s.Kind()
+		_ = s.Value(1) // it is valid
+
+		switch found := s.B[from:s.At]; kind {
+		case jsontext.Null:
 			r.putNull()
-		case '"':
-			r.putText(append(r.Data, jsonCharacters(bytes.TrimSpace(found))...))
+		case jsontext.String:
+			r.putText(append(r.Data, jsonCharacters(found)...))
 		default:
 			r.putText(appendCompactJSON(r.Data, found))
 		}
 	})
 }
 
-// follow returns a part of a valid JSON value, or nil. The first of duplicate keys counts.
-func (s pathStep) follow(text []byte) []byte {
-	switch kind := jsontext.Value(text).Kind(); {
-	case kind == '{' && s.key != "":
-		isKey, matched := true, false
-		for child := range jsonChildren(text) {
-			if matched {
-				return child
-			}
-			matched = isKey && string(jsonCharacters(child)) == s.key
-			isKey = !isKey
-		}
-	case kind == '[' && s.key == "":
-		elements := slices.Collect(jsonChildren(text))
-		if size := int64(len(elements)); -size <= s.index && s.index < size {
-			return elements[floorMod(s.index, size)]
-		}
+// jsonDocument validates a text and follows a path in it, in one pass.
+type jsonDocument struct {
+	jsontext.Scanner
+	found int // where the value at the path begins, or -1
+}
+
+// read sets found, and reports whether a text is valid JSON.
+func (d *jsonDocument) read(text []byte, path []pathStep) bool {
+	d.Scanner = jsontext.Piece(d.B, text)
+	d.found = -1
+	d.Space()
+	if d.follow(path) != nil || !d.AtEnd() {
+		return false
 	}
-	return nil
+
+	// The scanner does not check that the characters of strings exist.
+	return utf8.Valid(text) && (!bytes.Contains(text, []byte(`\u`)) || validJSON(text))
 }
 
-var anyNames = jsontext.AllowDuplicateNames(true)
+// follow passes the next value, and looks for a path in it. The first of duplicate keys counts.
+func (d *jsonDocument) follow(path []pathStep) *format.DataError {
+	if len(path) == 0 {
+		d.found = d.At
+		return d.Value(1)
+	}
 
-// validJSON also rejects half a surrogate pair.
-func validJSON(text []byte) bool { return jsontext.Value(text).IsValid(anyNames) }
+	step, container := path[0], jsontext.Object
+	if step.key == "" {
+		container = jsontext.Array
+	}
+	if d.Kind() != container {
+		return d.Value(1)
+	}
 
-// jsonReader is a decoder of text in memory.
-type jsonReader struct {
-	jsontext.Decoder
-	text bytes.Buffer
-}
+	before := step.index // the entries with the step's key that are still to be passed
+	if before < 0 {
+		start := d.At
+		before += countElements(&d.Scanner)
+		d.At = start
+	}
 
-var jsonReaders = sync.Pool{New: func() any { return new(jsonReader) }}
-
-// readJSON returns a decoder of valid JSON, which belongs in jsonReaders afterwards.
-func readJSON(text []byte) *jsonReader {
-	r := jsonReaders.Get().(*jsonReader)
-	r.text = *bytes.NewBuffer(text)
-	r.Reset(&r.text, anyNames)
-	return r
-}
-
-// jsonChildren yields the elements of a valid array, or the keys and values of an object.
-func jsonChildren(text []byte) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		r := readJSON(text)
-		defer jsonReaders.Put(r)
-
-		_, _ = r.ReadToken() // the opening bracket
-		for r.PeekKind() != ']' && r.PeekKind() != '}' {
-			child, err := r.ReadValue()
-			end := int(r.InputOffset())
-			if err != nil || !yield(text[end-len(child):end]) {
-				return
-			}
+	return d.Walk(func(key []byte) *format.DataError {
+		if string(key) != step.key {
+			return d.Value(2)
 		}
-	}
+		before--
+		if before != -1 {
+			return d.Value(2)
+		}
+		return d.follow(path[1:])
+	})
 }
 
-// jsonCharacters returns the text of a valid string token.
-func jsonCharacters(token []byte) []byte {
-	if bytes.IndexByte(token, '\\') < 0 {
-		return token[1 : len(token)-1]
+// countElements passes an array, and returns its length. It returns 0 for any other value.
+func countElements(s *jsontext.Scanner) (n int64) {
+	if s.Kind() == jsontext.Array {
+		_ = s.Walk(func([]byte) *format.DataError { // follow reports invalid text
+			n++
+			return s.Value(2)
+		})
 	}
-	text, _ := jsontext.AppendUnquote(nil, token) // it is valid
-	return text
+	return n
 }

@@ -54,13 +54,24 @@ func logarithm(x float64) float64 {
 	// ln m = 2 (s + s³/3 + s⁵/5 + ...), where s = (m - 1) / (m + 1).
 	s := doubleDouble{hi: m - 1}.times(exactSum(1, m).reciprocal())
 	square, series := s.times(s), doubleDouble{}
-	for n := 29.0; n > 0; n -= 2 {
-		series = series.times(square).plus(doubleDouble{hi: n / 2}.reciprocal())
+	for n := 29.0; n > 9; n -= 2 { // these terms are too small for their rounding errors to matter
+		series.hi = float64(series.hi*square.hi) + 2/n
+	}
+	for _, coefficient := range logSeries {
+		series = series.times(square).plus(coefficient)
 	}
 
 	ln2 := doubleDouble{math.Ln2, 2.3190468138462996e-17}
 	return ln2.times(doubleDouble{hi: float64(exponent)}).plus(series.times(s)).hi
 }
+
+// logSeries has 2/9, 2/7 and so on, down to 2/1.
+var logSeries = func() (coefficients []doubleDouble) {
+	for n := 9.0; n > 0; n -= 2 {
+		coefficients = append(coefficients, doubleDouble{hi: n / 2}.reciprocal())
+	}
+	return coefficients
+}()
 
 // doubleDouble is the exact sum of a float and its rounding error. The conversions to float64 below keep
 // the compiler from fusing operations.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/pipeline/expr/sqlparse"
@@ -15,6 +16,9 @@ type pattern struct {
 	*regexp.Regexp
 	text, flags     string
 	literal, global bool
+
+	class  *classPattern // the same pattern, if it is that simple
+	bounds []int         // the last result of matches
 }
 
 // newPattern checks a call's pattern, if it is constant, and its options, if it has that argument.
@@ -61,7 +65,25 @@ func (p *pattern) use(text []byte) (err error) {
 		source = regexp.QuoteMeta(source)
 	}
 	p.Regexp, err = regexp.Compile(p.flags + source)
+	p.class = parseClassPattern(p.flags + source)
 	return err
+}
+
+// matches returns the bounds of the groups of the first match or, with the option g, of one match after
+// the other. They are valid until the next call.
+func (p *pattern) matches(text []byte) []int {
+	p.bounds = p.bounds[:0]
+	switch {
+	case p.class != nil:
+		p.bounds = p.class.appendMatches(p.bounds, text, p.global)
+	case !p.global:
+		return p.FindSubmatchIndex(text)
+	default:
+		for _, match := range p.FindAllSubmatchIndex(text, -1) {
+			p.bounds = append(p.bounds, match...)
+		}
+	}
+	return p.bounds
 }
 
 // each returns the kernel that calls one for the rows with a valid pattern.
@@ -95,7 +117,7 @@ func regexpExtract(c *compiler, e *sqlparse.Expr, args []value) value {
 	case group < 0 || group > 9:
 		return c.fail(e.Args[2], "the group must be from 0 to 9")
 	}
-	return c.strict(e, stringType, args, p.each(func(r *row) { r.putPart(groupOf(r.text(0), p.FindSubmatchIndex(r.text(0)), int(group))) }))
+	return c.strict(e, stringType, args, p.each(func(r *row) { r.putPart(groupOf(r.text(0), p.matches(r.text(0)), int(group))) }))
 }
 
 // groupOf returns a group of a match, or nil if it took no part.
@@ -118,19 +140,14 @@ func regexpReplace(c *compiler, e *sqlparse.Expr, args []value) value {
 		}
 	}
 
-	limit := 1
-	if p.global {
-		limit = -1
-	}
-
 	return c.strict(e, stringType, args, p.each(func(r *row) {
-		text := r.text(0)
+		text, replacement := r.text(0), r.text(2)
 		data := r.Data
 		done := 0
-		for _, match := range p.FindAllSubmatchIndex(text, limit) {
+		for match := range slices.Chunk(p.matches(text), 2*(p.NumSubexp()+1)) {
 			var err error
 			data = append(data, text[done:match[0]]...)
-			data, err = p.expand(data, r.text(2), text, match)
+			data, err = p.expand(data, replacement, text, match)
 			if err != nil {
 				r.fail("has a replacement that " + err.Error())
 				return

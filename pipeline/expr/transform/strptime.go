@@ -93,7 +93,7 @@ func parseTimestamp(c *compiler, e *sqlparse.Expr, args []value) value {
 
 func readTimestamp(steps []specifier, text []byte) (micros int64, ok bool) {
 	f := [timeFields]int64{yearField: 1900, monthField: 1, dayField: 1}
-	text = bytes.TrimLeft(text, spaces)
+	text = skipSpaces(text)
 	for _, step := range steps {
 		value, size := step.read(text)
 		if size == 0 {
@@ -112,15 +112,23 @@ func readTimestamp(steps []specifier, text []byte) (micros int64, ok bool) {
 
 	days, ok := civilDays(f[yearField], f[monthField], f[dayField])
 	seconds := f[hourField]*3600 + f[minuteField]*60 + f[secondField] - f[offsetField]
-	return days*microsPerDay + seconds*microsPerSecond + f[microsField], ok && len(bytes.TrimLeft(text, spaces)) == 0
+	return days*microsPerDay + seconds*microsPerSecond + f[microsField], ok && len(skipSpaces(text)) == 0
 }
 
 // readLiteral lets white space match any run of it.
 func readLiteral(piece string) fieldReader {
 	if strings.Trim(piece, spaces) == "" {
-		return func(text []byte) (int64, int) { return 0, len(text) - len(bytes.TrimLeft(text, spaces)) }
+		return func(text []byte) (int64, int) { return 0, len(text) - len(skipSpaces(text)) }
 	}
 	return func(text []byte) (int64, int) { return 0, len(text) - len(bytes.TrimPrefix(text, []byte(piece))) }
+}
+
+// skipSpaces is bytes.TrimLeft for spaces, without building their set on each call.
+func skipSpaces(text []byte) []byte {
+	for len(text) > 0 && text[0] <= ' ' && strings.IndexByte(spaces, text[0]) >= 0 {
+		text = text[1:]
+	}
+	return text
 }
 
 func leadingDigits(text []byte, width int) (value int64, size int) {

@@ -102,6 +102,7 @@ type Column struct {
 
 	Declared bool // the type was declared, even if the schema is Closed
 	Optional bool // the column is NULL in a file that lacks it
+	Unused   bool // nothing needs its values, so a reader may check only that it exists, and yield NULLs
 	// Lenient makes a string take the text of any JSON value, a timestamp take a date, and a
 	// timestamptz take either as UTC. In CSV, it makes the text null a json value instead of NULL.
 	Lenient bool

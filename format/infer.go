@@ -277,7 +277,7 @@ func isZero(number []byte) bool {
 	return true
 }
 
-// ParseInstant reads a timestamp of RFC 3339 with at most six fractional digits, as microseconds since
+// ParseInstant reads a timestamp of RFC 3339 or PostgreSQL with at most six fractional digits, as microseconds since
 // 1970. Nearly all timestamps with an offset are written so, and inference takes each for a timestamptz.
 func ParseInstant(text []byte) (micros int64, ok bool) {
 	const least, most = len("2006-01-02T15:04:05"), len("2006-01-02T15:04:05.999999")
@@ -285,12 +285,16 @@ func ParseInstant(text []byte) (micros int64, ok bool) {
 		return 0, false
 	}
 
-	zone := len(text) - len("Z")
-	if text[zone] != 'Z' {
-		zone = len(text) - len("+07:00")
+	zone := len(text) - len("+07:00")
+	switch isSign := func(at int) bool { return text[at] == '+' || text[at] == '-' }; {
+	case text[len(text)-1] == 'Z':
+		zone = len(text) - len("Z")
+	case isSign(len(text) - len("+07")): // as PostgreSQL writes it
+		zone = len(text) - len("+07")
+	case !isSign(zone) || text[zone+3] != ':':
+		return 0, false
 	}
-	hasZone := text[zone] == 'Z' || (text[zone] == '+' || text[zone] == '-') && text[zone+3] == ':'
-	if !hasZone || zone < least || zone > most || text[zone-1] == ' ' {
+	if zone < least || zone > most || text[zone-1] == ' ' {
 		return 0, false
 	}
 

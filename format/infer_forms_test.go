@@ -47,7 +47,7 @@ func readAs(t columnar.Type, options, value string) (err error) {
 
 	text := []byte(value)
 	if options != "" {
-		if text, err = spelling.Apply(&n, t.Kind, text, "."); err != nil {
+		if text, err = spelling.Apply(nil, &n, t.Kind, text, "."); err != nil {
 			return err
 		}
 	}

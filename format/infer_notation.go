@@ -68,7 +68,7 @@ func dateNotation(text []byte, formats []string) notation {
 
 	// The formats describe only the start of the text, which a fraction or a zone may follow.
 	for i, format := range formats {
-		if _, err := spelling.Apply(&columnar.Notation{Format: format}, n.kind, text, ""); err == nil {
+		if _, err := spelling.Apply(nil, &columnar.Notation{Format: format}, n.kind, text, ""); err == nil {
 			n.options[i] = "format=" + format
 		}
 	}

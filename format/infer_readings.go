@@ -137,7 +137,7 @@ func (x *reading) add(text []byte) bool {
 	if len(text) > 2*longest || x.kind == columnar.Decimal && !x.amounts.add(text) {
 		return false
 	}
-	canonical, err := spelling.Apply(&x.notation, x.kind, text, "")
+	canonical, err := spelling.Apply(nil, &x.notation, x.kind, text, "")
 	if err != nil {
 		return false
 	}

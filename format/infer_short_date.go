@@ -58,7 +58,7 @@ func (d *shortDates) add(text []byte) bool {
 
 func isDateIn(format string, text []byte) bool {
 	kind := kindOfFormat(format)
-	canonical, err := spelling.Apply(&columnar.Notation{Format: format}, kind, text, "")
+	canonical, err := spelling.Apply(nil, &columnar.Notation{Format: format}, kind, text, "")
 	if err != nil {
 		return false
 	}

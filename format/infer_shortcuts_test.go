@@ -36,7 +36,7 @@ func TestRoundsToAgreesWithPrinting(t *testing.T) {
 
 func TestParseInstantAgreesWithOtherSpellings(t *testing.T) {
 	const alphabet = "0123456789:+-.,TtZz "
-	valid := []string{"2026-11-30T01:02:03Z", "0001-01-01 23:59:59.123456-07:30", "9999-12-31T01:02:03.5+14:00"}
+	valid := []string{"2026-11-30T01:02:03Z", "0001-01-01 23:59:59.123456-07:30", "9999-12-31T01:02:03.5+14:00", "2026-11-30 01:02:03.25-07"}
 	for _, text := range valid {
 		if _, ok := ParseInstant([]byte(text)); !ok {
 			t.Errorf("%s is refused", text)

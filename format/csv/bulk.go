@@ -3,8 +3,10 @@ package csv
 import (
 	"bytes"
 	"math/bits"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/text/spelling"
 )
 
@@ -217,6 +219,9 @@ func parseAll[V any](d *decoder, k int, v *columnar.Vector, values []V, parse fu
 			v.Nulls++
 			continue
 		}
+		if f.respelled {
+			text = d.respell(f, text)
+		}
 		value, err := parse(text)
 		if err != nil || f.inferred && !f.keeps(text) {
 			q.endBefore(row, v)
@@ -225,6 +230,29 @@ func parseAll[V any](d *decoder, k int, v *columnar.Vector, values []V, parse fu
 		values = append(values, value)
 	}
 	return values
+}
+
+// respell returns a value in the canonical spelling, which is valid until the next call. It returns
+// an empty text, which no parser accepts, for a value that is refused.
+func (d *decoder) respell(f *quickField, text []byte) []byte {
+	q := &d.quick
+	q.scratch = slices.Grow(q.scratch[:0], len(text)+format.Slack)
+	if f.notation != nil {
+		canonical, _ := spelling.Apply(q.scratch, f.notation, f.typ.Kind, text, d.decimalSeparator())
+		return canonical
+	}
+
+	canonical := q.scratch[:len(text)]
+	for i, c := range text {
+		switch c {
+		case '.':
+			return nil
+		case ',':
+			c = '.'
+		}
+		canonical[i] = c
+	}
+	return canonical
 }
 
 // readTexts is readColumn for strings, of which none is refused.

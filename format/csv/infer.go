@@ -277,7 +277,15 @@ func (d *dialect) withPoint(text []byte) []byte {
 }
 
 // isNumeric reports whether a text has only the characters of numbers.
-func isNumeric(text []byte) bool { return len(bytes.Trim(text, "-+0123456789,.eE")) == 0 }
+func isNumeric(text []byte) bool {
+	for _, c := range text {
+		isSignOrSeparator := '+' <= c && c <= '.'
+		if c-'0' > 9 && !isSignOrSeparator && c|0x20 != 'e' {
+			return false
+		}
+	}
+	return true
+}
 
 // Columns is as format.Sampler has it.
 func (s *sampler) Columns() []columnar.Column {

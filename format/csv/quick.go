@@ -19,6 +19,7 @@ type quick struct {
 	doubled   bool         // the last unusual field has doubled quotes
 	nulls     bool         // texts of NULL are not only the empty one
 	nullStart [256]bool    // the first bytes of texts of NULL
+	scratch   []byte       // see respell
 }
 
 // quickField is a field of a record, and how its values are read.
@@ -30,6 +31,9 @@ type quickField struct {
 	inferred bool // a value must be written as those were that the type was inferred from
 	lenient  bool
 	careful  bool // every value is read the careful way
+
+	respelled bool               // a value must be rewritten before it is parsed
+	notation  *columnar.Notation // by which it is; nil if it only has a decimal comma
 }
 
 // newQuick makes what a decoder needs to be quick.
@@ -55,7 +59,9 @@ func (d *decoder) newQuick() (q quick) {
 			f.typ, f.required, f.inferred = d.columns[c].Type, d.columns[c].Required, d.isInferred(&d.columns[c])
 			f.lenient = d.columns[c].Lenient
 			kind := f.typ.Kind
-			f.careful = kind.Nested() || kind == columnar.JSON || kind == columnar.Binary || d.comma && fraction(kind) || d.columns[c].Notation != nil
+			f.notation = d.columns[c].Notation
+			f.respelled = f.notation != nil && kind != columnar.String || d.comma && fraction(kind)
+			f.careful = kind.Nested() || kind == columnar.JSON || kind == columnar.Binary || f.respelled && d.cells
 		}
 		q.fields = append(q.fields, f)
 		q.inBulk = q.inBulk && !f.careful
@@ -156,7 +162,7 @@ func (d *decoder) quickValue(f *quickField, from, to int, quoted bool, out *colu
 			v.Null()
 		}
 		return !f.required
-	case f.careful:
+	case f.careful, f.respelled:
 		return false
 	case f.typ.Kind == columnar.String:
 		if !d.quick.broken {

@@ -28,12 +28,15 @@ func decodeBoth(t fataler, chunk string, dialect, schema int, closed, reject boo
 	if err != nil {
 		t.Fatalf("%v", err)
 	}
-	decodeBothAs(t, f, chunk, schema, closed, reject)
+	decodeBothAs(t, f, chunk, quickSchema(schema), closed, reject)
 }
 
-func decodeBothAs(t fataler, f *Format, chunk string, schema int, closed, reject bool) {
+func quickSchema(n int) *columnar.Schema {
+	return formattest.ParseSchema(quickSchemas[n%len(quickSchemas)])
+}
+
+func decodeBothAs(t fataler, f *Format, chunk string, s *columnar.Schema, closed, reject bool) {
 	t.Helper()
-	s := formattest.ParseSchema(quickSchemas[schema%len(quickSchemas)])
 	s.Closed = closed
 	head := strings.ReplaceAll("a,b,c,d\n", ",", string(f.delimiter))
 	if len(s.Columns) == 1 {
@@ -68,7 +71,7 @@ func decodeBothAs(t fataler, f *Format, chunk string, schema int, closed, reject
 		seen[i] = log.String()
 	}
 	if diff := cmp.Diff(seen[1], seen[0]) + cmp.Diff(rows[1], rows[0]); diff != "" {
-		t.Fatalf("%q, schema %d, closed %v, reject %v: %s", chunk, schema, closed, reject, diff)
+		t.Fatalf("%q, schema %v, closed %v, reject %v: %s", chunk, s.Columns, closed, reject, diff)
 	}
 }
 
@@ -115,7 +118,7 @@ func TestQuickAgreesWithCarefulOnSheets(t *testing.T) {
 			}
 			chunk += "\n"
 		}
-		decodeBothAs(t, f, chunk, rapid.IntRange(0, 15).Draw(t, "schema"), rapid.Bool().Draw(t, "closed"), rapid.Bool().Draw(t, "reject"))
+		decodeBothAs(t, f, chunk, quickSchema(rapid.IntRange(0, 15).Draw(t, "schema")), rapid.Bool().Draw(t, "closed"), rapid.Bool().Draw(t, "reject"))
 
 		start := []byte(chunk[:rapid.IntRange(0, len(chunk)).Draw(t, "cut")])
 		if end, _ := f.splitter.Rows(start, len(start)); f.splitter.Last(start) != end {
@@ -127,4 +130,24 @@ func TestQuickAgreesWithCarefulOnSheets(t *testing.T) {
 // fieldsOf prints an error's public fields.
 func fieldsOf(e format.DataError) string {
 	return fmt.Sprintf("%+v", e)
+}
+
+func TestQuickAgreesWithCarefulOnNotations(t *testing.T) {
+	f, err := New(options{"delimiter": ";", "decimal": ","})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := formattest.ParseSchema("a:date b:decimal(12,2) c:float64 d:decimal(12,2)")
+	s.Columns[0].Notation = &columnar.Notation{Format: "%d.%m.%Y"}
+	s.Columns[3].Notation = &columnar.Notation{Thousands: "."}
+
+	dates := rapid.SampledFrom([]string{"30.11.2026", "1.2.2026", `"01.02.2026"`, "", "31.11.2026", "2026-11-30"})
+	numbers := rapid.SampledFrom([]string{"1,5", "-0,25", `"7,50"`, "12", "", `""`, "1.250", "1.250,5", "007,5", "1,2,3", "1,234", "1,5e3", "x"})
+	rapid.Check(t, func(t *rapid.T) {
+		var chunk string
+		for range rapid.IntRange(1, 6).Draw(t, "rows") {
+			chunk += dates.Draw(t, "date") + ";" + strings.Join(rapid.SliceOfN(numbers, 3, 3).Draw(t, "numbers"), ";") + "\n"
+		}
+		decodeBothAs(t, f, chunk, s, rapid.Bool().Draw(t, "closed"), true)
+	})
 }

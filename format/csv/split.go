@@ -24,15 +24,12 @@ func (s splitter) Last(b []byte) int {
 	if s.cells { // a sheet has no quotes, and the line breaks in its cells are letters after an escape
 		return bytes.LastIndexByte(b, '\n') + 1
 	}
-	if !s.parity {
+	if !s.parity || s.looseQuotes {
 		end := 0
 		for next := s.slowEnd(b, 0); next > 0; next = s.slowEnd(b, end) {
 			end = next
 		}
 		return end
-	}
-	if s.looseQuotes {
-		return s.looseLast(b)
 	}
 	end := len(b)
 	if s.odd(b) {
@@ -55,10 +52,7 @@ func (s splitter) After(b []byte, at int) int {
 	if at > len(b) {
 		return 0
 	}
-	if s.parity && s.looseQuotes {
-		return s.slowEnd(b, s.looseLast(b[:at-1]))
-	}
-	if s.parity {
+	if s.parity && !s.looseQuotes {
 		return s.fastEnd(b, at-1, s.odd(b[:at-1]))
 	}
 	end := 0
@@ -116,6 +110,9 @@ func (s splitter) slowEnd(b []byte, from int) int {
 	if s.comment != 0 && from < len(b) && b[from] == s.comment {
 		return 0
 	}
+	if s.simple {
+		return s.simpleEnd(b, from)
+	}
 	for i := from; ; {
 		_, next, how := s.scan(b, i)
 		switch how {
@@ -131,6 +128,37 @@ func (s splitter) slowEnd(b []byte, from int) int {
 			}
 			if b[i-1] == '\n' {
 				return i
+			}
+		}
+	}
+}
+
+// simpleEnd is slowEnd for a simple dialect, in which only a quote at the start of a field can hide a line feed.
+func (s splitter) simpleEnd(b []byte, from int) int {
+	lineEnd := from // of the line that has b[i], once that is known
+	for i := from; ; {
+		if lineEnd <= i {
+			n := bytes.IndexByte(b[i:], '\n')
+			if n < 0 {
+				return 0
+			}
+			lineEnd = i + n + 1
+		}
+
+		quote := s.nextQuote(b[:lineEnd], i)
+		if quote == lineEnd {
+			return lineEnd
+		}
+
+		i = quote + 1
+		for isOpen := quote == from || b[quote-1] == s.delimiter[0]; isOpen; {
+			i = s.nextQuote(b, i) + 1
+			if i >= len(b) {
+				return 0
+			}
+			isOpen = b[i] == s.quote // a doubled quote
+			if isOpen {
+				i++
 			}
 		}
 	}

@@ -95,3 +95,17 @@ func checkSplitter(t interface {
 		}
 	}
 }
+
+func TestSimpleEndAgreesWithScanning(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		simple := *plainDialect
+		simple.looseQuotes = rapid.Bool().Draw(t, "loose")
+		scanning := simple
+		scanning.simple = false
+
+		b := dense().Draw(t, "bytes")
+		if got, want := (splitter{&simple}).slowEnd(b, 0), (splitter{&scanning}).slowEnd(b, 0); got != want {
+			t.Fatalf("%q: the record ends at %d, want %d", b, got, want)
+		}
+	})
+}

@@ -29,28 +29,6 @@ func (g grid) withLooseQuotes() grid {
 	return g
 }
 
-// looseLast is Last for loose quotes. It goes from quote to quote.
-func (s splitter) looseLast(b []byte) (last int) {
-	for i := 0; ; {
-		q := s.nextQuote(b, i)
-		if n := bytes.LastIndexByte(b[i:q], '\n'); n >= 0 {
-			last = i + n + 1
-		}
-		i = q + 1
-		if q == len(b) {
-			return last
-		}
-		for open := q == last || b[q-1] == s.delimiter[0]; open; {
-			if i = s.nextQuote(b, i) + 1; i >= len(b) {
-				return last
-			}
-			if open = b[i] == s.quote; open {
-				i++
-			}
-		}
-	}
-}
-
 // detectUnquoted turns quoting off if the file cannot be read with it, but every line is a record
 // without it. Where both readings are valid, it refuses the file.
 func (d *detection) detectUnquoted() {

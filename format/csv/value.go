@@ -46,12 +46,8 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		v.AddSpan(columnar.Span{Off: uint32(f.from), Len: uint32(len(bytes))})
 		return nil
 	case column.Notation != nil:
-		decimal := "."
-		if d.comma {
-			decimal = ","
-		}
 		var err error
-		if text, err = spelling.Apply(column.Notation, kind, text, decimal); err != nil {
+		if text, err = spelling.Apply(nil, column.Notation, kind, text, d.decimalSeparator()); err != nil {
 			return refuse(f.from, column, d.shown, err.Error(), advice.Plain("fix the source, or change the column's options"))
 		}
 	case d.cells:
@@ -73,6 +69,13 @@ func (d *decoder) value(f field, c int, out *columnar.Batch) *format.DataError {
 		return format.LosesSpelling(refuse(f.from, column, d.shown, string(format.RefuseKept(column.Type)), advice.Text{}))
 	}
 	return nil
+}
+
+func (d *dialect) decimalSeparator() string {
+	if d.comma {
+		return ","
+	}
+	return "."
 }
 
 func (d *decoder) isInferred(c *columnar.Column) bool { return d.inferred && !c.Declared || c.Inferred }

@@ -211,7 +211,7 @@ func (d *Decoder) newPlainForm(c *columnar.Column) plainForm {
 	p.strict = p.inferred && d.policy.Strict
 
 	switch {
-	case t.Kind.Temporal() && c.Notation != nil:
+	case c.Unused, t.Kind.Temporal() && c.Notation != nil:
 		p.form = formOther
 	case t.Kind == columnar.Decimal:
 		digits := t.Precision

@@ -16,6 +16,10 @@ func (d *Decoder) value(m *member, v *columnar.Vector, depth int) fault {
 	from := d.At
 	var err fault
 	switch kind := d.Kind(); {
+	case column.Unused:
+		if err = d.skip(depth); err == nil {
+			v.Null()
+		}
 	case kind == Null:
 		if err = d.literal("null"); err != nil {
 			break
@@ -264,7 +268,7 @@ func (d *Decoder) stringValue(column *columnar.Column, v *columnar.Vector) fault
 
 // notated parses a value in the notation of its column.
 func (d *Decoder) notated(at int, column *columnar.Column, v *columnar.Vector, value []byte) fault {
-	canonical, err := spelling.Apply(column.Notation, column.Type.Kind, value, ".")
+	canonical, err := spelling.Apply(nil, column.Notation, column.Type.Kind, value, ".")
 	if err != nil {
 		return refuse(at, column, value, err.Error(), advice.Plain("fix the source, or change the column's options"))
 	}

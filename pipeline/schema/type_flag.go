@@ -105,7 +105,7 @@ func roundedType(p plan.Plan, column runstate.Column, value string) (_ columnar.
 	hasNotation := cmp.Or(column.Format, column.Zone, column.Thousands) != "" || spelling.IsNumber(kind) && decimal != "."
 	if hasNotation {
 		notation := columnar.Notation{Format: column.Format, Thousands: column.Thousands, Zone: column.Zone}
-		text, _ = spelling.Apply(&notation, kind, text, decimal) // the result of a failure is not a value
+		text, _ = spelling.Apply(nil, &notation, kind, text, decimal) // the result of a failure is not a value
 	}
 
 	mayRound := kind.Temporal() || declaresType(p, column.Name)

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/clinkctl/clinkctl/columnar"
 )
@@ -58,10 +59,10 @@ func TrimZeroFraction(text []byte) []byte {
 	return whole
 }
 
-// Apply converts text in a column's notation to canonical text. decimal is the separator to use if
-// the notation has none.
-func Apply(n *columnar.Notation, k columnar.Kind, text []byte, decimal string) ([]byte, error) {
-	dst := make([]byte, 0, 48)
+// Apply converts text in a column's notation to canonical text, or else returns nil and an error. It uses the
+// memory of buffer, which may be nil. decimal is the separator to use if the notation has none.
+func Apply(buffer []byte, n *columnar.Notation, k columnar.Kind, text []byte, decimal string) ([]byte, error) {
+	dst := slices.Grow(buffer[:0], 48)
 	if n.Format == Epoch {
 		return appendEpoch(dst, text, k)
 	}

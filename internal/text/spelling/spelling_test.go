@@ -18,7 +18,7 @@ func check(t *testing.T, typeName string, n *columnar.Notation, cases map[string
 		var got []byte
 		text := []byte(input)
 		if n != nil {
-			text, err = Apply(n, typ.Kind, text, ".")
+			text, err = Apply(nil, n, typ.Kind, text, ".")
 		}
 		if err == nil {
 			err = Parse(&v, typ, text)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/batch"
@@ -48,6 +49,8 @@ type pool struct {
 	durable         bool // the server flushes its log at every commit
 	foldsNames      bool // the server ignores the case of table names
 	maxPacket       int  // the largest request in bytes that both server and driver allow
+
+	loadDataFailed atomic.Bool // see loadData
 
 	owner  *pools      // nil if the pool belongs to a single table
 	users  int         // the number of open stores; guarded by owner.mu

@@ -30,6 +30,7 @@ type table struct {
 
 	prepared *statementCache // its own, or that of a jointTx
 	args     []any           // the arguments of the statement that was bound last
+	lines    []byte          // the input of the last LOAD DATA
 
 	scanLimit string // see LimitScans
 }
@@ -88,6 +89,7 @@ func (s *store) Table(ctx context.Context, names upsert.Columns) (upsert.Table, 
 func (t *table) Release() {
 	t.prepared.release(t)
 	t.args = nil
+	t.lines = nil
 }
 
 // Traits returns how the table's rows depend on each other.

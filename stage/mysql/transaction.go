@@ -200,6 +200,10 @@ func (x transaction) Delete(ctx context.Context, ops []upsert.Op) (int64, error)
 // Upsert inserts or updates the rows of ops. form says whether to merge both into one INSERT with a
 // conflict clause, or to use separate statements. A table that cannot use that form uses the other.
 func (x transaction) Upsert(ctx context.Context, ops []upsert.Op, form upsert.Form) error {
+	if form == upsert.Fastest && x.mayLoadData(ops) {
+		return x.loadData(ctx, ops)
+	}
+
 	mergeIsFastest := form == upsert.Fastest && !x.separate
 	merge := x.mayMerge && (form == upsert.Merged || mergeIsFastest)
 	if merge || !x.mayUpdate {

@@ -99,6 +99,19 @@ func AppendText(dst []byte, b *columnar.Batch, c *columnar.Cursor) ([]byte, erro
 	}
 }
 
+// AppendEscaped appends text, with a backslash sequence for each byte that has an entry in escapes.
+func AppendEscaped(dst, text []byte, escapes *[256]byte) []byte {
+	start := 0
+	for i, c := range text {
+		if escapes[c] != 0 {
+			dst = append(dst, text[start:i]...)
+			dst = append(dst, '\\', escapes[c])
+			start = i + 1
+		}
+	}
+	return append(dst, text[start:]...)
+}
+
 // jsonEscape matches an escape in a JSON string, taking a surrogate pair as one. Its second group
 // matches only an unpaired surrogate.
 var jsonEscape = regexp.MustCompile(`(?i)\\(ud[89ab]..\\ud[c-f]..|(ud[89a-f])|.)`)

@@ -106,6 +106,7 @@ func (p Plan) Projection() (*Projection, error) {
 	for _, name := range p.Resolved.Deferred {
 		pr.read(columnar.Column{Name: name, Type: columnar.Type{Kind: columnar.String}, Optional: true}, "", named)
 	}
+	p.markUnused(read)
 	return pr, pr.addHidden(p)
 }
 
@@ -122,6 +123,16 @@ func (pr *Projection) read(c columnar.Column, from string, named map[string]int)
 	}
 	pr.Read.Columns[i].Required = pr.Read.Columns[i].Required || c.Required
 	return i
+}
+
+// IsIdentity reports whether Apply leaves a batch as it is.
+func (pr *Projection) IsIdentity() bool {
+	for i, c := range pr.columns {
+		if c.from != i {
+			return false
+		}
+	}
+	return len(pr.columns) == len(pr.Read.Columns)
 }
 
 // Position locates a batch in its source file.

@@ -31,13 +31,9 @@ func newArray(c column) array {
 	return array{kind: columnar.String}
 }
 
-// start empties the array and writes the header for length elements. Its words are the number of
-// dimensions, a flag that allows NULLs, the element type, the length and the lower bound.
+// start empties the array and writes the header for length elements.
 func (a *array) start(length int) {
-	a.data = a.data[:0]
-	for _, word := range [...]uint32{1, 1, arrayTypes[a.kind].element, uint32(length), 1} {
-		a.data = binary.BigEndian.AppendUint32(a.data, word)
-	}
+	a.data = appendArrayHeader(a.data[:0], arrayTypes[a.kind].element, length)
 }
 
 // add appends a value that is given as text, or nil for NULL. It reports false if only the server

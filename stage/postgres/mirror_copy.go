@@ -114,7 +114,7 @@ func appendTextRow(dst []byte, op upsert.Op) []byte {
 			if value == nil {
 				dst = append(dst, textNull+"\t"...)
 			} else {
-				dst = append(appendEscaped(dst, value, &copyEscapes), '\t')
+				dst = append(upsert.AppendEscaped(dst, value, &copyEscapes), '\t')
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/stage/internal/spool"
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // part implements format.Part. It holds a record for each of some consecutive rows: either a tuple,
@@ -55,6 +56,32 @@ func (p *part) Encode(b *columnar.Batch) error {
 	return nil
 }
 
+// Relay implements format.Relay. A tuple is a row's count of values, followed by what the server has sent.
+func (p *part) Relay(rows format.WireRows) bool {
+	if !p.tuples || len(rows.Types) != len(p.fields) {
+		return false
+	}
+	for i, f := range p.fields {
+		areTexts := f.kind == columnar.String && kinds[rows.Types[i]] == columnar.String
+		if !f.direct || f.base != rows.Types[i] && !areTexts {
+			return false
+		}
+	}
+
+	for i, from := range rows.Starts {
+		row := rows.Data[from:]
+		if i+1 < len(rows.Starts) {
+			row = rows.Data[from:rows.Starts[i+1]]
+		}
+
+		start := p.records.Begin()
+		p.records.Data = binary.BigEndian.AppendUint16(p.records.Data, uint16(len(p.fields)))
+		p.records.Data = append(p.records.Data, row...)
+		p.records.End(start)
+	}
+	return true
+}
+
 // cursors returns a cursor for each field, at the batch's first row.
 func (p *part) cursors(b *columnar.Batch) []columnar.Cursor {
 	cursors := make([]columnar.Cursor, len(p.fields))
@@ -95,7 +122,7 @@ func (p *part) appendLine(dst []byte, b *columnar.Batch, cursors []columnar.Curs
 		if bad != nil {
 			return dst, i, bad
 		}
-		dst = append(appendEscaped(dst, text, &copyEscapes), '\t')
+		dst = append(upsert.AppendEscaped(dst, text, &copyEscapes), '\t')
 	}
 
 	dst[len(dst)-1] = '\n'
@@ -147,7 +174,13 @@ func (p *part) appendThroughText(dst []byte, f *field, b *columnar.Batch, cursor
 		return dst, false, bad
 	}
 
-	if parsed, ok := f.appendBinary(dst, text); ok {
+	var parsed []byte
+	if f.array {
+		parsed, isBinary = f.appendBinaryArray(dst, text)
+	} else {
+		parsed, isBinary = f.appendBinary(dst, text)
+	}
+	if isBinary {
 		return parsed, true, nil
 	}
 	return append(dst, text...), false, nil

@@ -19,19 +19,6 @@ var (
 	arrayEscapes = [256]byte{'\\': '\\', '"': '"'}
 )
 
-// appendEscaped appends text, with a backslash sequence for each byte that has an entry in escapes.
-func appendEscaped(dst, text []byte, escapes *[256]byte) []byte {
-	start := 0
-	for i, c := range text {
-		if escapes[c] != 0 {
-			dst = append(dst, text[start:i]...)
-			dst = append(dst, '\\', escapes[c])
-			start = i + 1
-		}
-	}
-	return append(dst, text[start:]...)
-}
-
 // appendText appends the cursor's next value, which is not NULL, and advances the cursor. It uses
 // the server's input syntax for the field's base type or, if array is set, for an array of that
 // type.
@@ -77,7 +64,7 @@ func (f *field) appendText(dst []byte, b *columnar.Batch, cursor *columnar.Curso
 
 // appendElement appends text in double quotes, as an element of an array or hstore.
 func appendElement(dst, text []byte) []byte {
-	return append(appendEscaped(append(dst, '"'), text, &arrayEscapes), '"')
+	return append(upsert.AppendEscaped(append(dst, '"'), text, &arrayEscapes), '"')
 }
 
 // appendList appends the cursor's next list, which is not NULL, as an array such as {"1",NULL}. A

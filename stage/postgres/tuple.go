@@ -3,6 +3,9 @@ package postgres
 import (
 	"encoding/binary"
 	"slices"
+	"strings"
+
+	"github.com/clinkctl/clinkctl/stage/internal/upsert"
 )
 
 // textFlag marks text within a tuple.
@@ -15,18 +18,28 @@ const textFlag = 0x80
 // hasText reports whether a tuple has a value as text, and so cannot be sent in a binary COPY.
 func hasText(tuple []byte) bool { return tuple[0]&textFlag != 0 }
 
-// tupleTypes has the base type of each value in a tuple, such as "int4". It is nil if the rows are
-// encoded as lines of text instead.
+// tupleTypes has the base type of each value in a tuple, such as "int4", or "int4[]" for an array. It is
+// nil if the rows are encoded as lines of text instead.
 type tupleTypes []string
+
+const arraySuffix = "[]"
+
+// tupleType returns the column's entry of tupleTypes.
+func (c column) tupleType() string {
+	if c.array {
+		return c.base + arraySuffix
+	}
+	return c.base
+}
 
 // typesOf returns the types of the tuples for some columns, or nil if this package cannot encode
 // one of the columns in binary.
 func typesOf(columns []column) (types tupleTypes) {
 	for _, c := range columns {
-		if c.array || kinds[c.base] == 0 {
+		if kinds[c.base] == 0 || c.array && !c.hasBuiltInElements() {
 			return nil
 		}
-		types = append(types, c.base)
+		types = append(types, c.tupleType())
 	}
 	return types
 }
@@ -64,10 +77,14 @@ func (types tupleTypes) appendLine(dst, record []byte) []byte {
 		size := binary.BigEndian.Uint32(length) &^ (textFlag << 24)
 		value := rest[:size]
 		rest = rest[size:]
-		if length[0]&textFlag == 0 {
+		switch element, isArray := strings.CutSuffix(base, arraySuffix); {
+		case length[0]&textFlag != 0:
+		case isArray:
+			value = appendArrayText(scratch[:0], element, value)
+		default:
 			value = appendTextOf(scratch[:0], base, value)
 		}
-		dst = append(appendEscaped(dst, value, &copyEscapes), '\t')
+		dst = append(upsert.AppendEscaped(dst, value, &copyEscapes), '\t')
 	}
 
 	dst[len(dst)-1] = '\n'

@@ -2,11 +2,13 @@ package postgres
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/clinkctl/clinkctl/columnar"
+	"github.com/clinkctl/clinkctl/format"
 )
 
 // encodeRow returns the record of a row of texts, each read as its source type, for columns of the base types.
@@ -83,5 +85,46 @@ func TestTupleKeepsTextThatOnlyTheServerParses(t *testing.T) {
 	types, tuple := encodeRow(t, []string{"int4", "time", "text"}, []string{"int32", "string", "string"}, []string{"7", "at\t10:00", "NULL"}, true)
 	if line := string(types.appendLine(nil, tuple)); !hasText(tuple) || line != "7\tat\\t10:00\t\\N\n" {
 		t.Errorf("the tuple %x gives %q", tuple, line)
+	}
+}
+
+func TestBinaryArrays(t *testing.T) {
+	f := field{column: column{base: "text"}, kind: columnar.String}
+	for text, want := range map[string]string{
+		`{}`:                         `{}`,
+		`{a,null,"NULL","",b c}`:     `{"a",NULL,"NULL","","b c"}`,
+		`{"a\"\\,}","\x",NULL,"\\"}`: `{"a\"\\,}","x",NULL,"\\"}`,
+	} {
+		value, ok := f.appendBinaryArray(nil, []byte(text))
+		if !ok || string(appendArrayText(nil, "text", value)) != want {
+			t.Errorf("%s: got %x, want that of %s", text, value, want)
+		}
+	}
+
+	for _, text := range []string{``, `{`, `a`, `{a,}`, `{,a}`, `{ a}`, `{a }`, `{ }`, `{a}}`, `{{a}}`, `[1:1]={a}`, `{a\,b}`, `{"a}`, `{"a\"}`, `{"a\}`, `{"a"b}`, `{a"b"}`, `{"a" }`} {
+		if _, ok := f.appendBinaryArray(nil, []byte(text)); ok {
+			t.Errorf("%s is not left to the server", text)
+		}
+	}
+}
+
+func TestRelayAgreesWithEncode(t *testing.T) {
+	bases := []string{"int4", "varchar", "jsonb", "float8"}
+	types, tuple := encodeRow(t, bases, []string{"int32", "string", "json", "float64"}, []string{"-7", "é", "{}", "NULL"}, true)
+	cells := tuple[2:]
+	rows := format.WireRows{Types: []string{"int4", "text", "jsonb", "float8"}, Data: slices.Concat(cells, cells), Starts: []uint32{0, uint32(len(cells))}}
+
+	var fields []field
+	for _, base := range bases {
+		fields = append(fields, field{column: column{base: base}, kind: kinds[base], direct: true})
+	}
+	p := newPart(&sync.Pool{}, fields, types)
+	if !p.Relay(rows) || !slices.EqualFunc(slices.Collect(p.records.All()), [][]byte{tuple, tuple}, bytes.Equal) {
+		t.Errorf("got %x, want %x twice", p.records.Data, tuple)
+	}
+
+	rows.Types[2] = "json"
+	if p.Relay(rows) || p.records.Records != 2 {
+		t.Error("json is relayed to jsonb")
 	}
 }

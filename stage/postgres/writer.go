@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
@@ -93,8 +94,8 @@ func (l *load) encodeAs(types tupleTypes) {
 	l.payload.Types = types
 
 	for i := range min(len(types), len(l.fields)) {
-		if f := &l.fields[i]; f.base != types[i] {
-			f.base = types[i]
+		if f := &l.fields[i]; f.tupleType() != types[i] {
+			f.base, f.array = strings.CutSuffix(types[i], arraySuffix)
 			f.kind = kinds[f.base]
 			f.direct = false
 		}

@@ -175,6 +175,9 @@ func (w *worker) add(ctx context.Context, s *subtask, b readBlock, m *encodedPar
 		if err := w.decoder.Use(&s.Plan, b.reader); err != nil {
 			return err
 		}
+		if relayed, err := w.relay(s, b.Block, m); relayed || err != nil {
+			return err
+		}
 		read = b.Step().Read
 	}
 

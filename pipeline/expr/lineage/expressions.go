@@ -1,6 +1,7 @@
 package lineage
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -44,6 +45,13 @@ func (x Expressions) Uses(column string) (all, asText int) {
 		})
 	}
 	return all, asText
+}
+
+// Needs reports whether the output or the filter may depend on a column.
+func (x Expressions) Needs(column string) bool {
+	expandsIt := func(e *sqlparse.Expr) bool { return e.Op == sqlparse.Star && strings.EqualFold(e.Text, column) }
+	uses, _ := x.Uses(column)
+	return uses > 0 || x.Publishes(column) || slices.ContainsFunc(x.Roots, expandsIt)
 }
 
 // OnlyCasts reports whether a column is used, and only in casts that cannot fail, to types that accept allows.

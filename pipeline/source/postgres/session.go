@@ -127,6 +127,7 @@ func validating(f sqldb.Field) sqldb.Field {
 		return f
 	}
 
+	f.Wire = "" // the cells must be decoded to be validated
 	f.Decode = func(v *columnar.Vector, cell []byte, at uint32) *sqldb.BadValue {
 		// Find the texts in the cell. A list is decoded into a scratch vector to locate its
 		// elements.

@@ -32,27 +32,28 @@ const (
 
 // scalars lists, by OID, the types that are decoded from the binary format.
 var scalars = map[uint32]struct {
+	name   string
 	kind   columnar.Kind
 	decode sqldb.DecodeFunc
 }{
-	16:   {columnar.Bool, decodeBool},
-	17:   {columnar.Binary, sqldb.DecodeBytes},
-	20:   {columnar.Int64, decodeInt64},
-	21:   {columnar.Int16, decodeInt16},
-	23:   {columnar.Int32, decodeInt32},
-	25:   {columnar.String, sqldb.DecodeBytes}, // text
-	26:   {columnar.Uint32, decodeInt32},       // oid
-	114:  {columnar.JSON, sqldb.DecodeBytes},
-	700:  {columnar.Float32, decodeFloat32},
-	701:  {columnar.Float64, decodeFloat64},
-	1042: {columnar.String, sqldb.DecodeBytes}, // char(n)
-	1043: {columnar.String, sqldb.DecodeBytes}, // varchar
-	1082: {columnar.Date, decodeDate},
-	1083: {columnar.Time, decodeTime},
-	1114: {columnar.Timestamp, decodeTimestamp},
-	1184: {columnar.TimestampTZ, decodeTimestampTZ},
-	2950: {columnar.UUID, decodeUUID},
-	3802: {columnar.JSON, decodeJSONB},
+	16:   {"bool", columnar.Bool, decodeBool},
+	17:   {"bytea", columnar.Binary, sqldb.DecodeBytes},
+	20:   {"int8", columnar.Int64, decodeInt64},
+	21:   {"int2", columnar.Int16, decodeInt16},
+	23:   {"int4", columnar.Int32, decodeInt32},
+	25:   {"text", columnar.String, sqldb.DecodeBytes},
+	26:   {"oid", columnar.Uint32, decodeInt32},
+	114:  {"json", columnar.JSON, sqldb.DecodeBytes},
+	700:  {"float4", columnar.Float32, decodeFloat32},
+	701:  {"float8", columnar.Float64, decodeFloat64},
+	1042: {"bpchar", columnar.String, sqldb.DecodeBytes},
+	1043: {"varchar", columnar.String, sqldb.DecodeBytes},
+	1082: {"date", columnar.Date, decodeDate},
+	1083: {"time", columnar.Time, decodeTime},
+	1114: {"timestamp", columnar.Timestamp, decodeTimestamp},
+	1184: {"timestamptz", columnar.TimestampTZ, decodeTimestampTZ},
+	2950: {"uuid", columnar.UUID, decodeUUID},
+	3802: {"jsonb", columnar.JSON, decodeJSONB},
 }
 
 // elementTypes finds the base type and modifier of the elements of each array column. It omits other
@@ -166,7 +167,7 @@ func (db *database) fieldsOf(ctx context.Context, columns []pgconn.FieldDescript
 
 // text returns a field that holds the server's text form of any type.
 func text(name string) sqldb.Field {
-	return sqldb.Field{Name: name, Type: columnar.Type{Kind: columnar.String}, Decode: sqldb.DecodeBytes, Own: wire{}}
+	return sqldb.Field{Name: name, Type: columnar.Type{Kind: columnar.String}, Decode: sqldb.DecodeBytes, Wire: "text", Own: wire{}}
 }
 
 // scalar returns the field for a scalar type. known reports whether the type is decoded from the
@@ -174,7 +175,9 @@ func text(name string) sqldb.Field {
 func scalar(name string, oid uint32, modifier int32) (f sqldb.Field, known bool) {
 	f = sqldb.Field{Name: name, Own: wire{format: binaryFormat, modifier: modifier, oid: oid}}
 	if s, ok := scalars[oid]; ok {
-		f.Type.Kind, f.Decode = s.kind, s.decode
+		f.Type.Kind = s.kind
+		f.Decode = s.decode
+		f.Wire = s.name
 		return f, true
 	}
 
@@ -185,6 +188,7 @@ func scalar(name string, oid uint32, modifier int32) (f sqldb.Field, known bool)
 		f.Type = columnar.Type{Kind: columnar.Decimal, Precision: max(precision, scale, precision-scale), Scale: max(scale, 0)}
 		if f.Type.Precision <= columnar.MaxPrecision {
 			f.Decode = decodeNumeric(f.Type)
+			f.Wire = "numeric"
 			return f, true
 		}
 	}

@@ -65,6 +65,7 @@ type Field struct {
 	Decode DecodeFunc
 	Unseen bool         // the type was inferred without any value; see columnar.Column
 	Source typemap.Type // the database's own type
+	Wire   string       // the type in format.WireRows whose form the cells have, or ""
 	// As returns the field to read for a wanted column, which is then cast if its type still
 	// differs. It may be nil.
 	As  func(want columnar.Column) Field

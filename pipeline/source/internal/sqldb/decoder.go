@@ -30,6 +30,7 @@ type decoder struct {
 	projection  *plan.Projection
 	unfit       []unfitValues // one per field
 	castAdvice  []castAdvice  // one per field; zero if it keeps its own type
+	wireTypes   []string      // of the fields whose values reach the sink just as they are
 
 	// The remaining fields describe the current block.
 	decoded, cast []columnar.Vector         // each column before and after its cast
@@ -70,6 +71,7 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 			f.Type, f.Decode = want.Type, DecodeBytes
 		}
 		if s.plan.Resolved.Mapped[want.Name].Rounded && f.Type.Kind == columnar.String {
+			f.Wire = ""
 			f.Decode = keepingLeadingDigits(f.Decode, want.Type.Scale, s.plan.TypeAdvice(format.TypeFlag(want.Name, columnar.Type{Kind: columnar.Float64}, "cast=lossy")))
 		}
 		d.read = append(d.read, f)
@@ -83,6 +85,13 @@ func (s *snapshot) newDecoder(part string) (source.Decoder, error) {
 			return nil, refuseCast(s.plan, from, want, err)
 		}
 		d.casters = append(d.casters, caster)
+
+		// Unless they pass in binary form, times and decimals have values that a batch cannot hold.
+		mayBeUnfit := from.Kind.Temporal() || from.Kind == columnar.Decimal
+		if f.Wire != "" && !mayBeUnfit && caster.Copies() && !want.Required {
+			d.wireTypes = append(d.wireTypes, f.Wire)
+		}
+
 		d.unfit = append(d.unfit, s.unfitValues(d.fields[i]))
 		if !caster.Copies() || want.Declared {
 			d.castAdvice[i] = newCastAdvice(s.plan, want)
@@ -132,6 +141,13 @@ func (d *decoder) Decode(_ context.Context, next source.Block, out *columnar.Bat
 	err = d.projection.Apply(&d.batch, out, plan.Position{Path: d.table, Row: d.first, Skip: d.skipped})
 	b.data = d.batch.Data[:len(b.data)] // keep the memory if casts have grown it
 	return rejected, err
+}
+
+// WireRows returns the rows of a block as they are, unless Decode could change or refuse a value.
+func (d *decoder) WireRows(next source.Block) (format.WireRows, bool) {
+	b := next.(*block)
+	isUnchanged := len(d.wireTypes) == len(d.fields) && d.projection.IsIdentity()
+	return format.WireRows{Types: d.wireTypes, Data: b.data, Starts: b.starts}, isUnchanged
 }
 
 // decodeCells fills d.decoded from the current block. A value that cannot be decoded becomes NULL

@@ -60,6 +60,7 @@ func TestPostgresUncheckedEncoding(t *testing.T) {
 	db.fails(65, "t row 1", "--from-table", "t")
 	db.fails(65, "not valid UTF-8", "--query", "SELECT ARRAY[v] AS v FROM t")
 	db.fails(65, "not valid UTF-8", "--query", "SELECT to_json(v) AS v FROM t")
+	db.call(65, "run", "--from", db.url, "--from-table", "t", "--to", db.url, "--table", "copied").Says("not valid UTF-8")
 	contains(t, db.export("--from-table", "t", "--type", "v:binary"), `{"id":1,"v":"Y2Fm6Q=="}`)
 	equal(t, db.export("--from-table", "t", "--on-bad-row", "reject", "--rejects-to", db.Path("rejects")), `{"id":2,"v":"café"}`)
 	equal(t, db.export("--query", "SELECT convert_from(convert(convert_to(v, 'SQL_ASCII'), 'LATIN1', 'UTF8'), 'SQL_ASCII') AS v FROM t WHERE id = 1"), `{"v":"café"}`)

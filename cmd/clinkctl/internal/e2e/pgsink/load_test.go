@@ -24,6 +24,13 @@ f,+1,9223372036854775807,NaN,-0,123456789012345678901234567890123456789012.5,-0,
 `, "b"},
 		"text": {"a bool, b int[], c mood[], d interval, e inet, f date, g timestamptz, h text, i int4range, j numeric",
 			"yes,\"{{1,NULL},{3,4}}\",{ok},1 day,10.0.0.0/8,Jan 2 2020,2020-01-02 03:04,\"a\tb\r\n\\N\",\"[1,3)\",1e3\noff,[2:2]={5},{},,,infinity,epoch,\\.,empty,NaN\n", "t"},
+		"arrays": {"a int[], b text[], c numeric(5,2)[], d jsonb[], e bytea[], f timestamptz[], g varchar(3)[], h uuid[], i bool[], j float8[]",
+			`"{1,NULL,-3}","{a b,null,""NULL"","""",""\""\\,}""}","{1.5,NaN}","{""{\""a\"": 1}"",1}","{""\\x00ff""}","{""2020-01-02 03:04:05+01"",infinity}",{é},{f81d4fae-7dec-11d0-a765-00a0c91e6bf6},"{t,f}","{0.1,-0}"
+{},{},{},{},{},{},{},{},{},{}
+,,,,,,,,,
+`, "b"},
+		"late arrays":   {"a int[], b text[]", strings.Repeat(`"{1,2}","{""a\\b"",NULL}"`+"\n", 100_000) + "{{1}},{ a }\n{3},\"{\"\"\t\"\"}\"\n", "bt"},
+		"enum arrays":   {"a mood[], b price[]", "{ok},{1.5}\n", "t"},
 		"late fallback": {"a date, b int", strings.Repeat("2020-01-02,1\n", 150_000) + "infinity, 2\n", "bt"},
 	} {
 		t.Run(name, func(t *testing.T) {

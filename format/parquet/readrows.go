@@ -54,7 +54,7 @@ type columnSource struct {
 	node   *node
 	leaves []*stream // in the order of the tree
 	caster *columnar.Caster
-	native int // its number among those that are read; -1 for one that the file lacks
+	native int // its number among those that are read; -1 for one that is unused, or that the file lacks
 }
 
 // rejection is an error of whoever takes rejected rows.
@@ -93,7 +93,7 @@ func (r *tableReader) open(reading format.Reading, from int64) error {
 func (r *tableReader) source(c columnar.Column) (s columnSource, err error) {
 	n, err := r.file.find(c)
 	s = columnSource{native: -1}
-	if err != nil || n == nil {
+	if err != nil || n == nil || c.Unused {
 		return s, err
 	}
 	if n.typ.Kind == 0 {
@@ -322,9 +322,8 @@ func (r *tableReader) finish(rows int, out *columnar.Batch) error {
 func (r *tableReader) finishColumn(i, rows int, out *columnar.Vector) error {
 	s, c := &r.sources[i], &r.columns[i]
 	if s.native < 0 {
-		for range rows {
-			out.Null()
-		}
+		out.Valid = append(out.Valid, make([]byte, rows)...)
+		out.Nulls += rows
 		return nil
 	}
 	for _, l := range s.leaves {

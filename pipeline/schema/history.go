@@ -384,7 +384,7 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 }
 
 // ignoreHidden removes the differences that do not change the output: a new column that the job excludes,
-// and a lost one that it has neither published nor names any more.
+// a lost one that it has neither published nor names any more, and another type of one that is not decoded.
 func (r *resolution) ignoreHidden(c *comparison) {
 	p := r.Plan
 	masks := lineage.Masks(p.Select)
@@ -400,6 +400,12 @@ func (r *resolution) ignoreHidden(c *comparison) {
 		c.next = slices.DeleteFunc(c.next, named(d.Column))
 		return true
 	})
+
+	if p.SkipsUnused() {
+		isUnused := func(d Difference) bool { return r.isUnused(d.Column) }
+		c.diff.Incompatible = slices.DeleteFunc(c.diff.Incompatible, isUnused)
+		c.diff.Widened = slices.DeleteFunc(c.diff.Widened, isUnused)
+	}
 }
 
 // judgeMissing decides for each column that the source has lost whether it is dropped, kept as NULL or

@@ -82,7 +82,7 @@ func (r *resolution) canStartOver() bool {
 	}
 
 	for _, c := range p.Columns {
-		if c.Value != "" || r.declares(c.Name) {
+		if c.Value != "" || r.declares(c.Name) || p.SkipsUnused() && r.isUnused(c.Name) {
 			continue
 		}
 		read, err := plan.ParseColumn(c)
@@ -137,6 +137,8 @@ func (t *table) limitsText() bool {
 func (r *resolution) checksValues(c columnar.Column, read columnar.Type) bool {
 	sampled := c.Type
 	switch {
+	case r.notations[c.Name].Format != "" && read.Kind.Temporal(): // the format refuses a date of the other order
+		return true
 	case sampled.Kind == 0, c.Sample != nil && c.Sample.NonFinite:
 		return false
 	case sampled.Kind == columnar.Int64 && read.Kind == columnar.Decimal:

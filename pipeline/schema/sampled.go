@@ -135,5 +135,5 @@ func typeFor(c columnar.Column, known columnar.Type) columnar.Type {
 
 // isUnused reports whether the select list leaves out a column that no expression reads.
 func (r *resolution) isUnused(column string) bool {
-	return !lineage.Parse("", r.Plan.Select).Publishes(column) && !r.Plan.Mentions(column)
+	return !lineage.Parse(r.Plan.Where, r.Plan.Select).Needs(column)
 }

@@ -1,6 +1,7 @@
 package files
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
@@ -52,6 +53,8 @@ type detected struct {
 	SkipsGroups bool `json:"skips_groups,omitempty"`
 	// SkipsValues allows skipping the values of the rows that it drops, which has the same effect.
 	SkipsValues bool `json:"skips_values,omitempty"`
+	// SkipsUnused allows skipping the columns that no expression uses, which has the same effect.
+	SkipsUnused bool `json:"skips_unused,omitempty"`
 
 	warnings []advice.Text
 	refusal  *textinput.Refusal
@@ -212,7 +215,7 @@ func (d detected) normalize(r io.ReadCloser) (io.ReadCloser, error) {
 	if d.isNormal() {
 		return r, nil
 	}
-	n := &normalized{Closer: r, text: r}
+	n := &normalized{Closer: r, text: bufio.NewReaderSize(r, 64<<10)} // a transform.Reader asks for only 4 KiB
 	if d.Encoding != "" {
 		decoder, err := textinput.Decoder(d.Encoding)
 		if err != nil {

@@ -237,3 +237,39 @@ func TestSkippingWithRandomFilters(t *testing.T) {
 		t.Errorf("only %d rows were skipped", skipped)
 	}
 }
+
+// An interrupted run may have begun before unused columns were skipped, and its digests then cover them.
+func TestUnusedColumnsAreSkipped(t *testing.T) {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	p := newPlan("parquet", 1, 0, runstate.Column{Name: "id", Type: "int64"}, runstate.Column{Name: "name", Type: "string"})
+	p.Select, p.Vars = "id", map[string]string{}
+	store := file.NewStore(disk(t, map[string]string{"1": groupedFile(t, func(*groupedRow) {})}))
+
+	for wantNulls, unrecorded := range map[int]string{10: "nothing", 0: `,"skips_unused":true`} {
+		sources := files.Sources{Stores: in(store), Formats: formats}
+		src, found, err := sources.Find(t.Context(), p)
+		must(err)
+		splits, err := src.Split(t.Context())
+		must(err)
+		src, err = sources.Reopen(t.Context(), p, bytes.ReplaceAll(found.Own, []byte(unrecorded), nil), splits, nil)
+		must(err)
+		reader, err := src.Open(t.Context(), runstate.Range{To: 100})
+		must(err)
+		block, err := reader.Next(t.Context(), format.Limit{Rows: 10}, nil)
+		must(err)
+		if nulls := countNulls(t, reader, block); nulls != wantNulls {
+			t.Errorf("got %d NULLs, want %d", nulls, wantNulls)
+		}
+
+		kept := []runstate.Range{{To: block.Step().To, Digest: reader.Digest()}}
+		must(reader.Close())
+		sources.Stores = in(odd{Store: store, change: func(o *stage.Object) { o.Device += 7 }})
+		_, err = sources.Reopen(t.Context(), p, found.Own, splits, kept)
+		must(err)
+	}
+}

@@ -29,6 +29,7 @@ const rowUnit = "rows"
 func (t table) measure(ctx context.Context, f *file) error {
 	f.SkipsGroups = t.plan.Where != ""
 	f.SkipsValues = f.SkipsGroups
+	f.SkipsUnused = t.plan.SkipsUnused()
 	t.countRowsOfSmall(ctx, f)
 	return nil
 }
@@ -208,8 +209,10 @@ func (t table) digest(ctx context.Context, f file, r runstate.Range) (_ string, 
 	if t.plan.Copied {
 		return t.copyDigest(ctx, f, r)
 	}
-	f.SkipsGroups = strings.HasPrefix(r.Digest, ofUnskippedPages)
-	if !f.SkipsGroups && !strings.HasPrefix(r.Digest, ofPages) {
+	var ofColumns string
+	ofColumns, f.SkipsUnused = strings.CutPrefix(r.Digest, ofUsedColumns)
+	f.SkipsGroups = strings.HasPrefix(ofColumns, ofUnskippedPages)
+	if !f.SkipsGroups && !strings.HasPrefix(ofColumns, ofPages) {
 		return "", fmt.Errorf("digest %q of rows %d to %d of %s has an unsupported format; resume with the clinkctl version that started the run", r.Digest, r.From, r.To, f.Path)
 	}
 	opened, err := t.openRows(ctx, f, r)
@@ -295,6 +298,9 @@ func (t table) openRows(ctx context.Context, f file, r runstate.Range) (*tableRe
 	projection, err := newProjection(t.plan)
 	if err != nil {
 		return nil, errors.Join(err, closer.Close())
+	}
+	for i := 0; i < len(projection.Read.Columns) && !f.SkipsUnused; i++ {
+		projection.Read.Columns[i].Unused = false
 	}
 	reading := format.Reading{Schema: projection.Read, Digest: runstate.DigestOf}
 	if err := t.pushFilter(&reading, f, projection); err != nil {
@@ -385,11 +391,18 @@ const ofPages = "pages-"
 // ofUnskippedPages replaces ofPages if row groups may have been skipped. The digest has only their statistics.
 const ofUnskippedPages = "unskipped-pages-"
 
+// ofUsedColumns precedes either prefix if the digest leaves out the unused columns.
+const ofUsedColumns = "used-"
+
 func (r *tableReader) Digest() string {
+	prefix := ofPages
 	if r.f.SkipsGroups {
-		return ofUnskippedPages + r.rows.Digest()
+		prefix = ofUnskippedPages
 	}
-	return ofPages + r.rows.Digest()
+	if r.f.SkipsUnused {
+		prefix = ofUsedColumns + prefix
+	}
+	return prefix + r.rows.Digest()
 }
 
 func (r *tableReader) Close() error { return errors.Join(r.rows.Close(), r.closer.Close()) }

@@ -89,6 +89,14 @@ func (*Format) Name() string { return "parquet" }
 // Ext is "parquet".
 func (*Format) Ext() string { return "parquet" }
 
+// Temporary returns a writer of the same rows, for files that are only read back once.
+func (f *Format) Temporary() format.Writer {
+	quick := *f
+	quick.codec = fastSnappy{&parquet.Snappy}
+	quick.makers = new(makers)
+	return &quick
+}
+
 // PartBytes is as format.Grouped has it: a part is a row group.
 func (f *Format) PartBytes() int64 { return f.partBytes }
 

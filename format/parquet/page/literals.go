@@ -30,6 +30,9 @@ const (
 // encode appends a frame of data that is made of units of so many bytes, or all one. Data is not empty.
 func (l *literals) encode(dst, data []byte, unit int) ([]byte, error) {
 	dst = frameHeader(dst, len(data))
+	if len(data) < tinyPage {
+		return append(blockHeader(dst, rawBlock, len(data), true), data...), nil
+	}
 	if unit == 0 {
 		unit = len(data)
 	}

@@ -62,7 +62,7 @@ func fingerprint(word uint64) (slot uint64, tag uint16) {
 // review returns the packing of one page, given that of its column chunk. sampled is how many of
 // its bytes that decision has seen.
 func (t *Tools) review(data []byte, how packing, sampled int) packing {
-	if !t.compresses() || how == matched || sampled >= len(data) {
+	if !t.compresses() || how == matched || len(data) <= max(sampled, tinyPage) {
 		return how
 	}
 	repeats, skewed := survey(data)

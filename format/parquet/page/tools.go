@@ -62,6 +62,13 @@ const worth = 32
 // and is the most expensive step of writing them.
 const floatWorth = 16
 
+// For a page of few bytes, Zstandard's time goes into building code tables. A tiny page is therefore only
+// framed, and a small one is compressed in the usual way, without a trial of the other.
+const (
+	tinyPage  = 256
+	smallPage = probe / 4 // too little to choose for later pages
+)
+
 // decide chooses how to compress data like this. Huffman coding must save one part in huffmanWorth.
 func (t *Tools) decide(data []byte, unit, huffmanWorth int) (packing, error) {
 	if !t.compresses() {
@@ -79,8 +86,14 @@ func (t *Tools) decide(data []byte, unit, huffmanWorth int) (packing, error) {
 		}
 		return matched, err
 	}
+	if len(data) < tinyPage {
+		return stored, nil
+	}
 	if unit > 0 {
 		return counted, nil
+	}
+	if len(data) < smallPage {
+		return matched, nil
 	}
 	packed, err := t.codec.Encode(t.packed, part)
 	if err != nil {

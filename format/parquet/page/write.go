@@ -94,7 +94,7 @@ func (c *Chunk) pack(page coded) (how packing, err error) {
 	if !c.settings.Compact && float && page.encoding == pqformat.Plain {
 		huffmanWorth = floatWorth
 	}
-	if how, err = c.tools.decide(page.data, page.unit, huffmanWorth); len(page.data) >= probe/4 {
+	if how, err = c.tools.decide(page.data, page.unit, huffmanWorth); len(page.data) >= smallPage {
 		c.packing, c.encoding = how, page.encoding
 	}
 	if page.unit > 0 { // decide does not sample it

@@ -76,9 +76,9 @@ func (f sheetFormat) NewEncoder(w io.Writer, t format.Target) (format.Encoder, e
 	return e, e.header.encodeHeader()
 }
 
-// WithoutLimits returns a writer whose sheets may have any number of rows and any size. Its files are
+// Temporary returns a writer whose sheets may have any number of rows and any size. Its files are
 // only for ReadWritten.
-func (f sheetFormat) WithoutLimits() format.Writer {
+func (f sheetFormat) Temporary() format.Writer {
 	f.output.unlimited = true
 	return f
 }

@@ -21,7 +21,7 @@ const (
 // output holds the options that apply to writing.
 type output struct {
 	binary     format.BinaryText
-	unlimited  bool     // see WithoutLimits
+	unlimited  bool     // see Temporary
 	sourceOnly []string // the given options that apply only to reading
 
 	compressors *sync.Pool // of *flate.Writer, for measuring parts, of which a partitioned export has many

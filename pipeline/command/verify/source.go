@@ -291,9 +291,9 @@ func (v *verifier) compareFiles(ctx context.Context, x *exportCheck, how readbac
 		if x.site.Records == nil {
 			w, _ = v.Sinks.Writer(r.Plan.Sinks[0]) // nil is reported below
 		}
-		// All checkpoints go into one file here, which may have more rows than a workbook holds.
-		if limited, ok := w.(interface{ WithoutLimits() format.Writer }); ok {
-			w = limited.WithoutLimits()
+		// These files are read once. They need not be small, and may have more rows than a workbook holds.
+		if published, ok := w.(interface{ Temporary() format.Writer }); ok {
+			w = published.Temporary()
 		}
 		if w == nil {
 			return nil, errors.New("this version of clinkctl cannot write the export's format")

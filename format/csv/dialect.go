@@ -14,19 +14,20 @@ import (
 
 // dialect is what the options say.
 type dialect struct {
-	delimiter []byte
-	quote     byte // 0: none
-	escape    byte // 0: none
-	comment   byte // 0: none
-	hasHeader bool
-	names     []string // of a file without header
-	nulls     [][]byte
-	trim      bool
-	comma     bool // is before fractions
-	skip      int
-	skipEmpty bool // lines of only delimiters are not records
-	excel     bool
-	given     func(option string) bool
+	delimiter  []byte
+	quote      byte // 0: none
+	escape     byte // 0: none
+	comment    byte // 0: none
+	hasHeader  bool
+	names      []string // of a file without header
+	nulls      [][]byte
+	nullOption []string // as the user writes them, which a sheet's nulls are not
+	trim       bool
+	comma      bool // is before fractions
+	skip       int
+	skipEmpty  bool // lines of only delimiters are not records
+	excel      bool
+	given      func(option string) bool
 
 	output
 
@@ -192,6 +193,8 @@ func (d *dialect) readNulls(o *format.Options) {
 	if texts == nil {
 		texts = d.defaultNulls()
 	}
+	d.nullOption = texts
+
 	for _, text := range texts {
 		special := "\r\n\x00" + string(d.delimiter)
 		if d.quote != 0 {

@@ -293,7 +293,7 @@ func (s *sampler) Columns() []columnar.Column {
 	readings := make([]*format.Readings, len(s.columns))
 	for i := range s.columns {
 		readings[i] = &s.columns[i].readings
-		s.columns[i].guess.UseNulls(s.format.nullMarkers())
+		s.columns[i].guess.UseNulls(s.format.nullOption)
 		if s.hasDecimalComma {
 			s.columns[i].guess.UseDecimalComma()
 		}

@@ -2,6 +2,7 @@ package csv
 
 import (
 	"bytes"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/clinkctl/clinkctl/columnar"
@@ -153,15 +154,7 @@ func (d *decoder) refuseValue(f field, column *columnar.Column, text []byte, cau
 
 // addNull returns the setting by which one more text means NULL.
 func (d *dialect) addNull(text string) advice.Setting {
-	return set("null: [%s]", inference.NullMarkers(append(d.nullMarkers(), text)...))
-}
-
-// nullMarkers returns the texts that mean NULL.
-func (d *dialect) nullMarkers() (markers []string) {
-	for _, null := range d.nulls {
-		markers = append(markers, string(null))
-	}
-	return markers
+	return set("null: [%s]", inference.NullMarkers(slices.Concat(d.nullOption, []string{text})...))
 }
 
 // adviseValue names the option by which a text that is refused may be a value, if one may.

@@ -364,7 +364,7 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 		c.next[i].From = cmp.Or(spellings[column.Name], column.From)
 	}
 
-	r.ignoreHidden(c)
+	r.ignoreHidden(c, now)
 	if !p.AddColumns && !rules.follows {
 		c.refused.Added = c.diff.Added
 	}
@@ -385,7 +385,7 @@ func (r *resolution) compareWith(now []columnar.Column, then baseline) (_ *compa
 
 // ignoreHidden removes the differences that do not change the output: a new column that the job excludes,
 // a lost one that it has neither published nor names any more, and another type of one that is not decoded.
-func (r *resolution) ignoreHidden(c *comparison) {
+func (r *resolution) ignoreHidden(c *comparison, now []columnar.Column) {
 	p := r.Plan
 	masks := lineage.Masks(p.Select)
 	c.diff.Added = slices.DeleteFunc(c.diff.Added, func(d Difference) bool {
@@ -401,10 +401,16 @@ func (r *resolution) ignoreHidden(c *comparison) {
 		return true
 	})
 
-	if p.SkipsUnused() {
-		isUnused := func(d Difference) bool { return r.isUnused(d.Column) }
-		c.diff.Incompatible = slices.DeleteFunc(c.diff.Incompatible, isUnused)
-		c.diff.Widened = slices.DeleteFunc(c.diff.Widened, isUnused)
+	if !p.SkipsUnused() {
+		return
+	}
+	for _, present := range r.rules.fresh(now...) {
+		if at := slices.IndexFunc(c.next, named(present.Name)); at >= 0 && r.isUnused(present.Name) {
+			isIts := func(d Difference) bool { return d.Column == present.Name }
+			c.diff.Incompatible = slices.DeleteFunc(c.diff.Incompatible, isIts)
+			c.diff.Widened = slices.DeleteFunc(c.diff.Widened, isIts)
+			c.next[at].Type = present.Type // for a later run that uses it
+		}
 	}
 }
 

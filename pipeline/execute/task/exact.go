@@ -37,6 +37,11 @@ func (d *Decoder) checkExact(b *columnar.Batch) {
 		}
 
 		isNumber := slices.Contains(d.plan.Resolved.ExactValue, c.Name)
+		what := "text"
+		if isNumber {
+			what = "a number"
+		}
+
 		cursor := columnar.NewCursor(&b.Columns[i], c.Type)
 		for _, r := range d.rows {
 			at, valid := cursor.Next()
@@ -50,7 +55,7 @@ func (d *Decoder) checkExact(b *columnar.Batch) {
 			}
 			if !survives(text, kind, scale) {
 				r.flaw = &format.DataError{Offset: format.Unplaced, Column: c.Name, Value: string(text),
-					Reason: advice.Textf("is text, which the table's %s column would not keep as it is", kind.String()),
+					Reason: advice.Textf("is %s, which the table's %s column would not keep as it is", what, kind.String()),
 					Advice: advice.Plain("alter the table or, if it should be converted, cast it in the job")}
 			}
 		}

@@ -2,7 +2,16 @@
 
 from functools import partial
 
-from ..inputs import contacts, damaged, european, generated, rewritten, shipments, sparse, utf16
+from ..inputs import (
+    contacts,
+    damaged,
+    european,
+    generated,
+    rewritten,
+    shipments,
+    sparse,
+    utf16,
+)
 from ..jobs import PARQUET, Job, Output
 
 CSV, TYPED = partial(generated, "csv"), partial(generated, "parquet")

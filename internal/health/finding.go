@@ -34,6 +34,8 @@ const (
 	MissedRows     Kind = "missed_rows"
 	LostExport     Kind = "lost_export"
 	MissingFile    Kind = "missing_file"
+	FailedFile     Kind = "failed_file"
+	UnmovedFile    Kind = "unmoved_file"
 	MissingTable   Kind = "missing_table"
 	MissingKey     Kind = "missing_key"
 	ChangedSource  Kind = "changed_source"
@@ -46,8 +48,8 @@ const (
 
 // Kinds lists every Kind, the most urgent first.
 func Kinds() []Kind {
-	return []Kind{Error, Difference, PostponedTable, MissedRows, LostExport, MissingFile, MissingTable, MissingKey,
-		ChangedSource, KeptRows, StaleRows, LeftoverColumn, HeldRows, UnfinishedCopy, Unverified}
+	return []Kind{Error, Difference, PostponedTable, MissedRows, LostExport, MissingFile, FailedFile, MissingTable, MissingKey,
+		ChangedSource, KeptRows, StaleRows, LeftoverColumn, HeldRows, UnmovedFile, UnfinishedCopy, Unverified}
 }
 
 // IsFailure reports whether a finding of this kind makes the verdict Failed.

@@ -144,6 +144,8 @@ type decoding struct {
 
 	acceptsPolicies bool // it has source.accept_row_security
 	usesPolicies    bool // its source or a sink can have row-level security
+
+	fileScope string // the path of a replace_where that has {file} or {path}, or ""
 }
 
 // fork returns another decoding in the same environment, which gives no warnings.
@@ -231,6 +233,7 @@ func (d *decoding) job(top *section) *Job {
 	d.serialSinks(p, checkpoint, top.values["commit"] != nil)
 	d.rejects(top, p, violations)
 	d.checkCapture(top, p)
+	d.checkInbox(top, p)
 	d.checkDelivery(top, p)
 	d.checks(top, p)
 	decodeKeepDefinitions(top, p)

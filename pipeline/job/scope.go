@@ -45,6 +45,10 @@ func (d *decoding) checkScope(s *section, backend *stage.Backend, options map[st
 // scopeValue expands the variables in a condition's value. They are data, so they may hold any text.
 func (d *decoding) scopeValue(at, template string) string {
 	value := plan.Expand(template, func(name string) string {
+		if _, isOwn := d.own[name]; !isOwn && (name == plan.VarFile || name == plan.VarPath) {
+			d.fileScope = at
+			return "" // each run fills it in
+		}
 		if plan.RunVariable(name, d.next) != "" {
 			d.problem(at, "uses {%s}, which changes with every run, so a retry or correction would replace other rows; use {key} instead", name)
 			return ""

@@ -67,6 +67,7 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		d.files(s, p, paths)
 	}
 	p.Source.DownloadTo, p.Source.PGP = d.downloadDir(s, p.Source), d.sourcePGP(s, p.Source, database)
+	d.moveDirectories(s, &p.Source)
 	if p.Source.NullZeroDates = s.choice("zero_dates", "keep", "null") == "null"; p.Source.NullZeroDates && !database {
 		s.problem("zero_dates", "applies only to database sources; remove it")
 	}

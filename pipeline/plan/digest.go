@@ -107,6 +107,7 @@ func (p Plan) WithConnections(o Plan) Plan {
 	if p.Source.Path == o.Source.Path {
 		p.Source.Reach, p.Source.PGP = o.Source.Reach, cmp.Or(o.Source.PGP, p.Source.PGP)
 		p.Source.DownloadTo = cmp.Or(o.Source.DownloadTo, p.Source.DownloadTo)
+		p.Source.ArchiveTo = cmp.Or(o.Source.ArchiveTo, p.Source.ArchiveTo)
 	}
 	p.Sinks = slices.Clone(p.Sinks)
 	for _, s := range o.Sinks {
@@ -144,6 +145,8 @@ func withChanges(member, before, after map[string]any) map[string]any {
 func (p Plan) withoutConnections() Plan {
 	p.Source.Reach = nil
 	p.Source.DownloadTo = ""
+	p.Source.ArchiveTo = ""
+	p.Source.FailedTo = ""
 	p.Source.PGP = nil
 	p.KeySets = nil
 	p.Sinks = slices.Clone(p.Sinks)

@@ -45,6 +45,7 @@ func (p Plan) CheckModes(key string, again int) error {
 	})
 	records, _ := p.Records()
 	incremental := p.Incremental != nil
+	replacesEachCommit := p.CommitCheckpoints || incremental && !p.Incremental.ReplacesFiles
 	for _, rule := range []struct {
 		broken bool
 		text   advice.Text
@@ -55,8 +56,8 @@ func (p Plan) CheckModes(key string, again int) error {
 		{p.CommitCheckpoints && !p.Source.Traits().Rereadable && !p.CommitsRanges(), advice.Textf("%s needs a file source or %s, because a database snapshot or pipe cannot be continued after a crash", advice.Value("commit", "checkpoint"), advice.Value("incremental", "cursor"))},
 		{p.Checkpoint.Interval > 0 && p.CommitsRanges(), advice.Textf("%s cannot end a range of a cursor, which is chosen before it is read; use %s or %s", advice.Key("checkpoint.interval"), advice.Key("checkpoint.rows"), advice.Key("checkpoint.bytes"))},
 		{p.Checkpoint.Interval > 0 && p.File(), advice.Textf("%s cannot be used with a single-file destination", advice.Key("checkpoint.interval"))},
-		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and %s", advice.Key("replace_where"), advice.Value("commit", "run"))},
-		{records.Replaces && (p.CommitCheckpoints || incremental), advice.Textf("%s deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint", advice.Value("mode", "replace"))},
+		{slices.ContainsFunc(p.Sinks, Sink.Scoped) && replacesEachCommit, advice.Textf("%s deletes the matching rows at every commit, so it cannot be incremental or commit per checkpoint; use --key and %s, or compare a column with {file}", advice.Key("replace_where"), advice.Value("commit", "run"))},
+		{records.Replaces && replacesEachCommit, advice.Textf("%s deletes the existing rows at every commit, so it cannot be incremental or commit per checkpoint", advice.Value("mode", "replace"))},
 		{p.Overwrite && incremental && !p.CanOverwritePosition(), p.positionOverwriteRefusal()},
 		{p.Overwrite && key == "" && p.AppendsRows(), advice.Textf("--overwrite cannot delete rows that were appended to a table or topic; to replace every row of a table, use %s instead, or delete them yourself and use --again N", advice.Value("mode", "replace"))},
 		{p.Overwrite && incremental && again > 0, advice.Plain("--overwrite replaces all of the job's output; remove --again")},

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"maps"
+	"path"
 	"slices"
 
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -46,4 +48,42 @@ func (p Plan) BindScope() ([]scope.Bound, error) {
 		return nil, advice.Errorf("%s is invalid: %w", advice.Key("replace_where"), err)
 	}
 	return bound, nil
+}
+
+// ScopeVariables returns the uses of {file} and {path} in the sink's replace_where.
+func (s Sink) ScopeVariables() (names []string) {
+	for _, c := range s.ReplaceWhere() {
+		names = append(names, VariablesOf(c.Value)...)
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name != VarFile && name != VarPath })
+}
+
+// ReplacesByPath reports whether every sink tells the rows of files apart by their full paths.
+func (p Plan) ReplacesByPath() bool {
+	return !slices.ContainsFunc(p.RowSinks(), func(s Sink) bool { return !slices.Contains(s.ScopeVariables(), VarPath) })
+}
+
+// ReplacingFile returns the plan of the run that replaces the rows of one file. It has the digests of p.
+func (p Plan) ReplacingFile(name string) Plan {
+	values := map[string]string{VarFile: path.Base(name), VarPath: name}
+	p.Sinks = slices.Clone(p.Sinks)
+	p.Resolved.Shapes = map[string]map[string]any{}
+
+	for i, s := range p.Sinks {
+		conditions := s.ReplaceWhere()
+		if len(conditions) == 0 {
+			continue
+		}
+		for j, c := range conditions {
+			conditions[j].Value = Expand(c.Value, func(name string) string { return values[name] })
+		}
+
+		p.Resolved.Shapes[s.To] = s.Shape
+		s.Shape = maps.Clone(s.Shape)
+		s.Shape["replace_where"] = conditions.String()
+		s.Records = new(*s.Records)
+		s.Records.Scope = conditions.String()
+		p.Sinks[i] = s
+	}
+	return p
 }

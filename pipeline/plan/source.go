@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/internal/table/access"
@@ -80,6 +81,13 @@ type Source struct {
 	// affect digests.
 	DownloadTo string `json:"download_to,omitempty"`
 
+	// ArchiveTo and FailedTo are the directories, in the source's store, to which exported and bad files are
+	// moved. They do not affect digests.
+	ArchiveTo string `json:"archive_to,omitempty"`
+	FailedTo  string `json:"failed_to,omitempty"`
+	// ReadsArchive makes a reopened source look for its files in ArchiveTo.
+	ReadsArchive bool `json:"-"`
+
 	// PGP is set if the files are OpenPGP messages. It does not affect digests.
 	PGP *pgp.Settings `json:"pgp,omitempty"`
 	// Printed means that the rows go to standard output, from which they cannot be taken back.
@@ -87,11 +95,21 @@ type Source struct {
 
 	// Only, if not nil, replaces the files that Path matches.
 	Only []string `json:"-"`
+	// Waiting has the new files that later runs of the same command will read.
+	Waiting []string `json:"-"`
+	// Except has files that Path must not match.
+	Except []string `json:"-"`
 
 	// These may hold secrets and are never stored.
 	URL     string   `json:"-"` // as given, or as read from an env: reference
 	Command []string `json:"-"` // program and arguments
 	URLEnv  string   `json:"-"` // the variable that holds URL
+}
+
+// LeavesOut reports whether a file is no part of the source, even if its path matches.
+func (s Source) LeavesOut(name string) bool {
+	isBelow := func(dir string) bool { return dir != "" && strings.HasPrefix(name, dir+"/") }
+	return isBelow(s.ArchiveTo) || isBelow(s.FailedTo) || slices.Contains(s.Except, name)
 }
 
 // Detected is what a run found out about its source before it began. Like inferred columns, it is
@@ -196,6 +214,8 @@ type Incremental struct {
 	OnChanged OnChanged `json:"on_changed,omitempty"`
 	Changes   *Changes  `json:"changes,omitempty"`  // set if the rows come from the source's log
 	Bookmark  bool      `json:"bookmark,omitempty"` // the source's command keeps the position
+	// ReplacesFiles means that replace_where has {file} or {path}, so each file has a run of its own.
+	ReplacesFiles bool `json:"replaces_files,omitempty"`
 }
 
 // Special values of Incremental.Start.

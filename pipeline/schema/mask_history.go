@@ -14,6 +14,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/expr/lineage"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/records/history"
+	"github.com/clinkctl/clinkctl/pipeline/source"
 	"github.com/clinkctl/clinkctl/pipeline/sources/tableset"
 	"github.com/clinkctl/clinkctl/publish"
 	"github.com/clinkctl/clinkctl/runstate"
@@ -77,9 +78,7 @@ func (r *resolution) fitMasks(ctx context.Context, found []columnar.Column) erro
 // lacks, and its order. In a first run, a column is new unless every file has it. That does not hold for
 // JSON, whose keys are often optional, so checkMaskedRenames judges those by their values.
 func (r *resolution) checkEachFile(ctx context.Context, t tableset.MaskedTable, was, now masking.Record) error {
-	files, hasFiles := r.Source.(interface {
-		Layouts(context.Context) ([][]string, error)
-	})
+	files, hasFiles := r.Source.(source.LayoutLister)
 	isFirst := len(was.Columns)+len(was.Others) == 0
 	hasOwnKeys := r.rules.text && !r.rules.untyped
 	hasNewColumns := slices.ContainsFunc(now.Others, func(name string) bool { return !slices.Contains(was.Others, name) })
@@ -87,9 +86,17 @@ func (r *resolution) checkEachFile(ctx context.Context, t tableset.MaskedTable, 
 		return nil
 	}
 
-	layouts, err := files.Layouts(ctx)
+	found, err := files.Layouts(ctx)
 	if err != nil {
 		return outcome.SourceFailure(err)
+	}
+	if len(found) == 1 && found[0].Count == 1 {
+		return nil
+	}
+
+	var layouts [][]string
+	for _, l := range found {
+		layouts = append(layouts, l.Names)
 	}
 	if isFirst {
 		was = t.Shared(now, layouts)

@@ -150,9 +150,12 @@ func (resolver *Resolver) Explain(ctx context.Context, spec plan.Plan, src sourc
 
 	r.warnAboutPolicy()
 	if sampled := r.trySample(ctx); sampled != nil {
-		return sampled.Resolution, nil
+		r = sampled
+	} else {
+		err = r.resolveFirstTypes(ctx)
 	}
-	err = r.resolveFirstTypes(ctx)
+
+	err = r.judgeFiles(ctx, spec, err)
 	return r.Resolution, spec.Mask(err)
 }
 

@@ -127,9 +127,11 @@ func (r *resolution) createsTableFromNothing() bool {
 // It returns false if there is none.
 func (r *resolution) tableColumns(ctx context.Context, now []columnar.Column) (bool, error) {
 	p := &r.Plan
+	isForeignLine := r.rules.untyped && !slices.ContainsFunc(now, func(c columnar.Column) bool { return r.inTable(c.Name) })
+
 	var deferred []columnar.Column
 	now = slices.DeleteFunc(slices.Clone(now), func(c columnar.Column) bool {
-		if len(r.tables) > 0 && p.AddColumns && r.canDefer(c) && !r.inTable(c.Name) {
+		if len(r.tables) > 0 && p.AddColumns && r.canDefer(c) && !r.inTable(c.Name) && !isForeignLine {
 			deferred = append(deferred, c)
 			return true
 		}

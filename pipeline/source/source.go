@@ -53,6 +53,19 @@ type File struct {
 	Ends    [2]string // digests of its first and last block, which do not depend on its path
 }
 
+// LayoutLister is a source whose files may differ in their columns.
+type LayoutLister interface {
+	// Layouts returns the distinct lists of column names that the files have.
+	Layouts(ctx context.Context) ([]Layout, error)
+}
+
+// Layout is the columns of some files.
+type Layout struct {
+	Names []string
+	File  string // the first that has them
+	Count int    // of all that do
+}
+
 // Source is an open source. It must be safe for concurrent use.
 type Source interface {
 	// Split divides the source into independently readable pieces. It is called once per run, and

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/streaming"
@@ -69,6 +70,28 @@ func (b *bucket) Put(ctx context.Context, key string, match blob.Version, data [
 		TransactionalValidation: checksum(data), CPKScopeInfo: b.scope()})
 	return b.wrap(err, "write", key)
 }
+
+// Copy waits for the server, which normally completes a copy within one account at once.
+func (b *bucket) Copy(ctx context.Context, from blob.Object, to string) error {
+	started, err := b.blob(to).StartCopyFromURL(ctx, b.blob(from.Key).URL(), &azblob.StartCopyFromURLOptions{
+		SourceModifiedAccessConditions: &azblob.SourceModifiedAccessConditions{SourceIfMatch: new(azcore.ETag(from.Version))},
+		AccessConditions:               conditions(blob.Absent)})
+
+	status := value(started.CopyStatus)
+	for err == nil && status == azblob.CopyStatusTypePending {
+		time.Sleep(copyPause)
+		var now azblob.GetPropertiesResponse
+		now, err = b.blob(to).GetProperties(ctx, nil)
+		status = value(now.CopyStatus)
+	}
+
+	if err == nil && status != azblob.CopyStatusTypeSuccess {
+		err = fmt.Errorf("the copy has the status %q", status)
+	}
+	return b.wrap(err, "copy", from.Key)
+}
+
+const copyPause = 200 * time.Millisecond
 
 func (b *bucket) Delete(ctx context.Context, key string, match blob.Version) error {
 	_, err := b.blob(key).Delete(ctx, &azblob.DeleteOptions{AccessConditions: conditions(match)})
@@ -132,7 +155,7 @@ func (b *bucket) wrap(err error, action, key string) error {
 		kind, text = blob.ErrNoBucket, "the container does not exist; create it or correct its name"
 	case bloberror.HasCode(err, bloberror.BlobNotFound):
 		kind, text = fs.ErrNotExist, "the blob does not exist"
-	case bloberror.HasCode(err, bloberror.ConditionNotMet, bloberror.BlobAlreadyExists):
+	case bloberror.HasCode(err, bloberror.ConditionNotMet, bloberror.SourceConditionNotMet, bloberror.BlobAlreadyExists):
 		kind = blob.ErrPrecondition
 	case bloberror.HasCode(err, bloberror.BlobArchived):
 		kind, text = blob.ErrArchived, "the blob is archived; rehydrate it first"

@@ -106,6 +106,13 @@ func (b *bucket) Put(ctx context.Context, key string, match blob.Version, data [
 	return b.wrap(cmp.Or(w.Close(), err), "write", key)
 }
 
+func (b *bucket) Copy(ctx context.Context, from blob.Object, to string) error {
+	c := b.object(to, blob.Absent).CopierFrom(b.object(from.Key, from.Version))
+	c.DestinationKMSKeyName = b.kmsKey
+	_, err := c.Run(ctx)
+	return b.wrap(err, "copy", from.Key)
+}
+
 func (b *bucket) Delete(ctx context.Context, key string, match blob.Version) error {
 	return b.wrap(b.object(key, match).Delete(ctx), "delete", key)
 }

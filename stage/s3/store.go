@@ -30,7 +30,7 @@ func (c *connector) openStore(ctx context.Context, at stage.Place) (stage.Store,
 
 // newSource returns a reader of s3://bucket/key URLs.
 func newSource(env Env, c *client) *blob.Source {
-	locate := func(_ context.Context, url string) (blob.Objects, string, error) {
+	locate := func(_ context.Context, url string) (blob.SourceBucket, string, error) {
 		rest, ok := strings.CutPrefix(url, scheme+"://")
 		bucket, key, _ := strings.Cut(rest, "/")
 		if !ok || !validBucket(bucket) || key == "" {

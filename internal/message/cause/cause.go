@@ -131,6 +131,8 @@ const (
 	AlteredAtStart      Cause = "a table was altered while the run started"
 	OtherUser           Cause = "an earlier run used a database user who may see other rows"
 	ChangedVariable     Cause = "a value of getenv has changed"
+	WebPage             Cause = "the file is an HTML or XML page"
+	SameFileName        Cause = "two source files have the same name"
 	GrowingFile         Cause = "a source file is still being written"
 	NoFile              Cause = "file does not exist"
 	NoDirectory         Cause = "the source directory does not exist"

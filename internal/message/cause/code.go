@@ -31,6 +31,8 @@ var codes = map[Code][]Cause{
 	"file_exists":            {FileExists},
 	"foreign_export":         {ForeignExport},
 	"foreign_table":          {SharedTable, foreignMirror},
+	"same_file_name": {SameFileName},
+	"web_page": {WebPage},
 	"growing_file":           {GrowingFile},
 	"guarantee":              {Guarantee},
 	"http_error":             {httpStatus},

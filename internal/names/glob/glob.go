@@ -73,3 +73,11 @@ func MatchSegment(segment, name string) bool {
 
 // Match reports whether a slash-separated path matches a pattern.
 func Match(pattern, name string) bool { return (*Search)(nil).Match(pattern, name) }
+
+// Root returns the part of a source's path before the first segment with a wildcard.
+func Root(pattern string) string {
+	if i := strings.IndexAny(pattern, `*?[`); i >= 0 {
+		pattern = pattern[:max(strings.LastIndexByte(pattern[:i], '/'), 0)]
+	}
+	return strings.TrimSuffix(pattern, "/")
+}

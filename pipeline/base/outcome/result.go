@@ -69,6 +69,8 @@ type Result struct {
 	Reason   string `json:"reason,omitempty"`    // the cause of Error without any value of a row
 	LaterKey string `json:"later_key,omitempty"` // the key was skipped, because it would have overwritten this one
 
+	Archived int `json:"archived_files,omitempty"` // moved to archive_to
+
 	Manifests []string `json:"manifests,omitempty"` // the path or URL of the one for each destination of files
 
 	Tables  []TableResult `json:"tables,omitempty"`         // if the job has many

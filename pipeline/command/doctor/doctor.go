@@ -110,6 +110,7 @@ func (examiner *Examiner) Doctor(ctx context.Context, spec plan.Plan, key string
 		d.checkLog(ctx, &all[0], spec, again)
 	}
 	d.checkEstimate(ctx, &all[0])
+	d.checkMoves(ctx, &all[0])
 	activity.Begin("checking "+examiner.Store.Home, 0)
 	all = append(all, d.checkState(ctx))
 	for i, s := range req.Plan.Of(req.Run).Sinks {

@@ -87,6 +87,7 @@ func (operator *Operator) reportLeft(r runstore.Entry) bool {
 // review adds the findings of a run that has just completed.
 func (operator *Operator) review(ctx context.Context, r *outcome.Result) {
 	p, _ := plan.Decode(r.State().Begun.Plan) // it has just been used
+	operator.ArchiveFiles(ctx, p, r)
 	r.Findings = append(r.Findings, findings.OfCommit(ctx, operator.Scanner, p, r.State())...)
 	r.Losses, r.Reviewed = findings.Losses(p, *cmp.Or(p.History, &plan.History{})), !r.State().Ended.Superseded
 	if r.Reviewed {

@@ -162,6 +162,7 @@ func (v *verifier) openReplay(ctx context.Context, x *exportCheck) (*replay, err
 
 	if state := v.Commits[x.last().Run]; state != nil {
 		r.Splits = state.Begun.Splits
+		p.Source.ReadsArchive = true
 		r.Source, err = v.Catalog.Sources().Reopen(ctx, p, state.Begun.Source, r.Splits, state.Staged())
 	}
 

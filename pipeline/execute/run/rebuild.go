@@ -99,6 +99,7 @@ func (ar *Active) rebuild(ctx context.Context, settler *publish.Settler, lost ma
 	for _, s := range all {
 		// No ranges are compared here: checkSameRows does that for the units that are read again.
 		var err error
+		s.Plan.Source.ReadsArchive = true
 		s.Source, err = ar.runner.Catalog.Sources().Reopen(ctx, s.Plan, s.Fingerprint, s.Splits, nil)
 		if err != nil {
 			return err

@@ -32,9 +32,10 @@ type ending struct {
 	unsatisfied      bool // the run has committed, but not all that the request asks for
 
 	// The remedies that are still worth trying. A step that cannot help clears its own flag.
-	mayRetract bool
-	mayReplan  bool
-	mayRestart bool
+	mayRetract  bool
+	mayReplan   bool
+	mayRestart  bool
+	mayLeaveOut bool
 }
 
 // needsRun reports whether the request has neither a result nor an error yet.
@@ -100,6 +101,7 @@ func (c *command) endingOf(result *outcome.Result, err error) ending {
 	leftNothing := result == nil || e.isAborted()
 	retractable := e.isSuspended() && c.spec.PostponeTables
 	e.mayReplan = c.tables != nil && (leftNothing || retractable)
+	e.mayLeaveOut = c.spec.Source.FailedTo != "" && leftNothing && e.failure() != nil
 
 	return e
 }

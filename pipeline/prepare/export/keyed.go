@@ -62,6 +62,9 @@ func (req keyed) reserve(ctx context.Context, o *opened, _ position.Tracker) (*p
 		return tail.Mark, cmp.Or(outcome.KeyFailure(err), err)
 	}
 
+	if err := o.archiveRepeated(ctx, ledger); err != nil {
+		return nil, err
+	}
 	if err := o.checkNewKey(ctx, o.placement, ledger); err != nil {
 		return nil, err
 	}
@@ -145,6 +148,8 @@ func (req keyed) compare(ctx context.Context, exporter *Exporter, r *outcome.Res
 	switch {
 	case !then.Traits().Fingerprinted: // an earlier release ran the query in DuckDB
 		return
+	case req.Plan.Source.ArchiveTo != "" && req.Plan.WithKey[req.Plan.Source.Path] == "": // new files are the next key's
+		return
 	case then.Path != req.Plan.Of(b.Export()).Source.Path: // SamePlan has compared the moved files
 		return
 	case req.Found.Digest == b.Fingerprint || req.Found.Digest == exporter.Runner.LastOf(b).Fingerprint:
@@ -186,7 +191,7 @@ func (req keyed) reportChange(r *outcome.Result, files []string, lacksRows bool)
 	}
 	if req.Plan.FailOnSourceChange {
 		r.Failed(outcome.Failf(outcome.NeedsIntervention, nil, "%s", changed).Because(cause.ChangedSource))
-	} else if !lacksRows {
+	} else if !lacksRows && req.Plan.Source.ArchiveTo == "" {
 		r.Warn(message.Notef("source_gone", "this key was already exported, and some of its source files have been removed since"))
 	}
 }

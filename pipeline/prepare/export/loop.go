@@ -35,6 +35,10 @@ func (c *command) loop(ctx context.Context, last ending) ending {
 			last = c.replan(ctx, last)
 		case restart:
 			last = c.restart(ctx, last)
+		case relist:
+			last = c.relist(ctx)
+		case leaveOut:
+			last = c.leaveOut(ctx, last)
 		case giveUp:
 			return c.giveUp(last)
 		case done:
@@ -58,6 +62,8 @@ const (
 	readAgain  step = "read the source as it is now"
 	replan     step = "copy or postpone single tables"
 	restart    step = "try again after another run"
+	relist     step = "list the source without the files that were just archived"
+	leaveOut   step = "export the other files without a bad one"
 	giveUp     step = "fail because other runs have come first"
 	done       step = "report the result"
 )
@@ -84,6 +90,8 @@ func nextStep(last ending) step {
 		return startOver
 	case errors.Is(failure, errRedoEmpty):
 		return redoEmpty
+	case errors.Is(failure, errArchived):
+		return relist
 	case last.exceededLimits() != nil:
 		return widen
 	case last.sampleFailed:
@@ -96,6 +104,8 @@ func nextStep(last ending) step {
 		return restart
 	case last.needsRestart():
 		return giveUp
+	case last.mayLeaveOut:
+		return leaveOut
 	}
 	return done
 }

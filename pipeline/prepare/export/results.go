@@ -67,6 +67,12 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 
 	c.removeReplacedManifests(ctx, r)
 	c.tracker.Close(ctx, req, r)
+	if req.Key != "" {
+		for i := range c.others {
+			c.ArchiveFiles(ctx, req.Plan, &c.others[i])
+		}
+		c.ArchiveFiles(ctx, req.Plan, r)
+	}
 	c.addFindings(ctx, r)
 	c.maintainIdle(ctx, r)
 	if c.missing == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
+	"github.com/clinkctl/clinkctl/pipeline/prepare/position"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/request"
 	"github.com/clinkctl/clinkctl/pipeline/schema"
 	"github.com/clinkctl/clinkctl/pipeline/source"
@@ -47,7 +48,7 @@ func (c *command) nextPart(ctx context.Context, last ending) ending {
 	c.spec = withoutResync(c.spec)
 	c.requested = withoutResync(c.requested)
 	c.restarts = 0
-	if c.spec.CapturesChanges() { // hundreds of steps must not repeat the same warnings
+	if c.spec.CapturesChanges() || c.spec.Source.Traits().Files { // hundreds of steps must not repeat the same warnings
 		c.log.attempt++
 	}
 
@@ -168,6 +169,26 @@ func (c *command) replan(ctx context.Context, last ending) ending {
 		return c.endingOf(last.result, last.err)
 	}
 	return c.retract(ctx, last)
+}
+
+// relist repeats an attempt that has found exported files in its source, and archived them.
+func (c *command) relist(ctx context.Context) ending {
+	c.log.attempt++
+	return c.renew(ctx)
+}
+
+// leaveOut repeats a failed attempt with fewer files, if one of them may be at fault. Otherwise the failure stands.
+func (c *command) leaveOut(ctx context.Context, last ending) ending {
+	judge, ok := c.tracker.(position.FileJudge)
+	if !ok || c.Stopped() || !judge.LeaveOut(ctx, c.req, last.failure()) {
+		last.mayLeaveOut = false
+		return last
+	}
+
+	c.sampling = schema.TrySample
+	c.exceeded = nil // only a bad file may have needed wider columns
+	c.log.attempt++
+	return c.renew(ctx)
 }
 
 // restart makes another attempt after a different run has come first.

@@ -29,7 +29,7 @@ func (o *opened) guardReplacedRows(ctx context.Context) error {
 	files, _ := t.Source.(cuttable)
 	mayBeCut := job.Source.Capabilities().Piped || files != nil && files.HidesCuts()
 	hasOwnLimit := job.SkipsChecks || job.MinRows > 0 || job.ExpectRows != nil || rowchecks.LimitsCount(job.Checks)
-	if !mayBeCut || hasOwnLimit || job.Incremental != nil {
+	if !mayBeCut || hasOwnLimit || job.Incremental != nil && !job.Incremental.ReplacesFiles {
 		return nil
 	}
 

@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
+	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -37,38 +38,46 @@ type files struct {
 // partial files.
 func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	step := j.Stay(from)
-	_, err := j.list(ctx)
-	if err == nil {
-		err = j.checkSourceExists(ctx, from.At)
-	}
-	if err != nil {
+	if err := t.review(ctx, j, &step, from); err != nil {
 		return step, err
 	}
 
-	if !j.Plan.Overwrite { // which looks for missing files itself
-		j.noteLostFiles(&step, from)
-	}
-	t.passedOver = j.reportPassedOver(from.At, j.search, j.emptyFiles())
-
-	now := j.Retry.Now()
-	candidates := j.candidates(from.At, now)
+	candidates := j.candidates(from.At, j.Retry.Now())
 	if err := j.hash(t.withSpool(ctx, j, candidates, from.At), candidates); err != nil {
 		return step, err
 	}
-	candidates = j.passRenamed(&step, candidates)
+	candidates = j.passRenamed(&step, candidates, func(runstate.SourceFile) bool { return true })
 
-	// A file that replaces a version without records counts as new, so forget that version.
+	// A file that replaces a version without records counts as new.
 	superseded, err := j.superseded(ctx, from, candidates)
-	if err != nil {
-		return step, err
+	if err == nil {
+		err = t.read(ctx, j, &step, from, candidates, superseded)
 	}
-	for _, name := range superseded {
-		delete(step.To.Files, name)
+	return step, err
+}
+
+// review lists the source, and notes the files that are lost or passed over.
+func (t *files) review(ctx context.Context, j *Job, step *Step, from Start) error {
+	if _, err := j.list(ctx); err != nil {
+		return err
+	}
+	if err := j.checkSourceExists(ctx, from.At); err != nil {
+		return err
 	}
 
-	paths, err := j.selectFiles(&step, candidates)
+	if !j.Plan.Overwrite { // which looks for missing files itself
+		j.noteLostFiles(step, from)
+	}
+	t.passedOver = j.reportPassedOver(from.At, j.search, j.emptyFiles())
+	return nil
+}
+
+// read makes a step export the candidates or else the remainders. Those with a fresh path count as new,
+// whatever the position has for it.
+func (t *files) read(ctx context.Context, j *Job, step *Step, from Start, candidates []runstate.SourceFile, fresh []string) error {
+	paths, err := j.selectFiles(step, candidates, fresh)
 	if err != nil {
-		return step, err
+		return err
 	}
 
 	// A file that was only touched or uploaded again has no rows to export. Its new metadata is committed
@@ -81,15 +90,14 @@ func (t *files) Advance(ctx context.Context, j *Job, from Start) (Step, error) {
 	t.remainders = len(paths) == 0 && len(from.At.Partial) > 0
 	step.Found = len(paths) > 0 || t.remainders
 	if t.remainders {
-		err = j.readRemainders(ctx, &step)
-		return step, err
+		return j.readRemainders(ctx, step)
 	}
 
-	if err := j.readFiles(ctx, &step, paths); err != nil {
-		return step, err
+	if err := j.readFiles(ctx, step, paths); err != nil {
+		return err
 	}
-	markEmptyFiles(ctx, &step, from)
-	return step, nil
+	markEmptyFiles(ctx, step, from)
+	return nil
 }
 
 // readsRemoteFiles reports whether reading a source file downloads it.
@@ -107,7 +115,7 @@ func (t *files) withSpool(ctx context.Context, j *Job, candidates []runstate.Sou
 	wanted := map[string]bool{}
 	for _, f := range candidates {
 		old, seen := at.Files[f.Path]
-		wanted[f.Path] = !seen || isMarkedEmpty(old) || j.Plan.Incremental.OnChanged == plan.ChangedExport
+		wanted[f.Path] = !seen || isMarkedEmpty(old) || j.Plan.Incremental.OnChanged == plan.ChangedExport || j.Plan.Source.ArchiveTo != ""
 	}
 	t.spool = sourcefiles.NewSpool(j.Plan.TempDir(), wanted)
 	return sourcefiles.WithSpool(ctx, t.spool)
@@ -134,7 +142,8 @@ func (j *Job) candidates(at history.Position, now time.Time) (found []runstate.S
 
 		young := minAge > 0 && !downloaded && now.Sub(f.ModTime) < minAge
 		ready := f.Bytes > 0 && !young
-		if ready && mayDiffer(f.SourceFile, at.Files[f.Path]) && !at.IsPartial(f.Path) {
+		mayBeRedelivered := j.Plan.Source.ArchiveTo != "" && at.Files[f.Path].Digest != "" // its sender may have kept the metadata
+		if ready && (mayDiffer(f.SourceFile, at.Files[f.Path]) || mayBeRedelivered) && !at.IsPartial(f.Path) {
 			found = append(found, f.SourceFile)
 		}
 	}
@@ -172,7 +181,7 @@ func mayDiffer(f, recorded runstate.SourceFile) bool {
 // selectFiles returns the paths of the candidates to export, and records them in the step's
 // position. It applies on_changed_file to the files whose content has changed since their export.
 // The candidates must have their digests.
-func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile) (paths []string, _ error) {
+func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile, fresh []string) (paths []string, _ error) {
 	policy, exported := j.Plan.Incremental.OnChanged, step.To.Files
 	var changed []string
 	for _, f := range candidates {
@@ -181,7 +190,7 @@ func (j *Job) selectFiles(step *Step, candidates []runstate.SourceFile) (paths [
 			// The file was only touched. Record its new metadata, so that it is not hashed again, but
 			// keep the old digest, which may be marked as empty.
 			f.Digest = old.Digest
-		case seen && policy != plan.ChangedExport:
+		case seen && policy != plan.ChangedExport && !slices.Contains(fresh, f.Path):
 			changed = append(changed, f.Path)
 			continue
 		default:
@@ -221,7 +230,8 @@ func (j *Job) changedFilesError(changed []string) error {
 
 // passRenamed adds to a step's position the candidates that are exported files under a new name. Such a
 // file has the content and modification time of one that is gone. It returns the other candidates.
-func (j *Job) passRenamed(step *Step, candidates []runstate.SourceFile) []runstate.SourceFile {
+// isGone is asked about a file that the source no longer has.
+func (j *Job) passRenamed(step *Step, candidates []runstate.SourceFile, isGone func(runstate.SourceFile) bool) []runstate.SourceFile {
 	if len(candidates) == 0 {
 		return nil
 	}
@@ -230,15 +240,16 @@ func (j *Job) passRenamed(step *Step, candidates []runstate.SourceFile) []runsta
 		digest   string
 		modified int64
 	}
-	gone := map[version]bool{}
+	unlisted := map[version]runstate.SourceFile{}
 	for _, old := range step.To.Files {
 		if !j.isListed(old.Path) && !step.To.IsPartial(old.Path) {
-			gone[version{old.Digest, old.ModTime.UnixNano()}] = true
+			unlisted[version{old.Digest, old.ModTime.UnixNano()}] = old
 		}
 	}
 
 	return slices.DeleteFunc(candidates, func(f runstate.SourceFile) bool {
-		if _, seen := step.To.Files[f.Path]; seen || !gone[version{f.Digest, f.ModTime.UnixNano()}] {
+		old, isKnown := unlisted[version{f.Digest, f.ModTime.UnixNano()}]
+		if _, seen := step.To.Files[f.Path]; seen || !isKnown || !isGone(old) {
 			return false
 		}
 
@@ -334,7 +345,7 @@ func (j *Job) rebase(ctx context.Context, from history.Position, then plan.Sourc
 
 	// Move the recorded paths to the present directory, unless some of them still match.
 	rebased := from.Rebased(then.Path, now)
-	moved := matches(rebased) || !hasFileBelow(from, history.SourceRoot(now))
+	moved := matches(rebased) || !hasFileBelow(from, glob.Root(now))
 	if moved && !matches(from) {
 		from = rebased
 		j.rebasedFrom = then.Path

@@ -123,7 +123,7 @@ func (j *Job) readFiles(ctx context.Context, step *Step, paths []string) error {
 func (j *Job) checkSourceExists(ctx context.Context, at history.Position) error {
 	src := j.Expanded().Source
 	for _, pattern := range src.Paths() {
-		dir := history.SourceRoot(pattern)
+		dir := glob.Root(pattern)
 		backend, err := j.Catalog.Backend(pattern)
 		hasDirectories := backend.Scheme == "" || backend.Delivers
 		canCheck := err == nil && hasDirectories && backend.Store != nil && dir != ""

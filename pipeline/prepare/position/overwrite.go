@@ -11,6 +11,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/advice"
 	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/message/shell"
+	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/execute/run"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -219,7 +220,7 @@ func (j *Job) goneFiles(step *Step, earlier *earlierOutput) (gone []string) {
 	// A file from a former directory of the source can be recognized only by its base name.
 	patterns := j.Expanded().Source.Paths()
 	hasMoved := func(name string) bool {
-		isBelow := func(pattern string) bool { return strings.HasPrefix(name+"/", history.SourceRoot(pattern)+"/") }
+		isBelow := func(pattern string) bool { return strings.HasPrefix(name+"/", glob.Root(pattern)+"/") }
 		return readsName[path.Base(name)] && !slices.ContainsFunc(patterns, isBelow)
 	}
 

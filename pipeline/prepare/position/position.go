@@ -139,6 +139,8 @@ func TrackerOf(p plan.Plan) Tracker {
 		return &downloads{}
 	case p.Bookmarks():
 		return bookmarks{}
+	case p.Incremental != nil && (p.Incremental.ReplacesFiles || p.Source.ArchiveTo+p.Source.FailedTo != ""):
+		return &deliveries{digests: map[runstate.SourceFile]string{}}
 	case p.Incremental != nil && cursorOf(p) == "":
 		return &files{}
 	case p.CommitsRanges() && p.Amendment == nil:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/internal/names/glob"
 	"github.com/clinkctl/clinkctl/internal/table/cursorcheck"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/publish"
@@ -134,18 +135,10 @@ func (p *Position) Complete(files []string) {
 	p.Partial = slices.DeleteFunc(slices.Clone(p.Partial), func(f plan.PartialFile) bool { return slices.Contains(files, f.Path) })
 }
 
-// SourceRoot returns the part of a source's path before the first segment with a wildcard.
-func SourceRoot(pattern string) string {
-	if i := strings.IndexAny(pattern, `*?[`); i >= 0 {
-		pattern = pattern[:max(strings.LastIndexByte(pattern[:i], '/'), 0)]
-	}
-	return strings.TrimSuffix(pattern, "/")
-}
-
 // Rebase returns the path that a file has after its source has moved from one pattern to another.
 func Rebase(file, from, to string) string {
-	if rest, below := strings.CutPrefix(file+"/", SourceRoot(from)+"/"); below {
-		return strings.TrimSuffix(SourceRoot(to)+"/"+rest, "/")
+	if rest, below := strings.CutPrefix(file+"/", glob.Root(from)+"/"); below {
+		return strings.TrimSuffix(glob.Root(to)+"/"+rest, "/")
 	}
 	return file
 }

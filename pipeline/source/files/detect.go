@@ -11,12 +11,14 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 
 	"golang.org/x/text/transform"
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/text/textinput"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -105,6 +107,10 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 			return nil, false, err
 		}
 	}
+	if err := t.checkNotWebPage(*f, start); err != nil {
+		return nil, false, err
+	}
+
 	f.Records = t.recordsPath()
 	if f.Records != "" {
 		return t.start(ctx, *f, size)
@@ -146,6 +152,20 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 		return t.start(ctx, *f, size)
 	}
 	return start, whole, err
+}
+
+// checkNotWebPage refuses what a server sends in place of a file. A file without a header may begin with such a value.
+func (t text) checkNotWebPage(f file, start []byte) error {
+	start = bytes.TrimSpace(bytes.TrimPrefix(start, []byte(format.BOM)))
+	first := strings.ToLower(string(start[:min(len(start), 16)]))
+	isPage := slices.ContainsFunc([]string{"<!doctype html", "<html>", "<html ", "<?xml "}, func(tag string) bool { return strings.HasPrefix(first, tag) })
+
+	src := t.plan.Source
+	if !isPage || src.Format == "lines" || src.Options["header"] != nil || src.Options["skip"] != nil || t.converted != nil {
+		return nil
+	}
+	return &format.DataError{File: f.Path, Offset: format.Unplaced, Cause: cause.WebPage,
+		Reason: advice.Textf("the file is an HTML or XML page, not %s", strings.ToUpper(src.Format)), Advice: advice.Plain("it may be a server's error message, so fetch the file again")}
 }
 
 // objectFraming finds JSON objects that share or span lines. It extends the sample to the end of

@@ -197,6 +197,16 @@ func (s Sources) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, s
 	if src.print, err = decodePrint(own); err != nil {
 		return nil, err
 	}
+
+	if p.Source.ReadsArchive && p.Source.ArchiveTo != "" {
+		var versions []stage.Object
+		for _, f := range src.print.Files {
+			versions = append(versions, f.Object)
+		}
+		if src.store, err = src.store.WithArchived(ctx, p.Source, versions); err != nil {
+			return nil, err
+		}
+	}
 	return src.resume(ctx, splits, kept)
 }
 

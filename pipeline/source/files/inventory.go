@@ -131,7 +131,7 @@ func (s *fileSource) hash(ctx context.Context, f file) (string, error) {
 		}
 	}
 
-	digest, err := copyAndHash(ctx, spool, s.store, describe(f.Object))
+	digest, err := sourcefiles.Hash(ctx, spool, s.store, describe(f.Object))
 	if err == nil && f.Size > 0 {
 		keep()
 		s.store.NoteReadWhole(ctx, f.Path)
@@ -140,19 +140,5 @@ func (s *fileSource) hash(ctx context.Context, f file) (string, error) {
 }
 
 func hashFile(ctx context.Context, store stage.Store, f runstate.SourceFile) (string, error) {
-	return copyAndHash(ctx, io.Discard, store, f)
-}
-
-// copyAndHash writes a file's listed version to w, and returns its digest.
-func copyAndHash(ctx context.Context, w io.Writer, store stage.Store, f runstate.SourceFile) (string, error) {
-	hash := runstate.NewHasher()
-	r, err := store.Open(ctx, f.Path, f.Version, 0)
-	if err == nil {
-		_, err = io.CopyN(io.MultiWriter(hash, w), stall.From(ctx).Reader(r), f.Bytes)
-		err = errors.Join(err, r.Close())
-	}
-	if err != nil {
-		return "", fmt.Errorf("source %s: %w", f.Path, err)
-	}
-	return hash.Digest(), nil
+	return sourcefiles.Hash(ctx, io.Discard, store, f)
 }

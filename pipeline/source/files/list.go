@@ -85,6 +85,9 @@ func listPaths(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, re
 	var unmatched error
 	for _, pattern := range p.Source.Paths() {
 		found, below, err := expand(ctx, store, pattern)
+		if err == nil {
+			found, err = withoutMoved(p.Source, pattern, found)
+		}
 		if err == nil && below != "" && refuseTables {
 			err = sourcefiles.RefuseTables(ctx, store, below, found)
 		}
@@ -116,6 +119,15 @@ func listPaths(ctx context.Context, store *sourcefiles.Archives, p plan.Plan, re
 		return nil, skipped, unmatched
 	}
 	return names, skipped, nil
+}
+
+// withoutMoved removes the files that are archived or set aside.
+func withoutMoved(src plan.Source, pattern string, names []string) ([]string, error) {
+	names = slices.DeleteFunc(names, src.LeavesOut)
+	if len(names) == 0 {
+		return nil, stage.NoMatch(pattern)
+	}
+	return names, nil
 }
 
 // withoutLockFiles removes the files that Excel keeps beside the workbooks that are open.

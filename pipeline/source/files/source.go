@@ -13,6 +13,7 @@ import (
 	"github.com/clinkctl/clinkctl/internal/message/stall"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/source"
+	"github.com/clinkctl/clinkctl/pipeline/sources/sourcefiles"
 	"github.com/clinkctl/clinkctl/runstate"
 )
 
@@ -37,7 +38,7 @@ func (s *fileSource) Split(ctx context.Context) ([]runstate.Split, error) {
 
 	// The order of the files decides which row an upsert leaves.
 	if slices.ContainsFunc(s.plan.Sinks, plan.Sink.Upserts) {
-		sortNumbered(s.splits)
+		sourcefiles.SortNumbered(s.splits, func(split runstate.Split) string { return split.Part })
 	}
 	return s.splits, nil
 }

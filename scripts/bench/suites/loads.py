@@ -42,7 +42,7 @@ def postgres_documents(b: Bench) -> Iterator[Row]:
     expected = pg.digest("bench")
 
     tools = {
-        OURS: b.export("--from", source, "--to", pg.url, "--table=bench", "--set=sinks.0.postgres.two_phase=off"),
+        OURS: b.export("--from", source, "--to", pg.url, "--table=bench", "--mode=append", "--set=sinks.0.postgres.two_phase=off"),
         f"`psql \\copy` {pg.version}": pg.psql(f"\\copy bench FROM '{source}' csv header"),
     }
     samples = b.compare(tools, lambda _: pg.digest("bench") == expected, 3, before_run=lambda: pg.sql("TRUNCATE bench", "CHECKPOINT"))

@@ -47,9 +47,16 @@ type Objects interface {
 // Bucket is everything that a Service needs. The rules of Objects apply to all of its methods, and
 // any of their errors may also wrap fs.ErrPermission or one of this package's errors.
 type Bucket interface {
-	Objects
+	SourceBucket
 	Stager
+}
+
+// SourceBucket is what a Source needs.
+type SourceBucket interface {
+	Objects
 	Put(ctx context.Context, key string, match Version, data []byte, metadata map[string]string) error
+	// Copy copies one version of an object to a key that is free. Otherwise it returns ErrPrecondition.
+	Copy(ctx context.Context, from Object, to string) error
 }
 
 // Stager stages and publishes files.

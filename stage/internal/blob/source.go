@@ -17,7 +17,7 @@ import (
 // Source implements stage.Store. Its paths are URLs.
 type Source struct {
 	// Locate returns the bucket and the key, or key pattern, of a URL.
-	Locate  func(ctx context.Context, url string) (Objects, string, error)
+	Locate  func(ctx context.Context, url string) (SourceBucket, string, error)
 	Retries int // attempts per read
 	Sleep   func(ctx context.Context, d time.Duration) error
 	// AnyRange means that Objects.Get accepts a range that exceeds the object, and returns
@@ -26,10 +26,10 @@ type Source struct {
 }
 
 // locator returns a Source.Locate that connects to each bucket once.
-func (v Service[S]) locator(at stage.Place, s S, credentials vended.Provider) func(context.Context, string) (Objects, string, error) {
+func (v Service[S]) locator(at stage.Place, s S, credentials vended.Provider) func(context.Context, string) (SourceBucket, string, error) {
 	var mu sync.Mutex
-	buckets := map[string]Objects{}
-	return func(ctx context.Context, url string) (Objects, string, error) {
+	buckets := map[string]SourceBucket{}
+	return func(ctx context.Context, url string) (SourceBucket, string, error) {
 		name, key, err := v.split(url)
 		if err == nil && key == "" {
 			err = fmt.Errorf("%q names no object; add a file name or a glob", url)

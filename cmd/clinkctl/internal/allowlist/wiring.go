@@ -3,6 +3,7 @@ package allowlist
 import (
 	"cmp"
 	"context"
+	"errors"
 	"io"
 	"slices"
 
@@ -134,6 +135,50 @@ func (s guardedStore) Open(ctx context.Context, path, version string, offset int
 		return nil, err
 	}
 	return s.store.Open(ctx, path, version, offset)
+}
+
+// mover returns the store as a stage.Mover, if it may change these paths.
+func (s guardedStore) mover(paths ...string) (stage.Mover, error) {
+	for _, path := range paths {
+		if err := s.check(path); err != nil {
+			return nil, err
+		}
+	}
+
+	mover, ok := s.store.(stage.Mover)
+	if !ok {
+		return nil, errors.ErrUnsupported
+	}
+	return mover, nil
+}
+
+func (s guardedStore) Move(ctx context.Context, from stage.Object, to string) error {
+	mover, err := s.mover(from.Path, to)
+	if err != nil {
+		return err
+	}
+	return mover.Move(ctx, from, to)
+}
+
+func (s guardedStore) Create(ctx context.Context, path string, data []byte) error {
+	mover, err := s.mover(path)
+	if err != nil {
+		return err
+	}
+	return mover.Create(ctx, path, data)
+}
+
+func (s guardedStore) Remove(ctx context.Context, f stage.Object) error {
+	mover, err := s.mover(f.Path)
+	if err != nil {
+		return err
+	}
+	return mover.Remove(ctx, f)
+}
+
+func (s guardedStore) Copies() bool {
+	mover, err := s.mover()
+	return err == nil && mover.Copies()
 }
 
 func (s guardedStore) Close() error {

@@ -244,6 +244,9 @@ func summarizeOutput(text *strings.Builder, r outcome.Result, detailed bool) {
 		}
 	}
 
+	if r.Archived > 0 {
+		fmt.Fprintf(text, "  %s archived\n", ui.Plural(int64(r.Archived), "file", "files"))
+	}
 	if r.Filtered > 0 {
 		fmt.Fprintf(text, "  %s filtered out\n", ui.Plural(r.Filtered, "row", "rows"))
 	}

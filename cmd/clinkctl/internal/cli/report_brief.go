@@ -159,6 +159,7 @@ func conditionsOf(r outcome.Result) (conditions []string) {
 	add(deleted, "row", "rows", "deleted %s")
 	add(skipped, "older row", "older rows", "skipped %s")
 	add(r.Filtered, "row", "rows", "filtered out %s")
+	add(int64(r.Archived), "file", "files", "archived %s")
 	if r.Rejected > 0 {
 		conditions = append(conditions, fmt.Sprintf("rejected %s, written to %s", ui.Plural(r.Rejected, "row", "rows"), r.Rejects))
 	}

@@ -79,6 +79,12 @@ func mailboxJob(j *job) {
 	j.undo = func() { server.Write("b.csv", "id\n2\n") }
 }
 
+func inboxJob(j *job) {
+	must(j.T, os.Mkdir(j.Path("in"), 0o755))
+	j.WriteFile("in/a.csv", "id\n1\n")
+	j.settings = "source: {path: DIR/in/*.csv, archive_to: DIR/done, failed_to: DIR/failed}\nincremental: files\nsinks: [{to: DIR/out/}]"
+}
+
 var scenarios = []scenario{
 	{
 		kind: health.Error, meaning: "The command has failed", subject: "shop",
@@ -131,6 +137,15 @@ var scenarios = []scenario{
 		accept: wayOut{"Delete the file or the partial download", func(j *job) { must(j.T, os.Remove(j.remedy[strings.LastIndexByte(j.remedy, ' ')+1:])) }},
 	},
 	{
+		kind: health.FailedFile, meaning: "A bad file was [set aside](../guides/inbox.md#bad-files), and is still in `failed_to`", subject: "b.csv", isFoundAgain: true,
+		setUp: inboxJob, cause: func(j *job) { j.WriteFile("in/b.csv", "<html>502</html>") },
+		repair: wayOut{"Deliver a corrected file, and delete the bad one", func(j *job) {
+			j.WriteFile("in/b.csv", "id\n2\n")
+			must(j.T, os.Remove(j.Path("failed/b.csv")))
+		}},
+		accept: wayOut{"Delete the file", func(j *job) { must(j.T, os.Remove(j.Path("failed/b.csv"))) }},
+	},
+	{
 		kind: health.MissingTable, meaning: "A table has [left the source](../guides/many-tables.md#renamed-and-dropped-tables), or the role cannot see it. Or it has returned, and the keys of that time lack it", subject: "public.b", isFoundAgain: true,
 		setUp: func(j *job) {
 			j.exec("SOURCE", twoTables)
@@ -154,7 +169,7 @@ var scenarios = []scenario{
 		accept: wayOut{byAbandon, pasting(0)},
 	},
 	{
-		kind: health.ChangedSource, meaning: "A committed key was repeated, and its source files have changed since the export", subject: "k1",
+		kind: health.ChangedSource, meaning: "A committed key was repeated, and its source files have changed since the export. Or a file has [changed in the archive](../guides/inbox.md#unfinished-uploads)", subject: "k1",
 		setUp: keyedFiles,
 		cause: func(j *job) {
 			j.deliver(1, 2)
@@ -205,6 +220,16 @@ var scenarios = []scenario{
 		},
 		repair: wayOut{"End the transaction", func(j *job) { j.undo() }},
 		accept: wayOut{"Increase `lag`", func(j *job) { j.settings = strings.Replace(j.settings, "lag: 0s", "lag: 1h", 1) }},
+	},
+	{
+		kind: health.UnmovedFile, meaning: "A file [cannot be moved](../guides/inbox.md#permissions) to `archive_to` or `failed_to`", subject: "b.csv", isFoundAgain: true,
+		setUp: inboxJob,
+		cause: func(j *job) {
+			must(j.T, os.Mkdir(j.Path("done/b.csv"), 0o755))
+			j.WriteFile("in/b.csv", "id\n2\n")
+		},
+		repair: wayOut{"Remove the cause", func(j *job) { must(j.T, os.Remove(j.Path("done/b.csv"))) }},
+		accept: wayOut{"Move the file yourself", func(j *job) { must(j.T, os.Remove(j.Path("in/b.csv"))) }},
 	},
 	{
 		kind: health.UnfinishedCopy, meaning: "A table is being [copied in several commits](../guides/mirror.md#large-databases), and the copy is running, interrupted or paused. Only a paused copy fails with `warn`", subject: "public.c", isFoundAgain: true,

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/clinkctl/clinkctl/internal/health"
+	"github.com/clinkctl/clinkctl/pipeline"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/runstate/vfs"

@@ -305,6 +305,7 @@ func (w *world) whole(dir string, rows []string) error {
 	var got []string
 	manifests := map[string]publish.ManifestArtifact{}
 	seen, incremental := 0, false
+	keys := map[string]bool{}
 	for _, name := range names {
 		if _, err := runstate.ParseManifestName(name); err == nil {
 			text, err := vfs.ReadFile(fsys, path.Join(dir, name))
@@ -320,11 +321,12 @@ func (w *world) whole(dir string, rows []string) error {
 			}
 			if m.Position == "" && (m.Export == "" || m.Final) {
 				seen++
+				keys[m.Key] = true
 			}
 			incremental = incremental || m.Position != ""
 		}
 	}
-	if seen != 1 && !incremental {
+	if seen != max(1, len(keys)) && !incremental {
 		return fmt.Errorf("%d manifests", seen)
 	}
 	for _, name := range names {

@@ -14,8 +14,8 @@ import (
 	"github.com/clinkctl/clinkctl/stage/internal/blob"
 )
 
-// partsPerCopy is how many parts of an upload one request copies. By default that is 512 MiB.
-const partsPerCopy = 64
+// copyPartBytes is the most that one request copies. With 10,000 parts, it covers objects of 5 TB.
+const copyPartBytes = 512 << 20
 
 // Put writes a small object.
 func (o sourceObjects) Put(ctx context.Context, key string, match blob.Version, data []byte, metadata map[string]string) error {
@@ -45,7 +45,7 @@ func (o sourceObjects) Delete(ctx context.Context, key string, match blob.Versio
 
 // Copy keeps the object's metadata and encryption.
 func (o sourceObjects) Copy(ctx context.Context, from blob.Object, to string) error {
-	return o.wrapConditional(o.copy(ctx, from, to, partsPerCopy*int64(o.client.partSize)), "copy", from.Key)
+	return o.wrapConditional(o.copy(ctx, from, to, copyPartBytes), "copy", from.Key)
 }
 
 func (o sourceObjects) copy(ctx context.Context, from blob.Object, to string, partBytes int64) error {

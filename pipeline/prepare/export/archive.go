@@ -50,6 +50,22 @@ func (exporter *Exporter) ArchiveFiles(ctx context.Context, p plan.Plan, r *outc
 	}
 }
 
+// archiveKeys archives the files of the request's key, and of the other keys that the command has finished.
+func (c *command) archiveKeys(ctx context.Context, r *outcome.Result) {
+	if c.req.Key == "" || c.req.Plan.Source.ArchiveTo == "" {
+		return
+	}
+
+	for i, other := range c.others {
+		if other.State() != nil {
+			then, _ := plan.Decode(other.State().Begun.Plan) // an unreadable plan has no archive
+			then.Source.Reach = c.req.Plan.Source.Reach
+			c.ArchiveFiles(ctx, then, &c.others[i])
+		}
+	}
+	c.ArchiveFiles(ctx, c.req.Plan, r)
+}
+
 // errArchived ends an attempt whose source had exported files. The next attempt lists it without them.
 var errArchived = errors.New("exported files were archived")
 

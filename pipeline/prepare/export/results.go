@@ -67,12 +67,7 @@ func (c *command) results(ctx context.Context, last ending) []outcome.Result {
 
 	c.removeReplacedManifests(ctx, r)
 	c.tracker.Close(ctx, req, r)
-	if req.Key != "" {
-		for i := range c.others {
-			c.ArchiveFiles(ctx, req.Plan, &c.others[i])
-		}
-		c.ArchiveFiles(ctx, req.Plan, r)
-	}
+	c.archiveKeys(ctx, r)
 	c.addFindings(ctx, r)
 	c.maintainIdle(ctx, r)
 	if c.missing == nil {
@@ -175,6 +170,7 @@ func (c *command) withEarlierParts(r outcome.Result) *outcome.Result {
 	r.Filtered += t.Filtered
 	r.Handles += t.Handles
 	r.Bytes += t.Bytes
+	r.Removed = slices.Concat(t.Removed, r.Removed)
 	r.Tables = outcome.SumTables(t.Tables, r.Tables)
 
 	newWarnings := slices.DeleteFunc(r.Warnings, func(m message.Message) bool { return slices.ContainsFunc(t.Warnings, m.Repeats) })

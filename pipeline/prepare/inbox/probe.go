@@ -17,8 +17,13 @@ func (in *Inbox) TryMove(ctx context.Context, dir string) error {
 		return err
 	}
 
+	source := in.directory(ctx)
+	if _, err := in.store.Stat(ctx, source); errors.Is(err, fs.ErrNotExist) && !in.mover.Copies() {
+		return err // creating it would hide a missing volume
+	}
+
 	name := "/.clinkctl-probe-" + string(id)
-	from, to := in.directory(ctx)+name, dir+name
+	from, to := source+name, dir+name
 	if err := in.mover.Create(ctx, from, []byte(id)); err != nil {
 		return errors.Join(err, in.remove(ctx, from))
 	}

@@ -139,7 +139,7 @@ func TrackerOf(p plan.Plan) Tracker {
 		return &downloads{}
 	case p.Bookmarks():
 		return bookmarks{}
-	case p.Incremental != nil && (p.Incremental.ReplacesFiles || p.Source.ArchiveTo+p.Source.FailedTo != ""):
+	case p.Incremental != nil && !p.Overwrite && (p.Incremental.ReplacesFiles || p.Source.ArchiveTo+p.Source.FailedTo != ""):
 		return &deliveries{digests: map[runstate.SourceFile]string{}}
 	case p.Incremental != nil && cursorOf(p) == "":
 		return &files{}

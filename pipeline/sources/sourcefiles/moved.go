@@ -45,18 +45,18 @@ func MovedPath(src plan.Source, dir, name string, modified time.Time, n int) str
 	return dir + "/" + parent + cmp.Or(stem, base) + suffix + base[len(cmp.Or(stem, base)):]
 }
 
+// relativePath returns what follows the directories that a file shares with the first pattern that may match it.
 func relativePath(src plan.Source, name string) string {
+	segments := strings.Split(name, "/")
 	for _, pattern := range src.Paths() {
-		if name == pattern {
-			return path.Base(name)
+		wanted := strings.Split(strings.TrimSuffix(pattern, "/"), "/")
+		shared := 0
+		for shared < min(len(wanted), len(segments)) && wanted[shared] == segments[shared] {
+			shared++
 		}
 
-		root := glob.Root(pattern)
-		if literal, _ := glob.CutLiteral(pattern, src.Literal); len(literal) > len(root) {
-			root = strings.TrimSuffix(literal+glob.Root(strings.TrimPrefix(pattern, literal)), "/")
-		}
-		if rest, isBelow := strings.CutPrefix(name, root+"/"); isBelow {
-			return rest
+		if shared == len(wanted) || glob.HasWildcard(wanted[shared]) {
+			return path.Join(segments[min(shared, len(segments)-1):]...)
 		}
 	}
 	return ""

@@ -181,13 +181,15 @@ func summarize(text *strings.Builder, r outcome.Result, detailed bool) {
 	} else if r.UpToDate {
 		fmt.Fprintf(text, "%s: up to date: no new data\n", name)
 	}
-	if r.Run == "" { // no run started
-		return
-	}
 
-	summarizeOutcome(text, r)
-	if r.Outcome != runstate.Aborted {
+	if r.Run != "" {
+		summarizeOutcome(text, r)
+	}
+	if r.Run != "" && r.Outcome != runstate.Aborted {
 		summarizeOutput(text, r, detailed)
+	}
+	if r.Archived > 0 {
+		fmt.Fprintf(text, "  archived %s\n", ui.Plural(int64(r.Archived), "file", "files"))
 	}
 }
 
@@ -244,9 +246,6 @@ func summarizeOutput(text *strings.Builder, r outcome.Result, detailed bool) {
 		}
 	}
 
-	if r.Archived > 0 {
-		fmt.Fprintf(text, "  %s archived\n", ui.Plural(int64(r.Archived), "file", "files"))
-	}
 	if r.Filtered > 0 {
 		fmt.Fprintf(text, "  %s filtered out\n", ui.Plural(r.Filtered, "row", "rows"))
 	}

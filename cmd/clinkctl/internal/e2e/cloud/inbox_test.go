@@ -2,6 +2,13 @@
 
 package cloud_test
 
+import (
+	"maps"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+)
+
 func TestInbox(t *testing.T) {
 	forEachService(t, func(t *testing.T, newBucket func(*testing.T) *bucket) {
 		b, w := newBucket(t), harness.NewWorkspace(t)

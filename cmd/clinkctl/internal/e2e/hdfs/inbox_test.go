@@ -2,6 +2,14 @@
 
 package hdfs_test
 
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+)
+
 func TestInbox(t *testing.T) {
 	t.Parallel()
 	h := newRealHDFS(t)

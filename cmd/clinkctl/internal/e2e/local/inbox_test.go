@@ -1,5 +1,13 @@
 package local_test
 
+import (
+	"io/fs"
+	"os"
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+)
+
 func newInbox(t *testing.T) (*harness.Workspace, harness.InboxStore) {
 	w := harness.NewWorkspace(t)
 	return w, harness.InboxStore{URL: w.Path("box"),

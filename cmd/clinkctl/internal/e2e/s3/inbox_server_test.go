@@ -3,7 +3,11 @@
 package s3_test
 
 import (
+	"strings"
+	"testing"
+
 	awss3 "github.com/aws/aws-sdk-go-v2/service/s3"
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
 )
 
 func newInbox(t *testing.T) (*harness.Workspace, harness.InboxStore) {

@@ -2,6 +2,12 @@
 
 package sftp_test
 
+import (
+	"testing"
+
+	"github.com/clinkctl/clinkctl/cmd/clinkctl/internal/e2e/harness"
+)
+
 func (p *partner) inbox() harness.InboxStore {
 	store := harness.InboxStore{URL: p.URL, Write: p.Write, Files: func() map[string][]byte { return p.Files("") }}
 	for name, value := range p.Options {

@@ -70,7 +70,7 @@ var layers = []struct {
 	{"stage/...", with(sinks, "format/jsontext", "format/rowtext", "format/ndjson")},
 	{"publish", contracts},
 
-	{"pipeline/expr/*", with(utilities, "format", "pipeline/expr/*")},
+	{"pipeline/expr/*", with(utilities, "format", "format/jsontext", "pipeline/expr/*")},
 	{"pipeline/plan", with(contracts, "pipeline/expr/*")},
 	{"pipeline/source", with(contracts, "pipeline/plan")},
 	{"pipeline/sources/*", jobs},

@@ -31,6 +31,8 @@ type DataError struct {
 	Cause cause.Cause
 	// Summary, if set, is stored in place of a Reason that may quote a row.
 	Summary string
+	// ByServer means that a destination's server has refused the row.
+	ByServer bool
 	// HasFlags means that the job has added the flags that Advice asks for.
 	HasFlags bool
 

@@ -328,7 +328,7 @@ func TestSubmissionCoversUnencodedSettings(t *testing.T) {
 		"Origin", "Overwrite", "FailOnSourceChange", "Former", "URL", "URLEnv", // in storedSubmission
 		"Amendment",                                // position runs locally
 		"OtherSinks", "Strict", "Views", "Printed", // set on local copies of a plan
-		"Vars", "Only", // set by the coordinator
+		"Vars", "Only", "Waiting", "Except", "ReadsArchive", // set by the coordinator
 		"Env",                           // each worker reads its own
 		"Command", "WorkDir", "Literal", // only in plans that a cluster rejects
 	}

@@ -32,7 +32,7 @@ func Classes() []Class {
 			Meaning: "An effect of the job's own settings, or of a table's triggers and keys",
 			Codes: []Code{
 				"added_column", "altered_destination", "altered_source", "changed_columns", "doubtful_position", "extended_mask",
-				"kept_rows", "moved_path", "no_guarantee", "nonfinite_as_null", "other_settings", "overtaken", "reinserted_keys",
+				"failed_file", "kept_rows", "moved_path", "no_guarantee", "nonfinite_as_null", "other_settings", "overtaken", "reinserted_keys",
 				"row_kind_filter", "skipped_files", "taken_over", "trigger", "widened_column",
 			},
 		},

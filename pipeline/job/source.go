@@ -92,6 +92,7 @@ func (d *decoding) source(top *section, p *plan.Plan) sourceFormat {
 		from.name, tabs = d.formatOf(top, s, p.Source)
 		from.typed = from.typed || tabs // passthrough would put tabs in a .csv file
 	}
+	from.typed = from.typed || p.Source.FailedTo != "" && from.name != copied // passthrough cannot tell which file is bad
 	s.shareCSVOptions(from.name)
 	d.readingOptions(s, &p.Source, from.name)
 	from.made, from.options = d.format(s, from.name)

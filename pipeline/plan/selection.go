@@ -64,6 +64,8 @@ type Resolved struct {
 	Limits []Limit `json:"limits,omitempty"`
 	// Shapes has the job's own Shape of each sink that the run has given another, by its Sink.To.
 	Shapes map[string]map[string]any `json:"shapes,omitempty"`
+	// TableDigest identifies the columns that the tables of a job with FailedTo had before the run, if they existed.
+	TableDigest string `json:"table_digest,omitempty"`
 	// Tighten has the edits to make once the rows of a table are replaced, by its Sink.To.
 	Tighten map[string]features.Edits `json:"tighten,omitempty"`
 	// Undo has those to make if the run does not commit.

@@ -32,7 +32,7 @@ func (r *resolution) judgeFiles(ctx context.Context, spec plan.Plan, failure err
 	if failure == nil {
 		added = r.newColumns()
 	}
-	acceptsAny := spec.Evolve && !spec.Extend
+	acceptsAny := spec.Evolve && !spec.Extend && len(spec.Source.Waiting) == 0
 	isFirstDelivery := spec.Incremental != nil && !spec.Overwrite && len(r.tables) == 0 && (r.first || r.Latest == nil && failure != nil)
 	if len(added) == 0 && (!isFirstDelivery || acceptsAny) {
 		return failure
@@ -114,8 +114,13 @@ func (r *resolution) checkMajority(layouts []source.Layout) error {
 	}
 
 	foreign := layouts[at]
-	err := outcome.Failf(outcome.Usage, nil, "%s has the columns %s, but %s has %s; remove the file that does not belong there or, to export both, use %s",
-		foreign.File, outcome.Abbreviate(foreign.Names), usual.File, outcome.Abbreviate(usual.Names), advice.Value("on_schema_change", "evolve"))
+	fix := advice.Plain("remove the file that does not belong there")
+	if !r.Plan.Incremental.ReplacesFiles {
+		fix = advice.Textf("%s or, to export both, use %s", fix, advice.Value("on_schema_change", "evolve"))
+	}
+
+	err := outcome.Failf(outcome.Usage, nil, "%s has the columns %s, but %s has %s; %s",
+		foreign.File, outcome.Abbreviate(foreign.Names), usual.File, outcome.Abbreviate(usual.Names), fix)
 	if support(foreign) == support(usual) {
 		return err.Because(cause.SourceSettings)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/internal/pgp"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
@@ -21,9 +22,10 @@ import (
 )
 
 // CompareLayouts warns if the new files cannot be read together with those of the job's previous
-// export, for reasons that Resolve does not refuse. Files that cannot be read are not compared.
+// export, for reasons that Resolve does not refuse. Files that cannot be read are not compared. It fails only for
+// a foreign header in an incremental job that copies its records.
 // spec, src and searched are results of Explain; searched may be nil.
-func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, src source.Source, searched map[string]*history.Previous) {
+func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, src source.Source, searched map[string]*history.Previous) error {
 	previous := &previousExport{resolver: resolver, plan: spec, found: searched}
 	for _, s := range spec.RowSinks() {
 		if s.Records != nil {
@@ -43,9 +45,12 @@ func (resolver *Resolver) CompareLayouts(ctx context.Context, spec plan.Plan, sr
 		resolver.compareTypes(ctx, spec, s, x)
 		isPassthrough := len(spec.Columns)+len(x.Manifest.Columns) == 0 && spec.Source.Traits().Files
 		if isPassthrough && !strings.HasSuffix(x.Manifest.Artifacts[0].Name, pgp.Extension) {
-			resolver.compareHeaders(ctx, spec, src, x)
+			if err := resolver.compareHeaders(ctx, spec, src, x); err != nil {
+				return err
+			}
 		}
 	}
+	return nil
 }
 
 // compareTypes warns about the columns to which a declaration, a select list or a table gives another
@@ -103,36 +108,48 @@ func partitionNames(dir string) string {
 
 // compareHeaders compares the header of a passthrough export with the start of an earlier file. It
 // never logs the earlier file's text, which may be a row.
-func (resolver *Resolver) compareHeaders(ctx context.Context, spec plan.Plan, src source.Source, x *history.Previous) {
+func (resolver *Resolver) compareHeaders(ctx context.Context, spec plan.Plan, src source.Source, x *history.Previous) error {
 	options := spec.Source.EffectiveOptions()
 	f, _ := resolver.Catalog.Format(spec.Source.Format, options) // the source has reported an invalid one
 	dialect, ok := f.(format.Imitated)
 	if !ok {
-		return // the format has no header
+		return nil // the format has no header
 	}
 	f, _ = resolver.Catalog.Format(spec.Source.Format, dialect.Likewise(options))
 
 	text, ok := f.(format.Text)
 	head, err := src.Head(ctx) // the run reports the error
 	if !ok || err != nil || len(head) == 0 {
-		return
+		return nil
 	}
 
 	file, start, err := resolver.startOf(ctx, x, 2*int64(len(head))+64) // allows for other quoting
 	if err != nil || len(start) == 0 || bytes.HasPrefix(start, head) {
-		return
+		return nil
 	}
-	if n, err := text.Head(start, true); err != nil || !text.SameHead(start[:n], head) {
-		message.Warnf("mixed_files", "the header differs from that of the previous export, and rows are copied unchanged, so readers that go by position will mix up the columns; "+
-			"use --columns to fix their order").
-			AboutOutput().Log(resolver.Log, "difference", headerDifference(f, options, head, start[:n]), "previous_file", file)
+	n, err := text.Head(start, true)
+	if err == nil && text.SameHead(start[:n], head) {
+		return nil
 	}
+
+	now, was := headerNames(f, head), headerNames(f, start[:n])
+	isKnown := func(name string) bool { return slices.ContainsFunc(was, resembles(name)) }
+	isForeign := len(was) > 0 && !slices.ContainsFunc(now, isKnown) && !hadOtherDelimiter(now, was, start[:n])
+	if isForeign && spec.Incremental != nil && x.Relevance == history.Own {
+		return outcome.Failf(outcome.Usage, nil, "the new files (%s) have none of the columns of the previous export: they have %s instead of %s; remove them, or export them with another job",
+			outcome.Abbreviate(spec.Source.Only), outcome.Abbreviate(now), outcome.Abbreviate(was)).Because(cause.Columns)
+	}
+
+	message.Warnf("mixed_files", "the header differs from that of the previous export, and rows are copied unchanged, so readers that go by position will mix up the columns; "+
+		"use --columns to fix their order").
+		AboutOutput().Log(resolver.Log, "difference", headerDifference(f, options, head, start[:n]), "previous_file", file)
+	return nil
 }
 
 // headerDifference says how a header differs from an earlier one. It quotes only the new one.
 func headerDifference(f format.Format, options map[string]any, now, before []byte) string {
 	is, was := headerNames(f, now), headerNames(f, before)
-	if len(is) > 1 && len(was) <= 1 && bytes.ContainsAny(before, ",;|\t") {
+	if hadOtherDelimiter(is, was, before) {
 		return fmt.Sprintf("the delimiter is now %q", cmp.Or(options["delimiter"], ","))
 	}
 
@@ -190,4 +207,9 @@ func (resolver *Resolver) startOf(ctx context.Context, x *history.Previous, size
 
 	start, err = io.ReadAll(io.LimitReader(plain, size))
 	return file, start, err
+}
+
+// hadOtherDelimiter reports whether an earlier header has one name only because it is split by today's delimiter.
+func hadOtherDelimiter(is, was []string, before []byte) bool {
+	return len(is) > 1 && len(was) <= 1 && bytes.ContainsAny(before, ",;|\t")
 }

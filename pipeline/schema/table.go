@@ -2,6 +2,7 @@ package schema
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
@@ -46,6 +47,7 @@ func (t *table) find(name string) int { return tablechange.FindColumn(t.columns,
 // describeTables reads the columns of the plan's tables.
 func (r *resolution) describeTables(ctx context.Context) error {
 	p := r.Plan
+	r.Plan.Resolved.TableDigest = ""
 	for _, s := range p.RowSinks() {
 		backend, err := r.Catalog.Backend(s.To)
 		if err != nil || backend.Tables == nil {
@@ -71,6 +73,10 @@ func (r *resolution) describeTables(ctx context.Context) error {
 		}
 		if err == nil && t.columns != nil {
 			r.tables = append(r.tables, t)
+		}
+		if t.columns != nil && p.Source.FailedTo != "" {
+			columns, _ := json.Marshal(t.columns) // cannot fail
+			r.Plan.Resolved.TableDigest = runstate.DigestOf(append(columns, r.Plan.Resolved.TableDigest...))
 		}
 	}
 

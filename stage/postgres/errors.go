@@ -123,6 +123,7 @@ func (s *sink) rowError(e *pgconn.PgError, before int64) *stage.RowError {
 		Reason: advice.Textf("%s: %s", rejectedByServer, printable(e.Message)),
 	}}
 	rejected.Err.Summary = rejectedByServer
+	rejected.Err.ByServer = true
 	if e.Detail != "" {
 		rejected.Err.Reason = advice.Textf("%s (%s)", rejected.Err.Reason, printable(strings.TrimSuffix(e.Detail, ".")))
 	}

@@ -122,7 +122,7 @@ func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) 
 	if !ok {
 		return fmt.Errorf("destination %s: %w", ar.Plan.Sinks[t.Sink].To, rejection), intact
 	}
-	e := format.DataError{Offset: format.Unplaced, Row: v.Seq, Reason: advice.Plain(v.Error())}
+	e := format.DataError{Offset: format.Unplaced, Row: v.Seq, Reason: advice.Plain(v.Error()), ByServer: true}
 	if v.Seq < 1 { // the violation names no row
 		return &e, intact
 	}
@@ -142,7 +142,7 @@ func (ar *Active) locate(ctx context.Context, t publish.Table, rejection error) 
 		e.Row -= h.Rows
 	}
 
-	unplaced := &format.DataError{Offset: format.Unplaced, Reason: advice.Plain(v.Error())}
+	unplaced := &format.DataError{Offset: format.Unplaced, Reason: advice.Plain(v.Error()), ByServer: true}
 	return fmt.Errorf("row %d of the export: %w", ar.earlierRows()+v.Seq, unplaced), intact
 }
 
@@ -158,7 +158,7 @@ func rejectedInTable(table, to string, rejection error) error {
 	if v.Seq > 0 {
 		where += fmt.Sprintf(", row %d", v.Seq)
 	}
-	return &tablename.Error{Table: table, Err: fmt.Errorf("%s: %w", where, &format.DataError{Offset: format.Unplaced, Reason: advice.Plain(v.Error())})}
+	return &tablename.Error{Table: table, Err: fmt.Errorf("%s: %w", where, &format.DataError{Offset: format.Unplaced, Reason: advice.Plain(v.Error()), ByServer: true})}
 }
 
 // Retract takes back a suspended run, and reports whether it did. It calls wanted to confirm a

@@ -37,7 +37,9 @@ func (o *opened) warn(ctx context.Context) error {
 	isOwn := func(w message.Message) bool { return slices.ContainsFunc(own, w.Repeats) }
 	req.Warn(slices.DeleteFunc(message.Distinct(ofMembers), isOwn)...)
 
-	_ = request.Each(ctx, o.tables, compareLayouts) // it cannot fail
+	if err := request.Each(ctx, o.tables, compareLayouts); err != nil {
+		return err
+	}
 
 	runs, err := o.Store.WorkingSet(req.Plan.Name)
 	o.warnIfCopy(ctx, runs)
@@ -46,8 +48,7 @@ func (o *opened) warn(ctx context.Context) error {
 
 // compareLayouts warns if a table's files cannot be read together with those of its previous export.
 func compareLayouts(ctx context.Context, t *table) error {
-	t.resolver.CompareLayouts(ctx, t.Plan, t.Source, t.searched)
-	return nil
+	return t.resolver.CompareLayouts(ctx, t.Plan, t.Source, t.searched)
 }
 
 // sinkWarnings collects the warnings of the given sinks, which may include nil.

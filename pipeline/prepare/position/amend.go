@@ -56,6 +56,8 @@ func (s *search) amend(ctx context.Context) (_ Step, paths []string, err error) 
 		a.step.To, err = a.move(ctx)
 		if err == nil && s.Plan.Amendment.MoveTo == plan.CurrentPosition {
 			err = s.acceptEmptied(ctx, &a.step.To)
+		} else if err == nil {
+			err = s.restoreArchived(ctx, a.step.To, s.Plan.Amendment.MoveTo)
 		}
 		a.step.History.Moved = true
 		a.step.Low = a.step.To.High

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/clinkctl/clinkctl/columnar"
 	"github.com/clinkctl/clinkctl/format"
 	"github.com/clinkctl/clinkctl/internal/message"
 	"github.com/clinkctl/clinkctl/internal/message/advice"
@@ -37,21 +38,21 @@ type blame struct {
 	plan      plan.Plan             // the job's
 	batch     []runstate.SourceFile // the files that the current attempt reads
 	waiting   []runstate.SourceFile // the new files that it leaves to later attempts
-	source    source.Source         // of those files, or nil
+	attempt   *request.Request      // the current one, whose plan gets its columns later; or nil
 	limit     int                   // the most files in a batch; 0 for all
 	suspects  []suspect
 
-	works       bool     // this command has committed rows
-	worked      bool     // an earlier one has, with the same settings
-	lastColumns []string // of the job's latest commit
-	hasGivenUp  bool     // the failure of a suspect ends the command
+	works      bool            // this command has committed rows
+	worked     bool            // an earlier one has, with the same settings
+	last       *runstate.State // the job's latest commit
+	hasGivenUp bool            // the failure of a suspect ends the command
 }
 
 // suspect is a file that has failed.
 type suspect struct {
 	inbox.BadFile
-	isMalformed    bool // no setting or destination has a part in the failure
-	hasUsualHeader bool // a table has refused its columns, which are those of the job's latest commit
+	isMalformed  bool // no setting or destination has a part in the failure
+	mayBeOfTable bool // a change of a destination table could cause the failure
 }
 
 // manySuspects is the number after which batches shrink, so that a source of bad files is not read many times.
@@ -62,10 +63,10 @@ func (b *blame) beginAttempt(j *Job, from Start) {
 	b.plan = j.Plan
 	b.batch = nil
 	b.waiting = nil
-	b.source = nil
+	b.attempt = nil
 	if from.Previous != nil && from.At.LastRows != "" {
 		b.worked = len(j.ChangedSettings(from.Previous.Begun)) == 0
-		b.lastColumns = columnNames(from.Previous)
+		b.last = from.Previous
 	}
 }
 
@@ -131,9 +132,9 @@ func (b *blame) judge(ctx context.Context, in *inbox.Inbox, failure error) bool 
 	}
 
 	b.suspects = append(b.suspects, suspect{
-		BadFile:        inbox.BadFile{SourceFile: f, Err: b.named(failure)},
-		isMalformed:    b.isMalformed(failure),
-		hasUsualHeader: refusesColumns(failure) && b.hasUsualHeader(ctx),
+		BadFile:      inbox.BadFile{SourceFile: f, Err: b.named(failure)},
+		isMalformed:  b.isMalformed(failure),
+		mayBeOfTable: b.mayBeOfTable(ctx, failure),
 	})
 	if len(b.suspects) >= manySuspects {
 		b.limit = max(1, len(b.batch)/2)
@@ -176,7 +177,7 @@ func fileOf(failure error) string {
 // isMalformed reports whether a failure is about a file's syntax, and the job does not say how to read it.
 func (b *blame) isMalformed(failure error) bool {
 	bad, ok := errors.AsType[*format.DataError](failure)
-	if !ok || bad.Column != "" || bad.Summary != "" || bad.File == "" {
+	if !ok || bad.Column != "" || bad.ByServer || bad.File == "" {
 		return false
 	}
 
@@ -185,25 +186,64 @@ func (b *blame) isMalformed(failure error) bool {
 	return !hasSettings || bad.Cause == cause.WebPage
 }
 
-// hasUsualHeader reports whether the batch goes to a table, and has the columns of the job's latest commit.
-func (b *blame) hasUsualHeader(ctx context.Context) bool {
-	_, toTables := b.plan.Records()
-	files, ok := b.source.(source.LayoutLister)
-	if !ok || !toTables {
+// mayBeOfTable reports whether a table could be at fault: it has been altered since the job's latest commit, it
+// refuses that commit's columns, or its server rejects a row for something other than one of their values.
+func (b *blame) mayBeOfTable(ctx context.Context, failure error) bool {
+	if _, toTables := b.plan.Records(); !toTables || b.last == nil || b.attempt == nil {
 		return false
 	}
 
-	layouts, err := files.Layouts(ctx)
-	return err != nil || len(layouts) == 1 && slices.Equal(slices.Sorted(slices.Values(layouts[0].Names)), slices.Sorted(slices.Values(b.lastColumns)))
+	usual := columnNames(b.last)
+	if refusesColumns(failure) {
+		files, ok := b.attempt.Source.(source.LayoutLister)
+		if !ok {
+			return true
+		}
+		layouts, err := files.Layouts(ctx)
+		return err != nil || len(layouts) == 1 && slices.Equal(slices.Sorted(slices.Values(layouts[0].Names)), slices.Sorted(slices.Values(usual)))
+	}
+
+	bad, ok := errors.AsType[*format.DataError](failure)
+	if !ok {
+		return false
+	}
+	if bad.ByServer && !slices.Contains(usual, bad.Column) {
+		return true
+	}
+
+	// A commit that has created its table has no digest of it, but has the types that it gave its columns.
+	then, _ := plan.Decode(b.last.Begun.Plan) // the plan was validated when its commit record was read
+	now := b.attempt.Plan
+	if then.Resolved.TableDigest != "" && now.Resolved.TableDigest != "" {
+		return then.Resolved.TableDigest != now.Resolved.TableDigest
+	}
+	return bad.Column != "" && kindOf(then, bad.Column) != kindOf(now, bad.Column)
+}
+
+// kindOf returns the kind of a plan's column, or 0.
+func kindOf(p plan.Plan, name string) columnar.Kind {
+	for _, c := range p.Columns {
+		if parsed, err := plan.ParseColumn(c); err == nil && c.Name == name {
+			return parsed.Type.Kind
+		}
+	}
+	return 0
 }
 
 // isProven reports whether the fault is a suspect's own. That is so if another file has passed since. If none
-// has, the job must have worked before, and nothing may point to a change at its destination: neither a refusal
-// of the usual columns, nor the same failure of all files.
+// has, the job must have worked before, and nothing may point to its destination, as the same failure of all files does.
 func (b *blame) isProven(s suspect) bool {
-	failsOtherwise := func(o suspect) bool { return outcome.ReasonOf(o.Err) != outcome.ReasonOf(s.Err) }
+	failsOtherwise := func(o suspect) bool { return symptomOf(o.Err) != symptomOf(s.Err) }
 	allFailAlike := len(b.suspects) > 1 && !slices.ContainsFunc(b.suspects, failsOtherwise)
-	return b.works || s.isMalformed || b.worked && !s.hasUsualHeader && !allFailAlike
+	return b.works || s.isMalformed || b.worked && !s.mayBeOfTable && !allFailAlike
+}
+
+// symptomOf describes a failure without its file, row and value.
+func symptomOf(failure error) string {
+	if bad, ok := errors.AsType[*format.DataError](failure); ok {
+		return bad.Column + ": " + cmp.Or(bad.Summary, bad.Reason.String())
+	}
+	return string(outcome.ReasonOf(failure))
 }
 
 // unproven returns the failure of the first suspect that cannot be set aside, or nil.

@@ -66,7 +66,7 @@ func (t *deliveries) Advance(ctx context.Context, j *Job, from Start) (Step, err
 
 	err = t.read(ctx, j, &step, from, candidates, fresh)
 	t.recorded = len(step.Added) > 0
-	t.source = step.Source
+	t.attempt = step.Request
 	if err == nil && !step.Found && !step.Changed {
 		err = t.unproven()
 	}

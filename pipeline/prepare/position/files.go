@@ -314,10 +314,7 @@ func (j *Job) filesBefore(ctx context.Context, start string) (history.Position, 
 		return at, nil
 	}
 
-	limit, err := time.Parse(time.RFC3339, start)
-	if err != nil {
-		limit, err = time.Parse(time.DateOnly, start)
-	}
+	limit, err := parseStart(start)
 	if err != nil && start != plan.StartNow {
 		return at, outcome.Failf(outcome.Usage, nil,
 			"invalid position %q: use a run ID, beginning, now, a date or a time such as 2026-12-24T00:00:00Z", start).
@@ -331,6 +328,14 @@ func (j *Job) filesBefore(ctx context.Context, start string) (history.Position, 
 		}
 	}
 	return at, err
+}
+
+// parseStart reads a starting position that is a date or a time.
+func parseStart(start string) (time.Time, error) {
+	if day, err := time.Parse(time.DateOnly, start); err == nil {
+		return day, nil
+	}
+	return time.Parse(time.RFC3339, start)
 }
 
 // rebase adapts a position that was recorded for another source, then, to the job's present source,

@@ -87,6 +87,9 @@ func (j *Job) startOverwrite(ctx context.Context) (*search, *earlierOutput, erro
 	}
 	s.Previous = previous
 
+	if err := s.restoreArchived(ctx, history.Position{}, ""); err != nil {
+		return nil, nil, err
+	}
 	s.At, err = s.overwriteFrom(ctx, earlier)
 	if err != nil {
 		return nil, nil, err

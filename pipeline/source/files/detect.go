@@ -158,7 +158,8 @@ func (t text) detectIn(ctx context.Context, f *file, size int64) (start []byte, 
 func (t text) checkNotWebPage(f file, start []byte) error {
 	start = bytes.TrimSpace(bytes.TrimPrefix(start, []byte(format.BOM)))
 	first := strings.ToLower(string(start[:min(len(start), 16)]))
-	isPage := slices.ContainsFunc([]string{"<!doctype html", "<html>", "<html ", "<?xml "}, func(tag string) bool { return strings.HasPrefix(first, tag) })
+	tags := []string{"<!doctype html", "<html>", "<html ", "<head>", "<title>", "<body>", "<h1>", "<?xml "}
+	isPage := slices.ContainsFunc(tags, func(tag string) bool { return strings.HasPrefix(first, tag) })
 
 	src := t.plan.Source
 	if !isPage || src.Format == "lines" || src.Options["header"] != nil || src.Options["skip"] != nil || t.converted != nil {

@@ -27,7 +27,7 @@ var flagGroups = []flagGroup{
 	{"csv", "CSV dialect and repair", "sheet delimiter output-delimiter null encoding no-header skip skip-after-header skip-footer repeated-headers trailing-delimiter mixed-line-ends dump"},
 	{"files", "File layout and replacement", "json-records compression hive-partitioning max-file-bytes layout marker replace"},
 	{"tables", "Database and upsert", "exclude-tables accept-row-security zero-dates replace-where delete-missing version-column queue staging"},
-	{"incremental", "Position and change data capture (CDC)", "start-from cursor-zone min-age on-changed-file create-slot slot step-bytes resync"},
+	{"incremental", "Position and change data capture (CDC)", "start-from cursor-zone min-age on-changed-file archive-to failed-to create-slot slot step-bytes resync"},
 	{"validation", "Data check and invalid input", "check skip-checks on-bad-row on-constraint rejects-to max-rejects on-empty expect-rows min-rows on-source-change"},
 	{"recovery", "Commit and recovery", "guarantee commit again owns on-pending wait lease grace commit-wait max-run max-downtime"},
 	{"monitoring", "Progress, log and metrics", "progress log-format events metrics-file"},

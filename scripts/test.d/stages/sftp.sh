@@ -25,5 +25,5 @@ long:sftp() {
 long:kill-sftp() {
   need gpg gnupg
   serve sftp
-  integration_long -run '^TestKill(FixedName|Encrypted)?$' -parallel 10 $sftp_e2e -kills "${kills:-50}"
+  integration_long -run '^TestKill(FixedName|Encrypted|Inbox)?$' -parallel 10 $sftp_e2e -kills "${kills:-50}"
 }

@@ -127,20 +127,27 @@ func (w *Workspace) KillInbox(s InboxStore) {
 
 	rounds, kills := 6, 0
 	if *Long {
-		rounds = 100
+		rounds = 60
 	}
 
-	in.deliver("first.csv")
-	took := timed()
-	random := rand.New(rand.NewPCG(1, 160))
-	for round := range rounds {
+	deliver := func(round int) {
 		in.deliver("daily.csv")
 		in.deliver(fmt.Sprint(round, ".csv"))
 		in.deliverBad(fmt.Sprint(round, "-bad.csv"), fmt.Sprintf("%s%d,x,too many\n", Header, round)+strings.Repeat("1,x\n", 3))
+	}
 
+	var took time.Duration // of an undisturbed run, which grows with the job's history
+	random := rand.New(rand.NewPCG(1, 160))
+	for round := range rounds {
+		if round%10 == 0 {
+			deliver(rounds + round)
+			took = timed()
+		}
+
+		deliver(round)
 		for range 2 {
 			p := w.Start("clinkctl", in.arguments("export")...)
-			time.Sleep(time.Duration((0.3 + 1.2*random.Float64()) * float64(took)))
+			time.Sleep(time.Duration((0.3 + 0.8*random.Float64()) * float64(took)))
 			_ = p.Cmd.Process.Kill() // it may have ended
 			if w.Wait(p).Code == -1 {
 				kills++

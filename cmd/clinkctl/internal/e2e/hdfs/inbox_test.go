@@ -3,7 +3,8 @@
 package hdfs_test
 
 import (
-	"errors"
+	"fmt"
+	"path"
 	"strings"
 	"testing"
 
@@ -18,12 +19,7 @@ func TestInbox(t *testing.T) {
 			t.Parallel()
 			w, dir := harness.NewWorkspace(t), h.root+"/"+scheme
 			store := harness.InboxStore{URL: scheme + "://" + host + dir, Flags: []string{"--set", "source." + scheme + ".user=root"},
-				Write: func(name, text string) {
-					w.WriteFile("upload", text)
-					if err := errors.Join(h.client.MkdirAll(dir+"/in", 0o755), h.client.CopyToRemote(w.Path("upload"), dir+"/"+name)); err != nil {
-						t.Fatal(err)
-					}
-				},
+				Write: func(name, text string) { h.deliver(t, dir+"/"+name, text) },
 				Files: func() map[string][]byte {
 					files := map[string][]byte{}
 					for name, data := range (&realTree{t, h.client, h.web, dir}).Files() {
@@ -34,4 +30,23 @@ func TestInbox(t *testing.T) {
 			w.RunInbox(store, func(args ...string) harness.Result { return w.Call(nativeWiring(), args...) })
 		})
 	}
+}
+
+// deliver writes a file, and waits until it is closed.
+func (h *realHDFS) deliver(t *testing.T, name, text string) {
+	if err := h.client.MkdirAll(path.Dir(name), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	f, err := h.client.Create(name)
+	if err == nil {
+		_, err = f.Write([]byte(text))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	harness.Eventually(t, func() (bool, string) {
+		err := f.Close() // it fails while the last block is being replicated
+		return err == nil, fmt.Sprint(err)
+	})
 }

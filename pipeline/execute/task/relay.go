@@ -27,7 +27,8 @@ func (w *worker) relay(s *subtask, block source.Block, m *encodedPart) (relayed 
 	}
 
 	if m.parts == nil {
-		if m.parts, err = s.newParts(); err != nil {
+		m.parts, err = s.newParts()
+		if err != nil {
 			return false, err
 		}
 	}

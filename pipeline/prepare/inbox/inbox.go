@@ -198,10 +198,7 @@ func (in *Inbox) remove(ctx context.Context, name string) error {
 	if err == nil {
 		err = in.mover.Remove(ctx, o)
 	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return err
+	return ignoreMissing(err)
 }
 
 // reportUnmoved returns a finding if moves have failed. A file that has changed is left for the next run.

@@ -220,7 +220,7 @@ func (t *deliveries) Advise(req *request.Request, err error) error {
 	return t.files.Advise(req, t.named(err))
 }
 
-// Close moves the exported files and the bad ones, and reports what both directories need a person for.
+// Close moves the exported files and the bad ones, and adds the findings about both directories.
 func (t *deliveries) Close(ctx context.Context, req *request.Request, r *outcome.Result) {
 	t.files.Close(ctx, req, r)
 	defer func() { t.inbox.Close() }()

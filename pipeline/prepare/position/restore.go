@@ -3,8 +3,9 @@ package position
 import (
 	"context"
 	"slices"
+	"time"
 
-	"github.com/clinkctl/clinkctl/internal/message"
+	"github.com/clinkctl/clinkctl/internal/message/cause"
 	"github.com/clinkctl/clinkctl/pipeline/base/outcome"
 	"github.com/clinkctl/clinkctl/pipeline/plan"
 	"github.com/clinkctl/clinkctl/pipeline/prepare/inbox"
@@ -37,13 +38,17 @@ func (s *search) restoreArchived(ctx context.Context, to history.Position, start
 	defer in.Close()
 
 	s.listing = listing{rebasedFrom: s.rebasedFrom}
-	redelivered, err := in.Restore(ctx, files)
+	isNeeded := func(name string, modified time.Time) bool {
+		return !s.Plan.Incremental.ReplacesFiles && !modified.Before(limit) && modified.After(to.Files[name].ModTime)
+	}
+	others, err := in.Restore(ctx, files, isNeeded)
 	if err != nil {
 		return outcome.SourceFailure(err)
 	}
-	if len(redelivered) > 0 && !s.Plan.Incremental.ReplacesFiles {
-		message.Warnf("skipped_files", "only the latest delivery under each name was moved back from the archive; to export the earlier ones again, copy them to the source").
-			Log(s.Log, "files", outcome.Abbreviate(redelivered))
+	if len(others) > 0 {
+		return outcome.Failf(outcome.Usage, nil, "the archive has earlier deliveries that would not be exported again: %s. Nothing was changed. "+
+			"Move them to the source under names of their own, or elsewhere to leave their rows out, and repeat the command",
+			outcome.Abbreviate(others)).Because(cause.GoneFile)
 	}
 	return nil
 }

@@ -203,7 +203,8 @@ func (s Sources) Reopen(ctx context.Context, p plan.Plan, own json.RawMessage, s
 		for _, f := range src.print.Files {
 			versions = append(versions, f.Object)
 		}
-		if src.store, err = src.store.WithArchived(ctx, p.Source, versions); err != nil {
+		src.store, err = src.store.WithArchived(ctx, p.Source, versions)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -8,8 +8,10 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/clinkctl/clinkctl/internal/names/glob"
@@ -43,6 +45,17 @@ func MovedPath(src plan.Source, dir, name string, modified time.Time, n int) str
 	parent, base := path.Split(relative)
 	stem, _, _ := strings.Cut(base, ".")
 	return dir + "/" + parent + cmp.Or(stem, base) + suffix + base[len(cmp.Or(stem, base)):]
+}
+
+var movedSuffix = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`\.\d{8}T\d{6}Z(-\d+)?`) })
+
+// FirstMovedPath returns a result of MovedPath without its time, so it is the same for all deliveries of a name.
+func FirstMovedPath(name string) string {
+	parent, base := path.Split(name)
+	if at := movedSuffix().FindStringIndex(base); at != nil {
+		base = base[:at[0]] + base[at[1]:]
+	}
+	return parent + base
 }
 
 // relativePath returns what follows the directories that a file shares with the first pattern that may match it.
